@@ -4,8 +4,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-
-	_ "github.com/clinkctl/clinkctl/cmd/clinkctl/internal/initgc" // applies until collectSeldom
 )
 
 // Batches and row groups are used again, so that there is little to collect. With Go's 100 percent memory would grow slowly to twice
@@ -13,7 +11,7 @@ import (
 const (
 	collectAt = 10      // by how many percent the heap may grow before it is collected
 	room      = 8 << 20 // bytes by which it may grow in any case
-	mostAt    = 300     // of fewer than 4 MiB in use Go makes 12
+	mostAt    = 400     // puts the first collection at 16 MiB, above what startup allocates
 )
 
 // collectSeldom lets the heap grow as these say, from now on.

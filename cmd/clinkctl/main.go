@@ -4,11 +4,15 @@ package main
 import (
 	"os"
 	"time"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/initgc"
 )
 
 func main() {
 	if os.Getenv("GOGC") == "" {
 		collectSeldom()
+	} else {
+		initgc.Restore()
 	}
 	w := Production()
 	if beat, err := time.ParseDuration(os.Getenv("CLINKCTL_TEST_BEAT")); err == nil { // tests cannot wait a minute for a take-over

@@ -161,7 +161,7 @@ type address struct {
 var (
 	urlPattern    = regexp.MustCompile(`^kafka://(?:([^:/]+)(?::([^/]*))?@)?([^/@]+)/([^/@?#]+)/?$`)
 	brokerPattern = regexp.MustCompile(`^(?:([\w.-]+)|\[([[:xdigit:]:.]+)\])(?::(\d+))?$`)
-	topicPattern  = regexp.MustCompile(`^[\w.-]{1,249}$`)
+	topicPattern  = regexp.MustCompile(`^[\w.-]+$`)
 )
 
 // parseAddress never quotes the URL in an error, because any part of a malformed one may be secret.
@@ -205,7 +205,7 @@ func (a address) String() string {
 }
 
 func checkTopicName(name string) error {
-	if !topicPattern.MatchString(name) || name == "." || name == ".." {
+	if !topicPattern.MatchString(name) || len(name) > 249 || name == "." || name == ".." {
 		return errors.New("must have 1 to 249 ASCII letters, digits, dots, underscores or hyphens")
 	}
 	return nil

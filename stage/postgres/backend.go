@@ -12,6 +12,7 @@ import (
 	"io"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/dbconn"
@@ -74,7 +75,10 @@ func Backend(env Env) stage.Backend {
 
 const identifier = `([\pL_][\pL\pN_$]*|"([^"\x00]|"")+")`
 
-var tableName = regexp.MustCompile(`^(` + identifier + `\.)?` + identifier + `$`)
+// tableName is compiled on first use, because its Unicode classes would slow down startup.
+var tableName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(` + identifier + `\.)?` + identifier + `$`)
+})
 
 func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 	s := defaults
@@ -85,7 +89,7 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 	}
 	_, address, _ := strings.Cut(redacted, "://")
 	at, err := upsert.Place(to, "postgres://"+address, &s.Settings, allOptions, given)
-	if err == nil && !tableName.MatchString(s.Table) {
+	if err == nil && !tableName().MatchString(s.Table) {
 		return stage.Place{}, fmt.Errorf(`invalid table name %q; write TABLE or SCHEMA.TABLE as in SQL, with double quotes around a name such as "order-items"`, s.Table)
 	}
 	return at, err

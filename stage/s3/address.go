@@ -16,8 +16,10 @@ const scheme = "s3"
 // is escaped.
 type address struct{ bucket, prefix string }
 
-// bucketName is what S3 calls a bucket; some stores allow capitals and underscores, too.
-var bucketName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{1,254}$`)
+var bucketPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]+$`)
+
+// validBucket accepts S3 bucket names, and also the capitals and underscores that some stores allow.
+func validBucket(name string) bool { return len(name) <= 255 && bucketPattern.MatchString(name) }
 
 // maxKey is the length of the longest key, in bytes.
 const maxKey = 1024
@@ -33,7 +35,7 @@ func parseAddress(text string) (address, error) {
 	switch {
 	case strings.Contains(bucket, "@"):
 		return address{}, errors.New("an S3 URL cannot contain credentials; use AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or an IAM role")
-	case !bucketName.MatchString(bucket):
+	case !validBucket(bucket):
 		return address{}, fmt.Errorf("%q is not a valid bucket name; use s3://bucket/prefix, and set the server with the endpoint option", bucket)
 	}
 	return address{bucket, prefix}, blob.CheckPrefix(prefix)

@@ -40,7 +40,7 @@ func openStore(ctx context.Context, env Env, at stage.Place) (*store, error) {
 func cut(at string) (bucket, key string, err error) {
 	rest, ok := strings.CutPrefix(at, scheme+"://")
 	bucket, key, _ = strings.Cut(rest, "/")
-	if !ok || !bucketName.MatchString(bucket) || key == "" {
+	if !ok || !validBucket(bucket) || key == "" {
 		return "", "", fmt.Errorf("%q is not an object URL; use s3://bucket/key", at)
 	}
 	return bucket, key, nil

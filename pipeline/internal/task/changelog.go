@@ -1,6 +1,7 @@
 package task
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -58,6 +60,22 @@ func (f *changeFilter) find(b *columnar.Batch, bad []*format.DataError) []*forma
 		f.dropped = append(f.dropped, int(e.Row)-1)
 	}
 	return bad
+}
+
+// checkRejectable fails for a record that may be an update_after: without it, its update_before
+// would delete the row. Such a record may not parse, so its text is searched.
+func (f *changeFilter) checkRejectable(rejected []source.Rejected) error {
+	if !slices.ContainsFunc(f.checked, func(i int) bool { return f.columns[i].Name == stage.RowKind }) {
+		return nil
+	}
+	for _, r := range rejected {
+		if bytes.Contains(r.Raw, []byte("update_after")) {
+			e := *r.Err
+			e.Advice = "correct this update_after; it cannot be rejected, because its update_before would still delete the row"
+			return &e
+		}
+	}
+	return nil
 }
 
 func byRow(a, b *format.DataError) int { return cmp.Compare(a.Row, b.Row) }

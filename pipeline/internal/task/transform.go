@@ -57,6 +57,9 @@ func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.
 	if err != nil {
 		return nil, err
 	}
+	if err := d.changes.checkRejectable(rejected); err != nil {
+		return nil, err
+	}
 	if d.Filtered = d.input.Rows - out.Rows - len(failed); len(failed) == 0 {
 		return rejected, nil
 	}
@@ -68,7 +71,7 @@ func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.
 	slices.SortStableFunc(rejected, func(a, b source.Rejected) int {
 		return cmp.Or(cmp.Compare(a.Err.Line, b.Err.Line), cmp.Compare(a.Err.Row, b.Err.Row))
 	})
-	return rejected, err
+	return rejected, cmp.Or(err, d.changes.checkRejectable(more))
 }
 
 // recordRejecter is a source.Decoder that retains the original records.

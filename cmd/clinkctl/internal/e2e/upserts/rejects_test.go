@@ -47,6 +47,19 @@ func rejectsUnfitValues(t *testing.T, server func(*testing.T) sqlServer) {
 	d.assert("SELECT concat(id, v, l) FROM t", "4ok[4]")
 }
 
+func TestPostgresNeverRejectsHalfAnUpdate(t *testing.T) {
+	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
+	const before, columns = "__row_kind,id,v\nupdate_before,1,1\n", "--columns=__row_kind:string,id:int32,v:int64"
+	for _, values := range []string{",2", "1,x", "1", "1,2,3", "1,3000000000"} {
+		args := d.rejecting(before+"update_after,"+values+"\n", columns, "--select=__row_kind, id, CAST(v AS INT) AS v")
+		d.exits(65, args...).Says("in.csv:3", "cannot be rejected")
+		d.assert("SELECT * FROM t", "1|1")
+	}
+	d.exits(0, d.rejecting(before+"update_after,1,2\ninsert,2,x\n", columns)...)
+	d.assertRejected("4")
+	d.assert("SELECT * FROM t", "1|2")
+}
+
 func TestPostgresRejectsAgainInReplays(t *testing.T) {
 	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, a inet, CONSTRAINT stop CHECK (id < 0))")
 	args := d.rejecting("id,a\n1,x\n2,::1\n3,x\n4,y\n", "--staging", d.Path("spool"))

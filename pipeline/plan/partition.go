@@ -36,6 +36,8 @@ func (s Sink) Partitioning(schema *columnar.Schema) (Partitioning, *columnar.Sch
 		f := partitionField(text, names)
 		name, c := f.Name, slices.Index(names, f.Column)
 		switch {
+		case c < 0 && f.Unit == "" && strings.Contains(text, "("):
+			return p, nil, fmt.Errorf("has unknown column or transform %q; use a column, or year, month, day or hour of one. The columns are %s", text, strings.Join(names, ", "))
 		case c < 0:
 			return p, nil, fmt.Errorf("has unknown column %q; the columns are %s", f.Column, strings.Join(names, ", "))
 		case f.Unit != "" && !transform.HasDate(schema.Columns[c].Type):

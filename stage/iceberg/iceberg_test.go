@@ -40,6 +40,13 @@ func TestInvalidOptions(t *testing.T) {
 	}
 }
 
+func TestRelativeCatalogPathWithSpace(t *testing.T) {
+	at, err := Backend(nil, nil).Expand("iceberg+sqlite://my lake/c.db?table=a.b", nil, 0)
+	if err != nil || !strings.Contains(at.To, "/iceberg/my%20lake/c.db?") {
+		t.Errorf("got %q, %v", at.To, err)
+	}
+}
+
 func TestLocations(t *testing.T) {
 	expand := func(to string, given map[string]any, _ int64) (stage.Place, error) {
 		return stage.Place{To: to, Reach: given}, nil

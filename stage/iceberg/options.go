@@ -157,6 +157,9 @@ func (c connector) expand(to string, given map[string]any, _ int64) (stage.Place
 // readSettings also returns the options merged with those in the URL, which no error quotes.
 func (c connector) readSettings(to string, given map[string]any) (settings, map[string]any, error) {
 	s, given := defaults(), options.Join(given, nil)
+	if path, ok := strings.CutPrefix(to, "iceberg+sqlite://"); ok && strings.Contains(path, " ") && path[0] != '/' {
+		to = "iceberg+sqlite://./" + path // a host name cannot contain spaces
+	}
 	u, err := url.Parse(strings.TrimPrefix(to, "iceberg+"))
 	switch {
 	case err != nil || u.Fragment != "" || u.Host == "" && (u.Scheme != "sqlite" || u.Path == ""):

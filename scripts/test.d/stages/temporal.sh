@@ -6,6 +6,7 @@ conda:temporal() {
   serve temporal
   serve versitygw
   serve postgres-sink
+  serve kafka
   use_python scripts/judges/iceberg-requirements.txt
   ICEBERG_S3=1 serve iceberg
   integration -parallel 4 ./cmd/clinkctl/internal/temporal $temporal_e2e

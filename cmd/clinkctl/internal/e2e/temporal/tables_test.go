@@ -51,6 +51,22 @@ func TestUpsertFansOutThroughSharedStaging(t *testing.T) {
 	c.assertNoPasswordStored()
 }
 
+func TestKafkaKeepsSourceOrderAcrossWorkers(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	broker := server(t, "CLINKCTL_TEST_KAFKA", "kafka")
+	reached, release := c.hold(nthPut(3, "/unit-2"))
+	client := c.startRun("k", "--to=kafka://"+broker+"/"+c.bucket, "--create-table", "--set=sinks.0.kafka.value=raw",
+		"--set=sinks.0.kafka.partitions=1", "--staging", c.url("spool"), "--lease", lease.String())
+	must(t, c.workers[reached()].Cmd.Process.Kill())
+	release()
+	c.wait(client).Exits(0, "")
+	got := c.tool("kcat", "-qCe", "-b", broker, "-t", c.bucket, "-X", "isolation.level=read_committed")
+	if got != strings.Join(c.Rows, "") || c.tasks() < 6 {
+		t.Errorf("%d tasks produced %d records; want the source's %d in order", c.tasks(), strings.Count(got, "\n"), len(c.Rows))
+	}
+}
+
 // A snapshot without a key has no identity, so only the submission can prevent a second export.
 func TestKeylessSnapshotIsExportedOnce(t *testing.T) {
 	t.Parallel()

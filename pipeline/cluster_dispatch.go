@@ -131,6 +131,12 @@ func (ar *activeRun) newDispatcher(ctx context.Context, src source.Source) (*dis
 	e, s := ar.engine, ar.state()
 	d := &dispatcher{activeRun: ar, src: src}
 	d.template = taskSpec{Submission: e.cluster.Workflow.Submission, Key: s.Begun.Key, Sinks: s.Begun.Sinks, Attempt: len(s.Attempts)}
+	d.template.Probes = map[int]string{}
+	for i, sink := range ar.sinks {
+		if sharer, ok := sink.(probeSharer); ok {
+			d.template.Probes[i] = sharer.ProbeResult()
+		}
+	}
 	d.rejected.Store(s.Totals().Rejected)
 	state, err := e.clusterState()
 	if err != nil {

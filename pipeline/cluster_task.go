@@ -54,8 +54,15 @@ type taskSpec struct {
 	Head       []byte            `json:"head"`
 	Rejected   int64             `json:"rejected,omitempty"`
 	Ranges     []runstate.Range  `json:"ranges"`
-	Splits     []runstate.Split  `json:"splits"` // from the first range's to the last one's
-	Source     json.RawMessage   `json:"source"` // fingerprint of those splits
+	Splits     []runstate.Split  `json:"splits"`           // from the first range's to the last one's
+	Source     json.RawMessage   `json:"source"`           // fingerprint of those splits
+	Probes     map[int]string    `json:"probes,omitempty"` // by sink
+}
+
+// probeSharer is a sink that stages faster after a probe, which only the coordinator runs.
+type probeSharer interface {
+	ProbeResult() string
+	UseProbeResult(result string)
 }
 
 // taskResult carries a task's error to the coordinator, with what determines its exit code.
@@ -176,6 +183,9 @@ func (e *Engine) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, warn
 		sink, err := e.reopenSink(ctx, cfg.Plan.Sinks[i].Place().Of(ref.Run), id)
 		if err != nil {
 			return fmt.Errorf("destination %s: %w", id.To, err)
+		}
+		if s, ok := sink.(probeSharer); ok {
+			s.UseProbeResult(spec.Probes[i])
 		}
 		cfg.Sinks = append(cfg.Sinks, sink)
 	}

@@ -129,6 +129,19 @@ func (s *sink) probePart(w *writer, data []byte) error {
 	return w.put(1, data)
 }
 
+const verifiesCRC32 = "crc32"
+
+// ProbeResult returns what Probe learned about uploads, for other processes of the same run.
+func (s *sink) ProbeResult() string {
+	if s.partCRC.Load() {
+		return verifiesCRC32
+	}
+	return ""
+}
+
+// UseProbeResult applies another process's ProbeResult.
+func (s *sink) UseProbeResult(result string) { s.partCRC.Store(result == verifiesCRC32) }
+
 // listed lists the uploads of a probe's key, of which there is one, and learns from it whether the store lists uploads by prefix.
 func (s *sink) listed(ctx context.Context, key, upload string) ([]types.MultipartUpload, error) {
 	uploads, err := s.uploads(ctx, key[:len(key)-1])

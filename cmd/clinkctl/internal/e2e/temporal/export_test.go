@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 )
@@ -31,6 +32,21 @@ func TestExportFansOut(t *testing.T) {
 	c.run("k", "--format", "ndjson").Exits(64, "").Says("different job configuration")
 	c.run("k", "--overwrite").Exits(0, "").Prints("replaced the output of 1 earlier run")
 	c.assertExported("k")
+}
+
+func TestTasksUseTheProbedChecksum(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	var parts atomic.Int64
+	c.onRequest.Store(new(func(_ int, r *http.Request) {
+		if strings.Contains(r.URL.Path, "/out/k/sub") && r.URL.Query().Has("partNumber") && r.Header.Get("X-Amz-Checksum-Crc32") != "" {
+			parts.Add(1)
+		}
+	}))
+	c.run("k").Exits(0, "").Prints("12 files")
+	if parts.Load() < 12 {
+		t.Errorf("%d parts had a CRC32, want all 12", parts.Load())
+	}
 }
 
 func TestClientsAttachAndWaitForWorker(t *testing.T) {

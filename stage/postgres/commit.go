@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
@@ -169,7 +170,7 @@ func (s *sink) Abort(ctx context.Context, h runstate.Handle) error {
 func (s *sink) finishPrepared(ctx context.Context, command, gid string) error {
 	return s.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		err := finish(ctx, conn, command, gid)
-		for sqlState(err) == wrongState && sleep(ctx, pollInterval) {
+		for sqlState(err) == wrongState && retry.Sleep(ctx, pollInterval) == nil {
 			err = finish(ctx, conn, command, gid)
 		}
 		if err == nil || sqlState(err) == undefinedObject {
@@ -177,16 +178,6 @@ func (s *sink) finishPrepared(ctx context.Context, command, gid string) error {
 		}
 		return fmt.Errorf("%s '%s': %w", command, gid, err)
 	})
-}
-
-// sleep reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }
 
 // keepOpen holds an ordinary transaction until the decision.

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -33,7 +34,7 @@ func (s *sink) Register(ctx context.Context, run runstate.Token, attempt int, ow
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for sleep(running, s.env.Heartbeat) {
+		for retry.Sleep(running, s.env.Heartbeat) == nil {
 			_ = beat(running) // at worst, another run fences this one, which then aborts
 		}
 	})
@@ -110,7 +111,7 @@ func (s *sink) Transactions(ctx context.Context, watch bool) ([]stage.Transactio
 // transaction ends. It uses the server's clock, and does not count the server's downtime.
 func (s *sink) observe(ctx context.Context, tx *stage.Transaction, watch bool) error {
 	limit := missedBeats * s.env.Heartbeat
-	for first, start := "", time.Now(); ; sleep(ctx, pollInterval) {
+	for first, start := "", time.Now(); ; _ = retry.Sleep(ctx, pollInterval) {
 		row, err := s.list(ctx, `SELECT encode(data, 'hex'), updated_at, extract(epoch FROM now() - greatest(updated_at, pg_postmaster_start_time())) > $4
 			FROM `+s.metadata+`, pg_prepared_xacts WHERE target = $1 AND name = $2 AND gid = $3`, s.bareName, ownerNote(tx.Run), tx.ID, limit.Seconds())
 		if err != nil || len(row) == 0 {

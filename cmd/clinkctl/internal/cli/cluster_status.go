@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -41,7 +41,7 @@ func every(period time.Duration, f func()) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var loop sync.WaitGroup
 	loop.Go(func() {
-		for wiring.Sleep(ctx, period) == nil {
+		for retry.Sleep(ctx, period) == nil {
 			f()
 		}
 	})

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -20,7 +20,7 @@ import (
 
 // retryPolicy returns the backoff for unavailable sinks. The plan sets the total time limit.
 func (a *app) retryPolicy() publish.RetryPolicy {
-	return publish.RetryPolicy{First: 100 * time.Millisecond, Most: 5 * time.Second, Now: a.wiring.Now, Sleep: wiring.Sleep, Random: rand.Float64}
+	return publish.RetryPolicy{First: 100 * time.Millisecond, Most: 5 * time.Second, Now: a.wiring.Now, Sleep: retry.Sleep, Random: rand.Float64}
 }
 
 // engine returns an engine for read-only use. See execute for one that modifies runs.

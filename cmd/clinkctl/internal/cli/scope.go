@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
@@ -100,7 +100,7 @@ func (a *app) examine(w session, f func(context.Context, *pipeline.Engine, *pipe
 		if kind == progressLines {
 			period = linePeriod
 		}
-		for wiring.Sleep(ctx, period) == nil {
+		for retry.Sleep(ctx, period) == nil {
 			a.showActivity(kind, &activity)
 		}
 		stop() // a second signal ends the process

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -142,7 +143,7 @@ func (a *app) openStateAt(at stage.Place, lease time.Duration) (stateLocation, e
 	}
 	period := cmp.Or(lease/heartbeatsPerLease, a.wiring.Beat)
 	fsys := objects.New(store, objects.Env{Random: a.wiring.Random, Period: period, Log: a.log,
-		Now: a.wiring.Now, Sleep: wiring.Sleep, Watch: a.leaseWaitLogger()})
+		Now: a.wiring.Now, Sleep: retry.Sleep, Watch: a.leaseWaitLogger()})
 	return stateLocation{name: at.To, dir: "/", fsys: fsys, flags: " --state " + shellQuote(at.To)}, nil
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/retry"
 )
 
 // watchStatus refreshes the status until it is interrupted or q is pressed. It redraws in place
@@ -33,7 +33,7 @@ func (a *app) watchStatus(home stateLocation, v statusFlags, look func() ([]runS
 		} else if err := a.showStatus(home, v, runs); err != nil {
 			return err
 		}
-		if err := wiring.Sleep(ctx, watchPeriod); err != nil {
+		if err := retry.Sleep(ctx, watchPeriod); err != nil {
 			return nil // interruption is the normal exit
 		}
 	}

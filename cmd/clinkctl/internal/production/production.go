@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/format/lines"
 	"github.com/clinkctl/clinkctl/format/ndjson"
 	"github.com/clinkctl/clinkctl/format/parquet"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/duckdb"
 	"github.com/clinkctl/clinkctl/pipeline/source/mysql"
@@ -41,9 +42,9 @@ func Wiring() wiring.Wiring {
 		Random:  rand.Reader,
 		Backends: []stage.Backend{
 			file.Backend(fsys, rand.Reader),
-			s3.Backend(s3.Env{Random: rand.Reader, Now: time.Now, Sleep: wiring.Sleep}),
-			hdfs.Backend(hdfs.Env{Random: rand.Reader, Sleep: wiring.Sleep}),
-			webhdfs.Backend(webhdfs.Env{Random: rand.Reader, Sleep: wiring.Sleep}),
+			s3.Backend(s3.Env{Random: rand.Reader, Now: time.Now, Sleep: retry.Sleep}),
+			hdfs.Backend(hdfs.Env{Random: rand.Reader, Sleep: retry.Sleep}),
+			webhdfs.Backend(webhdfs.Env{Random: rand.Reader, Sleep: retry.Sleep}),
 			pgsink.Backend(pgsink.Env{Random: rand.Reader}),
 			mysqlsink.Backend(rand.Reader),
 			cassandra.Backend(rand.Reader),

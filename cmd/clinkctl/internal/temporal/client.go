@@ -20,6 +20,7 @@ import (
 	"go.temporal.io/sdk/temporal"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -144,7 +145,7 @@ func (s *scheduler) Wait(ctx context.Context, w wiring.Workflow) (results string
 // for too long, or ctx ends.
 func (s *scheduler) watch(ctx context.Context, w wiring.Workflow) error {
 	answered := time.Now()
-	for idle := 0; wiring.Sleep(ctx, checkPeriod) == nil; {
+	for idle := 0; retry.Sleep(ctx, checkPeriod) == nil; {
 		found, err := s.describe(ctx, w.ID, w.RunID)
 		if err != nil {
 			if ctx.Err() != nil || time.Since(answered) > outageLimit {
@@ -174,7 +175,7 @@ func (s *scheduler) result(ctx context.Context, id, runID string, value any) err
 		if _, gone := errors.AsType[*serviceerror.NotFound](err); err == nil || gone {
 			return err
 		}
-		if wiring.Sleep(ctx, time.Second) != nil {
+		if retry.Sleep(ctx, time.Second) != nil {
 			return context.Cause(ctx)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"go.temporal.io/sdk/worker"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -126,7 +127,7 @@ func (a activities) heartbeating(ctx context.Context, body func(ctx, stop contex
 	heartbeats.Go(func() {
 		defer requestStop(nil)
 		defer abort()
-		for answered := time.Now(); wiring.Sleep(ctx, min(heartbeatPeriod, info.HeartbeatTimeout/6)) == nil; {
+		for answered := time.Now(); retry.Sleep(ctx, min(heartbeatPeriod, info.HeartbeatTimeout/6)) == nil; {
 			call, cancel := context.WithTimeout(ctx, info.HeartbeatTimeout/2)
 			err := a.client.RecordActivityHeartbeat(call, info.TaskToken)
 			cancel()

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/retry"
 )
 
 // Prints checks that stdout contains each of texts.
@@ -30,7 +30,7 @@ func (w *Workspace) CollectGarbage(args ...string) (stop func()) {
 	ctx, cancel := context.WithCancel(w.T.Context())
 	var loop sync.WaitGroup
 	loop.Go(func() {
-		for pause := time.Duration(0); wiring.Sleep(ctx, pause) == nil; {
+		for pause := time.Duration(0); retry.Sleep(ctx, pause) == nil; {
 			start := time.Now()
 			gc()
 			pause = 10*time.Millisecond + 3*time.Since(start) // leave most of the time to the export

@@ -21,6 +21,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/hdfs"
 )
@@ -90,7 +91,7 @@ func nativeWiring() wiring.Wiring {
 }
 
 // briefly is a pause that takes a part of its time: a real server is asked again when it may have moved on.
-func briefly(ctx context.Context, d time.Duration) error { return wiring.Sleep(ctx, d/10) }
+func briefly(ctx context.Context, d time.Duration) error { return retry.Sleep(ctx, d/10) }
 
 // call runs a command and waits until none of its requests is in flight.
 func (w *nativeWorld) call(args ...string) harness.Result {

@@ -4,25 +4,34 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 )
 
-// Batches and row groups are used again, so that there is little to collect. With Go's 100 percent memory would grow slowly to twice
-// what is in use, and depend on how much is exported; with few percent alone a small heap would be collected at each step of its growth.
+// An export reuses its buffers, so it makes little garbage. With Go's default of 100 percent, memory
+// would creep to twice the live heap; with a low percentage alone, a small heap would be collected
+// at every step of its growth.
 const (
-	collectAt = 10      // by how many percent the heap may grow before it is collected
-	room      = 8 << 20 // bytes by which it may grow in any case
-	mostAt    = 400     // puts the first collection at 16 MiB, above what startup allocates
+	minPercent     = 10
+	relaxedPercent = 100
+	maxPercent     = 400     // puts the first collection at 16 MiB, above what startup allocates
+	headroom       = 8 << 20 // bytes by which a small heap may grow
 )
 
-// collectSeldom lets the heap grow as these say, from now on.
-func collectSeldom() {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	debug.SetGCPercent(growth(int(live[0].Value.Uint64())))
-	runtime.AddCleanup(new([64]byte), func(int) { collectSeldom() }, 0) // after the next collection
+// tuneGC adjusts the heap's allowed growth after every collection. relax raises its minimum.
+func tuneGC() (relax func()) {
+	var floor atomic.Int64
+	adjustGC(&floor)
+	return func() { floor.Store(relaxedPercent) }
 }
 
-// growth gives by how many percent a heap may grow of which so many bytes are in use.
+func adjustGC(floor *atomic.Int64) {
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	debug.SetGCPercent(max(int(floor.Load()), growth(int(live[0].Value.Uint64()))))
+	runtime.AddCleanup(new([64]byte), adjustGC, floor) // after the next collection
+}
+
+// growth returns the GC percentage for a live heap of the given size in bytes.
 func growth(live int) int {
-	return min(max(collectAt, 100*room/max(live, 1)), mostAt)
+	return min(max(minPercent, 100*headroom/max(live, 1)), maxPercent)
 }

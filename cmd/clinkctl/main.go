@@ -9,12 +9,12 @@ import (
 )
 
 func main() {
+	w := Production()
 	if os.Getenv("GOGC") == "" {
-		collectSeldom()
+		w.RelaxGC = tuneGC()
 	} else {
 		initgc.Restore()
 	}
-	w := Production()
 	if beat, err := time.ParseDuration(os.Getenv("CLINKCTL_TEST_BEAT")); err == nil { // tests cannot wait a minute for a take-over
 		w.Beat = beat
 	}

@@ -74,6 +74,9 @@ func (a *app) runWorker(cmd *cobra.Command, _ []string) error {
 	defer scheduler.Close()
 	ctx, signals, finish := a.stopOnSignals(context.Background(), session{grace: grace})
 	defer finish()
+	if a.wiring.RelaxGC != nil {
+		a.wiring.RelaxGC() // each task allocates its buffers anew
+	}
 	w := worker{app: a, taskThreads: (cores + tasks - 1) / tasks}
 	return scheduler.Serve(ctx, signals.stopping.Done(), wiring.Worker{Coordinate: w.coordinate, RunTask: w.runTask, MaxExports: exports, MaxTasks: tasks})
 }

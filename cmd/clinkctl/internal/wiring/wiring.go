@@ -35,6 +35,8 @@ type Wiring struct {
 	Environ func() []string
 	// Temporal connects to a cluster. It is nil in a slim build.
 	Temporal func(context.Context, SchedulerOptions) (Scheduler, error)
+	// RelaxGC trades memory for fewer garbage collections. It may be nil.
+	RelaxGC func()
 }
 
 // WithDefaults fills in the process's clock and environment where none is set.
@@ -57,18 +59,6 @@ func (w Wiring) Getenv(name string) string {
 		}
 	}
 	return ""
-}
-
-// Sleep waits for d or until ctx is done.
-func Sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
-	}
 }
 
 var _ pipeline.Catalog = Wiring{}

@@ -32,6 +32,8 @@ default:lint-scripts() {
   done
 }
 
+default:licenses() { scripts/release licenses >/dev/null; }
+
 default:api() {
   go test -C scripts/apidiff .
   git archive a6e695e | tar -x -C "${work:?}"

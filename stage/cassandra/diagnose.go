@@ -72,8 +72,9 @@ func (s *store) checkSchema(ctx context.Context, schema *columnar.Schema, all []
 // columns is nil for a table that has to be created.
 func (s *store) checkPermissions(ctx context.Context, table string, columns []*column) error {
 	if columns == nil {
-		// A counter in the key is invalid, which is noticed only after authorization.
-		if err := s.exec(ctx, "CREATE TABLE "+table+" (c counter PRIMARY KEY)"); !hasCode(err, gocql.ErrCodeInvalid) {
+		// A counter in the key is invalid, which is noticed only after authorization. So is a table
+		// that another run has just created.
+		if err := s.exec(ctx, "CREATE TABLE "+table+" (c counter PRIMARY KEY)"); !hasCode(err, gocql.ErrCodeInvalid, gocql.ErrCodeAlreadyExists) {
 			return err
 		}
 		return nil

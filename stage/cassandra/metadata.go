@@ -47,11 +47,13 @@ func (s *store) chunkPartition(digest []byte) string { return fmt.Sprintf("%s/%x
 
 // Get reads at SERIAL, which also settles a transaction whose outcome was unknown.
 func (s *store) Get(ctx context.Context, name string) ([]byte, error) {
-	rows, err := allRows(ctx, s.session.Query("SELECT data, chunks FROM "+s.metadata+" WHERE target = ? AND name = ?", s.bareName, name).Consistency(gocql.Serial))
+	lookup := s.session.Query("SELECT data, chunks FROM "+s.metadata+" WHERE target = ? AND name = ?", s.bareName, name).Consistency(gocql.Serial)
+	rows, err := allRows(ctx, lookup)
 	if hasCode(err, gocql.ErrCodeInvalid) {
 		if columns, err := s.columns(ctx, metadataTable); columns == nil {
 			return nil, err
 		}
+		rows, err = allRows(ctx, lookup) // another run may have just created the table
 	}
 	if err != nil || len(rows) == 0 {
 		return nil, err

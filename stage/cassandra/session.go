@@ -137,7 +137,7 @@ func hasCode(err error, codes ...int) bool {
 }
 
 func transient(err error) bool {
-	return !hasCode(err, gocql.ErrCodeSyntax, gocql.ErrCodeUnauthorized, gocql.ErrCodeInvalid, gocql.ErrCodeConfig)
+	return !hasCode(err, gocql.ErrCodeSyntax, gocql.ErrCodeUnauthorized, gocql.ErrCodeInvalid, gocql.ErrCodeConfig, gocql.ErrCodeAlreadyExists)
 }
 
 // request retries an idempotent request, and marks an error that a retry cannot fix.

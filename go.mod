@@ -193,6 +193,3 @@ require (
 	modernc.org/mathutil v1.7.1 // indirect
 	modernc.org/memory v1.12.1 // indirect
 )
-
-// Keeps iceberg-go from slowing down every command; see the package comment.
-replace github.com/substrait-io/substrait => ./internal/nosubstrait

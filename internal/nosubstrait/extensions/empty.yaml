@@ -1,2 +1,0 @@
-# The loader needs at least one extension.
-urn: extension:clinkctl:empty

@@ -28,7 +28,12 @@ func (e *Engine) follow(ctx context.Context, mark *publish.Mark, digest string, 
 
 // settle makes sure that a mark's run has ended, by adopting it if its manifests are incomplete.
 func (e *Engine) settle(ctx context.Context, mark *publish.Mark) Result {
-	r, b := Result{Already: true}, mark.State().Begun
+	return e.settleAt(ctx, mark, location{begun: mark.State().Begun})
+}
+
+// settleAt is settle for a mark that may have been moved or copied with its destination.
+func (e *Engine) settleAt(ctx context.Context, mark *publish.Mark, at location) Result {
+	r, b := Result{Already: true}, at.begun
 	r.fill(mark.State())
 	var outcome runstate.Outcome
 	var err error
@@ -54,7 +59,9 @@ func (e *Engine) settle(ctx context.Context, mark *publish.Mark) Result {
 		r.failed(failf(NeedsIntervention, "", partialElsewhere, r.Run, redoHint(b)))
 	case forgotten:
 		r.Outcome, r.Pending = runstate.Done, 0
-		r.Warnings = append(r.Warnings, e.warnGone(ctx, mark.State().Begun)...)
+		r.Warnings = append(r.Warnings, e.warnGone(ctx, b)...)
+	case at.original != "":
+		r.failed(at.unfinished())
 	default:
 		return e.adopt(ctx, mark)
 	}
@@ -64,15 +71,11 @@ func (e *Engine) settle(ctx context.Context, mark *publish.Mark) Result {
 // markMismatch returns the failure for a key that was committed with a different plan.
 func (e *Engine) markMismatch(ctx context.Context, mark *publish.Mark, spec plan.Plan) error {
 	b := mark.State().Begun
-	then, err := plan.Decode(b.Plan)
-	if err != nil {
-		return fail(NeedsIntervention, "", err)
-	}
 	has := "is committing this key"
 	if outcome, err := e.manifestOutcome(ctx, b); err == nil && outcome == runstate.Done {
 		has = committedKey
 	}
-	return planMismatch(spec, then, b.Export(), has, exportedWays)
+	return planMismatch(spec, b, has, exportedWays)
 }
 
 const partialElsewhere = "run %s is partial, and its manifests list the missing rows; %s"

@@ -46,6 +46,7 @@ type newRun struct {
 	begun         runstate.Begun
 	taken         bool     // an activeRun owns the sinks now
 	finished      []Result // of predecessors that had to be finished first
+	copyReported  bool     // a warning has said that a destination is a copy
 }
 
 // prepare opens and probes the destinations and splits the source. If the key is already committed,
@@ -81,6 +82,9 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 		return nil, err
 	}
 	if p.Overwrite {
+		if err := n.checkLinks(ctx); err != nil {
+			return nil, err
+		}
 		if err := n.checkSwaps(ctx); err != nil {
 			return nil, err
 		}

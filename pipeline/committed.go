@@ -18,12 +18,8 @@ func (e *Engine) alreadyEnded(ctx context.Context, ended Entry, req request) (*R
 	s := ended.View.State
 	r := &Result{Already: true}
 	r.fill(s)
-	spec, err := plan.Decode(s.Begun.Plan)
-	if err != nil {
-		return nil, fail(NeedsIntervention, "", err)
-	}
 	if !req.samePlan(s.Begun) {
-		return nil, planMismatch(req.plan, spec, s.Begun.Export(), committedKey, exportedWays)
+		return nil, planMismatch(req.plan, s.Begun, committedKey, exportedWays)
 	}
 	if req.key == "" {
 		published, missing, err := e.stillPublished(ctx, s.Begun, true)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"time"
@@ -172,6 +173,9 @@ func (c *collector) staged(ctx context.Context, s *site) error {
 	for _, run := range slices.Sorted(maps.Keys(runs)) {
 		l := runs[run]
 		l.Kind, l.In, l.Run, l.Kept = "staged", s.at.To, run, c.needed(ctx, run, "use clinkctl abandon --from-sink")
+		if err := checkLinks(ctx, s.data, []string{path.Join(stage.Hidden, string(run), "staged")}); err != nil {
+			l.Kept = err.Error()
+		}
 		c.collect(l, func() error { return c.sweep(ctx, s, run) })
 	}
 	return ignoreAbsent(err)

@@ -57,8 +57,15 @@ func (n *newRun) planIncrement(ctx context.Context, key publish.Key) (*publish.M
 	}
 	n.begun.Position = position
 	if tail.Mark != nil {
-		r := e.settle(ctx, tail.Mark)
+		here, err := n.locate(ctx, tail.Mark, key.Sinks)
+		if err != nil {
+			return nil, err
+		}
+		r := e.settleAt(ctx, tail.Mark, here)
 		if r.unfinishedChain() && !tail.Closed {
+			if here.original != "" {
+				return nil, here.unfinished()
+			}
 			return tail.Mark, nil
 		}
 		if err := errors.Join(n.settled(r), n.inherit(tail.Mark.State().Begun.Position)); err != nil {

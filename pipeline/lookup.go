@@ -75,14 +75,10 @@ func (e *LookupError) Unwrap() error { return e.Err }
 func (e *Engine) standingInState(ctx context.Context, s *runstate.State, req request) (*Standing, error) {
 	b := s.Begun
 	if !req.samePlan(b) {
-		then, err := plan.Decode(b.Plan)
-		if err != nil {
-			return nil, fail(NeedsIntervention, "", err)
-		}
 		if s.Ended != nil {
-			return nil, planMismatch(req.plan, then, b.Run, committedKey, exportedWays)
+			return nil, planMismatch(req.plan, b, committedKey, exportedWays)
 		}
-		return nil, planMismatch(req.plan, then, b.Run, openKey, openWays)
+		return nil, planMismatch(req.plan, b, openKey, openWays)
 	}
 	if s.Ended != nil && req.key == "" {
 		published, _, err := e.stillPublished(ctx, b, false)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -18,6 +19,7 @@ func (n *newRun) planOverwrite(ctx context.Context, key publish.Key) error {
 	if err != nil {
 		return err
 	}
+	var foreign []*runstate.Begun
 	for i := 0; i < len(copies); i++ {
 		key.Again = copies[i]
 		tail, err := key.Begin(ctx)
@@ -33,6 +35,17 @@ func (n *newRun) planOverwrite(ctx context.Context, key publish.Key) error {
 		if !slices.Contains(copies, key.Again+1) { // it may have no manifest yet
 			copies = append(copies, key.Again+1)
 		}
+		here, err := n.locate(ctx, tail.Mark, key.Sinks)
+		if err != nil {
+			return err
+		}
+		if verdict := classify(n.request.plan, here.begun); verdict.Relation != ownership.Own && !n.engine.isGone(ctx, here.begun) {
+			if !verdict.Replaceable() {
+				foreign = append(foreign, here.begun)
+				continue
+			}
+			n.engine.Log.Warn("--overwrite replaces an export that "+verdict.Why, "run", here.begun.Export())
+		}
 		if last := tail.Mark.State(); key.Again > 0 && !last.Final() && !tail.Closed {
 			if err := key.Close(ctx, last.Begun.Export()); err != nil {
 				return err
@@ -40,14 +53,33 @@ func (n *newRun) planOverwrite(ctx context.Context, key publish.Key) error {
 			i-- // another link may have committed before it was closed
 			continue
 		}
-		if err := n.settled(n.engine.settle(ctx, tail.Mark)); err != nil {
+		if err := n.settled(n.engine.settleAt(ctx, tail.Mark, here)); err != nil {
 			return err
 		}
 		if err := n.supersede(ctx, key, tail); err != nil {
 			return err
 		}
 	}
-	return nil
+	return refuseOverwrite(n.request.plan, foreign)
+}
+
+// classify compares a run's export with the job of p.
+func classify(p plan.Plan, b *runstate.Begun) ownership.Verdict {
+	return ownership.Job{Plan: &p}.Classify(ownership.Recorded(b))
+}
+
+// refuseOverwrite returns the failure for exports that p must not replace, or nil if there are none.
+func refuseOverwrite(p plan.Plan, foreign []*runstate.Begun) error {
+	if len(foreign) == 0 {
+		return nil
+	}
+	var flags string
+	for _, b := range foreign {
+		flags += " --owns " + string(b.Export())
+	}
+	b := foreign[0]
+	return failf(Usage, "", "cannot overwrite key %q: its export, run %s, %s. Use a different key to keep both; to delete and replace that export, add%s",
+		b.Key, b.Export(), classify(p, b).Why, flags)
 }
 
 // copiesOf returns 0, 1 and the --again numbers in the key's manifests at the first sink.
@@ -79,7 +111,7 @@ func (n *newRun) supersede(ctx context.Context, key publish.Key, tail publish.Ta
 		n.begun.Supersedes = append(n.begun.Supersedes, old)
 		if len(s.Begun.Supersedes) > 0 {
 			// If in doubt, its predecessors are listed again: deleting is idempotent.
-			if outcome, _ := n.engine.manifestOutcome(ctx, s.Begun); outcome == runstate.Done {
+			if outcome, _ := n.engine.manifestOutcome(ctx, relocate(s.Begun, n.request.plan.RowSinks(), key.Sinks)); outcome == runstate.Done {
 				return false
 			}
 		}
@@ -111,6 +143,20 @@ func (n *newRun) checkSwaps(ctx context.Context) error {
 				return failf(Usage, "", "cannot overwrite %s: %w; move away what this key did not export", n.begun.Sinks[i].To, err)
 			} else if err != nil {
 				return destinationFailure(n.begun.Sinks[i].To, err)
+			}
+		}
+	}
+	return nil
+}
+
+// checkLinks fails if the run would delete files behind a symbolic link.
+func (n *newRun) checkLinks(ctx context.Context) error {
+	for _, old := range n.begun.Supersedes {
+		for _, sink := range n.sinks {
+			if err := checkLinks(ctx, sink, old.Files[sink.Identity()]); errors.Is(err, stage.ErrLinked) {
+				return failf(Usage, "", "cannot overwrite run %s: %w", old.Run, err)
+			} else if err != nil {
+				return fail(Unavailable, "", err)
 			}
 		}
 	}

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -33,15 +35,16 @@ type Export struct {
 	Forgotten bool           `json:"forgotten,omitempty"` // it was deleted
 	Left      []string       `json:"left,omitempty"`      // files that were not deleted, with reasons
 
-	parts []exportPart
+	parts   []exportPart
+	verdict ownership.Verdict
 }
 
 // Forget returns a job's exports, newest first, and if do is set deletes those that keep does not
 // select. If spec is nil, the destinations come from the job's runs. After an error it returns the
 // progress so far, and can be called again.
 func (e *Engine) Forget(ctx context.Context, job string, spec *plan.Plan, keep Retention, do bool) ([]Export, error) {
-	f := &retention{engine: e, job: job, origins: map[string]bool{}, runSinks: map[runstate.Token][]string{}, notes: map[string][]exportPart{},
-		series: map[runstate.Token]string{}, rowSinks: map[runstate.Token]int{}}
+	f := &retention{engine: e, job: job, runSinks: map[runstate.Token][]string{}, notes: map[string][]exportPart{},
+		series: map[runstate.Token]string{}, rowSinks: map[runstate.Token]int{}, commits: map[runstate.Token]commit{}}
 	defer f.close()
 	if err := f.open(ctx, spec); err != nil {
 		return nil, err
@@ -51,8 +54,12 @@ func (e *Engine) Forget(ctx context.Context, job string, spec *plan.Plan, keep R
 			return nil, destinationFailure(at.plan.To, err)
 		}
 	}
-	if err := f.choose(keep); err != nil {
-		return nil, err
+	f.choose(keep)
+	f.warnUnclaimed()
+	for i := range f.exports {
+		if err := f.exports[i].keepIfLinked(ctx, e.Log); err != nil {
+			return nil, fail(Unavailable, "", err)
+		}
 	}
 	for i := range f.exports {
 		if s := &f.exports[i]; do && s.Kept == "" {
@@ -68,7 +75,10 @@ func (e *Engine) Forget(ctx context.Context, job string, spec *plan.Plan, keep R
 type retention struct {
 	engine   *Engine
 	job      string
-	origins  map[string]bool             // source digests that belong to the job
+	owner    ownership.Job
+	runs     []Entry                     // of the job, and those that it claims
+	commits  map[runstate.Token]commit   // from the state and, where needed, the commit records
+	searched bool                        // the commit records have been read
 	runSinks map[runstate.Token][]string // destinations of each run in the state directory
 	places   []*destination
 	notes    map[string][]exportPart // manifests, by directory
@@ -108,21 +118,20 @@ func (f *retention) add(p exportPart) {
 }
 
 // choose sorts the exports and marks those to keep.
-func (f *retention) choose(keep Retention) error {
-	runs, err := f.engine.Runs(f.job)
-	if err != nil {
-		return fail(Unavailable, "", err)
-	}
+func (f *retention) choose(keep Retention) {
+	runs := f.runs
 	slices.SortFunc(f.exports, func(a, b Export) int { return cmp.Compare(b.Run, a.Run) })
 	complete := map[string][]*Export{} // by series, newest first
 	for i := range f.exports {
 		s := &f.exports[i]
-		kept := complete[f.series[s.Run]]
+		s.verdict = f.owner.Classify(f.describe(s.parts))
+		series := f.seriesOf(s)
+		kept := complete[series]
 		known := currentRun(runs, s.Run)
 		begun := slices.ContainsFunc(s.parts, func(p exportPart) bool { return p.begun })
 		switch {
-		case !f.origins[s.parts[0].manifest.Origin]:
-			s.Kept = "belongs to another job with this name and a different source.path"
+		case s.verdict.Relation != ownership.Own:
+			s.Kept = s.verdict.Why
 			continue
 		case begun:
 		case known >= 0 && runs[known].open():
@@ -135,19 +144,22 @@ func (f *retention) choose(keep Retention) error {
 			}
 		case len(kept) < keep.Last:
 			s.Kept = fmt.Sprintf("number %d of the last %d", len(kept)+1, keep.Last)
+			if len(s.verdict.Unset) > 0 {
+				s.Kept += " with " + strings.Join(s.verdict.Unset, ", ")
+			}
 		case keep.Within > 0 && (len(kept) == 0 || !s.Run.Began().Before(kept[0].Run.Began().Add(-keep.Within))):
 			s.Kept = "within the retention period"
 		}
 		if !begun && f.counts(s) && (known < 0 || !runs[known].open()) {
-			complete[f.series[s.Run]] = append(kept, s)
+			complete[series] = append(kept, s)
 		}
 	}
 	if keep.Key == "" {
 		for _, series := range complete {
 			f.keepLatestDates(series)
 		}
+		f.warnSingletons(complete, keep)
 	}
-	return nil
 }
 
 var dateKey = regexp.MustCompile(`(19|20)\d\d[-/]?[01]\d`)

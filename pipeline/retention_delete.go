@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -19,39 +20,83 @@ import (
 // forget deletes an export. It copies each manifest to a forget note, deletes the manifests so that
 // the remainder never looks complete, then the files, and finally the notes. An interrupted call
 // resumes from the notes. The key stays committed.
+//
+// Where a quota leaves no room for a note, the manifest serves as one and is deleted last.
 func (f *retention) forget(ctx context.Context, s *Export) error {
 	slices.SortStableFunc(s.parts, func(a, b exportPart) int { return b.manifest.Checkpoint - a.manifest.Checkpoint })
+	var noted, unnoted []exportPart
 	for _, p := range s.parts {
-		if err := putNote(ctx, p.at.notes, stage.ForgetNote(p.manifest.Run), p.note); err != nil {
+		err := putOrLink(ctx, p.at.notes, stage.ForgetNote(p.manifest.Run), p.note, runstate.ManifestName(p.manifest.Run))
+		switch {
+		case err == nil || p.begun && outOfSpace(err):
+			noted = append(noted, p)
+		case outOfSpace(err) && p.at.plan.Layout != plan.LayoutDir:
+			unnoted = append(unnoted, p)
+		default:
 			return err
 		}
 	}
-	for _, p := range s.parts {
-		if p.at.plan.Layout != plan.LayoutDir {
-			if err := p.at.notes.Remove(ctx, runstate.ManifestName(p.manifest.Run)); err != nil {
-				return err
-			}
-		}
+	if err := removeManifests(ctx, noted); err != nil {
+		return err
 	}
 	for _, p := range s.parts {
 		gone, left, err := f.remove(ctx, p)
-		s.Left = append(s.Left, left...)
+		s.Left = slices.Concat(s.Left, p.unlisted, left)
 		if err != nil {
 			return err
 		}
 		if gone && (s.Key != "" || p.manifest.Export != "" || p.manifest.Position != "") {
-			if err := putNote(ctx, p.at.notes, stage.ForgottenNote(p.manifest.Run), struct{}{}); err != nil {
+			name := stage.ForgottenNote(p.manifest.Run)
+			if err = putOrLink(ctx, p.at.notes, name, struct{}{}, stage.ForgetNote(p.manifest.Run)); outOfSpace(err) {
+				err = publish.PutMarker(ctx, p.at.notes, name) // an empty file needs no block
+			}
+			if err != nil {
 				return err
 			}
 		}
 		s.Forgotten = s.Forgotten || gone
 	}
-	for _, p := range s.parts { // last, or a retry could keep only some destinations
+	if err := removeManifests(ctx, unnoted); err != nil {
+		return err
+	}
+	for _, p := range noted { // last, or a retry could keep only some destinations
 		if err := p.at.notes.Remove(ctx, stage.ForgetNote(p.manifest.Run)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// removeManifests deletes the parts' manifests, and then the markers that no other export needs.
+// An atomic directory takes both with it instead.
+func removeManifests(ctx context.Context, parts []exportPart) error {
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p exportPart) bool { return p.at.plan.Layout == plan.LayoutDir })
+	for _, p := range parts {
+		if err := p.at.notes.Remove(ctx, runstate.ManifestName(p.manifest.Run)); err != nil {
+			return err
+		}
+	}
+	for _, p := range parts {
+		if err := removeMarker(ctx, p.at); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// putOrLink is putNote, but on a full disk links the note to an existing one instead.
+func putOrLink(ctx context.Context, at stage.Notes, name string, v any, existing string) error {
+	err := putNote(ctx, at, name, v)
+	if linker, ok := at.(stage.NoteLinker); ok && outOfSpace(err) {
+		if failed := linker.LinkNote(ctx, existing, name); failed == nil || errors.Is(failed, fs.ErrExist) {
+			return nil
+		}
+	}
+	return err
+}
+
+func outOfSpace(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // putNote creates a note unless it exists.
@@ -70,11 +115,6 @@ func putNote(ctx context.Context, at stage.Notes, name string, v any) error {
 // atomic directory is deleted entirely or not at all.
 func (f *retention) remove(ctx context.Context, p exportPart) (gone bool, left []string, err error) {
 	whole := p.at.plan.Layout == plan.LayoutDir
-	if !whole {
-		if err := removeMarker(ctx, p.at); err != nil {
-			return false, nil, err
-		}
-	}
 	var names []string
 	for _, a := range p.manifest.Artifacts {
 		same, err := f.same(ctx, p, a)
@@ -166,11 +206,7 @@ func removeMarker(ctx context.Context, at *destination) error {
 // ofAnother reports whether a single-file destination may now belong to another run. same means
 // that its content matches this run's manifest.
 func (f *retention) ofAnother(ctx context.Context, p exportPart, a publish.ManifestArtifact, same bool) (bool, error) {
-	runs, err := f.engine.Runs(f.job)
-	if err != nil {
-		return false, err
-	}
-	for _, r := range runs {
+	for _, r := range f.runs {
 		if !r.open() || r.Run == p.manifest.Run || r.View == nil {
 			continue
 		}
@@ -226,12 +262,20 @@ func (f *retention) same(ctx context.Context, p exportPart, a publish.ManifestAr
 	if err != nil || is.Bytes != a.Bytes {
 		return false, err
 	}
+	recognizer, recognizes := p.at.sink.(stage.Recognizer)
 	if a.As == "" && p.at.plan.ManifestTo == nil && is.Untouched(p.note.Published) {
-		return true, nil
+		if p.pristine {
+			return true, nil
+		}
+		if recognizes {
+			if run, err := recognizer.PublishedBy(ctx, a.Final()); err != nil || run == p.manifest.Run {
+				return err == nil, err
+			}
+		}
 	}
 	digest, err := f.digest(ctx, p.at.plan, a)
-	if r, ok := p.at.sink.(stage.Recognizer); ok && err != nil { // an archived object cannot be read
-		run, err := r.PublishedBy(ctx, a.Final())
+	if recognizes && err != nil { // an archived object cannot be read
+		run, err := recognizer.PublishedBy(ctx, a.Final())
 		return run == p.manifest.Run, err
 	}
 	if err != nil || digest != a.Digest {

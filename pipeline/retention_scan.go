@@ -31,7 +31,9 @@ type exportPart struct {
 	at       *destination
 	manifest *publish.Manifest
 	note     forgetNote
-	begun    bool // its deletion has started
+	begun    bool     // its deletion has started
+	pristine bool     // the journal shows that the manifest's time is the original one
+	unlisted []string // names that only an edited manifest has
 }
 
 // forgetNote is the content of a stage.ForgetNote.
@@ -55,15 +57,14 @@ type removableSink interface {
 func (f *retention) open(ctx context.Context, spec *plan.Plan) error {
 	var sinks []plan.Sink
 	if spec != nil {
-		sinks, f.origins[spec.Origin] = spec.Sinks, true
+		sinks = slices.DeleteFunc(slices.Clone(spec.Sinks), func(s plan.Sink) bool { return len(plan.VariablesOf(s.To)) > 0 }) // the runs supply the expansions
 		f.planSinks = countRowSinks(spec.Sinks)
 	}
-	runs, err := f.engine.Runs(f.job)
-	if err != nil {
+	if err := f.readRuns(spec); err != nil {
 		return fail(Unavailable, "", err)
 	}
 	folders := map[string]bool{}
-	for _, r := range runs {
+	for _, r := range f.runs {
 		b := r.begun()
 		if b == nil {
 			continue
@@ -76,7 +77,11 @@ func (f *retention) open(ctx context.Context, spec *plan.Plan) error {
 			if spec == nil {
 				return false
 			}
-			values, ok := spec.Reaches(s.To, b)
+			reaching := *spec
+			if slices.Contains(spec.Owns, r.Job) || slices.Contains(spec.Owns, string(b.Export())) {
+				reaching.Origin = b.Origin
+			}
+			values, ok := reaching.Reaches(s.To, b)
 			f.series[r.Run] += strings.Join(values, "/")
 			return !ok
 		})
@@ -87,7 +92,9 @@ func (f *retention) open(ctx context.Context, spec *plan.Plan) error {
 		if spec == nil {
 			f.planSinks = f.rowSinks[r.Run]
 		}
-		sinks, f.origins[b.Origin] = append(sinks, reached...), true
+		if sinks = append(sinks, reached...); r.Job == f.job {
+			f.owner.Origins[b.Origin] = true
+		}
 		for _, s := range p.Sinks {
 			f.runSinks[r.Run] = append(f.runSinks[r.Run], s.Place().To)
 		}
@@ -102,7 +109,7 @@ func (f *retention) open(ctx context.Context, spec *plan.Plan) error {
 		if s.ManifestTo != nil {
 			name += " " + s.ManifestTo.To
 		}
-		if seen[name] || strings.Contains(s.To, "{") { // a template; the runs supply its expansions
+		if seen[name] {
 			continue
 		}
 		seen[name] = true
@@ -166,7 +173,7 @@ func (f *retention) scan(ctx context.Context, at *destination) error {
 		if err != nil {
 			return err
 		}
-		f.notes[from] = slices.DeleteFunc(parts, func(p exportPart) bool { return p.manifest.Job != f.job })
+		f.notes[from] = slices.DeleteFunc(parts, func(p exportPart) bool { return !f.concerns(p.manifest) })
 	}
 	for _, p := range f.notes[from] {
 		p.at = at
@@ -174,10 +181,14 @@ func (f *retention) scan(ctx context.Context, at *destination) error {
 		if err != nil {
 			return err
 		}
-		if here {
-			p.note.To = at.folder()
-			f.add(p)
+		if !here {
+			continue
 		}
+		p.note.To = at.folder()
+		if err := f.authenticate(ctx, &p); err != nil {
+			return err
+		}
+		f.add(p)
 	}
 	return nil
 }
@@ -187,7 +198,7 @@ func (f *retention) scan(ctx context.Context, at *destination) error {
 func (f *retention) isHere(ctx context.Context, p exportPart) (bool, error) {
 	runSinks, known := f.runSinks[p.manifest.Run]
 	switch {
-	case p.begun:
+	case p.note.To != "":
 		return p.note.To == p.at.folder(), nil
 	case p.at.plan.ManifestTo == nil || len(p.manifest.Artifacts) == 0:
 		return true, nil
@@ -233,8 +244,9 @@ func readExportPart(ctx context.Context, notes removableSink, name string) (p ex
 		return p, err
 	}
 	p.note = forgetNote{Format: forgetFormat, Manifest: string(text)}
-	if _, err := stage.ParseForgetNote(name); err == nil {
-		p.begun = true
+	_, err = stage.ParseForgetNote(name)
+	p.begun = err == nil
+	if _, notManifest := publish.ReadManifest(text); p.begun && notManifest != nil { // on a full disk, the note is a link to the manifest
 		if err := json.Unmarshal(text, &p.note); err != nil || p.note.Format != forgetFormat {
 			return p, errors.Join(fmt.Errorf("not a forget note of format %d", forgetFormat), err)
 		}

@@ -225,11 +225,13 @@ func (e *Engine) finishOwn(ctx context.Context, ar *activeRun, req request) (r *
 		return nil, true, ar.close()
 	}
 	if !req.samePlan(b) && !req.plan.Overwrite {
-		return nil, false, errors.Join(planMismatch(req.plan, ar.plan, b.Export(), openKey, openWays), ar.close())
+		return nil, false, errors.Join(planMismatch(req.plan, b, openKey, openWays), ar.close())
 	}
 	opts := req.resumeOptions()
 	switch {
 	case s.Decision != runstate.Undecided && s.Final():
+	case req.plan.Overwrite && !classify(req.plan, b).Replaceable():
+		opts = ResumeOptions{} // another job's run is finished, never abandoned
 	case req.plan.Overwrite && req.needsOwnRun(b):
 		opts = ResumeOptions{Abandon: true, Why: "replaced by --overwrite"}
 	case abortsPending(req.plan, s) && len(s.Attempts) > 0:
@@ -254,15 +256,24 @@ func abortsPending(p plan.Plan, s *runstate.State) bool {
 
 // planMismatch returns the failure for a key that a run with a different plan already uses. has
 // describes that run's state, and ways the remedies.
-func planMismatch(now, then plan.Plan, run runstate.Token, has, ways string) error {
-	diff := now.Of(run).Differences(then)
-	if _, records := then.Records(); records && ways == exportedWays {
+func planMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
+	then, err := plan.Decode(b.Plan)
+	if err != nil {
+		return fail(NeedsIntervention, "", err)
+	}
+	diff := now.Of(b.Export()).Differences(then)
+	verdict := classify(now, b)
+	switch _, records := then.Records(); {
+	case ways != exportedWays:
+	case !verdict.Replaceable():
+		ways = "That export " + verdict.Why + ", so use a different key"
+	case records:
 		ways = "Restore the previous configuration, or use a new key"
 	}
 	if len(diff) == 0 {
 		diff = []string{"defaults differ between clinkctl versions"}
 	}
-	return failf(Usage, "", "run %s %s with a different job configuration (%s). %s", run, has, strings.Join(diff, "; "), ways)
+	return failf(Usage, "", "run %s %s with a different job configuration (%s). %s", b.Export(), has, strings.Join(diff, "; "), ways)
 }
 
 // Message fragments for planMismatch.

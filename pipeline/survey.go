@@ -118,7 +118,7 @@ func (e *Engine) survey(ctx context.Context, scope Scope, activity *Activity) (*
 				v.close()
 				return nil, failf(Usage, "", "a destination's URL is missing or invalid; check the job with clinkctl plan")
 			}
-			if !strings.Contains(s.Place().To, "{") {
+			if len(plan.VariablesOf(s.Place().To)) == 0 {
 				v.add(ctx, s)
 			}
 		}
@@ -197,10 +197,11 @@ func (v *survey) addJournaled(ctx context.Context) {
 // addExpansions searches the storage for the directories that a templated destination has produced.
 func (v *survey) addExpansions(ctx context.Context, s plan.Sink) {
 	template := s.Place().To
-	fixed, _, templated := strings.Cut(template, "{")
-	if !templated || s.Records != nil {
+	names := plan.VariablesOf(template)
+	if len(names) == 0 || s.Records != nil {
 		return
 	}
+	fixed, _, _ := strings.Cut(template, "{"+names[0]+"}")
 	root := &site{at: stage.Place{To: fixed[:max(strings.LastIndexByte(fixed, '/'), 0)], Reach: s.Reach, Shape: s.Shape, Passive: true}}
 	v.activity.begin("searching "+root.at.To, 0)
 	if root.data, root.err = v.engine.openPlace(ctx, root.at, false); root.err == nil {

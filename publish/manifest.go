@@ -42,6 +42,8 @@ type Manifest struct {
 	Sources     []string           `json:"sources,omitempty"` // the files that the run read
 	Reading
 
+	Identity *runstate.JobIdentity `json:"job_identity,omitempty"` // absent from older exports
+
 	Supersedes []runstate.Token `json:"supersedes,omitempty"` // runs that this one replaced
 	Position   string           `json:"position,omitempty"`   // that an incremental job has reached
 	StartFrom  string           `json:"start_from,omitempty"` // its starting position
@@ -92,7 +94,7 @@ func manifest(s *runstate.State, sink int) (runstate.Outcome, []byte, error) {
 		m.Sources = append(m.Sources, split.Part)
 	}
 	m.Sources = slices.Compact(m.Sources)
-	m.Reading = ReadingOf(b)
+	m.Reading, m.Identity = ReadingOf(b), identityOf(b)
 	if b.Position != nil {
 		m.Position, m.StartFrom = b.Position.Describe(), b.Position.Start
 	}

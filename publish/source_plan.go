@@ -28,3 +28,12 @@ func ReadingOf(b *runstate.Begun) (r Reading) {
 	}
 	return r
 }
+
+// identityOf extracts the job's identity from a run's plan, or returns nil if it has none.
+func identityOf(b *runstate.Begun) *runstate.JobIdentity {
+	var plan struct{ Identity *runstate.JobIdentity }
+	if json.Unmarshal(b.Plan, &plan) != nil {
+		return nil
+	}
+	return plan.Identity
+}

@@ -2,6 +2,7 @@ package stage
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/clinkctl/clinkctl/runstate"
@@ -100,6 +101,19 @@ type (
 		// Remove durably deletes an artifact or note. It is idempotent.
 		Remove(ctx context.Context, name string) error
 	}
+	// LinkChecker is a Remover whose directories can be symbolic links.
+	LinkChecker interface {
+		// CheckLinks returns ErrLinked if a directory between the destination and one of the named
+		// files is a link. Callers do not delete such files.
+		CheckLinks(ctx context.Context, names []string) error
+	}
+	// NoteLinker can give a note a second name without using space, so that forget works on a
+	// full disk.
+	NoteLinker interface {
+		// LinkNote durably creates the note name with the content of an existing one. It returns
+		// fs.ErrExist if name is taken.
+		LinkNote(ctx context.Context, existing, name string) error
+	}
 	// Prober checks a destination before a run starts.
 	Prober interface {
 		// Probe exercises the operations that the backend relies on, under a name unique to the
@@ -107,6 +121,9 @@ type (
 		Probe(ctx context.Context, run runstate.Token) error
 	}
 )
+
+// ErrLinked is the error of LinkChecker.
+var ErrLinked = errors.New("clinkctl does not delete through a symbolic link")
 
 // File is the metadata of a published file.
 type File struct {
@@ -116,7 +133,7 @@ type File struct {
 	Number  int64     // increases with each file created; 0 if unavailable
 }
 
-// Untouched reports whether f is certainly unmodified since note was written beside it.
+// Untouched reports whether f is certainly unmodified since note was last modified beside it.
 func (f File) Untouched(note File) bool {
 	return !f.Changed.IsZero() && f.Changed.Before(note.ModTime) && f.Number <= note.Number
 }

@@ -57,7 +57,7 @@ func (d *decoding) column(s *section) runstate.Column {
 	if _, ok := s.value("value").(map[string]any); ok {
 		s.problem("value", "starts with a brace, which YAML reads as a mapping; quote it: \"{key}\"")
 	} else {
-		c.Value = plan.Expand(s.text("value", ""), func(name string) string { return d.own[name] })
+		c.Value = d.expandValue(s.text("value", ""))
 	}
 	s.close()
 	if c.Cast == "safe" {

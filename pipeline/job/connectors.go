@@ -121,7 +121,10 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 	}
 	template, _ := c.Resolve(at, d.cwd) // fails if a variable is in the host name
 	d.identify(p, cmp.Or(src.Table, "query"), cmp.Or(template, src.Path), src.Table, src.Query)
-	src.Table = d.fillName(s.at("table"), src.Table)
+	table := d.fillName(s.at("table"), src.Table)
+	d.expanded.addURL(src.Path, at, d.own)
+	d.expanded.add(table, src.Table)
+	src.Table = table
 	d.queryParams(src)
 }
 

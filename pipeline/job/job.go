@@ -95,6 +95,7 @@ type decoding struct {
 	own      map[string]string // names in braces of the caller's own
 	next     runstate.Token    // of a run that would begin now
 	written  map[string]string // places with names in braces, as they are written
+	expanded expansions
 	problems []Problem
 	keys     []setting.Key // that were asked for
 	failed   error         // of the machine
@@ -142,6 +143,7 @@ func (d *decoding) job(top *section) *Job {
 	if p.Name = d.named; p.Name == "" {
 		p.Name = d.defaultName(p)
 	}
+	d.identity(top, p)
 	top.close()
 	return job
 }

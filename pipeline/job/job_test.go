@@ -115,6 +115,7 @@ func TestDefaults(t *testing.T) {
 	want := &job.Job{Grace: 8 * time.Second, Plan: plan.Plan{
 		Name:       "orders",
 		Origin:     runstate.DigestOf([]byte("/home/ann/in/*.csv")),
+		Identity:   &runstate.JobIdentity{Variables: map[string]string{}},
 		Source:     plan.Source{Path: "/home/ann/in/*.csv", Format: "csv"},
 		Columns:    []runstate.Column{{Name: "id", Type: "int64", Required: true}, {Name: "zip", Type: "string"}},
 		Sinks:      []plan.Sink{{To: "/home/ann/out", Format: "ndjson", Ext: "ndjson"}},

@@ -71,6 +71,7 @@ func (d *decoding) remember(place, written string) {
 		written = d.absolute(written)
 	}
 	d.written[place] = written
+	d.expanded.addPath(place, written)
 }
 
 // stands gives what a name in a path stands for. later says that only a run knows; the value is that of one that begins now.

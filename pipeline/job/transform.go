@@ -144,7 +144,7 @@ func (d *decoding) generatedValue(text string) string {
 	for _, name := range plan.VariablesOf(text) {
 		d.known("select", name, plan.Variables...)
 	}
-	return plan.Expand(text, func(name string) string { return d.own[name] })
+	return d.expandValue(text)
 }
 
 // literalValue returns the column value that is equivalent to an expression of type t, or "".

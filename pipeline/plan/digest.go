@@ -21,7 +21,7 @@ func (p Plan) Digest() (string, error) {
 	}
 	p.OnPending, p.CommitWait, p.ExactlyOnce, p.MaxRejects, p.MaxRun, p.MaxDowntime = "", 0, false, 0, 0, 0
 	p.Revision, p.ExpectRows, p.MinRows = 0, nil, 0
-	p = p.withoutConnections().withoutDetection()
+	p = p.withoutConnections().withoutDetection().withoutOwnership()
 	slices.SortFunc(p.Sinks, func(a, b Sink) int { return cmp.Compare(a.To, b.To) })
 	text, err := json.Marshal(p)
 	if err != nil {
@@ -97,7 +97,7 @@ func (p Plan) withoutConnections() Plan {
 // Differences describes how p differs from the earlier plan o, apart from tuning options.
 func (p Plan) Differences(o Plan) []string {
 	var diff []string
-	p, o = p.withoutDetection(), o.withoutDetection()
+	p, o = p.withoutDetection().withoutOwnership(), o.withoutDetection().withoutOwnership()
 	p.Revision, p.ExpectRows, p.MinRows = o.Revision, o.ExpectRows, o.MinRows
 	p.OnPending, p.CommitWait, p.ExactlyOnce, p.MaxRejects, p.MaxRun, p.MaxDowntime = o.OnPending, o.CommitWait, o.ExactlyOnce, o.MaxRejects, o.MaxRun, o.MaxDowntime
 	if p.Infer && o.Infer {

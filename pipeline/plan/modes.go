@@ -50,7 +50,7 @@ func (p Plan) CheckModes(key string, again int) error {
 		{p.CommitCheckpoints && !p.Source.Replayable(), "commit: checkpoint needs a file source, because a database snapshot or pipe cannot be continued after a crash"},
 		{p.Checkpoint.Interval > 0 && p.File(), "checkpoint.interval cannot be used with a single-file destination"},
 		{records.Replaces && (p.CommitCheckpoints || incremental), "mode: replace deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint"},
-		{p.Overwrite && hasRecords, "--overwrite works only for files; to reload a table, use mode: replace with a new key or --again"},
+		{p.Overwrite && hasRecords, "--overwrite works only for files. " + p.correctionHint()},
 		{p.Overwrite && key == "", "--overwrite needs --key to identify the export to replace"},
 		{p.Overwrite && again > 0, "--overwrite replaces every copy of the key; remove --again"},
 		{p.Overwrite && p.CommitCheckpoints, "--overwrite must commit all at once, so that a failure leaves the old data; change it to commit: run"},
@@ -63,4 +63,18 @@ func (p Plan) CheckModes(key string, again int) error {
 		}
 	}
 	return nil
+}
+
+// correctionHint says how to export a committed key to tables and topics again.
+func (p Plan) correctionHint() string {
+	const again = "use --again N instead, with a number that the key has not had yet, such as 1"
+	appends := slices.ContainsFunc(p.RowSinks(), func(s Sink) bool { return s.Records == nil || !s.Records.Replaces && !s.Upserts() })
+	if records, _ := p.Records(); !appends && (records.Replaces || slices.ContainsFunc(p.Sinks, func(s Sink) bool { return s.Records != nil && s.Records.DeleteMissing })) {
+		return "To make this export the table's entire contents, which deletes the rows of every other key, " + again
+	}
+	if !appends {
+		return "To apply this key's rows again, " + again
+	}
+	return "To correct one key, delete its rows from each destination, then " + again + ". " +
+		"Do not switch to mode: replace, which deletes the rows of every other key too"
 }

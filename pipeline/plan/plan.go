@@ -53,6 +53,11 @@ type Plan struct {
 	Select string  `json:"select,omitempty"` // output expressions over Columns; "" is all of them
 	Inputs []Input `json:"inputs,omitempty"` // the tables of a ConnectorDuckDB source
 
+	// These decide which exports the job may delete. They do not affect digests.
+	Identity  *runstate.JobIdentity `json:"identity,omitempty"`
+	Templates map[string]string     `json:"templates,omitempty"` // of the Fields that use user-defined variables
+	Owns      []string              `json:"owns,omitempty"`      // further job names and run IDs
+
 	Overwrite          bool `json:"-"` // replace the key's earlier exports
 	FailOnSourceChange bool `json:"-"` // fail instead of warning if a committed key's source has changed
 }

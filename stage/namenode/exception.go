@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // Exception is what a server has said went wrong.
@@ -57,6 +58,8 @@ func (e Exception) Is(target error) bool {
 		return slices.Contains(takenClasses, e.Class)
 	case fs.ErrPermission:
 		return slices.Contains(deniedClasses, e.Class)
+	case syscall.EDQUOT:
+		return strings.Contains(e.Class, "Quota")
 	case ErrPermanent:
 		return slices.Contains(deniedClasses, e.Class) || slices.Contains(permanentClasses, e.Class)
 	case ErrOpen: // a plain IOException: Hadoop has no class for it

@@ -31,6 +31,7 @@ const fileOnly = "-"
 func jobKeys() []option {
 	return []option{
 		{"name", "", "Job name (default: the job file's name)"},
+		{"owns", fileOnly, "Earlier names of this job, whose exports forget and --overwrite may delete whatever their source; --owns adds to the list"},
 		{"guarantee", "", "Fail unless the destination supports this guarantee"},
 		{"source", fileOnly, "Data to export"},
 		{"sinks", fileOnly, "Destinations; one two-phase commit covers all of them"},

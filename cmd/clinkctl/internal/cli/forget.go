@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -23,7 +26,8 @@ func (a *app) forgetCommand() *cobra.Command {
 		Short: "Delete a job's old exports",
 		Long: "Delete the files that old runs of a job published. An export is kept if any --keep rule " +
 			"matches it. Without --yes, this is a dry run.\n\n" +
-			"Only files that are listed in the job's manifests and have not changed are deleted. The " +
+			"An export is the job's if it has the same name, source and variable values; claim others with " +
+			"--owns. Only files that are listed in its manifests and have not changed are deleted. The " +
 			"manifest is deleted first, so a partly deleted export never looks complete. If the command" +
 			" is interrupted, run it again.\n\n" +
 			"A key stays committed after its files are deleted. Use `clinkctl run --overwrite` to export " +
@@ -39,7 +43,8 @@ func (a *app) forgetCommand() *cobra.Command {
 	cmd.Flags().String("keep-within", "", "Keep runs that started within this `duration` of the latest one, such as 30d, 2w or 36h")
 	cmd.Flags().String("key", "", "Delete only the exports of this idempotency key")
 	cmd.Flags().Bool("yes", false, "Delete the files (default: dry run)")
-	cmd.Flags().StringArray(varFlag, nil, "Only consider destinations with this template variable, given as `name=value`")
+	cmd.Flags().StringArray(varFlag, nil, "Only consider exports with this value of a template variable, given as `name=value`")
+	addOwns(cmd)
 	addJSON(cmd)
 	addQuiet(cmd)
 	return cmd
@@ -75,8 +80,10 @@ func (a *app) runForget(cmd *cobra.Command, args []string) error {
 // loadPlan returns the plan in a job file, or nil if arg is a job name.
 func (a *app) loadPlan(cmd *cobra.Command, arg string) (*plan.Plan, error) {
 	if !isJobFile(arg) {
-		if cmd.Flags().Changed(varFlag) {
-			return nil, usageErrorf("--var requires a job file, not a job name")
+		for _, flag := range []string{varFlag, ownsFlag} {
+			if cmd.Flags().Changed(flag) {
+				return nil, usageErrorf("--%s requires a job file, not a job name", flag)
+			}
 		}
 		return nil, nil
 	}
@@ -93,7 +100,33 @@ func (a *app) loadPlan(cmd *cobra.Command, arg string) (*plan.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &j.Plan, nil
+	owns, err := parseOwns(cmd)
+	if err != nil {
+		return nil, err
+	}
+	j.Plan.Owns = append(j.Plan.Owns, owns...)
+	return &j.Plan, checkSelectors(cmd, j.Plan.Identity.Variables, a.log)
+}
+
+// checkSelectors reports each --var that selects nothing because the job does not use it. That is
+// an error if a used variable is unset, since a mistyped name would then select all its values.
+func checkSelectors(cmd *cobra.Command, used map[string]string, log *slog.Logger) error {
+	given, err := cmd.Flags().GetStringArray(varFlag)
+	for _, text := range given {
+		name, _, _ := strings.Cut(text, "=")
+		if value, ok := used[name]; ok && value == "" {
+			return usageErrorf("--var %s is empty; check for an unset shell variable, or omit it to consider every value", name)
+		} else if ok {
+			continue
+		}
+		for _, unset := range slices.Sorted(maps.Keys(used)) {
+			if used[unset] == "" {
+				return usageErrorf("--var %s selects nothing, because the job does not use {%s}; set --var %s, or omit it to consider every value", name, name, unset)
+			}
+		}
+		log.Warn("ignoring a variable that does not distinguish the job's exports", "name", name)
+	}
+	return err
 }
 
 // parseRetention reads the retention flags. At least one is required, or everything would be deleted.

@@ -47,6 +47,7 @@ func addRunFlags(cmd *cobra.Command) {
 	cmd.Flags().StringArray(varFlag, nil, "Define a template variable as `name=value`: day=2026-11-30 sets {day} in paths and column values")
 	cmd.Flags().StringArray("set", nil, "Set any job file setting as `path=value`, such as sinks.1.format=csv")
 	cmd.Flags().Bool("overwrite", false, "Export a committed key again, then delete its previous files")
+	addOwns(cmd)
 	addJSON(cmd)
 }
 
@@ -115,6 +116,11 @@ func (a *app) parseRequest(cmd *cobra.Command, args []string) (o request, err er
 	if o.job.Plan.Overwrite, err = cmd.Flags().GetBool("overwrite"); err != nil {
 		return o, err
 	}
+	owns, err := parseOwns(cmd)
+	if err != nil {
+		return o, err
+	}
+	o.job.Plan.Owns = append(o.job.Plan.Owns, owns...)
 	if err := a.checkModes(o); err != nil {
 		return o, err
 	}

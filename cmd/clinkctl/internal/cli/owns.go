@@ -1,0 +1,25 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/clinkctl/clinkctl/pipeline/job"
+)
+
+// ownsFlag adds to the job file's owns. Unlike other flags, it does not replace the setting.
+const ownsFlag = "owns"
+
+func addOwns(cmd *cobra.Command) {
+	cmd.Flags().StringArray(ownsFlag, nil, "Allow deleting the export with this run ID, or the exports of this job name, given as `RUN|JOB`; repeat it for several")
+}
+
+func parseOwns(cmd *cobra.Command) ([]string, error) {
+	owns, err := cmd.Flags().GetStringArray(ownsFlag)
+	if err != nil {
+		return nil, err
+	}
+	if err := job.CheckOwns(owns); err != nil {
+		return nil, usageErrorf("--owns takes a run ID or a job name: %w", err)
+	}
+	return owns, nil
+}

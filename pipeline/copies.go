@@ -1,0 +1,140 @@
+package pipeline
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"reflect"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// A directory that is moved or copied keeps its ID and its commit records, and those still name
+// the old address. A job must not write there.
+
+// location is a committed run as seen from the job's destinations.
+type location struct {
+	begun *runstate.Begun // with the job's addresses
+	// If the job's destination is a copy, original is the other directory with its ID.
+	original string
+	copy     plan.Sink
+}
+
+// relocate returns b with the addresses of the sinks that have the same identities. open holds the
+// opened sinks.
+func relocate(b *runstate.Begun, sinks []plan.Sink, open []stage.Sink) *runstate.Begun {
+	p, err := plan.Decode(b.Plan)
+	if err != nil || len(p.Sinks) != len(b.Sinks) {
+		return b // its users report that
+	}
+	moved := *b
+	moved.Sinks = slices.Clone(b.Sinks)
+	for i, id := range b.Sinks {
+		j := slices.IndexFunc(open, func(s stage.Sink) bool { return s.Identity() == id.Identity })
+		if j < 0 || sinks[j].Records != nil || sameAddress(sinks[j], p.Sinks[i]) {
+			continue
+		}
+		s := &p.Sinks[i]
+		s.To, s.Reach, moved.Sinks[i].To = sinks[j].To, sinks[j].Reach, sinks[j].To
+		if moved.Plan, err = json.Marshal(p); err != nil {
+			return b
+		}
+	}
+	return &moved
+}
+
+func sameAddress(a, b plan.Sink) bool {
+	return a.To == b.To && (len(a.Reach)+len(b.Reach) == 0 || reflect.DeepEqual(a.Reach, b.Reach))
+}
+
+// locate finds a mark's run at the request's open row sinks, and warns if they are a copy.
+func (n *newRun) locate(ctx context.Context, mark *publish.Mark, open []stage.Sink) (location, error) {
+	at := n.findOriginal(ctx, mark.State().Begun, n.request.plan.RowSinks(), open)
+	if at.original == "" {
+		return at, nil
+	}
+	// This state would take the replacement in the copy for one in the original.
+	if known := n.engine.entry(at.begun.Job, mark.Run); n.request.plan.Overwrite && !errors.Is(known.Err, runstate.ErrNoRun) {
+		return at, failf(Usage, "", "cannot overwrite run %s, which this state knows in %s: %s", mark.Run, at.original, at.advice())
+	}
+	n.warnOnce(at)
+	return at, nil
+}
+
+// warnCopy warns if the job's previous run wrote to another directory with one of our IDs.
+func (n *newRun) warnCopy(ctx context.Context, runs []Entry) {
+	if len(runs) > 0 && runs[len(runs)-1].begun() != nil && !n.copyReported {
+		n.warnOnce(n.findOriginal(ctx, runs[len(runs)-1].begun(), n.request.plan.Sinks, n.sinks))
+	}
+}
+
+func (n *newRun) warnOnce(at location) {
+	if at.original != "" && !n.copyReported {
+		n.copyReported = true
+		n.engine.Log.Warn(at.advice())
+	}
+}
+
+// findOriginal relocates a run and checks whether its recorded directories still exist separately.
+func (n *newRun) findOriginal(ctx context.Context, b *runstate.Begun, sinks []plan.Sink, open []stage.Sink) location {
+	at := location{begun: relocate(b, sinks, open)}
+	for j, ours := range open {
+		i := slices.IndexFunc(b.Sinks, func(id runstate.SinkID) bool { return id.Identity == ours.Identity() })
+		if i < 0 || sinks[j].Records != nil {
+			continue
+		}
+		then, err := sinkOf(b, b.Sinks[i])
+		if err == nil && !sameAddress(then, sinks[j]) && n.isSeparate(ctx, then.Place(), ours) {
+			at.original, at.copy = then.To, sinks[j]
+			break
+		}
+	}
+	return at
+}
+
+// isSeparate reports whether a directory has the ID of ours, but is not ours under another address.
+// It only reads there.
+func (n *newRun) isSeparate(ctx context.Context, at stage.Place, ours stage.Sink) bool {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	at.Passive = true
+	theirs, err := n.engine.openPlace(ctx, at, false)
+	if err != nil {
+		return false // moved or unreachable, so nothing can be written there either
+	}
+	defer theirs.Close()
+	probe := stage.DoctorScratch(n.request.run)
+	remover, ok := ours.(stage.Remover)
+	if !ok || theirs.Identity() != ours.Identity() {
+		return false
+	}
+	if err := putNote(ctx, ours, probe, struct{}{}); err != nil {
+		return false // the run's own probe reports that
+	}
+	_, err = theirs.Note(ctx, probe)
+	_ = remover.Remove(ctx, probe) // gc removes a leftover
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// advice explains a copied destination.
+func (at location) advice() string {
+	hidden := at.copy.Place().To + "/" + stage.Hidden
+	if at.copy.Layout == plan.LayoutDir {
+		hidden = "the " + stage.Hidden + " directory beside it"
+	}
+	return fmt.Sprintf("%s is a copy of %s and has the same ID. If it replaces the original, move the original away. "+
+		"To use both, give the copy its own --state, or its own ID by deleting %s, which also deletes its commit records and positions",
+		at.copy.To, at.original, hidden)
+}
+
+// unfinished is the failure for a run that would have to be finished in the original.
+func (at location) unfinished() error {
+	return failf(NeedsIntervention, "", "run %s is unfinished or has no manifest in %s, which is a copy of %s. Finish it in the original and copy that again, or delete the copy's %s directory to give it its own ID",
+		at.begun.Export(), at.copy.To, at.original, stage.Hidden)
+}

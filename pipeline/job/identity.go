@@ -1,0 +1,116 @@
+package job
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/redact"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/setting"
+)
+
+// expansions records where a job uses its own variables, which are part of its identity.
+type expansions struct {
+	names     []string
+	templates map[string]string // by expanded text; "" if several templates expand to it
+}
+
+// add records that a template without secrets expands to text.
+func (e *expansions) add(text, template string) {
+	names := userVariables(plan.VariablesOf(template))
+	if len(names) == 0 {
+		return
+	}
+	if e.names = append(e.names, names...); e.templates == nil {
+		e.templates = map[string]string{}
+	}
+	if other, ok := e.templates[text]; ok && other != template {
+		template = ""
+	}
+	e.templates[text] = template
+}
+
+// addPath is add for a path that has been made absolute. It keeps the resolved segments that
+// precede the first variable.
+func (e *expansions) addPath(resolved, written string) {
+	head, tail := strings.Split(strings.TrimRight(resolved, "/"), "/"), strings.Split(strings.TrimRight(written, "/"), "/")
+	first := slices.IndexFunc(tail, func(s string) bool { return len(plan.VariablesOf(s)) > 0 })
+	if first >= 0 {
+		e.add(resolved, strings.Join(append(head[:max(len(head)-len(tail[first:]), 0)], tail[first:]...), "/"))
+	}
+}
+
+// addURL is add for a URL that may hold credentials. A variable counts only if it is part of the
+// server's password-free name.
+func (e *expansions) addURL(shown, written string, values map[string]string) {
+	template := shown
+	for _, name := range userVariables(plan.VariablesOf(redact.Passwords(written))) {
+		if i := strings.LastIndex(template, values[name]); values[name] != "" && i >= 0 {
+			template = template[:i] + "{" + name + "}" + template[i+len(values[name]):]
+		}
+	}
+	e.add(shown, template)
+}
+
+func userVariables(names []string) []string {
+	return slices.DeleteFunc(names, func(name string) bool {
+		return slices.Contains(plan.Variables, name) || strings.Contains(name, ":")
+	})
+}
+
+// expandValue expands the user-defined variables in a column's value.
+func (d *decoding) expandValue(template string) string {
+	value := plan.Expand(template, func(name string) string { return d.own[name] })
+	d.expanded.add(value, template)
+	return value
+}
+
+// identity completes a decoded plan with the fields that decide which exports it owns.
+func (d *decoding) identity(top *section, p *plan.Plan) {
+	variables := p.Parameters()
+	for _, name := range d.expanded.names {
+		if value, set := d.own[name]; set || d.env.Loose {
+			variables[name] = value
+		}
+	}
+	if d.env.Loose { // unset variables are not among the parameters
+		for _, name := range userVariables(sqlparse.Variables(p.Where + " " + p.Select + " " + p.Source.Query)) {
+			if _, set := d.own[name]; !set {
+				variables[name] = ""
+			}
+		}
+	}
+	p.Identity = &runstate.JobIdentity{Variables: variables, Filter: p.FilterDigest(), GeneratedName: d.named == ""}
+	for field, text := range p.Fields() {
+		if template := d.expanded.templates[text]; template != "" {
+			if p.Templates == nil {
+				p.Templates = map[string]string{}
+			}
+			p.Templates[field] = template
+		}
+	}
+	if owns := top.value("owns", setting.Texts, setting.Text); owns != nil {
+		var err error
+		if p.Owns, err = decode.Strings(owns); err == nil {
+			err = CheckOwns(p.Owns)
+		}
+		if err != nil {
+			top.problem("owns", "%v", err)
+		}
+	}
+}
+
+// CheckOwns fails unless every value is a job name or a run ID.
+func CheckOwns(owns []string) error {
+	for _, name := range owns {
+		if _, err := runstate.ParseToken(name); err != nil {
+			if err := checkName(name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

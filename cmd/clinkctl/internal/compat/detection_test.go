@@ -4,29 +4,24 @@ package compat
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
 
-// A job that the release exported keeps its output, although a new job would read the file
-// differently. Run with -released to record the snapshots.
+// undetected maps fixtures to their output formats.
+var undetected = map[string]string{"undetected": "ndjson", "undetected-passthrough": "csv"}
+
+func undetectedArgs(format string, key int, state string) string {
+	return fmt.Sprintf("run --name j --from in/*/*.csv --to out --format %s --key %d --state %s", format, key, state)
+}
+
+// A job that the first release exported keeps its output, although a new job would read the file
+// differently.
 func TestUpgradeKeepsColumnsAndDialect(t *testing.T) {
-	for name, format := range map[string]string{"undetected": "ndjson", "undetected-passthrough": "csv"} {
+	for name, format := range undetected {
 		t.Run(name, func(t *testing.T) {
-			args := func(key int, state string) string {
-				return fmt.Sprintf("run --name j --from in/*/*.csv --to out --format %s --key %d --state %s", format, key, state)
-			}
-			if *released != "" {
-				w := newWorkspace(t, name)
-				check(t, os.MkdirAll(filepath.Join(w.dir, "in/year=2026"), 0o755))
-				w.write("in/year=2026/a.csv", "Cities,\n,\nn,city\n1,Oslo\n")
-				w.ok(args(1, "state"))
-				w.save(name)
-				return
-			}
-			w := restore(t, name)
+			args := func(key int, state string) string { return undetectedArgs(format, key, state) }
+			w := restore(t, first, name)
 			want := w.read(w.glob("out/sub*")[0])
 			states := []string{"lost", "lost-again", "state", "state"}
 			for i, state := range states {

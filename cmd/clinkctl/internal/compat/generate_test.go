@@ -1,28 +1,54 @@
-//go:build linux && generate_fixtures
+//go:build linux && generate_fixtures && !slim
 
 package compat
 
 import (
+	"maps"
 	"os"
 	"strings"
 	"testing"
 	"time"
 )
 
+// recorder builds a fixture, and reports whether its kills hit the intended moment.
+type recorder func(*workspace) bool
+
+// recorders returns the fixtures of the release that is being recorded.
+func recorders() map[string]recorder {
+	all := map[string]recorder{}
+	for _, f := range append(fixtures, halfForgotten) {
+		all[f.name] = f.generate
+	}
+	if *recording == first {
+		for name, format := range undetected {
+			all[name] = func(w *workspace) bool {
+				w.write("in/year=2026/a.csv", "Cities,\n,\nn,city\n1,Oslo\n")
+				w.ok(undetectedArgs(format, 1, "state"))
+				return true
+			}
+		}
+	}
+	if offers(second) {
+		maps.Copy(all, historyRecorders())
+		maps.Copy(all, icebergRecorders())
+	}
+	return all
+}
+
 // TestGenerate records the fixtures that are missing. Run it through scripts/compat-fixtures.
 func TestGenerate(t *testing.T) {
-	if *released == "" {
-		t.Fatal("-released is required")
+	if *recording == "" {
+		t.Fatal("-record is required")
 	}
-	for _, f := range append(fixtures, halfForgotten) {
-		if _, err := os.Stat(snapshotPath(f.name)); err == nil {
+	for name, record := range recorders() {
+		if _, err := os.Stat(snapshotPath(*recording, name)); err == nil {
 			continue
 		}
-		t.Run(f.name, func(t *testing.T) {
-			w := newWorkspace(t, f.name)
+		t.Run(name, func(t *testing.T) {
+			w := newWorkspace(t, name)
 			for range 200 { // the kill races with the process
-				if w.reset(); f.generate(w) {
-					w.save(f.name)
+				if w.reset(); record(w) {
+					w.save(name)
 					return
 				}
 			}
@@ -35,19 +61,21 @@ func (f fixture) generate(w *workspace) bool {
 	w.write("in.csv", input)
 	w.write("orders.yaml", f.job())
 	if f.phase == undecided {
-		return w.killWhen(f.runArgs(), func() bool {
-			prepared := 0
-			for _, text := range w.contents("state/") {
-				prepared += strings.Count(text, `"prepared":`)
-			}
-			return prepared == 2
-		})
+		return w.killWhen(f.runArgs(), func() bool { return w.journaled("prepared") == 2 })
 	}
 	if f.phase == halfPublished {
 		return w.killWhen(f.runArgs(), w.partlyVisible)
 	}
 	w.ok(f.runArgs())
 	return f != halfForgotten || w.killWhen(forgetArgs, w.partlyVisible)
+}
+
+// journaled counts the records of a type in all journals.
+func (w *workspace) journaled(record string) (n int) {
+	for _, text := range w.contents("state/") {
+		n += strings.Count(text, `"`+record+`":{`)
+	}
+	return n
 }
 
 func (w *workspace) partlyVisible() bool {

@@ -19,18 +19,30 @@ type facts map[string]bool
 
 func (f facts) add(format string, args ...any) { f[fmt.Sprintf(format, args...)] = true }
 
-// golden returns the release's facts. With -released it first records f as those.
-func (f facts) golden(t *testing.T, name string) []string {
-	name = filepath.Join("testdata", name+".txt")
-	if *released != "" {
-		check(t, os.WriteFile(name, []byte(strings.Join(slices.Sorted(maps.Keys(f)), "\n")+"\n"), 0o644))
+// golden returns the facts of the releases. A release's file has only those that earlier files lack.
+// With -record it first stores f as the facts of that release, and leaves out later releases.
+func (f facts) golden(t *testing.T, name string) (all []string) {
+	for _, release := range Releases() {
+		file := filepath.Join("testdata", release, name+".txt")
+		if release == *recording {
+			var text strings.Builder
+			for _, fact := range slices.Sorted(maps.Keys(f)) {
+				if !slices.Contains(all, fact) {
+					fmt.Fprintln(&text, fact)
+				}
+			}
+			check(t, os.WriteFile(file, []byte(text.String()), 0o644))
+		}
+		if offers(release) {
+			data, err := os.ReadFile(file)
+			check(t, err)
+			all = append(all, strings.FieldsFunc(string(data), func(r rune) bool { return r == '\n' })...)
+		}
 	}
-	data, err := os.ReadFile(name)
-	check(t, err)
-	return strings.Split(strings.TrimSpace(string(data)), "\n")
+	return slices.DeleteFunc(all, regexp.MustCompile(omitted).MatchString)
 }
 
-// require checks that every fact of the release still holds. New facts are allowed.
+// require checks that every fact of the releases still holds. New facts are allowed.
 func (f facts) require(t *testing.T, name string) {
 	t.Helper()
 	for _, fact := range f.golden(t, name) {
@@ -66,9 +78,10 @@ func leaves(path string, v any, visit func(path string, v any)) {
 }
 
 // Flags are passed rather than looked up in the help, so that they may become hidden aliases.
-func TestCommandsAndFlags(t *testing.T) {
+func TestInterfaceCommandsAndFlags(t *testing.T) {
+	t.Parallel()
 	w, f := newWorkspace(t, "flags"), facts{}
-	if *released != "" {
+	if *recording != "" {
 		f.addCommands(w, "")
 	}
 	for _, line := range f.golden(t, "commands") {
@@ -84,7 +97,7 @@ func TestCommandsAndFlags(t *testing.T) {
 // addCommands adds a command line with all flags, --help included, for a command and its children.
 func (f facts) addCommands(w *workspace, command string) {
 	help, line := w.ok(command+" --help"), "clinkctl"+command
-	for _, m := range regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w-]+)( \w)?`).FindAllStringSubmatch(help, -1) {
+	for _, m := range regexp.MustCompile(`(?m)^ {1,6}(?:(-\w), )?(--[\w-]+)( \w)?`).FindAllStringSubmatch(help, -1) {
 		short, long, value := m[1], m[2], ""
 		if m[3] != "" {
 			value = "=0"
@@ -95,13 +108,43 @@ func (f facts) addCommands(w *workspace, command string) {
 		}
 	}
 	f[line] = true
+	for _, m := range regexp.MustCompile(`alias:\s+(--[\w-]+)`).FindAllStringSubmatch(help, -1) {
+		f.add("clinkctl%s %s=0 -h", command, m[1])
+	}
 	for _, m := range regexp.MustCompile(`(?m)^  ([a-z]+)  +[A-Z]`).FindAllStringSubmatch(help, -1) {
 		f.addCommands(w, command+" "+m[1])
 	}
 }
 
+// A variable that is no longer known would be named in a warning.
+func TestInterfaceVariables(t *testing.T) {
+	t.Parallel()
+	w, f := newWorkspace(t, "variables"), facts{}
+	w.write("in.csv", input)
+	commands := w.ok("run --help")
+	if offers(second) {
+		commands += w.ok("worker --help")
+	}
+	var env []string
+	for _, name := range regexp.MustCompile(`--[\w-]+`).FindAllString(commands+" --misspelled", -1) {
+		env = append(env, variable(name[2:]))
+	}
+	_, log := w.run(0, "plan --from in.csv --to out/", env...)
+	for _, entry := range env {
+		f.add("%s", strings.TrimSuffix(entry, "="))
+	}
+	for line := range strings.Lines(log) { // a second name is a suggestion
+		delete(f, regexp.MustCompile(`CLINKCTL_\w+`).FindString(line))
+	}
+	if f["CLINKCTL_MISSPELLED"] {
+		t.Fatalf("an unknown variable is not reported:\n%s", log)
+	}
+	f.require(t, "variables")
+}
+
 // Each setting has the same effect on the plan and its digest, as a flag and as a variable.
-func TestSettings(t *testing.T) {
+func TestInterfaceSettings(t *testing.T) {
+	t.Parallel()
 	w, f := newWorkspace(t, "settings"), facts{}
 	w.write("in.csv", input)
 	w.write("other.csv", input)
@@ -120,7 +163,7 @@ func TestSettings(t *testing.T) {
 	for value := range defaults {
 		f.add("default: %s", value)
 	}
-	for _, settings := range []string{
+	cases := []string{
 		"name=other", "from=other.csv", "from-format=lines", "columns=id:int32!,amount:decimal(9,3)",
 		"sample-rows=5", "source-split-bytes=64MiB", "to=one.csv replace=ours", "format=parquet",
 		"format=ndjson", "layout=dir", "marker=_SUCCESS", "partition-by=city,day max-folders=9",
@@ -128,7 +171,26 @@ func TestSettings(t *testing.T) {
 		"on-empty=write", "on-bad-row=reject rejects-to=bad/ max-rejects=3",
 		"on-pending=abort commit-wait=5s max-run=1h max-downtime=2h state=elsewhere grace=3s",
 		"guarantee=exactly_once key=k",
-	} {
+	}
+	// These do not appear in the plan. TestInterfaceOutput covers the events and metrics variables.
+	invalid := []string{"again", "wait", "workers", "progress", "log-format"}
+	if offers(second) {
+		w.write("in.txt", "Orders\nid;note\n1;NA\n")
+		w.write("day=1/in.csv", input)
+		w.insertOrders(1, 2, 0)
+		cases = append(cases,
+			"where=amount>2 select=id,city", "partition-by=month(day)", "commit=checkpoint checkpoint-interval=1m",
+			"from=in.txt from-format=csv delimiter=; skip=1 null=NA encoding=windows-1252 compression=none",
+			"from=day=1/in.csv hive-partitioning=false", "from=day=1/in.csv hive-partitioning=true",
+			"expect-rows=8 min-rows=2", "on-schema-change=add",
+			"on-source-change=fail key=k", "guarantee=at_least_once", "guarantee=effectively_once",
+			"incremental=files start-from=2026-01-01 min-age=5m on-changed-file=skip",
+			"from=sqlite://shop.db from-table=orders", "from=sqlite://shop.db query=VALUES(1)",
+			"from=sqlite://shop.db from-table=orders incremental=cursor cursor=at lag=5m cursor-zone=UTC")
+		// Neither do these, or they need a table.
+		invalid = append(invalid, "lease", "table", "mode", "primary-key", "delete-missing", "create-table", "staging", "temporal")
+	}
+	for _, settings := range cases {
 		args, env := "", []string{}
 		for setting := range strings.FieldsSeq(settings) {
 			args, env = args+" --"+setting, append(env, variable(setting))
@@ -145,8 +207,7 @@ func TestSettings(t *testing.T) {
 	}
 	f.require(t, "settings")
 
-	// These do not appear in the plan. TestOutput covers the events and metrics variables.
-	for _, name := range []string{"again", "wait", "workers", "progress", "log-format"} {
+	for _, name := range invalid {
 		w.run(64, "run orders.yaml --key k", variable(name+"=invalid"))
 	}
 }
@@ -157,11 +218,12 @@ func variable(setting string) string {
 }
 
 // A changed digest would make a committed key look like a different job.
-func TestPlanDigests(t *testing.T) {
+func TestInterfacePlanDigests(t *testing.T) {
+	t.Parallel()
 	w, f := newWorkspace(t, "digests"), facts{}
 	w.write("in.csv", input)
 	w.write("in.ndjson", `{"id":1,"tags":["a"]}`+"\n")
-	for _, job := range []string{
+	jobs := []string{
 		"source: {path: '*.csv', csv: {trim: true, 'null': [NA], max_field: 1MiB}}, sinks: [{to: out/, csv: {delimiter: ';', compression: gzip}}]",
 		"source: {path: in.ndjson, ndjson: {duplicates: last, max_record: 1MiB}}, sinks: [{to: out/, format: parquet}]",
 		"source: {path: in.csv, columns: [{name: n, from: id, type: int64}, {name: f, type: string, value: '{file}'}]}, sinks: [{to: out/}]",
@@ -171,31 +233,59 @@ func TestPlanDigests(t *testing.T) {
 		"source: {path: in.csv}, sinks: [{to: 'out/{region}/{key}/'}], vars: {region: eu}",
 		"source: {path: in.csv}, sinks: [" + s3Table + "]",
 		"source: {path: in.csv}, sinks: [{to: 's3://lake/out/', s3: {part_size: 16MiB, checksum: crc32c, retries: 2, sse: AES256, acl: private, storage_class: STANDARD_IA, tags: [a=b], metadata: [c=d]}}]",
-	} {
+	}
+	if offers(second) {
+		w.write("more/in.csv", input)
+		w.write("eu/in.csv", "Orders\nday;amount\n30.11.2026;1,5\n01.12.2026;1.000,25\n")
+		w.insertOrders(1, 2, 0)
+		jobs = append(jobs,
+			"source: {path: eu/in.csv}, sinks: [{to: out/, format: parquet, parquet: {encodings: compact}}]",
+			"source: {path: eu/in.csv, columns: [{name: day, type: date, format: '%d.%m.%Y'}, {name: amount, type: 'decimal(9,2)', decimal: ',', thousands: '.'}]}, sinks: [{to: out/, csv: {excel: true}}]",
+			"source: {path: [in.csv, 'more/*.csv'], detect: false}, sinks: [{to: out/}]",
+			"source: {path: in.csv}, select: 'id AS n, CAST(amount AS DOUBLE) AS x, day', where: \"city LIKE 'O%' AND day >= DATE '2026-01-02'\", sinks: [{to: out/, partition_by: [year(day)]}]",
+			"source: {command: [cat, in.csv], format: csv}, sinks: [{to: out/}]",
+			"source: {path: '-', format: ndjson}, expect_rows: 1, sinks: [{to: out/}]",
+			"source: {path: 'sqlite://shop.db', query: 'SELECT id FROM orders WHERE at > {key}'}, sinks: [{to: out/}]",
+			"CREATE TABLE a (id BIGINT, day DATE) WITH (connector='file', path='in.csv'); CREATE TABLE b (id BIGINT) WITH (connector='parquet', path='out/'); INSERT INTO b SELECT id FROM a WHERE day > DATE '2026-01-01';")
+	}
+	for _, job := range jobs {
 		w.write("orders.yaml", "{"+job+"}")
-		f.add("%s: %s", job, decode(t, w.ok("plan orders.yaml --key k --json"))["plan_digest"])
+		file := "orders.yaml"
+		if strings.HasSuffix(job, ";") {
+			file = "orders.sql"
+			w.write(file, job)
+		}
+		f.add("%s: %s", job, decode(t, w.ok("plan "+file+" --key k --json"))["plan_digest"])
 	}
 	f.require(t, "digests")
 }
 
-// A changed mark name would export a committed key again.
-func TestMarkNames(t *testing.T) {
+// A changed name of a commit record or claim would export a committed key again.
+func TestInterfaceMarkNames(t *testing.T) {
+	t.Parallel()
 	w, f := newWorkspace(t, "marks"), facts{}
 	w.write("in.csv", input)
 	w.write("two.yaml", "source: {path: in.csv}\nsinks: [{to: b/}, {to: a/}]\n")
 	for dir, digit := range map[string]string{"a/.clinkctl": "a", "b/.clinkctl": "b", "a/.clinkctl/set-dir": "c"} {
-		check(t, os.MkdirAll(filepath.Join(w.dir, dir), 0o755))
 		w.write(dir+"/id", strings.Repeat(digit, 32)+"\n")
 	}
 	seen := map[string]bool{}
-	for _, args := range []string{
+	runs := []string{
 		"--to a/ --key 2026-11-30", "--to a/ --key 2026-11-30 --again 1", `--to a/ --key größe/"1"`,
 		"--to a/one.csv --key file", "--to a/dir --layout dir --key dir", "two.yaml --key two",
 		"--to b/ --on-bad-row reject --rejects-to a/ --key rejects",
-	} {
-		w.ok("run --from in.csv " + args)
-		for name, data := range w.contents("") {
-			if strings.Contains(name, "/key-") && strings.Contains(data, `"journal":`) && !seen[name] {
+	}
+	if offers(second) {
+		w.insertOrders(1, 2, 0)
+		runs = append(runs,
+			"--to a/ --key chain --commit checkpoint --checkpoint-rows 4", "--to a/ --key 2026-11-30 --overwrite",
+			"--to a/ --incremental files --start-from beginning",
+			"--to a/ --from sqlite://shop.db --from-table orders --incremental cursor --cursor id --lag 0s --start-from beginning")
+	}
+	for _, args := range runs {
+		w.ok("run "+args, "CLINKCTL_FROM=in.csv")
+		for name := range w.contents("") {
+			if strings.Contains(name, "/key-") && !seen[name] {
 				seen[name] = true
 				f.add("%s: %s", args, name)
 			}
@@ -205,7 +295,8 @@ func TestMarkNames(t *testing.T) {
 }
 
 // The schema is generated from the job decoder, so it lists the keys and choices that are accepted.
-func TestJobKeys(t *testing.T) {
+func TestInterfaceJobKeys(t *testing.T) {
+	t.Parallel()
 	schema, f := decode(t, newWorkspace(t, "schema").ok("schema")), facts{}
 	var walk func(path string, node any)
 	walk = func(path string, node any) {

@@ -9,15 +9,21 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/clinkctl/clinkctl/stage/s3/s3test"
 )
 
 var (
 	// enumerated matches the fields whose values programs compare. Of others only the type is pinned.
-	enumerated = regexp.MustCompile(`\.(code|outcome|decision|event|fate)$|runs\[\]\.state$|^\.(backends|formats)\[\]\.name$`)
+	enumerated = regexp.MustCompile(`\.(code|outcome|decision|event|fate)$|runs\[\]\.state$|(problems|leftovers)\[\]\.kind$|^\.(backends|formats)\[\]\.name$`)
 	// incidental matches the fields whose presence depends on the build or the time.
 	incidental = regexp.MustCompile(`^\.(commit|date)$|\.live\b`)
-	metricLine = regexp.MustCompile(`(?m)^(\w+)\{.*\bjob="orders"`)
+	metricLine = regexp.MustCompile(`(?m)^(\w+)\{(.*\bjob="orders".*)\}`)
+	labelName  = regexp.MustCompile(`(\w+)=`)
 )
+
+// uploadExpiry gives staged files a deadline that the test never reaches.
+var uploadExpiry = s3test.LifecycleRule{ID: "abort", AbortIncompleteAfter: 36500}
 
 func (f facts) addFields(label string, v any) {
 	leaves("", v, func(path string, v any) {
@@ -29,8 +35,9 @@ func (f facts) addFields(label string, v any) {
 	})
 }
 
-// TestOutput pins exit codes, metric names and the fields of --json output, events and manifests.
-func TestOutput(t *testing.T) {
+// TestInterfaceOutput pins exit codes, metric names and the fields of --json output, events and manifests.
+func TestInterfaceOutput(t *testing.T) {
+	t.Parallel()
 	f := facts{}
 	var w *workspace
 	observe := func(code int, args string) {
@@ -42,7 +49,9 @@ func TestOutput(t *testing.T) {
 			f.addFields(strings.Fields(args)[0], v)
 		}
 		for _, m := range metricLine.FindAllStringSubmatch(w.contents("metrics")["metrics"], -1) {
-			f.add("metric: %s{job}", m[1])
+			for _, label := range labelName.FindAllStringSubmatch(m[2], -1) {
+				f.add("metric: %s{%s}", m[1], label[1])
+			}
 		}
 		for line := range strings.Lines(w.contents("events")["events"]) {
 			event := decode(w.t, line)
@@ -76,7 +85,7 @@ func TestOutput(t *testing.T) {
 		}
 	})
 	t.Run("dropped checkpoint", func(t *testing.T) {
-		w = restore(t, "undecided-key")
+		w = restore(t, first, "undecided-key")
 		w.remove("state/*/*/progress.json") // its age decides whether the run counts as active
 		observe(0, "status")
 		observe(0, "journal check "+w.runID())
@@ -85,18 +94,18 @@ func TestOutput(t *testing.T) {
 		observe(0, "resume")
 	})
 	t.Run("abandoned", func(t *testing.T) {
-		w = restore(t, "undecided")
+		w = restore(t, first, "undecided")
 		observe(0, "abandon "+w.runID())
 	})
 	t.Run("damaged journal", func(t *testing.T) {
-		w = restore(t, "undecided")
+		w = restore(t, first, "undecided")
 		journal := w.glob("state/orders/*/journal")[0]
 		w.write(journal, strings.Replace(w.read(journal), `"attempt"`, `"damaged"`, 1))
 		observe(4, "resume")
 		observe(0, "abandon --damaged --because test "+w.runID())
 	})
 	t.Run("lost file", func(t *testing.T) {
-		w = restore(t, "half-published")
+		w = restore(t, first, "half-published")
 		w.remove("state/*/*/progress.json") // its age decides whether the run counts as active
 		observe(0, "status")
 		var lost string
@@ -111,6 +120,56 @@ func TestOutput(t *testing.T) {
 		observe(0, "journal show "+w.runID())
 		observe(0, "status")
 	})
+	// observeStored also pins the values that later runs search for in manifests.
+	observeStored := func(name string, commands func()) {
+		t.Run(name, func(t *testing.T) {
+			w = restore(t, second, name)
+			commands()
+			observe(0, "status")
+			observe(0, "journal show "+strings.Split(w.glob("state/orders/*/journal")[0], "/")[2])
+			for _, file := range w.glob("out/_manifest-*") {
+				manifest := decode(t, w.read(file))
+				f.addFields("manifest", manifest)
+				f.add("%s: guarantee %q, position %v", name, manifest["guarantee"], manifest["position"])
+			}
+		})
+	}
+	if offers(second) {
+		observeStored("chain-undecided-key", func() {
+			w.remove("state/*/*/progress.json")
+			observe(0, "status")
+			observe(3, "status --check")
+			observe(0, "gc orders.yaml")
+			observe(0, "resume")
+		})
+		observeStored("cursor-id", func() {
+			w.insertOrders(5, 6, 0)
+			observe(0, "plan orders.yaml")
+			observe(0, "run orders.yaml")
+			observe(0, "run orders.yaml")
+		})
+		observeStored("overwrite-committed", func() {
+			observe(0, "doctor orders.yaml --key k")
+			observe(0, "run orders.yaml --key k --overwrite")
+			observe(0, "verify orders.yaml --source")
+			observe(0, "gc orders.yaml --keep-journals 0 --yes")
+			w.remove(w.glob("out/sub*")[0])
+			w.write(w.glob("out/sub*")[0], "altered")
+			w.write("out/other.csv", "unlisted")
+			observe(4, "verify orders.yaml")
+		})
+		observeStored("half-published", func() {
+			w.remove("out/.clinkctl/*/sub*")
+			observe(0, "resume --rebuild")
+		})
+		t.Run("expiring uploads", func(t *testing.T) {
+			w = restore(t, second, "expiring-uploads")
+			w.store.SetLifecycle(bucket, uploadExpiry)
+			observe(0, "doctor orders.yaml")
+			observe(3, "resume --commit-only")
+			observe(0, "status")
+		})
+	}
 	if !t.Failed() {
 		f.require(t, "output")
 	}

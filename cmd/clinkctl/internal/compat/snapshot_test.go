@@ -126,7 +126,9 @@ func (w *workspace) contents(prefix string) map[string]string {
 	return found
 }
 
-func snapshotPath(name string) string { return filepath.Join("testdata", name+".json.gz") }
+func snapshotPath(release, name string) string {
+	return filepath.Join("testdata", release, name+".json.gz")
+}
 
 func (w *workspace) save(name string) {
 	w.store.mu.Lock()
@@ -135,12 +137,12 @@ func (w *workspace) save(name string) {
 	z := gzip.NewWriter(&data)
 	check(w.t, json.NewEncoder(z).Encode(snapshot{w.files(), w.store.requests}))
 	check(w.t, z.Close())
-	check(w.t, os.WriteFile(snapshotPath(name), data.Bytes(), 0o644))
+	check(w.t, os.WriteFile(snapshotPath(*recording, name), data.Bytes(), 0o644))
 }
 
-// restore returns a workspace as the release left it.
-func restore(t *testing.T, name string) *workspace {
-	data, err := os.ReadFile(snapshotPath(name))
+// restore returns a workspace as a release left it.
+func restore(t *testing.T, release, name string) *workspace {
+	data, err := os.ReadFile(snapshotPath(release, name))
 	check(t, err)
 	z, err := gzip.NewReader(bytes.NewReader(data))
 	check(t, err)

@@ -34,7 +34,7 @@ const (
 	s3Table     = "{to: 's3://" + bucket + "/out/', format: parquet}"
 )
 
-// phase is how far the release got with a run.
+// phase is how far a release got with a run.
 type phase int
 
 const (
@@ -43,7 +43,7 @@ const (
 	halfPublished       // killed after the decision, with some files visible
 )
 
-// fixture describes a run of the release.
+// fixture describes a run of a release.
 type fixture struct {
 	name                       string
 	phase                      phase
@@ -99,6 +99,17 @@ func (w *workspace) visible() map[string]string {
 	return files
 }
 
+// requireKept checks that files that were visible earlier are unchanged.
+func (w *workspace) requireKept(before map[string]string) {
+	w.t.Helper()
+	after := w.visible()
+	for name, data := range before {
+		if now, ok := after[name]; !ok || now != data {
+			w.t.Errorf("%s was changed or removed", name)
+		}
+	}
+}
+
 // requireExport runs commands and checks that the stored run, and no other, has then published
 // every row once, leaving the files that were already visible unchanged.
 func (w *workspace) requireExport(commands ...string) {
@@ -109,11 +120,7 @@ func (w *workspace) requireExport(commands ...string) {
 	w.ok("gc orders.yaml --yes --state absent")
 	w.ok("verify orders.yaml --source --state absent")
 	after := w.visible()
-	for name, data := range before {
-		if after[name] != data {
-			w.t.Errorf("%s was changed or removed", name)
-		}
-	}
+	w.requireKept(before)
 	if after["out/_manifest-"+run+".json"] == "" {
 		w.t.Error("the manifest is missing")
 	}
@@ -134,45 +141,49 @@ func (w *workspace) requireExport(commands ...string) {
 }
 
 func TestStoredRuns(t *testing.T) {
-	for _, f := range fixtures {
-		t.Run(f.name, func(t *testing.T) {
-			t.Parallel()
-			t.Run("resume", func(t *testing.T) {
-				w := restore(t, f.name)
-				w.requireExport("journal check "+w.runID()+f.stateFlag(), "resume"+f.stateFlag(), "status --check"+f.stateFlag())
+	eachRelease(t, first, func(t *testing.T, release string) {
+		for _, f := range fixtures {
+			t.Run(f.name, func(t *testing.T) {
+				t.Parallel()
+				t.Run("resume", func(t *testing.T) {
+					w := restore(t, release, f.name)
+					w.requireExport("journal check "+w.runID()+f.stateFlag(), "resume"+f.stateFlag(), "status --check"+f.stateFlag())
+				})
+				t.Run("retry", func(t *testing.T) { restore(t, release, f.name).requireExport(f.runArgs(), f.runArgs()) })
+				if f.key != "" && f.phase != undecided {
+					t.Run("retry with lost state", func(t *testing.T) {
+						restore(t, release, f.name).requireExport("run orders.yaml --state new-state --key " + f.key)
+					})
+				}
+				if f.phase == undecided {
+					t.Run("abandon", func(t *testing.T) {
+						w := restore(t, release, f.name)
+						w.ok("abandon " + w.runID() + f.stateFlag())
+						if n := len(w.visible()) + len(w.glob("out/.clinkctl/*/sub*")) + len(w.store.Uploads(bucket)); n > 0 {
+							t.Errorf("%d files or uploads remain", n)
+						}
+					})
+				}
 			})
-			t.Run("retry", func(t *testing.T) { restore(t, f.name).requireExport(f.runArgs(), f.runArgs()) })
-			if f.key != "" && f.phase != undecided {
-				t.Run("retry with lost state", func(t *testing.T) {
-					restore(t, f.name).requireExport("run orders.yaml --state new-state --key " + f.key)
-				})
-			}
-			if f.phase == undecided {
-				t.Run("abandon", func(t *testing.T) {
-					w := restore(t, f.name)
-					w.ok("abandon " + w.runID() + f.stateFlag())
-					if n := len(w.visible()) + len(w.glob("out/.clinkctl/*/sub*")) + len(w.store.Uploads(bucket)); n > 0 {
-						t.Errorf("%d files or uploads remain", n)
-					}
-				})
-			}
-		})
-	}
+		}
+	})
 }
 
 // forget understands stored manifests and forget notes, and the key stays committed.
 func TestForget(t *testing.T) {
-	for _, name := range []string{"committed-key", "committed-key-two-sinks", "committed-key-dir", halfForgotten.name} {
-		t.Run(name, func(t *testing.T) {
-			w := restore(t, name)
-			if len(w.visible()) == 0 {
-				t.Fatal("the fixture has no files to delete")
-			}
-			w.ok(forgetArgs)
-			w.ok("run orders.yaml --key k --state new-state")
-			for file := range w.visible() {
-				t.Errorf("%s remains", file)
-			}
-		})
-	}
+	eachRelease(t, first, func(t *testing.T, release string) {
+		for _, name := range []string{"committed-key", "committed-key-two-sinks", "committed-key-dir", halfForgotten.name} {
+			t.Run(name, func(t *testing.T) {
+				w := restore(t, release, name)
+				if len(w.visible()) == 0 {
+					t.Fatal("the fixture has no files to delete")
+				}
+				w.ok(forgetArgs)
+				w.ok("run orders.yaml --key k --state new-state")
+				for file := range w.visible() {
+					t.Errorf("%s remains", file)
+				}
+			})
+		}
+	})
 }

@@ -2,7 +2,7 @@
 
 package compat
 
-// These tests apply recovery that the release lacked to the runs that it stored.
+// These tests apply recovery that the first release lacked to the stored runs.
 
 import (
 	"maps"
@@ -14,40 +14,44 @@ import (
 const retryWithLostState = "run orders.yaml --key k --state new-state"
 
 func TestUpgradeRecoversLostID(t *testing.T) {
-	for _, name := range []string{"committed-key", "committed-key-dir", "committed-key-two-sinks", "half-published-key", "s3-committed-key"} {
-		t.Run(name, func(t *testing.T) {
-			w := restore(t, name)
-			for file := range w.contents("") {
-				if strings.Contains(file, "/key-") {
-					w.remove(path.Dir(file) + "/id")
-					w.store.DeleteObject(bucket, path.Dir(file)+"/id")
+	eachRelease(t, first, func(t *testing.T, release string) {
+		for _, name := range []string{"committed-key", "committed-key-dir", "committed-key-two-sinks", "half-published-key", "s3-committed-key"} {
+			t.Run(name, func(t *testing.T) {
+				w := restore(t, release, name)
+				for file := range w.contents("") {
+					if strings.Contains(file, "/key-") {
+						w.remove(path.Dir(file) + "/id")
+						w.store.DeleteObject(bucket, path.Dir(file)+"/id")
+					}
 				}
-			}
-			w.requireExport(retryWithLostState)
-		})
-	}
+				w.requireExport(retryWithLostState)
+			})
+		}
+	})
 }
 
-// The release stored a mark at only one of the sinks, so the other's ID cannot be recovered.
+// The first release stored a mark at only one of the sinks, so the other's ID cannot be recovered.
 func TestUpgradeNeverDuplicatesAfterLosingAllIDs(t *testing.T) {
-	w := restore(t, "committed-key-two-sinks")
+	w := restore(t, first, "committed-key-two-sinks")
 	w.remove("out*/.clinkctl/id")
 	w.requireRejected()
 }
 
 func TestUpgradeHonorsKeyWhenSinksChange(t *testing.T) {
-	const second = "{to: out2/, format: ndjson}"
-	for name, sinks := range map[string]string{
-		"first removed":  second,
-		"second removed": localCSV,
-		"third added":    localCSV + ", " + second + ", {to: out3/}",
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := restore(t, "committed-key-two-sinks")
-			w.write("orders.yaml", fixture{columns: declared, sinks: sinks}.job())
-			w.requireRejected()
-		})
-	}
+	eachRelease(t, first, func(t *testing.T, release string) {
+		const second = "{to: out2/, format: ndjson}"
+		for name, sinks := range map[string]string{
+			"first removed":  second,
+			"second removed": localCSV,
+			"third added":    localCSV + ", " + second + ", {to: out3/}",
+		} {
+			t.Run(name, func(t *testing.T) {
+				w := restore(t, release, "committed-key-two-sinks")
+				w.write("orders.yaml", fixture{columns: declared, sinks: sinks}.job())
+				w.requireRejected()
+			})
+		}
+	})
 }
 
 func (w *workspace) requireRejected() {
@@ -60,19 +64,21 @@ func (w *workspace) requireRejected() {
 
 // A rebuilt file must match the journaled digest, which for Parquet takes the release's encodings.
 func TestUpgradeRebuildsLostFiles(t *testing.T) {
-	for _, f := range fixtures {
-		// On S3, resume first waits to rule out a late completion.
-		if f.phase != halfPublished || testing.Short() && f.state == s3State {
-			continue
-		}
-		t.Run(f.name, func(t *testing.T) {
-			t.Parallel()
-			w := restore(t, f.name)
-			w.remove("out/.clinkctl/*/sub*")
-			for _, upload := range w.store.Uploads(bucket) {
-				w.store.ForgetUpload(bucket, upload.ID)
+	eachRelease(t, first, func(t *testing.T, release string) {
+		for _, f := range fixtures {
+			// On S3, resume first waits to rule out a late completion.
+			if f.phase != halfPublished || testing.Short() && f.state == s3State {
+				continue
 			}
-			w.requireExport("resume --rebuild" + f.stateFlag())
-		})
-	}
+			t.Run(f.name, func(t *testing.T) {
+				t.Parallel()
+				w := restore(t, release, f.name)
+				w.remove("out/.clinkctl/*/sub*")
+				for _, upload := range w.store.Uploads(bucket) {
+					w.store.ForgetUpload(bucket, upload.ID)
+				}
+				w.requireExport("resume --rebuild" + f.stateFlag())
+			})
+		}
+	})
 }

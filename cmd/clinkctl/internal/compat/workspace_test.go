@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -18,7 +19,29 @@ import (
 	"time"
 )
 
-var released = flag.String("released", "", "record the test data with this binary of the release")
+var (
+	recording      = flag.String("record", "", "record the test data of this release")
+	releasedBinary = flag.String("binary", "", "the binary of the release to record")
+)
+
+// The releases that introduced the features under test.
+const (
+	first  = "a6e695e"
+	second = "641c604"
+)
+
+// offers reports whether the binary under test has the features of a release.
+func offers(release string) bool {
+	return *recording == "" || slices.Contains(Since(release), *recording)
+}
+
+// eachRelease runs a test for the given release and the later ones.
+func eachRelease(t *testing.T, since string, test func(t *testing.T, release string)) {
+	t.Parallel()
+	for _, release := range Since(since) {
+		t.Run(release, func(t *testing.T) { test(t, release) })
+	}
+}
 
 var buildDir string
 
@@ -33,8 +56,8 @@ func TestMain(m *testing.M) {
 
 // binary returns the program under test.
 var binary = sync.OnceValues(func() (string, error) {
-	if *released != "" {
-		return *released, nil
+	if *recording != "" {
+		return *releasedBinary, nil
 	}
 	// The test cache cannot see what a child process reads. Listing the source directories makes
 	// the cached result depend on them.
@@ -49,7 +72,7 @@ var binary = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	name := filepath.Join(buildDir, "clinkctl")
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", name, "../..").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-tags="+buildTags, "-ldflags=-s -w", "-o", name, "../..").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}
 	return name, nil
@@ -110,6 +133,7 @@ func (w *workspace) remove(pattern string) {
 }
 
 func (w *workspace) write(name, text string) {
+	check(w.t, os.MkdirAll(filepath.Dir(filepath.Join(w.dir, name)), 0o755))
 	check(w.t, os.WriteFile(filepath.Join(w.dir, name), []byte(text), 0o644))
 }
 

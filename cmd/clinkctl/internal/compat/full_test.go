@@ -1,0 +1,5 @@
+//go:build linux && !slim
+
+package compat
+
+const buildTags, omitted = "", `^$`

@@ -63,9 +63,13 @@ func load(dir string) (*types.Package, error) {
 	}
 	merged := types.NewPackage("api", "api")
 	for _, p := range pkgs {
+		importable := p.Name != "main" && !strings.Contains(p.PkgPath+"/", "/internal/")
 		for _, name := range p.Types.Scope().Names() {
 			object := p.Types.Scope().Lookup(name)
 			name += "(" + strings.TrimPrefix(p.PkgPath, p.Module.Path+"/") + ")"
+			if !importable { // like an unexported type, it is compared only if the API exposes it
+				name = "internal " + name
+			}
 			switch o := object.(type) {
 			case *types.TypeName: // in place, because other declarations refer to it
 				*o = *types.NewTypeName(o.Pos(), merged, name, o.Type())
@@ -76,7 +80,7 @@ func load(dir string) (*types.Package, error) {
 			case *types.Const:
 				object = types.NewConst(o.Pos(), merged, name, o.Type(), o.Val())
 			}
-			if !strings.Contains(p.PkgPath+"/", "/internal/") {
+			if importable {
 				merged.Scope().Insert(object)
 			}
 		}

@@ -34,12 +34,6 @@ default:lint-scripts() {
 
 default:licenses() { scripts/release licenses >/dev/null; }
 
-default:api() {
-  go test -C scripts/apidiff .
-  git archive a6e695e | tar -x -C "${work:?}"
-  go run -C scripts/apidiff . "$work" "$PWD"
-}
-
 # TestReleasedPlatforms keeps this list equal to that of .goreleaser.yaml.
 platforms=(linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64)
 

@@ -1,0 +1,20 @@
+# shellcheck shell=bash
+
+compat=./cmd/clinkctl/internal/compat
+
+default:api() {
+  local release releases
+  mapfile -t releases <$compat/releases.txt
+  go test -C scripts/apidiff .
+  for release in "${releases[@]}"; do
+    echo "Comparing with $release"
+    mkdir "${work:?}/$release"
+    git archive "$release" | tar -x -C "$work/$release"
+    go run -C scripts/apidiff . "$work/$release" "$PWD"
+  done
+}
+
+# The quick stage runs the compatibility tests on a slim build. These need the other connectors too.
+default:compat() {
+  gotest -run '^Test(Iceberg|InterfaceJobKeys|InterfaceOutput|Replay)$' $compat ./cmd/clinkctl/internal/temporal
+}

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -111,10 +110,17 @@ func (e *Engine) runSubmission(ctx context.Context, s Submission) ([]Result, err
 	return e.Run(ctx, s.Plan, s.Key, s.Again), nil
 }
 
+// Journals store an abort's reason only as text. Released versions write these phrases and search
+// for them, so they must never be reworded.
+const (
+	whyPartialRead = "this source cannot be resumed, so the run was aborted and nothing was published; run the export again"
+	whySlotLost    = "another process with the same key superseded this run" // from publish.ErrSlotLost
+)
+
 // startsOverAfter reports whether a run was aborted by an interruption or a race, as opposed to bad
 // data or an operator.
 func startsOverAfter(why string) bool {
-	return why == runstate.WhyYielded || strings.Contains(why, errPartialRead.Error()) || strings.Contains(why, publish.ErrSlotLost.Error())
+	return why == runstate.WhyYielded || strings.Contains(why, whyPartialRead) || strings.Contains(why, whySlotLost)
 }
 
 func (e *Engine) nextBinding() string {

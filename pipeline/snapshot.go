@@ -15,7 +15,7 @@ import (
 // other interrupted run aborts, and only a new request for the same key starts it over.
 
 // errPartialRead marks the failure of a run that has consumed only part of such a source.
-var errPartialRead = errors.New("this source cannot be resumed, so the run was aborted and nothing was published; run the export again")
+var errPartialRead = errors.New(whyPartialRead)
 
 // bind returns a source that reads the columns of p: src itself if it is a snapshot.
 func (e *Engine) bind(ctx context.Context, p plan.Plan, src source.Source) (_ source.Source, err error) {

@@ -68,7 +68,7 @@ func parse[G any](text string, rule func([]lexer.Token) (*G, *Error)) (*G, *Erro
 	return rule(tokens)
 }
 
-// ParseExpr parses an expression. It returns nil for "".
+// ParseExpr parses an expression without qualified names. It returns nil for "".
 func ParseExpr(text string) (*Expr, *Error) {
 	if text == "" {
 		return nil, nil
@@ -79,10 +79,11 @@ func ParseExpr(text string) (*Expr, *Error) {
 	}
 	var b builder
 	e := b.or(r)
+	e.Walk(b.rejectQualifier)
 	return e, cmp.Or(b.errs...)
 }
 
-// ParseItems parses a select list. It returns nil for "".
+// ParseItems parses a select list without qualified names. It returns nil for "".
 func ParseItems(text string) ([]Item, *Error) {
 	if text == "" {
 		return nil, nil
@@ -93,6 +94,9 @@ func ParseItems(text string) ([]Item, *Error) {
 	}
 	var b builder
 	items := b.items(r)
+	for _, item := range items {
+		item.Expr.Walk(b.rejectQualifier)
+	}
 	return items, cmp.Or(b.errs...)
 }
 
@@ -104,6 +108,19 @@ func (b *builder) ok(err *Error) bool {
 		b.errs = append(b.errs, err)
 	}
 	return err == nil
+}
+
+// rejectQualifier is for expressions outside a query. There is no table for a qualifier to name, and
+// the canonical text would drop it.
+func (b *builder) rejectQualifier(e *Expr) {
+	switch {
+	case e.Table == "":
+	case e.Op == Star:
+		b.ok(Errorf(e.Pos, "%.80s.*: struct fields and table qualifiers are not supported here; use * or list top-level columns", e.Table))
+	default:
+		b.ok(Errorf(e.Pos, "%.80s.%.80s: struct fields and table qualifiers are not supported here; "+
+			"use a top-level column, in double quotes if its name contains a dot", e.Table, e.Text))
+	}
 }
 
 func (b *builder) items(r *itemsRule) (items []Item) {

@@ -89,6 +89,8 @@ func (c *compiler) variable(e *sqlparse.Expr, name string) string {
 func (c *compiler) column(e *sqlparse.Expr) value {
 	i := sqlparse.Lookup(c.names, e.Text)
 	switch {
+	case e.Table != "" && c.isStruct(e.Table):
+		return c.fail(e, "%.80s.%.80s: struct fields are not supported; use a top-level column, in double quotes if its name contains a dot", e.Table, e.Text)
 	case e.Table != "":
 		return c.fail(e, "unknown table %s; put a column name that contains a dot in double quotes", e.Table)
 	case i < 0 && len(c.errs) > 100: // suggestions are slow
@@ -98,6 +100,11 @@ func (c *compiler) column(e *sqlparse.Expr) value {
 	}
 	e.Text, c.used[i] = c.names[i], true
 	return value{Column: c.Columns[i], untyped: c.Untyped[e.Text], eval: func(f *frame) *columnar.Vector { return &f.Columns[i] }}
+}
+
+func (c *compiler) isStruct(name string) bool {
+	i := sqlparse.Lookup(c.names, name)
+	return i >= 0 && c.Columns[i].Type.Kind == columnar.Struct
 }
 
 // numberType returns the type of a numeric literal.

@@ -53,6 +53,9 @@ func (e *fields) plain(first bool) rowtext.Plain {
 	for _, null := range e.nulls {
 		plain.Longer = max(plain.Longer, len(null))
 	}
+	if e.marker {
+		plain.Longer = max(plain.Longer, len(endMarker))
+	}
 	return plain
 }
 

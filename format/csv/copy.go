@@ -9,7 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 )
 
-// copying checks that records end where they seem to, and leaves them as they are.
+// copying checks that records end where they seem to, and leaves them as they are, except for endMarker.
 type copying struct {
 	splitter
 	reject func(format.Rejected) error
@@ -22,9 +22,11 @@ func (c copying) Decode(chunk []byte, at int64, out *columnar.Batch) error {
 	out.Data = chunk
 	if rows, ok := c.tidy(chunk); ok {
 		out.Rows = rows
-		return nil
+	} else if err := c.carefully(chunk, at, out); err != nil {
+		return err
 	}
-	return c.carefully(chunk, at, out)
+	out.Data = c.quoteEndMarkers(out.Data)
+	return nil
 }
 
 // carefully is Decode, record by record.

@@ -36,6 +36,7 @@ func (f *Format) newRows(columns []columnar.Column) *rows {
 	e := &rows{fields: newFields(f.dialect), columns: columns,
 		json: jsontext.Encoder{NonFinite: f.nonFinite, Binary: f.binary, Format: "csv"}}
 	e.alone = len(columns) == 1 && f.blankLines != keepBlanks
+	e.marker = len(columns) == 1 && f.quotesEndMarker()
 	e.Writer = rowtext.New(columns, e.common(), f.lineEnd(), e.row)
 	return e
 }

@@ -14,6 +14,7 @@ type fields struct {
 	special [256]bool // the bytes for which a text is looked at more closely, NUL among them
 	bare    bool      // numbers, dates and the like never need quotes
 	alone   bool      // in a record, so that an empty one is a blank line
+	marker  bool      // endMarker would be a line of its own, and needs quotes
 }
 
 func newFields(d *dialect) fields {
@@ -46,7 +47,7 @@ func (e *fields) field(dst, text []byte, first bool) ([]byte, error) {
 	if first && len(text) > 0 {
 		plain = plain && (e.comment == 0 || text[0] != e.comment) && !bytes.HasPrefix(text, []byte(format.BOM))
 	}
-	if plain && len(text) > 0 && !e.isNull(text) {
+	if plain && len(text) > 0 && !e.isNull(text) && !(e.marker && string(text) == endMarker) {
 		return append(dst, text...), nil
 	}
 	return e.quoted(dst, text)

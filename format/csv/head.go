@@ -95,7 +95,7 @@ func (f *Format) CopyHead(head []byte) []byte {
 		return nil
 	}
 	from, _ := f.skipped(head)
-	return format.CleanHead(head[f.skipBlank(head, from):])
+	return f.quoteEndMarkers(format.CleanHead(head[f.skipBlank(head, from):]))
 }
 
 // header is the names of a file's fields. from is where the line is that has them.

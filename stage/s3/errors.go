@@ -40,7 +40,8 @@ func isAbsent(err error) bool {
 }
 
 // isNoUpload tells whether a store says that it has no such upload: completed, aborted, or never begun.
-func isNoUpload(err error) bool { return isCode(err, "NoSuchUpload") }
+// Ceph RGW answers NoSuchKey.
+func isNoUpload(err error) bool { return isCode(err, "NoSuchUpload", "NoSuchKey") }
 
 // isTaken tells whether a condition says that a key is taken.
 func isTaken(err error) bool {

@@ -3,7 +3,9 @@ package parquet
 import (
 	"fmt"
 	"io"
+	"math"
 
+	"github.com/parquet-go/parquet-go"
 	pqformat "github.com/parquet-go/parquet-go/format"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -16,9 +18,11 @@ import (
 // nested field, parents before their children.
 //
 // The files use version 1 pages with PLAIN and dictionary encoding, because Iceberg's vectorized
-// Spark reader has long supported nothing else.
+// Spark reader has long supported nothing else. Their types are those of icebergType.
 func (f *Format) WithFieldIDs(columns []columnar.Column, ids []int) (format.Writer, error) {
-	m, err := new(makers).of(f, columns)
+	table := *f
+	table.iceberg = true
+	m, err := new(makers).of(&table, columns)
 	if err != nil {
 		return nil, err
 	}
@@ -36,6 +40,19 @@ func (f *Format) WithFieldIDs(columns []columnar.Column, ids []int) (format.Writ
 		return nil, fmt.Errorf("parquet: got %d IDs for %d fields", len(ids), n)
 	}
 	return &fieldIDWriter{f, m, elements}, nil
+}
+
+// icebergType adapts the usual Parquet type of t to Appendix A of the Iceberg table specification.
+func icebergType(t columnar.Type, usual own) own {
+	switch {
+	case t.Kind == columnar.Int32 || t.Kind == columnar.Int64:
+		// Spark's vectorized reader fails on an annotated int once the column is widened to long.
+		usual.noLogical, usual.noConverted = true, true
+	case t.Kind == columnar.Decimal && t.Precision > columnar.Narrow:
+		fewest := int(math.Ceil((float64(t.Precision)*math.Log2(10) + 1) / 8)) // one bit is the sign
+		usual.Type = parquet.Decimal(t.Scale, t.Precision, parquet.FixedLenByteArrayType(fewest)).Type()
+	}
+	return usual
 }
 
 type fieldIDWriter struct {

@@ -16,6 +16,7 @@ type leaf struct {
 	names    []string // of the column, and of the fields that lead to the leaf
 	typ      columnar.Type
 	kind     parquet.Kind
+	length   int    // bytes of a FIXED_LEN_BYTE_ARRAY value
 	steps    []step // from the column to the leaf, both included
 	rep, def byte   // the most levels
 	chunk    *page.Chunk

@@ -37,6 +37,14 @@ func (f field) Value(reflect.Value) reflect.Value { return reflect.Value{} }
 type own struct {
 	parquet.Type
 	noConverted bool // omit the converted type
+	noLogical   bool // omit the logical type
+}
+
+func (t own) LogicalType() *pqformat.LogicalType {
+	if t.noLogical {
+		return nil
+	}
+	return t.Type.LogicalType()
 }
 
 func (t own) ConvertedType() *deprecated.ConvertedType {

@@ -33,7 +33,7 @@ type makers struct {
 
 // of gives a maker for a format as it is now.
 func (m *makers) of(f *Format, columns []columnar.Column) (*maker, error) {
-	s := shaper{compat: f.compat, revision1: f.revision1}
+	s := shaper{compat: f.compat, revision1: f.revision1, iceberg: f.iceberg}
 	schema, err := s.schema(columns)
 	if err != nil {
 		return nil, err

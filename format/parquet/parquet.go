@@ -46,6 +46,7 @@ type Format struct {
 	compat     bool
 	compact    bool // encodings: compact
 	revision1  bool // see Revision
+	iceberg    bool // see WithFieldIDs
 	groupRows  int64
 	groupBytes int64
 	pageBytes  int64

@@ -24,7 +24,7 @@ type rowGroup struct {
 func newRowGroup(m *maker) *rowGroup {
 	g, tools, paths := &rowGroup{columns: m.columns}, page.NewTools(&m.settings), m.schema.Columns()
 	for i, l := range m.leaves {
-		c := page.Column{Type: l.typ, Physical: pqformat.Type(l.kind), Path: paths[i], Rep: l.rep, Def: l.def}
+		c := page.Column{Type: l.typ, Physical: pqformat.Type(l.kind), Length: l.length, Path: paths[i], Rep: l.rep, Def: l.def}
 		g.leaves = append(g.leaves, &leaf{names: l.names, typ: l.typ, kind: l.kind, steps: slices.Clone(l.steps), rep: l.rep, def: l.def,
 			chunk: page.New(c, &m.settings, tools)})
 	}

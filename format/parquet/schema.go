@@ -17,6 +17,7 @@ const physicalDigits = 9
 type shaper struct {
 	compat    bool
 	revision1 bool
+	iceberg   bool // see icebergType
 	leaves    []*leaf
 
 	// Of the node at hand: its names and steps from the column on, and the most levels.
@@ -101,7 +102,14 @@ func (s *shaper) leaf(t columnar.Type) (parquet.Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("column %s: %w", strings.Join(s.names, "."), err)
 	}
-	s.leaves = append(s.leaves, &leaf{names: slices.Clone(s.names), typ: t, kind: typ.Kind(), steps: slices.Clone(s.steps), rep: s.rep, def: s.def})
+	if s.iceberg {
+		typ = icebergType(t, typ)
+	}
+	l := &leaf{names: slices.Clone(s.names), typ: t, kind: typ.Kind(), steps: slices.Clone(s.steps), rep: s.rep, def: s.def}
+	if l.kind == parquet.FixedLenByteArray {
+		l.length = typ.Length()
+	}
+	s.leaves = append(s.leaves, l)
 	return parquet.Leaf(typ), nil
 }
 

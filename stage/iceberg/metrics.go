@@ -151,7 +151,7 @@ func (x *metrics) addBounds(id int, kind columnar.Kind) {
 	}
 }
 
-// plainInteger decodes a PLAIN-encoded INT32, INT64 or 16-byte decimal.
+// plainInteger decodes a PLAIN-encoded INT32, INT64 or wide decimal, which has 9 to 16 bytes.
 func plainInteger(b []byte) columnar.Int128 {
 	switch len(b) {
 	case 4:
@@ -159,7 +159,9 @@ func plainInteger(b []byte) columnar.Int128 {
 	case 8:
 		return columnar.Int128Of(int64(binary.LittleEndian.Uint64(b)))
 	}
-	return columnar.Int128OfBytes([16]byte(b))
+	wide := columnar.Int128Of(int64(int8(b[0]))).BigEndian() // extends the sign
+	copy(wide[16-len(b):], b)
+	return columnar.Int128OfBytes(wide)
 }
 
 // floatOrder maps PLAIN-encoded floats to integers of the same order, with -0 before +0.

@@ -38,8 +38,8 @@ func orderOf(c Column) func(a, b []byte) int {
 			return cmp.Compare(int64(binary.LittleEndian.Uint64(a)), int64(binary.LittleEndian.Uint64(b)))
 		}
 	case c.Type.Kind == columnar.Decimal:
-		return func(a, b []byte) int {
-			return columnar.Int128OfBytes([16]byte(a)).Compare(columnar.Int128OfBytes([16]byte(b)))
+		return func(a, b []byte) int { // big-endian two's complement of one length
+			return cmp.Or(cmp.Compare(int8(a[0]), int8(b[0])), bytes.Compare(a[1:], b[1:]))
 		}
 	}
 	return bytes.Compare

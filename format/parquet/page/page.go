@@ -15,6 +15,7 @@ import (
 type Column struct {
 	Type     columnar.Type // not nested
 	Physical pqformat.Type // that values are written as
+	Length   int           // bytes of a FIXED_LEN_BYTE_ARRAY value; 0 means 16
 	Path     []string
 	Rep, Def byte // the most levels
 }

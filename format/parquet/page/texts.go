@@ -15,7 +15,8 @@ import (
 // texts is a store of byte strings.
 type texts struct {
 	kind     columnar.Kind
-	fixed    bool // all have 16 bytes, and bounds are gathered elsewhere
+	fixed    bool // all have length bytes, and bounds are gathered elsewhere
+	length   int
 	compat   bool
 	portable bool
 	tools    *Tools
@@ -116,7 +117,7 @@ func (s *texts) width() (bytes int, full bool) {
 	case s.coding == pqformat.RLEDictionary:
 		return indexBytes, len(s.dict.data)+4*len(s.dict.keys) > s.tools.dictionary
 	case s.fixed:
-		return 16, false
+		return s.length, false
 	}
 	return 0, false
 }

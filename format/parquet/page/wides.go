@@ -1,10 +1,12 @@
 package page
 
 import (
+	"cmp"
+
 	"github.com/clinkctl/clinkctl/columnar"
 )
 
-// wides is a store of what a vector has in 128 bits. A file has it in 16 bytes, the first the most significant; here they are texts
+// wides is a store of what a vector has in 128 bits. A file has it in up to 16 bytes, the first the most significant; here they are texts
 // of one length.
 type wides struct {
 	texts
@@ -18,7 +20,7 @@ type wides struct {
 
 func newWides(c Column, s *Settings, t *Tools) *wides {
 	w := &wides{typ: c.Type, texts: *newTexts(c, s, t)}
-	w.fixed = true
+	w.fixed, w.length = true, cmp.Or(c.Length, 16)
 	if c.Type.Kind == columnar.UUID {
 		w.flip = -1 << 63
 	}
@@ -31,9 +33,9 @@ func (w *wides) add(_ *columnar.Batch, v *columnar.Vector, from, to int) (int, e
 		if w.typ.Kind == columnar.Decimal && !value.Fits(w.typ.Precision) {
 			return from + i, notOf(w.typ)
 		}
-		spans = append(spans, columnar.Span{Off: uint32(len(data)), Len: 16})
+		spans = append(spans, columnar.Span{Off: uint32(len(data)), Len: uint32(w.length)})
 		b := value.BigEndian()
-		data = append(data, b[:]...)
+		data = append(data, b[16-w.length:]...)
 		value.Hi ^= w.flip
 		if !w.any || value.Compare(w.low) < 0 {
 			w.low = value
@@ -57,7 +59,7 @@ func (w *wides) bounds() bounds {
 func (w *wides) bytes(v columnar.Int128) []byte {
 	v.Hi ^= w.flip
 	b := v.BigEndian()
-	return b[:]
+	return b[16-w.length:]
 }
 
 func (w *wides) encode(dst []byte) coded {

@@ -124,6 +124,21 @@ for c in t.schema().fields[1:]: print(str(c.field_type).split("<")[0], *[r[c.nam
 	}
 }
 
+// Files with short decimals and plain integers stay readable when their columns are widened.
+func TestWidenedColumns(t *testing.T) {
+	f := newFixture(t, "sqlite")
+	f.WriteFile("wide.ndjson", `{"n":7,"d":-999999999999999999.99,"s":{"l":[1],"d":-0.1}}`+"\n"+`{"n":-7,"d":1.28,"s":{"l":[],"d":12.8}}`+"\n")
+	f.flags = []string{"--from", f.Path("wide.ndjson")}
+	f.run(0, "--columns", "n:int32,d:decimal(20,2),s:struct<l:list<int64>,d:decimal(25,1)>")
+	f.expect(`*[(c.logical_type.type, c.converted_type, c.length) for c in pq.ParquetFile(t.io.new_input(t.scan().plan_files()[0].file.file_path).open()).schema]`,
+		"('NONE', 'NONE', 0) ('DECIMAL', 'DECIMAL', 9) ('NONE', 'NONE', 0) ('DECIMAL', 'DECIMAL', 11)")
+	f.expect("check_files(t)", "1")
+	f.python(`t.update_schema().update_column("n", types.LongType()).update_column("d", types.DecimalType(30, 2)).commit()`)
+	f.run(0, "--key", "widened")
+	f.expect(`*[f"{r['n']} {r['d']} {r['s']['l']} {r['s']['d']}" for r in t.scan(row_filter="d < 0.00").to_arrow().to_pylist()]`,
+		"7 -999999999999999999.99 [1] -0.1 7 -999999999999999999.99 [1] -0.1")
+}
+
 func TestNanoseconds(t *testing.T) {
 	f := newFixture(t, "rest")
 	f.WriteFile("orders.csv", "at,utc\n1969-12-31 23:59:59.999999999,1970-01-01 00:00:00.000000001Z\n")

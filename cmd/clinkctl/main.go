@@ -4,16 +4,12 @@ package main
 import (
 	"os"
 	"time"
-
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/initgc"
 )
 
 func main() {
 	w := Production()
 	if os.Getenv("GOGC") == "" {
 		w.RelaxGC = tuneGC()
-	} else {
-		initgc.Restore()
 	}
 	if beat, err := time.ParseDuration(os.Getenv("CLINKCTL_TEST_BEAT")); err == nil { // tests cannot wait a minute for a take-over
 		w.Beat = beat

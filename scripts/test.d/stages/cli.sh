@@ -6,7 +6,7 @@ default:cli() {
   need systemd-analyze systemd
   use_python scripts/judges/requirements.txt
   integration -run 'TestScriptsWithTools|TestRunningPage' ./cmd/clinkctl/internal/e2e/local
-  gotest -short ./cmd/clinkctl/internal/cli # with the connectors that the quick tier leaves out
+  gotest -short ./cmd/clinkctl/internal/{cli,production} # with the connectors that the quick tier leaves out
   scripts/quickstart-check "${work:?}"
   scripts/demo-crash >/dev/null
 }

@@ -82,7 +82,8 @@ func (a *app) runBackends(cmd *cobra.Command, _ []string) error {
 		}
 		all.Sources = append(all.Sources, sourceInfo{c.Name, from})
 	}
-	for _, b := range a.wiring.Backends {
+	backends := a.wiring.Included()
+	for _, b := range backends {
 		o := backendInfo{Name: b.Name, To: b.Scheme + "://...", Guarantee: guaranteeIn(b, b.Modes()[0]), Read: b.Store != nil, State: b.State != nil}
 		if b.Scheme == "" {
 			o.To, o.State = "/folder", true
@@ -114,7 +115,7 @@ func (a *app) runBackends(cmd *cobra.Command, _ []string) error {
 	}
 	_, _ = fmt.Fprintln(w, "\nTABLE OR TOPIC\tAPPEND\tREPLACE\tUPSERT")
 	for i, b := range all.Backends {
-		if a.wiring.Backends[i].Capabilities != nil {
+		if backends[i].Capabilities != nil {
 			_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", b.Name, cmp.Or(b.Modes["append"], "-"), cmp.Or(b.Modes["replace"], "-"), cmp.Or(b.Modes["upsert"], "-"))
 		}
 	}

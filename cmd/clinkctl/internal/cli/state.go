@@ -133,9 +133,9 @@ func (a *app) openObjectState(given string, sinks []plan.Sink, lease time.Durati
 }
 
 func (a *app) openStateAt(at stage.Place, lease time.Duration) (stateLocation, error) {
-	backend, err := a.wiring.Backend(at.To)
-	if err != nil || backend.State == nil {
-		return stateLocation{}, usageErrorf("unsupported state location %s; use a local directory%s", at.To, stateSchemes(a.wiring))
+	backend, err := stateBackend(a.wiring, at.To)
+	if err != nil {
+		return stateLocation{}, err
 	}
 	store, err := backend.State(context.Background(), at)
 	if err != nil {
@@ -156,9 +156,9 @@ func (a *app) statePlace(given string, sinks []plan.Sink) (stage.Place, error) {
 		}
 		return stage.Place{To: sinks[0].Place().To + "/" + stage.Hidden + "/state", Reach: sinks[0].Reach, Shape: sinks[0].Shape}, nil
 	}
-	backend, err := a.wiring.Backend(given)
-	if err != nil || backend.State == nil {
-		return stage.Place{}, usageErrorf("unsupported state location %s; use a local directory%s", given, stateSchemes(a.wiring))
+	backend, err := stateBackend(a.wiring, given)
+	if err != nil {
+		return stage.Place{}, err
 	}
 	var reach, shape map[string]any
 	for _, s := range sinks {
@@ -227,10 +227,22 @@ func shellQuote(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
+// stateBackend returns the backend of a state URL.
+func stateBackend(w wiring.Wiring, url string) (stage.Backend, error) {
+	backend, err := w.Backend(url)
+	if _, omitted := errors.AsType[wiring.OmittedError](err); omitted {
+		return backend, usageErrorf("state: %w", err)
+	}
+	if err != nil || backend.State == nil {
+		return backend, usageErrorf("unsupported state location %s; use a local directory%s", url, stateSchemes(w))
+	}
+	return backend, nil
+}
+
 // stateSchemes lists the URL schemes that can hold state.
 func stateSchemes(w wiring.Wiring) string {
 	text := ""
-	for _, b := range w.Backends {
+	for _, b := range w.Included() {
 		if b.State != nil {
 			text += " or " + b.Scheme + "://..."
 		}

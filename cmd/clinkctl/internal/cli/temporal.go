@@ -102,7 +102,7 @@ func temporalTLS(s *settings) (*tls.Config, error) {
 
 func (a *app) dialTemporal(o wiring.SchedulerOptions) (wiring.Scheduler, error) {
 	if a.wiring.Temporal == nil {
-		return nil, usageErrorf("this build has no Temporal support; use one without the slim build tag")
+		return nil, usageErrorf("%w", wiring.OmittedError("Temporal"))
 	}
 	return a.wiring.Temporal(context.Background(), o)
 }

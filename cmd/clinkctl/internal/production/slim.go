@@ -4,4 +4,4 @@ package production
 
 import "github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 
-func addOptional(*wiring.Wiring) {}
+func addOptional(w *wiring.Wiring) { omitOptional(w) }

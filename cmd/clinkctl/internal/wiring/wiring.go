@@ -37,6 +37,8 @@ type Wiring struct {
 	Temporal func(context.Context, SchedulerOptions) (Scheduler, error)
 	// RelaxGC trades memory for fewer garbage collections. It may be nil.
 	RelaxGC func()
+
+	omitted map[string]error // by backend name; see Omit
 }
 
 // WithDefaults fills in the process's clock and environment where none is set.
@@ -72,6 +74,9 @@ func (w Wiring) Backend(to string) (stage.Backend, error) {
 	i := slices.IndexFunc(w.Backends, func(b stage.Backend) bool { return b.Scheme == scheme || slices.Contains(b.Aliases, scheme) })
 	if i < 0 {
 		return stage.Backend{}, fmt.Errorf("unsupported URL scheme in %s; see clinkctl backends", to)
+	}
+	if err := w.omitted[w.Backends[i].Name]; err != nil {
+		return stage.Backend{}, err
 	}
 	return w.Backends[i], nil
 }

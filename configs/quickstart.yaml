@@ -1,7 +1,7 @@
 # Convert a CSV file to Parquet. A second run does nothing.
 # Paths are relative to the working directory.
 #
-#   go run ./cmd/clinkctl run configs/quickstart.yaml
+#   clinkctl run configs/quickstart.yaml
 name: quickstart
 source:
   path: configs/data/orders.csv
@@ -22,4 +22,3 @@ sinks:
   - to: out/
     format: parquet
 checkpoint: {rows: 200}                         # small, to produce two files
-state: .clinkctl-state                          # default: ~/.local/state/clinkctl

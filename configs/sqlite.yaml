@@ -1,6 +1,6 @@
 # Export one day of a SQLite table to Parquet, exactly once:
 #
-#   go run ./cmd/clinkctl run configs/sqlite.yaml --key 2026-11-30
+#   clinkctl run configs/sqlite.yaml --key 2026-11-30
 name: shop
 source:
   path: sqlite://configs/data/shop.db

@@ -5,8 +5,10 @@ default:quick() {
     echo "Run gofmt -w on these files." >&2
     return 1
   fi
-  go vet -tags slim ./...
-  gotest -short -tags slim ./...
+  # The stages compat, s3 and webhdfs run these slower suites in full, and lint runs vet.
+  local packages
+  mapfile -t packages < <(go list -e -tags slim ./... | grep -vE '/(compat|(e2e|stage)/(s3|webhdfs)(/.*)?)$')
+  gotest -short -vet=off -tags slim "${packages[@]}"
 }
 
 default:race() {

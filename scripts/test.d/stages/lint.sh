@@ -7,6 +7,7 @@ default:lint() {
     (cd $module && go_tool $staticcheck -tags $tags ./...)
   done
   # Files that the build above excludes.
+  go vet -tags slim ./cmd/...
   go vet -tags purego ./format/bytemask
   go_tool $staticcheck -tags purego ./format/bytemask
   for os in darwin windows; do GOOS=$os go vet ./runstate/vfs; done

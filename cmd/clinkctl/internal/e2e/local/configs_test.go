@@ -38,7 +38,7 @@ func exampleShell(t *testing.T) func(script string) string {
 	if err := copyExamples(dir); err != nil {
 		t.Fatal(err)
 	}
-	local := strings.NewReplacer("go run ./cmd/clinkctl", "clinkctl", "~/go/bin/", "", "/srv/clinkctl", ".")
+	local := strings.NewReplacer("CGO_ENABLED=0 go run -trimpath -tags slim ./cmd/clinkctl", "clinkctl", "~/go/bin/", "", "/srv/clinkctl", ".")
 	return func(script string) string {
 		t.Helper()
 		c := exec.Command("/bin/sh", "-exc", local.Replace(script))
@@ -82,7 +82,7 @@ func TestQuickstart(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(dir)
-	w.Env["HOME"], w.Env["CLINKCTL_STATE"] = dir, ""
+	w.Env["HOME"], w.Env["CLINKCTL_STATE"] = t.TempDir(), ""
 	r := w.Call(production.Wiring(), "run", "configs/quickstart.yaml")
 	if r.Code != 0 || !strings.Contains(r.Out, "360 rows in 2 files") {
 		t.Fatalf("exit %d\n%s%s", r.Code, r.Out, r.Err)
@@ -95,6 +95,9 @@ func TestQuickstart(t *testing.T) {
 	if r.Code != 0 || !strings.Contains(r.Out, "nothing to do") {
 		t.Errorf("the second time: exit %d\n%s%s", r.Code, r.Out, r.Err)
 	}
+	if r = w.Call(production.Wiring(), "status"); r.Code != 0 || !regexp.MustCompile(`quickstart .* done +360 `).MatchString(r.Out) {
+		t.Errorf("status: exit %d\n%s%s", r.Code, r.Out, r.Err)
+	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -103,7 +106,7 @@ func TestQuickstart(t *testing.T) {
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	if got := strings.Join(names, " "); got != ".clinkctl-state configs out" {
+	if got := strings.Join(names, " "); got != "configs out" {
 		t.Errorf("what is left is %s", got)
 	}
 }

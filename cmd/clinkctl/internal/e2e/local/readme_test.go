@@ -24,7 +24,7 @@ func snippets(t *testing.T, page string) (all []snippet) {
 
 // TestDocumentedCommands runs the code blocks of the README and of the pages that need no server.
 func TestDocumentedCommands(t *testing.T) {
-	installOrTest := regexp.MustCompile(`(?m)^(CGO_ENABLED=0 go install|scripts/test) .*$`)
+	installOrTest := regexp.MustCompile(`(?m)^((CGO_ENABLED=0 )?go install|scripts/test) .*$`)
 	sh := exampleShell(t)
 	for _, page := range []string{"README.md", "docs/checkpoints.md", "docs/incremental.md", "docs/overwrite.md", "docs/retention.md"} {
 		blocks := snippets(t, repoRoot+page)

@@ -35,3 +35,6 @@ func (s splitter) quoteEndMarkers(records []byte) []byte {
 	}
 	return append(quoted, records[copied:]...)
 }
+
+// Normalize returns a record of an earlier release as it is written now, so that the two compare equal.
+func (f *Format) Normalize(record []byte) []byte { return f.quoteEndMarkers(record) }

@@ -81,6 +81,11 @@ func (h *hashingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// normalizer is a text format in which releases have written the same record differently.
+type normalizer interface {
+	Normalize(record []byte) []byte
+}
+
 func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
 	plain, err := as.Compression().Of(f.Name).NewReader(raw)
 	if err != nil {
@@ -97,6 +102,10 @@ func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
 		return err
 	}
 	_, _ = in.Discard(head) // the bytes are buffered
+	normalize := func(record []byte) []byte { return record }
+	if n, ok := as.(normalizer); ok {
+		normalize = n.Normalize
+	}
 	var chunk format.Chunk
 	for chunker := format.NewChunker(in, as, 0); ; {
 		if chunk, err = chunker.Next(chunk.Data, format.Limit{}); err == io.EOF {
@@ -111,7 +120,7 @@ func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
 			}
 			_, rows := as.Rows(rest[:end], math.MaxInt)
 			if r.Rows += int64(rows); f.Row != nil && rows > 0 {
-				f.Row(rest[:end])
+				f.Row(normalize(rest[:end]))
 			}
 			rest = rest[end:]
 		}

@@ -11,8 +11,21 @@ var (
 	parameter = regexp.MustCompile(`(?i)((?:password|passwd|pwd)\s*=\s*)(?:'[^']*'|[^\s&]+)`)
 )
 
-// Passwords replaces the passwords of URLs and connection strings in text.
+var (
+	// Without a user, what follows the colon cannot be a port.
+	withoutUser = regexp.MustCompile(`(:/+:).*@`)
+	token       = regexp.MustCompile(`(?i)([?&](?:delegation|sig|[\w.-]*(?:token|signature|secret))=)[^\s&"]+`)
+)
+
+// Passwords replaces the passwords and tokens of URLs and connection strings in text.
 func Passwords(text string) string {
+	text = token.ReplaceAllString(text, "${1}xxxxx")
+	return Stable(withoutUser.ReplaceAllString(text, "${1}xxxxx@"))
+}
+
+// Stable replaces most of what Passwords does. Default job names are a hash of its result, so it
+// must never change.
+func Stable(text string) string {
 	text = parameter.ReplaceAllString(text, "${1}xxxxx")
 	text = inURL.ReplaceAllString(text, "${1}xxxxx@")
 	return inDSN.ReplaceAllString(text, "${1}xxxxx@")

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/redact"
+	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -72,7 +72,7 @@ func (d *decoding) misspelledURL(at string) bool {
 		known := slices.ContainsFunc(d.env.Backends, func(b stage.Backend) bool { return b.Scheme == m[1] })
 		return !known && strings.ContainsAny(at, "@=")
 	}
-	if redact.Passwords(at) == at || path.IsAbs(at) || d.fileKind(at) != "" {
+	if !location.NotPath(plan.ExpandRun(at, d.next)) || !strings.ContainsAny(at, "@=") || d.fileKind(at) != "" {
 		return false
 	}
 	_, err := d.env.Stat(d.absolute(at))

@@ -58,7 +58,9 @@ func (d *decoding) files(s *section, p *plan.Plan, paths []string) {
 	var origins []string
 	for i, written := range paths {
 		at := d.fill(s.at("path"), written, true)
-		if at == "" {
+		// Sources are only read, so a file or glob with an odd name needs no leading ./ unless it
+		// resembles a URL.
+		if at == "" || strings.Contains(at, ":/") && !d.wellFormed(s.at("path"), at) {
 			return
 		}
 		pattern := d.pattern(s.at("path"), at)

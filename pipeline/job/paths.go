@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"path"
@@ -11,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/internal/glob"
+	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -33,6 +35,16 @@ func (d *decoding) usable(at, name string) bool {
 		return true
 	}
 	return false
+}
+
+// wellFormed reports a location that is a mistyped URL or holds a secret. After that, no problem may
+// quote it.
+func (d *decoding) wellFormed(at, text string) bool {
+	err := location.Check(plan.ExpandRun(text, d.next))
+	if err != nil {
+		d.problem(at, "%v", err)
+	}
+	return err == nil
 }
 
 // pattern gives a source's path: absolute, and with the symbolic links of its fixed part resolved. The last element is
@@ -94,6 +106,9 @@ func (d *decoding) localFolder(at, name string) string {
 
 // state gives the place of the state: a local folder, an address, or "sink", which is beside what is exported.
 func (d *decoding) state(at string) string {
+	if !d.wellFormed("state", at) {
+		return ""
+	}
 	if names := plan.VariablesOf(at); len(names) > 0 {
 		d.problem("state", "cannot use {%s}; all runs of a job share one fixed state location", names[0])
 		return ""
@@ -129,10 +144,17 @@ func (d *decoding) target(at, written string) target {
 	default:
 		for _, b := range d.env.Backends {
 			if rest, ok := strings.CutPrefix(written, b.Scheme+":"); ok && b.Scheme != "" && !strings.HasPrefix(rest, "//") {
-				d.problem(at, "invalid URL %q; did you mean %s://%s?", written, b.Scheme, strings.TrimLeft(rest, "/"))
+				if strings.ContainsAny(rest, "@=") { // it may hold a secret
+					d.problem(at, "invalid URL; it must start with %s://", b.Scheme)
+				} else {
+					d.problem(at, "invalid URL %q; did you mean %s://%s?", written, b.Scheme, strings.TrimLeft(rest, "/"))
+				}
+				return target{}
 			}
 		}
-		t.filled = d.fill(at, written, false)
+		if t.filled = d.fill(at, written, false); !d.wellFormed(at, cmp.Or(t.filled, written)) {
+			return target{}
+		}
 		t.kind = d.fileKind(t.filled)
 	}
 	return t

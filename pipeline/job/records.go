@@ -66,7 +66,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	out.To, out.Reach, out.Shape, out.Records = place.To, place.Reach, place.Shape, new(backend.Capabilities(place))
 	d.expanded.addURL(out.To, to+" "+table, d.own)
 	if out.URL != to || table != "" && options["table"] != table { // the default job name is the same for every key
-		d.written[out.To] = redact.Passwords(to) + " " + table
+		d.written[out.To] = redact.Stable(to) + " " + table
 	}
 	return out
 }

@@ -2,6 +2,9 @@ package job
 
 // staging decodes the location of a sink's spool: a local directory or one in a file backend.
 func (d *decoding) staging(at, location string) string {
+	if !d.wellFormed(at, location) {
+		return ""
+	}
 	m := scheme.FindStringSubmatch(location)
 	if m == nil {
 		return d.localFolder(at, location)

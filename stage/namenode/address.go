@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
 
@@ -27,7 +28,7 @@ func ParseAddress(scheme, text string) (Address, error) {
 	host, dir, _ := strings.Cut(rest, "/")
 	dir = "/" + strings.Trim(dir, "/")
 	switch {
-	case strings.Contains(host, "@"):
+	case location.HasCredentials(text):
 		return Address{}, errors.New("the URL must not contain a user name or password; use the user option")
 	case host == "":
 		return Address{}, fmt.Errorf("the URL has no host; use %s://namenode/path", scheme)

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
 )
 
@@ -33,7 +34,7 @@ func parseAddress(text string) (address, error) {
 	bucket, prefix, _ := strings.Cut(rest, "/")
 	prefix = strings.Trim(prefix, "/")
 	switch {
-	case strings.Contains(bucket, "@"):
+	case location.HasCredentials(text):
 		return address{}, errors.New("an S3 URL cannot contain credentials; use AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or an IAM role")
 	case !validBucket(bucket):
 		return address{}, fmt.Errorf("%q is not a valid bucket name; use s3://bucket/prefix, and set the server with the endpoint option", bucket)

@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -141,7 +142,7 @@ func (n Naming) split(url string) (bucket, key string, err error) {
 	rest, ok := strings.CutPrefix(url, n.Scheme+"://")
 	bucket, key, _ = strings.Cut(rest, "/")
 	switch {
-	case strings.Contains(bucket, "@") || signedURL.MatchString(url):
+	case location.HasCredentials(url) || signedURL.MatchString(url):
 		err = fmt.Errorf("the URL cannot contain an account or credentials; use %s://%s/prefix and set them in options or the environment", n.Scheme, n.BucketTerm)
 	case !ok || !n.BucketName.MatchString(bucket):
 		err = fmt.Errorf("%q is not a valid %[2]s name; use %[3]s://%[2]s/prefix, and set the server with the endpoint option", bucket, n.BucketTerm, n.Scheme)

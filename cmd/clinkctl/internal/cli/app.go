@@ -82,9 +82,10 @@ func (a *app) root() *cobra.Command {
 		Example: "  clinkctl run --from 'orders-*.csv' --to out/ --format parquet --key 2026-11-30\n" +
 			"  clinkctl guess 'orders-*.csv' --to out/ >orders.yaml",
 		SilenceErrors: true,
-		PersistentPreRun: func(cmd *cobra.Command, _ []string) {
+		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
 			a.quiet, _ = cmd.Flags().GetBool(quietFlag) // false if the command has no such flag
 			a.verbose, _ = cmd.Flags().GetBool(verboseFlag)
+			return checkArguments(cmd, args)
 		},
 		SilenceUsage: true,
 		Args:         unknownCommand,

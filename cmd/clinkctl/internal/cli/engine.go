@@ -60,6 +60,9 @@ func (a *app) newSession(s *settings) (w session, err error) {
 	if a.quiet && w.progress == progressAuto {
 		w.progress = progressNone
 	}
+	if err := s.checkLocalFiles(eventsOption(), metricsOption()); err != nil {
+		return w, err
+	}
 	w.events, w.metrics = s.text(eventsOption()), s.text(metricsOption())
 	w.wait, err = durationFlag(waitOption(), s.text(waitOption()), 0)
 	return w, err

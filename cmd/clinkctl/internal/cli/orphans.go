@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -60,6 +61,9 @@ func (a *app) fromSink(cmd *cobra.Command) (places []stage.Place, w session, err
 		}
 		w.state, err = a.openState(j, f.needsStateFlag())
 		return places, w, err
+	}
+	if err := location.Check(at); err != nil {
+		return nil, w, usageErrorf("--from-sink %w", err)
 	}
 	backend, err := a.wiring.Backend(at)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/viper"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
 
@@ -92,8 +93,8 @@ func (s *settings) readVars(flags *pflag.FlagSet) error {
 
 func (s *settings) readFile(name string) error {
 	data, err := os.ReadFile(name)
-	if err != nil && strings.Contains(name, "://") {
-		return usageErrorf("the argument must be a local job file; to export from a URL, use --from")
+	if err != nil && location.NotPath(name) {
+		return usageErrorf("a job file must be local, not a URL")
 	}
 	if err != nil {
 		advice := "create one with clinkctl init"

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
@@ -56,6 +57,9 @@ func (a *app) openState(j *job.Job, repeat bool) (stateLocation, error) {
 		return stateLocation{}, usageErrorf("the lease must be at least %v, got %v", minLease, j.Lease)
 	}
 	given := j.State
+	if err := location.Check(given); err != nil {
+		return stateLocation{}, usageErrorf("the state location %w", err)
+	}
 	if given == stateAtSink || strings.Contains(given, "://") {
 		return a.openObjectState(given, j.Plan.Sinks, j.Lease)
 	}
@@ -234,7 +238,8 @@ func stateBackend(w wiring.Wiring, url string) (stage.Backend, error) {
 		return backend, usageErrorf("state: %w", err)
 	}
 	if err != nil || backend.State == nil {
-		return backend, usageErrorf("unsupported state location %s; use a local directory%s", url, stateSchemes(w))
+		scheme, _, _ := strings.Cut(url, "://") // the rest may hold a password
+		return backend, usageErrorf("unsupported state location %s://; use a local directory%s", scheme, stateSchemes(w))
 	}
 	return backend, nil
 }

@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clinkctl/clinkctl/internal/location"
+)
+
+// A URL may hold a password, so these errors never quote their input.
+
+// checkArguments rejects a URL given to a command that takes job files and names.
+func checkArguments(cmd *cobra.Command, args []string) error {
+	if slices.Contains([]string{"guess", "verify", "gc", cobra.ShellCompRequestCmd}, cmd.Name()) {
+		return nil
+	}
+	for _, arg := range args {
+		if !location.NotPath(arg) {
+			continue
+		}
+		if _, err := os.Stat(arg); err == nil {
+			continue
+		}
+		if cmd.Flags().Lookup("from") != nil {
+			return usageErrorf("the argument must be a local job file; to export from a URL, use --from")
+		}
+		return usageErrorf("an argument cannot be a URL or a connection string; usage: %s", cmd.UseLine())
+	}
+	return nil
+}
+
+// checkLocalFiles rejects a URL in an option that names a local file.
+func (s *settings) checkLocalFiles(options ...option) error {
+	for _, o := range options {
+		if location.NotPath(s.text(o)) {
+			return usageErrorf("--%s must be a local file, not a URL; start an unusual name with ./", o.name())
+		}
+	}
+	return nil
+}

@@ -275,7 +275,7 @@ func TestSubmissionCoversUnencodedSettings(t *testing.T) {
 	handled := []string{
 		"Origin", "Overwrite", "FailOnSourceChange", "URL", "URLEnv", // in storedSubmission
 		"Vars", "Only", // set by the coordinator
-		"Command", "WorkDir", // only in plans that a cluster rejects
+		"Command", "WorkDir", "Literal", // only in plans that a cluster rejects
 	}
 	for _, v := range []any{plan.Plan{}, plan.Source{}, plan.Sink{}} {
 		for field := range reflect.TypeOf(v).Fields() {

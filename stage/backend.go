@@ -68,6 +68,10 @@ type Place struct {
 	// no ID; see HasID.
 	Passive bool
 
+	// Literal lists local directories whose names a Store must not read as globs where a pattern
+	// starts with one.
+	Literal []string `json:"-"`
+
 	// For record sinks.
 	URL    string // as given, possibly with a password; never stored, so use To if it is empty
 	URLEnv string // the environment variable that URL comes from

@@ -22,10 +22,26 @@ func HasWildcard(pattern string) bool { return strings.ContainsAny(pattern, `*?[
 // IsRecursive reports whether a pattern has a ** segment.
 func IsRecursive(pattern string) bool { return slices.Contains(strings.Split(pattern, "/"), Recursive) }
 
+var escaper = strings.NewReplacer(`*`, `\*`, `?`, `\?`, `[`, `\[`, `\`, `\\`)
+
+// Escape returns the pattern that matches only name.
+func Escape(name string) string { return escaper.Replace(name) }
+
 // Below returns the pattern for all files under a directory.
-func Below(dir string) string {
-	escape := strings.NewReplacer(`*`, `\*`, `?`, `\?`, `[`, `\[`, `\`, `\\`)
-	return escape.Replace(strings.TrimSuffix(dir, "/")) + "/" + Recursive
+func Below(dir string) string { return Escape(strings.TrimSuffix(dir, "/")) + "/" + Recursive }
+
+// CutLiteral splits an absolute pattern after the longest of the literal directories that it starts
+// with, escaped or not. Only rest is a pattern. dir is "/" if there is no such directory.
+func CutLiteral(pattern string, literal []string) (dir, rest string) {
+	dir, rest = "/", strings.TrimPrefix(pattern, "/")
+	for _, candidate := range literal {
+		for _, prefix := range []string{candidate, Escape(candidate)} {
+			if after, ok := strings.CutPrefix(pattern+"/", prefix+"/"); ok && len(candidate) > len(dir) {
+				dir, rest = candidate, strings.TrimSuffix(after, "/")
+			}
+		}
+	}
+	return dir, rest
 }
 
 // Segments splits a pattern at slashes and rewrites a final ** as **/*.
@@ -41,6 +57,9 @@ func Segments(pattern string) []string {
 func MatchSegment(segment, name string) bool {
 	if !HasWildcard(segment) {
 		return segment == name
+	}
+	if segment == Escape(name) { // it names the file, even a hidden one
+		return true
 	}
 	if name == "" || name[0] == '.' || name[0] == '_' && (segment != Recursive || !strings.Contains(name, "=")) {
 		return false

@@ -63,7 +63,7 @@ func (d *decoding) files(s *section, p *plan.Plan, paths []string) {
 		if at == "" || strings.Contains(at, ":/") && !d.wellFormed(s.at("path"), at) {
 			return
 		}
-		pattern := d.pattern(s.at("path"), at)
+		pattern := d.pattern(s.at("path"), at, &p.Source)
 		d.remember(pattern, written)
 		if i == 0 {
 			p.Source.Path, p.Source.Reach = pattern, d.store(s, at)

@@ -22,18 +22,29 @@ func hiddenInside(place, other string) bool {
 
 // namesOf returns the source's patterns, with the target of each link and the contents of each
 // possible directory.
-func (d *decoding) namesOf(patterns []string) (names []string) {
-	for _, pattern := range patterns {
+func (d *decoding) namesOf(src plan.Source) (names []string) {
+	for _, pattern := range src.Paths() {
 		if strings.HasSuffix(pattern, "/") {
 			pattern += glob.Recursive
 		}
-		if names = append(names, pattern); glob.HasWildcard(pattern) && !d.isDirectory(pattern) {
+		base, typed := glob.CutLiteral(pattern, src.Literal)
+		if base == "/" {
+			names = append(names, pattern)
+		} else { // links below base are not resolved yet
+			dir, rest := fixedPart(typed)
+			real, err := d.env.Real(path.Join(base, dir))
+			if err != nil {
+				continue // it cannot be read either
+			}
+			names = append(names, path.Join(glob.Escape(real), rest))
+		}
+		if glob.HasWildcard(typed) && !d.isDirectory(pattern) {
 			continue
 		}
 		if real, err := d.env.Real(pattern); err == nil && !scheme.MatchString(pattern) { // what cannot be resolved cannot be read either
 			pattern = real
 		}
-		names = append(names, pattern, glob.Below(pattern))
+		names = append(names, glob.Escape(pattern), glob.Below(pattern))
 	}
 	return names
 }

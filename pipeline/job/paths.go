@@ -49,7 +49,7 @@ func (d *decoding) wellFormed(at, text string) bool {
 
 // pattern gives a source's path: absolute, and with the symbolic links of its fixed part resolved. The last element is
 // kept as it is: what it names may be another file tomorrow.
-func (d *decoding) pattern(at, name string) string {
+func (d *decoding) pattern(at, name string, src *plan.Source) string {
 	if slices.ContainsFunc(split(name), func(s string) bool { return s != glob.Recursive && strings.Contains(s, glob.Recursive) }) {
 		d.problem(at, "** must be a whole path segment, as in in/**/*.csv")
 		return ""
@@ -67,7 +67,32 @@ func (d *decoding) pattern(at, name string) string {
 		d.fail(err)
 		return ""
 	}
+	if literal := d.literalPart(name, dir, real); literal != "" {
+		src.Literal = append(src.Literal, literal)
+	}
 	return path.Join(real, rest)
+}
+
+// literalPart returns the start of a source's path, up to the last wildcard character that comes from
+// the working directory or a link's target, or "". dir is the fixed part of name, and real its target.
+func (d *decoding) literalPart(name, dir, real string) string {
+	if !path.IsAbs(name) {
+		base := d.cwd
+		for _, segment := range split(path.Clean(name)) {
+			if segment == ".." {
+				base = path.Dir(base)
+			}
+		}
+		if below, ok := strings.CutPrefix(base, dir); ok {
+			real = path.Join(real, below)
+		}
+	}
+	for ; glob.HasWildcard(real); real = path.Dir(real) {
+		if glob.HasWildcard(path.Base(real)) {
+			return real
+		}
+	}
+	return ""
 }
 
 // fixedPart cuts a clean pattern before its first element with a wildcard, or else before its last one.
@@ -289,7 +314,7 @@ func (d *decoding) apart(written *plan.Plan) {
 		if p.Source.Path == "" || !p.Source.Replayable() || scheme.FindString(s.To) != scheme.FindString(p.Source.Path) {
 			continue
 		}
-		for _, name := range d.namesOf(p.Source.Paths()) {
+		for _, name := range d.namesOf(p.Source) {
 			if what := matches(name, s, p.Subtasks); what != "" {
 				d.problem("source.path", "can match %s of %s, which this job writes; use separate source and destination directories", what, at)
 				break

@@ -31,6 +31,10 @@ type Source struct {
 	Detected  Detected `json:"detected,omitzero"`
 	// WorkDir is the base of a relative Path, if it has name=value segments. They are not columns.
 	WorkDir string `json:"-"`
+	// Literal lists the directories at the start of the paths that contain wildcard characters which
+	// the user did not type, such as the working directory. Path has them unescaped, because it is
+	// hashed. A journaled run needs none of this, since it lists its files.
+	Literal []string `json:"-"`
 
 	// Only, if not nil, replaces the files that Path matches.
 	Only []string `json:"-"`
@@ -94,7 +98,9 @@ type Cursor struct {
 const DefaultSampleRows = 20_000
 
 // Place returns the source in the form that backends take.
-func (s Source) Place() stage.Place { return stage.Place{To: s.Path, Reach: s.Reach} }
+func (s Source) Place() stage.Place {
+	return stage.Place{To: s.Path, Reach: s.Reach, Literal: s.Literal}
+}
 
 // Incremental makes each run export only what earlier runs have not: new rows if the source has a
 // Cursor, and new files otherwise.

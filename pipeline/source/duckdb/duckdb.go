@@ -81,7 +81,7 @@ func (s *snapshot) Open(ctx context.Context, _ runstate.Range) (_ source.Reader,
 	if err := execute(query, s.plan, dir.path); err != nil {
 		return nil, err
 	}
-	spec := plan.Plan{Source: plan.Source{Path: path.Join(dir.path, resultFile), Format: "parquet", Hive: new(false)}, Sinks: s.plan.Sinks, Subtasks: 1}
+	spec := plan.Plan{Source: plan.Source{Path: path.Join(dir.path, resultFile), Literal: []string{dir.path}, Format: "parquet", Hive: new(false)}, Sinks: s.plan.Sinks, Subtasks: 1}
 	for _, c := range s.plan.Columns {
 		c.Cast = columnar.CastExact.String() // DuckDB writes some types in a wider one
 		spec.Columns = append(spec.Columns, c)

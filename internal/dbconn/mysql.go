@@ -56,6 +56,9 @@ func MySQL(url string) (driver.Connector, error) {
 		host, port = strings.Trim(a.hosts, "[]"), "3306"
 	}
 	host = cmp.Or(host, "localhost")
+	if strings.EqualFold(a.params.Get("ssl-mode"), "VERIFY_CA") && a.params.Get("ssl-ca") == "" {
+		a.params.Set("ssl-mode", "VERIFY_IDENTITY") // anyone can get a certificate from a public CA
+	}
 	cfg.Net, cfg.Addr = "tcp", net.JoinHostPort(host, port)
 	if socket := a.params.Get("socket"); socket != "" {
 		cfg.Net, cfg.Addr = "unix", socket

@@ -3,6 +3,7 @@ package dbconn
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -31,10 +32,22 @@ func Postgres(url string) (*pgconn.Config, error) {
 	if err != nil {
 		return nil, configError(err.Error())
 	}
+	verifyHost(cfg.TLSConfig, cfg.Host)
+	for _, fallback := range cfg.Fallbacks {
+		verifyHost(fallback.TLSConfig, fallback.Host)
+	}
 	cfg.Password = cmp.Or(a.password, cfg.Password)
 	cfg.ConnectTimeout = cmp.Or(cfg.ConnectTimeout, connectTimeout)
 	// PgBouncer rejects most other startup parameters; use SET LOCAL for those.
 	cfg.RuntimeParams["client_encoding"] = "UTF8"
 	cfg.RuntimeParams["application_name"] = cmp.Or(cfg.RuntimeParams["application_name"], "clinkctl")
 	return cfg, nil
+}
+
+// verifyHost turns verify-ca without a CA file into verify-full, because anyone can get a certificate
+// from a public CA. It inspects the result, since the mode may come from PGSSLMODE or a service file.
+func verifyHost(c *tls.Config, host string) {
+	if c != nil && c.VerifyPeerCertificate != nil && c.RootCAs == nil {
+		c.InsecureSkipVerify, c.VerifyPeerCertificate, c.ServerName = false, nil, host
+	}
 }

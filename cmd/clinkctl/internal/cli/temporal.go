@@ -44,6 +44,11 @@ func (a *app) parseTemporal(s *settings) (_ *wiring.SchedulerOptions, err error)
 	if o.APIKey, err = a.temporalAPIKey(s.temporal("-api-key")); err != nil {
 		return nil, err
 	}
+	for _, suffix := range []string{"-tls", "-tls-ca", "-tls-cert", "-tls-key", "-tls-server-name", "-api-key"} {
+		if flag := (option{flag: "temporal" + suffix}); s.viper.IsSet(flag.key()) && s.text(flag) == "" {
+			a.log.Warn("--" + flag.name() + " is empty, so the connection may be unencrypted; check for an unset variable, or remove the flag")
+		}
+	}
 	o.TLS, err = temporalTLS(s)
 	return o, err
 }

@@ -110,6 +110,9 @@ func TestMySQLConnections(t *testing.T) {
 	otherName := strings.Replace(db.url, "127.0.0.1", "localhost", 1) + "?ssl-ca=" + dir + "/ca.pem"
 	db.checkLogin(0, otherName)
 	db.checkLogin(1, otherName+"&ssl-mode=VERIFY_IDENTITY").Says("certificate")
+	systemCA := "SSL_CERT_FILE=" + dir + "/ca.pem" // unlike a CA file, it vouches only for a name
+	db.checkLogin(0, db.url+"?ssl-mode=VERIFY_CA", systemCA)
+	db.checkLogin(1, strings.Replace(db.url, "127.0.0.1", "localhost", 1)+"?ssl-mode=VERIFY_CA", systemCA).Says("certificate")
 	db.exec("ALTER USER " + user + " REQUIRE X509")
 	db.url = "mysql://" + user + ":" + oddPassword + at + "?ssl-cert=" + dir + "/server.pem&ssl-key=" + dir + "/server.key"
 	db.window(cursor("id", 0, ""), "", 1) // without the privilege to see replication

@@ -217,6 +217,14 @@ func TestPostgresConnections(t *testing.T) {
 	db.checkLogin(0, "postgres://clink@/"+name+"?host="+dir+"&port="+port)
 	db.checkLogin(0, db.url+"?sslmode=verify-full&sslrootcert="+dir+"/ca.pem")
 	db.checkLogin(1, db.url+"?sslmode=verify-full&sslrootcert="+dir+"/other.pem").Says("certificate")
+
+	// The server's certificate is for 127.0.0.1. A CA file vouches for the server, but a system CA only for its name.
+	otherName, systemCA := strings.Replace(db.url, "127.0.0.1", "localhost", 1), "SSL_CERT_FILE="+dir+"/ca.pem"
+	db.checkLogin(0, otherName+"?sslmode=verify-ca&sslrootcert="+dir+"/ca.pem")
+	db.checkLogin(0, db.url+"?sslmode=verify-ca", systemCA)
+	db.checkLogin(1, otherName+"?sslmode=verify-ca", systemCA).Says("certificate")
+	db.checkLogin(1, otherName, systemCA, "PGSSLMODE=verify-ca").Says("certificate")
+	db.checkLogin(1, "postgres://clink:"+password+"@127.0.0.1:1,localhost:"+port+"/"+name+"?sslmode=verify-ca", systemCA).Says("certificate")
 }
 
 func TestPostgresLateCommit(t *testing.T) {

@@ -9,9 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/redact"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -52,41 +50,6 @@ type storedSubmission struct {
 	Servers []server `json:"servers"`
 }
 
-// server tells a worker how to connect to a database or broker.
-type server struct {
-	URL     string `json:"url,omitempty"`     // without a password
-	Env     string `json:"env,omitempty"`     // or the worker's variable that holds the URL
-	Address string `json:"address,omitempty"` // and the host and path that it must name
-}
-
-// newServer describes a connection. shown is its password-free name.
-func newServer(url, env, shown string) (server, error) {
-	switch {
-	case env != "":
-		return server{Env: env, Address: addressOf(url)}, nil
-	case redact.Passwords(url) != url:
-		return server{}, failf(Usage, "", "the URL of %s contains a password, which is never sent to workers; "+
-			"use env:NAME and set that variable on the workers too", shown)
-	}
-	return server{URL: url}, nil
-}
-
-// connectionURL returns this worker's URL for a server.
-func (e *Engine) connectionURL(s server) (string, error) {
-	if s.Env == "" {
-		return s.URL, nil
-	}
-	var url string
-	if e.Getenv != nil {
-		url = strings.TrimSpace(e.Getenv(s.Env))
-	}
-	if addressOf(url) != s.Address {
-		return "", failf(Usage, "", "the environment variable %s on worker %s is unset or names another server; set it to a URL of %s",
-			s.Env, e.Process.Host, s.Address)
-	}
-	return url, nil
-}
-
 // CheckSubmission rejects an export that the workers of a cluster could not run. It does no I/O.
 func (e *Engine) CheckSubmission(s Submission) error {
 	_, err := e.encodeSubmission(s)
@@ -97,11 +60,12 @@ func (e *Engine) encodeSubmission(s Submission) (storedSubmission, error) {
 	p := s.Plan
 	stored := storedSubmission{Submission: s, Origin: p.Origin, Overwrite: p.Overwrite, FailOnSourceChange: p.FailOnSourceChange}
 	_, err := e.clusterState()
-	source, sourceErr := newServer(p.Source.URL, p.Source.URLEnv, p.Source.Path)
-	stored.Servers, err = []server{source}, errors.Join(err, p.CheckShared(), sourceErr)
-	for _, sink := range p.Sinks {
-		to, sinkErr := newServer(sink.URL, sink.URLEnv, sink.To)
-		stored.Servers, err = append(stored.Servers, to), errors.Join(err, sinkErr)
+	unshared := p.CheckShared()
+	if err = errors.Join(err, unshared); unshared == nil {
+		for _, c := range connectionsOf(&p, e.Catalog) {
+			to, invalid := c.encode()
+			stored.Servers, err = append(stored.Servers, to), errors.Join(err, invalid)
+		}
 	}
 	if err != nil {
 		return stored, fail(Usage, "", err)
@@ -153,12 +117,13 @@ func (e *Engine) loadSubmission(id runstate.Token) (s Submission, err error) {
 		return s, failf(Usage, "", "submission %s is damaged; run the command again", id)
 	}
 	p.Origin, p.Overwrite, p.FailOnSourceChange = stored.Origin, stored.Overwrite, stored.FailOnSourceChange
-	p.Source.URL, err = e.connectionURL(stored.Servers[0])
-	for i := 0; i < len(p.Sinks) && err == nil; i++ {
-		p.Sinks[i].URL, err = e.connectionURL(stored.Servers[1+i])
+	for i, c := range connectionsOf(p, e.Catalog) {
+		if err := c.decode(stored.Servers[i], e.Getenv, e.Process.Host); err != nil {
+			return s, err
+		}
 	}
 	e.UseCredentials(*p)
-	return s, err
+	return s, nil
 }
 
 // decodeSharedPlan decodes a plan from another process. Ignoring a setting of a newer version would

@@ -46,6 +46,9 @@ type Backend struct {
 	// and create_table settings as options, and a URL that may hold a password. It returns a To that
 	// holds none and is unique to the table or topic.
 	Capabilities func(at Place) Capabilities
+	// ParseURL describes the URL of a record sink without any I/O. Its error does not quote the URL.
+	// A backend without it cannot run on a cluster.
+	ParseURL func(url string) (Server, error)
 	// Columns returns the types in which to parse a text source for an existing table, given the
 	// inferred ones, or nil if the table does not exist. It modifies nothing and may be nil.
 	Columns func(ctx context.Context, at Place, inferred []columnar.Column) ([]columnar.Column, error)

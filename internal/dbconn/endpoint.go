@@ -28,16 +28,19 @@ type Endpoint struct {
 	Redacted                 string // an equivalent URL without the password
 }
 
+var tlsFiles = []string{"ssl-ca", "ssl-cert", "ssl-key"}
+
+func (d Dialect) known() []string { return slices.Concat([]string{"ssl-mode"}, tlsFiles, d.Params) }
+
 // Parse validates a URL without any I/O.
 func (d Dialect) Parse(raw string) (Endpoint, error) {
-	files := []string{"ssl-ca", "ssl-cert", "ssl-key"}
-	a, err := parse(raw, slices.Concat([]string{"ssl-mode"}, files, d.Params))
+	a, err := parse(raw, d.known())
 	if err != nil {
 		return Endpoint{}, err
 	}
 	switch strings.ToUpper(a.params.Get("ssl-mode")) {
 	case "":
-		if a.scheme != d.Scheme || slices.ContainsFunc(files, a.params.Has) {
+		if a.scheme != d.Scheme || slices.ContainsFunc(tlsFiles, a.params.Has) {
 			a.params.Set("ssl-mode", "VERIFY_IDENTITY")
 		}
 	case "REQUIRED", "VERIFY_CA", "VERIFY_IDENTITY":

@@ -54,6 +54,8 @@ type address struct {
 	scheme, user, password, database string
 	hosts                            string // comma-separated HOST:PORT pairs, still percent-encoded
 	params                           url.Values
+	location                         string   // the hosts and the database, as given
+	locators                         []string // the NAME=VALUE pairs that match locator, as given
 }
 
 var (
@@ -79,7 +81,7 @@ func parse(raw string, known []string) (a address, err error) {
 	}
 	rest, query, _ := strings.Cut(rest, "?")
 	hosts, database, _ := strings.Cut(rest, "/")
-	a.hosts, a.database = hosts, unescape(database)
+	a.hosts, a.database, a.location = hosts, unescape(database), rest
 	for host := range strings.SplitSeq(hosts, ",") {
 		if !hostPort.MatchString(host) {
 			return a, invalidURL("malformed host or port")
@@ -99,6 +101,9 @@ func parse(raw string, known []string) (a address, err error) {
 			a.params.Set(name, unescape(value))
 		default:
 			return a, invalidURL(fmt.Sprintf("parameter %d is not one of user, password, %s", i+1, strings.Join(known, ", ")))
+		}
+		if locator.MatchString(pair) {
+			a.locators = append(a.locators, pair)
 		}
 		if !strings.HasSuffix(name, "password") && strings.Contains(strings.ToLower(value), "password=") {
 			return a, invalidURL("parameters must be separated by &")

@@ -119,6 +119,7 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 	if src.Path, err = c.Resolve(src.URL, d.cwd); err != nil && !d.env.Loose {
 		s.problem("path", "%v", err)
 	}
+	d.warnAboutURL(s.at("path"), src.URL, c.ParseURL)
 	template, _ := c.Resolve(at, d.cwd) // fails if a variable is in the host name
 	d.identify(p, cmp.Or(src.Table, "query"), cmp.Or(template, src.Path), src.Table, src.Query)
 	table := d.fillName(s.at("table"), src.Table)
@@ -126,6 +127,17 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 	d.expanded.add(table, src.Table)
 	src.Table = table
 	d.queryParams(src)
+}
+
+// warnAboutURL passes on the warnings of a connector's parser, which may be nil.
+func (d *decoding) warnAboutURL(at, url string, parse func(string) (stage.Server, error)) {
+	if parse == nil || d.env.Warn == nil {
+		return
+	}
+	server, _ := parse(url) // the caller reports an invalid URL
+	for _, w := range server.Warnings {
+		d.env.Warn(at + ": " + w)
+	}
 }
 
 // queryParams records the user-defined variables of a query. The connector reports unknown ones,

@@ -40,6 +40,7 @@ type Env struct {
 
 	Connectors []source.Connector       // selected by the scheme of source.path
 	Getenv     func(name string) string // resolves env:NAME; may be nil
+	Warn       func(message string)     // receives warnings about valid settings; may be nil
 }
 
 // Place is where a setting was given: a line of a file, or a flag. The zero Place is unknown.

@@ -63,6 +63,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		}
 		return out
 	}
+	d.warnAboutURL(s.at("to"), out.URL, backend.ParseURL)
 	out.To, out.Reach, out.Shape, out.Records = place.To, place.Reach, place.Shape, new(backend.Capabilities(place))
 	d.expanded.addURL(out.To, to+" "+table, d.own)
 	if out.URL != to || table != "" && options["table"] != table { // the default job name is the same for every key

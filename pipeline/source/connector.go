@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Connector describes a kind of source that can be read only once, such as a database snapshot or
@@ -20,6 +21,8 @@ type Connector struct {
 	// Resolve validates a URL, without connecting, and returns the form that is stored and shown.
 	// Neither the result nor the error may contain a secret. cwd anchors relative paths.
 	Resolve func(url, cwd string) (string, error)
+	// ParseURL is as in stage.Backend. It is nil if the source is not on a server.
+	ParseURL func(url string) (stage.Server, error)
 	// Open must not connect, read or start anything: the key may turn out to be committed. That
 	// happens on first use, and lasts until Close or until ctx ends. p.Vars is set.
 	Open func(ctx context.Context, p plan.Plan) (Snapshot, error)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -49,15 +50,15 @@ func defaults() settings {
 func knownOptions() []options.Option[settings] {
 	return []options.Option[settings]{
 		{Name: "warehouse", Help: "REST: the warehouse to request from the catalog; SQLite: where to create tables, by default beside the catalog file",
-			Read: options.Text(func(s *settings) *string { return &s.warehouse }, nil)},
+			Read: options.Text(func(s *settings) *string { return &s.warehouse }, checkLocation)},
 		{Name: "catalog_name", Help: "Name of the catalog within a SQLite file",
 			Read: options.Text(func(s *settings) *string { return &s.catalogName }, nil)},
 		{Name: "location", Help: "Location of a table that create_table creates; default: chosen by the catalog",
-			Read: options.Text(func(s *settings) *string { return &s.location }, nil)},
+			Read: options.Text(func(s *settings) *string { return &s.location }, checkLocation)},
 		{Name: "properties", Help: "Properties of a table that create_table creates, such as [format-version=3]",
 			Read: options.Pairs(func(s *settings) *map[string]string { return &s.properties }, "[format-version=3]")},
 		{Name: "metadata_to", Help: "Directory outside the table for commit records and manifests; default: _clinkctl beside the table",
-			Read: options.Text(func(s *settings) *string { return &s.metadataTo }, nil)},
+			Read: options.Text(func(s *settings) *string { return &s.metadataTo }, checkLocation)},
 		{Name: "orphan_age", Help: "Age at which your table maintenance deletes orphan files; a run must finish sooner",
 			Read: options.Duration(func(s *settings) *time.Duration { return &s.orphanAge })},
 		{Name: "token", Help: "Where to read a bearer token, as env:NAME or file:/path; default: env:ICEBERG_TOKEN",
@@ -154,18 +155,48 @@ func (c connector) expand(to string, given map[string]any, _ int64) (stage.Place
 	return at, nil
 }
 
-// readSettings also returns the options merged with those in the URL, which no error quotes.
-func (c connector) readSettings(to string, given map[string]any) (settings, map[string]any, error) {
-	s, given := defaults(), options.Join(given, nil)
+func catalogURL(to string) (*url.URL, error) {
 	if path, ok := strings.CutPrefix(to, "iceberg+sqlite://"); ok && strings.Contains(path, " ") && path[0] != '/' {
 		to = "iceberg+sqlite://./" + path // a host name cannot contain spaces
 	}
 	u, err := url.Parse(strings.TrimPrefix(to, "iceberg+"))
 	switch {
 	case err != nil || u.Fragment != "" || u.Host == "" && (u.Scheme != "sqlite" || u.Path == ""):
-		return s, nil, errors.New("invalid catalog URL; use iceberg+https://host[:port][/path] or iceberg+sqlite:///path/catalog.db")
+		return nil, errors.New("invalid catalog URL; use iceberg+https://host[:port][/path] or iceberg+sqlite:///path/catalog.db")
 	case u.User != nil:
-		return s, nil, errors.New("a catalog URL cannot hold credentials; set ICEBERG_TOKEN or ICEBERG_CREDENTIAL")
+		return nil, errors.New("a catalog URL cannot hold credentials; set ICEBERG_TOKEN or ICEBERG_CREDENTIAL")
+	}
+	return u, nil
+}
+
+func parseURL(to string) (stage.Server, error) {
+	u, err := catalogURL(to)
+	if err != nil {
+		return stage.Server{}, err
+	}
+	_, address, _ := strings.Cut(to, "://")
+	address, _, _ = strings.Cut(address, "?")
+	return stage.Server{Address: address, Resources: []string{"iceberg+" + u.Scheme + "://" + u.Host}}, nil
+}
+
+// checkLocation rejects a directory that is a mistyped URL or holds credentials. Hadoop writes local
+// paths as file:/path, and Azure's URLs have container@account in place of a user.
+func checkLocation(text string) error {
+	switch {
+	case strings.HasPrefix(text, "file:/"):
+		return nil
+	case location.IsURL(text) && location.HasCredentials(text) && !azureLocation.MatchString(text):
+		return errors.New("cannot contain credentials; set them in options or the environment")
+	}
+	return location.Check(text)
+}
+
+// readSettings also returns the options merged with those in the URL, which no error quotes.
+func (c connector) readSettings(to string, given map[string]any) (settings, map[string]any, error) {
+	s, given := defaults(), options.Join(given, nil)
+	u, err := catalogURL(to)
+	if err != nil {
+		return s, nil, err
 	}
 	query, err := url.ParseQuery(u.RawQuery)
 	if err != nil {

@@ -31,6 +31,7 @@ func Backend(random io.Reader) stage.Backend {
 		NoSets:   "a topic has no directories",
 		Keeps:    "a topic's records cannot be replaced",
 		Expand:   expand,
+		ParseURL: parseURL,
 		Diagnose: diagnose,
 		Options:  options.Known(knownOptions(), defaults()),
 		Open: func(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {

@@ -154,12 +154,13 @@ func readSettings(a address, given map[string]any) (settings, error) {
 type address struct {
 	user, password string
 	brokers        []string
+	written        string // the brokers and the topic, as given
 	topic          string
 }
 
 // net/url does not accept a list of hosts.
 var (
-	urlPattern    = regexp.MustCompile(`^kafka://(?:([^:/]+)(?::([^/]*))?@)?([^/@]+)/([^/@?#]+)/?$`)
+	urlPattern    = regexp.MustCompile(`^kafka://(?:([^:/]+)(?::([^/]*))?@)?([^/@]+)/([^/@?#]+)(/?)$`)
 	brokerPattern = regexp.MustCompile(`^(?:([\w.-]+)|\[([[:xdigit:]:.]+)\])(?::(\d+))?$`)
 	topicPattern  = regexp.MustCompile(`^[\w.-]+$`)
 )
@@ -188,11 +189,20 @@ func parseAddress(to string) (a address, err error) {
 		}
 		a.brokers = append(a.brokers, net.JoinHostPort(b[1]+b[2], port))
 	}
-	a.topic = m[4]
+	a.topic, a.written = m[4], m[3]+"/"+m[4]+m[5]
 	if err := checkTopicName(a.topic); err != nil {
 		return a, fmt.Errorf("the topic name %w", err)
 	}
 	return a, nil
+}
+
+func parseURL(to string) (stage.Server, error) {
+	a, err := parseAddress(to)
+	server := stage.Server{Address: a.written, HasSecret: a.password != ""}
+	for _, broker := range a.brokers {
+		server.Resources = append(server.Resources, "kafka://"+broker)
+	}
+	return server, err
 }
 
 // String returns the URL without its password.

@@ -63,6 +63,7 @@ func Backend(env Env) stage.Backend {
 		Open:    env.open,
 		Columns: sourceColumns,
 
+		ParseURL: upsert.URLParser(dbconn.PostgresServer),
 		Diagnose: env.diagnoseMode,
 		Capabilities: func(at stage.Place) stage.Capabilities {
 			if at.Shape["mode"] == "upsert" {

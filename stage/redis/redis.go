@@ -59,6 +59,7 @@ func Backend(random io.Reader) stage.Backend {
 		Keeps:        "use mode: upsert with delete_missing for Redis",
 		Options:      options.Known(ownOptions, defaults),
 		Expand:       expand,
+		ParseURL:     upsert.URLParser(dialect.Server),
 		Diagnose:     diagnose,
 		Capabilities: func(at stage.Place) stage.Capabilities { return upsert.Capabilities(at, modes...) },
 		Open: func(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {

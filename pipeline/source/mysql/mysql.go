@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Connector returns the source for mysql:// and mariadb:// URLs.
@@ -21,6 +22,10 @@ func Connector() source.Connector {
 	return source.Connector{
 		Name: "mysql", Schemes: []string{"mysql", "mariadb"},
 		Resolve: func(url, _ string) (string, error) { return dbconn.RedactMySQL(url) },
+		ParseURL: func(url string) (stage.Server, error) {
+			server, err := dbconn.MySQLServer(url)
+			return stage.Server(server), err
+		},
 		Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 			connect := func(ctx context.Context) (driver.Conn, error) {
 				connector, err := dbconn.MySQL(p.Source.URL)

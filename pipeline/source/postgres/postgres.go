@@ -18,6 +18,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Connector returns the source for postgres:// URLs.
@@ -25,6 +26,10 @@ func Connector() source.Connector {
 	return source.Connector{
 		Name: "postgres", Schemes: []string{"postgres", "postgresql"},
 		Resolve: func(url, _ string) (string, error) { return dbconn.RedactPostgres(url) },
+		ParseURL: func(url string) (stage.Server, error) {
+			server, err := dbconn.PostgresServer(url)
+			return stage.Server(server), err
+		},
 		Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 			return sqldb.Open(ctx, p, sqldb.Postgres, &database{url: p.Source.URL, idle: make(chan *pgconn.PgConn, max(1, p.Subtasks))})
 		},

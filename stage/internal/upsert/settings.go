@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
@@ -59,6 +60,15 @@ func CutTable(to string) (connection, table string) {
 		}
 	}
 	return to, ""
+}
+
+// URLParser returns a backend's ParseURL, given the parser of its connection URLs.
+func URLParser(parse func(url string) (dbconn.Server, error)) func(string) (stage.Server, error) {
+	return func(to string) (stage.Server, error) {
+		connection, _ := CutTable(to)
+		server, err := parse(connection)
+		return stage.Server(server), err
+	}
 }
 
 // Place completes a backend's Expand once the options have been read into s, and sets s.Table. to

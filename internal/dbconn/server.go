@@ -1,0 +1,70 @@
+package dbconn
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Server describes a URL without its secrets. It converts to a stage.Server, which documents it.
+type Server struct {
+	Address   string
+	HasSecret bool
+	Resources []string
+	Warnings  []string
+}
+
+var (
+	serverParams = []string{"host", "port", "socket", "service"}
+	fileParams   = []string{"passfile", "servicefile", "sslrootcert", "sslcert", "sslkey", "ssl-ca", "ssl-cert", "ssl-key"}
+	// locator matches the parameters that are part of Server.Address.
+	locator = regexp.MustCompile(`^(host|port|dbname|service|socket)=[\w.,:/%-]*$`)
+)
+
+// PostgresServer describes a PostgreSQL URL.
+func PostgresServer(url string) (Server, error) { return describe(url, "postgres", postgresParams) }
+
+// MySQLServer describes a MySQL or MariaDB URL.
+func MySQLServer(url string) (Server, error) { return describe(url, "mysql", mysqlParams) }
+
+// Server describes a URL of the dialect.
+func (d Dialect) Server(url string) (Server, error) {
+	e, err := d.Parse(url)
+	if err != nil {
+		return Server{}, err
+	}
+	s, err := describe(url, d.Scheme, d.known())
+	if strings.EqualFold(e.Params.Get("ssl-mode"), "VERIFY_CA") && e.Params.Get("ssl-ca") == "" {
+		s.Warnings = append(s.Warnings, "ssl-mode=VERIFY_CA without ssl-ca accepts any public certificate; set ssl-ca, or use VERIFY_IDENTITY")
+	}
+	return s, err
+}
+
+func describe(url, scheme string, known []string) (Server, error) {
+	a, err := parse(url, known)
+	if err != nil {
+		return Server{}, err
+	}
+	s := Server{Address: a.location, HasSecret: a.password != "" || a.params.Get("sslpassword") != ""}
+	if len(a.locators) > 0 {
+		s.Address += "?" + strings.Join(slices.Sorted(slices.Values(a.locators)), "&")
+	}
+	for host := range strings.SplitSeq(a.hosts, ",") {
+		s.Resources = append(s.Resources, scheme+"://"+host)
+	}
+	for _, name := range slices.Sorted(maps.Keys(a.params)) {
+		switch value := a.params.Get(name); {
+		case slices.Contains(serverParams, name):
+			for each := range strings.SplitSeq(value, ",") {
+				s.Resources = append(s.Resources, scheme+"://?"+name+"="+each)
+			}
+		case value == "" && strings.HasPrefix(name, "ssl") && name != "sslpassword":
+			s.Warnings = append(s.Warnings, "the URL parameter "+name+" is empty, so the connection may be unverified or unencrypted; "+
+				"check for an unset variable, or remove the parameter")
+		case value != "" && slices.Contains(fileParams, name) && name+"="+value != "sslrootcert=system":
+			s.Resources = append(s.Resources, "file:"+value)
+		}
+	}
+	return s, nil
+}

@@ -76,7 +76,8 @@ func (a *app) publishStatus(e *pipeline.Engine, submission runstate.Token) (stop
 	relay := &statusRelay{Handler: e.Log.Handler()}
 	relay.status, _ = readClusterStatus(e, submission) // of an earlier coordinator
 	watch := a.startProgress(e, progressNone)
-	e.Log, e.OnLeft, e.OnRecord = slog.New(relay), watch.endRun, watch.record
+	e.Log, e.OnRecord = slog.New(relay), watch.record
+	e.OnLeft = func(r pipeline.Result) { watch.endRun(r.WithoutValues()) }
 	e.OnRun = func(dir string) {
 		watch.startRun(dir)
 		relay.mu.Lock()

@@ -89,7 +89,7 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 	e.Stop, e.Catalog = stopper.stopping.Done(), a.wiring.StopSourcesWith(stopper.stopping)
 	watch := a.startProgress(e, w.progress)
 	defer watch.close()
-	e.OnLeft = watch.endRun
+	e.OnLeft = func(r pipeline.Result) { watch.endRun(r.WithoutValues()) }
 	e.OnRun = func(dir string) {
 		run := path.Base(dir)
 		stopper.run.Store(&run)

@@ -197,7 +197,7 @@ func (e *eventWriter) results(at time.Time, results []pipeline.Result) {
 		v := event{At: at.UTC(), Job: r.Job, Run: r.Run, Key: r.Key}
 		switch {
 		case r.Code != pipeline.Done:
-			v.Event, v.Code, v.Error, v.Next = "failed", r.Code, r.Error, r.Next
+			v.Event, v.Code, v.Error, v.Next = "failed", r.Code, r.WithoutValues().Error, r.Next
 		case r.UpToDate:
 			v.Event = "up_to_date"
 		case r.Already:

@@ -50,7 +50,7 @@ var layers = []struct {
 	{"pipeline/internal/sqlparse", []string{"columnar"}},
 	{"pipeline/internal/transform", []string{"columnar", "format", "pipeline/internal/sqlparse"}},
 	{"pipeline/plan", []string{"pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "stage"}},
-	{"pipeline/source", []string{"columnar", "format", "runstate", "pipeline/plan"}},
+	{"pipeline/source", []string{"columnar", "format", "runstate", "stage", "pipeline/plan"}},
 	{"pipeline/internal/ownership", []string{"runstate", "pipeline/plan"}},
 	{"pipeline/internal/runindex", []string{"runstate", "runstate/vfs"}},
 	{"pipeline/internal/readback", []string{"columnar", "format", "runstate"}},

@@ -35,7 +35,22 @@ type Key struct {
 	Choices []string
 	// Least and Most bound numbers, sizes in bytes. Both are 0 where nothing does.
 	Least, Most int64
+	// Resource is set if the value makes the process contact a server or read something of its own.
+	Resource Resource
 }
+
+// Resource is what a value names. A worker can restrict these.
+type Resource string
+
+// The kinds of resources. In a list of pairs, each value names one.
+const (
+	Secret  Resource = "secret"  // env:NAME or file:/path
+	File    Resource = "file"    // a local file or directory
+	URL     Resource = "url"     // a URL or an absolute path; other values name nothing
+	Host    Resource = "host"    // host or host:port, in the backend's own protocol
+	Profile Resource = "profile" // a named set of credentials
+	Account Resource = "account" // a cloud account, which selects the server
+)
 
 // Below gives keys as they are called in a mapping at a path, "" for the top.
 func Below(path string, keys []Key) []Key {

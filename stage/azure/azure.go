@@ -8,6 +8,7 @@ import (
 	"errors"
 	"regexp"
 
+	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -38,15 +39,15 @@ func Backend(env Env) stage.Backend {
 		// Azure stores a backslash as a slash.
 		Naming: blob.Naming{Scheme: "az", BucketTerm: "container", BucketName: containerName, Forbidden: `\`},
 		Options: []options.Option[settings]{
-			{Name: "account", Help: "Storage account; default: AZURE_STORAGE_ACCOUNT",
+			{Name: "account", Resource: setting.Account, Help: "Storage account; default: AZURE_STORAGE_ACCOUNT",
 				Read: options.Text(func(s *settings) *string { return &s.account }, checkAccount)},
-			{Name: "endpoint", Help: "Blob service URL; default: AZURE_STORAGE_SERVICE_ENDPOINT or https://ACCOUNT.blob.core.windows.net",
+			{Name: "endpoint", Resource: setting.URL, Help: "Blob service URL; default: AZURE_STORAGE_SERVICE_ENDPOINT or https://ACCOUNT.blob.core.windows.net",
 				Read: options.Text(func(s *settings) *string { return &s.endpoint }, options.CheckURL)},
-			{Name: "account_key", Help: "Account key, given as env:NAME or file:/path; default: AZURE_STORAGE_KEY",
+			{Name: "account_key", Resource: setting.Secret, Help: "Account key, given as env:NAME or file:/path; default: AZURE_STORAGE_KEY",
 				Read: options.Text(func(s *settings) *string { return &s.key }, options.CheckReference)},
-			{Name: "sas_token", Help: "Shared access signature, given as env:NAME or file:/path; default: AZURE_STORAGE_SAS_TOKEN",
+			{Name: "sas_token", Resource: setting.Secret, Help: "Shared access signature, given as env:NAME or file:/path; default: AZURE_STORAGE_SAS_TOKEN",
 				Read: options.Text(func(s *settings) *string { return &s.sas }, options.CheckReference)},
-			{Name: "connection_string", Help: "Connection string, given as env:NAME or file:/path; default: AZURE_STORAGE_CONNECTION_STRING",
+			{Name: "connection_string", Resource: setting.Secret, Help: "Connection string, given as env:NAME or file:/path; default: AZURE_STORAGE_CONNECTION_STRING",
 				Read: options.Text(func(s *settings) *string { return &s.connection }, options.CheckReference)},
 			{Name: "access_tier", Help: "Access tier of output files; default: the account's", Shape: true,
 				Read: options.Choice(func(s *settings) *string { return &s.tier }, "Hot", "Cool", "Cold")},

@@ -21,6 +21,7 @@ import (
 	"github.com/googleapis/gax-go/v2"
 	"google.golang.org/api/option"
 
+	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -44,9 +45,9 @@ func Backend(env Env) stage.Backend {
 		Naming:     blob.Naming{Scheme: "gs", BucketTerm: "bucket", BucketName: regexp.MustCompile(`^[a-z0-9][a-z0-9._-]+[a-z0-9]$`)},
 		Sequential: true,
 		Options: []options.Option[settings]{
-			{Name: "endpoint", Help: "Server URL, such as https://host:port; default: STORAGE_EMULATOR_HOST or Google's",
+			{Name: "endpoint", Resource: setting.URL, Help: "Server URL, such as https://host:port; default: STORAGE_EMULATOR_HOST or Google's",
 				Read: options.Text(func(s *settings) *string { return &s.endpoint }, options.CheckURL)},
-			{Name: "token", Help: "OAuth2 access token, given as env:NAME or file:/path; default: Application Default Credentials",
+			{Name: "token", Resource: setting.Secret, Help: "OAuth2 access token, given as env:NAME or file:/path; default: Application Default Credentials",
 				Read: options.Text(func(s *settings) *string { return &s.token }, options.CheckReference)},
 			{Name: "billing_project", Help: "Project to charge for a Requester Pays bucket",
 				Read: options.Text(func(s *settings) *string { return &s.billingProject }, nil)},

@@ -55,8 +55,8 @@ func knownOptions() []options.Option[settings] {
 	return append(kerberos.Known(func(s *settings) *kerberos.Options { return &s.kerberos }), []options.Option[settings]{
 		{Name: "namenode_principal", Help: "Kerberos principal of the NameNodes, such as nn/_HOST; default: from hdfs-site.xml", Read: options.Text(func(s *settings) *string { return &s.principal }, nil)},
 		{Name: "data_transfer_protection", Help: "SASL protection for DataNode connections; default: from hdfs-site.xml", Read: options.Choice(func(s *settings) *string { return &s.transfer }, "authentication", "integrity", "privacy")},
-		{Name: "namenodes", Help: "NameNodes to fail over between, as host or host:port; default: the URL's host", Read: options.Texts(func(s *settings) *[]string { return &s.namenodes }, checkNode)},
-		{Name: "conf", Help: "Directory with core-site.xml and hdfs-site.xml; default: HADOOP_CONF_DIR, then HADOOP_HOME/conf", Read: options.Text(func(s *settings) *string { return &s.conf }, nil)},
+		{Name: "namenodes", Resource: setting.Host, Help: "NameNodes to fail over between, as host or host:port; default: the URL's host", Read: options.Texts(func(s *settings) *[]string { return &s.namenodes }, checkNode)},
+		{Name: "conf", Resource: setting.File, Help: "Directory with core-site.xml and hdfs-site.xml; default: HADOOP_CONF_DIR, then HADOOP_HOME/conf", Read: options.Text(func(s *settings) *string { return &s.conf }, nil)},
 		{Name: "user", Help: "User name for simple authentication; default: HADOOP_USER_NAME, then your login name", Read: options.Text(func(s *settings) *string { return &s.user }, nil)},
 		{Name: "checksum", Help: "Verify each upload against its HDFS checksum; length and fileId are always verified", Read: options.Truth(func(s *settings) *bool { return &s.checksum })},
 		{Name: "retries", Help: "Maximum attempts per request", Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},

@@ -69,15 +69,15 @@ func knownOptions() []options.Option[settings] {
 			Read: options.Whole(func(s *settings) *int { return &s.partitions }, 1, 10000)},
 		{Name: "tls", Help: "Connect with TLS; implied by ca_file and cert_file",
 			Read: options.Truth(func(s *settings) *bool { return &s.tls })},
-		{Name: "ca_file", Help: "PEM file with CA certificates to trust in addition to the system's",
+		{Name: "ca_file", Resource: setting.File, Help: "PEM file with CA certificates to trust in addition to the system's",
 			Read: options.Text(func(s *settings) *string { return &s.caFile }, nil)},
-		{Name: "cert_file", Help: "PEM file with a client certificate",
+		{Name: "cert_file", Resource: setting.File, Help: "PEM file with a client certificate",
 			Read: options.Text(func(s *settings) *string { return &s.certFile }, nil)},
-		{Name: "key_file", Help: "PEM file with the client certificate's private key; default: cert_file",
+		{Name: "key_file", Resource: setting.File, Help: "PEM file with the client certificate's private key; default: cert_file",
 			Read: options.Text(func(s *settings) *string { return &s.keyFile }, nil)},
 		{Name: "sasl", Help: "SASL mechanism for the URL's user; default: the strongest that the broker offers, but plain only over TLS",
 			Read: options.Choice(func(s *settings) *string { return &s.sasl }, "plain", "scram-sha-256", "scram-sha-512")},
-		{Name: "password", Help: "Where to read the password if the URL has none, as env:NAME or file:/path; default: env:KAFKA_PASSWORD",
+		{Name: "password", Resource: setting.Secret, Help: "Where to read the password if the URL has none, as env:NAME or file:/path; default: env:KAFKA_PASSWORD",
 			Read: options.As(setting.Text, func(s *settings, v any) error {
 				s.passwordFrom, _ = v.(string) // options.Text would quote a value of another type
 				return options.CheckReference(s.passwordFrom)

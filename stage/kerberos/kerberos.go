@@ -19,6 +19,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/krberror"
 	"github.com/jcmturner/gokrb5/v8/spnego"
 
+	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
 
@@ -33,15 +34,15 @@ type Options struct {
 
 // Known are the options of Kerberos that a backend has among its own.
 func Known[S any](of func(s *S) *Options) []options.Option[S] {
-	text := func(name, help string, to func(o *Options) *string) options.Option[S] {
-		return options.Option[S]{Name: name, Help: help, Read: options.Text(func(s *S) *string { return to(of(s)) }, nil)}
+	text := func(name string, resource setting.Resource, help string, to func(o *Options) *string) options.Option[S] {
+		return options.Option[S]{Name: name, Resource: resource, Help: help, Read: options.Text(func(s *S) *string { return to(of(s)) }, nil)}
 	}
 	return []options.Option[S]{
 		{Name: "kerberos", Help: "Authenticate with Kerberos; core-site.xml can also enable this for hdfs://", Read: options.Truth(func(s *S) *bool { return &of(s).Use })},
-		text("principal", "Kerberos principal for the keytab, such as etl@REALM", func(o *Options) *string { return &o.Principal }),
-		text("keytab", "Kerberos keytab file; default: use the ticket cache", func(o *Options) *string { return &o.Keytab }),
-		text("ticket_cache", "Kerberos ticket cache file; default: KRB5CCNAME", func(o *Options) *string { return &o.Cache }),
-		text("krb5_conf", "Kerberos configuration file; default: KRB5_CONFIG, then /etc/krb5.conf", func(o *Options) *string { return &o.Config }),
+		text("principal", "", "Kerberos principal for the keytab, such as etl@REALM", func(o *Options) *string { return &o.Principal }),
+		text("keytab", setting.File, "Kerberos keytab file; default: use the ticket cache", func(o *Options) *string { return &o.Keytab }),
+		text("ticket_cache", setting.File, "Kerberos ticket cache file; default: KRB5CCNAME", func(o *Options) *string { return &o.Cache }),
+		text("krb5_conf", setting.File, "Kerberos configuration file; default: KRB5_CONFIG, then /etc/krb5.conf", func(o *Options) *string { return &o.Config }),
 	}
 }
 

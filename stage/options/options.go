@@ -18,10 +18,11 @@ import (
 
 // Option is an option of settings S: what it is called, where it belongs, and how it is read.
 type Option[S any] struct {
-	Name  string
-	Help  string
-	Shape bool // it changes what is written, and not only how it gets there
-	Read  Value[S]
+	Name     string
+	Help     string
+	Shape    bool // it changes what is written, and not only how it gets there
+	Read     Value[S]
+	Resource setting.Resource // as in setting.Key
 }
 
 // Value is how the value of an option is read, and what it can be.
@@ -41,7 +42,7 @@ func Known[S any](all []Option[S], absent S) []setting.Key {
 	keys := make([]setting.Key, len(all))
 	for i, o := range all {
 		k := o.Read.key
-		k.Path, k.Help = o.Name, o.Help
+		k.Path, k.Help, k.Resource = o.Name, o.Help, o.Resource
 		if o.Read.show != nil {
 			k.Default = o.Read.show(&absent)
 		}

@@ -55,9 +55,9 @@ type settings struct {
 // knownOptions are all options there are.
 func knownOptions() []options.Option[settings] {
 	return []options.Option[settings]{
-		{Name: "endpoint", Help: "URL of an S3-compatible server, such as https://host:port; default: AWS_ENDPOINT_URL", Read: options.Text(func(s *settings) *string { return &s.endpoint }, options.CheckURL)},
+		{Name: "endpoint", Resource: setting.URL, Help: "URL of an S3-compatible server, such as https://host:port; default: AWS_ENDPOINT_URL", Read: options.Text(func(s *settings) *string { return &s.endpoint }, options.CheckURL)},
 		{Name: "region", Help: "Region of the bucket; default: AWS_REGION, the profile's region, or us-east-1", Read: options.Text(func(s *settings) *string { return &s.region }, nil)},
-		{Name: "profile", Help: "Profile in the AWS configuration files; default: AWS_PROFILE", Read: options.Text(func(s *settings) *string { return &s.profile }, nil)},
+		{Name: "profile", Resource: setting.Profile, Help: "Profile in the AWS configuration files; default: AWS_PROFILE", Read: options.Text(func(s *settings) *string { return &s.profile }, nil)},
 		{Name: "path_style", Help: "Put the bucket in the URL path instead of the host name; default: true with an endpoint", Read: options.As(setting.Truth, func(s *settings, v any) error {
 			b, err := strconv.ParseBool(fmt.Sprint(v))
 			if err != nil {
@@ -71,8 +71,8 @@ func knownOptions() []options.Option[settings] {
 		{Name: "parallel", Help: "Number of parts to upload concurrently", Read: options.Whole(func(s *settings) *int { return &s.parallel }, 1, 64)},
 		{Name: "retries", Help: "Maximum attempts per request, including the first", Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},
 		{Name: "timeout", Help: "Time limit per request, including retries", Read: options.Duration(func(s *settings) *time.Duration { return &s.timeout })},
-		{Name: "ca", Help: "PEM file of CA certificates; default: AWS_CA_BUNDLE or the system's certificates", Read: options.Text(func(s *settings) *string { return &s.ca }, nil)},
-		{Name: "proxy", Help: "Proxy URL, such as http://host:port; use HTTPS_PROXY if it needs a password", Read: options.Text(func(s *settings) *string { return &s.proxy }, options.CheckURL)},
+		{Name: "ca", Resource: setting.File, Help: "PEM file of CA certificates; default: AWS_CA_BUNDLE or the system's certificates", Read: options.Text(func(s *settings) *string { return &s.ca }, nil)},
+		{Name: "proxy", Resource: setting.URL, Help: "Proxy URL, such as http://host:port; use HTTPS_PROXY if it needs a password", Read: options.Text(func(s *settings) *string { return &s.proxy }, options.CheckURL)},
 		{Name: "holds", Help: "How long the server keeps incomplete uploads; default: read from the bucket's lifecycle rules", Read: options.Duration(func(s *settings) *time.Duration { return &s.holds })},
 		{Name: "requester_pays", Help: "Accept the charges of a Requester Pays bucket", Read: options.Truth(func(s *settings) *bool { return &s.requester })},
 		{Name: "bucket_owner", Help: "12-digit ID of the AWS account that must own the bucket", Read: options.Text(func(s *settings) *string { return &s.owner }, checkAccount)},
@@ -83,7 +83,7 @@ func knownOptions() []options.Option[settings] {
 		{Name: "cache_control", Help: "Cache-Control of output files", Shape: true, Read: options.Text(func(s *settings) *string { return &s.cacheControl }, nil)},
 		{Name: "sse", Help: "Server-side encryption", Shape: true, Read: options.Choice(func(s *settings) *string { return &s.sse }, "AES256", "aws:kms", "aws:kms:dsse")},
 		{Name: "kms_key", Help: "KMS key ID, ARN or alias; requires sse: aws:kms", Shape: true, Read: options.Text(func(s *settings) *string { return &s.kmsKey }, nil)},
-		{Name: "customer_key", Help: "SSE-C key (32 bytes, raw or base64), given as env:NAME or file:/path", Shape: true, Read: options.Text(func(s *settings) *string { return &s.customerKey }, options.CheckReference)},
+		{Name: "customer_key", Resource: setting.Secret, Help: "SSE-C key (32 bytes, raw or base64), given as env:NAME or file:/path", Shape: true, Read: options.Text(func(s *settings) *string { return &s.customerKey }, options.CheckReference)},
 		{Name: "tags", Help: "Up to 10 tags for output files, such as [CostCenter=42, Team=data]", Shape: true, Read: options.Pairs(func(s *settings) *map[string]string { return &s.tags }, "[CostCenter=42, Team=data]")},
 		{Name: "metadata", Help: "User metadata for output files, such as [CostCenter=42, Team=data]", Shape: true, Read: options.Pairs(func(s *settings) *map[string]string { return &s.metadata }, "[CostCenter=42, Team=data]")},
 	}

@@ -52,15 +52,15 @@ type settings struct {
 
 func knownOptions() []options.Option[settings] {
 	return append(kerberos.Known(func(s *settings) *kerberos.Options { return &s.kerberos }), []options.Option[settings]{
-		{Name: "namenodes", Help: "NameNodes to fail over between, as host or host:port; default: the URL's host", Read: options.Texts(func(s *settings) *[]string { return &s.namenodes }, checkNode)},
+		{Name: "namenodes", Resource: setting.Host, Help: "NameNodes to fail over between, as host or host:port; default: the URL's host", Read: options.Texts(func(s *settings) *[]string { return &s.namenodes }, checkNode)},
 		{Name: "context", Help: "Gateway path before /webhdfs/v1, such as /gateway/default for Knox", Read: options.Text(func(s *settings) *string { return &s.context }, checkContext)},
 		{Name: "tls", Help: "Connect over HTTPS", Read: options.Truth(func(s *settings) *bool { return &s.tls })},
-		{Name: "ca", Help: "PEM file of CA certificates, with tls; default: the system's", Read: options.Text(func(s *settings) *string { return &s.ca }, nil)},
-		{Name: "proxy", Help: "Proxy URL without credentials, as http://host:port; default: HTTP_PROXY or HTTPS_PROXY", Read: options.Text(func(s *settings) *string { return &s.proxy }, options.CheckURL)},
+		{Name: "ca", Resource: setting.File, Help: "PEM file of CA certificates, with tls; default: the system's", Read: options.Text(func(s *settings) *string { return &s.ca }, nil)},
+		{Name: "proxy", Resource: setting.URL, Help: "Proxy URL without credentials, as http://host:port; default: HTTP_PROXY or HTTPS_PROXY", Read: options.Text(func(s *settings) *string { return &s.proxy }, options.CheckURL)},
 		{Name: "user", Help: "User name for simple authentication; default: the server's static web user", Read: options.Text(func(s *settings) *string { return &s.user }, nil)},
-		{Name: "basic", Help: "Gateway credentials (user:password), as env:NAME or file:/path; requires tls", Read: options.Text(func(s *settings) *string { return &s.basic }, options.CheckReference)},
-		{Name: "delegation_token", Help: "Delegation token, as env:NAME or file:/path", Read: options.Text(func(s *settings) *string { return &s.delegationToken }, options.CheckReference)},
-		{Name: "host_map", Help: "Address overrides for DataNodes, such as [dn1.internal=10.0.0.5, dn2:9864=localhost:19864]", Read: options.Pairs(func(s *settings) *map[string]string { return &s.hosts }, "[dn1.internal=10.0.0.5, dn2:9864=localhost:19864]")},
+		{Name: "basic", Resource: setting.Secret, Help: "Gateway credentials (user:password), as env:NAME or file:/path; requires tls", Read: options.Text(func(s *settings) *string { return &s.basic }, options.CheckReference)},
+		{Name: "delegation_token", Resource: setting.Secret, Help: "Delegation token, as env:NAME or file:/path", Read: options.Text(func(s *settings) *string { return &s.delegationToken }, options.CheckReference)},
+		{Name: "host_map", Resource: setting.Host, Help: "Address overrides for DataNodes, such as [dn1.internal=10.0.0.5, dn2:9864=localhost:19864]", Read: options.Pairs(func(s *settings) *map[string]string { return &s.hosts }, "[dn1.internal=10.0.0.5, dn2:9864=localhost:19864]")},
 		{Name: "checksum", Help: "Verify each upload against its HDFS checksum; set to false for encryption zones and erasure coding. Length and fileId are always verified", Read: options.Truth(func(s *settings) *bool { return &s.checksum })},
 		{Name: "retries", Help: "Maximum attempts per request", Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},
 		{Name: "timeout", Help: "Maximum wait for a response or for a stalled transfer", Read: options.Duration(func(s *settings) *time.Duration { return &s.timeout })},

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
 
@@ -34,9 +35,9 @@ func commonOptions[S any](of func(*S) *Settings) []options.Option[S] {
 			Read: options.Whole(func(s *S) *int { return &of(s).Retries }, 1, 100)},
 		{Name: "timeout", Help: "Time limit per attempt, and for a stalled download",
 			Read: options.Duration(func(s *S) *time.Duration { return &of(s).Timeout })},
-		{Name: "ca", Help: "PEM file of additional CA certificates",
+		{Name: "ca", Resource: setting.File, Help: "PEM file of additional CA certificates",
 			Read: options.Text(func(s *S) *string { return &of(s).CA }, nil)},
-		{Name: "proxy", Help: "Proxy URL, such as http://host:port; use HTTPS_PROXY if it needs a password",
+		{Name: "proxy", Resource: setting.URL, Help: "Proxy URL, such as http://host:port; use HTTPS_PROXY if it needs a password",
 			Read: options.Text(func(s *S) *string { return &of(s).Proxy }, options.CheckURL)},
 		{Name: "holds", Help: "How long lifecycle rules keep staged files, if clinkctl cannot read the rules",
 			Read: options.Duration(func(s *S) *time.Duration { return &of(s).Holds })},

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/allowlist"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -24,8 +25,12 @@ const (
 	defaultMaxExports = 4
 )
 
+func allowOption() option {
+	return option{"", "allow", "Comma-separated `list` of the only servers and secrets that jobs may name, such as s3://lake,postgres://db:5432,env:DATABASE_URL,file:/etc/ca.pem (default: any)"}
+}
+
 func workerOptions() []option {
-	return append(temporalOptions(),
+	return append(temporalOptions(), allowOption(),
 		option{"", "max-tasks", "Staging tasks to run at once (default: half the cores, at least 2)"},
 		option{"", "max-exports", "Exports to coordinate at once (default: 4)"},
 		option{"", "grace", "Time allowed for draining after SIGTERM or SIGINT (default: 25s)"},
@@ -38,9 +43,11 @@ func (a *app) workerCommand() *cobra.Command {
 		GroupID: "export",
 		Short:   "Run exports for a Temporal cluster",
 		Long: "Poll a Temporal task queue and work on the exports that `clinkctl run --temporal` submits. " +
-			"A worker uses its own credentials and keeps no state.\n\n" +
+			"Journals are kept in the shared state. A worker's own state directory holds only the spools of jobs without staging.\n\n" +
+			"A worker uses its own credentials. Without --allow, anyone who can submit a job can make it send them, " +
+			"or any of its files and environment variables, to any server.\n\n" +
 			"On SIGTERM it takes no new work, finishes its current checkpoints and exits. Other workers continue from there.",
-		Example: "  clinkctl worker --temporal temporal.example.com:7233",
+		Example: "  clinkctl worker --temporal temporal.example.com:7233 --allow s3://lake,env:DATABASE_URL",
 		Args:    usageArgs(cobra.NoArgs),
 		RunE:    a.runWorker,
 	}
@@ -67,6 +74,13 @@ func (a *app) runWorker(cmd *cobra.Command, _ []string) error {
 	if options == nil {
 		return usageErrorf("a worker needs a server address; use --temporal host:port")
 	}
+	w := worker{app: a, taskThreads: (cores + tasks - 1) / tasks}
+	if w.allowed, err = allowlist.Parse(s.text(allowOption())); err != nil {
+		return usageErrorf("--allow: %w", err)
+	}
+	if len(w.allowed) == 0 {
+		a.log.Warn("any job can make this worker send its credentials, files and environment variables to any server; restrict that with --allow")
+	}
 	scheduler, err := a.dialTemporal(*options)
 	if err != nil {
 		return err
@@ -77,7 +91,6 @@ func (a *app) runWorker(cmd *cobra.Command, _ []string) error {
 	if a.wiring.RelaxGC != nil {
 		a.wiring.RelaxGC() // each task allocates its buffers anew
 	}
-	w := worker{app: a, taskThreads: (cores + tasks - 1) / tasks}
 	return scheduler.Serve(ctx, signals.stopping.Done(), wiring.Worker{Coordinate: w.coordinate, RunTask: w.runTask, MaxExports: exports, MaxTasks: tasks})
 }
 
@@ -97,6 +110,7 @@ func (s *settings) positive(flag string, absent int) (int, error) {
 type worker struct {
 	*app
 	taskThreads int
+	allowed     allowlist.List // empty allows everything
 }
 
 func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c pipeline.Coordination) (string, error) {
@@ -115,7 +129,7 @@ func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c pi
 	results, err := e.SubmissionResults(export.Submission, name)
 	w.noteUpToDate(e, results)
 	for _, r := range results {
-		e.Log.Info("export ended", "job", r.Job, "key", r.Key, "run", r.Run, "code", int(r.Code), "rows", r.Rows, "error", r.Error)
+		e.Log.Info("export ended", "job", r.Job, "key", r.Key, "run", r.Run, "code", int(r.Code), "rows", r.Rows, "error", r.WithoutValues().Error)
 	}
 	return name, err
 }
@@ -134,6 +148,9 @@ func (w worker) runTask(ctx, stop context.Context, export wiring.Export, task pi
 // newEngine opens an export's state. release must be called even after an error.
 func (w worker) newEngine(stop context.Context, export wiring.Export) (_ *pipeline.Engine, release func(), err error) {
 	a := *w.app
+	if len(w.allowed) > 0 {
+		a.wiring = w.allowed.Restrict(a.wiring)
+	}
 	a.wiring, release = closingStores(a.wiring.StopSourcesWith(stop))
 	at, err := plan.DecodeLocation(export.State)
 	if err != nil {

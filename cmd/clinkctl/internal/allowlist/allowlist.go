@@ -1,0 +1,140 @@
+// Package allowlist limits the servers and secrets that a job may name. Whoever submits a job chooses
+// both, so without a limit a worker would send any of its files or variables to any server.
+package allowlist
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/location"
+	"github.com/clinkctl/clinkctl/setting"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// List is a set of entries, each of which must match exactly.
+type List map[string]bool
+
+var validEntry = regexp.MustCompile(`^((env|file|profile|account):\S+|[a-z][a-z0-9+]*://([^/@?]*/?|\?(host|port|socket|service)=.*))$`)
+
+// Parse reads entries that are separated by commas or white space. Its error quotes none, since a
+// URL may hold a password.
+func Parse(text string) (List, error) {
+	list := List{}
+	for i, entry := range strings.Fields(strings.ReplaceAll(text, ",", " ")) {
+		if !validEntry.MatchString(entry) {
+			return nil, fmt.Errorf("entry %d is invalid; use SCHEME://HOST[:PORT] without a user or path, env:NAME, file:/path, profile:NAME or account:NAME", i+1)
+		}
+		if location.IsURL(entry) && !strings.Contains(entry, "?") {
+			entry = serverOf(entry)
+		}
+		list[entry] = true
+	}
+	return list, nil
+}
+
+// check returns a stage.ErrRefused error unless all entries are listed.
+func (l List) check(entries []string) error {
+	missing := slices.DeleteFunc(entries, func(entry string) bool { return l[entry] })
+	if len(missing) == 0 {
+		return nil
+	}
+	slices.Sort(missing)
+	return stage.Refuse(fmt.Errorf("this worker does not allow %s; correct the job, or extend the worker's --allow", strings.Join(slices.Compact(missing), ",")))
+}
+
+// serverOf returns a URL without its path.
+func serverOf(url string) string {
+	scheme, rest, _ := strings.Cut(url, "://")
+	host, _, _ := strings.Cut(rest, "/")
+	return scheme + "://" + host
+}
+
+// locationEntry returns the entry for a URL or a local path.
+func locationEntry(text string) string {
+	if location.IsURL(text) {
+		return serverOf(text)
+	}
+	return "file:" + strings.TrimPrefix(text, "file:")
+}
+
+// urlEntries returns the entries that a database, broker or catalog needs. If at.URL is the value of
+// the worker's variable, the worker has chosen the server, so only the variable must be listed.
+func urlEntries(at stage.Place, getenv func(string) string, parse func(string) (stage.Server, error)) ([]string, error) {
+	if parse == nil {
+		return nil, stage.Refuse(errors.New("this worker does not allow local sources"))
+	}
+	given, err := parse(cmp.Or(at.URL, at.To))
+	if err != nil {
+		return nil, stage.Refuse(err)
+	}
+	stored, err := parse(at.To)
+	// A backend may connect to either URL, but it reads only the files of the given one.
+	entries := slices.DeleteFunc(stored.Resources, func(entry string) bool {
+		return slices.Contains(given.Resources, entry) || strings.HasPrefix(entry, "file:")
+	})
+	if at.URLEnv != "" {
+		entries = append(entries, "env:"+at.URLEnv)
+	}
+	if at.URLEnv == "" || at.URL == "" || strings.TrimSpace(at.URL) != strings.TrimSpace(getenv(at.URLEnv)) {
+		entries = append(entries, given.Resources...)
+	}
+	return entries, stage.Refuse(err)
+}
+
+// optionEntries returns the entries that a backend's options need. Options under the name of another
+// backend are that one's.
+func optionEntries(b stage.Backend, options map[string]any, backends []stage.Backend) (entries []string) {
+	for _, key := range b.Options {
+		for _, value := range texts(options[key.Path]) {
+			if entry := optionEntry(b, key, value); entry != "" {
+				entries = append(entries, entry)
+			}
+		}
+	}
+	for _, other := range backends {
+		if nested, ok := options[other.Name].(map[string]any); ok {
+			entries = append(entries, optionEntries(other, nested, backends)...)
+		}
+	}
+	return entries
+}
+
+func optionEntry(b stage.Backend, key setting.Key, value string) string {
+	if slices.Contains(key.Takes, setting.Pairs) {
+		_, value, _ = strings.Cut(value, "=")
+	}
+	switch key.Resource {
+	case "":
+		return ""
+	case setting.Secret:
+		return value
+	case setting.Host:
+		return b.Scheme + "://" + value
+	case setting.URL:
+		if !strings.Contains(value, ":/") && !strings.HasPrefix(value, "/") {
+			return "" // a name or a table property
+		}
+		return locationEntry(value)
+	}
+	return string(key.Resource) + ":" + value
+}
+
+// texts returns the elements of a list, or else the value, as strings.
+func texts(value any) (all []string) {
+	switch value := value.(type) {
+	case nil:
+	case []string:
+		return value
+	case []any:
+		for _, element := range value {
+			all = append(all, texts(element)...)
+		}
+	default:
+		all = []string{fmt.Sprint(value)}
+	}
+	return all
+}

@@ -195,7 +195,7 @@ func (a *app) fail(cmd *cobra.Command, err error) {
 	}
 	if problems, ok := errors.AsType[*job.Problems](err); ok && !a.jsonLog {
 		for _, p := range problems.List {
-			_, _ = fmt.Fprintln(a.err, a.problemText(p))
+			_, _ = fmt.Fprintln(a.err, escapeLines(a.problemText(p)))
 		}
 		return
 	}

@@ -256,11 +256,19 @@ func (a *app) firstLines(ctx context.Context, env job.Env, values, source map[st
 
 // renderGuessedJob renders the job file. failure is the error that the sample caused, if any.
 func renderGuessedJob(from string, values map[string]any, columns []columnar.Column, failure string) string {
+	text := renderJob(from, values, columns, failure)
+	if _, err := yamlPositions("", []byte(text)); err != nil && len(columns) > 0 {
+		return renderJob(from, values, nil, failure) + "# The columns do not fit in a job file, so each run infers them.\n"
+	}
+	return text
+}
+
+func renderJob(from string, values map[string]any, columns []columnar.Column, failure string) string {
 	var text strings.Builder
 	text.WriteString(schemaLine)
-	fmt.Fprintf(&text, "# Inferred from %s. Review it, then check the output with `clinkctl preview`.\n", from)
+	fmt.Fprintf(&text, "# Inferred from %s. Review it, then check the output with `clinkctl preview`.\n", escapeLine(from))
 	if failure != "" {
-		text.WriteString("# This job would fail: " + strings.ReplaceAll(failure, "\n", "\n# ") + "\n")
+		text.WriteString("# This job would fail: " + strings.ReplaceAll(escapeLines(failure), "\n", "\n#") + "\n")
 	}
 	if vars := values["vars"]; vars != nil {
 		fmt.Fprintf(&text, "vars: %s\n", flowYAML(vars))
@@ -317,7 +325,7 @@ func flowYAML(v any) string {
 func inline(n *yaml.Node) {
 	if n.Kind != yaml.ScalarNode {
 		n.Style = yaml.FlowStyle
-	} else if strings.Contains(n.Value, "\n") {
+	} else if escapeLine(n.Value) != n.Value {
 		n.Style = yaml.DoubleQuotedStyle
 	}
 	for _, c := range n.Content {

@@ -100,7 +100,7 @@ func (a *app) showRawRecords(r pipeline.Entry, e *pipeline.Engine) error {
 
 func (a *app) showRecords(r pipeline.Entry, _ *pipeline.Engine) error {
 	for i, record := range r.View.Records {
-		_, err := fmt.Fprintf(a.streams.Out, "%8d  %s  %s\n", r.View.Offsets[i], record.At.UTC().Format("2006-01-02T15:04:05.000Z"), recordText(record))
+		_, err := fmt.Fprintf(a.streams.Out, "%8d  %s  %s\n", r.View.Offsets[i], record.At.UTC().Format("2006-01-02T15:04:05.000Z"), escapeLines(recordText(record)))
 		if err != nil {
 			return err
 		}

@@ -84,7 +84,7 @@ func (l terminalHandler) WithGroup(string) slog.Handler { return l }
 
 // Handle writes a line.
 func (l terminalHandler) Handle(_ context.Context, r slog.Record) error {
-	text, colour := r.Message, ""
+	text, colour := escapeLines(r.Message), ""
 	switch {
 	case r.Level >= slog.LevelError:
 		text, colour = "error: "+text, red
@@ -94,7 +94,7 @@ func (l terminalHandler) Handle(_ context.Context, r slog.Record) error {
 	var details strings.Builder
 	add := func(a slog.Attr) bool {
 		value := a.Value.Resolve().String()
-		if value == "" || strings.ContainsAny(value, " \t\r\n\"\x1b") {
+		if value == "" || strings.ContainsAny(value, ` "`) || escapeLine(value) != value {
 			value = strconv.Quote(value)
 		}
 		details.WriteString(" " + a.Key + "=" + value)

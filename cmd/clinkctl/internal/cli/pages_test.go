@@ -91,6 +91,8 @@ Flags take precedence over environment variables, then the job file, then the de
 Any setting can be given by its path, with lists indexed from 0: ` + "`--set sinks.1.format=csv`" + `.
 
 Sizes are in bytes, KiB, MiB, GiB or TiB. Durations need a unit: 500ms, 30s, 1h30m.
+
+A YAML job file can have 8 MiB, 64 levels of nesting, 500,000 values and 1,000 keys per mapping, with aliases expanded.
 `
 
 // jobFilePage renders the job file reference.

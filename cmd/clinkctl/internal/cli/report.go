@@ -128,7 +128,7 @@ func (a *app) printError(text string, r pipeline.Result) {
 	if r.Job != "" {
 		text = displayName(r) + ": " + text
 	}
-	_, _ = fmt.Fprintf(a.err, "clinkctl: %s\n", text)
+	_, _ = fmt.Fprintf(a.err, "clinkctl: %s\n", escapeLines(text))
 }
 
 // printNext prints the suggested next command, if any.
@@ -138,7 +138,7 @@ func (a *app) printNext(next string) {
 	case a.jsonLog:
 		a.log.Info("next", "command", next)
 	default:
-		_, _ = fmt.Fprintf(a.err, "next: %s\n", next)
+		_, _ = fmt.Fprintf(a.err, "next: %s\n", escapeLine(next))
 	}
 }
 
@@ -181,7 +181,7 @@ func summarize(text *strings.Builder, r pipeline.Result) {
 		return
 	}
 	for _, to := range r.Sinks {
-		fmt.Fprintf(text, "  to %s\n", to)
+		fmt.Fprintf(text, "  to %s\n", escapeLine(to))
 		summarizeChanges(text, r, to)
 	}
 	if n := r.Replaced(); n > 0 && !r.Already {
@@ -200,7 +200,7 @@ func summarize(text *strings.Builder, r pipeline.Result) {
 		if r.Outcome == "" {
 			verb = "to be written"
 		}
-		fmt.Fprintf(text, "  %s rejected, %s to %s\n", plural(r.Rejected, "row", "rows"), verb, r.Rejects)
+		fmt.Fprintf(text, "  %s rejected, %s to %s\n", plural(r.Rejected, "row", "rows"), verb, escapeLine(r.Rejects))
 	}
 }
 
@@ -213,7 +213,7 @@ func summarizeQuarantine(text *strings.Builder, aside *pipeline.Aside) {
 	}
 	for _, v := range aside.Visible {
 		for _, name := range v.Names {
-			fmt.Fprintf(text, "  still visible: %s/%s\n", strings.TrimSuffix(v.To, "/"), name)
+			fmt.Fprintf(text, "  still visible: %s\n", escapeLine(strings.TrimSuffix(v.To, "/")+"/"+name))
 		}
 	}
 }

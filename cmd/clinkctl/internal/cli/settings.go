@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -92,7 +93,7 @@ func (s *settings) readVars(flags *pflag.FlagSet) error {
 }
 
 func (s *settings) readFile(name string) error {
-	data, err := os.ReadFile(name)
+	data, err := readAtMost(name, maxJobBytes+1)
 	if err != nil && location.NotPath(name) {
 		return usageErrorf("a job file must be local, not a URL")
 	}
@@ -112,6 +113,15 @@ func (s *settings) readFile(name string) error {
 		return usageErrorf("%s: %w", name, err)
 	}
 	return nil
+}
+
+func readAtMost(name string, limit int64) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, limit))
 }
 
 // bind applies an option's flag, or else its environment value, on top of the job file.
@@ -180,7 +190,10 @@ func (s *settings) readSets(flags *pflag.FlagSet) error {
 			return usageErrorf("--set %s: the setting is given twice", path)
 		}
 		given[strings.ToLower(path)] = true
-		value, node := parseSetValue(text)
+		value, node, err := parseSetValue(text, strings.Count(path, ".")+1)
+		if err != nil {
+			return usageErrorf("--set %.80s: %w", path, err)
+		}
 		if err := s.set(path, value); err != nil {
 			return usageErrorf("--set %s: %w", path, err)
 		}
@@ -212,24 +225,31 @@ func (s *settings) clearPlaces(path string) {
 
 // parseSetValue parses text as YAML if all of it is a plain or quoted scalar or a flow collection, and
 // returns the node of a collection too. Anything else, including | and #, is a literal string.
-func parseSetValue(text string) (any, *yaml.Node) {
+// depth is the number of elements in the setting's path.
+func parseSetValue(text string, depth int) (any, *yaml.Node, error) {
+	if depth > maxJobDepth {
+		return nil, nil, errTooDeep
+	}
 	var doc yaml.Node
 	if err := yaml.Unmarshal([]byte(text), &doc); err != nil || len(doc.Content) == 0 {
-		return text, nil
+		return text, nil, nil
 	}
 	n, quoted := doc.Content[0], yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle
 	collection := n.Kind != yaml.ScalarNode && n.Style&yaml.FlowStyle != 0
 	if !collection && (n.Kind != yaml.ScalarNode || n.Style&quoted == 0 && (n.Style != 0 || n.Value != text)) {
-		return text, nil
+		return text, nil, nil
+	}
+	if _, err := new(yamlSize).add(n, depth); err != nil {
+		return nil, nil, err
 	}
 	var v any
 	if err := n.Decode(&v); err != nil || v == nil {
-		return text, nil
+		return text, nil, nil
 	}
 	if collection {
-		return v, n
+		return v, n, nil
 	}
-	return v, nil
+	return v, nil, nil
 }
 
 // set stores a value at a dotted path. An index just past the end of a list appends.

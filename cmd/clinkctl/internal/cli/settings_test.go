@@ -71,7 +71,7 @@ func TestSets(t *testing.T) {
 		if strings.HasPrefix(c.path, "sinks") {
 			s.values = m{"sinks": []any{m{"to": "x"}}}
 		}
-		value, _ := parseSetValue(c.text)
+		value, _, _ := parseSetValue(c.text, 1)
 		if err := s.set(c.path, value); err != nil {
 			t.Errorf("%s=%s: %v", c.path, c.text, err)
 		}

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"io"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -15,12 +13,7 @@ func isSQLFile(name string) bool {
 
 // readSQLFile loads the settings of a SQL job file into s.
 func (a *app) readSQLFile(s *settings, name string) error {
-	f, err := os.Open(name)
-	if err != nil {
-		return usageErrorf("read job file: %w", err)
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, job.MaxSQLBytes+1))
+	text, err := readAtMost(name, job.MaxSQLBytes+1)
 	if err != nil {
 		return usageErrorf("read job file: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"unicode"
 
 	"golang.org/x/term"
 )
@@ -117,7 +118,7 @@ func (s screen) paint(text, colour string) string {
 // sanitize replaces the characters that the terminal cannot display safely.
 func (s screen) sanitize(text string) string {
 	return strings.Map(func(r rune) rune {
-		if r < ' ' || r == 0x7f || s.ascii && r > 0x7f {
+		if unicode.IsControl(r) || s.ascii && r > 0x7f {
 			return '?'
 		}
 		return r

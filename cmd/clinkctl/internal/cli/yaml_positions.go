@@ -17,10 +17,13 @@ import (
 
 // yamlPositions maps the lower-case path of every setting in a job file to its position; "" is the
 // file itself. Invalid YAML, duplicate keys and a root that is not a mapping yield
-// *job.Problems.
+// *job.Problems, as does a file that exceeds the limits.
 func yamlPositions(name string, data []byte) (map[string]job.Place, error) {
 	l := &positionReader{file: filepath.Base(name), places: map[string]job.Place{}}
 	l.places[""] = job.Place{Name: l.file}
+	if len(data) > maxJobBytes {
+		return nil, l.notAJob(0, name, fmt.Sprintf("larger than %d MiB", maxJobBytes>>20))
+	}
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var doc, second yaml.Node
 	switch err := decoder.Decode(&doc); {
@@ -32,7 +35,10 @@ func yamlPositions(name string, data []byte) (map[string]job.Place, error) {
 	}
 	root := doc.Content[0]
 	if root.Kind != yaml.MappingNode {
-		l.problem(root.Line, "", "not a job file (expected a YAML mapping); to export it, use --from %s, and quote any glob", shellQuote(name))
+		return nil, l.notAJob(root.Line, name, "expected a YAML mapping")
+	}
+	if line, err := new(yamlSize).add(root, 0); err != nil {
+		return nil, l.notAJob(line, name, err.Error())
 	}
 	if err := decoder.Decode(&second); !errors.Is(err, io.EOF) {
 		l.problem(second.Line, "", "unexpected second YAML document; use one file per job")
@@ -52,6 +58,12 @@ type positionReader struct {
 
 func (l *positionReader) problem(line int, path, text string, args ...any) {
 	l.problems = append(l.problems, job.Problem{Place: job.Place{Name: l.file, Line: line}, Path: path, Text: fmt.Sprintf(text, args...)})
+}
+
+// notAJob returns the error for a file that is probably data.
+func (l *positionReader) notAJob(line int, name, why string) error {
+	l.problem(line, "", "not a job file (%s); to export it, use --from %s, and quote any glob", why, shellQuote(name))
+	return &job.Problems{List: l.problems}
 }
 
 // unquoted matches values, such as globs and templates, that YAML misreads without quotes.

@@ -38,7 +38,7 @@ func TestWorkerRefusesStateThatItDoesNotAllow(t *testing.T) {
 	c.Env["CLINKCTL_ALLOW"] = "s3://another"
 	c.startWorker(0)
 	delete(c.Env, "CLINKCTL_ALLOW")
-	c.run("k").Exits(3, "").Says("does not allow s3://" + c.bucket)
+	c.run("k").Exits(3, "clinkctl status --state "+c.url("state")).Says("does not allow s3://" + c.bucket)
 	c.assertNothingWritten()
 }
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -27,6 +28,7 @@ type acquisition struct {
 // keys, then the requested one. It skips the runs in tried. If the request has no run, it calls
 // begin unless that is nil.
 func (e *Engine) acquire(ctx context.Context, req request, tried map[runstate.Token]error, begin func([]Entry) (*activeRun, error)) (c acquisition, err error) {
+	defer stall.Wait(ctx, "lock a run in", e.Home)()
 	job, err := e.lockJob(ctx, req.plan.Name)
 	if err != nil {
 		return c, err

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -76,6 +77,7 @@ func (n *newRun) split(ctx context.Context) ([]runstate.Split, error) {
 		return nil, err
 	}
 	req := n.request
+	defer stall.Wait(ctx, "split source", req.plan.Source.Path)()
 	if d := n.engine.divisible(req.plan, req.source); d != nil {
 		return d.SplitAt(ctx, clusterSplitBytes(req.plan, req.found.Bytes))
 	}

@@ -50,6 +50,7 @@ func (ar *activeRun) twoPhaseCommit(ctx context.Context, opts ResumeOptions) err
 	if err := ar.openSinks(ctx); err != nil {
 		return err
 	}
+	defer waitOnSinks(ctx, "check the run's staged data at", ar.plan)()
 	settler := ar.settler()
 	if opts.Abandon {
 		return ar.abandon(ctx, settler, opts.Why)
@@ -70,6 +71,7 @@ func (ar *activeRun) twoPhaseCommit(ctx context.Context, opts ResumeOptions) err
 
 	// Decide: create the mark and journal the decision. This is the commit point.
 	if ar.state().Decision == runstate.Undecided {
+		defer waitOnSinks(ctx, "record the commit at", ar.plan)()
 		if err := ar.claimTables(ctx, settler); err != nil || ar.state().Ended != nil {
 			return err
 		}
@@ -84,6 +86,7 @@ func (ar *activeRun) twoPhaseCommit(ctx context.Context, opts ResumeOptions) err
 	}
 
 	// Commit: publish the files, then the manifests, and clean up.
+	defer waitOnSinks(ctx, "finish the run at", ar.plan)()
 	if err := ar.publishAll(ctx, settler, opts); err != nil {
 		return err
 	}
@@ -104,6 +107,7 @@ func (ar *activeRun) abandon(ctx context.Context, settler *publish.Settler, reas
 // abort decides to abort the run and deletes its staged data.
 func (ar *activeRun) abort(ctx context.Context, settler *publish.Settler, reason string) error {
 	ar.ending = true
+	defer waitOnSinks(ctx, "delete the run's staged data at", ar.plan)()
 	if err := settler.Abort(ctx, reason); err != nil {
 		return err
 	}
@@ -115,6 +119,7 @@ func (ar *activeRun) abort(ctx context.Context, settler *publish.Settler, reason
 // an exit code to the rest. run and resume both use it.
 func (ar *activeRun) drive(ctx context.Context, opts ResumeOptions) error {
 	ar.engine.Progress.begin(ar.state())
+	trackExport(ctx, *cmp.Or(opts.requested, &ar.plan), string(ar.export()))
 	if ar.engine.OnRun != nil {
 		ar.engine.OnRun(ar.dir)
 	}

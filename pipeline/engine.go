@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -99,6 +100,7 @@ func (e *Engine) openPlace(ctx context.Context, at stage.Place, create bool) (st
 	if err != nil {
 		return nil, err
 	}
+	defer stall.Wait(ctx, "open destination", at.To)()
 	return backend.Open(ctx, e.localize(at), create)
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -132,6 +133,7 @@ func (n *newRun) newRows(ctx context.Context, key publish.Key, tail publish.Tail
 			position.Low = position.Start
 		}
 	}
+	defer stall.Wait(ctx, "find the new rows of source", n.request.plan.Source.Path)()
 	if position.High, err = windowed.Window(ctx, position.Low); err != nil {
 		return false, sourceFailure(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -14,6 +15,7 @@ import (
 // Inferred fills in undeclared columns and returns the plan with a source opened for them. It fails
 // if they are incompatible with those of the job's previous run.
 func (e *Engine) Inferred(ctx context.Context, spec plan.Plan, src source.Source) (plan.Plan, source.Source, error) {
+	defer stall.Wait(ctx, "read the columns of source", spec.Source.Path)()
 	previous := &previousExport{engine: e, plan: spec}
 	spec, src, err := e.detect(ctx, spec, src, previous)
 	if err != nil {

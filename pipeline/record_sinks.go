@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -58,7 +59,9 @@ func (e *Engine) tableColumns(ctx context.Context, p plan.Plan, inferred []colum
 		if s.Upserts() {
 			written = slices.DeleteFunc(written, isRowKind)
 		}
+		done := stall.Wait(ctx, "read the columns of destination", s.To)
 		columns, err := backend.Columns(ctx, e.localize(s.Place()), written)
+		done()
 		if err != nil {
 			return nil, destinationFailure(s.To, err)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -28,6 +29,7 @@ type request struct {
 // the key turns out to need a new run.
 func (e *Engine) newRequest(ctx context.Context, spec plan.Plan, key string, again int) (req request, missing, err error) {
 	e.UseCredentials(spec)
+	trackExport(ctx, spec, "")
 	req = request{plan: spec, key: key, again: again}
 	if req.run, err = runstate.NewToken(e.Patience.Now(), e.Random); err != nil {
 		return req, nil, err
@@ -47,6 +49,7 @@ func (e *Engine) newRequest(ctx context.Context, spec plan.Plan, key string, aga
 			return req, nil, nil // which files to open depends on the position
 		}
 	}
+	defer stall.Wait(ctx, "open source", spec.Source.Path)()
 	src, found, err := e.Catalog.Sources().Find(ctx, req.plan.Of(req.run))
 	if err != nil {
 		return req, sourceFailure(err), nil

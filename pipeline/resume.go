@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -102,6 +103,7 @@ func (e *Engine) resumeOne(ctx context.Context, r Entry, opts ResumeOptions) Res
 
 // take locks a run and opens its journal, waiting up to e.Wait.
 func (e *Engine) take(ctx context.Context, r Entry) (*activeRun, error) {
+	defer stall.Wait(ctx, "lock a run in", e.Home)()
 	start := e.Patience.Now()
 	for {
 		ar, err := e.lockRun(r)

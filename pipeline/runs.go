@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -137,6 +138,7 @@ func (e *Engine) waitFor(ctx context.Context, start time.Time, most, pause time.
 	if e.stopped() || e.Patience.Now().Sub(start) >= most {
 		return false
 	}
+	defer stall.Wait(ctx, "take a lock from", "another clinkctl process")()
 	return e.Patience.Sleep(ctx, pause) == nil
 }
 

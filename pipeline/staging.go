@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -93,6 +94,7 @@ func (ar *activeRun) startAttempt(ctx context.Context, src source.Source, opts R
 // stages the empty file of `on_empty: write`.
 func (ar *activeRun) stageRanges(ctx context.Context, src source.Source, open []runstate.Range) error {
 	if len(open) > 0 && ar.engine.divisible(ar.plan, src) != nil {
+		defer stall.Wait(ctx, "hear from the workers that read source", ar.plan.Source.Path)()
 		return ar.stageRemotely(ctx, src, open)
 	}
 	cfg, err := ar.taskConfig(ctx, src, ar.sinks)
@@ -118,7 +120,10 @@ func (ar *activeRun) taskConfig(ctx context.Context, src source.Source, sinks []
 		Plan: ar.plan, Source: src, Splits: s.Begun.Splits, Sinks: sinks,
 		Run: ar.run(), Attempt: len(s.Attempts), Rejected: s.Totals().Rejected, Workers: e.Workers,
 		Stop: e.Stop, Now: e.Patience.Now, Progress: e.Progress.read, Warn: e.warn,
-		Emit: func(u runstate.Unit) error { return ar.journal.Append(runstate.Record{Prepared: &u}) },
+		Emit: func(u runstate.Unit) error {
+			defer stall.Wait(ctx, "write the journal in", e.Home)()
+			return ar.journal.Append(runstate.Record{Prepared: &u})
+		},
 	}
 	cfg.Plan.Vars = ar.plan.RunVars(s.Begun.Key, s.Begun.Export())
 	input, chained := src.(*chainInput)
@@ -175,6 +180,7 @@ func (ar *activeRun) checkComplete(ctx context.Context, src source.Source) error
 	if ar.input != nil {
 		ranges = append(ranges, ar.input.committed...)
 	}
+	defer stall.Wait(ctx, "check source", ar.plan.Source.Path)()
 	warnings, err := src.Check(ctx, ranges)
 	ar.engine.warn(warnings)
 	return err
@@ -217,6 +223,7 @@ func (ar *activeRun) reopenSource(ctx context.Context) (source.Source, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer stall.Wait(ctx, "open source", ar.plan.Source.Path)()
 	src, warnings, err := ar.engine.Catalog.Sources().Reopen(ctx, ar.plan, b.Source, b.Splits, slices.Concat(committed, ar.state().Staged()))
 	ar.engine.warn(warnings)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -141,6 +142,7 @@ func (s *subtask) read(ctx context.Context, p *part) {
 
 // step opens a range, reads one block or ends the range.
 func (s *subtask) step(ctx context.Context, p *part) error {
+	defer stall.Wait(ctx, "read source", s.Plan.Source.Path)()
 	if s.reader == nil {
 		if s.expired = s.beforeGap(); s.expired {
 			return nil
@@ -288,9 +290,12 @@ func (s *subtask) cover() {
 // append adds a part to the current unit. All earlier parts must have been appended.
 func (s *subtask) append(ctx context.Context, p *part, result *encodedPart) error {
 	for i, encoded := range result.parts {
-		if err := s.writers[i].Append(ctx, encoded); err != nil {
+		done := stall.Wait(ctx, "write to destination", s.Plan.Sinks[i].To)
+		err := s.writers[i].Append(ctx, encoded)
+		if done(); err != nil {
 			return err
 		}
+		stall.From(ctx).Advance()
 	}
 	if err := s.writeRejects(ctx, result.rejected); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -21,9 +22,10 @@ func (s *subtask) openWriters(ctx context.Context) error {
 		if i == s.rejects {
 			continue
 		}
+		done := stall.Wait(ctx, "write to destination", s.Plan.Sinks[i].To)
 		w, err := s.output(opener{ctx: ctx, stager: stager, sink: s.Sinks[i], schema: s.schema, limit: s.Plan.Sinks[i].MaxFileBytes,
 			artifact: s.artifact(i)})
-		if err != nil {
+		if done(); err != nil {
 			return err
 		}
 		s.writers = append(s.writers, w)
@@ -41,15 +43,18 @@ func (s *subtask) prepare(ctx context.Context) error {
 	}
 	s.unit.Attempt, s.unit.Subtask = s.Attempt, s.number
 	s.unit.Checkpoint = s.checkpoint
-	for len(s.writers) > 0 {
+	for i := 0; len(s.writers) > 0; i++ {
+		done := stall.Wait(ctx, "complete a checkpoint at destination", s.Plan.Sinks[i].To)
 		handles, err := s.writers[0].Prepare(ctx)
-		if err != nil {
+		if done(); err != nil {
 			return err
 		}
 		s.unit.Handles = append(s.unit.Handles, handles...)
 		s.writers = s.writers[1:]
 	}
+	done := stall.Wait(ctx, "check source", s.Plan.Source.Path)
 	warnings, err := s.Source.Check(ctx, s.unit.Ranges)
+	done()
 	s.Warn(warnings)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -52,6 +53,7 @@ func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges 
 	if err != nil {
 		return now, nil, fmt.Errorf("source %s: %w", f.Path, err)
 	}
+	stall.From(ctx).Advance()
 	s.versions.LoadOrStore(f.Path, now.Version)
 	if same(now, was) {
 		return now, nil, nil

@@ -226,6 +226,6 @@ func (t table) copyDigest(ctx context.Context, f file, r runstate.Range) (_ stri
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	var b copyBlock
-	err = c.again(func() error { return c.take(&b) })
+	err = c.again(ctx, func() error { return c.take(&b) })
 	return c.Digest(), err
 }

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -100,6 +101,7 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 		if err != nil {
 			return nil, found, fmt.Errorf("source %s: %w", name, err)
 		}
+		stall.From(ctx).Advance()
 		src.print.Files = append(src.print.Files, file{Object: o})
 		src.versions.Store(name, o.Version)
 		if err := src.measure(ctx, &src.print.Files[len(src.print.Files)-1]); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -36,6 +37,7 @@ func describe(o stage.Object) runstate.SourceFile {
 
 // List implements source.Inventory.
 func (s Sources) List(ctx context.Context, p plan.Plan) ([]source.File, error) {
+	defer stall.Wait(ctx, "list source", p.Source.Path)()
 	store, err := s.Stores(ctx, p.Source.Place())
 	if err != nil {
 		return nil, err
@@ -50,7 +52,7 @@ func (s Sources) List(ctx context.Context, p plan.Plan) ([]source.File, error) {
 	for i, name := range names {
 		group.Go(func() error {
 			o, err := store.Stat(ctx, name)
-			if err == nil {
+			if stall.From(ctx).Advance(); err == nil {
 				files[i].SourceFile = describe(o)
 			} else if !errors.Is(err, fs.ErrNotExist) { // archived since the listing
 				return fmt.Errorf("source %s: %w", name, err)
@@ -64,6 +66,7 @@ func (s Sources) List(ctx context.Context, p plan.Plan) ([]source.File, error) {
 
 // Hash implements source.Inventory.
 func (s Sources) Hash(ctx context.Context, p plan.Plan, files []runstate.SourceFile) error {
+	defer stall.Wait(ctx, "read source", p.Source.Path)()
 	store, err := s.Stores(ctx, p.Source.Place())
 	if err != nil {
 		return err
@@ -72,7 +75,7 @@ func (s Sources) Hash(ctx context.Context, p plan.Plan, files []runstate.SourceF
 		hash := runstate.NewHasher()
 		r, err := store.Open(ctx, f.Path, f.Version, 0)
 		if err == nil {
-			_, err = io.CopyN(hash, r, f.Bytes)
+			_, err = io.CopyN(hash, stall.From(ctx).Reader(r), f.Bytes)
 			err = errors.Join(err, r.Close())
 		}
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -42,6 +43,7 @@ func (s *fileSource) Split(ctx context.Context) ([]runstate.Split, error) {
 
 // Head gives the head of the files, and refuses files that lack columns, or whose heads say something else.
 func (s *fileSource) Head(ctx context.Context) (first []byte, err error) {
+	defer stall.Wait(ctx, "read the header of source", s.plan.Source.Path)()
 	for _, f := range s.print.Files {
 		if first, err = s.head(ctx, f, first); err != nil {
 			return nil, err
@@ -141,5 +143,6 @@ func (s *fileSource) openBytes(ctx context.Context, path string, from int64) (io
 	if err != nil {
 		return nil, changedBy(fmt.Errorf("source %s: %w", path, err))
 	}
+	stall.From(ctx).Advance()
 	return r, nil
 }

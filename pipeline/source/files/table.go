@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -166,7 +167,7 @@ func (t table) digest(ctx context.Context, f file, r runstate.Range) (_ string, 
 	}
 	defer func() { err = errors.Join(err, opened.Close()) }()
 	var b tableBlock
-	err = opened.again(func() error { return opened.take(r.To-opened.at, &b) })
+	err = opened.again(ctx, func() error { return opened.take(r.To-opened.at, &b) })
 	return opened.Digest(), err
 }
 
@@ -193,9 +194,10 @@ func (r *rowRange) next(ctx context.Context, take func() error) error {
 }
 
 // again reads all of a range that was read before: what is refused now is another one.
-func (r *rowRange) again(take func() error) error {
+func (r *rowRange) again(ctx context.Context, take func() error) error {
 	for r.at < r.to {
 		err := take()
+		stall.From(ctx).Advance()
 		if _, refused := errors.AsType[*format.DataError](err); refused {
 			return fmt.Errorf("%w: %v", source.ErrChanged, r.inFile(r.f.Path, err))
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -40,7 +41,7 @@ func (t text) stream(ctx context.Context, f file, from int64) (*stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &stream{kept: kept, limited: io.LimitedReader{R: kept, N: f.Size - at}}
+	s := &stream{kept: kept, limited: io.LimitedReader{R: stall.From(ctx).Reader(kept), N: f.Size - at}}
 	if s.ReadCloser, err = c.NewReader(&s.limited); err == nil {
 		s.ReadCloser, err = f.normalize(s.ReadCloser)
 	}

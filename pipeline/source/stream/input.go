@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/stall"
 )
 
 // producer is the origin of a stream's bytes.
@@ -51,7 +52,7 @@ func (in *input) start() *bufio.Reader {
 			w.CloseWithError(cmp.Or(context.Cause(in.ctx), err))
 		})
 	}
-	return bufio.NewReader(r)
+	return bufio.NewReader(stall.From(in.ctx).Reader(r))
 }
 
 // watch cancels the input if ctx ends before stop is called.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/files"
@@ -87,6 +88,7 @@ func (s *snapshot) Drain(ctx context.Context) error {
 		return nil
 	}
 	defer s.in.watch(ctx)()
+	defer stall.Wait(ctx, "read source", s.plan.Source.Path)()
 	_, err := io.Copy(io.Discard, s.in.raw())
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -118,7 +119,7 @@ func (s *shared) verify(ctx context.Context, h runstate.Handle) (_ stage.Store, 
 	}
 	defer file.Close()
 	digest := runstate.NewHasher()
-	if _, err := io.Copy(digest, file); err != nil {
+	if _, err := io.Copy(digest, stall.From(ctx).Reader(file)); err != nil {
 		return nil, "", lostIfAbsent(path, err)
 	}
 	if digest.Digest() != h.Digest {
@@ -144,7 +145,7 @@ func (s *shared) open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 	if err != nil {
 		return nil, lostIfAbsent(s.path(h), err)
 	}
-	return &Reader{file: file, in: bufio.NewReaderSize(file, bufferBytes), record: make([]byte, prefixBytes)}, nil
+	return &Reader{file: file, in: bufio.NewReaderSize(file, bufferBytes), record: make([]byte, prefixBytes), monitor: stall.From(ctx)}, nil
 }
 
 func (s *shared) remove(h runstate.Handle) error {

@@ -21,6 +21,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -101,11 +102,12 @@ func (d Dir) Open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 			var n int
 			n, err = f.ReadAt(buf, at)
 			_, _ = digest.Write(buf[:n]) // cannot fail
+			stall.From(ctx).Advance()
 		}
 	}
 	if err == io.EOF {
 		if digest.Digest() == h.Digest {
-			return &Reader{file: f, in: bufio.NewReaderSize(f, bufferBytes), record: buf}, nil
+			return &Reader{file: f, in: bufio.NewReaderSize(f, bufferBytes), record: buf, monitor: stall.From(ctx)}, nil
 		}
 		err = fmt.Errorf("%w: %s does not match the journaled digest", ErrLost, f.Name())
 	}
@@ -117,10 +119,13 @@ type Reader struct {
 	file   io.Closer
 	in     *bufio.Reader
 	record []byte
+
+	monitor *stall.Monitor // a sink that takes another record is making progress
 }
 
 // Next returns the next record, which is valid until the next call, or io.EOF after the last.
 func (r *Reader) Next() ([]byte, error) {
+	r.monitor.Advance()
 	if buffered, _ := r.in.Peek(r.in.Buffered()); len(buffered) >= prefixBytes {
 		if end := prefixBytes + int(binary.BigEndian.Uint32(buffered)); end <= len(buffered) {
 			_, err := r.in.Discard(end)

@@ -75,7 +75,7 @@ func (s *statusRelay) Handle(ctx context.Context, r slog.Record) error {
 func (a *app) publishStatus(e *pipeline.Engine, submission runstate.Token) (stop func()) {
 	relay := &statusRelay{Handler: e.Log.Handler()}
 	relay.status, _ = readClusterStatus(e, submission) // of an earlier coordinator
-	watch := a.startProgress(e, progressNone)
+	watch := a.startProgress(e, progressNone, nil)
 	e.Log, e.OnRecord = slog.New(relay), watch.record
 	e.OnLeft = func(r pipeline.Result) { watch.endRun(r.WithoutValues()) }
 	e.OnRun = func(dir string) {
@@ -122,7 +122,7 @@ type journalCursor struct {
 
 // follow follows a submission until stop is called with its result.
 func (a *app) follow(e *pipeline.Engine, submission runstate.Token, kind progressKind) (stop func(pipeline.Result)) {
-	f := &follower{app: a, engine: e, submission: submission, watch: a.startProgress(e, kind),
+	f := &follower{app: a, engine: e, submission: submission, watch: a.startProgress(e, kind, nil),
 		warned: map[string]bool{}, replayed: map[string]*journalCursor{}}
 	f.watch.mirror = true
 	stopPolling := every(watchPeriod, f.poll)

@@ -41,6 +41,7 @@ type session struct {
 	state    stateLocation
 	grace    time.Duration
 	wait     time.Duration
+	deadline time.Time // from --timeout; zero for none
 	progress progressKind
 	workers  int    // 0 means one per core
 	events   string // file, or "-"; "" for none
@@ -64,6 +65,13 @@ func (a *app) newSession(s *settings) (w session, err error) {
 		return w, err
 	}
 	w.events, w.metrics = s.text(eventsOption()), s.text(metricsOption())
+	timeout, err := durationFlag(timeoutOption(), s.text(timeoutOption()), 0)
+	if err != nil {
+		return w, err
+	}
+	if timeout > 0 {
+		w.deadline = a.wiring.Now().Add(timeout)
+	}
 	w.wait, err = durationFlag(waitOption(), s.text(waitOption()), 0)
 	return w, err
 }
@@ -84,10 +92,12 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 	e := a.engine(w.state)
 	e.Wait = w.wait
 	e.Workers = cmp.Or(w.workers, runtime.GOMAXPROCS(0))
-	ctx, stopper, finish := a.stopOnSignals(context.Background(), w)
+	ctx, monitor, unwatch := watchStalls(context.Background(), e)
+	defer unwatch()
+	ctx, stopper, finish := a.stopOnSignals(ctx, w)
 	defer finish()
 	e.Stop, e.Catalog = stopper.stopping.Done(), a.wiring.StopSourcesWith(stopper.stopping)
-	watch := a.startProgress(e, w.progress)
+	watch := a.startProgress(e, w.progress, monitor)
 	defer watch.close()
 	e.OnLeft = func(r pipeline.Result) { watch.endRun(r.WithoutValues()) }
 	e.OnRun = func(dir string) {
@@ -97,6 +107,7 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 	}
 	a.openEvents(w.events)
 	e.OnRecord = func(s *runstate.State, r runstate.Record) {
+		monitor.Advance()
 		watch.record(s, r)
 		a.events.record(s, r)
 	}

@@ -97,7 +97,7 @@ func jobKeys() []option {
 		{"rejects_to", "", "Directory for rejected rows"},
 		{"max_rejects", "", "Maximum number of rejected rows"},
 		{"commit_wait", "", "How long to retry an unavailable destination during commit"},
-		{"max_run", "", "Longest expected run; destinations must keep staged files for this plus the maximum downtime"},
+		{"max_run", "", "Longest expected run; a longer one logs a warning, and destinations must keep staged files for this plus the maximum downtime"},
 		{"max_downtime", "", "Longest expected delay before an interrupted run is resumed"},
 		stateOption(), leaseOption(), graceOption(), workersOption(),
 	}
@@ -120,7 +120,7 @@ func leaseOption() option {
 }
 
 func graceOption() option {
-	return option{"grace", "", "Time allowed for a clean stop after SIGTERM or SIGINT"}
+	return option{"grace", "", "Time allowed for a clean stop after a signal or --timeout"}
 }
 
 func workersOption() option {
@@ -137,6 +137,9 @@ func againOption() option {
 func waitOption() option {
 	return option{"", "wait", "Wait up to this `duration` for a run locked by another process (default 0s)"}
 }
+func timeoutOption() option {
+	return option{"", "timeout", "Stop after this `duration`, as on SIGTERM (default: no limit)"}
+}
 func progressOption() option {
 	return option{"", "progress", "Progress display: auto, bar, lines, json or none (default auto: a bar on a terminal)"}
 }
@@ -152,7 +155,7 @@ func logFormatOption() option {
 
 // sessionOptions are shared by the commands that modify runs.
 func sessionOptions() []option {
-	return []option{waitOption(), progressOption(), logFormatOption()}
+	return []option{waitOption(), timeoutOption(), progressOption(), logFormatOption()}
 }
 
 // name is the flag's name.

@@ -28,7 +28,7 @@ var flagTopics = []struct{ title, flags string }{
 	{"Job", "key overwrite owns again commit on-source-change name guarantee var set dry-run"},
 	{"Incremental export", "incremental cursor lag cursor-zone start-from min-age on-changed-file"},
 	{"Invalid and empty input", "on-bad-row rejects-to max-rejects on-empty expect-rows min-rows"},
-	{"Recovery", "state on-pending wait lease grace commit-wait max-run max-downtime"},
+	{"Recovery", "state on-pending wait timeout lease grace commit-wait max-run max-downtime"},
 	{"Performance", "subtasks workers checkpoint-bytes checkpoint-rows checkpoint-interval source-split-bytes"},
 	{"Temporal", "temporal detach temporal-namespace temporal-task-queue temporal-api-key " +
 		"temporal-tls temporal-tls-ca temporal-tls-cert temporal-tls-key temporal-tls-server-name"},

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -69,8 +70,9 @@ type progressFile struct {
 	Error string        `json:"error,omitempty"`
 	Next  string        `json:"next,omitempty"`
 	pipeline.Snapshot
-	Rate     int64       `json:"bytes_per_second"`
-	Subtasks []shareRate `json:"subtasks,omitempty"`
+	Rate     int64         `json:"bytes_per_second"`
+	Subtasks []shareRate   `json:"subtasks,omitempty"`
+	Stall    *stall.Report `json:"stall,omitempty"`
 }
 
 // sized reports whether the source has a size, or an estimate that has not been exceeded.
@@ -104,6 +106,7 @@ func readProgress(fsys vfs.FS, dir string) *progressFile {
 type progressReporter struct {
 	engine   *pipeline.Engine
 	progress func() pipeline.Snapshot
+	monitor  *stall.Monitor // may be nil
 	kind     progressKind
 	err      *terminal
 	screen   func() screen // current size of err
@@ -119,6 +122,7 @@ type progressReporter struct {
 	began  time.Time // when this process took the run
 	lines  time.Time // when the last line was logged
 	stored time.Time // last write to an object store
+	noted  string    // directory in which a stall outside a run is on record
 }
 
 // Refresh intervals.
@@ -129,8 +133,8 @@ const (
 )
 
 // startProgress starts reporting progress until close is called.
-func (a *app) startProgress(e *pipeline.Engine, kind progressKind) *progressReporter {
-	w := &progressReporter{engine: e, progress: e.Progress.Snapshot, kind: kind.resolve(a.err.out, a.wiring.Getenv), err: a.err, log: a.log,
+func (a *app) startProgress(e *pipeline.Engine, kind progressKind, monitor *stall.Monitor) *progressReporter {
+	w := &progressReporter{engine: e, progress: e.Progress.Snapshot, monitor: monitor, kind: kind.resolve(a.err.out, a.wiring.Getenv), err: a.err, log: a.log,
 		stop: make(chan struct{}), ended: make(chan struct{}), screen: func() screen { s, _ := screenOf(a.err.out, a.wiring.Getenv); return s }}
 	go func() {
 		defer close(w.ended)
@@ -209,10 +213,14 @@ func (w *progressReporter) loop() {
 		select {
 		case <-w.stop:
 			w.err.draw(nil)
+			w.mu.Lock()
+			w.noteStall(nil)
+			w.mu.Unlock()
 			return
 		case <-tick.C:
 			w.mu.Lock()
 			w.show(nil)
+			w.noteStall(w.monitor.Stalled())
 			w.mu.Unlock()
 		}
 	}
@@ -228,6 +236,8 @@ func (w *progressReporter) show(left *pipeline.Result) {
 		Process: w.engine.Process.PID, Left: left != nil, Snapshot: w.chain.add(w.progress())}
 	if left != nil {
 		p.Code, p.Error, p.Next = left.Code, left.Error, left.Next
+	} else {
+		p.Stall = w.monitor.Stalled()
 	}
 	p.Rate, p.Subtasks = w.rates.update(now, p.Snapshot)
 	text, err := json.Marshal(p)
@@ -236,7 +246,7 @@ func (w *progressReporter) show(left *pipeline.Result) {
 	}
 	text = append(text, '\n')
 	if !w.mirror {
-		w.save(text, now, p.Left)
+		w.save(w.dir, text, now, p.Left)
 	}
 	switch {
 	case w.kind == progressJSON:
@@ -255,15 +265,15 @@ func (w *progressReporter) show(left *pipeline.Result) {
 }
 
 // save saves progress for other processes.
-func (w *progressReporter) save(text []byte, now time.Time, last bool) {
+func (w *progressReporter) save(dir string, text []byte, now time.Time, last bool) {
 	store, ok := w.engine.FS.(replacer)
 	if !ok {
-		writeProgress(w.dir, text)
+		writeProgress(dir, text)
 		return
 	}
 	if last || now.Sub(w.stored) >= linePeriod {
 		w.stored = now
-		_ = store.Replace(path.Join(w.dir, runstate.ProgressFile), text) // progress is advisory
+		_ = store.Replace(path.Join(dir, runstate.ProgressFile), text) // progress is advisory
 	}
 }
 

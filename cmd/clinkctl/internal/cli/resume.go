@@ -110,12 +110,15 @@ func (a *app) runResume(cmd *cobra.Command, args []string) error {
 	}
 	var results []pipeline.Result
 	for _, g := range groups {
-		if err := g.session.state.probe(pipeline.Incomplete); err != nil {
-			return err
-		}
 		results = append(results, a.execute(cmd, g.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
+			if err = g.session.state.probe(pipeline.Incomplete); err != nil {
+				return nil
+			}
 			return a.resumeGroup(ctx, e, g, options)
 		})...)
+		if err != nil {
+			return err
+		}
 	}
 	return a.printResults(cmd, results, nil)
 }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -69,9 +71,6 @@ func (a *app) runRun(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := o.session.state.probe(pipeline.Unavailable); err != nil {
-		return err
-	}
 	if o.temporal != nil {
 		return a.runOnTemporal(cmd, o)
 	}
@@ -79,8 +78,20 @@ func (a *app) runRun(cmd *cobra.Command, args []string) error {
 		a.log.Warn(w)
 	}
 	results := a.execute(cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
+		if err = o.session.state.probe(pipeline.Unavailable); err != nil {
+			return nil
+		}
+		// Most steps name their own waits. The others look up the key and check the destinations.
+		var names []string
+		for _, s := range o.job.Plan.Sinks {
+			names = append(names, s.To)
+		}
+		defer stall.Wait(ctx, "prepare the run at destination", strings.Join(names, " or "))()
 		return e.Run(ctx, o.job.Plan, o.key, o.again)
 	})
+	if err != nil {
+		return err
+	}
 	a.exported = slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Outcome == runstate.Done })
 	return a.printResults(cmd, results, nil)
 }

@@ -2,14 +2,10 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -61,6 +57,9 @@ func (o request) execution() string {
 
 // runOnTemporal is run with --temporal.
 func (a *app) runOnTemporal(cmd *cobra.Command, o request) error {
+	if err := o.session.state.probe(pipeline.Unavailable); err != nil {
+		return err
+	}
 	scheduler, err := a.dialTemporal(*o.temporal)
 	if err != nil {
 		return err
@@ -71,8 +70,9 @@ func (a *app) runOnTemporal(cmd *cobra.Command, o request) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signalContext()
 	defer stop()
+	defer onDeadline(o.session.deadline, a.wiring.Now, stop)()
 	w, err := scheduler.Start(ctx, id, func() (wiring.Export, error) { return a.submit(e, o) })
 	if err != nil {
 		return err
@@ -92,7 +92,7 @@ func (a *app) runOnTemporal(cmd *cobra.Command, o request) error {
 	if err == nil {
 		results, err = e.SubmissionResults(w.Submission, name)
 	} else if ctx.Err() != nil {
-		err = errors.New("interrupted; the workflow continues on Temporal")
+		err = errors.New("stopped by a signal or --timeout; the workflow continues on Temporal")
 	}
 	if err != nil {
 		results = []pipeline.Result{{Job: o.job.Plan.Name, Key: o.key, Code: pipeline.Incomplete, Next: "clinkctl status" + e.Flags,

@@ -6,12 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/signal"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -92,7 +90,7 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 func (a *app) examine(w session, f func(context.Context, *pipeline.Engine, *pipeline.Activity)) {
 	e := a.engine(w.state)
 	e.Workers = cmp.Or(w.workers, runtime.GOMAXPROCS(0))
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signalContext()
 	var activity pipeline.Activity
 	var display sync.WaitGroup
 	display.Go(func() {

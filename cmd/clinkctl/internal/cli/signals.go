@@ -5,31 +5,71 @@ import (
 	"errors"
 	"os"
 	"os/signal"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
-// signalHandler handles SIGINT and SIGTERM. The first signal requests a clean stop and cancels the
-// command after the grace period. A second signal exits immediately, which the journal makes
-// safe.
+// stopSignals returns the signals that request a clean stop. Handling SIGHUP would undo nohup, so it
+// is left out if the process started with it ignored.
+func stopSignals() []os.Signal {
+	if signal.Ignored(syscall.SIGHUP) {
+		return []os.Signal{os.Interrupt, syscall.SIGTERM}
+	}
+	return []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
+}
+
+// signalContext returns a context that ends at the first of stopSignals.
+func signalContext() (context.Context, context.CancelFunc) {
+	return signal.NotifyContext(context.Background(), stopSignals()...)
+}
+
+// onDeadline calls f once the clock reaches deadline, unless that is zero or stop is called first.
+func onDeadline(deadline time.Time, now func() time.Time, f func()) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var waiting sync.WaitGroup
+	if !deadline.IsZero() {
+		waiting.Go(func() {
+			for now().Before(deadline) {
+				if retry.Sleep(ctx, min(deadline.Sub(now()), watchPeriod)) != nil {
+					return
+				}
+			}
+			f()
+		})
+	}
+	return func() {
+		cancel()
+		waiting.Wait()
+	}
+}
+
+// signalHandler handles stopSignals and --timeout. The first of them requests a clean stop and
+// cancels the command after the grace period. A second SIGINT or SIGTERM exits immediately, which
+// the journal makes safe. SIGHUP never does, because a closing terminal can send it twice.
 type signalHandler struct {
 	flags    string          // appended to the suggested resume command
 	stopping context.Context // ends at the first signal
 	stop     context.CancelCauseFunc
 	run      atomic.Pointer[string] // current run ID; nil before a run starts
+	monitor  *stall.Monitor         // may be nil
+	timedOut chan struct{}
 	done     chan struct{}
 	ended    chan struct{}
 }
 
 // stopOnSignals handles signals until finish is called.
 func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Context, s *signalHandler, finish func()) {
-	s = &signalHandler{flags: w.state.flags, done: make(chan struct{}), ended: make(chan struct{})}
+	s = &signalHandler{flags: w.state.flags, monitor: stall.From(parent), timedOut: make(chan struct{}, 1), done: make(chan struct{}), ended: make(chan struct{})}
 	s.stopping, s.stop = context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	signal.Notify(signals, stopSignals()...)
+	stopTimer := onDeadline(w.deadline, a.wiring.Now, func() { s.timedOut <- struct{}{} })
 	ctx, cancel := context.WithCancel(parent)
 	go func() {
 		defer close(s.ended)
@@ -37,6 +77,7 @@ func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Cont
 	}()
 	return ctx, s, func() {
 		signal.Stop(signals)
+		stopTimer()
 		close(s.done)
 		<-s.ended
 		cancel()
@@ -45,7 +86,14 @@ func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Cont
 
 func (a *app) listen(s *signalHandler, signals <-chan os.Signal, grace time.Duration, cancel func()) {
 	var late, tooLate <-chan time.Time
-	stopping := false
+	stop := func(cause string, attrs ...any) {
+		if late == nil {
+			a.log.Warn("stopping: finishing or discarding the current checkpoint", append(attrs, "grace", grace)...)
+			s.stop(errors.New(cause))
+			late = time.After(grace)
+		}
+	}
+	signalled := false
 	for {
 		select {
 		case <-s.done:
@@ -58,15 +106,16 @@ func (a *app) listen(s *signalHandler, signals <-chan os.Signal, grace time.Dura
 			a.log.Warn("an operation did not respond to cancellation: exiting")
 			a.exitNow(s)
 		case sig := <-signals:
-			if stopping {
-				a.exitNow(s)
+			if sig != syscall.SIGHUP {
+				if signalled {
+					a.exitNow(s)
+				}
+				signalled = true
 			}
-			stopping = true
-			a.log.Warn("stopping: finishing or discarding the current checkpoint", "signal", sig.String(), "grace", grace)
-			s.stop(errors.New("interrupted by a signal"))
-			timer := time.NewTimer(grace)
-			defer timer.Stop()
-			late = timer.C
+			stop("interrupted by a signal", "signal", sig.String())
+		case <-s.timedOut:
+			a.log.Warn("--timeout expired while waiting to " + s.monitor.WaitingTo())
+			stop("--timeout expired")
 		}
 	}
 }
@@ -75,7 +124,7 @@ func (a *app) listen(s *signalHandler, signals <-chan os.Signal, grace time.Dura
 // cancels it instead of ending the process, so that the command is killed too.
 func samplingContext(command bool) (context.Context, context.CancelFunc) {
 	if command {
-		return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		return signalContext()
 	}
 	return context.WithCancel(context.Background())
 }

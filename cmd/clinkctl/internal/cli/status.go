@@ -14,7 +14,7 @@ func (a *app) statusCommand() *cobra.Command {
 			"as running if it has reported progress recently.\n\n" +
 			"For monitoring, --check prints one line and exits with the code of the worst problem: 1 if" +
 			" a job's latest run was aborted, or it has no runs or exceeds --max-age; 3 if a run is " +
-			"interrupted; 4 if a run needs manual intervention or a job's latest run lost rows.",
+			"interrupted, or stalled and past max_run; 4 if a run needs manual intervention or a job's latest run lost rows.",
 		Example: "  clinkctl status\n  clinkctl status orders --json\n  clinkctl status --watch\n  clinkctl status --check --quiet --max-age 26h orders",
 		RunE:    a.runStatus,
 	}

@@ -20,6 +20,13 @@ type problem struct {
 // checkStatus prints the worst problem in one line and sets the exit code.
 func (a *app) checkStatus(groups []runGroup, v statusFlags, runs []runStatus) error {
 	home, problems := groups[0].session.state, slices.Concat(runProblems(runs), neverRan(groups, runs))
+	for _, g := range groups {
+		stalled, err := stallsOutsideRuns(a.engine(g.session.state), g.names)
+		if err != nil {
+			return err
+		}
+		problems = append(problems, stalled...)
+	}
 	if v.maxAge > 0 {
 		problems = append(problems, overdueJobs(runs, v.maxAge, a.wiring.Now(), home.flags)...)
 	}
@@ -75,6 +82,10 @@ func countLive(runs []runStatus) (n int) {
 func runProblems(runs []runStatus) (problems []problem) {
 	for _, r := range runs {
 		if r.Code == pipeline.Done {
+			continue
+		}
+		if r.Live && r.Progress.stuck() {
+			problems = append(problems, stallProblem(r.Job+" "+r.keyText(), r.Progress))
 			continue
 		}
 		if r.ended() && r.Error == "" {

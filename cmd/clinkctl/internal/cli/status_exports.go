@@ -53,7 +53,7 @@ func replacedRuns(entries []pipeline.Entry) map[runstate.Token]runstate.Token {
 // upToDateFile, in a job's state directory, holds the time at which an incremental job last found
 // no new data. That success leaves no run. Only monitoring reads the file. It has a directory of
 // its own, because a change to the job's directory makes the run index stale.
-const upToDateFile = "monitoring/up-to-date"
+const upToDateFile = monitoringDir + "/up-to-date"
 
 func (a *app) noteUpToDate(e *pipeline.Engine, results []pipeline.Result) {
 	for _, r := range results {

@@ -221,6 +221,11 @@ func processExited(p *progressFile) bool {
 	return err == nil && errors.Is(process.Signal(syscall.Signal(0)), os.ErrProcessDone)
 }
 
+// live reports whether the process that wrote p, which may be nil, is still at work.
+func (p *progressFile) live(e *pipeline.Engine) bool {
+	return p != nil && !p.Left && e.Patience.Now().Sub(p.At) <= maxProgressAge(e) && !processExited(p)
+}
+
 func statusOf(r pipeline.Entry, e *pipeline.Engine) runStatus {
 	now, id := e.Patience.Now(), exportID(r)
 	s := runStatus{flags: e.Flags, Job: r.Job, Run: id, Began: id.Began(), Age: int64(now.Sub(id.Began()).Seconds())}
@@ -244,8 +249,8 @@ func statusOf(r pipeline.Entry, e *pipeline.Engine) runStatus {
 	}
 	if !s.ended() {
 		s.Next = "clinkctl resume " + string(id) + e.Flags
-		s.Live = s.Progress != nil && !s.Progress.Left && now.Sub(s.Progress.At) <= maxProgressAge(e) && !processExited(s.Progress)
-		if s.setDeadline(r.View.State.Begun, now); !s.Live || s.expired() {
+		s.Live = s.Progress.live(e)
+		if s.setDeadline(r.View.State.Begun, now); !s.Live || s.expired() || s.Progress.stuck() {
 			s.Code = pipeline.Incomplete
 		}
 		if p := s.Progress; p != nil && p.Code == pipeline.NeedsIntervention { // a plain resume would fail the same way

@@ -126,6 +126,8 @@ func (s runStatus) keyText() string {
 func (s runStatus) stateText() string {
 	p := s.Progress
 	switch {
+	case s.Live && p.Stall != nil:
+		return "stalled (" + s.State + ")"
 	case s.Live && s.State == stateReading && p.sized():
 		return fmt.Sprintf("%s %d%%", s.State, p.percent())
 	case s.Live && s.State == stateDecided && p.Decision != runstate.Undecided && p.Artifacts > 0:
@@ -146,6 +148,9 @@ func (s runStatus) nextText() string {
 	}
 	if !s.Live {
 		return s.Next
+	}
+	if stalled := s.Progress.Stall; stalled != nil {
+		return "(waiting to " + screen{}.sanitize(stalled.WaitingTo) + ")"
 	}
 	if left := s.Progress.remaining(); left != "" {
 		return "(running, " + left + ")"

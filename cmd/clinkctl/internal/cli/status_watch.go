@@ -1,12 +1,9 @@
 package cli
 
 import (
-	"context"
 	"io"
 	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 
 	"golang.org/x/term"
 
@@ -16,7 +13,7 @@ import (
 // watchStatus refreshes the status until it is interrupted or q is pressed. It redraws in place
 // on a terminal and appends elsewhere.
 func (a *app) watchStatus(home stateLocation, v statusFlags, look func() ([]runStatus, error)) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signalContext()
 	defer stop()
 	out := &terminal{out: a.streams.Out}
 	defer out.leave()

@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -62,9 +63,11 @@ func (r *reader) Next(ctx context.Context, limit format.Limit, reuse source.Bloc
 	b.data = b.data[:0]
 	maxBytes, maxRows := min(cmp.Or(limit.Bytes, blockBytes), blockBytes), min(cmp.Or(limit.Rows, blockBytes), blockBytes)
 	var rows int64
+	monitor := stall.From(ctx) // a slow query may take minutes to fill a block
 	for r.err == nil && rows < maxRows && int64(len(b.data)) < maxBytes {
 		if b.data, r.err = r.rows.Append(b.data); r.err == nil {
 			rows++
+			monitor.Advance()
 		}
 	}
 	size := int64(len(b.data))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -60,6 +61,7 @@ func (s *snapshot) begin(ctx context.Context) error {
 	if s.fields != nil {
 		return nil
 	}
+	defer stall.Wait(ctx, "connect, lock and take a snapshot of", s.name()+" in source "+s.plan.Source.Path)()
 	fields, err := s.db.Begin(ctx, s.relation)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
@@ -129,6 +130,7 @@ func (s *snapshot) await(ctx context.Context, start time.Time, lag time.Duration
 		if err != nil || waited >= lag && horizon.Sub(start) >= lag {
 			return err
 		}
+		stall.From(ctx).Advance() // this wait is intended and bounded
 		if waited > lag+replicaGrace {
 			return fmt.Errorf("the replica has replayed nothing after %s, so rows may still be missing; read from the primary, or commit a heartbeat there every few seconds", horizon.UTC().Format(time.RFC3339))
 		}

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -158,6 +159,10 @@ func (e *Engine) begin(b runstate.Begun, exportDigest string, runs []Entry) (*ac
 	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Release(), runstate.Unmake(e.FS, dir))
+	}
+	// The request still holds these, and they are large if the source has many files.
+	if decoded := journal.State().Begun; bytes.Equal(decoded.Source, b.Source) && slices.Equal(decoded.Splits, b.Splits) {
+		decoded.Source, decoded.Splits = b.Source, b.Splits
 	}
 	spec, err := plan.Decode(b.Plan)
 	return &activeRun{engine: e, dir: dir, lock: lock, journal: journal, plan: spec, fresh: true}, err

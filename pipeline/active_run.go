@@ -25,7 +25,7 @@ type activeRun struct {
 	plan          plan.Plan
 	sinks         []stage.Sink  // nil until opened
 	manifestSinks []stage.Sink  // the manifest_to location of each sink, or nil
-	source        source.Source // still open from beginning the run, if it cannot be reopened
+	source        source.Source // still open from beginning the run
 	ending        bool          // staging is over, so a full disk may use the journal's reserve
 	fresh         bool          // this process began the run
 

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -212,6 +213,11 @@ func (ar *activeRun) checkRowCount() error {
 	return &format.DataError{Offset: format.Unplaced, Reason: reason}
 }
 
+// reopener is a source.Opener, or a source that reopens itself to avoid a second copy of its file list.
+type reopener interface {
+	Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, []string, error)
+}
+
 // reopenSource opens the run's source and verifies the ranges that are already staged or committed.
 func (ar *activeRun) reopenSource(ctx context.Context) (source.Source, error) {
 	b := ar.state().Begun
@@ -224,7 +230,11 @@ func (ar *activeRun) reopenSource(ctx context.Context) (source.Source, error) {
 		return nil, err
 	}
 	defer stall.Wait(ctx, "open source", ar.plan.Source.Path)()
-	src, warnings, err := ar.engine.Catalog.Sources().Reopen(ctx, ar.plan, b.Source, b.Splits, slices.Concat(committed, ar.state().Staged()))
+	opener, ok := ar.source.(reopener)
+	if !ok {
+		opener = ar.engine.Catalog.Sources()
+	}
+	src, warnings, err := opener.Reopen(ctx, ar.plan, b.Source, b.Splits, slices.Concat(committed, ar.state().Staged()))
 	ar.engine.warn(warnings)
 	if err != nil {
 		return nil, err

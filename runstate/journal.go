@@ -85,12 +85,7 @@ func Begin(fsys vfs.FS, dir string, b Begun, o Options) (*Journal, error) {
 // FirstLine is the line that a run's journal begins with.
 func FirstLine(b Begun, o Options) ([]byte, error) {
 	b.Journal = b.format()
-	text, err := Record{At: o.Now().UTC(), Begun: &b}.encode()
-	if err != nil {
-		return nil, err
-	}
-	line, _ := appendLine(nil, 0, text)
-	return line, nil
+	return begunLine(Record{At: o.Now().UTC(), Begun: &b})
 }
 
 // Import makes a run's journal in its folder from the lines of another copy of it. A journal that is there is replaced:

@@ -110,10 +110,17 @@ func damagedAt(err error, path string, at int64) error {
 
 func decodeLine(path string, text []byte, first bool, newest int) (Record, error) {
 	if first {
-		var peek struct{ Begun struct{ Journal int } }
+		var peek struct {
+			Begun struct {
+				Journal int
+				Source  sourceSpan
+			}
+		}
+		peek.Begun.Source.text = text
 		if err := json.Unmarshal(text, &peek); err == nil && peek.Begun.Journal > newest {
 			return Record{}, &NewerError{Path: path, Has: peek.Begun.Journal, Ours: newest}
 		}
+		return peek.Begun.Source.decode()
 	}
 	return decodeRecord(text)
 }

@@ -100,6 +100,7 @@ type readBlock struct {
 // part is a sequence of blocks that one worker encodes.
 type part struct {
 	blocks []readBlock
+	open   bool            // more of it remains to be read
 	begun  bool            // at least one block was read
 	ended  []source.Reader // readers that were exhausted while reading it
 	err    error           // read error that followed the blocks
@@ -108,36 +109,42 @@ type part struct {
 	appended chan struct{} // closed once the part is appended
 }
 
-// nextPart starts the next part of the current unit, or returns nil if there is none.
+// maxHeldReaders bounds the exhausted readers that a part holds. A part of small files can span any
+// number of them, and each costs far more memory than its rows.
+const maxHeldReaders = 256
+
+// nextPart starts the next part of the current unit, or returns nil if there is none. While the
+// part is open, the caller holds readMu and must call read or endPart.
 func (s *subtask) nextPart(ctx context.Context) *part {
 	s.readMu.Lock()
-	defer s.readMu.Unlock()
 	if s.done() || s.full() {
+		s.readMu.Unlock()
 		return nil
 	}
-	p := &part{before: s.last, appended: make(chan struct{})}
+	p := &part{before: s.last, open: true, appended: make(chan struct{})}
 	s.last, s.partEnd = p, max(s.partEnd, s.size-s.partSize/2)+s.partSize // a large record must not shrink later parts
 	s.read(ctx, p)
 	return p
 }
 
-// more reads the next block of a part and reports whether there was one. Only a single worker reads
-// block by block, since others would have to wait for it.
-func (s *subtask) more(ctx context.Context, p *part) bool {
-	s.readMu.Lock()
-	defer s.readMu.Unlock()
-	p.blocks = p.blocks[:0]
-	s.read(ctx, p)
-	return len(p.blocks) > 0
-}
-
-// read reads one block of a part if there is a single worker, and the whole part otherwise.
+// read replaces the blocks of an open part with its next ones. It reads the whole part if it can,
+// so that other workers need not wait, but a single worker reads block by block.
 func (s *subtask) read(ctx context.Context, p *part) {
-	lone := len(s.workers) == 1
-	for p.err == nil && !s.done() && !s.full() && (!p.begun || s.size < s.partEnd) && !(lone && len(p.blocks) > 0) {
+	clear(p.blocks)
+	p.blocks = p.blocks[:0]
+	for p.err == nil && !s.done() && !s.full() && (!p.begun || s.size < s.partEnd) {
+		if len(s.workers) == 1 && len(p.blocks) > 0 || len(p.ended) >= maxHeldReaders {
+			return
+		}
 		p.err = s.step(ctx, p)
 	}
-	s.failed = p.err != nil
+	s.endPart(p, p.err != nil)
+}
+
+// endPart lets other workers read, or tells them not to.
+func (s *subtask) endPart(p *part, failed bool) {
+	p.open, s.failed = false, failed
+	s.readMu.Unlock()
 }
 
 // step opens a range, reads one block or ends the range.
@@ -302,10 +309,16 @@ func (s *subtask) append(ctx context.Context, p *part, result *encodedPart) erro
 	}
 	s.unit.Rows += result.rows
 	s.unit.Filtered += result.filtered
+	s.dropReaders(p)
+	return p.err
+}
+
+// dropReaders forgets a part's exhausted readers. All their blocks must have been decoded.
+func (s *subtask) dropReaders(p *part) {
 	for _, reader := range p.ended {
 		s.missing.note(reader)
 	}
-	return p.err
+	p.ended = nil
 }
 
 // newParts starts a part at every row sink, opening the writers on first use.

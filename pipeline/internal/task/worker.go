@@ -86,21 +86,18 @@ func (p *part) awaitTurn(ctx context.Context) error {
 
 // encode decodes a part's blocks and encodes the rows for every sink.
 func (w *worker) encode(ctx context.Context, s *subtask, p *part) (m encodedPart, err error) {
-	for left := len(p.blocks) > 0; left; left = len(s.workers) == 1 && s.more(ctx, p) {
-		for _, b := range p.blocks {
-			if err := w.add(ctx, s, b, &m); err != nil {
-				return m, err
-			}
-			if len(m.rejected) > maxBufferedRejects {
-				if err := p.awaitTurn(ctx); err != nil {
-					return m, err
-				}
-				if err := s.writeRejects(ctx, m.rejected); err != nil {
-					return m, err
-				}
-				m.rejected = nil
-			}
+	for {
+		err := w.addBlocks(ctx, s, p, &m)
+		if err != nil && p.open {
+			s.endPart(p, true)
 		}
+		if err != nil {
+			return m, err
+		}
+		if !p.open {
+			break
+		}
+		s.read(ctx, p)
 	}
 	p.blocks = nil
 	for _, encoded := range m.parts {
@@ -109,6 +106,31 @@ func (w *worker) encode(ctx context.Context, s *subtask, p *part) (m encodedPart
 		}
 	}
 	return m, nil
+}
+
+// addBlocks encodes the blocks that were just read, and releases what a part must not accumulate.
+func (w *worker) addBlocks(ctx context.Context, s *subtask, p *part, m *encodedPart) error {
+	for _, b := range p.blocks {
+		if err := w.add(ctx, s, b, m); err != nil {
+			return err
+		}
+		if len(m.rejected) > maxBufferedRejects {
+			if err := p.awaitTurn(ctx); err != nil {
+				return err
+			}
+			if err := s.writeRejects(ctx, m.rejected); err != nil {
+				return err
+			}
+			m.rejected = nil
+		}
+	}
+	if len(p.ended) >= maxHeldReaders {
+		if err := p.awaitTurn(ctx); err != nil { // the first reader may have blocks in an earlier part
+			return err
+		}
+		s.dropReaders(p)
+	}
+	return nil
 }
 
 // add decodes and encodes one block.

@@ -25,7 +25,7 @@ func (s *fileSource) Check(ctx context.Context, ranges []runstate.Range) (warnin
 		if touched[f.Path] == nil {
 			continue
 		}
-		_, grown, err := s.look(ctx, f, s.base[i], touched[f.Path])
+		_, grown, err := s.look(ctx, f, s.base(i), touched[f.Path])
 		if err != nil {
 			return warnings, err
 		}
@@ -54,11 +54,13 @@ func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges 
 		return now, nil, fmt.Errorf("source %s: %w", f.Path, err)
 	}
 	stall.From(ctx).Advance()
-	s.versions.LoadOrStore(f.Path, now.Version)
+	if now.Version != "" {
+		s.versions.LoadOrStore(f.Path, now.Version)
+	}
 	if same(now, was) {
 		return now, nil, nil
 	}
-	s.versions.Store(f.Path, now.Version) // what was read is compared with it
+	s.setVersion(f.Path, now.Version) // what was read is compared with it
 	if now.Size < f.Size {
 		return now, nil, fmt.Errorf("%w: %s has %d bytes, expected %d", source.ErrChanged, f.Path, now.Size, f.Size)
 	}
@@ -102,7 +104,7 @@ func same(a, b stage.Object) bool {
 // changedWhileRead gives the reason why data was refused: a file that is being written to is no bad data.
 func (s *fileSource) changedWhileRead(ctx context.Context, path string, refused error) error {
 	i, ok := s.place(path)
-	if now, err := s.store.Fingerprint(ctx, path); ok && (err != nil || !same(now, s.base[i])) {
+	if now, err := s.store.Fingerprint(ctx, path); ok && (err != nil || !same(now, s.base(i))) {
 		return errors.Join(fmt.Errorf("%w: %s was modified while being read: %v", source.ErrChanged, path, refused), err)
 	}
 	return refused

@@ -205,10 +205,14 @@ func (s *fileSource) Rebind(ctx context.Context, p plan.Plan) (source.Source, er
 	if err != nil {
 		return nil, err
 	}
-	next.print.Files, next.base, next.skipped = slices.Clone(s.print.Files), s.base, s.skipped
+	next.print.Files, next.own, next.changed, next.skipped = s.print.Files, s.own, s.changed, s.skipped
+	measure := p.Source.Detected.Off != s.plan.Source.Detected.Off
+	if measure {
+		next.print.Files, next.own = slices.Clone(s.print.Files), nil
+	}
 	for i, f := range next.print.Files {
-		next.versions.Store(f.Path, f.Version)
-		if p.Source.Detected.Off != s.plan.Source.Detected.Off && (len(f.Dialect) > 0 || f.Framing != "") {
+		next.setVersion(f.Path, f.Version)
+		if measure && (len(f.Dialect) > 0 || f.Framing != "") {
 			if err := next.measure(ctx, &next.print.Files[i]); err != nil {
 				return nil, err
 			}
@@ -218,4 +222,9 @@ func (s *fileSource) Rebind(ctx context.Context, p plan.Plan) (source.Source, er
 }
 
 // Own implements source.Rebinder.
-func (s *fileSource) Own() (json.RawMessage, error) { return json.Marshal(s.print) }
+func (s *fileSource) Own() (_ json.RawMessage, err error) {
+	if s.own == nil {
+		s.own, err = encodeFiles(s.print.Files)
+	}
+	return s.own, err
+}

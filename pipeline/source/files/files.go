@@ -3,9 +3,11 @@
 package files
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync"
 	"unicode/utf8"
 
@@ -49,12 +51,15 @@ type fileSource struct {
 	skipped    []string // files of other formats in the source's directories
 	projection *projection
 	plan       plan.Plan
-	print      print          // as journaled
-	base       []stage.Object // of each file, as this process first saw it: what is kept was compared with that
+	print      print                // as journaled
+	own        json.RawMessage      // print, encoded; nil until Own is called
+	changed    map[int]stage.Object // the files that differed from print when the source was reopened
 	splits     []runstate.Split
 	places     map[string]int // of the files in print, by path; made by the first search
 	search     sync.Once
-	versions   sync.Map // of files that are read, by path: what they have now, and was compared with what was read of them before
+	fileRows   func() map[string]int64 // of each file in splits; for tables
+	versions   sync.Map                // of files that are read, by path: what they have now, and was compared with what was read of them before
+	buffers    buffers
 	layout
 
 	partitionColumns func() []column // inferPartitions, cached
@@ -93,7 +98,8 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 			return nil, found, err
 		}
 	}
-	for _, name := range names {
+	src.print.Files = slices.Grow(src.print.Files, len(names))
+	for i, name := range names {
 		if !utf8.ValidString(name) { // the journal is JSON
 			return nil, found, &pipeline.Failure{Code: pipeline.Usage, Err: fmt.Errorf("source %q: the file name is not valid UTF-8; rename the file", name)}
 		}
@@ -103,18 +109,18 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 		}
 		stall.From(ctx).Advance()
 		src.print.Files = append(src.print.Files, file{Object: o})
-		src.versions.Store(name, o.Version)
-		if err := src.measure(ctx, &src.print.Files[len(src.print.Files)-1]); err != nil {
+		src.setVersion(name, o.Version)
+		if err := src.measure(ctx, &src.print.Files[i]); err != nil {
 			return nil, found, err
 		}
+		src.print.compact(i)
 		found.Bytes += o.Size
 	}
 	if err := twice(src.print.Files); err != nil {
 		return nil, found, &pipeline.Failure{Code: pipeline.Usage, Err: err}
 	}
-	src.base = src.print.objects()
 	if found.Own, err = src.Own(); err != nil {
-		return nil, found, fmt.Errorf("encode the source's fingerprint: %w", err)
+		return nil, found, err
 	}
 	found.Digest, found.Content = src.print.digest(true), src.print.digest(false)
 	return src, found, nil
@@ -160,28 +166,58 @@ func (s Sources) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, s
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := json.Unmarshal(own, &src.print); err != nil {
-		return nil, nil, fmt.Errorf("decode the source fingerprint in the journal: %w", err)
+	if src.print, err = decodePrint(own); err != nil {
+		return nil, nil, err
 	}
-	src.splits = splits
-	touched := src.byFile(kept)
+	return src.resume(ctx, splits, kept)
+}
+
+// Reopen is Sources.Reopen for the run that s was found for. It shares the list of files.
+func (s *fileSource) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, []string, error) {
+	src, err := Sources{Formats: s.formats}.over(s.store, p)
+	if err != nil {
+		return nil, nil, err
+	}
+	if src.print = s.print; !bytes.Equal(own, s.own) {
+		if src.print, err = decodePrint(own); err != nil {
+			return nil, nil, err
+		}
+	}
+	return src.resume(ctx, splits, kept)
+}
+
+// resume compares the files with the print, and the kept ranges of those that differ.
+func (s *fileSource) resume(ctx context.Context, splits []runstate.Split, kept []runstate.Range) (source.Source, []string, error) {
+	s.splits, s.changed = splits, map[int]stage.Object{}
+	touched := s.byFile(kept)
 	var warnings []string
-	for _, f := range src.print.Files {
-		now, grown, err := src.look(ctx, f, f.Object, touched[f.Path])
+	for i, f := range s.print.Files {
+		now, grown, err := s.look(ctx, f, f.Object, touched[f.Path])
 		if err != nil {
 			return nil, warnings, err
 		}
-		src.base, warnings = append(src.base, now), append(warnings, grown...)
+		if warnings = append(warnings, grown...); !same(now, f.Object) {
+			s.changed[i] = now
+		}
 	}
-	return src, warnings, nil
+	return s, warnings, nil
 }
 
-func (p print) objects() []stage.Object {
-	var o []stage.Object
-	for _, f := range p.Files {
-		o = append(o, f.Object)
+// base returns a file as this process first saw it. The kept ranges were compared with that.
+func (s *fileSource) base(i int) stage.Object {
+	if o, ok := s.changed[i]; ok {
+		return o
 	}
-	return o
+	return s.print.Files[i].Object
+}
+
+// setVersion records the version of a file that later reads must find. Local files have none.
+func (s *fileSource) setVersion(path, version string) {
+	if version == "" {
+		s.versions.Delete(path)
+	} else {
+		s.versions.Store(path, version)
+	}
 }
 
 func (s Sources) open(ctx context.Context, p plan.Plan) (*fileSource, error) {
@@ -199,6 +235,7 @@ func (s Sources) over(store stage.Store, p plan.Plan) (*fileSource, error) {
 		return nil, &pipeline.Failure{Code: pipeline.Usage, Err: err}
 	}
 	src := &fileSource{store: store, plan: p, formats: s.Formats}
+	src.fileRows = sync.OnceValue(src.countRows)
 	src.partitionColumns = sync.OnceValue(src.inferPartitions)
 	if src.projection, err = newProjection(p); err != nil {
 		return nil, &pipeline.Failure{Code: pipeline.Usage, Err: err}

@@ -20,10 +20,11 @@ import (
 
 // Files implements source.Inventory.
 func (Sources) Files(own json.RawMessage) (files []source.File) {
-	var all print
-	if err := json.Unmarshal(own, &all); err != nil {
+	all, err := decodePrint(own)
+	if err != nil {
 		return nil // another connector's fingerprint
 	}
+	files = slices.Grow(files, len(all.Files))
 	for i, f := range all.Files {
 		one := print{Files: all.Files[i : i+1]}
 		files = append(files, source.File{SourceFile: describe(f.Object), Content: one.digest(false)})

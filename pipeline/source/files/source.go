@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"sync"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/stall"
@@ -30,7 +31,7 @@ func (s *fileSource) Split(ctx context.Context) ([]runstate.Split, error) {
 		}
 		piece = max(minSplit, (total+int64(s.plan.Subtasks)-1)/int64(s.plan.Subtasks))
 	}
-	s.splits = nil
+	s.splits, s.fileRows = nil, sync.OnceValue(s.countRows)
 	for _, f := range s.print.Files {
 		splits, err := s.split(ctx, f, piece)
 		if err != nil {

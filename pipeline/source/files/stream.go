@@ -38,7 +38,7 @@ func (s Sources) OpenStream(ctx context.Context, p plan.Plan, in Stream) (source
 	} else if store.object.Size, err = in.Size(); err != nil {
 		return nil, src.inFile(p.Source.Path, err)
 	}
-	src.print.Files, src.base = []file{{Object: store.object}}, []stage.Object{store.object}
+	src.print.Files = []file{{Object: store.object}}
 	return src, src.measure(ctx, &src.print.Files[0])
 }
 

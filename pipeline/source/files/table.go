@@ -99,13 +99,15 @@ func (t table) copied(head []byte) []byte {
 
 // size takes all rows of a split's file for equally large.
 func (t table) size(f file, r runstate.Range) int64 {
-	var rows int64
-	for _, sp := range t.splits {
-		if sp.Part == f.Path {
-			rows += sp.To - sp.From
-		}
+	return share(r.To-r.From, t.fileRows()[f.Path], f.Size)
+}
+
+func (s *fileSource) countRows() map[string]int64 {
+	rows := map[string]int64{}
+	for _, sp := range s.splits {
+		rows[sp.Part] += sp.To - sp.From
 	}
-	return share(r.To-r.From, rows, f.Size)
+	return rows
 }
 
 // share is about how many bytes so many rows of a file take; at least 1.

@@ -42,7 +42,11 @@ func (t text) stream(ctx context.Context, f file, from int64) (*stream, error) {
 		return nil, err
 	}
 	s := &stream{kept: kept, limited: io.LimitedReader{R: stall.From(ctx).Reader(kept), N: f.Size - at}}
-	if s.ReadCloser, err = c.NewReader(&s.limited); err == nil {
+	var stored io.Reader = &s.limited
+	if c != format.Uncompressed {
+		stored, s.release = t.buffers.reader(stored)
+	}
+	if s.ReadCloser, err = c.NewReader(stored); err == nil {
 		s.ReadCloser, err = f.normalize(s.ReadCloser)
 	}
 	if err == nil && from > at {
@@ -67,12 +71,20 @@ type stream struct {
 	kept    io.Closer
 	limited io.LimitedReader // of the bytes that are kept
 	begin   int64
+	release func() // returns the decompressor's input buffer; may be nil
 }
 
 // passed is how many of the bytes that are kept were read for the text since the stream was opened.
 func (s *stream) passed() int64 { return s.begin - s.limited.N }
 
-func (s *stream) Close() error { return errors.Join(s.ReadCloser.Close(), s.kept.Close()) }
+func (s *stream) Close() error {
+	err := errors.Join(s.ReadCloser.Close(), s.kept.Close())
+	if s.release != nil {
+		s.release()
+		s.release = nil
+	}
+	return err
+}
 
 // maxHead bounds what may stand before a file's first record, in bytes.
 const maxHead = 16 << 20
@@ -279,7 +291,7 @@ func (t text) sample(ctx context.Context, f file, sampler format.Sampler, rows i
 	chunker.At = int64(f.Head)
 	var buf []byte
 	for n < rows {
-		chunk, err := chunker.Next(buf, format.Limit{Rows: rows - n})
+		chunk, err := t.nextChunk(f, chunker, buf, format.Limit{Rows: rows - n})
 		if err == io.EOF {
 			break
 		}

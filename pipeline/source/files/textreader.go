@@ -131,7 +131,7 @@ func (r *textReader) Next(ctx context.Context, limit format.Limit, again source.
 		limit.Rows = math.MaxInt64 // so that they are counted
 	}
 	kept := r.from.passed()
-	chunk, err := r.chunker.Next(b.Data, limit)
+	chunk, err := r.nextChunk(r.f, r.chunker, b.Data, limit)
 	if err == io.EOF {
 		return nil, err
 	}
@@ -171,4 +171,12 @@ func (r *textReader) NewDecoder() (source.Decoder, error) { return r.decoders.ne
 // Absent is as format.Absent has it, if the format tells.
 func (r *textReader) Absent() ([]string, bool) { return r.decoders.absent() }
 
-func (r *textReader) Close() error { return r.from.Close() }
+// Close also drops the buffers, because decoders and blocks that are waiting for one keep r alive.
+func (r *textReader) Close() error {
+	from := r.from
+	if from == nil {
+		return nil
+	}
+	r.from, r.chunker = nil, nil
+	return from.Close()
+}

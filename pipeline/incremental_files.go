@@ -59,7 +59,7 @@ func (n *newRun) newFiles(ctx context.Context, key publish.Key, tail publish.Tai
 	}
 	n.request.source = src
 	n.request = e.withFingerprint(n.request, &found)
-	for _, f := range n.request.files {
+	for _, f := range n.request.files() {
 		if !sameMetadata(f.SourceFile, exported[f.Path]) {
 			return false, failf(Unavailable, "", "%s is still being written; retry later, or set min_age to skip such files", f.Path)
 		}

@@ -21,7 +21,6 @@ type request struct {
 	again        int
 	source       source.Source
 	found        *source.Fingerprint // nil if the source is missing
-	files        []source.File       // of found
 	inventory    source.Inventory    // nil if the source has no files
 }
 
@@ -60,11 +59,16 @@ func (e *Engine) newRequest(ctx context.Context, spec plan.Plan, key string, aga
 
 // withFingerprint returns req with the source's fingerprint, which may be nil.
 func (e *Engine) withFingerprint(req request, found *source.Fingerprint) request {
-	req.found = found
-	if inventory := source.InventoryOf(e.Catalog.Sources()); inventory != nil && found != nil {
-		req.inventory, req.files = inventory, inventory.Files(found.Own)
-	}
+	req.found, req.inventory = found, source.InventoryOf(e.Catalog.Sources())
 	return req
+}
+
+// files returns the source's files. They are decoded on each call, since there may be very many.
+func (req request) files() []source.File {
+	if req.inventory == nil || req.found == nil {
+		return nil
+	}
+	return req.inventory.Files(req.found.Own)
 }
 
 // samePlan reports whether a run has the requested plan, apart from tuning options.
@@ -79,14 +83,15 @@ func (req request) samePlan(b *runstate.Begun) bool {
 // compareFiles divides the request's non-empty source files into those that a run also read and
 // the others. Files are compared by id.
 func (req request) compareFiles(b *runstate.Begun, id func(source.File) string) (shared, others []string) {
-	if len(req.files) == 0 {
+	files := req.files()
+	if len(files) == 0 {
 		return nil, nil
 	}
 	read := map[string]bool{}
 	for _, f := range req.inventory.Files(b.Source) {
 		read[id(f)] = true
 	}
-	for _, f := range req.files {
+	for _, f := range files {
 		switch {
 		case f.Bytes == 0:
 		case read[id(f)]:

@@ -40,7 +40,7 @@ func (n *newRun) warn(ctx context.Context) error {
 		}
 	}
 	var empty []string
-	for _, f := range n.request.files {
+	for _, f := range n.request.files() {
 		if f.Bytes == 0 {
 			empty = append(empty, f.Path)
 		}

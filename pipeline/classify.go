@@ -47,6 +47,9 @@ func (ar *activeRun) classify(err error) error {
 	if errors.Is(err, errPartialRead) && ar.state().Ended != nil {
 		return sourceFailure(err)
 	}
+	if errors.Is(err, errPartialRead) {
+		err = fmt.Errorf("%w\nThe abort has not finished; repeating the command finishes it first", err)
+	}
 	if u, ok := errors.AsType[*publish.Unfinished](err); ok && u.NeedsIntervention() {
 		return ar.intervention(u, err)
 	}

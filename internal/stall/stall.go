@@ -22,7 +22,6 @@ type Report struct {
 	Since     time.Time `json:"since"`             // of the last progress
 	WaitingTo string    `json:"waiting_to"`        // such as "read source orders.csv"
 	Overdue   bool      `json:"overdue,omitempty"` // the export has also exceeded max_run
-	Job       string    `json:"-"`
 }
 
 // Monitor watches one command. It is safe for concurrent use.
@@ -129,7 +128,7 @@ func (m *Monitor) Check() {
 	}
 	overdue, idle, waitingTo := maxRun > 0 && now.Sub(m.began) > maxRun, now.Sub(m.progressed), m.waitingTo()
 	if m.overdue, m.report = overdue, nil; idle >= Threshold {
-		m.report = &Report{Since: m.progressed.UTC(), WaitingTo: waitingTo, Overdue: overdue, Job: job}
+		m.report = &Report{Since: m.progressed.UTC(), WaitingTo: waitingTo, Overdue: overdue}
 	}
 	warn := idle >= m.warnAfter
 	for m.warnAfter <= idle {
@@ -158,6 +157,13 @@ func (m *Monitor) WaitingTo() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.waitingTo()
+}
+
+// Job returns the job that Track named last.
+func (m *Monitor) Job() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.job
 }
 
 // Stalled returns the stall that the last Check found, or nil.

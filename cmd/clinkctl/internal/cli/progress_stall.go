@@ -43,7 +43,8 @@ func (w *progressReporter) noteStall(r *stall.Report) {
 	if p.Left = w.dir != "" || !p.stuck(); p.Left {
 		w.noted = ""
 	} else {
-		p.Job, dir = r.Job, path.Join(e.State, r.Job, monitoringDir)
+		p.Job = w.monitor.Job()
+		dir = path.Join(e.State, p.Job, monitoringDir)
 		if _, remote := e.FS.(replacer); !remote && dir != w.noted {
 			_, _ = vfs.MkdirAll(e.FS, dir) // progress is advisory
 		}

@@ -53,11 +53,12 @@ func onDeadline(deadline time.Time, now func() time.Time, f func()) (stop func()
 // cancels the command after the grace period. A second SIGINT or SIGTERM exits immediately, which
 // the journal makes safe. SIGHUP never does, because a closing terminal can send it twice.
 type signalHandler struct {
-	flags    string          // appended to the suggested resume command
+	session  session
+	began    time.Time
 	stopping context.Context // ends at the first signal
 	stop     context.CancelCauseFunc
 	run      atomic.Pointer[string] // current run ID; nil before a run starts
-	monitor  *stall.Monitor         // may be nil
+	monitor  *stall.Monitor         // nil in a worker, which has no timeout or metrics
 	timedOut chan struct{}
 	done     chan struct{}
 	ended    chan struct{}
@@ -65,7 +66,7 @@ type signalHandler struct {
 
 // stopOnSignals handles signals until finish is called.
 func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Context, s *signalHandler, finish func()) {
-	s = &signalHandler{flags: w.state.flags, monitor: stall.From(parent), timedOut: make(chan struct{}, 1), done: make(chan struct{}), ended: make(chan struct{})}
+	s = &signalHandler{session: w, began: a.wiring.Now(), monitor: stall.From(parent), timedOut: make(chan struct{}, 1), done: make(chan struct{}), ended: make(chan struct{})}
 	s.stopping, s.stop = context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, stopSignals()...)
@@ -104,6 +105,7 @@ func (a *app) listen(s *signalHandler, signals <-chan os.Signal, grace time.Dura
 			tooLate = time.After(cancelTimeout)
 		case <-tooLate:
 			a.log.Warn("an operation did not respond to cancellation: exiting")
+			s.writeMetrics(a)
 			a.exitNow(s)
 		case sig := <-signals:
 			if sig != syscall.SIGHUP {
@@ -135,10 +137,32 @@ const cancelTimeout = 2 * time.Second
 // exitNow exits without cleanup. resume recovers from the journal.
 func (a *app) exitNow(s *signalHandler) {
 	a.err.end()
-	run := s.run.Load()
-	if run == nil {
-		os.Exit(int(pipeline.Unavailable))
+	if run := s.run.Load(); run != nil {
+		a.printNext("clinkctl resume " + *run + s.session.state.flags)
 	}
-	a.printNext("clinkctl resume " + *run + s.flags)
-	os.Exit(int(pipeline.Incomplete))
+	os.Exit(int(s.exitCode()))
+}
+
+func (s *signalHandler) exitCode() pipeline.Code {
+	if s.run.Load() == nil {
+		return pipeline.Unavailable
+	}
+	return pipeline.Incomplete
+}
+
+// writeMetrics records the exit of a command that does not return. It gives up after cancelTimeout,
+// since the state may be what hangs.
+func (s *signalHandler) writeMetrics(a *app) {
+	if s.session.metrics == "" {
+		return
+	}
+	written := make(chan struct{})
+	go func() {
+		defer close(written)
+		a.writeMetrics(s.session, []pipeline.Result{{Job: s.monitor.Job(), Code: s.exitCode()}}, a.wiring.Now().Sub(s.began))
+	}()
+	select {
+	case <-written:
+	case <-time.After(cancelTimeout):
+	}
 }

@@ -19,6 +19,9 @@ type preparedTransaction struct {
 	Age int64  `json:"age_seconds"`
 }
 
+// transactionsTimeout keeps status from waiting on the same silent server as a stalled run.
+const transactionsTimeout = 10 * time.Second
+
 // preparedTransactions queries the tables of the given job files and of the incomplete runs. An
 // unreachable server is only a warning, so that status works during an outage.
 func (a *app) preparedTransactions(home stateLocation, runs []runStatus) (all []preparedTransaction) {
@@ -38,7 +41,9 @@ func (a *app) preparedTransactions(home stateLocation, runs []runStatus) (all []
 				continue
 			}
 			asked[s.To] = true
-			transactions, err := e.Transactions(context.Background(), s.Place())
+			ctx, cancel := context.WithTimeout(context.Background(), transactionsTimeout)
+			transactions, err := e.Transactions(ctx, s.Place())
+			cancel()
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				a.log.Warn("cannot list the prepared transactions", "destination", s.To, "error", err)
 			}

@@ -25,10 +25,10 @@ import (
 // Long is the -long flag, which widens fault sweeps.
 var Long = flag.Bool("long", false, "inject a fault at every request, not at a sample")
 
-// Main is the body of a suite's TestMain. It puts clinkctl, clinkctl-faulty and the given programs
-// on the PATH.
+// Main is the body of a suite's TestMain. It puts clinkctl, clinkctl-faulty, clinkctl-clock and the
+// given programs on the PATH.
 func Main(m *testing.M, programs map[string]func()) {
-	all := map[string]func(){"clinkctl": func() { Exec(production.Wiring()) }, "clinkctl-faulty": mainFaulty}
+	all := map[string]func(){"clinkctl": func() { Exec(production.Wiring()) }, "clinkctl-faulty": mainFaulty, "clinkctl-clock": mainClock}
 	maps.Copy(all, programs)
 	testscript.Main(m, all)
 }

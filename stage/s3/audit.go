@@ -15,24 +15,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Walk implements stage.Tree.
-func (s *sink) Walk(ctx context.Context, dir string, visit func(stage.Entry)) error {
-	leave, err := s.enter(ctx)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	return s.client.listObjects(ctx, s.at.bucket, s.at.key(strings.TrimPrefix(dir+"/", "/")), "", "", func(o types.Object) error {
-		if name, ok := s.at.name(aws.ToString(o.Key)); ok && name != "" && !strings.HasSuffix(name, "/") {
-			visit(stage.Entry{Name: name, Bytes: aws.ToInt64(o.Size), ModTime: aws.ToTime(o.LastModified)})
-		}
-		return nil
-	})
-}
-
 // RemoveHidden implements stage.Tree.
 func (s *sink) RemoveHidden(ctx context.Context, name string) error {
-	leave, err := s.enter(ctx)
+	leave, err := s.Enter(ctx)
 	if err != nil {
 		return err
 	}
@@ -50,11 +35,11 @@ func (s *sink) purge(ctx context.Context, name string) error {
 		return c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.at.bucket, Key: &key, VersionId: version,
 			RequestPayer: c.payer(), ExpectedBucketOwner: optional(c.owner)})
 	}
-	current, headErr := s.head(ctx, key, false)
+	current, headErr := s.objects.head(ctx, key, false)
 	for last := ""; headErr == nil && current.VersionId != nil && *current.VersionId != last; {
 		last = *current.VersionId
 		_, _ = remove(&last) // if the version stays, a delete marker hides it
-		if current, headErr = s.head(ctx, key, false); isAbsent(headErr) {
+		if current, headErr = s.objects.head(ctx, key, false); isAbsent(headErr) {
 			return nil
 		}
 	}

@@ -9,12 +9,13 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/blob"
 )
 
 // Found gives the open uploads whose keys are names of artifacts, of any run. Stores that list uploads of an exact key only
 // show none.
 func (s *sink) Found(ctx context.Context) ([]stage.Found, error) {
-	leave, err := s.enter(ctx)
+	leave, err := s.Enter(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -50,14 +51,32 @@ func (s *sink) Found(ctx context.Context) ([]stage.Found, error) {
 	return all, nil
 }
 
-// Marks gives the names of the key marks that are there.
-func (s *sink) Marks(ctx context.Context) ([]string, error) {
-	leave, err := s.enter(ctx)
+// Manifests gives the notes that are manifests, or say that a run is being forgotten.
+func (s *sink) Manifests(ctx context.Context) ([]string, error) {
+	leave, err := s.Enter(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
-	names, err := state{s}.List(ctx, stage.Hidden)
+	names, err := s.Dir.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	hidden, err := s.Dir.List(ctx, stage.Hidden)
+	if err != nil {
+		return nil, err
+	}
+	return stage.Manifests(names, hidden), nil
+}
+
+// Marks gives the names of the key marks that are there.
+func (s *sink) Marks(ctx context.Context) ([]string, error) {
+	leave, err := s.Enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	names, err := s.Dir.List(ctx, stage.Hidden)
 	if err != nil {
 		return nil, err
 	}
@@ -66,18 +85,20 @@ func (s *sink) Marks(ctx context.Context) ([]string, error) {
 
 // MarksWithPrefix implements stage.MarkLister.
 func (s *sink) MarksWithPrefix(ctx context.Context, prefix string) ([]string, error) {
-	leave, err := s.enter(ctx)
+	leave, err := s.Enter(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
 	var names []string
-	err = s.client.listKeys(ctx, s.at.bucket, s.at.key(prefix), "/", func(key string) error {
-		names = append(names, strings.TrimPrefix(key, s.at.key(stage.Hidden+"/")))
+	err = s.objects.List(ctx, blob.Query{Prefix: s.at.key(prefix), Shallow: true}, func(o blob.Object) error {
+		names = append(names, strings.TrimPrefix(o.Key, s.at.key(stage.Hidden+"/")))
 		return nil
 	})
 	if isUnsupported(err) { // the probe, which comes later, explains why such a bucket is rejected
-		names, err = state{s}.List(ctx, stage.Hidden)
+		if names, err = s.Dir.List(ctx, stage.Hidden); err != nil {
+			return nil, err
+		}
 	}
 	return slices.DeleteFunc(stage.Marks(names), func(name string) bool { return !strings.HasPrefix(name, prefix) }), err
 }

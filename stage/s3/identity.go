@@ -6,14 +6,13 @@ import (
 	"io"
 	"io/fs"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
 )
 
-// newHistory adapts the sink's calls and errors to those of package blob.
-func (s *sink) newHistory() *blob.History {
-	return &blob.History{URL: s.at.String(), Backend: scheme, Get: s.get, List: state{s}.List,
+// newDestination adapts the sink's calls and errors to those of package blob.
+func (s *sink) newDestination() *blob.Destination {
+	dir := blob.NewDirectory(s.objects, blob.Address{Scheme: scheme, Bucket: s.at.bucket, Prefix: s.at.prefix})
+	history := &blob.History{URL: s.at.String(), Backend: scheme, Get: s.get, List: dir.List, Stat: dir.Stat,
 		Create: func(ctx context.Context, name string, data []byte) error {
 			err := s.put(ctx, name, data)
 			if isDenied(err) {
@@ -21,19 +20,10 @@ func (s *sink) newHistory() *blob.History {
 			}
 			return err
 		},
-		Stat: func(ctx context.Context, name string) (blob.Object, error) {
-			out, err := s.head(ctx, s.at.key(name), false)
-			if isAbsent(err) {
-				return blob.Object{}, fs.ErrNotExist
-			} else if err != nil {
-				return blob.Object{}, wrap(err, "stat %s/%s", s.at, name)
-			}
-			return blob.Object{Size: aws.ToInt64(out.ContentLength), Version: blob.Version(aws.ToString(out.ETag)),
-				Metadata: map[string]string{blob.MetaRun: out.Metadata[metaRun]}}, nil
-		},
 		Open: func(ctx context.Context, name string, etag blob.Version) (io.ReadCloser, error) {
-			return (&store{s.env, s.client}).Open(ctx, s.at.String()+"/"+name, string(etag), 0)
+			return newSource(s.env, s.client).Open(ctx, s.at.String()+"/"+name, string(etag), 0)
 		}}
+	return &blob.Destination{Dir: dir, History: history, Reserved: []string{probePrefix}}
 }
 
 // renewID rewrites the ID object if a lifecycle rule would delete it. Expiration counts from an
@@ -46,11 +36,11 @@ func (s *sink) renewID(ctx context.Context) {
 		return
 	}
 	key := s.at.key(idNote)
-	current, err := s.head(ctx, key, false)
+	current, err := s.objects.head(ctx, key, false)
 	if err != nil {
 		return
 	}
-	if id, err := s.history.ReadID(ctx); err != nil || id != s.id {
+	if id, err := s.History.ReadID(ctx); err != nil || id != s.id {
 		return
 	}
 	in := s.putInput(key, current.Metadata[metaToken], []byte(s.id+"\n"))

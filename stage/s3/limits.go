@@ -21,7 +21,7 @@ const staleAtMinIO = 24 * time.Hour
 
 // Limits asks for the bucket's rules that abort uploads, and for the time that the credentials have left.
 func (s *sink) Limits(ctx context.Context) (l stage.Limits, err error) {
-	leave, err := s.enter(ctx)
+	leave, err := s.Enter(ctx)
 	if err != nil {
 		return l, err
 	}

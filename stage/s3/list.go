@@ -14,41 +14,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// listKeys calls visit with each key that starts with prefix. With a delimiter it also visits the
-// common prefixes, which end in it. Keys travel URL-encoded because XML cannot carry every key.
-func (c *client) listKeys(ctx context.Context, bucket, prefix, delimiter string, visit func(key string) error) error {
-	return c.listKeysAfter(ctx, bucket, prefix, delimiter, "", visit)
-}
-
-// listKeysAfter is listKeys for the keys that sort after a given one.
-func (c *client) listKeysAfter(ctx context.Context, bucket, prefix, delimiter, after string, visit func(key string) error) error {
-	return c.listObjects(ctx, bucket, prefix, delimiter, after, func(o types.Object) error { return visit(aws.ToString(o.Key)) })
-}
-
-// listObjects is listKeysAfter with each object's metadata.
-func (c *client) listObjects(ctx context.Context, bucket, prefix, delimiter, after string, visit func(types.Object) error) error {
-	pages := s3.NewListObjectsV2Paginator(c, &s3.ListObjectsV2Input{Bucket: &bucket, Prefix: &prefix, Delimiter: optional(delimiter),
-		StartAfter: optional(after), EncodingType: types.EncodingTypeUrl, RequestPayer: c.payer(), ExpectedBucketOwner: optional(c.owner)})
-	for pages.HasMorePages() {
-		page, err := pages.NextPage(ctx)
-		if err != nil {
-			return wrap(err, "list %s", address{bucket, prefix})
-		}
-		for _, p := range page.CommonPrefixes {
-			page.Contents = append(page.Contents, types.Object{Key: p.Prefix})
-		}
-		for _, o := range page.Contents {
-			if err := decodeKey(o.Key, page.EncodingType); err != nil {
-				return err
-			}
-			if err := visit(o); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // decodeKey decodes a listed key in place, if the server says that it encoded it.
 func decodeKey(key *string, encoding types.EncodingType) error {
 	if key == nil || encoding != types.EncodingTypeUrl {

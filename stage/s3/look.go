@@ -52,7 +52,7 @@ func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, 
 
 // begin enters a call about a handle.
 func (s *sink) begin(ctx context.Context, h runstate.Handle) (leave func(), p promise, err error) {
-	leave, err = s.enter(ctx)
+	leave, err = s.Enter(ctx)
 	if err != nil {
 		return nil, p, err
 	}
@@ -108,7 +108,7 @@ func (s *sink) see(ctx context.Context, p promise) (sight, string, error) {
 }
 
 func (s *sink) seeKey(ctx context.Context, p promise) (sight, string, error) {
-	out, err := s.head(ctx, p.Key, p.Checksum != noChecksum)
+	out, err := s.objects.head(ctx, p.Key, p.Checksum != noChecksum)
 	where := scheme + "://" + p.Bucket + "/" + p.Key
 	if isAbsent(err) {
 		return absent, where + " does not exist", nil
@@ -133,16 +133,6 @@ func (s *sink) seeKey(ctx context.Context, p promise) (sight, string, error) {
 		return ours, fmt.Sprintf("%s has the expected upload token and size (%d bytes)", where, size), nil
 	}
 	return ours, fmt.Sprintf("%s has the expected upload token, size (%d bytes) and checksum (%s)", where, size, sum), nil
-}
-
-func (s *sink) head(ctx context.Context, key string, sum bool) (*s3.HeadObjectOutput, error) {
-	c := s.client
-	in := &s3.HeadObjectInput{Bucket: aws.String(s.at.bucket), Key: aws.String(key), RequestPayer: c.payer(), ExpectedBucketOwner: optional(c.owner)}
-	in.SSECustomerAlgorithm, in.SSECustomerKey, in.SSECustomerKeyMD5 = c.customer()
-	if sum {
-		in.ChecksumMode = types.ChecksumModeEnabled
-	}
-	return c.HeadObject(ctx, in)
 }
 
 // Version names the version that an artifact is, in a bucket that keeps versions.

@@ -22,12 +22,12 @@ const maxNote = 1 << 30
 
 // PutNote makes a note if its key is free.
 func (s *sink) PutNote(ctx context.Context, name string, data []byte) error {
-	leave, err := s.enter(ctx)
+	leave, err := s.Enter(ctx)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	if err := stage.CheckNote(name, probePrefix); err != nil {
+	if err := stage.CheckNote(name, s.Reserved...); err != nil {
 		return err
 	}
 	if err := s.put(ctx, name, data); err != nil {
@@ -35,19 +35,6 @@ func (s *sink) PutNote(ctx context.Context, name string, data []byte) error {
 	}
 	s.renewID(ctx)
 	return nil
-}
-
-// Note reads a note.
-func (s *sink) Note(ctx context.Context, name string) ([]byte, error) {
-	leave, err := s.enter(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer leave()
-	if err := stage.CheckNote(name, probePrefix); err != nil {
-		return nil, err
-	}
-	return s.get(ctx, name)
 }
 
 // put makes an object if its key is free: fs.ErrExist if it is not. Whether a put that was not answered has happened is
@@ -65,7 +52,7 @@ func (s *sink) put(ctx context.Context, name string, data []byte) error {
 	if isUnconditional(err) {
 		return fmt.Errorf("%w: the server does not support conditional writes (If-None-Match); upgrade it or use another destination: %w", stage.ErrRefused, short(err))
 	}
-	out, lookErr := s.head(ctx, key, false)
+	out, lookErr := s.objects.head(ctx, key, false)
 	switch {
 	case lookErr == nil && out.Metadata[metaToken] == token:
 		return nil
@@ -106,16 +93,11 @@ func (s *sink) putInput(key, token string, data []byte) *s3.PutObjectInput {
 
 func (s *sink) get(ctx context.Context, name string) (data []byte, err error) {
 	c, key := s.client, s.at.key(name)
-	in := &s3.GetObjectInput{Bucket: aws.String(s.at.bucket), Key: aws.String(key), RequestPayer: c.payer(), ExpectedBucketOwner: optional(c.owner)}
-	in.SSECustomerAlgorithm, in.SSECustomerKey, in.SSECustomerKeyMD5 = c.customer()
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	out, err := c.GetObject(ctx, in)
-	if isAbsent(err) {
-		return nil, &fs.PathError{Op: "get", Path: key, Err: fs.ErrNotExist}
-	}
+	out, err := c.GetObject(ctx, s.objects.getInput(key))
 	if err != nil {
-		return nil, wrap(err, "get %s", key)
+		return nil, s.objects.wrap(err, "get", key)
 	}
 	defer func() { err = errors.Join(err, out.Body.Close()) }()
 	if name == idNote && out.Expiration != nil {

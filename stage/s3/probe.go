@@ -20,7 +20,7 @@ const probePrefix = "probe-"
 // that a look at an object is answered, whether it is there or not; that metadata come back; that an object is not replaced
 // when that is asked for; and that an upload can be begun, filled, listed and aborted.
 func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
-	leave, err := s.enter(ctx)
+	leave, err := s.Enter(ctx)
 	if err != nil {
 		return err
 	}
@@ -38,14 +38,14 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 
 // probeLook looks at an object that is there and at one that is not.
 func (s *sink) probeLook(ctx context.Context, run runstate.Token) error {
-	out, err := s.head(ctx, s.at.key(idNote), false)
+	out, err := s.objects.head(ctx, s.at.key(idNote), false)
 	if err != nil {
 		return wrap(err, "test HeadObject, which is needed to verify commits")
 	}
 	if out.Metadata[metaToken] == "" {
 		return fmt.Errorf("%w: %s has no user metadata, which is needed to verify commits; use a server that keeps metadata or, if the object was copied, copy it again with its metadata", stage.ErrRefused, idNote)
 	}
-	_, err = s.head(ctx, s.at.key(stage.Hidden+"/"+probePrefix+string(run)), false)
+	_, err = s.objects.head(ctx, s.at.key(stage.Hidden+"/"+probePrefix+string(run)), false)
 	switch {
 	case err == nil:
 		return fmt.Errorf("%w: the server reports an object that was never written; check the endpoint and any proxy", stage.ErrRefused)

@@ -31,7 +31,7 @@ func (s *sink) Publish(ctx context.Context, h runstate.Handle) error {
 	}
 	match := "" // the key must be free
 	if final == earlier {
-		etag, _, err := s.history.Export(ctx, h.Final())
+		etag, _, err := s.History.Export(ctx, h.Final())
 		if err != nil {
 			return err
 		}

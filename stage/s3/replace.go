@@ -18,7 +18,7 @@ import (
 // seeOther says what it means that another object has an artifact's key, where that is not its own.
 func (s *sink) seeOther(ctx context.Context, p promise, detail string) (sight, string, error) {
 	where := scheme + "://" + p.Bucket + "/" + p.Key
-	own, err := s.history.Recorded(ctx, p.run, p.handle.Final())
+	own, err := s.History.Recorded(ctx, p.run, p.handle.Final())
 	if err != nil {
 		return absent, "", err
 	}
@@ -28,7 +28,7 @@ func (s *sink) seeOther(ctx context.Context, p promise, detail string) (sight, s
 	if !p.Replace {
 		return other, detail, nil
 	}
-	etag, by, err := s.history.Export(ctx, p.handle.Final())
+	etag, by, err := s.History.Export(ctx, p.handle.Final())
 	switch {
 	case err != nil:
 		return absent, "", err
@@ -45,7 +45,7 @@ func (s *sink) seeOther(ctx context.Context, p promise, detail string) (sight, s
 
 // probeFree looks whether the destination's one object can get its key.
 func (s *sink) probeFree(ctx context.Context, run runstate.Token) error {
-	if err := s.history.CheckFree(ctx, s.place, run); err != nil || s.place.File == "" || !s.place.Ours {
+	if err := s.History.CheckFree(ctx, s.place, run); err != nil || s.place.File == "" || !s.place.Ours {
 		return err
 	}
 	return s.probeMatch(ctx, run)

@@ -58,16 +58,16 @@ func Backend(env Env) stage.Backend {
 
 // sink is an open destination.
 type sink struct {
+	*blob.Destination
 	env      Env
 	client   *client
+	objects  objects
 	place    stage.Place
 	at       address // of its folder
 	id       string
 	checksum checksum      // of what is staged from now on
 	lists    atomic.Int32  // how the store lists uploads
 	sending  chan struct{} // has a place for each part that may be on its way
-
-	gate stage.Gate
 
 	partCRC  atomic.Bool // the probe showed that the server verifies a part's CRC32
 	expiring atomic.Bool // a lifecycle rule deletes the ID object
@@ -76,8 +76,6 @@ type sink struct {
 	touchedMu sync.Mutex
 	touched   map[string]bool   // keys that this process has seen to be of a run
 	versions  map[string]string // of artifacts that were seen published, by key
-
-	history *blob.History
 }
 
 var (
@@ -91,6 +89,9 @@ var (
 	_ stage.MarkLister = (*sink)(nil)
 	_ stage.Recognizer = (*sink)(nil)
 	_ stage.Limited    = (*sink)(nil)
+	_ stage.Finder     = (*sink)(nil)
+	_ stage.Remover    = (*sink)(nil)
+	_ stage.Tree       = (*sink)(nil)
 )
 
 func open(ctx context.Context, env Env, at stage.Place, create bool) (*sink, error) {
@@ -98,8 +99,7 @@ func open(ctx context.Context, env Env, at stage.Place, create bool) (*sink, err
 	if err != nil {
 		return nil, err
 	}
-	s.history = s.newHistory()
-	if s.id, err = s.history.OpenID(ctx, env.Random, create, at.Passive); errors.Is(err, errNoBucket) && !create {
+	if s.id, err = s.History.OpenID(ctx, env.Random, create, at.Passive); errors.Is(err, errNoBucket) && !create {
 		return nil, errors.Join(fs.ErrNotExist, err)
 	} else if err != nil {
 		return nil, err
@@ -130,7 +130,9 @@ func connect(ctx context.Context, env Env, at stage.Place) (*sink, error) {
 	if err := checkWritable(c.endpoint, address.bucket); err != nil {
 		return nil, stage.Refuse(err)
 	}
-	return &sink{env: env, client: c, place: at, at: address, checksum: c.chosen(), sending: make(chan struct{}, set.parallel), touched: map[string]bool{}, versions: map[string]string{}}, nil
+	s := &sink{env: env, client: c, objects: objects{c, address.bucket}, place: at, at: address, checksum: c.chosen(), sending: make(chan struct{}, set.parallel), touched: map[string]bool{}, versions: map[string]string{}}
+	s.Destination = s.newDestination()
+	return s, nil
 }
 
 // chosen is the checksum that the server stores with an object. Servers other than AWS get none by
@@ -165,18 +167,6 @@ const defaultLate = 10 * time.Second
 
 // Wide is how many artifacts are finished at once: nothing of that is work for this machine.
 func (s *sink) Wide() int { return 16 }
-
-// enter begins a call. leave ends it; Close waits for that.
-func (s *sink) enter(ctx context.Context) (leave func(), err error) {
-	leave, err = s.gate.Enter(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("destination %s: %w", s.at, err)
-	}
-	return leave, nil
-}
-
-// Close waits for the calls that are in flight; those that come later are refused.
-func (s *sink) Close() error { return s.gate.Close() }
 
 // touch notes a key of a run, for the sweep of stores that list uploads by their exact keys only.
 func (s *sink) touch(key string) {

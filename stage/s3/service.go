@@ -36,7 +36,7 @@ func (s *sink) checkBackslash(ctx context.Context) error {
 	if !strings.Contains(s.at.prefix, `\`) {
 		return nil
 	}
-	names, err := state{s}.List(ctx, stage.Hidden)
+	names, err := s.Dir.List(ctx, stage.Hidden)
 	if err == nil && !slices.Contains(names, path.Base(idNote)) {
 		return stage.Refuse(errors.New("the server rewrites backslashes in object keys; use a prefix without them"))
 	}

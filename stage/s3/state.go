@@ -4,21 +4,26 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
-	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/blob"
 )
 
 // state is a prefix as a store of objects that a state is kept in.
-type state struct{ *sink }
+type state struct {
+	*sink
+	blob.Directory
+}
 
-var _ runstate.Objects = state{}
+var _ runstate.RangeLister = state{}
 
 func openState(ctx context.Context, env Env, at stage.Place) (runstate.Objects, error) {
 	s, err := connect(ctx, env, at)
-	return state{s}, err
+	if err != nil {
+		return nil, err
+	}
+	return state{s, s.Dir}, nil
 }
 
 // Create makes an object if its key is free.
@@ -51,29 +56,3 @@ func (s state) Replace(ctx context.Context, name string, data []byte) error {
 
 // Get reads an object.
 func (s state) Get(ctx context.Context, name string) ([]byte, error) { return s.get(ctx, name) }
-
-// List gives what is right below a folder.
-func (s state) List(ctx context.Context, folder string) ([]string, error) {
-	return s.ListAfter(ctx, folder, "")
-}
-
-// ListAfter implements runstate.RangeLister.
-func (s state) ListAfter(ctx context.Context, folder, after string) ([]string, error) {
-	c, prefix := s.client, s.at.key(folder)
-	if prefix != "" {
-		prefix = strings.TrimSuffix(prefix, "/") + "/"
-	}
-	if after != "" {
-		after = prefix + after
-	}
-	var names []string
-	err := c.listKeysAfter(ctx, s.at.bucket, prefix, "/", after, func(key string) error {
-		names = append(names, strings.TrimSuffix(strings.TrimPrefix(key, prefix), "/"))
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(n string) bool { return n == "" }), nil
-}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
@@ -14,37 +13,10 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Visible gives the names at the destination that are artifacts of the run. Folders are nothing to a store: all keys are listed that
-// begin as theirs do.
-func (s *sink) Visible(ctx context.Context, run runstate.Token, folders string) ([]string, error) {
-	leave, err := s.enter(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer leave()
-	prefix, delimiter := "sub", "/"
-	if folders != "" {
-		prefix, _, _ = strings.Cut(folders, "*")
-		delimiter = ""
-	}
-	var visible []string
-	err = s.client.listKeys(ctx, s.at.bucket, s.at.key(prefix), delimiter, func(key string) error {
-		if name, ok := s.at.name(key); ok && !strings.HasSuffix(name, "/") && runOf(name) == run {
-			visible = append(visible, name)
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	slices.Sort(visible)
-	return visible, nil
-}
-
 // Sweep aborts the uploads whose keys are names of the run's artifacts, but those of live handles. Nothing else tells whose
 // an upload is, and a name with a run's token is given by nobody but that run.
 func (s *sink) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {
-	leave, err := s.enter(ctx)
+	leave, err := s.Enter(ctx)
 	if err != nil {
 		return err
 	}

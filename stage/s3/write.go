@@ -53,7 +53,7 @@ func (s *sink) Restage(ctx context.Context, a runstate.Artifact, lost runstate.H
 }
 
 func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, like payload) (stage.ByteWriter, error) {
-	leave, err := s.enter(ctx)
+	leave, err := s.Enter(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ var (
 )
 
 func (w *writer) Write(p []byte) (int, error) {
-	leave, err := w.sink.enter(context.Background()) // io.Writer has no context; sending a part has its own
+	leave, err := w.sink.Enter(context.Background()) // io.Writer has no context; sending a part has its own
 	if err != nil {
 		return 0, err
 	}
@@ -267,7 +267,7 @@ func (w *writer) put(number int32, data []byte) error {
 
 // Prepare sends the last part, which may be shorter than the others, and waits until the store has them all.
 func (w *writer) Prepare(ctx context.Context, rows int64, digest string) (runstate.Handle, error) {
-	leave, err := w.sink.enter(ctx)
+	leave, err := w.sink.Enter(ctx)
 	if err != nil {
 		return runstate.Handle{}, err
 	}
@@ -327,7 +327,7 @@ func (w *writer) Discard(ctx context.Context) error {
 	w.tail.Drop()
 	w.sink.client.buffers.Put(w.full)
 	w.full = nil
-	leave, err := w.sink.enter(ctx)
+	leave, err := w.sink.Enter(ctx)
 	if err != nil {
 		return err
 	}

@@ -1,8 +1,8 @@
 // Package blob holds the logic that the object store backends share.
 //
 // A Service turns a Bucket, a thin adapter over a vendor's SDK, into a sink, a source and a state
-// store. GCS and Azure use all of it. S3 stages files differently, and shares only globs, buffers,
-// destination IDs and the recognition of earlier exports.
+// store. GCS and Azure use all of it. S3 stages files and writes small objects differently, so it
+// implements only Objects, and builds on Source, Directory, Destination and History.
 //
 // Every staged file has a staging object, .clinkctl/staged/RUN-UPLOAD. It holds either the data
 // (GCS) or a record of data that is stored elsewhere (Azure). A file can be published only while
@@ -21,17 +21,27 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Bucket is a strongly consistent bucket or container. Its methods are safe for concurrent use and
-// retry transient failures. Their errors hold no secrets, and wrap fs.ErrNotExist for a missing
-// object, fs.ErrPermission, or one of this package's errors.
-type Bucket interface {
+// Objects reads and deletes the objects of a strongly consistent bucket or container. Its methods
+// are safe for concurrent use and retry transient failures. Their errors hold no secrets, and wrap
+// fs.ErrNotExist for a missing object. Those of Get also wrap ErrPrecondition or ErrArchived.
+type Objects interface {
 	Stat(ctx context.Context, key string) (Object, error)
 	// Get reads length bytes from an offset, or to the end if length is negative.
 	Get(ctx context.Context, key string, match Version, offset, length int64) (io.ReadCloser, error)
-	Put(ctx context.Context, key string, match Version, data []byte, metadata map[string]string) error
 	Delete(ctx context.Context, key string, match Version) error
 	List(ctx context.Context, q Query, visit func(Object) error) error
+}
 
+// Bucket is everything that a Service needs. The rules of Objects apply to all of its methods, and
+// any of their errors may also wrap fs.ErrPermission or one of this package's errors.
+type Bucket interface {
+	Objects
+	Stager
+	Put(ctx context.Context, key string, match Version, data []byte, metadata map[string]string) error
+}
+
+// Stager stages and publishes files.
+type Stager interface {
 	// Upload starts to stage a file, without I/O. Cancelling ctx releases its resources.
 	Upload(ctx context.Context, f File) Upload
 	// Staged returns a file's staging object and whether all of the data is present.
@@ -74,7 +84,7 @@ type Object struct {
 type Query struct {
 	Prefix  string
 	Shallow bool   // list a subdirectory as one key that ends in "/"
-	From    string // smaller keys may be omitted
+	From    string // this key and smaller ones may be omitted
 }
 
 // File describes a staged file. Size, Parts and Checksum are zero until it is uploaded.

@@ -41,7 +41,7 @@ func (s *sink) observe(ctx context.Context, a artifact) (observation, error) {
 	o.Detail += "; " + s.at.url(a.StagingKey) + " " + staging.Damage
 	o.NeverPublished = staging.NeverCommitted
 	// A deleted bucket answers 404 too.
-	id, err := s.history.ReadID(ctx)
+	id, err := s.History.ReadID(ctx)
 	if errors.Is(err, fs.ErrNotExist) && s.place.Passive { // Open did not restore the ID
 		return o, nil
 	}
@@ -69,7 +69,7 @@ func (s *sink) observeFinal(ctx context.Context, a artifact) (observation, error
 		return result(stage.Foreign, "", mismatch)
 	}
 
-	switch own, err := s.history.Recorded(ctx, a.run, name); {
+	switch own, err := s.History.Recorded(ctx, a.run, name); {
 	case err != nil:
 		return observation{}, err
 	case slices.Contains(own, stage.Recorded{Bytes: a.Size, Digest: a.handle.Digest}):
@@ -77,7 +77,7 @@ func (s *sink) observeFinal(ctx context.Context, a artifact) (observation, error
 	case !a.replace:
 		return result(stage.Foreign, "", mismatch)
 	}
-	version, by, err := s.history.Export(ctx, name)
+	version, by, err := s.History.Export(ctx, name)
 	if err != nil {
 		return observation{}, err
 	}
@@ -118,7 +118,7 @@ func (f File) Damage(o Object) string {
 
 func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, error) {
 	a, invalid := s.decode(h)
-	o, err := query(ctx, s, invalid, func() (observation, error) { return s.observe(ctx, a) })
+	o, err := query(ctx, s.Destination, invalid, func() (observation, error) { return s.observe(ctx, a) })
 	if err != nil {
 		return stage.Evidence{}, err
 	}
@@ -127,7 +127,7 @@ func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, 
 
 func (s *sink) Version(ctx context.Context, h runstate.Handle) (string, error) {
 	a, invalid := s.decode(h)
-	o, err := query(ctx, s, invalid, func() (Object, error) { return s.bucket.Stat(ctx, a.Key) })
+	o, err := query(ctx, s.Destination, invalid, func() (Object, error) { return s.bucket.Stat(ctx, a.Key) })
 	if err != nil || a.mismatch(o) != "" {
 		return "", err
 	}

@@ -12,13 +12,65 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
+// Directory lists and describes the objects under a prefix. Names are relative to it.
+type Directory struct {
+	objects Objects
+	at      Address
+}
+
+// NewDirectory returns the directory at an address in the bucket that objects accesses.
+func NewDirectory(objects Objects, at Address) Directory { return Directory{objects, at} }
+
+// List returns the sorted names of the objects and folders in a folder.
+func (d Directory) List(ctx context.Context, folder string) ([]string, error) {
+	return d.ListAfter(ctx, folder, "")
+}
+
+// ListAfter implements runstate.RangeLister.
+func (d Directory) ListAfter(ctx context.Context, folder, after string) ([]string, error) {
+	if folder != "" {
+		folder = strings.TrimSuffix(folder, "/") + "/"
+	}
+	return d.entries(ctx, folder, "", after)
+}
+
+// entries returns the sorted names in a folder ("" or ending in "/") that start with prefix.
+func (d Directory) entries(ctx context.Context, folder, prefix, after string) (names []string, err error) {
+	folder = d.at.Key(folder)
+	q := Query{Prefix: folder + prefix, Shallow: true}
+	if after != "" {
+		q.From = folder + after
+	}
+	err = d.objects.List(ctx, q, func(o Object) error {
+		if name := strings.TrimSuffix(strings.TrimPrefix(o.Key, folder), "/"); name != "" {
+			names = append(names, name)
+		}
+		return nil
+	})
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
+// Stat describes an object.
+func (d Directory) Stat(ctx context.Context, name string) (Object, error) {
+	return d.objects.Stat(ctx, d.at.Key(name))
+}
+
+// delete removes an object if it exists.
+func (d Directory) delete(ctx context.Context, key string, match Version) error {
+	if err := d.objects.Delete(ctx, key, match); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
 // directory stores small objects under a prefix: run state, or a sink's notes.
 type directory struct {
+	Directory
 	env      Env
 	settings Settings
 	naming   Naming
 	bucket   Bucket
-	at       Address
 }
 
 var _ runstate.RangeLister = (*directory)(nil)
@@ -56,49 +108,9 @@ func (d *directory) Get(ctx context.Context, name string) ([]byte, error) {
 	return data, errors.Join(err, body.Close())
 }
 
-func (d *directory) List(ctx context.Context, folder string) ([]string, error) {
-	return d.ListAfter(ctx, folder, "")
-}
-
-func (d *directory) ListAfter(ctx context.Context, folder, after string) ([]string, error) {
-	if folder != "" {
-		folder = strings.TrimSuffix(folder, "/") + "/"
-	}
-	return d.entries(ctx, folder, "", after)
-}
-
-// entries returns the sorted names in a folder ("" or ending in "/") that start with prefix.
-func (d *directory) entries(ctx context.Context, folder, prefix, after string) (names []string, err error) {
-	folder = d.at.Key(folder)
-	q := Query{Prefix: folder + prefix, Shallow: true}
-	if after != "" {
-		q.From = folder + after
-	}
-	err = d.bucket.List(ctx, q, func(o Object) error {
-		if name := strings.TrimSuffix(strings.TrimPrefix(o.Key, folder), "/"); name != "" {
-			names = append(names, name)
-		}
-		return nil
-	})
-	slices.Sort(names)
-	return slices.Compact(names), err
-}
-
 // Expiry returns the age at which a lifecycle rule deletes run state, or 0. It serves a warning
 // only, so rules that cannot be read count as none.
 func (d *directory) Expiry(ctx context.Context) (time.Duration, string) {
 	limits, _ := d.bucket.Limits(ctx, d.at, d.env.Now())
 	return limits.Expiry, limits.ExpiryBy
-}
-
-func (d *directory) stat(ctx context.Context, name string) (Object, error) {
-	return d.bucket.Stat(ctx, d.at.Key(name))
-}
-
-// delete removes an object if it exists.
-func (d *directory) delete(ctx context.Context, key string, match Version) error {
-	if err := d.bucket.Delete(ctx, key, match); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
 }

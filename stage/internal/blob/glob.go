@@ -13,9 +13,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Glob implements stage.Store.List for a URL that ends in a key pattern. list visits the keys that
-// start with a prefix. An object whose key equals the pattern is the only match.
-func Glob(ctx context.Context, store stage.Store, url, pattern string, list func(prefix string, visit func(key string) error) error) ([]string, error) {
+// matchGlob implements stage.Store.List for a URL that ends in a key pattern. list visits the keys
+// that start with a prefix. An object whose key equals the pattern is the only match.
+func matchGlob(ctx context.Context, store stage.Store, url, pattern string, list func(prefix string, visit func(key string) error) error) ([]string, error) {
 	_, err := path.Match(pattern, "")
 	if err == nil {
 		_, err = store.Stat(ctx, url)

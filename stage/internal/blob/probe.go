@@ -15,7 +15,7 @@ import (
 func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 	_, invalid := runstate.ParseToken(string(run))
 	return s.do(ctx, invalid, func() error {
-		err := s.history.CheckFree(ctx, s.place, run)
+		err := s.History.CheckFree(ctx, s.place, run)
 		if err == nil {
 			err = s.probe(ctx, run)
 		}
@@ -95,11 +95,11 @@ func (s *sink) probePreconditions(ctx context.Context, f File, staging Object) e
 // renewID rewrites an old ID object, so that a lifecycle rule does not delete it while the run needs
 // it. Failure is harmless in itself, and OpenID restores an expired ID from the marks.
 func (s *sink) renewID(ctx context.Context) {
-	o, err := s.stat(ctx, stage.IDNote)
+	o, err := s.Stat(ctx, stage.IDNote)
 	if err != nil || s.env.Now().Sub(o.Modified) < time.Hour {
 		return
 	}
-	if id, err := s.history.ReadID(ctx); err == nil && id == s.id {
+	if id, err := s.History.ReadID(ctx); err == nil && id == s.id {
 		_ = s.bucket.Put(ctx, o.Key, o.Version, []byte(id+"\n"), nil)
 	}
 }

@@ -61,8 +61,7 @@ func (v Service[S]) Backend(env Env) stage.Backend {
 		},
 		Store: func(_ context.Context, at stage.Place) (stage.Store, error) {
 			s, err := v.read(at.Reach)
-			return &source{env: env, naming: v.Naming, retries: v.Common(&s).Retries, buckets: map[string]Bucket{},
-				connect: func(ctx context.Context, bucket string) (Bucket, error) { return v.Connect(ctx, s, bucket) }}, err
+			return &Source{Locate: v.locator(s), Retries: v.Common(&s).Retries, Sleep: env.Sleep}, err
 		},
 	}
 }
@@ -108,7 +107,7 @@ func (v Service[S]) connect(ctx context.Context, env Env, place stage.Place) (*d
 	if err != nil {
 		return nil, stage.Refuse(err)
 	}
-	return &directory{env: env, settings: *v.Common(&s), naming: v.Naming, bucket: bucket, at: at}, nil
+	return &directory{Directory: NewDirectory(bucket, at), env: env, settings: *v.Common(&s), naming: v.Naming, bucket: bucket}, nil
 }
 
 // Naming is a service's rules for URLs.

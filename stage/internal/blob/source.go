@@ -6,47 +6,55 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/ranged"
 )
 
-// source implements stage.Store. Its paths are URLs.
-type source struct {
-	env     Env
-	naming  Naming
-	retries int
-	connect func(ctx context.Context, bucket string) (Bucket, error)
-
-	mu      sync.Mutex
-	buckets map[string]Bucket
+// Source implements stage.Store. Its paths are URLs.
+type Source struct {
+	// Locate returns the bucket and the key, or key pattern, of a URL.
+	Locate  func(ctx context.Context, url string) (Objects, string, error)
+	Retries int // attempts per read
+	Sleep   func(ctx context.Context, d time.Duration) error
+	// AnyRange means that Objects.Get accepts a range that exceeds the object, and returns
+	// ranged.ErrPastEnd if it has none of the bytes.
+	AnyRange bool
 }
 
-func (s *source) locate(ctx context.Context, url string) (Bucket, string, error) {
-	name, key, err := s.naming.split(url)
-	if err == nil && key == "" {
-		err = fmt.Errorf("%q names no object; add a file name or a glob", url)
+// locator returns a Source.Locate that connects to each bucket once.
+func (v Service[S]) locator(s S) func(context.Context, string) (Objects, string, error) {
+	var mu sync.Mutex
+	buckets := map[string]Objects{}
+	return func(ctx context.Context, url string) (Objects, string, error) {
+		name, key, err := v.split(url)
+		if err == nil && key == "" {
+			err = fmt.Errorf("%q names no object; add a file name or a glob", url)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if err == nil && buckets[name] == nil {
+			buckets[name], err = v.Connect(ctx, s, name)
+		}
+		return buckets[name], key, stage.Refuse(err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err == nil && s.buckets[name] == nil {
-		s.buckets[name], err = s.connect(ctx, name)
-	}
-	return s.buckets[name], key, stage.Refuse(err)
 }
 
-func (s *source) List(ctx context.Context, pattern string) ([]string, error) {
-	bucket, key, err := s.locate(ctx, pattern)
+// List returns the URLs that match a glob.
+func (s *Source) List(ctx context.Context, pattern string) ([]string, error) {
+	bucket, key, err := s.Locate(ctx, pattern)
 	if err != nil {
 		return nil, fmt.Errorf("source: %w", err)
 	}
-	return Glob(ctx, s, pattern, key, func(prefix string, visit func(key string) error) error {
+	return matchGlob(ctx, s, pattern, key, func(prefix string, visit func(key string) error) error {
 		return bucket.List(ctx, Query{Prefix: prefix}, func(o Object) error { return visit(o.Key) })
 	})
 }
 
-func (s *source) Stat(ctx context.Context, url string) (stage.Object, error) {
-	bucket, key, err := s.locate(ctx, url)
+// Stat describes an object.
+func (s *Source) Stat(ctx context.Context, url string) (stage.Object, error) {
+	bucket, key, err := s.Locate(ctx, url)
 	if err != nil {
 		return stage.Object{}, err
 	}
@@ -55,13 +63,13 @@ func (s *source) Stat(ctx context.Context, url string) (stage.Object, error) {
 }
 
 // Fingerprint is Stat, because the version changes with every write.
-func (s *source) Fingerprint(ctx context.Context, url string) (stage.Object, error) {
+func (s *Source) Fingerprint(ctx context.Context, url string) (stage.Object, error) {
 	return s.Stat(ctx, url)
 }
 
 // Open returns a reader that is also an io.ReaderAt. Every request is conditional on the version.
-func (s *source) Open(ctx context.Context, url, version string, offset int64) (io.ReadCloser, error) {
-	bucket, key, err := s.locate(ctx, url)
+func (s *Source) Open(ctx context.Context, url, version string, offset int64) (io.ReadCloser, error) {
+	bucket, key, err := s.Locate(ctx, url)
 	if err != nil {
 		return nil, err
 	}
@@ -73,15 +81,18 @@ func (s *source) Open(ctx context.Context, url, version string, offset int64) (i
 		return nil, fmt.Errorf("%s: %w", url, stage.ErrChanged)
 	}
 	get := func(ctx context.Context, from, to int64) (io.ReadCloser, error) {
-		if from >= o.Size {
-			return nil, ranged.ErrPastEnd
+		if !s.AnyRange {
+			if from >= o.Size {
+				return nil, ranged.ErrPastEnd
+			}
+			to = min(to, o.Size)
 		}
-		return readVersion(ctx, bucket, key, o.Version, from, max(min(to, o.Size)-from, -1))
+		return readVersion(ctx, bucket, key, o.Version, from, max(to-from, -1))
 	}
-	return ranged.New(ctx, ranged.Source{Name: url, Tries: s.retries, Sleep: s.env.Sleep, Get: get}, offset, offset >= o.Size), nil
+	return ranged.New(ctx, ranged.Source{Name: url, Tries: s.Retries, Sleep: s.Sleep, Get: get}, offset, offset >= o.Size), nil
 }
 
-func readVersion(ctx context.Context, bucket Bucket, key string, version Version, offset, length int64) (io.ReadCloser, error) {
+func readVersion(ctx context.Context, bucket Objects, key string, version Version, offset, length int64) (io.ReadCloser, error) {
 	body, err := bucket.Get(ctx, key, version, offset, length)
 	if errors.Is(err, ErrPrecondition) {
 		return nil, fmt.Errorf("%s: %w", key, stage.ErrChanged)

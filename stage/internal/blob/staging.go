@@ -120,7 +120,7 @@ func (s *sink) Collect(ctx context.Context, item stage.Found) error {
 }
 
 func (s *sink) find(ctx context.Context, include func(runstate.Token, Object) bool) ([]stage.Found, error) {
-	return query(ctx, s, nil, func() (all []stage.Found, err error) {
+	return query(ctx, s.Destination, nil, func() (all []stage.Found, err error) {
 		err = s.listStaged(ctx, "", func(run runstate.Token, o Object) error {
 			f := stage.Found{Run: run, Name: strings.TrimPrefix(o.Key, s.at.Key("")), Since: o.Modified, Parts: 1, Bytes: o.Size}
 			if name, _ := url.QueryUnescape(o.Metadata[metaName]); name != "" {

@@ -39,7 +39,7 @@ func (s *sink) newPayload() (p payload, err error) {
 
 func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, token string) (stage.ByteWriter, error) {
 	_, invalid := runstate.ParseName(a.Name())
-	p, err := query(ctx, s, errors.Join(invalid, stage.CheckFinal(a.As)), s.newPayload)
+	p, err := query(ctx, s.Destination, errors.Join(invalid, stage.CheckFinal(a.As)), s.newPayload)
 	if err != nil {
 		return nil, err
 	}

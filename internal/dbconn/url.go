@@ -1,5 +1,5 @@
-// Package dbconn parses PostgreSQL and MySQL URLs and opens connections. Its errors never contain
-// a password.
+// Package dbconn parses PostgreSQL and MySQL URLs, opens connections and has the client helpers that
+// sources and sinks share. Its errors never contain a password.
 package dbconn
 
 import (

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"strconv"
 	"strings"
 	"time"
 
@@ -87,15 +86,10 @@ func (c *client) recycle(ctx context.Context, conn *pgconn.PgConn) {
 	disconnect(conn)
 }
 
-// disconnect also waits until pgconn has cancelled an interrupted statement, which may hold locks.
 func disconnect(conn *pgconn.PgConn) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
-	_ = conn.Close(ctx) // the socket is closed even after an error
-	select {
-	case <-conn.CleanupDone():
-	case <-ctx.Done():
-	}
+	dbconn.Disconnect(ctx, conn)
 }
 
 func (c *client) close() error {
@@ -162,30 +156,3 @@ func finish(ctx context.Context, conn *pgconn.PgConn, command, gid string) error
 	}
 	return err
 }
-
-// query returns a statement's rows as text, with "" for NULL.
-func query(ctx context.Context, conn *pgconn.PgConn, sql string, args ...any) ([][]string, error) {
-	params := make([][]byte, len(args))
-	for i, arg := range args {
-		params[i] = fmt.Append([]byte{}, arg)
-	}
-	result := conn.ExecParams(ctx, sql, params, nil, nil, nil).Read()
-	if result.Err != nil {
-		return nil, result.Err
-	}
-	rows := make([][]string, len(result.Rows))
-	for i, row := range result.Rows {
-		for _, value := range row {
-			rows[i] = append(rows[i], string(value))
-		}
-	}
-	return rows, nil
-}
-
-// integer converts an integer in a query result; NULL is 0.
-func integer(text string) int64 {
-	n, _ := strconv.ParseInt(text, 10, 64)
-	return n
-}
-
-func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

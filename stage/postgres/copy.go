@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 )
 
 // copyStream is a running COPY FROM STDIN. It ends with end or abort.
@@ -21,7 +23,7 @@ type copyStream struct {
 func startCopy(conn *pgconn.PgConn, table string, columns []string, binary bool) *copyStream {
 	var names []string
 	for _, name := range columns {
-		names = append(names, quoteName(name))
+		names = append(names, dbconn.QuotePostgres(name))
 	}
 	sql := "COPY " + table + " (" + strings.Join(names, ", ") + ") FROM STDIN"
 	reader, writer := io.Pipe()

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -47,7 +48,7 @@ func (env Env) diagnose(ctx context.Context, at stage.Place, schema *columnar.Sc
 }
 
 func (s *sink) diagnoseServer(ctx context.Context, conn *pgconn.PgConn, d *stage.Diagnosis) error {
-	rows, err := query(ctx, conn, `SELECT current_setting('transaction_read_only'), current_setting('fsync'),
+	rows, err := dbconn.Query(ctx, conn, `SELECT current_setting('transaction_read_only'), current_setting('fsync'),
 		current_setting('max_prepared_transactions'), (SELECT count(*) FROM pg_prepared_xacts)`)
 	if err != nil {
 		return err
@@ -60,7 +61,7 @@ func (s *sink) diagnoseServer(ctx context.Context, conn *pgconn.PgConn, d *stage
 		d.Warn("durability", "fsync is off, so a power loss can undo a commit", "turn fsync on")
 	}
 	const name, raise = "max_prepared_transactions", "raise it and restart the server"
-	switch slots, used := integer(row[2]), integer(row[3]); {
+	switch slots, used := dbconn.Integer(row[2]), dbconn.Integer(row[3]); {
 	case s.twoPhase == "off" || s.Mode == "upsert":
 	case slots == 0 && s.twoPhase == "on":
 		d.Fail(name, "0, but two_phase is on", raise+", or use two_phase: auto")
@@ -75,11 +76,11 @@ func (s *sink) diagnoseServer(ctx context.Context, conn *pgconn.PgConn, d *stage
 }
 
 func diagnoseTransactions(ctx context.Context, conn *pgconn.PgConn, d *stage.Diagnosis) error {
-	rows, err := query(ctx, conn, `SELECT gid, owner, extract(epoch FROM now() - prepared)::bigint,
+	rows, err := dbconn.Query(ctx, conn, `SELECT gid, owner, extract(epoch FROM now() - prepared)::bigint,
 		owner = current_user OR current_setting('is_superuser')::bool FROM pg_prepared_xacts WHERE database = current_database() ORDER BY prepared`)
 	for _, row := range rows {
 		const name = "prepared transaction"
-		age, ours := time.Duration(integer(row[2]))*time.Second, transactionPattern.MatchString(row[0])
+		age, ours := time.Duration(dbconn.Integer(row[2]))*time.Second, transactionPattern.MatchString(row[0])
 		switch detail := fmt.Sprintf("%q of user %s, age %s", row[0], row[1], age); {
 		case ours && (row[3] != "t" || age > staleTransaction):
 			d.Warn(name, detail, "if its run has stopped, rerun that job as "+row[1])
@@ -99,7 +100,7 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 	// require reports whether the object exists, and checks the privileges on it.
 	require := func(kind, lookup, object string, privileges ...string) bool {
 		for _, p := range privileges {
-			rows, failed := query(ctx, conn, "SELECT has_"+kind+"_privilege("+lookup+"($1), $2), quote_ident(current_user)", object, p)
+			rows, failed := dbconn.Query(ctx, conn, "SELECT has_"+kind+"_privilege("+lookup+"($1), $2), quote_ident(current_user)", object, p)
 			if err = errors.Join(err, failed); failed != nil || rows[0][0] == "" {
 				return false
 			}

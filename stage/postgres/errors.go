@@ -71,7 +71,7 @@ func (s *sink) explain(ctx context.Context, err error, before int64) error {
 	}
 	_, where, _ := strings.Cut(e.Where, "COPY "+s.bareName)
 	if m := copyLine.FindStringSubmatch(where); m != nil {
-		rejected.Row, rejected.Err.Column = before+integer(m[1]), cmp.Or(m[2], e.ColumnName)
+		rejected.Row, rejected.Err.Column = before+dbconn.Integer(m[1]), cmp.Or(m[2], e.ColumnName)
 	}
 	return rejected
 }

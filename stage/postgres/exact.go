@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 )
 
 // exactness returns a function that reports whether the column stores a value without rounding it,
@@ -40,7 +41,7 @@ func scalarExactness(to column, from columnar.Kind) func([]byte) bool {
 	digits := min(to.modifier&0xffff, 6) // of a fraction of a second
 	switch to.base {
 	case "numeric":
-		if _, scale := to.numeric(); to.modifier >= 0 {
+		if _, scale := dbconn.NumericModifier(to.modifier); to.modifier >= 0 {
 			return func(text []byte) bool { return fitsScale(text, scale) }
 		}
 	case "money":

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -55,7 +56,7 @@ func (s *sink) transactionID(a runstate.Artifact, p payload) string {
 func (s *sink) parseTransactionID(gid string) (runstate.Artifact, bool) {
 	if m := transactionPattern.FindStringSubmatch(gid); m != nil {
 		if a, err := runstate.ParseName(m[2]); err == nil {
-			a.Attempt = int(integer(m[3]))
+			a.Attempt = int(dbconn.Integer(m[3]))
 			return a, m[1] == s.id
 		}
 	}

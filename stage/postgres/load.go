@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -57,7 +58,7 @@ func (l *load) start(ctx context.Context) error {
 	if err := l.conn.Exec(ctx, "SET CONSTRAINTS ALL DEFERRED; LOCK TABLE "+l.name+" IN "+lock+" MODE").Close(); err != nil {
 		return err
 	}
-	inserted, err := query(ctx, l.conn, "INSERT INTO "+l.commits+" (target, run, artifact, mode) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING RETURNING seq",
+	inserted, err := dbconn.Query(ctx, l.conn, "INSERT INTO "+l.commits+" (target, run, artifact, mode) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING RETURNING seq",
 		l.bareName, l.artifact.Run, l.artifact.Name(), l.payload.Mode)
 	if l.committed = len(inserted) == 0; err != nil || l.committed || l.payload.Mode != "replace" {
 		return err
@@ -68,7 +69,7 @@ func (l *load) start(ctx context.Context) error {
 	if l.payload.Receipt != "" {
 		err = l.checkLaterCommits(ctx)
 	} else {
-		l.payload.Seq, err = integer(inserted[0][0]), l.checkNewerRuns(ctx)
+		l.payload.Seq, err = dbconn.Integer(inserted[0][0]), l.checkNewerRuns(ctx)
 	}
 	if err != nil || l.superseded {
 		return err
@@ -79,7 +80,7 @@ func (l *load) start(ctx context.Context) error {
 // checkNewerRuns keeps an undecided replace from overwriting a run that started after it. A first
 // attempt may follow a concurrent append.
 func (l *load) checkNewerRuns(ctx context.Context) error {
-	newer, err := query(ctx, l.conn, "SELECT run FROM "+l.commits+" WHERE target = $1 AND run > $2 AND (mode = 'replace' OR $3) LIMIT 1",
+	newer, err := dbconn.Query(ctx, l.conn, "SELECT run FROM "+l.commits+" WHERE target = $1 AND run > $2 AND (mode = 'replace' OR $3) LIMIT 1",
 		l.bareName, l.artifact.Run, l.artifact.Attempt > 1)
 	if len(newer) > 0 {
 		return permanent{fmt.Errorf("the newer run %s has already loaded %s; start a new run if you still want to replace its rows", newer[0][0], l.name)}
@@ -90,7 +91,7 @@ func (l *load) checkNewerRuns(ctx context.Context) error {
 // checkLaterCommits keeps a repeated replace from deleting rows that were committed after its
 // original transaction was lost. The table lock makes seq follow the commit order.
 func (l *load) checkLaterCommits(ctx context.Context) error {
-	later, err := query(ctx, l.conn, "SELECT run, mode = 'replace' FROM "+l.commits+
+	later, err := dbconn.Query(ctx, l.conn, "SELECT run, mode = 'replace' FROM "+l.commits+
 		" WHERE target = $1 AND run <> $2 AND seq > $3 AND row_count IS NOT NULL AND (mode <> 'replace' OR run > $2) ORDER BY 2 DESC LIMIT 1",
 		l.bareName, l.artifact.Run, l.payload.Seq)
 	if len(later) == 0 {
@@ -132,7 +133,7 @@ func (l *load) complete(ctx context.Context) error {
 	if err := l.endCopy(ctx); err != nil || l.committed {
 		return err
 	}
-	_, err := query(ctx, l.conn, "UPDATE "+l.commits+" SET receipt = $4, row_count = CASE WHEN NOT $6 THEN $5::bigint END WHERE target = $1 AND run = $2 AND artifact = $3",
+	_, err := dbconn.Query(ctx, l.conn, "UPDATE "+l.commits+" SET receipt = $4, row_count = CASE WHEN NOT $6 THEN $5::bigint END WHERE target = $1 AND run = $2 AND artifact = $3",
 		l.bareName, l.artifact.Run, l.artifact.Name(), l.payload.Receipt, l.rows, l.superseded)
 	if err != nil {
 		return err

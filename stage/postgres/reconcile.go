@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -96,7 +97,7 @@ func (s *sink) Transactions(ctx context.Context, watch bool) ([]stage.Transactio
 	var transactions []stage.Transaction
 	for _, row := range rows {
 		a, ours := s.parseTransactionID(row[0])
-		tx := stage.Transaction{ID: row[0], Since: time.UnixMicro(integer(row[1])).UTC(), Run: a.Run}
+		tx := stage.Transaction{ID: row[0], Since: time.UnixMicro(dbconn.Integer(row[1])).UTC(), Run: a.Run}
 		if ours {
 			if err := s.observe(ctx, &tx, watch); err != nil {
 				return nil, err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
@@ -82,7 +83,7 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 		return err
 	}
 	s.metadata, s.commits = s.schema+".clinkctl_metadata", s.schema+".clinkctl_commits"
-	rows, err := query(ctx, conn, `SELECT pg_is_in_recovery(), current_setting('max_prepared_transactions'),
+	rows, err := dbconn.Query(ctx, conn, `SELECT pg_is_in_recovery(), current_setting('max_prepared_transactions'),
 		to_regclass($1) IS NOT NULL, to_regclass($2) IS NOT NULL`, s.metadata, s.commits)
 	if err != nil {
 		return err
@@ -114,7 +115,7 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 	if _, err := io.ReadFull(s.env.Random, id[:]); err != nil {
 		return err
 	}
-	if _, err := query(ctx, conn, s.insertNote("NOTHING"), s.bareName, stage.IDNote, hex.EncodeToString(id[:])); err != nil {
+	if _, err := dbconn.Query(ctx, conn, s.insertNote("NOTHING"), s.bareName, stage.IDNote, hex.EncodeToString(id[:])); err != nil {
 		return err
 	}
 	s.id, err = s.readID(ctx, conn)
@@ -123,7 +124,7 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 
 // readID returns "" if there is no ID, or on a standby, whose answers may be out of date.
 func (s *sink) readID(ctx context.Context, conn *pgconn.PgConn) (string, error) {
-	rows, err := query(ctx, conn, s.selectNote()+" AND NOT pg_is_in_recovery()", s.bareName, stage.IDNote)
+	rows, err := dbconn.Query(ctx, conn, s.selectNote()+" AND NOT pg_is_in_recovery()", s.bareName, stage.IDNote)
 	if len(rows) == 0 {
 		return "", err
 	}
@@ -143,7 +144,7 @@ func (s *sink) checkID(ctx context.Context, conn *pgconn.PgConn) error {
 func (s *sink) query(ctx context.Context, sql string, args ...any) (rows [][]string, err error) {
 	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
 		if err = s.checkID(ctx, conn); err == nil {
-			rows, err = query(ctx, conn, sql, args...)
+			rows, err = dbconn.Query(ctx, conn, sql, args...)
 		}
 		return err
 	})

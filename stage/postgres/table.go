@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -24,7 +25,7 @@ type relation struct {
 }
 
 func resolve(ctx context.Context, conn *pgconn.PgConn, table string) (relation, error) {
-	rows, err := query(ctx, conn, `SELECT quote_ident(coalesce(nspname, p[cardinality(p) - 1], current_schema())),
+	rows, err := dbconn.Query(ctx, conn, `SELECT quote_ident(coalesce(nspname, p[cardinality(p) - 1], current_schema())),
 			quote_ident(p[cardinality(p)]), p[cardinality(p)], relkind
 		FROM parse_ident($1) p LEFT JOIN pg_class c ON c.oid = to_regclass($1) LEFT JOIN pg_namespace n ON n.oid = relnamespace`, table)
 	if err != nil {
@@ -63,7 +64,7 @@ type column struct {
 }
 
 func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []column, err error) {
-	rows, err := query(ctx, conn, `WITH RECURSIVE c AS (
+	rows, err := dbconn.Query(ctx, conn, `WITH RECURSIVE c AS (
 			SELECT attnum, attname, format_type(atttypid, atttypmod) declared, attgenerated <> '' is_generated,
 				atttypid type_id, atttypmod modifier, false is_array, 0 depth
 			FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped
@@ -78,7 +79,7 @@ func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []c
 		FROM c JOIN pg_type t ON t.oid = type_id JOIN pg_attribute a ON attrelid = to_regclass($1) AND a.attnum = c.attnum
 		ORDER BY c.attnum, depth DESC`, r.name)
 	for _, row := range rows {
-		columns = append(columns, column{row[0], row[1], row[2], int(integer(row[3])), row[4] == "t", row[5] == "t",
+		columns = append(columns, column{row[0], row[1], row[2], int(dbconn.Integer(row[3])), row[4] == "t", row[5] == "t",
 			row[6], row[7] == "t", row[8] == "t", row[9] == "t", row[10] == "t"})
 	}
 	return columns, err
@@ -134,7 +135,7 @@ func (s *sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
 		if err != nil {
 			return err
 		}
-		rows, err := query(ctx, conn, `SELECT relpersistence, (SELECT min(conname || ' of ' || conrelid::regclass) FROM pg_constraint
+		rows, err := dbconn.Query(ctx, conn, `SELECT relpersistence, (SELECT min(conname || ' of ' || conrelid::regclass) FROM pg_constraint
 				WHERE confrelid = c.oid AND coalesce(pg_partition_root(conrelid), conrelid) <> c.oid AND confdeltype IN ('c', 'n', 'd'))
 			FROM pg_class c WHERE oid = $1::regclass`, s.name)
 		if err != nil {
@@ -157,14 +158,14 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 		if len(c.Name) > maxName || strings.ContainsRune(c.Name, 0) {
 			return stage.Refuse(fmt.Errorf("the column name %q is longer than %d bytes or contains NUL; rename it with source.columns", c.Name, maxName))
 		}
-		definition := quoteName(c.Name) + " " + sqlType(c.Type)
+		definition := dbconn.QuotePostgres(c.Name) + " " + sqlType(c.Type)
 		if c.Required {
 			definition += " NOT NULL"
 		}
 		definitions = append(definitions, definition)
 	}
 	if len(s.PrimaryKey) > 0 {
-		definitions = append(definitions, "PRIMARY KEY ("+upsert.Join(s.PrimaryKey, ", ", func(_ int, name string) string { return quoteName(name) })+")")
+		definitions = append(definitions, "PRIMARY KEY ("+upsert.Join(s.PrimaryKey, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) })+")")
 	}
 	if err := conn.Exec(ctx, lockDDL+"CREATE TABLE IF NOT EXISTS "+s.name+" ("+strings.Join(definitions, ", ")+")").Close(); err != nil {
 		return fmt.Errorf("create table %s: %w", s.name, err)

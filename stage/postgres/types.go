@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 )
 
 var sqlTypes = map[columnar.Kind]string{
@@ -35,12 +36,6 @@ var kinds = map[string]columnar.Kind{
 	"uuid": columnar.UUID, "json": columnar.JSON, "jsonb": columnar.JSON,
 }
 
-// numeric decodes the modifier of numeric(precision, scale). The scale is an 11-bit signed integer.
-func (c column) numeric() (precision, scale int) {
-	m := c.modifier - 4
-	return m >> 16, (m&0x7ff ^ 0x400) - 0x400
-}
-
 // sourceType returns the type in which a text source is parsed for the column. Values that have
 // spellings which only the server knows keep their inferred type.
 func (c column) sourceType(inferred columnar.Type) columnar.Type {
@@ -54,7 +49,7 @@ func (c column) sourceType(inferred columnar.Type) columnar.Type {
 		inferred.Kind = cmp.Or(inferred.Kind, kind)
 		return inferred
 	case columnar.Decimal:
-		if precision, scale := c.numeric(); scale >= 0 && scale <= precision && precision <= columnar.MaxPrecision {
+		if precision, scale := dbconn.NumericModifier(c.modifier); scale >= 0 && scale <= precision && precision <= columnar.MaxPrecision {
 			return columnar.Type{Kind: kind, Precision: precision, Scale: scale}
 		}
 		return inferred

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -47,7 +48,7 @@ func (s upsertSink) Claim(ctx context.Context, run, export runstate.Token, owner
 		if err := conn.Exec(ctx, "LOCK TABLE "+t.name+" IN ROW EXCLUSIVE MODE").Close(); err != nil {
 			return fmt.Errorf("lock %s: %w%s", t.name, err, t.blockers(ctx))
 		}
-		newer, err := query(ctx, conn, "SELECT run FROM "+t.commits+" WHERE target = $1 AND run > $2 AND mode = 'replace' LIMIT 1", t.bareName, export)
+		newer, err := dbconn.Query(ctx, conn, "SELECT run FROM "+t.commits+" WHERE target = $1 AND run > $2 AND mode = 'replace' LIMIT 1", t.bareName, export)
 		if len(newer) > 0 {
 			return upsert.Superseded(runstate.Token(newer[0][0]))
 		}
@@ -57,7 +58,7 @@ func (s upsertSink) Claim(ctx context.Context, run, export runstate.Token, owner
 
 // checkUnclaimed keeps the rest of an interrupted upsert from being applied on top of a replace.
 func (l *load) checkUnclaimed(ctx context.Context) error {
-	rows, err := query(ctx, l.conn, "SELECT convert_from(data, 'UTF8') FROM "+l.metadata+" WHERE target = $1 AND name = $2", l.bareName, upsert.ClaimRecord)
+	rows, err := dbconn.Query(ctx, l.conn, "SELECT convert_from(data, 'UTF8') FROM "+l.metadata+" WHERE target = $1 AND name = $2", l.bareName, upsert.ClaimRecord)
 	if len(rows) == 0 {
 		return err
 	}
@@ -90,7 +91,7 @@ func (s store) Swap(ctx context.Context, swap upsert.Swap) error {
 // swap locks the record until the transaction ends. If this process stalls, the server ends the
 // session before those that wait for the lock give up.
 func (s store) swap(ctx context.Context, conn *pgconn.PgConn, swap upsert.Swap) error {
-	if _, err := query(ctx, conn, "SELECT set_config('idle_in_transaction_session_timeout', $1, true)", min(max(1000, s.lockTimeout.Milliseconds()/2), 60_000)); err != nil {
+	if _, err := dbconn.Query(ctx, conn, "SELECT set_config('idle_in_transaction_session_timeout', $1, true)", min(max(1000, s.lockTimeout.Milliseconds()/2), 60_000)); err != nil {
 		return err
 	}
 	if err := s.checkID(ctx, conn); err != nil {
@@ -101,7 +102,7 @@ func (s store) swap(ctx context.Context, conn *pgconn.PgConn, swap upsert.Swap) 
 		sql = "UPDATE " + s.metadata + " SET data = decode($3, 'hex'), updated_at = now() WHERE target = $1 AND name = $2 AND data = decode($4, 'hex') RETURNING name"
 		args = append(args, hex.EncodeToString(swap.Old))
 	}
-	rows, err := query(ctx, conn, sql, args...)
+	rows, err := dbconn.Query(ctx, conn, sql, args...)
 	if err == nil && len(rows) == 0 {
 		return upsert.ErrConflict
 	}
@@ -117,7 +118,7 @@ type keyColumn struct {
 
 // uniqueKey finds an index on exactly these columns that ON CONFLICT can use.
 func (r relation) uniqueKey(ctx context.Context, conn *pgconn.PgConn, columns []column) ([]keyColumn, error) {
-	rows, err := query(ctx, conn, `SELECT attname, ' COLLATE ' || collnamespace::regnamespace || '.' || quote_ident(collname), collisdeterministic
+	rows, err := dbconn.Query(ctx, conn, `SELECT attname, ' COLLATE ' || collnamespace::regnamespace || '.' || quote_ident(collname), collisdeterministic
 		FROM pg_index CROSS JOIN generate_series(0, indnkeyatts - 1) n JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[n]
 			LEFT JOIN pg_collation c ON c.oid = indcollation[n]
 		WHERE indrelid = $1::regclass AND indnkeyatts = $2 AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND indexprs IS NULL
@@ -142,5 +143,5 @@ func (r relation) uniqueKey(ctx context.Context, conn *pgconn.PgConn, columns []
 }
 
 func columnList(columns []column) string {
-	return upsert.Join(columns, ", ", func(_ int, c column) string { return quoteName(c.name) })
+	return upsert.Join(columns, ", ", func(_ int, c column) string { return dbconn.QuotePostgres(c.name) })
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -39,7 +40,7 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 	if err != nil {
 		return l, err
 	}
-	facts, err := query(ctx, conn, `SELECT has_table_privilege($1::text, 'DELETE'),
+	facts, err := dbconn.Query(ctx, conn, `SELECT has_table_privilege($1::text, 'DELETE'),
 		EXISTS (SELECT FROM pg_trigger WHERE tgrelid = $1::text::regclass AND tgtype & 7 = 7)`, s.name)
 	if err != nil {
 		return l, err

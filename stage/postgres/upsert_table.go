@@ -35,7 +35,7 @@ func (s store) Table(ctx context.Context, names upsert.Columns) (t upsert.Table,
 }
 
 func (s store) keyedTable(ctx context.Context, conn *pgconn.PgConn, names upsert.Columns) (*keyedTable, error) {
-	self, err := query(ctx, conn, "SELECT 1 FROM pg_constraint WHERE conrelid = $1::regclass AND confrelid = conrelid", s.name)
+	self, err := dbconn.Query(ctx, conn, "SELECT 1 FROM pg_constraint WHERE conrelid = $1::regclass AND confrelid = conrelid", s.name)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +104,7 @@ func typed(i int, c column) string { return fmt.Sprintf("b.c%d::%s", i, c.unmodi
 
 func typedKey(i int, k keyColumn) string { return typed(i, k.column) + k.collate }
 
-func storedKey(_ int, k keyColumn) string { return "t." + quoteName(k.name) }
+func storedKey(_ int, k keyColumn) string { return "t." + dbconn.QuotePostgres(k.name) }
 
 func (t *keyedTable) sameKey() string {
 	return upsert.Join(t.key, " AND ", func(i int, k keyColumn) string { return storedKey(i, k) + " = " + typedKey(i, k) })
@@ -118,7 +118,7 @@ func (t *keyedTable) upsertSQL() string {
 	var updates []string
 	for i, c := range t.written {
 		if !c.alwaysIdentity && (i >= len(t.key) || !t.key[i].exact) { // a key takes its last spelling
-			updates = append(updates, quoteName(c.name)+" = excluded."+quoteName(c.name))
+			updates = append(updates, dbconn.QuotePostgres(c.name)+" = excluded."+dbconn.QuotePostgres(c.name))
 		}
 	}
 	action := "NOTHING"
@@ -139,7 +139,7 @@ func (t *keyedTable) Apply(ctx context.Context, b upsert.Batch) error {
 		}
 		for _, f := range b.Completed {
 			a, _ := runstate.ParseName(f.Name) // its handle has been validated
-			if _, err := query(ctx, conn, "INSERT INTO "+t.commits+" (target, run, artifact, receipt, mode, row_count) VALUES ($1, $2, $3, $4, 'upsert', $5)",
+			if _, err := dbconn.Query(ctx, conn, "INSERT INTO "+t.commits+" (target, run, artifact, receipt, mode, row_count) VALUES ($1, $2, $3, $4, 'upsert', $5)",
 				t.bareName, a.Run, f.Name, f.Digest, f.Rows); err != nil {
 				return err
 			}
@@ -193,7 +193,7 @@ func (t *keyedTable) net(ctx context.Context, conn *pgconn.PgConn, ops []upsert.
 	last := make([]upsert.Op, 0, len(ops))
 	sql := "SELECT max(n) FROM " + t.batch(len(t.key), true) + " GROUP BY " + upsert.Join(t.key, ", ", typedKey) + " ORDER BY 1"
 	err := t.execute(ctx, conn, sql, ops, len(t.key), func(row [][]byte) error {
-		last = append(last, ops[integer(string(row[0]))])
+		last = append(last, ops[dbconn.Integer(string(row[0]))])
 		return nil
 	})
 	return last, err
@@ -207,7 +207,7 @@ func (t *keyedTable) Lookup(ctx context.Context, ops []upsert.Op, found func(int
 	if slices.ContainsFunc(ops, func(op upsert.Op) bool { return !op.Delete }) {
 		for ; width < len(t.written); width++ { // as text, because types such as json have no equality
 			c := t.written[width]
-			same += fmt.Sprintf(` AND CASE WHEN b.c%[2]d IS NULL THEN t.%[1]s IS NULL ELSE t.%[1]s::text = b.c%[2]d::%[3]s::text COLLATE "C" END`, quoteName(c.name), width, c.declared)
+			same += fmt.Sprintf(` AND CASE WHEN b.c%[2]d IS NULL THEN t.%[1]s IS NULL ELSE t.%[1]s::text = b.c%[2]d::%[3]s::text COLLATE "C" END`, dbconn.QuotePostgres(c.name), width, c.declared)
 		}
 	}
 	sql := "SELECT b.n, " + same + ", " + upsert.Join(t.key, ", ", storedKey) + " FROM " + t.batch(width, true) + " JOIN " + t.name + " t ON " + t.sameKey()
@@ -218,7 +218,7 @@ func (t *keyedTable) Lookup(ctx context.Context, ops []upsert.Op, found func(int
 		}
 		return t.execute(ctx, conn, sql, ops, width, func(row [][]byte) error {
 			key = key[:0].Append(row[2:]...)
-			found(int(integer(string(row[0]))), key, string(row[1]) == "t")
+			found(int(dbconn.Integer(string(row[0]))), key, string(row[1]) == "t")
 			return nil
 		})
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
@@ -70,7 +71,7 @@ func (w *writer) mapColumns(ctx context.Context, schema *columnar.Schema) error 
 		w.payload.Columns = append(w.payload.Columns, f.name)
 	}
 	// A self-referencing foreign key or a statement trigger needs all rows in one COPY.
-	single, err := query(ctx, w.conn, `SELECT 1 FROM pg_constraint WHERE conrelid = $1::regclass AND confrelid = conrelid
+	single, err := dbconn.Query(ctx, w.conn, `SELECT 1 FROM pg_constraint WHERE conrelid = $1::regclass AND confrelid = conrelid
 		UNION SELECT 1 FROM pg_trigger WHERE tgrelid = $1::regclass AND tgtype & 5 = 4`, w.name)
 	w.textOnly.Store(len(single) > 0 || slices.ContainsFunc(w.fields, func(f field) bool { return f.array || f.kind == 0 }))
 	return err

@@ -8,6 +8,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
@@ -37,7 +38,7 @@ func (db *database) Partition(ctx context.Context, r sqldb.Relation, n int) ([]s
 		if t[2] != "t" {
 			return []sqldb.Part{whole}, nil
 		}
-		oids, pages = append(oids, t[0]), append(pages, integer(t[1]))
+		oids, pages = append(oids, t[0]), append(pages, dbconn.Integer(t[1]))
 	}
 	cuts := boundaries(pages, n)
 	// System columns need the privilege on the whole table.
@@ -89,7 +90,7 @@ func (db *database) estimate(ctx context.Context, r sqldb.Relation) (part sqldb.
 	lines, err := db.Query(ctx, "EXPLAIN "+r.Select(), r.Args...)
 	if len(lines) > 0 {
 		if m := plannedRows.FindStringSubmatch(lines[0][0]); m != nil {
-			part.Rows = integer(m[1])
+			part.Rows = dbconn.Integer(m[1])
 		}
 	}
 	return part, err

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -117,17 +116,12 @@ func start(ctx context.Context, conn *pgconn.PgConn, query string, args []string
 
 func (db *database) End(ctx context.Context) error { return db.leader.Exec(ctx, "ROLLBACK").Close() }
 
-func (db *database) Query(ctx context.Context, query string, args ...string) (rows [][]string, err error) {
-	result := start(ctx, db.leader, query, args, nil)
-	for result.NextRow() {
-		var row []string
-		for _, v := range result.Values() {
-			row = append(row, string(v))
-		}
-		rows = append(rows, row)
+func (db *database) Query(ctx context.Context, query string, args ...string) ([][]string, error) {
+	values := make([]any, len(args))
+	for i, arg := range args {
+		values[i] = arg
 	}
-	_, err = result.Close()
-	return rows, err
+	return dbconn.Query(ctx, db.leader, query, values...)
 }
 
 func (db *database) Horizon(ctx context.Context) (time.Time, error) {
@@ -139,13 +133,7 @@ func (db *database) Horizon(ctx context.Context) (time.Time, error) {
 	if rows[0][0] == "" {
 		return time.Time{}, errors.New("the replica has not replayed a transaction since it started; retry later or read from the primary")
 	}
-	return time.UnixMicro(integer(rows[0][0])), nil
-}
-
-// integer parses the text of an integer column. NULL is 0.
-func integer(text string) int64 {
-	n, _ := strconv.ParseInt(text, 10, 64)
-	return n
+	return time.UnixMicro(dbconn.Integer(rows[0][0])), nil
 }
 
 func (db *database) Cursor(f sqldb.Field) sqldb.Cursor {
@@ -169,9 +157,5 @@ func disconnect(conn *pgconn.PgConn) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	_ = conn.Exec(ctx, "ROLLBACK").Close() // lets a pooler keep its server connection
-	_ = conn.Close(ctx)
-	select {
-	case <-conn.CleanupDone(): // an interrupted query has been cancelled
-	case <-ctx.Done():
-	}
+	dbconn.Disconnect(ctx, conn)
 }

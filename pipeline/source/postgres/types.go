@@ -2,9 +2,9 @@ package postgres
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
@@ -64,12 +64,12 @@ func (db *database) describe(ctx context.Context, r sqldb.Relation) (fields []sq
 	for _, c := range statement.Fields {
 		f, known := scalar(c.Name, c.DataTypeOID, c.TypeModifier)
 		if !known && c.DataTypeOID != numericOID {
-			found, err := db.Query(ctx, elementType, fmt.Sprint(c.DataTypeOID), fmt.Sprint(c.TypeModifier), fmt.Sprint(c.TableOID), fmt.Sprint(c.TableAttributeNumber))
+			found, err := dbconn.Query(ctx, db.leader, elementType, c.DataTypeOID, c.TypeModifier, c.TableOID, c.TableAttributeNumber)
 			if err != nil {
 				return nil, err
 			}
 			if len(found) > 0 {
-				f = array(scalar(c.Name, uint32(integer(found[0][0])), int32(integer(found[0][1]))))
+				f = array(scalar(c.Name, uint32(dbconn.Integer(found[0][0])), int32(dbconn.Integer(found[0][1]))))
 			}
 		}
 		f.As = func(want columnar.Column) sqldb.Field {
@@ -99,8 +99,7 @@ func scalar(name string, oid uint32, modifier int32) (f sqldb.Field, known bool)
 		return f, true
 	}
 	if oid == numericOID && modifier >= 4 {
-		// The scale is an 11-bit signed number, and may exceed the precision.
-		precision, scale := int((modifier-4)>>16), int((modifier-4)<<21>>21)
+		precision, scale := dbconn.NumericModifier(int(modifier))
 		f.Type = columnar.Type{Kind: columnar.Decimal, Precision: max(precision, scale, precision-scale), Scale: max(scale, 0)}
 		if f.Type.Precision <= columnar.MaxPrecision {
 			f.Decode = decodeNumeric(f.Type)

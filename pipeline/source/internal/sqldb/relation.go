@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -21,11 +22,11 @@ const (
 
 // Quote quotes an identifier.
 func (d Dialect) Quote(name string) string {
-	q := "`" // SQLite would take an unknown name in double quotes for a string
 	if d == Postgres {
-		q = `"`
+		return dbconn.QuotePostgres(name)
 	}
-	return q + strings.ReplaceAll(name, q, q+q) + q
+	// SQLite would take an unknown name in double quotes for a string.
+	return "`" + strings.ReplaceAll(name, "`", "``") + "`"
 }
 
 // Relation is a table or a query, optionally filtered.

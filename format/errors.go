@@ -44,7 +44,7 @@ const maxShown = 80
 
 func (e *DataError) Error() string {
 	var b strings.Builder
-	b.WriteString(e.File)
+	b.WriteString(named(e.File))
 	switch {
 	case e.Line > 0:
 		fmt.Fprintf(&b, ":%d", e.Line)

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"syscall"
 
 	"github.com/clinkctl/clinkctl/format"
@@ -198,7 +197,7 @@ func (ar *activeRun) abortIfPermanent(ctx context.Context, settler *publish.Sett
 	_, foreign := errors.AsType[*publish.ForeignMark](err)
 	reason := runstate.WhyYielded
 	if !foreign {
-		reason = fmt.Sprint(err)
+		reason = withoutValues(err)
 	}
 	lostSlot := foreign || errors.Is(err, publish.ErrSlotLost)
 	if ar.state().Begun.Continues() {

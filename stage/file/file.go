@@ -52,7 +52,9 @@ func Backend(fsys vfs.FS, random io.Reader) stage.Backend {
 			}
 			return s, nil
 		},
-		Store: func(context.Context, stage.Place) (stage.Store, error) { return NewStore(fsys), nil },
+		Store: func(_ context.Context, at stage.Place) (stage.Store, error) {
+			return literalStore{NewStore(fsys), at.Literal}, nil
+		},
 	}
 }
 

@@ -29,11 +29,22 @@ func NewStore(fsys vfs.FS) Store { return Store{fsys} }
 // List gives the files that a pattern matches. A file whose very name is the pattern is that file. Folders that match a
 // wildcard are left out; whatever else is no regular file is an error, and so is a pattern that names a folder.
 func (s Store) List(ctx context.Context, pattern string) ([]string, error) {
-	if err := checkPattern(pattern); err != nil {
+	return literalStore{Store: s}.List(ctx, pattern)
+}
+
+// literalStore is a Store that honours stage.Place.Literal.
+type literalStore struct {
+	Store
+	literal []string
+}
+
+func (s literalStore) List(ctx context.Context, pattern string) ([]string, error) {
+	dir, rest := glob.CutLiteral(path.Clean(pattern), s.literal)
+	if err := checkPattern(pattern, rest); err != nil {
 		return nil, fmt.Errorf("source %s: %w", pattern, err)
 	}
-	pattern = path.Clean(pattern)
-	names, err := s.expand(ctx, pattern)
+	pattern = path.Join(dir, rest)
+	names, err := s.expand(ctx, dir, rest)
 	if err != nil {
 		return nil, fmt.Errorf("source %s: %w", pattern, err)
 	}
@@ -41,7 +52,7 @@ func (s Store) List(ctx context.Context, pattern string) ([]string, error) {
 	for _, name := range names {
 		info, err := s.fsys.Stat(name)
 		if err == nil && info.Dir && name != pattern {
-			if err = stage.PassFolder(pattern, name); err == nil || glob.IsRecursive(pattern) {
+			if err = stage.PassFolder(pattern, name); err == nil || glob.IsRecursive(rest) {
 				continue
 			}
 		} else if err == nil {
@@ -63,11 +74,11 @@ func (s Store) List(ctx context.Context, pattern string) ([]string, error) {
 	return files, nil
 }
 
-func checkPattern(pattern string) error {
+func checkPattern(pattern, rest string) error {
 	if !path.IsAbs(pattern) {
 		return errors.New("the path is not absolute")
 	}
-	_, err := path.Match(pattern, "")
+	_, err := path.Match(rest, "")
 	return err
 }
 
@@ -81,17 +92,17 @@ func checkFile(name string, info vfs.Info) error {
 	return nil
 }
 
-// expand gives the paths that a clean pattern matches, whatever they are.
-func (s Store) expand(ctx context.Context, pattern string) ([]string, error) {
-	_, err := s.fsys.Stat(pattern)
+// expand gives the paths that a clean pattern matches in a directory, whatever they are.
+func (s Store) expand(ctx context.Context, dir, pattern string) ([]string, error) {
+	_, err := s.fsys.Stat(path.Join(dir, pattern))
 	if err == nil {
-		return []string{pattern}, nil
+		return []string{path.Join(dir, pattern)}, nil
 	}
 	if !noEntry(err) {
 		return nil, err
 	}
-	paths := []string{"/"}
-	for _, element := range glob.Segments(strings.TrimPrefix(pattern, "/")) {
+	paths := []string{dir}
+	for _, element := range glob.Segments(pattern) {
 		if element == glob.Recursive {
 			if paths, err = s.descend(ctx, paths); err != nil {
 				return nil, err

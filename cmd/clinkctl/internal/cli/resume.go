@@ -16,7 +16,8 @@ import (
 // jobEnv returns the environment for decoding a job.
 func (a *app) jobEnv(s *settings) job.Env {
 	return job.Env{File: s.file, Getwd: getwd, Real: a.wiring.FS.Real, Stat: a.wiring.FS.Stat, Now: a.wiring.Now,
-		Kinds: a.wiring.Formats, Backends: a.wiring.Backends, Connectors: a.wiring.Connectors, Getenv: a.wiring.Getenv}
+		Kinds: a.wiring.Formats, Backends: a.wiring.Backends, Connectors: a.wiring.Connectors, Getenv: a.wiring.Getenv,
+		Warn: func(message string) { a.log.Warn(a.withFlagNames(message)) }}
 }
 
 func getwd() (string, error) {

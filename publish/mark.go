@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
+	"runtime"
 
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -131,27 +133,44 @@ func Gate(s *runstate.State) error {
 	return s.Committable()
 }
 
-// putMark creates the run's mark with put-if-absent.
-func (s *Settler) putMark(ctx context.Context) error {
-	b := s.state().Begun
-	lines, err := s.Journal.Lines()
-	if err != nil {
-		return err
-	}
-	m := Mark{Format: MarkFormat, Run: b.Run, Key: b.MarkKey(), Again: b.Again, PlanDigest: b.PlanDigest, Journal: string(lines)}
+// largeMark is the size of the mark of about 30,000 source files.
+const largeMark = 16 << 20
+
+// putMark creates the run's mark with put-if-absent. If the slot then holds exactly what it wrote,
+// it returns those bytes and the mark's manifests, which saves decoding the journal again.
+func (s *Settler) putMark(ctx context.Context) (stored json.RawMessage, manifests []string, err error) {
+	b, q := s.state().Begun, s.key().own()
+	m := Mark{Format: MarkFormat, Run: b.Run, Key: b.MarkKey(), Again: b.Again, PlanDigest: b.PlanDigest}
 	for i := range b.Sinks {
 		_, text, err := manifest(s.state(), i)
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
 		m.Manifests = append(m.Manifests, string(text))
 	}
-	return s.key().own().put(ctx, b.Slot, m)
+	data, err := encodeMark(m, s.Journal.LinesReader())
+	if err != nil {
+		return nil, nil, err
+	}
+	size, digest := len(data), runstate.DigestOf(data)
+	if err := q.home.PutNote(ctx, q.name(b.Slot), data); err != nil && !errors.Is(err, fs.ErrExist) {
+		return nil, nil, fmt.Errorf("write the commit record: %w", err)
+	}
+	if size > largeMark {
+		runtime.GC() // so that the copy that is read back reuses the memory of data
+	}
+	if stored, err = q.home.Note(ctx, q.name(b.Slot)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, nil, fmt.Errorf("read the commit record: %w", err)
+	}
+	if len(stored) != size || runstate.DigestOf(stored) != digest {
+		return nil, nil, nil
+	}
+	return stored, m.Manifests, nil
 }
 
 // copyMark copies the mark to the run's other single-file destinations. A copy decides nothing. It
 // lets `replace: ours` recognize the file if the run dies before writing its manifest.
-func (s *Settler) copyMark(ctx context.Context, mark *Mark) error {
+func (s *Settler) copyMark(ctx context.Context, mark any) error {
 	q, b := s.key().own(), s.state().Begun
 	for h := range s.state().Kept() {
 		sink := s.Sinks[h.Sink]

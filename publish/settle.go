@@ -341,8 +341,12 @@ func (s *Settler) Decide(ctx context.Context) error {
 	if err := s.claimKey(ctx); err != nil {
 		return err
 	}
-	if err := s.putMark(ctx); err != nil {
+	stored, manifests, err := s.putMark(ctx)
+	if err != nil {
 		return err
+	}
+	if stored != nil {
+		return s.decideAs(ctx, stored, manifests)
 	}
 	mark, err := s.findMark(ctx) // whatever was stored is the decision
 	if err != nil {
@@ -356,10 +360,15 @@ func (s *Settler) Decide(ctx context.Context) error {
 
 // decideBy journals the decision recorded in a mark.
 func (s *Settler) decideBy(ctx context.Context, mark *Mark) error {
+	return s.decideAs(ctx, mark, mark.Manifests)
+}
+
+// decideAs is decideBy for a *Mark or its JSON.
+func (s *Settler) decideAs(ctx context.Context, mark any, manifests []string) error {
 	if err := s.copyMark(ctx, mark); err != nil { // matters only after a crash that also loses the state
 		s.Log.Warn("could not copy the commit record; after a crash, replace: ours may not recognize this run's file", "error", err)
 	}
-	return s.decide(mark.Manifests)
+	return s.decide(manifests)
 }
 
 func (s *Settler) decide(manifests []string) error {

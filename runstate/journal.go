@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path"
 	"sync"
@@ -285,6 +286,13 @@ func (j *Journal) Lines() ([]byte, error) {
 		return nil, fmt.Errorf("read the journal: %w", err)
 	}
 	return b, nil
+}
+
+// LinesReader reads what Lines returns. Nothing may be appended while it is in use.
+func (j *Journal) LinesReader() *io.SectionReader {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return io.NewSectionReader(j.file, 0, j.marked)
 }
 
 // StillHere fails with ErrReplaced unless the journal's path still names the file that is open.

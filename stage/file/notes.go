@@ -93,7 +93,12 @@ func (s *sink) note(name string) (data []byte, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	if data, err = io.ReadAll(f); err != nil || s.place.Passive {
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	data = make([]byte, info.Size) // a note never changes, and io.ReadAll would need twice its size
+	if _, err = io.ReadFull(f, data); err != nil || s.place.Passive {
 		return data, err
 	}
 	if err := f.Sync(); err != nil {

@@ -52,6 +52,7 @@ type newRun struct {
 // prepare opens and probes the destinations and splits the source. If the key is already committed,
 // it returns the mark instead.
 func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
+	defer waitOnSinks(ctx, "prepare the run at", n.request.plan)()
 	e, token := n.engine, n.request.run
 	var err error
 	if n.begun.Guarantee, err = e.Guarantee(n.request.plan, n.request.key); err != nil {

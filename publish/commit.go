@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -100,6 +101,7 @@ func (c committer) commit(ctx context.Context, h runstate.Handle) error {
 // try publishes and then inspects. Publish is called even if the artifact may already be published,
 // because it also makes an earlier publication durable.
 func (c committer) try(ctx context.Context, h runstate.Handle) *Problem {
+	defer stall.Wait(ctx, "publish at destination", h.Place)()
 	published := c.sink.Publish(ctx, h)
 	after, err := c.sink.Inspect(ctx, h)
 	if p := verdict(h, after, errors.Join(err, ifErr(err, published))); p != nil {

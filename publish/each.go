@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -31,6 +32,7 @@ func (s *Settler) all(ctx context.Context, handles []runstate.Handle, do func(co
 		if halted = stopped(); halted || within.Err() != nil {
 			break
 		}
+		stall.From(ctx).Advance()
 		found.at[h.ID()] = i
 		turn := turns[h.Sink]
 		if cap(turn) == 1 {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -19,6 +20,7 @@ func (s *Settler) publishGroups(ctx context.Context, outstanding []runstate.Hand
 			continue
 		}
 		handles, c := s.inSourceOrder(i), s.at(i)
+		done := stall.Wait(ctx, "publish at destination", s.state().Begun.Sinks[i].To)
 		failed[i] = group.PublishAll(ctx, handles)
 		// Publishing can take long, so the retry budget starts at the first failure.
 		start, backoff := c.policy.Now(), c.policy.start()
@@ -26,6 +28,7 @@ func (s *Settler) publishGroups(ctx context.Context, outstanding []runstate.Hand
 			!s.stopped() && c.shouldRetry(ctx, &Problem{handles[0], Unknown, failed[i]}, start, backoff) {
 			failed[i] = group.PublishAll(ctx, handles)
 		}
+		done()
 	}
 	return failed
 }

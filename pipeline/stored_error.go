@@ -21,6 +21,9 @@ var serverRejection = regexp.MustCompile(`(` + regexp.QuoteMeta(stage.ErrRejecte
 // withoutValues returns the text of err without the values of rows. It keeps the texts that
 // startsOverAfter looks for.
 func withoutValues(err error) string {
+	if err == nil {
+		return ""
+	}
 	text, found := err.Error(), dataErrors(err)
 	if len(found) == 0 && errors.Is(err, errPartialRead) && errors.Is(err, stage.ErrRefused) {
 		return withCauses("the database rejected the query", err) // as with a failed cast, which it quotes

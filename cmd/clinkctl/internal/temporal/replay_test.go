@@ -12,6 +12,7 @@ import (
 
 // TestReplay checks that today's code can continue workflows that earlier versions started. The
 // histories come from `temporal workflow show --output json`. Add new ones; never regenerate them.
+// Those named after a release were recorded by TestUpgrade of e2e/temporal, with -histories.
 func TestReplay(t *testing.T) {
 	histories, err := filepath.Glob("testdata/*.json")
 	if err != nil || len(histories) == 0 {

@@ -30,6 +30,8 @@ type Workspace struct {
 	Options  map[string]string // the sink's backend options
 	JobLines []string          // extra top-level lines of the job file
 	Env      map[string]string // overrides the process's environment
+
+	release string // the binary that Start runs in place of clinkctl; see Using
 }
 
 // NewWorkspace returns a workspace whose source has six rows, exported as two files of three.
@@ -65,6 +67,9 @@ func (w *Workspace) Call(with wiring.Wiring, args ...string) Result {
 // Start runs a program that was registered with Main as a child process.
 func (w *Workspace) Start(program string, args ...string) *Process {
 	w.T.Helper()
+	if program == "clinkctl" && w.release != "" {
+		program = w.release
+	}
 	p := &Process{Cmd: exec.Command(program, args...), done: make(chan error, 1)}
 	p.Cmd.Env, p.Cmd.Stdout, p.Cmd.Stderr = w.Environ(), &p.Out, &p.Err
 	if err := p.Cmd.Start(); err != nil {

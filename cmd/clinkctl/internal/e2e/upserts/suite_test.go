@@ -39,6 +39,7 @@ func suite(t *testing.T, newTarget func(*testing.T) target) {
 			f.assertModel()
 		})
 	}
+	t.Run("Upgrade", func(t *testing.T) { upgrade(t, newTarget) })
 }
 
 func randomChangelogs(f *fixture, random *rand.Rand) {

@@ -1,0 +1,51 @@
+package harness
+
+import (
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/compat"
+)
+
+// Release is a released binary.
+type Release struct{ Commit, Path string }
+
+// Build selects the connectors of a released binary.
+type Build string
+
+// Prefer Slim, which compiles faster.
+const (
+	Slim Build = "slim"
+	Full Build = ""
+)
+
+// building keeps parallel tests from compiling the same release twice.
+var building sync.Mutex
+
+// EachRelease runs a test for each release that can export to servers. The binaries are built from
+// the Git history on first use, and cached.
+func EachRelease(t *testing.T, build Build, test func(*testing.T, Release)) {
+	for _, commit := range compat.Since("641c604") {
+		t.Run(commit, func(t *testing.T) {
+			var stderr strings.Builder
+			cmd := exec.Command("../../../../../scripts/compat-binary", commit, string(build))
+			cmd.Stderr = &stderr
+			building.Lock()
+			path, err := cmd.Output()
+			building.Unlock()
+			if err != nil {
+				t.Fatalf("build release %s: %v\n%s", commit, err, &stderr)
+			}
+			test(t, Release{commit, strings.TrimSpace(string(path))})
+		})
+	}
+}
+
+// Using calls steps, during which Start runs the release in place of clinkctl. Call is not affected.
+func (w *Workspace) Using(r Release, steps func()) {
+	w.release = r.Path
+	defer func() { w.release = "" }()
+	steps()
+}

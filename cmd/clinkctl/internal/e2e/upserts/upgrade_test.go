@@ -1,0 +1,81 @@
+//go:build integration
+
+package upserts
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"os"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+	"github.com/clinkctl/clinkctl/internal/tcpproxy"
+)
+
+// upgrade continues upserts of the released binaries.
+func upgrade(t *testing.T, newTarget func(*testing.T) target) {
+	t.Parallel()
+	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) {
+		for name, test := range map[string]func(*fixture, harness.Release, *rand.Rand){
+			"committed": upgradeCommitted, "spool": upgradeSpool, "claim": upgradeClaim, "no key": upgradeWithoutKey,
+		} {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				f := newFixture(t, newTarget(t))
+				test(f, release, rand.New(rand.NewPCG(*seed, 0)))
+				f.assertModel()
+			})
+		}
+	})
+}
+
+// A later run overwrites the release's rows, and the release's key does not restore them.
+func upgradeCommitted(f *fixture, release harness.Release, random *rand.Rand) {
+	f.changelog("old", random, 30)
+	f.Using(release, func() { f.run(0, "old") })
+	f.loseState()
+	f.Verify(append(f.jobFile("old"), "--source")...)
+	f.changelog("new", random, 30)
+	f.run(0, "new")
+	f.run(0, "old")
+}
+
+// Without the source, only the spool has the rows. The receipt says which of them were applied.
+func upgradeSpool(f *fixture, release harness.Release, random *rand.Rand) {
+	first := f.record("", key{"first", 0}, "first-batch")
+	f.changelog("old", random, 30)
+	f.WriteFile("old.ndjson", first+f.ReadFile("old.ndjson"))
+	f.Env["TARGET"] = f.url(f.proxy.Addr)
+	args := f.args("old", f.batchRows(10))
+	args[4] = "env:TARGET"
+	f.Using(release, func() { f.killAt("old-middle", args...) })
+	assertEqual(f.T, nil, os.Remove(f.Path("old.ndjson")))
+	repeated := f.proxy.Once(tcpproxy.Forward, func(request []byte) bool { return bytes.Contains(request, []byte("first-batch")) })
+	if f.exits(0, "resume"); repeated() {
+		f.T.Error("an applied batch was sent again")
+	}
+}
+
+// Only the claim on the table tells a new run to finish the release's run first.
+func upgradeClaim(f *fixture, release harness.Release, random *rand.Rand) {
+	f.changelog("old", random, 30)
+	f.Using(release, func() { f.killAt("old-middle", f.args("old", f.batchRows(10))...) })
+	f.loseState()
+	f.changelog("new", random, 2)
+	f.run(0, "new", "--wait=1m")
+}
+
+// verify searches a manifest's guarantee to learn that repeating a source made no second copy.
+func upgradeWithoutKey(f *fixture, release harness.Release, random *rand.Rand) {
+	f.changelog("a", random, 5)
+	job := f.jobFile("a")
+	export := func() {
+		f.exits(0, append([]string{"run"}, job...)...)
+		f.loseState()
+	}
+	for range 2 {
+		f.Using(release, export)
+		export()
+	}
+	f.Verify(job...)
+}

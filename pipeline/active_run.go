@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -23,11 +24,11 @@ type activeRun struct {
 	lock          *runstate.Lock
 	journal       *runstate.Journal
 	plan          plan.Plan
-	sinks         []stage.Sink  // nil until opened
-	manifestSinks []stage.Sink  // the manifest_to location of each sink, or nil
-	source        source.Source // still open from beginning the run
-	ending        bool          // staging is over, so a full disk may use the journal's reserve
-	fresh         bool          // this process began the run
+	sinks         []*features.Sink // nil until opened
+	manifestSinks []*features.Sink // the manifest_to location of each sink, or nil
+	source        source.Source    // still open from beginning the run
+	ending        bool             // staging is over, so a full disk may use the journal's reserve
+	fresh         bool             // this process began the run
 
 	// For a link of a chain.
 	handsOver bool       // the caller continues with next
@@ -104,7 +105,7 @@ func (ar *activeRun) openSinks(ctx context.Context) error {
 	if ar.sinks != nil {
 		return nil
 	}
-	var sinks []stage.Sink
+	var sinks []*features.Sink
 	for i, id := range ar.state().Begun.Sinks {
 		s, err := ar.engine.reopenSink(ctx, ar.plan.Sinks[i].Place().Of(ar.run()), id)
 		if err != nil {
@@ -134,7 +135,7 @@ func (e *Engine) missingSinkHint(run runstate.Token, err error) string {
 }
 
 // reopenSink opens an existing destination and verifies its identity.
-func (e *Engine) reopenSink(ctx context.Context, at stage.Place, id runstate.SinkID) (stage.Sink, error) {
+func (e *Engine) reopenSink(ctx context.Context, at stage.Place, id runstate.SinkID) (*features.Sink, error) {
 	s, err := e.openPlace(ctx, at, false)
 	if err != nil {
 		return nil, err
@@ -150,6 +151,6 @@ func (ar *activeRun) settler() *publish.Settler {
 	e := ar.engine
 	p := e.Patience
 	p.Wait = time.Duration(ar.plan.CommitWait)
-	return &publish.Settler{Journal: ar.journal, Sinks: ar.sinks, Endings: ar.endings(), Here: ar.checkOwner, Patience: p, Log: e.Log, Stop: e.Stop,
+	return &publish.Settler{Journal: ar.journal, Sinks: features.Sinks(ar.sinks), Endings: ar.endings(), Here: ar.checkOwner, Patience: p, Log: e.Log, Stop: e.Stop,
 		Fresh: ar.fresh, Shared: e.sharedState(), BeforeEnd: ar.beginSuccessor}
 }

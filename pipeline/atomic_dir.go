@@ -46,7 +46,7 @@ func (e *Engine) withSet(ctx context.Context, at stage.Place, do func(stage.Set,
 		return err
 	}
 	defer func() { err = errors.Join(err, sink.Close()) }()
-	if set, ok := sink.(stage.Set); ok {
+	if set := sink.Set; set != nil {
 		return do(set, ctx)
 	}
 	return nil

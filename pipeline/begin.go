@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -41,8 +42,9 @@ func (e *Engine) beginNew(ctx context.Context, req request, tried map[runstate.T
 type newRun struct {
 	engine        *Engine
 	request       request
-	sinks         []stage.Sink
-	manifestSinks []stage.Sink // as in activeRun
+	sinks         []*features.Sink
+	manifestSinks []*features.Sink // as in activeRun
+	rowSinks      []*features.Sink // open only while the sequence is read
 	begun         runstate.Begun
 	taken         bool     // an activeRun owns the sinks now
 	finished      []Result // of predecessors that had to be finished first
@@ -90,7 +92,7 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 			return nil, err
 		}
 	} else if n.request.key != "" {
-		key := publish.Key{Name: n.request.key, Again: n.request.again, Sinks: publish.RowSinks(n.sinks, n.begun.Sinks)}
+		key := publish.Key{Name: n.request.key, Again: n.request.again, Sinks: publish.RowSinks(features.Sinks(n.sinks), n.begun.Sinks)}
 		tail, err := key.Begin(ctx)
 		if err != nil || tail.Mark != nil {
 			return tail.Mark, cmp.Or(keyFailure(err), err)
@@ -150,9 +152,9 @@ func (n *newRun) openSinks(ctx context.Context) (err error) {
 	return nil
 }
 
-func probe(ctx context.Context, sink stage.Sink, run runstate.Token) error {
-	if prober, ok := sink.(stage.Prober); ok {
-		return prober.Probe(ctx, run)
+func probe(ctx context.Context, sink *features.Sink, run runstate.Token) error {
+	if sink != nil && sink.Prober != nil {
+		return sink.Prober.Probe(ctx, run)
 	}
 	return nil
 }

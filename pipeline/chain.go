@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -117,7 +118,7 @@ func redoHint(b *runstate.Begun) string {
 func (e *Engine) tailOf(ctx context.Context, b *runstate.Begun) (tail publish.Tail, err error) {
 	sinks, _, err := e.openAll(ctx, Entry{Run: b.Run}, b)
 	if err == nil {
-		tail, err = publish.KeyOf(b, sinks).Begin(ctx)
+		tail, err = publish.KeyOf(b, features.Sinks(sinks)).Begin(ctx)
 	}
 	if err == nil && tail.Mark == nil {
 		err = publish.ErrMarkMissing
@@ -235,7 +236,7 @@ func (ar *activeRun) committedRanges(ctx context.Context, splits []runstate.Spli
 	for i, split := range splits {
 		index[split.Part] = i
 	}
-	err = publish.KeyOf(b, ar.sinks).Marks(ctx, 0, b.Slot, func(m *publish.Mark) bool {
+	err = publish.KeyOf(b, features.Sinks(ar.sinks)).Marks(ctx, 0, b.Slot, func(m *publish.Mark) bool {
 		link := m.State()
 		for _, r := range link.Staged() {
 			r.Split = index[link.Begun.Splits[r.Split].Part]

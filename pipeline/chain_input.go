@@ -6,9 +6,9 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
 // chainInput is a source that stays open from link to link. It keeps each reader where the last
@@ -17,7 +17,7 @@ type chainInput struct {
 	source.Source
 	ctx       context.Context  // outlives the links
 	committed []runstate.Range // by earlier links
-	stagers   []stage.Stager   // reused for their buffers
+	sinks     []*features.Sink // reused for their stagers' buffers
 
 	mu     sync.Mutex
 	parked map[runstate.Range]*chainReader // by the range that remains

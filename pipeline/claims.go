@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -44,9 +45,9 @@ func (ar *activeRun) claimTables(ctx context.Context, settler *publish.Settler) 
 
 func (ar *activeRun) claimTable(ctx context.Context, sink int) error {
 	e, b := ar.engine, ar.state().Begun
-	claimer, ok := ar.sinks[sink].(stage.Claimer)
+	claimer := ar.sinks[sink].Claimer
 	owner, err := publish.Owner(b)
-	if err != nil || !ok {
+	if err != nil || claimer == nil {
 		return err
 	}
 	for start := e.Patience.Now(); ; {
@@ -80,9 +81,9 @@ func (ar *activeRun) superseded(ctx context.Context, settler *publish.Settler, s
 
 // clearClaim finishes or fences a dead run that holds a sink's claim, or returns the ID of a live
 // one. Mistaking a slow run for dead is safe: its slot decides, and each batch checks the receipt.
-func (e *Engine) clearClaim(ctx context.Context, b *runstate.Begun, sinks []stage.Sink, sink int) (live runstate.Token, finished []Result, err error) {
-	claimer, ok := sinks[sink].(stage.Claimer)
-	if !ok {
+func (e *Engine) clearClaim(ctx context.Context, b *runstate.Begun, sinks []*features.Sink, sink int) (live runstate.Token, finished []Result, err error) {
+	claimer := sinks[sink].Claimer
+	if claimer == nil {
 		return "", nil, nil
 	}
 	holder, err := claimer.Claimant(ctx, b.Run)
@@ -92,7 +93,7 @@ func (e *Engine) clearClaim(ctx context.Context, b *runstate.Begun, sinks []stag
 	if !holder.Dead {
 		return holder.Run, nil, nil
 	}
-	mark, err := publish.FenceOwner(ctx, *holder, sinks)
+	mark, err := publish.FenceOwner(ctx, *holder, features.Sinks(sinks))
 	switch {
 	case errors.Is(err, publish.ErrSlotElsewhere), mark != nil && !e.shareConnections(mark.State().Begun, b):
 		return "", nil, failf(NeedsIntervention, "", "run %s has not finished its changes to %s and also has other destinations; rerun its job first", holder.Run, b.Sinks[sink].To)
@@ -135,7 +136,7 @@ func (ar *activeRun) changes(ctx context.Context) (all []SinkChanges) {
 		return nil
 	}
 	for i, sink := range ar.sinks {
-		if claimer, ok := sink.(stage.Claimer); ok && ar.plan.Sinks[i].Upserts() {
+		if claimer := sink.Claimer; claimer != nil && ar.plan.Sinks[i].Upserts() {
 			counts, err := claimer.Changes(ctx, ar.run())
 			if err != nil { // the export is complete all the same
 				ar.engine.Log.Warn("could not read the counts of upserts and deletes", "error", err)

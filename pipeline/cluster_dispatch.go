@@ -88,8 +88,8 @@ func (n *newRun) split(ctx context.Context) ([]runstate.Split, error) {
 // catalog can tell.
 func (n *newRun) checkSharedStorage() error {
 	for i, sink := range n.sinks {
-		table, ok := sink.(interface{ Locations() []string })
-		if !ok || n.engine.cluster == nil {
+		table := sink.Locator
+		if table == nil || n.engine.cluster == nil {
 			continue
 		}
 		for _, location := range table.Locations() {
@@ -135,7 +135,7 @@ func (ar *activeRun) newDispatcher(ctx context.Context, src source.Source) (*dis
 	d.template = taskSpec{Submission: e.cluster.Workflow.Submission, Key: s.Begun.Key, Sinks: s.Begun.Sinks, Attempt: len(s.Attempts)}
 	d.template.Probes = map[int]string{}
 	for i, sink := range ar.sinks {
-		if sharer, ok := sink.(probeSharer); ok {
+		if sharer := sink.ProbeSharer; sharer != nil {
 			d.template.Probes[i] = sharer.ProbeResult()
 		}
 	}

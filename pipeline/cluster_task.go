@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -57,12 +58,6 @@ type taskSpec struct {
 	Splits     []runstate.Split  `json:"splits"`           // from the first range's to the last one's
 	Source     json.RawMessage   `json:"source"`           // fingerprint of those splits
 	Probes     map[int]string    `json:"probes,omitempty"` // by sink
-}
-
-// probeSharer is a sink that stages faster after a probe, which only the coordinator runs.
-type probeSharer interface {
-	ProbeResult() string
-	UseProbeResult(result string)
 }
 
 // taskResult carries a task's error to the coordinator, with what determines its exit code.
@@ -178,18 +173,19 @@ func (e *Engine) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, warn
 	if cfg.Source, _, err = e.Catalog.Sources().Reopen(ctx, cfg.Plan, spec.Source, spec.Splits, nil); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, closeAll(cfg.Sinks)) }()
+	var opened []*features.Sink
+	defer func() { err = errors.Join(err, closeAll(opened)) }()
 	for i, id := range spec.Sinks {
 		sink, err := e.reopenSink(ctx, cfg.Plan.Sinks[i].Place().Of(ref.Run), id)
 		if err != nil {
 			return fmt.Errorf("destination %s: %w", id.To, err)
 		}
-		if s, ok := sink.(probeSharer); ok {
+		if s := sink.ProbeSharer; s != nil {
 			s.UseProbeResult(spec.Probes[i])
 		}
-		cfg.Sinks = append(cfg.Sinks, sink)
+		opened = append(opened, sink)
 	}
-	if cfg.Stagers, err = e.stagers(cfg, spec.Head); err != nil {
+	if cfg.Sinks, err = e.withStagers(cfg.Plan, ref.Run, opened, spec.Head); err != nil {
 		return err
 	}
 	first := spec.Ranges[0].Split

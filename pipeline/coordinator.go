@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -96,7 +97,7 @@ func (ar *activeRun) twoPhaseCommit(ctx context.Context, opts ResumeOptions) err
 // abandon aborts the run. If earlier links are published, it first closes their chain.
 func (ar *activeRun) abandon(ctx context.Context, settler *publish.Settler, reason string) error {
 	if b := ar.state().Begun; b.Continues() && ar.state().Decision == runstate.Undecided {
-		if err := publish.KeyOf(b, ar.sinks).Close(ctx, b.Export()); err != nil {
+		if err := publish.KeyOf(b, features.Sinks(ar.sinks)).Close(ctx, b.Export()); err != nil {
 			return err
 		}
 	}
@@ -154,7 +155,7 @@ func (ar *activeRun) drive(ctx context.Context, opts ResumeOptions) error {
 // no other process could finish it.
 func (ar *activeRun) withdraw(ctx context.Context, err error) error {
 	for i, sink := range ar.sinks {
-		if sweeper, ok := sink.(stage.Sweeper); ok {
+		if sweeper := sink.Sweeper; sweeper != nil {
 			if err := sweeper.Sweep(ctx, ar.run(), nil); err != nil {
 				ar.engine.Log.Warn("could not delete leftover staged files", "destination", ar.state().Begun.Sinks[i].To, "error", err)
 			}

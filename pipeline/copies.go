@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -28,7 +29,7 @@ type location struct {
 
 // relocate returns b with the addresses of the sinks that have the same identities. open holds the
 // opened sinks.
-func relocate(b *runstate.Begun, sinks []plan.Sink, open []stage.Sink) *runstate.Begun {
+func relocate(b *runstate.Begun, sinks []plan.Sink, open []*features.Sink) *runstate.Begun {
 	p, err := plan.Decode(b.Plan)
 	if err != nil || len(p.Sinks) != len(b.Sinks) {
 		return b // its users report that
@@ -36,7 +37,7 @@ func relocate(b *runstate.Begun, sinks []plan.Sink, open []stage.Sink) *runstate
 	moved := *b
 	moved.Sinks = slices.Clone(b.Sinks)
 	for i, id := range b.Sinks {
-		j := slices.IndexFunc(open, func(s stage.Sink) bool { return s.Identity() == id.Identity })
+		j := slices.IndexFunc(open, func(s *features.Sink) bool { return s.Identity() == id.Identity })
 		if j < 0 || sinks[j].Records != nil || sameAddress(sinks[j], p.Sinks[i]) {
 			continue
 		}
@@ -54,8 +55,8 @@ func sameAddress(a, b plan.Sink) bool {
 }
 
 // locate finds a mark's run at the request's open row sinks, and warns if they are a copy.
-func (n *newRun) locate(ctx context.Context, mark *publish.Mark, open []stage.Sink) (location, error) {
-	at := n.findOriginal(ctx, mark.State().Begun, n.request.plan.RowSinks(), open)
+func (n *newRun) locate(ctx context.Context, mark *publish.Mark) (location, error) {
+	at := n.findOriginal(ctx, mark.State().Begun, n.request.plan.RowSinks(), n.rowSinks)
 	if at.original == "" {
 		return at, nil
 	}
@@ -82,7 +83,7 @@ func (n *newRun) warnOnce(at location) {
 }
 
 // findOriginal relocates a run and checks whether its recorded directories still exist separately.
-func (n *newRun) findOriginal(ctx context.Context, b *runstate.Begun, sinks []plan.Sink, open []stage.Sink) location {
+func (n *newRun) findOriginal(ctx context.Context, b *runstate.Begun, sinks []plan.Sink, open []*features.Sink) location {
 	at := location{begun: relocate(b, sinks, open)}
 	for j, ours := range open {
 		i := slices.IndexFunc(b.Sinks, func(id runstate.SinkID) bool { return id.Identity == ours.Identity() })
@@ -100,7 +101,7 @@ func (n *newRun) findOriginal(ctx context.Context, b *runstate.Begun, sinks []pl
 
 // isSeparate reports whether a directory has the ID of ours, but is not ours under another address.
 // It only reads there.
-func (n *newRun) isSeparate(ctx context.Context, at stage.Place, ours stage.Sink) bool {
+func (n *newRun) isSeparate(ctx context.Context, at stage.Place, ours *features.Sink) bool {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	at.Passive = true
@@ -110,8 +111,8 @@ func (n *newRun) isSeparate(ctx context.Context, at stage.Place, ours stage.Sink
 	}
 	defer theirs.Close()
 	probe := stage.DoctorScratch(n.request.run)
-	remover, ok := ours.(stage.Remover)
-	if !ok || theirs.Identity() != ours.Identity() {
+	remover := ours.Remover
+	if remover == nil || theirs.Identity() != ours.Identity() {
 		return false
 	}
 	if err := putNote(ctx, ours, probe, struct{}{}); err != nil {

@@ -264,21 +264,21 @@ func (d *doctor) checkContents(ctx context.Context, x *Examined, s plan.Sink) er
 		return err
 	}
 	defer sink.Close()
-	if space, ok := sink.(stage.SpaceReporter); ok {
+	if space := sink.SpaceReporter; space != nil {
 		free, err := space.FreeSpace(ctx)
 		checkSpace(x, "free space", free, d.bytes, err)
 	}
 	if d.standing == nil && !d.plan.Overwrite {
-		if set, ok := sink.(stage.Set); ok && at.Set {
+		if set := sink.Set; set != nil && at.Set {
 			x.Try("name", set.Free(ctx), "move the directory away, or put {key} in its name")
-		} else if files, ok := sink.(stage.Remover); ok && s.File && !at.Ours {
+		} else if files := sink.Remover; files != nil && s.File && !at.Ours {
 			if _, err := files.File(ctx, at.File); err == nil {
 				x.Fail("name", s.To+" already exists", "move it away, put {key} in the name, or set replace: ours")
 			}
 		}
 	}
-	reconciler, ok := sink.(stage.Reconciler)
-	if !ok {
+	reconciler := sink.Reconciler
+	if reconciler == nil {
 		return nil
 	}
 	transactions, err := reconciler.Transactions(ctx, false)

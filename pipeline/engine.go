@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -95,13 +96,13 @@ func (e *Engine) appended(s *runstate.State, r runstate.Record) {
 }
 
 // openPlace opens a destination, creating it if create is set.
-func (e *Engine) openPlace(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
+func (e *Engine) openPlace(ctx context.Context, at stage.Place, create bool) (*features.Sink, error) {
 	backend, err := e.Catalog.Backend(at.To)
 	if err != nil {
 		return nil, err
 	}
 	defer stall.Wait(ctx, "open destination", at.To)()
-	return backend.Open(ctx, e.localize(at), create)
+	return features.Open(ctx, backend, e.localize(at), create)
 }
 
 // placeOf returns a destination as the run's journaled plan describes it.

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/rehearse"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -161,8 +162,8 @@ func (c *collector) finishedEverywhere(ctx context.Context, run runstate.Token) 
 
 // staged handles staged files, uploads and prepared transactions.
 func (c *collector) staged(ctx context.Context, s *site) error {
-	finder, ok := s.data.(stage.Finder)
-	if !ok {
+	finder := s.data.Finder
+	if finder == nil {
 		return nil
 	}
 	all, err := finder.Found(ctx)
@@ -189,7 +190,7 @@ func (c *collector) sweep(ctx context.Context, s *site, run runstate.Token) (err
 		}
 		defer sink.Close()
 	}
-	if sweeper, ok := sink.(stage.Sweeper); ok {
+	if sweeper := sink.Sweeper; sweeper != nil {
 		return sweeper.Sweep(ctx, run, nil)
 	}
 	return errors.ErrUnsupported
@@ -198,9 +199,9 @@ func (c *collector) sweep(ctx context.Context, s *site, run runstate.Token) (err
 var scratchName = regexp.MustCompile(`^` + regexp.QuoteMeta(stage.Hidden) + `/(probe|doctor|tmp)-[^/]+`)
 
 // scratch handles probes and half-written notes. They precede any journal, so only age can tell.
-func (c *collector) scratch(ctx context.Context, to string, sink stage.Sink) error {
-	tree, ok := sink.(stage.Tree)
-	if !ok {
+func (c *collector) scratch(ctx context.Context, to string, sink *features.Sink) error {
+	tree := sink.Tree
+	if tree == nil {
 		return nil
 	}
 	groups := map[string]Leftover{}
@@ -230,8 +231,8 @@ func (c *collector) scratch(ctx context.Context, to string, sink stage.Sink) err
 }
 
 func (c *collector) bookkeeping(ctx context.Context, s *site) error {
-	sink, ok := s.data.(stage.Collector)
-	if !ok {
+	sink := s.data.Collector
+	if sink == nil {
 		return nil
 	}
 	items, err := sink.Garbage(ctx)

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -53,8 +54,8 @@ func (e *Engine) stagingPlace(url string) (stage.Backend, stage.Place, error) {
 func (c *collector) sharedSpool(ctx context.Context, url string) error {
 	dirs := map[string][]stage.Entry{}
 	err := c.withStaging(ctx, url, func(s *site) error {
-		tree, ok := s.data.(stage.Tree)
-		if !ok {
+		tree := s.data.Tree
+		if tree == nil {
 			return errors.ErrUnsupported
 		}
 		return tree.Walk(ctx, "", func(e stage.Entry) {
@@ -66,9 +67,9 @@ func (c *collector) sharedSpool(ctx context.Context, url string) error {
 	})
 	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
 		err = errors.Join(err, c.withStaging(ctx, strings.TrimSuffix(url, "/")+"/"+dir, func(s *site) error {
-			remover, ok := s.data.(stage.Remover)
+			remover := s.data.Remover
 			for _, e := range dirs[dir] {
-				if a, err := runstate.ParseName(e.Name); ok && err == nil && path.Ext(e.Name) == ".spool" {
+				if a, err := runstate.ParseName(e.Name); remover != nil && err == nil && path.Ext(e.Name) == ".spool" {
 					c.spoolFile(ctx, s.at.To, a.Run, e, func() error { return remover.Remove(ctx, e.Name) })
 				}
 			}
@@ -84,7 +85,7 @@ func (c *collector) withStaging(ctx context.Context, url string, f func(*site) e
 		return err
 	}
 	at.Passive = true
-	sink, err := backend.Open(ctx, at, false)
+	sink, err := features.Open(ctx, backend, at, false)
 	if err != nil {
 		return err
 	}

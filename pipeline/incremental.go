@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -58,7 +59,7 @@ func (n *newRun) planIncrement(ctx context.Context, key publish.Key) (*publish.M
 	}
 	n.begun.Position = position
 	if tail.Mark != nil {
-		here, err := n.locate(ctx, tail.Mark, key.Sinks)
+		here, err := n.locate(ctx, tail.Mark)
 		if err != nil {
 			return nil, err
 		}
@@ -165,7 +166,7 @@ func (n *newRun) earlierExports(ctx context.Context, key publish.Key, files []so
 	for _, r := range runs {
 		b := r.begun()
 		if b == nil || r.View.State.Decision == runstate.Abort || !slices.ContainsFunc(b.Sinks, func(id runstate.SinkID) bool {
-			return slices.ContainsFunc(key.Sinks, func(s stage.Sink) bool { return s.Identity() == id.Identity })
+			return slices.ContainsFunc(n.rowSinks, func(s *features.Sink) bool { return s.Identity() == id.Identity })
 		}) {
 			continue
 		}

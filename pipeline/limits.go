@@ -20,11 +20,11 @@ func (n *newRun) checkLimits(ctx context.Context) (deadline time.Time, err error
 	p, now := n.request.plan, n.engine.Patience.Now()
 	var expiry time.Duration
 	for i, sink := range n.sinks {
-		if c, ok := sink.(stage.Conditional); ok && !strings.Contains(n.begun.Guarantee, c.Condition()) {
+		if c := sink.Conditional; c != nil && !strings.Contains(n.begun.Guarantee, c.Condition()) {
 			n.begun.Guarantee += " " + c.Condition()
 		}
-		limited, ok := sink.(stage.Limited)
-		if !ok {
+		limited := sink.Limited
+		if limited == nil {
 			continue
 		}
 		limits, err := limited.Limits(ctx)

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Standing describes an existing run of the requested export.
@@ -127,7 +127,7 @@ func (e *Engine) standingFromMark(ctx context.Context, req request) (*Standing, 
 
 // findMark returns the requested key's mark, or nil. It creates nothing.
 func (e *Engine) findMark(ctx context.Context, req request) (*publish.Mark, error) {
-	var sinks []stage.Sink
+	var sinks []*features.Sink
 	absent := false
 	defer func() {
 		for _, s := range sinks {
@@ -151,7 +151,7 @@ func (e *Engine) findMark(ctx context.Context, req request) (*publish.Mark, erro
 	if len(sinks) == 0 {
 		return nil, nil
 	}
-	mark, err := publish.Key{Name: req.key, Again: req.again, Sinks: sinks}.Lookup(ctx)
+	mark, err := publish.Key{Name: req.key, Again: req.again, Sinks: features.Sinks(sinks)}.Lookup(ctx)
 	if mark != nil && absent { // it was committed without the absent sinks
 		return nil, &publish.KeyTakenError{Key: req.key, Again: req.again, Run: mark.Run}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -15,15 +16,15 @@ import (
 // endings returns each sink's manifest location and success marker.
 func (ar *activeRun) endings() []publish.Ending {
 	var all []publish.Ending
-	for i, s := range ar.plan.Sinks {
-		all = append(all, publish.Ending{Marker: s.Marker, Manifests: ar.manifestSinks[i]})
+	for i, manifests := range features.Sinks(ar.manifestSinks) {
+		all = append(all, publish.Ending{Marker: ar.plan.Sinks[i].Marker, Manifests: manifests})
 	}
 	return all
 }
 
 // openManifestSinks opens the manifest_to location of each sink that has one.
-func (e *Engine) openManifestSinks(ctx context.Context, p plan.Plan, create bool) ([]stage.Sink, error) {
-	manifestSinks := make([]stage.Sink, len(p.Sinks))
+func (e *Engine) openManifestSinks(ctx context.Context, p plan.Plan, create bool) ([]*features.Sink, error) {
+	manifestSinks := make([]*features.Sink, len(p.Sinks))
 	for i, s := range p.Sinks {
 		if s.ManifestTo == nil {
 			continue
@@ -38,7 +39,7 @@ func (e *Engine) openManifestSinks(ctx context.Context, p plan.Plan, create bool
 }
 
 // openManifestSinks opens the run's manifest_to locations and verifies their identities.
-func (ar *activeRun) openManifestSinks(ctx context.Context) ([]stage.Sink, error) {
+func (ar *activeRun) openManifestSinks(ctx context.Context) ([]*features.Sink, error) {
 	manifestSinks, err := ar.engine.openManifestSinks(ctx, ar.plan, false)
 	for i, sink := range manifestSinks {
 		if was := ar.state().Begun.Sinks[i].Manifests; sink != nil && sink.Identity() != was {
@@ -52,7 +53,7 @@ func (ar *activeRun) openManifestSinks(ctx context.Context) ([]stage.Sink, error
 }
 
 // closeAll closes the non-nil sinks.
-func closeAll(sinks []stage.Sink) error {
+func closeAll(sinks []*features.Sink) error {
 	var errs []error
 	for _, s := range sinks {
 		if s != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -43,7 +44,7 @@ func (e *Engine) FromSink(ctx context.Context, places []stage.Place) ([]FoundRun
 	}
 	found := []FoundRun{}
 	for _, at := range places {
-		err := e.withFinder(ctx, at, func(finder stage.Finder, _ stage.Sink) error {
+		err := e.withFinder(ctx, at, func(finder stage.Finder, _ *features.Sink) error {
 			all, err := finder.Found(ctx)
 			if err != nil {
 				return err
@@ -77,7 +78,7 @@ func addFound(found []FoundRun, to string, f stage.Found) []FoundRun {
 }
 
 // withFinder opens a destination that can list its staged data and calls f.
-func (e *Engine) withFinder(ctx context.Context, at stage.Place, f func(stage.Finder, stage.Sink) error) error {
+func (e *Engine) withFinder(ctx context.Context, at stage.Place, f func(stage.Finder, *features.Sink) error) error {
 	sink, err := e.openPlace(ctx, at, false)
 	if err != nil {
 		if len(at.Reach) == 0 && !errors.Is(err, fs.ErrNotExist) && strings.Contains(at.To, "://") {
@@ -85,8 +86,8 @@ func (e *Engine) withFinder(ctx context.Context, at stage.Place, f func(stage.Fi
 		}
 		return destinationFailure(at.To, err)
 	}
-	finder, ok := sink.(stage.Finder)
-	if !ok {
+	finder := sink.Finder
+	if finder == nil {
 		return errors.Join(failf(Usage, "", "destination %s cannot list its staged files", at.To), sink.Close())
 	}
 	err = f(finder, sink)
@@ -117,9 +118,9 @@ func (e *Engine) AbandonFromSink(ctx context.Context, lost LostRun) ([]FoundRun,
 		return nil, err
 	}
 	for _, at := range lost.Places {
-		err := e.withFinder(ctx, at.Of(lost.Run), func(_ stage.Finder, sink stage.Sink) error {
-			sweeper, ok := sink.(stage.Sweeper)
-			if !ok {
+		err := e.withFinder(ctx, at.Of(lost.Run), func(_ stage.Finder, sink *features.Sink) error {
+			sweeper := sink.Sweeper
+			if sweeper == nil {
 				return nil
 			}
 			return sweeper.Sweep(ctx, lost.Run, nil)
@@ -136,7 +137,7 @@ func (e *Engine) AbandonFromSink(ctx context.Context, lost LostRun) ([]FoundRun,
 func (e *Engine) inspectOrphan(ctx context.Context, lost LostRun) (found []FoundRun, err error) {
 	staged, decided := 0, error(nil)
 	for _, at := range lost.Places {
-		err := e.withFinder(ctx, at, func(finder stage.Finder, sink stage.Sink) error { // as readers see it
+		err := e.withFinder(ctx, at, func(finder stage.Finder, sink *features.Sink) error { // as readers see it
 			all, err := finder.Found(ctx)
 			if err != nil {
 				return err
@@ -166,11 +167,11 @@ func (e *Engine) inspectOrphan(ctx context.Context, lost LostRun) (found []Found
 
 // undecided returns a run's published files. It fails if the run has a mark, or has published
 // anything and no reason was given.
-func (e *Engine) undecided(ctx context.Context, finder stage.Finder, sink stage.Sink, to string, lost LostRun) (visible []string, err error) {
+func (e *Engine) undecided(ctx context.Context, finder stage.Finder, sink *features.Sink, to string, lost LostRun) (visible []string, err error) {
 	if err := unmarked(ctx, finder, sink, to, lost.Run); err != nil {
 		return nil, err
 	}
-	if lister, ok := sink.(stage.Lister); ok {
+	if lister := sink.Lister; lister != nil {
 		if visible, err = lister.Visible(ctx, lost.Run, stage.AllFolders); err != nil {
 			return nil, err
 		}
@@ -190,7 +191,7 @@ func (e *Engine) undecided(ctx context.Context, finder stage.Finder, sink stage.
 }
 
 // unmarked fails if the destination holds the run's mark.
-func unmarked(ctx context.Context, finder stage.Finder, sink stage.Sink, to string, run runstate.Token) error {
+func unmarked(ctx context.Context, finder stage.Finder, sink *features.Sink, to string, run runstate.Token) error {
 	marks, err := finder.Marks(ctx)
 	if err != nil {
 		return err

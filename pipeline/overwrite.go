@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -35,7 +36,7 @@ func (n *newRun) planOverwrite(ctx context.Context, key publish.Key) error {
 		if !slices.Contains(copies, key.Again+1) { // it may have no manifest yet
 			copies = append(copies, key.Again+1)
 		}
-		here, err := n.locate(ctx, tail.Mark, key.Sinks)
+		here, err := n.locate(ctx, tail.Mark)
 		if err != nil {
 			return err
 		}
@@ -111,7 +112,7 @@ func (n *newRun) supersede(ctx context.Context, key publish.Key, tail publish.Ta
 		n.begun.Supersedes = append(n.begun.Supersedes, old)
 		if len(s.Begun.Supersedes) > 0 {
 			// If in doubt, its predecessors are listed again: deleting is idempotent.
-			if outcome, _ := n.engine.manifestOutcome(ctx, relocate(s.Begun, n.request.plan.RowSinks(), key.Sinks)); outcome == runstate.Done {
+			if outcome, _ := n.engine.manifestOutcome(ctx, relocate(s.Begun, n.request.plan.RowSinks(), n.rowSinks)); outcome == runstate.Done {
 				return false
 			}
 		}
@@ -120,9 +121,9 @@ func (n *newRun) supersede(ctx context.Context, key publish.Key, tail publish.Ta
 }
 
 // prepareSwaps tells each atomic directory which runs' output it may replace.
-func prepareSwaps(b *runstate.Begun, sinks []stage.Sink) {
+func prepareSwaps(b *runstate.Begun, sinks []*features.Sink) {
 	for i, sink := range sinks {
-		if swapper, ok := sink.(stage.Swapper); ok {
+		if swapper := sink.Swapper; swapper != nil {
 			for _, old := range b.Supersedes {
 				swapper.Supersede(old.Run, append([]string{runstate.ManifestName(old.Run)}, old.Files[b.Sinks[i].Identity]...))
 			}
@@ -134,9 +135,9 @@ func prepareSwaps(b *runstate.Begun, sinks []stage.Sink) {
 func (n *newRun) checkSwaps(ctx context.Context) error {
 	prepareSwaps(&n.begun, n.sinks)
 	for i, sink := range n.sinks {
-		if set, ok := sink.(stage.Set); ok {
+		if set := sink.Set; set != nil {
 			if err := set.Free(ctx); errors.Is(err, stage.ErrForeign) || errors.Is(err, stage.ErrUnlisted) {
-				key := publish.Key{Name: n.request.key, Sinks: publish.RowSinks(n.sinks, n.begun.Sinks)}
+				key := publish.Key{Name: n.request.key, Sinks: publish.RowSinks(features.Sinks(n.sinks), n.begun.Sinks)}
 				if latest, _ := key.Lookup(ctx); latest != nil && latest.Run != n.begun.Follows { // a rival has replaced it meanwhile
 					return fail(Locked, "", stage.Overtaken(n.begun.Sinks[i].To, latest.Run))
 				}

@@ -74,8 +74,8 @@ func (p *previousExport) search(ctx context.Context, s plan.Sink) error {
 		return nil // it is new, or opening it for the run reports the error
 	}
 	defer sink.Close() // read-only
-	lister, ok := sink.(stage.Remover)
-	if !ok {
+	lister := sink.Remover
+	if lister == nil {
 		return nil
 	}
 	names, err := latestManifests(ctx, lister)
@@ -83,12 +83,11 @@ func (p *previousExport) search(ctx context.Context, s plan.Sink) error {
 		return err
 	}
 	for _, name := range names {
-		data, err := sink.Note(ctx, name)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		m, err := readManifest(ctx, sink, name)
+		if err != nil {
 			return err
 		}
-		m, err := publish.ReadManifest(data)
-		if err != nil || m.Rejects || len(m.Artifacts) == 0 || format.Extension(m.Artifacts[0].Name) != format.Extension("."+s.Ext) {
+		if m == nil || m.Rejects || len(m.Artifacts) == 0 || format.Extension(m.Artifacts[0].Name) != format.Extension("."+s.Ext) {
 			continue
 		}
 		if m.Job == p.plan.Name {

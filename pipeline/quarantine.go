@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -127,7 +128,7 @@ func (e *Engine) quarantine(ctx context.Context, r Entry, lock *runstate.Lock, w
 func (e *Engine) sweepQuarantined(ctx context.Context, r Entry, begun *runstate.Begun) {
 	sinks, _, err := e.openAll(ctx, r, begun)
 	for _, s := range sinks {
-		if sweeper, ok := s.(stage.Sweeper); ok && err == nil {
+		if sweeper := s.Sweeper; sweeper != nil && err == nil {
 			err = sweeper.Sweep(ctx, r.Run, nil)
 		}
 		err = errors.Join(err, s.Close())
@@ -247,9 +248,9 @@ func (e *Engine) inspectRun(ctx context.Context, r Entry, begun *runstate.Begun)
 		return nil, nil, err
 	}
 	if begun != nil && begun.MarkKey() != "" {
-		mark, err := publish.KeyOf(begun, sinks).MarkAt(ctx, begun.Slot)
+		mark, err := publish.KeyOf(begun, features.Sinks(sinks)).MarkAt(ctx, begun.Slot)
 		if err == nil && mark == nil && r.Err != nil && e.sharedState() {
-			mark, err = publish.Fence(ctx, begun, publish.RowSinks(sinks, ids))
+			mark, err = publish.Fence(ctx, begun, publish.RowSinks(features.Sinks(sinks), ids))
 		}
 		if err != nil || mark != nil && mark.Run == r.Run {
 			return mark, nil, err
@@ -260,11 +261,11 @@ func (e *Engine) inspectRun(ctx context.Context, r Entry, begun *runstate.Begun)
 }
 
 // visibleIn lists a run's published files.
-func visibleIn(ctx context.Context, run runstate.Token, sinks []stage.Sink, ids []runstate.SinkID) ([]AsideNames, error) {
+func visibleIn(ctx context.Context, run runstate.Token, sinks []*features.Sink, ids []runstate.SinkID) ([]AsideNames, error) {
 	visible := []AsideNames{}
 	for i, s := range sinks {
-		lister, ok := s.(stage.Lister)
-		if !ok {
+		lister := s.Lister
+		if lister == nil {
 			continue
 		}
 		names, err := lister.Visible(ctx, run, ids[i].Folders)
@@ -279,13 +280,13 @@ func visibleIn(ctx context.Context, run runstate.Token, sinks []stage.Sink, ids 
 }
 
 // openAll opens a run's destinations. The caller closes the returned sinks even after an error.
-func (e *Engine) openAll(ctx context.Context, r Entry, begun *runstate.Begun) (sinks []stage.Sink, ids []runstate.SinkID, err error) {
+func (e *Engine) openAll(ctx context.Context, r Entry, begun *runstate.Begun) (sinks []*features.Sink, ids []runstate.SinkID, err error) {
 	ids, places, err := e.destinationsOf(r, begun)
 	for i, id := range ids {
 		if err != nil {
 			break
 		}
-		var s stage.Sink
+		var s *features.Sink
 		if s, err = e.openPlace(ctx, places[i], false); err != nil {
 			break
 		}

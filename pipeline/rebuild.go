@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -81,13 +82,9 @@ func (ar *activeRun) replayUnits(ctx context.Context, settler *publish.Settler, 
 	if err := ar.register(ctx); err != nil {
 		return err
 	}
-	var sinks []stage.Sink
+	var sinks []*features.Sink
 	for _, sink := range ar.sinks {
-		if _, rows := sink.(stage.Stager); rows {
-			sinks = append(sinks, lostRowsOnly{lostOnly{sink, lost}})
-		} else {
-			sinks = append(sinks, lostOnly{sink, lost})
-		}
+		sinks = append(sinks, lostOnly(sink, lost))
 	}
 	cfg, err := ar.taskConfig(ctx, src, sinks)
 	if err != nil {

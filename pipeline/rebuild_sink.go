@@ -5,35 +5,70 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// lostOnly is a sink that stages the lost artifacts of a unit and drops the others.
-type lostOnly struct {
-	stage.Sink
+// lostOnly returns a copy of a sink that stages the lost artifacts of a unit and drops the others.
+func lostOnly(sink *features.Sink, lost map[runstate.HandleID]runstate.Handle) *features.Sink {
+	c := withoutAbort(sink)
+	if r := (restager{sink, lost}); sink.Stager != nil {
+		c.Stager = r
+	} else {
+		c.Bytes = r
+	}
+	return c
+}
+
+// discarding returns a sink that drops all rows.
+func discarding() *features.Sink { return withoutAbort(&features.Sink{Stager: restager{}}) }
+
+// withoutAbort returns a copy of a sink that keeps what it has staged. Another process may have
+// adopted a rebuilt file; if not, it is removed when the run ends.
+func withoutAbort(sink *features.Sink) *features.Sink {
+	c := *sink
+	c.Sink = keeping{sink.Sink}
+	return &c
+}
+
+type keeping struct{ stage.Sink }
+
+func (keeping) Abort(context.Context, runstate.Handle) error { return nil }
+
+// restager stages second copies of lost artifacts.
+type restager struct {
+	sink *features.Sink
 	lost map[runstate.HandleID]runstate.Handle
 }
 
-func (l lostOnly) Create(ctx context.Context, a runstate.Artifact) (stage.ByteWriter, error) {
-	old, ok := l.lost[runstate.HandleID{Sink: a.Sink, Name: a.Name()}]
+// Create implements stage.Bytes.
+func (r restager) Create(ctx context.Context, a runstate.Artifact) (stage.ByteWriter, error) {
+	old, ok := r.lost[runstate.HandleID{Sink: a.Sink, Name: a.Name()}]
 	if !ok {
 		return &droppedFile{}, nil
 	}
 	var w stage.ByteWriter
 	err := stage.ErrNotReproduced
-	switch sink := l.Sink.(type) {
-	case stage.Restager:
-		w, err = sink.Restage(ctx, a, old)
-	case stage.Bytes:
-		w, err = sink.Create(ctx, a)
+	if r.sink.Restager != nil {
+		w, err = r.sink.Restager.Restage(ctx, a, old)
+	} else if r.sink.Bytes != nil {
+		w, err = r.sink.Bytes.Create(ctx, a)
 	}
 	return &rebuiltFile{ByteWriter: w, digest: old.Digest}, err
 }
 
-// Abort keeps the copy, because another process may have adopted it. If not, it is removed when
-// the run ends.
-func (lostOnly) Abort(context.Context, runstate.Handle) error { return nil }
+// Open implements stage.Stager.
+func (r restager) Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (stage.Writer, error) {
+	old, ok := r.lost[runstate.HandleID{Sink: a.Sink, Name: a.Name()}]
+	if !ok {
+		return droppedRows{}, nil
+	}
+	if r.sink.RowRestager != nil {
+		return r.sink.RowRestager.RestageRows(ctx, a, schema, old)
+	}
+	return r.sink.Stager.Open(ctx, a, schema)
+}
 
 // rebuiltFile is prepared only if it has the journaled digest.
 type rebuiltFile struct {
@@ -67,28 +102,6 @@ func (f *droppedFile) Prepare(context.Context, int64, string) (runstate.Handle, 
 }
 
 func (*droppedFile) Discard(context.Context) error { return nil }
-
-// lostRowsOnly is lostOnly for a sink that stages rows.
-type lostRowsOnly struct{ lostOnly }
-
-func (l lostRowsOnly) Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (stage.Writer, error) {
-	old, ok := l.lost[runstate.HandleID{Sink: a.Sink, Name: a.Name()}]
-	if !ok {
-		return droppedRows{}, nil
-	}
-	if sink, ok := l.Sink.(stage.RowRestager); ok {
-		return sink.RestageRows(ctx, a, schema, old)
-	}
-	return l.Sink.(stage.Stager).Open(ctx, a, schema)
-}
-
-// PartBytes implements format.Grouped, so that the replay has the original part boundaries.
-func (l lostRowsOnly) PartBytes() int64 {
-	if g, ok := l.Sink.(format.Grouped); ok {
-		return g.PartBytes()
-	}
-	return 0
-}
 
 // droppedRows is a stage.Writer and a format.Part that ignores its rows.
 type droppedRows struct{}

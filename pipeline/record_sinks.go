@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -95,7 +96,7 @@ func (n *newRun) checkSchemas(ctx context.Context) error {
 		return err
 	}
 	for i, sink := range n.sinks {
-		if checker, ok := sink.(stage.SchemaChecker); ok {
+		if checker := sink.SchemaChecker; checker != nil {
 			if err := checker.CheckSchema(ctx, schema); err != nil {
 				return destinationFailure(p.Sinks[i].To, err)
 			}
@@ -108,8 +109,8 @@ func (n *newRun) checkSchemas(ctx context.Context) error {
 func (ar *activeRun) register(ctx context.Context) error {
 	s := ar.state()
 	for i, sink := range ar.sinks {
-		reconciler, ok := sink.(stage.Reconciler)
-		if !ok {
+		reconciler := sink.Reconciler
+		if reconciler == nil {
 			continue
 		}
 		live := slices.DeleteFunc(slices.Collect(s.Kept()), func(h runstate.Handle) bool { return h.Sink != i })
@@ -130,14 +131,14 @@ func (ar *activeRun) register(ctx context.Context) error {
 
 // reconcile commits or rolls back the prepared transactions that dead runs left at the sinks of b.
 // The heartbeat only selects them; the run's slot decides. It returns the runs that it finished.
-func (e *Engine) reconcile(ctx context.Context, b *runstate.Begun, sinks []stage.Sink) (finished []Result, err error) {
+func (e *Engine) reconcile(ctx context.Context, b *runstate.Begun, sinks []*features.Sink) (finished []Result, err error) {
 	for i, sink := range sinks {
 		_, adopted, err := e.clearClaim(ctx, b, sinks, i)
 		if finished = append(finished, adopted...); err != nil {
 			return finished, err
 		}
-		reconciler, ok := sink.(stage.Reconciler)
-		if !ok {
+		reconciler := sink.Reconciler
+		if reconciler == nil {
 			continue
 		}
 		transactions, err := reconciler.Transactions(ctx, true)
@@ -146,7 +147,7 @@ func (e *Engine) reconcile(ctx context.Context, b *runstate.Begun, sinks []stage
 				continue
 			}
 			var mark *publish.Mark
-			switch mark, err = publish.FenceOwner(ctx, tx, sinks); {
+			switch mark, err = publish.FenceOwner(ctx, tx, features.Sinks(sinks)); {
 			case errors.Is(err, publish.ErrSlotElsewhere), mark != nil && !withinSinks(mark.State().Begun, b):
 				err = nil
 				e.Log.Warn("an interrupted run with other destinations holds a prepared transaction; rerun its job to finish it", "run", tx.Run, "transaction", tx.ID)
@@ -186,7 +187,7 @@ func (e *Engine) Transactions(ctx context.Context, at stage.Place) ([]stage.Tran
 		return nil, err
 	}
 	defer sink.Close()
-	if reconciler, ok := sink.(stage.Reconciler); ok {
+	if reconciler := sink.Reconciler; reconciler != nil {
 		return reconciler.Transactions(ctx, false)
 	}
 	return nil, nil

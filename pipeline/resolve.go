@@ -88,7 +88,7 @@ func (ar *activeRun) resolve(ctx context.Context, settler *publish.Settler, v ve
 		}
 		handles = slices.DeleteFunc(ar.state().Outstanding(), func(h runstate.Handle) bool {
 			return !slices.ContainsFunc(u.Problems, func(p publish.Problem) bool {
-				_, fences := ar.sinks[h.Sink].(stage.Claimer)
+				fences := ar.sinks[h.Sink].Claimer != nil
 				records := ar.plan.Sinks[h.Sink].Records
 				replaces := records != nil && records.Replaces // a newer commit can rule it out for good
 				stuck := p.Fate == publish.Lost || (fences || replaces) && errors.Is(p.Err, stage.ErrRejected)
@@ -97,7 +97,7 @@ func (ar *activeRun) resolve(ctx context.Context, settler *publish.Settler, v ve
 		})
 	}
 	for _, h := range v.filter(ar.state(), handles) {
-		if claimer, ok := ar.sinks[h.Sink].(stage.Claimer); ok && v.as == runstate.AsLost {
+		if claimer := ar.sinks[h.Sink].Claimer; claimer != nil && v.as == runstate.AsLost {
 			if err := claimer.Fence(ctx, h); err != nil {
 				return err
 			}

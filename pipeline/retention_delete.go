@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -60,7 +61,7 @@ func (f *retention) forget(ctx context.Context, s *Export) error {
 		return err
 	}
 	for _, p := range noted { // last, or a retry could keep only some destinations
-		if err := p.at.notes.Remove(ctx, stage.ForgetNote(p.manifest.Run)); err != nil {
+		if err := p.at.notes.Remover.Remove(ctx, stage.ForgetNote(p.manifest.Run)); err != nil {
 			return err
 		}
 	}
@@ -72,7 +73,7 @@ func (f *retention) forget(ctx context.Context, s *Export) error {
 func removeManifests(ctx context.Context, parts []exportPart) error {
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p exportPart) bool { return p.at.plan.Layout == plan.LayoutDir })
 	for _, p := range parts {
-		if err := p.at.notes.Remove(ctx, runstate.ManifestName(p.manifest.Run)); err != nil {
+		if err := p.at.notes.Remover.Remove(ctx, runstate.ManifestName(p.manifest.Run)); err != nil {
 			return err
 		}
 	}
@@ -85,9 +86,9 @@ func removeManifests(ctx context.Context, parts []exportPart) error {
 }
 
 // putOrLink is putNote, but on a full disk links the note to an existing one instead.
-func putOrLink(ctx context.Context, at stage.Notes, name string, v any, existing string) error {
+func putOrLink(ctx context.Context, at *features.Sink, name string, v any, existing string) error {
 	err := putNote(ctx, at, name, v)
-	if linker, ok := at.(stage.NoteLinker); ok && outOfSpace(err) {
+	if linker := at.NoteLinker; linker != nil && outOfSpace(err) {
 		if failed := linker.LinkNote(ctx, existing, name); failed == nil || errors.Is(failed, fs.ErrExist) {
 			return nil
 		}
@@ -135,7 +136,7 @@ func (f *retention) remove(ctx context.Context, p exportPart) (gone bool, left [
 		}
 		names = append(names, a.Final())
 		if !whole {
-			if err := p.at.sink.Remove(ctx, a.Final()); err != nil {
+			if err := p.at.sink.Remover.Remove(ctx, a.Final()); err != nil {
 				return false, left, err
 			}
 		}
@@ -150,7 +151,7 @@ func (f *retention) remove(ctx context.Context, p exportPart) (gone bool, left [
 func (p exportPart) removeSet(ctx context.Context, names []string) (left []string, err error) {
 	names = append([]string{runstate.ManifestName(p.manifest.Run)}, names...)
 	if m := p.at.plan.Marker; m != "" {
-		is, err := p.at.sink.File(ctx, m)
+		is, err := p.at.sink.Remover.File(ctx, m)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, stage.ErrForeign) {
 			return nil, err
 		}
@@ -158,7 +159,7 @@ func (p exportPart) removeSet(ctx context.Context, names []string) (left []strin
 			names = append(names, m)
 		}
 	}
-	err = p.at.sink.(stage.Set).Vanish(ctx, p.manifest.Run, names)
+	err = p.at.sink.Set.Vanish(ctx, p.manifest.Run, names)
 	if errors.Is(err, stage.ErrUnlisted) {
 		return []string{fmt.Sprintf("%s was kept: %v", p.at.plan.To, err)}, nil
 	}
@@ -168,8 +169,8 @@ func (p exportPart) removeSet(ctx context.Context, names []string) (left []strin
 // removeMarker deletes the success marker once no export remains.
 func removeMarker(ctx context.Context, at *destination) error {
 	others := func() (bool, error) {
-		for _, notes := range []removableSink{at.notes, at.sink} {
-			names, err := notes.Manifests(ctx)
+		for _, notes := range []*features.Sink{at.notes, at.sink} {
+			names, err := notes.Remover.Manifests(ctx)
 			if err != nil {
 				return false, err
 			}
@@ -187,14 +188,14 @@ func removeMarker(ctx context.Context, at *destination) error {
 	if counts, err := others(); err != nil || counts {
 		return err
 	}
-	is, err := at.sink.File(ctx, at.plan.Marker)
+	is, err := at.sink.Remover.File(ctx, at.plan.Marker)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, stage.ErrForeign) || err == nil && is.Bytes > 0 {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if err := at.sink.Remove(ctx, at.plan.Marker); err != nil {
+	if err := at.sink.Remover.Remove(ctx, at.plan.Marker); err != nil {
 		return err
 	}
 	if counts, err := others(); err != nil || !counts { // a concurrent run may have relied on it
@@ -216,7 +217,7 @@ func (f *retention) ofAnother(ctx context.Context, p exportPart, a publish.Manif
 			}
 		}
 	}
-	names, err := p.at.notes.Manifests(ctx)
+	names, err := p.at.notes.Remover.Manifests(ctx)
 	for _, name := range names {
 		run, parseErr := runstate.ParseManifestName(name)
 		if parseErr != nil || run == p.manifest.Run {
@@ -258,30 +259,30 @@ func (p *destination) manifest(ctx context.Context, name string) (*publish.Manif
 // same reports whether a file matches its manifest entry. It computes the digest only if the
 // metadata is inconclusive.
 func (f *retention) same(ctx context.Context, p exportPart, a publish.ManifestArtifact) (bool, error) {
-	is, err := p.at.sink.File(ctx, a.Final())
+	is, err := p.at.sink.Remover.File(ctx, a.Final())
 	if err != nil || is.Bytes != a.Bytes {
 		return false, err
 	}
-	recognizer, recognizes := p.at.sink.(stage.Recognizer)
+	recognizer := p.at.sink.Recognizer
 	if a.As == "" && p.at.plan.ManifestTo == nil && is.Untouched(p.note.Published) {
 		if p.pristine {
 			return true, nil
 		}
-		if recognizes {
+		if recognizer != nil {
 			if run, err := recognizer.PublishedBy(ctx, a.Final()); err != nil || run == p.manifest.Run {
 				return err == nil, err
 			}
 		}
 	}
 	digest, err := f.digest(ctx, p.at.plan, a)
-	if recognizes && err != nil { // an archived object cannot be read
+	if recognizer != nil && err != nil { // an archived object cannot be read
 		run, err := recognizer.PublishedBy(ctx, a.Final())
 		return run == p.manifest.Run, err
 	}
 	if err != nil || digest != a.Digest {
 		return false, err
 	}
-	now, err := p.at.sink.File(ctx, a.Final()) // it may have been replaced while it was read
+	now, err := p.at.sink.Remover.File(ctx, a.Final()) // it may have been replaced while it was read
 	return now == is, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -86,24 +87,14 @@ func (f *retention) readCommitRecords(ctx context.Context) error {
 	}
 	f.searched = true
 	for _, at := range f.places {
-		finder, ok := at.sink.(stage.Finder)
-		if !ok {
-			continue
-		}
-		names, err := finder.Marks(ctx)
+		slots, err := readSlots(ctx, at.sink)
 		if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 			return err
 		}
-		reader := site{damaged: map[string]error{}}
-		err = reader.readNotes(ctx, at.sink, names, func(name string, text []byte) error {
-			mark, _, err := publish.ReadSlot(name, text)
-			if mark != nil && f.commits[mark.Run].state == nil {
-				f.commits[mark.Run] = commit{state: mark.State()}
+		for _, slot := range slots {
+			if slot.Commit != nil && f.commits[slot.Commit.Begun.Run].state == nil {
+				f.commits[slot.Commit.Begun.Run] = commit{state: slot.Commit}
 			}
-			return err
-		})
-		if err != nil {
-			return err
 		}
 	}
 	return nil
@@ -129,8 +120,8 @@ func (s *Export) keepIfLinked(ctx context.Context, log *slog.Logger) error {
 	return nil
 }
 
-func checkLinks(ctx context.Context, sink stage.Sink, names []string) error {
-	if checker, ok := sink.(stage.LinkChecker); ok {
+func checkLinks(ctx context.Context, sink *features.Sink, names []string) error {
+	if checker := sink.LinkChecker; checker != nil {
 		return checker.CheckLinks(ctx, names)
 	}
 	return nil

@@ -2,13 +2,13 @@ package pipeline
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -18,8 +18,8 @@ import (
 // destination is an open sink that the job has exported to.
 type destination struct {
 	plan  plan.Sink
-	sink  removableSink
-	notes removableSink // location of the manifests
+	sink  *features.Sink
+	notes *features.Sink // location of the manifests
 	read  map[string]*publish.Manifest
 }
 
@@ -34,22 +34,6 @@ type exportPart struct {
 	begun    bool     // its deletion has started
 	pristine bool     // the journal shows that the manifest's time is the original one
 	unlisted []string // names that only an edited manifest has
-}
-
-// forgetNote is the content of a stage.ForgetNote.
-type forgetNote struct {
-	Format    int        `json:"clinkctl_forget"`
-	To        string     `json:"to"`        // directory of the listed files
-	Published stage.File `json:"published"` // metadata of the manifest file
-	Manifest  string     `json:"manifest"`
-}
-
-const forgetFormat = 1
-
-// removableSink is a sink that supports deletion.
-type removableSink interface {
-	stage.Sink
-	stage.Remover
 }
 
 // open opens the existing destinations of the plan and of the runs that match it. Without a plan,
@@ -141,16 +125,15 @@ func (f *retention) openOne(ctx context.Context, s plan.Sink) error {
 	return nil
 }
 
-func (e *Engine) openRemovable(ctx context.Context, at stage.Place) (removableSink, error) {
+func (e *Engine) openRemovable(ctx context.Context, at stage.Place) (*features.Sink, error) {
 	sink, err := e.openPlace(ctx, at, false)
 	if err != nil {
 		return nil, err
 	}
-	old, ok := sink.(removableSink)
-	if !ok {
+	if sink.Remover == nil {
 		return nil, errors.Join(stage.Refuse(errors.New("this destination does not support deletion")), sink.Close())
 	}
-	return old, nil
+	return sink, nil
 }
 
 func (f *retention) close() {
@@ -169,11 +152,11 @@ func (f *retention) scan(ctx context.Context, at *destination) error {
 		from = at.plan.ManifestTo.To
 	}
 	if _, read := f.notes[from]; !read {
-		parts, err := readExportParts(ctx, at.notes)
+		parts, err := f.readParts(ctx, at.notes)
 		if err != nil {
 			return err
 		}
-		f.notes[from] = slices.DeleteFunc(parts, func(p exportPart) bool { return !f.concerns(p.manifest) })
+		f.notes[from] = parts
 	}
 	for _, p := range f.notes[from] {
 		p.at = at
@@ -206,7 +189,7 @@ func (f *retention) isHere(ctx context.Context, p exportPart) (bool, error) {
 		return slices.Contains(runSinks, p.at.folder()), nil
 	}
 	for _, a := range p.manifest.Artifacts {
-		_, err := p.at.sink.File(ctx, a.Final())
+		_, err := p.at.sink.Remover.File(ctx, a.Final())
 		if err == nil || errors.Is(err, stage.ErrForeign) {
 			return true, nil
 		}
@@ -217,44 +200,25 @@ func (f *retention) isHere(ctx context.Context, p exportPart) (bool, error) {
 	return false, nil
 }
 
-// readExportParts reads the manifests in one directory.
-func readExportParts(ctx context.Context, notes removableSink) (parts []exportPart, err error) {
-	names, err := notes.Manifests(ctx)
-	if err != nil {
-		return nil, err
-	}
-	slices.Sort(names) // forget notes first
-	for _, name := range names {
-		part, err := readExportPart(ctx, notes, name)
-		if errors.Is(err, fs.ErrNotExist) { // deleted concurrently
+// readParts returns the manifests in one directory that may be the job's.
+func (f *retention) readParts(ctx context.Context, notes *features.Sink) (parts []exportPart, err error) {
+	stored, err := readIntactManifests(ctx, notes)
+	for _, m := range stored {
+		if !f.concerns(m.Manifest) {
 			continue
 		}
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
+		p := exportPart{manifest: m.Manifest, note: m.Note, begun: m.Forgetting != ""}
+		if p.note.To == "" {
+			var err error
+			if p.note.Published, err = notes.Remover.File(ctx, m.Name); errors.Is(err, fs.ErrNotExist) { // deleted concurrently
+				continue
+			} else if err != nil && !errors.Is(err, stage.ErrForeign) { // a symbolic link has no usable time
+				return nil, fmt.Errorf("%s: %w", m.Name, err)
+			}
 		}
-		parts = append(parts, part)
+		parts = append(parts, p)
 	}
-	return parts, nil
-}
-
-// readExportPart reads a manifest or a forget note.
-func readExportPart(ctx context.Context, notes removableSink, name string) (p exportPart, err error) {
-	text, err := notes.Note(ctx, name)
-	if err != nil {
-		return p, err
-	}
-	p.note = forgetNote{Format: forgetFormat, Manifest: string(text)}
-	_, err = stage.ParseForgetNote(name)
-	p.begun = err == nil
-	if _, notManifest := publish.ReadManifest(text); p.begun && notManifest != nil { // on a full disk, the note is a link to the manifest
-		if err := json.Unmarshal(text, &p.note); err != nil || p.note.Format != forgetFormat {
-			return p, errors.Join(fmt.Errorf("not a forget note of format %d", forgetFormat), err)
-		}
-	} else if p.note.Published, err = notes.File(ctx, name); err != nil && !errors.Is(err, stage.ErrForeign) { // a symbolic link has no usable time
-		return p, err
-	}
-	p.manifest, err = publish.ReadManifest([]byte(p.note.Manifest))
-	return p, err
+	return parts, err
 }
 
 // forgotten reports whether forget has deleted, or is deleting, a keyed run's output.

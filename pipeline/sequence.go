@@ -15,13 +15,13 @@ import (
 func (n *newRun) planSequel(ctx context.Context) (mark *publish.Mark, err error) {
 	req := n.request
 	key := publish.Key{Name: cmp.Or(req.key, req.sequence), Again: req.again}
-	defer func() { err = errors.Join(err, closeAll(key.Sinks)) }()
+	defer func() { err = errors.Join(err, closeAll(n.rowSinks)) }()
 	for _, s := range req.plan.Of(req.run).RowSinks() {
 		sink, err := n.createSink(ctx, s)
 		if err != nil {
 			return nil, destinationFailure(s.To, err)
 		}
-		key.Sinks = append(key.Sinks, sink)
+		n.rowSinks, key.Sinks = append(n.rowSinks, sink), append(key.Sinks, sink)
 	}
 	if req.plan.Overwrite {
 		if err = n.planOverwrite(ctx, key); len(n.begun.Supersedes) > 0 {
@@ -69,9 +69,9 @@ func (e *Engine) manifestsAt(ctx context.Context, s plan.Sink) (manifests []*pub
 	if err != nil {
 		return nil, destinationFailure(at.To, err)
 	}
-	parts, err := readExportParts(ctx, notes)
-	for _, p := range parts {
-		manifests = append(manifests, p.manifest)
+	stored, err := readIntactManifests(ctx, notes)
+	for _, m := range stored {
+		manifests = append(manifests, m.Manifest)
 	}
 	return manifests, errors.Join(err, notes.Close())
 }

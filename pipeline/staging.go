@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -115,10 +116,10 @@ func (ar *activeRun) stageRanges(ctx context.Context, src source.Source, open []
 }
 
 // taskConfig connects the data path to the run's sinks, journal and progress.
-func (ar *activeRun) taskConfig(ctx context.Context, src source.Source, sinks []stage.Sink) (cfg task.Config, err error) {
+func (ar *activeRun) taskConfig(ctx context.Context, src source.Source, sinks []*features.Sink) (cfg task.Config, err error) {
 	e, s := ar.engine, ar.state()
 	cfg = task.Config{
-		Plan: ar.plan, Source: src, Splits: s.Begun.Splits, Sinks: sinks,
+		Plan: ar.plan, Source: src, Splits: s.Begun.Splits,
 		Run: ar.run(), Attempt: len(s.Attempts), Rejected: s.Totals().Rejected, Workers: e.Workers,
 		Stop: e.Stop, Now: e.Patience.Now, Progress: e.Progress.read, Warn: e.warn,
 		Emit: func(u runstate.Unit) error {
@@ -128,16 +129,16 @@ func (ar *activeRun) taskConfig(ctx context.Context, src source.Source, sinks []
 	}
 	cfg.Plan.Vars = ar.plan.RunVars(s.Begun.Key, s.Begun.Export())
 	input, chained := src.(*chainInput)
-	if chained && input.stagers != nil {
-		cfg.Stagers = input.stagers
+	if chained && input.sinks != nil {
+		cfg.Sinks = input.sinks
 		return cfg, nil
 	}
 	head, err := ar.head(ctx, src)
 	if err != nil {
 		return cfg, err
 	}
-	if cfg.Stagers, err = e.stagers(cfg, head); chained {
-		input.stagers = cfg.Stagers
+	if cfg.Sinks, err = e.withStagers(cfg.Plan, cfg.Run, sinks, head); chained {
+		input.sinks = cfg.Sinks
 	}
 	return cfg, err
 }
@@ -150,19 +151,31 @@ func (ar *activeRun) head(ctx context.Context, src source.Source) ([]byte, error
 	return nil, nil
 }
 
-// stagers returns a Stager for each of cfg.Sinks.
-func (e *Engine) stagers(cfg task.Config, head []byte) (stagers []stage.Stager, err error) {
-	for i, sink := range cfg.Plan.Sinks {
-		if sink.Rejects {
+// withStagers returns a plan's open sinks, each with a Stager. head is the header for passthrough mode.
+func (e *Engine) withStagers(p plan.Plan, run runstate.Token, open []*features.Sink, head []byte) ([]*features.Sink, error) {
+	all := slices.Clone(open)
+	for i, s := range p.Sinks {
+		if s.Rejects {
 			head = nil // the rejects sink is last
 		}
-		stager, err := e.stager(cfg, sink, head, cfg.Sinks[i])
+		if open[i].Stager != nil {
+			continue
+		}
+		if open[i].Bytes == nil {
+			return nil, fmt.Errorf("%s cannot be used as a destination", s.To)
+		}
+		w, err := e.writer(s)
 		if err != nil {
 			return nil, err
 		}
-		stagers = append(stagers, stager)
+		if r, ok := w.(format.Revisioned); ok { // all files of a run are encoded alike, across upgrades
+			if w = r.Revision(max(p.Revision, 1)); w == nil {
+				return nil, fmt.Errorf("run %s was started by a newer clinkctl: resume it with that version", run)
+			}
+		}
+		all[i] = open[i].Formatted(w, head)
 	}
-	return stagers, nil
+	return all, nil
 }
 
 func sizeOf(src source.Source, ranges []runstate.Range) (bytes int64) {
@@ -283,8 +296,8 @@ func (ar *activeRun) newAttempt(subtasks int) error {
 // names that a journal restored from a backup would reuse.
 func (ar *activeRun) sweepOrphans(ctx context.Context) {
 	for i, sink := range ar.sinks {
-		sweeper, ok := sink.(stage.Sweeper)
-		if !ok {
+		sweeper := sink.Sweeper
+		if sweeper == nil {
 			continue
 		}
 		var live []runstate.Handle
@@ -297,27 +310,6 @@ func (ar *activeRun) sweepOrphans(ctx context.Context) {
 			ar.engine.Log.Warn("could not delete the staged files of earlier attempts; will retry when the run ends", "sink", ar.state().Begun.Sinks[i].To, "error", err)
 		}
 	}
-}
-
-// stager returns the Stager for a sink. head is the header for passthrough mode.
-func (e *Engine) stager(cfg task.Config, p plan.Sink, head []byte, sink stage.Sink) (stage.Stager, error) {
-	if s, ok := sink.(stage.Stager); ok {
-		return s, nil
-	}
-	bytes, ok := sink.(stage.Bytes)
-	if !ok {
-		return nil, fmt.Errorf("%s cannot be used as a destination", p.To)
-	}
-	w, err := e.writer(p)
-	if err != nil {
-		return nil, err
-	}
-	if r, ok := w.(format.Revisioned); ok { // all files of a run are encoded alike, across upgrades
-		if w = r.Revision(max(cfg.Plan.Revision, 1)); w == nil {
-			return nil, fmt.Errorf("run %s was started by a newer clinkctl: resume it with that version", cfg.Run)
-		}
-	}
-	return stage.Formatted(w, head, bytes), nil
 }
 
 // writer returns a sink's output format.

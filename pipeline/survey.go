@@ -10,11 +10,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -63,9 +61,9 @@ type survey struct {
 // site is one directory, table or topic.
 type site struct {
 	plan.Sink
-	at          stage.Place // without a single file's name
-	data, notes stage.Sink  // nil if it could not be opened
-	err         error       // why it could not be read; absence is no error
+	at          stage.Place    // without a single file's name
+	data, notes *features.Sink // nil if it could not be opened
+	err         error          // why it could not be read; absence is no error
 	manifests   map[runstate.Token]*publish.Manifest
 	forgetting  map[runstate.Token]bool
 	damaged     map[string]error // by note name
@@ -261,73 +259,38 @@ func (v *survey) read(ctx context.Context, s *site) error {
 		}
 		s.notes = notes
 	}
-	if err := ignoreAbsent(v.readMarks(ctx, s)); err != nil { // first, so that a run that ends meanwhile has its manifest
+	slots, err := readSlots(ctx, s.data) // first, so that a run that ends meanwhile has its manifest
+	if ignoreAbsent(err) != nil {
 		return err
 	}
-	lister, ok := s.notes.(stage.ManifestLister)
-	if !ok {
-		return errors.New("this destination cannot list its manifests")
+	for _, slot := range slots {
+		switch {
+		case slot.Damage != nil:
+			s.damaged[slot.Name] = slot.Damage
+		case slot.Commit != nil:
+			v.marks[slot.Commit.Begun.Run] = slot.Commit
+		case slot.Fenced != "":
+			v.fenced[slot.Fenced] = true
+		}
 	}
-	names, err := lister.Manifests(ctx)
-	return cmp.Or(err, s.readNotes(ctx, s.notes, names, func(name string, text []byte) error {
-		if run, err := stage.ParseForgetNote(name); err == nil {
-			s.forgetting[run] = true
-			return nil
+	manifests, err := readManifests(ctx, s.notes)
+	for _, m := range manifests {
+		switch {
+		case m.Forgetting != "":
+			s.forgetting[m.Forgetting] = true
+		case m.Damage != nil:
+			s.damaged[m.Name] = m.Damage
+		case m.Name != runstate.ManifestName(m.Manifest.Run):
+			s.damaged[m.Name] = fmt.Errorf("it describes run %s", m.Manifest.Run)
+		default:
+			s.manifests[m.Manifest.Run] = m.Manifest
 		}
-		m, err := publish.ReadManifest(text)
-		if err == nil && name != runstate.ManifestName(m.Run) {
-			err = fmt.Errorf("it describes run %s", m.Run)
-		}
-		if err == nil {
-			s.manifests[m.Run] = m
-		}
-		return err
-	}))
-}
-
-func (v *survey) readMarks(ctx context.Context, s *site) (err error) {
-	var names []string
-	switch lister := s.data.(type) {
-	case stage.MarkLister:
-		names, err = lister.MarksWithPrefix(ctx, strings.TrimSuffix(stage.MarkNote(""), ".json"))
-	case stage.Finder:
-		names, err = lister.Marks(ctx)
 	}
-	return cmp.Or(err, s.readNotes(ctx, s.data, names, func(name string, text []byte) error {
-		mark, fenced, err := publish.ReadSlot(name, text)
-		if mark != nil {
-			v.marks[mark.Run] = mark.State()
-		} else if fenced != "" {
-			v.fenced[fenced] = true
-		}
-		return err
-	}))
-}
-
-// readNotes reads notes concurrently and decodes them one at a time.
-func (s *site) readNotes(ctx context.Context, from stage.Sink, names []string, decode func(name string, text []byte) error) error {
-	var mu sync.Mutex
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(publish.Width(from))
-	for _, name := range names {
-		group.Go(func() error {
-			text, err := from.Note(ctx, name)
-			if err != nil {
-				return ignoreAbsent(err)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if err := decode(name, text); err != nil {
-				s.damaged[name] = err
-			}
-			return nil
-		})
-	}
-	return group.Wait()
+	return err
 }
 
 func (v *survey) close() {
 	for _, s := range v.sites {
-		_ = closeAll(slices.Compact([]stage.Sink{s.data, s.notes})) // nothing is buffered
+		_ = closeAll(slices.Compact([]*features.Sink{s.data, s.notes})) // nothing is buffered
 	}
 }

@@ -20,8 +20,7 @@ var markPath = regexp.MustCompile(`^(.*/)?` + regexp.QuoteMeta(stage.Hidden) + `
 // exportDirs returns the directories below a site that have manifests, unpartitioned output or
 // commit records. After rm DIR/*, only the records remain.
 func (v *survey) exportDirs(ctx context.Context, s *site) (addresses []string) {
-	tree, ok := s.data.(stage.Tree)
-	if !ok {
+	if s.data == nil || s.data.Tree == nil {
 		return nil
 	}
 	found, dirs := map[string]bool{}, []string{""}
@@ -37,7 +36,7 @@ func (v *survey) exportDirs(ctx context.Context, s *site) (addresses []string) {
 			found[dir] = true
 		}
 	}
-	s.err = tree.Walk(ctx, "", func(e stage.Entry) {
+	s.err = s.data.Tree.Walk(ctx, "", func(e stage.Entry) {
 		if visit(e.Name); e.Dir {
 			dirs = append(dirs, e.Name)
 		}
@@ -70,7 +69,7 @@ func (v *survey) walkHidden(ctx context.Context, at stage.Place, visit func(stag
 		return err
 	}
 	defer sink.Close()
-	if tree, ok := sink.(stage.Tree); ok {
+	if tree := sink.Tree; tree != nil {
 		return tree.Walk(ctx, stage.Hidden, visit)
 	}
 	return nil

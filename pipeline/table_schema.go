@@ -5,12 +5,12 @@ import (
 	"io"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
 // createSink opens or creates a destination of the new run.
-func (n *newRun) createSink(ctx context.Context, s plan.Sink) (stage.Sink, error) {
+func (n *newRun) createSink(ctx context.Context, s plan.Sink) (*features.Sink, error) {
 	at := s.Place().Of(n.request.run)
 	if s.Records != nil {
 		at.Schema = n.schema

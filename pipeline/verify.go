@@ -202,9 +202,8 @@ func (v *verifier) belongs(ctx context.Context, s *site, m *publish.Manifest) bo
 	if v.Plan != nil && m.Job == v.Job && slices.ContainsFunc(v.Plan.Sinks, func(p plan.Sink) bool { return p.To == s.To }) {
 		return true
 	}
-	files, ok := s.data.(stage.Remover)
-	return ok && slices.ContainsFunc(m.Artifacts, func(a publish.ManifestArtifact) bool {
-		_, err := files.File(ctx, a.Final())
+	return s.data != nil && s.data.Remover != nil && slices.ContainsFunc(m.Artifacts, func(a publish.ManifestArtifact) bool {
+		_, err := s.data.Remover.File(ctx, a.Final())
 		return err == nil
 	})
 }
@@ -350,12 +349,12 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 	if x.site.data == nil {
 		return nil // its manifests were reported missing
 	}
-	if table, ok := x.site.data.(stage.Droppable); ok && table.Dropped() {
+	if table := x.site.data.Droppable; table != nil && table.Dropped() {
 		v.fail(foundMissing, x, "", "the table was dropped or renamed")
 		return nil
 	}
-	lister, ok := x.site.data.(stage.Lister)
-	if !ok {
+	lister := x.site.data.Lister
+	if lister == nil {
 		return fmt.Errorf("the receipts %w", stage.ErrUnverifiable)
 	}
 	v.activity.begin("checking the receipts in "+x.To, 0)
@@ -381,7 +380,7 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 		}
 	}
 	x.Checked = append(x.Checked, "receipts")
-	if locator, ok := x.site.data.(stage.FileLocator); ok {
+	if locator := x.site.data.FileLocator; locator != nil {
 		return v.checkFiles(ctx, x, locateIn(locator))
 	}
 	var err error

@@ -58,8 +58,8 @@ func (v *verifier) list(ctx context.Context, s *site) (*listing, error) {
 	if l.store, err = backend.Store(ctx, s.at); err != nil || s.File || s.data == nil {
 		return l, err
 	}
-	tree, ok := s.data.(stage.Tree)
-	if !ok {
+	tree := s.data.Tree
+	if tree == nil {
 		v.note("%s cannot be searched for unlisted files", s.at.To)
 		return l, nil
 	}

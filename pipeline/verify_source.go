@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/multiset"
 	"github.com/clinkctl/clinkctl/pipeline/internal/readback"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
@@ -119,9 +120,9 @@ func serverOf(address string) string {
 	return ""
 }
 
-// restage passes an export's source through the data path again and compares the row counts. stager
-// may write to dir, which exists until compare returns.
-func (v *verifier) restage(ctx context.Context, x *exportCheck, stager func(r *replay, dir string) (stage.Stager, error), compare func(*replay, []runstate.Handle) error) error {
+// restage passes an export's source through the data path again and compares the row counts. open
+// returns the sink, which may write to dir. That exists until compare returns.
+func (v *verifier) restage(ctx context.Context, x *exportCheck, open func(r *replay, dir string) (*features.Sink, error), compare func(*replay, []runstate.Handle) error) error {
 	r, err := v.openReplay(ctx, x)
 	if err != nil {
 		return fmt.Errorf("cannot compare with the source: %w", err)
@@ -131,12 +132,12 @@ func (v *verifier) restage(ctx context.Context, x *exportCheck, stager func(r *r
 		return err
 	}
 	defer os.RemoveAll(dir)
-	to, err := stager(r, dir)
+	to, err := open(r, dir)
 	if err != nil {
 		return err
 	}
 	n := len(r.Plan.Sinks)
-	r.Sinks, r.Stagers = []stage.Sink{lostOnly{}, lostOnly{}}[:n], []stage.Stager{to, lostRowsOnly{}}[:n] // rejects are dropped
+	r.Sinks = []*features.Sink{withoutAbort(to), discarding()}[:n] // rejects are dropped
 	var handles []runstate.Handle
 	var rows, rejected, wasRejected int64
 	r.Emit = func(u runstate.Unit) error {
@@ -168,7 +169,7 @@ func (v *verifier) restage(ctx context.Context, x *exportCheck, stager func(r *r
 
 // compareFiles writes the source in the sink's format and reads it back as the published files were.
 func (v *verifier) compareFiles(ctx context.Context, x *exportCheck, how readback.File, rows *multiset.Diff) error {
-	return v.restage(ctx, x, func(r *replay, dir string) (stage.Stager, error) {
+	return v.restage(ctx, x, func(r *replay, dir string) (*features.Sink, error) {
 		w, _ := how.Format.(format.Writer)
 		if x.site.Records == nil {
 			w, _ = v.engine.writer(r.Plan.Sinks[0]) // nil is reported below
@@ -179,7 +180,7 @@ func (v *verifier) compareFiles(ctx context.Context, x *exportCheck, how readbac
 		if w == nil {
 			return nil, errors.New("this version of clinkctl cannot write the export's format")
 		}
-		return stage.Formatted(w, r.head, expectedFiles{dir, how, rows}), nil
+		return (&features.Sink{Bytes: expectedFiles{dir, how, rows}}).Formatted(w, r.head), nil
 	}, func(*replay, []runstate.Handle) error {
 		var diff stage.RowDiff
 		diff.Missing, diff.Extra = rows.Result()
@@ -225,9 +226,9 @@ func (f expectedFile) Discard(context.Context) error {
 // compareRecords spools the source again for the sink to compare. If the sink cannot, only the
 // number of rows is compared.
 func (v *verifier) compareRecords(ctx context.Context, x *exportCheck) error {
-	var sink stage.Sink
-	defer func() { _ = closeAll([]stage.Sink{sink}) }() // it has staged only temporary files
-	return v.restage(ctx, x, func(r *replay, dir string) (stage.Stager, error) {
+	var sink *features.Sink
+	defer func() { _ = closeAll([]*features.Sink{sink}) }() // it has staged only temporary files
+	return v.restage(ctx, x, func(r *replay, dir string) (*features.Sink, error) {
 		at := x.site.at
 		at.Spool, at.Shape = dir, r.Plan.Sinks[0].Shape // the mode decides whether the sink can compare
 		opened, err := v.engine.openPlace(ctx, at, false)
@@ -235,14 +236,14 @@ func (v *verifier) compareRecords(ctx context.Context, x *exportCheck) error {
 			return nil, err
 		}
 		sink = opened
-		if _, ok := sink.(stage.RowComparer); !ok {
-			return lostRowsOnly{}, nil
+		if sink.RowComparer == nil {
+			return discarding(), nil
 		}
-		return sink.(stage.Stager), nil
+		return sink, nil
 	}, func(r *replay, expected []runstate.Handle) error {
-		comparer, ok := sink.(stage.RowComparer)
+		comparer := sink.RowComparer
 		schema, err := r.Plan.Schema()
-		if !ok || err != nil {
+		if comparer == nil || err != nil {
 			x.Checked = append(x.Checked, "source row count")
 			return err
 		}

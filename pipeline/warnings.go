@@ -9,7 +9,6 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Warnings describes the columns of a plan that common readers of its output formats reject.
@@ -35,8 +34,8 @@ func (n *newRun) warn(ctx context.Context) error {
 	e := n.engine
 	e.warn(e.Warnings(n.request.plan))
 	for _, sink := range slices.Concat(n.sinks, n.manifestSinks) {
-		if w, ok := sink.(stage.Warner); ok {
-			e.warn(w.Warnings())
+		if sink != nil && sink.Warner != nil {
+			e.warn(sink.Warner.Warnings())
 		}
 	}
 	var empty []string

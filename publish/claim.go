@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -152,7 +153,7 @@ func (s *Settler) fenceSlot(ctx context.Context) error {
 			claims[i] = last.number
 		}
 	}
-	if _, late := k.own().home.(Late); len(claims) == 0 && !s.Shared && (s.Fresh || !late) {
+	if late := features.Of(k.own().home).Late != nil; len(claims) == 0 && !s.Shared && (s.Fresh || !late) {
 		return nil
 	}
 	own, err := k.own().putFence(ctx, b.Slot, fence{Run: b.Run})

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -147,7 +148,7 @@ func (c committer) shouldRetry(ctx context.Context, p *Problem, start time.Time,
 	wait := c.policy.Wait
 	if p.Fate == Lost {
 		wait = 0
-		if late, ok := c.sink.(Late); ok && !p.NeverPublished() {
+		if late := features.Of(c.sink).Late; late != nil && !p.NeverPublished() {
 			wait = late.Late()
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -24,7 +25,7 @@ func (s *Settler) ending(sink int) Ending {
 }
 
 // manifests returns the location of a sink's manifest.
-func (s *Settler) manifests(sink int) stage.Notes {
+func (s *Settler) manifests(sink int) stage.Sink {
 	if elsewhere := s.ending(sink).Manifests; elsewhere != nil {
 		return elsewhere
 	}
@@ -43,8 +44,8 @@ func (s *Settler) publishEnding(ctx context.Context, sink int) error {
 			return fmt.Errorf("%w in %s", err, to)
 		}
 	}
-	set, ok := s.Sinks[sink].(stage.Set)
-	if !ok {
+	set := features.Of(s.Sinks[sink]).Set
+	if set == nil {
 		return nil
 	}
 	if err := set.Appear(ctx); err != nil {
@@ -70,8 +71,8 @@ func PutMarker(ctx context.Context, at stage.Notes, name string) error {
 // reporting a conflict.
 func (s *Settler) readySets(ctx context.Context) error {
 	for i, sink := range s.Sinks {
-		set, ok := sink.(stage.Set)
-		if !ok {
+		set := features.Of(sink).Set
+		if set == nil {
 			continue
 		}
 		if err := set.Ready(ctx); err != nil {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -185,17 +186,16 @@ func (s *Settler) fixManifest(sink int, outcome runstate.Outcome, text []byte) e
 // end removes leftover staged data and writes the journal's last record.
 func (s *Settler) end(ctx context.Context, ended runstate.Ended) error {
 	for i, sink := range s.Sinks {
-		if claimer, ok := sink.(stage.Claimer); ok {
+		if claimer := features.Of(sink).Claimer; claimer != nil {
 			if err := claimer.Release(ctx, s.state().Begun.Run); err != nil {
 				return fmt.Errorf("release the claim on %s: %w", s.state().Begun.Sinks[i].To, err)
 			}
 		}
 		for _, at := range []stage.Sink{sink, s.ending(i).Manifests} {
-			sweeper, ok := at.(stage.Sweeper)
-			if !ok {
+			if at == nil || features.Of(at).Sweeper == nil {
 				continue
 			}
-			if err := sweeper.Sweep(ctx, s.state().Begun.Run, nil); err != nil && holdsLocks(at) {
+			if err := features.Of(at).Sweeper.Sweep(ctx, s.state().Begun.Run, nil); err != nil && holdsLocks(at) {
 				return fmt.Errorf("roll back the transactions in %s: %w", s.state().Begun.Sinks[i].To, err)
 			} else if err != nil {
 				// Leftovers are invisible to readers and no handle refers to them.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -15,8 +16,8 @@ import (
 func (s *Settler) publishGroups(ctx context.Context, outstanding []runstate.Handle) map[int]error {
 	failed := map[int]error{}
 	for i, sink := range s.Sinks {
-		group, ok := sink.(stage.GroupPublisher)
-		if !ok || s.stopped() || !slices.ContainsFunc(outstanding, func(h runstate.Handle) bool { return h.Sink == i }) {
+		group := features.Of(sink).GroupPublisher
+		if group == nil || s.stopped() || !slices.ContainsFunc(outstanding, func(h runstate.Handle) bool { return h.Sink == i }) {
 			continue
 		}
 		handles, c := s.inSourceOrder(i), s.at(i)

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -18,21 +19,18 @@ const indexNote = stage.Hidden + "/keys-indexed"
 // committed. The first release wrote no claims, and users may delete the hidden directory. The scan
 // runs once per directory.
 func indexKeys(ctx context.Context, sink stage.Sink) error {
-	lister, ok := sink.(interface {
-		stage.Finder
-		stage.Remover
-	})
-	if !ok {
+	lister := features.Of(sink)
+	if lister.Finder == nil || lister.Remover == nil {
 		return nil
 	}
 	if _, err := sink.Note(ctx, indexNote); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	marks, err := lister.Marks(ctx)
+	marks, err := lister.Finder.Marks(ctx)
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
-	manifests, err := lister.Manifests(ctx)
+	manifests, err := lister.Remover.Manifests(ctx)
 	if errors.Is(err, errors.ErrUnsupported) {
 		err = nil
 	}

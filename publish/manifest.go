@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -154,8 +155,8 @@ func (m *Manifest) add(s *runstate.State, u runstate.Unit, h runstate.Handle) {
 // withVersions adds object versions to a manifest if the sink is versioned. Versions are known only
 // after publication, so the manifests in a mark lack them.
 func withVersions(ctx context.Context, sink stage.Sink, text []byte, handles []runstate.Handle) ([]byte, error) {
-	versioned, ok := sink.(stage.Versioned)
-	if !ok {
+	versioned := features.Of(sink).Versioned
+	if versioned == nil {
 		return text, nil
 	}
 	m, err := ReadManifest(text)

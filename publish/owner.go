@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -47,6 +48,5 @@ func FenceOwner(ctx context.Context, tx stage.Transaction, sinks []stage.Sink) (
 
 // holdsLocks reports whether leftovers at a sink block other users of its server.
 func holdsLocks(sink stage.Sink) bool {
-	_, ok := sink.(stage.Reconciler)
-	return ok
+	return features.Of(sink).Reconciler != nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -194,8 +195,8 @@ func (s *Settler) checkVisible(ctx context.Context) error {
 		known[h.ID()] = true
 	}
 	for i, sink := range s.Sinks {
-		lister, ok := sink.(stage.Lister)
-		if !ok {
+		lister := features.Of(sink).Lister
+		if lister == nil {
 			continue
 		}
 		id := s.state().Begun.Sinks[i]

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -166,9 +167,9 @@ func (q sequence) highest(ctx context.Context) (slot, error) {
 func (q sequence) list(ctx context.Context, long bool) (number int, err error) {
 	var names []string
 	prefix := strings.TrimSuffix(q.name(0), ".json") + "-"
-	if lister, ok := q.home.(stage.MarkLister); ok {
+	if lister := features.Of(q.home).MarkLister; lister != nil {
 		names, err = lister.MarksWithPrefix(ctx, prefix)
-	} else if finder, ok := q.home.(stage.Finder); ok && long {
+	} else if finder := features.Of(q.home).Finder; finder != nil && long {
 		names, err = finder.Marks(ctx)
 	}
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -25,8 +26,8 @@ func (s *Settler) endIfDeleted(ctx context.Context) (bool, error) {
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		_, swaps := s.Sinks[i].(stage.Set)
-		if notes, ok := s.manifests(i).(stage.Remover); ok && !swaps && err == nil {
+		swaps := features.Of(s.Sinks[i]).Set != nil
+		if notes := features.Of(s.manifests(i)).Remover; notes != nil && !swaps && err == nil {
 			err = notes.Remove(ctx, runstate.ManifestName(b.Run))
 		}
 		if deleted = true; err != nil {
@@ -64,12 +65,11 @@ func (s *Settler) removeRun(ctx context.Context, sink int, run runstate.Token, f
 	if err := putJSON(ctx, s.manifests(sink), stage.ForgottenNote(run), struct{}{}); err != nil {
 		return err
 	}
-	if _, swaps := s.Sinks[sink].(stage.Set); swaps {
+	if features.Of(s.Sinks[sink]).Set != nil {
 		return nil // Appear deletes the whole directory
 	}
-	data, okData := s.Sinks[sink].(stage.Remover)
-	notes, okNotes := s.manifests(sink).(stage.Remover)
-	if !okData || !okNotes {
+	data, notes := features.Of(s.Sinks[sink]).Remover, features.Of(s.manifests(sink)).Remover
+	if data == nil || notes == nil {
 		return errors.ErrUnsupported
 	}
 	// The manifest goes first, so that the rest never looks complete.
@@ -81,7 +81,7 @@ func (s *Settler) removeRun(ctx context.Context, sink int, run runstate.Token, f
 		ours[h.Final()] = true
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(Width(data))
+	group.SetLimit(Width(s.Sinks[sink]))
 	for _, name := range files {
 		if !ours[name] {
 			group.Go(func() error { return data.Remove(ctx, name) })

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -31,35 +32,34 @@ func Files(ctx context.Context, d *stage.Diagnosis, backend stage.Backend, at st
 		at.To = cmp.Or(at.To[:strings.LastIndexByte(at.To, '/')], "/")
 	}
 	home := stage.Place{To: at.To, Reach: at.Reach, Shape: at.Shape, Passive: true}
-	var sink stage.Sink
+	var sink *features.Sink
 	if err == nil {
-		sink, err = backend.Open(ctx, home, false)
+		sink, err = features.Open(ctx, backend, home, false)
 	}
 	if !d.Try("connection", err, "check the address, the credentials and that the storage is available") {
 		return
 	}
 	defer sink.Close()
-	if limited, ok := sink.(stage.Limited); ok {
+	if limited := sink.Limited; limited != nil {
 		d.Limits, err = limited.Limits(ctx)
 		d.Try("read expiry rules", err, fixAccess)
 	}
 	r := rehearsal{Diagnosis: d, run: run}
-	tree, ok := sink.(stage.Tree)
-	if err = errors.ErrUnsupported; ok {
-		err = tree.RemoveHidden(ctx, stage.DoctorScratch(run))
+	if err = errors.ErrUnsupported; sink.Tree != nil {
+		err = sink.Tree.RemoveHidden(ctx, stage.DoctorScratch(run))
 	}
 	if err != nil {
 		r.withoutDeleting(ctx, sink, err)
 		return
 	}
-	defer r.cleanUp(ctx, tree)
+	defer r.cleanUp(ctx, sink)
 	if stage.HasID(sink) { // the hidden directory exists, and may have other permissions than its parent
 		r.writeBeside(ctx, sink)
 	}
 	if at.To = strings.TrimSuffix(at.To, "/") + "/" + stage.DoctorScratch(run); at.Set {
 		at.To += "/set"
 	}
-	scratch, err := backend.Open(ctx, at.Of(run), true)
+	scratch, err := features.Open(ctx, backend, at.Of(run), true)
 	if !d.Try("create", err, fixAccess) {
 		return
 	}
@@ -67,7 +67,7 @@ func Files(ctx context.Context, d *stage.Diagnosis, backend stage.Backend, at st
 	r.probe(ctx, scratch)
 	r.notes(ctx, scratch)
 	r.commit(ctx, scratch)
-	if warner, ok := scratch.(stage.Warner); ok {
+	if warner := scratch.Warner; warner != nil {
 		for _, w := range warner.Warnings() {
 			d.Warn("durability", strings.ReplaceAll(w, "/"+stage.DoctorScratch(run), ""), "correct this before relying on the export")
 		}
@@ -80,7 +80,7 @@ type rehearsal struct {
 }
 
 // withoutDeleting runs only the probe, which needs no permission to delete.
-func (r rehearsal) withoutDeleting(ctx context.Context, sink stage.Sink, cause error) {
+func (r rehearsal) withoutDeleting(ctx context.Context, sink *features.Sink, cause error) {
 	const fix = "allow deletion below " + stage.Hidden + "; forget and --overwrite need it for the whole destination"
 	if !stage.HasID(sink) {
 		r.Fail("delete", fmt.Sprintf("writing was not tested, because test files could not be removed: %v", cause), fix)
@@ -90,23 +90,22 @@ func (r rehearsal) withoutDeleting(ctx context.Context, sink stage.Sink, cause e
 	r.probe(ctx, sink)
 }
 
-func (r rehearsal) probe(ctx context.Context, sink stage.Sink) {
-	if prober, ok := sink.(stage.Prober); ok {
+func (r rehearsal) probe(ctx context.Context, sink *features.Sink) {
+	if prober := sink.Prober; prober != nil {
 		r.Try("storage semantics", prober.Probe(ctx, r.run), fixAccess)
 	}
 }
 
 // writeBeside creates and deletes a hidden file where the output will be.
-func (r rehearsal) writeBeside(ctx context.Context, sink stage.Sink) {
-	remover, ok := sink.(stage.Remover)
-	if _, directories := sink.(stage.Unmaker); ok && directories {
+func (r rehearsal) writeBeside(ctx context.Context, sink *features.Sink) {
+	if remover := sink.Remover; remover != nil && sink.Unmaker != nil {
 		name := "." + path.Base(stage.DoctorScratch(r.run))
 		r.Try("write to the directory", cmp.Or(sink.PutNote(ctx, name, nil), remover.Remove(context.WithoutCancel(ctx), name)), fixAccess)
 	}
 }
 
 // notes tests the put-if-absent that decides a commit.
-func (r rehearsal) notes(ctx context.Context, sink stage.Sink) {
+func (r rehearsal) notes(ctx context.Context, sink *features.Sink) {
 	name := stage.MarkNote("test")
 	if !r.Try("write a commit record", sink.PutNote(ctx, name, []byte("first")), fixAccess) {
 		return
@@ -118,7 +117,7 @@ func (r rehearsal) notes(ctx context.Context, sink stage.Sink) {
 		err = errors.New("the storage replaced an existing file, so two runs could both commit")
 	}
 	r.Try("conditional write", err, "use storage that supports put-if-absent, and check any proxy in front of it")
-	if remover, ok := sink.(stage.Remover); ok {
+	if remover := sink.Remover; remover != nil {
 		if f, err := remover.File(ctx, name); err == nil && time.Since(f.ModTime).Abs() > maxSkew {
 			r.Warn("clock", fmt.Sprintf("this host and the storage differ by %s", time.Since(f.ModTime).Abs().Round(time.Second)), "synchronize the clocks")
 		}
@@ -126,12 +125,12 @@ func (r rehearsal) notes(ctx context.Context, sink stage.Sink) {
 }
 
 // commit publishes one file and aborts another.
-func (r rehearsal) commit(ctx context.Context, sink stage.Sink) {
-	if sweeper, ok := sink.(stage.Sweeper); ok {
+func (r rehearsal) commit(ctx context.Context, sink *features.Sink) {
+	if sweeper := sink.Sweeper; sweeper != nil {
 		defer func() { r.Try("list and sweep", sweeper.Sweep(context.WithoutCancel(ctx), r.run, nil), fixAccess) }()
 	}
 	h, err := r.stage(ctx, sink, 1)
-	if set, ok := sink.(stage.Set); ok && err == nil {
+	if set := sink.Set; set != nil && err == nil {
 		err = set.Ready(ctx)
 	}
 	if !r.Try("stage", err, fixAccess) {
@@ -145,9 +144,9 @@ func (r rehearsal) commit(ctx context.Context, sink stage.Sink) {
 	r.Try("abort", err, fixAccess)
 }
 
-func (r rehearsal) stage(ctx context.Context, sink stage.Sink, checkpoint int) (h runstate.Handle, err error) {
-	bytes, ok := sink.(stage.Bytes)
-	if !ok {
+func (r rehearsal) stage(ctx context.Context, sink *features.Sink, checkpoint int) (h runstate.Handle, err error) {
+	bytes := sink.Bytes
+	if bytes == nil {
 		return h, errors.ErrUnsupported
 	}
 	w, err := bytes.Create(ctx, runstate.Artifact{Run: r.run, Attempt: 1, Checkpoint: checkpoint})
@@ -163,7 +162,7 @@ func (r rehearsal) stage(ctx context.Context, sink stage.Sink, checkpoint int) (
 	return h, err
 }
 
-func expect(ctx context.Context, sink stage.Sink, h runstate.Handle, want stage.State) error {
+func expect(ctx context.Context, sink *features.Sink, h runstate.Handle, want stage.State) error {
 	e, err := sink.Inspect(ctx, h)
 	if err == nil && e.State != want {
 		return fmt.Errorf("the test file is %s instead of %s: %s", e.State, want, e.Detail)
@@ -171,11 +170,11 @@ func expect(ctx context.Context, sink stage.Sink, h runstate.Handle, want stage.
 	return err
 }
 
-func (r rehearsal) cleanUp(ctx context.Context, tree stage.Tree) {
+func (r rehearsal) cleanUp(ctx context.Context, sink *features.Sink) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTime)
 	defer cancel()
-	err := RemoveAll(ctx, tree, stage.DoctorScratch(r.run))
-	if unmaker, ok := tree.(stage.Unmaker); ok && err == nil {
+	err := RemoveAll(ctx, sink.Tree, stage.DoctorScratch(r.run))
+	if unmaker := sink.Unmaker; unmaker != nil && err == nil {
 		err = unmaker.Unmake(ctx)
 	}
 	r.Try("delete", err, "delete "+stage.DoctorScratch(r.run)+" at the destination")

@@ -32,7 +32,7 @@ func (s *subtask) writeRejects(ctx context.Context, rejected []source.Rejected) 
 		return err
 	}
 	if s.rejectWriter == nil {
-		w, err := s.Stagers[s.rejects].Open(s.ctx, s.artifact(s.rejects), rejectSchema)
+		w, err := s.Sinks[s.rejects].Stager.Open(s.ctx, s.artifact(s.rejects), rejectSchema)
 		if err != nil {
 			return err
 		}

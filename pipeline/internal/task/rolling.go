@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -30,8 +31,7 @@ func (s single) Prepare(ctx context.Context) ([]runstate.Handle, error) {
 // opener opens a unit's files in one directory.
 type opener struct {
 	ctx      context.Context // must outlive the files
-	stager   stage.Stager
-	sink     stage.Sink
+	sink     *features.Sink
 	schema   *columnar.Schema
 	artifact runstate.Artifact
 	limit    int64 // maximum file size; 0 is unlimited
@@ -42,7 +42,7 @@ func (o opener) open() (output, error) {
 		f := &rolling{opener: o}
 		return f, f.next()
 	}
-	w, err := o.stager.Open(o.ctx, o.artifact, o.schema)
+	w, err := o.sink.Stager.Open(o.ctx, o.artifact, o.schema)
 	return single{w}, err
 }
 
@@ -73,7 +73,7 @@ type rolling struct {
 // next opens the next file.
 func (f *rolling) next() error {
 	f.artifact.Part++
-	w, err := f.stager.Open(f.ctx, f.artifact, f.schema)
+	w, err := f.sink.Stager.Open(f.ctx, f.artifact, f.schema)
 	if err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (f *rolling) Discard(ctx context.Context) error {
 }
 
 // abortAll deletes prepared files that were never journaled.
-func abortAll(ctx context.Context, sink stage.Sink, handles []runstate.Handle) error {
+func abortAll(ctx context.Context, sink *features.Sink, handles []runstate.Handle) error {
 	var errs []error
 	for _, h := range handles {
 		errs = append(errs, sink.Abort(ctx, h))

@@ -5,24 +5,16 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 )
-
-// Screener is a stage.Stager that can tell in advance which rows it cannot store. Its writers must
-// not return a stage.RowError, because locate does not screen.
-type Screener interface {
-	// ScreenRows returns unplaced errors for the rows to reject, in any order and possibly several
-	// per row. It is called concurrently.
-	ScreenRows(ctx context.Context, schema *columnar.Schema, b *columnar.Batch) ([]*format.DataError, error)
-}
 
 // screener returns the sink whose unfit rows are rejected, or nil. It must be the only one besides
 // the rejects sink: verify replays each sink alone, so its rows cannot depend on another's limits.
-func (t *task) screener() Screener {
+func (t *task) screener() features.Screener {
 	if t.rejects != 1 || len(t.schema.Columns) == 0 {
 		return nil
 	}
-	s, _ := t.Stagers[0].(Screener)
-	return s
+	return t.Sinks[0].Screener
 }
 
 // screen returns the errors of the rows that the sink cannot store.

@@ -14,20 +14,19 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Config is everything that staging needs. Its callbacks may be called concurrently.
 type Config struct {
-	Plan    plan.Plan
-	Source  source.Source
-	Splits  []runstate.Split
-	Sinks   []stage.Sink   // in plan order
-	Stagers []stage.Stager // one per sink
+	Plan   plan.Plan
+	Source source.Source
+	Splits []runstate.Split
+	Sinks  []*features.Sink // in plan order, each with a Stager
 
 	Run      runstate.Token
 	Attempt  int
@@ -119,7 +118,7 @@ func newTask(cfg Config) (*task, error) {
 	for i, sink := range cfg.Plan.Sinks {
 		if sink.Rejects {
 			t.rejects = i
-		} else if g, ok := cfg.Stagers[i].(format.Grouped); ok && !cfg.Plan.Copied {
+		} else if g := cfg.Sinks[i].Grouped; g != nil && !cfg.Plan.Copied {
 			t.partBytes = max(t.partBytes, g.PartBytes())
 		}
 		if len(sink.PartitionBy) > 0 {

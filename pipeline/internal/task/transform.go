@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -25,7 +26,7 @@ type Decoder struct {
 	input   columnar.Batch
 	changes changeFilter
 
-	screener Screener // may be nil
+	screener features.Screener // may be nil
 }
 
 // Use prepares d for the blocks of a reader. The plan must be the same in every call.

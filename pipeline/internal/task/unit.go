@@ -18,12 +18,12 @@ func (s *subtask) openWriters(ctx context.Context) error {
 	if len(s.writers) > 0 {
 		return nil
 	}
-	for i, stager := range s.Stagers {
+	for i, sink := range s.Sinks {
 		if i == s.rejects {
 			continue
 		}
 		done := stall.Wait(ctx, "write to destination", s.Plan.Sinks[i].To)
-		w, err := s.output(opener{ctx: ctx, stager: stager, sink: s.Sinks[i], schema: s.schema, limit: s.Plan.Sinks[i].MaxFileBytes,
+		w, err := s.output(opener{ctx: ctx, sink: sink, schema: s.schema, limit: s.Plan.Sinks[i].MaxFileBytes,
 			artifact: s.artifact(i)})
 		if done(); err != nil {
 			return err

@@ -64,7 +64,7 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 		if mark, err := n.planSequel(ctx); err != nil || mark != nil {
 			return mark, err
 		}
-	} else if n.request.key != "" && !n.request.plan.Source.Replayable() {
+	} else if n.request.key != "" && !n.request.plan.Source.Traits().Rereadable {
 		// Inference would run the query or command, so check the key first. Errors recur below.
 		if mark, err := e.findMark(ctx, n.request); err == nil && mark != nil {
 			return mark, nil

@@ -87,7 +87,7 @@ func (ar *activeRun) intervention(u *publish.Unfinished, err error) error {
 	if !slices.ContainsFunc(u.Problems, func(p publish.Problem) bool { return p.Fate == publish.Lost }) {
 		return fail(NeedsIntervention, e.command("resume %s", run), err)
 	}
-	if !ar.plan.Source.Replayable() {
+	if !ar.plan.Source.Traits().Rereadable {
 		return failf(NeedsIntervention, e.command("resolve %s --all --as lost --reason '...'", run),
 			"%w\nThe files cannot be rebuilt: %v. Declare them lost, or published if a consumer has taken them", err, source.ErrNotReplayable)
 	}

@@ -117,7 +117,7 @@ func (e *Engine) compareWithCommitted(ctx context.Context, req request, r *Resul
 	if req.found == nil {
 		return
 	}
-	if !req.plan.Source.Replayable() {
+	if !req.plan.Source.Traits().Fingerprinted {
 		e.afterEarlierSnapshot(ctx, req, r)
 		return
 	}
@@ -158,7 +158,7 @@ func (e *Engine) wouldRepeat(ctx context.Context, req request, o Result) bool {
 		!slices.ContainsFunc(req.plan.Of(b.Export()).Sinks, func(s plan.Sink) bool { return slices.Contains(o.Sinks, s.To) }) {
 		return false
 	}
-	if !req.plan.Source.Replayable() {
+	if !req.plan.Source.Traits().Fingerprinted {
 		return req.samePlan(b)
 	}
 	unchanged, _ := req.compareFiles(b, byContent)

@@ -91,7 +91,7 @@ func (c *collector) journalNeeded(ctx context.Context, s *runstate.State, p plan
 	}
 	switch {
 	case s.Decision == runstate.Abort:
-	case b.Key == "" && b.Position == nil && p.Source.Replayable() && published > 0:
+	case b.Key == "" && b.Position == nil && p.Source.Traits().Fingerprinted && published > 0:
 		return "it keeps an export without a key from being repeated"
 	case b.MarkKey() != "" && c.marks[b.Run] == nil, strings.Contains(b.Guarantee, "for retries within"):
 		return "it keeps the key committed"

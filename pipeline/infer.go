@@ -22,7 +22,7 @@ func (e *Engine) Inferred(ctx context.Context, spec plan.Plan, src source.Source
 		return spec, src, err
 	}
 	if !spec.Infer {
-		if err := checkChangelog(ctx, spec, src, nil); err != nil || spec.Source.Replayable() {
+		if err := checkChangelog(ctx, spec, src, nil); err != nil || spec.Source.Traits().Files {
 			return spec, src, err
 		}
 		src, err := e.bind(ctx, spec, src)

@@ -73,7 +73,7 @@ func (e *Engine) Guarantee(p plan.Plan, key string) (string, error) {
 		text = fmt.Sprintf("%s if rows commit within %s", LabelKeyed, time.Duration(c.Lag))
 	} else if key != "" || p.Incremental != nil {
 		text = LabelKeyed
-	} else if !p.Source.Replayable() {
+	} else if !p.Source.Traits().Fingerprinted {
 		text = LabelKeyed + " per invocation"
 	}
 	if p.Source.Connector == plan.ConnectorPipe && p.ExpectRows == nil {
@@ -120,7 +120,7 @@ func (e *Engine) Guarantee(p plan.Plan, key string) (string, error) {
 // qualify adds the conditions of a table or topic to a guarantee.
 func qualify(label string, p plan.Plan, s plan.Sink) (string, error) {
 	conditions := []string{s.Records.Condition}
-	if s.Records.Spools && s.Staging == "" && !p.Source.Replayable() {
+	if s.Records.Spools && s.Staging == "" && !p.Source.Traits().Rereadable {
 		if p.ExactlyOnce {
 			return "", failf(Usage, "", "guarantee: exactly_once cannot be met, because the spool for %s may hold the only copy of rows that cannot be read again; set staging to a durable directory", s.To)
 		}

@@ -21,7 +21,7 @@ func (ar *activeRun) publishAll(ctx context.Context, settler *publish.Settler, o
 	for round := 0; ; round++ {
 		failed := settler.Finish(ctx)
 		u, ok := errors.AsType[*publish.Unfinished](failed)
-		if !ok || opts.CommitOnly || !ar.plan.Source.Replayable() || round == maxRounds {
+		if !ok || opts.CommitOnly || !ar.plan.Source.Traits().Rereadable || round == maxRounds {
 			return failed
 		}
 		lost := map[runstate.HandleID]runstate.Handle{}

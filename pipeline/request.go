@@ -44,7 +44,7 @@ func (e *Engine) newRequest(ctx context.Context, spec plan.Plan, key string, aga
 	}
 	req.plan.Vars = spec.RunVars(key, req.run)
 	if spec.Incremental != nil {
-		if req.sequence = incrementalSequence(spec); spec.Source.Replayable() {
+		if req.sequence = incrementalSequence(spec); spec.Source.Traits().Files {
 			return req, nil, nil // which files to open depends on the position
 		}
 	}

@@ -31,7 +31,7 @@ func (ar *activeRun) stageAll(ctx context.Context, settler *publish.Settler, opt
 	if opts.MaxRejects != nil {
 		ar.plan.MaxRejects = *opts.MaxRejects
 	}
-	if !ar.plan.Source.Replayable() {
+	if !ar.plan.Source.Traits().Rereadable {
 		return ar.stageSnapshot(ctx, settler, opts)
 	}
 	var src source.Source

@@ -59,7 +59,7 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 	e, m := v.engine, x.last()
 	p, i := v.planFor(x)
 	switch {
-	case i >= 0 && !p.Source.Replayable():
+	case i >= 0 && !p.Source.Traits().Rereadable:
 		return nil, source.ErrNotReplayable
 	case m.Export != "" && !m.Final:
 		return nil, errors.New("the export is incomplete")

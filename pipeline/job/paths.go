@@ -311,7 +311,7 @@ func (d *decoding) apart(written *plan.Plan) {
 				d.problem(at, "overlaps %s, and one of them is partitioned; use separate directories", sinkPath(j))
 			}
 		}
-		if p.Source.Path == "" || !p.Source.Replayable() || scheme.FindString(s.To) != scheme.FindString(p.Source.Path) {
+		if p.Source.Path == "" || !p.Source.Traits().Files || scheme.FindString(s.To) != scheme.FindString(p.Source.Path) {
 			continue
 		}
 		for _, name := range d.namesOf(p.Source) {

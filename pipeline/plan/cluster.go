@@ -42,7 +42,7 @@ func IsShared(location string) bool {
 // Indivisible returns why a cluster must run the plan on one worker, or "" if it can fan out.
 func (p Plan) Indivisible() string {
 	switch {
-	case !p.Source.Replayable():
+	case !p.Source.Traits().Rereadable:
 		return "the source is one database snapshot"
 	case p.File():
 		return "the destination is a single file"

@@ -47,7 +47,7 @@ func (p Plan) CheckModes(key string, again int) error {
 		text   string
 	}{
 		{p.CommitCheckpoints && atomic, "commit: checkpoint publishes in several steps, so it cannot write a single file or layout: dir; use an ordinary directory"},
-		{p.CommitCheckpoints && !p.Source.Replayable(), "commit: checkpoint needs a file source, because a database snapshot or pipe cannot be continued after a crash"},
+		{p.CommitCheckpoints && !p.Source.Traits().Rereadable, "commit: checkpoint needs a file source, because a database snapshot or pipe cannot be continued after a crash"},
 		{p.Checkpoint.Interval > 0 && p.File(), "checkpoint.interval cannot be used with a single-file destination"},
 		{records.Replaces && (p.CommitCheckpoints || incremental), "mode: replace deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint"},
 		{p.Overwrite && hasRecords, "--overwrite works only for files. " + p.correctionHint()},
@@ -56,7 +56,7 @@ func (p Plan) CheckModes(key string, again int) error {
 		{p.Overwrite && p.CommitCheckpoints, "--overwrite must commit all at once, so that a failure leaves the old data; change it to commit: run"},
 		{incremental && key != "", "an incremental job tracks its own position; remove --key"},
 		{incremental && (atomic || templated), "an incremental job adds files to one fixed directory, so it cannot use a single file, layout: dir, {run} or {date}; use partition_by instead"},
-		{incremental && p.Source.Cursor == nil && !p.Source.Replayable(), "incremental: files needs a file source; for a database, use incremental: cursor"},
+		{incremental && p.Source.Cursor == nil && !p.Source.Traits().Files, "incremental: files needs a file source; for a database, use incremental: cursor"},
 	} {
 		if rule.broken {
 			return errors.New(rule.text)

@@ -84,8 +84,21 @@ const (
 	ConnectorCommand = "command"
 )
 
-// Replayable reports whether the source can be read again with the same result.
-func (s Source) Replayable() bool { return s.Connector == "" }
+// Traits are the properties of a kind of source that decide how it can be exported.
+type Traits struct {
+	// Files means that the source is a list of files in a store, opened without a connector.
+	Files bool
+	// Rereadable means that another process can read a range of it again, with the same result.
+	Rereadable bool
+	// Fingerprinted means that its fingerprint changes with its content.
+	Fingerprinted bool
+}
+
+// Traits returns the source's traits. Databases, pipes and commands have none.
+func (s Source) Traits() Traits {
+	files := s.Connector == ""
+	return Traits{Files: files, Rereadable: files, Fingerprinted: files}
+}
 
 // Cursor selects the new rows of a database source in an incremental export.
 type Cursor struct {

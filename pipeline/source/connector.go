@@ -73,7 +73,7 @@ type Registry struct {
 // Find implements Opener. A Snapshot gets a random fingerprint, since its content is unknown. The
 // caller must Close the source.
 func (r Registry) Find(ctx context.Context, p plan.Plan) (Source, Fingerprint, error) {
-	if p.Source.Replayable() {
+	if p.Source.Traits().Files {
 		return r.Default.Find(ctx, p)
 	}
 	i := slices.IndexFunc(r.Connectors, func(c Connector) bool { return c.Name == p.Source.Connector })
@@ -91,7 +91,7 @@ func (r Registry) Find(ctx context.Context, p plan.Plan) (Source, Fingerprint, e
 
 // Reopen implements Opener.
 func (r Registry) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (Source, []string, error) {
-	if !p.Source.Replayable() {
+	if !p.Source.Traits().Rereadable {
 		return nil, nil, ErrNotReplayable
 	}
 	return r.Default.Reopen(ctx, p, own, splits, kept)

@@ -22,7 +22,7 @@ func (s *subtask) locate(ctx context.Context, err error) error {
 	e := *rejected.Err
 	e.Offset, e.Row = format.Unplaced, rejected.Row
 	for i, r := range s.unitWork {
-		if !s.Plan.Source.Replayable() {
+		if !s.Plan.Source.Traits().Rereadable {
 			break
 		}
 		if i == 0 {

@@ -62,7 +62,7 @@ func containsFold(names []string, name string) bool {
 // sample takes precedence over a directory of the same name.
 func (s *fileSource) findPartitions(ctx context.Context, sample []file) (names []string, err error) {
 	src := s.plan.Source
-	if src.Hive != nil && !*src.Hive || !src.Replayable() {
+	if src.Hive != nil && !*src.Hive || !src.Traits().Files {
 		return nil, nil
 	}
 	declared := s.declared()

@@ -160,7 +160,7 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 	if err != nil {
 		return err
 	}
-	if plan.Source.Replayable() {
+	if plan.Source.Traits().Files {
 		var own struct {
 			Files []plannedFile `json:"files"`
 		}
@@ -175,7 +175,7 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 	if p.Guarantee, err = e.Guarantee(plan, o.key); err != nil {
 		return err
 	}
-	if o.key == "" && plan.Source.Replayable() && plan.Incremental == nil {
+	if o.key == "" && plan.Source.Traits().Fingerprinted && plan.Incremental == nil {
 		p.DefaultKey = runstate.DigestOf(fmt.Appendf(nil, "%s %s", p.PlanDigest, p.Fingerprint))
 	}
 	if p.Memory, err = a.memory(plan); err != nil {
@@ -228,10 +228,10 @@ func singleQuote(text string) string { return "'" + strings.ReplaceAll(text, "'"
 // planWarnings lists risks that do not prevent the run.
 func (a *app) planWarnings(o request, found source.Fingerprint) []string {
 	var warnings []string
-	if found.Bytes == 0 && o.job.Plan.Source.Replayable() {
+	if found.Bytes == 0 && o.job.Plan.Source.Traits().Files {
 		warnings = append(warnings, fmt.Sprintf("the source is empty; on_empty is %s", o.job.Plan.OnEmpty))
 	}
-	if o.job.Plan.File() && o.job.Plan.Source.Replayable() {
+	if o.job.Plan.File() && o.job.Plan.Source.Traits().Files {
 		warnings = append(warnings, "a single-file destination has no checkpoints: an interrupted run reads the source again from the start")
 	}
 	if w := o.session.state.ephemeralWarning(); w != "" {

@@ -55,7 +55,7 @@ func (p planReport) summary(s screen) string {
 		line("Action", "start a new run")
 	case run.Done:
 		line("Action", fmt.Sprintf("none; already committed by run %s (%s)", run.Run, plural(run.Rows, "row", "rows")))
-	case !p.Job.Source.Replayable():
+	case !p.Job.Source.Traits().Fingerprinted:
 		line("Action", fmt.Sprintf("finish run %s if it is fully staged, or else start over", run.Run))
 	default:
 		line("Action", fmt.Sprintf("resume run %s (%s staged)", run.Run, plural(run.Rows, "row", "rows")))

@@ -52,6 +52,7 @@ var layers = []struct {
 	{"pipeline/plan", []string{"pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "stage"}},
 	{"pipeline/source", []string{"columnar", "format", "runstate", "stage", "pipeline/plan"}},
 	{"pipeline/internal/ownership", []string{"runstate", "pipeline/plan"}},
+	{"pipeline/internal/streams", []string{"runstate", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/internal/runindex", []string{"runstate", "runstate/vfs"}},
 	{"pipeline/internal/readback", []string{"columnar", "format", "runstate"}},
 	{"internal/rehearse", []string{"runstate", "stage"}},

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/stall"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -40,7 +39,7 @@ func (e *Engine) acquire(ctx context.Context, req request, tried map[runstate.To
 		return c, err
 	}
 	for _, r := range runs {
-		if _, done := tried[r.Run]; done || !r.open() || r.Err == nil && req.finishes(r.View.State.Begun) {
+		if _, done := tried[r.Run]; done || !r.open() || r.Err == nil && req.policy.resumes(req, r.View.State.Begun) {
 			continue
 		}
 		if ar, err := e.acquireOther(r, tried); ar != nil || err != nil {
@@ -63,7 +62,7 @@ func (e *Engine) acquireOther(r Entry, tried map[runstate.Token]error) (*activeR
 		tried[r.Run] = e.unreadable(r)
 		return nil, nil
 	}
-	ar, err := e.lockRun(r)
+	l, err := e.lockRun(r)
 	if errors.Is(err, vfs.ErrLocked) {
 		return nil, nil
 	}
@@ -72,57 +71,56 @@ func (e *Engine) acquireOther(r Entry, tried map[runstate.Token]error) (*activeR
 		tried[r.Run] = e.unreadable(r)
 		return nil, nil
 	}
-	return ar, nil
+	return e.attach(l), nil
 }
 
 func (e *Engine) acquireOwn(runs []Entry, req request, tried map[runstate.Token]error) (acquisition, error) {
-	var ended *Entry // the latest, which counts only if no run of the request is incomplete
-	for _, r := range runs {
-		if r.Err != nil {
-			if err := e.mayBeOwn(r, req); err != nil && ended == nil {
-				return acquisition{}, err
-			}
-			continue
-		}
-		if _, done := tried[r.Run]; done || !req.wants(r.View.State) {
-			continue
-		}
-		if r.View.State.Ended != nil {
-			ended = &r
-			continue
-		}
-		ar, err := e.lockRun(r)
-		if errors.Is(err, vfs.ErrLocked) {
-			return acquisition{busy: &r}, nil
-		}
-		if err != nil {
-			r.Err = err
-			return acquisition{}, e.unreadable(r)
-		}
-		if s := ar.state(); !req.sequel() && req.samePlan(s.Begun) && s.Decision != runstate.Abort && !abortsPending(req.plan, s) {
-			if err := e.bindRun(r.Run, nil); err != nil {
-				return acquisition{}, errors.Join(err, ar.close())
-			}
-		}
-		return acquisition{active: ar, own: true}, nil
+	r, err := e.ownRun(runs, req, tried)
+	if r == nil || !r.open() {
+		return acquisition{ended: r}, err
 	}
-	return acquisition{ended: ended}, nil
+	l, err := e.lockRun(*r)
+	if errors.Is(err, vfs.ErrLocked) {
+		return acquisition{busy: r}, nil
+	}
+	if err != nil {
+		r.Err = err
+		return acquisition{}, e.unreadable(*r)
+	}
+	if s := l.state(); req.sequence().once && req.samePlan(s.Begun) && s.Decision != runstate.Abort && !abortsPending(req.plan, s) {
+		if err := e.bindRun(r.Run, nil); err != nil {
+			return acquisition{}, errors.Join(err, l.release())
+		}
+	}
+	return acquisition{active: e.attach(l), own: true}, nil
 }
 
-// mayBeOwn fails if an unreadable run could be the requested keyless export. With a key, the mark
-// at the destination answers that question.
-func (e *Engine) mayBeOwn(r Entry, req request) error {
-	if r.View != nil && r.View.State.Begun != nil && !req.is(r.View.State.Begun) || req.key != "" || req.sequence != "" {
-		return nil
+// ownRun returns the run that stands for the request: the first incomplete one that it resumes, or
+// else the latest that committed it, or nil. It skips the runs in tried.
+func (e *Engine) ownRun(runs []Entry, req request, tried map[runstate.Token]error) (ended *Entry, _ error) {
+	for _, r := range runs {
+		switch _, done := tried[r.Run]; {
+		case r.Err != nil: // only the state can tell whether it is the requested keyless export
+			if b := r.begun(); ended == nil && !req.sequence().recorded && (b == nil || req.policy.is(req, b)) {
+				return nil, e.unreadable(r)
+			}
+		case done:
+		case r.open():
+			if req.policy.resumes(req, r.begun()) {
+				return &r, nil
+			}
+		case req.sequence().once && req.policy.is(req, r.begun()) && r.View.State.Ended.Outcome != runstate.Aborted:
+			ended = &r
+		}
 	}
-	return e.unreadable(r)
+	return ended, nil
 }
 
 // begin creates a run's directory, lock and journal. The caller holds the job lock and found no
 // match among runs. Shared state has no job lock, so there begin first claims the key and returns
 // *runstate.ClaimedError if another process won.
-func (e *Engine) begin(b runstate.Begun, exportDigest string, runs []Entry) (*activeRun, error) {
-	b.Workflow = e.workflow()
+// It calls bind with the journal's first line before it creates anything else.
+func (e *Engine) begin(b runstate.Begun, exportDigest string, runs []Entry, bind func(line []byte) error) (*lockedRun, error) {
 	line, err := runstate.FirstLine(b, e.options())
 	if err != nil {
 		return nil, err
@@ -130,10 +128,8 @@ func (e *Engine) begin(b runstate.Begun, exportDigest string, runs []Entry) (*ac
 	if err := e.claim(b, claimName(b, exportDigest), line, runs); err != nil {
 		return nil, err
 	}
-	if !b.Continues() {
-		if err := e.bindRun(b.Run, line); err != nil {
-			return nil, err
-		}
+	if err := bind(line); err != nil {
+		return nil, err
 	}
 	dir := path.Join(e.State, b.Job, string(b.Run))
 	stamp := e.index(b.Job).Stamp()
@@ -164,8 +160,11 @@ func (e *Engine) begin(b runstate.Begun, exportDigest string, runs []Entry) (*ac
 	if decoded := journal.State().Begun; bytes.Equal(decoded.Source, b.Source) && slices.Equal(decoded.Splits, b.Splits) {
 		decoded.Source, decoded.Splits = b.Source, b.Splits
 	}
-	spec, err := plan.Decode(b.Plan)
-	return &activeRun{engine: e, dir: dir, lock: lock, journal: journal, plan: spec, fresh: true}, err
+	l, err := withPlan(dir, lock, journal)
+	if err != nil {
+		return nil, errors.Join(err, lock.Release())
+	}
+	return l, nil
 }
 
 // claim reserves a run's key in shared state, skipping claims of ended or quarantined runs.

@@ -17,16 +17,29 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// activeRun is a run whose lock this process holds and whose journal is open.
+// lockedRun is a run whose lock this process holds and whose journal is open.
+type lockedRun struct {
+	dir     string
+	lock    *runstate.Lock
+	journal *runstate.Journal
+	plan    plan.Plan
+}
+
+// release closes the journal and releases the lock.
+func (l *lockedRun) release() (err error) {
+	if l.journal != nil {
+		err = l.journal.Close()
+	}
+	return errors.Join(err, l.lock.Release())
+}
+
+// activeRun is a locked run that this process drives.
 type activeRun struct {
+	*lockedRun
 	engine        *Engine
-	dir           string
-	lock          *runstate.Lock
-	journal       *runstate.Journal
-	plan          plan.Plan
 	sinks         []*features.Sink // nil until opened
 	manifestSinks []*features.Sink // the manifest_to location of each sink, or nil
-	source        source.Source    // still open from beginning the run
+	sources       []source.Source  // of each stream, if still open from beginning the run
 	ending        bool             // staging is over, so a full disk may use the journal's reserve
 	fresh         bool             // this process began the run
 
@@ -37,21 +50,52 @@ type activeRun struct {
 	replanned *runstate.Begun // replaces this link when it aborts
 }
 
-func (ar *activeRun) state() *runstate.State { return ar.journal.State() }
+// attach makes a locked run ready to be driven.
+func (e *Engine) attach(l *lockedRun) *activeRun { return &activeRun{lockedRun: l, engine: e} }
 
-func (ar *activeRun) run() runstate.Token { return ar.state().Begun.Run }
-
-// export returns the ID to show to users.
-func (ar *activeRun) export() runstate.Token { return ar.state().Begun.Export() }
-
-// checkOwner fails if the run was taken over or its directory was replaced.
-func (ar *activeRun) checkOwner() error {
-	if err := ar.lock.StillHere(); err != nil {
-		return err
+// start creates a run and returns it ready to be driven. The arguments are those of begin.
+func (e *Engine) start(b runstate.Begun, exportDigest string, runs []Entry) (*activeRun, error) {
+	b.Workflow = e.workflow
+	l, err := e.begin(b, exportDigest, runs, func(line []byte) error {
+		if b.Continues() {
+			return nil
+		}
+		return e.bindRun(b.Run, line)
+	})
+	if err != nil {
+		return nil, err
 	}
-	return ar.journal.StillHere()
+	ar := e.attach(l)
+	ar.fresh = true
+	return ar, nil
 }
 
+// bindRun tells a cluster's coordinator which run is its export.
+func (e *Engine) bindRun(run runstate.Token, line []byte) error {
+	if e.onBind == nil {
+		return nil
+	}
+	return e.onBind(run, line)
+}
+
+// state returns the journal's state.
+func (l *lockedRun) state() *runstate.State { return l.journal.State() }
+
+// run returns the run's ID.
+func (l *lockedRun) run() runstate.Token { return l.state().Begun.Run }
+
+// export returns the ID to show to users.
+func (l *lockedRun) export() runstate.Token { return l.state().Begun.Export() }
+
+// checkOwner fails if the run was taken over or its directory was replaced.
+func (l *lockedRun) checkOwner() error {
+	if err := l.lock.StillHere(); err != nil {
+		return err
+	}
+	return l.journal.StillHere()
+}
+
+// close closes the run's sinks and source, and releases it.
 func (ar *activeRun) close() error {
 	var errs []error
 	if ar.next != nil && ar.state().Decision == runstate.Commit {
@@ -61,14 +105,11 @@ func (ar *activeRun) close() error {
 		errs = append(errs, ar.input.Close())
 	}
 	errs = append(errs, closeAll(slices.Concat(ar.sinks, ar.manifestSinks)))
-	if ar.journal != nil {
-		errs = append(errs, ar.journal.Close())
-	}
-	return errors.Join(append(errs, ar.lock.Release())...)
+	return errors.Join(append(errs, ar.release())...)
 }
 
 // open opens the journal of a locked run. On a full disk it releases the reserved space.
-func (e *Engine) open(dir string, lock *runstate.Lock) (*activeRun, error) {
+func (e *Engine) open(dir string, lock *runstate.Lock) (*lockedRun, error) {
 	journal, err := runstate.Open(e.FS, dir, e.options())
 	if errors.Is(err, syscall.ENOSPC) {
 		if err := runstate.DropReserve(e.FS, dir); err != nil {
@@ -79,12 +120,16 @@ func (e *Engine) open(dir string, lock *runstate.Lock) (*activeRun, error) {
 	if err != nil {
 		return nil, err
 	}
-	ar := &activeRun{engine: e, dir: dir, lock: lock, journal: journal}
-	ar.plan, err = planOf(journal.State())
+	return withPlan(dir, lock, journal)
+}
+
+// withPlan completes a locked run. After an error it closes the journal.
+func withPlan(dir string, lock *runstate.Lock, journal *runstate.Journal) (*lockedRun, error) {
+	p, err := planOf(journal.State())
 	if err != nil {
 		return nil, errors.Join(err, journal.Close())
 	}
-	return ar, nil
+	return &lockedRun{dir: dir, lock: lock, journal: journal, plan: p}, nil
 }
 
 // reopen releases the reserved space and reopens the journal after a failed write.

@@ -18,7 +18,7 @@ const lockPoll = 100 * time.Millisecond
 
 // follow returns the result for a key that another run committed, provided that the plans match.
 func (e *Engine) follow(ctx context.Context, mark *publish.Mark, digest string, spec plan.Plan) Result {
-	if !(request{plan: spec, digest: digest}).samePlan(mark.State().Begun) {
+	if !samePlan(spec, digest, mark.State().Begun) {
 		r := Result{Job: spec.Name, Key: mark.Key}
 		r.failed(e.markMismatch(ctx, mark, spec))
 		return r
@@ -39,11 +39,8 @@ func (e *Engine) settleAt(ctx context.Context, mark *publish.Mark, at location) 
 	var err error
 	forgotten := false
 	if here := e.entry(b.Job, b.Run); errors.Is(here.Err, runstate.ErrNoRun) {
-		outcome, err = e.manifestOutcome(ctx, b)
-		if err == nil && outcome == runstate.Done && mark.State().Final() {
+		if outcome, forgotten, err = e.outputOf(ctx, b); err == nil && outcome == runstate.Done && mark.State().Final() {
 			err = e.putMarkers(ctx, b)
-		} else if err == nil && outcome == "" {
-			forgotten, err = e.forgotten(ctx, b)
 		}
 	} else if !here.open() {
 		outcome = here.View.State.Ended.Outcome
@@ -84,22 +81,22 @@ const partialElsewhere = "run %s is partial, and its manifests list the missing 
 func (e *Engine) adopt(ctx context.Context, mark *publish.Mark) Result {
 	var r Result
 	r.fill(mark.State())
-	ar, err := e.waitToAdopt(ctx, mark)
+	l, err := e.waitToAdopt(ctx, mark)
 	if err != nil {
 		r.failed(e.notAdopted(mark, err))
 		return r
 	}
 	e.Log.Warn("finishing the interrupted run that committed this key", "run", mark.Run)
-	return e.finishRun(ctx, ar, ResumeOptions{})
+	return e.finishRun(ctx, e.attach(l), ResumeOptions{})
 }
 
 // waitToAdopt waits up to e.Wait for the run's lock.
-func (e *Engine) waitToAdopt(ctx context.Context, mark *publish.Mark) (*activeRun, error) {
+func (e *Engine) waitToAdopt(ctx context.Context, mark *publish.Mark) (*lockedRun, error) {
 	start := e.Patience.Now()
 	for {
-		ar, err := e.lockAdopted(ctx, mark)
+		l, err := e.lockAdopted(ctx, mark)
 		if !errors.Is(err, vfs.ErrLocked) || !e.waitFor(ctx, start, e.Wait, lockPoll) {
-			return ar, err
+			return l, err
 		}
 	}
 }
@@ -118,7 +115,7 @@ func (e *Engine) notAdopted(mark *publish.Mark, err error) error {
 	return fail(Incomplete, e.command("resume %s", mark.Run), fmt.Errorf("recover run %s from its commit record: %w", mark.Run, err))
 }
 
-func (e *Engine) lockAdopted(ctx context.Context, mark *publish.Mark) (ar *activeRun, err error) {
+func (e *Engine) lockAdopted(ctx context.Context, mark *publish.Mark) (l *lockedRun, err error) {
 	b := mark.State().Begun
 	job, err := e.lockJob(ctx, b.Job)
 	if err != nil {
@@ -137,26 +134,22 @@ func (e *Engine) lockAdopted(ctx context.Context, mark *publish.Mark) (ar *activ
 	if err := e.register(b.Job, b.Run, stamp); err != nil {
 		return nil, errors.Join(err, lock.Release())
 	}
-	ar, err = e.open(dir, lock)
+	l, err = e.open(dir, lock)
 	if errors.Is(err, runstate.ErrNoRun) {
-		ar, err = e.importMark(dir, lock, mark)
+		l, err = e.importMark(dir, lock, mark)
 	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Release())
 	}
-	return ar, nil
+	return l, nil
 }
 
-func (e *Engine) importMark(dir string, lock *runstate.Lock, mark *publish.Mark) (*activeRun, error) {
+func (e *Engine) importMark(dir string, lock *runstate.Lock, mark *publish.Mark) (*lockedRun, error) {
 	journal, err := runstate.Import(e.FS, dir, []byte(mark.Journal), e.options())
 	if err != nil {
 		return nil, err
 	}
-	spec, err := planOf(mark.State())
-	if err != nil {
-		return nil, errors.Join(err, journal.Close())
-	}
-	return &activeRun{engine: e, dir: dir, lock: lock, journal: journal, plan: spec}, nil
+	return withPlan(dir, lock, journal)
 }
 
 // takeMark replaces an outdated journal with the one in the run's mark, keeping a backup.

@@ -14,16 +14,16 @@ import (
 // CheckSets fails if the target of `layout: dir` exists and is not the requested export's own. It
 // modifies nothing.
 func (e *Engine) CheckSets(ctx context.Context, p plan.Plan, key string, again int, found *source.Fingerprint) error {
-	digest, err := p.Digest()
+	req, err := e.describedRequest(p, key, again, found)
 	if err != nil {
 		return err
 	}
-	return e.checkSets(ctx, request{plan: p, digest: digest, key: key, again: again, found: found})
+	return e.checkSets(ctx, req)
 }
 
 func (e *Engine) checkSets(ctx context.Context, req request) error {
 	for _, s := range req.plan.Sinks {
-		if s.Layout != plan.LayoutDir || req.plan.Overwrite {
+		if s.Layout != plan.LayoutDir || !req.sequence().once {
 			continue
 		}
 		err := e.withSet(ctx, s.Place(), stage.Set.Free)
@@ -61,14 +61,14 @@ func (e *Engine) exported(ctx context.Context, req request) bool {
 	}
 	for _, r := range runs {
 		b := r.begun()
-		if b == nil || !req.is(b) || r.View.State.Decision == runstate.Abort {
+		if b == nil || !req.policy.is(req, b) || r.View.State.Decision == runstate.Abort {
 			continue
 		}
-		if outcome, err := e.manifestOutcome(ctx, b); req.key != "" || outcome != "" || err != nil {
+		if outcome, err := e.manifestOutcome(ctx, b); req.sequence().recorded || outcome != "" || err != nil {
 			return true
 		}
 	}
-	if req.key == "" {
+	if !req.sequence().recorded {
 		return false
 	}
 	mark, err := e.findMark(ctx, req)

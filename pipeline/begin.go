@@ -1,7 +1,6 @@
 package pipeline
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +11,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -31,7 +32,7 @@ func (e *Engine) beginNew(ctx context.Context, req request, tried map[runstate.T
 		return others, nil, err
 	}
 	if mark != nil {
-		r := e.continueExport(ctx, e.follow(ctx, mark, req.digest, req.plan), req.resumeOptions())
+		r := e.continueExport(ctx, e.follow(ctx, mark, req.digest, req.plan), optionsFor(req.plan))
 		return others, &r, nil
 	}
 	more, r, err := e.finishExisting(ctx, req, tried, n.begin)
@@ -42,6 +43,7 @@ func (e *Engine) beginNew(ctx context.Context, req request, tried map[runstate.T
 type newRun struct {
 	engine        *Engine
 	request       request
+	streams       []*streams.Stream // once their columns are resolved
 	sinks         []*features.Sink
 	manifestSinks []*features.Sink // as in activeRun
 	rowSinks      []*features.Sink // open only while the sequence is read
@@ -60,15 +62,8 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 	if n.begun.Guarantee, err = e.Guarantee(n.request.plan, n.request.key); err != nil {
 		return nil, err
 	}
-	if n.request.sequel() {
-		if mark, err := n.planSequel(ctx); err != nil || mark != nil {
-			return mark, err
-		}
-	} else if n.request.key != "" && !n.request.plan.Source.Traits().Rereadable {
-		// Inference would run the query or command, so check the key first. Errors recur below.
-		if mark, err := e.findMark(ctx, n.request); err == nil && mark != nil {
-			return mark, nil
-		}
+	if mark, err := n.request.policy.plan(ctx, n); err != nil || mark != nil {
+		return mark, err
 	}
 	if mark, err := n.resolveSource(ctx); err != nil || mark != nil {
 		return mark, err
@@ -81,23 +76,11 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 		return nil, err
 	}
 	reconciled, err := e.reconcile(ctx, &n.begun, n.sinks)
-	if n.finished = append(n.finished, slices.DeleteFunc(reconciled, func(r Result) bool { return n.request.is(r.state.Begun) })...); err != nil {
+	if n.finished = append(n.finished, slices.DeleteFunc(reconciled, func(r Result) bool { return n.request.policy.is(n.request, r.state.Begun) })...); err != nil {
 		return nil, err
 	}
-	if p.Overwrite {
-		if err := n.checkLinks(ctx); err != nil {
-			return nil, err
-		}
-		if err := n.checkSwaps(ctx); err != nil {
-			return nil, err
-		}
-	} else if n.request.key != "" {
-		key := publish.Key{Name: n.request.key, Again: n.request.again, Sinks: publish.RowSinks(features.Sinks(n.sinks), n.begun.Sinks)}
-		tail, err := key.Begin(ctx)
-		if err != nil || tail.Mark != nil {
-			return tail.Mark, cmp.Or(keyFailure(err), err)
-		}
-		n.aimAt(tail)
+	if mark, err := n.request.policy.reserve(ctx, n); err != nil || mark != nil {
+		return mark, err
 	}
 	if err := n.stillVisible(ctx); err != nil {
 		return nil, err
@@ -175,16 +158,13 @@ func sameIdentity(sinks []runstate.SinkID) string {
 // describe builds the begun record.
 func (n *newRun) describe(ctx context.Context, token runstate.Token, deadline time.Time) error {
 	e, p, found := n.engine, n.request.plan, n.request.found
-	splits, err := n.split(ctx)
-	if err != nil {
-		return sourceFailure(err)
-	}
-	head, err := n.request.source.Head(ctx) // report missing columns before the run starts
-	if err != nil {
-		return sourceFailure(err)
-	}
-	if err := e.checkWritable(p, head); err != nil {
-		return fail(Usage, "", err)
+	var splits []runstate.Split
+	for _, s := range n.streams {
+		own, err := n.split(ctx, s)
+		if err != nil {
+			return err
+		}
+		splits = append(splits, own...)
 	}
 	p.Revision = plan.CurrentRevision
 	spec, err := json.Marshal(p)
@@ -203,6 +183,23 @@ func (n *newRun) describe(ctx context.Context, token runstate.Token, deadline ti
 	b.Splits, b.Source, b.Fingerprint, b.Content = splits, found.Own, found.Digest, found.Content
 	b.Columns, b.Made, b.Guarantee = p.OutputColumns(), e.Process.Versions, until(b.Guarantee, deadline)
 	return nil
+}
+
+// split divides a stream's source and checks that its sinks can take the columns.
+func (n *newRun) split(ctx context.Context, s *streams.Stream) ([]runstate.Split, error) {
+	defer stall.Wait(ctx, "split source", s.Plan.Source.Path)()
+	splits, err := n.engine.stagingExecutor().Split(ctx, s, n.request.found.Bytes, streams.Select(s, n.sinks))
+	if err != nil {
+		return nil, sourceFailure(err)
+	}
+	head, err := s.Source.Head(ctx) // report missing columns before the run starts
+	if err != nil {
+		return nil, sourceFailure(err)
+	}
+	if err := n.engine.checkWritable(s.Plan, head); err != nil {
+		return nil, fail(Usage, "", err)
+	}
+	return splits, nil
 }
 
 // checkWritable fails if a sink's format cannot represent the plan's columns.
@@ -238,7 +235,7 @@ func (e *Engine) checkWritable(p plan.Plan, head []byte) error {
 
 // begin creates the run. The caller holds the job lock.
 func (n *newRun) begin(runs []Entry) (*activeRun, error) {
-	ar, err := n.engine.begin(n.begun, n.request.exportDigest, runs)
+	ar, err := n.engine.start(n.begun, n.request.exportDigest, runs)
 	if _, claimed := errors.AsType[*runstate.ClaimedError](err); claimed {
 		return nil, err
 	}
@@ -249,7 +246,9 @@ func (n *newRun) begin(runs []Entry) (*activeRun, error) {
 		return nil, failf(Unavailable, "", "start the run in %s: %w", n.engine.Home, err)
 	}
 	ar.sinks, ar.manifestSinks, n.taken = n.sinks, n.manifestSinks, true
-	ar.source = n.request.source
+	for _, s := range n.streams {
+		ar.sources = append(ar.sources, s.Source)
+	}
 	n.engine.appended(ar.state(), runstate.Record{At: n.engine.Patience.Now().UTC(), Begun: ar.state().Begun})
 	n.engine.Log.Debug("run begun", "run", n.begun.Run, "job", n.begun.Job, "key", n.begun.Key, "guarantee", n.begun.Guarantee, "handles", 0)
 	return ar, nil

@@ -26,7 +26,7 @@ func (e *Engine) finish(ctx context.Context, ar *activeRun, opts ResumeOptions) 
 		if open == nil {
 			break
 		}
-		if stale, err := e.lockRun(*open); err != nil || e.finishRun(ctx, stale, ResumeOptions{}).Outcome == "" || e.entry(open.Job, open.Run).open() {
+		if stale, err := e.lockRun(*open); err != nil || e.finishRun(ctx, e.attach(stale), ResumeOptions{}).Outcome == "" || e.entry(open.Job, open.Run).open() {
 			break
 		}
 	}
@@ -56,7 +56,7 @@ func (e *Engine) finishLinks(ctx context.Context, ar *activeRun, opts ResumeOpti
 // destination how far the chain has come, by any process, and continues from there.
 func (e *Engine) continueExport(ctx context.Context, r Result, opts ResumeOptions) Result {
 	opts.resolve = nil
-	for r.unfinishedChain() {
+	for unfinishedChain(r) {
 		b := r.state.Begun
 		tail, err := e.tailOf(ctx, b)
 		if err != nil {
@@ -67,7 +67,7 @@ func (e *Engine) continueExport(ctx context.Context, r Result, opts ResumeOption
 		if tail.Mark.State().Begun.Export() != b.Export() { // a later export has replaced or followed it
 			return e.settle(ctx, tail.Mark)
 		}
-		if r = e.settle(ctx, tail.Mark); !r.unfinishedChain() {
+		if r = e.settle(ctx, tail.Mark); !unfinishedChain(r) {
 			return r
 		}
 		if tail.Closed {
@@ -87,7 +87,7 @@ func (e *Engine) continueExport(ctx context.Context, r Result, opts ResumeOption
 }
 
 // unfinishedChain reports whether r is about a link that succeeded or lost its slot, and was not the last.
-func (r Result) unfinishedChain() bool {
+func unfinishedChain(r Result) bool {
 	if r.state == nil || r.state.Begun.Chain == nil {
 		return false
 	}
@@ -140,7 +140,11 @@ func (e *Engine) nextLink(ctx context.Context, tail publish.Tail) (*activeRun, e
 	}
 	_ = job.Release() // closing it releases the lock whatever the error
 	if open != nil {
-		return e.take(ctx, *open)
+		l, err := e.take(ctx, *open)
+		if err != nil {
+			return nil, err
+		}
+		return e.attach(l), nil
 	}
 	if err != nil {
 		return nil, fail(Incomplete, "", err)
@@ -165,7 +169,7 @@ func (e *Engine) beginLink(b runstate.Begun) (_ *activeRun, err error) {
 		return nil, err
 	}
 	b.Made = e.Process.Versions
-	return e.begin(b, "", nil)
+	return e.start(b, "", nil)
 }
 
 // beginSuccessor creates the link after ar, if the export needs one, just before ar ends.
@@ -205,7 +209,7 @@ func (ar *activeRun) linkAfterAbort(ctx context.Context) (*runstate.Begun, error
 	}
 	if r := ar.engine.settle(ctx, tail.Mark); r.Outcome == "" {
 		return nil, r.err
-	} else if tail.Closed || !r.unfinishedChain() {
+	} else if tail.Closed || !unfinishedChain(r) {
 		return nil, nil
 	}
 	if ar.replanned != nil && tail.Mark.Run == b.Follows {

@@ -93,18 +93,17 @@ func (e *Engine) clearClaim(ctx context.Context, b *runstate.Begun, sinks []*fea
 	if !holder.Dead {
 		return holder.Run, nil, nil
 	}
-	mark, err := publish.FenceOwner(ctx, *holder, features.Sinks(sinks))
+	r, err := e.settleOwner(ctx, *holder, sinks, func(theirs *runstate.Begun) bool { return e.shareConnections(theirs, b) })
 	switch {
-	case errors.Is(err, publish.ErrSlotElsewhere), mark != nil && !e.shareConnections(mark.State().Begun, b):
+	case errors.Is(err, publish.ErrSlotElsewhere):
 		return "", nil, failf(NeedsIntervention, "", "run %s has not finished its changes to %s and also has other destinations; rerun its job first", holder.Run, b.Sinks[sink].To)
 	case err != nil:
 		return "", nil, err
-	case mark != nil:
-		if r := e.settle(ctx, mark); r.Outcome == "" {
-			return "", nil, failf(r.Code, r.Next, "run %s must first finish its changes to %s: %v", holder.Run, b.Sinks[sink].To, r.err)
-		} else if !r.Already {
-			finished = append(finished, r)
-		}
+	case r == nil:
+	case r.Outcome == "":
+		return "", nil, failf(r.Code, r.Next, "run %s must first finish its changes to %s: %v", holder.Run, b.Sinks[sink].To, r.err)
+	case !r.Already:
+		finished = append(finished, *r)
 	}
 	return "", finished, claimer.Release(ctx, holder.Run)
 }

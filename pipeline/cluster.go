@@ -28,9 +28,10 @@ type Coordination struct {
 	Dispatch func(ctx context.Context, task TaskRef) error
 }
 
-// coordination is the state of Coordinate.
+// coordination is the state of Coordinate, and the executor that stages through remote tasks.
 type coordination struct {
 	Coordination
+	engine  *Engine
 	bound   int   // number of run-<n> files
 	bindErr error // this execution could not record a run, so it must not report a result
 }
@@ -59,7 +60,8 @@ func (e *Engine) Coordinate(ctx context.Context, c Coordination) (string, error)
 	if err != nil {
 		return "", err
 	}
-	e.cluster, e.Wait = &coordination{Coordination: c}, time.Duration(s.Wait)
+	remote := &coordination{Coordination: c, engine: e}
+	e.executor, e.workflow, e.onBind, e.Wait = remote, &remote.Workflow, remote.bindRun, time.Duration(s.Wait)
 	if c.Retry {
 		e.Wait = math.MaxInt64
 	}
@@ -68,7 +70,7 @@ func (e *Engine) Coordinate(ctx context.Context, c Coordination) (string, error)
 		return err == nil // the next poll tries again, and an aborted run stays aborted
 	}
 	defer e.stopWhen(abandoned)()
-	results, err := e.runSubmission(ctx, s)
+	results, err := remote.runSubmission(ctx, s)
 	if err != nil {
 		return "", err
 	}
@@ -80,7 +82,7 @@ func (e *Engine) Coordinate(ctx context.Context, c Coordination) (string, error)
 			code = Incomplete
 		}
 		*own = s.failure(failf(code, "", "the export was stopped by `clinkctl abandon`"))
-	case e.stopped() || ctx.Err() != nil || errors.Is(own.err, vfs.ErrFenced) || e.cluster.bindErr != nil:
+	case e.stopped() || ctx.Err() != nil || errors.Is(own.err, vfs.ErrFenced) || remote.bindErr != nil:
 		return "", ErrInterrupted
 	}
 	return e.storeResults(id, results)
@@ -93,8 +95,9 @@ func (s Submission) failure(err error) Result {
 }
 
 // runSubmission finishes the run that an earlier execution bound, or else calls Run.
-func (e *Engine) runSubmission(ctx context.Context, s Submission) ([]Result, error) {
-	last, err := e.lastBinding()
+func (c *coordination) runSubmission(ctx context.Context, s Submission) ([]Result, error) {
+	e := c.engine
+	last, err := c.lastBinding()
 	if err == nil && last.Line != "" {
 		err = e.complete(s.Plan.Name, []byte(last.Line))
 	}
@@ -102,7 +105,7 @@ func (e *Engine) runSubmission(ctx context.Context, s Submission) ([]Result, err
 		return nil, err
 	}
 	if last.Run != "" {
-		r := e.resumeOne(ctx, e.entry(s.Plan.Name, last.Run), request{plan: s.Plan}.resumeOptions())
+		r := e.resumeOne(ctx, e.entry(s.Plan.Name, last.Run), optionsFor(s.Plan))
 		if r.Outcome != runstate.Aborted || !startsOverAfter(r.state.Why) {
 			return []Result{r}, nil
 		}
@@ -123,14 +126,14 @@ func startsOverAfter(why string) bool {
 	return why == runstate.WhyYielded || strings.Contains(why, whyPartialRead) || strings.Contains(why, whySlotLost)
 }
 
-func (e *Engine) nextBinding() string {
-	return path.Join(e.SubmissionDir(e.cluster.Workflow.Submission), fmt.Sprintf("run-%d", e.cluster.bound+1))
+func (c *coordination) nextBinding() string {
+	return path.Join(c.engine.SubmissionDir(c.Workflow.Submission), fmt.Sprintf("run-%d", c.bound+1))
 }
 
-func (e *Engine) lastBinding() (last binding, err error) {
-	for ; ; e.cluster.bound++ {
+func (c *coordination) lastBinding() (last binding, err error) {
+	for ; ; c.bound++ {
 		var next binding
-		if found, err := e.findJSON(e.nextBinding(), &next); !found {
+		if found, err := c.engine.findJSON(c.nextBinding(), &next); !found {
 			return last, err
 		}
 		last = next
@@ -138,23 +141,11 @@ func (e *Engine) lastBinding() (last binding, err error) {
 }
 
 // bindRun records the submission's run. Of concurrent executions, only one succeeds.
-func (e *Engine) bindRun(run runstate.Token, line []byte) error {
-	c := e.cluster
-	if c == nil {
-		return nil
-	}
-	if c.bindErr = e.putJSON(e.nextBinding(), binding{run, string(line)}); c.bindErr == nil {
+func (c *coordination) bindRun(id runstate.Token, line []byte) error {
+	if c.bindErr = c.engine.putJSON(c.nextBinding(), binding{id, string(line)}); c.bindErr == nil {
 		c.bound++
 	}
 	return c.bindErr
-}
-
-// workflow returns the workflow to journal, or nil in a local process.
-func (e *Engine) workflow() *runstate.Workflow {
-	if e.cluster == nil {
-		return nil
-	}
-	return &e.cluster.Workflow
 }
 
 // stopWhen makes e.Stop also close once the condition holds. It polls until release is called.

@@ -16,7 +16,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -48,12 +50,12 @@ func clusterSplitBytes(p plan.Plan, total int64) int64 {
 }
 
 // groupTasks divides ranges into tasks of consecutive ranges.
-func groupTasks(p plan.Plan, open []runstate.Range, src source.Source) (tasks [][]runstate.Range) {
-	total := sizeOf(src, open)
-	target := min(maxTaskBytes, max(clusterSplitBytes(p, total), total/maxSmallTasks))
+func groupTasks(s *streams.Stream, open []runstate.Range) (tasks [][]runstate.Range) {
+	total := s.Size(open)
+	target := min(maxTaskBytes, max(clusterSplitBytes(s.Plan, total), total/maxSmallTasks))
 	var bytes int64
 	for _, r := range open {
-		last, size := len(tasks)-1, src.Size(r)
+		last, size := len(tasks)-1, s.Source.Size(r)
 		if last < 0 || bytes+size/2 > target || r.Split-tasks[last][0].Split >= maxTaskRanges {
 			tasks, last, bytes = append(tasks, nil), last+1, 0
 		}
@@ -62,50 +64,40 @@ func groupTasks(p plan.Plan, open []runstate.Range, src source.Source) (tasks []
 	return tasks
 }
 
-// divisible returns src if this engine stages the plan through remote tasks, and otherwise nil.
-func (e *Engine) divisible(p plan.Plan, src source.Source) source.Divisible {
-	if e.cluster == nil || p.Indivisible() != "" || p.CheckShared() != nil {
+// divisible returns a stream's source if remote tasks can stage it, and otherwise nil.
+func divisible(s *streams.Stream) source.Divisible {
+	if s.Plan.Indivisible() != "" || s.Plan.CheckShared() != nil {
 		return nil
 	}
-	d, _ := src.(source.Divisible)
+	d, _ := s.Source.(source.Divisible)
 	return d
 }
 
-// split divides a new run's source.
-func (n *newRun) split(ctx context.Context) ([]runstate.Split, error) {
-	if err := n.checkSharedStorage(); err != nil {
-		return nil, err
-	}
-	req := n.request
-	defer stall.Wait(ctx, "split source", req.plan.Source.Path)()
-	if d := n.engine.divisible(req.plan, req.source); d != nil {
-		return d.SplitAt(ctx, clusterSplitBytes(req.plan, req.found.Bytes))
-	}
-	return req.source.Split(ctx)
-}
-
-// checkSharedStorage rejects, on a cluster, a table whose files are on a local disk. Only its
-// catalog can tell.
-func (n *newRun) checkSharedStorage() error {
-	for i, sink := range n.sinks {
-		table := sink.Locator
-		if table == nil || n.engine.cluster == nil {
+// Split implements run.Executor. It also rejects a table whose files are on a local disk, which
+// only its catalog can tell.
+func (c *coordination) Split(ctx context.Context, s *streams.Stream, bytes int64, open []*features.Sink) ([]runstate.Split, error) {
+	for i, sink := range open {
+		if sink.Locator == nil {
 			continue
 		}
-		for _, location := range table.Locations() {
+		for _, location := range sink.Locator.Locations() {
 			if !plan.IsShared(location) {
-				return failf(Usage, "", "%s keeps files in %s, a local path that workers cannot share; use a table in shared storage",
-					n.begun.Sinks[i].To, location)
+				return nil, failf(Usage, "", "%s keeps files in %s, a local path that workers cannot share; use a table in shared storage",
+					s.Plan.Sinks[i].To, location)
 			}
 		}
 	}
-	return nil
+	if d := divisible(s); d != nil {
+		return d.SplitAt(ctx, clusterSplitBytes(s.Plan, bytes))
+	}
+	return local{}.Split(ctx, s, bytes, open)
 }
 
-// dispatcher stages ranges through remote tasks and journals their units.
+// dispatcher stages ranges of a stream through remote tasks and journals their units.
 type dispatcher struct {
-	*activeRun
-	src      source.Source
+	*coordination
+	active   *activeRun
+	stream   *streams.Stream
 	template taskSpec
 	running  atomic.Int64
 	last     atomic.Int64 // highest subtask number in use
@@ -113,28 +105,32 @@ type dispatcher struct {
 	warned   sync.Map
 }
 
-// stageRemotely is stageRanges for a cluster.
-func (ar *activeRun) stageRemotely(ctx context.Context, src source.Source, open []runstate.Range) error {
-	d, err := ar.newDispatcher(ctx, src)
+// Stage implements run.Executor.
+func (c *coordination) Stage(ctx context.Context, ar *activeRun, s *streams.Stream, open []runstate.Range) error {
+	if len(open) == 0 || divisible(s) == nil {
+		return local{}.Stage(ctx, ar, s, open)
+	}
+	defer stall.Wait(ctx, "hear from the workers that read source", s.Plan.Source.Path)()
+	d, err := c.newDispatcher(ctx, ar, s)
 	if err != nil {
 		return err
 	}
-	ar.engine.Progress.combine()
-	ar.engine.Progress.assign(0, sizeOf(src, open))
+	c.engine.Progress.combine()
+	c.engine.Progress.assign(0, s.Size(open))
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(fanOut(ar.plan))
-	for _, ranges := range groupTasks(ar.plan, open, src) {
+	group.SetLimit(fanOut(s.Plan))
+	for _, ranges := range groupTasks(s, open) {
 		group.Go(func() error { return d.stage(ctx, ranges) })
 	}
 	return group.Wait()
 }
 
-func (ar *activeRun) newDispatcher(ctx context.Context, src source.Source) (*dispatcher, error) {
-	e, s := ar.engine, ar.state()
-	d := &dispatcher{activeRun: ar, src: src}
-	d.template = taskSpec{Submission: e.cluster.Workflow.Submission, Key: s.Begun.Key, Sinks: s.Begun.Sinks, Attempt: len(s.Attempts)}
+func (c *coordination) newDispatcher(ctx context.Context, ar *activeRun, stream *streams.Stream) (*dispatcher, error) {
+	e, s := c.engine, ar.state()
+	d := &dispatcher{coordination: c, active: ar, stream: stream}
+	d.template = taskSpec{Submission: c.Workflow.Submission, Key: s.Begun.Key, Sinks: streams.Select(stream, s.Begun.Sinks), Attempt: len(s.Attempts)}
 	d.template.Probes = map[int]string{}
-	for i, sink := range ar.sinks {
+	for i, sink := range streams.Select(stream, ar.sinks) {
 		if sharer := sink.ProbeSharer; sharer != nil {
 			d.template.Probes[i] = sharer.ProbeResult()
 		}
@@ -147,10 +143,10 @@ func (ar *activeRun) newDispatcher(ctx context.Context, src source.Source) (*dis
 	if d.template.Lease, err = state.Lease(ar.dir); err != nil {
 		return nil, err
 	}
-	if d.template.Plan, err = json.Marshal(ar.plan); err != nil {
+	if d.template.Plan, err = json.Marshal(stream.Plan); err != nil {
 		return nil, err
 	}
-	if d.template.Head, err = ar.head(ctx, src); err != nil {
+	if d.template.Head, err = stream.Head(ctx); err != nil {
 		return nil, err
 	}
 	// Tasks are numbered after all local subtasks and earlier tasks.
@@ -192,7 +188,7 @@ func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 		} else if err = t.lost; err != nil {
 			losses++
 		} else if len(ranges) > 0 { // its worker is draining, or the run was taken over
-			if err := d.checkOwner(); err != nil {
+			if err := d.active.checkOwner(); err != nil {
 				return err
 			}
 		}
@@ -200,7 +196,7 @@ func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 			return err
 		}
 		if err != nil && len(ranges) > 0 && ctx.Err() == nil && !e.stopped() {
-			e.Log.Warn("a task failed; scheduling the rest of its work again", "run", d.run(), "error", err)
+			e.Log.Warn("a task failed; scheduling the rest of its work again", "run", d.active.run(), "error", err)
 			_ = e.Patience.Sleep(ctx, time.Second<<failures/2) // the loop checks ctx
 		}
 	}
@@ -222,10 +218,10 @@ type remoteTask struct {
 
 // newTask stores a task under a subtask number that no process has used.
 func (d *dispatcher) newTask(ranges []runstate.Range) (_ *remoteTask, err error) {
-	b, spec := d.state().Begun, d.template
+	b, spec := d.active.state().Begun, d.template
 	spec.Ranges, spec.Rejected = ranges, d.rejected.Load()
-	spec.Splits = b.Splits[ranges[0].Split : ranges[len(ranges)-1].Split+1]
-	if spec.Source, err = d.src.(source.Divisible).Subset(spec.Splits); err != nil {
+	spec.Splits = d.stream.Splits[ranges[0].Split : ranges[len(ranges)-1].Split+1]
+	if spec.Source, err = divisible(d.stream).Subset(spec.Splits); err != nil {
 		return nil, err
 	}
 	for {
@@ -257,7 +253,7 @@ func (t *remoteTask) execute(ctx context.Context) error {
 		}
 	}
 	err = t.collect()
-	t.show(Share{Bytes: sizeOf(t.src, t.assigned) - sizeOf(t.src, t.rest), Rows: t.rows})
+	t.show(Share{Bytes: t.stream.Size(t.assigned) - t.stream.Size(t.rest), Rows: t.rows})
 	return err
 }
 
@@ -269,7 +265,7 @@ func (t *remoteTask) wait(ctx context.Context) (dispatchErr, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done := make(chan error)
-	go func() { done <- e.cluster.Dispatch(ctx, t.ref) }()
+	go func() { done <- t.Dispatch(ctx, t.ref) }()
 	for err == nil && !e.stopped() {
 		select {
 		case dispatchErr = <-done:
@@ -312,11 +308,11 @@ func (t *remoteTask) collect() error {
 				t.rest = t.rest[1:]
 			}
 		}
-		if err := t.journal.Append(runstate.Record{Prepared: &u}); err != nil {
+		if err := t.active.journal.Append(runstate.Record{Prepared: new(t.stream.ForJournal(u))}); err != nil {
 			return err
 		}
 		t.units, t.rows = t.units+1, t.rows+u.Rows
-		if err := t.plan.CheckRejects(t.rejected.Add(u.Rejected), nil); err != nil {
+		if err := t.stream.Plan.CheckRejects(t.rejected.Add(u.Rejected), nil); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -190,18 +191,9 @@ func (e *Engine) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, warn
 	}
 	first := spec.Ranges[0].Split
 	cfg.Emit = func(u runstate.Unit) error {
-		u.Ranges = shiftSplits(u.Ranges, first)
+		u.Ranges = streams.ShiftSplits(u.Ranges, first)
 		defer e.Progress.prepared()
 		return e.putJSON(e.taskFile(ref, unitFile(u.Checkpoint)), u)
 	}
-	return task.Run(ctx, cfg, []task.Assignment{{Subtask: ref.Subtask, Checkpoint: 1, Ranges: shiftSplits(spec.Ranges, -first)}})
-}
-
-// shiftSplits converts between the split numbers of a run and those of a task.
-func shiftSplits(ranges []runstate.Range, by int) []runstate.Range {
-	ranges = slices.Clone(ranges)
-	for i := range ranges {
-		ranges[i].Split += by
-	}
-	return ranges
+	return task.Run(ctx, cfg, []task.Assignment{{Subtask: ref.Subtask, Checkpoint: 1, Ranges: streams.ShiftSplits(spec.Ranges, -first)}})
 }

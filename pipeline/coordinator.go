@@ -218,3 +218,12 @@ func misconfigured(err error) bool {
 	_, taken := errors.AsType[*publish.KeyTakenError](err)
 	return taken || errors.Is(err, stage.ErrUnpublishable)
 }
+
+// optionsFor returns the options with which a plan's own command continues an existing run.
+func optionsFor(p plan.Plan) ResumeOptions {
+	opts := ResumeOptions{Subtasks: p.Subtasks, requested: &p}
+	if p.Rejects() {
+		opts.MaxRejects = &p.MaxRejects
+	}
+	return opts
+}

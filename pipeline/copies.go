@@ -62,7 +62,7 @@ func (n *newRun) locate(ctx context.Context, mark *publish.Mark) (location, erro
 	}
 	// This state would take the replacement in the copy for one in the original.
 	if known := n.engine.entry(at.begun.Job, mark.Run); n.request.plan.Overwrite && !errors.Is(known.Err, runstate.ErrNoRun) {
-		return at, failf(Usage, "", "cannot overwrite run %s, which this state knows in %s: %s", mark.Run, at.original, at.advice())
+		return at, failf(Usage, "", "cannot overwrite run %s, which this state knows in %s: %s", mark.Run, at.original, copyAdvice(at))
 	}
 	n.warnOnce(at)
 	return at, nil
@@ -78,7 +78,7 @@ func (n *newRun) warnCopy(ctx context.Context, runs []Entry) {
 func (n *newRun) warnOnce(at location) {
 	if at.original != "" && !n.copyReported {
 		n.copyReported = true
-		n.engine.Log.Warn(at.advice())
+		n.engine.Log.Warn(copyAdvice(at))
 	}
 }
 
@@ -123,8 +123,8 @@ func (n *newRun) isSeparate(ctx context.Context, at stage.Place, ours *features.
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// advice explains a copied destination.
-func (at location) advice() string {
+// copyAdvice explains a copied destination.
+func copyAdvice(at location) string {
 	hidden := at.copy.Place().To + "/" + stage.Hidden
 	if at.copy.Layout == plan.LayoutDir {
 		hidden = "the " + stage.Hidden + " directory beside it"

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -75,10 +76,14 @@ func describeDialect(d plan.Detected) string {
 // resolveSource runs detection and inference for a new run. If they fail for a key that is already
 // committed, it returns the key's mark instead: the schema may have moved on since.
 func (n *newRun) resolveSource(ctx context.Context) (_ *publish.Mark, err error) {
-	e, req := n.engine, &n.request
-	if req.plan, req.source, err = e.Inferred(ctx, req.plan.Of(req.run), req.source); err != nil {
-		if req.key != "" && !req.sequel() {
-			if mark, failed := e.findMark(ctx, *req); failed == nil && mark != nil {
+	req := &n.request
+	n.streams = streams.Of(req.plan.Of(req.run))
+	first := n.streams[0] // the request has the source and the journaled plan of one stream
+	first.Source = req.source
+	err = n.engine.resolveStreams(ctx, n.streams)
+	if req.plan, req.source = first.Plan, first.Source; err != nil {
+		if s := req.sequence(); s.recorded && s.once {
+			if mark := n.committedMark(ctx); mark != nil {
 				return mark, nil
 			}
 		}

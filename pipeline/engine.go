@@ -53,7 +53,9 @@ type Engine struct {
 	connections sync.Map // stage.Place with its password, by plan.Sink.To
 	ended       sync.Map // cache of ended runs: directory to Entry
 
-	cluster *coordination // set by Coordinate
+	executor executor                                    // set by Coordinate
+	workflow *runstate.Workflow                          // of the cluster's coordinator, or nil
+	onBind   func(run runstate.Token, line []byte) error // optional; called once a run is known to be the request's
 }
 
 // Process identifies this process in journals.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/runindex"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -41,13 +40,7 @@ func (e *Engine) RecentRuns(job string) ([]Entry, error) {
 
 // runsFor returns the working set and the ended runs that could satisfy a request.
 func (e *Engine) runsFor(req request) ([]Entry, error) {
-	switch {
-	case req.sequel() || req.key == "" && req.found == nil:
-		return e.workingSet(req.plan.Name)
-	case req.key != "":
-		return e.workingSet(req.plan.Name, exportName(req.key, ""))
-	}
-	return e.workingSet(req.plan.Name, exportName("", req.found.Digest))
+	return e.workingSet(req.plan.Name, req.sequence().indexed...)
 }
 
 // exportName is the name under which a run is indexed.
@@ -155,7 +148,5 @@ func (e *Engine) roles(s *runstate.State) []string {
 	if s.Totals().Rows > 0 {
 		roles = append(roles, "exported rows") // for warnOverlap
 	}
-	p, err := plan.Decode(s.Begun.Plan)
-	k, unknown := e.evolution(p)
-	return append(roles, fmt.Sprint("schema ", err == nil, unknown == nil, k.fixedSchema, p.Infer || len(p.Columns) > 0)) // for inferredColumns
+	return append(roles, e.schemaRole(s))
 }

@@ -5,12 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/features"
-	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -24,6 +22,42 @@ import (
 // errUpToDate ends an incremental request that finds nothing new. It takes no slot.
 var errUpToDate = errors.New("no new data")
 
+// incremental is the mode that exports what follows the last commit's position.
+type incremental struct {
+	keyless
+	increments
+}
+
+// increments is a kind of position.
+type increments interface {
+	// start returns a position that has the job's settings and has reached nothing.
+	start(p plan.Plan) *runstate.Position
+	// advance moves n.begun.Position past the data that follows tail, restricts the source to that
+	// data, and reports whether there is any.
+	advance(ctx context.Context, n *newRun, key publish.Key, tail publish.Tail) (bool, error)
+}
+
+func (incremental) sequence(req request) sequence {
+	return sequence{name: incrementalSequence(req.plan), recorded: true, selectsFiles: req.plan.Source.Traits().Files}
+}
+
+func (incremental) resumes(req request, b *runstate.Begun) bool {
+	return b.Sequence == req.sequence().name && b.Again == req.again
+}
+
+func (incremental) satisfiedBy(req request, s *runstate.State) bool {
+	return s.Begun.Export() == req.run
+}
+
+func (i incremental) plan(ctx context.Context, n *newRun) (mark *publish.Mark, err error) {
+	err = n.withKey(ctx, func(key publish.Key) (err error) {
+		n.begun.Sequence, n.begun.Position = key.Name, i.start(n.request.plan)
+		mark, err = n.planIncrement(ctx, key, i.increments)
+		return err
+	})
+	return mark, err
+}
+
 // incrementalSequence names a source's sequence. The job's name is not part of it, so a renamed
 // job continues where it was.
 func incrementalSequence(p plan.Plan) string {
@@ -36,7 +70,7 @@ func incrementalSequence(p plan.Plan) string {
 
 // planIncrement reads the job's position and restricts the request to the data after it. It
 // returns a mark if that run's chain must be finished first.
-func (n *newRun) planIncrement(ctx context.Context, key publish.Key) (*publish.Mark, error) {
+func (n *newRun) planIncrement(ctx context.Context, key publish.Key, kind increments) (*publish.Mark, error) {
 	e, p := n.engine, n.request.plan
 	runs, err := e.workingSet(p.Name)
 	if err != nil {
@@ -53,18 +87,13 @@ func (n *newRun) planIncrement(ctx context.Context, key publish.Key) (*publish.M
 		return nil, err
 	}
 	n.aimAt(tail)
-	position := &runstate.Position{Start: p.Incremental.Start}
-	if p.Source.Cursor != nil {
-		position.Cursor = p.Source.Cursor.Column
-	}
-	n.begun.Position = position
 	if tail.Mark != nil {
 		here, err := n.locate(ctx, tail.Mark)
 		if err != nil {
 			return nil, err
 		}
 		r := e.settleAt(ctx, tail.Mark, here)
-		if r.unfinishedChain() && !tail.Closed {
+		if unfinishedChain(r) && !tail.Closed {
 			if here.original != "" {
 				return nil, here.unfinished()
 			}
@@ -77,12 +106,7 @@ func (n *newRun) planIncrement(ctx context.Context, key publish.Key) (*publish.M
 	if tail.Mark == nil && known {
 		e.Log.Warn("this job has exported before, but these destinations hold no position for it, so it starts over")
 	}
-	found := false
-	if position.Cursor != "" {
-		found, err = n.newRows(ctx, key, tail)
-	} else {
-		found, err = n.newFiles(ctx, key, tail)
-	}
+	found, err := kind.advance(ctx, n, key, tail)
 	if tail.Mark == nil && CodeOf(err) == Usage {
 		if mark, _ := key.Lookup(ctx); mark != nil { // the earlier export was a concurrent first run
 			return nil, stage.ErrOvertaken
@@ -91,7 +115,7 @@ func (n *newRun) planIncrement(ctx context.Context, key publish.Key) (*publish.M
 	if err != nil || found {
 		return nil, err
 	}
-	if tail.Mark != nil || position.Start == "" {
+	if tail.Mark != nil || n.begun.Position.Start == "" {
 		return nil, errUpToDate
 	}
 	// Commit an empty run, so that the starting position is not needed again.
@@ -110,48 +134,6 @@ func (n *newRun) inherit(last *runstate.Position) error {
 	}
 	position.Start = last.Start
 	return nil
-}
-
-// newRows restricts the snapshot to the rows after the watermark and reports whether there are any.
-func (n *newRun) newRows(ctx context.Context, key publish.Key, tail publish.Tail) (_ bool, err error) {
-	position := n.begun.Position
-	windowed, ok := n.request.source.(source.Windowed)
-	switch {
-	case !ok:
-		return false, failf(Usage, "", "incremental: cursor needs a database source")
-	case tail.Mark != nil:
-		position.Low = tail.Mark.State().Begun.Position.High
-	default:
-		earlier, err := n.earlierExports(ctx, key, nil)
-		if err != nil {
-			return false, err
-		}
-		if len(earlier) > 0 && position.Start == "" {
-			return false, failf(Usage, "", "run %s has already exported to this destination, with another URL or query or without a cursor, so the position of %s is unknown. "+
-				"Restore the source, use --start-from with the last value exported (see clinkctl status), or --start-from beginning to export every row", slices.Max(slices.Collect(maps.Keys(earlier))), position.Cursor)
-		}
-		if position.Start != plan.StartBeginning {
-			position.Low = position.Start
-		}
-	}
-	defer stall.Wait(ctx, "find the new rows of source", n.request.plan.Source.Path)()
-	if position.High, err = windowed.Window(ctx, position.Low); err != nil {
-		return false, sourceFailure(err)
-	}
-	if tail.Mark != nil {
-		last := tail.Mark.State()
-		if window := last.Begun.Position; window.Low != window.High {
-			rows, err := windowed.Count(ctx, window.Low, window.High)
-			if err != nil {
-				return false, sourceFailure(err)
-			}
-			if late := rows - last.Rows() - last.Rejected() - last.Filtered(); late > 0 {
-				n.engine.Log.Warn("rows were committed later than the lag allows and were not exported; increase --lag and export them separately",
-					"rows", late, "after", window.Low, "through", window.High)
-			}
-		}
-	}
-	return position.High != position.Low, nil
 }
 
 // earlierExports returns the runs of this job or source that exported rows to these destinations

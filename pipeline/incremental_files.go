@@ -19,8 +19,15 @@ import (
 // marks between them list only their own files.
 const fullListEvery = 100
 
-// newFiles opens the files that the job has not exported and reports whether there are any.
-func (n *newRun) newFiles(ctx context.Context, key publish.Key, tail publish.Tail) (bool, error) {
+// files is the position of a file source: the list of exported files.
+type files struct{}
+
+func (files) start(p plan.Plan) *runstate.Position {
+	return &runstate.Position{Start: p.Incremental.Start}
+}
+
+// advance opens the files that the job has not exported and reports whether there are any.
+func (files) advance(ctx context.Context, n *newRun, key publish.Key, tail publish.Tail) (bool, error) {
 	e, p, position := n.engine, n.request.plan.Of(n.request.run), n.begun.Position
 	inventory := source.InventoryOf(e.Catalog.Sources())
 	listed, err := inventory.List(ctx, p)

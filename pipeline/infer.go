@@ -2,15 +2,27 @@ package pipeline
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
+
+// resolveStreams replaces the plan and source of each stream with the result of Inferred.
+func (e *Engine) resolveStreams(ctx context.Context, all []*streams.Stream) (err error) {
+	for _, s := range all {
+		if s.Plan, s.Source, err = e.Inferred(ctx, s.Plan, s.Source); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // Inferred fills in undeclared columns and returns the plan with a source opened for them. It fails
 // if they are incompatible with those of the job's previous run.
@@ -126,6 +138,14 @@ func (e *Engine) inferredColumns(ctx context.Context, spec plan.Plan, now []colu
 		return k.fresh(now), nil
 	}
 	return e.manifestColumns(k, spec, now, previous.manifest(ctx))
+}
+
+// schemaRole names the committed runs that inferredColumns treats alike, so that the state's working
+// set keeps the latest of each kind.
+func (e *Engine) schemaRole(s *runstate.State) string {
+	p, err := plan.Decode(s.Begun.Plan)
+	k, unknown := e.evolution(p)
+	return fmt.Sprint("schema ", err == nil, unknown == nil, k.fixedSchema, p.Infer || len(p.Columns) > 0)
 }
 
 // manifestColumns reconciles the inferred columns with those of a manifest, which may be nil.

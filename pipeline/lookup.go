@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/features"
@@ -30,14 +29,9 @@ const lookupTimeout = 10 * time.Second
 // one. It modifies nothing and reports the same conflicts as Run. found is nil if the source is
 // missing. An unreachable destination is a *LookupError.
 func (e *Engine) Standing(ctx context.Context, p plan.Plan, key string, again int, found *source.Fingerprint) (*Standing, error) {
-	digest, err := p.Digest()
-	if err != nil {
+	req, err := e.describedRequest(p, key, again, found)
+	if e.UseCredentials(p); err != nil || !req.sequence().once {
 		return nil, err
-	}
-	req := e.withFingerprint(request{plan: p, digest: digest, key: key, again: again}, found)
-	e.UseCredentials(p)
-	if req.sequel() {
-		return nil, nil
 	}
 	runs, err := e.runsFor(req)
 	if err != nil {
@@ -45,21 +39,24 @@ func (e *Engine) Standing(ctx context.Context, p plan.Plan, key string, again in
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	for _, r := range slices.Backward(runs) {
-		if r.Err != nil {
-			if err := e.mayBeOwn(r, req); err != nil {
-				return nil, err
-			}
-		} else if req.wants(r.View.State) {
-			if s, err := e.standingInState(ctx, r.View.State, req); s != nil || err != nil {
-				return s, err
-			}
+	for tried := map[runstate.Token]error{}; ; {
+		own, err := e.ownRun(runs, req, tried)
+		if own == nil && err == nil && req.sequence().recorded {
+			return e.standingFromMark(ctx, req)
 		}
+		if own == nil {
+			return nil, err
+		}
+		if s, err := e.standingInState(ctx, *own, req); s != nil || err != nil {
+			return s, err
+		}
+		tried[own.Run] = nil
 	}
-	if key == "" {
-		return nil, nil
-	}
-	return e.standingFromMark(ctx, req)
+}
+
+func standingOf(s *runstate.State, ended bool) *Standing {
+	id := s.Begun.Export()
+	return &Standing{Run: id, Began: id.Began(), Done: ended && s.Final(), Rows: s.Totals().Rows}
 }
 
 // LookupError reports that it could not be determined whether an export was committed.
@@ -72,27 +69,23 @@ func (e *LookupError) Error() string {
 func (e *LookupError) Unwrap() error { return e.Err }
 
 // standingInState describes a run in the state directory, or returns nil if it no longer counts.
-func (e *Engine) standingInState(ctx context.Context, s *runstate.State, req request) (*Standing, error) {
-	b := s.Begun
-	if !req.samePlan(b) {
-		if s.Ended != nil {
-			return nil, planMismatch(req.plan, b, committedKey, exportedWays)
+func (e *Engine) standingInState(ctx context.Context, own Entry, req request) (*Standing, error) {
+	s := own.View.State
+	if own.open() {
+		if _, err := req.policy.takeOver(req, s); err != nil {
+			return nil, err
 		}
-		return nil, planMismatch(req.plan, b, openKey, openWays)
+		return standingOf(s, false), nil
 	}
-	if s.Ended != nil && req.key == "" {
-		published, _, err := e.stillPublished(ctx, b, false)
-		if err != nil {
-			return nil, &LookupError{err}
-		}
-		if !published {
-			return nil, nil
-		}
+	switch r, err := e.alreadyEnded(ctx, own, req, true); {
+	case CodeOf(err) == Unavailable:
+		return nil, &LookupError{err}
+	case r == nil:
+		return nil, err
+	case r.err != nil:
+		return nil, r.err
 	}
-	if s.Ended != nil && s.Ended.Outcome == runstate.Partial {
-		return nil, partial(s)
-	}
-	return &Standing{Run: b.Export(), Began: b.Export().Began(), Done: s.Ended != nil && s.Final(), Rows: s.Totals().Rows}, nil
+	return standingOf(s, true), nil
 }
 
 // standingFromMark describes the run that committed the key, if any.
@@ -111,18 +104,14 @@ func (e *Engine) standingFromMark(ctx context.Context, req request) (*Standing, 
 	if !req.samePlan(s.Begun) {
 		return nil, e.markMismatch(ctx, mark, req.plan)
 	}
-	outcome, err := e.manifestOutcome(ctx, s.Begun)
-	gone := false
-	if err == nil && outcome == "" {
-		gone, err = e.forgotten(ctx, s.Begun)
-	}
+	outcome, gone, err := e.outputOf(ctx, s.Begun)
 	if err != nil {
 		return nil, &LookupError{err}
 	}
 	if outcome == runstate.Partial {
 		return nil, failf(NeedsIntervention, "", partialElsewhere, mark.Run, redoHint(s.Begun))
 	}
-	return &Standing{Run: s.Begun.Export(), Began: s.Begun.Export().Began(), Done: (outcome == runstate.Done || gone) && s.Final(), Rows: s.Totals().Rows}, nil
+	return standingOf(s, outcome == runstate.Done || gone), nil
 }
 
 // findMark returns the requested key's mark, or nil. It creates nothing.
@@ -156,4 +145,12 @@ func (e *Engine) findMark(ctx context.Context, req request) (*publish.Mark, erro
 		return nil, &publish.KeyTakenError{Key: req.key, Again: req.again, Run: mark.Run}
 	}
 	return mark, err
+}
+
+// committedMark returns the mark of the request's key, or nil if there is none or it cannot be read.
+func (n *newRun) committedMark(ctx context.Context) *publish.Mark {
+	if mark, err := n.engine.findMark(ctx, n.request); err == nil {
+		return mark
+	}
+	return nil
 }

@@ -177,3 +177,12 @@ func (e *Engine) noteAt(ctx context.Context, b *runstate.Begun, id runstate.Sink
 	}
 	return sink.Note(ctx, name)
 }
+
+// outputOf returns the outcome in a run's manifests or, if one is missing, whether clinkctl has
+// deleted the output.
+func (e *Engine) outputOf(ctx context.Context, b *runstate.Begun) (outcome runstate.Outcome, forgotten bool, err error) {
+	if outcome, err = e.manifestOutcome(ctx, b); err == nil && outcome == "" {
+		forgotten, err = e.forgotten(ctx, b)
+	}
+	return outcome, forgotten, err
+}

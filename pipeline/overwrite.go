@@ -13,6 +13,46 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
+// overwrite is the mode that commits a key again and deletes its earlier output.
+type overwrite struct{ keyed }
+
+func (overwrite) sequence(request) sequence { return sequence{recorded: true} }
+
+// takeOver abandons an unfinished export that the request would replace anyway.
+func (o overwrite) takeOver(req request, s *runstate.State) (ResumeOptions, error) {
+	switch {
+	case s.Decision != runstate.Undecided && s.Final():
+		return optionsFor(req.plan), nil
+	case !classify(req.plan, s.Begun).Replaceable():
+		return ResumeOptions{}, nil // another job's run is finished, never abandoned
+	case !o.satisfiedBy(req, s):
+		return ResumeOptions{Abandon: true, Why: "replaced by --overwrite"}, nil
+	}
+	return resumeOrAbort(req.plan, s), nil
+}
+
+// satisfiedBy also accepts an interrupted overwrite of the same data, unless that was replaced.
+func (overwrite) satisfiedBy(req request, s *runstate.State) bool {
+	b := s.Begun
+	repeats := len(b.Supersedes) > 0 && req.found != nil && b.Fingerprint == req.found.Digest && b.PlanDigest == req.digest
+	return b.Export() == req.run || repeats && (s.Ended == nil || !s.Ended.Superseded)
+}
+
+func (overwrite) plan(ctx context.Context, n *newRun) (*publish.Mark, error) {
+	err := n.withKey(ctx, func(key publish.Key) error { return n.planOverwrite(ctx, key) })
+	if len(n.begun.Supersedes) > 0 {
+		n.request.plan = replacingFiles(n.request.plan)
+	}
+	return nil, err
+}
+
+func (overwrite) reserve(ctx context.Context, n *newRun) (*publish.Mark, error) {
+	if err := n.checkLinks(ctx); err != nil {
+		return nil, err
+	}
+	return nil, n.checkSwaps(ctx)
+}
+
 // planOverwrite lists the runs that the new one replaces: every export of the key, including
 // --again copies. Interrupted ones are finished first, so that none publishes afterwards.
 func (n *newRun) planOverwrite(ctx context.Context, key publish.Key) error {

@@ -159,7 +159,7 @@ func (n *newRun) stillVisible(ctx context.Context) error {
 		return fail(NeedsIntervention, "", err)
 	}
 	for _, a := range asides {
-		if !a.mayBe(n.request) {
+		if !n.request.mayBe(a) {
 			continue
 		}
 		visible, err := visibleIn(ctx, a.Run, n.sinks, n.begun.Sinks)
@@ -175,12 +175,12 @@ func (n *newRun) stillVisible(ctx context.Context) error {
 }
 
 // mayBe reports whether a quarantined run could be the requested export.
-func (a Aside) mayBe(req request) bool {
+func (req request) mayBe(a Aside) bool {
 	if a.Begun == nil {
 		return req.key == "" // a committed key would have a mark
 	}
 	// The record has no plan to compare, so any export of the same source matches.
-	return req.is(&runstate.Begun{Key: a.Begun.Key, Again: a.Begun.Again, PlanDigest: req.digest, Fingerprint: a.Begun.Fingerprint})
+	return req.policy.is(req, &runstate.Begun{Key: a.Begun.Key, Again: a.Begun.Again, PlanDigest: req.digest, Fingerprint: a.Begun.Fingerprint})
 }
 
 // asides returns a job's quarantined runs.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -53,28 +54,20 @@ func (ar *activeRun) rebuild(ctx context.Context, settler *publish.Settler, lost
 		return publish.ErrStopped
 	}
 	ar.engine.Log.Warn("staged files were lost after the commit decision; rebuilding them from the source", "run", ar.run(), "files", len(lost))
-	b := ar.state().Begun
-	ar.plan.Vars = ar.plan.RunVars(b.Key, b.Export())
-	// No ranges are compared here: the digest of the output is the stronger check.
-	src, _, err := ar.engine.Catalog.Sources().Reopen(ctx, ar.plan, b.Source, b.Splits, nil)
-	if err != nil {
-		return err
+	all := ar.streams()
+	for _, s := range all {
+		// No ranges are compared here: the digest of the output is the stronger check.
+		var err error
+		if s.Source, _, err = ar.engine.Catalog.Sources().Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, nil); err != nil {
+			return err
+		}
 	}
-	if err := ar.replayUnits(ctx, settler, src, lost); err != nil || len(lost) == 0 {
-		return err
-	}
-	return stage.ErrNotReproduced
-}
-
-// replayUnits stages every unit that has a lost artifact again, and keeps the copies that match.
-func (ar *activeRun) replayUnits(ctx context.Context, settler *publish.Settler, src source.Source, lost map[runstate.HandleID]runstate.Handle) error {
 	// Attempt numbers keep staged names apart, and an adopted copy can have a higher one than ours.
-	s := ar.state()
-	last := len(s.Attempts)
+	last := len(ar.state().Attempts)
 	for _, h := range lost {
 		last = max(last, h.Attempt)
 	}
-	for len(s.Attempts) <= last {
+	for len(ar.state().Attempts) <= last {
 		if err := ar.newAttempt(1); err != nil {
 			return err
 		}
@@ -82,17 +75,31 @@ func (ar *activeRun) replayUnits(ctx context.Context, settler *publish.Settler, 
 	if err := ar.register(ctx); err != nil {
 		return err
 	}
-	var sinks []*features.Sink
-	for _, sink := range ar.sinks {
-		sinks = append(sinks, lostOnly(sink, lost))
+	for _, s := range all {
+		if err := ar.replayUnits(ctx, settler, s, lost); err != nil {
+			return err
+		}
 	}
-	cfg, err := ar.taskConfig(ctx, src, sinks)
+	if len(lost) > 0 {
+		return stage.ErrNotReproduced
+	}
+	return nil
+}
+
+// replayUnits stages every unit of a stream that has a lost artifact again, and keeps the copies
+// that match.
+func (ar *activeRun) replayUnits(ctx context.Context, settler *publish.Settler, s *streams.Stream, lost map[runstate.HandleID]runstate.Handle) error {
+	var replaying []*features.Sink
+	for _, i := range s.Sinks {
+		replaying = append(replaying, lostOnly(ar.sinks[i], i, lost))
+	}
+	cfg, err := ar.taskConfig(ctx, s, replaying)
 	if err != nil {
 		return err
 	}
 	cfg.Rejected, cfg.Progress = 0, func(int, int64, int64) {}
 	cfg.Emit = func(u runstate.Unit) error {
-		for _, h := range u.Handles {
+		for _, h := range s.ForJournal(u).Handles {
 			if old, ok := lost[h.ID()]; ok && old.SameContent(h) {
 				if err := settler.Restage(ctx, old, h); err != nil {
 					return err
@@ -102,11 +109,15 @@ func (ar *activeRun) replayUnits(ctx context.Context, settler *publish.Settler, 
 		}
 		return nil
 	}
-	for _, u := range s.Units {
-		if slices.ContainsFunc(u.Handles, func(h runstate.Handle) bool { _, ok := lost[h.ID()]; return ok }) {
-			if err := task.Replay(ctx, cfg, u, s.Attempts[u.Attempt-1].Subtasks); err != nil {
-				return err
-			}
+	state := ar.state()
+	for _, u := range state.Units {
+		ranges := s.Ranges(u.Ranges)
+		if len(ranges) < len(u.Ranges) || !slices.ContainsFunc(u.Handles, func(h runstate.Handle) bool { _, ok := lost[h.ID()]; return ok }) {
+			continue
+		}
+		u.Ranges, u.Round = ranges, s.Ranges(u.Round)
+		if err := task.Replay(ctx, cfg, u, state.Attempts[u.Attempt-1].Subtasks); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -11,9 +11,10 @@ import (
 )
 
 // lostOnly returns a copy of a sink that stages the lost artifacts of a unit and drops the others.
-func lostOnly(sink *features.Sink, lost map[runstate.HandleID]runstate.Handle) *features.Sink {
+// number is the run's for the sink.
+func lostOnly(sink *features.Sink, number int, lost map[runstate.HandleID]runstate.Handle) *features.Sink {
 	c := withoutAbort(sink)
-	if r := (restager{sink, lost}); sink.Stager != nil {
+	if r := (restager{sink, number, lost}); sink.Stager != nil {
 		c.Stager = r
 	} else {
 		c.Bytes = r
@@ -38,13 +39,14 @@ func (keeping) Abort(context.Context, runstate.Handle) error { return nil }
 
 // restager stages second copies of lost artifacts.
 type restager struct {
-	sink *features.Sink
-	lost map[runstate.HandleID]runstate.Handle
+	sink   *features.Sink
+	number int
+	lost   map[runstate.HandleID]runstate.Handle
 }
 
 // Create implements stage.Bytes.
 func (r restager) Create(ctx context.Context, a runstate.Artifact) (stage.ByteWriter, error) {
-	old, ok := r.lost[runstate.HandleID{Sink: a.Sink, Name: a.Name()}]
+	old, ok := r.lost[runstate.HandleID{Sink: r.number, Name: a.Name()}]
 	if !ok {
 		return &droppedFile{}, nil
 	}
@@ -60,7 +62,7 @@ func (r restager) Create(ctx context.Context, a runstate.Artifact) (stage.ByteWr
 
 // Open implements stage.Stager.
 func (r restager) Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (stage.Writer, error) {
-	old, ok := r.lost[runstate.HandleID{Sink: a.Sink, Name: a.Name()}]
+	old, ok := r.lost[runstate.HandleID{Sink: r.number, Name: a.Name()}]
 	if !ok {
 		return droppedRows{}, nil
 	}

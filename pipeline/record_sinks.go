@@ -146,28 +146,42 @@ func (e *Engine) reconcile(ctx context.Context, b *runstate.Begun, sinks []*feat
 			if err != nil || !tx.Dead || tx.Run == "" || tx.Run == b.Run {
 				continue
 			}
-			var mark *publish.Mark
-			switch mark, err = publish.FenceOwner(ctx, tx, features.Sinks(sinks)); {
-			case errors.Is(err, publish.ErrSlotElsewhere), mark != nil && !withinSinks(mark.State().Begun, b):
+			var r *Result
+			switch r, err = e.settleOwner(ctx, tx, sinks, func(theirs *runstate.Begun) bool { return withinSinks(theirs, b) }); {
+			case errors.Is(err, publish.ErrSlotElsewhere):
 				err = nil
 				e.Log.Warn("an interrupted run with other destinations holds a prepared transaction; rerun its job to finish it", "run", tx.Run, "transaction", tx.ID)
-			case mark != nil:
-				if r := e.settle(ctx, mark); r.Outcome == "" {
-					return finished, r.err
-				} else if !r.Already {
-					finished = append(finished, r)
-				}
-				err = reconciler.Sweep(ctx, tx.Run, nil)
-			case err == nil:
+				continue
+			case err != nil:
+				continue
+			case r == nil:
 				e.Log.Warn("rolling back the prepared transaction of a run that died before its commit", "run", tx.Run, "transaction", tx.ID)
-				err = reconciler.Sweep(ctx, tx.Run, nil)
+			case r.Outcome == "":
+				return finished, r.err
+			case !r.Already:
+				finished = append(finished, *r)
 			}
+			err = reconciler.Sweep(ctx, tx.Run, nil)
 		}
 		if err != nil {
 			return finished, fmt.Errorf("reconcile the prepared transactions in %s: %w", b.Sinks[i].To, err)
 		}
 	}
 	return finished, nil
+}
+
+// settleOwner decides the dead run that holds a transaction or claim. It fences the run and returns
+// nil, or finishes the run if it has committed. It returns publish.ErrSlotElsewhere if that needs a
+// destination that is not reachable through ours.
+func (e *Engine) settleOwner(ctx context.Context, tx stage.Transaction, ours []*features.Sink, reachable func(*runstate.Begun) bool) (*Result, error) {
+	mark, err := publish.FenceOwner(ctx, tx, features.Sinks(ours))
+	if err != nil || mark == nil {
+		return nil, err
+	}
+	if !reachable(mark.State().Begun) {
+		return nil, publish.ErrSlotElsewhere
+	}
+	return new(e.settle(ctx, mark)), nil
 }
 
 // withinSinks reports whether ours has every row sink of theirs, so that finishing their run opens

@@ -17,7 +17,7 @@ type request struct {
 	digest       string         // of the plan
 	exportDigest string         // of the plan without tuning options
 	key          string
-	sequence     string // of an incremental job
+	policy       policy
 	again        int
 	source       source.Source
 	found        *source.Fingerprint // nil if the source is missing
@@ -29,7 +29,7 @@ type request struct {
 func (e *Engine) newRequest(ctx context.Context, spec plan.Plan, key string, again int) (req request, missing, err error) {
 	e.UseCredentials(spec)
 	trackExport(ctx, spec, "")
-	req = request{plan: spec, key: key, again: again}
+	req = request{plan: spec, key: key, again: again, policy: policyOf(spec, key)}
 	if req.run, err = runstate.NewToken(e.Patience.Now(), e.Random); err != nil {
 		return req, nil, err
 	}
@@ -43,10 +43,8 @@ func (e *Engine) newRequest(ctx context.Context, spec plan.Plan, key string, aga
 		return req, nil, err
 	}
 	req.plan.Vars = spec.RunVars(key, req.run)
-	if spec.Incremental != nil {
-		if req.sequence = incrementalSequence(spec); spec.Source.Traits().Files {
-			return req, nil, nil // which files to open depends on the position
-		}
+	if req.sequence().selectsFiles {
+		return req, nil, nil
 	}
 	defer stall.Wait(ctx, "open source", spec.Source.Path)()
 	src, found, err := e.Catalog.Sources().Find(ctx, req.plan.Of(req.run))
@@ -56,6 +54,14 @@ func (e *Engine) newRequest(ctx context.Context, spec plan.Plan, key string, aga
 	req.source = src
 	return e.withFingerprint(req, &found), nil, nil
 }
+
+// describedRequest returns the request for a source that the caller has already found, or not.
+func (e *Engine) describedRequest(p plan.Plan, key string, again int, found *source.Fingerprint) (request, error) {
+	digest, err := p.Digest()
+	return e.withFingerprint(request{plan: p, digest: digest, key: key, again: again, policy: policyOf(p, key)}, found), err
+}
+
+func (req request) sequence() sequence { return req.policy.sequence(req) }
 
 // withFingerprint returns req with the source's fingerprint, which may be nil.
 func (e *Engine) withFingerprint(req request, found *source.Fingerprint) request {
@@ -72,13 +78,7 @@ func (req request) files() []source.File {
 }
 
 // samePlan reports whether a run has the requested plan, apart from tuning options.
-func (req request) samePlan(b *runstate.Begun) bool {
-	if b.PlanDigest == req.digest || b.Position != nil && req.plan.Incremental != nil {
-		return true
-	}
-	then, err := plan.Decode(b.Plan)
-	return err == nil && req.plan.Of(b.Export()).SameExport(then)
-}
+func (req request) samePlan(b *runstate.Begun) bool { return samePlan(req.plan, req.digest, b) }
 
 // compareFiles divides the request's non-empty source files into those that a run also read and
 // the others. Files are compared by id.
@@ -103,61 +103,6 @@ func (req request) compareFiles(b *runstate.Begun, id func(source.File) string) 
 	return shared, others
 }
 
-// is reports whether a run is the requested export.
-func (req request) is(b *runstate.Begun) bool {
-	if req.key != "" {
-		return b.Key == req.key && b.Again == req.again
-	}
-	return b.Key == "" && b.Again == req.again && req.found != nil && b.Fingerprint == req.found.Digest && req.samePlan(b)
-}
-
-// finishes reports whether the request is a retry of an incomplete run. Without a key, that is a
-// run of the same plan that shares a source file: a new run would export that file twice.
-// Modification times are ignored, because resuming compares the content.
-func (req request) finishes(b *runstate.Begun) bool {
-	if req.sequence != "" {
-		return b.Sequence == req.sequence && b.Again == req.again
-	}
-	if req.key != "" || b.Key != "" {
-		return req.is(b)
-	}
-	if b.Again != req.again || req.found == nil || !req.samePlan(b) {
-		return false
-	}
-	shared, _ := req.compareFiles(b, byContent)
-	if b.Continues() { // the source may have been corrected
-		shared, _ = req.compareFiles(b, byPath)
-	}
-	return b.Content == req.found.Content || len(shared) > 0
-}
-
-// sequel reports whether the request adds a commit to its sequence even if that already has one.
-func (req request) sequel() bool { return req.plan.Overwrite || req.plan.Incremental != nil }
-
-// needsOwnRun reports whether the request is still unmet after an earlier run has ended. An
-// overwrite is met by an interrupted overwrite of the same data.
-func (req request) needsOwnRun(b *runstate.Begun) bool {
-	repeats := len(b.Supersedes) > 0 && req.found != nil && b.Fingerprint == req.found.Digest && b.PlanDigest == req.digest
-	return req.sequel() && b.Export() != req.run && !repeats
-}
-
 func byContent(f source.File) string { return f.Content }
 
 func byPath(f source.File) string { return f.Path }
-
-// wants reports whether a run satisfies the request, or will once it is finished.
-func (req request) wants(s *runstate.State) bool {
-	if s.Ended == nil {
-		return req.finishes(s.Begun)
-	}
-	return !req.sequel() && req.is(s.Begun) && s.Ended.Outcome != runstate.Aborted
-}
-
-// resumeOptions returns the options for continuing an existing run of the request.
-func (req request) resumeOptions() ResumeOptions {
-	opts := ResumeOptions{Subtasks: req.plan.Subtasks, requested: &req.plan}
-	if req.plan.Rejects() {
-		opts.MaxRejects = &req.plan.MaxRejects
-	}
-	return opts
-}

@@ -89,7 +89,7 @@ func (e *Engine) Find(run runstate.Token) (Entry, error) {
 }
 
 func (e *Engine) resumeOne(ctx context.Context, r Entry, opts ResumeOptions) Result {
-	ar, err := e.take(ctx, r)
+	l, err := e.take(ctx, r)
 	if err != nil {
 		out := Result{Run: r.Run, Job: r.Job}
 		if r.View != nil {
@@ -98,15 +98,15 @@ func (e *Engine) resumeOne(ctx context.Context, r Entry, opts ResumeOptions) Res
 		out.failed(err)
 		return out
 	}
-	return e.finish(ctx, ar, opts)
+	return e.finish(ctx, e.attach(l), opts)
 }
 
 // take locks a run and opens its journal, waiting up to e.Wait.
-func (e *Engine) take(ctx context.Context, r Entry) (*activeRun, error) {
+func (e *Engine) take(ctx context.Context, r Entry) (*lockedRun, error) {
 	defer stall.Wait(ctx, "lock a run in", e.Home)()
 	start := e.Patience.Now()
 	for {
-		ar, err := e.lockRun(r)
+		l, err := e.lockRun(r)
 		switch {
 		case errors.Is(err, vfs.ErrLocked):
 			if !e.waitFor(ctx, start, e.Wait, lockPoll) {
@@ -116,7 +116,7 @@ func (e *Engine) take(ctx context.Context, r Entry) (*activeRun, error) {
 			r.Err = err
 			return nil, e.unreadable(r)
 		default:
-			return ar, nil
+			return l, nil
 		}
 	}
 }

@@ -103,8 +103,7 @@ func (req request) startsOver(r *Result, err error) bool {
 	case r.Outcome == runstate.Aborted:
 		return errors.Is(r.err, publish.ErrSlotLost)
 	}
-	replaced := r.state.Ended != nil && r.state.Ended.Superseded && r.Run != req.run
-	return req.needsOwnRun(r.state.Begun) || req.plan.Overwrite && replaced
+	return !req.policy.satisfiedBy(req, r.state)
 }
 
 // finishExisting finishes the job's runs until the request has a result. If the request has no run,
@@ -120,9 +119,9 @@ func (e *Engine) finishExisting(ctx context.Context, req request, tried map[runs
 		case err != nil:
 			return others, nil, err
 		case c.ended != nil:
-			r, err := e.alreadyEnded(ctx, *c.ended, req)
+			r, err := e.alreadyEnded(ctx, *c.ended, req, false)
 			if r != nil {
-				*r = e.continueExport(ctx, *r, req.resumeOptions())
+				*r = e.continueExport(ctx, *r, optionsFor(req.plan))
 			}
 			if r != nil || err != nil {
 				return others, r, err
@@ -224,18 +223,9 @@ func (e *Engine) finishOwn(ctx context.Context, ar *activeRun, req request) (r *
 	if s.Ended != nil { // it ended between reading its journal and locking it
 		return nil, true, ar.close()
 	}
-	if !req.samePlan(b) && !req.plan.Overwrite {
-		return nil, false, errors.Join(planMismatch(req.plan, b, openKey, openWays), ar.close())
-	}
-	opts := req.resumeOptions()
-	switch {
-	case s.Decision != runstate.Undecided && s.Final():
-	case req.plan.Overwrite && !classify(req.plan, b).Replaceable():
-		opts = ResumeOptions{} // another job's run is finished, never abandoned
-	case req.plan.Overwrite && req.needsOwnRun(b):
-		opts = ResumeOptions{Abandon: true, Why: "replaced by --overwrite"}
-	case abortsPending(req.plan, s) && len(s.Attempts) > 0:
-		opts = ResumeOptions{Abandon: true, Why: "on_pending: abort"}
+	opts, err := req.policy.takeOver(req, s)
+	if err != nil {
+		return nil, false, errors.Join(err, ar.close())
 	}
 	if req.samePlan(b) {
 		ar.plan = ar.plan.WithConnections(req.plan.Of(b.Export()))
@@ -283,3 +273,12 @@ const (
 	committedKey = "already committed this key"
 	exportedWays = "Restore the previous configuration, use --overwrite to replace exported files, or use a new key"
 )
+
+// samePlan reports whether a run has the plan p, whose digest is given, apart from tuning options.
+func samePlan(p plan.Plan, digest string, b *runstate.Begun) bool {
+	if b.PlanDigest == digest || b.Position != nil && p.Incremental != nil {
+		return true
+	}
+	then, err := plan.Decode(b.Plan)
+	return err == nil && p.Of(b.Export()).SameExport(then)
+}

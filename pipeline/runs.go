@@ -143,19 +143,19 @@ func (e *Engine) waitFor(ctx context.Context, start time.Time, most, pause time.
 }
 
 // lockRun takes a run's lock and opens its journal; vfs.ErrLocked if another process holds it.
-func (e *Engine) lockRun(r Entry) (*activeRun, error) {
+func (e *Engine) lockRun(r Entry) (*lockedRun, error) {
 	lock, err := runstate.TakeLock(e.FS, r.Dir)
 	if err != nil {
 		return nil, err
 	}
-	ar, err := e.open(r.Dir, lock)
+	l, err := e.open(r.Dir, lock)
 	if errors.Is(err, vfs.ErrFenced) { // another process is still writing
 		err = vfs.ErrLocked
 	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Release())
 	}
-	return ar, nil
+	return l, nil
 }
 
 // unreadable returns the failure for an unusable journal.

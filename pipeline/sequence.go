@@ -6,32 +6,25 @@ import (
 	"errors"
 	"io/fs"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 )
 
-// planSequel prepares a run that follows earlier commits in the same sequence: an overwrite or an
-// incremental run. It returns a mark if that run's export must be finished first.
-func (n *newRun) planSequel(ctx context.Context) (mark *publish.Mark, err error) {
+// withKey opens the row sinks and calls read with the request's sequence at them. It serves the
+// modes that must see the earlier commits before they open the source.
+func (n *newRun) withKey(ctx context.Context, read func(publish.Key) error) (err error) {
 	req := n.request
-	key := publish.Key{Name: cmp.Or(req.key, req.sequence), Again: req.again}
 	defer func() { err = errors.Join(err, closeAll(n.rowSinks)) }()
 	for _, s := range req.plan.Of(req.run).RowSinks() {
 		sink, err := n.createSink(ctx, s)
 		if err != nil {
-			return nil, destinationFailure(s.To, err)
+			return destinationFailure(s.To, err)
 		}
-		n.rowSinks, key.Sinks = append(n.rowSinks, sink), append(key.Sinks, sink)
+		n.rowSinks = append(n.rowSinks, sink)
 	}
-	if req.plan.Overwrite {
-		if err = n.planOverwrite(ctx, key); len(n.begun.Supersedes) > 0 {
-			n.request.plan = replacingFiles(req.plan)
-		}
-	} else {
-		n.begun.Sequence = req.sequence
-		mark, err = n.planIncrement(ctx, key)
-	}
-	return mark, cmp.Or(keyFailure(err), err)
+	err = read(publish.Key{Name: cmp.Or(req.key, req.sequence().name), Again: req.again, Sinks: features.Sinks(n.rowSinks)})
+	return cmp.Or(keyFailure(err), err)
 }
 
 // aimAt makes the run commit in the slot after tail.
@@ -47,7 +40,7 @@ func (n *newRun) settled(r Result) error {
 	if r.Outcome == "" {
 		return r.err
 	}
-	if !r.Already && !r.unfinishedChain() {
+	if !r.Already && !unfinishedChain(r) {
 		n.finished = append(n.finished, r)
 	}
 	return nil

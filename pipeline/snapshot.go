@@ -35,13 +35,13 @@ func (e *Engine) bind(ctx context.Context, p plan.Plan, src source.Source) (_ so
 // stageSnapshot is stageAll for a non-replayable source. There is no second round.
 func (ar *activeRun) stageSnapshot(ctx context.Context, settler *publish.Settler, opts ResumeOptions) error {
 	var failed error
-	if src := ar.source; src != nil {
-		ar.source = nil
-		if failed = ar.startAttempt(ctx, src, opts); failed == nil {
-			failed = ar.stageRanges(ctx, src, ar.state().Open())
+	if all := ar.streams(); ar.sources != nil {
+		ar.sources = nil
+		if failed = ar.startAttempt(ctx, all, opts); failed == nil {
+			failed = ar.stageRanges(ctx, all, ar.state().Open())
 		}
 		if failed == nil && ar.emptyToWrite() {
-			failed = ar.stageRanges(ctx, src, nil)
+			failed = ar.stageRanges(ctx, all, nil)
 		}
 	}
 	if failed == nil {
@@ -58,19 +58,4 @@ func (ar *activeRun) stageSnapshot(ctx context.Context, settler *publish.Settler
 	}
 	settler.Stop = nil // a shutdown has nothing to preserve, so let the cleanup finish
 	return fmt.Errorf("%w; %w", failed, errPartialRead)
-}
-
-// afterEarlierSnapshot handles the request's unread input after an earlier run has satisfied it.
-func (e *Engine) afterEarlierSnapshot(ctx context.Context, req request, r *Result) {
-	drainer, piped := req.source.(source.Drainer)
-	switch {
-	case req.key == "" && req.plan.Source.Connector == plan.ConnectorPipe:
-		r.failed(failf(NeedsIntervention, "", "finished the interrupted run %s and did not read the piped input; if that is new data, run the command again. Use --key to make retries unambiguous", r.Run))
-	case req.key == "":
-		r.Warnings = append(r.Warnings, "finished the interrupted run only; run the command again to export the current data")
-	case piped:
-		if err := drainer.Drain(ctx); err != nil {
-			r.Warnings = append(r.Warnings, fmt.Sprintf("the key was already committed, and discarding the input failed: %v", err))
-		}
-	}
 }

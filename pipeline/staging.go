@@ -12,7 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
-	"github.com/clinkctl/clinkctl/pipeline/internal/task"
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -34,7 +34,7 @@ func (ar *activeRun) stageAll(ctx context.Context, settler *publish.Settler, opt
 	if !ar.plan.Source.Traits().Rereadable {
 		return ar.stageSnapshot(ctx, settler, opts)
 	}
-	var src source.Source
+	var all []*streams.Stream
 	for round := 0; ; round++ {
 		if err := settler.Survey(ctx); err != nil || ar.state().Decision != runstate.Undecided {
 			return err
@@ -49,13 +49,13 @@ func (ar *activeRun) stageAll(ctx context.Context, settler *publish.Settler, opt
 			return publish.ErrStopped
 		}
 		if round == 0 {
-			if src, err = ar.reopenSource(ctx); err != nil {
+			if all, err = ar.reopenStreams(ctx); err != nil {
 				return err
 			}
 		}
 		open := ar.state().Open()
 		if len(open) == 0 && !ar.emptyToWrite() {
-			return ar.checkComplete(ctx, src)
+			return ar.checkComplete(ctx, all)
 		}
 		if len(open) > 0 && ar.state().Committable() == nil {
 			return nil // a link commits what it has
@@ -64,18 +64,18 @@ func (ar *activeRun) stageAll(ctx context.Context, settler *publish.Settler, opt
 			return fmt.Errorf("staged files disappeared %d times before the commit; check whether a cleanup job deletes from %s", maxRounds, stage.Hidden)
 		}
 		if round == 0 {
-			if err := ar.startAttempt(ctx, src, opts); err != nil {
+			if err := ar.startAttempt(ctx, all, opts); err != nil {
 				return err
 			}
 		}
-		if err := ar.stageRanges(ctx, src, open); err != nil {
+		if err := ar.stageRanges(ctx, all, open); err != nil {
 			return err
 		}
 	}
 }
 
 // startAttempt journals a new attempt and cleans up after the earlier ones.
-func (ar *activeRun) startAttempt(ctx context.Context, src source.Source, opts ResumeOptions) error {
+func (ar *activeRun) startAttempt(ctx context.Context, all []*streams.Stream, opts ResumeOptions) error {
 	subtasks := ar.plan.Subtasks
 	if opts.Subtasks > 0 && !ar.plan.Serial() {
 		subtasks = opts.Subtasks
@@ -88,67 +88,25 @@ func (ar *activeRun) startAttempt(ctx context.Context, src source.Source, opts R
 	if !ar.fresh && !ar.engine.sharedState() {
 		ar.sweepOrphans(ctx)
 	}
-	ar.engine.Progress.keep(sizeOf(src, slices.Concat(ar.state().Covered()...)))
+	var kept int64
+	for _, s := range all {
+		kept += s.Size(s.Ranges(slices.Concat(ar.state().Covered()...)))
+	}
+	ar.engine.Progress.keep(kept)
 	return ar.register(ctx)
 }
 
-// stageRanges divides ranges among the attempt's subtasks and stages them. Without ranges it
-// stages the empty file of `on_empty: write`.
-func (ar *activeRun) stageRanges(ctx context.Context, src source.Source, open []runstate.Range) error {
-	if len(open) > 0 && ar.engine.divisible(ar.plan, src) != nil {
-		defer stall.Wait(ctx, "hear from the workers that read source", ar.plan.Source.Path)()
-		return ar.stageRemotely(ctx, src, open)
+// stageRanges stages ranges of the run, stream by stream. Without ranges it stages the empty files
+// of `on_empty: write`.
+func (ar *activeRun) stageRanges(ctx context.Context, all []*streams.Stream, open []runstate.Range) error {
+	for _, s := range all {
+		if own := s.Ranges(open); len(own) > 0 || len(open) == 0 {
+			if err := ar.engine.stagingExecutor().Stage(ctx, ar, s, own); err != nil {
+				return err
+			}
+		}
 	}
-	cfg, err := ar.taskConfig(ctx, src, ar.sinks)
-	if err != nil {
-		return err
-	}
-	s := ar.state()
-	if len(open) == 0 {
-		return task.WriteEmpty(ctx, cfg, s.NextCheckpoint(0))
-	}
-	var work []task.Assignment
-	for n, ranges := range task.Assign(open, s.Attempts[len(s.Attempts)-1].Subtasks, src.Size) {
-		ar.engine.Progress.assign(n, sizeOf(src, ranges))
-		work = append(work, task.Assignment{Subtask: n, Checkpoint: s.NextCheckpoint(n), Ranges: ranges})
-	}
-	return task.Run(ctx, cfg, work)
-}
-
-// taskConfig connects the data path to the run's sinks, journal and progress.
-func (ar *activeRun) taskConfig(ctx context.Context, src source.Source, sinks []*features.Sink) (cfg task.Config, err error) {
-	e, s := ar.engine, ar.state()
-	cfg = task.Config{
-		Plan: ar.plan, Source: src, Splits: s.Begun.Splits,
-		Run: ar.run(), Attempt: len(s.Attempts), Rejected: s.Totals().Rejected, Workers: e.Workers,
-		Stop: e.Stop, Now: e.Patience.Now, Progress: e.Progress.read, Warn: e.warn,
-		Emit: func(u runstate.Unit) error {
-			defer stall.Wait(ctx, "write the journal in", e.Home)()
-			return ar.journal.Append(runstate.Record{Prepared: &u})
-		},
-	}
-	cfg.Plan.Vars = ar.plan.RunVars(s.Begun.Key, s.Begun.Export())
-	input, chained := src.(*chainInput)
-	if chained && input.sinks != nil {
-		cfg.Sinks = input.sinks
-		return cfg, nil
-	}
-	head, err := ar.head(ctx, src)
-	if err != nil {
-		return cfg, err
-	}
-	if cfg.Sinks, err = e.withStagers(cfg.Plan, cfg.Run, sinks, head); chained {
-		input.sinks = cfg.Sinks
-	}
-	return cfg, err
-}
-
-// head returns the source's header if the plan copies records without decoding them.
-func (ar *activeRun) head(ctx context.Context, src source.Source) ([]byte, error) {
-	if ar.plan.Copied || len(ar.plan.Columns) == 0 {
-		return src.Head(ctx)
-	}
-	return nil, nil
+	return nil
 }
 
 // withStagers returns a plan's open sinks, each with a Stager. head is the header for passthrough mode.
@@ -178,15 +136,8 @@ func (e *Engine) withStagers(p plan.Plan, run runstate.Token, open []*features.S
 	return all, nil
 }
 
-func sizeOf(src source.Source, ranges []runstate.Range) (bytes int64) {
-	for _, r := range ranges {
-		bytes += src.Size(r)
-	}
-	return bytes
-}
-
 // checkComplete is the last check of a fully staged run before the decision.
-func (ar *activeRun) checkComplete(ctx context.Context, src source.Source) error {
+func (ar *activeRun) checkComplete(ctx context.Context, all []*streams.Stream) error {
 	if err := ar.checkRowCount(); err != nil {
 		return err
 	}
@@ -194,10 +145,15 @@ func (ar *activeRun) checkComplete(ctx context.Context, src source.Source) error
 	if ar.input != nil {
 		ranges = append(ranges, ar.input.committed...)
 	}
-	defer stall.Wait(ctx, "check source", ar.plan.Source.Path)()
-	warnings, err := src.Check(ctx, ranges)
-	ar.engine.warn(warnings)
-	return err
+	for _, s := range all {
+		done := stall.Wait(ctx, "check source", s.Plan.Source.Path)
+		warnings, err := s.Source.Check(ctx, s.Ranges(ranges))
+		done()
+		if ar.engine.warn(warnings); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkRowCount enforces on_empty, expect_rows and min_rows.
@@ -231,37 +187,55 @@ type reopener interface {
 	Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, []string, error)
 }
 
-// reopenSource opens the run's source and verifies the ranges that are already staged or committed.
-func (ar *activeRun) reopenSource(ctx context.Context) (source.Source, error) {
-	b := ar.state().Begun
-	ar.plan.Vars = ar.plan.RunVars(b.Key, b.Export())
+// streams returns the run's streams, with the sources that are still open from beginning it.
+func (ar *activeRun) streams() []*streams.Stream {
+	all := streams.OfRun(ar.plan, ar.state().Begun)
+	for i, src := range ar.sources {
+		all[i].Source = src
+	}
+	return all
+}
+
+// reopenStreams opens the run's sources and verifies the ranges that are already staged or
+// committed. A chain has one stream, whose source stays open from link to link.
+func (ar *activeRun) reopenStreams(ctx context.Context) ([]*streams.Stream, error) {
+	b, all := ar.state().Begun, ar.streams()
 	if ar.input != nil {
-		return ar.input, nil
+		all[0].Source = ar.input
+		return all, nil
 	}
 	committed, err := ar.committedRanges(ctx, b.Splits)
 	if err != nil {
 		return nil, err
 	}
-	defer stall.Wait(ctx, "open source", ar.plan.Source.Path)()
-	opener, ok := ar.source.(reopener)
+	for _, s := range all {
+		if err := ar.reopenStream(ctx, s, slices.Concat(committed, ar.state().Staged())); err != nil {
+			return nil, err
+		}
+	}
+	if b.Chain != nil {
+		ar.input = &chainInput{Source: all[0].Source, ctx: ctx, committed: committed, parked: map[runstate.Range]*chainReader{}}
+		all[0].Source = ar.input
+	}
+	return all, nil
+}
+
+func (ar *activeRun) reopenStream(ctx context.Context, s *streams.Stream, kept []runstate.Range) error {
+	defer stall.Wait(ctx, "open source", s.Plan.Source.Path)()
+	from, ok := s.Source.(reopener)
 	if !ok {
-		opener = ar.engine.Catalog.Sources()
+		from = ar.engine.Catalog.Sources()
 	}
-	src, warnings, err := opener.Reopen(ctx, ar.plan, b.Source, b.Splits, slices.Concat(committed, ar.state().Staged()))
-	ar.engine.warn(warnings)
-	if err != nil {
-		return nil, err
+	src, warnings, err := from.Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, s.Ranges(kept))
+	if ar.engine.warn(warnings); err != nil {
+		return err
 	}
-	if b.Position == nil {
+	if s.Source = src; ar.state().Begun.Position == nil {
 		for _, name := range src.Unmatched(ctx) {
 			ar.engine.Log.Warn("a file was added to the source after the run started and will not be exported by it", "file", name)
 		}
 	}
-	if b.Chain == nil {
-		return src, nil
-	}
-	ar.input = &chainInput{Source: src, ctx: ctx, committed: committed, parked: map[runstate.Range]*chainReader{}}
-	return ar.input, nil
+	return nil
 }
 
 func (ar *activeRun) emptyToWrite() bool {
@@ -284,7 +258,7 @@ func (ar *activeRun) newAttempt(subtasks int) error {
 	}
 	p := ar.engine.Process
 	a := runstate.Attempt{Number: len(ar.state().Attempts) + 1, Host: p.Host, Process: p.PID, ID: hex.EncodeToString(id[:]), Subtasks: subtasks,
-		Workflow: ar.engine.workflow()}
+		Workflow: ar.engine.workflow}
 	if ar.plan.Rejects() {
 		most := ar.plan.MaxRejects
 		a.MaxRejects = &most

@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/multiset"
 	"github.com/clinkctl/clinkctl/pipeline/internal/readback"
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -154,7 +155,7 @@ func (v *verifier) restage(ctx context.Context, x *exportCheck, open func(r *rep
 			ranges = append(ranges, runstate.Range{Split: i, From: s.From, To: s.To, End: true})
 		}
 	}
-	v.activity.begin(fmt.Sprintf("reading the source of run %s", x.Run), sizeOf(r.Source, ranges))
+	v.activity.begin(fmt.Sprintf("reading the source of run %s", x.Run), (&streams.Stream{Source: r.Source}).Size(ranges))
 	if err := task.Run(ctx, r.Config, []task.Assignment{{Checkpoint: 1, Ranges: ranges}}); err != nil {
 		return fmt.Errorf("read the source: %w", err)
 	}

@@ -50,7 +50,7 @@ func (n *newRun) warn(ctx context.Context) error {
 	runs, err := e.workingSet(n.request.plan.Name)
 	n.compareIdentities(runs)
 	n.warnCopy(ctx, runs)
-	if !n.request.sequel() && slices.ContainsFunc(n.request.plan.Sinks, func(s plan.Sink) bool {
+	if n.request.sequence().once && slices.ContainsFunc(n.request.plan.Sinks, func(s plan.Sink) bool {
 		return !s.Rejects && !s.Upserts() && s.Replace == plan.ReplaceNever && (s.Records == nil || !s.Records.Replaces)
 	}) {
 		n.warnOverlap(ctx, runs)

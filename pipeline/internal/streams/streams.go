@@ -1,0 +1,91 @@
+// Package streams divides a run into streams. A stream is one table's way from the source to its
+// sinks. It has a single-table plan and numbers its own splits and sinks from 0, so that connectors
+// and the data path need not know about the others. A job has one stream.
+package streams
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// Stream is one table of a run.
+type Stream struct {
+	Plan   plan.Plan
+	Source source.Source // nil until it is opened
+	Sinks  []int         // the run's number for each of Plan.Sinks
+
+	// These are set once the run has begun.
+	Fingerprint json.RawMessage
+	FirstSplit  int // the run's number for Splits[0]
+	Splits      []runstate.Split
+}
+
+// Of returns the streams of a plan.
+func Of(p plan.Plan) []*Stream {
+	s := &Stream{Plan: p}
+	for i := range p.Sinks {
+		s.Sinks = append(s.Sinks, i)
+	}
+	return []*Stream{s}
+}
+
+// OfRun returns the streams of a run that has begun, with its template variables.
+func OfRun(p plan.Plan, b *runstate.Begun) []*Stream {
+	p.Vars = p.RunVars(b.Key, b.Export())
+	all := Of(p)
+	all[0].Fingerprint, all[0].Splits = b.Source, b.Splits
+	return all
+}
+
+// Select returns a stream's elements of a list that has one for each of the run's sinks.
+func Select[T any](s *Stream, bySink []T) (own []T) {
+	for _, i := range s.Sinks {
+		own = append(own, bySink[i])
+	}
+	return own
+}
+
+// Ranges returns the stream's share of the run's ranges, in its own numbering.
+func (s *Stream) Ranges(ranges []runstate.Range) []runstate.Range {
+	own := ShiftSplits(ranges, -s.FirstSplit)
+	return slices.DeleteFunc(own, func(r runstate.Range) bool { return r.Split < 0 || r.Split >= len(s.Splits) })
+}
+
+// Size returns the source bytes in ranges of the stream.
+func (s *Stream) Size(ranges []runstate.Range) (bytes int64) {
+	for _, r := range ranges {
+		bytes += s.Source.Size(r)
+	}
+	return bytes
+}
+
+// Head returns the source's header if the plan copies records without decoding them.
+func (s *Stream) Head(ctx context.Context) ([]byte, error) {
+	if s.Plan.Copied || len(s.Plan.Columns) == 0 {
+		return s.Source.Head(ctx)
+	}
+	return nil, nil
+}
+
+// ForJournal converts a unit that the stream has staged to the run's numbering.
+func (s *Stream) ForJournal(u runstate.Unit) runstate.Unit {
+	u.Ranges, u.Assigned, u.Handles = ShiftSplits(u.Ranges, s.FirstSplit), ShiftSplits(u.Assigned, s.FirstSplit), slices.Clone(u.Handles)
+	for i, h := range u.Handles {
+		u.Handles[i].Sink = s.Sinks[h.Sink]
+	}
+	return u
+}
+
+// ShiftSplits returns a copy of ranges with by added to their split numbers.
+func ShiftSplits(ranges []runstate.Range, by int) []runstate.Range {
+	ranges = slices.Clone(ranges)
+	for i := range ranges {
+		ranges[i].Split += by
+	}
+	return ranges
+}

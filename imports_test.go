@@ -52,6 +52,7 @@ var layers = []struct {
 	{"pipeline/plan", []string{"pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "stage"}},
 	{"pipeline/source", []string{"columnar", "format", "runstate", "stage", "pipeline/plan"}},
 	{"pipeline/internal/ownership", []string{"runstate", "pipeline/plan"}},
+	{"internal/features", []string{"columnar", "format", "stage"}},
 	{"pipeline/internal/streams", []string{"runstate", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/internal/runindex", []string{"runstate", "runstate/vfs"}},
 	{"pipeline/internal/readback", []string{"columnar", "format", "runstate"}},
@@ -62,6 +63,16 @@ var layers = []struct {
 	{"cmd/...", []string{"*"}},
 	{"internal/...", []string{"setting", "columnar"}},
 }
+
+// coordinator lists the packages of pipeline/internal behind the Engine facade. Each may import those
+// before it and coordinatorBase, and none may import the facade. The commands at the end are
+// independent of each other.
+var (
+	coordinator     = []string{"outcome", "process", "runstore", "sinks", "inventory", "schema", "run", "repair", "export", "cluster"}
+	commands        = []string{"retention", "verify", "gc", "doctor"}
+	coordinatorBase = []string{"columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source",
+		"pipeline/internal/ownership", "pipeline/internal/readback", "pipeline/internal/runindex", "pipeline/internal/streams", "pipeline/internal/task"}
+)
 
 // only says who may import a module that is kept in one place.
 var only = map[string]string{
@@ -135,6 +146,16 @@ func checkImports(t *testing.T, name string) {
 }
 
 func allowed(pkg string) ([]string, bool) {
+	if name, ok := strings.CutPrefix(pkg, "pipeline/internal/"); ok && slices.Contains(slices.Concat(coordinator, commands), name) {
+		may := slices.Clone(coordinatorBase)
+		for _, below := range coordinator {
+			if below == name {
+				break
+			}
+			may = append(may, "pipeline/internal/"+below)
+		}
+		return may, true
+	}
 	for _, l := range layers {
 		if tree, ok := strings.CutSuffix(l.pkg, "..."); ok && strings.HasPrefix(pkg, tree) {
 			return l.mayGo, true

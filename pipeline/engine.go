@@ -1,33 +1,26 @@
+// Package pipeline is the coordinator's facade. Engine forwards each command to one of the packages
+// in pipeline/internal, none of which knows it. ARCHITECTURE.md describes them.
 package pipeline
 
 import (
-	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"sync"
 	"time"
 
-	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/features"
-	"github.com/clinkctl/clinkctl/internal/stall"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/pipeline/internal/cluster"
+	"github.com/clinkctl/clinkctl/pipeline/internal/export"
+	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/repair"
+	"github.com/clinkctl/clinkctl/pipeline/internal/run"
+	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
-	"github.com/clinkctl/clinkctl/stage"
 )
-
-// Catalog provides the connectors and formats that a binary includes.
-type Catalog interface {
-	// Backend finds the backend of a destination.
-	Backend(to string) (stage.Backend, error)
-	// Format returns a format configured with options.
-	Format(name string, options map[string]any) (format.Format, error)
-	// Sources opens sources.
-	Sources() source.Opener
-}
 
 // Engine runs jobs against one state directory. Its fields must not change after first use.
 type Engine struct {
@@ -52,88 +45,42 @@ type Engine struct {
 
 	connections sync.Map // stage.Place with its password, by plan.Sink.To
 	ended       sync.Map // cache of ended runs: directory to Entry
-
-	executor executor                                    // set by Coordinate
-	workflow *runstate.Workflow                          // of the cluster's coordinator, or nil
-	onBind   func(run runstate.Token, line []byte) error // optional; called once a run is known to be the request's
 }
 
-// Process identifies this process in journals.
-type Process struct {
-	Host     string
-	PID      int
-	Versions runstate.Versions
+// parts are the services that one call of an Engine method uses. They share only its caches, so a
+// cluster's coordinator can reconfigure its own.
+type parts struct {
+	env      *process.Env
+	store    *runstore.Store
+	sinks    *sinks.Opener
+	schema   *schema.Resolver
+	runner   *run.Runner
+	exporter *export.Exporter
+	stop     *<-chan struct{} // Engine.Stop, which Coordinate and RunTask replace
 }
 
-func (e *Engine) stopped() bool {
-	select {
-	case <-e.Stop:
-		return true
-	default:
-		return false
-	}
+func (e *Engine) parts() (p parts) {
+	p.stop = &e.Stop
+	p.env = &process.Env{Catalog: e.Catalog, Retry: e.Patience, Random: e.Random, Log: e.Log, Stop: e.Stop, Workers: e.Workers,
+		Wait: e.Wait, Process: e.Process, Progress: e.Progress, Flags: e.Flags, Getenv: e.Getenv}
+	p.store = &runstore.Store{Env: p.env, FS: e.FS, Dir: e.State, Home: e.Home, OnRecord: e.OnRecord, Ended: &e.ended}
+	p.sinks = &sinks.Opener{Env: p.env, Store: p.store, Spool: e.Spool, Connections: &e.connections}
+	p.schema = &schema.Resolver{Env: p.env, Store: p.store, Sinks: p.sinks}
+	p.store.SchemaRole = p.schema.Role
+	p.runner = &run.Runner{Env: p.env, Store: p.store, Sinks: p.sinks, Executor: run.Local{}, OnRun: e.OnRun, OnLeft: e.OnLeft}
+	p.exporter = &export.Exporter{Env: p.env, Store: p.store, Sinks: p.sinks, Schema: p.schema, Runner: p.runner}
+	return p
 }
 
-func (e *Engine) command(text string, args ...any) string {
-	return "clinkctl " + fmt.Sprintf(text, args...) + e.Flags
+func (p parts) scanner() *inventory.Scanner {
+	return &inventory.Scanner{Env: p.env, Store: p.store, Sinks: p.sinks}
 }
 
-func (e *Engine) options() runstate.Options {
-	return runstate.Options{Now: e.Patience.Now, Appended: e.appended}
+func (p parts) node() *cluster.Node {
+	return &cluster.Node{Env: p.env, Store: p.store, Sinks: p.sinks, Runner: p.runner, Exporter: p.exporter,
+		OnStopReplaced: func(stop <-chan struct{}) { *p.stop = stop }}
 }
 
-// spent returns the options for a journal whose reserved space was released.
-func (e *Engine) spent() runstate.Options {
-	o := e.options()
-	o.Spent = true
-	return o
-}
-
-// appended reports a journal record to the observers.
-func (e *Engine) appended(s *runstate.State, r runstate.Record) {
-	e.Progress.follow(s, r)
-	if e.OnRecord != nil {
-		e.OnRecord(s, r)
-	}
-}
-
-// openPlace opens a destination, creating it if create is set.
-func (e *Engine) openPlace(ctx context.Context, at stage.Place, create bool) (*features.Sink, error) {
-	backend, err := e.Catalog.Backend(at.To)
-	if err != nil {
-		return nil, err
-	}
-	defer stall.Wait(ctx, "open destination", at.To)()
-	return features.Open(ctx, backend, e.localize(at), create)
-}
-
-// placeOf returns a destination as the run's journaled plan describes it.
-func placeOf(b *runstate.Begun, id runstate.SinkID) (stage.Place, error) {
-	s, err := sinkOf(b, id)
-	return s.Place(), err
-}
-
-func sinkOf(b *runstate.Begun, id runstate.SinkID) (plan.Sink, error) {
-	spec, err := plan.Decode(b.Plan)
-	if err != nil {
-		return plan.Sink{}, err
-	}
-	for _, s := range spec.Sinks {
-		if s.To == id.To {
-			return s, nil
-		}
-	}
-	return plan.Sink{}, fmt.Errorf("the plan of run %s has no destination %s", b.Run, id.To)
-}
-
-func (e *Engine) warn(warnings []string) {
-	for _, w := range warnings {
-		e.Log.Warn(w)
-	}
-}
-
-// sharedState reports whether runs are owned by lease, so that a former owner may still be running.
-func (e *Engine) sharedState() bool {
-	_, ok := e.FS.(runstate.Claimer)
-	return ok
+func (p parts) operator() *repair.Operator {
+	return &repair.Operator{Env: p.env, Store: p.store, Sinks: p.sinks, Runner: p.runner, StopWorkflow: p.node().StopCoordinator}
 }

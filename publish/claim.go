@@ -48,7 +48,8 @@ func (e *KeyTakenError) Error() string {
 }
 
 // ErrSlotLost reports that another process fenced the run's slot. The run must abort, but a new
-// run of the key may succeed.
+// run of the key may succeed. Journals store its text and coordinators search for it, so it must
+// not be reworded.
 var ErrSlotLost = errors.New("another process with the same key superseded this run")
 
 // checkClaims returns *KeyTakenError if a different set of sinks holds the key at any of ours.

@@ -1,0 +1,87 @@
+package pipeline
+
+import (
+	"github.com/clinkctl/clinkctl/pipeline/internal/cluster"
+	"github.com/clinkctl/clinkctl/pipeline/internal/doctor"
+	"github.com/clinkctl/clinkctl/pipeline/internal/export"
+	"github.com/clinkctl/clinkctl/pipeline/internal/gc"
+	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/repair"
+	"github.com/clinkctl/clinkctl/pipeline/internal/retention"
+	"github.com/clinkctl/clinkctl/pipeline/internal/run"
+	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
+	"github.com/clinkctl/clinkctl/pipeline/internal/verify"
+)
+
+// The types of Engine's arguments and results. Each is documented where it is defined.
+type (
+	Catalog = process.Catalog
+	Process = process.Identity
+
+	Code        = outcome.Code
+	Failure     = outcome.Failure
+	Result      = outcome.Result
+	SinkChanges = outcome.SinkChanges
+	Progress    = outcome.Progress
+	Share       = outcome.Share
+	Snapshot    = outcome.Snapshot
+
+	Entry      = runstore.Entry
+	Aside      = runstore.Aside
+	AsideNames = runstore.AsideNames
+
+	ResumeOptions = run.ResumeOptions
+	FoundRun      = repair.FoundRun
+	LostRun       = repair.LostRun
+	Standing      = export.Standing
+	LookupError   = export.LookupError
+
+	Submission   = cluster.Submission
+	Coordination = cluster.Coordination
+	TaskRef      = cluster.TaskRef
+
+	Scope          = inventory.Scope
+	Activity       = inventory.Activity
+	Retention      = retention.Retention
+	Export         = retention.Export
+	VerifyOptions  = verify.VerifyOptions
+	Verification   = verify.Verification
+	VerifiedExport = verify.VerifiedExport
+	Finding        = verify.Finding
+	GCOptions      = gc.GCOptions
+	Leftover       = gc.Leftover
+	Examined       = doctor.Examined
+	Timing         = doctor.Timing
+)
+
+// The exit codes. Their values are a stable interface.
+const (
+	Done              = outcome.Done
+	Unavailable       = outcome.Unavailable
+	Incomplete        = outcome.Incomplete
+	NeedsIntervention = outcome.NeedsIntervention
+	Locked            = outcome.Locked
+	Usage             = outcome.Usage
+	BadData           = outcome.BadData
+)
+
+// The delivery guarantees of runs with and without an idempotency key.
+const (
+	LabelKeyed   = sinks.LabelKeyed
+	LabelUnkeyed = sinks.LabelUnkeyed
+)
+
+// ErrInterrupted means that a coordinator was stopped or superseded and should be executed again.
+var ErrInterrupted = cluster.ErrInterrupted
+
+// Worst returns the more severe of two codes.
+func Worst(a, b Code) Code { return outcome.Worst(a, b) }
+
+// WorstOf returns the most severe code among results.
+func WorstOf(results []Result) Code { return outcome.WorstOf(results) }
+
+// CodeOf returns an error's exit code, which defaults to Unavailable.
+func CodeOf(err error) Code { return outcome.CodeOf(err) }

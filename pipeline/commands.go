@@ -1,0 +1,164 @@
+package pipeline
+
+import (
+	"context"
+	"io"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline/internal/doctor"
+	"github.com/clinkctl/clinkctl/pipeline/internal/gc"
+	"github.com/clinkctl/clinkctl/pipeline/internal/retention"
+	"github.com/clinkctl/clinkctl/pipeline/internal/verify"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Run exports a plan under an idempotency key, which may be empty. The job's interrupted runs are
+// finished first. The last result is that of the requested export.
+func (e *Engine) Run(ctx context.Context, spec plan.Plan, key string, again int) []Result {
+	return e.parts().exporter.Run(ctx, spec, key, again)
+}
+
+// Standing returns the run that Run would resume or find committed, or nil. It modifies nothing.
+func (e *Engine) Standing(ctx context.Context, p plan.Plan, key string, again int, found *source.Fingerprint) (*Standing, error) {
+	return e.parts().exporter.Standing(ctx, p, key, again, found)
+}
+
+// CheckSets fails if the target of `layout: dir` exists and is not the requested export's own.
+func (e *Engine) CheckSets(ctx context.Context, p plan.Plan, key string, again int, found *source.Fingerprint) error {
+	return e.parts().exporter.CheckSets(ctx, p, key, again, found)
+}
+
+// Preview writes the first rows of a plan's output to out, and returns the records that a run would reject.
+func (e *Engine) Preview(ctx context.Context, spec plan.Plan, key string, rows int64, f format.Writer, out io.Writer) ([]source.Rejected, error) {
+	return e.parts().exporter.Preview(ctx, spec, key, rows, f, out)
+}
+
+// Inferred fills in undeclared columns and returns the plan with a source opened for them.
+func (e *Engine) Inferred(ctx context.Context, spec plan.Plan, src source.Source) (plan.Plan, source.Source, error) {
+	return e.parts().schema.Resolve(ctx, spec, src)
+}
+
+// GuessColumns returns column declarations for a source. Columns without values have Kind 0.
+func (e *Engine) GuessColumns(ctx context.Context, spec plan.Plan, src source.Source) ([]columnar.Column, error) {
+	return e.parts().schema.GuessColumns(ctx, spec, src)
+}
+
+// Guarantee returns the delivery guarantee of a plan, or fails if the job requires a stronger one.
+func (e *Engine) Guarantee(p plan.Plan, key string) (string, error) {
+	return e.parts().sinks.Guarantee(p, key)
+}
+
+// Warnings describes the columns of a plan that common readers of its output formats reject.
+func (e *Engine) Warnings(p plan.Plan) []string { return e.parts().sinks.Warnings(p) }
+
+// UseCredentials makes later calls use a plan's passwords and connection options for its tables and topics.
+func (e *Engine) UseCredentials(p plan.Plan) { e.parts().sinks.UseCredentials(p) }
+
+// Transactions lists the prepared transactions at a destination. It modifies nothing.
+func (e *Engine) Transactions(ctx context.Context, at stage.Place) ([]stage.Transaction, error) {
+	return e.parts().sinks.Transactions(ctx, at)
+}
+
+// Jobs lists the jobs in the state directory.
+func (e *Engine) Jobs() ([]string, error) { return e.parts().store.Jobs() }
+
+// Runs lists all of a job's runs, oldest first.
+func (e *Engine) Runs(job string) ([]Entry, error) { return e.parts().store.Runs(job) }
+
+// RecentRuns returns the runs that determine a job's health, at a cost independent of its history.
+func (e *Engine) RecentRuns(job string) ([]Entry, error) { return e.parts().store.RecentRuns(job) }
+
+// Find returns the run with the given ID.
+func (e *Engine) Find(id runstate.Token) (Entry, error) { return e.parts().store.Find(id) }
+
+// Resume finishes the named jobs and runs, or all incomplete runs if names is empty.
+func (e *Engine) Resume(ctx context.Context, names []string, opts ResumeOptions) []Result {
+	return e.parts().operator().Resume(ctx, names, opts)
+}
+
+// Abandon aborts an undecided run. If the run turns out to have a commit record, it is finished instead.
+func (e *Engine) Abandon(ctx context.Context, id runstate.Token, why string) Result {
+	return e.parts().operator().Abandon(ctx, id, why)
+}
+
+// AbandonDamaged quarantines a run whose journal is unusable or whose destination is gone.
+func (e *Engine) AbandonDamaged(ctx context.Context, id runstate.Token, why string) (Result, *Aside) {
+	return e.parts().operator().AbandonDamaged(ctx, id, why)
+}
+
+// Resolve records an operator's verdict on an artifact of a committed run and resumes the run.
+func (e *Engine) Resolve(ctx context.Context, id runstate.Token, artifact, sink string, as runstate.Verdict, why string) Result {
+	return e.parts().operator().Resolve(ctx, id, artifact, sink, as, why)
+}
+
+// ResolveAll is Resolve for every file that cannot be published, at one sink or, if sink is empty, at all.
+func (e *Engine) ResolveAll(ctx context.Context, id runstate.Token, sink string, as runstate.Verdict, why string) Result {
+	return e.parts().operator().ResolveAll(ctx, id, sink, as, why)
+}
+
+// FromSink lists the staged data of runs that are not in this state directory.
+func (e *Engine) FromSink(ctx context.Context, places []stage.Place) ([]FoundRun, error) {
+	return e.parts().operator().FromSink(ctx, places)
+}
+
+// AbandonFromSink deletes and returns the staged data of a run whose state is lost.
+func (e *Engine) AbandonFromSink(ctx context.Context, lost LostRun) ([]FoundRun, error) {
+	return e.parts().operator().AbandonFromSink(ctx, lost)
+}
+
+// CheckSubmission rejects an export that the workers of a cluster could not run. It does no I/O.
+func (e *Engine) CheckSubmission(s Submission) error { return e.parts().node().CheckSubmission(s) }
+
+// WorkflowID returns a name that is the same for all submissions of one export.
+func (e *Engine) WorkflowID(s Submission) (string, error) { return e.parts().node().WorkflowID(s) }
+
+// Submit stores a request for Coordinate and returns its ID.
+func (e *Engine) Submit(s Submission) (runstate.Token, error) { return e.parts().node().Submit(s) }
+
+// SubmissionDir returns a submission's directory in the state.
+func (e *Engine) SubmissionDir(id runstate.Token) string { return e.parts().node().SubmissionDir(id) }
+
+// SubmissionResults reads the results that Coordinate stored under name.
+func (e *Engine) SubmissionResults(id runstate.Token, name string) ([]Result, error) {
+	return e.parts().node().SubmissionResults(id, name)
+}
+
+// Coordinate runs a submission and returns the name to pass to SubmissionResults. A failed export
+// is a result; after an error, Coordinate can be repeated. It needs an engine of its own.
+func (e *Engine) Coordinate(ctx context.Context, c Coordination) (string, error) {
+	return e.parts().node().Coordinate(ctx, c)
+}
+
+// RunTask executes a task of Coordination.Dispatch, at most once. It needs an engine of its own.
+func (e *Engine) RunTask(ctx context.Context, ref TaskRef) error {
+	return e.parts().node().RunTask(ctx, ref)
+}
+
+// Forget returns a job's exports, newest first, and if do is set deletes those that keep does not
+// select. If spec is nil, the destinations come from the job's runs.
+func (e *Engine) Forget(ctx context.Context, job string, spec *plan.Plan, keep Retention, do bool) ([]Export, error) {
+	p := e.parts()
+	return (&retention.Pruner{Env: p.env, Store: p.store, Sinks: p.sinks}).Forget(ctx, job, spec, keep, do)
+}
+
+// Verify compares destinations with their manifests and commit records. e.FS may be nil.
+func (e *Engine) Verify(ctx context.Context, scope Scope, opts VerifyOptions, activity *Activity) (Verification, error) {
+	p := e.parts()
+	return (&verify.Checker{Env: p.env, Sinks: p.sinks, Scanner: p.scanner()}).Verify(ctx, scope, opts, activity)
+}
+
+// GC lists what runs have left behind, and can remove what none needs again.
+func (e *Engine) GC(ctx context.Context, scope Scope, opts GCOptions, activity *Activity) ([]Leftover, error) {
+	p := e.parts()
+	return (&gc.Cleaner{Env: p.env, Store: p.store, Sinks: p.sinks, Scanner: p.scanner()}).GC(ctx, scope, opts, activity)
+}
+
+// Doctor checks everything that a run of the plan would need, and leaves nothing behind.
+func (e *Engine) Doctor(ctx context.Context, spec plan.Plan, key string, again int, activity *Activity) ([]Examined, error) {
+	p := e.parts()
+	return (&doctor.Examiner{Env: p.env, Store: p.store, Sinks: p.sinks, Schema: p.schema, Exporter: p.exporter}).Doctor(ctx, spec, key, again, activity)
+}

@@ -1,0 +1,117 @@
+package export
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/run"
+	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// keyed is the mode of an export with an idempotency key, which commits once at its destinations.
+type keyed struct{}
+
+func (keyed) sequence(req Request) sequence {
+	return sequence{recorded: true, once: true, indexed: []string{runstore.ExportName(req.Key, "")}}
+}
+
+func (keyed) is(req Request, b *runstate.Begun) bool { return b.Key == req.Key && b.Again == req.Again }
+
+func (k keyed) resumes(req Request, b *runstate.Begun) bool { return k.is(req, b) }
+
+func (keyed) takeOver(req Request, s *runstate.State) (run.ResumeOptions, error) {
+	return takeOverSamePlan(req, s)
+}
+
+func (keyed) satisfiedBy(Request, *runstate.State) bool { return true }
+
+// plan checks the key early if inference would run a query or command. Errors recur in reserve.
+func (keyed) plan(ctx context.Context, n *newRun) (mark *publish.Mark, _ error) {
+	if !n.request.Plan.Source.Traits().Rereadable {
+		mark = n.committedMark(ctx)
+	}
+	return mark, nil
+}
+
+func (keyed) reserve(ctx context.Context, n *newRun) (*publish.Mark, error) {
+	key := publish.Key{Name: n.request.Key, Again: n.request.Again, Sinks: publish.RowSinks(features.Sinks(n.sinks), n.begun.Sinks)}
+	tail, err := key.Begin(ctx)
+	if err != nil || tail.Mark != nil {
+		return tail.Mark, cmp.Or(outcome.KeyFailure(err), err)
+	}
+	n.aimAt(tail)
+	return nil, nil
+}
+
+// confirm only warns, because a key stays committed whatever becomes of its output.
+func (keyed) confirm(ctx context.Context, exporter *Exporter, req Request, r *outcome.Result, readOnly bool) (bool, error) {
+	if readOnly || r.Outcome == runstate.Partial {
+		return true, nil
+	}
+	if req.Found == nil {
+		r.Warnings = append(r.Warnings, "this key was already exported, and the source no longer exists")
+	}
+	r.Warnings = append(r.Warnings, exporter.warnMissing(ctx, r.State().Begun)...)
+	return true, nil
+}
+
+func (keyed) compare(ctx context.Context, exporter *Exporter, req Request, r *outcome.Result) {
+	if !req.Plan.Source.Traits().Fingerprinted {
+		if drainer, piped := req.Source.(source.Drainer); piped {
+			if err := drainer.Drain(ctx); err != nil {
+				r.Warnings = append(r.Warnings, fmt.Sprintf("the key was already committed, and discarding the input failed: %v", err))
+			}
+		}
+		return
+	}
+	b := r.State().Begun
+	if req.Found.Digest == b.Fingerprint || req.Found.Digest == exporter.Runner.LastOf(b).Fingerprint ||
+		req.Found.Content == b.Content && !b.Continues() && exporter.sourceIntact(ctx, r.State()) {
+		return
+	}
+	changed := "the source has changed since this key was exported, and the changes were not exported"
+	if _, files := req.compareFiles(b, byContent); len(files) > 0 {
+		changed += " (" + outcome.Abbreviate(files) + ")"
+	}
+	if _, records := req.Plan.Records(); !records {
+		changed += "; use --overwrite to replace the export"
+	}
+	if req.Plan.FailOnSourceChange {
+		r.Failed(outcome.Failf(outcome.NeedsIntervention, "", "%s", changed))
+		return
+	}
+	r.Warnings = append(r.Warnings, changed)
+}
+
+// warnMissing warns if a committed key's manifest is gone. An unreachable destination proves nothing.
+func (exporter *Exporter) warnMissing(ctx context.Context, b *runstate.Begun) []string {
+	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)
+	defer cancel()
+	var missing []string
+	for _, id := range b.Sinks {
+		if id.Rejects {
+			continue
+		}
+		if _, err := exporter.Sinks.ManifestAt(ctx, b, id, false); errors.Is(err, fs.ErrNotExist) || errors.Is(err, stage.ErrElsewhere) {
+			missing = append(missing, id.To)
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	if exporter.Sinks.IsGone(ctx, b) {
+		return exporter.Runner.WarnGone(ctx, b)
+	}
+	return []string{fmt.Sprintf("this key was already exported, but its manifest is gone from %s, and the data may be too. Check with `%s`; %s",
+		outcome.Abbreviate(missing), exporter.Command("verify %s", b.Job), outcome.RedoHint(b))}
+}

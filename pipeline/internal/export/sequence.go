@@ -1,0 +1,74 @@
+package export
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/run"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+)
+
+// withKey opens the row sinks and calls read with the request's sequence at them. It serves the
+// modes that must see the earlier commits before they open the source.
+func (n *newRun) withKey(ctx context.Context, read func(publish.Key) error) (err error) {
+	req := n.request
+	defer func() { err = errors.Join(err, sinks.CloseAll(n.rowSinks)) }()
+	for _, s := range req.Plan.Of(req.Run).RowSinks() {
+		sink, err := n.createSink(ctx, s)
+		if err != nil {
+			return outcome.DestinationFailure(s.To, err)
+		}
+		n.rowSinks = append(n.rowSinks, sink)
+	}
+	err = read(publish.Key{Name: cmp.Or(req.Key, req.sequence().name), Again: req.Again, Sinks: features.Sinks(n.rowSinks)})
+	return cmp.Or(outcome.KeyFailure(err), err)
+}
+
+// aimAt makes the run commit in the slot after tail.
+func (n *newRun) aimAt(tail publish.Tail) {
+	n.begun.Slot = tail.Next
+	if tail.Mark != nil {
+		n.begun.Follows = tail.Mark.Run
+	}
+}
+
+// settled takes the result of finishing a predecessor and fails unless that run has ended.
+func (n *newRun) settled(r outcome.Result) error {
+	if r.Outcome == "" {
+		return r.Err()
+	}
+	if !r.Already && !run.UnfinishedChain(r) {
+		n.finished = append(n.finished, r)
+	}
+	return nil
+}
+
+// manifestsAt reads all manifests of a destination.
+func (exporter *Exporter) manifestsAt(ctx context.Context, s plan.Sink) (manifests []*publish.Manifest, err error) {
+	if s.Records != nil {
+		return nil, nil // its manifests cannot be listed
+	}
+	at := s.Place()
+	if s.ManifestTo != nil {
+		at = s.ManifestTo.Place()
+	}
+	notes, err := exporter.Sinks.OpenRemovable(ctx, at)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, outcome.DestinationFailure(at.To, err)
+	}
+	stored, err := inventory.ReadIntactManifests(ctx, notes)
+	for _, m := range stored {
+		manifests = append(manifests, m.Manifest)
+	}
+	return manifests, errors.Join(err, notes.Close())
+}

@@ -1,0 +1,57 @@
+package export
+
+import (
+	"context"
+	"io"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// checkSchemas lets tables and topics validate the columns.
+func (n *newRun) checkSchemas(ctx context.Context) error {
+	p := n.request.Plan
+	schema, err := p.Schema()
+	if err != nil || p.Infer && len(p.Columns) == 0 {
+		return err
+	}
+	for i, sink := range n.sinks {
+		if checker := sink.SchemaChecker; checker != nil {
+			if err := checker.CheckSchema(ctx, schema); err != nil {
+				return outcome.DestinationFailure(p.Sinks[i].To, err)
+			}
+		}
+	}
+	return nil
+}
+
+// createSink opens or creates a destination of the new run.
+func (n *newRun) createSink(ctx context.Context, s plan.Sink) (*features.Sink, error) {
+	at := s.Place().Of(n.request.Run)
+	if s.Records != nil {
+		at.Schema = n.schema
+	}
+	return n.exporter.Sinks.Open(ctx, at, true)
+}
+
+// schema returns the run's columns. An incremental run opens its sinks before it knows what to
+// read, so its columns are inferred from a separate view of the source.
+func (n *newRun) schema(ctx context.Context) (*columnar.Schema, error) {
+	p := n.request.Plan
+	if !p.Infer || len(p.Columns) > 0 || p.Incremental == nil {
+		return p.Schema()
+	}
+	src, _, err := n.exporter.Catalog.Sources().Find(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	if closer, ok := src.(io.Closer); ok {
+		defer closer.Close()
+	}
+	if p, _, err = n.exporter.Schema.Resolve(ctx, p.Of(n.request.Run), src); err != nil {
+		return nil, err
+	}
+	return p.Schema()
+}

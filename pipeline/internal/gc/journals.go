@@ -1,0 +1,97 @@
+package gc
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// journalGroup names the runs whose journals must go together. Of a key or a chain, the remaining
+// ones would pass for the latest.
+func journalGroup(b *runstate.Begun) string {
+	if b.Key != "" {
+		return runstore.ExportName(b.Key, "")
+	}
+	return string(b.Export())
+}
+
+// collectJournals handles the job's old journals, oldest first.
+func (c *collector) collectJournals(ctx context.Context) {
+	cleaner := c.cleaner
+	ended := slices.DeleteFunc(slices.Clone(c.Journals), runstore.Entry.Open)
+	needed, seen, kept := cleaner.Store.NeededRuns(ended), map[string]bool{}, map[string]string{}
+	recent := func(r runstore.Entry) bool { return cleaner.Retry.Now().Sub(r.LastRecord()) < c.KeepJournals }
+	for _, r := range slices.Backward(c.Journals) {
+		b := r.Begun()
+		if b == nil {
+			continue
+		}
+		p, err := plan.Decode(b.Plan)
+		// forget learns a job's sources and destinations from its journals, and inference its columns.
+		settings := fmt.Sprint(b.Origin, b.Position != nil, p.Infer, r.View.State.Decision, b.Sinks)
+		var why string
+		switch {
+		case cleaner.Store.SharedState():
+			why = "a journal in an object store fences stalled processes"
+		case err != nil || r.Open() || recent(r):
+			why = "the same export has a recent or incomplete run"
+		case needed[r.Run]:
+			why = "status and the next run rely on it"
+		case !seen[settings] && r.View.State.Decision == runstate.Commit:
+			why = "the latest record of its source and destinations"
+		default:
+			why = c.journalNeeded(ctx, r.View.State, p)
+		}
+		seen[settings], kept[journalGroup(b)] = true, cmp.Or(kept[journalGroup(b)], why)
+	}
+	for _, r := range slices.DeleteFunc(ended, recent) {
+		group := journalGroup(r.Begun())
+		l := Leftover{Kind: "journal", In: strings.TrimSuffix(cleaner.Store.Home, "/") + "/" + r.Job, Run: r.Run, Kept: kept[group]}
+		c.collect(l.include(r.View.Size, r.LastRecord()), func() error {
+			err := cleaner.Store.RemoveJournal(ctx, r)
+			if outcome.IgnoreAbsent(err) != nil {
+				kept[group] = "an earlier run of the same export was not removed"
+			}
+			return err
+		})
+	}
+}
+
+// journalNeeded returns why the destinations cannot stand in for an ended run's journal, or "".
+func (c *collector) journalNeeded(ctx context.Context, s *runstate.State, p plan.Plan) string {
+	b, published := s.Begun, 0
+	if s.Ended.Outcome == runstate.Partial || s.Decision == runstate.Abort && b.Continues() && !s.Yielded() {
+		return "it records a partial export"
+	}
+	for i := range b.Sinks {
+		at := slices.IndexFunc(c.Sites, func(s *inventory.Site) bool { index, same := s.IndexIn(b); return same && index == i })
+		switch {
+		case at < 0:
+			return "one of its destinations was replaced or is no longer in the job"
+		case c.Sites[at].Forgetting[b.Run]:
+			return "the deletion of its export is incomplete"
+		case c.Sites[at].Manifests[b.Run] != nil:
+			published++
+		case s.Decision == runstate.Commit && b.MarkKey() != "" && !c.Sites[at].Deleted(ctx, b.Run):
+			return "its manifest is missing"
+		}
+	}
+	switch {
+	case s.Decision == runstate.Abort:
+	case b.Key == "" && b.Position == nil && p.Source.Traits().Fingerprinted && published > 0:
+		return "it keeps an export without a key from being repeated"
+	case b.MarkKey() != "" && c.Marks[b.Run] == nil, strings.Contains(b.Guarantee, "for retries within"):
+		return "it keeps the key committed"
+	case c.Plan != nil && published > 0 && len(p.RowSinks()) != len(c.Plan.RowSinks()):
+		return "forget needs its list of destinations"
+	}
+	return ""
+}

@@ -1,0 +1,95 @@
+package inventory
+
+import (
+	"context"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// markPath matches a commit record. Its directory is the concatenation of the two groups, because
+// an atomic directory keeps its records in its parent.
+var markPath = regexp.MustCompile(`^(.*/)?` + regexp.QuoteMeta(stage.Hidden) + `/(?:set-([^/]+)/)?key-[^/]+\.json$`)
+
+// exportDirs returns the directories below a site that have manifests, unpartitioned output or
+// commit records. After rm DIR/*, only the records remain.
+func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
+	if s.Data == nil || s.Data.Tree == nil {
+		return nil
+	}
+	found, dirs := map[string]bool{}, []string{""}
+	visit := func(name string) {
+		dir := path.Dir(name)
+		_, notOutput := runstate.ParseName(path.Base(name))
+		if m := markPath.FindStringSubmatch(name); m != nil {
+			dir = path.Clean(m[1] + m[2])
+		} else if !IsManifest(name) && (notOutput != nil || strings.Contains(path.Base(dir), "=")) {
+			return
+		}
+		if dir != "." && !strings.Contains(dir, stage.Hidden) {
+			found[dir] = true
+		}
+	}
+	s.Err = s.Data.Tree.Walk(ctx, "", func(e stage.Entry) {
+		if visit(e.Name); e.Dir {
+			dirs = append(dirs, e.Name)
+		}
+	})
+	slices.Sort(dirs)
+	for _, dir := range dirs { // the walk of a file system omits hidden directories
+		known := strings.Contains(dir, stage.Hidden)
+		for at := dir; at != "." && at != "/"; at = path.Dir(at) {
+			known = known || found[at]
+		}
+		if known || ctx.Err() != nil {
+			continue
+		}
+		at := s.At
+		at.To, at.Set = strings.TrimSuffix(at.To+"/"+dir, "/"), false
+		err := v.walkHidden(ctx, at, func(e stage.Entry) { visit(path.Join(dir, e.Name)) })
+		if outcome.IgnoreAbsent(err) != nil && dir != "" {
+			found[dir] = true // the caller reports the error if the directory is in its scope
+		}
+	}
+	for _, dir := range slices.Sorted(maps.Keys(found)) {
+		addresses = append(addresses, s.At.To+"/"+dir)
+	}
+	return addresses
+}
+
+func (v *Survey) walkHidden(ctx context.Context, at stage.Place, visit func(stage.Entry)) error {
+	sink, err := v.scanner.Sinks.Open(ctx, at, false)
+	if err != nil {
+		return err
+	}
+	defer sink.Close()
+	if tree := sink.Tree; tree != nil {
+		return tree.Walk(ctx, stage.Hidden, visit)
+	}
+	return nil
+}
+
+// journaledDirs returns the directories below a site to which the state has committed a key. They
+// may have been deleted since.
+func (v *Survey) journaledDirs(s *Site) (addresses []string) {
+	for _, r := range v.Journals {
+		b := r.Begun()
+		if b == nil || b.MarkKey() == "" || r.View.State.Decision != runstate.Commit {
+			continue
+		}
+		p, _ := plan.Decode(b.Plan) // an unreadable plan has no sinks
+		for _, sink := range p.RowSinks() {
+			if to := sink.Place().To; strings.HasPrefix(to, s.At.To+"/") && !slices.Contains(addresses, to) {
+				addresses = append(addresses, to)
+			}
+		}
+	}
+	return addresses
+}

@@ -1,0 +1,134 @@
+package outcome
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// Progress tracks the current run. It is safe for concurrent use.
+type Progress struct {
+	mu  sync.Mutex
+	now Snapshot // the totals are computed by Snapshot
+
+	combined bool // all units count toward subtask 0
+}
+
+// Share is the progress on a portion of the source.
+type Share struct {
+	Total int64 `json:"source_bytes"` // bytes that this process has to read
+	Bytes int64 `json:"bytes"`        // bytes read
+	Rows  int64 `json:"rows"`         // rows decoded
+	Units int64 `json:"units"`        // prepared
+}
+
+// Snapshot is Progress at one moment.
+type Snapshot struct {
+	Share                       // sum over the subtasks
+	Kept      int64             `json:"kept_bytes"`         // source bytes staged by earlier attempts
+	Decision  runstate.Decision `json:"decision,omitempty"` // of the run
+	Artifacts int64             `json:"artifacts"`          // files to publish, known after the decision
+	Published int64             `json:"published"`          // files published
+	Subtasks  []Share           `json:"subtasks,omitempty"` // by number
+}
+
+// Snapshot returns the current progress.
+func (p *Progress) Snapshot() Snapshot {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := p.now
+	now.Subtasks = slices.Clone(now.Subtasks)
+	for _, s := range now.Subtasks {
+		now.Total, now.Bytes, now.Rows, now.Units = now.Total+s.Total, now.Bytes+s.Bytes, now.Rows+s.Rows, now.Units+s.Units
+	}
+	return now
+}
+
+// Begin resets the progress for a new run.
+func (p *Progress) Begin(s *runstate.State) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.now, p.combined = Snapshot{}, false
+	p.decided(s)
+}
+
+// decided records the decision and the number of files to publish.
+func (p *Progress) decided(s *runstate.State) {
+	p.now.Decision = s.Decision
+	if s.Decision != runstate.Commit {
+		return
+	}
+	for range s.Kept() {
+		p.now.Artifacts++
+	}
+	p.now.Published = p.now.Artifacts - int64(len(s.Outstanding()))
+}
+
+// Follow applies a journal record.
+func (p *Progress) Follow(s *runstate.State, r runstate.Record) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case r.Prepared != nil && p.combined:
+		p.share(0).Units++
+	case r.Prepared != nil:
+		p.share(r.Prepared.Subtask).Units++
+	case r.Decided != nil:
+		p.decided(s)
+	case r.Finished != nil && s.Decision == runstate.Commit:
+		p.now.Published++
+	}
+}
+
+// share returns a subtask's counters. The caller holds p.mu.
+func (p *Progress) share(subtask int) *Share {
+	for len(p.now.Subtasks) <= subtask {
+		p.now.Subtasks = append(p.now.Subtasks, Share{})
+	}
+	return &p.now.Subtasks[subtask]
+}
+
+// Keep records the source bytes that earlier attempts staged.
+func (p *Progress) Keep(bytes int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.now.Kept = bytes
+}
+
+// Assign adds to a subtask's total.
+func (p *Progress) Assign(subtask int, bytes int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.share(subtask).Total += bytes
+}
+
+// Read adds to a subtask's counters.
+func (p *Progress) Read(subtask int, bytes, rows int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := p.share(subtask)
+	s.Bytes, s.Rows = s.Bytes+bytes, s.Rows+rows
+}
+
+// Combine reports the current run as one subtask, since remote tasks are too many to list.
+func (p *Progress) Combine() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.combined = true
+}
+
+// Prepared counts a unit that this process does not journal.
+func (p *Progress) Prepared() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.share(0).Units++
+}
+
+// Mirror replaces the progress with that of another process.
+func (p *Progress) Mirror(s Snapshot) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.now = s
+	p.now.Share = Share{}
+}

@@ -1,0 +1,27 @@
+package outcome
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// Journals store an abort's reason only as text. Released versions write these phrases and search
+// for them, so they must never be reworded.
+const (
+	whyPartialRead = "this source cannot be resumed, so the run was aborted and nothing was published; run the export again"
+	whySlotLost    = "another process with the same key superseded this run" // from publish.ErrSlotLost
+)
+
+// StartsOverAfter reports whether a run was aborted by an interruption or a race, as opposed to bad
+// data or an operator.
+func StartsOverAfter(why string) bool {
+	return why == runstate.WhyYielded || strings.Contains(why, whyPartialRead) || strings.Contains(why, whySlotLost)
+}
+
+// Rules for sources that cannot be read twice. A fully staged run commits without its source. Any
+// other interrupted run aborts, and only a new request for the same key starts it over.
+
+// ErrPartialRead marks the failure of a run that has consumed only part of such a source.
+var ErrPartialRead = errors.New(whyPartialRead)

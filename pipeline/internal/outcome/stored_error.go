@@ -1,0 +1,89 @@
+package outcome
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// More people can read a journal, a progress file or an event log than the source, so these never
+// quote a row. The error that the command prints does.
+
+const invalidData = "invalid data"
+
+// serverRejection matches stage.ErrRejected and the server's message, which may quote a row.
+var serverRejection = regexp.MustCompile(`(` + regexp.QuoteMeta(stage.ErrRejected.Error()) + `): .*`)
+
+// WithoutValues returns the text of err without the values of rows. It keeps the texts that
+// StartsOverAfter looks for.
+func WithoutValues(err error) string {
+	if err == nil {
+		return ""
+	}
+	text, found := err.Error(), dataErrors(err)
+	if len(found) == 0 && errors.Is(err, ErrPartialRead) && errors.Is(err, stage.ErrRefused) {
+		return withCauses("the database rejected the query", err) // as with a failed cast, which it quotes
+	}
+	for _, data := range found {
+		if !strings.Contains(err.Error(), data.Error()) { // its location was added after it was wrapped
+			return withCauses(summaryOf(data), err)
+		}
+		text = strings.ReplaceAll(text, data.Error(), summaryOf(data))
+	}
+	return serverRejection.ReplaceAllString(text, "$1")
+}
+
+func withCauses(text string, err error) string {
+	for _, cause := range []error{ErrPartialRead, publish.ErrSlotLost} {
+		if errors.Is(err, cause) {
+			text += "; " + cause.Error()
+		}
+	}
+	return text
+}
+
+// dataErrors returns the data errors in an error's tree.
+func dataErrors(err error) (found []*format.DataError) {
+	switch err := err.(type) {
+	case *format.DataError:
+		return []*format.DataError{err}
+	case interface{ Unwrap() error }:
+		return dataErrors(err.Unwrap())
+	case interface{ Unwrap() []error }:
+		for _, inner := range err.Unwrap() {
+			found = append(found, dataErrors(inner)...)
+		}
+	}
+	return found
+}
+
+// details matches a server's message, or an example of a rejected row.
+var details = regexp.MustCompile(`(?s)(^rejected by \w+): .*|; for example, .*`)
+
+// summaryOf returns the location of a data error. A reason can quote a row or a server's message too,
+// so it is kept only if it concerns the whole export, and only up to its details.
+func summaryOf(e *format.DataError) string {
+	summary := *e
+	summary.Value, summary.Reason, summary.Advice = "", invalidData, ""
+	if e.File == "" && e.Column == "" && e.Value == "" && e.Offset == format.Unplaced {
+		summary.Reason = details.ReplaceAllString(e.Reason, "$1")
+	}
+	return summary.Error()
+}
+
+// WithoutValues returns r with an Error that quotes no row, for storing it.
+func (r Result) WithoutValues() Result {
+	switch {
+	case r.err != nil:
+		r.Error = WithoutValues(r.err)
+	case r.Code == BadData: // a cluster's result has only the text
+		r.Error = invalidData
+	default:
+		r.Error = serverRejection.ReplaceAllString(r.Error, "$1")
+	}
+	return r
+}

@@ -1,0 +1,84 @@
+// Package process holds what one command shares with every part of the coordinator.
+package process
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Env is a command's connectors, clock, log and limits. pipeline.Engine documents the fields.
+type Env struct {
+	Catalog  Catalog
+	Retry    publish.RetryPolicy
+	Random   io.Reader
+	Log      *slog.Logger
+	Stop     <-chan struct{}
+	Workers  int
+	Wait     time.Duration
+	Process  Identity
+	Progress *outcome.Progress
+	Flags    string
+	Getenv   func(string) string
+}
+
+// LockPoll is the interval between attempts to take a lock.
+const LockPoll = 100 * time.Millisecond
+
+// Catalog provides the connectors and formats that a binary includes.
+type Catalog interface {
+	// Backend finds the backend of a destination.
+	Backend(to string) (stage.Backend, error)
+	// Format returns a format configured with options.
+	Format(name string, options map[string]any) (format.Format, error)
+	// Sources opens sources.
+	Sources() source.Opener
+}
+
+// Identity identifies this process in journals.
+type Identity struct {
+	Host     string
+	PID      int
+	Versions runstate.Versions
+}
+
+// Stopped reports whether a graceful shutdown has been requested.
+func (env *Env) Stopped() bool {
+	select {
+	case <-env.Stop:
+		return true
+	default:
+		return false
+	}
+}
+
+// Command formats a clinkctl command to suggest, with the flags that it must repeat.
+func (env *Env) Command(text string, args ...any) string {
+	return "clinkctl " + fmt.Sprintf(text, args...) + env.Flags
+}
+
+// Warn logs warnings.
+func (env *Env) Warn(warnings []string) {
+	for _, w := range warnings {
+		env.Log.Warn(w)
+	}
+}
+
+// WaitFor sleeps before another attempt at a lock. It returns false on timeout or shutdown.
+func (env *Env) WaitFor(ctx context.Context, start time.Time, most, pause time.Duration) bool {
+	if env.Stopped() || env.Retry.Now().Sub(start) >= most {
+		return false
+	}
+	defer stall.Wait(ctx, "take a lock from", "another clinkctl process")()
+	return env.Retry.Sleep(ctx, pause) == nil
+}

@@ -1,0 +1,303 @@
+package retention
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// forget deletes an export. It copies each manifest to a forget note, deletes the manifests so that
+// the remainder never looks complete, then the files, and finally the notes. An interrupted call
+// resumes from the notes. The key stays committed.
+//
+// Where a quota leaves no room for a note, the manifest serves as one and is deleted last.
+func (f *retention) forget(ctx context.Context, s *Export) error {
+	slices.SortStableFunc(s.parts, func(a, b exportPart) int { return b.manifest.Checkpoint - a.manifest.Checkpoint })
+	var noted, unnoted []exportPart
+	for _, p := range s.parts {
+		err := putOrLink(ctx, p.at.notes, stage.ForgetNote(p.manifest.Run), p.note, runstate.ManifestName(p.manifest.Run))
+		switch {
+		case err == nil || p.begun && outOfSpace(err):
+			noted = append(noted, p)
+		case outOfSpace(err) && p.at.plan.Layout != plan.LayoutDir:
+			unnoted = append(unnoted, p)
+		default:
+			return err
+		}
+	}
+	if err := removeManifests(ctx, noted); err != nil {
+		return err
+	}
+	for _, p := range s.parts {
+		gone, left, err := f.remove(ctx, p)
+		s.Left = slices.Concat(s.Left, p.unlisted, left)
+		if err != nil {
+			return err
+		}
+		if gone && (s.Key != "" || p.manifest.Export != "" || p.manifest.Position != "") {
+			name := stage.ForgottenNote(p.manifest.Run)
+			if err = putOrLink(ctx, p.at.notes, name, struct{}{}, stage.ForgetNote(p.manifest.Run)); outOfSpace(err) {
+				err = publish.PutMarker(ctx, p.at.notes, name) // an empty file needs no block
+			}
+			if err != nil {
+				return err
+			}
+		}
+		s.Forgotten = s.Forgotten || gone
+	}
+	if err := removeManifests(ctx, unnoted); err != nil {
+		return err
+	}
+	for _, p := range noted { // last, or a retry could keep only some destinations
+		if err := p.at.notes.Remover.Remove(ctx, stage.ForgetNote(p.manifest.Run)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removeManifests deletes the parts' manifests, and then the markers that no other export needs.
+// An atomic directory takes both with it instead.
+func removeManifests(ctx context.Context, parts []exportPart) error {
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p exportPart) bool { return p.at.plan.Layout == plan.LayoutDir })
+	for _, p := range parts {
+		if err := p.at.notes.Remover.Remove(ctx, runstate.ManifestName(p.manifest.Run)); err != nil {
+			return err
+		}
+	}
+	for _, p := range parts {
+		if err := removeMarker(ctx, p.at); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// putOrLink is putNote, but on a full disk links the note to an existing one instead.
+func putOrLink(ctx context.Context, at *features.Sink, name string, v any, existing string) error {
+	err := sinks.PutNote(ctx, at, name, v)
+	if linker := at.NoteLinker; linker != nil && outOfSpace(err) {
+		if failed := linker.LinkNote(ctx, existing, name); failed == nil || errors.Is(failed, fs.ErrExist) {
+			return nil
+		}
+	}
+	return err
+}
+
+func outOfSpace(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
+// remove deletes the files of a manifest and returns those it kept because they were modified. An
+// atomic directory is deleted entirely or not at all.
+func (f *retention) remove(ctx context.Context, p exportPart) (gone bool, left []string, err error) {
+	whole := p.at.plan.Layout == plan.LayoutDir
+	var names []string
+	for _, a := range p.manifest.Artifacts {
+		same, err := f.same(ctx, p, a)
+		missing := errors.Is(err, fs.ErrNotExist) // deleted by an earlier call
+		if err != nil && !missing && !errors.Is(err, stage.ErrForeign) {
+			return false, left, err
+		}
+		if a.As != "" && !missing {
+			if another, err := f.ofAnother(ctx, p, a, same); err != nil {
+				return false, left, err
+			} else if another {
+				continue
+			}
+		}
+		if !same && !missing {
+			left = append(left, fmt.Sprintf("%s in %s was modified after it was exported", a.Final(), p.at.folder()))
+			continue
+		}
+		names = append(names, a.Final())
+		if !whole {
+			if err := p.at.sink.Remover.Remove(ctx, a.Final()); err != nil {
+				return false, left, err
+			}
+		}
+	}
+	if whole && len(left) == 0 {
+		left, err = p.removeSet(ctx, names)
+	}
+	return !whole || len(left) == 0, left, err
+}
+
+// removeSet deletes an atomic directory, unless it holds other files.
+func (p exportPart) removeSet(ctx context.Context, names []string) (left []string, err error) {
+	names = append([]string{runstate.ManifestName(p.manifest.Run)}, names...)
+	if m := p.at.plan.Marker; m != "" {
+		is, err := p.at.sink.Remover.File(ctx, m)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, stage.ErrForeign) {
+			return nil, err
+		}
+		if is.Bytes == 0 && !errors.Is(err, stage.ErrForeign) { // otherwise it is not our marker
+			names = append(names, m)
+		}
+	}
+	err = p.at.sink.Set.Vanish(ctx, p.manifest.Run, names)
+	if errors.Is(err, stage.ErrUnlisted) {
+		return []string{fmt.Sprintf("%s was kept: %v", p.at.plan.To, err)}, nil
+	}
+	return nil, err
+}
+
+// removeMarker deletes the success marker once no export remains.
+func removeMarker(ctx context.Context, at *destination) error {
+	others := func() (bool, error) {
+		for _, notes := range []*features.Sink{at.notes, at.sink} {
+			names, err := notes.Remover.Manifests(ctx)
+			if err != nil {
+				return false, err
+			}
+			for _, name := range names {
+				if _, err := runstate.ParseManifestName(name); err == nil {
+					return true, nil
+				}
+			}
+		}
+		return false, nil
+	}
+	if at.plan.Marker == "" {
+		return nil
+	}
+	if counts, err := others(); err != nil || counts {
+		return err
+	}
+	is, err := at.sink.Remover.File(ctx, at.plan.Marker)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, stage.ErrForeign) || err == nil && is.Bytes > 0 {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if err := at.sink.Remover.Remove(ctx, at.plan.Marker); err != nil {
+		return err
+	}
+	if counts, err := others(); err != nil || !counts { // a concurrent run may have relied on it
+		return err
+	}
+	return publish.PutMarker(ctx, at.sink, at.plan.Marker)
+}
+
+// ofAnother reports whether a single-file destination may now belong to another run. same means
+// that its content matches this run's manifest.
+func (f *retention) ofAnother(ctx context.Context, p exportPart, a publish.ManifestArtifact, same bool) (bool, error) {
+	for _, r := range f.runs {
+		if !r.Open() || r.Run == p.manifest.Run || r.View == nil {
+			continue
+		}
+		for h := range r.View.State.Kept() {
+			if h.As == a.As {
+				return true, nil
+			}
+		}
+	}
+	names, err := p.at.notes.Remover.Manifests(ctx)
+	for _, name := range names {
+		run, parseErr := runstate.ParseManifestName(name)
+		if parseErr != nil || run == p.manifest.Run {
+			continue
+		}
+		m, err := p.at.manifest(ctx, name)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return false, err
+		}
+		if slices.ContainsFunc(m.Artifacts, func(o publish.ManifestArtifact) bool {
+			return o.As == a.As && (!same || o.Bytes == a.Bytes && o.Digest == a.Digest)
+		}) {
+			return true, nil
+		}
+	}
+	return false, err
+}
+
+// manifest reads and caches a manifest.
+func (p *destination) manifest(ctx context.Context, name string) (*publish.Manifest, error) {
+	if m := p.read[name]; m != nil {
+		return m, nil
+	}
+	text, err := p.notes.Note(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	m, err := publish.ReadManifest(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	p.read[name] = m
+	return m, nil
+}
+
+// same reports whether a file matches its manifest entry. It computes the digest only if the
+// metadata is inconclusive.
+func (f *retention) same(ctx context.Context, p exportPart, a publish.ManifestArtifact) (bool, error) {
+	is, err := p.at.sink.Remover.File(ctx, a.Final())
+	if err != nil || is.Bytes != a.Bytes {
+		return false, err
+	}
+	recognizer := p.at.sink.Recognizer
+	if a.As == "" && p.at.plan.ManifestTo == nil && is.Untouched(p.note.Published) {
+		if p.pristine {
+			return true, nil
+		}
+		if recognizer != nil {
+			if run, err := recognizer.PublishedBy(ctx, a.Final()); err != nil || run == p.manifest.Run {
+				return err == nil, err
+			}
+		}
+	}
+	digest, err := f.digest(ctx, p.at.plan, a)
+	if recognizer != nil && err != nil { // an archived object cannot be read
+		run, err := recognizer.PublishedBy(ctx, a.Final())
+		return run == p.manifest.Run, err
+	}
+	if err != nil || digest != a.Digest {
+		return false, err
+	}
+	now, err := p.at.sink.Remover.File(ctx, a.Final()) // it may have been replaced while it was read
+	return now == is, err
+}
+
+// digest hashes a published file.
+func (f *retention) digest(ctx context.Context, at plan.Sink, a publish.ManifestArtifact) (digest string, err error) {
+	verifier, err := runstate.Verifier(a.Digest)
+	if err != nil {
+		return "", err
+	}
+	backend, err := f.pruner.Catalog.Backend(at.To)
+	if err != nil {
+		return "", err
+	}
+	if backend.Store == nil {
+		return "", fmt.Errorf("%s does not support reading", at.To)
+	}
+	store, err := backend.Store(ctx, at.Place())
+	if err != nil {
+		return "", err
+	}
+	r, err := store.Open(ctx, strings.TrimSuffix(at.Place().To, "/")+"/"+a.Final(), "", 0)
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+	if _, err := io.Copy(verifier, r); err != nil {
+		return "", err
+	}
+	return verifier.Digest(), nil
+}

@@ -1,0 +1,224 @@
+// Package retention implements forget, which deletes a job's old exports.
+package retention
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
+	"github.com/clinkctl/clinkctl/pipeline/internal/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// Pruner deletes exports.
+type Pruner struct {
+	*process.Env
+	Store *runstore.Store
+	Sinks *sinks.Opener
+}
+
+// Retention selects the exports to keep. An export is kept if any rule keeps it. A zero field
+// disables its rule.
+type Retention struct {
+	Last   int           // keep this many of the newest
+	Within time.Duration // keep those started within this time of the newest
+	Key    string        // keep all except those of this key
+}
+
+// Export is a run's published output, as its manifests describe it.
+type Export struct {
+	Run       runstate.Token `json:"run"`
+	Key       string         `json:"key,omitempty"`
+	Again     int            `json:"again,omitempty"`
+	Artifacts int            `json:"artifacts"`
+	Rows      int64          `json:"rows"`
+	Bytes     int64          `json:"bytes"`
+	To        []string       `json:"to"`
+	Kept      string         `json:"kept,omitempty"`      // the reason for keeping it; "" means delete
+	Forgotten bool           `json:"forgotten,omitempty"` // it was deleted
+	Left      []string       `json:"left,omitempty"`      // files that were not deleted, with reasons
+
+	parts   []exportPart
+	verdict ownership.Verdict
+}
+
+// Forget returns a job's exports, newest first, and if do is set deletes those that keep does not
+// select. If spec is nil, the destinations come from the job's runs. After an error it returns the
+// progress so far, and can be called again.
+func (pruner *Pruner) Forget(ctx context.Context, job string, spec *plan.Plan, keep Retention, do bool) ([]Export, error) {
+	f := &retention{pruner: pruner, job: job, runSinks: map[runstate.Token][]string{}, notes: map[string][]exportPart{},
+		series: map[runstate.Token]string{}, rowSinks: map[runstate.Token]int{}, commits: map[runstate.Token]commit{}}
+	defer f.close()
+	if err := f.open(ctx, spec); err != nil {
+		return nil, err
+	}
+	for _, at := range f.places {
+		if err := f.scan(ctx, at); err != nil {
+			return nil, outcome.DestinationFailure(at.plan.To, err)
+		}
+	}
+	f.choose(keep)
+	f.warnUnclaimed()
+	for i := range f.exports {
+		if err := f.exports[i].keepIfLinked(ctx, pruner.Log); err != nil {
+			return nil, outcome.Fail(outcome.Unavailable, "", err)
+		}
+	}
+	for i := range f.exports {
+		if s := &f.exports[i]; do && s.Kept == "" {
+			if err := f.forget(ctx, s); err != nil {
+				return f.exports, outcome.Failf(outcome.Unavailable, "", "delete the files of run %s: %w; repeat the command to delete the rest", s.Run, err)
+			}
+		}
+	}
+	return f.exports, nil
+}
+
+// retention is the state of one Forget call.
+type retention struct {
+	pruner   *Pruner
+	job      string
+	owner    ownership.Job
+	runs     []runstore.Entry            // of the job, and those that it claims
+	commits  map[runstate.Token]commit   // from the state and, where needed, the commit records
+	searched bool                        // the commit records have been read
+	runSinks map[runstate.Token][]string // destinations of each run in the state directory
+	places   []*destination
+	notes    map[string][]exportPart // manifests, by directory
+	exports  []Export
+
+	series    map[runstate.Token]string // values of user-defined variables in each run's destinations
+	rowSinks  map[runstate.Token]int    // number of row sinks of each run
+	planSinks int                       // the number assumed for runs that are not in the state directory
+}
+
+// add merges one manifest into its export.
+func (f *retention) add(p exportPart) {
+	m := p.manifest
+	id := cmp.Or(m.Export, m.Run)
+	i := slices.IndexFunc(f.exports, func(s Export) bool { return s.Run == id })
+	if i < 0 {
+		f.exports = append(f.exports, Export{Run: id, Key: m.Key, Again: m.Again, To: []string{}})
+		i = len(f.exports) - 1
+	}
+	s := &f.exports[i]
+	if i := slices.IndexFunc(s.parts, func(o exportPart) bool { return o.at == p.at && o.manifest.Run == m.Run }); i >= 0 {
+		s.parts[i].begun = false // both the forget note and the manifest exist, so nothing was deleted yet
+		return
+	}
+	s.parts = append(s.parts, p)
+	if !slices.Contains(s.To, p.at.plan.To) {
+		s.To = append(s.To, p.at.plan.To)
+	}
+	s.Artifacts, s.Bytes = s.Artifacts+len(m.Artifacts), s.Bytes+m.Bytes
+	var rows int64 // of all checkpoints at this destination
+	for _, o := range s.parts {
+		if o.at == p.at && !o.manifest.Rejects {
+			rows += o.manifest.Rows
+		}
+	}
+	s.Rows = max(s.Rows, rows)
+}
+
+// choose sorts the exports and marks those to keep.
+func (f *retention) choose(keep Retention) {
+	runs := f.runs
+	slices.SortFunc(f.exports, func(a, b Export) int { return cmp.Compare(b.Run, a.Run) })
+	complete := map[string][]*Export{} // by series, newest first
+	for i := range f.exports {
+		s := &f.exports[i]
+		s.verdict = f.owner.Classify(f.describe(s.parts))
+		series := f.seriesOf(s)
+		kept := complete[series]
+		known := runstore.CurrentRun(runs, s.Run)
+		begun := slices.ContainsFunc(s.parts, func(p exportPart) bool { return p.begun })
+		switch {
+		case s.verdict.Relation != ownership.Own:
+			s.Kept = s.verdict.Why
+			continue
+		case begun:
+		case known >= 0 && runs[known].Open():
+			s.Kept = "the run is incomplete"
+		case known < 0 && f.mayBeOpen(s):
+			s.Kept = "the run may be in progress elsewhere"
+		case keep.Key != "":
+			if s.Key != keep.Key {
+				s.Kept = "different key"
+			}
+		case len(kept) < keep.Last:
+			s.Kept = fmt.Sprintf("number %d of the last %d", len(kept)+1, keep.Last)
+			if len(s.verdict.Unset) > 0 {
+				s.Kept += " with " + strings.Join(s.verdict.Unset, ", ")
+			}
+		case keep.Within > 0 && (len(kept) == 0 || !s.Run.Began().Before(kept[0].Run.Began().Add(-keep.Within))):
+			s.Kept = "within the retention period"
+		}
+		if !begun && f.counts(s) && (known < 0 || !runs[known].Open()) {
+			complete[series] = append(kept, s)
+		}
+	}
+	if keep.Key == "" {
+		for _, series := range complete {
+			f.keepLatestDates(series)
+		}
+		f.warnSingletons(complete, keep)
+	}
+}
+
+var dateKey = regexp.MustCompile(`(19|20)\d\d[-/]?[01]\d`)
+
+// keepLatestDates protects recent data from a backfill. If the rules keep n exports with a date in
+// their key, it also keeps the n with the latest dates.
+func (f *retention) keepLatestDates(series []*Export) {
+	dates, n := map[*Export]string{}, 0
+	for _, s := range series {
+		if at := dateKey.FindStringIndex(s.Key); at != nil {
+			dates[s] = s.Key[at[0]:]
+			if s.Kept != "" {
+				n++
+			}
+		}
+	}
+	slices.SortStableFunc(series, func(a, b *Export) int { return cmp.Compare(dates[b], dates[a]) })
+	for _, s := range series[:n] {
+		if s.Kept == "" {
+			s.Kept = "among the latest by key"
+			f.pruner.Log.Warn("exports ran out of key order, so the latest keys are kept as well as the latest runs", "key", s.Key)
+		}
+	}
+}
+
+// counts reports whether an export has rows and a complete manifest at every row sink.
+func (f *retention) counts(s *Export) bool {
+	sinks := 0
+	for _, p := range s.parts {
+		if p.manifest.Outcome != runstate.Done {
+			return false
+		}
+		if !p.manifest.Rejects && p.final() {
+			sinks++
+		}
+	}
+	return s.Rows > 0 && sinks >= cmp.Or(f.rowSinks[s.Run], f.planSinks)
+}
+
+// mayBeOpen reports whether an unknown run may still be publishing: it is recent, and a destination
+// lacks its manifest.
+func (f *retention) mayBeOpen(s *Export) bool {
+	missing := slices.ContainsFunc(f.places, func(at *destination) bool {
+		if at.plan.Layout == plan.LayoutDir { // one directory per run, so only the number can be compared
+			return len(s.parts) < len(f.places) && slices.ContainsFunc(s.parts, func(p exportPart) bool { return p.at.plan.Layout != plan.LayoutDir })
+		}
+		return !slices.ContainsFunc(s.parts, func(p exportPart) bool { return p.at == at && p.final() })
+	})
+	return missing && f.pruner.Retry.Now().Sub(s.Run.Began()) < plan.DefaultMaxRun+plan.DefaultMaxDowntime+sinks.Recovery
+}

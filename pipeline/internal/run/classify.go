@@ -1,0 +1,97 @@
+package run
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/runstate/vfs"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// classify assigns an exit code and a suggested command to an error of this run.
+func (ar *Active) classify(err error) error {
+	if errors.Is(err, vfs.ErrFenced) { // takes precedence over any other error
+		return outcome.Failf(outcome.Locked, "", "run %s was taken over by another process: %w", ar.ID(), err)
+	}
+	if f, ok := errors.AsType[*outcome.Failure](err); ok {
+		return f
+	}
+	runner, run := ar.runner, ar.Export()
+	resume := runner.Command("resume %s", run)
+	if data, ok := errors.AsType[*format.DataError](err); ok && ar.State().Begun.Continues() {
+		fix := "correct the source or set on_bad_row: reject and rejects_to"
+		if _, records := ar.Plan.Records(); records || ar.Plan.Rejects() { // rejects do not cover rows that a server refuses
+			fix = "fix the cause"
+		}
+		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nEarlier checkpoints have already published %s. To continue from there, %s "+
+			"and run the same command again. To leave the export partial, run `%s`", data, outcome.Count(ar.State().Begun.Chain.Rows, "row", "rows"), fix, runner.Command("abandon %s", run))
+	}
+	if data, ok := errors.AsType[*format.DataError](err); ok && ar.State().Ended != nil {
+		return outcome.Fail(outcome.BadData, "", data)
+	}
+	if errors.Is(err, stage.ErrBusy) && ar.State().Ended != nil {
+		return outcome.Fail(outcome.Locked, "", err)
+	}
+	if outcome.Misconfigured(err) && ar.State().Ended != nil {
+		return outcome.Fail(outcome.Usage, "", err)
+	}
+	if errors.Is(err, publish.ErrSlotLost) && ar.State().Ended != nil {
+		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err)
+	}
+	if errors.Is(err, outcome.ErrPartialRead) && ar.State().Ended != nil {
+		return outcome.SourceFailure(err)
+	}
+	if errors.Is(err, outcome.ErrPartialRead) {
+		err = fmt.Errorf("%w\nThe abort has not finished; repeating the command finishes it first", err)
+	}
+	if u, ok := errors.AsType[*publish.Unfinished](err); ok && u.NeedsIntervention() {
+		return ar.intervention(u, err)
+	}
+	if _, ok := errors.AsType[*publish.OlderError](err); ok {
+		return outcome.Fail(outcome.NeedsIntervention, runner.Command("abandon --damaged %s --reason '...'", run), err)
+	}
+	if _, ok := errors.AsType[*publish.BadMarkError](err); ok {
+		return outcome.Fail(outcome.NeedsIntervention, resume, err)
+	}
+	if _, ok := errors.AsType[*publish.ManifestConflict](err); ok {
+		return outcome.Fail(outcome.NeedsIntervention, resume, err)
+	}
+	if errors.Is(err, stage.ErrForeign) { // the name of an atomic directory is taken
+		return outcome.Fail(outcome.NeedsIntervention, resume, fmt.Errorf("%w; move the existing directory away and resume", err))
+	}
+	if errors.Is(err, stage.ErrUnlisted) { // in the directory that an overwrite replaces
+		return outcome.Fail(outcome.NeedsIntervention, resume, fmt.Errorf("%w; move those files away and resume", err))
+	}
+	if errors.Is(err, source.ErrChanged) {
+		return outcome.Fail(outcome.NeedsIntervention, runner.Command("abandon %s", run), fmt.Errorf("%w; restore the source and resume, or abandon the run", err))
+	}
+	if errors.Is(err, runstate.ErrReplaced) {
+		return outcome.Fail(outcome.Incomplete, "", err)
+	}
+	return outcome.Fail(outcome.Incomplete, resume, err)
+}
+
+// intervention explains how to continue a run that retrying cannot finish. A conflict in an
+// aborted run means that its journal is out of date.
+func (ar *Active) intervention(u *publish.Unfinished, err error) error {
+	runner, run := ar.runner, ar.Export()
+	if ar.State().Decision == runstate.Abort {
+		return outcome.Fail(outcome.NeedsIntervention, runner.Command("abandon --damaged %s --reason '...'", run), err)
+	}
+	if !slices.ContainsFunc(u.Problems, func(p publish.Problem) bool { return p.Fate == publish.Lost }) {
+		return outcome.Fail(outcome.NeedsIntervention, runner.Command("resume %s", run), err)
+	}
+	if !ar.Plan.Source.Traits().Rereadable {
+		return outcome.Failf(outcome.NeedsIntervention, runner.Command("resolve %s --all --as lost --reason '...'", run),
+			"%w\nThe files cannot be rebuilt: %v. Declare them lost, or published if a consumer has taken them", err, source.ErrNotReplayable)
+	}
+	return outcome.Failf(outcome.NeedsIntervention, runner.Command("resume %s --rebuild", run),
+		"%w\nIf a consumer has already taken the missing files, run `%s`. Otherwise rebuild them from the source",
+		err, runner.Command("resolve %s --all --as published --reason '...'", run))
+}

@@ -1,0 +1,66 @@
+package run
+
+import (
+	"context"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// MarkMismatch returns the failure for a key that was committed with a different plan.
+func (runner *Runner) MarkMismatch(ctx context.Context, mark *publish.Mark, spec plan.Plan) error {
+	b := mark.State().Begun
+	has := "is committing this key"
+	if outcome, err := runner.Sinks.ManifestOutcome(ctx, b); err == nil && outcome == runstate.Done {
+		has = CommittedKey
+	}
+	return PlanMismatch(spec, b, has, ExportedWays)
+}
+
+// Ownership compares a run's export with the job of p.
+func Ownership(p plan.Plan, b *runstate.Begun) ownership.Verdict {
+	return ownership.Job{Plan: &p}.Classify(ownership.Recorded(b))
+}
+
+// PlanMismatch returns the failure for a key that a run with a different plan already uses. has
+// describes that run's state, and ways the remedies.
+func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
+	then, err := plan.Decode(b.Plan)
+	if err != nil {
+		return outcome.Fail(outcome.NeedsIntervention, "", err)
+	}
+	diff := now.Of(b.Export()).Differences(then)
+	verdict := Ownership(now, b)
+	switch _, records := then.Records(); {
+	case ways != ExportedWays:
+	case !verdict.Replaceable():
+		ways = "That export " + verdict.Why + ", so use a different key"
+	case records:
+		ways = "Restore the previous configuration, or use a new key"
+	}
+	if len(diff) == 0 {
+		diff = []string{"defaults differ between clinkctl versions"}
+	}
+	return outcome.Failf(outcome.Usage, "", "run %s %s with a different job configuration (%s). %s", b.Export(), has, strings.Join(diff, "; "), ways)
+}
+
+// Message fragments for planMismatch.
+const (
+	OpenKey      = "is incomplete and uses this key"
+	OpenWays     = "Restore the previous configuration, use a new key, or abandon that run"
+	CommittedKey = "already committed this key"
+	ExportedWays = "Restore the previous configuration, use --overwrite to replace exported files, or use a new key"
+)
+
+// SamePlan reports whether a run has the plan p, whose digest is given, apart from tuning options.
+func SamePlan(p plan.Plan, digest string, b *runstate.Begun) bool {
+	if b.PlanDigest == digest || b.Position != nil && p.Incremental != nil {
+		return true
+	}
+	then, err := plan.Decode(b.Plan)
+	return err == nil && p.Of(b.Export()).SameExport(then)
+}

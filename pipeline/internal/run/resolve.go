@@ -1,0 +1,80 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Verdict is an operator's statement about pending files of a committed run.
+type Verdict struct {
+	Artifact string // "" means every file that a resume cannot finish
+	Sink     string // "" means any
+	As       runstate.Verdict
+	Reason   string
+}
+
+// filter returns the handles that the verdict is about.
+func (v Verdict) filter(s *runstate.State, handles []runstate.Handle) []runstate.Handle {
+	return slices.DeleteFunc(handles, func(h runstate.Handle) bool {
+		return v.Artifact != "" && h.Name != v.Artifact || v.Sink != "" && s.Begun.Sinks[h.Sink].To != v.Sink
+	})
+}
+
+// Check fails unless the verdict applies to pending files of the run.
+func (v Verdict) Check(s *runstate.State) error {
+	switch n := len(v.filter(s, s.Outstanding())); {
+	case s.Decision != runstate.Commit:
+		return fmt.Errorf("run %s has not started to commit; resume or abandon it", s.Begun.Run)
+	case n == 0 && v.Artifact == "":
+		return fmt.Errorf("run %s has no pending files to resolve", s.Begun.Run)
+	case n == 0:
+		return fmt.Errorf("run %s has no pending file named %s", s.Begun.Run, v.Artifact)
+	case n > 1 && v.Artifact != "":
+		return fmt.Errorf("%s is pending at %d sinks; select one with --sink", v.Artifact, n)
+	}
+	return nil
+}
+
+// resolve journals a verdict. A verdict on all files never discards one that is intact or can be
+// rebuilt safely, nor one whose destination is merely unreachable.
+func (ar *Active) resolve(ctx context.Context, settler *publish.Settler, v Verdict) error {
+	handles := ar.State().Outstanding()
+	if v.Artifact == "" {
+		err := ar.publishAll(ctx, settler, ResumeOptions{})
+		u, ok := errors.AsType[*publish.Unfinished](err)
+		if !ok {
+			return err
+		}
+		handles = slices.DeleteFunc(ar.State().Outstanding(), func(h runstate.Handle) bool {
+			return !slices.ContainsFunc(u.Problems, func(p publish.Problem) bool {
+				fences := ar.Sinks[h.Sink].Claimer != nil
+				records := ar.Plan.Sinks[h.Sink].Records
+				replaces := records != nil && records.Replaces // a newer commit can rule it out for good
+				stuck := p.Fate == publish.Lost || (fences || replaces) && errors.Is(p.Err, stage.ErrRejected)
+				return stuck && p.Handle.ID() == h.ID() && p.Handle.Attempt == h.Attempt
+			})
+		})
+	}
+	for _, h := range v.filter(ar.State(), handles) {
+		if claimer := ar.Sinks[h.Sink].Claimer; claimer != nil && v.As == runstate.AsLost {
+			if err := claimer.Fence(ctx, h); err != nil {
+				return err
+			}
+		}
+		err := settler.Resolve(ctx, h.ID(), v.As, v.Reason)
+		if err != nil && ar.Journal.Failed() == nil {
+			return outcome.Fail(outcome.NeedsIntervention, ar.runner.Command("resume %s", ar.Export()), err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,255 @@
+// Package sinks opens a job's destinations with this process's credentials, and reads what a
+// run has left in them.
+package sinks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Opener opens destinations.
+type Opener struct {
+	*process.Env
+	Store       *runstore.Store
+	Spool       string    // local directory for spool files; "" is one in the state directory
+	Connections *sync.Map // stage.Place with its password, by plan.Sink.To
+}
+
+// MissingSinkHint returns advice if err means that a destination is missing or was replaced.
+func (opener *Opener) MissingSinkHint(run runstate.Token, err error) string {
+	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, stage.ErrElsewhere) {
+		return ""
+	}
+	return fmt.Sprintf("; check that its volume is mounted. If the destination is permanently gone, run: %s", opener.Command("abandon --damaged %s --reason '...'", run))
+}
+
+// Reopen opens an existing destination and verifies its identity.
+func (opener *Opener) Reopen(ctx context.Context, at stage.Place, id runstate.SinkID) (*features.Sink, error) {
+	s, err := opener.Open(ctx, at, false)
+	if err != nil {
+		return nil, err
+	}
+	if s.Identity() != id.Identity {
+		err := fmt.Errorf("%w: its ID is %s, expected %s", stage.ErrElsewhere, s.Identity(), id.Identity)
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// Probe is stage.Prober for any sink, or nil.
+func Probe(ctx context.Context, sink *features.Sink, run runstate.Token) error {
+	if sink != nil && sink.Prober != nil {
+		return sink.Prober.Probe(ctx, run)
+	}
+	return nil
+}
+
+// ShareConnections is WithinSinks, but also accepts another URL for one of our tables, which is then
+// reached through ours.
+func (opener *Opener) ShareConnections(theirs, ours *runstate.Begun) bool {
+	reachable := runstate.Begun{Sinks: slices.Clone(ours.Sinks)}
+	for _, our := range ours.Sinks {
+		for _, their := range theirs.Sinks {
+			if place, ok := opener.Connections.Load(our.To); ok && their.Identity == our.Identity {
+				opener.Connections.LoadOrStore(their.To, place)
+				reachable.Sinks = append(reachable.Sinks, their)
+			}
+		}
+	}
+	return WithinSinks(theirs, &reachable)
+}
+
+// Open opens a destination, creating it if create is set.
+func (opener *Opener) Open(ctx context.Context, at stage.Place, create bool) (*features.Sink, error) {
+	backend, err := opener.Catalog.Backend(at.To)
+	if err != nil {
+		return nil, err
+	}
+	defer stall.Wait(ctx, "open destination", at.To)()
+	return features.Open(ctx, backend, opener.Localize(at), create)
+}
+
+// placeOf is SinkOf in the form that backends take.
+func placeOf(b *runstate.Begun, id runstate.SinkID) (stage.Place, error) {
+	s, err := SinkOf(b, id)
+	return s.Place(), err
+}
+
+// SinkOf returns a destination as the run's journaled plan describes it.
+func SinkOf(b *runstate.Begun, id runstate.SinkID) (plan.Sink, error) {
+	spec, err := plan.Decode(b.Plan)
+	if err != nil {
+		return plan.Sink{}, err
+	}
+	for _, s := range spec.Sinks {
+		if s.To == id.To {
+			return s, nil
+		}
+	}
+	return plan.Sink{}, fmt.Errorf("the plan of run %s has no destination %s", b.Run, id.To)
+}
+
+// StagingPlace returns the backend and place of a shared staging directory.
+func (opener *Opener) StagingPlace(url string) (stage.Backend, stage.Place, error) {
+	backend, err := opener.Catalog.Backend(url)
+	if err != nil || backend.Expand == nil || backend.Store == nil {
+		return backend, stage.Place{}, fmt.Errorf("%s cannot hold spool files", url)
+	}
+	at, err := backend.Expand(url, nil, 0)
+	return backend, at, err
+}
+
+// LookupTimeout bounds read-only, informational requests to a destination.
+const LookupTimeout = 10 * time.Second
+
+// OpenManifestSinks opens the manifest_to location of each sink that has one.
+func (opener *Opener) OpenManifestSinks(ctx context.Context, p plan.Plan, create bool) ([]*features.Sink, error) {
+	manifestSinks := make([]*features.Sink, len(p.Sinks))
+	for i, s := range p.Sinks {
+		if s.ManifestTo == nil {
+			continue
+		}
+		sink, err := opener.Open(ctx, s.ManifestTo.Place(), create)
+		if err != nil {
+			return nil, errors.Join(outcome.DestinationFailure(s.ManifestTo.To, err), CloseAll(manifestSinks))
+		}
+		manifestSinks[i] = sink
+	}
+	return manifestSinks, nil
+}
+
+// CloseAll closes the non-nil sinks.
+func CloseAll(sinks []*features.Sink) error {
+	var errs []error
+	for _, s := range sinks {
+		if s != nil {
+			errs = append(errs, s.Close())
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// OpenAll opens a run's destinations. The caller closes the returned sinks even after an error.
+func (opener *Opener) OpenAll(ctx context.Context, r runstore.Entry, begun *runstate.Begun) (sinks []*features.Sink, ids []runstate.SinkID, err error) {
+	ids, places, err := opener.destinationsOf(r, begun)
+	for i, id := range ids {
+		if err != nil {
+			break
+		}
+		var s *features.Sink
+		if s, err = opener.Open(ctx, places[i], false); err != nil {
+			break
+		}
+		sinks = append(sinks, s)
+		if s.Identity() != id.Identity {
+			err = fmt.Errorf("destination %s: %w", id.To, stage.ErrElsewhere)
+		}
+	}
+	return sinks, ids, err
+}
+
+// destinationsOf returns a run's destinations, or those of all the job's runs if begun is nil.
+func (opener *Opener) destinationsOf(r runstore.Entry, begun *runstate.Begun) (ids []runstate.SinkID, places []stage.Place, err error) {
+	all := []*runstate.Begun{begun}
+	if begun == nil {
+		runs, err := opener.Store.Runs(r.Job)
+		if err != nil {
+			return nil, nil, err
+		}
+		all = nil
+		for _, o := range runs {
+			if b := o.Begun(); b != nil {
+				all = append(all, b)
+			}
+		}
+	}
+	for _, b := range all {
+		for _, id := range b.Sinks {
+			if begun == nil && id.Folders != "" {
+				id.Folders = stage.AllFolders // the pattern is another run's
+			}
+			if slices.Contains(ids, id) {
+				continue
+			}
+			at, err := placeOf(b, id)
+			if err != nil {
+				return nil, nil, err
+			}
+			ids, places = append(ids, id), append(places, at.Of(r.Run))
+		}
+	}
+	return ids, places, nil
+}
+
+// UseCredentials makes runs use a plan's passwords and connection options for its tables and
+// topics, whatever their journals hold.
+func (opener *Opener) UseCredentials(p plan.Plan) {
+	for _, s := range p.Sinks {
+		if s.URL != "" {
+			opener.Connections.Store(s.To, s.Place())
+		}
+	}
+}
+
+// Localize completes a journaled place with this process's credentials and spool directory.
+func (opener *Opener) Localize(at stage.Place) stage.Place {
+	if given, ok := opener.Connections.Load(at.To); ok {
+		at.URL, at.Reach = given.(stage.Place).URL, given.(stage.Place).Reach
+	} else if at.URL == "" && at.URLEnv != "" && opener.Getenv != nil {
+		at.URL = opener.Getenv(at.URLEnv)
+	}
+	at.Spool = cmp.Or(at.Spool, opener.Spool, path.Join(opener.Store.Dir, runstore.SpoolDir))
+	if backend, err := opener.Catalog.Backend(at.Spool); err == nil && backend.Scheme != "" {
+		at.SpoolBackend = &backend
+	}
+	return at
+}
+
+// WithinSinks reports whether ours has every row sink of theirs, so that finishing their run opens
+// no unexpected address.
+func WithinSinks(theirs, ours *runstate.Begun) bool {
+	return !slices.ContainsFunc(theirs.Sinks, func(id runstate.SinkID) bool {
+		return !id.Rejects && !slices.ContainsFunc(ours.Sinks, func(o runstate.SinkID) bool { return o.To == id.To })
+	})
+}
+
+// Transactions lists the prepared transactions at a destination. It modifies nothing.
+func (opener *Opener) Transactions(ctx context.Context, at stage.Place) ([]stage.Transaction, error) {
+	ctx, cancel := context.WithTimeout(ctx, LookupTimeout)
+	defer cancel()
+	sink, err := opener.Open(ctx, at, false)
+	if err != nil {
+		return nil, err
+	}
+	defer sink.Close()
+	if reconciler := sink.Reconciler; reconciler != nil {
+		return reconciler.Transactions(ctx, false)
+	}
+	return nil, nil
+}
+
+// ServerOf returns a URL's scheme and host, or "" for a local path.
+func ServerOf(address string) string {
+	scheme, rest, remote := strings.Cut(address, "://")
+	if host, _, _ := strings.Cut(rest, "/"); remote {
+		return scheme + "://" + host
+	}
+	return ""
+}

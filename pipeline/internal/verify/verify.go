@@ -1,0 +1,422 @@
+// Package verify compares destinations with what was committed to them.
+package verify
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Checker verifies exports.
+type Checker struct {
+	*process.Env
+	Sinks   *sinks.Opener
+	Scanner *inventory.Scanner
+}
+
+// VerifyOptions selects the checks beyond existence, sizes and receipts.
+type VerifyOptions struct {
+	Deep   bool // digests and row counts
+	Source bool // also compare the rows with the source's
+}
+
+// Verification is the result of Verify.
+type Verification struct {
+	Exports  []VerifiedExport `json:"exports"`
+	Problems []Finding        `json:"problems"`
+	Notes    []string         `json:"notes"` // what was skipped or cannot be proved
+}
+
+// VerifiedExport is one export at one destination.
+type VerifiedExport struct {
+	Run       runstate.Token `json:"run"`
+	Job       string         `json:"job"`
+	Key       string         `json:"key,omitempty"`
+	Again     int            `json:"again,omitempty"`
+	To        string         `json:"to"`
+	Artifacts int            `json:"artifacts"`
+	Rows      int64          `json:"rows"`
+	Bytes     int64          `json:"bytes"`
+	Checked   []string       `json:"checked"` // the kinds of evidence
+	OK        bool           `json:"ok"`
+}
+
+// Finding is a difference between a destination and what was committed to it.
+type Finding struct {
+	Kind   string         `json:"kind"`
+	To     string         `json:"to"`
+	Run    runstate.Token `json:"run,omitempty"`
+	Name   string         `json:"name,omitempty"`
+	Detail string         `json:"detail"`
+}
+
+// The values of Finding.Kind.
+const (
+	foundMissing      = "missing"
+	foundAltered      = "altered"
+	foundDuplicated   = "duplicated"
+	foundUnlisted     = "unlisted"
+	foundGap          = "gap"
+	foundIncomplete   = "incomplete"
+	foundMismatch     = "mismatch"
+	foundUnverifiable = "unverifiable"
+)
+
+// verifier is the state of one Verify call.
+type verifier struct {
+	*inventory.Survey
+	checker *Checker
+	VerifyOptions
+	Verification
+	committed map[runstate.Token]*runstate.State // from the marks and journals
+	journaled map[runstate.Token]bool
+}
+
+// exportCheck is one export at one site.
+type exportCheck struct {
+	VerifiedExport
+	site      *inventory.Site
+	links     []*publish.Manifest // one per commit, in order
+	artifacts []publish.ManifestArtifact
+	latest    bool // no later run has committed at the site
+}
+
+func (x *exportCheck) last() *publish.Manifest { return x.links[len(x.links)-1] }
+
+// file returns the name of a single-file export, or "".
+func (x *exportCheck) file() string {
+	if len(x.artifacts) == 0 {
+		return ""
+	}
+	return x.artifacts[0].As
+}
+
+// Verify compares destinations with their manifests and commit records. It writes only temporary
+// files, and needs no state.
+func (checker *Checker) Verify(ctx context.Context, scope inventory.Scope, opts VerifyOptions, activity *inventory.Activity) (Verification, error) {
+	found, err := checker.Scanner.Scan(ctx, scope, activity)
+	if err != nil {
+		return Verification{}, err
+	}
+	defer found.Close()
+	opts.Deep = opts.Deep || opts.Source
+	v := &verifier{Survey: found, checker: checker, VerifyOptions: opts, committed: maps.Clone(found.Marks), journaled: map[runstate.Token]bool{},
+		Verification: Verification{[]VerifiedExport{}, []Finding{}, []string{}}}
+	for _, r := range v.Journals {
+		if r.Err == nil && r.View.State.Decision == runstate.Commit {
+			v.committed[r.Run], v.journaled[r.Run] = r.View.State, true
+		}
+	}
+	var places []string
+	for _, s := range v.Sites {
+		if places = append(places, s.At.To); s.Err == nil {
+			s.Err = v.verifySite(ctx, s)
+		}
+		if s.Err != nil {
+			v.report(foundUnverifiable, s, "", "", "%v", s.Err)
+		}
+	}
+	if len(v.Exports)+len(v.Problems)+len(v.Notes) == 0 {
+		v.Problems = append(v.Problems, Finding{Kind: foundMissing, To: cmp.Or(outcome.Abbreviate(places), v.Job), Detail: "no export was found; check the destination, the job name and the key"})
+	}
+	return v.Verification, ctx.Err()
+}
+
+func (v *verifier) report(kind string, s *inventory.Site, run runstate.Token, name, text string, args ...any) {
+	if s.Rejects && kind == foundMissing { // users routinely empty the directory
+		v.note("rejected records have been removed from %s", s.At.To)
+		return
+	}
+	a, _ := runstate.ParseName(path.Base(name)) // in a chain, it names the checkpoint's run
+	if owner := cmp.Or(a.Run, run); kind == foundMissing && v.journaled[owner] && v.committed[owner].Ended == nil {
+		kind = foundIncomplete
+	}
+	v.Problems = append(v.Problems, Finding{kind, s.At.To, run, name, fmt.Sprintf(text, args...)})
+}
+
+func (v *verifier) fail(kind string, x *exportCheck, name, text string, args ...any) {
+	v.report(kind, x.site, x.Run, name, text, args...)
+}
+
+func (v *verifier) note(text string, args ...any) {
+	if note := fmt.Sprintf(text, args...); !slices.Contains(v.Notes, note) {
+		v.Notes = append(v.Notes, note)
+	}
+}
+
+// selects reports whether a run is in the scope. A key belongs to a destination, whatever the job.
+func (v *verifier) selects(m *publish.Manifest) bool {
+	if d := v.Destination; d != nil && d.File && (len(m.Artifacts) == 0 || m.Artifacts[0].As != d.Place().File) {
+		return false
+	}
+	ours := v.Job == "" || m.Job == v.Job || v.Plan != nil && m.Origin == v.Plan.Origin
+	return ours && (v.Key == "" || m.Key == v.Key)
+}
+
+func (v *verifier) verifySite(ctx context.Context, s *inventory.Site) (err error) {
+	for _, name := range slices.Sorted(maps.Keys(s.Damaged)) {
+		v.report(foundAltered, s, "", name, "%v", s.Damaged[name])
+	}
+	if s.ManifestTo != nil {
+		maps.DeleteFunc(s.Manifests, func(_ runstate.Token, m *publish.Manifest) bool { return !v.belongs(ctx, s, m) })
+	}
+	writers := v.compareCommits(ctx, s)
+	exports := slices.DeleteFunc(v.exportsAt(s), func(x *exportCheck) bool {
+		replaced := x.file() != "" && writers[x.file()] != x.Run
+		if replaced {
+			v.note("later runs have replaced %s/%s, so its earlier exports cannot be checked", s.At.To, x.file())
+		}
+		return replaced
+	})
+	v.checkRepeats(exports)
+	var files *listing
+	if s.Records == nil {
+		if files, err = v.list(ctx, s); err != nil {
+			return err
+		}
+		v.checkUnlisted(ctx, s, files)
+	}
+	for _, x := range exports {
+		v.checkManifests(x)
+		v.checkOtherSinks(x)
+		if files != nil {
+			err = v.checkFiles(ctx, x, files.locate)
+		} else {
+			err = v.checkRecords(ctx, x)
+		}
+		if err != nil {
+			v.fail(foundUnverifiable, x, "", "%v", err)
+		}
+		x.OK = !slices.ContainsFunc(v.Problems, func(f Finding) bool { return f.Run == x.Run && f.To == x.To })
+		v.Exports = append(v.Exports, x.VerifiedExport)
+	}
+	return nil
+}
+
+// belongs reports whether a manifest in a manifest_to directory, which may be shared, is a site's.
+func (v *verifier) belongs(ctx context.Context, s *inventory.Site, m *publish.Manifest) bool {
+	if state := v.committed[m.Run]; state != nil {
+		i, _ := s.IndexIn(state.Begun)
+		return i >= 0
+	}
+	if v.Plan != nil && m.Job == v.Job && slices.ContainsFunc(v.Plan.Sinks, func(p plan.Sink) bool { return p.To == s.To }) {
+		return true
+	}
+	return s.Data != nil && s.Data.Remover != nil && slices.ContainsFunc(m.Artifacts, func(a publish.ManifestArtifact) bool {
+		_, err := s.Data.Remover.File(ctx, a.Final())
+		return err == nil
+	})
+}
+
+// compareCommits checks that every commit has its manifest, and substitutes the expected one where
+// it does not. It returns the last run to write each single file.
+func (v *verifier) compareCommits(ctx context.Context, s *inventory.Site) map[string]runstate.Token {
+	writers, newest := map[string]runstate.Token{}, map[string]runstate.Token{}
+	wrote := func(m *publish.Manifest) {
+		for _, a := range m.Artifacts {
+			writers[a.As] = max(writers[a.As], m.Run)
+		}
+	}
+	for _, m := range s.Manifests {
+		newest[m.Key] = max(newest[m.Key], m.Run)
+		wrote(m)
+	}
+	for _, run := range slices.Sorted(maps.Keys(v.committed)) {
+		state, stored := v.committed[run], s.Manifests[run]
+		b, name := state.Begun, runstate.ManifestName(run)
+		i, same := s.IndexIn(b)
+		if i < 0 || stored == nil && !same && newest[b.Key] > run { // exported again after a deletion
+			continue
+		}
+		want, err := publish.ExpectedManifest(state, i)
+		if err != nil {
+			v.report(foundUnverifiable, s, b.Export(), name, "%v", err)
+			continue
+		}
+		switch wrote(want); {
+		case !v.selects(want):
+		case stored != nil && (stored.Outcome != runstate.Done || inventory.SameArtifacts(stored, want)):
+			continue
+		case stored != nil:
+			v.report(foundAltered, s, b.Export(), name, "it does not list the files that were committed")
+		case s.Forgetting[run]:
+			v.report(foundIncomplete, s, b.Export(), "", "its deletion was interrupted; repeat clinkctl forget")
+			continue
+		case s.Deleted(ctx, run):
+			v.note("exports that forget or --overwrite has deleted were skipped")
+			continue
+		case b.MarkKey() == "" && state.Ended != nil: // forget leaves no note of an export without a key
+			continue
+		case b.Sinks[i].Manifests != "" && s.ManifestTo == nil:
+			v.report(foundUnverifiable, s, b.Export(), name, "it is in a manifest_to directory; pass the job file")
+		case v.journaled[run] && state.Ended == nil:
+			v.report(foundIncomplete, s, b.Export(), "", "the run has not finished publishing; if it has stopped, run %s", v.checker.Command("resume %s", b.Export()))
+		case s.Damaged[name] == nil:
+			v.report(foundMissing, s, b.Export(), name, "the run is committed, but its manifest was deleted or is not written yet")
+		}
+		s.Manifests[run] = want
+	}
+	return writers
+}
+
+// exportsAt groups the selected manifests by export, oldest first.
+func (v *verifier) exportsAt(s *inventory.Site) (exports []*exportCheck) {
+	byID := map[runstate.Token]*exportCheck{}
+	for i, m := range slices.SortedFunc(maps.Values(s.Manifests), func(a, b *publish.Manifest) int {
+		return cmp.Or(cmp.Compare(cmp.Or(a.Export, a.Run), cmp.Or(b.Export, b.Run)), a.Checkpoint-b.Checkpoint)
+	}) {
+		id := cmp.Or(m.Export, m.Run)
+		if !v.selects(m) {
+			continue
+		}
+		if byID[id] == nil {
+			byID[id] = &exportCheck{site: s, VerifiedExport: VerifiedExport{Run: id, Job: m.Job, Key: m.Key, Again: m.Again, To: s.At.To, Checked: []string{}}}
+			exports = append(exports, byID[id])
+		}
+		x := byID[id]
+		x.links, x.artifacts, x.latest = append(x.links, m), append(x.artifacts, m.Artifacts...), i == len(s.Manifests)-1
+		x.Artifacts, x.Rows, x.Bytes = len(x.artifacts), x.Rows+m.Rows, x.Bytes+m.Bytes
+	}
+	return exports
+}
+
+// checkRepeats finds exports of the same key or, without a key, of the same source.
+func (v *verifier) checkRepeats(exports []*exportCheck) {
+	first := map[string]runstate.Token{}
+	for _, x := range exports {
+		m := x.last()
+		p, _ := v.planFor(x)
+		if records, _ := p.Records(); m.Rejects || len(x.artifacts) == 0 || m.Position != "" || records.Replaces || strings.HasPrefix(m.Guarantee, "effectively_once") {
+			continue
+		}
+		what, id := "key", fmt.Sprintf("%q %d %q", m.Key, m.Again, x.file())
+		if m.Key == "" {
+			what, id = "source", fmt.Sprint(id, m.Job, m.Fingerprint, m.Columns, x.Rows, path.Ext(x.artifacts[0].Name))
+		}
+		if first[id] = cmp.Or(first[id], x.Run); first[id] != x.Run {
+			v.fail(foundDuplicated, x, "", "run %s exported the same %s, and both are published", first[id], what)
+		}
+		if m.Again > 0 {
+			v.note("copies made with --again repeat their rows on purpose")
+		}
+	}
+}
+
+// checkManifests finds lost files, inconsistent totals and gaps between commits.
+func (v *verifier) checkManifests(x *exportCheck) {
+	next := 1
+	for _, m := range x.links {
+		rows, bytes := m.Rows, m.Bytes
+		for _, a := range m.Artifacts {
+			rows, bytes = rows-a.Rows, bytes-a.Bytes
+		}
+		if rows != 0 || bytes != 0 {
+			v.fail(foundAltered, x, runstate.ManifestName(m.Run), "its totals are not the sum of its files")
+		}
+		for _, lost := range m.Lost {
+			v.fail(foundMissing, x, lost.Final(), "%s declared lost: %s", outcome.Count(lost.Rows, "row was", "rows were"), lost.Why)
+		}
+		if m.Rejects { // they may have been enabled in the middle of a chain
+			continue
+		}
+		mark := v.Marks[m.Run]
+		switch {
+		case m.Export != "" && m.Checkpoint < next:
+			v.fail(foundDuplicated, x, runstate.ManifestName(m.Run), "checkpoint %d was committed twice", m.Checkpoint)
+		case m.Checkpoint > next:
+			v.fail(foundGap, x, "", "checkpoint %d has no manifest; the next is number %d", next, m.Checkpoint)
+		case mark == nil && m.Key != "":
+			v.note("some keys have no commit record in %s; it is at another destination of the job, or was deleted", x.To)
+		case mark != nil && (mark.Begun.Continues() || m.Position != "") && mark.Begun.Follows != "" && v.Marks[mark.Begun.Follows] == nil:
+			v.fail(foundGap, x, "", "the commit record of the preceding run %s is missing", mark.Begun.Follows)
+		}
+		next = m.Checkpoint + 1
+	}
+	if m := x.last(); m.Export != "" && !m.Final && !m.Rejects {
+		v.fail(foundGap, x, "", "nothing follows checkpoint %d, which is not the last; the export is running, interrupted or abandoned", m.Checkpoint)
+	}
+}
+
+// checkRecords verifies an export to a table or topic.
+func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
+	if x.site.Data == nil {
+		return nil // its manifests were reported missing
+	}
+	if table := x.site.Data.Droppable; table != nil && table.Dropped() {
+		v.fail(foundMissing, x, "", "the table was dropped or renamed")
+		return nil
+	}
+	lister := x.site.Data.Lister
+	if lister == nil {
+		return fmt.Errorf("the receipts %w", stage.ErrUnverifiable)
+	}
+	v.Activity.Begin("checking the receipts in "+x.To, 0)
+	for _, m := range x.links {
+		names, err := lister.Visible(ctx, m.Run, stage.AllFolders)
+		if err != nil {
+			return err
+		}
+		receipts := map[string]int{}
+		for _, name := range names {
+			receipts[name]++
+		}
+		for _, a := range m.Artifacts {
+			if n := receipts[a.Name]; n == 0 {
+				v.fail(foundMissing, x, a.Name, "there is no receipt for its %s", outcome.Count(a.Rows, "row", "rows"))
+			} else if n > 1 {
+				v.fail(foundDuplicated, x, a.Name, "it was committed %d times", n)
+			}
+			delete(receipts, a.Name)
+		}
+		for _, name := range slices.Sorted(maps.Keys(receipts)) {
+			v.fail(foundUnlisted, x, name, "it has a receipt, but is not in the manifest")
+		}
+	}
+	x.Checked = append(x.Checked, "receipts")
+	if locator := x.site.Data.FileLocator; locator != nil {
+		return v.checkFiles(ctx, x, locateIn(locator))
+	}
+	var err error
+	if v.Source {
+		err = v.compareRecords(ctx, x)
+	}
+	if !slices.Contains(x.Checked, checkedRows) {
+		v.note("receipts prove the commits to %s, not its current contents", x.To)
+	}
+	return err
+}
+
+// checkOtherSinks finds a keyed export that was deleted, along with its commit record, from another
+// destination of the job file. Only one destination holds that record, so nothing else names the
+// lost files. If a sink was merely added to the job later, the record still exists.
+func (v *verifier) checkOtherSinks(x *exportCheck) {
+	m := x.last()
+	if v.Plan == nil || m.Key == "" || m.Rejects || v.committed[m.Run] != nil {
+		return
+	}
+	expected, present := map[string]bool{}, 0
+	for _, s := range v.Plan.RowSinks() {
+		expected[s.Place().To] = true
+	}
+	for _, s := range v.Sites {
+		if !s.Rejects && (s.Manifests[m.Run] != nil || s.Err != nil) { // errors have their own finding
+			present++
+		}
+	}
+	if present < len(expected) {
+		v.fail(foundMissing, x, "", "the export is at only %d of the job's %d destinations, and its commit record is gone", present, len(expected))
+	}
+}

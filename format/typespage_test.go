@@ -18,9 +18,9 @@ import (
 	"github.com/clinkctl/clinkctl/format/parquet"
 )
 
-var update = flag.Bool("update", false, "regenerate docs/types.md")
+var update = flag.Bool("update", false, "regenerate docs/reference/types.md")
 
-const typesPage = "../docs/types.md"
+const typesPage = "../docs/reference/types.md"
 
 // samples has a description and an example value for each type.
 var samples = []struct{ typ, holds, value string }{
@@ -138,7 +138,7 @@ extension types. A MAP with optional keys or no values becomes a list of structs
 |---|---|
 `
 
-// TestTypesPage checks that docs/types.md matches the encoders and the Parquet reader.
+// TestTypesPage checks that docs/reference/types.md matches the encoders and the Parquet reader.
 func TestTypesPage(t *testing.T) {
 	var page strings.Builder
 	page.WriteString(strings.ReplaceAll(typesIntro, "'", "`"))
@@ -168,7 +168,7 @@ func TestTypesPage(t *testing.T) {
 	}
 	got, err := os.ReadFile(typesPage)
 	if err != nil || string(got) != page.String() {
-		t.Errorf("docs/types.md is out of date; run go test ./format -run TypesPage -update (%v)", err)
+		t.Errorf("docs/reference/types.md is out of date; run go test ./format -run TypesPage -update (%v)", err)
 	}
 }
 

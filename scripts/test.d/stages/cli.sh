@@ -4,8 +4,9 @@ default:cli() {
   need jq
   need xxhsum xxhash
   need systemd-analyze systemd
+  use_python scripts/test.d/duckdb-requirements.txt
   use_python scripts/judges/requirements.txt
-  integration -run 'TestScriptsWithTools|TestRunningPage' ./cmd/clinkctl/internal/e2e/local
+  integration -run 'WithTools$|TestSchedulingPage' ./cmd/clinkctl/internal/e2e/local
   gotest -short ./cmd/clinkctl/internal/{cli,production} # with the connectors that the quick tier leaves out
   scripts/quickstart-check "${work:?}"
   scripts/demo-crash >/dev/null

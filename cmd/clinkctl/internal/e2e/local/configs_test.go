@@ -38,10 +38,10 @@ func exampleShell(t *testing.T) func(script string) string {
 	if err := copyExamples(dir); err != nil {
 		t.Fatal(err)
 	}
-	local := strings.NewReplacer("CGO_ENABLED=0 go run -trimpath -tags slim ./cmd/clinkctl", "clinkctl", "~/go/bin/", "", "/srv/clinkctl", ".")
+	t.Setenv("HOME", t.TempDir())
 	return func(script string) string {
 		t.Helper()
-		c := exec.Command("/bin/sh", "-exc", local.Replace(script))
+		c := exec.Command("bash", "-o", "pipefail", "-exc", script)
 		c.Dir = dir
 		out, err := c.CombinedOutput()
 		if err != nil {

@@ -15,10 +15,13 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// TestRunningPage validates each scheduler snippet in docs/running.md and runs its command.
-func TestRunningPage(t *testing.T) {
+// TestSchedulingPage validates each scheduler snippet of the page and runs its command.
+func TestSchedulingPage(t *testing.T) {
 	commands := map[string]string{} // by snippet
-	for _, s := range snippets(t, "../../../../../docs/running.md") {
+	for _, s := range snippets(t, repoRoot+"docs/operations/scheduling.md") {
+		if s.info == "bash" { // installs the systemd units
+			continue
+		}
 		t.Run(s.info, func(t *testing.T) {
 			commands[s.info] = snippetCommand(t, s)
 		})
@@ -54,6 +57,9 @@ func snippetCommand(t *testing.T, s snippet) string {
 	case "python":
 		return airflowCommand(t, s.text)
 	case "yaml":
+		if name == "github" && !regexp.MustCompile(`(?s)actions/setup-go@.* go install .*/cmd/clinkctl@.*run: clinkctl run`).MatchString(s.text) {
+			t.Error("the workflow must install Go and clinkctl before it runs clinkctl")
+		}
 		return yamlCommand(t, s.text)
 	}
 	t.Fatalf("nothing here knows %q", s.info)

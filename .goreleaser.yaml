@@ -31,10 +31,10 @@ archives:
       - {src: LICENSE, info: *file}
       - {src: README.md, info: *file}
       - {src: CHANGELOG.md, info: *file}
-      - {src: "docs/*.*", info: *file}
-      - {src: "configs/*.*", info: *file}
-      - {src: configs/crontab, info: *file}
-      - {src: "configs/*/*", info: *file}
+      - {src: CONTRIBUTING.md, info: *file}
+      - {src: ARCHITECTURE.md, info: *file}
+      - {src: docs, info: *file}
+      - {src: configs, info: *file}
       - {src: ".cache/release/LICENSES.modules", dst: LICENSES.modules, info: *file}
       - {src: ".cache/release/man/*", dst: man, info: *file}
       - {src: ".cache/release/completions/*", dst: completions, info: *file}
@@ -64,7 +64,10 @@ nfpms:
       - {src: .cache/release/LICENSES.modules, dst: /usr/share/doc/clinkctl/LICENSES.modules}
       - {src: README.md, dst: /usr/share/doc/clinkctl/README.md}
       - {src: CHANGELOG.md, dst: /usr/share/doc/clinkctl/CHANGELOG.md}
-      - {src: "docs/*.*", dst: /usr/share/doc/clinkctl/docs/}
+      - {src: CONTRIBUTING.md, dst: /usr/share/doc/clinkctl/CONTRIBUTING.md}
+      - {src: ARCHITECTURE.md, dst: /usr/share/doc/clinkctl/ARCHITECTURE.md}
+      - {src: LICENSE, dst: /usr/share/doc/clinkctl/LICENSE} # the README links to it
+      - {src: .cache/release/docs, dst: /usr/share/doc/clinkctl/docs, type: tree}
       # The jobs of the README, with a crontab and a systemd timer for them. Nothing is enabled: what to export is the user's.
       - {src: .cache/release/configs, dst: /usr/share/doc/clinkctl/configs, type: tree}
 

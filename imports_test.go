@@ -60,6 +60,10 @@ var layers = []struct {
 	{"pipeline/internal/task", []string{"format/jsontext", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/job", []string{"pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "setting", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/source/...", []string{"pipeline/internal/sqlparse", "pipeline/source/stream", "setting", "format/jsontext", "pipeline/source/files", "pipeline/source/internal/sqldb", "columnar", "format", "runstate", "runstate/vfs", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
+	{"cmd/clinkctl/internal/ui", []string{"runstate", "runstate/vfs", "pipeline"}},
+	{"cmd/clinkctl/internal/config", []string{"format", "setting", "pipeline/job", "cmd/clinkctl/internal/wiring", "cmd/clinkctl/internal/ui"}},
+	{"cmd/clinkctl/internal/status", []string{"runstate", "runstate/vfs", "stage", "pipeline", "pipeline/plan", "cmd/clinkctl/internal/ui"}},
+	{"cmd/clinkctl/internal/telemetry", []string{"runstate", "pipeline", "cmd/clinkctl/internal/status"}},
 	{"cmd/...", []string{"*"}},
 	{"internal/...", []string{"setting", "columnar"}},
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -49,7 +50,7 @@ func (a *app) runAbandon(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if damaged && why == "" {
-		return usageErrorf("--damaged requires --reason")
+		return config.UsageErrorf("--damaged requires --reason")
 	}
 	if why == "" {
 		why = "abandoned manually"

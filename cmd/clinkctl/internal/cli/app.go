@@ -16,9 +16,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/telemetry"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/redact"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -34,24 +36,24 @@ type app struct {
 	loaded    []plan.Plan // of the job files given, for their sink passwords
 	wiring    wiring.Wiring
 	streams   Streams
-	err       *terminal // streams.Err, shared with the progress bar
+	err       *ui.Terminal // streams.Err, shared with the progress bar
 	log       *slog.Logger
-	quiet     bool          // --quiet
-	verbose   bool          // --verbose
-	flagsOnly bool          // the job was given without a job file
-	exported  bool          // a run is committed, even if another has failed
-	jsonLog   bool          // --log-format json
-	code      pipeline.Code // worst exit code so far
-	next      string        // suggested command, printed last
-	events    *eventWriter  // nil without --events
+	quiet     bool                   // --quiet
+	verbose   bool                   // --verbose
+	flagsOnly bool                   // the job was given without a job file
+	exported  bool                   // a run is committed, even if another has failed
+	jsonLog   bool                   // --log-format json
+	code      pipeline.Code          // worst exit code so far
+	next      string                 // suggested command, printed last
+	events    *telemetry.EventWriter // nil without --events
 }
 
 // Main runs one command and returns its exit code.
 func Main(args []string, w wiring.Wiring, s Streams) int {
 	// A closed pipe is handled as EPIPE. Unlike Ignore, this is not inherited by a source command.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	a := &app{wiring: w.WithDefaults(), streams: s, err: &terminal{out: s.Err, getenv: w.Getenv}}
-	a.log = slog.New(textHandler(a.err, slog.LevelInfo))
+	a := &app{wiring: w.WithDefaults(), streams: s, err: ui.NewTerminal(s.Err, w.Getenv)}
+	a.log = slog.New(ui.TextHandler(a.err, slog.LevelInfo))
 	root := a.root()
 	root.SetArgs(args)
 	cmd, err := root.ExecuteC()
@@ -135,19 +137,10 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 		names = append(names, c.Name())
 	}
 	if near := format.Nearest(args[0], names); near != "" {
-		return usageErrorf("unknown command %q; did you mean %s?", args[0], near)
+		return config.UsageErrorf("unknown command %q; did you mean %s?", args[0], near)
 	}
-	return usageErrorf("unknown command %q; available commands: %s", args[0], strings.Join(names, ", "))
+	return config.UsageErrorf("unknown command %q; available commands: %s", args[0], strings.Join(names, ", "))
 }
-
-// usageError is an invalid command line (exit code 64).
-type usageError struct{ error }
-
-func (e usageError) Error() string { return redact.Passwords(e.error.Error()) }
-
-func (e usageError) Unwrap() error { return e.error }
-
-func usageErrorf(text string, args ...any) error { return usageError{fmt.Errorf(text, args...)} }
 
 // usageArgs turns the failures of an argument check into usage errors.
 func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
@@ -156,28 +149,28 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 		if err == nil {
 			return nil
 		}
-		if len(args) > 1 && !isJobFile(args[1]) {
+		if len(args) > 1 && !config.IsJobFile(args[1]) {
 			if _, statErr := os.Stat(args[1]); statErr == nil { // probably a glob that the shell expanded
-				return usageErrorf("%w: %s; quote globs so that the shell does not expand them: '*%s'", err, cmd.UseLine(), filepath.Ext(args[1]))
+				return config.UsageErrorf("%w: %s; quote globs so that the shell does not expand them: '*%s'", err, cmd.UseLine(), filepath.Ext(args[1]))
 			}
 		}
-		return usageErrorf("%w: %s", err, cmd.UseLine())
+		return config.UsageErrorf("%w: %s", err, cmd.UseLine())
 	}
 }
 
 // flagError turns a flag error into a usage error and suggests the closest flag.
 func flagError(cmd *cobra.Command, err error) error {
-	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && errors.Is(err, errRepeated) {
-		return usageErrorf("--%s: %w", invalid.GetFlag().Name, errRepeated) // the value may be secret
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && errors.Is(err, config.ErrRepeated) {
+		return config.UsageErrorf("--%s: %w", invalid.GetFlag().Name, config.ErrRepeated) // the value may be secret
 	}
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok || unknown.GetSpecifiedShortnames() != "" {
-		return usageErrorf("%w", err)
+		return config.UsageErrorf("%w", err)
 	}
 	if near := format.Nearest(unknown.GetSpecifiedName(), flagNames(cmd.Flags())); near != "" {
-		return usageErrorf("%w; did you mean --%s?", err, near)
+		return config.UsageErrorf("%w; did you mean --%s?", err, near)
 	}
-	return usageErrorf("%w", err)
+	return config.UsageErrorf("%w", err)
 }
 
 // fail reports a command-level error and sets the exit code.
@@ -195,7 +188,7 @@ func (a *app) fail(cmd *cobra.Command, err error) {
 	}
 	if problems, ok := errors.AsType[*job.Problems](err); ok && !a.jsonLog {
 		for _, p := range problems.List {
-			_, _ = fmt.Fprintln(a.err, escapeLines(a.problemText(p)))
+			_, _ = fmt.Fprintln(a.err, ui.EscapeLines(a.problemText(p)))
 		}
 		return
 	}
@@ -210,7 +203,7 @@ func exitCode(err error) pipeline.Code {
 	if _, ok := errors.AsType[*job.Problems](err); ok {
 		return pipeline.Usage
 	}
-	if _, ok := errors.AsType[usageError](err); ok || errors.Is(err, stage.ErrRefused) || errors.Is(err, vfs.ErrPlatform) {
+	if _, ok := errors.AsType[config.UsageError](err); ok || errors.Is(err, stage.ErrRefused) || errors.Is(err, vfs.ErrPlatform) {
 		return pipeline.Usage
 	}
 	return pipeline.Unavailable

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -130,7 +131,7 @@ func (a *app) runBackends(cmd *cobra.Command, _ []string) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	return writeAll(a.streams.Out, text.String())
+	return ui.WriteAll(a.streams.Out, text.String())
 }
 
 func yesNo(truth bool) string {

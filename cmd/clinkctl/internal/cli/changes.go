@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
@@ -13,10 +14,10 @@ func summarizeChanges(text *strings.Builder, r pipeline.Result, to string) {
 		if c.To != to {
 			continue
 		}
-		fmt.Fprintf(text, "    %s read: %s, %s, %s netted away", plural(r.Rows, "row", "rows"),
-			plural(c.Upserts, "upsert", "upserts"), plural(c.Deletes, "delete", "deletes"), plural(c.Netted, "row", "rows"))
+		fmt.Fprintf(text, "    %s read: %s, %s, %s netted away", ui.Plural(r.Rows, "row", "rows"),
+			ui.Plural(c.Upserts, "upsert", "upserts"), ui.Plural(c.Deletes, "delete", "deletes"), ui.Plural(c.Netted, "row", "rows"))
 		if c.Missing > 0 {
-			fmt.Fprintf(text, "; %s deleted", plural(c.Missing, "missing key", "missing keys"))
+			fmt.Fprintf(text, "; %s deleted", ui.Plural(c.Missing, "missing key", "missing keys"))
 		}
 		text.WriteByte('\n')
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra/doc"
 	"github.com/spf13/pflag"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/setting"
 )
 
@@ -24,7 +26,7 @@ func (a *app) addCompletions(root *cobra.Command) {
 			}
 		}
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
-			if _, ok := f.Value.(*onceValue); ok {
+			if config.IsOptionFlag(f) {
 				_ = cmd.RegisterFlagCompletionFunc(f.Name, a.completeValue(f.Name)) // the flag exists
 			}
 		})
@@ -35,9 +37,9 @@ func (a *app) addCompletions(root *cobra.Command) {
 func (a *app) completeValue(flag string) cobra.CompletionFunc {
 	return func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		switch flag {
-		case progressOption().name():
-			return progressKinds(), cobra.ShellCompDirectiveNoFileComp
-		case logFormatOption().name():
+		case progressOption().Name():
+			return ui.ProgressKinds(), cobra.ShellCompDirectiveNoFileComp
+		case logFormatOption().Name():
 			return []string{"text", "json"}, cobra.ShellCompDirectiveNoFileComp
 		case "format", "from-format":
 			var names []string
@@ -46,10 +48,10 @@ func (a *app) completeValue(flag string) cobra.CompletionFunc {
 			}
 			return names, cobra.ShellCompDirectiveNoFileComp
 		}
-		keys := describedKeys(a.wiring)
-		for _, o := range jobOptions() {
-			i := slices.IndexFunc(keys, func(k setting.Key) bool { return k.Path == o.path })
-			if o.name() == flag && i >= 0 && len(keys[i].Choices) > 0 {
+		keys := config.DescribedKeys(a.wiring)
+		for _, o := range config.JobOptions() {
+			i := slices.IndexFunc(keys, func(k setting.Key) bool { return k.Path == o.Path })
+			if o.Name() == flag && i >= 0 && len(keys[i].Choices) > 0 {
 				return keys[i].Choices, cobra.ShellCompDirectiveNoFileComp
 			}
 		}
@@ -59,7 +61,7 @@ func (a *app) completeValue(flag string) cobra.CompletionFunc {
 
 // completeRuns completes job names and run IDs, and falls back to file names.
 func (a *app) completeRuns(cmd *cobra.Command, _ []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	groups, _, err := a.selectRuns(cmd, nil, []option{stateOption()})
+	groups, _, err := a.selectRuns(cmd, nil, []config.Option{config.StateOption()})
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveDefault
 	}
@@ -114,7 +116,7 @@ func (a *app) manCommand() *cobra.Command {
 			}
 			root := cmd.Root()
 			for _, c := range root.Commands() {
-				a.describeFlags(c)
+				describeCommand(c, a.wiring)
 			}
 			root.DisableAutoGenTag = true
 			return doc.GenManTree(root, &doc.GenManHeader{Title: "CLINKCTL", Section: "1", Source: "clinkctl " + buildInfo().Version}, args[0])

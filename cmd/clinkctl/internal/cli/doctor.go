@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/redact"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -69,14 +70,14 @@ func (a *app) runDoctor(cmd *cobra.Command, args []string) error {
 	for _, x := range all {
 		s := a.doctorSection(x)
 		sections = append(sections, s)
-		fmt.Fprintln(&text, s.Role, oneLine(s.At))
+		fmt.Fprintln(&text, s.Role, ui.OneLine(s.At))
 		if s.Guarantee != "" {
 			fmt.Fprintln(&text, "  guarantee:", s.Guarantee)
 		}
 		for _, c := range s.Checks {
-			fmt.Fprintf(&text, "  %-4s  %s\n", c.Status, strings.TrimSuffix(c.Name+": "+oneLine(c.Detail), ": "))
+			fmt.Fprintf(&text, "  %-4s  %s\n", c.Status, strings.TrimSuffix(c.Name+": "+ui.OneLine(c.Detail), ": "))
 			if counts[c.Status]++; c.Fix != "" {
-				fmt.Fprintln(&text, "        fix:", oneLine(c.Fix))
+				fmt.Fprintln(&text, "        fix:", ui.OneLine(c.Fix))
 			}
 		}
 	}
@@ -88,9 +89,9 @@ func (a *app) runDoctor(cmd *cobra.Command, args []string) error {
 		if a.quiet {
 			return nil
 		}
-		fmt.Fprintf(&text, "No problems found, %s.\n", plural(int64(counts["warn"]), "warning", "warnings"))
+		fmt.Fprintf(&text, "No problems found, %s.\n", ui.Plural(int64(counts["warn"]), "warning", "warnings"))
 	}
-	return writeAll(a.streams.Out, text.String())
+	return ui.WriteAll(a.streams.Out, text.String())
 }
 
 func (a *app) doctorSection(x pipeline.Examined) doctorSection {

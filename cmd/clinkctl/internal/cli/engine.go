@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"os"
 	"path"
@@ -12,6 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/telemetry"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/publish"
@@ -42,7 +45,7 @@ type session struct {
 	grace    time.Duration
 	wait     time.Duration
 	deadline time.Time // from --timeout; zero for none
-	progress progressKind
+	progress ui.ProgressKind
 	workers  int    // 0 means one per core
 	events   string // file, or "-"; "" for none
 	metrics  string // file name, which may contain {job}; "" for none
@@ -51,40 +54,29 @@ type session struct {
 const defaultGrace = 8 * time.Second
 
 // newSession parses the runtime settings and configures logging.
-func (a *app) newSession(s *settings) (w session, err error) {
-	if err := a.setLog(s.text(logFormatOption())); err != nil {
+func (a *app) newSession(s *config.Settings) (w session, err error) {
+	if err := a.setLog(s.Text(logFormatOption())); err != nil {
 		return w, err
 	}
-	if w.progress, err = parseProgress(s.text(progressOption())); err != nil {
+	if w.progress, err = parseProgress(s.Text(progressOption())); err != nil {
 		return w, err
 	}
-	if a.quiet && w.progress == progressAuto {
-		w.progress = progressNone
+	if a.quiet && w.progress == ui.ProgressAuto {
+		w.progress = ui.ProgressNone
 	}
-	if err := s.checkLocalFiles(eventsOption(), metricsOption()); err != nil {
+	if err := s.CheckLocalFiles(eventsOption(), metricsOption()); err != nil {
 		return w, err
 	}
-	w.events, w.metrics = s.text(eventsOption()), s.text(metricsOption())
-	timeout, err := durationFlag(timeoutOption(), s.text(timeoutOption()), 0)
+	w.events, w.metrics = s.Text(eventsOption()), s.Text(metricsOption())
+	timeout, err := s.Duration(timeoutOption(), 0)
 	if err != nil {
 		return w, err
 	}
 	if timeout > 0 {
 		w.deadline = a.wiring.Now().Add(timeout)
 	}
-	w.wait, err = durationFlag(waitOption(), s.text(waitOption()), 0)
+	w.wait, err = s.Duration(waitOption(), 0)
 	return w, err
-}
-
-func durationFlag(o option, text string, absent time.Duration) (time.Duration, error) {
-	if text == "" {
-		return absent, nil
-	}
-	d, err := time.ParseDuration(text)
-	if err != nil || d < 0 {
-		return 0, usageErrorf("--%s must be a duration such as 500ms, 30s or 5m, got %q", o.name(), text)
-	}
-	return d, nil
 }
 
 // execute calls f with an engine that has signal handling, progress, events and metrics.
@@ -92,29 +84,29 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 	e := a.engine(w.state)
 	e.Wait = w.wait
 	e.Workers = cmp.Or(w.workers, runtime.GOMAXPROCS(0))
-	ctx, monitor, unwatch := watchStalls(context.Background(), e)
+	ctx, monitor, unwatch := ui.WatchStalls(context.Background(), e)
 	defer unwatch()
 	ctx, stopper, finish := a.stopOnSignals(ctx, w)
 	defer finish()
 	e.Stop, e.Catalog = stopper.stopping.Done(), a.wiring.StopSourcesWith(stopper.stopping)
-	watch := a.startProgress(e, w.progress, monitor)
-	defer watch.close()
-	e.OnLeft = func(r pipeline.Result) { watch.endRun(r.WithoutValues()) }
+	watch := ui.StartProgress(e, a.err, w.progress, monitor)
+	defer watch.Close()
+	e.OnLeft = func(r pipeline.Result) { watch.EndRun(r.WithoutValues()) }
 	e.OnRun = func(dir string) {
 		run := path.Base(dir)
 		stopper.run.Store(&run)
-		watch.startRun(dir)
+		watch.StartRun(dir)
 	}
 	a.openEvents(w.events)
 	e.OnRecord = func(s *runstate.State, r runstate.Record) {
 		monitor.Advance()
-		watch.record(s, r)
-		a.events.record(s, r)
+		watch.Record(s, r)
+		a.events.Record(s, r)
 	}
 	start := a.wiring.Now()
 	results := f(ctx, e)
-	a.events.results(a.wiring.Now(), results)
-	a.noteUpToDate(e, results)
+	a.events.Results(a.wiring.Now(), results)
+	status.NoteUpToDate(e, results, a.log)
 	a.writeMetrics(w, results, a.wiring.Now().Sub(start))
 	return results
 }
@@ -124,9 +116,21 @@ func versions() runstate.Versions {
 	return runstate.Versions{Clinkctl: b.Version, Go: b.Go}
 }
 
-func plural(n int64, one, many string) string {
-	if n == 1 {
-		return "1 " + one
+// openEvents starts the --events stream, once. With "-", events take over standard output and reports
+// move to standard error.
+func (a *app) openEvents(to string) {
+	switch {
+	case to == "" || a.events != nil:
+	case to == "-":
+		a.events, a.streams.Out = telemetry.NewEventWriter(a.streams.Out, to, a.log), a.err
+	default:
+		a.events = telemetry.OpenEventFile(to, a.log)
 	}
-	return fmt.Sprintf("%d %s", n, many)
+}
+
+// writeMetrics updates the --metrics-file, if there is one.
+func (a *app) writeMetrics(w session, results []pipeline.Result, took time.Duration) {
+	if w.metrics != "" {
+		telemetry.WriteMetrics(a.engine(w.state), w.metrics, results, took)
+	}
 }

@@ -3,18 +3,10 @@
 package cli
 
 import (
-	"bytes"
-	"log/slog"
 	"os"
 	"strings"
 	"testing"
 )
-
-func TestEscapeLine(t *testing.T) {
-	if got, want := escapeLine("é\"\\\x1b[2J\r\n\u009b\u2028\xff\ufffd"), `é"\\x1b[2J\r\n\u009b\u2028\xff`+"\ufffd"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-}
 
 func TestNamesCannotControlTheOutput(t *testing.T) {
 	inEmptyDir(t)
@@ -44,13 +36,5 @@ func TestNamesCannotControlTheOutput(t *testing.T) {
 	}
 	if code, rows, stderr := call("preview", "job.yaml"); code != 0 || strings.ContainsAny(guessed, "\x1b\r\u2028") || !strings.Contains(rows, "next: d") {
 		t.Errorf("exit %d: %s%s\n%q", code, rows, stderr, guessed)
-	}
-}
-
-func TestTerminalLogEscapesNames(t *testing.T) {
-	var out bytes.Buffer
-	slog.New(terminalHandler{out: &terminal{out: &out}}).Warn("skipped a\x1b[2J\nb", "file", "c\u009b2J")
-	if want := `warning: skipped a\x1b[2J` + "\n" + `  b file="c\u009b2J"` + "\n"; !strings.HasSuffix(out.String(), want) {
-		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }

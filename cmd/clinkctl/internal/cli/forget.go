@@ -15,8 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
-	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -43,7 +44,7 @@ func (a *app) forgetCommand() *cobra.Command {
 	cmd.Flags().String("keep-within", "", "Keep runs that started within this `duration` of the latest one, such as 30d, 2w or 36h")
 	cmd.Flags().String("key", "", "Delete only the exports of this idempotency key")
 	cmd.Flags().Bool("yes", false, "Delete the files (default: dry run)")
-	cmd.Flags().StringArray(varFlag, nil, "Only consider exports with this value of a template variable, given as `name=value`")
+	cmd.Flags().StringArray(config.VarFlag, nil, "Only consider exports with this value of a template variable, given as `name=value`")
 	addOwns(cmd)
 	addJSON(cmd)
 	addQuiet(cmd)
@@ -79,24 +80,24 @@ func (a *app) runForget(cmd *cobra.Command, args []string) error {
 
 // loadPlan returns the plan in a job file, or nil if arg is a job name.
 func (a *app) loadPlan(cmd *cobra.Command, arg string) (*plan.Plan, error) {
-	if !isJobFile(arg) {
-		for _, flag := range []string{varFlag, ownsFlag} {
+	if !config.IsJobFile(arg) {
+		for _, flag := range []string{config.VarFlag, ownsFlag} {
 			if cmd.Flags().Changed(flag) {
-				return nil, usageErrorf("--%s requires a job file, not a job name", flag)
+				return nil, config.UsageErrorf("--%s requires a job file, not a job name", flag)
 			}
 		}
 		return nil, nil
 	}
-	s, err := a.readSettings(arg, cmd.Flags(), []option{stateOption()})
+	s, err := a.readSettings(arg, cmd.Flags(), []config.Option{config.StateOption()})
 	if err != nil {
 		return nil, err
 	}
-	env := a.jobEnv(s)
+	env := a.jobEnv()
 	env.Loose = true
 	if env.Key, err = cmd.Flags().GetString("key"); err != nil {
 		return nil, err
 	}
-	j, err := job.Decode(s.values, s.where, env)
+	j, err := s.Decode(env)
 	if err != nil {
 		return nil, err
 	}
@@ -111,17 +112,17 @@ func (a *app) loadPlan(cmd *cobra.Command, arg string) (*plan.Plan, error) {
 // checkSelectors reports each --var that selects nothing because the job does not use it. That is
 // an error if a used variable is unset, since a mistyped name would then select all its values.
 func checkSelectors(cmd *cobra.Command, used map[string]string, log *slog.Logger) error {
-	given, err := cmd.Flags().GetStringArray(varFlag)
+	given, err := cmd.Flags().GetStringArray(config.VarFlag)
 	for _, text := range given {
 		name, _, _ := strings.Cut(text, "=")
 		if value, ok := used[name]; ok && value == "" {
-			return usageErrorf("--var %s is empty; check for an unset shell variable, or omit it to consider every value", name)
+			return config.UsageErrorf("--var %s is empty; check for an unset shell variable, or omit it to consider every value", name)
 		} else if ok {
 			continue
 		}
 		for _, unset := range slices.Sorted(maps.Keys(used)) {
 			if used[unset] == "" {
-				return usageErrorf("--var %s selects nothing, because the job does not use {%s}; set --var %s, or omit it to consider every value", name, name, unset)
+				return config.UsageErrorf("--var %s selects nothing, because the job does not use {%s}; set --var %s, or omit it to consider every value", name, name, unset)
 			}
 		}
 		log.Warn("ignoring a variable that does not distinguish the job's exports", "name", name)
@@ -144,13 +145,13 @@ func parseRetention(cmd *cobra.Command) (keep pipeline.Retention, err error) {
 		}
 	}
 	if cmd.Flags().Changed("keep-last") && keep.Last < 1 {
-		return keep, usageErrorf("--keep-last must be at least 1, got %d: the latest run is never deleted", keep.Last)
+		return keep, config.UsageErrorf("--keep-last must be at least 1, got %d: the latest run is never deleted", keep.Last)
 	}
 	if keep.Key, err = cmd.Flags().GetString("key"); err != nil {
 		return keep, err
 	}
 	if keep == (pipeline.Retention{}) {
-		return keep, usageErrorf("no retention rule given; use --keep-last 7 or --keep-within 30d, or --key to delete one export")
+		return keep, config.UsageErrorf("no retention rule given; use --keep-last 7 or --keep-within 30d, or --key to delete one export")
 	}
 	return keep, nil
 }
@@ -166,7 +167,7 @@ func parseDays(text string) (time.Duration, error) {
 	} else if d, err := time.ParseDuration(text); err == nil && d > 0 {
 		return d, nil
 	}
-	return 0, usageErrorf("--keep-within must be a duration such as 30d, 2w or 36h, got %q", text)
+	return 0, config.UsageErrorf("--keep-within must be a duration such as 30d, 2w or 36h, got %q", text)
 }
 
 // printRetention lists each export and whether it is kept.
@@ -182,7 +183,7 @@ func (a *app) printRetention(cmd *cobra.Command, sets []pipeline.Export, done bo
 	text.print(table, "RUN\tKEY\tFILES\tROWS\tBYTES\tTO\t\n")
 	deletable := 0
 	for _, s := range sets {
-		key := runStatus{Key: s.Key, Again: s.Again}.keyText()
+		key := ui.FormatKey(s.Key, s.Again)
 		text.print(table, "%s\t%s\t%d\t%d\t%d\t%s\t%s\n", s.Run, key, s.Artifacts, s.Rows, s.Bytes, strings.Join(s.To, " "), retentionStatus(s, done))
 		if s.Kept == "" {
 			deletable++
@@ -199,7 +200,7 @@ func (a *app) printRetention(cmd *cobra.Command, sets []pipeline.Export, done bo
 		}
 	}
 	if !done && deletable > 0 {
-		_, _ = fmt.Fprintf(a.err, "Dry run: would delete the files of %s. Use --yes to delete them.\n", plural(int64(deletable), "run", "runs"))
+		_, _ = fmt.Fprintf(a.err, "Dry run: would delete the files of %s. Use --yes to delete them.\n", ui.Plural(int64(deletable), "run", "runs"))
 	}
 	return nil
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
@@ -27,7 +29,7 @@ func (a *app) gcCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if keep != "0" {
 				if opts.KeepJournals, err = parseDays(cmp.Or(keep, "?")); err != nil {
-					return usageErrorf("--keep-journals must be 0 or a duration such as 30d, 2w or 36h, got %q", keep)
+					return config.UsageErrorf("--keep-journals must be 0 or a duration such as 30d, 2w or 36h, got %q", keep)
 				}
 			}
 			return a.runGC(cmd, args[0], opts)
@@ -62,7 +64,7 @@ func (a *app) runGC(cmd *cobra.Command, arg string, opts pipeline.GCOptions) err
 	if a.quiet && opts.Remove {
 		return err
 	}
-	return cmp.Or(err, writeAll(a.streams.Out, leftoversText(found, opts.Remove)))
+	return cmp.Or(err, ui.WriteAll(a.streams.Out, leftoversText(found, opts.Remove)))
 }
 
 func leftoversText(found []pipeline.Leftover, done bool) string {
@@ -82,11 +84,11 @@ func leftoversText(found []pipeline.Leftover, done bool) string {
 		if l.Kept == "" && l.Removed == done {
 			items, bytes = items+1, bytes+l.Bytes
 		}
-		rows = append(rows, []string{l.Kind, l.Name, ageText(time.Duration(l.Age) * time.Second), fmt.Sprint(l.Files), fmt.Sprint(l.Bytes), l.In, action})
+		rows = append(rows, []string{l.Kind, l.Name, ui.FormatAge(time.Duration(l.Age) * time.Second), fmt.Sprint(l.Files), fmt.Sprint(l.Bytes), l.In, action})
 	}
-	writeTable(&text, []column{{header: "KIND"}, {header: "NAME"}, {header: "AGE", right: true}, {header: "FILES", right: true},
-		{header: "BYTES", right: true}, {header: "IN"}, {header: "ACTION"}}, rows)
-	switch total := fmt.Sprintf("%s (%s)", plural(items, "item", "items"), plural(bytes, "byte", "bytes")); {
+	ui.WriteTable(&text, []ui.Column{{Header: "KIND"}, {Header: "NAME"}, {Header: "AGE", Right: true}, {Header: "FILES", Right: true},
+		{Header: "BYTES", Right: true}, {Header: "IN"}, {Header: "ACTION"}}, rows)
+	switch total := fmt.Sprintf("%s (%s)", ui.Plural(items, "item", "items"), ui.Plural(bytes, "byte", "bytes")); {
 	case done:
 		fmt.Fprintf(&text, "Removed %s.\n", total)
 	case items == 0:

@@ -11,12 +11,13 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/csv"
@@ -46,17 +47,17 @@ func (a *app) guessCommand() *cobra.Command {
 	addFlags(cmd.Flags(), guessOptions()...)
 	cmd.Flags().Lookup("format").Usage = "Output format (default: parquet, or lines for plain text)"
 	cmd.Flags().Lookup("to").Usage = "Destination path or URL (default: out/)"
-	cmd.Flags().StringArray(varFlag, nil, "Define a template variable as `name=value`")
+	cmd.Flags().StringArray(config.VarFlag, nil, "Define a template variable as `name=value`")
 	cmd.Flags().Lookup("key").Usage = "Value of {key} while sampling"
 	cmd.Flags().StringArray("set", nil, "Set any job file setting as `path=value`, such as source.s3.endpoint=https://host:9000")
 	return cmd
 }
 
 // guessOptions are the job settings that guess accepts as flags.
-func guessOptions() []option {
+func guessOptions() []config.Option {
 	asked := []string{"source.path", "source.table", "source.query", "source.command", "source.format", "source.sample_rows",
 		"source.csv.delimiter", "source.csv.skip", "source.csv.null", "source.encoding", "source.compression", "sinks.0.to", "sinks.0.format"}
-	return append(slices.DeleteFunc(jobOptions(), func(o option) bool { return !slices.Contains(asked, o.path) }), keyOption())
+	return append(slices.DeleteFunc(config.JobOptions(), func(o config.Option) bool { return !slices.Contains(asked, o.Path) }), keyOption())
 }
 
 func (a *app) runGuess(cmd *cobra.Command, args []string) error {
@@ -66,19 +67,19 @@ func (a *app) runGuess(cmd *cobra.Command, args []string) error {
 	}
 	a.flagsOnly = true
 	if len(args) > 0 {
-		if err := s.set("source.path", args[0]); err != nil {
-			return usageErrorf("%w", err)
+		if err := s.Set("source.path", args[0]); err != nil {
+			return config.UsageErrorf("%w", err)
 		}
 	}
-	section, _ := s.values["source"].(map[string]any)
+	section, _ := s.Values["source"].(map[string]any)
 	if section["path"] == nil && section["command"] == nil {
-		return usageErrorf("no source; give a path or URL, or use --from-command")
+		return config.UsageErrorf("no source; give a path or URL, or use --from-command")
 	}
-	env := a.jobEnv(s)
+	env := a.jobEnv()
 	if env.Key, err = parseKey(cmd, s); err != nil {
 		return err
 	}
-	if err := s.setDefault("sinks.0.to", "out/"); err != nil {
+	if err := s.SetDefault("sinks.0.to", "out/"); err != nil {
 		return err
 	}
 	ctx, cancel := samplingContext(section["command"] != nil)
@@ -86,18 +87,18 @@ func (a *app) runGuess(cmd *cobra.Command, args []string) error {
 	var release func()
 	a.wiring, release = a.wiring.Rewindable()
 	defer release()
-	if err := a.guessFormat(ctx, env, s.values, section); err != nil {
+	if err := a.guessFormat(ctx, env, s.Values, section); err != nil {
 		return err
 	}
 	written := "parquet"
 	if section["format"] == "lines" {
 		written = "lines"
 	}
-	written = cmp.Or(a.formatByName(fmt.Sprint(valueAt(s.values, "sinks.0.to"))), written)
-	if err := s.setDefault("sinks.0.format", written); err != nil {
+	written = cmp.Or(a.formatByName(fmt.Sprint(config.ValueAt(s.Values, "sinks.0.to"))), written)
+	if err := s.SetDefault("sinks.0.format", written); err != nil {
 		return err
 	}
-	j, err := job.Decode(s.values, s.where, env)
+	j, err := s.Decode(env)
 	if err != nil {
 		return err
 	}
@@ -125,7 +126,7 @@ func (a *app) runGuess(cmd *cobra.Command, args []string) error {
 		from, section["path"] = src.Path, src.Path
 		a.log.Warn("the job file omits the URL's password and may omit its options; to use the full URL, put it in a variable and set path: env:NAME")
 	}
-	return writeAll(a.streams.Out, renderGuessedJob(cmp.Or(from, "a command"), s.values, columns, failure))
+	return ui.WriteAll(a.streams.Out, renderGuessedJob(cmp.Or(from, "a command"), s.Values, columns, failure))
 }
 
 // tryColumns parses the first rows with the inferred columns and returns the error text, if any.
@@ -145,36 +146,6 @@ func (a *app) tryColumns(ctx context.Context, p plan.Plan, key string, columns [
 		return err.Error()
 	}
 	return ""
-}
-
-// setDefault sets a value unless the setting already has one.
-func (s *settings) setDefault(path, value string) error {
-	if valueAt(s.values, path) != nil {
-		return nil
-	}
-	if err := s.set(path, value); err != nil {
-		return usageErrorf("%w", err)
-	}
-	return nil
-}
-
-// valueAt returns the value at a dotted path, or nil.
-func valueAt(tree any, path string) any {
-	for name := range strings.SplitSeq(path, ".") {
-		switch t := tree.(type) {
-		case map[string]any:
-			tree = t[name]
-		case []any:
-			i, err := strconv.Atoi(name)
-			if err != nil || i < 0 || i >= len(t) {
-				return nil
-			}
-			tree = t[i]
-		default:
-			return nil
-		}
-	}
-	return tree
 }
 
 // jsonStart matches the start of a JSON object or array of objects.
@@ -235,13 +206,13 @@ func (a *app) firstLines(ctx context.Context, env job.Env, values, source map[st
 	for _, k := range a.wiring.Formats {
 		delete(source, k.Name)
 	}
-	to := fmt.Sprint(valueAt(values, "sinks.0.to"))
+	to := fmt.Sprint(config.ValueAt(values, "sinks.0.to"))
 	if a.formatByName(to) != "" {
 		to += ".d/" // never written; a file's extension would select another format
 	}
 	sink := map[string]any{"to": to}
-	s := &settings{values: map[string]any{"source": source, "vars": values["vars"], "sinks": []any{sink}}}
-	j, err := job.Decode(s.values, s.where, env)
+	s := &config.Settings{Values: map[string]any{"source": source, "vars": values["vars"], "sinks": []any{sink}}}
+	j, err := s.Decode(env)
 	if err != nil {
 		return nil, err
 	}
@@ -257,7 +228,7 @@ func (a *app) firstLines(ctx context.Context, env job.Env, values, source map[st
 // renderGuessedJob renders the job file. failure is the error that the sample caused, if any.
 func renderGuessedJob(from string, values map[string]any, columns []columnar.Column, failure string) string {
 	text := renderJob(from, values, columns, failure)
-	if _, err := yamlPositions("", []byte(text)); err != nil && len(columns) > 0 {
+	if err := config.CheckYAML([]byte(text)); err != nil && len(columns) > 0 {
 		return renderJob(from, values, nil, failure) + "# The columns do not fit in a job file, so each run infers them.\n"
 	}
 	return text
@@ -266,9 +237,9 @@ func renderGuessedJob(from string, values map[string]any, columns []columnar.Col
 func renderJob(from string, values map[string]any, columns []columnar.Column, failure string) string {
 	var text strings.Builder
 	text.WriteString(schemaLine)
-	fmt.Fprintf(&text, "# Inferred from %s. Review it, then check the output with `clinkctl preview`.\n", escapeLine(from))
+	fmt.Fprintf(&text, "# Inferred from %s. Review it, then check the output with `clinkctl preview`.\n", ui.EscapeLine(from))
 	if failure != "" {
-		text.WriteString("# This job would fail: " + strings.ReplaceAll(escapeLines(failure), "\n", "\n#") + "\n")
+		text.WriteString("# This job would fail: " + strings.ReplaceAll(ui.EscapeLines(failure), "\n", "\n#") + "\n")
 	}
 	if vars := values["vars"]; vars != nil {
 		fmt.Fprintf(&text, "vars: %s\n", flowYAML(vars))
@@ -325,7 +296,7 @@ func flowYAML(v any) string {
 func inline(n *yaml.Node) {
 	if n.Kind != yaml.ScalarNode {
 		n.Style = yaml.FlowStyle
-	} else if escapeLine(n.Value) != n.Value {
+	} else if ui.EscapeLine(n.Value) != n.Value {
 		n.Style = yaml.DoubleQuotedStyle
 	}
 	for _, c := range n.Content {

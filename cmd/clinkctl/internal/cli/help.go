@@ -7,6 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 )
 
 // flagAliases maps alternative flag names to the names that the flags are registered under.
@@ -40,10 +44,10 @@ func (a *app) setHelp(root *cobra.Command) {
 	standard := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		width := 80
-		if s, ok := screenOf(a.streams.Out, a.wiring.Getenv); ok {
-			width = min(s.width, 120)
+		if s, ok := ui.ScreenOf(a.streams.Out, a.wiring.Getenv); ok {
+			width = min(s.Width, 120)
 		}
-		a.describeFlags(cmd)
+		describeCommand(cmd, a.wiring)
 		cmd.Long = wordWrap(cmp.Or(cmd.Long, cmd.Short), width)
 		if cmd.HasSubCommands() {
 			standard(cmd, args)
@@ -53,7 +57,7 @@ func (a *app) setHelp(root *cobra.Command) {
 		if cmd.HasExample() {
 			text += "\nExamples:\n" + cmd.Example + "\n"
 		}
-		_ = a.logWriteError(writeAll(a.streams.Out, text+flagHelp(cmd.Flags(), width))) // always nil
+		_ = a.logWriteError(ui.WriteAll(a.streams.Out, text+flagHelp(cmd.Flags(), width))) // always nil
 	})
 }
 
@@ -100,4 +104,14 @@ func wordWrap(text string, width int) string {
 		lines = append(lines, line)
 	}
 	return strings.Join(lines, "\n")
+}
+
+// describeCommand completes the help of a command's flags. It is too slow to do on every start.
+func describeCommand(cmd *cobra.Command, w wiring.Wiring) {
+	config.DescribeFlags(cmd.Flags(), w)
+	for alias, name := range flagAliases {
+		if f := cmd.Flags().Lookup(name); f != nil {
+			f.Usage = config.WithNote(f.Usage, "alias: --"+alias)
+		}
+	}
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
@@ -47,12 +49,12 @@ func jobFileArg(cmd *cobra.Command, base string) string {
 func usageHint(cmd *cobra.Command, err error) string {
 	if problems, ok := errors.AsType[*job.Problems](err); ok {
 		for _, p := range problems.List {
-			if isJobFile(p.Place.Name) && !p.Flag {
-				return fmt.Sprintf("Fix the job file, then check it with: clinkctl plan %s\n", shellQuote(jobFileArg(cmd, p.Place.Name)))
+			if config.IsJobFile(p.Place.Name) && !p.Flag {
+				return fmt.Sprintf("Fix the job file, then check it with: clinkctl plan %s\n", ui.ShellQuote(jobFileArg(cmd, p.Place.Name)))
 			}
 		}
 	}
-	if _, ok := errors.AsType[usageError](err); ok {
+	if _, ok := errors.AsType[config.UsageError](err); ok {
 		return fmt.Sprintf("see: %s --help\n", cmd.CommandPath())
 	}
 	return ""
@@ -76,9 +78,9 @@ func (a *app) withFlagNames(message string) string {
 	return settingMention.ReplaceAllStringFunc(message, func(match string) string {
 		m := settingMention.FindStringSubmatch(match)
 		before, name, value, after := m[1], m[2], m[3], m[4]
-		for _, o := range jobOptions() {
-			if _, last := splitPath(o.path); name == o.path || name == last {
-				return before + strings.TrimSpace("--"+o.name()+" "+value) + after
+		for _, o := range config.JobOptions() {
+			if _, last := config.SplitPath(o.Path); name == o.Path || name == last {
+				return before + strings.TrimSpace("--"+o.Name()+" "+value) + after
 			}
 		}
 		return match
@@ -88,7 +90,7 @@ func (a *app) withFlagNames(message string) string {
 // problemText formats a validation error. One about a flag omits the setting's job file path.
 func (a *app) problemText(p job.Problem) string {
 	p.Text = a.withFlagNames(p.Text)
-	if slices.ContainsFunc(jobOptions(), func(o option) bool { return o.path == p.Path && p.Place.Name == "--"+o.name() }) {
+	if slices.ContainsFunc(config.JobOptions(), func(o config.Option) bool { return o.Path == p.Path && p.Place.Name == "--"+o.Name() }) {
 		p.Path = ""
 	}
 	return p.String()

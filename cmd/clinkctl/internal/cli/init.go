@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/setting"
 )
@@ -34,7 +36,7 @@ func (a *app) runInit(_ *cobra.Command, args []string) error {
 	}
 	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if errors.Is(err, fs.ErrExist) {
-		return usageErrorf("%s already exists; choose another name", name)
+		return config.UsageErrorf("%s already exists; choose another name", name)
 	}
 	if err != nil {
 		return fmt.Errorf("write job file: %w", err)
@@ -43,7 +45,7 @@ func (a *app) runInit(_ *cobra.Command, args []string) error {
 	if err := errors.Join(err, file.Close()); err != nil {
 		return fmt.Errorf("write job file: %w", err)
 	}
-	a.next = "clinkctl plan " + shellQuote(name)
+	a.next = "clinkctl plan " + ui.ShellQuote(name)
 	_, err = fmt.Fprintf(a.streams.Out, "Created %s. Edit it to set the source and destination.\n", name)
 	return err
 }
@@ -73,11 +75,11 @@ sinks:
 func starterJob(w wiring.Wiring, name string) string {
 	var text strings.Builder
 	text.WriteString(schemaLine)
-	fmt.Fprintf(&text, starterHeader, shellQuote(name))
-	keys, section := describedKeys(w), ""
-	for _, o := range jobKeys() {
-		i := slices.IndexFunc(keys, func(k setting.Key) bool { return k.Path == o.path })
-		above, key := splitPath(o.path)
+	fmt.Fprintf(&text, starterHeader, ui.ShellQuote(name))
+	keys, section := config.DescribedKeys(w), ""
+	for _, o := range config.JobKeys() {
+		i := slices.IndexFunc(keys, func(k setting.Key) bool { return k.Path == o.Path })
+		above, key := config.SplitPath(o.Path)
 		if i < 0 || above != "" && above != "checkpoint" || slices.Contains(keys[i].Takes, setting.Mapping) || slices.Contains(keys[i].Takes, setting.List) {
 			continue
 		}
@@ -89,9 +91,9 @@ func starterJob(w wiring.Wiring, name string) string {
 		}
 		value := "..."
 		if choices := append([]string{keys[i].Default}, keys[i].Choices...); keys[i].Default != "" || len(keys[i].Choices) == 1 {
-			value = flowYAML(typedDefault(cmp.Or(choices...)))
+			value = flowYAML(config.TypedDefault(cmp.Or(choices...)))
 		}
-		fmt.Fprintf(&text, "# %-26s # %s\n", key+": "+value, usageOf(setting.Key{Help: o.help, Choices: keys[i].Choices}))
+		fmt.Fprintf(&text, "# %-26s # %s\n", key+": "+value, config.UsageOf(setting.Key{Help: o.Help, Choices: keys[i].Choices}))
 	}
 	return text.String()
 }

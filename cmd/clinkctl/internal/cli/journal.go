@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -100,13 +101,13 @@ func (a *app) showRawRecords(r pipeline.Entry, e *pipeline.Engine) error {
 
 func (a *app) showRecords(r pipeline.Entry, _ *pipeline.Engine) error {
 	for i, record := range r.View.Records {
-		_, err := fmt.Fprintf(a.streams.Out, "%8d  %s  %s\n", r.View.Offsets[i], record.At.UTC().Format("2006-01-02T15:04:05.000Z"), escapeLines(recordText(record)))
+		_, err := fmt.Fprintf(a.streams.Out, "%8d  %s  %s\n", r.View.Offsets[i], record.At.UTC().Format("2006-01-02T15:04:05.000Z"), ui.EscapeLines(recordText(record)))
 		if err != nil {
 			return err
 		}
 	}
 	if r.View.Torn > 0 {
-		_, err := fmt.Fprintf(a.streams.Out, "%8d  incomplete record (%s)\n", r.View.Size, plural(r.View.Torn, "byte", "bytes"))
+		_, err := fmt.Fprintf(a.streams.Out, "%8d  incomplete record (%s)\n", r.View.Size, ui.Plural(r.View.Torn, "byte", "bytes"))
 		return err
 	}
 	return nil
@@ -117,24 +118,24 @@ func recordText(r runstate.Record) string {
 	switch {
 	case r.Begun != nil:
 		return fmt.Sprintf("begun     job %s, run %s%s, %s, by clinkctl %s", r.Begun.Job, r.Begun.Run, keyText(r.Begun),
-			plural(int64(len(r.Begun.Splits)), "split", "splits"), r.Begun.Made.Clinkctl)
+			ui.Plural(int64(len(r.Begun.Splits)), "split", "splits"), r.Begun.Made.Clinkctl)
 	case r.Attempt != nil:
 		return fmt.Sprintf("attempt   %d, process %d on %s, %s", r.Attempt.Number, r.Attempt.Process, r.Attempt.Host,
-			plural(int64(r.Attempt.Subtasks), "subtask", "subtasks"))
+			ui.Plural(int64(r.Attempt.Subtasks), "subtask", "subtasks"))
 	case r.Prepared != nil:
 		u := r.Prepared
 		return fmt.Sprintf("prepared  subtask %d, checkpoint %d of attempt %d: %s, %s, %s", u.Subtask, u.Checkpoint, u.Attempt,
-			plural(u.Rows, "row", "rows")+rejectedSuffix(u.Rejected), plural(int64(len(u.Ranges)), "range", "ranges"), plural(int64(len(u.Handles)), "file", "files"))
+			ui.Plural(u.Rows, "row", "rows")+ui.RejectedSuffix(u.Rejected), ui.Plural(int64(len(u.Ranges)), "range", "ranges"), ui.Plural(int64(len(u.Handles)), "file", "files"))
 	case r.Dropped != nil:
 		return fmt.Sprintf("dropped   subtask %d, checkpoint %d: %s", r.Dropped.Subtask, r.Dropped.Checkpoint, r.Dropped.Why)
 	case r.Decided != nil:
-		return "decided   " + string(r.Decided.Decision) + reasonSuffix(r.Decided.Why)
+		return "decided   " + string(r.Decided.Decision) + ui.ReasonSuffix(r.Decided.Why)
 	case r.Restaged != nil:
 		return fmt.Sprintf("restaged  %s at sink %d", r.Restaged.Name, r.Restaged.Sink)
 	case r.Finished != nil:
 		return fmt.Sprintf("finished  %s at sink %d", r.Finished.Name, r.Finished.Sink)
 	case r.Resolved != nil:
-		return fmt.Sprintf("resolved  %s at sink %d as %s%s", r.Resolved.Name, r.Resolved.Sink, r.Resolved.As, reasonSuffix(r.Resolved.Why))
+		return fmt.Sprintf("resolved  %s at sink %d as %s%s", r.Resolved.Name, r.Resolved.Sink, r.Resolved.As, ui.ReasonSuffix(r.Resolved.Why))
 	case r.Manifest != nil:
 		return fmt.Sprintf("manifest  of sink %d, %s, %s", r.Manifest.Sink, r.Manifest.Outcome, r.Manifest.Digest)
 	case r.Ended != nil:
@@ -151,13 +152,6 @@ func keyText(b *runstate.Begun) string {
 		return ", key " + b.Key
 	}
 	return ""
-}
-
-func reasonSuffix(why string) string {
-	if why == "" {
-		return ""
-	}
-	return ": " + why
 }
 
 func (a *app) runJournalCheck(cmd *cobra.Command, args []string) error {
@@ -178,18 +172,10 @@ func (a *app) runJournalCheck(cmd *cobra.Command, args []string) error {
 			Code    pipeline.Code  `json:"code"`
 		}{r.Run, len(v.Records), v.Size, v.Torn, pipeline.Done})
 	}
-	text := fmt.Sprintf("%s: %s, %s, intact", r.Run, plural(int64(len(v.Records)), "record", "records"), plural(v.Size, "byte", "bytes"))
+	text := fmt.Sprintf("%s: %s, %s, intact", r.Run, ui.Plural(int64(len(v.Records)), "record", "records"), ui.Plural(v.Size, "byte", "bytes"))
 	if v.Torn > 0 {
-		text += fmt.Sprintf("; an incomplete final record (%s) will be discarded on resume", plural(v.Torn, "byte", "bytes"))
+		text += fmt.Sprintf("; an incomplete final record (%s) will be discarded on resume", ui.Plural(v.Torn, "byte", "bytes"))
 	}
 	_, err = fmt.Fprintln(a.streams.Out, text)
 	return err
-}
-
-// rejectedSuffix formats the number of rejected rows, or returns "" for none.
-func rejectedSuffix(n int64) string {
-	if n == 0 {
-		return ""
-	}
-	return fmt.Sprintf(" (and %d rejected)", n)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/internal/location"
 )
 
@@ -24,19 +25,9 @@ func checkArguments(cmd *cobra.Command, args []string) error {
 			continue
 		}
 		if cmd.Flags().Lookup("from") != nil {
-			return usageErrorf("the argument must be a local job file; to export from a URL, use --from")
+			return config.UsageErrorf("the argument must be a local job file; to export from a URL, use --from")
 		}
-		return usageErrorf("an argument cannot be a URL or a connection string; usage: %s", cmd.UseLine())
-	}
-	return nil
-}
-
-// checkLocalFiles rejects a URL in an option that names a local file.
-func (s *settings) checkLocalFiles(options ...option) error {
-	for _, o := range options {
-		if location.NotPath(s.text(o)) {
-			return usageErrorf("--%s must be a local file, not a URL; start an unusual name with ./", o.name())
-		}
+		return config.UsageErrorf("an argument cannot be a URL or a connection string; usage: %s", cmd.UseLine())
 	}
 	return nil
 }

@@ -10,9 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/pipeline"
-	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -39,35 +40,35 @@ func (a *app) fromSink(cmd *cobra.Command) (places []stage.Place, w session, err
 		return nil, w, err
 	}
 	w.grace = defaultGrace
-	if isJobFile(at) {
-		f, err := a.readSettings(at, cmd.Flags(), []option{stateOption(), leaseOption(), graceOption()})
+	if config.IsJobFile(at) {
+		f, err := a.readSettings(at, cmd.Flags(), []config.Option{config.StateOption(), config.LeaseOption(), config.GraceOption()})
 		if err != nil {
 			return nil, w, err
 		}
-		env := a.jobEnv(f)
+		env := a.jobEnv()
 		env.Loose = true
-		j, err := job.Decode(f.values, f.where, env)
+		j, err := f.Decode(env)
 		if err != nil {
 			return nil, w, err
 		}
 		for _, sink := range j.Plan.Sinks {
 			if names := plan.VariablesOf(sink.To); len(names) > 0 {
-				return nil, w, usageErrorf("--from-sink %s: the destination %s depends on {%s}; pass the expanded path or URL instead", at, sink.To, names[0])
+				return nil, w, config.UsageErrorf("--from-sink %s: the destination %s depends on {%s}; pass the expanded path or URL instead", at, sink.To, names[0])
 			}
 			places = append(places, sink.Place())
 			if sink.ManifestTo != nil { // manifests show which runs committed
 				places = append(places, sink.ManifestTo.Place())
 			}
 		}
-		w.state, err = a.openState(j, f.needsStateFlag())
+		w.state, err = a.openState(j, f.NeedsStateFlag())
 		return places, w, err
 	}
 	if err := location.Check(at); err != nil {
-		return nil, w, usageErrorf("--from-sink %w", err)
+		return nil, w, config.UsageErrorf("--from-sink %w", err)
 	}
 	backend, err := a.wiring.Backend(at)
 	if err != nil {
-		return nil, w, usageErrorf("--from-sink: %w", err)
+		return nil, w, config.UsageErrorf("--from-sink: %w", err)
 	}
 	place := stage.Place{To: at}
 	if backend.Scheme == "" {
@@ -77,7 +78,7 @@ func (a *app) fromSink(cmd *cobra.Command) (places []stage.Place, w session, err
 	}
 	if backend.Expand != nil {
 		if place, err = backend.Expand(at, nil, 0); err != nil {
-			return nil, w, usageErrorf("--from-sink: %w", err)
+			return nil, w, config.UsageErrorf("--from-sink: %w", err)
 		}
 	}
 	w.state, err = a.openStateFromFlags(s)
@@ -114,7 +115,7 @@ func (a *app) abandonOrphan(cmd *cobra.Command, places []stage.Place, w session,
 	var text strings.Builder
 	for _, r := range found {
 		fmt.Fprintf(&text, "run %s was aborted in %s: %s removed, %s\n", r.Run, r.To,
-			plural(int64(r.Artifacts), "staged file", "staged files"), plural(r.Bytes, "byte", "bytes"))
+			ui.Plural(int64(r.Artifacts), "staged file", "staged files"), ui.Plural(r.Bytes, "byte", "bytes"))
 		for _, name := range r.Visible {
 			fmt.Fprintf(&text, "  still published: %s/%s\n", strings.TrimSuffix(r.To, "/"), name)
 		}
@@ -122,7 +123,7 @@ func (a *app) abandonOrphan(cmd *cobra.Command, places []stage.Place, w session,
 			fmt.Fprintf(&text, "  The next run will export these rows again. Delete these files first to avoid duplicates.\n")
 		}
 	}
-	return writeAll(a.streams.Out, text.String())
+	return ui.WriteAll(a.streams.Out, text.String())
 }
 
 func (a *app) printOrphansJSON(found []pipeline.FoundRun) error {

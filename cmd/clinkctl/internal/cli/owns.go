@@ -3,6 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
 
@@ -19,7 +20,7 @@ func parseOwns(cmd *cobra.Command) ([]string, error) {
 		return nil, err
 	}
 	if err := job.CheckOwns(owns); err != nil {
-		return nil, usageErrorf("--owns takes a run ID or a job name: %w", err)
+		return nil, config.UsageErrorf("--owns takes a run ID or a job name: %w", err)
 	}
 	return owns, nil
 }

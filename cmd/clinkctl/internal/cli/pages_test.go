@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/setting"
@@ -38,34 +39,34 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// TestEverySettingIsDocumented checks that jobKeys matches the decoder and that every setting has help.
+// TestEverySettingIsDocumented checks that config.JobKeys matches the decoder and that every setting has help.
 func TestEverySettingIsDocumented(t *testing.T) {
 	w := production.Wiring()
 	named := map[string]bool{}
-	for _, p := range optionSections(w) {
-		named[p.name] = true
-		for _, k := range p.options {
+	for _, p := range config.Sections(w) {
+		named[p.Name] = true
+		for _, k := range p.Options {
 			if k.Help == "" || len(k.Takes) == 0 && len(k.Choices) == 0 {
-				t.Errorf("%s.%s has no help or no type", p.name, k.Path)
+				t.Errorf("%s.%s has no help or no type", p.Name, k.Path)
 			}
 		}
 	}
 	taken := map[string]bool{}
-	for _, k := range describedKeys(w) {
+	for _, k := range config.DescribedKeys(w) {
 		taken[k.Path] = true
-		_, name := splitPath(k.Path)
+		_, name := config.SplitPath(k.Path)
 		if k.Help == "" && !named[name] {
-			t.Errorf("pipeline/job reads the key %s, and the table in flags.go has no line for it", k.Path)
+			t.Errorf("pipeline/job reads the key %s, and the table in config/keys.go has no line for it", k.Path)
 		}
 	}
-	for _, k := range describedKeys(w) {
+	for _, k := range config.DescribedKeys(w) {
 		if k.Default != "" && strings.Contains(k.Help, "(default") {
-			t.Errorf("the table in flags.go says the default of %s, and the decoder does: %s", k.Path, k.Default)
+			t.Errorf("the table in config/keys.go says the default of %s, and the decoder does: %s", k.Path, k.Default)
 		}
 	}
-	for _, o := range jobKeys() {
-		if !taken[o.path] {
-			t.Errorf("the table in flags.go has the key %s, and pipeline/job does not read it", o.path)
+	for _, o := range config.JobKeys() {
+		if !taken[o.Path] {
+			t.Errorf("the table in config/keys.go has the key %s, and pipeline/job does not read it", o.Path)
 		}
 	}
 }
@@ -99,25 +100,25 @@ A YAML job file can have 8 MiB, 64 levels of nesting, 500,000 values and 1,000 k
 func jobFilePage(w wiring.Wiring) string {
 	var page strings.Builder
 	page.WriteString(jobFileIntro)
-	keys := describedKeys(w)
+	keys := config.DescribedKeys(w)
 	for _, section := range []struct{ at, title string }{
 		{"", "Top level"}, {"checkpoint", "`checkpoint`"}, {"source", "`source`"}, {"source.columns.0", "`source.columns[]`"}, {"sinks.0", "`sinks[]`"},
 	} {
 		fmt.Fprintf(&page, "\n## %s\n\n| Setting | Flag and variable | Type | Default | Description |\n|---|---|---|---|---|\n", section.title)
-		for _, o := range jobKeys() {
-			above, name := splitPath(o.path)
-			if i := slices.IndexFunc(keys, func(k setting.Key) bool { return k.Path == o.path }); above == section.at && i >= 0 {
+		for _, o := range config.JobKeys() {
+			above, name := config.SplitPath(o.Path)
+			if i := slices.IndexFunc(keys, func(k setting.Key) bool { return k.Path == o.Path }); above == section.at && i >= 0 {
 				flag := ""
-				if o.flag != fileOnly {
-					flag = fmt.Sprintf("`--%s` `%s`", o.name(), o.env())
+				if o.Flag != config.FileOnly {
+					flag = fmt.Sprintf("`--%s` `%s`", o.Name(), o.Env())
 				}
-				fmt.Fprintf(&page, "| `%s` | %s | %s | %s | %s |\n", name, flag, takes(keys[i]), code(keys[i].Default), inTable(o.help))
+				fmt.Fprintf(&page, "| `%s` | %s | %s | %s | %s |\n", name, flag, takes(keys[i]), code(keys[i].Default), inTable(o.Help))
 			}
 		}
 	}
-	for _, p := range optionSections(w) {
-		fmt.Fprintf(&page, "\n## Options of `%s`\n\n| Option | Type | Default | Description |\n|---|---|---|---|\n", p.name)
-		for _, k := range p.options {
+	for _, p := range config.Sections(w) {
+		fmt.Fprintf(&page, "\n## Options of `%s`\n\n| Option | Type | Default | Description |\n|---|---|---|---|\n", p.Name)
+		for _, k := range p.Options {
 			fmt.Fprintf(&page, "| `%s` | %s | %s | %s |\n", k.Path, takes(k), code(k.Default), inTable(k.Help))
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -85,11 +86,11 @@ func (a *app) runPlan(cmd *cobra.Command, args []string) error {
 	if wantsJSON(cmd) {
 		return a.printJSON(p)
 	}
-	if s, ok := screenOf(a.streams.Out, a.wiring.Getenv); ok {
+	if s, ok := ui.ScreenOf(a.streams.Out, a.wiring.Getenv); ok {
 		for i, w := range p.Warnings {
 			p.Warnings[i] = a.withFlagNames(w)
 		}
-		return writeAll(a.streams.Out, p.summary(s))
+		return ui.WriteAll(a.streams.Out, p.summary(s))
 	}
 	text, err := asYAML(p)
 	if err != nil {
@@ -148,9 +149,9 @@ func plannedAction(s *pipeline.Standing) string {
 	}
 	which := fmt.Sprintf("run %s, begun at %s", s.Run, s.Began.Format(time.RFC3339))
 	if s.Done {
-		return fmt.Sprintf("nothing: %s, has committed this before (%s)", which, plural(s.Rows, "row", "rows"))
+		return fmt.Sprintf("nothing: %s, has committed this before (%s)", which, ui.Plural(s.Rows, "row", "rows"))
 	}
-	return fmt.Sprintf("carries on %s, which has not ended (%s prepared)", which, plural(s.Rows, "row is", "rows are"))
+	return fmt.Sprintf("carries on %s, which has not ended (%s prepared)", which, ui.Plural(s.Rows, "row is", "rows are"))
 }
 
 // addSource fills in the fields that require reading the source.

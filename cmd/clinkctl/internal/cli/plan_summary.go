@@ -3,14 +3,16 @@ package cli
 import (
 	"fmt"
 	"strings"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 )
 
 // summary renders the plan for a terminal.
-func (p planReport) summary(s screen) string {
+func (p planReport) summary(s ui.Screen) string {
 	var text strings.Builder
 	line := func(label, value string) {
 		if value != "" {
-			fmt.Fprintf(&text, "%-13s%s\n", label+":", s.sanitize(value))
+			fmt.Fprintf(&text, "%-13s%s\n", label+":", s.Sanitize(value))
 		}
 	}
 	line("Job", p.Job.Name)
@@ -19,11 +21,11 @@ func (p planReport) summary(s screen) string {
 	} else if p.Key == "" {
 		line("Key", "none (use --key to make retries safe)")
 	} else {
-		line("Key", runStatus{Key: p.Key, Again: p.Again}.keyText())
+		line("Key", ui.FormatKey(p.Key, p.Again))
 	}
 	source := strings.Join(p.Job.Source.Paths(), ", ")
 	if len(p.Files) > 0 {
-		source += fmt.Sprintf(" (%s, %sB)", plural(int64(len(p.Files)), "file", "files"), formatSI(p.Bytes))
+		source += fmt.Sprintf(" (%s, %sB)", ui.Plural(int64(len(p.Files)), "file", "files"), ui.FormatSI(p.Bytes))
 	}
 	line("Source", source)
 	line("Table", p.Job.Source.Table)
@@ -54,11 +56,11 @@ func (p planReport) summary(s screen) string {
 	case run == nil:
 		line("Action", "start a new run")
 	case run.Done:
-		line("Action", fmt.Sprintf("none; already committed by run %s (%s)", run.Run, plural(run.Rows, "row", "rows")))
+		line("Action", fmt.Sprintf("none; already committed by run %s (%s)", run.Run, ui.Plural(run.Rows, "row", "rows")))
 	case !p.Job.Source.Traits().Fingerprinted:
 		line("Action", fmt.Sprintf("finish run %s if it is fully staged, or else start over", run.Run))
 	default:
-		line("Action", fmt.Sprintf("resume run %s (%s staged)", run.Run, plural(run.Rows, "row", "rows")))
+		line("Action", fmt.Sprintf("resume run %s (%s staged)", run.Run, ui.Plural(run.Rows, "row", "rows")))
 	}
 	for _, warning := range p.Warnings {
 		line("Warning", warning)

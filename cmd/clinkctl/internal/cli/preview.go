@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -29,7 +30,7 @@ func (a *app) previewCommand() *cobra.Command {
 func (a *app) runPreview(cmd *cobra.Command, args []string) error {
 	rows, err := cmd.Flags().GetInt64("rows")
 	if err != nil || rows < 1 {
-		return usageErrorf("--rows must be 1 or more")
+		return config.UsageErrorf("--rows must be 1 or more")
 	}
 	o, err := a.parseRequest(cmd, args)
 	if err != nil {

@@ -38,7 +38,8 @@ func (oneSync) SyncDir(string) error { return nil }
 
 type unsynced struct{ vfs.File }
 
-func (unsynced) Sync() error          { return nil }
+func (unsynced) Sync() error { return nil }
+
 func (unsynced) Allocate(int64) error { return nil }
 
 // BenchmarkProtocol measures the overhead of the commit protocol. It exports $BENCH_SOURCE with

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -77,12 +78,7 @@ func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside 
 			summarize(&text, r)
 		}
 	}
-	return a.logWriteError(writeAll(a.streams.Out, text.String()))
-}
-
-func writeAll(w io.Writer, text string) error {
-	_, err := io.WriteString(w, text)
-	return err
+	return a.logWriteError(ui.WriteAll(a.streams.Out, text.String()))
 }
 
 // errWriter writes until the first error and keeps it.
@@ -128,7 +124,7 @@ func (a *app) printError(text string, r pipeline.Result) {
 	if r.Job != "" {
 		text = displayName(r) + ": " + text
 	}
-	_, _ = fmt.Fprintf(a.err, "clinkctl: %s\n", escapeLines(text))
+	_, _ = fmt.Fprintf(a.err, "clinkctl: %s\n", ui.EscapeLines(text))
 }
 
 // printNext prints the suggested next command, if any.
@@ -138,7 +134,7 @@ func (a *app) printNext(next string) {
 	case a.jsonLog:
 		a.log.Info("next", "command", next)
 	default:
-		_, _ = fmt.Fprintf(a.err, "next: %s\n", escapeLine(next))
+		_, _ = fmt.Fprintf(a.err, "next: %s\n", ui.EscapeLine(next))
 	}
 }
 
@@ -157,15 +153,15 @@ func summarize(text *strings.Builder, r pipeline.Result) {
 	if r.Run == "" { // no run started
 		return
 	}
-	rows := plural(r.Rows, "row", "rows")
+	rows := ui.Plural(r.Rows, "row", "rows")
 	if r.WritesFiles() {
-		rows += " in " + plural(int64(r.Handles), "file", "files")
+		rows += " in " + ui.Plural(int64(r.Handles), "file", "files")
 	}
 	switch published, stopped := r.PublishedRows(); {
 	case stopped && r.Outcome == runstate.Partial:
-		fmt.Fprintf(text, "%s: run %s is a partial export: abandoned after publishing %s\n", name, r.Run, plural(published, "row", "rows"))
+		fmt.Fprintf(text, "%s: run %s is a partial export: abandoned after publishing %s\n", name, r.Run, ui.Plural(published, "row", "rows"))
 	case stopped:
-		fmt.Fprintf(text, "%s: run %s is incomplete: %s published so far\n", name, r.Run, plural(published, "row", "rows"))
+		fmt.Fprintf(text, "%s: run %s is incomplete: %s published so far\n", name, r.Run, ui.Plural(published, "row", "rows"))
 	case r.Already && r.Outcome == runstate.Done:
 		fmt.Fprintf(text, "%s: nothing to do: already committed by run %s (%s)\n", name, r.Run, rows)
 	case r.Outcome == runstate.Done:
@@ -181,11 +177,11 @@ func summarize(text *strings.Builder, r pipeline.Result) {
 		return
 	}
 	for _, to := range r.Sinks {
-		fmt.Fprintf(text, "  to %s\n", escapeLine(to))
+		fmt.Fprintf(text, "  to %s\n", ui.EscapeLine(to))
 		summarizeChanges(text, r, to)
 	}
 	if n := r.Replaced(); n > 0 && !r.Already {
-		fmt.Fprintf(text, "  replaced the output of %s\n", plural(int64(n), "earlier run", "earlier runs"))
+		fmt.Fprintf(text, "  replaced the output of %s\n", ui.Plural(int64(n), "earlier run", "earlier runs"))
 	}
 	if r.Label != "" && r.Outcome == runstate.Done {
 		// The deadline applied to the staged files. A committed export does not expire.
@@ -193,14 +189,14 @@ func summarize(text *strings.Builder, r pipeline.Result) {
 		fmt.Fprintf(text, "  guarantee: %s\n", guarantee)
 	}
 	if r.Filtered > 0 {
-		fmt.Fprintf(text, "  %s filtered out\n", plural(r.Filtered, "row", "rows"))
+		fmt.Fprintf(text, "  %s filtered out\n", ui.Plural(r.Filtered, "row", "rows"))
 	}
 	if r.Rejected > 0 {
 		verb := "written"
 		if r.Outcome == "" {
 			verb = "to be written"
 		}
-		fmt.Fprintf(text, "  %s rejected, %s to %s\n", plural(r.Rejected, "row", "rows"), verb, escapeLine(r.Rejects))
+		fmt.Fprintf(text, "  %s rejected, %s to %s\n", ui.Plural(r.Rejected, "row", "rows"), verb, ui.EscapeLine(r.Rejects))
 	}
 }
 
@@ -213,7 +209,7 @@ func summarizeQuarantine(text *strings.Builder, aside *pipeline.Aside) {
 	}
 	for _, v := range aside.Visible {
 		for _, name := range v.Names {
-			fmt.Fprintf(text, "  still visible: %s\n", escapeLine(strings.TrimSuffix(v.To, "/")+"/"+name))
+			fmt.Fprintf(text, "  still visible: %s\n", ui.EscapeLine(strings.TrimSuffix(v.To, "/")+"/"+name))
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -34,14 +35,14 @@ func (a *app) runResolve(cmd *cobra.Command, args []string) error {
 	value := func(name string) string { return cmd.Flags().Lookup(name).Value.String() }
 	all := value("all") == "true"
 	if all == (len(args) == 2) {
-		return usageErrorf("give either a file name or --all")
+		return config.UsageErrorf("give either a file name or --all")
 	}
 	verdict := runstate.Verdict(value("as"))
 	if verdict != runstate.AsPublished && verdict != runstate.AsLost {
-		return badChoice(option{flag: "as"}, string(verdict), string(runstate.AsPublished), string(runstate.AsLost))
+		return config.InvalidChoice(config.Option{Flag: "as"}, string(verdict), string(runstate.AsPublished), string(runstate.AsLost))
 	}
 	if value("reason") == "" {
-		return usageErrorf("--reason is required")
+		return config.UsageErrorf("--reason is required")
 	}
 	groups, _, err := a.selectRuns(cmd, args[:1], recoveryOptions())
 	if err != nil {

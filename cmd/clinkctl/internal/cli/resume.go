@@ -8,33 +8,28 @@ import (
 	"strconv"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
 
 // jobEnv returns the environment for decoding a job.
-func (a *app) jobEnv(s *settings) job.Env {
-	return job.Env{File: s.file, Getwd: getwd, Real: a.wiring.FS.Real, Stat: a.wiring.FS.Stat, Now: a.wiring.Now,
+func (a *app) jobEnv() job.Env {
+	return job.Env{Getwd: getwd, Real: a.wiring.FS.Real, Stat: a.wiring.FS.Stat, Now: a.wiring.Now,
 		Kinds: a.wiring.Formats, Backends: a.wiring.Backends, Connectors: a.wiring.Connectors, Getenv: a.wiring.Getenv,
 		Warn: func(message string) { a.log.Warn(a.withFlagNames(message)) }}
+}
+
+// readSettings loads a command's settings. name is the job file, or "" for none.
+func (a *app) readSettings(name string, flags *pflag.FlagSet, options []config.Option) (*config.Settings, error) {
+	return config.Load(name, flags, options, a.jobEnv())
 }
 
 func getwd() (string, error) {
 	dir, err := os.Getwd()
 	return filepath.ToSlash(dir), err
-}
-
-// needsStateFlag reports whether suggested commands need --state to find the same state.
-func (s *settings) needsStateFlag() bool {
-	place, given := s.places["state"]
-	return given && place.Name != stateOption().env()
-}
-
-// isJobFile reports whether arg names a job file rather than a job or run.
-func isJobFile(arg string) bool {
-	ext := filepath.Ext(arg)
-	return ext == ".yaml" || ext == ".yml" || isSQLFile(arg)
 }
 
 func (a *app) resumeCommand() *cobra.Command {
@@ -56,17 +51,17 @@ func (a *app) resumeCommand() *cobra.Command {
 	return cmd
 }
 
-func subtasksOption() option {
-	return option{"", "subtasks", "Use `N` parallel writers (default: the run's original setting)"}
+func subtasksOption() config.Option {
+	return config.CommandOption("subtasks", "Use `N` parallel writers (default: the run's original setting)")
 }
 
-func resumeOptions() []option {
+func resumeOptions() []config.Option {
 	return append(recoveryOptions(), subtasksOption(), metricsOption(), eventsOption())
 }
 
 // recoveryOptions are shared by the commands that modify existing runs.
-func recoveryOptions() []option {
-	return append([]option{stateOption(), leaseOption(), graceOption(), workersOption()}, sessionOptions()...)
+func recoveryOptions() []config.Option {
+	return append([]config.Option{config.StateOption(), config.LeaseOption(), config.GraceOption(), config.WorkersOption()}, sessionOptions()...)
 }
 
 // runGroup is a set of job names and run IDs that share a state location.
@@ -83,10 +78,10 @@ func (a *app) runResume(cmd *cobra.Command, args []string) error {
 	}
 	if len(places) > 0 {
 		if len(args) > 0 {
-			return usageErrorf("resume --from-sink only lists runs and takes no arguments; to clean one up, use `clinkctl abandon --from-sink ... RUN`")
+			return config.UsageErrorf("resume --from-sink only lists runs and takes no arguments; to clean one up, use `clinkctl abandon --from-sink ... RUN`")
 		}
 		if cmd.Flags().Changed("rebuild") {
-			return usageErrorf("--rebuild needs the run's journal and cannot be used with --from-sink")
+			return config.UsageErrorf("--rebuild needs the run's journal and cannot be used with --from-sink")
 		}
 		return a.listOrphans(cmd, places, w)
 	}
@@ -98,15 +93,15 @@ func (a *app) runResume(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if options.Rebuild && options.CommitOnly {
-		return usageErrorf("--rebuild reads the source and cannot be used with --commit-only")
+		return config.UsageErrorf("--rebuild reads the source and cannot be used with --commit-only")
 	}
 	groups, s, err := a.selectRuns(cmd, args, resumeOptions())
 	if err != nil {
 		return err
 	}
-	if text := s.text(subtasksOption()); text != "" {
+	if text := s.Text(subtasksOption()); text != "" {
 		if options.Subtasks, err = strconv.Atoi(text); err != nil || options.Subtasks < 1 || options.Subtasks > 1000 {
-			return usageErrorf("--subtasks must be an integer from 1 to 1000, got %q", text)
+			return config.UsageErrorf("--subtasks must be an integer from 1 to 1000, got %q", text)
 		}
 	}
 	var results []pipeline.Result
@@ -140,7 +135,7 @@ func (a *app) resumeGroup(ctx context.Context, e *pipeline.Engine, g runGroup, o
 
 // selectRuns groups arguments by state location. With no arguments it returns one group without
 // names.
-func (a *app) selectRuns(cmd *cobra.Command, args []string, options []option) ([]runGroup, *settings, error) {
+func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Option) ([]runGroup, *config.Settings, error) {
 	s, err := a.readSettings("", cmd.Flags(), options)
 	if err != nil {
 		return nil, nil, err
@@ -149,18 +144,18 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []option) ([
 	if err != nil {
 		return nil, nil, err
 	}
-	if w.grace, err = durationFlag(graceOption(), s.viper.GetString("grace"), defaultGrace); err != nil {
+	if w.grace, err = s.Duration(config.GraceOption(), defaultGrace); err != nil {
 		return nil, nil, err
 	}
-	if text := s.viper.GetString(workersOption().path); text != "" {
+	if text := s.Text(config.WorkersOption()); text != "" {
 		if w.workers, err = strconv.Atoi(text); err != nil || w.workers < 1 {
-			return nil, nil, usageErrorf("--workers must be a positive integer, got %q", text)
+			return nil, nil, config.UsageErrorf("--workers must be a positive integer, got %q", text)
 		}
 	}
 	var groups []runGroup
 	for _, arg := range args {
 		at, name := w, arg
-		if isJobFile(arg) {
+		if config.IsJobFile(arg) {
 			name, at, err = a.loadJobSession(cmd, arg, w)
 		} else {
 			at.state, err = a.openStateFromFlags(s)
@@ -174,7 +169,7 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []option) ([
 			i = len(groups) - 1
 		}
 		groups[i].names = append(groups[i].names, name)
-		groups[i].optional[name] = isJobFile(arg)
+		groups[i].optional[name] = config.IsJobFile(arg)
 	}
 	if len(args) == 0 {
 		w.state, err = a.openStateFromFlags(s)
@@ -185,18 +180,18 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []option) ([
 
 // loadJobSession reads the job name and runtime settings from a job file.
 func (a *app) loadJobSession(cmd *cobra.Command, file string, w session) (string, session, error) {
-	s, err := a.readSettings(file, cmd.Flags(), []option{stateOption(), leaseOption(), graceOption(), workersOption()})
+	s, err := a.readSettings(file, cmd.Flags(), []config.Option{config.StateOption(), config.LeaseOption(), config.GraceOption(), config.WorkersOption()})
 	if err != nil {
 		return "", w, err
 	}
-	env := a.jobEnv(s)
+	env := a.jobEnv()
 	env.Loose = true
-	j, err := job.Decode(s.values, s.where, env)
+	j, err := s.Decode(env)
 	if err != nil {
 		return "", w, err
 	}
 	w.grace, w.workers = j.Grace, j.Workers
 	a.loaded = append(a.loaded, j.Plan)
-	w.state, err = a.openState(j, s.needsStateFlag())
+	w.state, err = a.openState(j, s.NeedsStateFlag())
 	return j.Plan.Name, w, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -18,8 +19,8 @@ import (
 )
 
 // runOptions are shared by run, plan and preview.
-func runOptions() []option {
-	return slices.Concat(jobOptions(), []option{keyOption(), againOption(), metricsOption(), eventsOption()}, sessionOptions(), temporalOptions())
+func runOptions() []config.Option {
+	return slices.Concat(config.JobOptions(), []config.Option{keyOption(), againOption(), metricsOption(), eventsOption()}, sessionOptions(), temporalOptions())
 }
 
 func (a *app) runCommand() *cobra.Command {
@@ -46,7 +47,7 @@ func (a *app) runCommand() *cobra.Command {
 
 func addRunFlags(cmd *cobra.Command) {
 	addFlags(cmd.Flags(), runOptions()...)
-	cmd.Flags().StringArray(varFlag, nil, "Define a template variable as `name=value`: day=2026-11-30 sets {day} in paths and column values")
+	cmd.Flags().StringArray(config.VarFlag, nil, "Define a template variable as `name=value`: day=2026-11-30 sets {day} in paths and column values")
 	cmd.Flags().StringArray("set", nil, "Set any job file setting as `path=value`, such as sinks.1.format=csv")
 	cmd.Flags().Bool("overwrite", false, "Export a committed key again, then delete its previous files")
 	addOwns(cmd)
@@ -110,15 +111,15 @@ func (a *app) parseRequest(cmd *cobra.Command, args []string) (o request, err er
 	if o.session, err = a.newSession(s); err != nil {
 		return o, err
 	}
-	for _, w := range unknownVariables(a.wiring.Environ(), runOptions()) {
+	for _, w := range config.UnknownVariables(a.wiring.Environ(), runOptions()) {
 		a.log.Warn(w)
 	}
 	if o.key, err = parseKey(cmd, s); err != nil {
 		return o, err
 	}
-	env := a.jobEnv(s)
+	env := a.jobEnv()
 	env.Key = o.key
-	if o.job, err = job.Decode(s.values, s.where, env); err != nil {
+	if o.job, err = s.Decode(env); err != nil {
 		return o, err
 	}
 	if o.again, err = parseAgain(s); err != nil {
@@ -136,7 +137,7 @@ func (a *app) parseRequest(cmd *cobra.Command, args []string) (o request, err er
 		return o, err
 	}
 	o.session.grace, o.session.workers = o.job.Grace, o.job.Workers
-	if o.session.state, err = a.openState(o.job, s.needsStateFlag()); err != nil {
+	if o.session.state, err = a.openState(o.job, s.NeedsStateFlag()); err != nil {
 		return o, err
 	}
 	return a.parseCluster(cmd, s, o)
@@ -146,40 +147,40 @@ func (a *app) parseRequest(cmd *cobra.Command, args []string) (o request, err er
 func (a *app) checkModes(o request) error {
 	p := o.job.Plan
 	if err := p.CheckModes(o.key, o.again); err != nil {
-		return usageError{err}
+		return config.UsageErrorf("%w", err)
 	}
 	for _, s := range p.Sinks {
 		if b, err := a.wiring.Backend(s.To); err == nil && p.Overwrite && s.File && b.Keeps != "" {
-			return usageErrorf("--overwrite cannot replace the single file %s: %s; export to a directory or under a new name", s.To, b.Keeps)
+			return config.UsageErrorf("--overwrite cannot replace the single file %s: %s; export to a directory or under a new name", s.To, b.Keeps)
 		}
 	}
 	return nil
 }
 
-func parseKey(cmd *cobra.Command, s *settings) (string, error) {
-	key := s.text(keyOption())
+func parseKey(cmd *cobra.Command, s *config.Settings) (string, error) {
+	key := s.Text(keyOption())
 	if key == "" && cmd.Flags().Changed("key") {
-		return "", usageErrorf("--key is empty; check for an unset shell variable, or omit --key")
+		return "", config.UsageErrorf("--key is empty; check for an unset shell variable, or omit --key")
 	}
 	if len(key) > 1024 || !utf8.ValidString(key) {
-		return "", usageErrorf("--key must be UTF-8 text of at most 1024 bytes")
+		return "", config.UsageErrorf("--key must be UTF-8 text of at most 1024 bytes")
 	}
 	for _, r := range key {
 		if unicode.IsControl(r) {
-			return "", usageErrorf("--key %q contains a control character", key)
+			return "", config.UsageErrorf("--key %q contains a control character", key)
 		}
 	}
 	return key, nil
 }
 
-func parseAgain(s *settings) (int, error) {
-	text := s.text(againOption())
+func parseAgain(s *config.Settings) (int, error) {
+	text := s.Text(againOption())
 	if text == "" {
 		return 0, nil
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 0 {
-		return 0, usageErrorf("--again must be a non-negative integer, got %q; use 1 for the first re-export", text)
+		return 0, config.UsageErrorf("--again must be a non-negative integer, got %q; use 1 for the first re-export", text)
 	}
 	return n, nil
 }

@@ -10,6 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -26,7 +29,7 @@ func (o request) submission() pipeline.Submission {
 }
 
 // parseCluster reads the Temporal flags of a request and checks that workers could run it.
-func (a *app) parseCluster(cmd *cobra.Command, s *settings, o request) (_ request, err error) {
+func (a *app) parseCluster(cmd *cobra.Command, s *config.Settings, o request) (_ request, err error) {
 	if o.temporal, err = a.parseTemporal(s); err != nil {
 		return o, err
 	}
@@ -36,9 +39,9 @@ func (a *app) parseCluster(cmd *cobra.Command, s *settings, o request) (_ reques
 		}
 		return o, a.engine(o.session.state).CheckSubmission(o.submission())
 	}
-	for _, option := range append(temporalOptions(), option{flag: detachFlag}) {
-		if cmd.Flags().Changed(option.flag) {
-			return o, usageErrorf("--%s needs a server address; use --temporal host:port", option.flag)
+	for _, option := range append(temporalOptions(), config.Option{Flag: detachFlag}) {
+		if cmd.Flags().Changed(option.Flag) {
+			return o, config.UsageErrorf("--%s needs a server address; use --temporal host:port", option.Flag)
 		}
 	}
 	return o, nil
@@ -86,7 +89,11 @@ func (a *app) runOnTemporal(cmd *cobra.Command, o request) error {
 	}
 	a.log.Info(action, "workflow", w.ID)
 	a.openEvents(o.session.events)
-	unfollow := a.follow(e, w.Submission, o.session.progress)
+	var onRecord func(*runstate.State, runstate.Record) // if nil, the journals are not read
+	if a.events != nil {
+		onRecord = a.events.Record
+	}
+	unfollow := status.Follow(e, w.Submission, ui.StartProgress(e, a.err, o.session.progress, nil), onRecord)
 	name, err := scheduler.Wait(ctx, w)
 	var results []pipeline.Result
 	if err == nil {
@@ -99,7 +106,7 @@ func (a *app) runOnTemporal(cmd *cobra.Command, o request) error {
 			Error: fmt.Sprintf("%v\nRepeat the command to continue. If Temporal is gone for good, use `clinkctl resume%s`", err, e.Flags)}}
 	}
 	unfollow(results[len(results)-1])
-	a.events.results(a.wiring.Now(), results)
+	a.events.Results(a.wiring.Now(), results)
 	a.writeMetrics(o.session, results, a.wiring.Now().Sub(start))
 	a.exported = slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Outcome == runstate.Done })
 	return a.printResults(cmd, results, nil)
@@ -129,5 +136,5 @@ func (a *app) printDetached(cmd *cobra.Command, o request, action string, w wiri
 		return nil
 	}
 	name := displayName(pipeline.Result{Job: o.job.Plan.Name, Key: o.key})
-	return writeAll(a.streams.Out, fmt.Sprintf("%s: %s %s\n  follow it with: clinkctl status --watch%s\n", name, action, w.ID, o.session.state.flags))
+	return ui.WriteAll(a.streams.Out, fmt.Sprintf("%s: %s %s\n  follow it with: clinkctl status --watch%s\n", name, action, w.ID, o.session.state.flags))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -22,7 +23,7 @@ import (
 
 func compiledSchema(t *testing.T) *jsonschema.Schema {
 	t.Helper()
-	text, err := json.Marshal(jobSchema(production.Wiring()))
+	text, err := json.Marshal(config.JobSchema(production.Wiring()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +118,7 @@ func jobFiles(t *testing.T) map[string][]byte {
 			}
 			if filepath.Ext(name) == ".txtar" {
 				for _, f := range txtar.Parse(text).Files {
-					if isJobFile(f.Name) {
+					if config.IsJobFile(f.Name) {
 						files[name+"/"+f.Name] = f.Data
 					}
 				}
@@ -139,14 +140,14 @@ func problemsOf(t *testing.T, name string, text []byte) string {
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s, err := new(app).readSettings(file, pflag.NewFlagSet("", pflag.ContinueOnError), nil)
+	s, err := config.Load(file, pflag.NewFlagSet("", pflag.ContinueOnError), nil, job.Env{})
 	if err != nil {
 		return err.Error()
 	}
-	env := (&app{wiring: production.Wiring()}).jobEnv(s)
+	env := (&app{wiring: production.Wiring()}).jobEnv()
 	env.Real = func(name string) (string, error) { return name, nil }
 	env.Stat = func(string) (vfs.Info, error) { return vfs.Info{}, fs.ErrNotExist }
-	_, err = job.Decode(s.values, s.where, env)
+	_, err = s.Decode(env)
 	var lines []string
 	for line := range strings.Lines(fmt.Sprint(err)) {
 		if err != nil && !strings.Contains(line, "is missing") {

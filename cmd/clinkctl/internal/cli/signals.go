@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -36,7 +37,7 @@ func onDeadline(deadline time.Time, now func() time.Time, f func()) (stop func()
 	if !deadline.IsZero() {
 		waiting.Go(func() {
 			for now().Before(deadline) {
-				if retry.Sleep(ctx, min(deadline.Sub(now()), watchPeriod)) != nil {
+				if retry.Sleep(ctx, min(deadline.Sub(now()), ui.RefreshPeriod)) != nil {
 					return
 				}
 			}
@@ -136,7 +137,7 @@ const cancelTimeout = 2 * time.Second
 
 // exitNow exits without cleanup. resume recovers from the journal.
 func (a *app) exitNow(s *signalHandler) {
-	a.err.end()
+	a.err.End()
 	if run := s.run.Load(); run != nil {
 		a.printNext("clinkctl resume " + *run + s.session.state.flags)
 	}

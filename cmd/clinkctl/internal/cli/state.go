@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/internal/retry"
@@ -42,23 +44,23 @@ const (
 )
 
 // openStateFromFlags opens the state for a command that has no job file.
-func (a *app) openStateFromFlags(s *settings) (stateLocation, error) {
-	lease, err := durationFlag(leaseOption(), s.text(leaseOption()), 0)
+func (a *app) openStateFromFlags(s *config.Settings) (stateLocation, error) {
+	lease, err := s.Duration(config.LeaseOption(), 0)
 	if err != nil {
 		return stateLocation{}, err
 	}
-	return a.openState(&job.Job{State: s.text(stateOption()), Lease: lease}, s.needsStateFlag())
+	return a.openState(&job.Job{State: s.Text(config.StateOption()), Lease: lease}, s.NeedsStateFlag())
 }
 
 // openState opens a job's state location, or the default one. repeat adds --state to suggested
 // commands.
 func (a *app) openState(j *job.Job, repeat bool) (stateLocation, error) {
 	if j.Lease != 0 && j.Lease < minLease {
-		return stateLocation{}, usageErrorf("the lease must be at least %v, got %v", minLease, j.Lease)
+		return stateLocation{}, config.UsageErrorf("the lease must be at least %v, got %v", minLease, j.Lease)
 	}
 	given := j.State
 	if err := location.Check(given); err != nil {
-		return stateLocation{}, usageErrorf("the state location %w", err)
+		return stateLocation{}, config.UsageErrorf("the state location %w", err)
 	}
 	if given == stateAtSink || strings.Contains(given, "://") {
 		return a.openObjectState(given, j.Plan.Sinks, j.Lease)
@@ -72,7 +74,7 @@ func (a *app) openState(j *job.Job, repeat bool) (stateLocation, error) {
 		if _, err := a.wiring.FS.Real("/"); err != nil { // this platform has no local state
 			return stateLocation{}, err
 		}
-		return stateLocation{}, usageErrorf("cannot determine the state directory; set --state, CLINKCTL_STATE, `state:` in the job " +
+		return stateLocation{}, config.UsageErrorf("cannot determine the state directory; set --state, CLINKCTL_STATE, `state:` in the job " +
 			"file, STATE_DIRECTORY (systemd), XDG_STATE_HOME or HOME")
 	}
 	abs, err := filepath.Abs(dir)
@@ -84,11 +86,11 @@ func (a *app) openState(j *job.Job, repeat bool) (stateLocation, error) {
 		return stateLocation{}, err
 	}
 	if info, err := a.wiring.FS.Stat(real); err == nil && !info.Dir {
-		return stateLocation{}, &pipeline.Failure{Code: pipeline.Usage, Err: usageErrorf("state: %s is not a directory", real)}
+		return stateLocation{}, &pipeline.Failure{Code: pipeline.Usage, Err: config.UsageErrorf("state: %s is not a directory", real)}
 	}
 	h := stateLocation{name: real, dir: real, fsys: a.wiring.FS}
 	if repeat {
-		h.flags = " --state " + shellQuote(real)
+		h.flags = " --state " + ui.ShellQuote(real)
 	}
 	return h, nil
 }
@@ -131,7 +133,7 @@ func (a *app) openObjectState(given string, sinks []plan.Sink, lease time.Durati
 		return stateLocation{}, err
 	}
 	if backend, err := a.wiring.Backend(at.To); err == nil && backend.State == nil && given == stateAtSink {
-		return stateLocation{}, usageErrorf("this destination cannot hold state; set --state to a local directory%s", stateSchemes(a.wiring))
+		return stateLocation{}, config.UsageErrorf("this destination cannot hold state; set --state to a local directory%s", stateSchemes(a.wiring))
 	}
 	return a.openStateAt(at, lease)
 }
@@ -148,7 +150,7 @@ func (a *app) openStateAt(at stage.Place, lease time.Duration) (stateLocation, e
 	period := cmp.Or(lease/heartbeatsPerLease, a.wiring.Beat)
 	fsys := objects.New(store, objects.Env{Random: a.wiring.Random, Period: period, Log: a.log,
 		Now: a.wiring.Now, Sleep: retry.Sleep, Watch: a.leaseWaitLogger()})
-	return stateLocation{name: at.To, dir: "/", fsys: fsys, flags: " --state " + shellQuote(at.To)}, nil
+	return stateLocation{name: at.To, dir: "/", fsys: fsys, flags: " --state " + ui.ShellQuote(at.To)}, nil
 }
 
 // statePlace resolves a state URL, with the connection options of the first sink of the same scheme.
@@ -156,7 +158,7 @@ func (a *app) openStateAt(at stage.Place, lease time.Duration) (stateLocation, e
 func (a *app) statePlace(given string, sinks []plan.Sink) (stage.Place, error) {
 	if given == stateAtSink {
 		if len(sinks) == 0 {
-			return stage.Place{}, usageErrorf("--state sink requires a job file; pass one, or use --state s3://...")
+			return stage.Place{}, config.UsageErrorf("--state sink requires a job file; pass one, or use --state s3://...")
 		}
 		return stage.Place{To: sinks[0].Place().To + "/" + stage.Hidden + "/state", Reach: sinks[0].Reach, Shape: sinks[0].Shape}, nil
 	}
@@ -183,7 +185,7 @@ func (a *app) statePlace(given string, sinks []plan.Sink) (stage.Place, error) {
 	}
 	at, err := backend.Expand(given, reach, 0)
 	if err != nil {
-		return at, usageErrorf("state: %w", err)
+		return at, config.UsageErrorf("state: %w", err)
 	}
 	if shape != nil {
 		at.Shape = shape
@@ -222,24 +224,15 @@ func (a *app) defaultState() string {
 	return ""
 }
 
-// shellQuote quotes text for a POSIX shell if necessary.
-func shellQuote(text string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:=@%+,"
-	if text != "" && strings.Trim(text, plain) == "" {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-}
-
 // stateBackend returns the backend of a state URL.
 func stateBackend(w wiring.Wiring, url string) (stage.Backend, error) {
 	backend, err := w.Backend(url)
 	if _, omitted := errors.AsType[wiring.OmittedError](err); omitted {
-		return backend, usageErrorf("state: %w", err)
+		return backend, config.UsageErrorf("state: %w", err)
 	}
 	if err != nil || backend.State == nil {
 		scheme, _, _ := strings.Cut(url, "://") // the rest may hold a password
-		return backend, usageErrorf("unsupported state location %s://; use a local directory%s", scheme, stateSchemes(w))
+		return backend, config.UsageErrorf("unsupported state location %s://; use a local directory%s", scheme, stateSchemes(w))
 	}
 	return backend, nil
 }

@@ -10,43 +10,46 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 )
 
 // temporalOptions are the connection settings of run and worker.
-func temporalOptions() []option {
-	return []option{
-		{"", "temporal", "Use the Temporal server at this `host:port`"},
-		{"", "temporal-namespace", "Temporal namespace (default: default)"},
-		{"", "temporal-task-queue", "Task queue that the workers poll (default: clinkctl)"},
-		{"", "temporal-tls", "Connect with TLS; implied by the other TLS flags and by an API key"},
-		{"", "temporal-tls-ca", "PEM `file` of the CA certificates to trust (default: the system's)"},
-		{"", "temporal-tls-cert", "PEM `file` of the client certificate, for mutual TLS"},
-		{"", "temporal-tls-key", "PEM `file` of the client certificate's key"},
-		{"", "temporal-tls-server-name", "Name to expect in the server's certificate (default: the host)"},
-		{"", "temporal-api-key", "API key, as env:NAME, file:/path or the key itself"},
+func temporalOptions() []config.Option {
+	return []config.Option{
+		config.CommandOption("temporal", "Use the Temporal server at this `host:port`"),
+		config.CommandOption("temporal-namespace", "Temporal namespace (default: default)"),
+		config.CommandOption("temporal-task-queue", "Task queue that the workers poll (default: clinkctl)"),
+		config.CommandOption("temporal-tls", "Connect with TLS; implied by the other TLS flags and by an API key"),
+		config.CommandOption("temporal-tls-ca", "PEM `file` of the CA certificates to trust (default: the system's)"),
+		config.CommandOption("temporal-tls-cert", "PEM `file` of the client certificate, for mutual TLS"),
+		config.CommandOption("temporal-tls-key", "PEM `file` of the client certificate's key"),
+		config.CommandOption("temporal-tls-server-name", "Name to expect in the server's certificate (default: the host)"),
+		config.CommandOption("temporal-api-key", "API key, as env:NAME, file:/path or the key itself"),
 	}
 }
 
-func (s *settings) temporal(suffix string) string { return s.text(option{flag: "temporal" + suffix}) }
+func temporalSetting(s *config.Settings, suffix string) string {
+	return s.Text(config.Option{Flag: "temporal" + suffix})
+}
 
 // parseTemporal returns the connection settings, or nil without --temporal.
-func (a *app) parseTemporal(s *settings) (_ *wiring.SchedulerOptions, err error) {
-	o := &wiring.SchedulerOptions{Address: s.temporal(""), Log: a.log,
-		Namespace: cmp.Or(s.temporal("-namespace"), "default"), TaskQueue: cmp.Or(s.temporal("-task-queue"), "clinkctl")}
+func (a *app) parseTemporal(s *config.Settings) (_ *wiring.SchedulerOptions, err error) {
+	o := &wiring.SchedulerOptions{Address: temporalSetting(s, ""), Log: a.log,
+		Namespace: cmp.Or(temporalSetting(s, "-namespace"), "default"), TaskQueue: cmp.Or(temporalSetting(s, "-task-queue"), "clinkctl")}
 	if o.Address == "" {
 		return nil, nil
 	}
 	host, port, _ := net.SplitHostPort(o.Address) // both are empty after an error
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil || host == "" {
-		return nil, usageErrorf("--temporal must be host:port, such as temporal.example.com:7233, got %q", o.Address)
+		return nil, config.UsageErrorf("--temporal must be host:port, such as temporal.example.com:7233, got %q", o.Address)
 	}
-	if o.APIKey, err = a.temporalAPIKey(s.temporal("-api-key")); err != nil {
+	if o.APIKey, err = a.temporalAPIKey(temporalSetting(s, "-api-key")); err != nil {
 		return nil, err
 	}
 	for _, suffix := range []string{"-tls", "-tls-ca", "-tls-cert", "-tls-key", "-tls-server-name", "-api-key"} {
-		if flag := (option{flag: "temporal" + suffix}); s.viper.IsSet(flag.key()) && s.text(flag) == "" {
-			a.log.Warn("--" + flag.name() + " is empty, so the connection may be unencrypted; check for an unset variable, or remove the flag")
+		if flag := (config.Option{Flag: "temporal" + suffix}); s.IsEmpty(flag) {
+			a.log.Warn("--" + flag.Name() + " is empty, so the connection may be unencrypted; check for an unset variable, or remove the flag")
 		}
 	}
 	o.TLS, err = temporalTLS(s)
@@ -60,37 +63,37 @@ func (a *app) temporalAPIKey(given string) (string, error) {
 	} else if name, ok := strings.CutPrefix(given, "file:"); ok {
 		data, err := os.ReadFile(name)
 		if err != nil {
-			return "", usageErrorf("--temporal-api-key: %w", err)
+			return "", config.UsageErrorf("--temporal-api-key: %w", err)
 		}
 		key = string(data)
 	}
 	if key = strings.TrimSpace(key); key == "" && given != "" {
-		return "", usageErrorf("--temporal-api-key: %s is empty", given)
+		return "", config.UsageErrorf("--temporal-api-key: %s is empty", given)
 	}
 	return key, nil
 }
 
-func temporalTLS(s *settings) (*tls.Config, error) {
-	ca, cert, key := s.temporal("-tls-ca"), s.temporal("-tls-cert"), s.temporal("-tls-key")
-	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: s.temporal("-tls-server-name")}
-	implied := cmp.Or(ca, cert, key, cfg.ServerName, s.temporal("-api-key")) != ""
-	switch on, err := strconv.ParseBool(cmp.Or(s.temporal("-tls"), strconv.FormatBool(implied))); {
+func temporalTLS(s *config.Settings) (*tls.Config, error) {
+	ca, cert, key := temporalSetting(s, "-tls-ca"), temporalSetting(s, "-tls-cert"), temporalSetting(s, "-tls-key")
+	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: temporalSetting(s, "-tls-server-name")}
+	implied := cmp.Or(ca, cert, key, cfg.ServerName, temporalSetting(s, "-api-key")) != ""
+	switch on, err := strconv.ParseBool(cmp.Or(temporalSetting(s, "-tls"), strconv.FormatBool(implied))); {
 	case err != nil:
-		return nil, usageErrorf("--temporal-tls must be true or false, got %q", s.temporal("-tls"))
+		return nil, config.UsageErrorf("--temporal-tls must be true or false, got %q", temporalSetting(s, "-tls"))
 	case !on && implied:
-		return nil, usageErrorf("an API key and the --temporal-tls-* flags need TLS; remove --temporal-tls=false")
+		return nil, config.UsageErrorf("an API key and the --temporal-tls-* flags need TLS; remove --temporal-tls=false")
 	case !on:
 		return nil, nil
 	case (cert == "") != (key == ""):
-		return nil, usageErrorf("--temporal-tls-cert and --temporal-tls-key must be given together")
+		return nil, config.UsageErrorf("--temporal-tls-cert and --temporal-tls-key must be given together")
 	}
 	if ca != "" {
 		pem, err := os.ReadFile(ca)
 		if err != nil {
-			return nil, usageErrorf("--temporal-tls-ca: %w", err)
+			return nil, config.UsageErrorf("--temporal-tls-ca: %w", err)
 		}
 		if cfg.RootCAs = x509.NewCertPool(); !cfg.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, usageErrorf("--temporal-tls-ca: %s contains no PEM certificate", ca)
+			return nil, config.UsageErrorf("--temporal-tls-ca: %s contains no PEM certificate", ca)
 		}
 	}
 	if cert != "" { // read for each connection, since a worker can outlive a certificate
@@ -99,7 +102,7 @@ func temporalTLS(s *settings) (*tls.Config, error) {
 			return &pair, err
 		}
 		if _, err := cfg.GetClientCertificate(nil); err != nil {
-			return nil, usageErrorf("--temporal-tls-cert: %w", err)
+			return nil, config.UsageErrorf("--temporal-tls-cert: %w", err)
 		}
 	}
 	return cfg, nil
@@ -107,7 +110,7 @@ func temporalTLS(s *settings) (*tls.Config, error) {
 
 func (a *app) dialTemporal(o wiring.SchedulerOptions) (wiring.Scheduler, error) {
 	if a.wiring.Temporal == nil {
-		return nil, usageErrorf("%w", wiring.OmittedError("Temporal"))
+		return nil, config.UsageErrorf("%w", wiring.OmittedError("Temporal"))
 	}
 	return a.wiring.Temporal(context.Background(), o)
 }

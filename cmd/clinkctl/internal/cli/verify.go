@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
@@ -34,7 +36,7 @@ func (a *app) verifyCommand() *cobra.Command {
 
 func (a *app) runVerify(cmd *cobra.Command, arg, key string, opts pipeline.VerifyOptions) error {
 	if key == "" && cmd.Flags().Changed("key") {
-		return usageErrorf("--key is empty; check for an unset shell variable, or omit --key")
+		return config.UsageErrorf("--key is empty; check for an unset shell variable, or omit --key")
 	}
 	scope, w, err := a.parseScope(cmd, arg, key, true)
 	if err != nil {
@@ -57,7 +59,7 @@ func (a *app) runVerify(cmd *cobra.Command, arg, key string, opts pipeline.Verif
 	if a.quiet && len(v.Problems) == 0 {
 		return nil
 	}
-	return writeAll(a.streams.Out, verificationText(v))
+	return ui.WriteAll(a.streams.Out, verificationText(v))
 }
 
 // concludeChecks sets the exit code of verify or doctor, and returns a function that prints the
@@ -68,7 +70,7 @@ func (a *app) concludeChecks(problems int) func() {
 	}
 	a.code = pipeline.NeedsIntervention
 	return func() {
-		a.printError("found "+plural(int64(problems), "problem", "problems"), pipeline.Result{Code: a.code})
+		a.printError("found "+ui.Plural(int64(problems), "problem", "problems"), pipeline.Result{Code: a.code})
 	}
 }
 
@@ -80,11 +82,11 @@ func verificationText(v pipeline.Verification) string {
 		if x.OK {
 			result = "ok: " + strings.Join(x.Checked, ", ")
 		}
-		rows = append(rows, []string{string(x.Run), runStatus{Key: x.Key, Again: x.Again}.keyText(), fmt.Sprint(x.Rows), x.To, result})
+		rows = append(rows, []string{string(x.Run), ui.FormatKey(x.Key, x.Again), fmt.Sprint(x.Rows), x.To, result})
 	}
-	writeTable(&text, []column{{header: "RUN"}, {header: "KEY"}, {header: "ROWS", right: true}, {header: "TO"}, {header: "RESULT"}}, rows)
+	ui.WriteTable(&text, []ui.Column{{Header: "RUN"}, {Header: "KEY"}, {Header: "ROWS", Right: true}, {Header: "TO"}, {Header: "RESULT"}}, rows)
 	for _, note := range v.Notes {
-		fmt.Fprintln(&text, "note:", oneLine(note))
+		fmt.Fprintln(&text, "note:", ui.OneLine(note))
 	}
 	for _, f := range v.Problems {
 		where := f.To
@@ -93,12 +95,7 @@ func verificationText(v pipeline.Verification) string {
 		} else if f.Run != "" {
 			where = fmt.Sprintf("run %s in %s", f.Run, f.To)
 		}
-		fmt.Fprintln(&text, oneLine(f.Kind+": "+where+": "+f.Detail))
+		fmt.Fprintln(&text, ui.OneLine(f.Kind+": "+where+": "+f.Detail))
 	}
 	return text.String()
-}
-
-// oneLine makes text from a server or a file name safe to print as part of a line.
-func oneLine(text string) string {
-	return screen{}.sanitize(strings.NewReplacer("\n\t", " ", "\n", "; ").Replace(text))
 }

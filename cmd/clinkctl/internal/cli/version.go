@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 )
 
 // build describes this binary.
@@ -58,5 +60,5 @@ func (a *app) versionCommand() *cobra.Command {
 
 func (a *app) printVersion() error {
 	b := buildInfo()
-	return writeAll(a.streams.Out, fmt.Sprintf("clinkctl %s %s %s\n", b.Version, b.Go, b.Platform))
+	return ui.WriteAll(a.streams.Out, fmt.Sprintf("clinkctl %s %s %s\n", b.Version, b.Go, b.Platform))
 }

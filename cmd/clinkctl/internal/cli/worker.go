@@ -6,13 +6,14 @@ import (
 	"io"
 	"runtime"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/allowlist"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -25,15 +26,15 @@ const (
 	defaultMaxExports = 4
 )
 
-func allowOption() option {
-	return option{"", "allow", "Comma-separated `list` of the only servers and secrets that jobs may name, such as s3://lake,postgres://db:5432,env:DATABASE_URL,file:/etc/ca.pem (default: any)"}
+func allowOption() config.Option {
+	return config.CommandOption("allow", "Comma-separated `list` of the only servers and secrets that jobs may name, such as s3://lake,postgres://db:5432,env:DATABASE_URL,file:/etc/ca.pem (default: any)")
 }
 
-func workerOptions() []option {
+func workerOptions() []config.Option {
 	return append(temporalOptions(), allowOption(),
-		option{"", "max-tasks", "Staging tasks to run at once (default: half the cores, at least 2)"},
-		option{"", "max-exports", "Exports to coordinate at once (default: 4)"},
-		option{"", "grace", "Time allowed for draining after SIGTERM or SIGINT (default: 25s)"},
+		config.CommandOption("max-tasks", "Staging tasks to run at once (default: half the cores, at least 2)"),
+		config.CommandOption("max-exports", "Exports to coordinate at once (default: 4)"),
+		config.CommandOption("grace", "Time allowed for draining after SIGTERM or SIGINT (default: 25s)"),
 		logFormatOption())
 }
 
@@ -60,23 +61,23 @@ func (a *app) runWorker(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	if err := a.setLog(s.text(logFormatOption())); err != nil {
+	if err := a.setLog(s.Text(logFormatOption())); err != nil {
 		return err
 	}
 	cores := runtime.GOMAXPROCS(0)
 	options, optionsErr := a.parseTemporal(s)
-	grace, graceErr := durationFlag(graceOption(), s.text(option{flag: "grace"}), workerGrace)
-	tasks, tasksErr := s.positive("max-tasks", max(2, cores/2))
-	exports, exportsErr := s.positive("max-exports", defaultMaxExports)
+	grace, graceErr := s.Duration(config.Option{Flag: "grace"}, workerGrace)
+	tasks, tasksErr := s.Count("max-tasks", max(2, cores/2))
+	exports, exportsErr := s.Count("max-exports", defaultMaxExports)
 	if err := errors.Join(optionsErr, graceErr, tasksErr, exportsErr); err != nil {
 		return err
 	}
 	if options == nil {
-		return usageErrorf("a worker needs a server address; use --temporal host:port")
+		return config.UsageErrorf("a worker needs a server address; use --temporal host:port")
 	}
 	w := worker{app: a, taskThreads: (cores + tasks - 1) / tasks}
-	if w.allowed, err = allowlist.Parse(s.text(allowOption())); err != nil {
-		return usageErrorf("--allow: %w", err)
+	if w.allowed, err = allowlist.Parse(s.Text(allowOption())); err != nil {
+		return config.UsageErrorf("--allow: %w", err)
 	}
 	if len(w.allowed) == 0 {
 		a.log.Warn("any job can make this worker send its credentials, files and environment variables to any server; restrict that with --allow")
@@ -94,18 +95,6 @@ func (a *app) runWorker(cmd *cobra.Command, _ []string) error {
 	return scheduler.Serve(ctx, signals.stopping.Done(), wiring.Worker{Coordinate: w.coordinate, RunTask: w.runTask, MaxExports: exports, MaxTasks: tasks})
 }
 
-func (s *settings) positive(flag string, absent int) (int, error) {
-	text := s.text(option{flag: flag})
-	if text == "" {
-		return absent, nil
-	}
-	n, err := strconv.Atoi(text)
-	if err != nil || n < 1 || n > 1000 {
-		return 0, usageErrorf("--%s must be an integer from 1 to 1000, got %q", flag, text)
-	}
-	return n, nil
-}
-
 // worker executes activities, each with an engine of its own.
 type worker struct {
 	*app
@@ -121,13 +110,13 @@ func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c pi
 	}
 	e.Workers, e.Log = runtime.GOMAXPROCS(0), e.Log.With("workflow", c.Workflow.ID)
 	e.Log.Info("coordinating an export", "state", e.Home)
-	defer w.publishStatus(e, export.Submission)()
+	defer status.Publish(e, export.Submission)()
 	name, err := e.Coordinate(ctx, c)
 	if err != nil {
 		return "", err
 	}
 	results, err := e.SubmissionResults(export.Submission, name)
-	w.noteUpToDate(e, results)
+	status.NoteUpToDate(e, results, w.log)
 	for _, r := range results {
 		e.Log.Info("export ended", "job", r.Job, "key", r.Key, "run", r.Run, "code", int(r.Code), "rows", r.Rows, "error", r.WithoutValues().Error)
 	}

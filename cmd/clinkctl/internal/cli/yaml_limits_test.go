@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/columnar"
 )
 
@@ -32,7 +33,7 @@ func TestJobFileLimits(t *testing.T) {
 		{"k0: &k0 1\n" + repeated(30, "k%[2]d: &k%[2]d [*k%[1]d, *k%[1]d]\n"), "with aliases expanded"},
 		{"a: &a " + strings.Repeat("x", 1<<20) + "\nb: [*a, *a, *a, *a, *a, *a, *a, *a]", "with aliases expanded"},
 		{repeated(1001, "k%d: %d\n"), "more than 1000 keys"},
-		{"#" + strings.Repeat("x", maxJobBytes), "larger than 8 MiB"},
+		{"#" + strings.Repeat("x", 8<<20), "larger than 8 MiB"},
 	} {
 		if err := os.WriteFile("job.yaml", []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
@@ -63,7 +64,7 @@ func TestGuessedJobIsWithinTheLimits(t *testing.T) {
 			columns[i].Name = fmt.Sprint(strings.Repeat("c", c.nameBytes), i)
 		}
 		text := renderGuessedJob("in.ndjson", values, columns, "")
-		if _, err := yamlPositions("job.yaml", []byte(text)); err != nil || strings.Contains(text, "  columns:\n") != c.listed {
+		if err := config.CheckYAML([]byte(text)); err != nil || strings.Contains(text, "  columns:\n") != c.listed {
 			t.Errorf("%d columns: %v: %.300s", c.columns, err, text)
 		}
 	}

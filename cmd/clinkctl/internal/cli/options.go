@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"slices"
+
+	"github.com/spf13/pflag"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+)
+
+func keyOption() config.Option {
+	return config.CommandOption("key", "Idempotency key: each key is exported once, however often you retry")
+}
+
+func againOption() config.Option {
+	return config.CommandOption("again", "Export a committed key again, as extra copy number `N`")
+}
+
+func waitOption() config.Option {
+	return config.CommandOption("wait", "Wait up to this `duration` for a run locked by another process (default 0s)")
+}
+
+func timeoutOption() config.Option {
+	return config.CommandOption("timeout", "Stop after this `duration`, as on SIGTERM (default: no limit)")
+}
+
+func progressOption() config.Option {
+	return config.CommandOption("progress", "Progress display: auto, bar, lines, json or none (default auto: a bar on a terminal)")
+}
+
+func metricsOption() config.Option {
+	return config.CommandOption("metrics-file", "Write Prometheus metrics to this `file` on exit, such as /var/lib/node_exporter/{job}.prom")
+}
+
+func eventsOption() config.Option {
+	return config.CommandOption("events", "Append events to this `file` as JSON lines; - for stdout")
+}
+
+func logFormatOption() config.Option {
+	return config.CommandOption("log-format", "Log format: text or json (default text)")
+}
+
+// sessionOptions are shared by the commands that modify runs.
+func sessionOptions() []config.Option {
+	return []config.Option{waitOption(), timeoutOption(), progressOption(), logFormatOption()}
+}
+
+// addFlags registers options as flags. A command that has --log-format also has --verbose.
+func addFlags(flags *pflag.FlagSet, options ...config.Option) {
+	config.AddFlags(flags, options...)
+	if slices.Contains(options, logFormatOption()) {
+		flags.BoolP(verboseFlag, "v", false, "Log each step of the commit protocol")
+	}
+}
+
+func parseProgress(text string) (ui.ProgressKind, error) {
+	if text == "" {
+		return ui.ProgressAuto, nil
+	}
+	kinds := ui.ProgressKinds()
+	if !slices.Contains(kinds, text) {
+		return "", config.InvalidChoice(progressOption(), text, kinds...)
+	}
+	return ui.ProgressKind(text), nil
+}

@@ -1,0 +1,30 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/redact"
+)
+
+// UsageError is an invalid command line (exit code 64).
+type UsageError struct{ error }
+
+// Error returns the message without passwords.
+func (e UsageError) Error() string { return redact.Passwords(e.error.Error()) }
+
+// Unwrap returns the cause.
+func (e UsageError) Unwrap() error { return e.error }
+
+// UsageErrorf formats a UsageError, as fmt.Errorf does.
+func UsageErrorf(text string, args ...any) error { return UsageError{fmt.Errorf(text, args...)} }
+
+// InvalidChoice returns the error for an option whose value is not one of values.
+func InvalidChoice(o Option, value string, values ...string) error {
+	hint := ""
+	if near := format.Nearest(value, values); near != "" {
+		hint = "; did you mean " + near + "?"
+	}
+	return UsageErrorf("--%s must be one of %s, got %q%s", o.Name(), strings.Join(values, ", "), value, hint)
+}

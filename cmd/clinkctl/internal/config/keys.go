@@ -1,0 +1,114 @@
+package config
+
+import (
+	"slices"
+)
+
+// JobKeys lists every job file setting. Flags, variables, help, docs/job-file.md and
+// docs/job.schema.json are generated from it. Sink flags apply to the first sink.
+//
+// To add a setting, decode it in pipeline/job, add it here and run TestPages with -update.
+// Types, defaults and choices come from the decoder. Formats and backends describe their own
+// options.
+func JobKeys() []Option {
+	return []Option{
+		{"name", "", "Job name (default: the job file's name)"},
+		{"owns", FileOnly, "Earlier names of this job, whose exports forget and --overwrite may delete whatever their source; --owns adds to the list"},
+		{"guarantee", "", "Fail unless the destination supports this guarantee"},
+		{"source", FileOnly, "Data to export"},
+		{"sinks", FileOnly, "Destinations; one two-phase commit covers all of them"},
+		{"checkpoint", FileOnly, "Checkpoint size; a new output file starts when any limit is reached"},
+		{"vars", FileOnly, "Template variables: {day: 2026-11-30} defines {day}, as does --var day=2026-11-30"},
+		{"source.path", "from", "Source: a file, directory, glob or URL (repeat it for several), a database URL, env:NAME for a database URL in a variable, or - for stdin"},
+		{"source.table", "from-table", "Database table or view to export"},
+		{"source.query", "query", "SQL query to export; template variables such as {key} become bound parameters"},
+		{"source.command", "from-command", "Shell command whose output is exported if it exits with status 0; a list in a job file runs without a shell"},
+		{"source.format", "from-format", "Source format (default: from the file extension)"},
+		{"source.encoding", "encoding", "Encoding of a text source, such as windows-1252 (default: UTF-8, or as a byte order mark says)"},
+		{"source.compression", "compression", "Compression of a text source, if its extension does not show it"},
+		{"source.detect", FileOnly, "Detect dialects and partition columns (default: true, unless the job's previous export did not)"},
+		{"source.hive_partitioning", "hive-partitioning", "Read name=value directories as columns: true or false (default: true for a new job)"},
+		{"on_schema_change", "", "Action if the source has columns that the previous export lacks; add appends them as nullable"},
+		{"source.columns", "columns", "Column names with optional types, such as id,amount:decimal(18,2)! where ! means NOT NULL"},
+		{"source.columns.0.name", FileOnly, "Column name"},
+		{"source.columns.0.type", FileOnly, "Column type; see docs/types.md"},
+		{"source.columns.0.required", FileOnly, "Reject NULL values"},
+		{"source.columns.0.from", FileOnly, "Name of the column in the source, if different"},
+		{"source.columns.0.format", FileOnly, "Format of a date, time or timestamp in a CSV or JSON source, such as %d.%m.%Y"},
+		{"source.columns.0.decimal", FileOnly, "Decimal separator of this column in a CSV or JSON source: a point or a comma"},
+		{"source.columns.0.thousands", FileOnly, "Thousands separator of this column in a CSV or JSON source"},
+		{"source.columns.0.cast", FileOnly, "Cast for Parquet and database sources: exact allows any cast and rejects values that do not fit; lossy rounds"},
+		{"source.columns.0.value", FileOnly, "Value of a column that is not in the source; may use template variables and {file}, {path}, {row}"},
+		{"source.sample_rows", "sample-rows", "Rows to sample when inferring columns"},
+		{"where", "", "Export only the rows that satisfy this SQL condition, such as \"amount > 0\""},
+		{"select", "", "Output columns as a SQL select list, such as \"id, CAST(ts AS DATE) AS day\" (default: all)"},
+		{"source.split_bytes", "", "Split source files larger than this, such as 256MiB (default: based on the number of subtasks)"},
+		{"sinks.0.to", "to", "Destination path or URL: a directory, a single file such as orders.csv, a database, a topic or env:NAME"},
+		{"sinks.0.table", "table", "Table to load, if the destination is a database"},
+		{"sinks.0.mode", "mode", "Add rows to the table, replace its contents atomically, or upsert and delete by key"},
+		{"sinks.0.primary_key", "primary-key", "Key columns for mode upsert, such as region,id"},
+		{"sinks.0.delete_missing", "delete-missing", "With mode upsert, also delete the keys that are absent from this export"},
+		{"sinks.0.create_table", "create-table", "Create the table or topic if it does not exist"},
+		{"sinks.0.staging", "staging", "Directory or URL for the spool of a table or topic (default: in the state directory)"},
+		{"sinks.0.format", "format", "Output format (default: the source format, or parquet for a database)"},
+		{"sinks.0.layout", "layout", "Publish files individually or as one atomic directory"},
+		{"sinks.0.marker", "marker", "Name of an empty success marker to publish last, such as _SUCCESS"},
+		{"sinks.0.manifest_to", FileOnly, "Directory for manifests (default: the destination)"},
+		{"sinks.0.partition_by", "partition-by", "Columns for Hive partitioning, such as dt,region, or year, month, day or hour of one, such as day(ts)"},
+		{"sinks.0.max_folders", "max-folders", "Maximum number of partition files that a subtask keeps open"},
+		{"sinks.0.max_file_bytes", "max-file-bytes", "Maximum output file size, such as 256MiB (default: one file per checkpoint)"},
+		{"sinks.0.replace", "replace", "Policy for an existing single file; ours replaces it atomically if clinkctl wrote it"},
+		{"subtasks", "", "Number of parallel writers"},
+		{"checkpoint.bytes", "", "Source bytes per checkpoint"},
+		{"checkpoint.rows", "", "Rows per checkpoint (default: unlimited)"},
+		{"checkpoint.interval", "", "Longest time per checkpoint, such as 1m (default: unlimited)"},
+		{"commit", "", "When to publish: once per run, or after each checkpoint, which leaves partial output after a failure"},
+		{"incremental", "", "Export only new source files, or only database rows beyond the last cursor value"},
+		{"cursor", "", "Column that increases with every new row, such as id or created_at"},
+		{"lag", "", "Longest time from assigning a cursor value to committing its row; required with a cursor"},
+		{"cursor_zone", "", "Time zone of a cursor column that has none, such as Europe/Berlin"},
+		{"start_from", "", "Position for an incremental job's first run: beginning, the last cursor value already exported or, for files, now or a modification time"},
+		{"min_age", "", "Leave files modified more recently than this for a later incremental run"},
+		{"on_changed_file", "", "Action for a file that changed after an incremental job exported it"},
+		{"on_pending", "", "Action for the job's interrupted, uncommitted runs"},
+		{"on_source_change", "", "Action if the source has changed since its key was committed; fail exits with code 4"},
+		{"on_empty", "", "Action for empty input; skip and write commit the key"},
+		{"expect_rows", "", "Fail unless the source has exactly this many records, including rejected and filtered ones"},
+		{"min_rows", "", "Fail if fewer rows than this would be exported"},
+		{"on_bad_row", "", "Action for an invalid row; fail aborts the run"},
+		{"rejects_to", "", "Directory for rejected rows"},
+		{"max_rejects", "", "Maximum number of rejected rows"},
+		{"commit_wait", "", "How long to retry an unavailable destination during commit"},
+		{"max_run", "", "Longest expected run; a longer one logs a warning, and destinations must keep staged files for this plus the maximum downtime"},
+		{"max_downtime", "", "Longest expected delay before an interrupted run is resumed"},
+		StateOption(), LeaseOption(), GraceOption(), WorkersOption(),
+	}
+}
+
+// JobOptions returns the job settings that have a flag.
+func JobOptions() []Option {
+	return append(slices.DeleteFunc(JobKeys(), func(o Option) bool { return o.Flag == FileOnly }),
+		Option{"source.csv.delimiter", "delimiter", "Field delimiter of a CSV source, such as ';' or tab (default: detected)"},
+		Option{"source.csv.skip", "skip", "Lines to skip above the header of a CSV source (default: detected)"},
+		Option{"source.csv.null", "null", "Text that means NULL in a CSV source, such as NA; repeat it for several (default: an empty field)"})
+}
+
+// StateOption is the state location.
+func StateOption() Option {
+	return Option{"state", "", "State location: a directory, an s3://, gs:// or az:// URL, or sink to keep it at the destination (default: ~/.local/state/clinkctl)"}
+}
+
+// LeaseOption is the lease on a run whose state is in an object store.
+func LeaseOption() Option {
+	return Option{"lease", "", "With state in an object store, time without a heartbeat before another process can take over a run (default: 1m)"}
+}
+
+// GraceOption is the time allowed for a clean stop.
+func GraceOption() Option {
+	return Option{"grace", "", "Time allowed for a clean stop after a signal or --timeout"}
+}
+
+// WorkersOption is the number of threads that parse and encode.
+func WorkersOption() Option {
+	return Option{"workers", "", "Threads for parsing and encoding; does not affect the output (default: one per core)"}
+}

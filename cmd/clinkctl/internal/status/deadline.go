@@ -1,0 +1,47 @@
+package status
+
+import (
+	"regexp"
+	"time"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+var guaranteeDeadline = regexp.MustCompile(` until (\S+Z)`)
+
+// setDeadline records when a destination may start to delete an incomplete run's staged data. Every
+// release journals that time in the guarantee, and a chain's later links inherit the first one's.
+func (s *Run) setDeadline(b *runstate.Begun, now time.Time) {
+	m := guaranteeDeadline.FindStringSubmatch(b.Guarantee)
+	if m == nil || s.Pending == 0 || s.State == stateAborting {
+		return
+	}
+	if at, err := time.Parse(time.RFC3339, m[1]); err == nil {
+		s.Expires = at.Add(b.Run.Began().Sub(b.Export().Began()))
+		s.TimeLeft = new(int64(s.Expires.Sub(now).Seconds()))
+	}
+}
+
+func (s Run) expired() bool { return s.TimeLeft != nil && *s.TimeLeft <= 0 }
+
+// deadlineSuffix formats the time left, to follow the number of pending files.
+func (s Run) deadlineSuffix() string {
+	switch {
+	case s.TimeLeft == nil:
+		return ""
+	case s.expired():
+		return " (hold time exceeded by " + ui.FormatAge(time.Duration(-*s.TimeLeft)*time.Second) + ")"
+	}
+	return " (expiring in " + ui.FormatAge(time.Duration(*s.TimeLeft)*time.Second) + ")"
+}
+
+// FirstToExpire returns the run with the earliest deadline, or a zero status if none has one.
+func FirstToExpire(runs []Run) (first Run) {
+	for _, r := range runs {
+		if r.TimeLeft != nil && (first.TimeLeft == nil || r.Expires.Before(first.Expires)) {
+			first = r
+		}
+	}
+	return first
+}

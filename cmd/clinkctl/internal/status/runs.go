@@ -1,0 +1,199 @@
+// Package status reports on runs from their journals and saved progress, without taking locks. It
+// also relays the progress of a coordinator on a cluster to its clients.
+package status
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// Run is one run in the output of status.
+type Run struct {
+	Job       string         `json:"job"`
+	Run       runstate.Token `json:"run"`
+	Key       string         `json:"key,omitempty"`
+	Again     int            `json:"again,omitempty"`
+	State     string         `json:"state"`
+	Live      bool           `json:"live,omitempty"` // a process reported progress recently
+	Code      pipeline.Code  `json:"code"`           // contribution to the exit code of --check
+	Rows      int64          `json:"rows"`
+	Rejected  int64          `json:"rejected,omitempty"`   // rejected rows
+	Rejects   string         `json:"rejects_to,omitempty"` // their location
+	Artifacts int            `json:"artifacts"`
+	Pending   int            `json:"pending"` // files not yet published or discarded
+	Attempts  int            `json:"attempts"`
+	Began     time.Time      `json:"began"`
+	Ended     time.Time      `json:"ended,omitzero"`
+	Age       int64          `json:"age_seconds"`
+	Sinks     []string       `json:"sinks,omitempty"`
+	Guarantee string         `json:"guarantee,omitempty"`
+	Progress  *ui.Progress   `json:"progress,omitempty"` // last report of the latest process
+	Reason    string         `json:"reason,omitempty"`   // why the run is aborted or partial
+	Error     string         `json:"error,omitempty"`
+	Next      string         `json:"next,omitempty"` // suggested command
+
+	Workflow *runstate.Workflow `json:"workflow,omitempty"` // if the run is on Temporal
+
+	Link     runstate.Token `json:"link,omitempty"`      // current run of an export that commits per checkpoint
+	Position string         `json:"position,omitempty"`  // of an incremental job, once the run has committed
+	UpToDate time.Time      `json:"up_to_date,omitzero"` // when a later invocation last found no new data
+
+	Expires  time.Time `json:"expires,omitzero"`            // when a destination may delete the pending files
+	TimeLeft *int64    `json:"time_left_seconds,omitempty"` // until then; negative afterwards
+
+	flags   string          // appended to suggested commands
+	plan    json.RawMessage // as journaled
+	yielded bool            // aborted only because another run committed its slot
+}
+
+// States of incomplete runs.
+const (
+	stateReading    = "reading"  // part of the source is not staged yet
+	statePrepared   = "prepared" // fully staged, no commit decision yet
+	stateDecided    = "decided"  // committing
+	stateAborting   = "aborting"
+	stateDamaged    = "damaged"
+	stateNewer      = "newer" // written by a newer version
+	stateUnreadable = "unreadable"
+)
+
+// stateReplaced is the state of a finished run whose files --overwrite has deleted.
+const stateReplaced = "replaced"
+
+// failureReason explains why a run is aborted or has lost files, or returns "".
+func failureReason(state *runstate.State) string {
+	if state.Decision == runstate.Abort {
+		return state.Why
+	}
+	lost := state.Lost()
+	if len(lost) == 0 {
+		return ""
+	}
+	var rows int64
+	for _, h := range lost {
+		rows += h.Rows
+	}
+	return fmt.Sprintf("%s in %s lost%s", ui.Plural(rows, "row", "rows"), ui.Plural(int64(len(lost)), "file", "files"),
+		ui.ReasonSuffix(state.Resolved[lost[0].ID()].Why))
+}
+
+// reasonText returns the first line of the reason, without control characters.
+func (s Run) reasonText() string {
+	line, _, _ := strings.Cut(s.Reason, "\n")
+	return ui.Screen{}.Sanitize(line)
+}
+
+// Finished reports whether the run has ended, with any outcome.
+func (s Run) Finished() bool { return !s.Ended.IsZero() }
+
+// maxProgressAge is the maximum age of a live process's progress report.
+func maxProgressAge(e *pipeline.Engine) time.Duration {
+	if _, ok := e.FS.(ui.ObjectStore); ok {
+		return 3 * ui.LinePeriod
+	}
+	return 5 * ui.RefreshPeriod
+}
+
+// processExited reports whether the process ran on this host and has exited. It is for display only:
+// ownership is decided by the run's lock.
+func processExited(p *ui.Progress, e *pipeline.Engine) bool {
+	if p.Host != e.Process.Host {
+		return false
+	}
+	process, err := os.FindProcess(p.Process)
+	return err == nil && errors.Is(process.Signal(syscall.Signal(0)), os.ErrProcessDone)
+}
+
+// isLive reports whether the process that wrote p, which may be nil, is still at work.
+func isLive(p *ui.Progress, e *pipeline.Engine) bool {
+	return p != nil && !p.Left && e.Patience.Now().Sub(p.At) <= maxProgressAge(e) && !processExited(p, e)
+}
+
+func statusOf(r pipeline.Entry, e *pipeline.Engine) Run {
+	now, id := e.Patience.Now(), exportID(r)
+	s := Run{flags: e.Flags, Job: r.Job, Run: id, Began: id.Began(), Age: int64(now.Sub(id.Began()).Seconds())}
+	s.Progress = ui.ReadProgress(e.FS, r.Dir)
+	if r.View != nil && r.View.State.Begun != nil {
+		s.fill(r.View.State)
+		if r.View.State.Ended != nil {
+			s.Ended = r.View.Records[len(r.View.Records)-1].At
+		}
+	}
+	if r.Err != nil {
+		s.Error, s.Code = r.Err.Error(), pipeline.Incomplete
+		s.State, s.Next = stateUnreadable, "clinkctl resume "+string(r.Run)+e.Flags
+		if _, ok := errors.AsType[*runstate.DamageError](r.Err); ok {
+			s.State, s.Next, s.Code = stateDamaged, "clinkctl abandon --damaged "+string(r.Run)+" --reason '...'"+e.Flags, pipeline.NeedsIntervention
+		}
+		if _, ok := errors.AsType[*runstate.NewerError](r.Err); ok {
+			s.State, s.Next, s.Code = stateNewer, "", pipeline.NeedsIntervention
+		}
+		return s
+	}
+	if !s.Finished() {
+		s.Next = "clinkctl resume " + string(id) + e.Flags
+		s.Live = isLive(s.Progress, e)
+		if s.setDeadline(r.View.State.Begun, now); !s.Live || s.expired() || s.Progress.Stuck() {
+			s.Code = pipeline.Incomplete
+		}
+		if p := s.Progress; p != nil && p.Code == pipeline.NeedsIntervention { // a plain resume would fail the same way
+			s.Code = p.Code
+			if p.Next != "" {
+				s.Next = p.Next
+				if !strings.Contains(p.Next, " --state ") {
+					s.Next += e.Flags
+				}
+			}
+		}
+	}
+	return s
+}
+
+func (s *Run) fill(state *runstate.State) {
+	b := state.Begun
+	s.Key, s.Again, s.Guarantee = b.Key, b.Again, b.Guarantee
+	s.plan = b.Plan
+	total := state.Totals()
+	s.Rows, s.Rejected, s.Artifacts = total.Rows, total.Rejected, total.Files
+	s.Pending, s.Attempts, s.Workflow = len(state.Outstanding()), len(state.Attempts), state.Workflow()
+	s.Reason, s.yielded = failureReason(state), state.Yielded()
+	if b.Chain != nil {
+		s.Link = b.Run
+	}
+	if b.Position != nil && state.Decision == runstate.Commit {
+		s.Position = b.Position.Describe()
+	}
+	for _, sink := range b.Sinks {
+		if sink.Rejects {
+			s.Rejects = sink.To
+		} else {
+			s.Sinks = append(s.Sinks, sink.To)
+		}
+	}
+	switch {
+	case state.Ended != nil:
+		s.State, s.Pending = string(state.Ended.Outcome), 0
+		if state.Ended.Outcome == runstate.Aborted && b.Continues() && !s.yielded {
+			s.State = string(runstate.Partial)
+		} else if state.Ended.Outcome == runstate.Aborted { // the staged files were deleted
+			s.Rows, s.Artifacts = 0, 0
+		}
+	case state.Decision == runstate.Commit:
+		s.State = stateDecided
+	case state.Decision == runstate.Abort:
+		s.State = stateAborting
+	case len(state.Open()) == 0:
+		s.State = statePrepared
+	default:
+		s.State = stateReading
+	}
+}

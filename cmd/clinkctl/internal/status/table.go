@@ -1,0 +1,140 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// Report is the output of status --json.
+type Report struct {
+	State    string         `json:"state"`
+	Runs     []Run          `json:"runs"`
+	Code     *pipeline.Code `json:"code,omitempty"`     // with --check
+	Problems []string       `json:"problems,omitempty"` // with --check, worst first
+
+	Prepared []Transaction `json:"prepared_transactions,omitempty"`
+}
+
+// Text renders the runs as a table that fits s, followed by the prepared transactions.
+func (r Report) Text(s ui.Screen) string {
+	var text strings.Builder
+	for _, l := range runTable(s, r.State, r.Runs) {
+		text.WriteString(s.Paint(l.text, l.colour) + "\n")
+	}
+	for _, tx := range r.Prepared {
+		fmt.Fprintln(&text, tx)
+	}
+	return text.String()
+}
+
+// tableLine is a line of the table of runs.
+type tableLine struct{ text, colour string }
+
+// runTable renders runs, the most urgent last. On a terminal, columns shrink to fit, and commands
+// move to their own lines rather than being truncated. With width 0, each run is one full line.
+func runTable(s ui.Screen, state string, runs []Run) []tableLine {
+	if len(runs) == 0 {
+		return []tableLine{{text: "no runs under " + state}}
+	}
+	runs = slices.Clone(runs)
+	slices.SortStableFunc(runs, func(a, b Run) int { return cmp.Or(a.urgency()-b.urgency(), a.Began.Compare(b.Began)) })
+	g := ui.Grid{Columns: []ui.Column{{Header: "JOB", ShrinkOrder: 3, MinWidth: 8}, {Header: "RUN", ShrinkOrder: 1}, {Header: "KEY", ShrinkOrder: 2, MinWidth: 10}, {Header: "STATE"},
+		{Header: "ROWS", Right: true, ShrinkOrder: 4}, {Header: "PENDING", Right: true, ShrinkOrder: 5}, {Header: "AGE", Right: true, ShrinkOrder: 6}, {Header: "NEXT"}}}
+	for _, r := range runs {
+		g.Rows = append(g.Rows, []string{r.Job, string(r.Run), r.keyText(), r.stateText(), fmt.Sprint(r.Rows) + ui.RejectedSuffix(r.Rejected), fmt.Sprint(r.Pending) + r.deadlineSuffix(),
+			ui.FormatAge(time.Duration(r.Age) * time.Second), r.nextText()})
+	}
+	if s.Width == 0 {
+		g.Measure()
+		return tableLines(&g, runs, nil)
+	}
+	for _, row := range g.Rows {
+		for i := range row {
+			row[i] = s.Sanitize(row[i])
+		}
+	}
+	g.Measure()
+	if g.Width() < s.Width {
+		return tableLines(&g, runs, nil)
+	}
+	last := len(g.Columns) - 1
+	g.Columns = g.Columns[:last]
+	var next []string
+	for i, row := range g.Rows {
+		next, g.Rows[i] = append(next, row[last]), row[:last]
+	}
+	g.Fit(s.Width - 1)
+	return tableLines(&g, runs, next)
+}
+
+// tableLines renders the table. If next is not nil, each entry goes below its run.
+func tableLines(g *ui.Grid, runs []Run, next []string) []tableLine {
+	lines := []tableLine{{text: g.Line(g.Headers())}}
+	for i, row := range g.Rows {
+		lines = append(lines, tableLine{g.Line(row), runs[i].colour()})
+		if next != nil && next[i] != "" {
+			lines = append(lines, tableLine{text: "  " + next[i]})
+		}
+	}
+	return lines
+}
+
+// urgency ranks a run from 0 (finished) to 3 (needs manual intervention).
+func (s Run) urgency() int {
+	switch {
+	case s.Code == pipeline.NeedsIntervention:
+		return 3
+	case s.Code != pipeline.Done:
+		return 2
+	case !s.Finished():
+		return 1
+	}
+	return 0
+}
+
+func (s Run) colour() string { return []string{"", "", ui.Yellow, ui.Red}[s.urgency()] }
+
+func (s Run) keyText() string { return ui.FormatKey(s.Key, s.Again) }
+
+// stateText returns the state with the run's progress, or marks it as stopped.
+func (s Run) stateText() string {
+	p := s.Progress
+	switch {
+	case s.Live && p.Stall != nil:
+		return "stalled (" + s.State + ")"
+	case s.Live && s.State == stateReading && p.Sized():
+		return fmt.Sprintf("%s %d%%", s.State, p.Percent())
+	case s.Live && s.State == stateDecided && p.Decision != runstate.Undecided && p.Artifacts > 0:
+		return fmt.Sprintf("%s %d/%d", s.State, p.Published, p.Artifacts)
+	case !s.Live && !s.Finished() && s.Error == "":
+		return "stopped (" + s.State + ")"
+	}
+	return s.State
+}
+
+// nextText returns the suggested command, or a note on why there is none.
+func (s Run) nextText() string {
+	if s.Next == "" && s.Reason != "" {
+		return "(" + s.reasonText() + ")"
+	}
+	if s.Next == "" && s.Position != "" {
+		return "(" + ui.Screen{}.Sanitize(s.Position) + ")"
+	}
+	if !s.Live {
+		return s.Next
+	}
+	if stalled := s.Progress.Stall; stalled != nil {
+		return "(waiting to " + ui.Screen{}.Sanitize(stalled.WaitingTo) + ")"
+	}
+	if left := s.Progress.Remaining(); left != "" {
+		return "(running, " + left + ")"
+	}
+	return "(running)"
+}

@@ -1,0 +1,140 @@
+package telemetry
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
+	"github.com/clinkctl/clinkctl/internal/atomicfile"
+	"github.com/clinkctl/clinkctl/pipeline"
+)
+
+// jobMetrics holds one job's values for --metrics-file.
+type jobMetrics struct {
+	job             string
+	last            pipeline.Result // the command's last result
+	code            pipeline.Code
+	took            time.Duration
+	pending         int
+	oldest, success time.Time // zero if there is none
+	expires         time.Time
+}
+
+// lastSuccess is carried over from the previous metrics file, so it survives loss of the state.
+const lastSuccess = "clinkctl_last_success_timestamp_seconds"
+
+// families lists the metrics, all gauges. An absent value produces no sample.
+var families = []struct {
+	name, help string
+	value      func(m jobMetrics) (v float64, ok bool)
+}{
+	{"clinkctl_exit_code", "Exit code of the last command that worked on the job.", func(m jobMetrics) (float64, bool) { return float64(m.code), true }},
+	{"clinkctl_duration_seconds", "Duration of that command.", func(m jobMetrics) (float64, bool) { return m.took.Seconds(), true }},
+	{"clinkctl_rows", "Rows of the job's last run.", func(m jobMetrics) (float64, bool) { return float64(m.last.Rows), true }},
+	{"clinkctl_bytes", "Bytes written by the job's last run, at all destinations.", func(m jobMetrics) (float64, bool) { return float64(m.last.Bytes), true }},
+	{"clinkctl_pending_artifacts", "Unpublished files of the job's incomplete runs.", func(m jobMetrics) (float64, bool) { return float64(m.pending), true }},
+	{"clinkctl_oldest_open_run_timestamp_seconds", "Start time of the job's oldest incomplete run. Absent if there is none.",
+		func(m jobMetrics) (float64, bool) { return seconds(m.oldest) }},
+	{"clinkctl_pending_expiry_timestamp_seconds", "Time from which a destination may delete unpublished files. Absent if there is no limit.",
+		func(m jobMetrics) (float64, bool) { return seconds(m.expires) }},
+	{lastSuccess, "Time of the job's last commit.", func(m jobMetrics) (float64, bool) { return seconds(m.success) }},
+}
+
+func seconds(t time.Time) (float64, bool) { return float64(t.Unix()), !t.IsZero() }
+
+// exposition renders the Prometheus text format, version 0.0.4.
+func exposition(jobs []jobMetrics) string {
+	var text strings.Builder
+	for _, f := range families {
+		var lines strings.Builder
+		for _, m := range jobs {
+			if v, ok := f.value(m); ok {
+				fmt.Fprintf(&lines, "%s%s\n", samplePrefix(f.name, m.job), strconv.FormatFloat(v, 'f', -1, 64))
+			}
+		}
+		if lines.Len() > 0 {
+			fmt.Fprintf(&text, "# HELP %s %s\n# TYPE %s gauge\n%s", f.name, f.help, f.name, lines.String())
+		}
+	}
+	return text.String()
+}
+
+// samplePrefix returns a sample's name and labels. Prometheus renames a scraped job label to
+// exported_job by default, so clinkctl_job repeats it. Job names need no escaping.
+func samplePrefix(name, job string) string {
+	return fmt.Sprintf("%s{job=%q,clinkctl_job=%q} ", name, job, job)
+}
+
+// WriteMetrics replaces the metrics files of the jobs in results, whose state e reads. pattern is the
+// file name, which may contain {job}, and took is the command's duration. Failures are only logged.
+func WriteMetrics(e *pipeline.Engine, pattern string, results []pipeline.Result, took time.Duration) {
+	files := map[string][]jobMetrics{}
+	for _, r := range results {
+		if r.Job == "" {
+			continue // unknown job or run
+		}
+		name := strings.ReplaceAll(pattern, "{job}", r.Job)
+		i := slices.IndexFunc(files[name], func(m jobMetrics) bool { return m.job == r.Job })
+		if i < 0 {
+			i = len(files[name])
+			files[name] = append(files[name], jobMetrics{job: r.Job, took: took})
+		}
+		m := &files[name][i]
+		m.last, m.code = r, pipeline.Worst(m.code, r.Code)
+	}
+	for name, jobs := range files {
+		if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+			e.Log.Warn("metrics not written: not a regular file", "file", name)
+			continue
+		}
+		before, err := os.ReadFile(name)
+		if errors.Is(err, os.ErrNotExist) {
+			err = nil
+		} else if err == nil && len(before) > 0 && !strings.HasPrefix(strings.TrimPrefix(string(before), "# HELP "), "clinkctl_") {
+			e.Log.Warn("metrics not written: the file exists and is not a clinkctl metrics file", "file", name)
+			continue
+		}
+		for i := range jobs {
+			err = errors.Join(err, jobs[i].addState(e, string(before)))
+		}
+		if err = errors.Join(err, atomicfile.Write(name, exposition(jobs))); err != nil {
+			e.Log.Warn("cannot write all metrics", "file", name, "error", err)
+		}
+	}
+}
+
+// addState adds the values that come from the job's journals and from the previous file, before.
+func (m *jobMetrics) addState(e *pipeline.Engine, before string) error {
+	for line := range strings.Lines(before) {
+		// Match on job alone: files written by older versions have no other label.
+		if strings.HasPrefix(line, fmt.Sprintf("%s{job=%q", lastSuccess, m.job)) {
+			_, value, _ := strings.Cut(line, "} ")
+			if at, err := strconv.ParseFloat(strings.TrimSpace(value), 64); err == nil {
+				m.success = time.Unix(int64(at), 0)
+			}
+		}
+	}
+	if m.last.UpToDate {
+		m.success = e.Patience.Now()
+	}
+	runs, _, err := status.List(e, status.Query{Names: []string{m.job}, All: true, Health: true})
+	m.expires = status.FirstToExpire(runs).Expires
+	for _, r := range runs {
+		if r.LastSuccess().After(m.success) {
+			m.success = r.LastSuccess()
+		}
+		if r.Finished() {
+			continue
+		}
+		m.pending += r.Pending
+		if m.oldest.IsZero() || r.Began.Before(m.oldest) {
+			m.oldest = r.Began
+		}
+	}
+	return err
+}

@@ -1,0 +1,220 @@
+package ui
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"path"
+	"sync"
+	"time"
+
+	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// ProgressKind is how progress is shown.
+type ProgressKind string
+
+// The kinds of progress display.
+const (
+	ProgressAuto  ProgressKind = "auto" // a bar on a terminal, lines elsewhere
+	ProgressBar   ProgressKind = "bar"
+	ProgressLines ProgressKind = "lines" // through the log, every ten seconds
+	ProgressJSON  ProgressKind = "json"  // one JSON line per second
+	ProgressNone  ProgressKind = "none"
+)
+
+// ProgressKinds lists the values of --progress.
+func ProgressKinds() []string {
+	return []string{string(ProgressAuto), string(ProgressBar), string(ProgressLines), string(ProgressJSON), string(ProgressNone)}
+}
+
+// resolve picks the display for a stream. A bar requires a terminal.
+func (k ProgressKind) resolve(t *Terminal) ProgressKind {
+	_, draws := t.Screen()
+	switch {
+	case k != ProgressAuto && k != ProgressBar:
+		return k
+	case draws:
+		return ProgressBar
+	}
+	return ProgressLines
+}
+
+// ProgressReporter displays an engine's progress and saves it in the current run's directory.
+type ProgressReporter struct {
+	engine   *pipeline.Engine
+	progress func() pipeline.Snapshot
+	monitor  *stall.Monitor // may be nil
+	kind     ProgressKind
+	err      *Terminal
+	screen   func() Screen // current size of err
+	log      *slog.Logger
+	stop     chan struct{}
+	ended    chan struct{}
+	mirror   bool // the run belongs to another process, which saves its progress
+
+	mu     sync.Mutex
+	dir    string // directory of the current run
+	rates  rateMeter
+	chain  chainProgress
+	began  time.Time // when this process took the run
+	lines  time.Time // when the last line was logged
+	stored time.Time // last write to an object store
+	noted  string    // directory in which a stall outside a run is on record
+}
+
+// Refresh intervals.
+const (
+	RefreshPeriod = time.Second
+	LinePeriod    = 10 * time.Second // initial log interval, which grows to slowPeriod
+	slowPeriod    = time.Minute
+)
+
+// StartProgress starts reporting progress on t until Close is called. monitor may be nil.
+func StartProgress(e *pipeline.Engine, t *Terminal, kind ProgressKind, monitor *stall.Monitor) *ProgressReporter {
+	w := &ProgressReporter{engine: e, progress: e.Progress.Snapshot, monitor: monitor, kind: kind.resolve(t), err: t, log: e.Log,
+		stop: make(chan struct{}), ended: make(chan struct{}), screen: func() Screen { s, _ := t.Screen(); return s }}
+	go func() {
+		defer close(w.ended)
+		w.loop()
+	}()
+	return w
+}
+
+// StartRun switches to the run in dir.
+func (w *ProgressReporter) StartRun(dir string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.chain.handsOver {
+		now := w.engine.Patience.Now()
+		w.chain, w.rates, w.began, w.lines = chainProgress{}, rateMeter{}, now, now
+	}
+	w.dir, w.stored, w.chain.handsOver = dir, time.Time{}, false
+	if _, ok := w.engine.FS.(ObjectStore); !ok {
+		w.show(nil) // so that status sees the run as live immediately
+	}
+}
+
+// MirrorRun is StartRun for another process's run. It keeps the rate, since dir may continue a chain.
+func (w *ProgressReporter) MirrorRun(dir string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.dir, w.mirror = dir, true; w.began.IsZero() {
+		w.began = w.engine.Patience.Now()
+		w.lines = w.began
+	}
+}
+
+// Snapshot returns the progress of the current export.
+func (w *ProgressReporter) Snapshot() pipeline.Snapshot {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.chain.handsOver {
+		return w.chain.earlier
+	}
+	return w.chain.add(w.progress())
+}
+
+// Record follows the links of a chain.
+func (w *ProgressReporter) Record(s *runstate.State, r runstate.Record) {
+	if s.Begun.Chain == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if string(s.Begun.Run) == path.Base(w.dir) {
+		w.chain.record(s)
+	}
+}
+
+// Close stops reporting and clears the display.
+func (w *ProgressReporter) Close() {
+	close(w.stop)
+	<-w.ended
+}
+
+// EndRun records that work on the current run has ended.
+func (w *ProgressReporter) EndRun(r pipeline.Result) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.chain.handsOver = w.chain.more && r.Outcome == runstate.Done; w.chain.handsOver {
+		w.chain.earlier = w.chain.add(w.progress())
+	} else if r.Code != pipeline.Locked { // otherwise the lock's owner reports progress
+		w.show(&r)
+	}
+	w.dir = ""
+}
+
+func (w *ProgressReporter) loop() {
+	tick := time.NewTicker(RefreshPeriod)
+	defer tick.Stop()
+	for {
+		select {
+		case <-w.stop:
+			w.err.Draw(nil)
+			w.mu.Lock()
+			w.noteStall(nil)
+			w.mu.Unlock()
+			return
+		case <-tick.C:
+			w.mu.Lock()
+			w.show(nil)
+			w.noteStall(w.monitor.Stalled())
+			w.mu.Unlock()
+		}
+	}
+}
+
+// show reports progress once. left is the final result, if there is one. The caller holds w.mu.
+func (w *ProgressReporter) show(left *pipeline.Result) {
+	if w.dir == "" {
+		return
+	}
+	now := w.engine.Patience.Now()
+	p := Progress{At: now.UTC(), Job: path.Base(path.Dir(w.dir)), Run: cmp.Or(string(w.chain.export), path.Base(w.dir)), Host: w.engine.Process.Host,
+		Process: w.engine.Process.PID, Left: left != nil, Snapshot: w.chain.add(w.progress())}
+	if left != nil {
+		p.Code, p.Error, p.Next = left.Code, left.Error, left.Next
+	} else {
+		p.Stall = w.monitor.Stalled()
+	}
+	p.Rate, p.Subtasks = w.rates.update(now, p.Snapshot)
+	text, err := json.Marshal(p)
+	if err != nil {
+		return // progress is advisory
+	}
+	text = append(text, '\n')
+	if !w.mirror {
+		w.save(w.dir, text, now, p.Left)
+	}
+	switch {
+	case w.kind == ProgressJSON:
+		_, _ = w.err.Write(text) // progress is advisory
+	case w.kind == ProgressBar && !p.Left:
+		s := w.screen()
+		w.err.Draw(s.Bars(p.Job, &p, max(1, s.Height/2))) // leave room for the log
+	case w.kind == ProgressLines && !p.Left && now.Sub(w.lines) >= min(slowPeriod, max(LinePeriod, now.Sub(w.began)/10)):
+		w.lines = now
+		if !p.Sized() {
+			w.log.Info("progress", "run", p.Run, "bytes", p.Bytes, "rows", p.Rows, "units", p.Units, "published", p.Published)
+			return
+		}
+		w.log.Info("progress", "run", p.Run, "read", fmt.Sprintf("%d%%", p.Percent()), "rest", p.Remaining(), "bytes", p.Bytes, "of", p.Total, "rows", p.Rows, "units", p.Units, "published", p.Published)
+	}
+}
+
+// save saves progress for other processes.
+func (w *ProgressReporter) save(dir string, text []byte, now time.Time, last bool) {
+	store, ok := w.engine.FS.(ObjectStore)
+	if !ok {
+		writeProgress(dir, text)
+		return
+	}
+	if last || now.Sub(w.stored) >= LinePeriod {
+		w.stored = now
+		_ = store.Replace(path.Join(dir, runstate.ProgressFile), text) // progress is advisory
+	}
+}

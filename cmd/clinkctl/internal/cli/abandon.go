@@ -5,12 +5,21 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"cmp"
+
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-func (a *app) abandonCommand() *cobra.Command {
+// abandonFlags holds the flags of abandon that are not settings.
+type abandonFlags struct {
+	damaged bool
+	reason  string
+}
+
+func newAbandonCommand(a *app) *cobra.Command {
+	var opts abandonFlags
 	cmd := &cobra.Command{
 		Use:   "abandon RUN",
 		Short: "Abort an uncommitted run, or quarantine a damaged one",
@@ -24,37 +33,27 @@ func (a *app) abandonCommand() *cobra.Command {
 		Example: "  clinkctl abandon 20261130t013000z7f3a9c1e\n" +
 			"  clinkctl abandon --damaged 20261130t013000z7f3a9c1e --reason 'disk error'",
 		Args: usageArgs(cobra.ExactArgs(1)),
-		RunE: a.runAbandon,
+		RunE: func(cmd *cobra.Command, args []string) error { return runAbandon(a, cmd, opts, args) },
 	}
 	addFlags(cmd.Flags(), recoveryOptions()...)
-	cmd.Flags().Bool("damaged", false, "Quarantine a run whose journal is damaged or out of date")
-	cmd.Flags().String("reason", "", "Reason to record in the journal")
+	cmd.Flags().BoolVar(&opts.damaged, "damaged", false, "Quarantine a run whose journal is damaged or out of date")
+	cmd.Flags().StringVar(&opts.reason, "reason", "", "Reason to record in the journal")
 	addFromSink(cmd, "Clean up a run with lost state at this destination (path, URL or job file)")
 	addJSON(cmd)
 	return cmd
 }
 
-func (a *app) runAbandon(cmd *cobra.Command, args []string) error {
-	if places, w, err := a.fromSink(cmd); err != nil || len(places) > 0 {
+func runAbandon(a *app, cmd *cobra.Command, opts abandonFlags, args []string) error {
+	if places, w, err := fromSink(a, cmd); err != nil || len(places) > 0 {
 		if err != nil {
 			return err
 		}
-		return a.abandonOrphan(cmd, places, w, args[0])
+		return abandonOrphan(a, cmd, places, w, args[0], opts.reason)
 	}
-	damaged, err := cmd.Flags().GetBool("damaged")
-	if err != nil {
-		return err
-	}
-	why, err := cmd.Flags().GetString("reason")
-	if err != nil {
-		return err
-	}
-	if damaged && why == "" {
+	if opts.damaged && opts.reason == "" {
 		return config.UsageErrorf("--damaged requires --reason")
 	}
-	if why == "" {
-		why = "abandoned manually"
-	}
+	why := cmp.Or(opts.reason, "abandoned manually")
 	groups, _, err := a.selectRuns(cmd, args, recoveryOptions())
 	if err != nil {
 		return err
@@ -65,7 +64,7 @@ func (a *app) runAbandon(cmd *cobra.Command, args []string) error {
 	var aside *pipeline.Aside
 	results := a.execute(cmd, groups[0].session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
 		run := runstate.Token(args[0])
-		if !damaged {
+		if !opts.damaged {
 			return []pipeline.Result{e.Abandon(ctx, run, why)}
 		}
 		var r pipeline.Result

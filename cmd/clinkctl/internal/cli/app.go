@@ -3,7 +3,6 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -21,40 +20,28 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/pipeline"
-	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/runstate/vfs"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Streams are a command's outputs: results go to Out, everything else to Err.
 type Streams struct{ Out, Err io.Writer }
 
-// app is the state of one invocation.
+// app is what the commands of one invocation share. Each command is a constructor, newXCommand, a
+// run function, runX, and if it has flags that are not settings, a struct for them, xFlags.
 type app struct {
-	loaded    []plan.Plan // of the job files given, for their sink passwords
-	wiring    wiring.Wiring
-	streams   Streams
-	err       *ui.Terminal // streams.Err, shared with the progress bar
-	log       *slog.Logger
-	quiet     bool                   // --quiet
-	verbose   bool                   // --verbose
-	flagsOnly bool                   // the job was given without a job file
-	exported  bool                   // a run is committed, even if another has failed
-	jsonLog   bool                   // --log-format json
-	code      pipeline.Code          // worst exit code so far
-	next      string                 // suggested command, printed last
-	events    *telemetry.EventWriter // nil without --events
+	console
+	wiring wiring.Wiring
+	loaded []plan.Plan            // of the job files given, for their sink passwords
+	events *telemetry.EventWriter // nil without --events
 }
 
 // Main runs one command and returns its exit code.
 func Main(args []string, w wiring.Wiring, s Streams) int {
 	// A closed pipe is handled as EPIPE. Unlike Ignore, this is not inherited by a source command.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	a := &app{wiring: w.WithDefaults(), streams: s, err: ui.NewTerminal(s.Err, w.Getenv)}
+	a := &app{wiring: w.WithDefaults(), console: console{streams: s, err: ui.NewTerminal(s.Err, w.Getenv)}}
 	a.log = slog.New(ui.TextHandler(a.err, slog.LevelInfo))
-	root := a.root()
+	root := newRootCommand(a)
 	root.SetArgs(args)
 	cmd, err := root.ExecuteC()
 	if err != nil {
@@ -64,7 +51,7 @@ func Main(args []string, w wiring.Wiring, s Streams) int {
 	return int(a.code)
 }
 
-func (a *app) root() *cobra.Command {
+func newRootCommand(a *app) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "clinkctl",
 		Short: "Batch exactly-once export",
@@ -93,7 +80,7 @@ func (a *app) root() *cobra.Command {
 		Args:         unknownCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if asked, err := cmd.Flags().GetBool("version"); err == nil && asked {
-				return a.printVersion()
+				return printVersion(a)
 			}
 			return cmd.Help()
 		},
@@ -103,14 +90,14 @@ func (a *app) root() *cobra.Command {
 	root.SetErr(a.streams.Err)
 	root.SetFlagErrorFunc(flagError)
 	root.SetGlobalNormalizationFunc(resolveAlias)
-	a.setHelp(root)
-	root.AddCommand(a.runCommand(), a.planCommand(), a.resumeCommand(), a.statusCommand(), a.abandonCommand(),
-		a.resolveCommand(), a.forgetCommand(), a.journalCommand(), a.versionCommand(),
-		a.schemaCommand())
-	root.AddCommand(a.initCommand(), a.guessCommand(), a.previewCommand(), a.backendsCommand(), a.completionCommand(), a.manCommand())
-	root.AddCommand(a.workerCommand())
-	root.AddCommand(a.doctorCommand(), a.verifyCommand(), a.gcCommand())
-	a.addCompletions(root)
+	setHelp(a, root)
+	root.AddCommand(newRunCommand(a), newPlanCommand(a), newResumeCommand(a), newStatusCommand(a), newAbandonCommand(a),
+		newResolveCommand(a), newForgetCommand(a), newJournalCommand(a), newVersionCommand(a),
+		newSchemaCommand(a))
+	root.AddCommand(newInitCommand(a), newGuessCommand(a), newPreviewCommand(a), newBackendsCommand(a), newCompletionCommand(a), newManCommand(a))
+	root.AddCommand(newWorkerCommand(a))
+	root.AddCommand(newDoctorCommand(a), newVerifyCommand(a), newGCCommand(a))
+	addCompletions(a, root)
 	groupCommands(root, "export", "Export data:", "init", "guess", "preview", "plan", "run")
 	groupCommands(root, "after", "Manage runs:", "status", "resume", "forget", "abandon", "resolve", "journal")
 	groupCommands(root, "check", "Check and clean up:", "doctor", "verify", "gc")
@@ -171,42 +158,6 @@ func flagError(cmd *cobra.Command, err error) error {
 		return config.UsageErrorf("%w; did you mean --%s?", err, near)
 	}
 	return config.UsageErrorf("%w", err)
-}
-
-// fail reports a command-level error and sets the exit code.
-func (a *app) fail(cmd *cobra.Command, err error) {
-	if errors.Is(err, syscall.EPIPE) {
-		return // the reader has exited
-	}
-	code := exitCode(err)
-	a.code = pipeline.Worst(a.code, code)
-	if f, ok := errors.AsType[*pipeline.Failure](err); ok && f.Next != "" {
-		a.next = f.Next
-	}
-	if asks, flagErr := cmd.Flags().GetBool("json"); flagErr == nil && asks {
-		a.reportError(err, a.code, a.next)
-	}
-	if problems, ok := errors.AsType[*job.Problems](err); ok && !a.jsonLog {
-		for _, p := range problems.List {
-			_, _ = fmt.Fprintln(a.err, ui.EscapeLines(a.problemText(p)))
-		}
-		return
-	}
-	a.printError(err.Error(), pipeline.Result{Code: code})
-}
-
-// exitCode returns the exit code for an error.
-func exitCode(err error) pipeline.Code {
-	if f, ok := errors.AsType[*pipeline.Failure](err); ok {
-		return f.Code
-	}
-	if _, ok := errors.AsType[*job.Problems](err); ok {
-		return pipeline.Usage
-	}
-	if _, ok := errors.AsType[config.UsageError](err); ok || errors.Is(err, stage.ErrRefused) || errors.Is(err, vfs.ErrPlatform) {
-		return pipeline.Usage
-	}
-	return pipeline.Unavailable
 }
 
 func hostname() string {

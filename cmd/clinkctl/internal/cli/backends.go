@@ -14,7 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-func (a *app) backendsCommand() *cobra.Command {
+func newBackendsCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backends",
 		Short: "List supported backends and formats",
@@ -24,7 +24,7 @@ func (a *app) backendsCommand() *cobra.Command {
 			"and reports the guarantee that applies.",
 		Example: "  clinkctl backends",
 		Args:    usageArgs(cobra.NoArgs),
-		RunE:    a.runBackends,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runBackends(a, cmd) },
 	}
 	addJSON(cmd)
 	return cmd
@@ -65,7 +65,7 @@ type formatInfo struct {
 	Write bool     `json:"write"`
 }
 
-func (a *app) runBackends(cmd *cobra.Command, _ []string) error {
+func runBackends(a *app, cmd *cobra.Command) error {
 	var all struct {
 		Backends []backendInfo `json:"backends"`
 		Formats  []formatInfo  `json:"formats"`

@@ -15,26 +15,26 @@ import (
 )
 
 // addCompletions registers shell completion for job names, run IDs and flag values.
-func (a *app) addCompletions(root *cobra.Command) {
+func addCompletions(a *app, root *cobra.Command) {
 	for _, cmd := range root.Commands() {
 		switch cmd.Name() {
 		case "resume", "status", "abandon", "resolve":
-			cmd.ValidArgsFunction = a.completeRuns
+			cmd.ValidArgsFunction = completeRuns(a)
 		case "journal":
 			for _, c := range cmd.Commands() {
-				c.ValidArgsFunction = a.completeRuns
+				c.ValidArgsFunction = completeRuns(a)
 			}
 		}
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			if config.IsOptionFlag(f) {
-				_ = cmd.RegisterFlagCompletionFunc(f.Name, a.completeValue(f.Name)) // the flag exists
+				_ = cmd.RegisterFlagCompletionFunc(f.Name, completeValue(a, f.Name)) // the flag exists
 			}
 		})
 	}
 }
 
 // completeValue completes a flag's allowed values.
-func (a *app) completeValue(flag string) cobra.CompletionFunc {
+func completeValue(a *app, flag string) cobra.CompletionFunc {
 	return func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		switch flag {
 		case progressOption().Name():
@@ -60,15 +60,22 @@ func (a *app) completeValue(flag string) cobra.CompletionFunc {
 }
 
 // completeRuns completes job names and run IDs, and falls back to file names.
-func (a *app) completeRuns(cmd *cobra.Command, _ []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
+func completeRuns(a *app) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, _ []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		return slices.DeleteFunc(jobsAndRuns(a, cmd), func(n string) bool { return !strings.HasPrefix(n, begun) }), cobra.ShellCompDirectiveDefault
+	}
+}
+
+// jobsAndRuns lists the jobs and runs in the state, or nothing if it cannot be read.
+func jobsAndRuns(a *app, cmd *cobra.Command) []cobra.Completion {
 	groups, _, err := a.selectRuns(cmd, nil, []config.Option{config.StateOption()})
 	if err != nil {
-		return nil, cobra.ShellCompDirectiveDefault
+		return nil
 	}
 	e := a.engine(groups[0].session.state)
 	jobs, err := e.Jobs()
 	if err != nil {
-		return nil, cobra.ShellCompDirectiveDefault
+		return nil
 	}
 	var names []string
 	for _, job := range jobs {
@@ -81,10 +88,10 @@ func (a *app) completeRuns(cmd *cobra.Command, _ []string, begun string) ([]cobr
 			names = append(names, string(r.Run)+"\t"+job)
 		}
 	}
-	return slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(n, begun) }), cobra.ShellCompDirectiveDefault
+	return names
 }
 
-func (a *app) completionCommand() *cobra.Command {
+func newCompletionCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "completion bash|zsh|fish",
 		Short: "Print a shell completion script",
@@ -104,7 +111,7 @@ func (a *app) completionCommand() *cobra.Command {
 	}
 }
 
-func (a *app) manCommand() *cobra.Command {
+func newManCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:     "man DIR",
 		Short:   "Write man pages to a directory",

@@ -17,7 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-func (a *app) doctorCommand() *cobra.Command {
+func newDoctorCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor [JOB.yaml]",
 		Short: "Check that a job can run and keep its guarantee",
@@ -27,14 +27,14 @@ func (a *app) doctorCommand() *cobra.Command {
 			"run time + downtime + recovery. The exit code is 0 if there are at most warnings, and 4 otherwise.",
 		Example: "  clinkctl doctor orders.yaml --key 2026-11-30\n  clinkctl doctor --from 'orders-*.csv' --to out/",
 		Args:    usageArgs(cobra.MaximumNArgs(1)),
-		RunE:    a.runDoctor,
+		RunE:    func(cmd *cobra.Command, args []string) error { return runDoctor(a, cmd, args) },
 	}
 	addRunFlags(cmd)
 	addQuiet(cmd)
 	return cmd
 }
 
-// doctorSection is one element of the output of doctor --json.
+// newDoctorSection is one element of the output of doctor --json.
 type doctorSection struct {
 	Role      string         `json:"role"`
 	At        string         `json:"at"`
@@ -50,7 +50,7 @@ type doctorCheck struct {
 	Fix    string `json:"fix,omitempty"`
 }
 
-func (a *app) runDoctor(cmd *cobra.Command, args []string) error {
+func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 	o, err := a.parseRequest(cmd, args)
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func (a *app) runDoctor(cmd *cobra.Command, args []string) error {
 	var all []pipeline.Examined
 	a.examine(o.session, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
 		if all, err = e.Doctor(ctx, o.job.Plan, o.key, o.again, activity); err == nil {
-			a.diagnoseState(ctx, o, &all[1].Diagnosis)
+			diagnoseState(ctx, a, o, &all[1].Diagnosis)
 		}
 	})
 	if err != nil {
@@ -68,7 +68,7 @@ func (a *app) runDoctor(cmd *cobra.Command, args []string) error {
 	var text strings.Builder
 	counts := map[string]int{}
 	for _, x := range all {
-		s := a.doctorSection(x)
+		s := newDoctorSection(a, x)
 		sections = append(sections, s)
 		fmt.Fprintln(&text, s.Role, ui.OneLine(s.At))
 		if s.Guarantee != "" {
@@ -94,7 +94,7 @@ func (a *app) runDoctor(cmd *cobra.Command, args []string) error {
 	return ui.WriteAll(a.streams.Out, text.String())
 }
 
-func (a *app) doctorSection(x pipeline.Examined) doctorSection {
+func newDoctorSection(a *app, x pipeline.Examined) doctorSection {
 	s := doctorSection{Role: x.Role, At: x.At, Guarantee: x.Guarantee}
 	for _, c := range x.Checks {
 		status := "ok"
@@ -116,7 +116,7 @@ func (a *app) doctorSection(x pipeline.Examined) doctorSection {
 }
 
 // diagnoseState adds the checks that depend on where the state is.
-func (a *app) diagnoseState(ctx context.Context, o request, d *stage.Diagnosis) {
+func diagnoseState(ctx context.Context, a *app, o request, d *stage.Diagnosis) {
 	if problem, fix, ok := strings.Cut(o.session.state.ephemeralWarning(), "; "); ok {
 		d.Warn("durability", problem, fix)
 	}

@@ -31,7 +31,7 @@ func (a *app) engine(home stateLocation) *pipeline.Engine {
 	e := &pipeline.Engine{
 		FS: home.fsys, State: home.dir, Home: home.name, Catalog: a.wiring, Patience: a.retryPolicy(), Random: a.wiring.Random, Log: a.log,
 		Process:  pipeline.Process{Host: hostname(), PID: os.Getpid(), Versions: versions()},
-		Progress: &pipeline.Progress{}, Flags: home.flags, Getenv: a.wiring.Getenv, Spool: a.spoolDir(home),
+		Progress: &pipeline.Progress{}, Flags: home.flags, Getenv: a.wiring.Getenv, Spool: a.states().spoolDir(home),
 	}
 	for _, p := range a.loaded {
 		e.UseCredentials(p)

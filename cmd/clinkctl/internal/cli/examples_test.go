@@ -42,5 +42,5 @@ func TestEveryCommandHasAnExample(t *testing.T) {
 			}
 		}
 	}
-	look(a.root())
+	look(newRootCommand(a))
 }

@@ -21,7 +21,15 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-func (a *app) forgetCommand() *cobra.Command {
+// forgetFlags holds the flags of forget that are not settings.
+type forgetFlags struct {
+	keepLast        int
+	keepWithin, key string
+	yes             bool
+}
+
+func newForgetCommand(a *app) *cobra.Command {
+	var opts forgetFlags
 	cmd := &cobra.Command{
 		Use:   "forget JOB.yaml|JOB",
 		Short: "Delete a job's old exports",
@@ -37,13 +45,13 @@ func (a *app) forgetCommand() *cobra.Command {
 			"  clinkctl forget orders.yaml --keep-last 7 --keep-within 30d\n" +
 			"  clinkctl forget orders.yaml --keep-last 7 --keep-within 30d --yes",
 		Args: usageArgs(cobra.ExactArgs(1)),
-		RunE: a.runForget,
+		RunE: func(cmd *cobra.Command, args []string) error { return runForget(a, cmd, opts, args) },
 	}
 	addFlags(cmd.Flags(), statusOptions()...)
-	cmd.Flags().Int("keep-last", 0, "Keep the last `N` runs")
-	cmd.Flags().String("keep-within", "", "Keep runs that started within this `duration` of the latest one, such as 30d, 2w or 36h")
-	cmd.Flags().String("key", "", "Delete only the exports of this idempotency key")
-	cmd.Flags().Bool("yes", false, "Delete the files (default: dry run)")
+	cmd.Flags().IntVar(&opts.keepLast, "keep-last", 0, "Keep the last `N` runs")
+	cmd.Flags().StringVar(&opts.keepWithin, "keep-within", "", "Keep runs that started within this `duration` of the latest one, such as 30d, 2w or 36h")
+	cmd.Flags().StringVar(&opts.key, "key", "", "Delete only the exports of this idempotency key")
+	cmd.Flags().BoolVar(&opts.yes, "yes", false, "Delete the files (default: dry run)")
 	cmd.Flags().StringArray(config.VarFlag, nil, "Only consider exports with this value of a template variable, given as `name=value`")
 	addOwns(cmd)
 	addJSON(cmd)
@@ -51,12 +59,8 @@ func (a *app) forgetCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) runForget(cmd *cobra.Command, args []string) error {
-	keep, err := parseRetention(cmd)
-	if err != nil {
-		return err
-	}
-	do, err := cmd.Flags().GetBool("yes")
+func runForget(a *app, cmd *cobra.Command, opts forgetFlags, args []string) error {
+	keep, err := opts.retention(cmd)
 	if err != nil {
 		return err
 	}
@@ -64,22 +68,22 @@ func (a *app) runForget(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	plan, err := a.loadPlan(cmd, args[0])
+	plan, err := loadPlan(a, cmd, args[0], opts.key)
 	if err != nil {
 		return err
 	}
-	sets, err := a.engine(groups[0].session.state).Forget(context.Background(), groups[0].names[0], plan, keep, do)
+	sets, err := a.engine(groups[0].session.state).Forget(context.Background(), groups[0].names[0], plan, keep, opts.yes)
 	if err != nil && (sets == nil || wantsJSON(cmd)) { // --json prints a single object
 		return err
 	}
-	if printErr := a.printRetention(cmd, sets, do); printErr != nil {
+	if printErr := printRetention(a, cmd, sets, opts.yes); printErr != nil {
 		return printErr
 	}
 	return err
 }
 
 // loadPlan returns the plan in a job file, or nil if arg is a job name.
-func (a *app) loadPlan(cmd *cobra.Command, arg string) (*plan.Plan, error) {
+func loadPlan(a *app, cmd *cobra.Command, arg, key string) (*plan.Plan, error) {
 	if !config.IsJobFile(arg) {
 		for _, flag := range []string{config.VarFlag, ownsFlag} {
 			if cmd.Flags().Changed(flag) {
@@ -93,10 +97,7 @@ func (a *app) loadPlan(cmd *cobra.Command, arg string) (*plan.Plan, error) {
 		return nil, err
 	}
 	env := a.jobEnv()
-	env.Loose = true
-	if env.Key, err = cmd.Flags().GetString("key"); err != nil {
-		return nil, err
-	}
+	env.Loose, env.Key = true, key
 	j, err := s.Decode(env)
 	if err != nil {
 		return nil, err
@@ -130,25 +131,16 @@ func checkSelectors(cmd *cobra.Command, used map[string]string, log *slog.Logger
 	return err
 }
 
-// parseRetention reads the retention flags. At least one is required, or everything would be deleted.
-func parseRetention(cmd *cobra.Command) (keep pipeline.Retention, err error) {
-	if keep.Last, err = cmd.Flags().GetInt("keep-last"); err != nil {
-		return keep, err
-	}
-	within, err := cmd.Flags().GetString("keep-within")
-	if err != nil {
-		return keep, err
-	}
-	if within != "" {
-		if keep.Within, err = parseDays(within); err != nil {
+// retention reads the retention flags. At least one is required, or everything would be deleted.
+func (f forgetFlags) retention(cmd *cobra.Command) (keep pipeline.Retention, err error) {
+	keep.Last, keep.Key = f.keepLast, f.key
+	if f.keepWithin != "" {
+		if keep.Within, err = parseDays(f.keepWithin); err != nil {
 			return keep, err
 		}
 	}
 	if cmd.Flags().Changed("keep-last") && keep.Last < 1 {
 		return keep, config.UsageErrorf("--keep-last must be at least 1, got %d: the latest run is never deleted", keep.Last)
-	}
-	if keep.Key, err = cmd.Flags().GetString("key"); err != nil {
-		return keep, err
 	}
 	if keep == (pipeline.Retention{}) {
 		return keep, config.UsageErrorf("no retention rule given; use --keep-last 7 or --keep-within 30d, or --key to delete one export")
@@ -171,7 +163,7 @@ func parseDays(text string) (time.Duration, error) {
 }
 
 // printRetention lists each export and whether it is kept.
-func (a *app) printRetention(cmd *cobra.Command, sets []pipeline.Export, done bool) error {
+func printRetention(a *app, cmd *cobra.Command, sets []pipeline.Export, done bool) error {
 	if wantsJSON(cmd) {
 		return a.printJSON(struct {
 			Sets []pipeline.Export `json:"sets"`

@@ -14,7 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
-func (a *app) gcCommand() *cobra.Command {
+func newGCCommand(a *app) *cobra.Command {
 	var opts pipeline.GCOptions
 	var keep string
 	cmd := &cobra.Command{
@@ -32,7 +32,7 @@ func (a *app) gcCommand() *cobra.Command {
 					return config.UsageErrorf("--keep-journals must be 0 or a duration such as 30d, 2w or 36h, got %q", keep)
 				}
 			}
-			return a.runGC(cmd, args[0], opts)
+			return runGC(a, cmd, args[0], opts)
 		},
 	}
 	addScopeFlags(cmd)
@@ -41,7 +41,7 @@ func (a *app) gcCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) runGC(cmd *cobra.Command, arg string, opts pipeline.GCOptions) error {
+func runGC(a *app, cmd *cobra.Command, arg string, opts pipeline.GCOptions) error {
 	scope, w, err := a.parseScope(cmd, arg, "", false)
 	if err != nil {
 		return err

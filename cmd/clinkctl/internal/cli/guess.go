@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
@@ -31,7 +30,7 @@ import (
 // dialectSampleLines is the number of lines used to detect a CSV dialect.
 const dialectSampleLines = 1000
 
-func (a *app) guessCommand() *cobra.Command {
+func newGuessCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "guess [SOURCE]",
 		Short: "Generate a job file from a sample of the source",
@@ -42,7 +41,7 @@ func (a *app) guessCommand() *cobra.Command {
 		Example: "  clinkctl guess 'orders-*.csv' > orders.yaml\n" +
 			"  clinkctl guess 'orders-*.csv' --to lake/ --format ndjson",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
-		RunE: a.runGuess,
+		RunE: func(cmd *cobra.Command, args []string) error { return runGuess(a, cmd, args) },
 	}
 	addFlags(cmd.Flags(), guessOptions()...)
 	cmd.Flags().Lookup("format").Usage = "Output format (default: parquet, or lines for plain text)"
@@ -60,7 +59,7 @@ func guessOptions() []config.Option {
 	return append(slices.DeleteFunc(config.JobOptions(), func(o config.Option) bool { return !slices.Contains(asked, o.Path) }), keyOption())
 }
 
-func (a *app) runGuess(cmd *cobra.Command, args []string) error {
+func runGuess(a *app, cmd *cobra.Command, args []string) error {
 	s, err := a.readSettings("", cmd.Flags(), guessOptions())
 	if err != nil {
 		return err
@@ -87,14 +86,14 @@ func (a *app) runGuess(cmd *cobra.Command, args []string) error {
 	var release func()
 	a.wiring, release = a.wiring.Rewindable()
 	defer release()
-	if err := a.guessFormat(ctx, env, s.Values, section); err != nil {
+	if err := guessFormat(ctx, a, env, s.Values, section); err != nil {
 		return err
 	}
 	written := "parquet"
 	if section["format"] == "lines" {
 		written = "lines"
 	}
-	written = cmp.Or(a.formatByName(fmt.Sprint(config.ValueAt(s.Values, "sinks.0.to"))), written)
+	written = cmp.Or(formatByName(a, fmt.Sprint(config.ValueAt(s.Values, "sinks.0.to"))), written)
 	if err := s.SetDefault("sinks.0.format", written); err != nil {
 		return err
 	}
@@ -114,7 +113,7 @@ func (a *app) runGuess(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	failure := a.tryColumns(ctx, j.Plan, env.Key, columns)
+	failure := tryColumns(ctx, a, j.Plan, env.Key, columns)
 	if failure != "" {
 		a.log.Warn("the generated job would fail: " + failure)
 	}
@@ -130,7 +129,7 @@ func (a *app) runGuess(cmd *cobra.Command, args []string) error {
 }
 
 // tryColumns parses the first rows with the inferred columns and returns the error text, if any.
-func (a *app) tryColumns(ctx context.Context, p plan.Plan, key string, columns []columnar.Column) string {
+func tryColumns(ctx context.Context, a *app, p plan.Plan, key string, columns []columnar.Column) string {
 	p.Infer, p.Columns = false, nil
 	for _, c := range columns {
 		c.Type.Kind = cmp.Or(c.Type.Kind, columnar.String)
@@ -138,7 +137,7 @@ func (a *app) tryColumns(ctx context.Context, p plan.Plan, key string, columns [
 	}
 	quiet := a.engine(stateLocation{})
 	quiet.Log = slog.New(slog.DiscardHandler) // inference has logged what was detected
-	shown, err := a.previewFormat(p.Sinks[0])
+	shown, err := previewFormat(a, p.Sinks[0])
 	if err == nil {
 		_, err = quiet.Preview(ctx, p, key, plan.DefaultSampleRows, shown, io.Discard)
 	}
@@ -152,7 +151,7 @@ func (a *app) tryColumns(ctx context.Context, p plan.Plan, key string, columns [
 var jsonStart = regexp.MustCompile(`^\s*(\[\s*)?\{`)
 
 // guessFormat detects the source format from the extension or content, unless it was given.
-func (a *app) guessFormat(ctx context.Context, env job.Env, values, source map[string]any) error {
+func guessFormat(ctx context.Context, a *app, env job.Env, values, source map[string]any) error {
 	from, _ := source["path"].(string)
 	if source["table"] != nil || source["query"] != nil || env.IsDatabase(from) {
 		return nil
@@ -162,13 +161,13 @@ func (a *app) guessFormat(ctx context.Context, env job.Env, values, source map[s
 		return nil // a directory or a list: each run detects the format, and each file's dialect
 	}
 	if source["format"] == nil {
-		source["format"] = a.formatByName(from)
+		source["format"] = formatByName(a, from)
 	}
 	name := source["format"]
 	if name != "" && name != "lines" && name != "csv" {
 		return nil
 	}
-	start, err := a.firstLines(ctx, env, values, source)
+	start, err := firstLines(ctx, a, env, values, source)
 	if err != nil {
 		return err
 	}
@@ -189,7 +188,7 @@ func (a *app) guessFormat(ctx context.Context, env job.Env, values, source map[s
 }
 
 // formatByName returns the format for a file's extension, or "".
-func (a *app) formatByName(name string) string {
+func formatByName(a *app, name string) string {
 	name, _ = format.CutCompression(name)
 	for _, k := range a.wiring.Formats {
 		if slices.ContainsFunc(k.Exts, func(ext string) bool { return strings.HasSuffix(strings.ToLower(name), "."+ext) }) {
@@ -200,14 +199,14 @@ func (a *app) formatByName(name string) string {
 }
 
 // firstLines returns the first lines of the source, unparsed.
-func (a *app) firstLines(ctx context.Context, env job.Env, values, source map[string]any) ([]byte, error) {
+func firstLines(ctx context.Context, a *app, env job.Env, values, source map[string]any) ([]byte, error) {
 	source = maps.Clone(source)
 	source["format"] = "lines"
 	for _, k := range a.wiring.Formats {
 		delete(source, k.Name)
 	}
 	to := fmt.Sprint(config.ValueAt(values, "sinks.0.to"))
-	if a.formatByName(to) != "" {
+	if formatByName(a, to) != "" {
 		to += ".d/" // never written; a file's extension would select another format
 	}
 	sink := map[string]any{"to": to}
@@ -216,90 +215,11 @@ func (a *app) firstLines(ctx context.Context, env job.Env, values, source map[st
 	if err != nil {
 		return nil, err
 	}
-	lines, err := a.previewFormat(j.Plan.Sinks[0])
+	lines, err := previewFormat(a, j.Plan.Sinks[0])
 	if err != nil {
 		return nil, err
 	}
 	var start bytes.Buffer
 	_, err = a.engine(stateLocation{}).Preview(ctx, j.Plan, env.Key, dialectSampleLines, lines, &start)
 	return start.Bytes(), err
-}
-
-// renderGuessedJob renders the job file. failure is the error that the sample caused, if any.
-func renderGuessedJob(from string, values map[string]any, columns []columnar.Column, failure string) string {
-	text := renderJob(from, values, columns, failure)
-	if err := config.CheckYAML([]byte(text)); err != nil && len(columns) > 0 {
-		return renderJob(from, values, nil, failure) + "# The columns do not fit in a job file, so each run infers them.\n"
-	}
-	return text
-}
-
-func renderJob(from string, values map[string]any, columns []columnar.Column, failure string) string {
-	var text strings.Builder
-	text.WriteString(schemaLine)
-	fmt.Fprintf(&text, "# Inferred from %s. Review it, then check the output with `clinkctl preview`.\n", ui.EscapeLine(from))
-	if failure != "" {
-		text.WriteString("# This job would fail: " + strings.ReplaceAll(ui.EscapeLines(failure), "\n", "\n#") + "\n")
-	}
-	if vars := values["vars"]; vars != nil {
-		fmt.Fprintf(&text, "vars: %s\n", flowYAML(vars))
-	}
-	text.WriteString("source:\n")
-	writeMapping(&text, "  ", values["source"], "path")
-	if len(columns) > 0 {
-		text.WriteString("  columns:\n")
-	}
-	for _, c := range columns {
-		column, note := map[string]any{"name": c.Name, "type": c.Type.String()}, ""
-		if c.Type.Kind == 0 {
-			column["type"], note = "string", " # no values in the sample"
-		}
-		if c.Required {
-			column["required"] = true
-		}
-		fmt.Fprintf(&text, "    - %s%s\n", flowYAML(column), note)
-	}
-	text.WriteString("sinks:\n")
-	for _, sink := range values["sinks"].([]any) {
-		writeMapping(&text, "  - ", sink, "to")
-	}
-	return text.String()
-}
-
-// writeMapping writes a YAML mapping: the key first, then format, then the rest in order.
-func writeMapping(text *strings.Builder, indent string, mapping any, first string) {
-	m, _ := mapping.(map[string]any)
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(m)), func(name string) bool { return name == first || name == "format" })
-	for _, name := range append([]string{first, "format"}, names...) {
-		if m[name] == nil {
-			continue
-		}
-		fmt.Fprintf(text, "%s%s: %s\n", indent, name, flowYAML(m[name]))
-		indent = strings.Repeat(" ", len(indent))
-	}
-}
-
-// flowYAML renders a value as one line of YAML.
-func flowYAML(v any) string {
-	var n yaml.Node
-	if err := n.Encode(v); err != nil {
-		return fmt.Sprint(v) // unreachable for values that came from YAML
-	}
-	inline(&n)
-	text, err := yaml.Marshal(&n)
-	if err != nil {
-		return fmt.Sprint(v)
-	}
-	return strings.TrimSuffix(string(text), "\n")
-}
-
-func inline(n *yaml.Node) {
-	if n.Kind != yaml.ScalarNode {
-		n.Style = yaml.FlowStyle
-	} else if ui.EscapeLine(n.Value) != n.Value {
-		n.Style = yaml.DoubleQuotedStyle
-	}
-	for _, c := range n.Content {
-		inline(c)
-	}
 }

@@ -40,7 +40,7 @@ var flagTopics = []struct{ title, flags string }{
 }
 
 // setHelp makes the help of every command fit the terminal, or 80 columns if there is none.
-func (a *app) setHelp(root *cobra.Command) {
+func setHelp(a *app, root *cobra.Command) {
 	standard := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		width := 80

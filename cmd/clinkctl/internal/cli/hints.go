@@ -18,21 +18,21 @@ import (
 
 // printHint ends the output with the next command or a hint for the exit code. Errors with codes 5
 // and 65 already contain their advice.
-func (a *app) printHint(cmd *cobra.Command, err error) {
+func (c *console) printHint(cmd *cobra.Command, err error) {
 	hint := ""
 	switch {
-	case a.next != "" || a.jsonLog || cmd.Name() == "status":
-	case a.code == pipeline.Unavailable && cmd.Name() == "run" && !a.exported:
+	case c.next != "" || c.jsonLog || cmd.Name() == "status":
+	case c.code == pipeline.Unavailable && cmd.Name() == "run" && !c.exported:
 		hint = "No data was written. Fix the error and retry.\n"
-	case a.code == pipeline.Usage:
+	case c.code == pipeline.Usage:
 		hint = usageHint(cmd, err)
-	case a.code == pipeline.NeedsIntervention && (cmd.Name() == "verify" || cmd.Name() == "doctor"):
+	case c.code == pipeline.NeedsIntervention && (cmd.Name() == "verify" || cmd.Name() == "doctor"):
 		hint = fmt.Sprintf("see: %s --help\n", cmd.CommandPath())
-	case a.code == pipeline.Incomplete || a.code == pipeline.NeedsIntervention:
+	case c.code == pipeline.Incomplete || c.code == pipeline.NeedsIntervention:
 		hint = "see: clinkctl status\n"
 	}
-	_, _ = fmt.Fprint(a.err, hint)
-	a.printNext(a.next)
+	_, _ = fmt.Fprint(c.err, hint)
+	c.printNext(c.next)
 }
 
 // jobFileArg returns the job file's path as it appears on the command line.
@@ -70,8 +70,8 @@ var settingMention = regexp.MustCompile(
 var modeMention = regexp.MustCompile(`\b(commit): (checkpoint)\b|\b(incremental): (files|cursor)\b`)
 
 // withFlagNames rewrites the job file settings in a message as flags, if the user gave no job file.
-func (a *app) withFlagNames(message string) string {
-	if !a.flagsOnly || a.jsonLog {
+func (c *console) withFlagNames(message string) string {
+	if !c.flagsOnly || c.jsonLog {
 		return message
 	}
 	message = modeMention.ReplaceAllString(message, "--$1$3 $2$4")
@@ -88,8 +88,8 @@ func (a *app) withFlagNames(message string) string {
 }
 
 // problemText formats a validation error. One about a flag omits the setting's job file path.
-func (a *app) problemText(p job.Problem) string {
-	p.Text = a.withFlagNames(p.Text)
+func (c *console) problemText(p job.Problem) string {
+	p.Text = c.withFlagNames(p.Text)
 	if slices.ContainsFunc(config.JobOptions(), func(o config.Option) bool { return o.Path == p.Path && p.Place.Name == "--"+o.Name() }) {
 		p.Path = ""
 	}

@@ -17,10 +17,10 @@ func TestWithFlagNames(t *testing.T) {
 		`column max_run has "a max_run b"`:      `column max_run has "a max_run b"`,
 		"max_run.csv a/max_run --set max_run=1": "max_run.csv a/max_run --set max_run=1",
 	} {
-		if got := (&app{flagsOnly: true}).withFlagNames(message); got != want {
+		if got := (&console{flagsOnly: true}).withFlagNames(message); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if got := new(app).withFlagNames(message); got != message {
+		if got := new(console).withFlagNames(message); got != message {
 			t.Errorf("with a job file: got %q, want %q", got, message)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/setting"
 )
 
-func (a *app) initCommand() *cobra.Command {
+func newInitCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "init [FILE]",
 		Short: "Create a commented job file",
@@ -25,11 +25,11 @@ func (a *app) initCommand() *cobra.Command {
 			"file is never overwritten.",
 		Example: "  clinkctl init orders.yaml",
 		Args:    usageArgs(cobra.MaximumNArgs(1)),
-		RunE:    a.runInit,
+		RunE:    func(_ *cobra.Command, args []string) error { return runInit(a, args) },
 	}
 }
 
-func (a *app) runInit(_ *cobra.Command, args []string) error {
+func runInit(a *app, args []string) error {
 	name := "job.yaml"
 	if len(args) > 0 {
 		name = args[0]

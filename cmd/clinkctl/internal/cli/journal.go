@@ -8,13 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"io"
+
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
-func (a *app) journalCommand() *cobra.Command {
+func newJournalCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "journal",
 		Short:   "Inspect a run's journal",
@@ -27,7 +29,7 @@ func (a *app) journalCommand() *cobra.Command {
 		Short:   "Print a run's journal, one record per line",
 		Example: "  clinkctl journal show 20261130t013000z7f3a9c1e --json",
 		Args:    usageArgs(cobra.ExactArgs(1)),
-		RunE:    a.runJournalShow,
+		RunE:    func(cmd *cobra.Command, args []string) error { return runJournalShow(a, cmd, args) },
 	}
 	show.Flags().Bool("json", false, "Print the raw records as JSON lines")
 	check := &cobra.Command{
@@ -35,7 +37,7 @@ func (a *app) journalCommand() *cobra.Command {
 		Short:   "Verify a run's journal; exit 4 if it is damaged",
 		Example: "  clinkctl journal check 20261130t013000z7f3a9c1e",
 		Args:    usageArgs(cobra.ExactArgs(1)),
-		RunE:    a.runJournalCheck,
+		RunE:    func(cmd *cobra.Command, args []string) error { return runJournalCheck(a, cmd, args) },
 	}
 	addJSON(check)
 	for _, c := range []*cobra.Command{show, check} {
@@ -46,7 +48,7 @@ func (a *app) journalCommand() *cobra.Command {
 }
 
 // findRun looks up the run whose ID is the first argument.
-func (a *app) findRun(cmd *cobra.Command, args []string) (pipeline.Entry, *pipeline.Engine, error) {
+func findRun(a *app, cmd *cobra.Command, args []string) (pipeline.Entry, *pipeline.Engine, error) {
 	groups, _, err := a.selectRuns(cmd, args, statusOptions())
 	if err != nil {
 		return pipeline.Entry{}, nil, err
@@ -56,17 +58,17 @@ func (a *app) findRun(cmd *cobra.Command, args []string) (pipeline.Entry, *pipel
 	return r, e, err
 }
 
-func (a *app) runJournalShow(cmd *cobra.Command, args []string) error {
-	r, e, err := a.findRun(cmd, args)
+func runJournalShow(a *app, cmd *cobra.Command, args []string) error {
+	r, e, err := findRun(a, cmd, args)
 	if err != nil {
 		return err
 	}
 	if r.View != nil {
-		show := a.showRecords
+		show := showRecords
 		if wantsJSON(cmd) {
-			show = a.showRawRecords
+			show = showRawRecords
 		}
-		if err := show(r, e); err != nil {
+		if err := show(a.streams.Out, r, e); err != nil {
 			return err
 		}
 	}
@@ -85,29 +87,29 @@ func journalFailure(r pipeline.Entry, e *pipeline.Engine) error {
 }
 
 // showRawRecords prints each record's JSON exactly as stored.
-func (a *app) showRawRecords(r pipeline.Entry, e *pipeline.Engine) error {
+func showRawRecords(out io.Writer, r pipeline.Entry, e *pipeline.Engine) error {
 	data, err := vfs.ReadFile(e.FS, path.Join(r.Dir, "journal"))
 	if err != nil {
 		return err
 	}
 	for line := range bytes.Lines(data[:min(r.View.Size, int64(len(data)))]) {
 		_, text, _ := bytes.Cut(line, []byte(" ")) // after the checksum
-		if _, err := a.streams.Out.Write(text); err != nil {
+		if _, err := out.Write(text); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (a *app) showRecords(r pipeline.Entry, _ *pipeline.Engine) error {
+func showRecords(out io.Writer, r pipeline.Entry, _ *pipeline.Engine) error {
 	for i, record := range r.View.Records {
-		_, err := fmt.Fprintf(a.streams.Out, "%8d  %s  %s\n", r.View.Offsets[i], record.At.UTC().Format("2006-01-02T15:04:05.000Z"), ui.EscapeLines(recordText(record)))
+		_, err := fmt.Fprintf(out, "%8d  %s  %s\n", r.View.Offsets[i], record.At.UTC().Format("2006-01-02T15:04:05.000Z"), ui.EscapeLines(recordText(record)))
 		if err != nil {
 			return err
 		}
 	}
 	if r.View.Torn > 0 {
-		_, err := fmt.Fprintf(a.streams.Out, "%8d  incomplete record (%s)\n", r.View.Size, ui.Plural(r.View.Torn, "byte", "bytes"))
+		_, err := fmt.Fprintf(out, "%8d  incomplete record (%s)\n", r.View.Size, ui.Plural(r.View.Torn, "byte", "bytes"))
 		return err
 	}
 	return nil
@@ -154,8 +156,8 @@ func keyText(b *runstate.Begun) string {
 	return ""
 }
 
-func (a *app) runJournalCheck(cmd *cobra.Command, args []string) error {
-	r, e, err := a.findRun(cmd, args)
+func runJournalCheck(a *app, cmd *cobra.Command, args []string) error {
+	r, e, err := findRun(a, cmd, args)
 	if err != nil {
 		return err
 	}

@@ -11,20 +11,20 @@ import (
 
 // setLog configures the logger for a --log-format value. The JSON log is read by programs, so it
 // includes the protocol steps that the text log shows only with --verbose.
-func (a *app) setLog(kind string) error {
+func (c *console) setLog(kind string) error {
 	level := slog.LevelInfo
 	switch {
-	case a.quiet:
+	case c.quiet:
 		level = slog.LevelWarn
-	case a.verbose || kind == "json":
+	case c.verbose || kind == "json":
 		level = slog.LevelDebug
 	}
 	switch kind {
 	case "", "text":
-		a.log = slog.New(ui.TextHandler(a.err, level))
+		c.log = slog.New(ui.TextHandler(c.err, level))
 	case "json":
-		a.log = slog.New(ui.JSONHandler(a.err, level))
-		a.jsonLog = true
+		c.log = slog.New(ui.JSONHandler(c.err, level))
+		c.jsonLog = true
 	default:
 		return config.InvalidChoice(logFormatOption(), kind, "text", "json")
 	}

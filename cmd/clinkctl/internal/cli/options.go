@@ -5,8 +5,12 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"os"
+	"path/filepath"
+
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/pipeline/job"
 )
 
 func keyOption() config.Option {
@@ -63,4 +67,26 @@ func parseProgress(text string) (ui.ProgressKind, error) {
 		return "", config.InvalidChoice(progressOption(), text, kinds...)
 	}
 	return ui.ProgressKind(text), nil
+}
+
+// recoveryOptions are shared by the commands that modify existing runs.
+func recoveryOptions() []config.Option {
+	return append([]config.Option{config.StateOption(), config.LeaseOption(), config.GraceOption(), config.WorkersOption()}, sessionOptions()...)
+}
+
+// readSettings loads a command's settings. name is the job file, or "" for none.
+func (a *app) readSettings(name string, flags *pflag.FlagSet, options []config.Option) (*config.Settings, error) {
+	return config.Load(name, flags, options, a.jobEnv())
+}
+
+// jobEnv returns the environment for decoding a job.
+func (a *app) jobEnv() job.Env {
+	return job.Env{Getwd: getwd, Real: a.wiring.FS.Real, Stat: a.wiring.FS.Stat, Now: a.wiring.Now,
+		Kinds: a.wiring.Formats, Backends: a.wiring.Backends, Connectors: a.wiring.Connectors, Getenv: a.wiring.Getenv,
+		Warn: func(message string) { a.log.Warn(a.withFlagNames(message)) }}
+}
+
+func getwd() (string, error) {
+	dir, err := os.Getwd()
+	return filepath.ToSlash(dir), err
 }

@@ -27,7 +27,7 @@ func addFromSink(cmd *cobra.Command, help string) {
 
 // fromSink resolves --from-sink, a destination or a job file, and locates the state. It returns
 // no places if the flag is absent.
-func (a *app) fromSink(cmd *cobra.Command) (places []stage.Place, w session, err error) {
+func fromSink(a *app, cmd *cobra.Command) (places []stage.Place, w session, err error) {
 	at, err := cmd.Flags().GetString(fromSinkFlag)
 	if err != nil || at == "" {
 		return nil, w, err
@@ -60,7 +60,7 @@ func (a *app) fromSink(cmd *cobra.Command) (places []stage.Place, w session, err
 				places = append(places, sink.ManifestTo.Place())
 			}
 		}
-		w.state, err = a.openState(j, f.NeedsStateFlag())
+		w.state, err = a.states().forJob(j, f.NeedsStateFlag())
 		return places, w, err
 	}
 	if err := location.Check(at); err != nil {
@@ -81,26 +81,22 @@ func (a *app) fromSink(cmd *cobra.Command) (places []stage.Place, w session, err
 			return nil, w, config.UsageErrorf("--from-sink: %w", err)
 		}
 	}
-	w.state, err = a.openStateFromFlags(s)
+	w.state, err = a.states().fromFlags(s)
 	return []stage.Place{place}, w, err
 }
 
 // listOrphans lists the staged files of runs that are missing from the state.
-func (a *app) listOrphans(cmd *cobra.Command, places []stage.Place, w session) error {
+func listOrphans(a *app, cmd *cobra.Command, places []stage.Place, w session) error {
 	found, err := a.engine(w.state).FromSink(context.Background(), places)
 	if err != nil {
 		return err
 	}
-	return a.printOrphans(cmd, found)
+	return printOrphans(a, cmd, found)
 }
 
 // abandonOrphan deletes the staged files of a run that is missing from the state.
-func (a *app) abandonOrphan(cmd *cobra.Command, places []stage.Place, w session, run string) error {
+func abandonOrphan(a *app, cmd *cobra.Command, places []stage.Place, w session, run, why string) error {
 	from, err := cmd.Flags().GetString(fromSinkFlag)
-	if err != nil {
-		return err
-	}
-	why, err := cmd.Flags().GetString("reason")
 	if err != nil {
 		return err
 	}
@@ -110,7 +106,7 @@ func (a *app) abandonOrphan(cmd *cobra.Command, places []stage.Place, w session,
 		return err
 	}
 	if wantsJSON(cmd) {
-		return a.printOrphansJSON(found)
+		return printOrphansJSON(a, found)
 	}
 	var text strings.Builder
 	for _, r := range found {
@@ -126,15 +122,15 @@ func (a *app) abandonOrphan(cmd *cobra.Command, places []stage.Place, w session,
 	return ui.WriteAll(a.streams.Out, text.String())
 }
 
-func (a *app) printOrphansJSON(found []pipeline.FoundRun) error {
+func printOrphansJSON(a *app, found []pipeline.FoundRun) error {
 	return a.printJSON(struct {
 		Found []pipeline.FoundRun `json:"found"`
 	}{found})
 }
 
-func (a *app) printOrphans(cmd *cobra.Command, found []pipeline.FoundRun) error {
+func printOrphans(a *app, cmd *cobra.Command, found []pipeline.FoundRun) error {
 	if wantsJSON(cmd) {
-		return a.printOrphansJSON(found)
+		return printOrphansJSON(a, found)
 	}
 	if len(found) == 0 {
 		_, err := fmt.Fprintln(a.streams.Out, "No orphaned staged files found.")

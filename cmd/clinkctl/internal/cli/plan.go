@@ -21,7 +21,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-func (a *app) planCommand() *cobra.Command {
+func newPlanCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan [JOB.yaml]",
 		Short: "Validate a job and show what run would do",
@@ -30,7 +30,7 @@ func (a *app) planCommand() *cobra.Command {
 			"how long it keeps staged files, are checked by run.",
 		Example: "  clinkctl plan orders.yaml --key 2026-11-30",
 		Args:    usageArgs(cobra.MaximumNArgs(1)),
-		RunE:    a.runPlan,
+		RunE:    func(cmd *cobra.Command, args []string) error { return runPlan(a, cmd, args) },
 	}
 	addRunFlags(cmd)
 	return cmd
@@ -70,7 +70,7 @@ type plannedFile struct {
 	Size int64  `json:"size"` // bytes
 }
 
-func (a *app) runPlan(cmd *cobra.Command, args []string) error {
+func runPlan(a *app, cmd *cobra.Command, args []string) error {
 	o, err := a.parseRequest(cmd, args)
 	if err != nil {
 		return err
@@ -78,7 +78,7 @@ func (a *app) runPlan(cmd *cobra.Command, args []string) error {
 	if err := runstate.CheckHome(o.session.state.fsys, o.session.state.dir); err != nil {
 		return &pipeline.Failure{Code: pipeline.Usage, Err: err}
 	}
-	p, err := a.buildPlanReport(o)
+	p, err := buildPlanReport(a, o)
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (a *app) runPlan(cmd *cobra.Command, args []string) error {
 
 // buildPlanReport builds the report. If the run already exists, a missing or invalid source is only a
 // warning.
-func (a *app) buildPlanReport(o request) (planReport, error) {
+func buildPlanReport(a *app, o request) (planReport, error) {
 	e, ctx := a.engine(o.session.state), context.Background()
 	run := plan.NextRun(a.wiring.Now())
 	plan := o.job.Plan.Of(run)
@@ -179,10 +179,10 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 	if o.key == "" && plan.Source.Traits().Fingerprinted && plan.Incremental == nil {
 		p.DefaultKey = runstate.DigestOf(fmt.Appendf(nil, "%s %s", p.PlanDigest, p.Fingerprint))
 	}
-	if p.Memory, err = a.memory(plan); err != nil {
+	if p.Memory, err = sinkMemories(a, plan); err != nil {
 		return err
 	}
-	p.Warnings = slices.Concat(p.Warnings, a.planWarnings(o, found), e.Warnings(p.Job))
+	p.Warnings = slices.Concat(p.Warnings, planWarnings(a, o, found), e.Warnings(p.Job))
 	return nil
 }
 
@@ -207,8 +207,8 @@ func (p *planReport) addColumns(ctx context.Context, e *pipeline.Engine, src sou
 	return err
 }
 
-// memory returns the peak buffer memory of each sink.
-func (a *app) memory(plan plan.Plan) (all []sinkMemory, err error) {
+// sinkMemories returns the peak buffer memory of each sink.
+func sinkMemories(a *app, plan plan.Plan) (all []sinkMemory, err error) {
 	for _, s := range plan.Sinks {
 		b, err := a.wiring.Backend(s.To)
 		if err != nil || b.Memory == nil {
@@ -227,7 +227,7 @@ func (a *app) memory(plan plan.Plan) (all []sinkMemory, err error) {
 func singleQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 // planWarnings lists risks that do not prevent the run.
-func (a *app) planWarnings(o request, found source.Fingerprint) []string {
+func planWarnings(a *app, o request, found source.Fingerprint) []string {
 	var warnings []string
 	if found.Bytes == 0 && o.job.Plan.Source.Traits().Files {
 		warnings = append(warnings, fmt.Sprintf("the source is empty; on_empty is %s", o.job.Plan.OnEmpty))

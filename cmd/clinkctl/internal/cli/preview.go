@@ -10,7 +10,13 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-func (a *app) previewCommand() *cobra.Command {
+// previewFlags holds the flags of preview that are not settings.
+type previewFlags struct {
+	rows int64
+}
+
+func newPreviewCommand(a *app) *cobra.Command {
+	var opts previewFlags
 	cmd := &cobra.Command{
 		Use:   "preview [JOB.yaml]",
 		Short: "Print the first rows of the output without exporting",
@@ -20,29 +26,28 @@ func (a *app) previewCommand() *cobra.Command {
 		Example: "  clinkctl preview orders.yaml\n" +
 			"  clinkctl preview --from 'orders-*.csv' --to out/ --format ndjson -n 3",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
-		RunE: a.runPreview,
+		RunE: func(cmd *cobra.Command, args []string) error { return runPreview(a, cmd, opts, args) },
 	}
 	addRunFlags(cmd)
-	cmd.Flags().Int64P("rows", "n", 10, "Number of rows to print")
+	cmd.Flags().Int64VarP(&opts.rows, "rows", "n", 10, "Number of rows to print")
 	return cmd
 }
 
-func (a *app) runPreview(cmd *cobra.Command, args []string) error {
-	rows, err := cmd.Flags().GetInt64("rows")
-	if err != nil || rows < 1 {
+func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) error {
+	if opts.rows < 1 {
 		return config.UsageErrorf("--rows must be 1 or more")
 	}
 	o, err := a.parseRequest(cmd, args)
 	if err != nil {
 		return err
 	}
-	shown, err := a.previewFormat(o.job.Plan.Sinks[0])
+	shown, err := previewFormat(a, o.job.Plan.Sinks[0])
 	if err != nil {
 		return err
 	}
 	ctx, cancel := samplingContext(o.job.Plan.Source.Command != nil)
 	defer cancel()
-	rejected, err := a.engine(o.session.state).Preview(ctx, o.job.Plan, o.key, rows, shown, a.streams.Out)
+	rejected, err := a.engine(o.session.state).Preview(ctx, o.job.Plan, o.key, opts.rows, shown, a.streams.Out)
 	for _, r := range rejected {
 		a.log.Warn("row would be rejected: " + r.Err.Error())
 	}
@@ -50,7 +55,7 @@ func (a *app) runPreview(cmd *cobra.Command, args []string) error {
 }
 
 // previewFormat returns the sink's format without compression, or NDJSON for a binary format, table or topic.
-func (a *app) previewFormat(s plan.Sink) (format.Writer, error) {
+func previewFormat(a *app, s plan.Sink) (format.Writer, error) {
 	if s.Records != nil && s.Records.Lines {
 		s.Format = "lines"
 	} else if s.Records != nil {

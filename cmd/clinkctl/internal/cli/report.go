@@ -1,13 +1,11 @@
 package cli
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -17,21 +15,13 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-func addJSON(cmd *cobra.Command) {
-	cmd.Flags().Bool("json", false, "Print the result as JSON")
-}
+const jsonHelp = "Print the result as JSON"
+
+func addJSON(cmd *cobra.Command) { cmd.Flags().Bool("json", false, jsonHelp) }
 
 func wantsJSON(cmd *cobra.Command) bool {
 	asks, err := cmd.Flags().GetBool("json")
 	return err == nil && asks
-}
-
-// printJSON prints one value as JSON. Fields are only ever added.
-func (a *app) printJSON(v any) error {
-	e := json.NewEncoder(a.streams.Out)
-	e.SetEscapeHTML(false)
-	e.SetIndent("", "  ")
-	return e.Encode(v)
 }
 
 // report is a command's --json output.
@@ -45,25 +35,25 @@ type report struct {
 }
 
 // reportError prints a command-level error as JSON.
-func (a *app) reportError(err error, code pipeline.Code, next string) {
+func (c *console) reportError(err error, code pipeline.Code, next string) {
 	r := report{Results: []pipeline.Result{}, Code: code, Error: err.Error(), Next: next}
 	if problems, ok := errors.AsType[*job.Problems](err); ok {
 		for _, p := range problems.List {
 			r.Problems = append(r.Problems, p.String())
 		}
 	}
-	_ = a.logWriteError(a.printJSON(r)) // always nil
+	_ = c.logWriteError(c.printJSON(r)) // always nil
 }
 
 // printResults prints a summary of every run to Out, and errors and warnings to Err.
-func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside *pipeline.Aside) error {
-	a.code = pipeline.Worst(a.code, pipeline.WorstOf(results))
-	a.printErrors(results)
+func (c *console) printResults(cmd *cobra.Command, results []pipeline.Result, aside *pipeline.Aside) error {
+	c.code = pipeline.Worst(c.code, pipeline.WorstOf(results))
+	c.printErrors(results)
 	if wantsJSON(cmd) {
 		if results == nil {
 			results = []pipeline.Result{}
 		}
-		return a.logWriteError(a.printJSON(report{Results: results, Code: a.code, Aside: aside}))
+		return c.logWriteError(c.printJSON(report{Results: results, Code: c.code, Aside: aside}))
 	}
 	var text strings.Builder
 	if aside != nil {
@@ -71,14 +61,14 @@ func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside 
 		results = nil // a quarantined run has no outcome
 	}
 	for _, r := range results {
-		if a.quiet && a.code == pipeline.Done && len(r.Warnings) == 0 && r.Rejected == 0 {
+		if c.quiet && c.code == pipeline.Done && len(r.Warnings) == 0 && r.Rejected == 0 {
 			continue
 		}
 		if r.Error == "" || r.Outcome != "" || r.Handles > 0 {
 			summarize(&text, r)
 		}
 	}
-	return a.logWriteError(ui.WriteAll(a.streams.Out, text.String()))
+	return c.logWriteError(ui.WriteAll(c.streams.Out, text.String()))
 }
 
 // errWriter writes until the first error and keeps it.
@@ -90,51 +80,19 @@ func (l *errWriter) print(w io.Writer, text string, args ...any) {
 	}
 }
 
-// logWriteError logs a failure to print the report. The exit code still reflects the runs.
-func (a *app) logWriteError(err error) error {
-	if err != nil && !errors.Is(err, syscall.EPIPE) {
-		a.log.Error("cannot write the report", "error", err)
-	}
-	return nil
-}
-
 // printErrors prints errors and warnings, and saves the worst result's next command.
-func (a *app) printErrors(results []pipeline.Result) {
+func (c *console) printErrors(results []pipeline.Result) {
 	worst := pipeline.Done
 	for _, r := range results {
 		for _, w := range r.Warnings {
-			a.log.Warn(a.withFlagNames(w), "job", r.Job, "run", r.Run)
+			c.log.Warn(c.withFlagNames(w), "job", r.Job, "run", r.Run)
 		}
 		if r.Error != "" {
-			a.printError(r.Error, r)
+			c.printError(r.Error, r)
 		}
-		if r.Next != "" && (a.next == "" || pipeline.Worst(worst, r.Code) != worst) {
-			a.next, worst = r.Next, r.Code
+		if r.Next != "" && (c.next == "" || pipeline.Worst(worst, r.Code) != worst) {
+			c.next, worst = r.Next, r.Code
 		}
-	}
-}
-
-// printError prints an error as plain text, or as a log record with --log-format json.
-func (a *app) printError(text string, r pipeline.Result) {
-	if a.jsonLog {
-		a.log.Error(text, "job", r.Job, "run", r.Run, "code", int(r.Code))
-		return
-	}
-	text = a.withFlagNames(text)
-	if r.Job != "" {
-		text = displayName(r) + ": " + text
-	}
-	_, _ = fmt.Fprintf(a.err, "clinkctl: %s\n", ui.EscapeLines(text))
-}
-
-// printNext prints the suggested next command, if any.
-func (a *app) printNext(next string) {
-	switch {
-	case next == "":
-	case a.jsonLog:
-		a.log.Info("next", "command", next)
-	default:
-		_, _ = fmt.Fprintf(a.err, "next: %s\n", ui.EscapeLine(next))
 	}
 }
 

@@ -10,7 +10,14 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-func (a *app) resolveCommand() *cobra.Command {
+// resolveFlags holds the flags of resolve that are not settings.
+type resolveFlags struct {
+	as, reason, sink string
+	all              bool
+}
+
+func newResolveCommand(a *app) *cobra.Command {
+	var opts resolveFlags
 	cmd := &cobra.Command{
 		Use:   "resolve RUN {FILE | --all}",
 		Short: "Manually mark an output file as published or lost",
@@ -20,28 +27,26 @@ func (a *app) resolveCommand() *cobra.Command {
 			"is unchanged, `clinkctl resume --rebuild` can recreate missing files instead.",
 		Example: "  clinkctl resolve 20261130t013000z7f3a9c1e sub0-20261130t013000z7f3a9c1e-000002.csv --as lost --reason 'deleted by hand'",
 		Args:    usageArgs(cobra.RangeArgs(1, 2)),
-		RunE:    a.runResolve,
+		RunE:    func(cmd *cobra.Command, args []string) error { return runResolve(a, cmd, opts, args) },
 	}
 	addFlags(cmd.Flags(), recoveryOptions()...)
-	cmd.Flags().String("as", "", "Outcome to record: published or lost")
-	cmd.Flags().String("reason", "", "Reason to record in the journal and the manifest")
-	cmd.Flags().String("sink", "", "Destination of the file, if several have a file of that name")
-	cmd.Flags().Bool("all", false, "Publish the intact files and apply --as to all missing ones")
+	cmd.Flags().StringVar(&opts.as, "as", "", "Outcome to record: published or lost")
+	cmd.Flags().StringVar(&opts.reason, "reason", "", "Reason to record in the journal and the manifest")
+	cmd.Flags().StringVar(&opts.sink, "sink", "", "Destination of the file, if several have a file of that name")
+	cmd.Flags().BoolVar(&opts.all, "all", false, "Publish the intact files and apply --as to all missing ones")
 	addJSON(cmd)
 	return cmd
 }
 
-func (a *app) runResolve(cmd *cobra.Command, args []string) error {
-	value := func(name string) string { return cmd.Flags().Lookup(name).Value.String() }
-	all := value("all") == "true"
-	if all == (len(args) == 2) {
+func runResolve(a *app, cmd *cobra.Command, opts resolveFlags, args []string) error {
+	if opts.all == (len(args) == 2) {
 		return config.UsageErrorf("give either a file name or --all")
 	}
-	verdict := runstate.Verdict(value("as"))
+	verdict := runstate.Verdict(opts.as)
 	if verdict != runstate.AsPublished && verdict != runstate.AsLost {
 		return config.InvalidChoice(config.Option{Flag: "as"}, string(verdict), string(runstate.AsPublished), string(runstate.AsLost))
 	}
-	if value("reason") == "" {
+	if opts.reason == "" {
 		return config.UsageErrorf("--reason is required")
 	}
 	groups, _, err := a.selectRuns(cmd, args[:1], recoveryOptions())
@@ -52,10 +57,10 @@ func (a *app) runResolve(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	results := a.execute(cmd, groups[0].session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
-		if all {
-			return []pipeline.Result{e.ResolveAll(ctx, runstate.Token(args[0]), value("sink"), verdict, value("reason"))}
+		if opts.all {
+			return []pipeline.Result{e.ResolveAll(ctx, runstate.Token(args[0]), opts.sink, verdict, opts.reason)}
 		}
-		return []pipeline.Result{e.Resolve(ctx, runstate.Token(args[0]), args[1], value("sink"), verdict, value("reason"))}
+		return []pipeline.Result{e.Resolve(ctx, runstate.Token(args[0]), args[1], opts.sink, verdict, opts.reason)}
 	})
 	return a.printResults(cmd, results, nil)
 }

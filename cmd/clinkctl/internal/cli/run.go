@@ -3,27 +3,22 @@ package cli
 import (
 	"context"
 	"slices"
-	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
-	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// runOptions are shared by run, plan and preview.
-func runOptions() []config.Option {
-	return slices.Concat(config.JobOptions(), []config.Option{keyOption(), againOption(), metricsOption(), eventsOption()}, sessionOptions(), temporalOptions())
+// runFlags holds the flags of run that are not settings.
+type runFlags struct {
+	dryRun, detach bool
 }
 
-func (a *app) runCommand() *cobra.Command {
+func newRunCommand(a *app) *cobra.Command {
+	var opts runFlags
 	cmd := &cobra.Command{
 		Use:   "run [JOB.yaml|JOB.sql]",
 		Short: "Run an export",
@@ -36,44 +31,25 @@ func (a *app) runCommand() *cobra.Command {
 		Example: "  clinkctl run orders.yaml --key 2026-11-30\n" +
 			"  clinkctl run --from 'orders-*.csv' --to out/ --format parquet --key 2026-11-30",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
-		RunE: a.runRun,
+		RunE: func(cmd *cobra.Command, args []string) error { return runRun(a, cmd, opts, args) },
 	}
 	addRunFlags(cmd)
 	addQuiet(cmd)
-	cmd.Flags().Bool(detachFlag, false, "Return once the Temporal workflow has started")
-	cmd.Flags().Bool("dry-run", false, "Show the plan without writing anything")
+	cmd.Flags().BoolVar(&opts.detach, detachFlag, false, "Return once the Temporal workflow has started")
+	cmd.Flags().BoolVar(&opts.dryRun, "dry-run", false, "Show the plan without writing anything")
 	return cmd
 }
 
-func addRunFlags(cmd *cobra.Command) {
-	addFlags(cmd.Flags(), runOptions()...)
-	cmd.Flags().StringArray(config.VarFlag, nil, "Define a template variable as `name=value`: day=2026-11-30 sets {day} in paths and column values")
-	cmd.Flags().StringArray("set", nil, "Set any job file setting as `path=value`, such as sinks.1.format=csv")
-	cmd.Flags().Bool("overwrite", false, "Export a committed key again, then delete its previous files")
-	addOwns(cmd)
-	addJSON(cmd)
-}
-
-// request is the parsed input of run, plan and preview.
-type request struct {
-	job     *job.Job
-	key     string
-	again   int
-	session session
-
-	temporal *wiring.SchedulerOptions // nil for a local run
-}
-
-func (a *app) runRun(cmd *cobra.Command, args []string) error {
-	if dry, err := cmd.Flags().GetBool("dry-run"); err != nil || dry {
-		return a.runPlan(cmd, args)
+func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
+	if opts.dryRun {
+		return runPlan(a, cmd, args)
 	}
 	o, err := a.parseRequest(cmd, args)
 	if err != nil {
 		return err
 	}
 	if o.temporal != nil {
-		return a.runOnTemporal(cmd, o)
+		return runOnTemporal(a, cmd, o, opts.detach)
 	}
 	if w := o.session.state.ephemeralWarning(); w != "" {
 		a.log.Warn(w)
@@ -95,92 +71,4 @@ func (a *app) runRun(cmd *cobra.Command, args []string) error {
 	}
 	a.exported = slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Outcome == runstate.Done })
 	return a.printResults(cmd, results, nil)
-}
-
-// parseRequest reads the flags, the environment and the job file.
-func (a *app) parseRequest(cmd *cobra.Command, args []string) (o request, err error) {
-	a.flagsOnly = len(args) == 0
-	file := ""
-	if len(args) > 0 {
-		file = args[0]
-	}
-	s, err := a.readSettings(file, cmd.Flags(), runOptions())
-	if err != nil {
-		return o, err
-	}
-	if o.session, err = a.newSession(s); err != nil {
-		return o, err
-	}
-	for _, w := range config.UnknownVariables(a.wiring.Environ(), runOptions()) {
-		a.log.Warn(w)
-	}
-	if o.key, err = parseKey(cmd, s); err != nil {
-		return o, err
-	}
-	env := a.jobEnv()
-	env.Key = o.key
-	if o.job, err = s.Decode(env); err != nil {
-		return o, err
-	}
-	if o.again, err = parseAgain(s); err != nil {
-		return o, err
-	}
-	if o.job.Plan.Overwrite, err = cmd.Flags().GetBool("overwrite"); err != nil {
-		return o, err
-	}
-	owns, err := parseOwns(cmd)
-	if err != nil {
-		return o, err
-	}
-	o.job.Plan.Owns = append(o.job.Plan.Owns, owns...)
-	if err := a.checkModes(o); err != nil {
-		return o, err
-	}
-	o.session.grace, o.session.workers = o.job.Grace, o.job.Workers
-	if o.session.state, err = a.openState(o.job, s.NeedsStateFlag()); err != nil {
-		return o, err
-	}
-	return a.parseCluster(cmd, s, o)
-}
-
-// checkModes rejects invalid combinations of the job with --key, --again and --overwrite.
-func (a *app) checkModes(o request) error {
-	p := o.job.Plan
-	if err := p.CheckModes(o.key, o.again); err != nil {
-		return config.UsageErrorf("%w", err)
-	}
-	for _, s := range p.Sinks {
-		if b, err := a.wiring.Backend(s.To); err == nil && p.Overwrite && s.File && b.Keeps != "" {
-			return config.UsageErrorf("--overwrite cannot replace the single file %s: %s; export to a directory or under a new name", s.To, b.Keeps)
-		}
-	}
-	return nil
-}
-
-func parseKey(cmd *cobra.Command, s *config.Settings) (string, error) {
-	key := s.Text(keyOption())
-	if key == "" && cmd.Flags().Changed("key") {
-		return "", config.UsageErrorf("--key is empty; check for an unset shell variable, or omit --key")
-	}
-	if len(key) > 1024 || !utf8.ValidString(key) {
-		return "", config.UsageErrorf("--key must be UTF-8 text of at most 1024 bytes")
-	}
-	for _, r := range key {
-		if unicode.IsControl(r) {
-			return "", config.UsageErrorf("--key %q contains a control character", key)
-		}
-	}
-	return key, nil
-}
-
-func parseAgain(s *config.Settings) (int, error) {
-	text := s.Text(againOption())
-	if text == "" {
-		return 0, nil
-	}
-	n, err := strconv.Atoi(text)
-	if err != nil || n < 0 {
-		return 0, config.UsageErrorf("--again must be a non-negative integer, got %q; use 1 for the first re-export", text)
-	}
-	return n, nil
 }

@@ -29,8 +29,8 @@ func (o request) submission() pipeline.Submission {
 }
 
 // parseCluster reads the Temporal flags of a request and checks that workers could run it.
-func (a *app) parseCluster(cmd *cobra.Command, s *config.Settings, o request) (_ request, err error) {
-	if o.temporal, err = a.parseTemporal(s); err != nil {
+func parseCluster(a *app, cmd *cobra.Command, s *config.Settings, o request) (_ request, err error) {
+	if o.temporal, err = parseTemporal(a, s); err != nil {
 		return o, err
 	}
 	if o.temporal != nil {
@@ -59,11 +59,11 @@ func (o request) execution() string {
 }
 
 // runOnTemporal is run with --temporal.
-func (a *app) runOnTemporal(cmd *cobra.Command, o request) error {
+func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	if err := o.session.state.probe(pipeline.Unavailable); err != nil {
 		return err
 	}
-	scheduler, err := a.dialTemporal(*o.temporal)
+	scheduler, err := dialTemporal(a, *o.temporal)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (a *app) runOnTemporal(cmd *cobra.Command, o request) error {
 	ctx, stop := signalContext()
 	defer stop()
 	defer onDeadline(o.session.deadline, a.wiring.Now, stop)()
-	w, err := scheduler.Start(ctx, id, func() (wiring.Export, error) { return a.submit(e, o) })
+	w, err := scheduler.Start(ctx, id, func() (wiring.Export, error) { return submitExport(a, e, o) })
 	if err != nil {
 		return err
 	}
@@ -84,8 +84,8 @@ func (a *app) runOnTemporal(cmd *cobra.Command, o request) error {
 	if w.Attached {
 		action = "attached to workflow"
 	}
-	if detach, _ := cmd.Flags().GetBool(detachFlag); detach {
-		return a.printDetached(cmd, o, action, w)
+	if detach {
+		return printDetached(a, cmd, o, action, w)
 	}
 	a.log.Info(action, "workflow", w.ID)
 	a.openEvents(o.session.events)
@@ -112,8 +112,8 @@ func (a *app) runOnTemporal(cmd *cobra.Command, o request) error {
 	return a.printResults(cmd, results, nil)
 }
 
-func (a *app) submit(e *pipeline.Engine, o request) (export wiring.Export, err error) {
-	at, err := a.statePlace(o.job.State, o.job.Plan.Sinks)
+func submitExport(a *app, e *pipeline.Engine, o request) (export wiring.Export, err error) {
+	at, err := a.states().place(o.job.State, o.job.Plan.Sinks)
 	if err != nil {
 		return export, err
 	}
@@ -125,7 +125,7 @@ func (a *app) submit(e *pipeline.Engine, o request) (export wiring.Export, err e
 	return export, err
 }
 
-func (a *app) printDetached(cmd *cobra.Command, o request, action string, w wiring.Workflow) error {
+func printDetached(a *app, cmd *cobra.Command, o request, action string, w wiring.Workflow) error {
 	if wantsJSON(cmd) {
 		return a.printJSON(struct {
 			report

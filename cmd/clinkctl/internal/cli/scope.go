@@ -45,7 +45,7 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 	}
 	scope.Key = key
 	if _, absent := os.Stat(arg); file == "" && absent != nil && !strings.ContainsAny(arg, "/:") {
-		if w.state, err = a.openStateFromFlags(s); err != nil {
+		if w.state, err = a.states().fromFlags(s); err != nil {
 			return scope, w, err
 		}
 		if jobs, err := a.engine(w.state).Jobs(); err != nil || slices.Contains(jobs, arg) {
@@ -76,7 +76,7 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 	} else {
 		scope.Job, scope.Plan = j.Plan.Name, &j.Plan
 	}
-	if w.state, err = a.openState(j, s.NeedsStateFlag()); err != nil && stateless {
+	if w.state, err = a.states().forJob(j, s.NeedsStateFlag()); err != nil && stateless {
 		a.log.Debug("continuing without state", "error", err)
 		err = nil
 	}

@@ -54,6 +54,7 @@ func onDeadline(deadline time.Time, now func() time.Time, f func()) (stop func()
 // cancels the command after the grace period. A second SIGINT or SIGTERM exits immediately, which
 // the journal makes safe. SIGHUP never does, because a closing terminal can send it twice.
 type signalHandler struct {
+	app      *app
 	session  session
 	began    time.Time
 	stopping context.Context // ends at the first signal
@@ -67,7 +68,7 @@ type signalHandler struct {
 
 // stopOnSignals handles signals until finish is called.
 func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Context, s *signalHandler, finish func()) {
-	s = &signalHandler{session: w, began: a.wiring.Now(), monitor: stall.From(parent), timedOut: make(chan struct{}, 1), done: make(chan struct{}), ended: make(chan struct{})}
+	s = &signalHandler{app: a, session: w, began: a.wiring.Now(), monitor: stall.From(parent), timedOut: make(chan struct{}, 1), done: make(chan struct{}), ended: make(chan struct{})}
 	s.stopping, s.stop = context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, stopSignals()...)
@@ -75,7 +76,7 @@ func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Cont
 	ctx, cancel := context.WithCancel(parent)
 	go func() {
 		defer close(s.ended)
-		a.listen(s, signals, w.grace, cancel)
+		s.listen(signals, w.grace, cancel)
 	}()
 	return ctx, s, func() {
 		signal.Stop(signals)
@@ -86,11 +87,11 @@ func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Cont
 	}
 }
 
-func (a *app) listen(s *signalHandler, signals <-chan os.Signal, grace time.Duration, cancel func()) {
+func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, cancel func()) {
 	var late, tooLate <-chan time.Time
 	stop := func(cause string, attrs ...any) {
 		if late == nil {
-			a.log.Warn("stopping: finishing or discarding the current checkpoint", append(attrs, "grace", grace)...)
+			s.app.log.Warn("stopping: finishing or discarding the current checkpoint", append(attrs, "grace", grace)...)
 			s.stop(errors.New(cause))
 			late = time.After(grace)
 		}
@@ -101,23 +102,23 @@ func (a *app) listen(s *signalHandler, signals <-chan os.Signal, grace time.Dura
 		case <-s.done:
 			return
 		case <-late:
-			a.log.Warn("grace period expired: cancelling", "grace", grace)
+			s.app.log.Warn("grace period expired: cancelling", "grace", grace)
 			cancel()
 			tooLate = time.After(cancelTimeout)
 		case <-tooLate:
-			a.log.Warn("an operation did not respond to cancellation: exiting")
-			s.writeMetrics(a)
-			a.exitNow(s)
+			s.app.log.Warn("an operation did not respond to cancellation: exiting")
+			s.writeMetrics()
+			s.exitNow()
 		case sig := <-signals:
 			if sig != syscall.SIGHUP {
 				if signalled {
-					a.exitNow(s)
+					s.exitNow()
 				}
 				signalled = true
 			}
 			stop("interrupted by a signal", "signal", sig.String())
 		case <-s.timedOut:
-			a.log.Warn("--timeout expired while waiting to " + s.monitor.WaitingTo())
+			s.app.log.Warn("--timeout expired while waiting to " + s.monitor.WaitingTo())
 			stop("--timeout expired")
 		}
 	}
@@ -136,10 +137,10 @@ func samplingContext(command bool) (context.Context, context.CancelFunc) {
 const cancelTimeout = 2 * time.Second
 
 // exitNow exits without cleanup. resume recovers from the journal.
-func (a *app) exitNow(s *signalHandler) {
-	a.err.End()
+func (s *signalHandler) exitNow() {
+	s.app.err.End()
 	if run := s.run.Load(); run != nil {
-		a.printNext("clinkctl resume " + *run + s.session.state.flags)
+		s.app.printNext("clinkctl resume " + *run + s.session.state.flags)
 	}
 	os.Exit(int(s.exitCode()))
 }
@@ -153,14 +154,14 @@ func (s *signalHandler) exitCode() pipeline.Code {
 
 // writeMetrics records the exit of a command that does not return. It gives up after cancelTimeout,
 // since the state may be what hangs.
-func (s *signalHandler) writeMetrics(a *app) {
+func (s *signalHandler) writeMetrics() {
 	if s.session.metrics == "" {
 		return
 	}
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
-		a.writeMetrics(s.session, []pipeline.Result{{Job: s.monitor.Job(), Code: s.exitCode()}}, a.wiring.Now().Sub(s.began))
+		s.app.writeMetrics(s.session, []pipeline.Result{{Job: s.monitor.Job(), Code: s.exitCode()}}, s.app.wiring.Now().Sub(s.began))
 	}()
 	select {
 	case <-written:

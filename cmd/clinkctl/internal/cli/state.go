@@ -12,6 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"log/slog"
+	"sync"
+
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
@@ -34,6 +37,14 @@ type stateLocation struct {
 	flags string
 }
 
+// stateOpener resolves and opens state locations.
+type stateOpener struct {
+	wiring wiring.Wiring
+	log    *slog.Logger
+}
+
+func (a *app) states() stateOpener { return stateOpener{a.wiring, a.log} }
+
 // stateAtSink is the --state value that keeps the state at the first destination.
 const stateAtSink = "sink"
 
@@ -43,18 +54,18 @@ const (
 	minLease           = time.Second
 )
 
-// openStateFromFlags opens the state for a command that has no job file.
-func (a *app) openStateFromFlags(s *config.Settings) (stateLocation, error) {
+// fromFlags opens the state for a command that has no job file.
+func (o stateOpener) fromFlags(s *config.Settings) (stateLocation, error) {
 	lease, err := s.Duration(config.LeaseOption(), 0)
 	if err != nil {
 		return stateLocation{}, err
 	}
-	return a.openState(&job.Job{State: s.Text(config.StateOption()), Lease: lease}, s.NeedsStateFlag())
+	return o.forJob(&job.Job{State: s.Text(config.StateOption()), Lease: lease}, s.NeedsStateFlag())
 }
 
-// openState opens a job's state location, or the default one. repeat adds --state to suggested
+// forJob opens a job's state location, or the default one. repeat adds --state to suggested
 // commands.
-func (a *app) openState(j *job.Job, repeat bool) (stateLocation, error) {
+func (o stateOpener) forJob(j *job.Job, repeat bool) (stateLocation, error) {
 	if j.Lease != 0 && j.Lease < minLease {
 		return stateLocation{}, config.UsageErrorf("the lease must be at least %v, got %v", minLease, j.Lease)
 	}
@@ -63,15 +74,15 @@ func (a *app) openState(j *job.Job, repeat bool) (stateLocation, error) {
 		return stateLocation{}, config.UsageErrorf("the state location %w", err)
 	}
 	if given == stateAtSink || strings.Contains(given, "://") {
-		return a.openObjectState(given, j.Plan.Sinks, j.Lease)
+		return o.inObjectStore(given, j.Plan.Sinks, j.Lease)
 	}
 	dir := given
 	if dir == "" {
 		repeat = false
-		dir = a.defaultState()
+		dir = o.defaultDir()
 	}
 	if dir == "" {
-		if _, err := a.wiring.FS.Real("/"); err != nil { // this platform has no local state
+		if _, err := o.wiring.FS.Real("/"); err != nil { // this platform has no local state
 			return stateLocation{}, err
 		}
 		return stateLocation{}, config.UsageErrorf("cannot determine the state directory; set --state, CLINKCTL_STATE, `state:` in the job " +
@@ -81,14 +92,14 @@ func (a *app) openState(j *job.Job, repeat bool) (stateLocation, error) {
 	if err != nil {
 		return stateLocation{}, err
 	}
-	real, err := a.wiring.FS.Real(filepath.ToSlash(abs))
+	real, err := o.wiring.FS.Real(filepath.ToSlash(abs))
 	if err != nil {
 		return stateLocation{}, err
 	}
-	if info, err := a.wiring.FS.Stat(real); err == nil && !info.Dir {
+	if info, err := o.wiring.FS.Stat(real); err == nil && !info.Dir {
 		return stateLocation{}, &pipeline.Failure{Code: pipeline.Usage, Err: config.UsageErrorf("state: %s is not a directory", real)}
 	}
-	h := stateLocation{name: real, dir: real, fsys: a.wiring.FS}
+	h := stateLocation{name: real, dir: real, fsys: o.wiring.FS}
 	if repeat {
 		h.flags = " --state " + ui.ShellQuote(real)
 	}
@@ -126,20 +137,20 @@ func (h stateLocation) ephemeralWarning() string {
 	return ""
 }
 
-// openObjectState opens state in an object store.
-func (a *app) openObjectState(given string, sinks []plan.Sink, lease time.Duration) (stateLocation, error) {
-	at, err := a.statePlace(given, sinks)
+// inObjectStore opens state in an object store.
+func (o stateOpener) inObjectStore(given string, sinks []plan.Sink, lease time.Duration) (stateLocation, error) {
+	at, err := o.place(given, sinks)
 	if err != nil {
 		return stateLocation{}, err
 	}
-	if backend, err := a.wiring.Backend(at.To); err == nil && backend.State == nil && given == stateAtSink {
-		return stateLocation{}, config.UsageErrorf("this destination cannot hold state; set --state to a local directory%s", stateSchemes(a.wiring))
+	if backend, err := o.wiring.Backend(at.To); err == nil && backend.State == nil && given == stateAtSink {
+		return stateLocation{}, config.UsageErrorf("this destination cannot hold state; set --state to a local directory%s", stateSchemes(o.wiring))
 	}
-	return a.openStateAt(at, lease)
+	return o.at(at, lease)
 }
 
-func (a *app) openStateAt(at stage.Place, lease time.Duration) (stateLocation, error) {
-	backend, err := stateBackend(a.wiring, at.To)
+func (o stateOpener) at(at stage.Place, lease time.Duration) (stateLocation, error) {
+	backend, err := stateBackend(o.wiring, at.To)
 	if err != nil {
 		return stateLocation{}, err
 	}
@@ -147,22 +158,22 @@ func (a *app) openStateAt(at stage.Place, lease time.Duration) (stateLocation, e
 	if err != nil {
 		return stateLocation{}, fmt.Errorf("open the state at %s: %w", at.To, err)
 	}
-	period := cmp.Or(lease/heartbeatsPerLease, a.wiring.Beat)
-	fsys := objects.New(store, objects.Env{Random: a.wiring.Random, Period: period, Log: a.log,
-		Now: a.wiring.Now, Sleep: retry.Sleep, Watch: a.leaseWaitLogger()})
+	period := cmp.Or(lease/heartbeatsPerLease, o.wiring.Beat)
+	fsys := objects.New(store, objects.Env{Random: o.wiring.Random, Period: period, Log: o.log,
+		Now: o.wiring.Now, Sleep: retry.Sleep, Watch: o.leaseWaitLogger()})
 	return stateLocation{name: at.To, dir: "/", fsys: fsys, flags: " --state " + ui.ShellQuote(at.To)}, nil
 }
 
-// statePlace resolves a state URL, with the connection options of the first sink of the same scheme.
+// place resolves a state URL, with the connection options of the first sink of the same scheme.
 // State in a sink's bucket also takes that sink's encryption and ACL, which a policy may require.
-func (a *app) statePlace(given string, sinks []plan.Sink) (stage.Place, error) {
+func (o stateOpener) place(given string, sinks []plan.Sink) (stage.Place, error) {
 	if given == stateAtSink {
 		if len(sinks) == 0 {
 			return stage.Place{}, config.UsageErrorf("--state sink requires a job file; pass one, or use --state s3://...")
 		}
 		return stage.Place{To: sinks[0].Place().To + "/" + stage.Hidden + "/state", Reach: sinks[0].Reach, Shape: sinks[0].Shape}, nil
 	}
-	backend, err := stateBackend(a.wiring, given)
+	backend, err := stateBackend(o.wiring, given)
 	if err != nil {
 		return stage.Place{}, err
 	}
@@ -201,24 +212,24 @@ func bucketOf(url string) string {
 }
 
 // spoolDir returns the default spool directory for state in an object store, and otherwise "".
-func (a *app) spoolDir(home stateLocation) string {
+func (o stateOpener) spoolDir(home stateLocation) string {
 	if _, remote := home.fsys.(runstate.Claimer); !remote {
 		return ""
 	}
-	return path.Join(cmp.Or(a.defaultState(), fmt.Sprintf("%s/clinkctl-%d", os.TempDir(), os.Getuid())), ".spool")
+	return path.Join(cmp.Or(o.defaultDir(), fmt.Sprintf("%s/clinkctl-%d", os.TempDir(), os.Getuid())), ".spool")
 }
 
-// defaultState returns the default state directory, or "". Relative paths are ignored, as the
+// defaultDir returns the default state directory, or "". Relative paths are ignored, as the
 // XDG specification requires.
-func (a *app) defaultState() string {
-	first, _, _ := strings.Cut(a.wiring.Getenv("STATE_DIRECTORY"), ":")
+func (o stateOpener) defaultDir() string {
+	first, _, _ := strings.Cut(o.wiring.Getenv("STATE_DIRECTORY"), ":")
 	if path.IsAbs(first) {
 		return first
 	}
-	if xdg := a.wiring.Getenv("XDG_STATE_HOME"); path.IsAbs(xdg) {
+	if xdg := o.wiring.Getenv("XDG_STATE_HOME"); path.IsAbs(xdg) {
 		return path.Join(xdg, "clinkctl")
 	}
-	if home := a.wiring.Getenv("HOME"); path.IsAbs(home) {
+	if home := o.wiring.Getenv("HOME"); path.IsAbs(home) {
 		return path.Join(home, ".local", "state", "clinkctl")
 	}
 	return ""
@@ -246,4 +257,15 @@ func stateSchemes(w wiring.Wiring) string {
 		}
 	}
 	return text
+}
+
+// leaseWaitLogger reports the wait for a lease once per run, although the wait starts over with
+// each heartbeat of a live owner.
+func (o stateOpener) leaseWaitLogger() func(run string, most time.Duration) {
+	var logged sync.Map
+	return func(run string, most time.Duration) {
+		if _, repeated := logged.LoadOrStore(run, true); !repeated {
+			o.log.Info("waiting for the previous owner's lease to expire", "run", run, "at most", most.Round(time.Millisecond))
+		}
+	}
 }

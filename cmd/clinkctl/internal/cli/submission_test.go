@@ -19,7 +19,7 @@ import (
 // submit returns the stored request of an export to url. A PostgreSQL or MySQL URL is also the source.
 func submit(t *testing.T, url, env string) (string, error) {
 	t.Helper()
-	a, store := &app{wiring: production.Wiring(), log: slog.New(slog.DiscardHandler)}, objectstest.New()
+	a, store := &app{wiring: production.Wiring(), console: console{log: slog.New(slog.DiscardHandler)}}, objectstest.New()
 	fsys := objects.New(store, objects.Env{Random: rand.Reader, Log: a.log, Now: time.Now, Sleep: retry.Sleep})
 	scheme, _, _ := strings.Cut(url, "://")
 	p := plan.Plan{Source: plan.Source{Path: "s3://lake/in.csv"}, Sinks: []plan.Sink{{To: scheme + "://db", URL: url, URLEnv: env}}}

@@ -34,7 +34,7 @@ func temporalSetting(s *config.Settings, suffix string) string {
 }
 
 // parseTemporal returns the connection settings, or nil without --temporal.
-func (a *app) parseTemporal(s *config.Settings) (_ *wiring.SchedulerOptions, err error) {
+func parseTemporal(a *app, s *config.Settings) (_ *wiring.SchedulerOptions, err error) {
 	o := &wiring.SchedulerOptions{Address: temporalSetting(s, ""), Log: a.log,
 		Namespace: cmp.Or(temporalSetting(s, "-namespace"), "default"), TaskQueue: cmp.Or(temporalSetting(s, "-task-queue"), "clinkctl")}
 	if o.Address == "" {
@@ -44,7 +44,7 @@ func (a *app) parseTemporal(s *config.Settings) (_ *wiring.SchedulerOptions, err
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil || host == "" {
 		return nil, config.UsageErrorf("--temporal must be host:port, such as temporal.example.com:7233, got %q", o.Address)
 	}
-	if o.APIKey, err = a.temporalAPIKey(temporalSetting(s, "-api-key")); err != nil {
+	if o.APIKey, err = temporalAPIKey(a, temporalSetting(s, "-api-key")); err != nil {
 		return nil, err
 	}
 	for _, suffix := range []string{"-tls", "-tls-ca", "-tls-cert", "-tls-key", "-tls-server-name", "-api-key"} {
@@ -56,7 +56,7 @@ func (a *app) parseTemporal(s *config.Settings) (_ *wiring.SchedulerOptions, err
 	return o, err
 }
 
-func (a *app) temporalAPIKey(given string) (string, error) {
+func temporalAPIKey(a *app, given string) (string, error) {
 	key := given
 	if name, ok := strings.CutPrefix(given, "env:"); ok {
 		key = a.wiring.Getenv(name)
@@ -108,7 +108,7 @@ func temporalTLS(s *config.Settings) (*tls.Config, error) {
 	return cfg, nil
 }
 
-func (a *app) dialTemporal(o wiring.SchedulerOptions) (wiring.Scheduler, error) {
+func dialTemporal(a *app, o wiring.SchedulerOptions) (wiring.Scheduler, error) {
 	if a.wiring.Temporal == nil {
 		return nil, config.UsageErrorf("%w", wiring.OmittedError("Temporal"))
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
-func (a *app) verifyCommand() *cobra.Command {
+func newVerifyCommand(a *app) *cobra.Command {
 	var opts pipeline.VerifyOptions
 	var key string
 	cmd := &cobra.Command{
@@ -25,7 +25,7 @@ func (a *app) verifyCommand() *cobra.Command {
 			"To repair an export of files, restore them or repeat it with `clinkctl run --overwrite`.",
 		Example: "  clinkctl verify out/ --deep\n  clinkctl verify orders.yaml --key 2026-11-30 --source",
 		Args:    usageArgs(cobra.ExactArgs(1)),
-		RunE:    func(cmd *cobra.Command, args []string) error { return a.runVerify(cmd, args[0], key, opts) },
+		RunE:    func(cmd *cobra.Command, args []string) error { return runVerify(a, cmd, args[0], key, opts) },
 	}
 	addScopeFlags(cmd)
 	cmd.Flags().StringVar(&key, "key", "", "Check only the exports of this idempotency key")
@@ -34,7 +34,7 @@ func (a *app) verifyCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) runVerify(cmd *cobra.Command, arg, key string, opts pipeline.VerifyOptions) error {
+func runVerify(a *app, cmd *cobra.Command, arg, key string, opts pipeline.VerifyOptions) error {
 	if key == "" && cmd.Flags().Changed("key") {
 		return config.UsageErrorf("--key is empty; check for an unset shell variable, or omit --key")
 	}
@@ -60,18 +60,6 @@ func (a *app) runVerify(cmd *cobra.Command, arg, key string, opts pipeline.Verif
 		return nil
 	}
 	return ui.WriteAll(a.streams.Out, verificationText(v))
-}
-
-// concludeChecks sets the exit code of verify or doctor, and returns a function that prints the
-// summary of a failure.
-func (a *app) concludeChecks(problems int) func() {
-	if problems == 0 {
-		return func() {}
-	}
-	a.code = pipeline.NeedsIntervention
-	return func() {
-		a.printError("found "+ui.Plural(int64(problems), "problem", "problems"), pipeline.Result{Code: a.code})
-	}
 }
 
 func verificationText(v pipeline.Verification) string {

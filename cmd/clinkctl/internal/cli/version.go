@@ -41,7 +41,7 @@ func buildInfo() build {
 	return b
 }
 
-func (a *app) versionCommand() *cobra.Command {
+func newVersionCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "version",
 		Short:   "Print the version",
@@ -51,14 +51,14 @@ func (a *app) versionCommand() *cobra.Command {
 			if wantsJSON(cmd) {
 				return a.printJSON(buildInfo())
 			}
-			return a.printVersion()
+			return printVersion(a)
 		},
 	}
 	addJSON(cmd)
 	return cmd
 }
 
-func (a *app) printVersion() error {
+func printVersion(a *app) error {
 	b := buildInfo()
 	return ui.WriteAll(a.streams.Out, fmt.Sprintf("clinkctl %s %s %s\n", b.Version, b.Go, b.Platform))
 }

@@ -38,7 +38,7 @@ func workerOptions() []config.Option {
 		logFormatOption())
 }
 
-func (a *app) workerCommand() *cobra.Command {
+func newWorkerCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "worker",
 		GroupID: "export",
@@ -50,13 +50,13 @@ func (a *app) workerCommand() *cobra.Command {
 			"On SIGTERM it takes no new work, finishes its current checkpoints and exits. Other workers continue from there.",
 		Example: "  clinkctl worker --temporal temporal.example.com:7233 --allow s3://lake,env:DATABASE_URL",
 		Args:    usageArgs(cobra.NoArgs),
-		RunE:    a.runWorker,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runWorker(a, cmd) },
 	}
 	addFlags(cmd.Flags(), workerOptions()...)
 	return cmd
 }
 
-func (a *app) runWorker(cmd *cobra.Command, _ []string) error {
+func runWorker(a *app, cmd *cobra.Command) error {
 	s, err := a.readSettings("", cmd.Flags(), workerOptions())
 	if err != nil {
 		return err
@@ -65,7 +65,7 @@ func (a *app) runWorker(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 	cores := runtime.GOMAXPROCS(0)
-	options, optionsErr := a.parseTemporal(s)
+	options, optionsErr := parseTemporal(a, s)
 	grace, graceErr := s.Duration(config.Option{Flag: "grace"}, workerGrace)
 	tasks, tasksErr := s.Count("max-tasks", max(2, cores/2))
 	exports, exportsErr := s.Count("max-exports", defaultMaxExports)
@@ -82,7 +82,7 @@ func (a *app) runWorker(cmd *cobra.Command, _ []string) error {
 	if len(w.allowed) == 0 {
 		a.log.Warn("any job can make this worker send its credentials, files and environment variables to any server; restrict that with --allow")
 	}
-	scheduler, err := a.dialTemporal(*options)
+	scheduler, err := dialTemporal(a, *options)
 	if err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (w worker) newEngine(stop context.Context, export wiring.Export) (_ *pipeli
 	if err != nil {
 		return nil, release, err
 	}
-	state, err := a.openStateAt(at.Place(), export.Lease)
+	state, err := a.states().at(at.Place(), export.Lease)
 	if err != nil {
 		return nil, release, err
 	}

@@ -1,0 +1,120 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/job"
+	"github.com/clinkctl/clinkctl/runstate/vfs"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// console is an invocation's output, and the exit code and advice that it ends with.
+type console struct {
+	streams   Streams
+	err       *ui.Terminal // streams.Err, shared with the progress bar
+	log       *slog.Logger
+	quiet     bool          // --quiet
+	verbose   bool          // --verbose
+	flagsOnly bool          // the job was given without a job file
+	exported  bool          // a run is committed, even if another has failed
+	jsonLog   bool          // --log-format json
+	code      pipeline.Code // worst exit code so far
+	next      string        // suggested command, printed last
+}
+
+// fail reports a command-level error and sets the exit code.
+func (c *console) fail(cmd *cobra.Command, err error) {
+	if errors.Is(err, syscall.EPIPE) {
+		return // the reader has exited
+	}
+	code := exitCode(err)
+	c.code = pipeline.Worst(c.code, code)
+	if f, ok := errors.AsType[*pipeline.Failure](err); ok && f.Next != "" {
+		c.next = f.Next
+	}
+	if asks, flagErr := cmd.Flags().GetBool("json"); flagErr == nil && asks {
+		c.reportError(err, c.code, c.next)
+	}
+	if problems, ok := errors.AsType[*job.Problems](err); ok && !c.jsonLog {
+		for _, p := range problems.List {
+			_, _ = fmt.Fprintln(c.err, ui.EscapeLines(c.problemText(p)))
+		}
+		return
+	}
+	c.printError(err.Error(), pipeline.Result{Code: code})
+}
+
+// exitCode returns the exit code for an error.
+func exitCode(err error) pipeline.Code {
+	if f, ok := errors.AsType[*pipeline.Failure](err); ok {
+		return f.Code
+	}
+	if _, ok := errors.AsType[*job.Problems](err); ok {
+		return pipeline.Usage
+	}
+	if _, ok := errors.AsType[config.UsageError](err); ok || errors.Is(err, stage.ErrRefused) || errors.Is(err, vfs.ErrPlatform) {
+		return pipeline.Usage
+	}
+	return pipeline.Unavailable
+}
+
+// printJSON prints one value as JSON. Fields are only ever added.
+func (c *console) printJSON(v any) error {
+	e := json.NewEncoder(c.streams.Out)
+	e.SetEscapeHTML(false)
+	e.SetIndent("", "  ")
+	return e.Encode(v)
+}
+
+// logWriteError logs a failure to print the report. The exit code still reflects the runs.
+func (c *console) logWriteError(err error) error {
+	if err != nil && !errors.Is(err, syscall.EPIPE) {
+		c.log.Error("cannot write the report", "error", err)
+	}
+	return nil
+}
+
+// printError prints an error as plain text, or as a log record with --log-format json.
+func (c *console) printError(text string, r pipeline.Result) {
+	if c.jsonLog {
+		c.log.Error(text, "job", r.Job, "run", r.Run, "code", int(r.Code))
+		return
+	}
+	text = c.withFlagNames(text)
+	if r.Job != "" {
+		text = displayName(r) + ": " + text
+	}
+	_, _ = fmt.Fprintf(c.err, "clinkctl: %s\n", ui.EscapeLines(text))
+}
+
+// printNext prints the suggested next command, if any.
+func (c *console) printNext(next string) {
+	switch {
+	case next == "":
+	case c.jsonLog:
+		c.log.Info("next", "command", next)
+	default:
+		_, _ = fmt.Fprintf(c.err, "next: %s\n", ui.EscapeLine(next))
+	}
+}
+
+// concludeChecks sets the exit code of verify or doctor, and returns a function that prints the
+// summary of a failure.
+func (c *console) concludeChecks(problems int) func() {
+	if problems == 0 {
+		return func() {}
+	}
+	c.code = pipeline.NeedsIntervention
+	return func() {
+		c.printError("found "+ui.Plural(int64(problems), "problem", "problems"), pipeline.Result{Code: c.code})
+	}
+}

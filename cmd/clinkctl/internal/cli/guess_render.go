@@ -1,0 +1,93 @@
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/columnar"
+)
+
+// renderGuessedJob renders the job file. failure is the error that the sample caused, if any.
+func renderGuessedJob(from string, values map[string]any, columns []columnar.Column, failure string) string {
+	text := renderJob(from, values, columns, failure)
+	if err := config.CheckYAML([]byte(text)); err != nil && len(columns) > 0 {
+		return renderJob(from, values, nil, failure) + "# The columns do not fit in a job file, so each run infers them.\n"
+	}
+	return text
+}
+
+func renderJob(from string, values map[string]any, columns []columnar.Column, failure string) string {
+	var text strings.Builder
+	text.WriteString(schemaLine)
+	fmt.Fprintf(&text, "# Inferred from %s. Review it, then check the output with `clinkctl preview`.\n", ui.EscapeLine(from))
+	if failure != "" {
+		text.WriteString("# This job would fail: " + strings.ReplaceAll(ui.EscapeLines(failure), "\n", "\n#") + "\n")
+	}
+	if vars := values["vars"]; vars != nil {
+		fmt.Fprintf(&text, "vars: %s\n", flowYAML(vars))
+	}
+	text.WriteString("source:\n")
+	writeMapping(&text, "  ", values["source"], "path")
+	if len(columns) > 0 {
+		text.WriteString("  columns:\n")
+	}
+	for _, c := range columns {
+		column, note := map[string]any{"name": c.Name, "type": c.Type.String()}, ""
+		if c.Type.Kind == 0 {
+			column["type"], note = "string", " # no values in the sample"
+		}
+		if c.Required {
+			column["required"] = true
+		}
+		fmt.Fprintf(&text, "    - %s%s\n", flowYAML(column), note)
+	}
+	text.WriteString("sinks:\n")
+	for _, sink := range values["sinks"].([]any) {
+		writeMapping(&text, "  - ", sink, "to")
+	}
+	return text.String()
+}
+
+// writeMapping writes a YAML mapping: the key first, then format, then the rest in order.
+func writeMapping(text *strings.Builder, indent string, mapping any, first string) {
+	m, _ := mapping.(map[string]any)
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(m)), func(name string) bool { return name == first || name == "format" })
+	for _, name := range append([]string{first, "format"}, names...) {
+		if m[name] == nil {
+			continue
+		}
+		fmt.Fprintf(text, "%s%s: %s\n", indent, name, flowYAML(m[name]))
+		indent = strings.Repeat(" ", len(indent))
+	}
+}
+
+// flowYAML renders a value as one line of YAML.
+func flowYAML(v any) string {
+	var n yaml.Node
+	if err := n.Encode(v); err != nil {
+		return fmt.Sprint(v) // unreachable for values that came from YAML
+	}
+	inline(&n)
+	text, err := yaml.Marshal(&n)
+	if err != nil {
+		return fmt.Sprint(v)
+	}
+	return strings.TrimSuffix(string(text), "\n")
+}
+
+func inline(n *yaml.Node) {
+	if n.Kind != yaml.ScalarNode {
+		n.Style = yaml.FlowStyle
+	} else if ui.EscapeLine(n.Value) != n.Value {
+		n.Style = yaml.DoubleQuotedStyle
+	}
+	for _, c := range n.Content {
+		inline(c)
+	}
+}

@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+)
+
+// runGroup is a set of job names and run IDs that share a state location.
+type runGroup struct {
+	session  session
+	names    []string
+	optional map[string]bool // jobs given as files, which may have no runs yet
+}
+
+// selectRuns groups arguments by state location. With no arguments it returns one group without
+// names.
+func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Option) ([]runGroup, *config.Settings, error) {
+	s, err := a.readSettings("", cmd.Flags(), options)
+	if err != nil {
+		return nil, nil, err
+	}
+	w, err := a.newSession(s)
+	if err != nil {
+		return nil, nil, err
+	}
+	if w.grace, err = s.Duration(config.GraceOption(), defaultGrace); err != nil {
+		return nil, nil, err
+	}
+	if text := s.Text(config.WorkersOption()); text != "" {
+		if w.workers, err = strconv.Atoi(text); err != nil || w.workers < 1 {
+			return nil, nil, config.UsageErrorf("--workers must be a positive integer, got %q", text)
+		}
+	}
+	var groups []runGroup
+	for _, arg := range args {
+		at, name := w, arg
+		if config.IsJobFile(arg) {
+			name, at, err = a.loadJobSession(cmd, arg, w)
+		} else {
+			at.state, err = a.states().fromFlags(s)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		i := slices.IndexFunc(groups, func(g runGroup) bool { return g.session.state.name == at.state.name })
+		if i < 0 {
+			groups = append(groups, runGroup{session: at, optional: map[string]bool{}})
+			i = len(groups) - 1
+		}
+		groups[i].names = append(groups[i].names, name)
+		groups[i].optional[name] = config.IsJobFile(arg)
+	}
+	if len(args) == 0 {
+		w.state, err = a.states().fromFlags(s)
+		groups = []runGroup{{session: w}}
+	}
+	return groups, s, err
+}
+
+// loadJobSession reads the job name and runtime settings from a job file.
+func (a *app) loadJobSession(cmd *cobra.Command, file string, w session) (string, session, error) {
+	s, err := a.readSettings(file, cmd.Flags(), []config.Option{config.StateOption(), config.LeaseOption(), config.GraceOption(), config.WorkersOption()})
+	if err != nil {
+		return "", w, err
+	}
+	env := a.jobEnv()
+	env.Loose = true
+	j, err := s.Decode(env)
+	if err != nil {
+		return "", w, err
+	}
+	w.grace, w.workers = j.Grace, j.Workers
+	a.loaded = append(a.loaded, j.Plan)
+	w.state, err = a.states().forJob(j, s.NeedsStateFlag())
+	return j.Plan.Name, w, err
+}

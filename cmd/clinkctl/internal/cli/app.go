@@ -43,7 +43,10 @@ func Main(args []string, w wiring.Wiring, s Streams) int {
 	a.log = slog.New(ui.TextHandler(a.err, slog.LevelInfo))
 	root := newRootCommand(a)
 	root.SetArgs(args)
-	cmd, err := root.ExecuteC()
+	cmd, err := checkFlagValues(root, args)
+	if err == nil {
+		cmd, err = root.ExecuteC()
+	}
 	if err != nil {
 		a.fail(cmd, err)
 	}

@@ -8,9 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"slices"
+
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -51,6 +54,11 @@ func guaranteeIn(b stage.Backend, mode string) string {
 	return label
 }
 
+// isSource reports whether a backend's URLs can be read, as files or through a source connector.
+func isSource(b stage.Backend, connectors []source.Connector) bool {
+	return b.Store != nil || slices.ContainsFunc(connectors, func(c source.Connector) bool { return slices.Contains(c.Schemes, b.Scheme) })
+}
+
 // sourceInfo is one source connector in the listing.
 type sourceInfo struct {
 	Name string `json:"name"`
@@ -85,7 +93,7 @@ func runBackends(a *app, cmd *cobra.Command) error {
 	}
 	backends := a.wiring.Included()
 	for _, b := range backends {
-		o := backendInfo{Name: b.Name, To: b.Scheme + "://...", Guarantee: guaranteeIn(b, b.Modes()[0]), Read: b.Store != nil, State: b.State != nil}
+		o := backendInfo{Name: b.Name, To: b.Scheme + "://...", Guarantee: guaranteeIn(b, b.Modes()[0]), Read: isSource(b, a.wiring.Connectors), State: b.State != nil}
 		if b.Scheme == "" {
 			o.To, o.State = "/folder", true
 		}

@@ -32,9 +32,9 @@ func allowOption() config.Option {
 
 func workerOptions() []config.Option {
 	return append(temporalOptions(), allowOption(),
-		config.CommandOption("max-tasks", "Staging tasks to run at once (default: half the cores, at least 2)"),
-		config.CommandOption("max-exports", "Exports to coordinate at once (default: 4)"),
-		config.CommandOption("grace", "Time allowed for draining after SIGTERM or SIGINT (default: 25s)"),
+		config.CommandOption("max-tasks", "Run up to `N` staging tasks at once (default: half the cores, at least 2)"),
+		config.CommandOption("max-exports", "Coordinate up to `N` exports at once (default: 4)"),
+		config.CommandOption("grace", "Drain for up to this `duration` after SIGTERM or SIGINT (default: 25s)"),
 		logFormatOption())
 }
 

@@ -27,7 +27,7 @@ func JobKeys() []Option {
 		{"source.encoding", "encoding", "Encoding of a text source, such as windows-1252 (default: UTF-8, or as a byte order mark says)"},
 		{"source.compression", "compression", "Compression of a text source, if its extension does not show it"},
 		{"source.detect", FileOnly, "Detect dialects and partition columns (default: true, unless the job's previous export did not)"},
-		{"source.hive_partitioning", "hive-partitioning", "Read name=value directories as columns: true or false (default: true for a new job)"},
+		{"source.hive_partitioning", "hive-partitioning", "Read name=value directories as columns (default: true for a new job)"},
 		{"on_schema_change", "", "Action if the source has columns that the previous export lacks; add appends them as nullable"},
 		{"source.columns", "columns", "Column names with optional types, such as id,amount:decimal(18,2)! where ! means NOT NULL"},
 		{"source.columns.0.name", FileOnly, "Column name"},

@@ -68,14 +68,31 @@ func WithNote(help, note string) string {
 // DescribeFlags adds the decoder's types, choices and defaults to a command's flag help.
 func DescribeFlags(flags *pflag.FlagSet, w wiring.Wiring) {
 	keys := DescribedKeys(w)
+	for _, s := range Sections(w) { // a flag for a format's option has its own help and default
+		for _, k := range setting.Below("source."+s.Name, s.Options) {
+			keys = append(keys, setting.Key{Path: k.Path, Takes: k.Takes})
+		}
+	}
 	for _, o := range JobOptions() {
 		f, i := flags.Lookup(o.Name()), slices.IndexFunc(keys, func(k setting.Key) bool { return k.Path == o.Path })
 		if f == nil || i < 0 || f.Usage != o.Help { // already described, or specific to this command
 			continue
 		}
+		keys[i].Help = o.Help
 		f.Usage = UsageOf(keys[i])
-		if value, ok := f.Value.(*onceValue); ok && value.kind == "" && len(keys[i].Takes) > 0 && keys[i].Takes[0] != setting.Text {
-			value.kind, _, _ = strings.Cut(string(keys[i].Takes[0]), " ")
+		if value, ok := f.Value.(*onceValue); ok && value.kind == "" && !value.repeats && len(keys[i].Takes) > 0 && keys[i].Takes[0] != setting.Text {
+			value.kind = placeholder(keys[i].Takes[0])
 		}
 	}
+}
+
+// placeholder returns the word that stands for a flag's value in the help.
+func placeholder(kind setting.Kind) string {
+	switch kind {
+	case setting.Truth:
+		return "true|false"
+	case setting.Texts, setting.Pairs:
+		return "list"
+	}
+	return string(kind)
 }

@@ -101,7 +101,7 @@ func (d *decoding) readingOptions(s *section, src *plan.Source, formatName strin
 			s.problem("encoding", "applies only to text sources; remove it")
 		}
 		if compression != "auto" {
-			s.problem("compression", "applies only to text sources; to compress the output, use --set sinks.0.FORMAT.compression=%s", compression)
+			s.problem("compression", "applies only to text sources; to compress the output, use --output-compression")
 		}
 	} else if given, ok := s.values[formatName].(map[string]any); compression != "auto" && formatName != "" && (ok || s.values[formatName] == nil) {
 		options := map[string]any{}

@@ -16,7 +16,7 @@ import (
 var tableKeys = []string{"table", "mode", "create_table", "primary_key", "delete_missing"}
 
 // fileKeys are the sink keys that apply only to files.
-var fileKeys = []string{"format", "layout", "marker", "manifest_to", "partition_by", "max_folders", "max_file_bytes", "replace"}
+var fileKeys = []string{"format", "compression", "layout", "marker", "manifest_to", "partition_by", "max_folders", "max_file_bytes", "replace"}
 
 // recordSink decodes a sink that is a table or topic, even an invalid one. It returns nil for files.
 func (d *decoding) recordSink(s *section, to string) *plan.Sink {

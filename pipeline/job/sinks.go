@@ -131,6 +131,7 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 	if name == "" {
 		name = from.name
 	}
+	codec := s.applyCompression(name)
 	if from.typed && !from.declared && name == from.name {
 		s.likeSource(from)
 	}
@@ -148,8 +149,9 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 		if c, ok := options["compression"]; ok {
 			out.Options = map[string]any{"compression": c}
 		}
-		if t, ok := from.made.(format.Text); ok && s.values[name] == nil { // as the source is, but not compressed as it is
+		if t, ok := from.made.(format.Text); ok && (s.values[name] == nil || codec != "") { // as the source is, but not compressed as it is
 			out.Ext, _ = format.CutCompression(t.Ext())
+			out.Ext = format.Compression(codec).Ext(out.Ext)
 		}
 	}
 	if t, ok := made.(format.Text); ok && t.Compression() == format.Bzip2 && s.values[name] != nil {

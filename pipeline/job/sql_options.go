@@ -178,6 +178,9 @@ func (b *binder) optionKeys(c sqlConnector, formatName string, as role) map[stri
 		}
 	}
 	for _, k := range b.keys {
+		if k.Path == "sinks.0.compression" {
+			continue // in SQL, the name is the option of the format or backend itself
+		}
 		for prefix, excluded := range map[string]role{"source.": asSink, "sinks.0.": asSource} {
 			if name, ok := strings.CutPrefix(k.Path, prefix); ok && as != excluded && !isSection(k) && !strings.Contains(name, ".") {
 				k.Path = name

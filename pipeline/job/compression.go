@@ -1,0 +1,53 @@
+package job
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/setting"
+)
+
+// outputCodecs returns the codecs with which a format can compress its output.
+func outputCodecs(k format.Kind) []string {
+	for _, o := range k.Options() {
+		if o.Path == "compression" {
+			return slices.DeleteFunc(slices.Clone(o.Choices), func(c string) bool { return c == string(format.ByName) || c == string(format.Bzip2) })
+		}
+	}
+	return nil
+}
+
+// applyCompression reads a sink's compression, which is shorthand for the option of its format and
+// takes precedence over it. It returns the codec, or "" if there is no valid one.
+func (s *sink) applyCompression(formatName string) string {
+	var all, supported []string
+	for _, k := range s.d.env.Kinds {
+		codecs := outputCodecs(k)
+		if k.Name == formatName {
+			supported = codecs
+		}
+		for _, c := range codecs {
+			if !slices.Contains(all, c) {
+				all = append(all, c)
+			}
+		}
+	}
+	codec := decode.Get(s.mapping(), setting.Key{Path: "compression", Choices: all}, "", decode.Choice(all...))
+	given, isMapping := s.values[formatName].(map[string]any)
+	if codec == "" || supported == nil || !isMapping && s.values[formatName] != nil { // the format's own errors are reported later
+		return ""
+	}
+	if !slices.Contains(supported, codec) {
+		s.problem("compression", "%s output cannot be compressed with %s; use one of %s", formatName, codec, strings.Join(supported, ", "))
+		return ""
+	}
+	options := map[string]any{}
+	maps.Copy(options, given)
+	options["compression"] = codec
+	s.values = maps.Clone(s.values)
+	s.values[formatName] = options
+	return codec
+}

@@ -1,7 +1,7 @@
 //go:build !slim
 
 // Package azure is the backend for Azure Blob Storage (az://). A file is staged as uncommitted blocks
-// of its final blob and published by a conditional Put Block List. See docs/azure.md.
+// of its final blob and published by a conditional Put Block List. See docs/connectors/azure.md.
 package azure
 
 import (

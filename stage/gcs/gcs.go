@@ -1,7 +1,7 @@
 //go:build !slim
 
 // Package gcs is the backend for Google Cloud Storage (gs://). A file is uploaded to a staging object
-// and published by a server-side rewrite with a generation precondition. See docs/gcs.md.
+// and published by a server-side rewrite with a generation precondition. See docs/connectors/gcs.md.
 package gcs
 
 import (

@@ -1,6 +1,10 @@
 package sqlparse
 
-import "github.com/alecthomas/participle/v2/lexer"
+import (
+	"github.com/alecthomas/participle/v2/lexer"
+
+	"github.com/clinkctl/clinkctl/internal/manual"
+)
 
 // withHint adds to a syntax error the fix, if any, that hint suggests for the offending token.
 func withHint(err *Error, tokens []lexer.Token, hint func(previous, t lexer.Token) string) *Error {
@@ -17,7 +21,7 @@ func withHint(err *Error, tokens []lexer.Token, hint func(previous, t lexer.Toke
 }
 
 func expressionHint(previous, t lexer.Token) string {
-	const useDuckDB = " only in a .sql job file, where DuckDB runs the query; see docs/sql.md"
+	const useDuckDB = " only in a .sql job file, where DuckDB runs the query; see " + manual.SQL
 	switch {
 	case previous.Value == "" && isAny(t, "where", "select"), t.Value == ";":
 		return "remove it"

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/manual"
 )
 
 type typeRule struct {
@@ -89,7 +90,7 @@ func (r *typeRule) resolve() (columnar.Type, *Error) {
 	case strings.HasPrefix(text, "decimal"):
 		return columnar.Type{}, Errorf(r.Pos, "DECIMAL needs a precision from 1 to %d and a scale no larger, as in DECIMAL(18,2)", columnar.MaxPrecision)
 	}
-	return columnar.Type{}, Errorf(r.Pos, "unsupported type %.80s; use BOOLEAN, INTEGER, BIGINT, DOUBLE, DECIMAL(p,s), VARCHAR, DATE, TIMESTAMP or another type in docs/sql.md", strings.ToUpper(text))
+	return columnar.Type{}, Errorf(r.Pos, "unsupported type %.80s; use BOOLEAN, INTEGER, BIGINT, DOUBLE, DECIMAL(p,s), VARCHAR, DATE, TIMESTAMP or another type in "+manual.SQL, strings.ToUpper(text))
 }
 
 var parseType = grammar[typeRule]()

@@ -20,6 +20,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/manual"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -58,11 +59,13 @@ func newRootCommand(a *app) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "clinkctl",
 		Short: "Batch exactly-once export",
-		Long: "clinkctl exports batches of rows with a two-phase commit: it stages files invisibly at the" +
-			" destination, records the commit in a journal, then publishes them. After a crash, repeat " +
-			"the command or use `clinkctl resume`.\n\n" +
-			"The exactly-once guarantee is per idempotency key (--key): each key is exported once, " +
-			"however often you retry.\n\n" +
+		Long: "clinkctl exports rows from files, pipes and databases to files, tables and Kafka topics. It uses a " +
+			"two-phase commit: it stages the data invisibly, decides to commit, then publishes it. With an " +
+			"idempotency key (--key), that decision is a commit record at the destination, so each key is " +
+			"exported once, however often you retry. Without a key, it is kept only in the state.\n\n" +
+			"After a crash, repeat the command or use `clinkctl resume`. The exactly-once guarantee is per " +
+			"idempotency key and depends on the destination; `clinkctl backends` lists them.\n\n" +
+			"Manual: " + manual.Index + "\n\n" +
 			"Exit codes:\n" +
 			"  0   Success, or already exported\n" +
 			"  1   Source or destination unavailable; retry\n" +

@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// Every message quoted in docs/errors.md must occur in the source or in a script.
+// Every message quoted in docs/operations/recovery.md must occur in the source or in a script.
 func TestErrorsPage(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/errors.md")
+	page, err := os.ReadFile("../../../../docs/operations/recovery.md")
 	if err != nil {
 		t.Fatal(err)
 	}

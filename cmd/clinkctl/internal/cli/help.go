@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"slices"
+
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
@@ -25,7 +27,7 @@ func resolveAlias(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(cmp.Or(flagAliases[name], name))
 }
 
-// flagTopics groups the flags of run, plan and preview in the help. Any others are listed last.
+// flagTopics groups the flags of run, plan, preview and doctor in the help. Any others are listed last.
 var flagTopics = []struct{ title, flags string }{
 	{"Source", "from from-table query from-command from-format delimiter skip null encoding compression hive-partitioning on-schema-change columns where select sample-rows"},
 	{"Destination", "to format output-compression table mode primary-key delete-missing create-table staging partition-by max-folders max-file-bytes layout marker replace"},
@@ -48,6 +50,10 @@ func setHelp(a *app, root *cobra.Command) {
 			width = min(s.Width, 120)
 		}
 		describeCommand(cmd, a.wiring)
+		if takesJob(cmd.Flags()) && slices.Contains(args, "-h") && !slices.Contains(args, "--help") {
+			_ = a.logWriteError(ui.WriteAll(a.streams.Out, briefHelp(cmd))) // always nil
+			return
+		}
 		cmd.Long = wordWrap(cmp.Or(cmd.Long, cmd.Short), width)
 		if cmd.HasSubCommands() {
 			standard(cmd, args)
@@ -61,9 +67,12 @@ func setHelp(a *app, root *cobra.Command) {
 	})
 }
 
+// takesJob reports whether a command has the flags that describe a whole job.
+func takesJob(flags *pflag.FlagSet) bool { return flags.Lookup("columns") != nil }
+
 // flagHelp lists flags, grouped by topic if the command describes a whole job.
 func flagHelp(flags *pflag.FlagSet, width int) string {
-	if flags.Lookup("columns") == nil {
+	if !takesJob(flags) {
 		return "\nFlags:\n" + flags.FlagUsagesWrapped(width)
 	}
 	var text strings.Builder

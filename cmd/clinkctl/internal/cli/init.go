@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/manual"
 	"github.com/clinkctl/clinkctl/setting"
 )
 
@@ -51,9 +52,9 @@ func runInit(a *app, args []string) error {
 }
 
 // schemaLine points editors at the job file's JSON Schema.
-const schemaLine = "# yaml-language-server: $schema=https://raw.githubusercontent.com/clinkctl/clinkctl/main/docs/job.schema.json\n"
+const schemaLine = "# yaml-language-server: $schema=" + manual.JobSchema + "\n"
 
-const starterHeader = `# A clinkctl job. See docs/job-file.md for all settings.
+const starterHeader = `# A clinkctl job. All settings: ` + manual.JobFile + `
 #
 #   clinkctl plan %[1]s       validates this file and shows what a run would do
 #   clinkctl preview %[1]s    shows the first rows

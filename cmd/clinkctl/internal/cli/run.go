@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/internal/manual"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -27,7 +28,7 @@ func newRunCommand(a *app) *cobra.Command {
 			"Use --key to make retries safe: a key that is already committed is skipped, with exit code" +
 			" 0. A different key exports the source again.\n\n" +
 			"Flags take precedence over environment variables (CLINKCTL_KEY for --key, and so on), " +
-			"which take precedence over the job file.",
+			"which take precedence over the job file. For its settings, see " + manual.JobFile,
 		Example: "  clinkctl run orders.yaml --key 2026-11-30\n" +
 			"  clinkctl run --from 'orders-*.csv' --to out/ --format parquet --key 2026-11-30",
 		Args: usageArgs(cobra.MaximumNArgs(1)),

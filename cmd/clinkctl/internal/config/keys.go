@@ -2,12 +2,14 @@ package config
 
 import (
 	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/manual"
 )
 
-// JobKeys lists every job file setting. Flags, variables, help, docs/job-file.md and
-// docs/job.schema.json are generated from it. Sink flags apply to the first sink.
+// JobKeys lists every job file setting. Flags, variables, help, docs/reference/job-file.md
+// and docs/job.schema.json are generated from it. Sink flags apply to the first sink.
 //
-// To add a setting, decode it in pipeline/job, add it here and run TestPages with -update.
+// To add a setting, decode it in pipeline/job, add it here and run TestPages in package cli with -update.
 // Types, defaults and choices come from the decoder. Formats and backends describe their own
 // options.
 func JobKeys() []Option {
@@ -31,7 +33,7 @@ func JobKeys() []Option {
 		{"on_schema_change", "", "Action if the source has columns that the previous export lacks; add appends them as nullable"},
 		{"source.columns", "columns", "Column names with optional types, such as id,amount:decimal(18,2)! where ! means NOT NULL"},
 		{"source.columns.0.name", FileOnly, "Column name"},
-		{"source.columns.0.type", FileOnly, "Column type; see docs/types.md"},
+		{"source.columns.0.type", FileOnly, "Column type; see " + manual.Types},
 		{"source.columns.0.required", FileOnly, "Reject NULL values"},
 		{"source.columns.0.from", FileOnly, "Name of the column in the source, if different"},
 		{"source.columns.0.format", FileOnly, "Format of a date, time or timestamp in a CSV or JSON source, such as %d.%m.%Y"},

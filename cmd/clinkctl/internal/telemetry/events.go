@@ -15,8 +15,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// event is one line of --events, as described in docs/events.md. It is derived from the journal
-// and so contains no secrets.
+// event is one line of --events, as described in docs/reference/json.md. It is derived from the
+// journal and so contains no secrets.
 type event struct {
 	At        time.Time         `json:"at"`
 	Event     string            `json:"event"`

@@ -13,7 +13,7 @@ import (
 )
 
 // Progress is the content of runstate.ProgressFile and of --progress json, as described in
-// docs/watching.md. It is advisory and never synced.
+// docs/reference/json.md. It is advisory and never synced.
 type Progress struct {
 	At      time.Time `json:"at"`
 	Job     string    `json:"job"`

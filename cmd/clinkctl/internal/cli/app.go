@@ -62,9 +62,9 @@ func newRootCommand(a *app) *cobra.Command {
 		Long: "clinkctl exports rows from files, pipes and databases to files, tables and Kafka topics. It uses a " +
 			"two-phase commit: it stages the data invisibly, decides to commit, then publishes it. With an " +
 			"idempotency key (--key), that decision is a commit record at the destination, so each key is " +
-			"exported once, however often you retry. Without a key, it is kept only in the state.\n\n" +
+			"exported once, however often you retry.\n\n" +
 			"After a crash, repeat the command or use `clinkctl resume`. The exactly-once guarantee is per " +
-			"idempotency key and depends on the destination; `clinkctl backends` lists them.\n\n" +
+			"idempotency key and depends on the destination; see `clinkctl backends`.\n\n" +
 			"Manual: " + manual.Index + "\n\n" +
 			"Exit codes:\n" +
 			"  0   Success, or already exported\n" +

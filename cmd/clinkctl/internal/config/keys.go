@@ -27,7 +27,7 @@ func JobKeys() []Option {
 		{"source.command", "from-command", "Shell command whose output is exported if it exits with status 0; a list in a job file runs without a shell"},
 		{"source.format", "from-format", "Source format (default: from the file extension)"},
 		{"source.encoding", "encoding", "Encoding of a text source, such as windows-1252 (default: UTF-8, or as a byte order mark says)"},
-		{"source.compression", "compression", "Compression of a text source, not of the output, if its extension does not show it"},
+		{"source.compression", "compression", "Compression of a text source, if its extension does not show it; the output has its own setting"},
 		{"source.detect", FileOnly, "Detect dialects and partition columns (default: true, unless the job's previous export did not)"},
 		{"source.hive_partitioning", "hive-partitioning", "Read name=value directories as columns (default: true for a new job)"},
 		{"on_schema_change", "", "Action if the source has columns that the previous export lacks; add appends them as nullable"},

@@ -14,7 +14,7 @@ default:api() {
   done
 }
 
-# The quick stage runs the compatibility tests on a slim build. These need the other connectors too.
 default:compat() {
-  gotest -run '^Test(Iceberg|InterfaceJobKeys|InterfaceOutput|Replay)$' $compat ./cmd/clinkctl/internal/temporal
+  gotest $compat
+  gotest -run '^TestReplay$' ./cmd/clinkctl/internal/temporal
 }

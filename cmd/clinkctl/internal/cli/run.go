@@ -3,12 +3,10 @@ package cli
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/internal/manual"
-	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -59,12 +57,6 @@ func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
 		if err = o.session.state.probe(pipeline.Unavailable); err != nil {
 			return nil
 		}
-		// Most steps name their own waits. The others look up the key and check the destinations.
-		var names []string
-		for _, s := range o.job.Plan.Sinks {
-			names = append(names, s.To)
-		}
-		defer stall.Wait(ctx, "prepare the run at destination", strings.Join(names, " or "))()
 		return e.Run(ctx, o.job.Plan, o.key, o.again)
 	})
 	if err != nil {

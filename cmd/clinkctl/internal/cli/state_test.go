@@ -1,10 +1,9 @@
 package cli
 
 import (
-	"testing"
-
 	"log/slog"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"

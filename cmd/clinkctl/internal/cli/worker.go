@@ -110,7 +110,8 @@ func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c pi
 	}
 	e.Workers, e.Log = runtime.GOMAXPROCS(0), e.Log.With("workflow", c.Workflow.ID)
 	e.Log.Info("coordinating an export", "state", e.Home)
-	defer status.Publish(e, export.Submission)()
+	ctx, unpublish := status.Publish(ctx, e, export.Submission)
+	defer unpublish()
 	name, err := e.Coordinate(ctx, c)
 	if err != nil {
 		return "", err

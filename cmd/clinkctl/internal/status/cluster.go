@@ -55,12 +55,18 @@ func (s *statusRelay) Handle(ctx context.Context, r slog.Record) error {
 	return s.Handler.Handle(ctx, r)
 }
 
-// Publish stores a coordinator's progress for clients and for status, until stop is called.
-func Publish(e *pipeline.Engine, submission runstate.Token) (stop func()) {
+// Publish stores a coordinator's progress for clients and for status, until stop is called. That
+// includes stalls of the work done with the returned context.
+func Publish(ctx context.Context, e *pipeline.Engine, submission runstate.Token) (_ context.Context, stop func()) {
 	relay := &statusRelay{Handler: e.Log.Handler()}
 	relay.status, _ = readClusterStatus(e, submission) // of an earlier coordinator
-	watch := ui.StartProgress(e, ui.NewTerminal(io.Discard, nil), ui.ProgressNone, nil)
-	e.Log, e.OnRecord = slog.New(relay), watch.Record
+	e.Log = slog.New(relay)
+	ctx, monitor, unwatch := ui.WatchStalls(ctx, e)
+	watch := ui.StartProgress(e, ui.NewTerminal(io.Discard, nil), ui.ProgressNone, monitor)
+	e.OnRecord = func(s *runstate.State, r runstate.Record) {
+		monitor.Advance()
+		watch.Record(s, r)
+	}
 	e.OnLeft = func(r pipeline.Result) { watch.EndRun(r.WithoutValues()) }
 	e.OnRun = func(dir string) {
 		watch.StartRun(dir)
@@ -80,7 +86,8 @@ func Publish(e *pipeline.Engine, submission runstate.Token) (stop func()) {
 		}
 	}
 	stopSaving := ui.Every(ui.RefreshPeriod, save)
-	return func() {
+	return ctx, func() {
+		unwatch()
 		stopSaving()
 		save()
 		watch.Close()

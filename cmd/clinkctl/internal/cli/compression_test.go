@@ -20,7 +20,7 @@ func TestOutputCompression(t *testing.T) {
 		{"--from in.csv --output-compression gzip", "csv.gz", gzip, "id,v\n1,a\n"},
 		{"--from in.csv --output-compression zstd --select v", "csv.zst", zstd, "v\na\n"},
 		{"--from in.csv --output-compression none", "csv", "id,v", "id,v\n1,a\n"},
-		{"--from in.tsv --output-compression gzip", "csv.gz", gzip, "id\tv\n1\ta\n"},
+		{"--from semicolons.csv --output-compression gzip", "csv.gz", gzip, "id;v\n1;a\n"},
 		{"--from in.csv --output-compression zstd --format ndjson", "ndjson.zst", zstd, `{"id":1,"v":"a"}` + "\n"},
 		{"--from in.csv --output-compression gzip --format lines", "csv.gz", gzip, "id,v\n1,a\n"},
 		{"--from in.txt --from-format lines --output-compression zstd", "txt.zst", zstd, "some text\n"},
@@ -67,7 +67,7 @@ func TestOutputCompressionOfParquet(t *testing.T) {
 func exportOneFile(t *testing.T, args, ext string) []byte {
 	t.Helper()
 	inEmptyDir(t)
-	for name, text := range map[string]string{"in.csv": "id,v\n1,a\n", "in.tsv": "id\tv\n1\ta\n", "in.txt": "some text\n"} {
+	for name, text := range map[string]string{"in.csv": "id,v\n1,a\n", "semicolons.csv": "id;v\n1;a\n", "in.txt": "some text\n"} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -148,6 +148,7 @@ func TestEverythingGiven(t *testing.T) {
 		Columns: []runstate.Column{{Name: "id", Type: "int64", Required: true}, {Name: "amount", Type: "decimal(18,2)"}, {Name: "at", Type: "timestamp"}},
 		Sinks: []plan.Sink{{To: "mem://lake/a", Format: "csv", Options: m{"null": "NULL"}, Ext: "csv"},
 			{To: "/srv/b", Format: "ndjson", Ext: "ndjson"}},
+		Identity: &runstate.JobIdentity{Variables: map[string]string{}},
 		Subtasks: 4, Checkpoint: plan.Checkpoint{Bytes: 3 << 20, Rows: 1000}, ExactlyOnce: true,
 		OnEmpty: plan.EmptyFail, OnPending: plan.PendingAbort, CommitWait: plan.Duration(time.Minute),
 		MaxRun: plan.Duration(time.Hour), MaxDowntime: plan.Duration(48 * time.Hour),

@@ -1,7 +1,6 @@
 package publish
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -81,8 +80,7 @@ func (e *BadMarkError) Unwrap() error { return e.Err }
 
 func readMark(name string, data []byte) (*Mark, error) {
 	var m Mark
-	d := json.NewDecoder(bytes.NewReader(data))
-	if err := d.Decode(&m); err != nil {
+	if err := json.Unmarshal(data, &m); err != nil {
 		return nil, &BadMarkError{name, err}
 	}
 	if m.Format < 1 || m.Format > MarkFormat {

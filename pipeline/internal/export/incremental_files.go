@@ -116,16 +116,19 @@ func (n *newRun) exportedFiles(ctx context.Context, key publish.Key, tail publis
 		}
 		return exported, err
 	}
-	position.Base = tail.Mark.State().Begun.Position.Base
-	err := key.Marks(ctx, position.Base, tail.Next, func(m *publish.Mark) bool {
+	add := func(m *publish.Mark) bool {
 		for _, f := range m.State().Begun.Position.Files {
 			if _, newer := exported[f.Path]; !newer {
 				exported[f.Path] = f
 			}
 		}
 		return true
-	})
-	if last := tail.Mark.State(); !last.Final() { // an abandoned chain never reached some of its files
+	}
+	last := tail.Mark.State()
+	position.Base = last.Begun.Position.Base
+	add(tail.Mark)
+	err := key.Marks(ctx, position.Base, last.Begun.Slot, add)
+	if !last.Final() { // an abandoned chain never reached some of its files
 		reached := map[string]bool{}
 		for _, r := range slices.Concat(last.Covered()...) {
 			reached[last.Begun.Splits[r.Split].Part] = true

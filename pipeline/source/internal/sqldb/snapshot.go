@@ -62,6 +62,8 @@ func (s *snapshot) begin(ctx context.Context) error {
 		return nil
 	}
 	defer stall.Wait(ctx, "connect, lock and take a snapshot of", s.name()+" in source "+s.plan.Source.Path)()
+	ctx, cancel := context.WithCancel(ctx)
+	defer context.AfterFunc(s.ctx, cancel)() // a stopping run does not wait for a lock
 	fields, err := s.db.Begin(ctx, s.relation)
 	if err != nil {
 		return err

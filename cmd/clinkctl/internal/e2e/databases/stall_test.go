@@ -45,10 +45,10 @@ func testStalls(t *testing.T, create func(*testing.T) *database, plainText strin
 	}
 	const snapshot = "connect, lock and take a snapshot of t in source "
 	for name, c := range map[string]struct {
-		waitingTo, grace string // a run needs its grace period to abort
+		waitingTo, grace string // with a long grace period, the run must stop by itself
 		block            func(*database) (release func())
 	}{
-		"LockedTable": {snapshot, "1ms", func(db *database) func() {
+		"LockedTable": {snapshot, "1h", func(db *database) func() {
 			db.exec(lock...)
 			return func() { db.exec(unlock) }
 		}},

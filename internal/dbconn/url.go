@@ -24,9 +24,10 @@ type configError string
 func (e configError) Error() string { return string(e) }
 
 // invalidURL does not quote the URL: any part of a malformed one may belong to the password.
+// Its pattern shows no password either, because that would be redacted.
 func invalidURL(problem string) error {
-	return configError("invalid database URL: " + problem + "; use SCHEME://USER:PASSWORD@HOST:PORT/DATABASE?NAME=VALUE " +
-		"and percent-encode special characters (@ as %40, / as %2F, ? as %3F, & as %26)")
+	return configError("invalid database URL: " + problem + "; percent-encode special characters (@ as %40, / as %2F, ? as %3F, & as %26) " +
+		"in SCHEME://USER@HOST:PORT/DATABASE?NAME=VALUE, where a colon and the password may follow USER")
 }
 
 // Permanent reports whether err is caused by the settings, credentials or query, so that a retry
@@ -69,7 +70,7 @@ var (
 func parse(raw string, known []string) (a address, err error) {
 	scheme, rest, ok := strings.Cut(strings.TrimSpace(raw), "://")
 	if !ok {
-		return a, invalidURL("the scheme is missing")
+		return a, invalidURL("it does not start with a scheme, a colon and two slashes")
 	}
 	a.scheme, a.params = strings.ToLower(scheme), url.Values{}
 	if at := strings.LastIndexByte(rest, '@'); at >= 0 {

@@ -77,6 +77,7 @@ func parseSetValue(text string, depth int) (any, *yaml.Node, error) {
 	if _, err := new(yamlSize).add(n, depth); err != nil {
 		return nil, nil, err
 	}
+	quoteNullKeys(n)
 	var v any
 	if err := n.Decode(&v); err != nil || v == nil {
 		return text, nil, nil
@@ -85,6 +86,16 @@ func parseSetValue(text string, depth int) (any, *yaml.Node, error) {
 		return v, n, nil
 	}
 	return v, nil, nil
+}
+
+// quoteNullKeys makes the option named null a string key.
+func quoteNullKeys(n *yaml.Node) {
+	for i, child := range n.Content {
+		if n.Kind == yaml.MappingNode && i%2 == 0 && child.Value == "null" {
+			child.Tag = "!!str"
+		}
+		quoteNullKeys(child)
+	}
 }
 
 // Set stores a value at a dotted path. An index just past the end of a list appends.

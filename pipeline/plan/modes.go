@@ -67,7 +67,7 @@ func (p Plan) CheckModes(key string, again int) error {
 
 // correctionHint says how to export a committed key to tables and topics again.
 func (p Plan) correctionHint() string {
-	const again = "use --again N instead, with a number that the key has not had yet, such as 1"
+	const again = "use --again N instead, where N is 1 the first time, 2 the next, and so on"
 	appends := slices.ContainsFunc(p.RowSinks(), func(s Sink) bool { return s.Records == nil || !s.Records.Replaces && !s.Upserts() })
 	if records, _ := p.Records(); !appends && (records.Replaces || slices.ContainsFunc(p.Sinks, func(s Sink) bool { return s.Records != nil && s.Records.DeleteMissing })) {
 		return "To make this export the table's entire contents, which deletes the rows of every other key, " + again

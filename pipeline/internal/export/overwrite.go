@@ -89,6 +89,8 @@ func (n *newRun) planOverwrite(ctx context.Context, key publish.Key) error {
 				continue
 			}
 			n.exporter.Log.Warn("--overwrite replaces an export that "+verdict.Why, "run", here.Begun.Export())
+		} else if verdict.Relation == ownership.Own && verdict.OtherFilter {
+			n.exporter.Log.Warn("--overwrite replaces an export that has a different filter", "run", here.Begun.Export())
 		}
 		if last := tail.Mark.State(); key.Again > 0 && !last.Final() && !tail.Closed {
 			if err := key.Close(ctx, last.Begun.Export()); err != nil {

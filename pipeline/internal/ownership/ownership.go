@@ -30,6 +30,8 @@ type Job struct {
 	Plan *plan.Plan
 	// Origins are the earlier sources that the state has run under this name to these destinations.
 	Origins map[string]bool
+
+	rivals map[selection]bool // see FindRivals
 }
 
 // Export is what is known about an export.
@@ -67,6 +69,8 @@ type Verdict struct {
 	Unset []string
 	// OtherValue is set if a variable is known to differ, so that only its run ID can claim it.
 	OtherValue bool
+	// OtherFilter is set if the export is known to have another filter, even if it is Own.
+	OtherFilter bool
 	// Unnamed is set if either name was generated, so that different names prove nothing.
 	Unnamed bool
 }
@@ -75,7 +79,7 @@ type Verdict struct {
 func (j Job) Classify(x Export) Verdict {
 	p, identity := j.Plan, cmp.Or(j.Plan.Identity, &runstate.JobIdentity{})
 	values, unknown := variablesOf(x, p)
-	v := Verdict{Unnamed: identity.GeneratedName || x.generatedName()}
+	v := Verdict{Unnamed: identity.GeneratedName || x.generatedName(), OtherFilter: j.selectionOf(x).filter != identity.Filter}
 	other := ""
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		v.Series += name + "=" + plan.HideValue(values[name]) + " "
@@ -92,10 +96,12 @@ func (j Job) Classify(x Export) Verdict {
 		v.Relation = Own
 	case other != "":
 		v.Why, v.OtherValue = fmt.Sprintf("has another value of {%s}", other), true
-	case !claimed && !name && !(source && x.hasFilter(identity.Filter)):
+	case !claimed && !name && (!source || v.OtherFilter):
 		v.Why = "belongs to job " + x.Name
 	case unknown != "":
 		v.Relation, v.Why = Related, fmt.Sprintf("has no recorded value of {%s}", unknown)
+	case !claimed && name && j.rivals[j.selectionOf(x)]:
+		v.Relation, v.Why = Related, "belongs to another job with this name, whose runs alternate with this job's"
 	case claimed, name && (source || j.Origins[x.Origin]):
 		v.Relation = Own
 	case name:
@@ -119,13 +125,31 @@ func (x Export) generatedName() bool {
 	return x.Identity.GeneratedName
 }
 
-// hasFilter reports whether the export's filter has the given digest, or may have.
-func (x Export) hasFilter(digest string) bool {
-	switch {
-	case x.Identity != nil:
-		return x.Identity.Filter == digest
-	case x.Plan != nil:
-		return x.Plan.FilterDigest() == digest
+// selection identifies the rows that an export read.
+type selection struct{ origin, filter string }
+
+// selectionOf assumes the job's filter for an export that records none.
+func (j Job) selectionOf(x Export) selection {
+	if x.Identity == nil && x.Plan != nil {
+		return selection{x.Origin, x.Plan.FilterDigest()}
 	}
-	return true
+	return selection{x.Origin, cmp.Or(x.Identity, j.Plan.Identity, &runstate.JobIdentity{}).Filter}
+}
+
+// FindRivals tells other jobs with this job's name from its earlier versions. An edit replaces a
+// source or filter for good, so one that ran both before and after the job's own is another job's.
+func (j *Job) FindRivals(history []Export) {
+	own := j.selectionOf(Export{Origin: j.Plan.Origin})
+	ran, interrupted := map[selection]bool{}, map[selection]bool{}
+	j.rivals = map[selection]bool{}
+	for _, x := range slices.SortedFunc(slices.Values(history), func(a, b Export) int { return cmp.Compare(a.Run, b.Run) }) {
+		switch s := j.selectionOf(x); {
+		case x.Name != j.Plan.Name:
+		case s == own:
+			maps.Copy(interrupted, ran)
+			clear(ran)
+		default:
+			ran[s], j.rivals[s] = true, interrupted[s]
+		}
+	}
 }

@@ -86,6 +86,21 @@ func (f *retention) describe(parts []exportPart) ownership.Export {
 	return x
 }
 
+// findRivals looks at the published exports, and at the runs in the state that reached the job's
+// destinations, whose exports may have been deleted.
+func (f *retention) findRivals() {
+	var history []ownership.Export
+	for _, s := range f.exports {
+		history = append(history, f.describe(s.parts))
+	}
+	for _, r := range f.runs {
+		if len(f.runSinks[r.Run]) > 0 {
+			history = append(history, ownership.Recorded(r.Begun()))
+		}
+	}
+	f.owner.FindRivals(history)
+}
+
 // seriesOf names the exports that the rules count together.
 func (f *retention) seriesOf(s *Export) string {
 	series := s.verdict.Series + f.series[s.Run]

@@ -66,6 +66,9 @@ func (pruner *Pruner) Forget(ctx context.Context, job string, spec *plan.Plan, k
 			return nil, outcome.DestinationFailure(at.plan.To, err)
 		}
 	}
+	if spec != nil { // a name alone stands for every job that has it
+		f.findRivals()
+	}
 	f.choose(keep)
 	f.warnUnclaimed()
 	for i := range f.exports {

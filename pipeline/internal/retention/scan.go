@@ -37,13 +37,24 @@ type exportPart struct {
 	unlisted []string // names that only an edited manifest has
 }
 
+// withoutTables returns a copy of sinks without the tables and topics. If no row sink would remain,
+// they stay, so that opening them reports that forget cannot delete rows.
+func withoutTables(sinks []plan.Sink) []plan.Sink {
+	files := slices.DeleteFunc(slices.Clone(sinks), func(s plan.Sink) bool { return s.Records != nil })
+	if countRowSinks(files) == 0 {
+		return slices.Clone(sinks)
+	}
+	return files
+}
+
 // open opens the existing destinations of the plan and of the runs that match it. Without a plan,
 // all runs must share their destinations, since several jobs may have the same name.
 func (f *retention) open(ctx context.Context, spec *plan.Plan) error {
 	var sinks []plan.Sink
 	if spec != nil {
-		sinks = slices.DeleteFunc(slices.Clone(spec.Sinks), func(s plan.Sink) bool { return len(plan.VariablesOf(s.To)) > 0 }) // the runs supply the expansions
-		f.planSinks = countRowSinks(spec.Sinks)
+		sinks = withoutTables(spec.Sinks)
+		f.planSinks = countRowSinks(sinks)
+		sinks = slices.DeleteFunc(sinks, func(s plan.Sink) bool { return len(plan.VariablesOf(s.To)) > 0 }) // the runs supply the expansions
 	}
 	if err := f.readRuns(spec); err != nil {
 		return outcome.Fail(outcome.Unavailable, "", err)
@@ -58,7 +69,7 @@ func (f *retention) open(ctx context.Context, spec *plan.Plan) error {
 		if err != nil {
 			return outcome.Fail(outcome.NeedsIntervention, "", err)
 		}
-		reached := slices.DeleteFunc(slices.Clone(p.Sinks), func(s plan.Sink) bool {
+		reached := slices.DeleteFunc(withoutTables(p.Sinks), func(s plan.Sink) bool {
 			if spec == nil {
 				return false
 			}

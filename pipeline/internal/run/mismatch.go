@@ -41,6 +41,8 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 		ways = "That export " + verdict.Why + ", so use a different key"
 	case records:
 		ways = "Restore the previous configuration, or use a new key"
+	case verdict.Relation == ownership.Foreign:
+		ways = "That export " + verdict.Why + ". Use a new key to keep it, or use --overwrite to delete it and export this source instead"
 	}
 	if len(diff) == 0 {
 		diff = []string{"defaults differ between clinkctl versions"}

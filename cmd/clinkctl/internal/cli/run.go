@@ -62,6 +62,9 @@ func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
 	if err != nil {
 		return err
 	}
+	if o.again > 0 && slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Already && r.Key == o.key }) {
+		a.log.Warn("this --again number is already used, so nothing was exported; to export the key once more, use the next one", "again", o.again)
+	}
 	a.exported = slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Outcome == runstate.Done })
 	return a.printResults(cmd, results, nil)
 }

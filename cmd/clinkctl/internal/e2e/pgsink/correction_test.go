@@ -2,7 +2,11 @@
 
 package pgsink
 
-import "testing"
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+)
 
 // TestCorrectingOneKey follows the advice that --overwrite gives for a table.
 func TestCorrectingOneKey(t *testing.T) {
@@ -19,4 +23,29 @@ func TestCorrectingOneKey(t *testing.T) {
 	d.sql("DELETE FROM orders WHERE id = 2")
 	d.load(0, "2.csv", "2", "--again", "1")
 	d.assert("TABLE orders ORDER BY id", "1|a\n2|b")
+	d.load(0, "2.csv", "2", "--again", "1").Says("already used, so nothing was exported")
+	d.sql("DELETE FROM orders WHERE id = 2")
+	d.load(0, "2.csv", "2", "--again", "2")
+	d.assert("TABLE orders ORDER BY id", "1|a\n2|b")
+}
+
+func TestForgetDeletesFilesAndKeepsRows(t *testing.T) {
+	t.Parallel()
+	d := newDatabase(t, "POSTGRES", "CREATE TABLE orders (id int)")
+	job := d.Path("job.yaml")
+	d.WriteFile("job.yaml", fmt.Sprintf("source: {path: %q}\nsinks: [{to: %q, table: %s.orders}, {to: %q}]\n",
+		d.Path("{key}.csv"), d.url(), d.schema, d.Path("out")))
+	for _, key := range []string{"1", "2", "3"} {
+		d.WriteFile(key+".csv", "id\n"+key+"\n")
+		d.exits(0, "run", job, "--key", key)
+	}
+	for _, keep := range []int{2, 1} {
+		d.exits(0, "forget", job, "--keep-last", fmt.Sprint(keep), "--yes")
+		if files, _ := filepath.Glob(d.Path("out/sub*")); len(files) != keep {
+			t.Errorf("forget left %v, want %d files", files, keep)
+		}
+		d.loseState()
+	}
+	d.exits(0, "run", job, "--key", "1")
+	d.assert("TABLE orders ORDER BY id", "1\n2\n3")
 }

@@ -1,4 +1,4 @@
-// Package run drives a journaled run to its end. It has package task stage the rows, and package
+// Package run drives a journaled run to completion. It has package task stage the rows, and package
 // publish commit them. Start reading at twoPhaseCommit.
 package run
 

@@ -7,7 +7,7 @@ default:cli() {
   use_python scripts/test.d/duckdb-requirements.txt
   use_python scripts/judges/requirements.txt
   integration -run 'WithTools$|TestSchedulingPage' ./cmd/clinkctl/internal/e2e/local
-  gotest -short ./cmd/clinkctl/internal/{cli,production} # with the connectors that the quick tier leaves out
+  gotest -short ./cmd/clinkctl/internal/{allowlist,cli,production} # with the connectors that the quick tier leaves out
   scripts/quickstart-check "${work:?}"
   scripts/demo-crash >/dev/null
 }

@@ -150,7 +150,7 @@ func TestParseRejectsWhatCouldNeverMatch(t *testing.T) {
 // A new option that names a server, file or secret would bypass the list unless it says so.
 func TestOptionsDeclareTheirResources(t *testing.T) {
 	suspect := regexp.MustCompile(`env:NAME|\bURL\b|host:port|[Dd]irectory|PEM| file[;,]|[Pp]rofile in|[Ll]ocation\b`)
-	for _, b := range production.Wiring().Backends {
+	for _, b := range production.Wiring().Included() {
 		if b.Capabilities != nil && b.ParseURL == nil {
 			t.Errorf("%s has no ParseURL", b.Name)
 		}

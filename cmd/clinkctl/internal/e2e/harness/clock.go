@@ -39,7 +39,7 @@ func (w *Workspace) NewClock() *Clock {
 // Start runs clinkctl as a child process.
 func (c *Clock) Start(args ...string) *Process { return c.w.Start("clinkctl-clock", args...) }
 
-// Run runs clinkctl to its end.
+// Run runs clinkctl and waits for it to exit.
 func (c *Clock) Run(args ...string) Result { return c.w.Wait(c.Start(args...)) }
 
 // Advance moves the clock of all commands, including those that are running.

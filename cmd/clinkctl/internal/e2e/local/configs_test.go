@@ -82,7 +82,7 @@ func TestQuickstart(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(dir)
-	w.Env["HOME"], w.Env["CLINKCTL_STATE"] = t.TempDir(), ""
+	w.Env["HOME"], w.Env["XDG_STATE_HOME"], w.Env["CLINKCTL_STATE"] = t.TempDir(), "", ""
 	r := w.Call(production.Wiring(), "run", "configs/quickstart.yaml")
 	if r.Code != 0 || !strings.Contains(r.Out, "360 rows in 2 files") {
 		t.Fatalf("exit %d\n%s%s", r.Code, r.Out, r.Err)

@@ -87,7 +87,14 @@ func (p *part) awaitTurn(ctx context.Context) error {
 // encode decodes a part's blocks and encodes the rows for every sink.
 func (w *worker) encode(ctx context.Context, s *subtask, p *part) (m encodedPart, err error) {
 	for {
-		err := w.addBlocks(ctx, s, p, &m)
+		for i := 0; i < len(p.blocks) && err == nil; i++ {
+			if err = w.add(ctx, s, p.blocks[i], &m); err == nil {
+				err = s.limitRejects(ctx, p, &m)
+			}
+		}
+		if err == nil {
+			err = s.limitReaders(ctx, p)
+		}
 		if err != nil && p.open {
 			s.endPart(p, true)
 		}
@@ -108,28 +115,30 @@ func (w *worker) encode(ctx context.Context, s *subtask, p *part) (m encodedPart
 	return m, nil
 }
 
-// addBlocks encodes the blocks that were just read, and releases what a part must not accumulate.
-func (w *worker) addBlocks(ctx context.Context, s *subtask, p *part, m *encodedPart) error {
-	for _, b := range p.blocks {
-		if err := w.add(ctx, s, b, m); err != nil {
-			return err
-		}
-		if len(m.rejected) > maxBufferedRejects {
-			if err := p.awaitTurn(ctx); err != nil {
-				return err
-			}
-			if err := s.writeRejects(ctx, m.rejected); err != nil {
-				return err
-			}
-			m.rejected = nil
-		}
+// limitRejects writes a part's rejected rows early if there are too many to keep.
+func (s *subtask) limitRejects(ctx context.Context, p *part, m *encodedPart) error {
+	if len(m.rejected) <= maxBufferedRejects {
+		return nil
 	}
-	if len(p.ended) >= maxHeldReaders {
-		if err := p.awaitTurn(ctx); err != nil { // the first reader may have blocks in an earlier part
-			return err
-		}
-		s.dropReaders(p)
+	if err := p.awaitTurn(ctx); err != nil {
+		return err
 	}
+	if err := s.writeRejects(ctx, m.rejected); err != nil {
+		return err
+	}
+	m.rejected = nil
+	return nil
+}
+
+// limitReaders releases a part's finished readers early if there are too many to keep.
+func (s *subtask) limitReaders(ctx context.Context, p *part) error {
+	if len(p.ended) < maxHeldReaders {
+		return nil
+	}
+	if err := p.awaitTurn(ctx); err != nil { // the first reader may have blocks in an earlier part
+		return err
+	}
+	s.dropReaders(p)
 	return nil
 }
 

@@ -5,7 +5,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/doctor"
 	"github.com/clinkctl/clinkctl/pipeline/internal/export"
 	"github.com/clinkctl/clinkctl/pipeline/internal/gc"
-	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/repair"
@@ -43,8 +43,9 @@ type (
 	Coordination = cluster.Coordination
 	TaskRef      = cluster.TaskRef
 
-	Scope          = inventory.Scope
-	Activity       = inventory.Activity
+	Scope          = history.Scope
+	Activity       = history.Activity
+	PastExport     = history.Export
 	Retention      = retention.Retention
 	Export         = retention.Export
 	VerifyOptions  = verify.VerifyOptions

@@ -151,6 +151,11 @@ func (e *Engine) Verify(ctx context.Context, scope Scope, opts VerifyOptions, ac
 	return (&verify.Checker{Env: p.env, Sinks: p.sinks, Scanner: p.scanner()}).Verify(ctx, scope, opts, activity)
 }
 
+// History returns the exports of a job or destination, oldest first, according to the destinations.
+func (e *Engine) History(ctx context.Context, scope Scope, activity *Activity) ([]PastExport, error) {
+	return e.parts().scanner().Exports(ctx, scope, activity)
+}
+
 // GC lists what runs have left behind, and can remove what none needs again.
 func (e *Engine) GC(ctx context.Context, scope Scope, opts GCOptions, activity *Activity) ([]Leftover, error) {
 	p := e.parts()

@@ -10,7 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/cluster"
 	"github.com/clinkctl/clinkctl/pipeline/internal/export"
-	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/repair"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
@@ -72,8 +72,8 @@ func (e *Engine) parts() (p parts) {
 	return p
 }
 
-func (p parts) scanner() *inventory.Scanner {
-	return &inventory.Scanner{Env: p.env, Store: p.store, Sinks: p.sinks}
+func (p parts) scanner() *history.Scanner {
+	return &history.Scanner{Env: p.env, Store: p.store, Sinks: p.sinks}
 }
 
 func (p parts) node() *cluster.Node {

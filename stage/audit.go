@@ -60,6 +60,20 @@ type (
 		// Dropped reports whether the table was absent when the sink was opened.
 		Dropped() bool
 	}
+	// Revertible is a table whose commits can be undone while its commit records stay.
+	Revertible interface {
+		// RolledBack reports whether a run's rows were committed and the table has since been set back
+		// to before that commit. Without evidence, as after snapshots have expired, it returns false.
+		RolledBack(ctx context.Context, run runstate.Token) (bool, error)
+	}
+
+	// Populated is a table whose rows can outlive its ID and commit records, or the reverse.
+	Populated interface {
+		// HasRows reports whether the table exists and has a row. It returns ErrUnverifiable if the
+		// role may not read the table.
+		HasRows(ctx context.Context) (bool, error)
+	}
+
 	// Collector is a sink that keeps bookkeeping which Sweep does not remove.
 	Collector interface {
 		// Garbage lists the items that no run, live or interrupted, can need again.

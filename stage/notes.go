@@ -28,6 +28,14 @@ func ForgetNote(run runstate.Token) string {
 // ForgottenNote returns the name of the note that records that a keyed run's output was deleted.
 func ForgottenNote(run runstate.Token) string { return Hidden + "/forgotten-" + string(run) }
 
+// DoneNote returns the name of the note that a run with a commit record leaves in each directory once
+// all its manifests are written. It remains when a consumer takes the files and the manifest.
+func DoneNote(run runstate.Token) string { return Hidden + "/done-" + string(run) }
+
+// DroppedNote returns the name of the note that records that a run's rows were in a table which
+// clinkctl found missing and created again.
+func DroppedNote(run runstate.Token) string { return Hidden + "/dropped-" + string(run) }
+
 // ParseForgetNote is the inverse of ForgetNote.
 func ParseForgetNote(name string) (runstate.Token, error) {
 	run, ok := strings.CutPrefix(name, Hidden+"/"+forgetPrefix)

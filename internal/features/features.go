@@ -61,6 +61,8 @@ type Sink struct {
 	FileLocator   stage.FileLocator
 	RowComparer   stage.RowComparer
 	Droppable     stage.Droppable
+	Revertible    stage.Revertible
+	Populated     stage.Populated
 
 	wide interface{ Wide() int }
 }
@@ -131,6 +133,8 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.FileLocator)
 	resolve(sink, &s.RowComparer)
 	resolve(sink, &s.Droppable)
+	resolve(sink, &s.Revertible)
+	resolve(sink, &s.Populated)
 	resolve(sink, &s.wide)
 	return s
 }

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"path"
 	"slices"
 	"strings"
 
@@ -113,4 +114,31 @@ func CheckOwns(owns []string) error {
 		}
 	}
 	return nil
+}
+
+// template returns a resolved destination with {key} in the places where it was written. It returns ""
+// if there is none, or a symbolic link has replaced one of those places.
+func (d *decoding) template(resolved, written string) string {
+	segments, tail := strings.Split(resolved, "/"), strings.Split(path.Clean(written), "/")
+	for i, text := range tail {
+		if !strings.Contains(text, "{"+plan.VarKey+"}") {
+			continue
+		}
+		text = plan.Expand(text, func(name string) string {
+			if name == plan.VarJob {
+				name, _ = d.stands("", name)
+				return name
+			}
+			return d.own[name]
+		})
+		at := len(segments) - len(tail) + i
+		if at < 0 || segments[at] != plan.Expand(text, func(name string) string { return map[string]string{plan.VarKey: d.env.Key}[name] }) {
+			return ""
+		}
+		segments[at] = text
+	}
+	if template := strings.Join(segments, "/"); template != resolved {
+		return template
+	}
+	return ""
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"maps"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // SourcePathField is the name of Source.Path in Fields.
@@ -68,8 +70,26 @@ func (p Plan) FilterDigest() string {
 	return runstate.DigestOf([]byte(p.Where))
 }
 
-// withoutOwnership returns p without the fields that only decide which exports it may delete.
+// Root returns the directory that holds the sink's exports of every key and run: the destination
+// itself, or its part before the first {key}, {date} or {run}.
+func (s Sink) Root() stage.Place {
+	at := s.Place()
+	at.File, at.Ours = "", false
+	template := cmp.Or(s.Template, s.To)
+	if v := variable.FindStringIndex(template); v != nil && s.Records == nil {
+		if root := cmp.Or(template[:max(strings.LastIndexByte(template[:v[0]], '/'), 0)], "/"); root != at.To {
+			at.To, at.Set = root, false
+		}
+	}
+	return at
+}
+
+// withoutOwnership returns p without the fields that only relate it to other exports.
 func (p Plan) withoutOwnership() Plan {
-	p.Identity, p.Templates, p.Owns = nil, nil, nil
+	p.Identity, p.Templates, p.Owns, p.Source.Reached = nil, nil, nil, ""
+	p.Sinks = slices.Clone(p.Sinks)
+	for i := range p.Sinks {
+		p.Sinks[i].Template = ""
+	}
 	return p
 }

@@ -80,6 +80,8 @@ type Sink struct {
 	Layout  Layout         `json:"layout,omitempty"`
 
 	ManifestTo *Location `json:"manifest_to,omitempty"` // nil means the destination itself
+	// Template is To before {key} was expanded, or "" if that is the same. It does not affect digests.
+	Template string `json:"template,omitempty"`
 
 	PartitionBy  []string `json:"partition_by,omitempty"`   // Hive partition columns
 	MaxFolders   int      `json:"max_folders,omitempty"`    // maximum open partitions

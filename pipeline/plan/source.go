@@ -23,6 +23,8 @@ type Source struct {
 	// Params holds the variables for a query or command, except those that derive from the run ID.
 	Params map[string]string `json:"params,omitempty"`
 	Cursor *Cursor           `json:"cursor,omitempty"`
+	// Reached is the result of source.Locator. It does not affect digests.
+	Reached string `json:"reached,omitempty"`
 
 	MorePaths []string `json:"more_paths,omitempty"`        // further paths or globs, in the store of Path
 	Encoding  string   `json:"encoding,omitempty"`          // of text without a byte order mark; "" is UTF-8

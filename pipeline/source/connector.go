@@ -43,6 +43,13 @@ type Snapshot interface {
 	io.Closer
 }
 
+// Locator is a Snapshot whose URL can leave the choice of a database to the environment.
+type Locator interface {
+	// Reached names the database that the snapshot reads, without a secret and without connecting.
+	// It is stored and compared between runs, so its form must not change.
+	Reached() string
+}
+
 // Drainer is a Snapshot whose producer would fail if its output were left unread.
 type Drainer interface {
 	// Drain discards the remaining input. It is called when the key is already committed.

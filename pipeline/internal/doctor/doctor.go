@@ -15,7 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/diskspace"
 	"github.com/clinkctl/clinkctl/internal/rehearse"
 	"github.com/clinkctl/clinkctl/pipeline/internal/export"
-	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
@@ -66,7 +66,7 @@ type doctor struct {
 
 // Doctor checks everything that a run of the plan would need, and leaves nothing behind. It returns
 // the source, the state and the destinations, in that order. The caller probes shared state.
-func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string, again int, activity *inventory.Activity) ([]Examined, error) {
+func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string, again int, activity *history.Activity) ([]Examined, error) {
 	activity.Begin("checking the source", 0)
 	req, missing, err := examiner.Exporter.NewRequest(ctx, spec, key, again)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/clinkctl/clinkctl/internal/features"
-	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
@@ -66,7 +66,7 @@ func (exporter *Exporter) manifestsAt(ctx context.Context, s plan.Sink) (manifes
 	if err != nil {
 		return nil, outcome.DestinationFailure(at.To, err)
 	}
-	stored, err := inventory.ReadIntactManifests(ctx, notes)
+	stored, err := history.ReadIntactManifests(ctx, notes)
 	for _, m := range stored {
 		manifests = append(manifests, m.Manifest)
 	}

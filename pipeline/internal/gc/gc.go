@@ -14,7 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/rehearse"
-	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
@@ -28,7 +28,7 @@ type Cleaner struct {
 	*process.Env
 	Store   *runstore.Store
 	Sinks   *sinks.Opener
-	Scanner *inventory.Scanner
+	Scanner *history.Scanner
 }
 
 // GCOptions configures GC.
@@ -61,7 +61,7 @@ func (l Leftover) include(bytes int64, modified time.Time) Leftover {
 
 // collector is the state of one GC call.
 type collector struct {
-	*inventory.Survey
+	*history.Survey
 	cleaner *Cleaner
 	GCOptions
 	jobs  []string
@@ -73,7 +73,7 @@ type collector struct {
 // errors and returns them with the list.
 //
 // Every reason for a removal is permanent, such as the end of a run, so GC is safe beside live runs.
-func (cleaner *Cleaner) GC(ctx context.Context, scope inventory.Scope, opts GCOptions, activity *inventory.Activity) ([]Leftover, error) {
+func (cleaner *Cleaner) GC(ctx context.Context, scope history.Scope, opts GCOptions, activity *history.Activity) ([]Leftover, error) {
 	jobs, err := cleaner.Store.Jobs()
 	if err != nil {
 		return nil, err
@@ -104,7 +104,7 @@ func (cleaner *Cleaner) GC(ctx context.Context, scope inventory.Scope, opts GCOp
 			c.errs = append(c.errs, fmt.Errorf("destination %s: %w", s.At.To, s.Err))
 		}
 	}
-	if d := scope.Destination; d != nil && len(c.errs)+len(c.found) == 0 && !slices.ContainsFunc(c.Sites, (*inventory.Site).Exists) {
+	if d := scope.Destination; d != nil && len(c.errs)+len(c.found) == 0 && !slices.ContainsFunc(c.Sites, (*history.Site).Exists) {
 		cleaner.Log.Warn("nothing has been exported to this destination; check its address, or --state if you meant a job", "destination", d.To)
 	}
 	if scope.Job != "" && len(c.errs) == 0 { // a journal may be the only proof that a leftover is garbage
@@ -176,7 +176,7 @@ func (c *collector) finishedEverywhere(ctx context.Context, run runstate.Token) 
 }
 
 // staged handles staged files, uploads and prepared transactions.
-func (c *collector) staged(ctx context.Context, s *inventory.Site) error {
+func (c *collector) staged(ctx context.Context, s *history.Site) error {
 	finder := s.Data.Finder
 	if finder == nil {
 		return nil
@@ -197,7 +197,7 @@ func (c *collector) staged(ctx context.Context, s *inventory.Site) error {
 	return outcome.IgnoreAbsent(err)
 }
 
-func (c *collector) sweep(ctx context.Context, s *inventory.Site, run runstate.Token) (err error) {
+func (c *collector) sweep(ctx context.Context, s *history.Site, run runstate.Token) (err error) {
 	sink := s.Data
 	if s.At.Set && s.Manifests[run] == nil { // after a swap, the run's hidden directory is not its own
 		if sink, err = c.cleaner.Sinks.Open(ctx, s.At.Of(run), false); err != nil {
@@ -245,7 +245,7 @@ func (c *collector) scratch(ctx context.Context, to string, sink *features.Sink)
 	return nil
 }
 
-func (c *collector) bookkeeping(ctx context.Context, s *inventory.Site) error {
+func (c *collector) bookkeeping(ctx context.Context, s *history.Site) error {
 	sink := s.Data.Collector
 	if sink == nil {
 		return nil

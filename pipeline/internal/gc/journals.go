@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -72,7 +72,7 @@ func (c *collector) journalNeeded(ctx context.Context, s *runstate.State, p plan
 		return "it records a partial export"
 	}
 	for i := range b.Sinks {
-		at := slices.IndexFunc(c.Sites, func(s *inventory.Site) bool { index, same := s.IndexIn(b); return same && index == i })
+		at := slices.IndexFunc(c.Sites, func(s *history.Site) bool { index, same := s.IndexIn(b); return same && index == i })
 		switch {
 		case at < 0:
 			return "one of its destinations was replaced or is no longer in the job"

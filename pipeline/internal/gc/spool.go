@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/features"
-	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -44,7 +44,7 @@ var sharedSpoolName = regexp.MustCompile(`^([0-9a-f]{16})/(.*)`)
 // whose published artifacts are the spool files.
 func (c *collector) sharedSpool(ctx context.Context, url string) error {
 	dirs := map[string][]stage.Entry{}
-	err := c.withStaging(ctx, url, func(s *inventory.Site) error {
+	err := c.withStaging(ctx, url, func(s *history.Site) error {
 		tree := s.Data.Tree
 		if tree == nil {
 			return errors.ErrUnsupported
@@ -57,7 +57,7 @@ func (c *collector) sharedSpool(ctx context.Context, url string) error {
 		})
 	})
 	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
-		err = errors.Join(err, c.withStaging(ctx, strings.TrimSuffix(url, "/")+"/"+dir, func(s *inventory.Site) error {
+		err = errors.Join(err, c.withStaging(ctx, strings.TrimSuffix(url, "/")+"/"+dir, func(s *history.Site) error {
 			remover := s.Data.Remover
 			for _, e := range dirs[dir] {
 				if a, err := runstate.ParseName(e.Name); remover != nil && err == nil && path.Ext(e.Name) == ".spool" {
@@ -70,7 +70,7 @@ func (c *collector) sharedSpool(ctx context.Context, url string) error {
 	return err
 }
 
-func (c *collector) withStaging(ctx context.Context, url string, f func(*inventory.Site) error) error {
+func (c *collector) withStaging(ctx context.Context, url string, f func(*history.Site) error) error {
 	backend, at, err := c.cleaner.Sinks.StagingPlace(url)
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func (c *collector) withStaging(ctx context.Context, url string, f func(*invento
 	if err != nil {
 		return err
 	}
-	return errors.Join(f(&inventory.Site{At: at, Data: sink}), sink.Close())
+	return errors.Join(f(&history.Site{At: at, Data: sink}), sink.Close())
 }
 
 func (c *collector) spoolFile(ctx context.Context, dir string, run runstate.Token, e stage.Entry, remove func() error) {

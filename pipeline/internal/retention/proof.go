@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -43,7 +43,7 @@ func (f *retention) authenticate(ctx context.Context, p *exportPart) error {
 	m := *stored
 	if want := f.expected(*p); want != nil && stored.Outcome == runstate.Done {
 		m = *want
-		if !inventory.SameArtifacts(stored, want) {
+		if !history.SameArtifacts(stored, want) {
 			f.pruner.Log.Warn("a manifest has been edited; using the list of files that was committed", "run", stored.Run, "destination", p.at.folder())
 		}
 	}
@@ -88,7 +88,7 @@ func (f *retention) readCommitRecords(ctx context.Context) error {
 	}
 	f.searched = true
 	for _, at := range f.places {
-		slots, err := inventory.ReadSlots(ctx, at.sink)
+		slots, err := history.ReadSlots(ctx, at.sink)
 		if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 			return err
 		}

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/features"
-	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -31,7 +31,7 @@ func (p *destination) folder() string { return p.plan.Place().To }
 type exportPart struct {
 	at       *destination
 	manifest *publish.Manifest
-	note     inventory.ForgetNote
+	note     history.ForgetNote
 	begun    bool     // its deletion has started
 	pristine bool     // the journal shows that the manifest's time is the original one
 	unlisted []string // names that only an edited manifest has
@@ -203,7 +203,7 @@ func (f *retention) isHere(ctx context.Context, p exportPart) (bool, error) {
 
 // readParts returns the manifests in one directory that may be the job's.
 func (f *retention) readParts(ctx context.Context, notes *features.Sink) (parts []exportPart, err error) {
-	stored, err := inventory.ReadIntactManifests(ctx, notes)
+	stored, err := history.ReadIntactManifests(ctx, notes)
 	for _, m := range stored {
 		if !f.concerns(m.Manifest) {
 			continue

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -84,7 +84,7 @@ func (p *previousExport) search(ctx context.Context, s plan.Sink) error {
 		return err
 	}
 	for _, name := range names {
-		m, err := inventory.ReadManifest(ctx, sink, name)
+		m, err := history.ReadManifest(ctx, sink, name)
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/multiset"
-	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/readback"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -50,7 +50,7 @@ type listing struct {
 	sizes map[string]int64
 }
 
-func (v *verifier) list(ctx context.Context, s *inventory.Site) (*listing, error) {
+func (v *verifier) list(ctx context.Context, s *history.Site) (*listing, error) {
 	l := &listing{dir: strings.TrimSuffix(s.At.To, "/") + "/", sizes: map[string]int64{}}
 	backend, err := v.checker.Catalog.Backend(s.At.To)
 	if err != nil || backend.Store == nil {
@@ -105,7 +105,7 @@ func statAll(ctx context.Context, store stage.Store, paths ...string) (files []s
 
 // checkUnlisted reports the files that a reader of the directory would see but no manifest lists.
 // With a key, it reports only those that come from the key's exports.
-func (v *verifier) checkUnlisted(ctx context.Context, s *inventory.Site, l *listing) {
+func (v *verifier) checkUnlisted(ctx context.Context, s *history.Site, l *listing) {
 	type original struct {
 		publish.ManifestArtifact
 		export runstate.Token
@@ -125,7 +125,7 @@ func (v *verifier) checkUnlisted(ctx context.Context, s *inventory.Site, l *list
 		}
 	}
 	for name := range l.sizes {
-		if inventory.IsManifest(name) {
+		if history.IsManifest(name) {
 			nested[path.Dir(name)] = true
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/inventory"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
@@ -24,7 +24,7 @@ import (
 type Checker struct {
 	*process.Env
 	Sinks   *sinks.Opener
-	Scanner *inventory.Scanner
+	Scanner *history.Scanner
 }
 
 // VerifyOptions selects the checks beyond existence, sizes and receipts.
@@ -77,7 +77,7 @@ const (
 
 // verifier is the state of one Verify call.
 type verifier struct {
-	*inventory.Survey
+	*history.Survey
 	checker *Checker
 	VerifyOptions
 	Verification
@@ -88,7 +88,7 @@ type verifier struct {
 // exportCheck is one export at one site.
 type exportCheck struct {
 	VerifiedExport
-	site      *inventory.Site
+	site      *history.Site
 	links     []*publish.Manifest // one per commit, in order
 	artifacts []publish.ManifestArtifact
 	latest    bool // no later run has committed at the site
@@ -106,7 +106,7 @@ func (x *exportCheck) file() string {
 
 // Verify compares destinations with their manifests and commit records. It writes only temporary
 // files, and needs no state.
-func (checker *Checker) Verify(ctx context.Context, scope inventory.Scope, opts VerifyOptions, activity *inventory.Activity) (Verification, error) {
+func (checker *Checker) Verify(ctx context.Context, scope history.Scope, opts VerifyOptions, activity *history.Activity) (Verification, error) {
 	found, err := checker.Scanner.Scan(ctx, scope, activity)
 	if err != nil {
 		return Verification{}, err
@@ -135,7 +135,7 @@ func (checker *Checker) Verify(ctx context.Context, scope inventory.Scope, opts 
 	return v.Verification, ctx.Err()
 }
 
-func (v *verifier) report(kind string, s *inventory.Site, run runstate.Token, name, text string, args ...any) {
+func (v *verifier) report(kind string, s *history.Site, run runstate.Token, name, text string, args ...any) {
 	if s.Rejects && kind == foundMissing { // users routinely empty the directory
 		v.note("rejected records have been removed from %s", s.At.To)
 		return
@@ -166,7 +166,7 @@ func (v *verifier) selects(m *publish.Manifest) bool {
 	return ours && (v.Key == "" || m.Key == v.Key)
 }
 
-func (v *verifier) verifySite(ctx context.Context, s *inventory.Site) (err error) {
+func (v *verifier) verifySite(ctx context.Context, s *history.Site) (err error) {
 	for _, name := range slices.Sorted(maps.Keys(s.Damaged)) {
 		v.report(foundAltered, s, "", name, "%v", s.Damaged[name])
 	}
@@ -207,7 +207,7 @@ func (v *verifier) verifySite(ctx context.Context, s *inventory.Site) (err error
 }
 
 // belongs reports whether a manifest in a manifest_to directory, which may be shared, is a site's.
-func (v *verifier) belongs(ctx context.Context, s *inventory.Site, m *publish.Manifest) bool {
+func (v *verifier) belongs(ctx context.Context, s *history.Site, m *publish.Manifest) bool {
 	if state := v.committed[m.Run]; state != nil {
 		i, _ := s.IndexIn(state.Begun)
 		return i >= 0
@@ -223,7 +223,7 @@ func (v *verifier) belongs(ctx context.Context, s *inventory.Site, m *publish.Ma
 
 // compareCommits checks that every commit has its manifest, and substitutes the expected one where
 // it does not. It returns the last run to write each single file.
-func (v *verifier) compareCommits(ctx context.Context, s *inventory.Site) map[string]runstate.Token {
+func (v *verifier) compareCommits(ctx context.Context, s *history.Site) map[string]runstate.Token {
 	writers, newest := map[string]runstate.Token{}, map[string]runstate.Token{}
 	wrote := func(m *publish.Manifest) {
 		for _, a := range m.Artifacts {
@@ -248,7 +248,7 @@ func (v *verifier) compareCommits(ctx context.Context, s *inventory.Site) map[st
 		}
 		switch wrote(want); {
 		case !v.selects(want):
-		case stored != nil && (stored.Outcome != runstate.Done || inventory.SameArtifacts(stored, want)):
+		case stored != nil && (stored.Outcome != runstate.Done || history.SameArtifacts(stored, want)):
 			continue
 		case stored != nil:
 			v.report(foundAltered, s, b.Export(), name, "it does not list the files that were committed")
@@ -273,7 +273,7 @@ func (v *verifier) compareCommits(ctx context.Context, s *inventory.Site) map[st
 }
 
 // exportsAt groups the selected manifests by export, oldest first.
-func (v *verifier) exportsAt(s *inventory.Site) (exports []*exportCheck) {
+func (v *verifier) exportsAt(s *history.Site) (exports []*exportCheck) {
 	byID := map[runstate.Token]*exportCheck{}
 	for i, m := range slices.SortedFunc(maps.Values(s.Manifests), func(a, b *publish.Manifest) int {
 		return cmp.Or(cmp.Compare(cmp.Or(a.Export, a.Run), cmp.Or(b.Export, b.Run)), a.Checkpoint-b.Checkpoint)

@@ -1,5 +1,6 @@
-// Package inventory is the one reader of the manifests and commit records at a destination.
-package inventory
+// Package history answers what a job has exported, from the commit records, manifests and notes at
+// its destinations.
+package history
 
 import (
 	"cmp"

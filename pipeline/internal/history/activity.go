@@ -1,4 +1,4 @@
-package inventory
+package history
 
 import (
 	"sync/atomic"

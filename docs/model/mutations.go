@@ -23,6 +23,7 @@ func mutationsOf(model string) []Mutation {
 	add("takeover", takeoverMutations())
 	add("rebuild", rebuildMutations())
 	add("chain", chainMutations())
+	add("move", moveMutations())
 	return mutations
 }
 

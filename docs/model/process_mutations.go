@@ -109,3 +109,26 @@ func chainMutations() []Mutation {
 		guardedBy("the two later reads of the note", overwrites(noteCheckedOnResume), "A resumed run that has a note is not published"),
 	}
 }
+
+func moveMutations() []Mutation {
+	with := func(jobs ...moveJob) func(moveRule) Size {
+		return func(rule moveRule) Size {
+			return moveModel{jobs: jobs, items: 3, slots: 6, tombstones: 1, without: rule}.size()
+		}
+	}
+	two, twoMovers := with(runIn(0), runIn(1)), with(runIn(0), runIn(1), runIn(1))
+	return []Mutation{
+		violates(TwoOpen, two(closedBeforeMove), "The holder is closed before the position is committed elsewhere"),
+		violates(ItemTwice, two(closingReadBack), "A move starts over if another slot took the place of its closing slot"),
+		violates(TwoOpen, two(closingNamesSlot), "A closing slot names a slot of the successor, so a promise is used once"),
+		violates(TwoOpen, with(runIn(0), runIn(1), runIn(2))(successorFollowed), "A position that was promised to another sequence is taken only from there"),
+		violates(CannotFinish, twoMovers(targetReadLast), "The mover reads its own tail after the holder's"),
+		violates(CannotFinish, two(promiseSurvivesTombstone), "A tombstone does not use up a promise"),
+		violates(CannotFinish, two(promiseRevocable), "A sequence with an unused promise can be closed"),
+		violates(ItemTwice, two(promisePassedOn), "That closing slot hands over the promised commit, not the sequence's last"),
+		violates(ItemMissing, two(finishedBeforeMove), "The commit that is handed over is finished before the move commits"),
+		violates(TwoOpen, two(moveCompetes), "A move that loses its slot starts over"),
+		violates(ItemTwice, with(runIn(0), moveJob{moveSkip, 0})(skipCompetes), "So does a move within a sequence"),
+		violates(ItemTwice, with(moveJob{moveReleased, 0}, runIn(1))(releasedStops), "641c604 stops at a closing slot"),
+	}
+}

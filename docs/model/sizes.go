@@ -45,6 +45,9 @@ func QuickSizes() []Size {
 		chainModel{modes: []chainMode{incremental, incremental}, items: 2, slots: 3}.size(),
 		chainModel{modes: []chainMode{overwrite, overwrite}, items: 2, slots: 2}.size(),
 		chainModel{modes: []chainMode{checkpoint, overwrite}, items: 1, slots: 2}.size(),
+		moveModel{jobs: []moveJob{runIn(0), runIn(1)}, items: 3, slots: 8, tombstones: 1}.size(),
+		moveModel{jobs: []moveJob{runIn(0), runIn(1), runIn(2)}, items: 2, slots: 4, tombstones: 1}.size(),
+		moveModel{jobs: []moveJob{{moveReleased, 0}, {moveSkip, 0}, runIn(1)}, items: 2, slots: 5}.size(),
 	}
 }
 
@@ -71,6 +74,8 @@ func LongSizes() []Size {
 		chainModel{modes: []chainMode{checkpoint, checkpoint}, items: 2, slots: 3}.size(),
 		chainModel{modes: []chainMode{overwrite, overwrite}, items: 2, slots: 3}.size(),
 		chainModel{modes: []chainMode{checkpoint, overwrite}, items: 2, slots: 3}.size(),
+		moveModel{jobs: []moveJob{runIn(0), runIn(1), runIn(1)}, items: 2, slots: 7, tombstones: 1}.size(),
+		moveModel{jobs: []moveJob{runIn(0), runIn(1), runIn(2)}, items: 2, slots: 6, tombstones: 1}.size(),
 	}
 }
 

@@ -124,3 +124,27 @@ func IsOptionFlag(f *pflag.Flag) bool {
 	_, ok := f.Value.(*onceValue)
 	return ok
 }
+
+// GivenValues returns the values of a flag on the command line or, for an option, in the environment.
+// f may be nil.
+func GivenValues(f *pflag.Flag, getenv func(string) string) (values []string) {
+	if f == nil {
+		return nil
+	}
+	switch v := f.Value.(type) {
+	case *onceValue:
+		for _, value := range v.all {
+			values = append(values, value.(string))
+		}
+		if value := getenv(Option{Flag: f.Name}.Env()); !f.Changed && value != "" {
+			values = []string{value}
+		}
+	case pflag.SliceValue:
+		values = v.GetSlice()
+	default:
+		if f.Changed {
+			values = []string{v.String()}
+		}
+	}
+	return values
+}

@@ -1,0 +1,137 @@
+package cli
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/redact"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// jobArguments renders the arguments that describe the command's job, for a suggested command in the
+// same directory: the job file, the job's flags and their environment variables, --var, --set, and
+// the flags named in more. It leaves out --state, which stateLocation.flags has. p is the decoded job.
+//
+// The result is quoted for a shell, and safe to print and store. A URL loses its password, which the
+// driver can also take from its environment. Any other value that may be secret becomes a reference
+// to a shell variable, such as "${CLINKCTL_FROM_COMMAND:?}", which stops the command if it is unset.
+func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, more ...string) string {
+	var words []string
+	for _, file := range cmd.Flags().Args() {
+		if strings.HasPrefix(file, "-") {
+			file = "./" + file
+		}
+		words = append(words, quoteLine(file))
+	}
+	names := []string{config.VarFlag, "set"}
+	for _, o := range config.JobOptions() {
+		if o != config.StateOption() {
+			names = append(names, o.Name())
+		}
+	}
+	for _, name := range append(names, more...) {
+		f := cmd.Flags().Lookup(name)
+		for _, value := range config.GivenValues(f, a.wiring.Getenv) {
+			switch word := publicWord(name, value, p); {
+			case f.NoOptDefVal == value && value != "":
+				words = append(words, "--"+name)
+			case f.NoOptDefVal != "" || strings.HasPrefix(value, "-"):
+				words = append(words, "--"+name+"="+word)
+			default:
+				words = append(words, "--"+name, word)
+			}
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// flagsExcept returns the names of the flags that jobArguments does not render by itself.
+func flagsExcept(flags *pflag.FlagSet, except ...string) []string {
+	for _, o := range config.JobOptions() {
+		except = append(except, o.Name())
+	}
+	except = append(except, config.VarFlag, "set")
+	return slices.DeleteFunc(flagNames(flags), func(name string) bool { return slices.Contains(except, name) })
+}
+
+var (
+	secretReference = regexp.MustCompile(`^(env|file):`)
+	dateValue       = regexp.MustCompile(`^\d{4}-\d\d(-\d\d([T ]\d\d[\d:.+Z-]*)?)?$`)
+	// secretSetting matches an argument of --set that holds a command, or variables in a mapping.
+	secretSetting = regexp.MustCompile(`(?is)^(source\.command[.=]|source=.*command|vars=)`)
+	notInName     = regexp.MustCompile(`\W`)
+)
+
+// publicWord returns a flag's value as a shell word without secrets.
+func publicWord(flag, value string, p plan.Plan) string {
+	prefix, variable, secret := "", config.Option{Flag: flag}.Env(), false
+	switch flag {
+	case "from-command":
+		secret = true
+	case "temporal-api-key":
+		secret = !secretReference.MatchString(value)
+	case config.VarFlag, "set":
+		secret = flag == "set" && secretSetting.MatchString(value)
+		prefix, value, _ = strings.Cut(value, "=")
+		name, isVariable := strings.CutPrefix(strings.ToLower(prefix), "vars.")
+		if isVariable || flag == config.VarFlag {
+			// The identity has a variable in clear only if it is part of a path, a table name or a column.
+			secret = !dateValue.MatchString(value) && (p.Identity == nil || p.Identity.Variables[name] != value)
+		}
+		prefix, variable = prefix+"=", "CLINKCTL_VAR_"+strings.ToUpper(notInName.ReplaceAllString(name, "_"))
+	}
+	if !secret && hasPassword(value) {
+		value = withoutPassword(value)
+		secret = value == "" || hasPassword(value)
+	}
+	if !secret {
+		return quoteLine(prefix + value)
+	}
+	if prefix != "" {
+		prefix = quoteLine(prefix)
+	}
+	return fmt.Sprintf(`%s"${%s:?}"`, prefix, variable)
+}
+
+var (
+	plainURL          = regexp.MustCompile(`^[a-z][a-z0-9+.-]*://\S*$`)
+	userPassword      = regexp.MustCompile(`^([^/]*//[^:/?]*):[^/?]*@`)
+	anyUserPassword   = regexp.MustCompile(`(?s)://.*:.*@`)
+	passwordParameter = regexp.MustCompile(`(?i)([?&])(ssl)?password=[^&]*&?`)
+	escapedParameter  = regexp.MustCompile(`[?&][^=&]*%[^=&]*=`) // its name may spell "password"
+)
+
+// hasPassword reports whether text may contain a URL or connection string with a secret.
+func hasPassword(text string) bool {
+	return redact.Passwords(text) != text || anyUserPassword.MatchString(text) || strings.Contains(text, "://") && escapedParameter.MatchString(text)
+}
+
+// withoutPassword removes the passwords of a URL. It returns "" for any other text.
+func withoutPassword(url string) string {
+	if !plainURL.MatchString(url) {
+		return ""
+	}
+	url = userPassword.ReplaceAllString(url, "$1@")
+	if _, rest, _ := strings.Cut(url, "://"); strings.Count(rest, "@") > 1 { // the password may continue
+		return ""
+	}
+	for passwordParameter.MatchString(url) {
+		url = passwordParameter.ReplaceAllString(url, "$1")
+	}
+	return strings.TrimRight(strings.Replace(url, "://@", "://", 1), "?&")
+}
+
+// quoteLine is ui.ShellQuote with a result of one line. It writes control characters in $'...' quotes.
+func quoteLine(text string) string {
+	if ui.EscapeLine(text) == text {
+		return ui.ShellQuote(text)
+	}
+	return "$'" + ui.EscapeLine(strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(text)) + "'"
+}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -151,10 +152,41 @@ func (c *client) CommitTable(ctx context.Context, name table.Identifier, require
 	return c.catalog.CommitTable(ctx, name, requirements, updates)
 }
 
-// update changes the properties of a table.
-func (c *client) update(ctx context.Context, m table.Metadata, changes ...table.Update) error {
-	return c.request(ctx, "update the properties of table "+c.table, func(ctx context.Context) error {
-		_, _, err := c.CommitTable(ctx, c.identifier(), []table.Requirement{table.AssertTableUUID(m.TableUUID())}, append([]table.Update{}, changes...))
-		return err
+// conflictPolicy repeats a commit that returns errConflict. Its jitter separates writers that started
+// together.
+func conflictPolicy() retry.Policy {
+	return retry.Policy{Backoff: retry.Exponential(20*time.Millisecond, 2*time.Second), Random: rand.Float64, Attempts: 20,
+		Retryable: func(err error) bool { return errors.Is(err, errConflict) }}
+}
+
+// setProperties changes the properties of a table. An empty value removes one. After a conflict it
+// tries again, unless the other writer has made the same changes.
+func (c *client) setProperties(ctx context.Context, m table.Metadata, changes iceberg.Properties) error {
+	updates := []table.Update{}
+	for name, value := range changes {
+		if value == "" {
+			updates = append(updates, table.NewRemovePropertiesUpdate([]string{name}))
+		} else {
+			updates = append(updates, table.NewSetPropertiesUpdate(iceberg.Properties{name: value}))
+		}
+	}
+	return conflictPolicy().Do(ctx, func() error {
+		failed := c.request(ctx, "update the properties of table "+c.table, func(ctx context.Context) error {
+			_, _, err := c.CommitTable(ctx, c.identifier(), []table.Requirement{table.AssertTableUUID(m.TableUUID())}, updates)
+			return err
+		})
+		if !errors.Is(failed, table.ErrCommitFailed) {
+			return failed
+		}
+		t, err := c.load(ctx)
+		if err != nil || t.Metadata().TableUUID() != m.TableUUID() {
+			return errors.Join(failed, err)
+		}
+		for name, value := range changes {
+			if t.Properties()[name] != value {
+				return fmt.Errorf("%w: %w", errConflict, failed)
+			}
+		}
+		return nil
 	})
 }

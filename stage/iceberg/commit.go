@@ -7,14 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math/rand/v2"
-	"time"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog/rest"
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -44,9 +41,7 @@ func (s *sink) PublishAll(ctx context.Context, handles []runstate.Handle) error 
 		return err
 	}
 	c := commit{sink: s, run: a.Run, files: files}
-	policy := retry.Policy{Backoff: retry.Exponential(20*time.Millisecond, 2*time.Second), Random: rand.Float64, Attempts: 20,
-		Retryable: func(err error) bool { return errors.Is(err, errConflict) }}
-	return policy.Do(ctx, func() error {
+	return conflictPolicy().Do(ctx, func() error {
 		t, done, err := s.receipt(ctx, a.Run, handles...)
 		if err != nil || done {
 			return err

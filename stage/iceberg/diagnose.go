@@ -57,7 +57,7 @@ func (c *client) diagnoseTable(ctx context.Context, d *stage.Diagnosis, m table.
 		d.Try("columns and partitions", errors.Join(err, c.checkSpec(m)), "change the job or the table")
 	}
 	if !c.sqlite() { // a commit without updates changes nothing
-		d.Try("commit privilege", c.update(ctx, m), "allow this user to write the table's data and properties")
+		d.Try("commit privilege", c.setProperties(ctx, m, nil), "allow this user to write the table's data and properties")
 	}
 }
 

@@ -152,5 +152,5 @@ func (s *sink) Collect(ctx context.Context, item stage.Found) error {
 	if err := s.notes.Remove(ctx, baseNote(item.Run)); err != nil {
 		return err
 	}
-	return s.update(ctx, s.opened, table.NewRemovePropertiesUpdate([]string{receiptPrefix + string(item.Run)}))
+	return s.setProperties(ctx, s.opened, iceberg.Properties{receiptPrefix + string(item.Run): ""})
 }

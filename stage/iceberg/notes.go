@@ -70,7 +70,7 @@ func (s *sink) openNotes(ctx context.Context, t *table.Table, create bool) (err 
 	if err != nil || recorded || !create {
 		return err
 	}
-	if err := s.update(ctx, s.opened, table.NewSetPropertiesUpdate(iceberg.Properties{notesProperty: s.dir})); err != nil {
+	if err := s.setProperties(ctx, s.opened, iceberg.Properties{notesProperty: s.dir}); err != nil {
 		return err
 	}
 	_, err = s.reload(ctx)

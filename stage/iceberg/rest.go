@@ -15,7 +15,6 @@ import (
 	"syscall"
 
 	"github.com/apache/iceberg-go/catalog/rest"
-	"github.com/apache/iceberg-go/table"
 
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -90,7 +89,7 @@ func isAny(err error, targets ...error) bool {
 
 func transient(err error) bool {
 	return isAny(err, errThrottled, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET,
-		rest.ErrServerError, rest.ErrServiceUnavailable, rest.ErrCommitStateUnknown, table.ErrCommitFailed)
+		rest.ErrServerError, rest.ErrServiceUnavailable, rest.ErrCommitStateUnknown)
 }
 
 // explain adds advice to a catalog's error and marks those that a retry cannot fix.

@@ -57,7 +57,8 @@ type (
 	}
 	// Droppable is a record sink whose receipts outlive its table.
 	Droppable interface {
-		// Dropped reports whether the table was absent when the sink was opened.
+		// Dropped reports whether the table was absent when the sink was opened, as it also is before
+		// its first run. A table that has an ID opens without existing; only CheckSchema creates it.
 		Dropped() bool
 	}
 	// Revertible is a table whose commits can be undone while its commit records stay.

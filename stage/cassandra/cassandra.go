@@ -129,7 +129,8 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 
 type sink struct {
 	*upsert.Sink
-	store *store
+	store   *store
+	dropped bool
 }
 
 func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (stage.Sink, error) {
@@ -137,16 +138,18 @@ func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (s
 	if err != nil {
 		return nil, err
 	}
-	if create {
-		if err := s.setUp(ctx); err != nil {
-			return nil, errors.Join(err, s.Close())
-		}
+	columns, err := s.columns(ctx, s.bareName)
+	if err == nil && create {
+		err = s.setUp(ctx, columns != nil)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
 	}
 	core, err := upsert.Open(ctx, upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: "~cassandra:", Random: random}, s, create)
 	if err != nil {
 		return nil, err
 	}
-	return sink{core, s}, nil
+	return sink{core, s, columns == nil}, nil
 }
 
 func (s sink) Limits(ctx context.Context) (stage.Limits, error) { return s.store.limits(ctx) }

@@ -10,6 +10,7 @@ import (
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -21,12 +22,14 @@ const (
 )
 
 // setUp creates the metadata table, unless the run is bound to fail.
-func (s *store) setUp(ctx context.Context) error {
+func (s *store) setUp(ctx context.Context, exists bool) error {
 	if err := s.describeKeyspace(ctx); err != nil {
 		return err
 	}
-	if columns, err := s.columns(ctx, s.bareName); err != nil || columns == nil && !s.CreateTable {
-		return cmp.Or(err, s.missing())
+	if !exists && !s.CreateTable { // a dropped table opens, so that its records can be read
+		if id, err := s.Get(ctx, stage.IDNote); id == nil {
+			return cmp.Or(err, s.missing())
+		}
 	}
 	if columns, err := s.columns(ctx, metadataTable); err != nil || columns != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog/rest"
@@ -20,8 +21,9 @@ const (
 	receiptPrefix = "clinkctl.run." // of a table property; the run ID follows
 
 	// Keys in the snapshot summary.
-	summaryRun  = "clinkctl.run"
-	summaryMode = "clinkctl.mode"
+	summaryRun    = "clinkctl.run"
+	summaryMode   = "clinkctl.mode"
+	summarySource = "source-snapshot-id" // of a cherry-pick
 )
 
 // errConflict means that the table changed during a commit, possibly through that commit.
@@ -134,8 +136,13 @@ func (c *commit) attempt(ctx context.Context, t *table.Table) error {
 		properties[receiptPrefix+string(c.run)] = "superseded"
 	case err != nil:
 		return err
-	case c.mode == modeReplace:
-		properties[lastReplaceProperty] = string(c.run)
+	default:
+		if c.mode == modeReplace {
+			properties[lastReplaceProperty] = string(c.run)
+		}
+		if slices.ContainsFunc(c.files, func(f dataFile) bool { return f.Rows > 0 }) {
+			properties[lastCommitProperty] = lastCommit(c.run, t.Metadata())
+		}
 	}
 	if err := tx.SetProperties(properties); err != nil {
 		return err

@@ -18,7 +18,7 @@ import (
 
 // Manifests implements stage.ManifestLister.
 func (s *sink) Manifests(ctx context.Context) ([]string, error) {
-	names, err := s.MarksWithPrefix(ctx, "")
+	names, err := s.notesWithPrefix(ctx, "")
 	return stage.Manifests(names, nil), err
 }
 

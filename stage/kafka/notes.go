@@ -90,7 +90,15 @@ func (s *sink) Note(ctx context.Context, name string) ([]byte, error) {
 	return data, nil
 }
 
-func (s *sink) MarksWithPrefix(ctx context.Context, prefix string) (names []string, err error) {
+func (s *sink) MarksWithPrefix(ctx context.Context, prefix string) ([]string, error) {
+	names, err := s.notesWithPrefix(ctx, prefix)
+	for i, name := range names {
+		names[i] = strings.TrimPrefix(name, stage.Hidden+"/")
+	}
+	return stage.Marks(names), err
+}
+
+func (s *sink) notesWithPrefix(ctx context.Context, prefix string) (names []string, err error) {
 	leave, err := s.enter(ctx)
 	if err != nil {
 		return nil, err

@@ -96,7 +96,8 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 
 type sink struct {
 	*upsert.Sink
-	store *store
+	store   *store
+	dropped bool
 }
 
 func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (stage.Sink, error) {
@@ -113,7 +114,11 @@ func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (s
 	if err != nil {
 		return nil, refuse(err)
 	}
-	return sink{core, s}, nil
+	dropped, err := s.absent(ctx)
+	if err != nil {
+		return nil, errors.Join(err, core.Close())
+	}
+	return sink{core, s, dropped}, nil
 }
 
 const notDurable = "innodb_flush_log_at_trx_commit is not 1, so a server crash can undo a completed export"

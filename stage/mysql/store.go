@@ -23,9 +23,12 @@ const (
 	requestTimeout = time.Minute // in addition to the lock timeout
 	driverPacket   = 64 << 20    // the driver's own limit
 
-	duplicateKey  = 1062
-	noSuchTable   = 1146
-	unconvertible = 3988 // MariaDB substitutes ? instead
+	noSuchDatabase = 1049
+	duplicateKey   = 1062
+	tableDenied    = 1142
+	columnDenied   = 1143
+	noSuchTable    = 1146
+	unconvertible  = 3988 // MariaDB substitutes ? instead
 )
 
 func errorNumber(err error) uint16 {
@@ -179,10 +182,16 @@ func (s *store) insertRecord() string {
 
 // setUp creates the metadata table, unless the run is bound to fail.
 func (s *store) setUp(ctx context.Context) error {
-	if columns, err := s.columns(ctx); err != nil || columns == nil && !s.CreateTable {
-		return cmp.Or(err, s.missing())
+	columns, err := s.columns(ctx)
+	if err != nil {
+		return err
 	}
-	err := s.check(ctx, s.updateRecord())
+	if columns == nil && !s.CreateTable { // a dropped table opens, so that its records can be read
+		if id, _ := s.Get(ctx, stage.IDNote); id == nil {
+			return s.missing()
+		}
+	}
+	err = s.check(ctx, s.updateRecord())
 	if errorNumber(err) == noSuchTable {
 		_, err = s.query(ctx, s.createMetadata())
 	}

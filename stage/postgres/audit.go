@@ -1,7 +1,40 @@
 package postgres
 
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
 // Dropped implements stage.Droppable.
 func (s *sink) Dropped() bool { return !s.exists }
 
 // Dropped implements stage.Droppable.
 func (s upsertSink) Dropped() bool { return s.table.Dropped() }
+
+// HasRows implements stage.Populated. Row-level security could make a full table look empty.
+func (s *sink) HasRows(ctx context.Context) (found bool, err error) {
+	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+		access, err := dbconn.Query(ctx, conn, `SELECT has_any_column_privilege(oid, 'SELECT'), row_security_active(oid)
+			FROM pg_class WHERE oid = to_regclass($1)`, s.name)
+		if err != nil || len(access) == 0 {
+			return err
+		}
+		readable, filtered := access[0][0] == "t", access[0][1] == "t"
+		if readable {
+			rows, err := dbconn.Query(ctx, conn, "SELECT 1 FROM "+s.name+" LIMIT 1")
+			if found = len(rows) > 0; err != nil || found || !filtered {
+				return err
+			}
+		}
+		return fmt.Errorf("the role may not read every row of %s, so its contents %w", s.name, stage.ErrUnverifiable)
+	})
+	return found, err
+}
+
+// HasRows implements stage.Populated.
+func (s upsertSink) HasRows(ctx context.Context) (bool, error) { return s.table.HasRows(ctx) }

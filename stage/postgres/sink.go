@@ -97,19 +97,20 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 		return stage.Refuse(fmt.Errorf("only one of %s and %s exists; restore the other, or drop both to forget all committed keys", s.metadata, s.commits))
 	case create && s.twoPhase == "on" && !s.prepares:
 		return stage.Refuse(errors.New("two_phase is on, but the server has prepared transactions disabled; set max_prepared_transactions above 0 and restart it, or use two_phase: auto"))
-	case create && !s.exists && !s.CreateTable:
-		return s.missing()
 	case hasMetadata:
 		if s.id, err = s.readID(ctx, conn); err != nil || s.id != "" {
 			return err
 		}
-	case create:
+	}
+	switch {
+	case !create:
+		return fmt.Errorf("nothing has been loaded into %s: %w", s.name, fs.ErrNotExist)
+	case !s.exists && !s.CreateTable:
+		return s.missing()
+	case !hasMetadata:
 		if err := conn.Exec(ctx, fmt.Sprintf(createBookkeeping, s.metadata, s.commits)).Close(); err != nil {
 			return fmt.Errorf("create %s and %s: %w; the schema must exist, and the first load needs the CREATE privilege on it", s.metadata, s.commits, err)
 		}
-	}
-	if !create {
-		return fmt.Errorf("nothing has been loaded into %s: %w", s.name, fs.ErrNotExist)
 	}
 	var id [12]byte
 	if _, err := io.ReadFull(s.env.Random, id[:]); err != nil {

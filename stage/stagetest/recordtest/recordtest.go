@@ -21,6 +21,11 @@ type Target struct {
 	Place   stage.Place // the suite sets Spool
 	// Rows returns the visible IDs in any order, without using the backend.
 	Rows func() []int64
+
+	// Alias, if set, is the same target under another URL or another spelling of its name.
+	Alias stage.Place
+	// Drop, for a stage.Droppable, drops the table without using the backend.
+	Drop func()
 }
 
 // Run runs the suite. newTarget must return a different target each time.
@@ -34,6 +39,7 @@ func Run(t *testing.T, newTarget func(t *testing.T) Target) {
 		"Sweep":               sweep,
 		"Rebuild":             rebuild,
 		"Notes":               notes,
+		"Metadata":            metadata,
 		"Closed":              closed,
 		"OtherTarget":         func(f *fixture) { otherTarget(f, newFixture(f.T, newTarget(f.T))) },
 	} {
@@ -76,7 +82,12 @@ func (f *fixture) wantError(got, want error) {
 // open opens the target as another process would.
 func (f *fixture) open() stage.Sink {
 	f.Helper()
-	sink, err := f.Backend.Open(f.ctx, f.Place, true)
+	return f.openAt(f.Place, true)
+}
+
+func (f *fixture) openAt(at stage.Place, create bool) stage.Sink {
+	f.Helper()
+	sink, err := f.Backend.Open(f.ctx, at, create)
 	f.check(err)
 	f.Cleanup(func() { sink.Close() })
 	return sink

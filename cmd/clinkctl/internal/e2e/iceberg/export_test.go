@@ -6,11 +6,13 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/stagetest/recordtest"
 )
 
@@ -20,9 +22,15 @@ func TestConformance(t *testing.T) {
 			f := newFixture(t, kind)
 			backend, err := production.Wiring().Backend(f.to)
 			check(t, err)
-			at, err := backend.Expand(f.to, map[string]any{"table": f.name, "create_table": true, "s3": map[string]any{"endpoint": variable(t, "S3")}}, 0)
-			check(t, err)
-			return recordtest.Target{Backend: backend, Place: at, Rows: func() (rows []int64) {
+			place := func(to, endpoint string) stage.Place {
+				at, err := backend.Expand(to, map[string]any{"table": f.name, "create_table": true, "s3": map[string]any{"endpoint": endpoint}}, 0)
+				check(t, err)
+				return at
+			}
+			link := f.Path("link")
+			check(t, os.Symlink(f.Path("."), link))
+			alias := strings.NewReplacer("127.0.0.1", "localhost", f.Path("."), link).Replace
+			return recordtest.Target{Backend: backend, Place: place(f.to, variable(t, "S3")), Alias: place(alias(f.to), alias(variable(t, "S3"))), Rows: func() (rows []int64) {
 				check(t, json.Unmarshal([]byte(f.python("print("+ids+")")), &rows))
 				return rows
 			}}

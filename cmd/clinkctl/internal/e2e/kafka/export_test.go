@@ -19,7 +19,9 @@ func TestConformance(t *testing.T) {
 		f, backend := newFixture(t), kafka.Backend(rand.Reader)
 		at, err := backend.Expand(f.url(), map[string]any{"transaction_bytes": 15}, 0)
 		check(t, err)
-		return recordtest.Target{Backend: backend, Place: at, Rows: f.ids}
+		alias, err := backend.Expand(strings.Replace(f.url(), "127.0.0.1", "localhost", 1), nil, 0)
+		check(t, err)
+		return recordtest.Target{Backend: backend, Place: at, Alias: alias, Rows: f.ids}
 	})
 }
 

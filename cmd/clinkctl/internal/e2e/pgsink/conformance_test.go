@@ -19,7 +19,11 @@ func TestConformance(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				return recordtest.Target{Backend: backend(), Place: at, Rows: func() (ids []int64) {
+				alias, err := backend().Expand(d.url()+"&connect_timeout=5&options=-csearch_path%3D"+d.schema, map[string]any{"table": `"orders"`}, 0)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return recordtest.Target{Backend: backend(), Place: at, Alias: alias, Drop: func() { d.sql("DROP TABLE orders") }, Rows: func() (ids []int64) {
 					if err := json.Unmarshal([]byte(d.sql("SELECT to_json(array(TABLE orders))")), &ids); err != nil {
 						t.Fatal(err)
 					}

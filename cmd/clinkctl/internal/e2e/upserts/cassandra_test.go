@@ -50,6 +50,9 @@ func (c cassandraTable) target() target {
 		url: func(address string) string {
 			return "cassandra://clink:" + password + "@" + address + "/shop?direct=true"
 		},
+		names: [2]string{c.name, "shop." + strings.ToUpper(c.name)},
+		exec:  func(statement string) { c.cql(statement) },
+		ids:   func() []int64 { return integers(c.t, strings.Fields(c.cql("SELECT toJson(id) FROM @"))) },
 		rows: func() map[key]string {
 			all, rows := map[key]string{}, c.session.Query("SELECT region, id, name FROM "+c.name).Iter()
 			for k, name := (key{}), ""; rows.Scan(&k.Region, &k.ID, &name); {

@@ -40,6 +40,10 @@ type target struct {
 	flags   []string                    // --table, and --create-table if it is needed
 	stall   []string                    // more flags for a run that will be stalled
 	rows    func() map[key]string       // read with another client; NULL is ""
+
+	names [2]string              // two spellings of the table's name
+	ids   func() []int64         // like rows, for a table whose only column is id
+	exec  func(statement string) // runs a statement in which @ stands for the table; nil for Redis
 }
 
 type key struct {

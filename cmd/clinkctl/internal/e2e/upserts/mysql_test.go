@@ -23,6 +23,23 @@ func TestMySQL(t *testing.T) {
 	sqlSuite(t, mysql, "CREATE TABLE t (k varchar(10) PRIMARY KEY, v int) CHARACTER SET utf8mb4")
 }
 
+func TestMySQLAppendMetadata(t *testing.T) {
+	t.Parallel()
+	metadata(newFixture(t, mysql(t).target), map[string]any{})
+}
+
+func TestMySQLEvidenceWithoutPrivileges(t *testing.T) {
+	d := newDatabase(t, mysql, "CREATE TABLE t (id int)")
+	d.exits(0, d.job("t", "", "id\n1\n")...)
+	d.sql(fmt.Sprintf("CREATE USER %s IDENTIFIED BY '%s'; GRANT SELECT ON clinkctl_metadata TO %[1]s", d.schema, password))
+	d.to = strings.Replace(d.to, "clink:", d.schema+":", 1)
+	d.assertEvidence("present, unverifiable")
+	d.sql("GRANT INSERT ON t TO " + d.schema)
+	d.assertEvidence("present, unverifiable")
+	d.sql("DROP TABLE t")
+	d.assertEvidence("dropped, empty")
+}
+
 func TestMySQLTLSAndPrivileges(t *testing.T) {
 	d := newDatabase(t, mysql, "CREATE TABLE t (id int PRIMARY KEY)")
 	d.sql(fmt.Sprintf("CREATE USER %s IDENTIFIED BY '%s' REQUIRE SSL; GRANT CREATE, SELECT, INSERT, UPDATE ON %[1]s.* TO %[1]s", d.schema, password))

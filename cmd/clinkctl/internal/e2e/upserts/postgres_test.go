@@ -3,6 +3,7 @@
 package upserts
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -50,4 +51,18 @@ func TestPostgresReplaceWaitsForUpsert(t *testing.T) {
 	d.exits(0, "resume")
 	d.exits(0, replace...)
 	d.assert("SELECT id FROM t", "new")
+}
+
+func TestPostgresEvidenceWithoutPrivileges(t *testing.T) {
+	d := newDatabase(t, postgres, "CREATE TABLE t (id int)")
+	d.exits(0, d.job("t", "", "id\n1\n")...)
+	d.sql(fmt.Sprintf("CREATE ROLE %s LOGIN PASSWORD '%s'; GRANT USAGE ON SCHEMA %[1]s TO %[1]s; GRANT SELECT ON clinkctl_metadata TO %[1]s", d.schema, password))
+	d.to = strings.Replace(d.to, "clink:", d.schema+":", 1)
+	d.assertEvidence("present, unverifiable")
+	d.sql("GRANT SELECT (id) ON t TO " + d.schema)
+	d.assertEvidence("present, rows")
+	d.sql("ALTER TABLE t ENABLE ROW LEVEL SECURITY")
+	d.assertEvidence("present, unverifiable")
+	d.sql("DROP TABLE t")
+	d.assertEvidence("dropped, empty")
 }

@@ -50,7 +50,11 @@ func (r redisTable) do(args ...any) string {
 
 func (r redisTable) target(value string) target {
 	return target{backend: "redis", address: r.Options().Addr, flags: []string{"--table", r.prefix, "--set=sinks.0.redis.value=" + value},
-		url: func(address string) string { return "redis://:" + password + "@" + address + "/3" },
+		url:   func(address string) string { return "redis://:" + password + "@" + address + "/3" },
+		names: [2]string{r.prefix, r.prefix},
+		ids: func() []int64 {
+			return integers(r.t, strings.Fields(strings.Trim(strings.ReplaceAll(r.do("KEYS", r.id+"*"), r.prefix+":", ""), "[]")))
+		},
 		rows: func() map[key]string {
 			// One script, because a killed run's last batch may still be on its way.
 			const dump = `local all = {}

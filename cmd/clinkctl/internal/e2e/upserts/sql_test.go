@@ -38,6 +38,9 @@ func newSQLServer(t *testing.T, at target, schema, use string, client ...string)
 	s.sql("CREATE SCHEMA " + schema)
 	prefix = use + schema + ";"
 	s.flags, s.stall = []string{"--table", schema + ".t", "--create-table"}, []string{"--set=sinks.0." + s.backend + ".lock_timeout=20s"}
+	s.names = [2]string{schema + ".t", map[string]string{"postgres": schema + `."t"`, "mysql": "t"}[s.backend]}
+	s.exec = func(statement string) { s.sql(strings.ReplaceAll(statement, "@", "t")) }
+	s.ids = func() []int64 { return integers(t, strings.Fields(s.sql("SELECT id FROM t"))) }
 	s.rows = func() map[key]string {
 		rows := map[key]string{}
 		for line := range strings.Lines(s.sql("SELECT region, id, coalesce(name, ''), '' FROM t")) {

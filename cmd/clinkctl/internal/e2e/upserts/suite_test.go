@@ -39,6 +39,10 @@ func suite(t *testing.T, newTarget func(*testing.T) target) {
 			f.assertModel()
 		})
 	}
+	t.Run("Metadata", func(t *testing.T) {
+		t.Parallel()
+		metadata(newFixture(t, newTarget(t)), map[string]any{"mode": "upsert", "primary_key": []any{"id"}})
+	})
 	t.Run("Upgrade", func(t *testing.T) { upgrade(t, newTarget) })
 }
 

@@ -33,11 +33,13 @@ type (
 	Aside      = runstore.Aside
 	AsideNames = runstore.AsideNames
 
-	ResumeOptions = run.ResumeOptions
-	FoundRun      = repair.FoundRun
-	LostRun       = repair.LostRun
-	Standing      = export.Standing
-	LookupError   = export.LookupError
+	ResumeOptions   = run.ResumeOptions
+	FoundRun        = repair.FoundRun
+	LostRun         = repair.LostRun
+	PositionReport  = export.PositionReport
+	PositionSummary = export.PositionSummary
+	Standing        = export.Standing
+	LookupError     = export.LookupError
 
 	Submission   = cluster.Submission
 	Coordination = cluster.Coordination
@@ -86,3 +88,6 @@ func WorstOf(results []Result) Code { return outcome.WorstOf(results) }
 
 // CodeOf returns an error's exit code, which defaults to Unavailable.
 func CodeOf(err error) Code { return outcome.CodeOf(err) }
+
+// JobArguments stands for the job's file and flags in a suggested command.
+const JobArguments = outcome.JobArguments

@@ -32,6 +32,12 @@ func (e *Engine) CheckSets(ctx context.Context, p plan.Plan, key string, again i
 	return e.parts().exporter.CheckSets(ctx, p, key, again, found)
 }
 
+// Position reports the position of an incremental job, and what its plan's Amendment would change.
+// Run commits that change.
+func (e *Engine) Position(ctx context.Context, spec plan.Plan, again int) (PositionReport, error) {
+	return e.parts().exporter.Position(ctx, spec, again)
+}
+
 // Preview writes the first rows of a plan's output to out, and returns the records that a run would reject.
 func (e *Engine) Preview(ctx context.Context, spec plan.Plan, key string, rows int64, f format.Writer, out io.Writer) ([]source.Rejected, error) {
 	return e.parts().exporter.Preview(ctx, spec, key, rows, f, out)

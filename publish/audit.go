@@ -10,7 +10,7 @@ import (
 // committing, or neither.
 func ReadSlot(name string, data []byte) (mark *Mark, fenced runstate.Token, err error) {
 	var f fence
-	if json.Unmarshal(data, &f) != nil || f.Format != fenceFormat {
+	if json.Unmarshal(data, &f) != nil || !f.valid() {
 		mark, err = readMark(name, data)
 	} else if f.Claim == nil && !f.Closed { // a closing tombstone names the chain's committed first link
 		fenced = f.Run

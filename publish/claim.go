@@ -43,8 +43,8 @@ func (e *KeyTakenError) Error() string {
 		what = "the incremental position of this source"
 	}
 	return fmt.Sprintf("%s belongs to run %s, which %s; a destination has been added, removed or recreated since then. "+
-		"Restore the previous destinations, or export to the new one with a separate job. --again %d exports to all of them, and duplicates the rows in those that have them",
-		what, e.Run, where, e.Again+1)
+		"Restore the previous destinations, export to the new one with a separate job, or use --overwrite to export the key to all of them in place of that run",
+		what, e.Run, where)
 }
 
 // ErrSlotLost reports that another process fenced the run's slot. The run must abort, but a new

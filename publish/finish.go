@@ -85,6 +85,13 @@ func (s *Settler) finishCommit(ctx context.Context) error {
 
 // publishRun publishes the files, deletes those that they replace and writes the manifests.
 func (s *Settler) publishRun(ctx context.Context) error {
+	done, err := s.skipFinishedSinks(ctx)
+	if err != nil {
+		return err
+	}
+	if err := s.announce(ctx); err != nil {
+		return err
+	}
 	if err := s.publishAll(ctx); err != nil {
 		return err
 	}
@@ -98,11 +105,16 @@ func (s *Settler) publishRun(ctx context.Context) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := s.publishEnding(ctx, i); err != nil {
+		if done[i] {
+			err = s.adoptManifest(i)
+		} else {
+			err = s.publishEnding(ctx, i)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return s.putDoneNotes(ctx)
 }
 
 func (s *Settler) finished(h runstate.Handle) error {
@@ -204,7 +216,9 @@ func (s *Settler) end(ctx context.Context, ended runstate.Ended) error {
 		}
 	}
 	for _, w := range ended.Warnings {
-		s.Log.Warn("could not delete leftover staged files", "error", w)
+		if w != runstate.WhyUndone {
+			s.Log.Warn("could not delete leftover staged files", "error", w)
+		}
 	}
 	if s.BeforeEnd != nil && !ended.Superseded {
 		if err := s.BeforeEnd(ctx); err != nil {

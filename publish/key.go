@@ -20,6 +20,8 @@ type Key struct {
 	Again int
 	Sinks []stage.Sink
 	Hint  int // the last slot known to be committed; it saves a listing
+
+	identities []string // set by KeyAt, when Sinks holds only the home
 }
 
 // KeyOf returns the key of a run, given its open sinks.
@@ -32,7 +34,9 @@ func (k Key) at(sinks ...stage.Sink) sequence { return newSequence(k.Name, k.Aga
 
 func (k Key) own() sequence {
 	q := k.at(k.Sinks...)
-	q.hint = k.Hint
+	if q.hint = k.Hint; k.identities != nil {
+		q.sinks = k.identities
+	}
 	return q
 }
 
@@ -50,12 +54,22 @@ type Tail struct {
 	Next   int   // the first free slot
 	Mark   *Mark // the latest commit, or nil
 	Closed bool  // Mark's chain was abandoned before it was complete
+
+	Successor *Successor // set if Mark's position has moved to another sequence
 }
+
+// Tail returns the end of the key's own sequence, whatever the claims. It modifies nothing.
+func (k Key) Tail(ctx context.Context) (Tail, error) {
+	last, err := k.own().last(ctx)
+	return last.tail(), err
+}
+
+func (s slot) tail() Tail { return Tail{s.number + 1, s.mark, s.closed, s.successor} }
 
 // Begin is like Lookup for a run that is about to start: it makes sure that the next slot is usable.
 func (k Key) Begin(ctx context.Context) (Tail, error) {
 	last, err := k.own().last(ctx)
-	tail := Tail{last.number + 1, last.mark, last.closed}
+	tail := last.tail()
 	if err != nil || last.mark != nil {
 		return tail, err
 	}

@@ -23,6 +23,7 @@ import (
 //	mark       the key is committed
 //	tombstone  the runs that picked this slot are fenced; the next slot is free
 //	claim      a run with several sinks has reserved the key at this one (see claim.go)
+//	successor  a tombstone that also hands an incremental position to another sequence (see move.go)
 //
 // More marks can follow the first: one per checkpoint, incremental run or overwrite.
 
@@ -39,14 +40,22 @@ type fence struct {
 	Identity string         `json:"identity"`         // of the sink that stores it; see stage.RecoverIdentity
 	Claim    *claim         `json:"claim,omitempty"`  // nil in a tombstone
 	Closed   bool           `json:"closed,omitempty"` // the chain that reached this slot was abandoned
+
+	Successor *Successor `json:"successor,omitempty"`
 }
+
+// valid reports whether f was decoded from a tombstone or claim of a supported format.
+func (f fence) valid() bool { return f.Format == fenceFormat || f.Format == successorFormat }
 
 // slot is the content of a slot. Both pointers are nil if it is free.
 type slot struct {
 	number int
 	mark   *Mark
 	fence  *fence
-	closed bool // set by last: a closing tombstone follows mark
+
+	// Set by last, from the tombstones that follow mark.
+	closed    bool
+	successor *Successor
 }
 
 func (s slot) free() bool { return s.mark == nil && s.fence == nil }
@@ -106,7 +115,7 @@ func (q sequence) read(ctx context.Context, number int) (slot, error) {
 	if f.Key != q.key || f.Again != q.again {
 		return s, &BadMarkError{name, fmt.Errorf("it belongs to key %q", f.Key)}
 	}
-	if f.Format == fenceFormat && f.Identity == q.sinks[0] {
+	if f.valid() && f.Identity == q.sinks[0] {
 		s.fence = &f
 		return s, nil
 	}
@@ -123,11 +132,11 @@ func (q sequence) read(ctx context.Context, number int) (slot, error) {
 // mark if there is one, since later tombstones do not undo a commit.
 func (q sequence) last(ctx context.Context) (slot, error) {
 	last, err := q.highest(ctx)
-	closed := false
+	closed, successor := false, (*Successor)(nil)
 	for s := last; err == nil && s.fence != nil && s.number > 0; {
-		closed = closed || s.fence.Closed
+		closed, successor = closed || s.fence.Closed, cmp.Or(s.fence.Successor, successor)
 		if s, err = q.read(ctx, s.number-1); s.mark != nil {
-			return slot{number: last.number, mark: s.mark, closed: closed}, err
+			return slot{number: last.number, mark: s.mark, closed: closed, successor: successor}, err
 		}
 	}
 	return last, err
@@ -193,7 +202,7 @@ func (q sequence) put(ctx context.Context, number int, v any) error {
 
 // putFence stores a claim or a tombstone and returns what the slot holds afterwards.
 func (q sequence) putFence(ctx context.Context, number int, f fence) (slot, error) {
-	f.Format, f.Key, f.Again, f.Identity = fenceFormat, q.key, q.again, q.sinks[0]
+	f.Format, f.Key, f.Again, f.Identity = cmp.Or(f.Format, fenceFormat), q.key, q.again, q.sinks[0]
 	if err := q.put(ctx, number, f); err != nil {
 		return slot{}, err
 	}

@@ -65,8 +65,8 @@ func (s *Settler) removeRun(ctx context.Context, sink int, run runstate.Token, f
 	if err := putJSON(ctx, s.manifests(sink), stage.ForgottenNote(run), struct{}{}); err != nil {
 		return err
 	}
-	if features.Of(s.Sinks[sink]).Set != nil {
-		return nil // Appear deletes the whole directory
+	if at := features.Of(s.Sinks[sink]); at.Set != nil || at.Stager != nil {
+		return nil // Appear deletes the whole directory, and a table has lost the rows or upserts them
 	}
 	data, notes := features.Of(s.Sinks[sink]).Remover, features.Of(s.manifests(sink)).Remover
 	if data == nil || notes == nil {

@@ -160,3 +160,12 @@ const WhyYielded = "another run committed first"
 
 // Yielded reports whether the run was aborted only because another one did its work.
 func (s *State) Yielded() bool { return s.Decision == Abort && s.Why == WhyYielded }
+
+// WhyUndone is the stored reason for ending a run whose destination was restored to a time before it.
+// It is the reason of an abort or, once the run has committed, a warning of its last record.
+const WhyUndone = "a destination was restored to a time before the run"
+
+// Undone reports whether the run has ended for that reason, so that it does not count as an export.
+func (s *State) Undone() bool {
+	return s.Why == WhyUndone || s.Ended != nil && slices.Contains(s.Ended.Warnings, WhyUndone)
+}

@@ -50,7 +50,7 @@ func (p Plan) CheckModes(key string, again int) error {
 		{p.CommitCheckpoints && !p.Source.Traits().Rereadable, "commit: checkpoint needs a file source, because a database snapshot or pipe cannot be continued after a crash"},
 		{p.Checkpoint.Interval > 0 && p.File(), "checkpoint.interval cannot be used with a single-file destination"},
 		{records.Replaces && (p.CommitCheckpoints || incremental), "mode: replace deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint"},
-		{p.Overwrite && hasRecords, "--overwrite works only for files. " + p.correctionHint()},
+		{p.Overwrite && hasRecords && (key == "" || again > 0), p.OverwriteRefusal()},
 		{p.Overwrite && key == "", "--overwrite needs --key to identify the export to replace"},
 		{p.Overwrite && again > 0, "--overwrite replaces every copy of the key; remove --again"},
 		{p.Overwrite && p.CommitCheckpoints, "--overwrite must commit all at once, so that a failure leaves the old data; change it to commit: run"},
@@ -63,6 +63,11 @@ func (p Plan) CheckModes(key string, again int) error {
 		}
 	}
 	return nil
+}
+
+// OverwriteRefusal explains why a key that is still in a table or topic cannot be overwritten.
+func (p Plan) OverwriteRefusal() string {
+	return "--overwrite works only for files, and for a table that has lost the key's rows. " + p.correctionHint()
 }
 
 // correctionHint says how to export a committed key to tables and topics again.

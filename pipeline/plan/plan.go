@@ -58,6 +58,10 @@ type Plan struct {
 	Templates map[string]string     `json:"templates,omitempty"` // of the Fields that use user-defined variables
 	Owns      []string              `json:"owns,omitempty"`      // further job names and run IDs
 
+	// History is set when a run with a commit record begins. Older releases left it out.
+	History   *History   `json:"history,omitempty"`
+	Amendment *Amendment `json:"-"`
+
 	Overwrite          bool `json:"-"` // replace the key's earlier exports
 	FailOnSourceChange bool `json:"-"` // fail instead of warning if a committed key's source has changed
 }

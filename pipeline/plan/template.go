@@ -104,6 +104,17 @@ func (p Plan) Of(run runstate.Token) Plan {
 	return p
 }
 
+// ForKey returns a copy of p with the destinations that it has under another key.
+func (p Plan) ForKey(key string) Plan {
+	p.Sinks = slices.Clone(p.Sinks)
+	for i, s := range p.Sinks {
+		if s.Template != "" && !strings.ContainsAny(key, `/\`) && strings.Trim(key, ".") != "" {
+			p.Sinks[i].To = strings.ReplaceAll(s.Template, "{"+VarKey+"}", key)
+		}
+	}
+	return p
+}
+
 // RunVars returns the template variables that columns, queries and commands can use in a run.
 func (p Plan) RunVars(key string, run runstate.Token) map[string]string {
 	vars := map[string]string{VarKey: key, VarJob: p.Name}

@@ -26,3 +26,6 @@ func (p *Plan) AddRowKind() {
 		p.Columns = append(slices.Clip(p.Columns), runstate.Column{Name: stage.RowKind, Type: "string"})
 	}
 }
+
+// Appends reports whether the sink is a table or topic whose rows a later run cannot replace.
+func (s Sink) Appends() bool { return s.Records != nil && !s.Records.Replaces && !s.Upserts() }

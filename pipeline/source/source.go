@@ -48,7 +48,8 @@ type Inventory interface {
 // File describes one source file.
 type File struct {
 	runstate.SourceFile
-	Content string // as in Fingerprint
+	Content string    // as in Fingerprint
+	Ends    [2]string // digests of its first and last block, which do not depend on its path
 }
 
 // Source is an open source. It must be safe for concurrent use.

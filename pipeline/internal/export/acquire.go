@@ -104,7 +104,7 @@ func (exporter *Exporter) ownRun(runs []runstore.Entry, req Request, tried map[r
 			if req.policy.resumes(req, r.Begun()) {
 				return &r, nil
 			}
-		case req.sequence().once && req.policy.is(req, r.Begun()) && r.View.State.Ended.Outcome != runstate.Aborted:
+		case req.sequence().once && req.policy.is(req, r.Begun()) && r.View.State.Ended.Outcome != runstate.Aborted && !r.View.State.Undone():
 			ended = &r
 		}
 	}

@@ -36,9 +36,11 @@ func (exporter *Exporter) beginNew(ctx context.Context, req Request, tried map[r
 	if err != nil {
 		return others, nil, err
 	}
+	if mark != nil && req.Key != "" {
+		return others, new(exporter.followKey(ctx, req, mark)), nil
+	}
 	if mark != nil {
-		r := exporter.Runner.ContinueExport(ctx, exporter.Runner.Follow(ctx, mark, req.digest, req.Plan), run.OptionsFor(req.Plan))
-		return others, &r, nil
+		return others, new(exporter.Runner.ContinueExport(ctx, exporter.Runner.Follow(ctx, mark, req.digest, req.Plan), run.OptionsFor(req.Plan))), nil
 	}
 	more, r, err := exporter.finishExisting(ctx, req, tried, n.begin)
 	return append(others, more...), r, err
@@ -56,6 +58,19 @@ type newRun struct {
 	taken         bool             // the active run owns the sinks now
 	finished      []outcome.Result // of predecessors that had to be finished first
 	copyReported  bool             // a warning has said that a destination is a copy
+
+	history  plan.History
+	index    jobIndex
+	previous *runstate.State // the job's latest commit, according to the destinations
+
+	// For an incremental job.
+	listing
+	formerSinks    []*features.Sink   // named by an amendment, and open like rowSinks
+	remainders     []plan.PartialFile // the run reads only the rest of these
+	exportedBefore bool               // the state has a commit in one of its sequences
+	repositioned   bool               // the position must be committed even without new data
+	empty          bool               // the run reads nothing
+	readOnly       bool               // the position is only reported
 }
 
 // prepare opens and probes the destinations and splits the source. If the key is already committed,
@@ -97,6 +112,9 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 		if err := sinks.Probe(ctx, n.manifestSinks[i], token); err != nil {
 			return nil, outcome.DestinationFailure(s.ManifestTo.To, err)
 		}
+	}
+	if err := n.recordDrops(ctx); err != nil {
+		return nil, err
 	}
 	if err := n.checkSchemas(ctx); err != nil {
 		return nil, err
@@ -164,7 +182,12 @@ func (n *newRun) describe(ctx context.Context, token runstate.Token, deadline ti
 		}
 		splits = append(splits, own...)
 	}
-	p.Revision = plan.CurrentRevision
+	if p.Revision = plan.CurrentRevision; n.request.sequence().recorded {
+		n.addToIndex(ctx)
+		p.History = &n.history
+	} else if _, records := p.Records(); records || p.CommitCheckpoints {
+		p.History = &n.history
+	}
 	spec, err := json.Marshal(p)
 	if err != nil {
 		return fmt.Errorf("encode the plan: %w", err)
@@ -189,6 +212,11 @@ func (n *newRun) split(ctx context.Context, s *streams.Stream) ([]runstate.Split
 	splits, err := n.exporter.Runner.Executor.Split(ctx, s, n.request.Found.Bytes, streams.Select(s, n.sinks))
 	if err != nil {
 		return nil, outcome.SourceFailure(err)
+	}
+	if n.remainders != nil {
+		if splits, err = n.remainingSplits(ctx, s.Source, splits); err != nil {
+			return nil, err
+		}
 	}
 	head, err := s.Source.Head(ctx) // report missing columns before the run starts
 	if err != nil {
@@ -223,6 +251,7 @@ func (n *newRun) begin(runs []runstore.Entry) (*run.Active, error) {
 
 // close closes the destinations unless the run was begun.
 func (n *newRun) close() {
+	_ = sinks.CloseAll([]*features.Sink{n.index.root}) // its notes are durable
 	for _, s := range slices.Concat(n.sinks, n.manifestSinks) {
 		if !n.taken && s != nil {
 			_ = s.Close() // nothing was staged
@@ -234,15 +263,19 @@ func (n *newRun) close() {
 // committed, it returns the key's mark instead: the schema may have moved on since.
 func (n *newRun) resolveSource(ctx context.Context) (_ *publish.Mark, err error) {
 	req := &n.request
+	if n.empty {
+		req.Plan = req.Plan.Of(req.Run)
+		return nil, nil
+	}
 	n.streams = streams.Of(req.Plan.Of(req.Run))
 	first := n.streams[0] // the request has the source and the journaled plan of one stream
 	first.Source = req.Source
-	err = n.exporter.Schema.ResolveStreams(ctx, n.streams)
+	resolver := *n.exporter.Schema
+	resolver.Latest = n.previous
+	err = resolver.ResolveStreams(ctx, n.streams)
 	if req.Plan, req.Source = first.Plan, first.Source; err != nil {
-		if s := req.sequence(); s.recorded && s.once {
-			if mark := n.committedMark(ctx); mark != nil {
-				return mark, nil
-			}
+		if mark := n.exporter.committedMark(ctx, *req); mark != nil {
+			return mark, nil
 		}
 		return nil, err
 	}

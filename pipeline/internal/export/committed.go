@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -16,17 +15,10 @@ import (
 // alreadyEnded returns the result for a request whose run has ended, or nil if that run no longer
 // counts. With readOnly it creates nothing at the destinations.
 func (exporter *Exporter) alreadyEnded(ctx context.Context, ended runstore.Entry, req Request, readOnly bool) (*outcome.Result, error) {
-	s := ended.View.State
-	if !req.samePlan(s.Begun) {
-		return nil, run.PlanMismatch(req.Plan, s.Begun, run.CommittedKey, run.ExportedWays)
-	}
 	r := &outcome.Result{Already: true}
-	r.Fill(s)
+	r.Fill(ended.View.State)
 	if counts, err := req.policy.confirm(ctx, exporter, req, r, readOnly); !counts {
 		return nil, err
-	}
-	if r.Outcome == runstate.Partial {
-		r.Failed(outcome.Partial(s))
 	}
 	return r, nil
 }

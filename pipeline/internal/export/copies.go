@@ -31,7 +31,7 @@ func relocate(b *runstate.Begun, sinks []plan.Sink, open []*features.Sink) *runs
 	moved.Sinks = slices.Clone(b.Sinks)
 	for i, id := range b.Sinks {
 		j := slices.IndexFunc(open, func(s *features.Sink) bool { return s.Identity() == id.Identity })
-		if j < 0 || sinks[j].Records != nil || sameAddress(sinks[j], p.Sinks[i]) {
+		if j < 0 || sameAddress(sinks[j], p.Sinks[i]) {
 			continue
 		}
 		s := &p.Sinks[i]
@@ -47,9 +47,43 @@ func sameAddress(a, b plan.Sink) bool {
 	return a.To == b.To && (len(a.Reach)+len(b.Reach) == 0 || reflect.DeepEqual(a.Reach, b.Reach))
 }
 
+// locate finds a run at open sinks by their IDs. Unless they are a copy, the run is from now on reached
+// through them.
+func (exporter *Exporter) locate(ctx context.Context, req Request, b *runstate.Begun, ours openSinks) run.Location {
+	at := exporter.findOriginal(ctx, req, b, ours.plans, ours.open)
+	req.found.located[b.Run] = at.Begun
+	for i, id := range b.Sinks {
+		j := slices.IndexFunc(ours.open, func(s *features.Sink) bool { return s.Identity() == id.Identity })
+		if then, err := sinks.SinkOf(b, id); err == nil && j >= 0 && at.Original == "" && at.Begun.Sinks[i].To != id.To {
+			exporter.Sinks.Redirect(then, ours.plans[j])
+		}
+	}
+	return at
+}
+
+// locateOpen locates the interrupted runs that have addresses which the request has not.
+func (exporter *Exporter) locateOpen(ctx context.Context, req Request, runs []runstore.Entry) {
+	for _, r := range runs {
+		b := r.Begun()
+		if b == nil || !r.Open() {
+			continue
+		}
+		ours := req.Plan.ForKey(b.Key).Of(b.Export()).Sinks
+		if slices.ContainsFunc(b.Sinks, func(id runstate.SinkID) bool {
+			return !slices.ContainsFunc(ours, func(s plan.Sink) bool { return s.To == id.To })
+		}) {
+			at, _ := exporter.openExisting(ctx, ours) // the run is then resumed at its own addresses
+			if here := exporter.locate(ctx, req, b, at); here.Original != "" {
+				delete(req.found.located, b.Run)
+			}
+			at.close()
+		}
+	}
+}
+
 // locate finds a mark's run at the request's open row sinks, and warns if they are a copy.
 func (n *newRun) locate(ctx context.Context, mark *publish.Mark) (run.Location, error) {
-	at := n.findOriginal(ctx, mark.State().Begun, n.request.Plan.RowSinks(), n.rowSinks)
+	at := n.exporter.locate(ctx, n.request, mark.State().Begun, openSinks{plans: n.request.Plan.RowSinks(), open: n.rowSinks})
 	if at.Original == "" {
 		return at, nil
 	}
@@ -64,7 +98,7 @@ func (n *newRun) locate(ctx context.Context, mark *publish.Mark) (run.Location, 
 // warnCopy warns if the job's previous run wrote to another directory with one of our IDs.
 func (n *newRun) warnCopy(ctx context.Context, runs []runstore.Entry) {
 	if len(runs) > 0 && runs[len(runs)-1].Begun() != nil && !n.copyReported {
-		n.warnOnce(n.findOriginal(ctx, runs[len(runs)-1].Begun(), n.request.Plan.Sinks, n.sinks))
+		n.warnOnce(n.exporter.findOriginal(ctx, n.request, runs[len(runs)-1].Begun(), n.request.Plan.Sinks, n.sinks))
 	}
 }
 
@@ -76,7 +110,7 @@ func (n *newRun) warnOnce(at run.Location) {
 }
 
 // findOriginal relocates a run and checks whether its recorded directories still exist separately.
-func (n *newRun) findOriginal(ctx context.Context, b *runstate.Begun, opened []plan.Sink, open []*features.Sink) run.Location {
+func (exporter *Exporter) findOriginal(ctx context.Context, req Request, b *runstate.Begun, opened []plan.Sink, open []*features.Sink) run.Location {
 	at := run.Location{Begun: relocate(b, opened, open)}
 	for j, ours := range open {
 		i := slices.IndexFunc(b.Sinks, func(id runstate.SinkID) bool { return id.Identity == ours.Identity() })
@@ -84,7 +118,7 @@ func (n *newRun) findOriginal(ctx context.Context, b *runstate.Begun, opened []p
 			continue
 		}
 		then, err := sinks.SinkOf(b, b.Sinks[i])
-		if err == nil && !sameAddress(then, opened[j]) && n.isSeparate(ctx, then.Place(), ours) {
+		if err == nil && !sameAddress(then, opened[j]) && exporter.isSeparate(ctx, req, then.Place(), ours) {
 			at.Original, at.Copy = then.To, opened[j]
 			break
 		}
@@ -94,16 +128,16 @@ func (n *newRun) findOriginal(ctx context.Context, b *runstate.Begun, opened []p
 
 // isSeparate reports whether a directory has the ID of ours, but is not ours under another address.
 // It only reads there.
-func (n *newRun) isSeparate(ctx context.Context, at stage.Place, ours *features.Sink) bool {
+func (exporter *Exporter) isSeparate(ctx context.Context, req Request, at stage.Place, ours *features.Sink) bool {
 	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)
 	defer cancel()
 	at.Passive = true
-	theirs, err := n.exporter.Sinks.Open(ctx, at, false)
+	theirs, err := exporter.Sinks.Open(ctx, at, false)
 	if err != nil {
 		return false // moved or unreachable, so nothing can be written there either
 	}
 	defer theirs.Close()
-	probe := stage.DoctorScratch(n.request.Run)
+	probe := stage.DoctorScratch(req.Run)
 	remover := ours.Remover
 	if remover == nil || theirs.Identity() != ours.Identity() {
 		return false

@@ -55,17 +55,22 @@ func (exporter *Exporter) runAll(ctx context.Context, spec plan.Plan, key string
 		return nil, outcome.Fail(outcome.Usage, "", err)
 	}
 	if missing != nil {
-		if _, err := exporter.Store.FS.Stat(exporter.Store.Dir); errors.Is(err, fs.ErrNotExist) {
+		if _, err := exporter.Store.FS.Stat(exporter.Store.Dir); errors.Is(err, fs.ErrNotExist) && exporter.committedMark(ctx, req) == nil {
 			return nil, missing // no state, so nothing to finish
 		}
 	}
 	if runs, err := exporter.Store.WorkingSet(spec.Name); err == nil { // acquire reports the error
 		exporter.Store.LogRecovered(runs)
+		exporter.locateOpen(ctx, req, runs)
 	}
 	tried := map[runstate.Token]error{}
 	others, r, err := exporter.finishExisting(ctx, req, tried, nil)
-	if r == nil && err == nil {
-		err = missing
+	if r == nil && err == nil && missing != nil {
+		if mark := exporter.committedMark(ctx, req); mark != nil {
+			r = new(exporter.followKey(ctx, req, mark))
+		} else {
+			err = missing
+		}
 	}
 	started := r == nil && err == nil // a pipe can be read only once
 	if started {
@@ -87,6 +92,9 @@ func (exporter *Exporter) runAll(ctx context.Context, spec plan.Plan, key string
 	}
 	if r != nil && r.Code == outcome.Done && r.Outcome == runstate.Done && r.Run != req.Run {
 		exporter.compareWithCommitted(ctx, req, r)
+	}
+	if err = req.policy.advise(exporter, req, err); r != nil && r.Err() != nil {
+		r.Failed(req.policy.advise(exporter, req, r.Err()))
 	}
 	for _, run := range slices.Sorted(maps.Keys(tried)) {
 		if tried[run] != nil {
@@ -202,9 +210,9 @@ func (exporter *Exporter) finishOwn(ctx context.Context, ar *run.Active, req Req
 	wasAborting := s.Decision == runstate.Abort
 	o := exporter.Runner.Finish(ctx, ar, opts)
 	if opts.Abandon {
-		return &o, o.Code == outcome.Done, nil
+		return &o, o.Code == outcome.Done || errors.Is(o.Err(), publish.ErrUndone), nil
 	}
-	return &o, o.Outcome == runstate.Aborted && (wasAborting || !ar.Fresh && errors.Is(o.Err(), outcome.ErrPartialRead)), nil
+	return &o, o.Outcome == runstate.Aborted && (wasAborting || errors.Is(o.Err(), publish.ErrUndone) || !ar.Fresh && errors.Is(o.Err(), outcome.ErrPartialRead)), nil
 }
 
 // abortsPending reports whether `on_pending: abort` applies to a run. It never does to a chain, whose

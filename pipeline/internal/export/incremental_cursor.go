@@ -2,52 +2,48 @@ package export
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
-	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // cursor is the position of a database source: the highest exported value of a column.
 type cursor struct{}
 
-func (cursor) start(p plan.Plan) *runstate.Position {
-	return &runstate.Position{Start: p.Incremental.Start, Cursor: p.Source.Cursor.Column}
+func (cursor) at(_ context.Context, n *newRun, start string) (history.Position, error) {
+	position := history.Position{Start: start, Cursor: cursorOf(n.request.Plan)}
+	if start != plan.StartBeginning {
+		position.High = start
+	}
+	return position, nil
+}
+
+// rebase proves nothing, because a cursor value fits any table.
+func (cursor) rebase(_ context.Context, _ *newRun, from history.Position, _ plan.Source) (history.Position, bool, error) {
+	return from, false, nil
+}
+
+// absorb cannot tell which rows another kind of export covered.
+func (cursor) absorb(_ *newRun, _ *history.Position, exports []*runstate.State) bool {
+	return len(exports) == 0
 }
 
 // advance restricts the snapshot to the rows after the watermark and reports whether there are any.
-func (cursor) advance(ctx context.Context, n *newRun, key publish.Key, tail publish.Tail) (_ bool, err error) {
-	position := n.begun.Position
+func (cursor) advance(ctx context.Context, n *newRun, position *history.Position) (_ bool, err error) {
 	windowed, ok := n.request.Source.(source.Windowed)
-	switch {
-	case !ok:
+	if !ok {
 		return false, outcome.Failf(outcome.Usage, "", "incremental: cursor needs a database source")
-	case tail.Mark != nil:
-		position.Low = tail.Mark.State().Begun.Position.High
-	default:
-		earlier, err := n.earlierExports(ctx, key, nil)
-		if err != nil {
-			return false, err
-		}
-		if len(earlier) > 0 && position.Start == "" {
-			return false, outcome.Failf(outcome.Usage, "", "run %s has already exported to this destination, with another URL or query or without a cursor, so the position of %s is unknown. "+
-				"Restore the source, use --start-from with the last value exported (see clinkctl status), or --start-from beginning to export every row", slices.Max(slices.Collect(maps.Keys(earlier))), position.Cursor)
-		}
-		if position.Start != plan.StartBeginning {
-			position.Low = position.Start
-		}
 	}
 	defer stall.Wait(ctx, "find the new rows of source", n.request.Plan.Source.Path)()
-	if position.High, err = windowed.Window(ctx, position.Low); err != nil {
+	low := position.High
+	if position.High, err = windowed.Window(ctx, low); err != nil {
 		return false, outcome.SourceFailure(err)
 	}
-	if tail.Mark != nil {
-		last := tail.Mark.State()
+	if last := position.Last; last != nil {
 		if window := last.Begun.Position; window.Low != window.High {
 			rows, err := windowed.Count(ctx, window.Low, window.High)
 			if err != nil {
@@ -59,5 +55,6 @@ func (cursor) advance(ctx context.Context, n *newRun, key publish.Key, tail publ
 			}
 		}
 	}
-	return position.High != position.Low, nil
+	n.begun.Position.Low = low
+	return position.High != low, nil
 }

@@ -1,88 +1,135 @@
 package export
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"maps"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
-	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
 )
-
-// fullListEvery is how many slots apart the marks with the whole list of exported files are. The
-// marks between them list only their own files.
-const fullListEvery = 100
 
 // files is the position of a file source: the list of exported files.
 type files struct{}
 
-func (files) start(p plan.Plan) *runstate.Position {
-	return &runstate.Position{Start: p.Incremental.Start}
+func (files) at(ctx context.Context, n *newRun, start string) (history.Position, error) {
+	position := history.Position{Start: start, Files: map[string]runstate.SourceFile{}}
+	if start == "" || start == plan.StartBeginning {
+		return position, nil
+	}
+	at, err := time.Parse(time.RFC3339, start)
+	if err != nil && start != plan.StartNow {
+		if at, err = time.Parse(time.DateOnly, start); err != nil {
+			return position, outcome.Failf(outcome.Usage, "", "invalid position %q: use a run ID, beginning, now, a date or a time such as 2026-12-24T00:00:00Z", start)
+		}
+	}
+	listed, err := n.list(ctx)
+	for _, f := range listed {
+		if start == plan.StartNow || f.ModTime.Before(at) {
+			position.Files[f.Path] = f.SourceFile
+		}
+	}
+	return position, err
 }
 
-// advance opens the files that the job has not exported and reports whether there are any.
-func (files) advance(ctx context.Context, n *newRun, key publish.Key, tail publish.Tail) (bool, error) {
-	exporter, p, position := n.exporter, n.request.Plan.Of(n.request.Run), n.begun.Position
-	inventory := source.InventoryOf(exporter.Catalog.Sources())
-	listed, err := inventory.List(ctx, p)
-	if errors.Is(err, stage.ErrNoMatch) {
-		exporter.Log.Warn("no files match the source", "source", p.Source.Path)
-	} else if err != nil {
-		return false, outcome.SourceFailure(err)
+// rebase moves the paths to the source's new directory unless some still match. The source is the
+// same if it has some of the files and none of them differs.
+func (files) rebase(ctx context.Context, n *newRun, from history.Position, then plan.Source) (_ history.Position, same bool, _ error) {
+	listed, err := n.list(ctx)
+	now := n.request.Plan.Of(n.request.Run).Source.Path
+	has := func(p history.Position) bool {
+		return slices.ContainsFunc(listed, func(f source.File) bool { return p.Files[f.Path].Path != "" })
 	}
-	exported, err := n.exportedFiles(ctx, key, tail, listed)
+	if rebased := from.Rebased(then.Path, now); !has(from) && (has(rebased) || !hasFileBelow(from, history.SourceRoot(now))) {
+		from, n.rebasedFrom = rebased, then.Path
+	}
+	differs := false
+	for _, f := range listed {
+		old, seen := from.Files[f.Path]
+		if !seen || err != nil {
+			continue
+		}
+		equal := sameMetadata(old, f.SourceFile) || old.Digest == "" && old.Bytes == f.Bytes
+		if !equal && old.Bytes == f.Bytes {
+			equal, err = n.hasDigest(ctx, f.SourceFile, old.Digest)
+		}
+		if f.Digest = old.Digest; equal {
+			from.Files[f.Path] = f.SourceFile
+		}
+		same, differs = same || equal, differs || !equal && !from.IsPartial(f.Path)
+	}
+	return from, same && !differs, err
+}
+
+func hasFileBelow(p history.Position, dir string) bool {
+	for name := range p.Files {
+		if strings.HasPrefix(name, dir+"/") {
+			return true
+		}
+	}
+	return false
+}
+
+// absorb never replaces a file that an incremental run has recorded, since that has a digest.
+func (files) absorb(n *newRun, to *history.Position, exports []*runstate.State) bool {
+	for _, s := range slices.Backward(exports) {
+		for _, f := range n.filesOf(s.Begun) {
+			if n.rebasedFrom != "" {
+				f.Path = history.Rebase(f.Path, n.rebasedFrom, n.request.Plan.Of(n.request.Run).Source.Path)
+			}
+			if _, seen := to.Files[f.Path]; !seen {
+				to.Files[f.Path], to.Last = f.SourceFile, nil
+			}
+		}
+	}
+	return true
+}
+
+// advance opens the files that the job has not exported or, if there are none, the remainders.
+func (files) advance(ctx context.Context, n *newRun, position *history.Position) (bool, error) {
+	listed, err := n.list(ctx)
+	if err == nil {
+		err = n.checkSourceExists(ctx, *position)
+	}
 	if err != nil {
 		return false, err
 	}
 	var candidates []runstate.SourceFile
-	now, minAge := exporter.Retry.Now(), time.Duration(p.Incremental.MinAge)
+	now, minAge := n.exporter.Retry.Now(), time.Duration(n.request.Plan.Incremental.MinAge)
 	for _, f := range listed {
 		young := minAge > 0 && now.Sub(f.ModTime) < minAge
-		if f.Bytes > 0 && !young && !sameMetadata(f.SourceFile, exported[f.Path]) {
+		if f.Bytes > 0 && !young && !sameMetadata(f.SourceFile, position.Files[f.Path]) && !position.IsPartial(f.Path) {
 			candidates = append(candidates, f.SourceFile)
 		}
 	}
-	if err := inventory.Hash(ctx, p, candidates); err != nil {
-		return false, outcome.SourceFailure(err)
+	if err := n.hash(ctx, candidates); err != nil {
+		return false, err
 	}
-	paths, err := n.selectFiles(candidates, exported)
+	n.warnRenamed(candidates, *position)
+	paths, err := n.selectFiles(candidates, position.Files)
 	if err != nil {
 		return false, err
 	}
-	if position.Total = len(exported); tail.Mark == nil || !tail.Mark.State().Final() || tail.Next-position.Base >= fullListEvery {
-		position.Base = tail.Next
-		position.Files = slices.SortedFunc(maps.Values(exported), func(a, b runstate.SourceFile) int { return cmp.Compare(a.Path, b.Path) })
+	if len(paths) == 0 && len(position.Partial) > 0 {
+		return true, n.readRemainders(ctx, position)
 	}
-	n.request.Plan.Source.Only, p.Source.Only = paths, paths
-	src, found, err := exporter.Catalog.Sources().Find(ctx, p)
-	if err != nil {
-		return false, outcome.SourceFailure(err)
-	}
-	n.request.Source = src
-	n.request = exporter.withFingerprint(n.request, &found)
-	for _, f := range n.request.files() {
-		if !sameMetadata(f.SourceFile, exported[f.Path]) {
-			return false, outcome.Failf(outcome.Unavailable, "", "%s is still being written; retry later, or set min_age to skip such files", f.Path)
-		}
-	}
-	return len(paths) > 0, nil
+	return len(paths) > 0, n.readRecorded(ctx, paths, *position)
 }
 
 func sameMetadata(a, b runstate.SourceFile) bool {
 	return a.Bytes == b.Bytes && a.ModTime.Equal(b.ModTime) && a.Version == b.Version
 }
 
-// selectFiles returns the candidates to export, never nil, and records them in exported and in the
+// selectFiles returns the candidates to export, and records them in exported and in the run's
 // position. A file that was only touched is recorded too, so that it is not hashed again.
-func (n *newRun) selectFiles(candidates []runstate.SourceFile, exported map[string]runstate.SourceFile) ([]string, error) {
-	paths, policy := []string{}, n.request.Plan.Incremental.OnChanged
+func (n *newRun) selectFiles(candidates []runstate.SourceFile, exported map[string]runstate.SourceFile) (paths []string, _ error) {
+	policy := n.request.Plan.Incremental.OnChanged
 	var changed []string
 	for _, f := range candidates {
 		switch old, seen := exported[f.Path]; {
@@ -97,8 +144,7 @@ func (n *newRun) selectFiles(candidates []runstate.SourceFile, exported map[stri
 		n.begun.Position.Files = append(n.begun.Position.Files, f)
 	}
 	if len(changed) > 0 && policy != plan.ChangedSkip {
-		return nil, outcome.Failf(outcome.NeedsIntervention, "", "source files changed after they were exported: %s. Nothing was exported. "+
-			"Set on_changed_file to skip to ignore the changes, or to export to export all their rows again", outcome.Abbreviate(changed))
+		return nil, n.changedFiles(changed)
 	}
 	if len(changed) > 0 {
 		n.exporter.Log.Warn("skipping files that changed after they were exported", "files", outcome.Abbreviate(changed))
@@ -106,70 +152,66 @@ func (n *newRun) selectFiles(candidates []runstate.SourceFile, exported map[stri
 	return paths, nil
 }
 
-// exportedFiles returns the files that count as exported, by path.
-func (n *newRun) exportedFiles(ctx context.Context, key publish.Key, tail publish.Tail, listed []source.File) (map[string]runstate.SourceFile, error) {
-	exported, position := map[string]runstate.SourceFile{}, n.begun.Position
-	if tail.Mark == nil {
-		files, err := n.startingFiles(ctx, key, listed)
-		for _, f := range files {
-			exported[f.Path] = f.SourceFile
-		}
-		return exported, err
+func (n *newRun) changedFiles(changed []string) error {
+	text := fmt.Sprintf("source files changed after they were exported: %s. Nothing was exported. "+
+		"Set on_changed_file to skip to ignore the changes, or to export to export all their rows again", outcome.Abbreviate(changed))
+	if !slices.ContainsFunc(n.request.Plan.Sinks, plan.Sink.Appends) {
+		text += fmt.Sprintf(". To delete their earlier rows and export them again, run `%s`", n.exporter.amend("--redo-file", changed[:min(len(changed), 5)]...))
 	}
-	add := func(m *publish.Mark) bool {
-		for _, f := range m.State().Begun.Position.Files {
-			if _, newer := exported[f.Path]; !newer {
-				exported[f.Path] = f
-			}
-		}
-		return true
-	}
-	last := tail.Mark.State()
-	position.Base = last.Begun.Position.Base
-	add(tail.Mark)
-	err := key.Marks(ctx, position.Base, last.Begun.Slot, add)
-	if !last.Final() { // an abandoned chain never reached some of its files
-		reached := map[string]bool{}
-		for _, r := range slices.Concat(last.Covered()...) {
-			reached[last.Begun.Splits[r.Split].Part] = true
-		}
-		for _, split := range last.Begun.Splits {
-			if !reached[split.Part] {
-				delete(exported, split.Part)
-			}
-		}
-	}
-	return exported, err
+	return outcome.Failf(outcome.NeedsIntervention, "", "%s", text)
 }
 
-// startingFiles returns the files that a job's first incremental run leaves out: those before the
-// starting position or, without one, those that its earlier runs exported.
-func (n *newRun) startingFiles(ctx context.Context, key publish.Key, listed []source.File) (files []source.File, err error) {
-	earlier, err := n.earlierExports(ctx, key, listed)
-	if err != nil {
-		return nil, err
+// warnRenamed warns about new files with the content of exported ones that are no longer there.
+func (n *newRun) warnRenamed(candidates []runstate.SourceFile, position history.Position) {
+	if len(position.Files) == 0 {
+		return
 	}
-	switch start := n.begun.Position.Start; start {
-	case "":
-	case plan.StartBeginning:
-		return nil, nil
-	case plan.StartNow:
-		return listed, nil
-	default:
-		at, err := time.Parse(time.RFC3339, start)
+	fresh := map[string]string{}
+	for _, f := range candidates {
+		if _, seen := position.Files[f.Path]; !seen {
+			fresh[f.Digest] = f.Path
+		}
+	}
+	var renamed []string
+	for _, old := range position.Files {
+		if name := fresh[old.Digest]; name != "" && !n.isListed(old.Path) {
+			renamed = append(renamed, name)
+			delete(fresh, old.Digest)
+		}
+	}
+	if slices.Sort(renamed); len(renamed) > 0 {
+		n.exporter.Log.Warn("new files have the content of exported ones that are gone; if they were only renamed, their rows are exported twice", "files", outcome.Abbreviate(renamed))
+	}
+}
+
+// readRemainders makes the run export the rest of the partial files, all at once.
+func (n *newRun) readRemainders(ctx context.Context, position *history.Position) error {
+	var paths []string
+	for _, f := range position.Partial {
+		if paths = append(paths, f.Path); !n.isListed(f.Path) {
+			return outcome.Failf(outcome.NeedsIntervention, "", "an abandoned export published a part of %s, which is no longer in the source. "+
+				"Restore it, or leave its remaining rows out with `%s`", f.Path, n.exporter.amend("--skip-file", f.Path))
+		}
+	}
+	p := &n.request.Plan
+	p.CommitCheckpoints, p.Subtasks, p.Source.SplitBytes, p.ExpectRows, p.MinRows, p.OnEmpty = false, 1, 0, nil, 0, plan.EmptySkip
+	n.remainders, n.request.found.remainders = position.Partial, true
+	n.exporter.Log.Warn("exporting the rest of files that an abandoned export published in part", "files", outcome.Abbreviate(paths))
+	if err := n.recordFiles(ctx, paths, position); err != nil {
+		return err
+	}
+	return n.readRecorded(ctx, paths, *position)
+}
+
+// remainingSplits removes from a source's splits what has been published.
+func (n *newRun) remainingSplits(ctx context.Context, src source.Source, splits []runstate.Split) (remaining []runstate.Split, _ error) {
+	for _, f := range n.remainders {
+		rest, err := run.Remainder(ctx, src, splits, f)
 		if err != nil {
-			if at, err = time.Parse(time.DateOnly, start); err != nil {
-				return nil, outcome.Failf(outcome.Usage, "", "invalid --start-from %q: use beginning, now, a date or a time such as 2026-12-24T00:00:00Z", start)
-			}
+			return nil, outcome.Failf(outcome.NeedsIntervention, "", "%w. Restore the file, replace its published rows with `%s`, or leave the rest out with `%s`",
+				err, n.exporter.amend("--redo-file", f.Path), n.exporter.amend("--skip-file", f.Path))
 		}
-		return slices.DeleteFunc(slices.Clone(listed), func(f source.File) bool { return !f.ModTime.Before(at) }), nil
+		remaining = append(remaining, rest...)
 	}
-	for _, run := range slices.Sorted(maps.Keys(earlier)) {
-		if earlier[run] == nil || earlier[run].Position != nil {
-			return nil, outcome.Failf(outcome.Usage, "", "run %s has already exported to this destination, and it is not known which of the current files it covered. "+
-				"Use --start-from now, or a time, to treat older files as exported, or --start-from beginning to export them all", run)
-		}
-		files = append(files, source.InventoryOf(n.exporter.Catalog.Sources()).Files(earlier[run].Source)...)
-	}
-	return files, err
+	return remaining, nil
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
@@ -30,7 +29,15 @@ func (keyed) is(req Request, b *runstate.Begun) bool { return b.Key == req.Key &
 func (k keyed) resumes(req Request, b *runstate.Begun) bool { return k.is(req, b) }
 
 func (keyed) takeOver(req Request, s *runstate.State) (run.ResumeOptions, error) {
-	return takeOverSamePlan(req, s)
+	if err := req.checkDatabase(s.Begun); err != nil {
+		return run.ResumeOptions{}, err
+	}
+	opts, err := takeOverSamePlan(req, s)
+	then := kinshipOf(req.Plan, s.Begun).then
+	if err == nil && s.Decision == runstate.Undecided && !s.Begun.Continues() && then.Source.Path != req.Plan.Of(s.Begun.Export()).Source.Path {
+		opts = run.ResumeOptions{Abandon: true, Why: "its source has moved"}
+	}
+	return opts, err
 }
 
 func (keyed) satisfiedBy(Request, *runstate.State) bool { return true }
@@ -38,32 +45,66 @@ func (keyed) satisfiedBy(Request, *runstate.State) bool { return true }
 // plan checks the key early if inference would run a query or command. Errors recur in reserve.
 func (keyed) plan(ctx context.Context, n *newRun) (mark *publish.Mark, _ error) {
 	if !n.request.Plan.Source.Traits().Rereadable {
-		mark = n.committedMark(ctx)
+		mark = n.exporter.committedMark(ctx, n.request)
+	}
+	if mark == nil {
+		n.reviewIndex(ctx)
 	}
 	return mark, nil
 }
 
 func (keyed) reserve(ctx context.Context, n *newRun) (*publish.Mark, error) {
-	key := publish.Key{Name: n.request.Key, Again: n.request.Again, Sinks: publish.RowSinks(features.Sinks(n.sinks), n.begun.Sinks)}
-	tail, err := key.Begin(ctx)
+	rows := n.request.Plan.RowSinks()
+	at := openSinks{plans: rows, open: n.sinks[:len(rows)]} // the rejects sink is last
+	tail, err := at.key(n.request).Begin(ctx)
 	if err != nil || tail.Mark != nil {
 		return tail.Mark, cmp.Or(outcome.KeyFailure(err), err)
 	}
 	n.aimAt(tail)
-	return nil, nil
+	return nil, n.exporter.checkForgottenKey(ctx, n.request, at, nil)
 }
 
-// confirm only warns, because a key stays committed whatever becomes of its output.
+// confirm lets the destinations decide. Only if they have no commit record does the state's run count.
 func (keyed) confirm(ctx context.Context, exporter *Exporter, req Request, r *outcome.Result, readOnly bool) (bool, error) {
-	if readOnly || r.Outcome == runstate.Partial {
-		return true, nil
+	s := r.State()
+	at, err := exporter.openExisting(ctx, req.Plan.RowSinks())
+	defer at.close()
+	var mark *publish.Mark
+	if err == nil {
+		mark, err = at.lookup(ctx, req)
 	}
-	if req.Found == nil {
-		r.Warnings = append(r.Warnings, "this key was already exported, and the source no longer exists")
+	switch {
+	case err != nil && outcome.KeyFailure(err) == nil:
+		return false, outcome.Fail(outcome.CodeOf(err), "", err)
+	case mark != nil && readOnly:
+		return false, nil
+	case mark != nil:
+		*r, err = exporter.followKeyAt(ctx, req, mark, at)
+		return err == nil, err
 	}
-	r.Warnings = append(r.Warnings, exporter.warnMissing(ctx, r.State().Begun)...)
+	here := exporter.locate(ctx, req, s.Begun, at)
+	if !req.samePlan(s.Begun) {
+		if kinshipOf(req.Plan, s.Begun).otherValue && !req.sharesSink(here.Begun) {
+			return false, nil // a key belongs to its destinations
+		}
+		return false, run.PlanMismatch(req.Plan, here.Begun, run.CommittedKey, run.ExportedWays)
+	}
+	if again, err := exporter.reloads(ctx, req, s, at, readOnly); again || err != nil {
+		if err == nil && !readOnly && !req.found.reloading {
+			req.found.reloading = true // the state may have several runs of the key
+			exporter.Log.Warn("this key was exported before, but the destination has lost its commit record, so it is exported again", "run", s.Begun.Export())
+		}
+		return false, err
+	}
+	if r.Outcome == runstate.Partial {
+		r.Failed(outcome.Partial(s))
+	} else if !readOnly {
+		exporter.warnAboutKey(ctx, req, r, here.Begun)
+	}
 	return true, nil
 }
+
+func (keyed) advise(_ *Exporter, _ Request, err error) error { return err }
 
 func (keyed) compare(ctx context.Context, exporter *Exporter, req Request, r *outcome.Result) {
 	if !req.Plan.Source.Traits().Fingerprinted {
@@ -75,6 +116,9 @@ func (keyed) compare(ctx context.Context, exporter *Exporter, req Request, r *ou
 		return
 	}
 	b := r.State().Begun
+	if kinshipOf(req.Plan, b).then.Source.Path != req.Plan.Of(b.Export()).Source.Path {
+		return // samePlan has compared the moved files
+	}
 	if req.Found.Digest == b.Fingerprint || req.Found.Digest == exporter.Runner.LastOf(b).Fingerprint ||
 		req.Found.Content == b.Content && !b.Continues() && exporter.sourceIntact(ctx, r.State()) {
 		return

@@ -67,6 +67,9 @@ func (keyless) confirm(ctx context.Context, exporter *Exporter, req Request, r *
 		r.Warnings = append(r.Warnings, fmt.Sprintf("this export is no longer in %s but is still in the other destinations, so it was not repeated; --again %d exports it to all of them again",
 			outcome.Abbreviate(missing), req.Again+1))
 	}
+	if published && r.Outcome == runstate.Partial {
+		r.Failed(outcome.Partial(r.State()))
+	}
 	return published, nil
 }
 
@@ -83,3 +86,5 @@ func (keyless) compare(_ context.Context, _ *Exporter, req Request, r *outcome.R
 		}
 	}
 }
+
+func (keyless) advise(_ *Exporter, _ Request, err error) error { return err }

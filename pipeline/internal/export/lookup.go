@@ -2,12 +2,9 @@ package export
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"time"
 
-	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
@@ -90,7 +87,12 @@ func (exporter *Exporter) standingInState(ctx context.Context, own runstore.Entr
 
 // standingFromMark describes the run that committed the key, if any.
 func (exporter *Exporter) standingFromMark(ctx context.Context, req Request) (*Standing, error) {
-	mark, err := exporter.findMark(ctx, req)
+	at, err := exporter.openExisting(ctx, req.Plan.RowSinks())
+	defer at.close()
+	var mark *publish.Mark
+	if err == nil {
+		mark, err = at.lookup(ctx, req)
+	}
 	if err := outcome.KeyFailure(err); err != nil {
 		return nil, err
 	}
@@ -101,10 +103,11 @@ func (exporter *Exporter) standingFromMark(ctx context.Context, req Request) (*S
 		return nil, nil
 	}
 	s := mark.State()
-	if !req.samePlan(s.Begun) {
-		return nil, exporter.Runner.MarkMismatch(ctx, mark, req.Plan)
+	req.found.located[mark.Run] = relocate(s.Begun, at.plans, at.open)
+	if err := exporter.checkSameExport(ctx, req, mark); err != nil {
+		return nil, err
 	}
-	recorded, gone, err := exporter.Sinks.OutputOf(ctx, s.Begun)
+	recorded, gone, err := exporter.Sinks.OutputOf(ctx, req.located(s.Begun))
 	if err != nil {
 		return nil, &LookupError{err}
 	}
@@ -116,41 +119,20 @@ func (exporter *Exporter) standingFromMark(ctx context.Context, req Request) (*S
 
 // findMark returns the requested key's mark, or nil. It creates nothing.
 func (exporter *Exporter) findMark(ctx context.Context, req Request) (*publish.Mark, error) {
-	var sinks []*features.Sink
-	absent := false
-	defer func() {
-		for _, s := range sinks {
-			_ = s.Close() // read-only
-		}
-	}()
-	for _, s := range req.Plan.Sinks {
-		if s.Rejects {
-			continue
-		}
-		sink, err := exporter.Sinks.Open(ctx, s.Place(), false)
-		if errors.Is(err, fs.ErrNotExist) {
-			absent = true
-			continue
-		}
-		if err != nil {
-			return nil, fmt.Errorf("destination %s: %w", s.To, err)
-		}
-		sinks = append(sinks, sink)
+	at, err := exporter.openExisting(ctx, req.Plan.RowSinks())
+	defer at.close()
+	if err != nil {
+		return nil, err
 	}
-	if len(sinks) == 0 {
-		return nil, nil
-	}
-	mark, err := publish.Key{Name: req.Key, Again: req.Again, Sinks: features.Sinks(sinks)}.Lookup(ctx)
-	if mark != nil && absent { // it was committed without the absent sinks
-		return nil, &publish.KeyTakenError{Key: req.Key, Again: req.Again, Run: mark.Run}
-	}
-	return mark, err
+	return at.lookup(ctx, req)
 }
 
-// committedMark returns the mark of the request's key, or nil if there is none or it cannot be read.
-func (n *newRun) committedMark(ctx context.Context) *publish.Mark {
-	if mark, err := n.exporter.findMark(ctx, n.request); err == nil {
-		return mark
+// committedMark returns the mark that satisfies the request, or nil if there is none or it cannot be read.
+func (exporter *Exporter) committedMark(ctx context.Context, req Request) *publish.Mark {
+	if s := req.sequence(); s.recorded && s.once {
+		if mark, err := exporter.findMark(ctx, req); err == nil {
+			return mark
+		}
 	}
 	return nil
 }

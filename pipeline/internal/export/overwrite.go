@@ -1,11 +1,13 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
@@ -42,6 +44,10 @@ func (overwrite) satisfiedBy(req Request, s *runstate.State) bool {
 }
 
 func (overwrite) plan(ctx context.Context, n *newRun) (*publish.Mark, error) {
+	if err := n.chooseTables(ctx); err != nil {
+		return nil, err
+	}
+	n.reviewIndex(ctx)
 	err := n.withKey(ctx, func(key publish.Key) error { return n.planOverwrite(ctx, key) })
 	if len(n.begun.Supersedes) > 0 {
 		n.request.Plan = replacingFiles(n.request.Plan)
@@ -64,12 +70,19 @@ func (n *newRun) planOverwrite(ctx context.Context, key publish.Key) error {
 		return err
 	}
 	var foreign []*runstate.Begun
+	var taken *publish.KeyTakenError
+	unrecorded := false // a sink may have runs that the marks do not show
 	for i := 0; i < len(copies); i++ {
 		key.Again = copies[i]
 		tail, err := key.Begin(ctx)
+		if err != nil && !errors.As(err, &taken) {
+			return err
+		}
+		later, err := history.Forgotten(ctx, key, tail.Mark)
 		if err != nil {
 			return err
 		}
+		unrecorded = unrecorded || taken != nil || len(later) > 0 || tail.Mark == nil && key.Again == 0 && len(key.Sinks) > 1
 		if key.Again == 0 {
 			n.aimAt(tail)
 		}
@@ -99,14 +112,29 @@ func (n *newRun) planOverwrite(ctx context.Context, key publish.Key) error {
 			i-- // another link may have committed before it was closed
 			continue
 		}
-		if err := n.settled(n.exporter.Runner.SettleAt(ctx, tail.Mark, here)); err != nil {
+		output, err := n.outputOf(ctx, tail.Mark.State())
+		if here.Interrupted = output.Interrupted; err == nil && output.Loss == "" {
+			err = n.settled(n.exporter.Runner.SettleAt(ctx, tail.Mark, here))
+		}
+		if err != nil {
 			return err
 		}
+		unrecorded = unrecorded || output.Loss != ""
 		if err := n.supersede(ctx, key, tail); err != nil {
 			return err
 		}
 	}
-	return refuseOverwrite(n.request.Plan, foreign)
+	if err := refuseOverwrite(n.request.Plan, foreign); err != nil || !unrecorded {
+		return err
+	}
+	if err := n.supersedeUnrecorded(ctx); err != nil || taken == nil {
+		return err
+	}
+	if len(n.begun.Supersedes) == 0 { // it may still commit at a sink that is not ours
+		return taken
+	}
+	n.begun.Follows = cmp.Or(n.begun.Follows, taken.Run) // whose claims the run inherits
+	return nil
 }
 
 // refuseOverwrite returns the failure for exports that p must not replace, or nil if there are none.
@@ -114,13 +142,19 @@ func refuseOverwrite(p plan.Plan, foreign []*runstate.Begun) error {
 	if len(foreign) == 0 {
 		return nil
 	}
-	var flags string
+	var runs []runstate.Token
 	for _, b := range foreign {
-		flags += " --owns " + string(b.Export())
+		runs = append(runs, b.Export())
 	}
-	b := foreign[0]
-	return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: its export, run %s, %s. Use a different key to keep both; to delete and replace that export, add%s",
-		b.Key, b.Export(), run.Ownership(p, b).Why, flags)
+	return foreignExport(foreign[0].Key, run.Ownership(p, foreign[0]).Why, runs...)
+}
+
+func foreignExport(key, why string, runs ...runstate.Token) error {
+	var flags string
+	for _, run := range runs {
+		flags += " --owns " + string(run)
+	}
+	return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: its export, run %s, %s. Use a different key to keep both; to delete and replace that export, add%s", key, runs[0], why, flags)
 }
 
 // copiesOf returns 0, 1 and the --again numbers in the key's manifests at the first sink.
@@ -139,17 +173,7 @@ func (n *newRun) copiesOf(ctx context.Context, key publish.Key) ([]int, error) {
 func (n *newRun) supersede(ctx context.Context, key publish.Key, tail publish.Tail) error {
 	return key.Marks(ctx, 0, tail.Next, func(m *publish.Mark) bool {
 		s := m.State()
-		old := runstate.Superseded{Run: m.Run, Files: map[string][]string{}}
-		for h := range s.Kept() {
-			id := s.Begun.Sinks[h.Sink].Identity
-			old.Files[id] = append(old.Files[id], h.Final())
-		}
-		for _, id := range s.Begun.Sinks {
-			if sink, err := sinks.SinkOf(s.Begun, id); err == nil && sink.Layout == plan.LayoutDir && sink.Marker != "" {
-				old.Files[id.Identity] = append(old.Files[id.Identity], sink.Marker)
-			}
-		}
-		n.begun.Supersedes = append(n.begun.Supersedes, old)
+		n.begun.Supersedes = append(n.begun.Supersedes, superseded(s))
 		if len(s.Begun.Supersedes) > 0 {
 			// If in doubt, its predecessors are listed again: deleting is idempotent.
 			if outcome, _ := n.exporter.Sinks.ManifestOutcome(ctx, relocate(s.Begun, n.request.Plan.RowSinks(), n.rowSinks)); outcome == runstate.Done {
@@ -158,6 +182,21 @@ func (n *newRun) supersede(ctx context.Context, key publish.Key, tail publish.Ta
 		}
 		return s.Begun.Follows != ""
 	})
+}
+
+// superseded lists the files of a commit.
+func superseded(s *runstate.State) runstate.Superseded {
+	old := runstate.Superseded{Run: s.Begun.Run, Files: map[string][]string{}}
+	for h := range s.Kept() {
+		id := s.Begun.Sinks[h.Sink].Identity
+		old.Files[id] = append(old.Files[id], h.Final())
+	}
+	for _, id := range s.Begun.Sinks {
+		if sink, err := sinks.SinkOf(s.Begun, id); err == nil && sink.Layout == plan.LayoutDir && sink.Marker != "" {
+			old.Files[id.Identity] = append(old.Files[id.Identity], sink.Marker)
+		}
+	}
+	return old
 }
 
 // checkSwaps fails if an atomic directory holds anything that the run does not replace.

@@ -48,6 +48,8 @@ type reviewer interface {
 	confirm(ctx context.Context, exporter *Exporter, req Request, r *outcome.Result, readOnly bool) (bool, error)
 	// compare reports in r what the source has that the run did not export.
 	compare(ctx context.Context, exporter *Exporter, req Request, r *outcome.Result)
+	// advise adds the mode's remedies to the failure of the request's own run.
+	advise(exporter *Exporter, req Request, err error) error
 }
 
 // sequence describes the commits of an export mode.
@@ -65,20 +67,27 @@ func policyOf(p plan.Plan, key string) policy {
 	switch {
 	case p.Overwrite:
 		return overwrite{}
-	case p.Incremental != nil && p.Source.Cursor != nil:
-		return incremental{increments: cursor{}}
+	case p.Amendment != nil:
+		return amendment{incremental{increments: incrementsOf(p)}}
 	case p.Incremental != nil:
-		return incremental{increments: files{}}
+		return incremental{increments: incrementsOf(p)}
 	case key != "":
 		return keyed{}
 	}
 	return keyless{}
 }
 
+func incrementsOf(p plan.Plan) increments {
+	if p.Source.Cursor != nil {
+		return cursor{}
+	}
+	return files{}
+}
+
 // takeOverSamePlan is takeOver for the modes in which a retry must have the run's plan.
 func takeOverSamePlan(req Request, s *runstate.State) (run.ResumeOptions, error) {
 	if !req.samePlan(s.Begun) {
-		return run.ResumeOptions{}, run.PlanMismatch(req.Plan, s.Begun, run.OpenKey, run.OpenWays)
+		return run.ResumeOptions{}, run.PlanMismatch(req.Plan, req.located(s.Begun), run.OpenKey, run.OpenWays)
 	}
 	return resumeOrAbort(req.Plan, s), nil
 }

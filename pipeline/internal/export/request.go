@@ -3,6 +3,7 @@ package export
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -31,6 +32,22 @@ type Request struct {
 	Source       source.Source
 	Found        *source.Fingerprint // nil if the source is missing
 	inventory    source.Inventory    // nil if the source has no files
+	found        *findings
+}
+
+// findings is what a request has learned while it was served. Its copies share it.
+type findings struct {
+	located    map[runstate.Token]*runstate.Begun // runs with the request's addresses for their sinks
+	remainders bool                               // the new run exports the rest of partial files
+	reloading  bool                               // a table has lost the key
+}
+
+func newFindings() *findings { return &findings{located: map[runstate.Token]*runstate.Begun{}} }
+
+// located returns a run's begun record with the request's addresses, as far as Exporter.locate has
+// compared their IDs.
+func (req Request) located(b *runstate.Begun) *runstate.Begun {
+	return cmp.Or(req.found.located[b.Run], b)
 }
 
 // NewRequest resolves the source. A source error is returned as missing, because it matters only if
@@ -38,7 +55,7 @@ type Request struct {
 func (exporter *Exporter) NewRequest(ctx context.Context, spec plan.Plan, key string, again int) (req Request, missing, err error) {
 	exporter.Sinks.UseCredentials(spec)
 	process.TrackExport(ctx, spec, "")
-	req = Request{Plan: spec, Key: key, Again: again, policy: policyOf(spec, key)}
+	req = Request{Plan: spec, Key: key, Again: again, policy: policyOf(spec, key), found: newFindings()}
 	if req.Run, err = runstate.NewToken(exporter.Retry.Now(), exporter.Random); err != nil {
 		return req, nil, err
 	}
@@ -60,6 +77,9 @@ func (exporter *Exporter) NewRequest(ctx context.Context, spec plan.Plan, key st
 	if err != nil {
 		return req, outcome.SourceFailure(err), nil
 	}
+	if locator, ok := src.(source.Locator); ok {
+		req.Plan.Source.Reached = locator.Reached()
+	}
 	req.Source = src
 	return exporter.withFingerprint(req, &found), nil, nil
 }
@@ -67,7 +87,7 @@ func (exporter *Exporter) NewRequest(ctx context.Context, spec plan.Plan, key st
 // describedRequest returns the request for a source that the caller has already found, or not.
 func (exporter *Exporter) describedRequest(p plan.Plan, key string, again int, found *source.Fingerprint) (Request, error) {
 	digest, err := p.Digest()
-	return exporter.withFingerprint(Request{Plan: p, digest: digest, Key: key, Again: again, policy: policyOf(p, key)}, found), err
+	return exporter.withFingerprint(Request{Plan: p, digest: digest, Key: key, Again: again, policy: policyOf(p, key), found: newFindings()}, found), err
 }
 
 func (req Request) sequence() sequence { return req.policy.sequence(req) }
@@ -87,7 +107,17 @@ func (req Request) files() []source.File {
 }
 
 // samePlan reports whether a run has the requested plan, apart from tuning options.
-func (req Request) samePlan(b *runstate.Begun) bool { return run.SamePlan(req.Plan, req.digest, b) }
+func (req Request) samePlan(b *runstate.Begun) bool {
+	b = req.located(b)
+	return run.SamePlan(req.Plan, req.digest, b) || req.Key != "" && req.sameExport(b)
+}
+
+// sharesSink reports whether the request has the address of one of a run's row sinks.
+func (req Request) sharesSink(b *runstate.Begun) bool {
+	return slices.ContainsFunc(req.Plan.RowSinks(), func(s plan.Sink) bool {
+		return slices.ContainsFunc(b.Sinks, func(id runstate.SinkID) bool { return id.To == s.To })
+	})
+}
 
 // compareFiles divides the request's non-empty source files into those that a run also read and
 // the others. Files are compared by id.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
@@ -19,16 +20,28 @@ import (
 // modes that must see the earlier commits before they open the source.
 func (n *newRun) withKey(ctx context.Context, read func(publish.Key) error) (err error) {
 	req := n.request
-	defer func() { err = errors.Join(err, sinks.CloseAll(n.rowSinks)) }()
+	defer func() { err = errors.Join(err, sinks.CloseAll(slices.Concat(n.rowSinks, n.formerSinks))) }()
 	for _, s := range req.Plan.Of(req.Run).RowSinks() {
 		sink, err := n.createSink(ctx, s)
+		if n.readOnly && errors.Is(err, fs.ErrNotExist) {
+			n.request.Plan.Sinks = slices.DeleteFunc(slices.Clone(n.request.Plan.Sinks), func(o plan.Sink) bool { return o.To == s.To })
+			continue
+		}
 		if err != nil {
 			return outcome.DestinationFailure(s.To, err)
 		}
 		n.rowSinks = append(n.rowSinks, sink)
 	}
+	if len(n.rowSinks) == 0 {
+		return fs.ErrNotExist
+	}
 	err = read(publish.Key{Name: cmp.Or(req.Key, req.sequence().name), Again: req.Again, Sinks: features.Sinks(n.rowSinks)})
 	return cmp.Or(outcome.KeyFailure(err), err)
+}
+
+// key returns the sequence that an incremental run has chosen, while withKey has the sinks open.
+func (n *newRun) key() publish.Key {
+	return publish.Key{Name: n.begun.Sequence, Again: n.request.Again, Sinks: features.Sinks(n.rowSinks)}
 }
 
 // aimAt makes the run commit in the slot after tail.
@@ -52,19 +65,19 @@ func (n *newRun) settled(r outcome.Result) error {
 
 // manifestsAt reads all manifests of a destination.
 func (exporter *Exporter) manifestsAt(ctx context.Context, s plan.Sink) (manifests []*publish.Manifest, err error) {
-	if s.Records != nil {
-		return nil, nil // its manifests cannot be listed
-	}
 	at := s.Place()
 	if s.ManifestTo != nil {
 		at = s.ManifestTo.Place()
 	}
-	notes, err := exporter.Sinks.OpenRemovable(ctx, at)
+	notes, err := exporter.Sinks.Open(ctx, at, false)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, outcome.DestinationFailure(at.To, err)
+	}
+	if notes.ManifestLister == nil {
+		return nil, notes.Close()
 	}
 	stored, err := history.ReadIntactManifests(ctx, notes)
 	for _, m := range stored {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -14,7 +15,7 @@ import (
 func (n *newRun) checkSchemas(ctx context.Context) error {
 	p := n.request.Plan
 	schema, err := p.Schema()
-	if err != nil || p.Infer && len(p.Columns) == 0 {
+	if err != nil || n.empty || p.Infer && len(p.Columns) == 0 {
 		return err
 	}
 	for i, sink := range n.sinks {
@@ -27,9 +28,29 @@ func (n *newRun) checkSchemas(ctx context.Context) error {
 	return nil
 }
 
+// recordDrops notes the exports that were in a missing table, before the run creates it again.
+func (n *newRun) recordDrops(ctx context.Context) error {
+	for i, s := range n.request.Plan.Sinks {
+		if s.Records == nil || s.Records.Replaces {
+			continue
+		}
+		lost, err := history.RecordDrop(ctx, n.sinks[i], func() (*features.Sink, error) { return n.exporter.Sinks.Open(ctx, s.Place(), false) })
+		if err != nil {
+			return outcome.DestinationFailure(s.To, err)
+		}
+		if lost > len(n.begun.Supersedes) && n.begun.Position == nil {
+			n.exporter.Log.Warn("the table is missing, so the rows of its earlier exports are gone; run their keys again to see how to reload them", "destination", s.To, "exports", lost)
+		}
+	}
+	return nil
+}
+
 // createSink opens or creates a destination of the new run.
 func (n *newRun) createSink(ctx context.Context, s plan.Sink) (*features.Sink, error) {
 	at := s.Place().Of(n.request.Run)
+	if n.readOnly {
+		return n.exporter.Sinks.Open(ctx, at, false)
+	}
 	if s.Records != nil {
 		at.Schema = n.schema
 	}

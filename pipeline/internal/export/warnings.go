@@ -34,7 +34,8 @@ func (n *newRun) warn(ctx context.Context) error {
 	if n.request.sequence().once && slices.ContainsFunc(n.request.Plan.Sinks, func(s plan.Sink) bool {
 		return !s.Rejects && !s.Upserts() && s.Replace == plan.ReplaceNever && (s.Records == nil || !s.Records.Replaces)
 	}) {
-		n.warnOverlap(ctx, runs)
+		n.warnOverlap(ctx, n.exporter.Store.WithCommit(runs, n.previous))
+		n.warnIncremental(ctx)
 	}
 	return err
 }

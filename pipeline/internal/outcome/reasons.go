@@ -17,7 +17,7 @@ const (
 // StartsOverAfter reports whether a run was aborted by an interruption or a race, as opposed to bad
 // data or an operator.
 func StartsOverAfter(why string) bool {
-	return why == runstate.WhyYielded || strings.Contains(why, whyPartialRead) || strings.Contains(why, whySlotLost)
+	return why == runstate.WhyYielded || why == runstate.WhyUndone || strings.Contains(why, whyPartialRead) || strings.Contains(why, whySlotLost)
 }
 
 // Rules for sources that cannot be read twice. A fully staged run commits without its source. Any

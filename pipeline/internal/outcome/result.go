@@ -72,6 +72,9 @@ func (r *Result) Fill(s *runstate.State) {
 	if s.Ended != nil {
 		r.Outcome, r.Pending = s.Ended.Outcome, 0
 	}
+	if s.Ended != nil && s.Undone() {
+		r.Outcome = runstate.Aborted
+	}
 }
 
 // Failed records an error in the result.

@@ -22,6 +22,8 @@ func RedoHint(b *runstate.Begun) string {
 		return "to replace it with a complete export, use --overwrite without per-checkpoint commits"
 	case b.Key != "":
 		return "use --overwrite to replace it with a complete export"
+	case b.Position != nil && b.Position.Cursor == "" && !records:
+		return "later runs continue after it; to export a file again, use clinkctl position --redo-file"
 	case b.Position != nil:
 		return "later runs continue after it, so export the missing rows separately"
 	}
@@ -72,3 +74,7 @@ func Abbreviate(names []string) string {
 	}
 	return strings.Join(names, ", ")
 }
+
+// JobArguments stands for the job in a suggested command. The command line replaces it with its own
+// job file and flags.
+const JobArguments = "JOB.yaml"

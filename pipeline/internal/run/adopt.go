@@ -19,7 +19,7 @@ import (
 func (runner *Runner) Follow(ctx context.Context, mark *publish.Mark, digest string, spec plan.Plan) outcome.Result {
 	if !SamePlan(spec, digest, mark.State().Begun) {
 		r := outcome.Result{Job: spec.Name, Key: mark.Key}
-		r.Failed(runner.MarkMismatch(ctx, mark, spec))
+		r.Failed(runner.MarkMismatch(ctx, mark.State().Begun, spec))
 		return r
 	}
 	return runner.settle(ctx, mark)
@@ -37,11 +37,18 @@ func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Locat
 	var recorded runstate.Outcome
 	var err error
 	forgotten := false
-	if here := runner.Store.Entry(b.Job, b.Run); errors.Is(here.Err, runstate.ErrNoRun) {
+	switch here := runner.Store.Entry(b.Job, b.Run); {
+	case errors.Is(here.Err, runstate.ErrNoRun) || !here.Open() && (at.Interrupted || here.View.State.Undone()):
 		if recorded, forgotten, err = runner.Sinks.OutputOf(ctx, b); err == nil && recorded == runstate.Done && mark.State().Final() {
 			err = runner.Sinks.PutMarkers(ctx, b)
 		}
-	} else if !here.Open() {
+	case here.Open():
+	case here.View.State.Ended.Outcome == runstate.Partial: // the journal knows which rows are missing
+		r = outcome.Result{Already: true}
+		r.Fill(here.View.State)
+		r.Failed(outcome.Partial(here.View.State))
+		return r
+	default:
 		recorded = here.View.State.Ended.Outcome
 	}
 	switch {
@@ -64,17 +71,26 @@ func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Locat
 	return r
 }
 
-// Adopt recreates a run's journal from its mark and finishes the run.
+// Adopt recreates a run's journal from its mark and finishes the run, even if it has ended before.
 func (runner *Runner) Adopt(ctx context.Context, mark *publish.Mark) outcome.Result {
 	var r outcome.Result
 	r.Fill(mark.State())
+	again := !runner.Store.Entry(mark.State().Begun.Job, mark.Run).Open()
 	l, err := runner.waitToAdopt(ctx, mark)
 	if err != nil {
 		r.Failed(runner.notAdopted(mark, err))
 		return r
 	}
 	runner.Log.Warn("finishing the interrupted run that committed this key", "run", mark.Run)
-	return runner.finishRun(ctx, runner.Attach(l), ResumeOptions{})
+	ar := runner.Attach(l)
+	if ar.State().Ended != nil && again { // at a destination that has since been restored
+		runner.Store.Ended.Delete(ar.Dir)
+		if err := ar.takeMark(mark); err != nil {
+			r.Failed(runner.notAdopted(mark, errors.Join(err, ar.Close())))
+			return r
+		}
+	}
+	return runner.finishRun(ctx, ar, ResumeOptions{})
 }
 
 // waitToAdopt waits up to Wait for the run's lock.
@@ -128,6 +144,8 @@ type Location struct {
 	// If the job's destination is a copy, original is the other directory with its ID.
 	Original string
 	Copy     plan.Sink
+	// Interrupted is set if a destination shows the commit but not its end, whatever the state says.
+	Interrupted bool
 }
 
 // Unfinished is the failure for a run that would have to be finished in the original.

@@ -24,6 +24,9 @@ func (ar *Active) classify(err error) error {
 	}
 	runner, run := ar.runner, ar.Export()
 	resume := runner.Command("resume %s", run)
+	if errors.Is(err, publish.ErrUndone) {
+		return outcome.Failf(outcome.Unavailable, "", "run %s was discarded, because %w; run the export again", run, err)
+	}
 	if data, ok := errors.AsType[*format.DataError](err); ok && ar.State().Begun.Continues() {
 		fix := "correct the source or set on_bad_row: reject and rejects_to"
 		if _, records := ar.Plan.Records(); records || ar.Plan.Rejects() { // rejects do not cover rows that a server refuses

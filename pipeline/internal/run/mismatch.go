@@ -7,13 +7,11 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // MarkMismatch returns the failure for a key that was committed with a different plan.
-func (runner *Runner) MarkMismatch(ctx context.Context, mark *publish.Mark, spec plan.Plan) error {
-	b := mark.State().Begun
+func (runner *Runner) MarkMismatch(ctx context.Context, b *runstate.Begun, spec plan.Plan) error {
 	has := "is committing this key"
 	if outcome, err := runner.Sinks.ManifestOutcome(ctx, b); err == nil && outcome == runstate.Done {
 		has = CommittedKey

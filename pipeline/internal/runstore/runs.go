@@ -238,3 +238,16 @@ func CurrentRun(runs []Entry, export runstate.Token) int {
 	}
 	return current
 }
+
+// WithCommit returns runs, which are oldest first, with a commit that a destination has recorded, if
+// that is not nil and is later than all of them.
+func (store *Store) WithCommit(runs []Entry, commit *runstate.State) []Entry {
+	if commit == nil || slices.ContainsFunc(runs, func(r Entry) bool {
+		return r.Run >= commit.Begun.Run && r.Err == nil && r.View.State.Decision == runstate.Commit
+	}) {
+		return runs
+	}
+	ended := *commit
+	ended.Decision, ended.Ended = runstate.Commit, &runstate.Ended{Outcome: runstate.Done}
+	return append(slices.Clip(runs), Entry{Run: commit.Begun.Run, Job: commit.Begun.Job, View: &runstate.View{State: &ended}})
+}

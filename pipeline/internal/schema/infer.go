@@ -24,6 +24,8 @@ type Resolver struct {
 	*process.Env
 	Store *runstore.Store
 	Sinks *sinks.Opener
+	// Latest is the job's latest commit according to its destinations, or nil if that is not known.
+	Latest *runstate.State
 }
 
 // ResolveStreams replaces the plan and source of each stream with the result of Resolve.
@@ -122,7 +124,7 @@ func (resolver *Resolver) inferredColumns(ctx context.Context, spec plan.Plan, n
 	if err != nil {
 		return nil, err
 	}
-	for _, r := range slices.Backward(runs) {
+	for _, r := range slices.Backward(resolver.Store.WithCommit(runs, resolver.Latest)) {
 		b := r.Begun()
 		if b == nil || r.View.State.Decision == runstate.Abort {
 			continue

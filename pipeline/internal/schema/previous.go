@@ -35,7 +35,7 @@ func (p *previousExport) withoutDetection(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	for _, r := range slices.Backward(runs) {
+	for _, r := range slices.Backward(p.resolver.Store.WithCommit(runs, p.resolver.Latest)) {
 		if b := r.Begun(); b != nil && r.View.State.Decision != runstate.Abort {
 			return !publish.ReadingOf(b).Detect, nil
 		}

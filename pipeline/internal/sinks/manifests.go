@@ -1,6 +1,7 @@
 package sinks
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"io/fs"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -32,14 +34,14 @@ func (opener *Opener) PutMarkers(ctx context.Context, b *runstate.Begun) error {
 		if s.Marker == "" || s.Layout == plan.LayoutDir { // published atomically with the manifest
 			continue
 		}
-		if err := opener.putMarker(ctx, s, b.Sinks[i]); err != nil {
+		if err := opener.putMarker(ctx, s, b.Sinks[i], b.Run); err != nil {
 			return fmt.Errorf("%w in %s", err, s.To)
 		}
 	}
 	return nil
 }
 
-func (opener *Opener) putMarker(ctx context.Context, s plan.Sink, id runstate.SinkID) (err error) {
+func (opener *Opener) putMarker(ctx context.Context, s plan.Sink, id runstate.SinkID, run runstate.Token) (err error) {
 	sink, err := opener.Open(ctx, s.Place(), false)
 	if err != nil {
 		return err
@@ -47,6 +49,9 @@ func (opener *Opener) putMarker(ctx context.Context, s plan.Sink, id runstate.Si
 	defer func() { err = errors.Join(err, sink.Close()) }()
 	if sink.Identity() != id.Identity {
 		return stage.ErrElsewhere
+	}
+	if done, err := publish.DoneOutcome(ctx, sink, run); done != "" || err != nil {
+		return err // it was written, and a consumer may have taken it
 	}
 	return publish.PutMarker(ctx, sink, s.Marker)
 }
@@ -137,13 +142,40 @@ func (opener *Opener) noteAt(ctx context.Context, b *runstate.Begun, id runstate
 	return sink.Note(ctx, name)
 }
 
-// OutputOf returns the outcome in a run's manifests or, if one is missing, whether clinkctl has
-// deleted the output.
+// OutputOf returns the outcome in a run's manifests. If one is missing, it returns whether clinkctl has
+// deleted the output, or else the outcome in the run's done notes.
 func (opener *Opener) OutputOf(ctx context.Context, b *runstate.Begun) (outcome runstate.Outcome, forgotten bool, err error) {
 	if outcome, err = opener.ManifestOutcome(ctx, b); err == nil && outcome == "" {
 		forgotten, err = opener.forgotten(ctx, b)
 	}
+	if err == nil && outcome == "" && !forgotten {
+		outcome, err = opener.doneOutcome(ctx, b)
+	}
 	return outcome, forgotten, err
+}
+
+// doneOutcome returns the outcome in a run's done notes, provided that every row sink shows its end.
+func (opener *Opener) doneOutcome(ctx context.Context, b *runstate.Begun) (found runstate.Outcome, err error) {
+	for _, id := range b.Sinks {
+		if id.Rejects {
+			continue
+		}
+		at, err := placeOf(b, id)
+		if err != nil {
+			return "", err
+		}
+		sink, err := opener.Reopen(ctx, at, id)
+		if err != nil {
+			return "", outcome.IgnoreAbsent(err)
+		}
+		trace, traceErr := publish.EndAt(ctx, sink, b.Run)
+		recorded, doneErr := publish.DoneOutcome(ctx, sink, b.Run)
+		if err := errors.Join(traceErr, doneErr, sink.Close()); err != nil || trace == publish.NoTrace {
+			return "", err
+		}
+		found = cmp.Or(found, recorded)
+	}
+	return found, nil
 }
 
 // PutNote creates a note unless it exists.

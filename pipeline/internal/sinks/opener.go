@@ -208,10 +208,18 @@ func (opener *Opener) UseCredentials(p plan.Plan) {
 	}
 }
 
+// Redirect makes runs reach a journaled destination through ours, which has the same ID.
+func (opener *Opener) Redirect(journaled, ours plan.Sink) {
+	opener.Connections.Store(journaled.Place().To, ours.Place())
+}
+
 // Localize completes a journaled place with this process's credentials and spool directory.
 func (opener *Opener) Localize(at stage.Place) stage.Place {
 	if given, ok := opener.Connections.Load(at.To); ok {
-		at.URL, at.Reach = given.(stage.Place).URL, given.(stage.Place).Reach
+		ours := given.(stage.Place)
+		if at.URL, at.Reach = ours.URL, ours.Reach; ours.URL == "" {
+			at.To = ours.To
+		}
 	} else if at.URL == "" && at.URLEnv != "" && opener.Getenv != nil {
 		at.URL = opener.Getenv(at.URLEnv)
 	}

@@ -27,7 +27,7 @@ func (Sources) Files(own json.RawMessage) (files []source.File) {
 	files = slices.Grow(files, len(all.Files))
 	for i, f := range all.Files {
 		one := print{Files: all.Files[i : i+1]}
-		files = append(files, source.File{SourceFile: describe(f.Object), Content: one.digest(false)})
+		files = append(files, source.File{SourceFile: describe(f.Object), Content: one.digest(false), Ends: [2]string{f.First, f.Last}})
 	}
 	return files
 }

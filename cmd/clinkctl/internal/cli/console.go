@@ -25,6 +25,7 @@ type console struct {
 	quiet     bool          // --quiet
 	verbose   bool          // --verbose
 	flagsOnly bool          // the job was given without a job file
+	jobText   string        // its arguments, for suggested commands
 	exported  bool          // a run is committed, even if another has failed
 	jsonLog   bool          // --log-format json
 	code      pipeline.Code // worst exit code so far

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -84,6 +85,23 @@ func (c *console) withFlagNames(message string) string {
 			}
 		}
 		return match
+	})
+}
+
+// jobMention matches pipeline.JobArguments in a suggested command.
+var jobMention = regexp.MustCompile(`\bclinkctl (run|position|history) ` + regexp.QuoteMeta(pipeline.JobArguments) + `( --key .* --commit run)?`)
+
+// commitFlag would conflict with the one that a suggested command adds.
+var commitFlag = regexp.MustCompile(`(^| )--commit checkpoint\b`)
+
+// withJob fills the command line's job file and flags into the commands that a message suggests.
+func (c *console) withJob(message string) string {
+	return jobMention.ReplaceAllStringFunc(message, func(match string) string {
+		job := cmp.Or(c.jobText, pipeline.JobArguments)
+		if strings.HasSuffix(match, " --commit run") {
+			job = commitFlag.ReplaceAllString(job, "")
+		}
+		return strings.Replace(match, pipeline.JobArguments, job, 1)
 	})
 }
 

@@ -48,6 +48,9 @@ func (c *console) reportError(err error, code pipeline.Code, next string) {
 // printResults prints a summary of every run to Out, and errors and warnings to Err.
 func (c *console) printResults(cmd *cobra.Command, results []pipeline.Result, aside *pipeline.Aside) error {
 	c.code = pipeline.Worst(c.code, pipeline.WorstOf(results))
+	for i, r := range results {
+		results[i].Error, results[i].Next = c.withJob(r.Error), c.withJob(r.Next)
+	}
 	c.printErrors(results)
 	if wantsJSON(cmd) {
 		if results == nil {

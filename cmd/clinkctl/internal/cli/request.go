@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"unicode"
@@ -75,6 +76,10 @@ func (a *app) parseRequest(cmd *cobra.Command, args []string) (o request, err er
 	o.job.Plan.Owns = append(o.job.Plan.Owns, owns...)
 	if err := checkModes(a, o); err != nil {
 		return o, err
+	}
+	a.jobText = a.jobArguments(cmd, o.job.Plan, ownsFlag)
+	if o.again > 0 && o.key == "" {
+		a.jobText += fmt.Sprint(" --again ", o.again)
 	}
 	o.session.grace, o.session.workers = o.job.Grace, o.job.Workers
 	if o.session.state, err = a.states().forJob(o.job, s.NeedsStateFlag()); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/job"
 )
 
 // scopeOptions are shared by verify and gc.
@@ -61,13 +62,11 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 	}
 	env := a.jobEnv()
 	env.Key, env.Loose = key, file != ""
-	j, err := s.Decode(env)
-	// Some sinks only upsert. Reading their receipts needs no key, and the commit records hold the real one.
-	if err != nil && file == "" && cmp.Or(s.Set("sinks.0.mode", "upsert"), s.Set("sinks.0.primary_key", "key")) == nil {
-		if upsert, invalid := s.Decode(env); invalid == nil {
-			j, err = upsert, nil
-		}
+	decode := (*config.Settings).Decode
+	if file == "" {
+		decode = decodeDestination
 	}
+	j, err := decode(s, env)
 	if err != nil {
 		return scope, w, err
 	}
@@ -81,6 +80,18 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 		err = nil
 	}
 	return scope, w, err
+}
+
+// decodeDestination decodes a job that stands for its only sink. Some sinks only upsert, but reading
+// their records needs no key.
+func decodeDestination(s *config.Settings, env job.Env) (*job.Job, error) {
+	j, err := s.Decode(env)
+	if err != nil && cmp.Or(s.Set("sinks.0.mode", "upsert"), s.Set("sinks.0.primary_key", "key")) == nil {
+		if upsert, invalid := s.Decode(env); invalid == nil {
+			return upsert, nil
+		}
+	}
+	return j, err
 }
 
 // examine calls f with progress on display. A signal cancels ctx, so that f can clean up.

@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"time"
+
+	"github.com/clinkctl/clinkctl/internal/shell"
 )
 
 // Plural formats n with the singular or plural of a noun.
@@ -57,13 +59,7 @@ func WriteAll(w io.Writer, text string) error {
 }
 
 // ShellQuote quotes text for a POSIX shell if necessary.
-func ShellQuote(text string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:=@%+,"
-	if text != "" && strings.Trim(text, plain) == "" {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-}
+func ShellQuote(text string) string { return shell.Quote(text) }
 
 // FormatKey formats an idempotency key, which may be empty, with the number of its --again.
 func FormatKey(key string, again int) string {

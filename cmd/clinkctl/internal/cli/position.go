@@ -1,0 +1,236 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// positionFlags holds the flags of position that are not settings.
+type positionFlags struct {
+	moveTo, records string
+	skip, redo      []string
+	yes             bool
+}
+
+func newPositionCommand(a *app) *cobra.Command {
+	var opts positionFlags
+	cmd := &cobra.Command{
+		Use:   "position [JOB.yaml|JOB.sql|JOB]",
+		Short: "Show or change how far an incremental job has come",
+		Long: "Show the position of an incremental job, as its destinations record it. Describe the job as for run: with a job file, flags, or both. A job name shows only what the state knows.\n\n" +
+			"--move-to, --skip-file and --redo-file change the position in one commit, which is safe beside a running job. " +
+			"Without --yes, this is a dry run. Moving a position deletes nothing, so moving it back exports rows again.",
+		Example: "  clinkctl position orders.yaml\n" +
+			"  clinkctl position orders.yaml --move-to beginning --yes\n" +
+			"  clinkctl position orders.yaml --redo-file in/2026-11-30.csv --yes",
+		Args: usageArgs(cobra.MaximumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error { return runPosition(a, cmd, opts, args) },
+	}
+	addRunFlags(cmd)
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { // they are documented under run
+		f.Hidden = !slices.Contains([]string{"state", "json", config.VarFlag, ownsFlag}, f.Name)
+	})
+	addQuiet(cmd)
+	cmd.Flags().StringVar(&opts.moveTo, "move-to", "", "Continue after this `position`: a run ID, beginning, a cursor value or, for files, now or a time")
+	cmd.Flags().StringVar(&opts.records, "records", "", "With --move-to RUN, the `destination` that has the run's commit record, if the job no longer writes there")
+	cmd.Flags().StringArrayVar(&opts.skip, "skip-file", nil, "Treat this source `file` as exported; repeat it for several")
+	cmd.Flags().StringArrayVar(&opts.redo, "redo-file", nil, "Export this source `file` again and delete its earlier rows; repeat it for several")
+	cmd.Flags().BoolVar(&opts.yes, "yes", false, "Change the position (default: dry run)")
+	return cmd
+}
+
+func runPosition(a *app, cmd *cobra.Command, opts positionFlags, args []string) error {
+	if len(args) > 0 && !config.IsJobFile(args[0]) {
+		return showNamedPosition(a, cmd, opts, args[0])
+	}
+	o, err := a.parseRequest(cmd, args)
+	if err != nil {
+		return err
+	}
+	p := o.job.Plan
+	if p.Amendment, err = opts.amendment(a, cmd, p); err != nil {
+		return err
+	}
+	report, err := a.engine(o.session.state).Position(context.Background(), p, o.again)
+	if err != nil {
+		return a.printResults(cmd, []pipeline.Result{failedResult(p.Name, err)}, nil)
+	}
+	if p.Amendment == nil || !opts.yes {
+		return printPosition(a, cmd, report)
+	}
+	if err := o.session.state.probe(pipeline.Unavailable); err != nil {
+		return err
+	}
+	results := a.execute(cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result { return e.Run(ctx, p, "", o.again) })
+	if pipeline.WorstOf(results) == pipeline.Done && !wantsJSON(cmd) && !a.quiet {
+		defer fmt.Fprintf(a.streams.Out, "%s: the position is now %s\n", p.Name, ui.EscapeLine(report.Amended.Text))
+	}
+	return a.printResults(cmd, results, nil)
+}
+
+func failedResult(job string, err error) pipeline.Result {
+	r := pipeline.Result{Job: job}
+	r.Failed(err)
+	return r
+}
+
+// showNamedPosition prints the last position that the state knows. A journal has neither the secrets
+// nor the templates that reaching the job's source and destinations would need.
+func showNamedPosition(a *app, cmd *cobra.Command, opts positionFlags, name string) error {
+	if opts.moveTo != "" || len(opts.skip)+len(opts.redo) > 0 {
+		return config.UsageErrorf("changing a position needs the job file, or the flags that the job runs with, instead of its name")
+	}
+	groups, _, err := a.selectRuns(cmd, []string{name}, statusOptions())
+	if err != nil {
+		return err
+	}
+	runs, err := a.engine(groups[0].session.state).RecentRuns(name)
+	for _, r := range slices.Backward(runs) {
+		if b := r.Begun(); b != nil && b.Position != nil && r.View.State.Decision == runstate.Commit {
+			a.log.Info("this is the position that the state knows; pass the job file to ask the destinations")
+			return printPosition(a, cmd, pipeline.PositionReport{Job: name,
+				Position: &pipeline.PositionSummary{Text: b.Position.Describe(), Run: b.Export(), Cursor: b.Position.Cursor, Value: b.Position.High}})
+		}
+	}
+	return cmp.Or[error](err, config.UsageErrorf("job %q has no incremental run in %s; pass its job file or flags", name, groups[0].session.state.name))
+}
+
+// amendment returns the change that the flags ask for, or nil.
+func (f positionFlags) amendment(a *app, cmd *cobra.Command, p plan.Plan) (_ *plan.Amendment, err error) {
+	asked := slices.DeleteFunc([]string{"move-to", "skip-file", "redo-file"}, func(name string) bool { return !cmd.Flags().Changed(name) })
+	switch {
+	case len(asked) > 1:
+		return nil, config.UsageErrorf("--%s and --%s cannot be used together", asked[0], asked[1])
+	case f.records != "" && f.moveTo == "":
+		return nil, config.UsageErrorf("--records requires --move-to")
+	case len(asked) == 0 && f.yes:
+		return nil, config.UsageErrorf("--yes requires --move-to, --skip-file or --redo-file")
+	case len(asked) == 0:
+		return nil, nil
+	case f.moveTo == "" && asked[0] == "move-to" || slices.Contains(f.skip, "") || slices.Contains(f.redo, ""):
+		return nil, config.UsageErrorf("--%s is empty; check for an unset shell variable", asked[0])
+	case f.moveTo == "" && !p.Source.Traits().Files:
+		return nil, config.UsageErrorf("--%s needs a file source; use --move-to with a cursor value", asked[0])
+	}
+	change := &plan.Amendment{MoveTo: f.moveTo}
+	if change.Skip, err = a.sourceFiles(f.skip); err != nil {
+		return nil, err
+	}
+	if change.Redo, err = a.sourceFiles(f.redo); err != nil || f.records == "" {
+		return change, err
+	}
+	change.Records, err = a.formerSink(f.records, p)
+	return change, err
+}
+
+// tableParameter is how messages name the table of a database URL.
+var tableParameter = regexp.MustCompile(`([?&])table=([^&]*)&?`)
+
+// formerSink decodes --records as the sink of a job whose source is never opened. It takes the
+// connection options of a sink of p with the same backend.
+func (a *app) formerSink(to string, p plan.Plan) (*plan.Sink, error) {
+	s, err := a.readSettings("", pflag.NewFlagSet("", pflag.ContinueOnError), nil)
+	if err != nil {
+		return nil, err
+	}
+	values := [][2]string{{"name", "position"}, {"source.path", "-"}, {"source.format", "csv"}}
+	if m := tableParameter.FindStringSubmatch(to); m != nil {
+		table, _ := url.QueryUnescape(m[2]) // an invalid name is reported as missing
+		to, values = strings.TrimRight(tableParameter.ReplaceAllString(to, "$1"), "?&"), append(values, [2]string{"sinks.0.table", table})
+	}
+	s.Attribute("sinks.0.to", "--records")
+	for _, v := range append(values, [2]string{"sinks.0.to", to}) {
+		if err := s.Set(v[0], v[1]); err != nil {
+			return nil, config.UsageErrorf("--records: %w", err)
+		}
+	}
+	j, err := decodeDestination(s, a.jobEnv())
+	if err != nil {
+		return nil, err
+	}
+	former := j.Plan.Sinks[0]
+	for _, sink := range p.Sinks {
+		if scheme, _, remote := strings.Cut(former.To, "://"); remote && former.Records == nil && strings.HasPrefix(sink.To, scheme+"://") {
+			former.Reach = sink.Reach
+		}
+	}
+	return &former, nil
+}
+
+// sourceFiles resolves local paths as the listing of a source does.
+func (a *app) sourceFiles(names []string) (resolved []string, err error) {
+	for _, name := range names {
+		if !strings.Contains(name, "://") {
+			if name, err = filepath.Abs(name); err == nil {
+				name, err = a.wiring.FS.Real(filepath.ToSlash(name))
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(resolved, name) {
+			resolved = append(resolved, name)
+		}
+	}
+	return resolved, nil
+}
+
+// printPosition prints a position and the effect of a change to it.
+func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) error {
+	report.Problem, report.Next = a.withJob(report.Problem), a.withJob(report.Next)
+	if wantsJSON(cmd) {
+		return a.printJSON(report)
+	}
+	var text strings.Builder
+	list := func(what string, names []string) {
+		const shown = 10
+		for i, name := range names[:min(len(names), shown)] {
+			if i == 0 {
+				fmt.Fprintf(&text, "  %s (%d):\n", what, len(names))
+			}
+			fmt.Fprintf(&text, "    %s\n", ui.EscapeLine(name))
+		}
+		if len(names) > shown {
+			text.WriteString("    and more; --json lists them all\n")
+		}
+	}
+	shown := cmp.Or(report.Amended, report.Position, &pipeline.PositionSummary{})
+	if p := report.Position; p == nil {
+		fmt.Fprintf(&text, "%s: no position\n", report.Job)
+	} else {
+		fmt.Fprintf(&text, "%s: %s, committed by run %s\n", report.Job, ui.EscapeLine(p.Text), p.Run)
+	}
+	if report.Amended != nil {
+		fmt.Fprintf(&text, "  would become %s\n", ui.EscapeLine(shown.Text))
+	}
+	for _, run := range report.Replaces {
+		fmt.Fprintf(&text, "  would delete the output of run %s\n", run)
+	}
+	list("would export", report.Exports)
+	list("partly exported", shown.Partial)
+	list("left for the next run", shown.Pending)
+	err := ui.WriteAll(a.streams.Out, text.String())
+	if report.Problem != "" {
+		a.printError("the next run would fail: "+report.Problem, pipeline.Result{Job: report.Job})
+		a.next = report.Next
+	}
+	if report.Amended != nil {
+		_, _ = fmt.Fprintln(a.err, "Dry run: the position was not changed. Use --yes to change it.")
+	}
+	return err
+}

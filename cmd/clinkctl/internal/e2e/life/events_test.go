@@ -1,0 +1,314 @@
+package life_test
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+)
+
+// idle is the step that others shrink to.
+const idle = "idle"
+
+// event is a kind of step. It does nothing if it does not apply to the life as it stands.
+type event struct {
+	weight int
+	do     func(l *life, j *job, n int)
+}
+
+var events = map[string]event{
+	"run":            {6, (*life).run},
+	"killed run":     {5, (*life).killedRun},
+	"released run":   {1, (*life).releasedRun},
+	"backfill":       {1, (*life).backfill},
+	"new file":       {5, func(l *life, j *job, _ int) { l.addFile(j, false) }},
+	"bad file":       {1, (*life).badFile},
+	"corrected file": {2, (*life).correctFile},
+	"archived file":  {1, (*life).archiveFile},
+	"lost state":     {2, func(l *life, _ *job, _ int) { l.must(os.RemoveAll(l.state())) }},
+	"other host":     {2, func(l *life, _ *job, _ int) { l.host = 1 - l.host }},
+	"consumer":       {1, func(l *life, _ *job, n int) { l.sinks[n%len(l.sinks)].consume() }},
+	"edit":           {3, (*life).edit},
+	"backup":         {2, (*life).backUp},
+	"restore":        {2, (*life).restore},
+	"table loss":     {1, (*life).loseTable},
+	"resume":         {1, (*life).resume},
+	"abandon":        {1, (*life).abandon},
+	"forget":         {1, (*life).forget},
+	"inspect":        {2, (*life).inspect},
+}
+
+func stepNames() []string {
+	names := []string{idle}
+	for round := range 6 { // interleaved, because the generator favours the first elements
+		for _, name := range slices.Sorted(maps.Keys(events)) {
+			if events[name].weight >= 6-round {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// pick returns one of the files that a job reads, or nil.
+func (l *life) pick(j *job, n int) *file {
+	files := slices.DeleteFunc(slices.Clone(l.files), func(f *file) bool { return f.archived || l.Keyed && f.owner != j })
+	if len(files) == 0 {
+		return nil
+	}
+	return files[len(files)-1-n%4%len(files)]
+}
+
+// runArguments returns the command that exports f, or whatever is new.
+func (l *life) runArguments(j *job, f *file) []string {
+	if !j.started && j.region == 1 {
+		l.release = ""
+	}
+	if !j.started { // a new job is owed every file
+		for _, f := range l.files {
+			l.unarchive(f)
+		}
+	}
+	j.started = true
+	if !l.Keyed {
+		return []string{"run", l.jobFile(j)}
+	}
+	f.exporters[j.name()+" "+l.checkout] = true
+	return []string{"run", l.jobFile(j), "--key", f.name}
+}
+
+func (l *life) run(j *job, n int) {
+	if f := l.pick(j, n); f != nil || !l.Keyed {
+		l.export(j, f)
+	}
+}
+
+// export runs a job until it succeeds, and then expects its rows.
+func (l *life) export(j *job, f *file) {
+	args := l.runArguments(j, f)
+	r := l.succeed(j, f, args...)
+	if !l.Keyed {
+		for _, f := range l.files {
+			l.exported(j, f)
+		}
+		return
+	}
+	// A directory that lacks a key's commit record may have been consumed, so the run only warns.
+	if r.Code == 0 && strings.Contains(r.text, "--overwrite") && slices.ContainsFunc(l.sinks, func(s *sink) bool { return s.least[f.rows[1-j.region]] == 0 }) {
+		l.overwrite(j, f)
+	} else if r.Code == 0 && !f.stale {
+		l.exported(j, f)
+	}
+}
+
+func (l *life) overwrite(j *job, f *file) {
+	l.replacing(j, f)
+	if !l.sinks[0].deletes() {
+		return
+	}
+	if l.succeed(j, f, append(l.runArguments(j, f), overwriteFlags(j)...)...).Code == 0 {
+		f.stale = false
+		l.exported(j, f)
+	}
+}
+
+func overwriteFlags(j *job) []string {
+	return []string{"--overwrite", "--commit", "run", "--owns", j.names[0], "--owns", j.names[len(j.names)/2], "--owns", j.names[max(len(j.names)-2, 0)]}
+}
+
+func (l *life) killedRun(j *job, n int) {
+	f := l.pick(j, n/10)
+	if f == nil && l.Keyed {
+		return
+	}
+	args := l.runArguments(j, f)
+	if l.Keyed && f.stale && l.sinks[0].deletes() {
+		l.replacing(j, f)
+		for _, s := range l.sinks {
+			s.replacing = true
+		}
+		args = append(args, overwriteFlags(j)...)
+	}
+	l.kill(n, args...)
+}
+
+// releasedRun lets the released binary take a turn. It may refuse, but must not lose or repeat rows.
+func (l *life) releasedRun(_ *job, n int) {
+	if f := l.pick(l.jobs[0], n); l.release != "" && f != nil {
+		l.execute(l.release, nil, l.runArguments(l.jobs[0], f)...)
+	}
+}
+
+// backfill exports by key: all keys of a keyed job, or one new file of an incremental job.
+func (l *life) backfill(j *job, _ int) {
+	if l.Keyed {
+		var keys []string
+		for _, f := range l.files {
+			if f.owner == j && !f.archived {
+				l.runArguments(j, f)
+				keys = append(keys, f.name)
+			}
+		}
+		if len(keys) > 0 {
+			l.call("run", l.jobFile(j), "--keys", strings.Join(keys, ","))
+		}
+		return
+	}
+	l.export(j, nil) // a keyed run beside an unfinished incremental one is not coordinated
+	f := l.addFile(j, false)
+	l.Keyed, l.Dated, l.release, f.stale = true, false, "", true
+	args := l.runArguments(j, f)
+	l.Keyed = false
+	if l.call(args...).Code == 0 {
+		l.exported(j, f)
+	}
+	l.export(j, nil)
+}
+
+func (l *life) badFile(j *job, _ int) {
+	if !l.Keyed {
+		l.release = ""
+		l.addFile(j, true)
+	}
+}
+
+// correctFile replaces a file's rows. A table can replace only what it has lost.
+func (l *life) correctFile(j *job, n int) {
+	f := l.pick(j, n)
+	if f == nil || !l.sinks[0].deletes() || !l.Keyed && (f.stale || f.bad) {
+		return
+	}
+	if !l.Keyed { // an interrupted run cannot continue with another file
+		l.catchUp()
+	}
+	l.release = ""
+	l.rewrite(f)
+	f.stale = l.Keyed
+	for _, j := range l.jobs {
+		l.each(j, f.replaced, func(s *sink, id int) { s.least[id] = 0 })
+	}
+	if l.Keyed && n%2 == 0 {
+		l.overwrite(j, f)
+	}
+}
+
+// archiveFile removes a file that every job has exported.
+func (l *life) archiveFile(j *job, n int) {
+	f := l.pick(j, n)
+	if f == nil || f.stale || f.bad {
+		return
+	}
+	l.catchUp()
+	if l.Keyed || len(l.files) > 1 && f != l.files[0] { // one file stays, by which an edit is recognized
+		f.archived = true
+		l.must(os.Rename(l.sourcePath(f), l.path("%s", f.name)))
+	}
+}
+
+func (l *life) edit(j *job, n int) {
+	l.release = ""
+	switch n % 6 {
+	case 0:
+		j.checkpoints = !j.checkpoints
+	case 1:
+		if len(j.names) < 3 {
+			j.names = append(j.names, j.name()+"x")
+		}
+	case 2:
+		j.glob = map[string]string{"*.csv": "*.csv*", "*.csv*": "*.csv"}[j.glob]
+	case 3:
+		moved := l.path("checkout%d", n/6%3) // it may return to an earlier place
+		if moved != l.checkout {
+			l.must(os.Rename(l.checkout, moved))
+			l.checkout = moved
+		}
+	case 4:
+		if !l.Keyed {
+			j.filter += " and id > 0"
+		}
+	case 5:
+		l.sinks[n/6%len(l.sinks)].move()
+	}
+}
+
+func (l *life) backUp(*job, int) {
+	for _, s := range l.sinks {
+		s.restore = s.backUp()
+	}
+}
+
+// restore returns one or all sinks to the latest backup.
+func (l *life) restore(_ *job, n int) {
+	for i, s := range l.sinks {
+		if all := n%3 == 2 || len(l.sinks) == 1; s.restore != nil && (all || i == n%3) {
+			s.restore()
+			s.behind = !all
+			l.wentBack(s)
+		}
+	}
+}
+
+func (l *life) loseTable(_ *job, n int) {
+	if s := l.sinks[0]; s.lose(n) {
+		s.behind = true
+		l.wentBack(s)
+	}
+}
+
+func (l *life) resume(j *job, _ int) { l.call("resume", l.jobFile(j)) }
+
+// abandon gives up an incomplete run, if the job has one.
+func (l *life) abandon(j *job, _ int) {
+	for _, run := range l.call("status", l.jobFile(j)).Runs {
+		if run.Ended.IsZero() {
+			l.call("abandon", run.Run)
+			l.release = ""
+			return
+		}
+	}
+}
+
+// forget deletes one key. It must leave everything else, whatever the state knows.
+func (l *life) forget(j *job, n int) {
+	if f := l.pick(j, n); l.Keyed && f != nil && l.sinks[0].deletes() {
+		l.replacing(j, f)
+		f.stale = true
+		l.call("forget", l.jobFile(j), "--key", f.name, "--yes")
+	}
+}
+
+// inspect runs a command that must not change any row.
+func (l *life) inspect(j *job, n int) {
+	commands := [][]string{{"verify"}, {"gc", "--yes", "--keep-journals", "1ns"}, {"history"}, {"status", "--check"}, {"plan"}, {"doctor"},
+		{"position"}, {"position", "--move-to", "beginning"}}
+	args := commands[n%len(commands)]
+	before := fmt.Sprint(l.sinks[0].delivered())
+	r := l.call(slices.Insert(slices.Clone(args), 1, l.jobFile(j))...)
+	if after := fmt.Sprint(l.sinks[0].delivered()); after != before {
+		l.t.Fatalf("%s changed the rows from %s to %s", args[0], before, after)
+	}
+	if args[0] == "history" && r.Code != 0 {
+		l.t.Fatalf("history: exit %d", r.Code)
+	}
+}
+
+// catchUp exports everything that the jobs are owed.
+func (l *life) catchUp() {
+	for _, j := range l.jobs {
+		for _, f := range l.files {
+			if l.Keyed && f.owner == j && !f.archived {
+				if l.export(j, f); f.stale {
+					l.overwrite(j, f)
+				}
+			}
+		}
+		if !l.Keyed && j.started {
+			l.export(j, nil)
+		}
+	}
+	for _, s := range l.sinks {
+		s.behind, s.replacing = false, false
+	}
+	l.check()
+}

@@ -1,0 +1,145 @@
+// Package life_test plays random lives of a job against a model of the rows that each destination
+// must hold. A failing life is shrunk, and its transcript is printed.
+package life_test
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+)
+
+var (
+	lives = flag.Int("lives", 20, "number of lives per destination")
+	seed  = flag.Uint64("seed", 1, "seed of the first life; 0 is random")
+)
+
+const stepsPerLife = 30
+
+func TestMain(m *testing.M) {
+	harness.Main(m, map[string]func(){"clinkctl-mortal": mainMortal})
+}
+
+func TestFiles(t *testing.T) { play(t, newDirectory, "") }
+
+// setup is what stays the same throughout a life.
+type setup struct {
+	Keyed    bool // otherwise incremental
+	Dated    bool // a keyed job writes to dt={key}
+	TwoSinks bool
+	IDs      uint8 // seeds the IDs, which decide where the commit records are
+	Chained  bool  // the jobs start with commit: checkpoint
+}
+
+// step is one event. The step decides what N selects, such as a file or the moment of a kill.
+type step struct {
+	Name string
+	Job  int
+	N    int
+}
+
+// life is two jobs that export different rows of one source to the same destinations.
+type life struct {
+	setup
+	t        *rapid.T
+	dir      string
+	checkout string // holds the source
+	host     int
+	release  string // a released binary, until something happens that it cannot cope with
+	commands int
+	jobs     []*job
+	files    []*file
+	sinks    []*sink
+	nextID   int
+}
+
+// play runs the lives. open creates the first destination of each.
+func play(t *testing.T, open func(*life, string) destination, release string) {
+	for name, value := range map[string]any{"checks": *lives, "seed": *seed, "nofailfile": true} {
+		if err := flag.Set("rapid."+name, fmt.Sprint(value)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	anyStep := rapid.Custom(func(t *rapid.T) step {
+		return step{rapid.SampledFrom(stepNames()).Draw(t, "name"), rapid.IntRange(0, 3).Draw(t, "job") / 3, rapid.IntRange(0, 39).Draw(t, "n")}
+	})
+	rapid.Check(t, func(t *rapid.T) {
+		l := &life{setup: rapid.Make[setup]().Draw(t, "setup"), t: t, release: release}
+		steps := rapid.SliceOfN(anyStep, stepsPerLife, stepsPerLife).Draw(t, "steps")
+		l.begin(open)
+		for _, s := range steps {
+			if s.Name != idle {
+				t.Logf("== %v", s)
+				events[s.Name].do(l, l.jobs[s.Job], s.N)
+				l.check()
+			}
+		}
+		t.Log("== catching up")
+		l.catchUp()
+	})
+}
+
+func (l *life) begin(open func(*life, string) destination) {
+	var err error
+	l.dir, err = os.MkdirTemp("", "life")
+	l.must(err)
+	l.t.Cleanup(func() { l.must(os.RemoveAll(l.dir)) })
+	l.checkout = l.path("checkout")
+	l.must(os.MkdirAll(l.checkout, 0o700))
+	l.sinks = []*sink{newSink(open(l, "a"))}
+	if l.TwoSinks {
+		l.sinks = append(l.sinks, newSink(newDirectory(l, "b")))
+	}
+	for region, name := range []string{"even", "odd"} {
+		l.jobs = append(l.jobs, &job{names: []string{name}, region: region, glob: "*.csv", checkpoints: l.Chained})
+	}
+	l.addFile(l.jobs[0], false)
+}
+
+func (l *life) path(format string, args ...any) string {
+	return l.dir + "/" + fmt.Sprintf(format, args...)
+}
+
+func (l *life) must(err error) {
+	if err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+// job exports the rows whose ID has the parity region.
+type job struct {
+	names       []string // the last is the current one
+	region      int
+	glob        string
+	filter      string // appended to the condition, without changing its meaning
+	checkpoints bool
+	started     bool
+}
+
+func (j *job) name() string { return j.names[len(j.names)-1] }
+
+// jobFile writes a job's current settings and returns the file's path.
+func (l *life) jobFile(j *job) string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "name: %s\nwhere: region = %d%s\ncheckpoint: {rows: 2}\ncommit_wait: 0s\n", j.name(), j.region, j.filter)
+	source := "{key}.csv"
+	if !l.Keyed {
+		source = j.glob
+		text.WriteString("incremental: files\n")
+	}
+	if j.checkpoints {
+		text.WriteString("commit: checkpoint\n")
+	}
+	fmt.Fprintf(&text, "source: {path: '%s/%s', format: csv, columns: 'id:int64,region:int64'}\nsinks:\n", l.checkout, source)
+	for _, s := range l.sinks {
+		fmt.Fprintf(&text, "  - {%s}\n", s.settings(l.Keyed && l.Dated))
+	}
+	name := l.path("job%d.yaml", j.region)
+	l.must(os.WriteFile(name, []byte(text.String()), 0o600))
+	return name
+}

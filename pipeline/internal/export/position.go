@@ -1,0 +1,235 @@
+package export
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/run"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// ownSequence is the sequence in which an incremental request commits.
+type ownSequence struct {
+	publish.Key
+	publish.Tail
+	taken *publish.KeyTakenError // set if other sinks have claimed the source's sequence
+}
+
+// open reports whether the sequence holds a position.
+func (q ownSequence) open() bool { return q.Mark != nil && q.Successor == nil }
+
+// ownSequence chooses between the source's sequence and the job's, and aims the run at its next slot.
+func (n *newRun) ownSequence(ctx context.Context, key publish.Key) (own ownSequence, err error) {
+	p := n.request.Plan
+	source, err := n.readSequence(ctx, key)
+	if err != nil {
+		return own, err
+	}
+	var k kinship
+	if source.Mark != nil {
+		k = kinshipOf(p, source.Mark.State().Begun)
+	}
+	if own = source; !k.job || !source.open() {
+		key.Name = jobSequence(p, key)
+		job, err := n.readSequence(ctx, key)
+		if err != nil {
+			return own, err
+		}
+		usable := source.taken == nil && (source.Mark == nil || k.job || k.filter)
+		if job.taken = source.taken; job.open() || !usable || job.Mark != nil && !source.open() {
+			own = job
+		}
+	}
+	n.begun.Sequence, n.begun.Position = own.Name, &runstate.Position{}
+	n.aimAt(own.Tail)
+	return own, nil
+}
+
+func (n *newRun) readSequence(ctx context.Context, key publish.Key) (q ownSequence, err error) {
+	runs, err := n.exporter.Store.WorkingSet(n.request.Plan.Name)
+	if err != nil {
+		return q, err
+	}
+	for _, r := range runs {
+		if b := r.Begun(); b != nil && b.Sequence == key.Name && r.View.State.Decision == runstate.Commit {
+			key.Hint, n.exportedBefore = b.Slot, true
+		}
+	}
+	if q.Key = key; n.readOnly {
+		q.Tail, err = key.Tail(ctx)
+	} else {
+		q.Tail, err = key.Begin(ctx)
+	}
+	if errors.As(err, &q.taken) {
+		err = nil
+	}
+	return q, err
+}
+
+// position returns how far the job has come. It returns a mark instead if that run's chain must be
+// finished first.
+func (n *newRun) position(ctx context.Context, own ownSequence, kind increments) (history.Position, *publish.Mark, error) {
+	if !own.open() {
+		position, err := n.firstPosition(ctx, own, kind)
+		if own.Mark == nil && outcome.CodeOf(err) == outcome.Usage {
+			if tail, _ := own.Key.Tail(ctx); tail.Mark != nil { // the earlier export was a concurrent first run
+				err = stage.ErrOvertaken
+			}
+		}
+		return position, nil, err
+	}
+	last := own.Mark.State()
+	if err := n.compareSettings(last.Begun); err != nil {
+		return history.Position{}, nil, err
+	}
+	unfinished, err := n.finishLast(ctx, own.Key, own.Mark)
+	if unfinished && !own.Closed && n.request.Plan.Amendment == nil {
+		return history.Position{}, own.Mark, err
+	}
+	if err != nil {
+		return history.Position{}, nil, err
+	}
+	position, err := history.PositionAt(ctx, own.Key, last)
+	if err == nil {
+		err = n.absorbIndexed(ctx, kind, &position, last)
+	}
+	return position, nil, err
+}
+
+// compareSettings checks the request against the last commit of the position that it continues.
+func (n *newRun) compareSettings(last *runstate.Begun) error {
+	p, log := n.request.Plan, n.exporter.Log
+	if column := cursorOf(p); last.Position.Cursor != column {
+		return outcome.Failf(outcome.Usage, "", "this source is exported by cursor %q, which cannot change to %q; restore it, or set a value of the new one with `%s`",
+			last.Position.Cursor, column, n.exporter.amend("--move-to", "VALUE"))
+	}
+	if differs := n.request.otherDatabase(last); differs != "" {
+		return outcome.Failf(outcome.Usage, "", "%s, so its position does not apply. Name each database in its URL or, if it has only moved, run `%s`",
+			differs, n.exporter.amend("--move-to", string(last.Export())))
+	}
+	if start := p.Incremental.Start; start != "" && start != last.Position.Start {
+		log.Warn("ignoring --start-from, which applies only to a job's first run; use clinkctl position to move it", "position", last.Position.Describe())
+	}
+	if !kinshipOf(p, last).filter {
+		warning := "the filter differs from the previous run's; the job keeps its position, so rows that it has passed are not read again"
+		if p.Identity != nil && p.Identity.GeneratedName {
+			warning += ". If these are two jobs, give each its own --name"
+		}
+		log.Warn(warning, "previous_run", last.Export())
+	}
+	return nil
+}
+
+func cursorOf(p plan.Plan) string {
+	if p.Source.Cursor == nil {
+		return ""
+	}
+	return p.Source.Cursor.Column
+}
+
+// finishLast checks that every sink still has the last commit of a sequence, and makes sure that its
+// run has ended. It reports whether that run is a link which has no successor yet.
+func (n *newRun) finishLast(ctx context.Context, key publish.Key, last *publish.Mark) (unfinished bool, err error) {
+	output, err := n.outputOf(ctx, last.State())
+	if err != nil {
+		return false, err
+	}
+	if output.Loss != "" {
+		return false, n.lostOutput(ctx, last, n.request.Plan.RowSinks()[output.Sink], output.Loss)
+	}
+	if err := n.checkForgotten(ctx, last); err != nil {
+		return false, err
+	}
+	return n.settle(ctx, key, last, output)
+}
+
+// settle makes sure that a commit's run has ended, given its output. See finishLast for the result.
+func (n *newRun) settle(ctx context.Context, key publish.Key, mark *publish.Mark, output history.Output) (unfinished bool, err error) {
+	n.previous = mark.State()
+	if n.readOnly {
+		return false, nil
+	}
+	if !key.SameSinks(n.key()) && output.Finished() { // a former sink may be gone
+		return false, output.Seal(ctx, n.rowSinks, mark.State(), runstate.Done)
+	}
+	here, err := n.locate(ctx, mark)
+	if err != nil {
+		return false, err
+	}
+	here.Interrupted = output.Interrupted
+	r := n.exporter.Runner.SettleAt(ctx, mark, here)
+	if run.UnfinishedChain(r) && here.Original != "" {
+		return false, here.Unfinished()
+	}
+	if err := n.settled(r); err != nil {
+		return false, err
+	}
+	return run.UnfinishedChain(r), output.Seal(ctx, n.rowSinks, mark.State(), r.Outcome)
+}
+
+// outputOf looks for a commit at the open row sinks.
+func (n *newRun) outputOf(ctx context.Context, s *runstate.State) (history.Output, error) {
+	return n.exporter.outputOf(ctx, n.rowSinks, s)
+}
+
+func (exporter *Exporter) outputOf(ctx context.Context, open []*features.Sink, s *runstate.State) (history.Output, error) {
+	known := exporter.Store.Entry(s.Begun.Job, s.Begun.Run)
+	output, err := history.OutputOf(ctx, open, s, !known.Open() && !known.View.State.Undone())
+	if err != nil {
+		err = fmt.Errorf("look for the output of run %s: %w", s.Begun.Export(), err)
+	}
+	return output, err
+}
+
+// checkForgotten fails if another sink has seen a commit after last, which may be nil.
+func (n *newRun) checkForgotten(ctx context.Context, last *publish.Mark) error {
+	key := n.key()
+	later, err := history.Forgotten(ctx, key, last)
+	if err != nil || len(later) == 0 {
+		return err
+	}
+	return n.lostOutput(ctx, last, n.request.Plan.RowSinks()[slices.Index(key.Sinks, key.Home())], history.Restored)
+}
+
+// lostOutput returns the failure for a sink that lacks rows which the position has passed. It suggests
+// a move to the latest commit up to last, which may be nil, that every sink still has.
+func (n *newRun) lostOutput(ctx context.Context, last *publish.Mark, at plan.Sink, loss history.Loss) error {
+	commits, err := history.ReadCommits(ctx, n.rowSinks)
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf("destination %s %s, so it lacks rows that this job has already exported. Nothing was exported", at.To, loss)
+	if len(n.rowSinks) > 1 {
+		text += ". Exporting them again duplicates them in the other destinations, unless those are upserted or are restored to the same time"
+	}
+	if last == nil {
+		sequences, err := commits.Sequences(ctx, n.rowSinks)
+		return cmp.Or[error](err, outcome.Failf(outcome.NeedsIntervention, "", "%s%s", text, n.offers(sequences)))
+	}
+	target := plan.StartBeginning
+	for _, s := range commits.Lineage(last.Run) {
+		if start := s.Begun.Position.Start; start != "" && start != plan.StartNow {
+			target = start
+		}
+		if h := plan.HistoryOf(s.Begun); h != nil && h.From != "" {
+			continue // it stands for that run
+		}
+		if output, err := n.outputOf(ctx, s); err != nil {
+			return err
+		} else if output.Loss == "" {
+			target = string(s.Begun.Export())
+			break
+		}
+	}
+	return outcome.Failf(outcome.NeedsIntervention, n.exporter.amend("--move-to", target),
+		"%s. Move the position back, and the next run exports the missing rows from the source, if it still has them", text)
+}

@@ -1,0 +1,116 @@
+package export
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// PositionReport describes the position of an incremental job.
+type PositionReport struct {
+	Job      string           `json:"job"`
+	Position *PositionSummary `json:"position"`           // nil if the job has none
+	Amended  *PositionSummary `json:"amended,omitempty"`  // what the plan's amendment would make it
+	Replaces []runstate.Token `json:"replaces,omitempty"` // the runs whose output that would delete
+	Exports  []string         `json:"exports,omitempty"`  // the files that it would export
+	Problem  string           `json:"problem,omitempty"`  // why a run would fail
+	Next     string           `json:"next,omitempty"`     // suggested command
+}
+
+// PositionSummary is one position.
+type PositionSummary struct {
+	Text    string         `json:"text"`
+	Run     runstate.Token `json:"run,omitempty"` // that committed it
+	Cursor  string         `json:"cursor,omitempty"`
+	Value   string         `json:"value,omitempty"`
+	Files   []string       `json:"files,omitempty"`
+	Partial []string       `json:"partial,omitempty"` // those of Files that have a remainder
+	Pending []string       `json:"pending,omitempty"` // the source's files that are not among them
+}
+
+// Position reports a job's position and the effect of its plan's amendment. It modifies nothing.
+func (exporter *Exporter) Position(ctx context.Context, spec plan.Plan, again int) (report PositionReport, err error) {
+	report.Job = spec.Name
+	if spec.Incremental == nil {
+		return report, outcome.Failf(outcome.Usage, exporter.Command("history %s", outcome.JobArguments), "job %s is not incremental, so it has no position", spec.Name)
+	}
+	req, missing, err := exporter.NewRequest(ctx, spec, "", again)
+	if err = cmp.Or(err, missing); err != nil {
+		return report, err
+	}
+	defer source.Close(req.Source)
+	n := &newRun{exporter: exporter, request: req, readOnly: true}
+	defer n.close()
+	err = n.withKey(ctx, func(key publish.Key) error { return n.report(ctx, key, &report) })
+	if errors.Is(err, fs.ErrNotExist) && len(n.rowSinks) == 0 { // nothing has been exported
+		if a := spec.Amendment; a != nil {
+			report.Amended = &PositionSummary{Text: cmp.Or(a.MoveTo, "source files: "+strconv.Itoa(len(a.Skip)+len(a.Redo)))}
+		}
+		return report, nil
+	}
+	return report, err
+}
+
+func (n *newRun) report(ctx context.Context, key publish.Key, report *PositionReport) error {
+	own, err := n.ownSequence(ctx, key)
+	if err != nil {
+		return err
+	}
+	kind := incrementsOf(n.request.Plan)
+	position, _, err := n.position(ctx, own, kind)
+	if err != nil {
+		failure := outcome.FailedResult(err)
+		if report.Problem, report.Next = failure.Error, failure.Next; failure.Code == outcome.Unavailable {
+			return err
+		}
+		if own.open() {
+			n.previous = own.Mark.State()
+			if position, err = history.PositionAt(ctx, own.Key, n.previous); err != nil {
+				return err
+			}
+		}
+	}
+	if n.previous != nil {
+		report.Position = n.summary(ctx, position)
+		report.Position.Run = n.previous.Begun.Export()
+	}
+	if n.request.Plan.Amendment == nil {
+		return nil
+	}
+	if position, report.Exports, err = n.amend(ctx, own, kind); err != nil {
+		return err
+	}
+	report.Amended, report.Problem, report.Next = n.summary(ctx, position), "", ""
+	for _, old := range n.begun.Supersedes {
+		report.Replaces = append(report.Replaces, old.Run)
+	}
+	return nil
+}
+
+func (n *newRun) summary(ctx context.Context, p history.Position) *PositionSummary {
+	s := &PositionSummary{Text: p.Describe(), Cursor: p.Cursor, Value: p.High, Files: slices.Sorted(maps.Keys(p.Files))}
+	for _, f := range p.Partial {
+		s.Partial = append(s.Partial, f.Path)
+	}
+	listed, err := n.list(ctx)
+	if err != nil {
+		n.exporter.Log.Warn("cannot list the source", "error", err)
+	}
+	for _, f := range listed {
+		if _, seen := p.Files[f.Path]; !seen {
+			s.Pending = append(s.Pending, f.Path)
+		}
+	}
+	return s
+}

@@ -1,0 +1,155 @@
+package export
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
+	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// An overwrite also refills a sink that has lost a key. The commit records may have been lost with it,
+// so the runs to replace are then found from what the other sinks hold.
+
+// chooseTables rejects an overwrite of tables unless a sink has lost the key. It then removes from the
+// plan the appended tables that still have the rows.
+func (n *newRun) chooseTables(ctx context.Context) error {
+	req := &n.request
+	if _, tables := req.Plan.Records(); !tables {
+		return nil
+	}
+	at, err := n.exporter.openExisting(ctx, req.Plan.RowSinks())
+	defer at.close()
+	if err != nil {
+		return err
+	}
+	runs, err := n.runsOfKey(ctx, at)
+	if err != nil {
+		return err
+	}
+	lost, intact := len(at.absent) > 0, map[string]bool{}
+	for i, sink := range at.open {
+		has, err := history.HasAny(ctx, sink, runs)
+		if err != nil {
+			return outcome.DestinationFailure(at.plans[i].To, err)
+		}
+		lost, intact[at.plans[i].To] = lost || !has, has && at.plans[i].Appends()
+	}
+	if len(runs) == 0 || !lost {
+		return outcome.Failf(outcome.Usage, "", "%s", req.Plan.OverwriteRefusal())
+	}
+	req.Plan.Sinks = slices.DeleteFunc(slices.Clone(req.Plan.Sinks), func(s plan.Sink) bool {
+		if intact[s.To] {
+			n.exporter.Log.Warn("a destination still has this key's rows, and is left as it is", "destination", s.To)
+		}
+		return intact[s.To]
+	})
+	return nil
+}
+
+// runsOfKey returns the runs that the state or a sink knows to have committed the request's key.
+func (n *newRun) runsOfKey(ctx context.Context, at openSinks) (runs []runstate.Token, _ error) {
+	known, err := n.exporter.Store.WorkingSet(n.request.Plan.Name, runstore.ExportName(n.request.Key, ""))
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range known {
+		if b := r.Begun(); b != nil && b.Key == n.request.Key && r.View.State.Decision == runstate.Commit && r.View.State.Rows() > 0 {
+			runs = append(runs, b.Run)
+		}
+	}
+	for i, sink := range at.open {
+		manifests, err := n.manifestsOfKey(ctx, at.plans[i], sink)
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range manifests {
+			if m.Rows > 0 {
+				runs = append(runs, m.Run)
+			}
+		}
+	}
+	return runs, nil
+}
+
+// manifestsOfKey returns the manifests of the request's key at a sink, including those that are only
+// in its commit records or their copies.
+func (n *newRun) manifestsOfKey(ctx context.Context, s plan.Sink, sink *features.Sink) ([]*publish.Manifest, error) {
+	all, err := n.exporter.manifestsAt(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	commits, err := history.ReadCommits(ctx, []*features.Sink{sink})
+	if err != nil {
+		return nil, err
+	}
+	for _, state := range commits {
+		if i := slices.IndexFunc(state.Begun.Sinks, func(id runstate.SinkID) bool { return id.Identity == sink.Identity() }); i >= 0 && state.Begun.Key == n.request.Key {
+			m, err := publish.ExpectedManifest(state, i)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, m)
+		}
+	}
+	all = slices.DeleteFunc(all, func(m *publish.Manifest) bool {
+		return m.Key != n.request.Key || m.Rejects || slices.ContainsFunc(m.Artifacts, func(a publish.ManifestArtifact) bool { return a.As != s.Place().File })
+	})
+	key := publish.Key{Name: n.request.Key}
+	copies, err := key.After(ctx, sink, "")
+	for _, m := range all {
+		if err == nil && !slices.ContainsFunc(copies, func(c *publish.Manifest) bool { return c.Run == m.Run }) {
+			var later []*publish.Manifest
+			later, err = key.After(ctx, sink, m.Run)
+			copies = append(copies, later...)
+		}
+	}
+	return append(all, copies...), err
+}
+
+// supersedeUnrecorded adds the runs of the key that a sink shows but its sequence does not.
+func (n *newRun) supersedeUnrecorded(ctx context.Context) error {
+	p := n.request.Plan
+	for i, s := range p.RowSinks() {
+		manifests, err := n.manifestsOfKey(ctx, s, n.rowSinks[i])
+		if err != nil {
+			return err
+		}
+		for _, m := range manifests {
+			if trace, err := publish.EndAt(ctx, n.rowSinks[i], m.Run); err != nil {
+				return err
+			} else if _, gone := n.rowSinks[i].Note(ctx, stage.ForgottenNote(m.Run)); gone == nil && trace != publish.Manifested {
+				continue
+			}
+			x := ownership.Export{Run: cmp.Or(m.Export, m.Run), Key: m.Key, Name: m.Job, Origin: m.Origin, Identity: m.Identity, Sources: m.Sources, Columns: m.Columns, To: []string{s.To}}
+			if verdict := (ownership.Job{Plan: &p}).Classify(x); !verdict.Replaceable() {
+				return foreignExport(m.Key, verdict.Why, x.Run)
+			}
+			n.supersedeManifest(n.rowSinks[i].Identity(), m)
+		}
+	}
+	return nil
+}
+
+// supersedeManifest makes the run delete the files of a manifest. Since users can edit one, only names
+// that contain its run count.
+func (n *newRun) supersedeManifest(sink string, m *publish.Manifest) {
+	i := slices.IndexFunc(n.begun.Supersedes, func(old runstate.Superseded) bool { return old.Run == m.Run })
+	if i < 0 {
+		i, n.begun.Supersedes = len(n.begun.Supersedes), append(n.begun.Supersedes, runstate.Superseded{Run: m.Run, Files: map[string][]string{}})
+	}
+	files := n.begun.Supersedes[i].Files
+	for _, a := range m.Artifacts {
+		if name, err := runstate.ParseName(a.Name); err == nil && name.Run == m.Run && !slices.Contains(files[sink], a.Final()) {
+			files[sink] = append(files[sink], a.Final())
+		}
+	}
+}

@@ -1,0 +1,123 @@
+package history
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// Position is everything that an incremental job has exported up to a commit.
+type Position struct {
+	Start   string // the starting position of its first run
+	Cursor  string // the column, or "" for files
+	High    string
+	Files   map[string]runstate.SourceFile // by path
+	Partial []plan.PartialFile             // those of Files that have a remainder
+
+	// Last is the commit whose slots list Files, or nil if the next one must list them all.
+	Last *runstate.State
+	// LastRows is as in plan.History.
+	LastRows runstate.Token
+}
+
+// Describe returns the position as shown to users.
+func (p Position) Describe() string {
+	return (&runstate.Position{Cursor: p.Cursor, High: p.High, Total: len(p.Files)}).Describe()
+}
+
+// PositionAt reads the position of a commit of key. If its export is a chain that stops there, the
+// files that it did not reach are left out, and those that it did not finish are partial.
+func PositionAt(ctx context.Context, key publish.Key, last *runstate.State) (Position, error) {
+	b := last.Begun
+	p := Position{Start: b.Position.Start, Cursor: b.Position.Cursor, High: b.Position.High, Files: map[string]runstate.SourceFile{},
+		Last: last, LastRows: LastRows(last)}
+	if h := plan.HistoryOf(b); h != nil {
+		p.Partial = h.Partial
+	}
+	add := func(s *runstate.State) {
+		for _, f := range s.Begun.Position.Files {
+			if _, newer := p.Files[f.Path]; !newer {
+				p.Files[f.Path] = f
+			}
+		}
+	}
+	if add(last); p.Cursor != "" {
+		return p, nil
+	}
+	err := key.Marks(ctx, b.Position.Base, b.Slot, func(m *publish.Mark) bool { add(m.State()); return true })
+	if err != nil || last.Final() {
+		return p, err
+	}
+	p.Last = nil
+	return p, p.stopAt(ctx, key, last)
+}
+
+// stopAt accounts for a chain that has no link after last.
+func (p *Position) stopAt(ctx context.Context, key publish.Key, last *runstate.State) error {
+	done := map[string][]runstate.Range{}
+	add := func(link *runstate.State) bool {
+		for _, r := range link.Staged() {
+			file := link.Begun.Splits[r.Split].Part
+			r.Split = 0
+			done[file] = append(done[file], r)
+		}
+		return link.Begun.Continues()
+	}
+	if add(last) {
+		if err := key.Marks(ctx, 0, last.Begun.Slot, func(m *publish.Mark) bool { return add(m.State()) }); err != nil {
+			return err
+		}
+	}
+	for _, r := range last.Open() {
+		if file := last.Begun.Splits[r.Split].Part; len(done[file]) == 0 {
+			delete(p.Files, file)
+		} else if !p.IsPartial(file) {
+			p.Partial = append(p.Partial, plan.PartialFile{Path: file, Done: runstate.SortRanges(done[file])})
+		}
+	}
+	return nil
+}
+
+// IsPartial reports whether a file has a remainder.
+func (p Position) IsPartial(file string) bool {
+	return slices.ContainsFunc(p.Partial, func(f plan.PartialFile) bool { return f.Path == file })
+}
+
+// Complete records that files have no remainder.
+func (p *Position) Complete(files []string) {
+	p.Partial = slices.DeleteFunc(slices.Clone(p.Partial), func(f plan.PartialFile) bool { return slices.Contains(files, f.Path) })
+}
+
+// SourceRoot returns the part of a source's path before the first segment with a wildcard.
+func SourceRoot(pattern string) string {
+	if i := strings.IndexAny(pattern, `*?[`); i >= 0 {
+		pattern = pattern[:max(strings.LastIndexByte(pattern[:i], '/'), 0)]
+	}
+	return strings.TrimSuffix(pattern, "/")
+}
+
+// Rebase returns the path that a file has after its source has moved from one pattern to another.
+func Rebase(file, from, to string) string {
+	if rest, below := strings.CutPrefix(file+"/", SourceRoot(from)+"/"); below {
+		return strings.TrimSuffix(SourceRoot(to)+"/"+rest, "/")
+	}
+	return file
+}
+
+// Rebased returns the position with every path rebased.
+func (p Position) Rebased(from, to string) Position {
+	files := map[string]runstate.SourceFile{}
+	for _, f := range p.Files {
+		f.Path = Rebase(f.Path, from, to)
+		files[f.Path] = f
+	}
+	p.Files, p.Partial, p.Last = files, slices.Clone(p.Partial), nil
+	for i, f := range p.Partial {
+		p.Partial[i].Path = Rebase(f.Path, from, to)
+	}
+	return p
+}

@@ -1,0 +1,44 @@
+package plan
+
+import (
+	"encoding/json"
+
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// History relates a run to the job's earlier ones. It is part of the plan because released readers
+// reject unknown fields elsewhere in a journal. It does not affect digests.
+type History struct {
+	Index int `json:"index,omitempty"` // the number of the job's last index note, as a hint
+
+	// For an incremental job.
+	LastRows runstate.Token `json:"last_rows,omitempty"` // the last earlier run with rows that the position relies on
+	Partial  []PartialFile  `json:"partial,omitempty"`   // files of the position that have a remainder
+	Skipped  []string       `json:"skipped,omitempty"`   // files that an operator has passed
+	Moved    bool           `json:"moved,omitempty"`     // an operator has set the position,
+	From     runstate.Token `json:"from,omitempty"`      // to that of this run
+}
+
+// PartialFile is a file of which an abandoned export published only some ranges.
+type PartialFile struct {
+	Path string           `json:"path"`
+	Done []runstate.Range `json:"done"` // sorted, with digests and without split numbers
+}
+
+// HistoryOf returns the History of a run, or nil if an older release began it.
+func HistoryOf(b *runstate.Begun) *History {
+	var p struct{ History *History }
+	if json.Unmarshal(b.Plan, &p) != nil {
+		return nil
+	}
+	return p.History
+}
+
+// Amendment is an operator's change to the position of an incremental job. One of MoveTo, Skip and
+// Redo is set.
+type Amendment struct {
+	MoveTo  string   // a run ID, or a value of Incremental.Start
+	Records *Sink    // a former destination that holds that run's commit record
+	Skip    []string // source files to pass
+	Redo    []string // source files to export again, in place of their earlier rows
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/stagetest"
 )
 
 const (
@@ -73,7 +74,7 @@ func (w *world) checkNight(t *testing.T) {
 	}
 	for _, dir := range []string{hiddenSet, path.Join(outB, stage.Hidden), path.Join("/out/manifests", stage.Hidden)} {
 		for _, name := range w.names(t, dir) {
-			if name != "id" && name != "keys-indexed" && !strings.HasPrefix(name, "key-") && !strings.HasPrefix(name, "probe-") && !strings.HasPrefix(name, "tmp-") && !w.warned(t) {
+			if !stagetest.IsLastingNote(name) && !strings.HasPrefix(name, "probe-") && !strings.HasPrefix(name, "tmp-") && !w.warned(t) {
 				t.Fatalf("%s is left in %s\n%s", name, dir, w.tree())
 			}
 		}

@@ -28,6 +28,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/file"
+	"github.com/clinkctl/clinkctl/stage/stagetest"
 )
 
 // world is a machine in memory: a source, two destinations, a state directory, and processes that come and go.
@@ -357,7 +358,7 @@ func (w *world) staged() []string {
 		hidden := path.Join(dir, stage.Hidden)
 		names, _ := fsys.List(hidden)
 		for _, name := range names {
-			if name != "id" && name != "keys-indexed" && !strings.HasPrefix(name, "forgotten-") && !strings.HasPrefix(name, "restaged-") && !strings.HasPrefix(name, "key-") && !strings.HasPrefix(name, "probe-") && !strings.HasPrefix(name, "tmp-") {
+			if !stagetest.IsLastingNote(name) && !strings.HasPrefix(name, "forgotten-") && !strings.HasPrefix(name, "restaged-") && !strings.HasPrefix(name, "probe-") && !strings.HasPrefix(name, "tmp-") {
 				left = append(left, path.Join(hidden, name))
 			}
 		}

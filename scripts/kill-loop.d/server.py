@@ -135,7 +135,7 @@ def one(r, kills, rng, turn, shakes):
 
 def odd(hidden):
     """The names in a hidden folder that nothing may leave there."""
-    return [name for name in hidden if name not in ("id", "state", "keys-indexed") and not name.startswith(("key-", "restaged-"))]
+    return [name for name in hidden if name not in ("id", "state", "keys-indexed") and not name.startswith(("key-", "restaged-", "done-", "next-", "index-"))]
 
 
 def run(args, work, kind, server, make):

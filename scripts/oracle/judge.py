@@ -142,7 +142,7 @@ def hidden(dest, orphans, runs, report):
     if "id" not in left:
         report.add("faults", f"{at} has no id")
     for name in left:
-        if name in ("id", "keys-indexed") or name.startswith("restaged-") or KEY_MARK.fullmatch(name) or orphans:
+        if name in ("id", "keys-indexed") or name.startswith(("restaged-", "done-", "next-", "index-")) or KEY_MARK.fullmatch(name) or orphans:
             continue
         if (found := PROBE.fullmatch(name)) and found.group(1) not in runs:
             report.probes += 1

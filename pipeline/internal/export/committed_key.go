@@ -87,7 +87,7 @@ func (exporter *Exporter) followKeyAt(ctx context.Context, req Request, mark *pu
 	if output.Loss != "" && (output.Loss != history.RolledBack || !mark.State().Final()) {
 		return r, exporter.lostKey(req, at.plans[output.Sink], output.Loss)
 	}
-	if err := exporter.checkForgottenKey(ctx, req, at, mark); err != nil {
+	if err := exporter.checkKeyHome(ctx, req, at, mark); err != nil {
 		return r, err
 	}
 	here.Interrupted = output.Interrupted
@@ -124,11 +124,10 @@ func (req Request) checkDatabase(b *runstate.Begun) error {
 	return nil
 }
 
-// checkForgottenKey fails if another sink has seen a commit of the key after last, which may be nil.
-func (exporter *Exporter) checkForgottenKey(ctx context.Context, req Request, at openSinks, last *publish.Mark) error {
+// checkKeyHome fails if the sink with the key's marks has lost those after last, which may be nil.
+func (exporter *Exporter) checkKeyHome(ctx context.Context, req Request, at openSinks, last *publish.Mark) error {
 	key := at.key(req)
-	later, err := history.Forgotten(ctx, key, last)
-	if err != nil || len(later) == 0 {
+	if restored, err := history.HomeRestored(ctx, key, at.open, last); err != nil || !restored {
 		return err
 	}
 	return exporter.lostKey(req, at.plans[slices.Index(key.Sinks, key.Home())], history.Restored)
@@ -183,7 +182,7 @@ func (exporter *Exporter) reloads(ctx context.Context, req Request, s *runstate.
 	case len(lacking) > 0:
 		return true, exporter.checkEmpty(ctx, req, renewed)
 	case len(at.absent) == 0 && !slices.ContainsFunc(at.open, func(sink *features.Sink) bool { return !history.Wrote(s.Begun, sink) }):
-		if err := exporter.checkForgottenKey(ctx, req, at, nil); err != nil {
+		if err := exporter.checkKeyHome(ctx, req, at, nil); err != nil {
 			return false, err
 		}
 	}

@@ -31,7 +31,7 @@ type earlierExports struct {
 func (n *newRun) firstPosition(ctx context.Context, own ownSequence, kind increments) (history.Position, error) {
 	start := n.request.Plan.Incremental.Start
 	if own.Mark == nil {
-		if err := n.checkForgotten(ctx, nil); err != nil {
+		if err := n.checkHome(ctx, own.Key, nil); err != nil {
 			return history.Position{}, err
 		}
 	}

@@ -61,7 +61,7 @@ func (keyed) reserve(ctx context.Context, n *newRun) (*publish.Mark, error) {
 		return tail.Mark, cmp.Or(outcome.KeyFailure(err), err)
 	}
 	n.aimAt(tail)
-	return nil, n.exporter.checkForgottenKey(ctx, n.request, at, nil)
+	return nil, n.exporter.checkKeyHome(ctx, n.request, at, nil)
 }
 
 // confirm lets the destinations decide. Only if they have no commit record does the state's run count.

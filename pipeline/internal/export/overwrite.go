@@ -78,11 +78,11 @@ func (n *newRun) planOverwrite(ctx context.Context, key publish.Key) error {
 		if err != nil && !errors.As(err, &taken) {
 			return err
 		}
-		later, err := history.Forgotten(ctx, key, tail.Mark)
+		restored, err := history.HomeRestored(ctx, key, n.rowSinks, tail.Mark)
 		if err != nil {
 			return err
 		}
-		unrecorded = unrecorded || taken != nil || len(later) > 0 || tail.Mark == nil && key.Again == 0 && len(key.Sinks) > 1
+		unrecorded = unrecorded || taken != nil || restored || tail.Mark == nil && key.Again == 0 && len(key.Sinks) > 1
 		if key.Again == 0 {
 			n.aimAt(tail)
 		}

@@ -146,7 +146,7 @@ func (n *newRun) finishLast(ctx context.Context, key publish.Key, last *publish.
 	if output.Loss != "" {
 		return false, n.lostOutput(ctx, last, n.request.Plan.RowSinks()[output.Sink], output.Loss)
 	}
-	if err := n.checkForgotten(ctx, last); err != nil {
+	if err := n.checkHome(ctx, key, last); err != nil {
 		return false, err
 	}
 	return n.settle(ctx, key, last, output)
@@ -190,14 +190,12 @@ func (exporter *Exporter) outputOf(ctx context.Context, open []*features.Sink, s
 	return output, err
 }
 
-// checkForgotten fails if another sink has seen a commit after last, which may be nil.
-func (n *newRun) checkForgotten(ctx context.Context, last *publish.Mark) error {
-	key := n.key()
-	later, err := history.Forgotten(ctx, key, last)
-	if err != nil || len(later) == 0 {
+// checkHome fails if the sink with the marks has lost those after last, which may be nil.
+func (n *newRun) checkHome(ctx context.Context, key publish.Key, last *publish.Mark) error {
+	if restored, err := history.HomeRestored(ctx, key, n.rowSinks, last); err != nil || !restored {
 		return err
 	}
-	return n.lostOutput(ctx, last, n.request.Plan.RowSinks()[slices.Index(key.Sinks, key.Home())], history.Restored)
+	return n.lostOutput(ctx, last, n.request.Plan.RowSinks()[slices.Index(features.Sinks(n.rowSinks), key.Home())], history.Restored)
 }
 
 // lostOutput returns the failure for a sink that lacks rows which the position has passed. It suggests

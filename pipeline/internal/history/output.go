@@ -67,6 +67,12 @@ func OutputOf(ctx context.Context, sinks []*features.Sink, s *runstate.State, en
 		if !Wrote(b, sink) {
 			continue
 		}
+		var err error
+		if ended && o.traces[i] == publish.NoTrace { // a live run may have come that far only since
+			if o.traces[i], err = publish.TraceAt(ctx, sink, b); err != nil {
+				return o, err
+			}
+		}
 		loss, err := o.lossAt(ctx, sink, o.traces[i], s, ended)
 		if err != nil {
 			return o, err
@@ -142,22 +148,34 @@ func (o Output) Seal(ctx context.Context, sinks []*features.Sink, s *runstate.St
 	return nil
 }
 
-// Forgotten returns the commits that the other sinks have seen after last, the latest mark of a key,
-// which may be nil. There are some only if the sink with the marks was restored.
-func Forgotten(ctx context.Context, key publish.Key, last *publish.Mark) (later []*publish.Manifest, err error) {
+// HomeRestored reports whether the sink that stores a key's marks has lost some: another of the open
+// sinks has seen a commit after last, the latest mark, which may be nil.
+func HomeRestored(ctx context.Context, key publish.Key, open []*features.Sink, last *publish.Mark) (bool, error) {
 	var run runstate.Token
 	if last != nil {
 		run = last.Run
 	}
-	for _, sink := range key.Sinks {
+	for _, sink := range open {
 		if sink.Identity() == key.Home().Identity() {
 			continue
 		}
-		if later, err = key.After(ctx, sink, run); len(later) > 0 || err != nil {
-			break
+		later, err := key.After(ctx, sink, run)
+		if err != nil {
+			return false, err
 		}
+		if len(later) == 0 {
+			continue
+		}
+		tail, err := key.Tail(ctx) // a live run may have committed since last was read
+		if err != nil || tail.Mark != nil && tail.Mark.Run != run {
+			return false, err
+		}
+		if _, _, err = key.Holder(ctx, tail, features.Sinks(open)); errors.Is(err, publish.ErrMoved) {
+			return false, nil
+		}
+		return err == nil, err
 	}
-	return later, err
+	return false, nil
 }
 
 // RecordDrop notes that the rows of every export to a missing table are gone, before a run creates it

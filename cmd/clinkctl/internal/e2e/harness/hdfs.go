@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/stagetest"
 )
 
 // HDFS is a workspace that exports to an HDFS directory, by either protocol.
@@ -52,7 +53,7 @@ func (w *HDFS) Staged() []string {
 	hidden := path.Join(w.To, stage.Hidden) + "/"
 	for at := range w.Tree.Files() {
 		name, ok := strings.CutPrefix(at, hidden)
-		if ok && name != "id" && !strings.HasPrefix(name, "key-") && name != "keys-indexed" {
+		if ok && !stagetest.IsLastingNote(name) {
 			staged = append(staged, name)
 		}
 	}

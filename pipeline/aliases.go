@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"github.com/clinkctl/clinkctl/pipeline/internal/attempts"
 	"github.com/clinkctl/clinkctl/pipeline/internal/cluster"
 	"github.com/clinkctl/clinkctl/pipeline/internal/doctor"
 	"github.com/clinkctl/clinkctl/pipeline/internal/export"
@@ -40,6 +41,14 @@ type (
 	PositionSummary = export.PositionSummary
 	Standing        = export.Standing
 	LookupError     = export.LookupError
+	Attempt         = attempts.Attempt
+	AttemptQuery    = attempts.Query
+
+	ResumeOptions = run.ResumeOptions
+	FoundRun      = repair.FoundRun
+	LostRun       = repair.LostRun
+	Standing      = export.Standing
+	LookupError   = export.LookupError
 
 	Submission   = cluster.Submission
 	Coordination = cluster.Coordination

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline/internal/attempts"
 	"github.com/clinkctl/clinkctl/pipeline/internal/doctor"
 	"github.com/clinkctl/clinkctl/pipeline/internal/gc"
 	"github.com/clinkctl/clinkctl/pipeline/internal/retention"
@@ -19,7 +20,8 @@ import (
 // Run exports a plan under an idempotency key, which may be empty. The job's interrupted runs are
 // finished first. The last result is that of the requested export.
 func (e *Engine) Run(ctx context.Context, spec plan.Plan, key string, again int) []Result {
-	return e.parts().exporter.Run(ctx, spec, key, again)
+	p := e.parts()
+	return p.attempts().Run(attempts.Request{Plan: spec, Key: key, Again: again}, func() []Result { return p.exporter.Run(ctx, spec, key, again) })
 }
 
 // Standing returns the run that Run would resume or find committed, or nil. It modifies nothing.
@@ -78,17 +80,23 @@ func (e *Engine) Runs(job string) ([]Entry, error) { return e.parts().store.Runs
 // RecentRuns returns the runs that determine a job's health, at a cost independent of its history.
 func (e *Engine) RecentRuns(job string) ([]Entry, error) { return e.parts().store.RecentRuns(job) }
 
+// Attempts returns a job's unresolved failures, and the newest export that a retry found committed elsewhere.
+func (e *Engine) Attempts(q AttemptQuery) ([]Attempt, error) { return e.parts().attempts().Read(q) }
+
 // Find returns the run with the given ID.
 func (e *Engine) Find(id runstate.Token) (Entry, error) { return e.parts().store.Find(id) }
 
 // Resume finishes the named jobs and runs, or all incomplete runs if names is empty.
 func (e *Engine) Resume(ctx context.Context, names []string, opts ResumeOptions) []Result {
-	return e.parts().operator().Resume(ctx, names, opts)
+	p := e.parts()
+	return p.attempts().Resumed(p.operator().Resume(ctx, names, opts))
 }
 
 // Abandon aborts an undecided run. If the run turns out to have a commit record, it is finished instead.
+// It also dismisses the failed attempt with that ID.
 func (e *Engine) Abandon(ctx context.Context, id runstate.Token, why string) Result {
-	return e.parts().operator().Abandon(ctx, id, why)
+	p := e.parts()
+	return p.attempts().Abandon(id, func() Result { return p.operator().Abandon(ctx, id, why) })
 }
 
 // AbandonDamaged quarantines a run whose journal is unusable or whose destination is gone.
@@ -127,6 +135,11 @@ func (e *Engine) Submit(s Submission) (runstate.Token, error) { return e.parts()
 
 // SubmissionDir returns a submission's directory in the state.
 func (e *Engine) SubmissionDir(id runstate.Token) string { return e.parts().node().SubmissionDir(id) }
+
+// SubmissionPending reports whether a submission still awaits a coordinator's result.
+func (e *Engine) SubmissionPending(id runstate.Token) bool {
+	return e.parts().node().SubmissionPending(id)
+}
 
 // SubmissionResults reads the results that Coordinate stored under name.
 func (e *Engine) SubmissionResults(id runstate.Token, name string) ([]Result, error) {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/attempts"
 	"github.com/clinkctl/clinkctl/pipeline/internal/cluster"
 	"github.com/clinkctl/clinkctl/pipeline/internal/export"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
@@ -75,6 +76,8 @@ func (e *Engine) parts() (p parts) {
 func (p parts) scanner() *history.Scanner {
 	return &history.Scanner{Env: p.env, Store: p.store, Sinks: p.sinks}
 }
+
+func (p parts) attempts() attempts.Log { return attempts.Log{Store: p.store} }
 
 func (p parts) node() *cluster.Node {
 	return &cluster.Node{Env: p.env, Store: p.store, Sinks: p.sinks, Runner: p.runner, Exporter: p.exporter,

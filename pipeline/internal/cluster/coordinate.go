@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/attempts"
 	"github.com/clinkctl/clinkctl/pipeline/internal/export"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
@@ -71,8 +72,12 @@ const clusterPoll = 2 * time.Second
 func (node *Node) Coordinate(ctx context.Context, c Coordination) (string, error) {
 	id := c.Workflow.Submission
 	s, err := node.loadSubmission(id)
+	conclude := func(results []outcome.Result) (string, error) {
+		attempts.Log{Store: node.Store}.Requested(attempts.Request{Plan: s.Plan, Key: s.Key, Again: s.Again}, id.Began(), results)
+		return node.storeResults(id, results)
+	}
 	if _, refused := errors.AsType[*outcome.Failure](err); refused {
-		return node.storeResults(id, []outcome.Result{s.failure(err)})
+		return conclude([]outcome.Result{s.failure(err)})
 	}
 	if err != nil {
 		return "", err
@@ -99,10 +104,11 @@ func (node *Node) Coordinate(ctx context.Context, c Coordination) (string, error
 			code = outcome.Incomplete
 		}
 		*own = s.failure(outcome.Failf(code, "", "the export was stopped by `clinkctl abandon`"))
+		return node.storeResults(id, results)
 	case node.Stopped() || ctx.Err() != nil || errors.Is(own.Err(), vfs.ErrFenced) || remote.bindErr != nil:
 		return "", ErrInterrupted
 	}
-	return node.storeResults(id, results)
+	return conclude(results)
 }
 
 func (s Submission) failure(err error) outcome.Result {

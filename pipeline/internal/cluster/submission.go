@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -25,6 +27,8 @@ import (
 //	.submissions/<id>/stop         written by abandon
 //	.submissions/<id>/result-<id>  the results of one execution of the coordinator
 const SubmissionsDir = ".submissions"
+
+const resultPrefix = "result-"
 
 // clusterState is a state location that several hosts can use.
 type clusterState interface {
@@ -153,6 +157,8 @@ type storedResult struct {
 func (node *Node) storeResults(id runstate.Token, results []outcome.Result) (string, error) {
 	var stored []storedResult
 	for _, r := range results {
+		// Only here can the error be stripped of values: a stored result has just its text.
+		node.Log.Info("export ended", "job", r.Job, "key", r.Key, "run", r.Run, "code", int(r.Code), "rows", r.Rows, "error", r.WithoutValues().Error)
 		s := storedResult{Result: r, Abandoned: r.Abandoned()}
 		if r.State() != nil {
 			s.Journal = path.Join(r.State().Begun.Job, string(r.State().Begun.Run))
@@ -163,8 +169,14 @@ func (node *Node) storeResults(id runstate.Token, results []outcome.Result) (str
 	if err != nil {
 		return "", err
 	}
-	name := "result-" + string(execution)
+	name := resultPrefix + string(execution)
 	return name, node.putJSON(path.Join(node.SubmissionDir(id), name), stored)
+}
+
+// SubmissionPending reports whether a submission is known to have neither ended nor been abandoned.
+func (node *Node) SubmissionPending(id runstate.Token) bool {
+	names, err := node.Store.List(node.SubmissionDir(id))
+	return err == nil && len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return name == "stop" || strings.HasPrefix(name, resultPrefix) })
 }
 
 // SubmissionResults reads the results that Coordinate stored under name.

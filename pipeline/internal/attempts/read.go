@@ -1,0 +1,137 @@
+package attempts
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
+	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// Query selects a job's attempts.
+type Query struct {
+	Job        string
+	OnlyLatest bool             // omit the failures that are not Latest, and the cost of reading them
+	Exports    []history.Export // what the destinations have, if they were asked
+}
+
+// Read returns a job's recorded attempts, without the failures that a commit has made good.
+func (l Log) Read(q Query) ([]Attempt, error) {
+	d, err := l.list(q.Job)
+	if err != nil {
+		return nil, err
+	}
+	found, err := d.failures(q.OnlyLatest)
+	if err == nil && len(found) > 0 {
+		found, err = l.unresolved(q, found)
+	}
+	if n := len(d.committed); err == nil && n > 0 {
+		var a *Attempt
+		if a, err = d.read(d.committed[n-1]); a != nil {
+			found = append(found, *a)
+		}
+	}
+	return found, err
+}
+
+// failures reads the last failure of each series and key, oldest first.
+func (d *directory) failures(onlyLatest bool) (found []Attempt, err error) {
+	latest, seen := d.latest(), map[entry]bool{}
+	read := make([]*Attempt, len(d.entries))
+	var reading errgroup.Group
+	reading.SetLimit(publish.Width(d.fsys))
+	for i, e := range slices.Backward(d.entries) {
+		id := entry{series: e.series, key: e.key}
+		if e.key == succeeded || seen[id] || onlyLatest && latest[e.series] != e {
+			continue
+		}
+		seen[id] = true
+		reading.Go(func() (err error) {
+			if read[i], err = d.read(e.name()); read[i] != nil {
+				read[i].Latest, read[i].Uncommitted = latest[e.series] == e, read[i].Key != ""
+			}
+			return err
+		})
+	}
+	err = reading.Wait()
+	for _, a := range read {
+		if a != nil {
+			found = append(found, *a)
+		}
+	}
+	return found, err
+}
+
+// unresolved compares failures with the commits that have not cleared their records: those of
+// released versions, of other states and of commands other than run and resume.
+func (l Log) unresolved(q Query, failures []Attempt) (remaining []Attempt, _ error) {
+	var keys []string
+	for _, a := range failures {
+		if a.Key != "" {
+			keys = append(keys, runstore.ExportName(a.Key, ""))
+		}
+	}
+	runs, err := l.Store.WorkingSet(q.Job, keys...)
+	if err != nil {
+		return nil, err
+	}
+	commits := commitsOf(runs, q.Exports)
+	for _, a := range failures {
+		if !slices.ContainsFunc(commits, a.resolvedBy) {
+			for _, c := range commits {
+				a.Latest = a.Latest && !(c.complete && c.ended.After(a.Ended) && c.journaled && a.sameValues(c))
+				a.Uncommitted = a.Uncommitted && !(c.Key == a.Key && a.sameValues(c))
+			}
+			remaining = append(remaining, a)
+		}
+	}
+	return remaining, nil
+}
+
+// commit is an export that a journal or a destination records.
+type commit struct {
+	ownership.Export
+	again               int
+	ended               time.Time
+	complete, journaled bool
+}
+
+func commitsOf(runs []runstore.Entry, exports []history.Export) (commits []commit) {
+	for _, r := range runs {
+		if s := r.View; !r.Open() && s.State.Decision == runstate.Commit {
+			commits = append(commits, commit{ownership.Recorded(r.Begun()), r.Begun().Again, r.LastRecord(), s.State.Ended.Outcome == runstate.Done && s.State.Final(), true})
+		}
+	}
+	for _, x := range exports {
+		c := commit{ownership.Export{Run: x.Run, Key: x.Key, Identity: &runstate.JobIdentity{Variables: x.Variables}}, x.Again, cmp.Or(x.Ended, x.Began), false, false}
+		c.complete = x.State == string(runstate.Done) || x.State == history.StateDeleted
+		commits = append(commits, c)
+	}
+	return commits
+}
+
+// resolvedBy reports whether a commit has done what the attempt was to do. An earlier one counts
+// unless the attempt was to replace it, or was rejected because of it.
+func (a Attempt) resolvedBy(c commit) bool {
+	if !c.complete || c.Key != a.Key || !a.sameValues(c) {
+		return false
+	}
+	rejected := a.Code == outcome.Usage || a.Code == outcome.NeedsIntervention
+	return c.ended.After(a.Ended) || a.Key != "" && c.again == a.Again && !a.Overwrite && !rejected
+}
+
+// sameValues reports whether a commit is known to have the attempt's variable values.
+func (a Attempt) sameValues(c commit) bool {
+	x := c.Export
+	x.Name, x.Origin = a.Job, "" // the state and the scope have already selected the job
+	job := ownership.Job{Plan: &plan.Plan{Name: a.Job, Identity: &a.Identity, Templates: a.Templates}}
+	return job.Classify(x).Relation == ownership.Own
+}

@@ -1,0 +1,154 @@
+package attempts
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clinkctl/clinkctl/internal/redact"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/runstate/vfs"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// maxError is the length of a stored error, in bytes.
+const maxError = 1000
+
+// Attempt is a failure or, with the code Done, an export that a retry found committed.
+type Attempt struct {
+	ID        runstate.Token       `json:"id"` // of its run, or else its own
+	Job       string               `json:"job"`
+	Key       string               `json:"key,omitempty"`
+	Again     int                  `json:"again,omitempty"`
+	Overwrite bool                 `json:"overwrite,omitempty"`
+	Identity  runstate.JobIdentity `json:"identity"`
+	Templates map[string]string    `json:"templates,omitempty"` // see plan.Plan
+	To        []string             `json:"to,omitempty"`
+	Began     time.Time            `json:"began"`
+	Ended     time.Time            `json:"ended"`
+	Rows      int64                `json:"rows,omitempty"`
+	Code      outcome.Code         `json:"code"`
+	Error     string               `json:"error,omitempty"`
+
+	Latest      bool `json:"-"` // nothing with the same variable values has succeeded or failed since
+	Uncommitted bool `json:"-"` // it has a key, of which no commit is known
+}
+
+// Request is what a command asked for.
+type Request struct {
+	Plan  plan.Plan
+	Key   string
+	Again int
+}
+
+// Run calls export and records its results, of which the last is the request's own.
+func (l Log) Run(req Request, export func() []outcome.Result) []outcome.Result {
+	began := l.Store.Retry.Now()
+	results := export()
+	l.Requested(req, began, results)
+	return results
+}
+
+// Requested records the results of a request, and may add a warning to the last, which is its own.
+func (l Log) Requested(req Request, began time.Time, results []outcome.Result) {
+	if len(results) == 0 || runstate.CheckHome(l.Store.FS, l.Store.Dir) != nil {
+		return
+	}
+	own := &results[len(results)-1]
+	l.Resumed(results[:len(results)-1])
+	l.record(req, began, *own)
+	l.warnOutOfOrder(req, own)
+}
+
+// Resumed records the results of runs that an earlier command began, and returns them.
+func (l Log) Resumed(results []outcome.Result) []outcome.Result {
+	for _, r := range results {
+		if r.Outcome == "" || r.Already || r.State() == nil {
+			continue
+		}
+		if b := r.State().Begun; r.Code != outcome.Done || r.Outcome == runstate.Done {
+			p, _ := plan.Decode(b.Plan) // an unreadable plan ends no run
+			p.Overwrite = len(b.Supersedes) > 0
+			l.record(Request{p, b.Key, b.Again}, r.Run.Began(), r)
+		}
+	}
+	return results
+}
+
+// record only logs its errors, because the command's outcome does not depend on them.
+func (l Log) record(req Request, began time.Time, r outcome.Result) {
+	if req.Plan.Name == "" || r.Code != outcome.Done && !l.isFailure(req.Plan.Name, r) {
+		return
+	}
+	if err := l.store(req, began, r); err != nil {
+		l.Store.Log.Warn("cannot record this attempt for status", "error", err)
+	}
+}
+
+// isFailure excludes lost races, and incomplete runs, which their journals report.
+func (l Log) isFailure(job string, r outcome.Result) bool {
+	lost := slices.ContainsFunc([]error{publish.ErrSlotLost, stage.ErrOvertaken, vfs.ErrFenced}, func(race error) bool { return errors.Is(r.Err(), race) })
+	return r.Code != outcome.Locked && !lost && (r.Run == "" || r.Outcome != "" || !l.hasJournal(job, r.Run))
+}
+
+func (l Log) hasJournal(job string, run runstate.Token) bool {
+	return !errors.Is(l.Store.Entry(job, run).Err, runstate.ErrNoRun)
+}
+
+func (l Log) store(req Request, began time.Time, r outcome.Result) error {
+	d, err := l.list(req.Plan.Name)
+	if err != nil {
+		return err
+	}
+	a := describe(req, r)
+	a.Began, a.Ended = began.UTC(), l.Store.Retry.Now().UTC()
+	e := entry{a.Ended.UnixNano(), seriesOf(a.Identity.Variables), digest(req.Key)}
+	if r.Code == outcome.Done {
+		if r.Already && r.Run != "" && !l.hasJournal(a.Job, r.Run) {
+			a.Rows = r.Rows
+			err = d.addCommitted(a)
+		}
+		return errors.Join(err, d.add(e, nil))
+	}
+	if r.Run == "" || r.Outcome == "" || r.Outcome == runstate.Done { // the run, if any, is not what failed
+		if a.ID, err = runstate.NewToken(began, l.Store.Random); err != nil {
+			return err
+		}
+	}
+	return d.add(e, a)
+}
+
+func seriesOf(variables map[string]string) string {
+	hidden := maps.Clone(variables)
+	if len(hidden) == 0 {
+		hidden = nil
+	}
+	for name, value := range hidden {
+		hidden[name] = plan.HideValue(value)
+	}
+	return digest(hidden)
+}
+
+func describe(req Request, r outcome.Result) *Attempt {
+	p := req.Plan
+	a := &Attempt{ID: r.Run, Job: p.Name, Key: req.Key, Again: req.Again, Overwrite: p.Overwrite, Templates: p.Templates, Code: r.Code}
+	if p.Identity != nil {
+		a.Identity = *p.Identity
+	}
+	for _, s := range p.RowSinks() {
+		a.To = append(a.To, s.To)
+	}
+	a.Error = redact.Passwords(r.WithoutValues().Error)
+	if r.Code == outcome.Usage { // such errors quote headers, which may be rows, and replies to queries
+		a.Error = "invalid job, or one that conflicts with its source, destinations or earlier exports; repeat the command for details"
+	}
+	if len(a.Error) > maxError {
+		a.Error = strings.ToValidUTF8(a.Error[:maxError], "") + "..."
+	}
+	return a
+}

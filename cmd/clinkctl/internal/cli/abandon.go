@@ -23,7 +23,7 @@ func newAbandonCommand(a *app) *cobra.Command {
 		Use:   "abandon RUN",
 		Short: "Abort an uncommitted run, or quarantine a damaged one",
 		Long: "Abort a run that has not started to commit. Its staged files are deleted and its " +
-			"idempotency key can be used again.\n\n" +
+			"idempotency key can be used again. Given the ID of a failed attempt, dismiss it, so that status no longer reports its key.\n\n" +
 			"With --damaged, quarantine a run whose journal is unreadable or older than its " +
 			"destination. Files it has published are listed and left in place.\n\n" +
 			"With --from-sink, delete the staged files of a run whose state is lost. Make sure the run " +

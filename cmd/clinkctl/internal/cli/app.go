@@ -101,11 +101,11 @@ func newRootCommand(a *app) *cobra.Command {
 		newResolveCommand(a), newForgetCommand(a), newJournalCommand(a), newVersionCommand(a),
 		newSchemaCommand(a))
 	root.AddCommand(newInitCommand(a), newGuessCommand(a), newPreviewCommand(a), newBackendsCommand(a), newCompletionCommand(a), newManCommand(a))
-	root.AddCommand(newWorkerCommand(a), newPositionCommand(a))
+	root.AddCommand(newWorkerCommand(a), newHistoryCommand(a), newPositionCommand(a))
 	root.AddCommand(newDoctorCommand(a), newVerifyCommand(a), newGCCommand(a))
 	addCompletions(a, root)
 	groupCommands(root, "export", "Export data:", "init", "guess", "preview", "plan", "run")
-	groupCommands(root, "after", "Manage runs:", "status", "resume", "position", "forget", "abandon", "resolve", "journal")
+	groupCommands(root, "after", "Manage runs:", "status", "history", "position", "resume", "forget", "abandon", "resolve", "journal")
 	groupCommands(root, "check", "Check and clean up:", "doctor", "verify", "gc")
 	return root
 }

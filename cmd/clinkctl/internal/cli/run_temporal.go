@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -76,40 +77,83 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	ctx, stop := signalContext()
 	defer stop()
 	defer onDeadline(o.session.deadline, a.wiring.Now, stop)()
-	w, err := scheduler.Start(ctx, id, func() (wiring.Export, error) { return submitExport(a, e, o) })
+	submit := func() (wiring.Workflow, error) {
+		return scheduler.Start(ctx, id, func() (wiring.Export, error) { return submitExport(a, e, o) })
+	}
+	w, err := submit()
 	if err != nil {
 		return err
 	}
-	action := "started workflow"
-	if w.Attached {
-		action = "attached to workflow"
-	}
 	if detach {
-		return printDetached(a, cmd, o, action, w)
+		return printDetached(a, cmd, o, w)
 	}
-	a.log.Info(action, "workflow", w.ID)
 	a.openEvents(o.session.events)
+	results := awaitWorkflow(ctx, a, e, o, scheduler, w)
+	// A workflow that another client started has that client's settings and may have seen an older source.
+	for w.Attached && results[len(results)-1].Code == pipeline.Done {
+		if o.key == "" && o.job.Plan.Incremental == nil { // a second request could export the rows again
+			a.log.Warn("this export began before the command and has no key, so later changes to the source were not exported")
+			break
+		}
+		if w, err = submit(); err != nil {
+			results = append(results, unfinished(e, o, err))
+			break
+		}
+		results = mergeResults(results, awaitWorkflow(ctx, a, e, o, scheduler, w))
+	}
+	a.events.Results(a.wiring.Now(), results)
+	a.writeMetrics(o.session, results, a.wiring.Now().Sub(start))
+	a.exported = slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Outcome == runstate.Done })
+	return a.printResults(cmd, results, nil)
+}
+
+// awaitWorkflow shows a workflow's progress and returns its results, of which the last is the export's own.
+func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, scheduler wiring.Scheduler, w wiring.Workflow) (results []pipeline.Result) {
+	a.log.Info(workflowAction(w), "workflow", w.ID)
 	var onRecord func(*runstate.State, runstate.Record) // if nil, the journals are not read
 	if a.events != nil {
 		onRecord = a.events.Record
 	}
 	unfollow := status.Follow(e, w.Submission, ui.StartProgress(e, a.err, o.session.progress, nil), onRecord)
 	name, err := scheduler.Wait(ctx, w)
-	var results []pipeline.Result
 	if err == nil {
 		results, err = e.SubmissionResults(w.Submission, name)
 	} else if ctx.Err() != nil {
 		err = errors.New("stopped by a signal or --timeout; the workflow continues on Temporal")
 	}
 	if err != nil {
-		results = []pipeline.Result{{Job: o.job.Plan.Name, Key: o.key, Code: pipeline.Incomplete, Next: "clinkctl status" + e.Flags,
-			Error: fmt.Sprintf("%v\nRepeat the command to continue. If Temporal is gone for good, use `clinkctl resume%s`", err, e.Flags)}}
+		results = []pipeline.Result{unfinished(e, o, err)}
 	}
 	unfollow(results[len(results)-1])
-	a.events.Results(a.wiring.Now(), results)
-	a.writeMetrics(o.session, results, a.wiring.Now().Sub(start))
-	a.exported = slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Outcome == runstate.Done })
-	return a.printResults(cmd, results, nil)
+	return results
+}
+
+func unfinished(e *pipeline.Engine, o request, err error) pipeline.Result {
+	return pipeline.Result{Job: o.job.Plan.Name, Key: o.key, Code: pipeline.Incomplete, Next: "clinkctl status" + e.Flags,
+		Error: fmt.Sprintf("%v\nRepeat the command to continue. If Temporal is gone for good, use `clinkctl resume%s`", err, e.Flags)}
+}
+
+// mergeResults appends the results of a repeated request. If that found nothing left to do, only its
+// warnings and error are added to the earlier result.
+func mergeResults(earlier, later []pipeline.Result) []pipeline.Result {
+	first, second := earlier[len(earlier)-1], later[len(later)-1]
+	if !second.UpToDate && (!second.Already || second.Run != first.Run) {
+		return append(earlier, later...)
+	}
+	first.Code, first.Error, first.Next = second.Code, second.Error, second.Next
+	for _, warning := range second.Warnings {
+		if !slices.Contains(first.Warnings, warning) {
+			first.Warnings = append(first.Warnings, warning)
+		}
+	}
+	return slices.Concat(earlier[:len(earlier)-1], later[:len(later)-1], []pipeline.Result{first})
+}
+
+func workflowAction(w wiring.Workflow) string {
+	if w.Attached {
+		return "attached to workflow"
+	}
+	return "started workflow"
 }
 
 func submitExport(a *app, e *pipeline.Engine, o request) (export wiring.Export, err error) {
@@ -120,12 +164,12 @@ func submitExport(a *app, e *pipeline.Engine, o request) (export wiring.Export, 
 	if export.State, err = json.Marshal(plan.Location{To: at.To, Reach: at.Reach, Shape: at.Shape}); err != nil {
 		return export, err
 	}
-	export.Lease = cmp.Or(o.job.Lease, defaultLease)
+	export.Lease, export.FailWorkflow = cmp.Or(o.job.Lease, defaultLease), true
 	export.Submission, err = e.Submit(o.submission())
 	return export, err
 }
 
-func printDetached(a *app, cmd *cobra.Command, o request, action string, w wiring.Workflow) error {
+func printDetached(a *app, cmd *cobra.Command, o request, w wiring.Workflow) error {
 	if wantsJSON(cmd) {
 		return a.printJSON(struct {
 			report
@@ -136,5 +180,5 @@ func printDetached(a *app, cmd *cobra.Command, o request, action string, w wirin
 		return nil
 	}
 	name := displayName(pipeline.Result{Job: o.job.Plan.Name, Key: o.key})
-	return ui.WriteAll(a.streams.Out, fmt.Sprintf("%s: %s %s\n  follow it with: clinkctl status --watch%s\n", name, action, w.ID, o.session.state.flags))
+	return ui.WriteAll(a.streams.Out, fmt.Sprintf("%s: %s %s\n  follow it with: clinkctl status --watch%s\n", name, workflowAction(w), w.ID, o.session.state.flags))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
 // runGroup is a set of job names and run IDs that share a state location.
@@ -14,6 +15,7 @@ type runGroup struct {
 	session  session
 	names    []string
 	optional map[string]bool // jobs given as files, which may have no runs yet
+	plans    []plan.Plan     // of those jobs
 }
 
 // selectRuns groups arguments by state location. With no arguments it returns one group without
@@ -52,7 +54,9 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Opt
 			i = len(groups) - 1
 		}
 		groups[i].names = append(groups[i].names, name)
-		groups[i].optional[name] = config.IsJobFile(arg)
+		if groups[i].optional[name] = config.IsJobFile(arg); config.IsJobFile(arg) {
+			groups[i].plans = append(groups[i].plans, a.loaded[len(a.loaded)-1])
+		}
 	}
 	if len(args) == 0 {
 		w.state, err = a.states().fromFlags(s)

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"context"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +17,7 @@ import (
 // statusFlags holds the flags of status that are not settings.
 type statusFlags struct {
 	watch, all, check, json bool
+	failedKeys              bool
 	maxAge                  time.Duration
 }
 
@@ -24,10 +27,11 @@ func newStatusCommand(a *app) *cobra.Command {
 		Use:   "status [JOB.yaml|JOB|RUN ...]",
 		Short: "Show runs and how to finish them",
 		Long: "List runs, the most urgent last. This takes no locks and changes nothing. A run is shown " +
-			"as running if it has reported progress recently.\n\n" +
+			"as running if it has reported progress recently. With a job file, this also lists the exports that only its destinations know.\n\n" +
 			"For monitoring, --check prints one line and exits with the code of the worst problem: 1 if" +
-			" a job's latest run was aborted, or it has no runs or exceeds --max-age; 3 if a run is " +
-			"interrupted, or stalled and past max_run; 4 if a run needs manual intervention or a job's latest run lost rows.",
+			" a job's latest attempt failed, or it has no runs or exceeds --max-age; 3 if a run is " +
+			"interrupted, or stalled and past max_run; 4 if a run needs manual intervention or a job's latest run lost rows. " +
+			"The line also names the keys that failed and were never committed.",
 		Example: "  clinkctl status\n  clinkctl status orders --json\n  clinkctl status --watch\n  clinkctl status --check --quiet --max-age 26h orders",
 		RunE:    func(cmd *cobra.Command, args []string) error { return runStatus(a, cmd, opts, args) },
 	}
@@ -36,6 +40,7 @@ func newStatusCommand(a *app) *cobra.Command {
 	cmd.Flags().BoolVar(&opts.all, "all", false, "Show all finished runs (default: the last 5 per job)")
 	cmd.Flags().BoolVar(&opts.check, "check", false, "Print one line, and exit non-zero if there is a problem")
 	cmd.Flags().DurationVar(&opts.maxAge, "max-age", 0, "With --check, fail if a named job's last success is older than this, such as 26h")
+	cmd.Flags().BoolVar(&opts.failedKeys, "failed-keys", false, "With --check, fail if any key has failed and was never committed")
 	cmd.Flags().BoolVar(&opts.json, "json", false, jsonHelp)
 	addQuiet(cmd)
 	return cmd
@@ -50,6 +55,8 @@ func (f statusFlags) validate(cmd *cobra.Command) error {
 		return config.UsageErrorf("--quiet requires --check")
 	case flags.Changed("max-age") && (!f.check || f.maxAge <= 0):
 		return config.UsageErrorf("--max-age requires --check and a positive duration, got %v", f.maxAge)
+	case f.failedKeys && !f.check:
+		return config.UsageErrorf("--failed-keys requires --check")
 	case f.check && f.watch:
 		return config.UsageErrorf("--check and --watch cannot be used together")
 	}
@@ -67,7 +74,11 @@ func runStatus(a *app, cmd *cobra.Command, opts statusFlags, args []string) erro
 	if opts.maxAge > 0 && len(args) == 0 { // a one-off export would fail the check forever
 		return config.UsageErrorf("--max-age requires job names, such as: clinkctl status --check --max-age 26h orders")
 	}
-	look := func() ([]status.Run, error) { return listRuns(a, groups, opts) }
+	if opts.check {
+		return checkStatus(a, groups, opts)
+	}
+	exports := destinationExports(a, groups)
+	look := func() ([]status.Run, error) { return listRuns(a, groups, opts, exports) }
 	if opts.watch {
 		return watchStatus(a, groups[0].session.state, opts, look)
 	}
@@ -75,18 +86,42 @@ func runStatus(a *app, cmd *cobra.Command, opts statusFlags, args []string) erro
 	if err != nil {
 		return err
 	}
-	if opts.check {
-		return checkStatus(a, groups, opts, runs)
-	}
 	return showStatus(a, groups[0].session.state, opts, runs)
 }
 
+// destinationTimeout keeps status from waiting on the same silent server as a stalled run.
+const destinationTimeout = 30 * time.Second
+
+// groupExports holds the exports of the jobs that were given as files, by group and job name.
+type groupExports map[int]map[string][]pipeline.PastExport
+
+// destinationExports asks the destinations. An unreachable one is only a warning, so that status
+// works during an outage.
+func destinationExports(a *app, groups []runGroup) groupExports {
+	all := groupExports{}
+	for i, g := range groups {
+		for _, p := range g.plans {
+			ctx, cancel := context.WithTimeout(context.Background(), destinationTimeout)
+			exports, err := a.engine(g.session.state).History(ctx, pipeline.Scope{Job: p.Name, Plan: &p}, &pipeline.Activity{})
+			if cancel(); err != nil {
+				a.log.Warn("cannot read the destinations; using only the state", "job", p.Name, "error", err)
+				continue
+			}
+			if all[i] == nil {
+				all[i] = map[string][]pipeline.PastExport{}
+			}
+			all[i][p.Name] = exports
+		}
+	}
+	return all
+}
+
 // listRuns returns the requested runs. For --check it leaves unknown names to the check.
-func listRuns(a *app, groups []runGroup, opts statusFlags) ([]status.Run, error) {
+func listRuns(a *app, groups []runGroup, opts statusFlags, exports groupExports) ([]status.Run, error) {
 	runs := []status.Run{}
 	health := opts.check && !opts.all && !opts.json // the JSON report lists every run
-	for _, g := range groups {
-		listed, unknown, err := status.List(a.engine(g.session.state), status.Query{Names: g.names, All: opts.all || opts.check, Health: health})
+	for i, g := range groups {
+		listed, unknown, err := status.List(a.engine(g.session.state), status.Query{Names: g.names, All: opts.all || opts.check, Health: health, Exports: exports[i]})
 		if err != nil {
 			return nil, err
 		}
@@ -100,20 +135,33 @@ func listRuns(a *app, groups []runGroup, opts statusFlags) ([]status.Run, error)
 	return runs, nil
 }
 
-// checkStatus prints the worst problem in one line and sets the exit code.
-func checkStatus(a *app, groups []runGroup, opts statusFlags, runs []status.Run) error {
+// checkStatus prints the worst problem in one line and sets the exit code. The destinations can only
+// clear problems, so it spares a healthy job their scan.
+func checkStatus(a *app, groups []runGroup, opts statusFlags) error {
 	var scopes []status.Scope
 	for _, g := range groups {
 		scopes = append(scopes, status.Scope{Engine: a.engine(g.session.state), Names: g.names})
 	}
-	problems, err := status.Check(scopes, runs, opts.maxAge)
+	var runs []status.Run
+	check := func(exports groupExports) (_ []status.Problem, err error) {
+		if runs, err = listRuns(a, groups, opts, exports); err != nil {
+			return nil, err
+		}
+		return status.Check(scopes, runs, status.Limits{MaxAge: opts.maxAge, FailedKeys: opts.failedKeys})
+	}
+	problems, err := check(nil)
+	if err == nil && (opts.json || slices.ContainsFunc(problems, func(p status.Problem) bool { return p.Code == pipeline.Unavailable }) || len(status.FailedKeys(runs)) > 0) {
+		if exports := destinationExports(a, groups); len(exports) > 0 {
+			problems, err = check(exports)
+		}
+	}
 	if err != nil {
 		return err
 	}
 	if len(problems) > 0 {
 		a.next = problems[0].Next
 	}
-	report := status.Report{State: groups[0].session.state.name, Runs: runs, Code: &a.code}
+	report := status.Report{State: groups[0].session.state.name, Runs: runs, Code: &a.code, FailedKeys: status.FailedKeys(runs)}
 	for _, p := range problems {
 		a.code = pipeline.Worst(a.code, p.Code)
 		report.Problems = append(report.Problems, p.Text)
@@ -129,7 +177,7 @@ func checkStatus(a *app, groups []runGroup, opts statusFlags, runs []status.Run)
 
 // showStatus prints runs, as a table or as JSON.
 func showStatus(a *app, home stateLocation, opts statusFlags, runs []status.Run) error {
-	report := status.Report{State: home.name, Runs: runs}
+	report := status.Report{State: home.name, Runs: runs, FailedKeys: status.FailedKeys(runs)}
 	if !opts.watch {
 		report.Prepared = status.Transactions(a.engine(home), a.loaded, runs)
 	}

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"runtime"
 	"slices"
@@ -118,10 +119,13 @@ func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c pi
 	}
 	results, err := e.SubmissionResults(export.Submission, name)
 	status.NoteUpToDate(e, results, w.log)
-	for _, r := range results {
-		e.Log.Info("export ended", "job", r.Job, "key", r.Key, "run", r.Run, "code", int(r.Code), "rows", r.Rows, "error", r.WithoutValues().Error)
+	if err != nil || !export.FailWorkflow {
+		return name, err
 	}
-	return name, err
+	if own := results[len(results)-1]; own.Code != pipeline.Done {
+		return name, wiring.ExportError(fmt.Sprintf("the export failed with exit code %d; see `clinkctl status %s%s`", own.Code, own.Job, e.Flags))
+	}
+	return name, nil
 }
 
 func (w worker) runTask(ctx, stop context.Context, export wiring.Export, task pipeline.TaskRef) error {

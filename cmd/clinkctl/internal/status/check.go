@@ -12,8 +12,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
-// problem is a finding of --check.
-type problem struct {
+// Problem is a finding of --check.
+type Problem struct {
 	Code pipeline.Code
 	Text string
 	Next string // suggested command
@@ -25,9 +25,17 @@ type Scope struct {
 	Names  []string
 }
 
-// Check returns the problems of the runs listed from one or more scopes, the worst first. A positive
-// maxAge limits the time since each job's last success.
-func Check(scopes []Scope, runs []Run, maxAge time.Duration) ([]problem, error) {
+// Limits holds the optional conditions of Check.
+type Limits struct {
+	MaxAge     time.Duration // if positive, the longest time since each job's last success
+	FailedKeys bool          // a failed key is a problem
+}
+
+// Check returns the problems of the runs listed from one or more scopes, the worst first.
+func Check(scopes []Scope, runs []Run, limits Limits) ([]Problem, error) {
+	if len(scopes[0].Names) == 0 {
+		runs = withoutFalseStarts(runs)
+	}
 	first, problems := scopes[0].Engine, slices.Concat(runProblems(runs), neverRan(scopes, runs))
 	for _, s := range scopes {
 		stalled, err := stallsOutsideRuns(s.Engine, s.Names)
@@ -36,13 +44,16 @@ func Check(scopes []Scope, runs []Run, maxAge time.Duration) ([]problem, error) 
 		}
 		problems = append(problems, stalled...)
 	}
-	if maxAge > 0 {
-		problems = append(problems, overdueJobs(runs, maxAge, first.Patience.Now(), first.Flags)...)
+	if limits.MaxAge > 0 {
+		problems = append(problems, overdueJobs(runs, limits.MaxAge, first.Patience.Now(), first.Flags)...)
+	}
+	if i := slices.IndexFunc(runs, func(r Run) bool { return r.FailedKey }); i >= 0 && limits.FailedKeys {
+		problems = append(problems, Problem{pipeline.Unavailable, failedKeysText(FailedKeys(runs)), runs[i].historyCommand()})
 	}
 	if len(runs) == 0 && len(problems) == 0 {
-		problems = []problem{{pipeline.Unavailable, "no runs under " + first.Home + "; check the state location", "clinkctl status --state DIR"}}
+		problems = []Problem{{pipeline.Unavailable, "no runs under " + first.Home + "; check the state location", "clinkctl status --state DIR"}}
 	}
-	slices.SortStableFunc(problems, func(x, y problem) int {
+	slices.SortStableFunc(problems, func(x, y Problem) int {
 		switch {
 		case x.Code == y.Code:
 			return 0
@@ -54,8 +65,24 @@ func Check(scopes []Scope, runs []Run, maxAge time.Duration) ([]problem, error) 
 	return problems, nil
 }
 
+// withoutFalseStarts clears the code of a job with a generated name that has only ever failed before
+// a run, once another job has succeeded. A mistyped path makes such a job, and nothing runs it again.
+func withoutFalseStarts(runs []Run) []Run {
+	runs = slices.Clone(runs)
+	for i, r := range runs {
+		if r.generatedName && r.Code != pipeline.Done &&
+			!slices.ContainsFunc(runs, func(o Run) bool { return o.Job == r.Job && o.State != stateFailed }) &&
+			slices.ContainsFunc(runs, func(o Run) bool { return o.LastSuccess().After(r.Ended) }) {
+			runs[i].Code = pipeline.Done
+		}
+	}
+	return runs
+}
+
+func (s Run) historyCommand() string { return "clinkctl history " + s.Job + s.flags }
+
 // Summary describes the result of Check in one line.
-func Summary(runs []Run, problems []problem) string {
+func Summary(runs []Run, problems []Problem) string {
 	line := "ok: no interrupted runs"
 	if n := countLive(runs); n > 0 {
 		line = "ok: " + ui.Plural(int64(n), "run", "runs") + " in progress" + FirstToExpire(runs).deadlineSuffix()
@@ -66,12 +93,15 @@ func Summary(runs []Run, problems []problem) string {
 	if n := len(problems) - 1; n > 0 {
 		line += fmt.Sprintf("; and %d more", n)
 	}
+	if keys := FailedKeys(runs); len(keys) > 0 && !strings.HasPrefix(line, failedKeysText(keys)) {
+		line += "; " + failedKeysText(keys)
+	}
 	return line
 }
 
 func countLive(runs []Run) (n int) {
 	for _, r := range runs {
-		if r.Live {
+		if r.Live || r.awaitsWorker {
 			n++
 		}
 	}
@@ -79,7 +109,7 @@ func countLive(runs []Run) (n int) {
 }
 
 // runProblems reports the runs that need attention.
-func runProblems(runs []Run) (problems []problem) {
+func runProblems(runs []Run) (problems []Problem) {
 	for _, r := range runs {
 		if r.Code == pipeline.Done {
 			continue
@@ -88,9 +118,15 @@ func runProblems(runs []Run) (problems []problem) {
 			problems = append(problems, stallProblem(r.Job+" "+r.keyText(), r.Progress))
 			continue
 		}
+		if r.State == stateFailed {
+			text := fmt.Sprintf("%s %s: latest attempt failed with exit code %d%s; repeat it, or dismiss it with `clinkctl abandon %s%s`",
+				r.Job, r.keyText(), r.ExitCode, ui.ReasonSuffix(r.reasonText()), r.Run, r.flags)
+			problems = append(problems, Problem{r.Code, text, r.historyCommand()})
+			continue
+		}
 		if r.Finished() && r.Error == "" {
 			text := fmt.Sprintf("%s %s: latest run is %s%s", r.Job, r.keyText(), r.State, ui.ReasonSuffix(r.reasonText()))
-			problems = append(problems, problem{r.Code, text, "clinkctl journal show " + string(cmp.Or(r.Link, r.Run)) + r.flags})
+			problems = append(problems, Problem{r.Code, text, "clinkctl journal show " + string(cmp.Or(r.Link, r.Run)) + r.flags})
 			continue
 		}
 		text := fmt.Sprintf("%s %s: %s, started %s ago, %s pending", r.Job, r.keyText(), r.stateText(), ui.FormatAge(time.Duration(r.Age)*time.Second),
@@ -101,20 +137,23 @@ func runProblems(runs []Run) (problems []problem) {
 				text += " (and further problems)"
 			}
 		}
+		if r.awaitsWorker {
+			text += ": no worker has taken over workflow " + r.Workflow.ID + "; check the workers, or if it was canceled or Temporal is gone"
+		}
 		if r.Next != "" {
 			text += ": " + r.Next
 		}
-		problems = append(problems, problem{r.Code, text, r.Next})
+		problems = append(problems, Problem{r.Code, text, r.Next})
 	}
 	return problems
 }
 
 // neverRan reports the requested jobs that have no runs.
-func neverRan(scopes []Scope, runs []Run) (problems []problem) {
+func neverRan(scopes []Scope, runs []Run) (problems []Problem) {
 	for _, s := range scopes {
 		for _, name := range s.Names {
 			if !slices.ContainsFunc(runs, func(r Run) bool { return r.Job == name || string(r.Run) == name }) {
-				problems = append(problems, problem{pipeline.Unavailable, name + ": no runs under " + s.Engine.Home, "clinkctl status --state DIR"})
+				problems = append(problems, Problem{pipeline.Unavailable, name + ": no runs under " + s.Engine.Home, "clinkctl status --state DIR"})
 			}
 		}
 	}
@@ -123,7 +162,7 @@ func neverRan(scopes []Scope, runs []Run) (problems []problem) {
 
 // overdueJobs reports the jobs whose last success is older than most. A job that has never succeeded
 // is measured from its first run.
-func overdueJobs(runs []Run, most time.Duration, now time.Time, flags string) (problems []problem) {
+func overdueJobs(runs []Run, most time.Duration, now time.Time, flags string) (problems []Problem) {
 	last, text := map[string]time.Time{}, map[string]string{}
 	var jobs []string
 	for _, r := range runs { // oldest first within each job
@@ -131,13 +170,13 @@ func overdueJobs(runs []Run, most time.Duration, now time.Time, flags string) (p
 			jobs = append(jobs, r.Job)
 			last[r.Job], text[r.Job] = r.Began, "no success since its first run"
 		}
-		if r.LastSuccess().After(last[r.Job]) {
+		if !r.LastSuccess().Before(last[r.Job]) {
 			last[r.Job], text[r.Job] = r.LastSuccess(), "last success was"
 		}
 	}
 	for _, job := range jobs {
 		if age := now.Sub(last[job]); age > most {
-			problems = append(problems, problem{pipeline.Unavailable,
+			problems = append(problems, Problem{pipeline.Unavailable,
 				fmt.Sprintf("%s: %s %s ago, which exceeds --max-age %s", job, text[job], ui.FormatAge(age), ui.FormatAge(most)), "clinkctl status " + job + flags})
 		}
 	}
@@ -145,7 +184,7 @@ func overdueJobs(runs []Run, most time.Duration, now time.Time, flags string) (p
 }
 
 // stallsOutsideRuns reports the stalls that ui.ProgressReporter has saved for the named jobs, or for all jobs.
-func stallsOutsideRuns(e *pipeline.Engine, names []string) (problems []problem, err error) {
+func stallsOutsideRuns(e *pipeline.Engine, names []string) (problems []Problem, err error) {
 	jobs, err := e.Jobs()
 	for _, job := range jobs {
 		if len(names) > 0 && !slices.Contains(names, job) {
@@ -158,8 +197,8 @@ func stallsOutsideRuns(e *pipeline.Engine, names []string) (problems []problem, 
 	return problems, err
 }
 
-func stallProblem(name string, p *ui.Progress) problem {
+func stallProblem(name string, p *ui.Progress) Problem {
 	text := fmt.Sprintf("%s: past max_run and stalled for %s, waiting to %s; remove the cause, or stop process %d on %s and repeat its command",
 		name, ui.FormatAge(p.At.Sub(p.Stall.Since)), p.Stall.WaitingTo, p.Process, p.Host)
-	return problem{Code: pipeline.Incomplete, Text: ui.Screen{}.Sanitize(text)}
+	return Problem{Code: pipeline.Incomplete, Text: ui.Screen{}.Sanitize(text)}
 }

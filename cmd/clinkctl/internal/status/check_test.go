@@ -2,10 +2,12 @@ package status
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 func TestCheck(t *testing.T) {
@@ -29,6 +31,17 @@ func TestCheck(t *testing.T) {
 		}
 		if got := fmt.Sprint(texts); got != want {
 			t.Errorf("with %v it is %s", most, got)
+		}
+	}
+}
+
+func TestCheckWaitsForTemporalToReplaceCoordinator(t *testing.T) {
+	died := time.Unix(1796002200, 0)
+	for since, want := range map[time.Duration]int{2 * time.Minute: 0, time.Hour: 1} {
+		r := Run{Job: "j", State: stateReading, Code: pipeline.Incomplete, Next: "clinkctl resume", Workflow: &runstate.Workflow{ID: "w"}}
+		r.awaitWorker(died, died.Add(since))
+		if problems := runProblems([]Run{r}); len(problems) != want || want > 0 && !strings.Contains(problems[0].Text, "no worker has taken over workflow w") {
+			t.Errorf("after %v: %v", since, problems)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func lastUpToDate(e *pipeline.Engine, job string) time.Time {
 
 // LastSuccess returns the latest success that the run stands for, or zero.
 func (s Run) LastSuccess() time.Time {
-	if (s.State == string(runstate.Done) || s.yielded) && s.Ended.After(s.UpToDate) {
+	if (s.State == string(runstate.Done) || s.State == stateDeleted || s.yielded) && s.Ended.After(s.UpToDate) {
 		return s.Ended
 	}
 	return s.UpToDate

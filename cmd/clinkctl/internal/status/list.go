@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -16,6 +17,10 @@ type Query struct {
 	Names  []string // jobs and run IDs; none selects every job
 	All    bool     // include every finished run, not only the latest of each job
 	Health bool     // read only the runs that determine a job's health
+	// NoFailedKeys omits the failures that a later attempt has followed.
+	NoFailedKeys bool
+	// Exports holds what the destinations of some jobs record, by job.
+	Exports map[string][]pipeline.PastExport
 }
 
 // List returns the selected runs, oldest first within each job, and the names that match nothing.
@@ -24,6 +29,7 @@ func List(e *pipeline.Engine, q Query) (runs []Run, unknown []string, err error)
 	if err != nil {
 		return nil, nil, err
 	}
+	jobs = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(jobs, maps.Keys(q.Exports)))))
 	found := map[string]bool{}
 	namesRun := slices.ContainsFunc(q.Names, func(name string) bool {
 		_, err := runstate.ParseToken(name)
@@ -41,32 +47,53 @@ func List(e *pipeline.Engine, q Query) (runs []Run, unknown []string, err error)
 		if err != nil {
 			return nil, nil, err
 		}
-		runs = append(runs, q.statusesOf(e, job, entries, found)...)
+		attempts, err := e.Attempts(pipeline.AttemptQuery{Job: job, OnlyLatest: q.NoFailedKeys, Exports: q.Exports[job]})
+		if err != nil {
+			return nil, nil, err
+		}
+		all := withExports(e, job, statusesOf(e, job, entries, q.Exports[job]), q.Exports[job])
+		all = withUpToDate(e, job, withAttempts(e, all, attempts))
+		slices.SortStableFunc(all, Run.compare)
+		runs = append(runs, q.requested(job, all, entries, found)...)
 	}
 	return runs, slices.DeleteFunc(slices.Clone(q.Names), func(name string) bool { return found[name] }), nil
 }
 
-// statusesOf returns a job's requested runs: all incomplete ones and the most recent finished
-// ones.
-func (q Query) statusesOf(e *pipeline.Engine, job string, entries []pipeline.Entry, found map[string]bool) []Run {
+// requested returns the runs of a job that q asks for. Unless it asks for all, the finished ones are
+// the most recent and those that --check reports.
+func (q Query) requested(job string, all []Run, entries []pipeline.Entry, found map[string]bool) (runs []Run) {
 	found[job] = true
-	var runs []Run
-	requested := map[runstate.Token]bool{} // by the ID of the export or of any link
+	named := map[runstate.Token]bool{} // by the ID of the export or of any link
 	for _, r := range entries {
-		for _, id := range []runstate.Token{r.Run, exportID(r)} {
-			if slices.Contains(q.Names, string(id)) {
-				found[string(id)], requested[exportID(r)] = true, true
-			}
+		if slices.Contains(q.Names, string(r.Run)) {
+			found[string(r.Run)], named[exportID(r)] = true, true
 		}
 	}
-	replaced := replacedRuns(entries)
-	entries = onePerExport(entries)
-	ended, failed := 0, latestFailure(entries)
-	for i, r := range slices.Backward(entries) {
-		named := requested[exportID(r)]
-		if len(q.Names) > 0 && !named && !slices.Contains(q.Names, job) {
+	ended := 0
+	for _, s := range slices.Backward(all) {
+		if s.Run != "" && slices.Contains(q.Names, string(s.Run)) {
+			found[string(s.Run)], named[s.Run] = true, true
+		}
+		if len(q.Names) > 0 && !named[s.Run] && !slices.Contains(q.Names, job) {
 			continue
 		}
+		if s.Finished() {
+			ended++
+		}
+		if ended <= recentRuns || q.All || named[s.Run] || !s.Finished() || s.Code != pipeline.Done || s.FailedKey {
+			runs = append(runs, s)
+		}
+	}
+	slices.Reverse(runs)
+	return runs
+}
+
+// statusesOf returns a row for each export in a job's journals.
+func statusesOf(e *pipeline.Engine, job string, entries []pipeline.Entry, exports []pipeline.PastExport) (runs []Run) {
+	replaced := replacedRuns(entries)
+	entries = onePerExport(entries)
+	failed := latestFailure(entries)
+	for i, r := range entries {
 		s := statusOf(r, e)
 		if i == len(entries)-1 && s.Finished() && r.View.State.Begun.Position != nil {
 			if at := lastUpToDate(e, job); at.After(s.Ended) {
@@ -75,20 +102,11 @@ func (q Query) statusesOf(e *pipeline.Engine, job string, entries []pipeline.Ent
 		}
 		if by := cmp.Or(replaced[s.Run], replaced[r.Run]); by != "" && s.Finished() {
 			s.State, s.Reason = stateReplaced, "replaced by run "+string(by)
-		} else if r.Run == failed && (s.UpToDate.IsZero() || s.State == string(runstate.Partial)) {
-			s.Code = pipeline.Unavailable
-			if s.State == string(runstate.Partial) {
-				s.Code = pipeline.NeedsIntervention
-			}
+		} else if r.Run == failed && (s.UpToDate.IsZero() || s.State == string(runstate.Partial)) && !s.committedElsewhere(exports) {
+			s.Code = s.failureCode()
 		}
-		if s.Finished() {
-			ended++
-		}
-		if ended <= recentRuns || q.All || named || !s.Finished() {
-			runs = append(runs, s)
-		}
+		runs = append(runs, s)
 	}
-	slices.Reverse(runs)
 	return runs
 }
 

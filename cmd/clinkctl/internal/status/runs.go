@@ -3,6 +3,7 @@
 package status
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -50,6 +51,17 @@ type Run struct {
 	Expires  time.Time `json:"expires,omitzero"`            // when a destination may delete the pending files
 	TimeLeft *int64    `json:"time_left_seconds,omitempty"` // until then; negative afterwards
 
+	Variables map[string]string `json:"variables,omitempty"`
+	ExitCode  pipeline.Code     `json:"exit_code,omitempty"`  // of a recorded failure
+	FailedKey bool              `json:"failed_key,omitempty"` // the key's last attempt, and no commit of it is known
+
+	started       time.Time      // more precise than Began, if known
+	took          *time.Duration // nil if unknown
+	owner         string         // the job name that a destination records
+	overwrites    bool
+	generatedName bool // of a recorded failure
+	awaitsWorker  bool // its coordinator is gone, and its workflow has no result
+
 	flags   string          // appended to suggested commands
 	plan    json.RawMessage // as journaled
 	yielded bool            // aborted only because another run committed its slot
@@ -68,6 +80,21 @@ const (
 
 // stateReplaced is the state of a finished run whose files --overwrite has deleted.
 const stateReplaced = "replaced"
+
+// States that only a destination reports; see pipeline.PastExport.
+const (
+	stateIncomplete = "incomplete"
+	stateDeleted    = "deleted"
+)
+
+// replacementTime is how long a workflow may lack a coordinator before --check reports it. Replacing one
+// takes about two leases.
+const replacementTime = 5 * time.Minute
+
+// compare orders runs by start time.
+func (s Run) compare(o Run) int {
+	return cmp.Or(s.Began.Compare(o.Began), s.started.Compare(o.started))
+}
 
 // failureReason explains why a run is aborted or has lost files, or returns "".
 func failureReason(state *runstate.State) string {
@@ -120,12 +147,16 @@ func isLive(p *ui.Progress, e *pipeline.Engine) bool {
 
 func statusOf(r pipeline.Entry, e *pipeline.Engine) Run {
 	now, id := e.Patience.Now(), exportID(r)
-	s := Run{flags: e.Flags, Job: r.Job, Run: id, Began: id.Began(), Age: int64(now.Sub(id.Began()).Seconds())}
+	s := Run{flags: e.Flags, Job: r.Job, Run: id, Began: id.Began(), started: id.Began(), Age: int64(now.Sub(id.Began()).Seconds())}
 	s.Progress = ui.ReadProgress(e.FS, r.Dir)
 	if r.View != nil && r.View.State.Begun != nil {
 		s.fill(r.View.State)
+		if id == r.Run {
+			s.started = r.View.Records[0].At
+		}
 		if r.View.State.Ended != nil {
-			s.Ended = r.View.Records[len(r.View.Records)-1].At
+			s.Ended = r.LastRecord()
+			s.took = new(s.Ended.Sub(s.started))
 		}
 	}
 	if r.Err != nil {
@@ -153,15 +184,31 @@ func statusOf(r pipeline.Entry, e *pipeline.Engine) Run {
 					s.Next += e.Flags
 				}
 			}
+		} else if !s.Live && s.Workflow != nil && e.SubmissionPending(s.Workflow.Submission) {
+			s.awaitWorker(r.LastRecord(), now)
 		}
 	}
 	return s
 }
 
+// awaitWorker marks a run whose coordinator Temporal is expected to replace.
+func (s *Run) awaitWorker(active, now time.Time) {
+	if s.Progress != nil && s.Progress.At.After(active) {
+		active = s.Progress.At
+	}
+	if s.awaitsWorker = true; now.Sub(active) <= replacementTime && !s.expired() {
+		s.Code, s.Next = pipeline.Done, ""
+	}
+}
+
 func (s *Run) fill(state *runstate.State) {
 	b := state.Begun
 	s.Key, s.Again, s.Guarantee = b.Key, b.Again, b.Guarantee
-	s.plan = b.Plan
+	s.plan, s.overwrites = b.Plan, len(b.Supersedes) > 0
+	var recorded struct{ Identity runstate.JobIdentity }
+	if json.Unmarshal(b.Plan, &recorded) == nil {
+		s.Variables = recorded.Identity.Variables
+	}
 	total := state.Totals()
 	s.Rows, s.Rejected, s.Artifacts = total.Rows, total.Rejected, total.Files
 	s.Pending, s.Attempts, s.Workflow = len(state.Outstanding()), len(state.Attempts), state.Workflow()

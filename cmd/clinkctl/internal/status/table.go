@@ -19,6 +19,8 @@ type Report struct {
 	Code     *pipeline.Code `json:"code,omitempty"`     // with --check
 	Problems []string       `json:"problems,omitempty"` // with --check, worst first
 
+	FailedKeys []FailedKey `json:"failed_keys,omitempty"`
+
 	Prepared []Transaction `json:"prepared_transactions,omitempty"`
 }
 
@@ -48,7 +50,7 @@ func runTable(s ui.Screen, state string, runs []Run) []tableLine {
 	g := ui.Grid{Columns: []ui.Column{{Header: "JOB", ShrinkOrder: 3, MinWidth: 8}, {Header: "RUN", ShrinkOrder: 1}, {Header: "KEY", ShrinkOrder: 2, MinWidth: 10}, {Header: "STATE"},
 		{Header: "ROWS", Right: true, ShrinkOrder: 4}, {Header: "PENDING", Right: true, ShrinkOrder: 5}, {Header: "AGE", Right: true, ShrinkOrder: 6}, {Header: "NEXT"}}}
 	for _, r := range runs {
-		g.Rows = append(g.Rows, []string{r.Job, string(r.Run), r.keyText(), r.stateText(), fmt.Sprint(r.Rows) + ui.RejectedSuffix(r.Rejected), fmt.Sprint(r.Pending) + r.deadlineSuffix(),
+		g.Rows = append(g.Rows, []string{r.Job, cmp.Or(string(r.Run), "-"), r.keyText(), r.stateText(), fmt.Sprint(r.Rows) + ui.RejectedSuffix(r.Rejected), fmt.Sprint(r.Pending) + r.deadlineSuffix(),
 			ui.FormatAge(time.Duration(r.Age) * time.Second), r.nextText()})
 	}
 	if s.Width == 0 {
@@ -93,7 +95,7 @@ func (s Run) urgency() int {
 		return 3
 	case s.Code != pipeline.Done:
 		return 2
-	case !s.Finished():
+	case !s.Finished() || s.FailedKey:
 		return 1
 	}
 	return 0
@@ -101,7 +103,12 @@ func (s Run) urgency() int {
 
 func (s Run) colour() string { return []string{"", "", ui.Yellow, ui.Red}[s.urgency()] }
 
-func (s Run) keyText() string { return ui.FormatKey(s.Key, s.Again) }
+func (s Run) keyText() string {
+	if s.ExitCode == pipeline.Done {
+		return ui.FormatKey(s.Key, s.Again)
+	}
+	return ui.FormatKey(s.Key, s.Again) + variablesSuffix(s.Variables)
+}
 
 // stateText returns the state with the run's progress, or marks it as stopped.
 func (s Run) stateText() string {
@@ -113,6 +120,8 @@ func (s Run) stateText() string {
 		return fmt.Sprintf("%s %d%%", s.State, p.Percent())
 	case s.Live && s.State == stateDecided && p.Decision != runstate.Undecided && p.Artifacts > 0:
 		return fmt.Sprintf("%s %d/%d", s.State, p.Published, p.Artifacts)
+	case s.awaitsWorker && s.Code == pipeline.Done:
+		return "waiting (" + s.State + ")"
 	case !s.Live && !s.Finished() && s.Error == "":
 		return "stopped (" + s.State + ")"
 	}
@@ -121,6 +130,9 @@ func (s Run) stateText() string {
 
 // nextText returns the suggested command, or a note on why there is none.
 func (s Run) nextText() string {
+	if s.Next == "" && s.awaitsWorker {
+		return "(waiting for a Temporal worker to take over)"
+	}
 	if s.Next == "" && s.Reason != "" {
 		return "(" + s.reasonText() + ")"
 	}

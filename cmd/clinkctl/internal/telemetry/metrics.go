@@ -21,6 +21,7 @@ type jobMetrics struct {
 	code            pipeline.Code
 	took            time.Duration
 	pending         int
+	failing         int       // sets of variable values whose latest attempt failed
 	oldest, success time.Time // zero if there is none
 	expires         time.Time
 }
@@ -34,6 +35,7 @@ var families = []struct {
 	value      func(m jobMetrics) (v float64, ok bool)
 }{
 	{"clinkctl_exit_code", "Exit code of the last command that worked on the job.", func(m jobMetrics) (float64, bool) { return float64(m.code), true }},
+	{"clinkctl_failing", "Sets of the job's variable values whose latest attempt failed.", func(m jobMetrics) (float64, bool) { return float64(m.failing), true }},
 	{"clinkctl_duration_seconds", "Duration of that command.", func(m jobMetrics) (float64, bool) { return m.took.Seconds(), true }},
 	{"clinkctl_rows", "Rows of the job's last run.", func(m jobMetrics) (float64, bool) { return float64(m.last.Rows), true }},
 	{"clinkctl_bytes", "Bytes written by the job's last run, at all destinations.", func(m jobMetrics) (float64, bool) { return float64(m.last.Bytes), true }},
@@ -122,13 +124,17 @@ func (m *jobMetrics) addState(e *pipeline.Engine, before string) error {
 	if m.last.UpToDate {
 		m.success = e.Patience.Now()
 	}
-	runs, _, err := status.List(e, status.Query{Names: []string{m.job}, All: true, Health: true})
+	runs, _, err := status.List(e, status.Query{Names: []string{m.job}, All: true, Health: true, NoFailedKeys: true})
 	m.expires = status.FirstToExpire(runs).Expires
+	failing := map[string]bool{}
 	for _, r := range runs {
 		if r.LastSuccess().After(m.success) {
 			m.success = r.LastSuccess()
 		}
 		if r.Finished() {
+			if r.Code != pipeline.Done {
+				failing[fmt.Sprint(r.Variables)] = true
+			}
 			continue
 		}
 		m.pending += r.Pending
@@ -136,5 +142,6 @@ func (m *jobMetrics) addState(e *pipeline.Engine, before string) error {
 			m.oldest = r.Began
 		}
 	}
+	m.failing = len(failing)
 	return err
 }

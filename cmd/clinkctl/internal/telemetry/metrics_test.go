@@ -19,12 +19,16 @@ func TestExposition(t *testing.T) {
 	at := time.Unix(1796002200, 0)
 	got := exposition([]jobMetrics{
 		{job: "orders", last: pipeline.Result{Rows: 1204331, Bytes: 98123456}, took: 72500 * time.Millisecond, success: at},
-		{job: "invoices", code: pipeline.Incomplete, pending: 2, oldest: at},
+		{job: "invoices", code: pipeline.Incomplete, pending: 2, failing: 1, oldest: at},
 	})
 	want := `# HELP clinkctl_exit_code Exit code of the last command that worked on the job.
 # TYPE clinkctl_exit_code gauge
 clinkctl_exit_code{job="orders",clinkctl_job="orders"} 0
 clinkctl_exit_code{job="invoices",clinkctl_job="invoices"} 3
+# HELP clinkctl_failing Sets of the job's variable values whose latest attempt failed.
+# TYPE clinkctl_failing gauge
+clinkctl_failing{job="orders",clinkctl_job="orders"} 0
+clinkctl_failing{job="invoices",clinkctl_job="invoices"} 1
 # HELP clinkctl_duration_seconds Duration of that command.
 # TYPE clinkctl_duration_seconds gauge
 clinkctl_duration_seconds{job="orders",clinkctl_job="orders"} 72.5

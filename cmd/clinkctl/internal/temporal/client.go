@@ -169,6 +169,9 @@ func (s *scheduler) watch(ctx context.Context, w wiring.Workflow) error {
 func (s *scheduler) result(ctx context.Context, id, runID string, value any) error {
 	for {
 		err := s.client.GetWorkflow(ctx, id, runID).Get(ctx, value)
+		if failed, ok := errors.AsType[*temporal.ApplicationError](err); ok && failed.Type() == exportFailure {
+			return failed.Details(value)
+		}
 		if failed, ok := errors.AsType[*temporal.WorkflowExecutionError](err); ok {
 			return fmt.Errorf("workflow %s: %s", id, reason(failed))
 		}

@@ -20,8 +20,12 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// heartbeatPeriod bounds how late an activity learns of its cancellation.
-const heartbeatPeriod = 2 * time.Second
+// Each heartbeat counts toward a namespace's rate limit, but an activity learns of its cancellation
+// only from the reply to one.
+const (
+	heartbeatsPerLease = 6
+	maxHeartbeatPeriod = 20 * time.Second
+)
 
 func (s *scheduler) Serve(ctx context.Context, stop <-chan struct{}, w wiring.Worker) error {
 	draining, drain := context.WithCancel(ctx)
@@ -75,6 +79,7 @@ type activities struct {
 
 func (a activities) coordinate(ctx context.Context, export wiring.Export, retry bool) (results string, err error) {
 	info := activity.GetInfo(ctx)
+	var failed wiring.ExportError
 	err = a.heartbeating(ctx, func(ctx, stop context.Context) (err error) {
 		results, err = a.worker.Coordinate(ctx, stop, export, pipeline.Coordination{
 			Workflow: runstate.Workflow{ID: info.WorkflowExecution.ID, Submission: export.Submission},
@@ -83,11 +88,17 @@ func (a activities) coordinate(ctx context.Context, export wiring.Export, retry 
 				return a.dispatch(ctx, wanted, export, task)
 			},
 		})
+		if errors.As(err, &failed) {
+			return nil
+		}
 		if err != nil && !errors.Is(err, pipeline.ErrInterrupted) {
 			return temporal.NewApplicationError("the workers cannot use the state; check their credentials and endpoint: "+err.Error(), stateFailure)
 		}
 		return err
 	})
+	if failed != "" {
+		return "", temporal.NewNonRetryableApplicationError(failed.Error(), exportFailure, nil, results)
+	}
 	return results, err
 }
 
@@ -127,7 +138,7 @@ func (a activities) heartbeating(ctx context.Context, body func(ctx, stop contex
 	heartbeats.Go(func() {
 		defer requestStop(nil)
 		defer abort()
-		for answered := time.Now(); retry.Sleep(ctx, min(heartbeatPeriod, info.HeartbeatTimeout/6)) == nil; {
+		for answered := time.Now(); retry.Sleep(ctx, min(maxHeartbeatPeriod, info.HeartbeatTimeout/heartbeatsPerLease)) == nil; {
 			call, cancel := context.WithTimeout(ctx, info.HeartbeatTimeout/2)
 			err := a.client.RecordActivityHeartbeat(call, info.TaskToken)
 			cancel()

@@ -42,6 +42,8 @@ const (
 	// maxStateFailures ends an export whose state the workers cannot use.
 	maxStateFailures = 4
 	stateFailure     = "StateUnavailable"
+	// exportFailure is the error type of a failed export. Its detail is the name of the results.
+	exportFailure = "ExportFailed"
 )
 
 type registry interface {
@@ -53,8 +55,8 @@ func registerWorkflows(r registry) {
 	r.RegisterWorkflowWithOptions(taskWorkflow, workflow.RegisterOptions{Name: taskType})
 }
 
-// exportWorkflow returns the name of the export's results. A failed export has results too, and is
-// not retried.
+// exportWorkflow returns the name of the export's results. A failed export has results too, in an
+// exportFailure, and is not retried.
 func exportWorkflow(ctx workflow.Context, export wiring.Export) (results string, err error) {
 	ctx = withActivity(ctx, coordinateQueue, export.Lease, maxInterruptions)
 	for try := 1; ; try++ {

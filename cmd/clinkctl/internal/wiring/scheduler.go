@@ -16,7 +16,7 @@ type Scheduler interface {
 	// Start starts the workflow with the given ID, or attaches to it if it is running. It calls
 	// submit only if it finds none. It logs a warning if no worker is polling.
 	Start(ctx context.Context, id string, submit func() (Export, error)) (Workflow, error)
-	// Wait returns the result of Worker.Coordinate. Ending ctx does not affect the workflow.
+	// Wait returns the result of Worker.Coordinate, even after an ExportError. Ending ctx does not affect the workflow.
 	Wait(ctx context.Context, w Workflow) (string, error)
 	// Serve runs a worker until stop closes and its work has drained, or ctx ends.
 	Serve(ctx context.Context, stop <-chan struct{}, w Worker) error
@@ -35,7 +35,16 @@ type Export struct {
 	State      json.RawMessage `json:"state"` // a plan.Location
 	Lease      time.Duration   `json:"lease_ns"`
 	Submission runstate.Token  `json:"submission"`
+	// FailWorkflow makes a failed export fail its workflow. Released clients do not set it, because
+	// they read results only from a completed one.
+	FailWorkflow bool `json:"fail_workflow,omitempty"`
 }
+
+// ExportError is the error of Worker.Coordinate for an export that has results, but failed. The
+// scheduler stores it, so it must hold no rows or secrets.
+type ExportError string
+
+func (e ExportError) Error() string { return string(e) }
 
 // Workflow is a started export.
 type Workflow struct {

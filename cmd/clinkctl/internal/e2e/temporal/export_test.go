@@ -74,6 +74,7 @@ func TestBadDataFailsOnce(t *testing.T) {
 	c.startWorker(0)
 	c.wait(client).Exits(65, "").Says("orders.csv", "252", "confidential")
 	c.assertNothingWritten()
+	contains(t, c.history(workflows[0]), "WORKFLOW_EXECUTION_FAILED", "exit code 65")
 	if c.tasks() > 6 || strings.Count(c.workers[0].Err.String(), "coordinating") != 1 {
 		t.Errorf("the export was retried: %d tasks", c.tasks())
 	}

@@ -42,6 +42,7 @@ func TestUpgrade(t *testing.T) {
 		}
 		c.Using(release, func() { c.run("next").Exits(0, "") })
 		c.assertExported("next")
+		c.Using(release, func() { c.run("next", "--format", "ndjson").Exits(64, "").Says("different job configuration") })
 		if *histories != "" {
 			recordHistories(t, release)
 		}

@@ -98,6 +98,14 @@ func sqlSuite(t *testing.T, server func(*testing.T) sqlServer, caseless string) 
 		d.exits(0, d.job("t", "k", "k\na\nC\n", "--delete-missing")...).Prints("1 missing key deleted")
 		d.assert("SELECT k, v FROM t ORDER BY v", "a|4\nC|6")
 	})
+	t.Run("OlderDateKey", func(t *testing.T) {
+		d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY)")
+		d.exits(0, append(d.job("t", "id", "id\n1\n"), "--key=2026-11-02")...)
+		d.exits(0, append(d.job("t", "id", "id\n2\n"), "--key=2026-11-01")...).Says("upserted after the later key 2026-11-02")
+		if r := d.exits(0, append(d.job("t", "id", "id\n1\n"), "--key=2026-11-02", "--again=1")...); strings.Contains(r.Err, "later key") {
+			t.Error(r.Err)
+		}
+	})
 	t.Run("TypedKeys", func(t *testing.T) {
 		d := newDatabase(t, server, "CREATE TABLE t (n decimal(30,2), at timestamp(3), f float4, c char(3), v int, PRIMARY KEY (n, at, f, c))")
 		const a, b = "10000000000000000000001.5,2026-01-02 03:04:05.1,0.1,x", "10000000000000000000002.5,2026-01-02 03:04:05.1,0.1,x"

@@ -1,0 +1,68 @@
+package cli
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/pipeline"
+)
+
+func newHistoryCommand(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "history JOB.yaml|JOB|DESTINATION",
+		Short: "List a job's exports, failures and missing dates",
+		Long: "List the exports that the destinations record, with the state's unfinished runs and failed attempts, oldest first. " +
+			"If keys are hours, days or months, also list the gaps between the first and the last. This changes nothing.\n\n" +
+			"If a destination or the state cannot be read, the rest is listed, without gaps, and the command fails.",
+		Example: "  clinkctl history orders.yaml\n  clinkctl history out/ --json",
+		Args:    usageArgs(cobra.ExactArgs(1)),
+		RunE:    func(cmd *cobra.Command, args []string) error { return runHistory(a, cmd, args[0]) },
+	}
+	addScopeFlags(cmd)
+	return cmd
+}
+
+func runHistory(a *app, cmd *cobra.Command, arg string) error {
+	scope, w, err := a.parseScope(cmd, arg, "", true)
+	if err != nil {
+		return err
+	}
+	var h status.History
+	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
+		exports, unread := pastExports(ctx, e, scope, activity)
+		h, err = status.ReadHistory(e, scope, exports)
+		err = errors.Join(unread, err)
+	})
+	if err != nil {
+		if h.Gaps = []status.Gap{}; len(h.Entries) == 0 {
+			return err
+		}
+	}
+	if !wantsJSON(cmd) {
+		return errors.Join(ui.WriteAll(a.streams.Out, h.Text()), err)
+	}
+	out := struct {
+		Code  pipeline.Code `json:"code"`
+		Error string        `json:"error,omitempty"`
+		status.History
+	}{Code: pipeline.CodeOf(err), History: h}
+	if a.code = out.Code; err != nil {
+		out.Error = err.Error()
+	}
+	return a.printJSON(out)
+}
+
+// pastExports asks the scope's destinations. A job name without runs has none to ask.
+func pastExports(ctx context.Context, e *pipeline.Engine, scope pipeline.Scope, activity *pipeline.Activity) ([]pipeline.PastExport, error) {
+	if scope.Plan == nil && scope.Destination == nil {
+		if runs, err := e.RecentRuns(scope.Job); err != nil || len(runs) == 0 {
+			e.Log.Warn("the state has no run that leads to the job's destinations; to see their exports, pass the job file or a destination")
+			return nil, err
+		}
+	}
+	return e.History(ctx, scope, activity)
+}

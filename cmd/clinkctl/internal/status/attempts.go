@@ -1,0 +1,153 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// States of rows without a journal, besides those of pipeline.PastExport.
+const (
+	stateFailed   = "failed"
+	stateUpToDate = "up_to_date"
+)
+
+// unjournaled returns the row for an ID that the state has no journal of.
+func unjournaled(e *pipeline.Engine, job string, id runstate.Token, began time.Time) Run {
+	return Run{flags: e.Flags, Job: job, Run: id, Began: began.Truncate(time.Second), started: began, Ended: began, Age: int64(e.Patience.Now().Sub(began).Seconds())}
+}
+
+// positions maps the IDs of runs and of their current links to their index.
+func positions(runs []Run) map[runstate.Token]int {
+	index := map[runstate.Token]int{}
+	for i, r := range runs {
+		index[r.Run], index[cmp.Or(r.Link, r.Run)] = i, i
+	}
+	return index
+}
+
+// withExports adds what the destinations know to a job's runs.
+func withExports(e *pipeline.Engine, job string, runs []Run, exports []pipeline.PastExport) []Run {
+	index := positions(runs)
+	for _, x := range exports {
+		if i, ok := index[x.Run]; ok {
+			r := &runs[i]
+			if r.State == string(runstate.Done) && x.State != stateIncomplete {
+				r.State = x.State
+			}
+			if r.Variables == nil { // released versions journal none
+				r.Variables = x.Variables
+			}
+			continue
+		}
+		r := unjournaled(e, job, x.Run, x.Began)
+		r.Key, r.Again, r.State, r.Rows, r.Position, r.Sinks, r.Variables = x.Key, x.Again, x.State, x.Rows, x.Position, x.To, x.Variables
+		if r.owner = x.Job; !x.Ended.IsZero() {
+			r.Ended, r.took = x.Ended, new(x.Ended.Sub(x.Began))
+		}
+		runs = append(runs, r)
+	}
+	return runs
+}
+
+// withAttempts adds a job's recorded attempts to its runs.
+func withAttempts(e *pipeline.Engine, runs []Run, attempts []pipeline.Attempt) []Run {
+	index := positions(runs)
+	for _, a := range attempts {
+		i, ok := index[a.ID]
+		if !ok {
+			r := unjournaled(e, a.Job, a.ID, a.ID.Began())
+			r.Key, r.Again, r.Sinks, r.Variables, r.Rows, r.State = a.Key, a.Again, a.To, a.Identity.Variables, a.Rows, string(runstate.Done)
+			if a.Code != pipeline.Done {
+				r.State, r.Reason, r.started, r.Ended, r.took = stateFailed, a.Error, a.Began, a.Ended, new(a.Ended.Sub(a.Began))
+			}
+			i, runs = len(runs), append(runs, r)
+		}
+		if r := &runs[i]; a.Code != pipeline.Done && r.Finished() && r.State != stateReplaced {
+			r.ExitCode, r.FailedKey, r.generatedName = a.Code, a.Uncommitted, a.Identity.GeneratedName
+			if a.Latest {
+				r.Code = pipeline.Worst(r.Code, r.failureCode())
+			}
+		}
+	}
+	return runs
+}
+
+// withUpToDate adds the last time that an incremental job found no new data: to its latest run if
+// that has a position, and otherwise as a row.
+func withUpToDate(e *pipeline.Engine, job string, runs []Run) []Run {
+	at := lastUpToDate(e, job)
+	if at.IsZero() || slices.ContainsFunc(runs, func(r Run) bool { return !r.UpToDate.IsZero() || r.LastSuccess().After(at) }) {
+		return runs
+	}
+	r := unjournaled(e, job, "", at)
+	r.State, r.UpToDate = stateUpToDate, at
+	return append(runs, r)
+}
+
+// failureCode returns the code of --check for a job whose latest attempt is s, which failed.
+func (s Run) failureCode() pipeline.Code {
+	if s.State == string(runstate.Partial) {
+		return pipeline.NeedsIntervention
+	}
+	return pipeline.Unavailable
+}
+
+// committedElsewhere reports whether the destinations have the export that an aborted run was to make.
+func (s Run) committedElsewhere(exports []pipeline.PastExport) bool {
+	return s.State == string(runstate.Aborted) && s.Key != "" && slices.ContainsFunc(exports, func(x pipeline.PastExport) bool {
+		return x.State == string(runstate.Done) && x.Key == s.Key && x.Again == s.Again && maps.Equal(x.Variables, s.Variables) &&
+			(!s.overwrites || x.Began.After(s.Began))
+	})
+}
+
+// FailedKey is a key whose last attempt failed, and of which no commit is known.
+type FailedKey struct {
+	Job       string            `json:"job"`
+	Key       string            `json:"key"`
+	Variables map[string]string `json:"variables,omitempty"`
+	Run       runstate.Token    `json:"run"`
+}
+
+// FailedKeys returns the failed keys among runs.
+func FailedKeys(runs []Run) (keys []FailedKey) {
+	for _, r := range runs {
+		if r.FailedKey {
+			keys = append(keys, FailedKey{r.Job, r.Key, r.Variables, r.Run})
+		}
+	}
+	return keys
+}
+
+// shownKeys limits the failed keys that the line of --check names.
+const shownKeys = 10
+
+func failedKeysText(keys []FailedKey) string {
+	var names []string
+	for _, k := range keys[:min(len(keys), shownKeys)] {
+		names = append(names, k.Job+" "+k.Key+variablesSuffix(k.Variables))
+	}
+	if len(keys) > shownKeys {
+		names = append(names, fmt.Sprintf("and %d more", len(keys)-shownKeys))
+	}
+	return ui.OneLine(ui.Plural(int64(len(keys)), "key failed and was", "keys failed and were") + " never committed: " + strings.Join(names, ", "))
+}
+
+// variablesSuffix formats variable values, to follow a key.
+func variablesSuffix(variables map[string]string) string {
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		pairs = append(pairs, name+"="+variables[name])
+	}
+	if len(pairs) == 0 {
+		return ""
+	}
+	return ui.OneLine(" [" + strings.Join(pairs, " ") + "]")
+}

@@ -100,9 +100,11 @@ func sqlSuite(t *testing.T, server func(*testing.T) sqlServer, caseless string) 
 	})
 	t.Run("OlderDateKey", func(t *testing.T) {
 		d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY)")
-		d.exits(0, append(d.job("t", "id", "id\n1\n"), "--key=2026-11-02")...)
-		d.exits(0, append(d.job("t", "id", "id\n2\n"), "--key=2026-11-01")...).Says("upserted after the later key 2026-11-02")
-		if r := d.exits(0, append(d.job("t", "id", "id\n1\n"), "--key=2026-11-02", "--again=1")...); strings.Contains(r.Err, "later key") {
+		d.loads = 20261101 // the key counts up from here
+		d.exits(0, d.job("t", "id", "id\n1\n")...)
+		d.loads = 20261100
+		d.exits(0, d.job("t", "id", "id\n2\n")...).Says("20261101 was upserted after the later key 20261102")
+		if r := d.exits(0, d.job("t", "id", "id\n1\n", "--again=1")...); strings.Contains(r.Err, "later key") {
 			t.Error(r.Err)
 		}
 	})

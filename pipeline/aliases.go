@@ -41,14 +41,9 @@ type (
 	PositionSummary = export.PositionSummary
 	Standing        = export.Standing
 	LookupError     = export.LookupError
-	Attempt         = attempts.Attempt
-	AttemptQuery    = attempts.Query
 
-	ResumeOptions = run.ResumeOptions
-	FoundRun      = repair.FoundRun
-	LostRun       = repair.LostRun
-	Standing      = export.Standing
-	LookupError   = export.LookupError
+	Attempt      = attempts.Attempt
+	AttemptQuery = attempts.Query
 
 	Submission   = cluster.Submission
 	Coordination = cluster.Coordination

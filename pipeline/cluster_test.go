@@ -274,6 +274,7 @@ func TestWorkerRefusesSubmission(t *testing.T) {
 func TestSubmissionCoversUnencodedSettings(t *testing.T) {
 	handled := []string{
 		"Origin", "Overwrite", "FailOnSourceChange", "URL", "URLEnv", // in storedSubmission
+		"Amendment",    // position runs locally
 		"Vars", "Only", // set by the coordinator
 		"Command", "WorkDir", "Literal", // only in plans that a cluster rejects
 	}

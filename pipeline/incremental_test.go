@@ -115,8 +115,8 @@ func TestChangedGlobDoesNotRestartAnIncrementalJob(t *testing.T) {
 		p = incremental(p, plan.Incremental{Start: start})
 		w.run(t, p, "", pipeline.Done)
 		p.Source.Path, p.Origin = "/src/?.csv", "another"
-		w.run(t, p, "", pipeline.Usage)
-		p.Name = "derived-from-the-path"
+		w.run(t, p, "", pipeline.Done)
+		p.Source.Path, p.Origin, p.Name = "/src/?.c*", "a third", "derived-from-the-path"
 		w.run(t, p, "", pipeline.Usage)
 		w.checkWhole(t, sourceRows(smallRows))
 	}

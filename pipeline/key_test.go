@@ -27,11 +27,7 @@ func TestCommittedKey(t *testing.T) {
 			if !r[0].Already || (len(r[0].Warnings) > 0) != (name != "same source") {
 				t.Fatal(show(r))
 			}
-			want := pipeline.Done
-			if name == "missing source" {
-				want = pipeline.World // the other state knows nothing of the key before it has found the source's destination
-			}
-			w.expect(t, w.other().Run(t.Context(), p, "k", 0), want)
+			w.expect(t, w.other().Run(t.Context(), p, "k", 0), pipeline.Done)
 			w.checkWhole(t, sourceRows(smallRows))
 		})
 	}
@@ -75,12 +71,12 @@ func (w *world) marked(t *testing.T) bool {
 func TestOtherPlan(t *testing.T) {
 	w, p := small(t, *seed)
 	other := p
-	other.Source.Path = "/src/?.csv"
+	other.Source.Path = "/src/1.csv"
 	for _, at := range worlds(t, w, p, "k") {
 		marked := at.marked(t)
 		journal, before := at.journal(t)
 		r := at.run(t, other, "k", pipeline.Usage)
-		if !strings.Contains(r[0].Error, "source.path: /src/?.csv now") {
+		if !strings.Contains(r[0].Error, "source.path: /src/1.csv now") {
 			t.Fatal(show(r))
 		}
 		if marked {

@@ -27,7 +27,11 @@ func TestConsumedAndAnOlderJournal(t *testing.T) {
 				}
 			}
 			w.replace(t, old, text)
-			w.resume(t, pipeline.Person)
+			want := pipeline.Person
+			if key != "" { // its done notes prove that the files were published
+				want = pipeline.Done
+			}
+			w.resume(t, want)
 			for _, dir := range []string{outA, outB} {
 				if n := len(w.artifacts(t, dir)); n > 0 {
 					t.Fatalf("key %q: %d artifacts were published again in %s", key, n, dir)

@@ -106,7 +106,7 @@ type commit struct {
 
 func commitsOf(runs []runstore.Entry, exports []history.Export) (commits []commit) {
 	for _, r := range runs {
-		if s := r.View; !r.Open() && s.State.Decision == runstate.Commit {
+		if s := r.View; !r.Open() && s.State.Decision == runstate.Commit && !s.State.Undone() {
 			commits = append(commits, commit{ownership.Recorded(r.Begun()), r.Begun().Again, r.LastRecord(), s.State.Ended.Outcome == runstate.Done && s.State.Final(), true})
 		}
 	}

@@ -22,7 +22,7 @@ type amendment struct{ incremental }
 
 // takeOver abandons a run that would commit the old position.
 func (amendment) takeOver(req Request, s *runstate.State) (run.ResumeOptions, error) {
-	if s.Decision == runstate.Commit {
+	if s.Decision == runstate.Commit || s.Begun.Run == req.Run {
 		return run.OptionsFor(req.Plan), nil
 	}
 	return run.ResumeOptions{Abandon: true, Why: "the position was changed"}, nil

@@ -25,13 +25,14 @@ type file struct {
 type sink struct {
 	destination
 	least, most map[int]int // copies of each row that have been delivered
+	orphans     map[int]int // of those, the ones whose commit records may be lost
 	restore     func()      // returns to the latest backup
 	replacing   bool        // an overwrite has been killed
 	behind      bool        // it has gone back without the other
 }
 
 func newSink(d destination) *sink {
-	return &sink{destination: d, least: map[int]int{}, most: map[int]int{}}
+	return &sink{destination: d, least: map[int]int{}, most: map[int]int{}, orphans: map[int]int{}}
 }
 
 // delivered counts the rows that are visible or that the consumer has taken.
@@ -94,7 +95,7 @@ func (l *life) exported(j *job, f *file) {
 		consumed := s.consumed()
 		for _, id := range f.replaced {
 			if id%2 == j.region && s.deletes() {
-				s.most[id] = consumed[id]
+				s.most[id] = consumed[id] + s.orphans[id]
 			}
 		}
 	}
@@ -107,7 +108,7 @@ func (l *life) replacing(j *job, files ...*file) {
 		for _, f := range files {
 			for _, id := range slices.Concat(f.replaced, f.rows) {
 				if id%2 == j.region {
-					s.least[id], s.most[id] = 0, max(s.most[id], consumed[id]+1)
+					s.least[id], s.most[id] = 0, max(s.most[id], consumed[id]+s.orphans[id]+1)
 				}
 			}
 		}
@@ -124,7 +125,7 @@ func (l *life) repeating(j *job) {
 		}
 		for id, n := range s.delivered() {
 			if id%2 == j.region {
-				s.most[id] = max(s.most[id], n+1)
+				s.most[id], s.orphans[id] = max(s.most[id], n+1), max(s.orphans[id], n)
 			}
 		}
 	}

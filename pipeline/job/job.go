@@ -138,8 +138,8 @@ func (d *decoding) job(top *section) *Job {
 	d.checkDelivery(top, p)
 	d.apart(p)
 	d.checkSQL(top, p)
-	if job.State == atSink && len(p.Sinks) > 0 && d.written[p.Sinks[0].To] != "" {
-		d.problem("state", "sink cannot be used with the templated destination %s; use a fixed URL", d.written[p.Sinks[0].To])
+	if job.State == atSink && len(p.Sinks) > 0 {
+		d.checkStateAtSink(p.Sinks[0])
 	}
 	if p.Name = d.named; p.Name == "" {
 		p.Name = d.defaultName(p)

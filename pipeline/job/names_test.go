@@ -53,21 +53,17 @@ func TestValuesStayInTheirElement(t *testing.T) {
 // TestNamesProblems is of names that cannot stand where they do.
 func TestNamesProblems(t *testing.T) {
 	for name, c := range map[string]struct {
-		file, key, from, to, state, want string
+		file, key, from, to, want string
 	}{
-		"a key and a run's place":   {"a.yaml", "k", "in.csv", "out/{run}", "", "sinks.0.to: out/{run} changes with every run"},
-		"a key and a date":          {"a.yaml", "k", "in.csv", "out/{date:%Y}", "", "sinks.0.to: out/{date:%Y} changes with every run"},
-		"no name":                   {"", "", "in.csv", "out/{job}", "", "sinks.0.to: uses {job}, which requires --name"},
-		"a state in a moving place": {"a.yaml", "k", "in.csv", "out/{key}", "sink", "state: sink cannot be used with the templated destination /home/ann/out/{key}"},
-		"the source's folder":       {"a.yaml", "", "in/{date}/*.csv", "in/2026-11-30", "", "source.path: can match output files"},
-		"the source's folder, too":  {"a.yaml", "", "in/2026-*/*.csv", "in/{date}", "", "source.path: can match output files"},
+		"a key and a run's place":  {"a.yaml", "k", "in.csv", "out/{run}", "sinks.0.to: out/{run} changes with every run"},
+		"a key and a date":         {"a.yaml", "k", "in.csv", "out/{date:%Y}", "sinks.0.to: out/{date:%Y} changes with every run"},
+		"no name":                  {"", "", "in.csv", "out/{job}", "sinks.0.to: uses {job}, which requires --name"},
+		"the source's folder":      {"a.yaml", "", "in/{date}/*.csv", "in/2026-11-30", "source.path: can match output files"},
+		"the source's folder, too": {"a.yaml", "", "in/2026-*/*.csv", "in/{date}", "source.path: can match output files"},
 	} {
 		env := world{}.env(c.file)
 		env.Key = c.key
 		settings := templated(c.from, c.to, m{"day": "x"})
-		if c.state != "" {
-			settings["state"] = c.state
-		}
 		_, problems := decode(t, settings, at7("nowhere"), env)
 		if len(problems) != 1 || !strings.Contains(problems[0], c.want) {
 			t.Errorf("%s: %q", name, problems)

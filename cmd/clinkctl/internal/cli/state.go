@@ -44,7 +44,7 @@ type stateOpener struct {
 
 func (a *app) states() stateOpener { return stateOpener{a.wiring, a.log} }
 
-// stateAtSink is the --state value that keeps the state at the first destination.
+// stateAtSink is the --state value that keeps the state at the root of the first destination.
 const stateAtSink = "sink"
 
 // Lease limits for state in an object store.
@@ -170,7 +170,7 @@ func (o stateOpener) place(given string, sinks []plan.Sink) (stage.Place, error)
 		if len(sinks) == 0 {
 			return stage.Place{}, config.UsageErrorf("--state sink requires a job file; pass one, or use --state s3://...")
 		}
-		return stage.Place{To: sinks[0].Place().To + "/" + stage.Hidden + "/state", Reach: sinks[0].Reach, Shape: sinks[0].Shape}, nil
+		return stage.Place{To: sinks[0].Root().To + "/" + stage.Hidden + "/state", Reach: sinks[0].Reach, Shape: sinks[0].Shape}, nil
 	}
 	backend, err := stateBackend(o.wiring, given)
 	if err != nil {

@@ -91,5 +91,6 @@ func (p Plan) withoutOwnership() Plan {
 	for i := range p.Sinks {
 		p.Sinks[i].Template = ""
 	}
+	p.Rerun = ""
 	return p
 }

@@ -62,6 +62,10 @@ type Plan struct {
 	History   *History   `json:"history,omitempty"`
 	Amendment *Amendment `json:"-"`
 
+	// Rerun is a shell command without secrets that repeats the export, if its source cannot be
+	// resumed. It lacks --state, and does not affect digests.
+	Rerun string `json:"rerun,omitempty"`
+
 	Overwrite          bool `json:"-"` // replace the key's earlier exports
 	FailOnSourceChange bool `json:"-"` // fail instead of warning if a committed key's source has changed
 }

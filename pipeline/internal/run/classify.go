@@ -48,6 +48,9 @@ func (ar *Active) classify(err error) error {
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err)
 	}
 	if errors.Is(err, outcome.ErrPartialRead) && ar.State().Ended != nil {
+		if !ar.Fresh && ar.Plan.Rerun != "" {
+			return outcome.Failf(outcome.Unavailable, ar.Plan.Rerun+runner.Flags, "%w\nThe suggested command leaves out passwords and other secrets", err)
+		}
 		return outcome.SourceFailure(err)
 	}
 	if errors.Is(err, outcome.ErrPartialRead) {

@@ -30,6 +30,8 @@ type console struct {
 	jsonLog   bool          // --log-format json
 	code      pipeline.Code // worst exit code so far
 	next      string        // suggested command, printed last
+
+	collect func([]pipeline.Result) // if set, takes the place of printResults
 }
 
 // fail reports a command-level error and sets the exit code.

@@ -49,6 +49,8 @@ type session struct {
 	workers  int    // 0 means one per core
 	events   string // file, or "-"; "" for none
 	metrics  string // file name, which may contain {job}; "" for none
+
+	backfill *backfill // set for one of its keys; it writes the metrics after the last
 }
 
 const defaultGrace = 8 * time.Second
@@ -130,7 +132,7 @@ func (a *app) openEvents(to string) {
 
 // writeMetrics updates the --metrics-file, if there is one.
 func (a *app) writeMetrics(w session, results []pipeline.Result, took time.Duration) {
-	if w.metrics != "" {
+	if w.metrics != "" && w.backfill == nil {
 		telemetry.WriteMetrics(a.engine(w.state), w.metrics, results, took)
 	}
 }

@@ -30,7 +30,7 @@ func resolveAlias(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 var flagTopics = []struct{ title, flags string }{
 	{"Source", "from from-table query from-command from-format delimiter skip null encoding compression hive-partitioning on-schema-change columns where select sample-rows"},
 	{"Destination", "to format output-compression table mode primary-key delete-missing create-table staging partition-by max-folders max-file-bytes layout marker replace"},
-	{"Job", "key overwrite owns again commit on-source-change name guarantee var set dry-run"},
+	{"Job", "key keys overwrite owns again commit on-source-change name guarantee var set dry-run"},
 	{"Incremental export", "incremental cursor lag cursor-zone start-from min-age on-changed-file"},
 	{"Invalid and empty input", "on-bad-row rejects-to max-rejects on-empty expect-rows min-rows"},
 	{"Recovery", "state on-pending wait timeout lease grace commit-wait max-run max-downtime"},

@@ -20,6 +20,7 @@ var commonFlags = []struct{ name, value, summary string }{
 	{"select", "LIST", "Output columns, as a SQL select list"},
 	{"where", "CONDITION", "Export only the rows that satisfy a SQL condition"},
 	{"key", "KEY", "Idempotency key: each key is exported once"},
+	{"keys", "FIRST..LAST", "Backfill a range of days or hours, or a comma list"},
 	{"state", "LOCATION", "Directory or URL for the journals of runs"},
 	{"set", "PATH=VALUE", "Set any job file setting"},
 	{"dry-run", "", "Show the plan without writing anything"},

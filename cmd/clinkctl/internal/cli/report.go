@@ -47,6 +47,10 @@ func (c *console) reportError(err error, code pipeline.Code, next string) {
 
 // printResults prints a summary of every run to Out, and errors and warnings to Err.
 func (c *console) printResults(cmd *cobra.Command, results []pipeline.Result, aside *pipeline.Aside) error {
+	if c.collect != nil {
+		c.collect(results)
+		return nil
+	}
 	c.code = pipeline.Worst(c.code, pipeline.WorstOf(results))
 	for i, r := range results {
 		results[i].Error, results[i].Next = c.withJob(r.Error), c.withJob(r.Next)
@@ -95,6 +99,11 @@ func (c *console) printErrors(results []pipeline.Result) {
 		}
 		if r.Next != "" && (c.next == "" || pipeline.Worst(worst, r.Code) != worst) {
 			c.next, worst = r.Next, r.Code
+		}
+	}
+	for _, r := range results { // status does not list aborted runs, so each needs its command now
+		if r.Outcome == runstate.Aborted && r.Next != c.next {
+			c.printNext(r.Next)
 		}
 	}
 }

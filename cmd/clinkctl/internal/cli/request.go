@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 
@@ -40,21 +41,11 @@ func addRunFlags(cmd *cobra.Command) {
 
 // parseRequest reads the flags, the environment and the job file.
 func (a *app) parseRequest(cmd *cobra.Command, args []string) (o request, err error) {
-	a.flagsOnly = len(args) == 0
-	file := ""
-	if len(args) > 0 {
-		file = args[0]
-	}
-	s, err := a.readSettings(file, cmd.Flags(), runOptions())
+	s, w, err := a.readRequest(cmd, args)
 	if err != nil {
 		return o, err
 	}
-	if o.session, err = a.newSession(s); err != nil {
-		return o, err
-	}
-	for _, w := range config.UnknownVariables(a.wiring.Environ(), runOptions()) {
-		a.log.Warn(w)
-	}
+	o.session = w
 	if o.key, err = parseKey(cmd, s); err != nil {
 		return o, err
 	}
@@ -63,22 +54,51 @@ func (a *app) parseRequest(cmd *cobra.Command, args []string) (o request, err er
 	if o.job, err = s.Decode(env); err != nil {
 		return o, err
 	}
-	if o.again, err = parseAgain(s); err != nil {
+	if err := a.applyModes(cmd, s, &o); err != nil {
 		return o, err
 	}
+	return a.locateRequest(cmd, s, o)
+}
+
+// readRequest reads the part of a request that does not depend on its key.
+func (a *app) readRequest(cmd *cobra.Command, args []string) (s *config.Settings, w session, err error) {
+	a.flagsOnly = len(args) == 0
+	file := ""
+	if len(args) > 0 {
+		file = args[0]
+	}
+	if s, err = a.readSettings(file, cmd.Flags(), runOptions()); err != nil {
+		return nil, w, err
+	}
+	if w, err = a.newSession(s); err != nil {
+		return nil, w, err
+	}
+	for _, warning := range config.UnknownVariables(a.wiring.Environ(), runOptions()) {
+		a.log.Warn(warning)
+	}
+	return s, w, nil
+}
+
+// applyModes adds --again, --overwrite and --owns to a request whose job is decoded.
+func (a *app) applyModes(cmd *cobra.Command, s *config.Settings, o *request) (err error) {
+	if o.again, err = parseAgain(s); err != nil {
+		return err
+	}
 	if o.job.Plan.Overwrite, err = cmd.Flags().GetBool("overwrite"); err != nil {
-		return o, err
+		return err
 	}
 	owns, err := parseOwns(cmd)
 	if err != nil {
-		return o, err
+		return err
 	}
 	o.job.Plan.Owns = append(o.job.Plan.Owns, owns...)
-	if err := checkModes(a, o); err != nil {
-		return o, err
-	}
+	return checkModes(a, *o)
+}
+
+// locateRequest opens a request's state and reads its Temporal settings.
+func (a *app) locateRequest(cmd *cobra.Command, s *config.Settings, o request) (_ request, err error) {
 	a.jobText = a.jobArguments(cmd, o.job.Plan, ownsFlag)
-	if o.again > 0 && o.key == "" {
+	if o.again > 0 && o.job.Plan.Incremental != nil { // it selects the position
 		a.jobText += fmt.Sprint(" --again ", o.again)
 	}
 	o.session.grace, o.session.workers = o.job.Grace, o.job.Workers
@@ -107,15 +127,18 @@ func parseKey(cmd *cobra.Command, s *config.Settings) (string, error) {
 	if key == "" && cmd.Flags().Changed("key") {
 		return "", config.UsageErrorf("--key is empty; check for an unset shell variable, or omit --key")
 	}
+	return key, checkKey("--key", key)
+}
+
+// checkKey validates a key that was given with flag.
+func checkKey(flag, key string) error {
 	if len(key) > 1024 || !utf8.ValidString(key) {
-		return "", config.UsageErrorf("--key must be UTF-8 text of at most 1024 bytes")
+		return config.UsageErrorf("%s must be UTF-8 text of at most 1024 bytes", flag)
 	}
-	for _, r := range key {
-		if unicode.IsControl(r) {
-			return "", config.UsageErrorf("--key %q contains a control character", key)
-		}
+	if strings.ContainsFunc(key, unicode.IsControl) {
+		return config.UsageErrorf("%s %q contains a control character", flag, key)
 	}
-	return key, nil
+	return nil
 }
 
 func parseAgain(s *config.Settings) (int, error) {

@@ -2,18 +2,22 @@ package cli
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/internal/manual"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // runFlags holds the flags of run that are not settings.
 type runFlags struct {
 	dryRun, detach bool
+	keys           []string
 }
 
 func newRunCommand(a *app) *cobra.Command {
@@ -24,7 +28,7 @@ func newRunCommand(a *app) *cobra.Command {
 		Long: "Export a source to one or more destinations. Describe the job with flags, a job file, or " +
 			"both. Interrupted runs of the job are finished first.\n\n" +
 			"Use --key to make retries safe: a key that is already committed is skipped, with exit code" +
-			" 0. A different key exports the source again.\n\n" +
+			" 0. A different key exports the source again. --keys exports many keys in order, and continues after a failure.\n\n" +
 			"Flags take precedence over environment variables (CLINKCTL_KEY for --key, and so on), " +
 			"which take precedence over the job file. For its settings, see " + manual.JobFile,
 		Example: "  clinkctl run orders.yaml --key 2026-11-30\n" +
@@ -36,10 +40,14 @@ func newRunCommand(a *app) *cobra.Command {
 	addQuiet(cmd)
 	cmd.Flags().BoolVar(&opts.detach, detachFlag, false, "Return once the Temporal workflow has started")
 	cmd.Flags().BoolVar(&opts.dryRun, "dry-run", false, "Show the plan without writing anything")
+	cmd.Flags().StringArrayVar(&opts.keys, keysFlag, nil, "Export a `list` of keys in order: days such as 2026-01-01..2026-01-31, hours such as 2026-01-01T00..2026-01-01T23, or keys and ranges separated by commas")
 	return cmd
 }
 
 func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
+	if cmd.Flags().Changed(keysFlag) {
+		return runBackfill(a, cmd, opts, args)
+	}
 	if opts.dryRun {
 		return runPlan(a, cmd, args)
 	}
@@ -57,7 +65,7 @@ func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
 		if err = o.session.state.probe(pipeline.Unavailable); err != nil {
 			return nil
 		}
-		return e.Run(ctx, o.job.Plan, o.key, o.again)
+		return e.Run(ctx, a.withRerun(cmd, o), o.key, o.again)
 	})
 	if err != nil {
 		return err
@@ -67,4 +75,24 @@ func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
 	}
 	a.exported = slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Outcome == runstate.Done })
 	return a.printResults(cmd, results, nil)
+}
+
+// withRerun returns the request's plan, with the command that repeats it if resume could only abort it.
+// A pipe has no such command, and neither has a job that was read from one.
+func (a *app) withRerun(cmd *cobra.Command, o request) plan.Plan {
+	p := o.job.Plan
+	dir, err := getwd()
+	if err != nil || p.Source.Traits().Rereadable || p.Source.Connector == plan.ConnectorPipe {
+		return p
+	}
+	for _, file := range cmd.Flags().Args() {
+		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+			return p
+		}
+	}
+	p.Rerun = fmt.Sprintf("cd %s && clinkctl run %s", quoteLine(dir), a.jobArguments(cmd, p, "again", "overwrite", ownsFlag))
+	if o.key != "" {
+		p.Rerun += " --key=" + quoteLine(o.key)
+	}
+	return p
 }

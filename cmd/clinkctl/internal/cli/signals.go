@@ -139,7 +139,9 @@ const cancelTimeout = 2 * time.Second
 // exitNow exits without cleanup. resume recovers from the journal.
 func (s *signalHandler) exitNow() {
 	s.app.err.End()
-	if run := s.run.Load(); run != nil {
+	if b := s.session.backfill; b != nil {
+		s.app.printNext(b.retryCommand())
+	} else if run := s.run.Load(); run != nil {
 		s.app.printNext("clinkctl resume " + *run + s.session.state.flags)
 	}
 	os.Exit(int(s.exitCode()))
@@ -158,10 +160,11 @@ func (s *signalHandler) writeMetrics() {
 	if s.session.metrics == "" {
 		return
 	}
-	written := make(chan struct{})
+	written, w := make(chan struct{}), s.session
+	w.backfill = nil
 	go func() {
 		defer close(written)
-		s.app.writeMetrics(s.session, []pipeline.Result{{Job: s.monitor.Job(), Code: s.exitCode()}}, s.app.wiring.Now().Sub(s.began))
+		s.app.writeMetrics(w, []pipeline.Result{{Job: s.monitor.Job(), Code: s.exitCode()}}, s.app.wiring.Now().Sub(s.began))
 	}()
 	select {
 	case <-written:

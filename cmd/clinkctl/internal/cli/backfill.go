@@ -1,0 +1,140 @@
+package cli
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// backfill is run with --keys. Each key takes the same path as run with --key.
+type backfill struct {
+	app     *app
+	cmd     *cobra.Command
+	first   request
+	keys    []keyRequest
+	began   time.Time
+	signals chan os.Signal // also receives the signals that arrive between two keys
+	bar     *ui.KeysBar    // nil if progress is not a bar
+
+	results []pipeline.Result          // the latest of each run, including interrupted runs of other keys
+	own     map[string]pipeline.Result // of each key that was started
+	stopped string                     // why the remaining keys are not started
+}
+
+func runBackfill(a *app, cmd *cobra.Command, opts runFlags, args []string) (err error) {
+	b := &backfill{app: a, cmd: cmd, began: a.wiring.Now(), signals: make(chan os.Signal, 1), own: map[string]pipeline.Result{}}
+	if b.first, b.keys, err = a.parseBackfill(cmd, opts, args); err != nil {
+		return err
+	}
+	if opts.dryRun {
+		return b.printPlans()
+	}
+	if b.first.temporal == nil {
+		if err := b.first.session.state.probe(pipeline.Unavailable); err != nil {
+			return err
+		}
+	}
+	signal.Notify(b.signals, stopSignals()...)
+	defer signal.Stop(b.signals)
+	b.bar = ui.NewKeysBar(a.err, b.first.session.progress, b.first.job.Plan.Name, len(b.keys), a.wiring.Now)
+	b.runKeys()
+	overall := pipeline.Result{Job: b.first.job.Plan.Name, Code: b.code()} // first, since the last result supplies the rows
+	a.writeMetrics(b.first.session, append([]pipeline.Result{overall}, b.results...), a.wiring.Now().Sub(b.began))
+	return b.printSummary()
+}
+
+func (b *backfill) runKeys() {
+	var previous pipeline.Result // of the last key that was not skipped
+	for _, o := range b.keys {
+		if b.interrupted() {
+			return
+		}
+		results := b.runKey(o)
+		if len(results) == 0 {
+			return
+		}
+		b.add(o.key, results)
+		b.printKey(results)
+		r := results[len(results)-1]
+		// An error that is worded the same for two keys concerns neither, and would recur for all.
+		if r.Code == pipeline.Usage && r.Error == previous.Error && !strings.Contains(r.Error, o.key) {
+			b.stopped = "two keys failed with the same configuration error"
+		}
+		if !r.Already {
+			previous = r
+		}
+	}
+}
+
+// interrupted reports whether no further key may start, and notes why.
+func (b *backfill) interrupted() bool {
+	switch deadline := b.first.session.deadline; {
+	case len(b.signals) > 0:
+		b.stopped = "interrupted by a signal"
+	case !deadline.IsZero() && !b.app.wiring.Now().Before(deadline):
+		b.stopped = "--timeout expired"
+	}
+	return b.stopped != ""
+}
+
+// runKey returns a key's results, of which the last is its own, or none if it was not started.
+func (b *backfill) runKey(o keyRequest) (results []pipeline.Result) {
+	a := b.app
+	o.session.backfill = b
+	if b.bar != nil {
+		o.session.progress = ui.ProgressNone
+		defer b.bar.Show(o.key, len(b.own), len(b.outcomes().Failed))()
+	}
+	if o.temporal != nil && o.err == nil {
+		a.collect = func(r []pipeline.Result) { results = r }
+		defer func() { a.collect = nil }()
+		if o.err = runOnTemporal(a, b.cmd, o.request, false); o.err == nil {
+			return results
+		}
+		b.stopped = "the workflow could not be started"
+	}
+	return a.execute(b.cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
+		if o.err != nil {
+			return []pipeline.Result{b.failure(o.key, o.err)}
+		}
+		if b.interrupted() { // just before execute began to listen
+			return nil
+		}
+		b.bar.Follow(e.Progress)
+		return e.Run(ctx, a.withRerun(b.cmd, o.request), o.key, o.again)
+	})
+}
+
+func (b *backfill) failure(key string, err error) pipeline.Result {
+	r := pipeline.Result{Job: b.first.job.Plan.Name, Key: key}
+	r.Failed(&pipeline.Failure{Code: exitCode(err), Err: err})
+	return r
+}
+
+// add records the results of one key. Each key first finishes the job's interrupted runs, so it can
+// change the outcome of an earlier key, or finish or abort the run of a later one.
+func (b *backfill) add(key string, results []pipeline.Result) {
+	for i, r := range results {
+		own := i == len(results)-1
+		if j := slices.IndexFunc(b.results, func(o pipeline.Result) bool { return r.Run != "" && o.Run == r.Run }); j >= 0 {
+			r.Already = r.Already && b.results[j].Outcome != runstate.Done
+			b.results = slices.Delete(b.results, j, j+1)
+		}
+		if own {
+			b.results = slices.DeleteFunc(b.results, func(o pipeline.Result) bool { return o.Key == key && o.Outcome == runstate.Aborted })
+			b.own[key] = r
+		} else if r.Run != "" && b.own[r.Key].Run == r.Run && (r.Code != pipeline.Done || r.Outcome == runstate.Done) {
+			b.own[r.Key] = r
+		}
+		b.results = append(b.results, r)
+	}
+}

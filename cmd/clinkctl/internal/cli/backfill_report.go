@@ -1,0 +1,159 @@
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// keysReport is the outcome of each key of a backfill, in the requested order.
+type keysReport struct {
+	Committed  []string `json:"committed"`
+	Skipped    []string `json:"skipped"` // committed before this command
+	Failed     []string `json:"failed"`
+	NotStarted []string `json:"not_started"`
+}
+
+func (b *backfill) outcomes() keysReport {
+	keys := keysReport{[]string{}, []string{}, []string{}, []string{}}
+	for _, o := range b.keys {
+		list := &keys.Committed
+		switch r, started := b.own[o.key]; {
+		case !started:
+			list = &keys.NotStarted
+		case r.Code != pipeline.Done:
+			list = &keys.Failed
+		case r.Already:
+			list = &keys.Skipped
+		}
+		*list = append(*list, o.key)
+	}
+	return keys
+}
+
+// code returns the exit code. A key that was not started counts as one to retry.
+func (b *backfill) code() pipeline.Code {
+	if len(b.own) < len(b.keys) {
+		return pipeline.Worst(pipeline.WorstOf(b.results), pipeline.Unavailable)
+	}
+	return pipeline.WorstOf(b.results)
+}
+
+// retryCommand returns the command for the keys that have not succeeded, or "" if there are none.
+func (b *backfill) retryCommand() string {
+	var left []string
+	for _, o := range b.keys {
+		if r, started := b.own[o.key]; !started || r.Code != pipeline.Done {
+			left = append(left, o.key)
+		}
+	}
+	if len(left) == 0 {
+		return ""
+	}
+	arguments := b.app.jobArguments(b.cmd, b.first.job.Plan, flagsExcept(b.cmd.Flags(), keysFlag, "key")...)
+	return fmt.Sprintf("clinkctl run %s --keys=%s%s", arguments, quoteLine(formatKeys(left)), b.first.session.state.flags)
+}
+
+// printKey prints the results of one key as it ends. A skipped key is only counted.
+func (b *backfill) printKey(results []pipeline.Result) {
+	a := b.app
+	var text strings.Builder
+	for _, r := range results {
+		a.printErrors([]pipeline.Result{r})
+		a.printNext(a.next)
+		a.next = ""
+		if r.Outcome == runstate.Done && r.Code == pipeline.Done && !r.Already && (!a.quiet || r.Rejected > 0) {
+			summarize(&text, r)
+		}
+	}
+	if !wantsJSON(b.cmd) {
+		_ = a.logWriteError(ui.WriteAll(a.streams.Out, text.String())) // always nil
+	}
+}
+
+// printSummary reports every key, and suggests the command for those that are not committed.
+func (b *backfill) printSummary() error {
+	a, keys, name := b.app, b.outcomes(), b.first.job.Plan.Name
+	a.code, a.exported, a.next = b.code(), len(keys.Committed)+len(keys.Skipped) > 0, b.retryCommand()
+	byCode := map[pipeline.Code][]string{}
+	for _, key := range keys.Failed {
+		byCode[b.own[key].Code] = append(byCode[b.own[key].Code], key)
+	}
+	var problems []string
+	for _, code := range slices.Sorted(maps.Keys(byCode)) {
+		problems = append(problems, fmt.Sprintf("failed with exit code %d: %s", code, formatKeys(byCode[code])))
+	}
+	if len(keys.NotStarted) > 0 {
+		problems = append(problems, fmt.Sprintf("not started (%s): %s", b.stopped, formatKeys(keys.NotStarted)))
+	}
+	var err error
+	if wantsJSON(b.cmd) {
+		err = a.printJSON(struct {
+			report
+			Keys keysReport `json:"keys"`
+		}{report{Results: append([]pipeline.Result{}, b.results...), Code: a.code, Error: strings.Join(problems, "; "), Next: a.next}, keys})
+	} else if !a.quiet || a.code != pipeline.Done {
+		err = ui.WriteAll(a.streams.Out, fmt.Sprintf("%s: %s: %d committed, %d already committed, %d failed, %d not started\n", name,
+			ui.Plural(int64(len(b.keys)), "key", "keys"), len(keys.Committed), len(keys.Skipped), len(keys.Failed), len(keys.NotStarted)))
+	}
+	for _, problem := range problems {
+		a.printError(problem, pipeline.Result{Job: name, Code: a.code})
+	}
+	return a.logWriteError(err)
+}
+
+// keyPlan is what --dry-run reports for one key.
+type keyPlan struct {
+	Key      string        `json:"key"`
+	Does     string        `json:"does,omitempty"` // as in planReport
+	Warnings []string      `json:"warnings,omitempty"`
+	Code     pipeline.Code `json:"code"`
+	Error    string        `json:"error,omitempty"`
+}
+
+// printPlans is --dry-run: it says what each key would do.
+func (b *backfill) printPlans() error {
+	a, state := b.app, b.first.session.state
+	if err := runstate.CheckHome(state.fsys, state.dir); err != nil {
+		return &pipeline.Failure{Code: pipeline.Usage, Err: err}
+	}
+	var plans []keyPlan
+	var warned []string
+	for _, o := range b.keys {
+		var p planReport
+		if o.err == nil {
+			p, o.err = buildPlanReport(a, o.request)
+		}
+		if o.err != nil {
+			r := b.failure(o.key, o.err)
+			a.printError(r.Error, r)
+			plans, a.code = append(plans, keyPlan{Key: o.key, Code: r.Code, Error: r.Error}), pipeline.Worst(a.code, r.Code)
+			continue
+		}
+		plans = append(plans, keyPlan{Key: o.key, Does: p.Does, Warnings: p.Warnings})
+		for _, w := range p.Warnings {
+			if !slices.Contains(warned, w) {
+				a.log.Warn(a.withFlagNames(w), "key", o.key)
+				warned = append(warned, w)
+			}
+		}
+		if wantsJSON(b.cmd) {
+			continue
+		}
+		if err := ui.WriteAll(a.streams.Out, fmt.Sprintf("%s %s: %s\n", o.job.Plan.Name, o.key, p.Does)); err != nil {
+			return err
+		}
+	}
+	if !wantsJSON(b.cmd) {
+		return nil
+	}
+	return a.printJSON(struct {
+		Plans []keyPlan     `json:"plans"`
+		Code  pipeline.Code `json:"code"`
+	}{plans, a.code})
+}

@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// keyRequest is the request for one key of a backfill.
+type keyRequest struct {
+	request
+	err error // the key's source does not allow decoding the job, so only key and session are set
+}
+
+// parseBackfill validates --keys and the job for every key. first is the first valid request.
+func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, args []string) (first request, all []keyRequest, err error) {
+	s, w, err := a.readRequest(cmd, args)
+	if err != nil {
+		return first, nil, err
+	}
+	if err := checkBackfillFlags(cmd, opts, s); err != nil {
+		return first, nil, err
+	}
+	keys, err := parseKeys(strings.Join(opts.keys, ","))
+	if err != nil {
+		return first, nil, err
+	}
+	env, warned := a.jobEnv(), map[string]bool{}
+	warn := env.Warn
+	env.Warn = func(message string) {
+		if !warned[message] {
+			warn(message)
+		}
+		warned[message] = true
+	}
+	for _, env.Key = range keys {
+		o := keyRequest{request: request{key: env.Key, session: w}}
+		if o.job, o.err = s.Decode(env); o.err != nil {
+			// A loose decoding ignores the source's files, such as the missing directory of one day.
+			loose := env
+			loose.Loose = true
+			if _, err := s.Decode(loose); err != nil {
+				return first, nil, o.err
+			}
+		} else if err := cmp.Or(checkBackfillJob(o.job.Plan), a.applyModes(cmd, s, &o.request)); err != nil {
+			return first, nil, err
+		}
+		all = append(all, o)
+	}
+	valid := slices.DeleteFunc(slices.Clone(all), func(o keyRequest) bool { return o.err != nil })
+	if len(valid) == 0 {
+		return first, nil, all[0].err
+	}
+	if first, err = a.locateRequest(cmd, s, valid[0].request); err != nil {
+		return first, nil, err
+	}
+	if len(valid) > 1 && !readsByKey(first.job.Plan, valid[1].job.Plan) {
+		a.log.Warn("the source does not use {key}, so every key exports the same rows")
+	}
+	for i := range all {
+		all[i].session, all[i].temporal = first.session, first.temporal
+	}
+	return first, all, nil
+}
+
+func checkBackfillFlags(cmd *cobra.Command, opts runFlags, s *config.Settings) error {
+	switch {
+	case cmd.Flags().Changed("key"):
+		return config.UsageErrorf("--keys cannot be combined with --key; add that key to the list")
+	case s.Text(keyOption()) != "":
+		return config.UsageErrorf("--keys cannot be combined with %s; unset the variable", keyOption().Env())
+	case opts.detach:
+		return config.UsageErrorf("--keys waits for each key before it starts the next; remove --detach, or start each key with --key")
+	}
+	return nil
+}
+
+func checkBackfillJob(p plan.Plan) error {
+	switch {
+	case p.Incremental != nil:
+		return config.UsageErrorf("an incremental job tracks its own position; remove --keys")
+	case p.Source.Connector == plan.ConnectorPipe:
+		return config.UsageErrorf("--keys reads the source once per key, but a pipe can be read only once; use --from-command with $CLINKCTL_VAR_KEY")
+	}
+	return nil
+}
+
+// readsByKey reports whether the plans of two keys can select different rows.
+func readsByKey(p, other plan.Plan) bool {
+	text := p.Source.Query + p.Where
+	for _, in := range p.Inputs {
+		text += in.Source.Query
+	}
+	sources := func(p plan.Plan) map[string]string {
+		fields := p.Fields()
+		maps.DeleteFunc(fields, func(name, _ string) bool { return strings.HasPrefix(name, "sinks.") })
+		return fields
+	}
+	return p.Source.Command != nil || slices.Contains(plan.VariablesOf(text), plan.VarKey) || !maps.Equal(sources(p), sources(other))
+}

@@ -105,6 +105,13 @@ func (c *console) withJob(message string) string {
 	})
 }
 
+// nameJob applies withJob to results.
+func (c *console) nameJob(results []pipeline.Result) {
+	for i, r := range results {
+		results[i].Error, results[i].Next = c.withJob(r.Error), c.withJob(r.Next)
+	}
+}
+
 // problemText formats a validation error. One about a flag omits the setting's job file path.
 func (c *console) problemText(p job.Problem) string {
 	p.Text = c.withFlagNames(p.Text)

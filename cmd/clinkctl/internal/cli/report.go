@@ -52,9 +52,7 @@ func (c *console) printResults(cmd *cobra.Command, results []pipeline.Result, as
 		return nil
 	}
 	c.code = pipeline.Worst(c.code, pipeline.WorstOf(results))
-	for i, r := range results {
-		results[i].Error, results[i].Next = c.withJob(r.Error), c.withJob(r.Next)
-	}
+	c.nameJob(results)
 	c.printErrors(results)
 	if wantsJSON(cmd) {
 		if results == nil {

@@ -161,7 +161,7 @@ func (e *Engine) RunTask(ctx context.Context, ref TaskRef) error {
 // select. If spec is nil, the destinations come from the job's runs.
 func (e *Engine) Forget(ctx context.Context, job string, spec *plan.Plan, keep Retention, do bool) ([]Export, error) {
 	p := e.parts()
-	return (&retention.Pruner{Env: p.env, Store: p.store, Sinks: p.sinks}).Forget(ctx, job, spec, keep, do)
+	return (&retention.Pruner{Env: p.env, Scanner: p.scanner()}).Forget(ctx, job, spec, keep, do)
 }
 
 // Verify compares destinations with their manifests and commit records. e.FS may be nil.

@@ -53,6 +53,7 @@ type Sink struct {
 	LinkChecker    stage.LinkChecker
 	NoteLinker     stage.NoteLinker
 	Tree           stage.Tree
+	Browser        stage.Browser
 	Unmaker        stage.Unmaker
 	Collector      stage.Collector
 
@@ -127,6 +128,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.LinkChecker)
 	resolve(sink, &s.NoteLinker)
 	resolve(sink, &s.Tree)
+	resolve(sink, &s.Browser)
 	resolve(sink, &s.Unmaker)
 	resolve(sink, &s.Collector)
 	resolve(sink, &s.SpaceReporter)

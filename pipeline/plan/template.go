@@ -94,7 +94,9 @@ func (p Plan) Of(run runstate.Token) Plan {
 	}
 	p.Sinks = slices.Clone(p.Sinks)
 	for i := range p.Sinks {
-		p.Sinks[i].To = ExpandRun(p.Sinks[i].To, run)
+		if s, to := &p.Sinks[i], ExpandRun(p.Sinks[i].To, run); to != s.To {
+			s.Template, s.To = cmp.Or(s.Template, s.To), to
+		}
 		if m := p.Sinks[i].ManifestTo; m != nil {
 			at := *m
 			at.To = ExpandRun(at.To, run)

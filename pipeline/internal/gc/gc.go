@@ -146,6 +146,8 @@ func (c *collector) journalOf(run runstate.Token) (runstore.Entry, bool) {
 func (c *collector) needed(ctx context.Context, run runstate.Token, remedy string) string {
 	r, known := c.journalOf(run)
 	switch {
+	case c.IsForeign(run, r.Begun()):
+		return "the run is another job's"
 	case known && r.Open():
 		return "the run is in progress or can be resumed"
 	case known && r.View.State.Decision == runstate.Commit, c.finishedEverywhere(ctx, run):
@@ -158,8 +160,8 @@ func (c *collector) needed(ctx context.Context, run runstate.Token, remedy strin
 	return "the run is not in this state; if it is dead, " + remedy
 }
 
-// finishedEverywhere reports whether each site that a run may have used has its manifest. One
-// manifest is not enough, because an atomic directory at another sink may not have appeared yet.
+// finishedEverywhere reports whether each site that a run may have used has its manifest or its
+// done note. One is not enough, because an atomic directory at another sink may not have appeared yet.
 func (c *collector) finishedEverywhere(ctx context.Context, run runstate.Token) bool {
 	finished := false
 	for _, s := range c.Sites {
@@ -168,7 +170,7 @@ func (c *collector) finishedEverywhere(ctx context.Context, run runstate.Token) 
 				continue
 			}
 		}
-		if finished = s.Manifests[run] != nil || s.Deleted(ctx, run); !finished {
+		if finished = s.Manifests[run] != nil || s.Done(ctx, run) || s.Deleted(ctx, run); !finished {
 			break
 		}
 	}

@@ -84,7 +84,7 @@ func (c *collector) withStaging(ctx context.Context, url string, f func(*history
 }
 
 func (c *collector) spoolFile(ctx context.Context, dir string, run runstate.Token, e stage.Entry, remove func() error) {
-	if r, known := c.journalOf(run); !known || c.Job == "" || r.Job == c.Job {
+	if r, _ := c.journalOf(run); !c.IsForeign(run, r.Begun()) {
 		l := Leftover{Kind: "spool", In: dir, Name: e.Name, Run: run, Kept: c.needed(ctx, run, "delete the file")}
 		c.collect(l.include(e.Bytes, e.ModTime), remove)
 	}

@@ -1,13 +1,18 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
+	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
+	"golang.org/x/sync/errgroup"
 )
 
 // Export is a committed export, as its destinations record it.
@@ -30,33 +35,167 @@ type Export struct {
 const (
 	StateIncomplete = "incomplete" // committed, but not fully published
 	StateDeleted    = "deleted"    // by forget or --overwrite
-	StateLost       = "lost"       // see Loss
+	StateLost       = "lost"       // see Loss; or only the state still knows it
 )
 
-// Exports returns the exports in a scope, oldest first.
+// precedence orders the states. An export has the last one that applies to any of its parts.
+var precedence = []string{string(runstate.Done), string(runstate.Partial), StateDeleted, StateIncomplete, StateLost}
+
+// part is one commit of an export at one site.
+type part struct {
+	site     *Site
+	manifest *publish.Manifest // as committed, if the site has none
+	stored   bool
+	state    string
+	ended    time.Time
+}
+
+// Exports returns the exports in a scope, oldest first. One without a commit record, a key or a
+// position is listed only while it has a manifest.
 func (scanner *Scanner) Exports(ctx context.Context, scope Scope, activity *Activity) (exports []Export, err error) {
 	v, err := scanner.Scan(ctx, scope, activity)
 	if err != nil {
 		return nil, err
 	}
 	defer v.Close()
-	byRun := map[runstate.Token]*Export{}
+	byExport := map[runstate.Token][]*part{}
 	for _, s := range v.Sites {
-		if s.Err != nil {
-			return nil, outcome.DestinationFailure(s.At.To, s.Err)
+		parts, err := s.parts(ctx)
+		if err != nil {
+			return nil, outcome.DestinationFailure(s.At.To, err)
 		}
-		for _, m := range s.Manifests {
-			if m.Rejects || scope.Job != "" && m.Job != scope.Job {
-				continue
-			}
-			if byRun[m.Run] == nil {
-				byRun[m.Run] = &Export{Run: m.Run, Job: m.Job, Key: m.Key, Again: m.Again, State: string(m.Outcome), Rows: m.Rows, Began: m.Run.Began(), Position: m.Position}
-			}
-			byRun[m.Run].To = append(byRun[m.Run].To, s.At.To)
+		for _, p := range parts {
+			id := cmp.Or(p.manifest.Export, p.manifest.Run)
+			byExport[id] = append(byExport[id], p)
 		}
 	}
-	for _, run := range slices.Sorted(maps.Keys(byRun)) {
-		exports = append(exports, *byRun[run])
+	for _, id := range slices.Sorted(maps.Keys(byExport)) {
+		exports = append(exports, v.merge(id, byExport[id]))
 	}
-	return exports, nil
+	return exports, ctx.Err()
+}
+
+// parts returns the commits in the scope that a site has, or should have.
+func (s *Site) parts(ctx context.Context) (parts []*part, err error) {
+	if s.Err != nil || s.Rejects {
+		return nil, s.Err
+	}
+	for _, m := range s.Manifests {
+		parts = append(parts, &part{site: s, manifest: m, stored: true})
+	}
+	for run, state := range s.survey.Commits {
+		if i, _ := s.IndexIn(state.Begun); i >= 0 && s.Manifests[run] == nil && state.Begun.MarkKey() != "" {
+			m, err := publish.ExpectedManifest(state, i)
+			if err != nil {
+				return nil, err
+			}
+			parts = append(parts, &part{site: s, manifest: m})
+		}
+	}
+	parts = slices.DeleteFunc(parts, func(p *part) bool { return p.manifest.Rejects || !s.survey.Selects(s, p.manifest) })
+	var group errgroup.Group
+	if group.SetLimit(1); s.Data != nil {
+		group.SetLimit(s.Data.Wide())
+	}
+	for _, p := range parts {
+		group.Go(func() (err error) {
+			p.state, err = p.findState(ctx)
+			p.ended = p.findEnd(ctx)
+			return err
+		})
+	}
+	return parts, group.Wait()
+}
+
+func (p *part) findState(ctx context.Context) (string, error) {
+	s, v, run := p.site, p.site.survey, p.manifest.Run
+	if p.stored {
+		loss, deleted, err := s.Loss(ctx, run)
+		if deleted {
+			return StateDeleted, nil
+		} else if loss != "" {
+			return StateLost, nil
+		}
+		return string(p.manifest.Outcome), err
+	}
+	state := v.Commits[run]
+	_, same := s.IndexIn(state.Begun)
+	switch {
+	case s.Forgetting[run] || s.Deleted(ctx, run) || s.Replaced(state.Begun):
+		return StateDeleted, nil
+	case s.Done(ctx, run):
+		return string(p.manifest.Outcome), nil
+	case s.WentBack(ctx, state.Begun):
+		return StateLost, nil
+	case state.Ended == nil:
+		return StateIncomplete, nil
+	case !same || v.Marks[run] == nil:
+		return StateLost, nil
+	}
+	return string(state.Ended.Outcome), nil // a release that wrote no done note
+}
+
+// findEnd returns when the run ended, or the zero time.
+func (p *part) findEnd(ctx context.Context) time.Time {
+	run := p.manifest.Run
+	if r, ok := p.site.survey.Journaled[run]; ok && !r.Open() {
+		return r.LastRecord().UTC()
+	}
+	if p.stored && p.site.Notes.Remover != nil {
+		if f, err := p.site.Notes.Remover.File(ctx, runstate.ManifestName(run)); err == nil && !f.ModTime.Before(run.Began()) {
+			return f.ModTime.UTC()
+		}
+	}
+	return time.Time{}
+}
+
+// merge combines an export's commits at all sites.
+func (v *Survey) merge(id runstate.Token, parts []*part) Export {
+	x := Export{Run: id, State: string(runstate.Done), Began: id.Began()}
+	if r, ok := v.Journaled[id]; ok {
+		x.Began = r.View.Records[0].At.UTC()
+	}
+	last, rows := parts[0], map[runstate.Token]int64{}
+	for _, p := range parts {
+		if slices.Index(precedence, p.state) > slices.Index(precedence, x.State) {
+			x.State = p.state
+		}
+		if !slices.Contains(x.To, p.site.At.To) {
+			x.To = append(x.To, p.site.At.To)
+		}
+		if cmp.Or(p.manifest.Checkpoint-last.manifest.Checkpoint, p.ended.Compare(last.ended)) > 0 {
+			last = p
+		}
+		rows[p.manifest.Run] = max(rows[p.manifest.Run], p.manifest.Rows)
+	}
+	for _, n := range rows {
+		x.Rows += n
+	}
+	m := last.manifest
+	x.Job, x.Key, x.Again, x.Position = m.Job, m.Key, m.Again, m.Position
+	if m.Export != "" && !m.Final && x.State == string(runstate.Done) {
+		if x.State = StateIncomplete; v.abandoned(last.site, m) {
+			x.State = string(runstate.Partial)
+		}
+	}
+	if x.State != StateIncomplete {
+		x.Ended = last.ended
+	}
+	described := Describe(m, last.site.To)
+	if state := v.Commits[m.Run]; state != nil {
+		described = ownership.Recorded(state.Begun)
+	}
+	x.Variables = v.Owner.Variables(described)
+	return x
+}
+
+// abandoned reports whether a per-checkpoint export will not continue after the commit of m.
+func (v *Survey) abandoned(s *Site, m *publish.Manifest) bool {
+	if i := runstore.CurrentRun(v.Journals, m.Export); i >= 0 && v.Journals[i].Err == nil {
+		if state := v.Journals[i].View.State; state.Decision == runstate.Abort && !state.Yielded() {
+			return true
+		}
+	}
+	state := v.Commits[m.Run]
+	return state != nil && s.later(state.Begun, func(o *runstate.Begun) bool { return o.Again == m.Again })
 }

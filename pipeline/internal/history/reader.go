@@ -26,8 +26,8 @@ type ForgetNote struct {
 
 const forgetFormat = 1
 
-// storedManifest is a manifest, or a forget note with the manifest that it holds.
-type storedManifest struct {
+// StoredManifest is a manifest, or a forget note with the manifest that it holds.
+type StoredManifest struct {
 	Name       string
 	Forgetting runstate.Token    // the run, if this is a forget note
 	Note       ForgetNote        // has only the format and text unless it was read from a forget note
@@ -36,7 +36,7 @@ type storedManifest struct {
 }
 
 // readManifests reads all manifests and forget notes of a sink, the notes first.
-func readManifests(ctx context.Context, sink *features.Sink) ([]storedManifest, error) {
+func readManifests(ctx context.Context, sink *features.Sink) ([]StoredManifest, error) {
 	if sink.ManifestLister == nil {
 		return nil, errors.New("this destination cannot list its manifests")
 	}
@@ -49,7 +49,7 @@ func readManifests(ctx context.Context, sink *features.Sink) ([]storedManifest, 
 }
 
 // ReadIntactManifests is readManifests for callers that cannot do without a damaged one.
-func ReadIntactManifests(ctx context.Context, sink *features.Sink) ([]storedManifest, error) {
+func ReadIntactManifests(ctx context.Context, sink *features.Sink) ([]StoredManifest, error) {
 	all, err := readManifests(ctx, sink)
 	for _, m := range all {
 		if m.Damage != nil {
@@ -68,8 +68,8 @@ func ReadManifest(ctx context.Context, sink *features.Sink, name string) (*publi
 	return stored[0].Manifest, nil
 }
 
-func decodeManifest(name string, text []byte) storedManifest {
-	m := storedManifest{Name: name, Note: ForgetNote{Format: forgetFormat, Manifest: string(text)}}
+func decodeManifest(name string, text []byte) StoredManifest {
+	m := StoredManifest{Name: name, Note: ForgetNote{Format: forgetFormat, Manifest: string(text)}}
 	m.Forgetting, _ = stage.ParseForgetNote(name)
 	if m.Manifest, m.Damage = publish.ReadManifest(text); m.Forgetting == "" || m.Damage == nil {
 		return m // on a full disk, a forget note is a link to the manifest

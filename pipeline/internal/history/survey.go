@@ -5,19 +5,17 @@ package history
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"maps"
 	"path"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -29,7 +27,7 @@ type Scanner struct {
 	Sinks *sinks.Opener
 }
 
-// Scope selects what Verify and GC examine: a job or a destination.
+// Scope selects what a command examines: a job or a destination.
 type Scope struct {
 	Job         string
 	Plan        *plan.Plan // of Job, if its file was given
@@ -40,103 +38,116 @@ type Scope struct {
 // Survey is what the destinations of a Scope, and the state if there is any, say about their runs.
 type Survey struct {
 	Scope
-	scanner  *Scanner
 	Activity *Activity
+	Owner    ownership.Job
 	Sites    []*Site
-	Journals []runstore.Entry                   // oldest first within each job
-	Marks    map[runstate.Token]*runstate.State // of all sites
-	Fenced   map[runstate.Token]bool
+	Journals []runstore.Entry // oldest first within each job
+	Claimed  []runstore.Entry // of the other names and the runs in Plan.Owns
+
+	Marks     map[runstate.Token]*runstate.State // the commit records of all sites
+	Fenced    map[runstate.Token]bool
+	Journaled map[runstate.Token]runstore.Entry  // the committed runs among Journals and Claimed
+	Commits   map[runstate.Token]*runstate.State // of Journaled, or else Marks
+
+	scanner      *Scanner
+	deleting     bool
+	templates    []plan.Sink // the destinations of Plan, as they are searched for
+	byAddress    map[string]*Site
+	byID         map[string][]*Site
+	manifestDirs map[string]manifestDir
+	foreign      map[runstate.Token]bool
+	moves        map[runstate.Token]bool
+	sequences    map[string][]*runstate.Begun // of Commits, by the key of their commit records
 }
 
-// Site is one directory, table or topic.
-type Site struct {
-	plan.Sink
-	At          stage.Place    // without a single file's name
-	Data, Notes *features.Sink // nil if it could not be opened
-	Err         error          // why it could not be read; absence is no error
-	Manifests   map[runstate.Token]*publish.Manifest
-	Forgetting  map[runstate.Token]bool
-	Damaged     map[string]error // by note name
-}
-
-// Exists reports whether anything has been exported to the site.
-func (s *Site) Exists() bool { return s.Data != nil && stage.HasID(s.Data) }
-
-// IndexIn returns the site's position among a run's sinks, or -1. same is false if only the address
-// matches, as when the directory was deleted.
-func (s *Site) IndexIn(b *runstate.Begun) (index int, same bool) {
-	if s.Exists() {
-		if i := slices.IndexFunc(b.Sinks, func(id runstate.SinkID) bool { return stage.FolderOf(id.Identity) == s.Data.Identity() }); i >= 0 {
-			return i, true
-		}
-	}
-	return slices.IndexFunc(b.Sinks, func(id runstate.SinkID) bool {
-		return id.To == s.At.To+strings.TrimPrefix(id.Identity, stage.FolderOf(id.Identity))
-	}), false
-}
-
-// Deleted reports whether forget or --overwrite has certainly removed a run's output.
-func (s *Site) Deleted(ctx context.Context, run runstate.Token) bool {
-	if s.Notes == nil {
-		return false
-	}
-	_, err := s.Notes.Note(ctx, stage.ForgottenNote(run))
-	return err == nil
-}
-
-// Scan reads the scope's journals, marks and manifests. The caller closes the result.
+// Scan reads the scope's journals, commit records and manifests, and writes nothing. The caller
+// closes the result.
 func (scanner *Scanner) Scan(ctx context.Context, scope Scope, activity *Activity) (*Survey, error) {
-	v := &Survey{Scope: scope, scanner: scanner, Activity: activity, Marks: map[runstate.Token]*runstate.State{}, Fenced: map[runstate.Token]bool{}}
+	v := &Survey{Scope: scope, scanner: scanner, Activity: activity}
 	if err := v.readJournals(); err != nil {
 		scanner.Log.Warn("cannot read the state; using only the destinations", "error", err)
 	}
-	if scope.Destination != nil {
-		scanner.Sinks.UseCredentials(plan.Plan{Sinks: []plan.Sink{*scope.Destination}})
-		if s := v.add(ctx, v.complete(ctx, *scope.Destination)); s.Records == nil && !s.File && s.Err == nil && len(s.Manifests) == 0 {
-			for _, dir := range append(v.exportDirs(ctx, s), v.journaledDirs(s)...) {
-				below := *scope.Destination
-				below.To = dir
-				v.add(ctx, v.complete(ctx, below))
-			}
-		}
-		return v, nil
+	return v.scan(ctx)
+}
+
+// ScanForDeletion is Scan for a job whose files are to be deleted. It opens the directories for
+// writing, and no table or topic. It also reads the directories of other keys than the plan's,
+// since they can show that an export is another job's.
+func (scanner *Scanner) ScanForDeletion(ctx context.Context, job string, spec *plan.Plan) (*Survey, error) {
+	v := &Survey{Scope: Scope{Job: job, Plan: spec}, scanner: scanner, Activity: &Activity{}, deleting: true}
+	if err := v.readJournals(); err != nil {
+		return nil, outcome.Fail(outcome.Unavailable, "", err)
 	}
-	if scope.Plan != nil {
-		for _, s := range scope.Plan.Sinks {
-			if s.To == "" {
-				v.Close()
-				return nil, outcome.Failf(outcome.Usage, "", "a destination's URL is missing or invalid; check the job with clinkctl plan")
-			}
-			if len(plan.VariablesOf(s.Place().To)) == 0 {
-				v.add(ctx, s)
-			}
+	return v.scan(ctx)
+}
+
+func (v *Survey) scan(ctx context.Context) (*Survey, error) {
+	v.Marks, v.Fenced, v.foreign = map[runstate.Token]*runstate.State{}, map[runstate.Token]bool{}, map[runstate.Token]bool{}
+	v.byAddress, v.byID, v.manifestDirs = map[string]*Site{}, map[string][]*Site{}, map[string]manifestDir{}
+	switch {
+	case v.Destination != nil:
+		v.addDestination(ctx, *v.Destination)
+	case v.Plan == nil && len(v.Journals) == 0:
+		return nil, outcome.Failf(outcome.Usage, v.scanner.Command("status"), "job %s has no runs in %s; pass the job file instead of the name", v.Job, v.scanner.Store.Home)
+	case v.Plan == nil:
+		v.addJournaled(ctx)
+	case slices.ContainsFunc(v.Plan.Sinks, func(s plan.Sink) bool { return s.To == "" }):
+		return nil, outcome.Failf(outcome.Usage, "", "a destination's URL is missing or invalid; check the job with clinkctl plan")
+	default:
+		v.addPlanned(ctx)
+	}
+	v.Journaled, v.Commits, v.sequences = map[runstate.Token]runstore.Entry{}, maps.Clone(v.Marks), map[string][]*runstate.Begun{}
+	for _, r := range slices.Concat(v.Journals, v.Claimed) {
+		if r.Err == nil && r.View.State.Decision == runstate.Commit {
+			v.Journaled[r.Run], v.Commits[r.Run] = r, r.View.State
 		}
 	}
-	v.addJournaled(ctx)
-	if scope.Plan != nil {
-		for _, s := range scope.Plan.Sinks {
-			v.addExpansions(ctx, s)
+	v.moves = map[runstate.Token]bool{}
+	for run, state := range v.Commits {
+		if key := state.Begun.MarkKey(); key != "" {
+			v.sequences[key] = append(v.sequences[key], state.Begun)
 		}
-	} else if len(v.Journals) == 0 {
-		return nil, outcome.Failf(outcome.Usage, scanner.Command("status"), "job %s has no runs in %s; pass the job file or the destination", scope.Job, scanner.Store.Home)
+		v.moves[run] = isMove(state.Begun)
 	}
+	v.findCopies(ctx)
+	for _, s := range v.Sites {
+		if s.ManifestTo != nil && s.Err == nil && !v.deleting {
+			s.dropOthersManifests(ctx)
+		}
+	}
+	v.learnOwner()
 	return v, nil
 }
 
 func (v *Survey) readJournals() (err error) {
-	if v.scanner.Store.FS == nil {
+	store := v.scanner.Store
+	if store.FS == nil {
 		return nil
 	}
 	v.Activity.Begin("reading the state", 0)
 	jobs := []string{v.Job}
-	if v.Job == "" {
-		jobs, err = v.scanner.Store.Jobs()
+	if v.Job == "" || v.Plan != nil && len(v.Plan.Owns) > 0 {
+		jobs, err = store.Jobs()
 	}
 	for _, job := range jobs {
-		runs, failed := v.scanner.Store.Runs(job)
-		v.Journals, err = append(v.Journals, runs...), cmp.Or(err, failed)
+		runs, failed := store.Runs(job)
+		if err = cmp.Or(err, failed); v.Job == "" || job == v.Job {
+			v.Journals = append(v.Journals, runs...)
+		} else {
+			v.Claimed = append(v.Claimed, slices.DeleteFunc(runs, func(r runstore.Entry) bool { return !v.claims(r.Job, r.Export()) })...)
+		}
 	}
 	return err
+}
+
+// addDestination adds a destination or, if it has no exports, the directories below it that do.
+func (v *Survey) addDestination(ctx context.Context, to plan.Sink) {
+	v.scanner.Sinks.UseCredentials(plan.Plan{Sinks: []plan.Sink{to}})
+	if s := v.add(ctx, v.complete(ctx, to)); s.Records == nil && !s.File && s.Err == nil && len(s.Manifests) == 0 {
+		for _, to.To = range append(v.exportDirs(ctx, s), v.journaledDirs(s)...) {
+			v.add(ctx, v.complete(ctx, to))
+		}
+	}
 }
 
 // complete adds to a destination the settings that only a job file states.
@@ -164,48 +175,71 @@ func (v *Survey) complete(ctx context.Context, s plan.Sink) plan.Sink {
 	return s
 }
 
-// addJournaled adds the destinations that the job's runs have used.
+// addPlanned adds the destinations of the job file. For a template, those are the directories in
+// the state, which may have been deleted, and those in the storage.
+func (v *Survey) addPlanned(ctx context.Context) {
+	for _, s := range v.Plan.Sinks {
+		if v.deleting && s.Records != nil {
+			continue
+		}
+		if patternOf(s).root() < 0 {
+			v.add(ctx, s)
+		}
+		if v.deleting {
+			s = unexpanded(s)
+		}
+		v.templates = append(v.templates, s)
+	}
+	v.addJournaled(ctx)
+	for _, s := range v.templates {
+		v.addMatching(ctx, s)
+	}
+}
+
+// addJournaled adds the destinations that the job's runs have used, each under its latest address.
 func (v *Survey) addJournaled(ctx context.Context) {
-	for _, r := range slices.Backward(v.Journals) {
+	tried := map[string]bool{}
+	for _, r := range slices.Backward(slices.Concat(v.Claimed, v.Journals)) {
 		b := r.Begun()
 		if b == nil || v.Key != "" && b.Key != v.Key {
 			continue
 		}
 		p, _ := plan.Decode(b.Plan) // an unreadable plan has no sinks
-		for _, s := range p.Sinks {
-			if v.Plan != nil {
-				if _, ok := v.Plan.Reaches(s.To, b); !ok {
-					continue
+		for i, s := range p.Sinks[:min(len(p.Sinks), len(b.Sinks))] {
+			if v.deleting && s.Records != nil || !v.reaches(s.To, b) {
+				continue
+			}
+			holders, dir := v.byID[stage.FolderOf(b.Sinks[i].Identity)], s.Place().To
+			if len(holders) == 0 || slices.ContainsFunc(holders, func(o *Site) bool { return o.At.To == dir }) {
+				v.add(ctx, s)
+			} else if !tried[dir] && s.Records == nil {
+				tried[dir] = true
+				if _, copied := v.compare(ctx, s, holders[0]); copied {
+					v.add(ctx, s)
 				}
 			}
-			v.add(ctx, s)
 		}
 	}
 }
 
-// addExpansions searches the storage for the directories that a templated destination has produced.
-func (v *Survey) addExpansions(ctx context.Context, s plan.Sink) {
-	template := s.Place().To
-	names := plan.VariablesOf(template)
-	if len(names) == 0 || s.Records != nil {
-		return
-	}
-	fixed, _, _ := strings.Cut(template, "{"+names[0]+"}")
-	root := &Site{At: stage.Place{To: fixed[:max(strings.LastIndexByte(fixed, '/'), 0)], Reach: s.Reach, Shape: s.Shape, Passive: true}}
-	v.Activity.Begin("searching "+root.At.To, 0)
-	if root.Data, root.Err = v.scanner.Sinks.Open(ctx, root.At, false); root.Err == nil {
-		defer root.Data.Close()
-		literal := regexp.QuoteMeta(plan.Expand(template, func(string) string { return "\x00" }))
-		pattern := regexp.MustCompile("^" + strings.ReplaceAll(literal, "\x00", ".+") + "$")
-		for _, dir := range v.exportDirs(ctx, root) {
-			if found := s; pattern.MatchString(dir) {
-				found.To = dir + strings.TrimPrefix(s.To, template)
-				v.add(ctx, found)
-			}
+// addMatching searches the storage for the directories that a templated destination has produced.
+func (v *Survey) addMatching(ctx context.Context, template plan.Sink) {
+	root := rootOf(template)
+	v.Activity.Begin("searching "+root.To, 0)
+	err := v.scanner.eachDirectory(ctx, template, -1, func(found plan.Sink) error {
+		if v.byAddress[v.addressOf(found)] != nil {
+			return nil
 		}
-	}
-	if root.Err != nil {
-		v.Sites = append(v.Sites, &Site{At: root.At, Err: root.Err})
+		s := v.open(ctx, found, !v.deleting)
+		if s.Searched = true; s.Err != nil || s.Exists() || s.ManifestTo == nil && len(s.Stored) > 0 {
+			v.include(s)
+		} else {
+			s.close()
+		}
+		return ctx.Err()
+	})
+	if outcome.IgnoreAbsent(err) != nil {
+		v.Sites = append(v.Sites, &Site{At: root, Err: err, Searched: true, survey: v})
 	}
 }
 
@@ -215,68 +249,42 @@ func IsManifest(name string) bool {
 	return err == nil
 }
 
-// add opens and reads a destination, once.
-func (v *Survey) add(ctx context.Context, sink plan.Sink) *Site {
-	at := sink.Place()
-	at.File, at.Ours, at.Passive = "", false, true
-	if i := slices.IndexFunc(v.Sites, func(s *Site) bool { return s.At.To == at.To }); i >= 0 {
-		return v.Sites[i]
+// addressOf tells sites apart. A directory's files can be deleted through each location that its
+// manifests have had, but they are checked only once.
+func (v *Survey) addressOf(s plan.Sink) string {
+	if v.deleting && s.ManifestTo != nil {
+		return s.Place().To + "\x00" + s.ManifestTo.To
 	}
-	s := &Site{Sink: sink, At: at, Manifests: map[runstate.Token]*publish.Manifest{}, Forgetting: map[runstate.Token]bool{}, Damaged: map[string]error{}}
-	v.Sites = append(v.Sites, s)
-	v.Activity.Begin("reading the manifests in "+at.To, 0)
-	s.Err = outcome.IgnoreAbsent(v.read(ctx, s))
-	return s
+	return s.Place().To
 }
 
-func (v *Survey) read(ctx context.Context, s *Site) error {
-	data, err := v.scanner.Sinks.Open(ctx, s.At, false)
-	if err != nil {
-		return err
+// add opens and reads a destination, once.
+func (v *Survey) add(ctx context.Context, sink plan.Sink) *Site {
+	if v.byAddress[v.addressOf(sink)] == nil {
+		v.include(v.open(ctx, sink, !v.deleting))
 	}
-	s.Data, s.Notes = data, data
-	if s.ManifestTo != nil {
-		at := s.ManifestTo.Place()
-		at.Passive = true
-		notes, err := v.scanner.Sinks.Open(ctx, at, false)
-		if err != nil {
-			return err
-		}
-		s.Notes = notes
+	return v.byAddress[v.addressOf(sink)]
+}
+
+func (v *Survey) include(s *Site) {
+	if v.Sites, v.byAddress[v.addressOf(s.Sink)] = append(v.Sites, s), s; s.Exists() {
+		v.byID[s.Data.Identity()] = append(v.byID[s.Data.Identity()], s)
 	}
-	slots, err := ReadSlots(ctx, s.Data) // first, so that a run that ends meanwhile has its manifest
-	if outcome.IgnoreAbsent(err) != nil {
-		return err
-	}
-	for _, slot := range slots {
-		switch {
-		case slot.Damage != nil:
-			s.Damaged[slot.Name] = slot.Damage
-		case slot.Commit != nil:
+	for _, slot := range s.slots {
+		if slot.Commit != nil {
 			v.Marks[slot.Commit.Begun.Run] = slot.Commit
-		case slot.Fenced != "":
+		} else if slot.Fenced != "" {
 			v.Fenced[slot.Fenced] = true
 		}
 	}
-	manifests, err := readManifests(ctx, s.Notes)
-	for _, m := range manifests {
-		switch {
-		case m.Forgetting != "":
-			s.Forgetting[m.Forgetting] = true
-		case m.Damage != nil:
-			s.Damaged[m.Name] = m.Damage
-		case m.Name != runstate.ManifestName(m.Manifest.Run):
-			s.Damaged[m.Name] = fmt.Errorf("it describes run %s", m.Manifest.Run)
-		default:
-			s.Manifests[m.Manifest.Run] = m.Manifest
-		}
-	}
-	return err
 }
 
 // Close closes the sites.
 func (v *Survey) Close() {
 	for _, s := range v.Sites {
-		_ = sinks.CloseAll(slices.Compact([]*features.Sink{s.Data, s.Notes})) // nothing is buffered
+		s.close()
+	}
+	for _, dir := range v.manifestDirs {
+		_ = sinks.CloseAll([]*features.Sink{dir.sink}) // nothing is buffered
 	}
 }

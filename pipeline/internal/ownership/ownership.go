@@ -73,6 +73,8 @@ type Verdict struct {
 	OtherFilter bool
 	// Unnamed is set if either name was generated, so that different names prove nothing.
 	Unnamed bool
+	// BothUnnamed is set if both were, as when a script passes each day's file to --from.
+	BothUnnamed bool
 }
 
 // Classify compares an export with the job.
@@ -80,6 +82,7 @@ func (j Job) Classify(x Export) Verdict {
 	p, identity := j.Plan, cmp.Or(j.Plan.Identity, &runstate.JobIdentity{})
 	values, unknown := variablesOf(x, p)
 	v := Verdict{Unnamed: identity.GeneratedName || x.generatedName(), OtherFilter: j.selectionOf(x).filter != identity.Filter}
+	v.BothUnnamed = identity.GeneratedName && x.generatedName()
 	other := ""
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		v.Series += name + "=" + plan.HideValue(values[name]) + " "
@@ -110,6 +113,15 @@ func (j Job) Classify(x Export) Verdict {
 		v.Relation, v.Why = Related, "belongs to job "+x.Name+", which has the same source"
 	}
 	return v
+}
+
+// Variables returns an export's variables, as far as they were recorded or the job's templates
+// reveal them, or nil.
+func (j Job) Variables(x Export) map[string]string {
+	if values, _ := variablesOf(x, j.Plan); len(values) > 0 {
+		return values
+	}
+	return nil
 }
 
 // Replaceable reports whether --overwrite may delete the export. A generated name changes with the

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -27,11 +28,11 @@ func (f *retention) forget(ctx context.Context, s *Export) error {
 	slices.SortStableFunc(s.parts, func(a, b exportPart) int { return b.manifest.Checkpoint - a.manifest.Checkpoint })
 	var noted, unnoted []exportPart
 	for _, p := range s.parts {
-		err := putOrLink(ctx, p.at.notes, stage.ForgetNote(p.manifest.Run), p.note, runstate.ManifestName(p.manifest.Run))
+		err := putOrLink(ctx, p.at.Notes, stage.ForgetNote(p.manifest.Run), p.note, runstate.ManifestName(p.manifest.Run))
 		switch {
 		case err == nil || p.begun && outOfSpace(err):
 			noted = append(noted, p)
-		case outOfSpace(err) && p.at.plan.Layout != plan.LayoutDir:
+		case outOfSpace(err) && p.at.Layout != plan.LayoutDir:
 			unnoted = append(unnoted, p)
 		default:
 			return err
@@ -48,8 +49,8 @@ func (f *retention) forget(ctx context.Context, s *Export) error {
 		}
 		if gone && (s.Key != "" || p.manifest.Export != "" || p.manifest.Position != "") {
 			name := stage.ForgottenNote(p.manifest.Run)
-			if err = putOrLink(ctx, p.at.notes, name, struct{}{}, stage.ForgetNote(p.manifest.Run)); outOfSpace(err) {
-				err = publish.PutMarker(ctx, p.at.notes, name) // an empty file needs no block
+			if err = putOrLink(ctx, p.at.Notes, name, struct{}{}, stage.ForgetNote(p.manifest.Run)); outOfSpace(err) {
+				err = publish.PutMarker(ctx, p.at.Notes, name) // an empty file needs no block
 			}
 			if err != nil {
 				return err
@@ -61,7 +62,7 @@ func (f *retention) forget(ctx context.Context, s *Export) error {
 		return err
 	}
 	for _, p := range noted { // last, or a retry could keep only some destinations
-		if err := p.at.notes.Remover.Remove(ctx, stage.ForgetNote(p.manifest.Run)); err != nil {
+		if err := p.at.Notes.Remover.Remove(ctx, stage.ForgetNote(p.manifest.Run)); err != nil {
 			return err
 		}
 	}
@@ -71,9 +72,9 @@ func (f *retention) forget(ctx context.Context, s *Export) error {
 // removeManifests deletes the parts' manifests, and then the markers that no other export needs.
 // An atomic directory takes both with it instead.
 func removeManifests(ctx context.Context, parts []exportPart) error {
-	parts = slices.DeleteFunc(slices.Clone(parts), func(p exportPart) bool { return p.at.plan.Layout == plan.LayoutDir })
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p exportPart) bool { return p.at.Layout == plan.LayoutDir })
 	for _, p := range parts {
-		if err := p.at.notes.Remover.Remove(ctx, runstate.ManifestName(p.manifest.Run)); err != nil {
+		if err := p.at.Notes.Remover.Remove(ctx, runstate.ManifestName(p.manifest.Run)); err != nil {
 			return err
 		}
 	}
@@ -103,7 +104,7 @@ func outOfSpace(err error) bool {
 // remove deletes the files of a manifest and returns those it kept because they were modified. An
 // atomic directory is deleted entirely or not at all.
 func (f *retention) remove(ctx context.Context, p exportPart) (gone bool, left []string, err error) {
-	whole := p.at.plan.Layout == plan.LayoutDir
+	whole := p.at.Layout == plan.LayoutDir
 	var names []string
 	for _, a := range p.manifest.Artifacts {
 		same, err := f.same(ctx, p, a)
@@ -119,12 +120,12 @@ func (f *retention) remove(ctx context.Context, p exportPart) (gone bool, left [
 			}
 		}
 		if !same && !missing {
-			left = append(left, fmt.Sprintf("%s in %s was modified after it was exported", a.Final(), p.at.folder()))
+			left = append(left, fmt.Sprintf("%s in %s was modified after it was exported", a.Final(), p.at.At.To))
 			continue
 		}
 		names = append(names, a.Final())
 		if !whole {
-			if err := p.at.sink.Remover.Remove(ctx, a.Final()); err != nil {
+			if err := p.at.Data.Remover.Remove(ctx, a.Final()); err != nil {
 				return false, left, err
 			}
 		}
@@ -138,8 +139,8 @@ func (f *retention) remove(ctx context.Context, p exportPart) (gone bool, left [
 // removeSet deletes an atomic directory, unless it holds other files.
 func (p exportPart) removeSet(ctx context.Context, names []string) (left []string, err error) {
 	names = append([]string{runstate.ManifestName(p.manifest.Run)}, names...)
-	if m := p.at.plan.Marker; m != "" {
-		is, err := p.at.sink.Remover.File(ctx, m)
+	if m := p.at.Marker; m != "" {
+		is, err := p.at.Data.Remover.File(ctx, m)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, stage.ErrForeign) {
 			return nil, err
 		}
@@ -147,17 +148,17 @@ func (p exportPart) removeSet(ctx context.Context, names []string) (left []strin
 			names = append(names, m)
 		}
 	}
-	err = p.at.sink.Set.Vanish(ctx, p.manifest.Run, names)
+	err = p.at.Data.Set.Vanish(ctx, p.manifest.Run, names)
 	if errors.Is(err, stage.ErrUnlisted) {
-		return []string{fmt.Sprintf("%s was kept: %v", p.at.plan.To, err)}, nil
+		return []string{fmt.Sprintf("%s was kept: %v", p.at.To, err)}, nil
 	}
 	return nil, err
 }
 
 // removeMarker deletes the success marker once no export remains.
-func removeMarker(ctx context.Context, at *destination) error {
+func removeMarker(ctx context.Context, at *history.Site) error {
 	others := func() (bool, error) {
-		for _, notes := range []*features.Sink{at.notes, at.sink} {
+		for _, notes := range []*features.Sink{at.Notes, at.Data} {
 			names, err := notes.Remover.Manifests(ctx)
 			if err != nil {
 				return false, err
@@ -170,26 +171,26 @@ func removeMarker(ctx context.Context, at *destination) error {
 		}
 		return false, nil
 	}
-	if at.plan.Marker == "" {
+	if at.Marker == "" {
 		return nil
 	}
 	if counts, err := others(); err != nil || counts {
 		return err
 	}
-	is, err := at.sink.Remover.File(ctx, at.plan.Marker)
+	is, err := at.Data.Remover.File(ctx, at.Marker)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, stage.ErrForeign) || err == nil && is.Bytes > 0 {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if err := at.sink.Remover.Remove(ctx, at.plan.Marker); err != nil {
+	if err := at.Data.Remover.Remove(ctx, at.Marker); err != nil {
 		return err
 	}
 	if counts, err := others(); err != nil || !counts { // a concurrent run may have relied on it
 		return err
 	}
-	return publish.PutMarker(ctx, at.sink, at.plan.Marker)
+	return publish.PutMarker(ctx, at.Data, at.Marker)
 }
 
 // ofAnother reports whether a single-file destination may now belong to another run. same means
@@ -205,13 +206,13 @@ func (f *retention) ofAnother(ctx context.Context, p exportPart, a publish.Manif
 			}
 		}
 	}
-	names, err := p.at.notes.Remover.Manifests(ctx)
+	names, err := p.at.Notes.Remover.Manifests(ctx)
 	for _, name := range names {
 		run, parseErr := runstate.ParseManifestName(name)
 		if parseErr != nil || run == p.manifest.Run {
 			continue
 		}
-		m, err := p.at.manifest(ctx, name)
+		m, err := f.manifest(ctx, manifestAt{p.at.Notes, name})
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -227,32 +228,38 @@ func (f *retention) ofAnother(ctx context.Context, p exportPart, a publish.Manif
 	return false, err
 }
 
+// manifestAt names a manifest in a directory.
+type manifestAt struct {
+	notes *features.Sink
+	name  string
+}
+
 // manifest reads and caches a manifest.
-func (p *destination) manifest(ctx context.Context, name string) (*publish.Manifest, error) {
-	if m := p.read[name]; m != nil {
+func (f *retention) manifest(ctx context.Context, at manifestAt) (*publish.Manifest, error) {
+	if m := f.read[at]; m != nil {
 		return m, nil
 	}
-	text, err := p.notes.Note(ctx, name)
+	text, err := at.notes.Note(ctx, at.name)
 	if err != nil {
 		return nil, err
 	}
 	m, err := publish.ReadManifest(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+		return nil, fmt.Errorf("%s: %w", at.name, err)
 	}
-	p.read[name] = m
+	f.read[at] = m
 	return m, nil
 }
 
 // same reports whether a file matches its manifest entry. It computes the digest only if the
 // metadata is inconclusive.
 func (f *retention) same(ctx context.Context, p exportPart, a publish.ManifestArtifact) (bool, error) {
-	is, err := p.at.sink.Remover.File(ctx, a.Final())
+	is, err := p.at.Data.Remover.File(ctx, a.Final())
 	if err != nil || is.Bytes != a.Bytes {
 		return false, err
 	}
-	recognizer := p.at.sink.Recognizer
-	if a.As == "" && p.at.plan.ManifestTo == nil && is.Untouched(p.note.Published) {
+	recognizer := p.at.Data.Recognizer
+	if a.As == "" && p.at.ManifestTo == nil && is.Untouched(p.note.Published) {
 		if p.pristine {
 			return true, nil
 		}
@@ -262,7 +269,7 @@ func (f *retention) same(ctx context.Context, p exportPart, a publish.ManifestAr
 			}
 		}
 	}
-	digest, err := f.digest(ctx, p.at.plan, a)
+	digest, err := f.digest(ctx, p.at.Sink, a)
 	if recognizer != nil && err != nil { // an archived object cannot be read
 		run, err := recognizer.PublishedBy(ctx, a.Final())
 		return run == p.manifest.Run, err
@@ -270,7 +277,7 @@ func (f *retention) same(ctx context.Context, p exportPart, a publish.ManifestAr
 	if err != nil || digest != a.Digest {
 		return false, err
 	}
-	now, err := p.at.sink.Remover.File(ctx, a.Final()) // it may have been replaced while it was read
+	now, err := p.at.Data.Remover.File(ctx, a.Final()) // it may have been replaced while it was read
 	return now == is, err
 }
 

@@ -10,20 +10,21 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // Pruner deletes exports.
 type Pruner struct {
 	*process.Env
-	Store *runstore.Store
-	Sinks *sinks.Opener
+	Scanner *history.Scanner
 }
 
 // Retention selects the exports to keep. An export is kept if any rule keeps it. A zero field
@@ -55,21 +56,23 @@ type Export struct {
 // select. If spec is nil, the destinations come from the job's runs. After an error it returns the
 // progress so far, and can be called again.
 func (pruner *Pruner) Forget(ctx context.Context, job string, spec *plan.Plan, keep Retention, do bool) ([]Export, error) {
-	f := &retention{pruner: pruner, job: job, runSinks: map[runstate.Token][]string{}, notes: map[string][]exportPart{},
-		series: map[runstate.Token]string{}, rowSinks: map[runstate.Token]int{}, commits: map[runstate.Token]commit{}}
-	defer f.close()
-	if err := f.open(ctx, spec); err != nil {
+	found, err := pruner.Scanner.ScanForDeletion(ctx, job, spec)
+	if err != nil {
 		return nil, err
 	}
-	for _, at := range f.places {
-		if err := f.scan(ctx, at); err != nil {
-			return nil, outcome.DestinationFailure(at.plan.To, err)
-		}
+	defer found.Close()
+	f := &retention{Survey: found, pruner: pruner, runs: slices.Concat(found.Journals, found.Claimed),
+		rowSinks: map[runstate.Token]int{}, read: map[manifestAt]*publish.Manifest{}}
+	if err := f.findSinks(); err != nil {
+		return nil, err
 	}
-	if spec != nil { // a name alone stands for every job that has it
-		f.findRivals()
+	if err := f.collect(ctx); err != nil {
+		return nil, err
 	}
 	f.choose(keep)
+	if err := f.checkKey(keep.Key); err != nil {
+		return nil, err
+	}
 	f.warnUnclaimed()
 	for i := range f.exports {
 		if err := f.exports[i].keepIfLinked(ctx, pruner.Log); err != nil {
@@ -88,26 +91,19 @@ func (pruner *Pruner) Forget(ctx context.Context, job string, spec *plan.Plan, k
 
 // retention is the state of one Forget call.
 type retention struct {
+	*history.Survey
 	pruner   *Pruner
-	job      string
-	owner    ownership.Job
-	runs     []runstore.Entry            // of the job, and those that it claims
-	commits  map[runstate.Token]commit   // from the state and, where needed, the commit records
-	searched bool                        // the commit records have been read
-	runSinks map[runstate.Token][]string // destinations of each run in the state directory
-	places   []*destination
-	notes    map[string][]exportPart // manifests, by directory
+	runs     []runstore.Entry       // of the job, and those that it claims
+	sinks    []plan.Sink            // the job's directories and single files, possibly as templates
+	rowSinks map[runstate.Token]int // how many of them have the rows of each run in the state
 	exports  []Export
-
-	series    map[runstate.Token]string // values of user-defined variables in each run's destinations
-	rowSinks  map[runstate.Token]int    // number of row sinks of each run
-	planSinks int                       // the number assumed for runs that are not in the state directory
+	read     map[manifestAt]*publish.Manifest // cache of retention.manifest
 }
 
 // add merges one manifest into its export.
 func (f *retention) add(p exportPart) {
 	m := p.manifest
-	id := cmp.Or(m.Export, m.Run)
+	id := p.export()
 	i := slices.IndexFunc(f.exports, func(s Export) bool { return s.Run == id })
 	if i < 0 {
 		f.exports = append(f.exports, Export{Run: id, Key: m.Key, Again: m.Again, To: []string{}})
@@ -119,8 +115,8 @@ func (f *retention) add(p exportPart) {
 		return
 	}
 	s.parts = append(s.parts, p)
-	if !slices.Contains(s.To, p.at.plan.To) {
-		s.To = append(s.To, p.at.plan.To)
+	if !slices.Contains(s.To, p.address()) {
+		s.To = append(s.To, p.address())
 	}
 	s.Artifacts, s.Bytes = s.Artifacts+len(m.Artifacts), s.Bytes+m.Bytes
 	var rows int64 // of all checkpoints at this destination
@@ -139,7 +135,7 @@ func (f *retention) choose(keep Retention) {
 	complete := map[string][]*Export{} // by series, newest first
 	for i := range f.exports {
 		s := &f.exports[i]
-		s.verdict = f.owner.Classify(f.describe(s.parts))
+		s.verdict = f.Owner.Classify(f.describe(s.parts))
 		series := f.seriesOf(s)
 		kept := complete[series]
 		known := runstore.CurrentRun(runs, s.Run)
@@ -211,17 +207,19 @@ func (f *retention) counts(s *Export) bool {
 			sinks++
 		}
 	}
-	return s.Rows > 0 && sinks >= cmp.Or(f.rowSinks[s.Run], f.planSinks)
+	return s.Rows > 0 && sinks >= cmp.Or(f.rowSinks[s.Run], countRowSinks(f.sinks))
 }
 
 // mayBeOpen reports whether an unknown run may still be publishing: it is recent, and a destination
 // lacks its manifest.
 func (f *retention) mayBeOpen(s *Export) bool {
-	missing := slices.ContainsFunc(f.places, func(at *destination) bool {
-		if at.plan.Layout == plan.LayoutDir { // one directory per run, so only the number can be compared
-			return len(s.parts) < len(f.places) && slices.ContainsFunc(s.parts, func(p exportPart) bool { return p.at.plan.Layout != plan.LayoutDir })
-		}
-		return !slices.ContainsFunc(s.parts, func(p exportPart) bool { return p.at == at && p.final() })
+	if f.pruner.Retry.Now().Sub(s.Run.Began()) >= plan.DefaultMaxRun+plan.DefaultMaxDowntime+sinks.Recovery {
+		return false
+	}
+	return slices.ContainsFunc(f.sinks, func(sink plan.Sink) bool {
+		return !slices.ContainsFunc(s.parts, func(p exportPart) bool { return p.final() && p.isAt(sink) }) &&
+			slices.ContainsFunc(f.Sites, func(at *history.Site) bool {
+				return (at.Exists() || at.Err != nil) && exportPart{at: at, manifest: s.parts[0].manifest}.isAt(sink)
+			})
 	})
-	return missing && f.pruner.Retry.Now().Sub(s.Run.Began()) < plan.DefaultMaxRun+plan.DefaultMaxDowntime+sinks.Recovery
 }

@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,28 +9,17 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// destination is an open sink that the job has exported to.
-type destination struct {
-	plan  plan.Sink
-	sink  *features.Sink
-	notes *features.Sink // location of the manifests
-	read  map[string]*publish.Manifest
-}
-
-// folder returns the directory that holds the files.
-func (p *destination) folder() string { return p.plan.Place().To }
-
 // exportPart is an export's output at one destination.
 type exportPart struct {
-	at       *destination
+	at       *history.Site
 	manifest *publish.Manifest
 	note     history.ForgetNote
 	begun    bool     // its deletion has started
@@ -37,29 +27,13 @@ type exportPart struct {
 	unlisted []string // names that only an edited manifest has
 }
 
-// withoutTables returns a copy of sinks without the tables and topics. If no row sink would remain,
-// they stay, so that opening them reports that forget cannot delete rows.
-func withoutTables(sinks []plan.Sink) []plan.Sink {
-	files := slices.DeleteFunc(slices.Clone(sinks), func(s plan.Sink) bool { return s.Records != nil })
-	if countRowSinks(files) == 0 {
-		return slices.Clone(sinks)
-	}
-	return files
-}
+// final reports whether the manifest is the last or only one of its export.
+func (p exportPart) final() bool { return p.manifest.Export == "" || p.manifest.Final }
 
-// open opens the existing destinations of the plan and of the runs that match it. Without a plan,
-// all runs must share their destinations, since several jobs may have the same name.
-func (f *retention) open(ctx context.Context, spec *plan.Plan) error {
-	var sinks []plan.Sink
-	if spec != nil {
-		sinks = withoutTables(spec.Sinks)
-		f.planSinks = countRowSinks(sinks)
-		sinks = slices.DeleteFunc(sinks, func(s plan.Sink) bool { return len(plan.VariablesOf(s.To)) > 0 }) // the runs supply the expansions
-	}
-	if err := f.readRuns(spec); err != nil {
-		return outcome.Fail(outcome.Unavailable, "", err)
-	}
-	folders := map[string]bool{}
+// findSinks determines the job's directories and how many each run has used. Without a plan, all
+// runs must share theirs, since several jobs may have the same name.
+func (f *retention) findSinks() error {
+	var directories []string
 	for _, r := range f.runs {
 		b := r.Begun()
 		if b == nil {
@@ -69,157 +43,27 @@ func (f *retention) open(ctx context.Context, spec *plan.Plan) error {
 		if err != nil {
 			return outcome.Fail(outcome.NeedsIntervention, "", err)
 		}
-		reached := slices.DeleteFunc(withoutTables(p.Sinks), func(s plan.Sink) bool {
-			if spec == nil {
-				return false
-			}
-			reaching := *spec
-			if slices.Contains(spec.Owns, r.Job) || slices.Contains(spec.Owns, string(b.Export())) {
-				reaching.Origin = b.Origin
-			}
-			values, ok := reaching.Reaches(s.To, b)
-			f.series[r.Run] += strings.Join(values, "/")
-			return !ok
-		})
-		f.rowSinks[r.Run] = countRowSinks(reached)
-		if len(reached) == 0 {
+		reached := f.SinksOf(b)
+		if f.rowSinks[r.Run] = countRowSinks(reached); f.Plan != nil {
 			continue
 		}
-		if spec == nil {
-			f.planSinks = f.rowSinks[r.Run]
+		used := []string{}
+		tables := slices.DeleteFunc(p.Sinks, func(s plan.Sink) bool { return s.Records == nil })
+		for _, s := range slices.Concat(reached, tables) {
+			used = append(used, s.Place().To)
 		}
-		if sinks = append(sinks, reached...); r.Job == f.job {
-			f.owner.Origins[b.Origin] = true
+		if directories != nil && !slices.Equal(directories, used) {
+			return outcome.Failf(outcome.Usage, "", "jobs named %s have exported to different destinations; pass the job file instead of the name", f.Job)
 		}
-		for _, s := range p.Sinks {
-			f.runSinks[r.Run] = append(f.runSinks[r.Run], s.Place().To)
-		}
-		folders[strings.Join(f.runSinks[r.Run], " ")] = true
+		directories, f.sinks = used, reached
 	}
-	if spec == nil && len(folders) > 1 {
-		return outcome.Failf(outcome.Usage, "", "jobs named %s have exported to different destinations; pass the job file instead of the name", f.job)
+	if f.Plan != nil {
+		f.sinks = slices.DeleteFunc(slices.Clone(f.Plan.Sinks), func(s plan.Sink) bool { return s.Records != nil })
 	}
-	seen := map[string]bool{}
-	for _, s := range sinks {
-		name := s.Place().To // single files are grouped by directory
-		if s.ManifestTo != nil {
-			name += " " + s.ManifestTo.To
-		}
-		if seen[name] {
-			continue
-		}
-		seen[name] = true
-		if err := f.openOne(ctx, s); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return outcome.DestinationFailure(s.To, err)
-		}
-	}
-	switch {
-	case len(seen) > 0:
-		return nil
-	case spec != nil:
-		return outcome.Failf(outcome.Usage, "", "cannot locate the exports of job %s: its destination is a template, and %s has no matching runs", f.job, f.pruner.Store.Home)
-	}
-	return outcome.Failf(outcome.Usage, f.pruner.Command("status"), "job %s has no runs in %s; pass the job file instead of the name", f.job, f.pruner.Store.Home)
-}
-
-func (f *retention) openOne(ctx context.Context, s plan.Sink) error {
-	sink, err := f.pruner.Sinks.OpenRemovable(ctx, s.Place())
-	if err != nil {
-		return err
-	}
-	at := &destination{plan: s, sink: sink, notes: sink, read: map[string]*publish.Manifest{}}
-	if s.ManifestTo != nil {
-		if at.notes, err = f.pruner.Sinks.OpenRemovable(ctx, s.ManifestTo.Place()); err != nil {
-			return errors.Join(err, sink.Close())
-		}
-	}
-	f.places = append(f.places, at)
-	return nil
-}
-
-func (f *retention) close() {
-	for _, at := range f.places {
-		_ = at.sink.Close() // every deletion was already acknowledged
-		if at.notes != at.sink {
-			_ = at.notes.Close()
-		}
-	}
-}
-
-// scan finds the job's exports at a destination.
-func (f *retention) scan(ctx context.Context, at *destination) error {
-	from := at.folder()
-	if at.plan.ManifestTo != nil {
-		from = at.plan.ManifestTo.To
-	}
-	if _, read := f.notes[from]; !read {
-		parts, err := f.readParts(ctx, at.notes)
-		if err != nil {
-			return err
-		}
-		f.notes[from] = parts
-	}
-	for _, p := range f.notes[from] {
-		p.at = at
-		here, err := f.isHere(ctx, p)
-		if err != nil {
-			return err
-		}
-		if !here {
-			continue
-		}
-		p.note.To = at.folder()
-		if err := f.authenticate(ctx, &p); err != nil {
-			return err
-		}
-		f.add(p)
+	if countRowSinks(f.sinks) == 0 {
+		return outcome.Failf(outcome.Usage, "", "job %s has no destination that supports deletion; forget deletes files, not the rows of a table or topic", f.Job)
 	}
 	return nil
-}
-
-// isHere reports whether a manifest belongs to this destination, since several can share a
-// manifest_to directory.
-func (f *retention) isHere(ctx context.Context, p exportPart) (bool, error) {
-	runSinks, known := f.runSinks[p.manifest.Run]
-	switch {
-	case p.note.To != "":
-		return p.note.To == p.at.folder(), nil
-	case p.at.plan.ManifestTo == nil || len(p.manifest.Artifacts) == 0:
-		return true, nil
-	case known:
-		return slices.Contains(runSinks, p.at.folder()), nil
-	}
-	for _, a := range p.manifest.Artifacts {
-		_, err := p.at.sink.Remover.File(ctx, a.Final())
-		if err == nil || errors.Is(err, stage.ErrForeign) {
-			return true, nil
-		}
-		if !errors.Is(err, fs.ErrNotExist) {
-			return false, err
-		}
-	}
-	return false, nil
-}
-
-// readParts returns the manifests in one directory that may be the job's.
-func (f *retention) readParts(ctx context.Context, notes *features.Sink) (parts []exportPart, err error) {
-	stored, err := history.ReadIntactManifests(ctx, notes)
-	for _, m := range stored {
-		if !f.concerns(m.Manifest) {
-			continue
-		}
-		p := exportPart{manifest: m.Manifest, note: m.Note, begun: m.Forgetting != ""}
-		if p.note.To == "" {
-			var err error
-			if p.note.Published, err = notes.Remover.File(ctx, m.Name); errors.Is(err, fs.ErrNotExist) { // deleted concurrently
-				continue
-			} else if err != nil && !errors.Is(err, stage.ErrForeign) { // a symbolic link has no usable time
-				return nil, fmt.Errorf("%s: %w", m.Name, err)
-			}
-		}
-		parts = append(parts, p)
-	}
-	return parts, err
 }
 
 func countRowSinks(sinks []plan.Sink) (n int) {
@@ -231,5 +75,84 @@ func countRowSinks(sinks []plan.Sink) (n int) {
 	return n
 }
 
-// final reports whether the manifest is the last or only one of its export.
-func (p exportPart) final() bool { return p.manifest.Export == "" || p.manifest.Final }
+// collect adds the job's exports at each site. A directory that only a search has found may be
+// another job's, so it is skipped if it alone cannot be read; then less is deleted.
+func (f *retention) collect(ctx context.Context) error {
+	reachable := slices.ContainsFunc(f.Sites, func(at *history.Site) bool { return at.Err == nil && at.Exists() })
+	for _, at := range f.Sites {
+		parts, err := f.partsAt(ctx, at)
+		if err != nil && at.Searched && reachable && ctx.Err() == nil {
+			f.pruner.Log.Warn("cannot read a directory, so any exports in it are kept and not counted", "directory", at.At.To, "error", err)
+			continue
+		} else if err != nil {
+			return outcome.DestinationFailure(at.At.To, err)
+		}
+		for _, p := range parts {
+			f.add(p)
+		}
+	}
+	return nil
+}
+
+// partsAt returns the manifests at a site that may be the job's.
+func (f *retention) partsAt(ctx context.Context, at *history.Site) (parts []exportPart, err error) {
+	if at.Err != nil || len(at.Stored) == 0 {
+		return nil, at.Err
+	}
+	if at.Data.Remover == nil || at.Notes.Remover == nil {
+		return nil, stage.Refuse(errors.New("this destination does not support deletion"))
+	}
+	for _, m := range at.Stored {
+		if m.Damage != nil {
+			return nil, fmt.Errorf("%s: %w", m.Name, m.Damage)
+		}
+		p := exportPart{at: at, manifest: m.Manifest, note: m.Note, begun: m.Forgetting != ""}
+		if here, err := f.isHere(ctx, p); err != nil {
+			return nil, err
+		} else if !here {
+			continue
+		}
+		if p.note.To == "" {
+			if p.note.Published, err = at.Notes.Remover.File(ctx, m.Name); errors.Is(err, fs.ErrNotExist) { // deleted concurrently
+				continue
+			} else if err != nil && !errors.Is(err, stage.ErrForeign) { // a symbolic link has no usable time
+				return nil, fmt.Errorf("%s: %w", m.Name, err)
+			}
+		}
+		p.note.To = at.At.To
+		f.authenticate(&p)
+		parts = append(parts, p)
+	}
+	return parts, nil
+}
+
+// isHere reports whether a manifest may be the job's, and describes a directory to which the job
+// would have written it. A directory can match the template by chance, and several can share a
+// manifest_to directory.
+func (f *retention) isHere(ctx context.Context, p exportPart) (bool, error) {
+	switch {
+	case !f.concerns(p.manifest) || !slices.ContainsFunc(f.sinks, p.isAt):
+		return false, nil
+	case p.at.ManifestTo != nil && p.note.To != "":
+		return p.note.To == p.at.At.To, nil
+	case len(p.manifest.Artifacts) == 0:
+		return true, nil
+	}
+	return p.at.Holds(ctx, p.manifest)
+}
+
+// isAt reports whether the part is where one of the job's sinks puts its export.
+func (p exportPart) isAt(s plan.Sink) bool {
+	_, ok := history.Match(s, p.at.At.To, p.manifest.Key, p.export())
+	return ok
+}
+
+func (p exportPart) export() runstate.Token { return cmp.Or(p.manifest.Export, p.manifest.Run) }
+
+// address returns the part's directory or single file.
+func (p exportPart) address() string {
+	if a := p.manifest.Artifacts; len(a) > 0 && a[0].As != "" {
+		return strings.TrimSuffix(p.at.At.To, "/") + "/" + a[0].As
+	}
+	return p.at.To
+}

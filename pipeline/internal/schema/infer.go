@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
@@ -15,7 +16,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
-	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -44,9 +44,16 @@ func (resolver *Resolver) Resolve(ctx context.Context, spec plan.Plan, src sourc
 	defer stall.Wait(ctx, "read the columns of source", spec.Source.Path)()
 	previous := &previousExport{resolver: resolver, plan: spec}
 	spec, src, err := resolver.detect(ctx, spec, src, previous)
-	if err != nil {
-		return spec, src, err
+	if err == nil {
+		spec, src, err = resolver.resolveColumns(ctx, spec, src, previous)
 	}
+	if err == nil {
+		resolver.compareLayouts(ctx, spec, src, previous)
+	}
+	return spec, src, err
+}
+
+func (resolver *Resolver) resolveColumns(ctx context.Context, spec plan.Plan, src source.Source, previous *previousExport) (plan.Plan, source.Source, error) {
 	if !spec.Infer {
 		if err := checkChangelog(ctx, spec, src, nil); err != nil || spec.Source.Traits().Files {
 			return spec, src, err
@@ -151,7 +158,7 @@ func (resolver *Resolver) inferredColumns(ctx context.Context, spec plan.Plan, n
 	if fullHistory {
 		return k.fresh(now), nil
 	}
-	return resolver.manifestColumns(k, spec, now, previous.manifest(ctx))
+	return resolver.manifestColumns(k, spec, now, previous.closest(ctx))
 }
 
 // Role names the committed runs that inferredColumns treats alike, so that the state's working
@@ -162,11 +169,15 @@ func (resolver *Resolver) Role(s *runstate.State) string {
 	return fmt.Sprint("schema ", err == nil, unknown == nil, k.fixedSchema, p.Infer || len(p.Columns) > 0)
 }
 
-// manifestColumns reconciles the inferred columns with those of a manifest, which may be nil.
-// Another job's manifest is binding only if it evidently describes the same table, as happens when
-// job names derive from file names.
-func (resolver *Resolver) manifestColumns(k evolution, spec plan.Plan, now []columnar.Column, m *publish.Manifest) ([]runstate.Column, error) {
-	if m == nil || len(m.Columns) == 0 || m.Job != spec.Name && (!k.fixedSchema || len(now) == 0 || spec.Select != "") {
+// manifestColumns reconciles the inferred columns with those of an earlier export, which may be nil.
+// Only the job's own are binding. Another job's are an error if they evidently describe the same
+// table in a format with a schema, and are adopted only if that job may be this one.
+func (resolver *Resolver) manifestColumns(k evolution, spec plan.Plan, now []columnar.Column, x *history.Previous) ([]runstate.Column, error) {
+	if x == nil || len(x.Manifest.Columns) == 0 {
+		return k.fresh(now), nil
+	}
+	m, checked := x.Manifest, x.Kinship == history.Own || k.fixedSchema && len(now) > 0 && spec.Select == ""
+	if !checked && x.Kinship < history.SameSource {
 		return k.fresh(now), nil
 	}
 	recorded := m.Columns
@@ -182,15 +193,22 @@ func (resolver *Resolver) manifestColumns(k evolution, spec plan.Plan, now []col
 		}
 	}
 	columns, differs := resolver.evolve(k, spec, now, then.Columns, m.Rows+m.Rejected > spec.Source.SampleRows)
-	if differs == "" {
-		return columns, nil
-	}
 	spec.Columns = k.fresh(now)
-	if m.Job != spec.Name && shared < min(len(now), len(recorded)) {
+	switch {
+	case differs == "" && x.Kinship > history.Unrelated:
+		return columns, nil
+	case differs == "":
+		if !slices.EqualFunc(spec.Columns, then.Columns, func(a, b runstate.Column) bool { return a.Name == b.Name && a.Type == b.Type }) {
+			resolver.Log.Warn(fmt.Sprintf("the destination has another job's files, whose columns differ in order or type; use one directory per table, "+
+				"or add `owns: [%s]` to the job file to keep that job's columns", m.Job), "job", m.Job)
+		}
+	case !checked:
+	case x.Kinship == history.Own || shared == min(len(now), len(recorded)):
+		return nil, schemaChanged(m.Run, spec, then, differs)
+	default:
 		resolver.Log.Warn("the destination has another job's files with different columns; use one directory per table", "job", m.Job, "difference", differs)
-		return spec.Columns, nil
 	}
-	return nil, schemaChanged(m.Run, spec, then, differs)
+	return spec.Columns, nil
 }
 
 // evolve is evolution.columns under the plan's on_schema_change policy.

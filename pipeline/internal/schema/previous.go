@@ -3,30 +3,20 @@ package schema
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"slices"
-	"strings"
-	"time"
 
-	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
-// manifestsSearched limits how many of a destination's latest manifests are read to find the job's.
-const manifestsSearched = 32
-
-// previousExport looks up what a job exported last. The destination is asked at most once, and only
+// previousExport looks up what a job exported last. Each destination is asked at most once, and only
 // if the state does not know.
 type previousExport struct {
 	resolver *Resolver
 	plan     plan.Plan
-
-	searched bool
-	latest   *publish.Manifest
+	found    map[string]*history.Previous // by destination; nil if it has none
 }
 
 // withoutDetection reports whether the job's previous export read its files only as the options said.
@@ -40,90 +30,58 @@ func (p *previousExport) withoutDetection(ctx context.Context) (bool, error) {
 			return !publish.ReadingOf(b).Detect, nil
 		}
 	}
-	m := p.manifest(ctx)
-	return m != nil && m.Job == p.plan.Name && !m.Detect, nil
+	x := p.closest(ctx)
+	return x != nil && x.Kinship == history.Own && !x.Manifest.Detect, nil
 }
 
-// manifest returns the job's latest manifest with files of the planned format. Failing that, it
-// returns the latest of any job in a destination directory, or nil.
-func (p *previousExport) manifest(ctx context.Context) *publish.Manifest {
-	if p.searched {
-		return p.latest
-	}
-	p.searched = true
+// closest returns the export that is closest to the job at any of its directories, or nil.
+func (p *previousExport) closest(ctx context.Context) (best *history.Previous) {
 	for _, s := range p.plan.RowSinks() {
-		if s.Records != nil {
-			continue // a table checks columns itself
-		}
-		if err := p.search(ctx, s); err != nil && !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, fs.ErrNotExist) && ctx.Err() == nil {
-			p.resolver.Log.Warn("cannot read the destination's manifests, so the columns were not compared with earlier exports", "destination", s.To, "error", err)
-		}
-		if p.latest != nil && p.latest.Job == p.plan.Name {
+		if best != nil && best.Kinship == history.Own {
 			break
 		}
+		if x := p.published(ctx, s); x != nil && (best == nil || x.Kinship > best.Kinship) {
+			best = x
+		}
 	}
-	return p.latest
+	return best
 }
 
-func (p *previousExport) search(ctx context.Context, s plan.Sink) error {
-	at := s.Place()
-	if s.ManifestTo != nil {
-		at = s.ManifestTo.Place()
+// published returns the previous export according to a destination, or nil.
+func (p *previousExport) published(ctx context.Context, s plan.Sink) *history.Previous {
+	x, searched := p.found[s.To]
+	if searched || s.Records != nil { // a table checks columns itself
+		return x
 	}
-	sink, err := p.resolver.Sinks.Open(ctx, at, false)
-	if err != nil {
-		return nil // it is new, or opening it for the run reports the error
+	scanner := history.Scanner{Env: p.resolver.Env, Store: p.resolver.Store, Sinks: p.resolver.Sinks}
+	x, err := scanner.Previous(ctx, p.plan, s)
+	if err != nil && !errors.Is(err, errors.ErrUnsupported) && ctx.Err() == nil {
+		p.resolver.Log.Warn("cannot read the destination's manifests, so the columns were not compared with earlier exports", "destination", s.To, "error", err)
 	}
-	defer sink.Close() // read-only
-	lister := sink.Remover
-	if lister == nil {
-		return nil
+	if p.found == nil {
+		p.found = map[string]*history.Previous{}
 	}
-	names, err := latestManifests(ctx, lister)
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		m, err := history.ReadManifest(ctx, sink, name)
-		if err != nil {
-			return err
-		}
-		if m == nil || m.Rejects || len(m.Artifacts) == 0 || format.Extension(m.Artifacts[0].Name) != format.Extension("."+s.Ext) {
+	p.found[s.To] = x
+	return x
+}
+
+// at returns the previous export at a directory or its siblings, or nil. The state is asked first.
+func (p *previousExport) at(ctx context.Context, s plan.Sink) *history.Previous {
+	runs, _ := p.resolver.Store.WorkingSet(p.plan.Name) // the run reports an unreadable state
+	for _, r := range slices.Backward(runs) {
+		if r.Err != nil || r.View.State.Decision != runstate.Commit {
 			continue
 		}
-		if m.Job == p.plan.Name {
-			p.latest = m
-			return nil
-		}
-		if p.latest == nil && !s.File && m.Artifacts[0].As == "" && s.ManifestTo == nil {
-			p.latest = m
-		}
-	}
-	return nil
-}
-
-// latestManifests returns manifest names, newest first. Run IDs have a resolution of one second, so
-// modification times order the runs of the last second.
-func latestManifests(ctx context.Context, at stage.Remover) ([]string, error) {
-	names, err := at.Manifests(ctx)
-	if err != nil {
-		return nil, err
-	}
-	names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, stage.Hidden) })
-	slices.Sort(names)
-	slices.Reverse(names)
-	names = names[:min(len(names), manifestsSearched)]
-	began := func(name string) time.Time {
-		run, _ := runstate.ParseManifestName(name) // Manifests has checked the name
-		return run.Began()
-	}
-	modified := map[string]time.Time{}
-	for _, name := range names {
-		if len(names) > 1 && began(name).Equal(began(names[0])) {
-			f, _ := at.File(ctx, name) // reading it reports the error
-			modified[name] = f.ModTime
+		then, _ := plan.Decode(r.Begun().Plan) // an unreadable plan has no sinks
+		for i, was := range then.Sinks {
+			if was.Place().To != s.Place().To && (s.Template == "" || was.Template != s.Template) {
+				continue
+			}
+			if m, err := publish.ExpectedManifest(r.View.State, i); err == nil && history.HasFilesFor(m, s) {
+				was.Reach = s.Reach
+				return history.PreviousOf(p.plan, m, was.Place())
+			}
 		}
 	}
-	slices.SortStableFunc(names, func(a, b string) int { return modified[b].Compare(modified[a]) })
-	return names, nil
+	return p.published(ctx, s)
 }

@@ -114,7 +114,7 @@ func (v *verifier) checkUnlisted(ctx context.Context, s *history.Site, l *listin
 	for _, m := range s.Manifests {
 		for _, a := range m.Artifacts {
 			delete(unlisted, a.Final())
-			if _, present := l.sizes[a.Final()]; present && v.selects(m) {
+			if _, present := l.sizes[a.Final()]; present && v.Selects(s, m) {
 				bySize[a.Bytes] = append(bySize[a.Bytes], original{a, cmp.Or(m.Export, m.Run)})
 			}
 		}
@@ -146,7 +146,7 @@ func (v *verifier) checkUnlisted(ctx context.Context, s *history.Site, l *listin
 			}
 		}
 		a, _ := runstate.ParseName(path.Base(name)) // other names have no run
-		if state, m := v.committed[a.Run], s.Manifests[a.Run]; v.Key == "" || state != nil && state.Begun.Key == v.Key || m != nil && m.Key == v.Key {
+		if state, m := v.Commits[a.Run], s.Manifests[a.Run]; v.Key == "" || state != nil && state.Begun.Key == v.Key || m != nil && m.Key == v.Key {
 			v.report(foundUnlisted, s, a.Run, name, "no manifest lists this file of %s", outcome.Count(size, "byte", "bytes"))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
 	"os"
 	"slices"
@@ -38,7 +39,7 @@ const checkedRows = "source rows"
 // site among its sinks. The index is -1 if there is no plan.
 func (v *verifier) planFor(x *exportCheck) (plan.Plan, int) {
 	m := x.last()
-	if state := v.committed[m.Run]; state != nil {
+	if state := v.Commits[m.Run]; state != nil {
 		p, err := outcome.PlanOf(state)
 		if i, _ := x.site.IndexIn(state.Begun); err == nil && i >= 0 && i < len(p.Sinks) {
 			return p, i
@@ -73,7 +74,8 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 		p.Source.Reach = v.Plan.Source.Reach
 	}
 	// An address that only the destination supplies is never opened with our credentials.
-	trusted := v.journaled[m.Run] || sinks.ServerOf(p.Source.Path) == "" || v.Plan != nil && sinks.ServerOf(v.Plan.Source.Path) == sinks.ServerOf(p.Source.Path)
+	_, journaled := v.Journaled[m.Run]
+	trusted := journaled || sinks.ServerOf(p.Source.Path) == "" || v.Plan != nil && sinks.ServerOf(v.Plan.Source.Path) == sinks.ServerOf(p.Source.Path)
 	if i < 0 || !trusted {
 		return nil, errors.New("its settings are unknown; pass the job file")
 	}
@@ -88,7 +90,7 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 	if r.Run, err = runstate.NewToken(checker.Retry.Now(), checker.Random); err != nil {
 		return nil, err
 	}
-	if state := v.committed[m.Run]; state != nil {
+	if state := v.Commits[m.Run]; state != nil {
 		r.Splits = state.Begun.Splits
 		var grown []string
 		if r.Source, grown, err = checker.Catalog.Sources().Reopen(ctx, p, state.Begun.Source, r.Splits, state.Staged()); len(grown) > 0 && err == nil {
@@ -96,14 +98,18 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 		}
 	}
 	if r.Source == nil && (err == nil || errors.Is(err, source.ErrChanged)) { // the rows may still be the same
-		if err != nil {
-			v.note("%v", err)
-		}
 		r.Plan.Source.Only = m.Sources // the first release did not list them, so the glob is matched again
 		if m.Position != "" && m.Sources == nil {
 			r.Plan.Source.Only = []string{}
 		}
-		if r.Source, _, err = checker.Catalog.Sources().Find(ctx, r.Plan); err == nil && p.Infer && len(p.Columns) == 0 {
+		changed := err
+		r.Source, _, err = checker.Catalog.Sources().Find(ctx, r.Plan)
+		if (changed != nil || errors.Is(err, fs.ErrNotExist)) && v.followMove(ctx, x, r) {
+			r.Source, _, err = checker.Catalog.Sources().Find(ctx, r.Plan)
+		} else if changed != nil {
+			v.note("%v", changed)
+		}
+		if err == nil && p.Infer && len(p.Columns) == 0 {
 			fresh := &schema.Resolver{Env: checker.Env, Store: &runstore.Store{}, Sinks: checker.Sinks} // later runs must not affect the columns
 			r.Plan, r.Source, err = fresh.Resolve(ctx, r.Plan, r.Source)
 		}
@@ -171,7 +177,7 @@ func (v *verifier) compareFiles(ctx context.Context, x *exportCheck, how readbac
 		if x.site.Records == nil {
 			w, _ = v.checker.Sinks.Writer(r.Plan.Sinks[0]) // nil is reported below
 		}
-		if revisioned, ok := w.(format.Revisioned); ok && v.committed[x.last().Run] != nil {
+		if revisioned, ok := w.(format.Revisioned); ok && v.Commits[x.last().Run] != nil {
 			w = revisioned.Revision(max(r.Plan.Revision, 1))
 		}
 		if w == nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -81,8 +81,7 @@ type verifier struct {
 	checker *Checker
 	VerifyOptions
 	Verification
-	committed map[runstate.Token]*runstate.State // from the marks and journals
-	journaled map[runstate.Token]bool
+	listed map[string][]source.File // the job's current source files, by expanded paths
 }
 
 // exportCheck is one export at one site.
@@ -113,13 +112,8 @@ func (checker *Checker) Verify(ctx context.Context, scope history.Scope, opts Ve
 	}
 	defer found.Close()
 	opts.Deep = opts.Deep || opts.Source
-	v := &verifier{Survey: found, checker: checker, VerifyOptions: opts, committed: maps.Clone(found.Marks), journaled: map[runstate.Token]bool{},
-		Verification: Verification{[]VerifiedExport{}, []Finding{}, []string{}}}
-	for _, r := range v.Journals {
-		if r.Err == nil && r.View.State.Decision == runstate.Commit {
-			v.committed[r.Run], v.journaled[r.Run] = r.View.State, true
-		}
-	}
+	v := &verifier{Survey: found, checker: checker, VerifyOptions: opts, Verification: Verification{[]VerifiedExport{}, []Finding{}, []string{}},
+		listed: map[string][]source.File{}}
 	var places []string
 	for _, s := range v.Sites {
 		if places = append(places, s.At.To); s.Err == nil {
@@ -141,7 +135,7 @@ func (v *verifier) report(kind string, s *history.Site, run runstate.Token, name
 		return
 	}
 	a, _ := runstate.ParseName(path.Base(name)) // in a chain, it names the checkpoint's run
-	if owner := cmp.Or(a.Run, run); kind == foundMissing && v.journaled[owner] && v.committed[owner].Ended == nil {
+	if owner := cmp.Or(a.Run, run); kind == foundMissing && v.unfinished(owner) {
 		kind = foundIncomplete
 	}
 	v.Problems = append(v.Problems, Finding{kind, s.At.To, run, name, fmt.Sprintf(text, args...)})
@@ -157,23 +151,21 @@ func (v *verifier) note(text string, args ...any) {
 	}
 }
 
-// selects reports whether a run is in the scope. A key belongs to a destination, whatever the job.
-func (v *verifier) selects(m *publish.Manifest) bool {
-	if d := v.Destination; d != nil && d.File && (len(m.Artifacts) == 0 || m.Artifacts[0].As != d.Place().File) {
-		return false
-	}
-	ours := v.Job == "" || m.Job == v.Job || v.Plan != nil && m.Origin == v.Plan.Origin
-	return ours && (v.Key == "" || m.Key == v.Key)
+// unfinished reports whether the state knows a run as committed but not ended.
+func (v *verifier) unfinished(run runstate.Token) bool {
+	r, journaled := v.Journaled[run]
+	return journaled && r.Open()
 }
 
-func (v *verifier) verifySite(ctx context.Context, s *history.Site) (err error) {
+func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 	for _, name := range slices.Sorted(maps.Keys(s.Damaged)) {
 		v.report(foundAltered, s, "", name, "%v", s.Damaged[name])
 	}
-	if s.ManifestTo != nil {
-		maps.DeleteFunc(s.Manifests, func(_ runstate.Token, m *publish.Manifest) bool { return !v.belongs(ctx, s, m) })
+	losses, err := v.findLosses(ctx, s)
+	if err != nil {
+		return err
 	}
-	writers := v.compareCommits(ctx, s)
+	writers := v.compareCommits(ctx, s, losses)
 	exports := slices.DeleteFunc(v.exportsAt(s), func(x *exportCheck) bool {
 		replaced := x.file() != "" && writers[x.file()] != x.Run
 		if replaced {
@@ -181,7 +173,12 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) (err error) 
 		}
 		return replaced
 	})
+	if s.Searched && len(exports) == 0 && len(s.Manifests) > 0 { // another job's directory matches the template
+		return nil
+	}
 	v.checkRepeats(exports)
+	v.checkOverlap(s)
+	v.checkPopulated(ctx, s, exports, losses)
 	var files *listing
 	if s.Records == nil {
 		if files, err = v.list(ctx, s); err != nil {
@@ -192,9 +189,13 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) (err error) 
 	for _, x := range exports {
 		v.checkManifests(x)
 		v.checkOtherSinks(x)
-		if files != nil {
+		switch loss := losses.of(x); {
+		case loss != "":
+			err = nil
+			v.fail(foundMissing, x, "", "the table %s", loss)
+		case files != nil:
 			err = v.checkFiles(ctx, x, files.locate)
-		} else {
+		default:
 			err = v.checkRecords(ctx, x)
 		}
 		if err != nil {
@@ -206,24 +207,9 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) (err error) 
 	return nil
 }
 
-// belongs reports whether a manifest in a manifest_to directory, which may be shared, is a site's.
-func (v *verifier) belongs(ctx context.Context, s *history.Site, m *publish.Manifest) bool {
-	if state := v.committed[m.Run]; state != nil {
-		i, _ := s.IndexIn(state.Begun)
-		return i >= 0
-	}
-	if v.Plan != nil && m.Job == v.Job && slices.ContainsFunc(v.Plan.Sinks, func(p plan.Sink) bool { return p.To == s.To }) {
-		return true
-	}
-	return s.Data != nil && s.Data.Remover != nil && slices.ContainsFunc(m.Artifacts, func(a publish.ManifestArtifact) bool {
-		_, err := s.Data.Remover.File(ctx, a.Final())
-		return err == nil
-	})
-}
-
 // compareCommits checks that every commit has its manifest, and substitutes the expected one where
 // it does not. It returns the last run to write each single file.
-func (v *verifier) compareCommits(ctx context.Context, s *history.Site) map[string]runstate.Token {
+func (v *verifier) compareCommits(ctx context.Context, s *history.Site, losses losses) map[string]runstate.Token {
 	writers, newest := map[string]runstate.Token{}, map[string]runstate.Token{}
 	wrote := func(m *publish.Manifest) {
 		for _, a := range m.Artifacts {
@@ -234,11 +220,11 @@ func (v *verifier) compareCommits(ctx context.Context, s *history.Site) map[stri
 		newest[m.Key] = max(newest[m.Key], m.Run)
 		wrote(m)
 	}
-	for _, run := range slices.Sorted(maps.Keys(v.committed)) {
-		state, stored := v.committed[run], s.Manifests[run]
+	for _, run := range slices.Sorted(maps.Keys(v.Commits)) {
+		state, stored := v.Commits[run], s.Manifests[run]
 		b, name := state.Begun, runstate.ManifestName(run)
 		i, same := s.IndexIn(b)
-		if i < 0 || stored == nil && !same && newest[b.Key] > run { // exported again after a deletion
+		if _, checked := losses[run]; i < 0 || stored == nil && checked || stored == nil && !same && newest[b.Key] > run { // exported again after a deletion
 			continue
 		}
 		want, err := publish.ExpectedManifest(state, i)
@@ -247,7 +233,7 @@ func (v *verifier) compareCommits(ctx context.Context, s *history.Site) map[stri
 			continue
 		}
 		switch wrote(want); {
-		case !v.selects(want):
+		case !v.Selects(s, want):
 		case stored != nil && (stored.Outcome != runstate.Done || history.SameArtifacts(stored, want)):
 			continue
 		case stored != nil:
@@ -256,13 +242,19 @@ func (v *verifier) compareCommits(ctx context.Context, s *history.Site) map[stri
 			v.report(foundIncomplete, s, b.Export(), "", "its deletion was interrupted; repeat clinkctl forget")
 			continue
 		case s.Deleted(ctx, run):
-			v.note("exports that forget or --overwrite has deleted were skipped")
+			v.note(skippedDeleted)
+			continue
+		case s.Replaced(b):
+			v.note("run %s is gone from %s, but a later run has replaced it", b.Export(), s.At.To)
+			continue
+		case s.Moved(run) && (v.Marks[run] == nil || s.WentBack(ctx, b)):
+			v.noteMoved(s, b.Export(), history.Restored)
 			continue
 		case b.MarkKey() == "" && state.Ended != nil: // forget leaves no note of an export without a key
 			continue
 		case b.Sinks[i].Manifests != "" && s.ManifestTo == nil:
 			v.report(foundUnverifiable, s, b.Export(), name, "it is in a manifest_to directory; pass the job file")
-		case v.journaled[run] && state.Ended == nil:
+		case v.unfinished(run):
 			v.report(foundIncomplete, s, b.Export(), "", "the run has not finished publishing; if it has stopped, run %s", v.checker.Command("resume %s", b.Export()))
 		case s.Damaged[name] == nil:
 			v.report(foundMissing, s, b.Export(), name, "the run is committed, but its manifest was deleted or is not written yet")
@@ -279,7 +271,7 @@ func (v *verifier) exportsAt(s *history.Site) (exports []*exportCheck) {
 		return cmp.Or(cmp.Compare(cmp.Or(a.Export, a.Run), cmp.Or(b.Export, b.Run)), a.Checkpoint-b.Checkpoint)
 	}) {
 		id := cmp.Or(m.Export, m.Run)
-		if !v.selects(m) {
+		if !v.Selects(s, m) {
 			continue
 		}
 		if byID[id] == nil {
@@ -355,10 +347,6 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 	if x.site.Data == nil {
 		return nil // its manifests were reported missing
 	}
-	if table := x.site.Data.Droppable; table != nil && table.Dropped() {
-		v.fail(foundMissing, x, "", "the table was dropped or renamed")
-		return nil
-	}
 	lister := x.site.Data.Lister
 	if lister == nil {
 		return fmt.Errorf("the receipts %w", stage.ErrUnverifiable)
@@ -404,7 +392,7 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 // lost files. If a sink was merely added to the job later, the record still exists.
 func (v *verifier) checkOtherSinks(x *exportCheck) {
 	m := x.last()
-	if v.Plan == nil || m.Key == "" || m.Rejects || v.committed[m.Run] != nil {
+	if v.Plan == nil || m.Key == "" || m.Rejects || v.Commits[m.Run] != nil {
 		return
 	}
 	expected, present := map[string]bool{}, 0

@@ -1,0 +1,219 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// pattern matches the directories that a destination's template can expand to.
+type pattern struct {
+	segments []segment
+	names    []string // of the variables that its expressions capture, in order
+}
+
+// segment matches one name of a path.
+type segment struct {
+	prefix  string // the text before its first variable
+	literal bool   // it has no variable
+	expr    string
+}
+
+// dateField matches one number or word of a formatted date.
+var dateField = regexp.MustCompile(`[ 0-9]+|[A-Za-z]+`)
+
+// patternOf returns the pattern of s.To, without a single file's name. No value contains a slash.
+func patternOf(s plan.Sink) (p pattern) {
+	for text := range strings.SplitSeq(strings.TrimSuffix(s.Place().To, "/"), "/") {
+		names := plan.VariablesOf(text)
+		seg := segment{prefix: text, literal: len(names) == 0}
+		for i, name := range names {
+			var before string
+			if before, text, _ = strings.Cut(text, "{"+name+"}"); i == 0 {
+				seg.prefix = before
+			}
+			seg.expr += regexp.QuoteMeta(before) + "(" + valuesOf(name) + ")"
+		}
+		seg.expr += regexp.QuoteMeta(text)
+		p.segments, p.names = append(p.segments, seg), append(p.names, names...)
+	}
+	return p
+}
+
+// valuesOf returns an expression for the values of a variable.
+func valuesOf(name string) string {
+	if _, date := plan.DateFormat(name); !date {
+		return ".+"
+	}
+	sample := plan.RunVariable(name, plan.NextRun(time.Unix(0, 0)))
+	return dateField.ReplaceAllStringFunc(regexp.QuoteMeta(sample), func(field string) string {
+		if field[0] <= '9' {
+			return "[ 0-9]+"
+		}
+		return "[A-Za-z]+"
+	})
+}
+
+// root returns the number of segments before the first variable, or -1 if there is none.
+func (p pattern) root() int {
+	return slices.IndexFunc(p.segments, func(s segment) bool { return !s.literal })
+}
+
+// match returns the values with which the pattern expands to dir.
+func (p pattern) match(dir string) (values map[string]string, ok bool) {
+	names := strings.Split(strings.TrimSuffix(dir, "/"), "/")
+	if len(names) != len(p.segments) {
+		return nil, false
+	}
+	var captured []string
+	for i, s := range p.segments {
+		if s.literal && s.prefix == names[i] {
+			continue
+		}
+		m := s.matcher()(names[i])
+		if m == nil {
+			return nil, false
+		}
+		captured = append(captured, m[1:]...)
+	}
+	values = map[string]string{}
+	for i, value := range captured {
+		values[p.names[i]] = value
+	}
+	return values, true
+}
+
+func (s segment) matcher() func(name string) []string {
+	re, err := regexp.Compile("^(?s:" + s.expr + ")$")
+	if err != nil { // the template is not UTF-8
+		return func(string) []string { return nil }
+	}
+	return re.FindStringSubmatch
+}
+
+// Match reports whether an export would go to dir if it were written to s. It returns the values
+// that this implies for the variables that are still unset.
+func Match(s plan.Sink, dir, key string, export runstate.Token) (values map[string]string, ok bool) {
+	s.To = plan.Expand(s.To, func(name string) string {
+		if name == plan.VarKey {
+			return key
+		}
+		return plan.RunVariable(name, export)
+	})
+	return patternOf(s).match(dir)
+}
+
+// unexpanded returns s with {key}, {date} and {run} back in its address.
+func unexpanded(s plan.Sink) plan.Sink {
+	s.To = cmp.Or(s.Template, s.To)
+	return s
+}
+
+// errEnough ends a search early.
+var errEnough = errors.New("enough directories were searched")
+
+// search is a walk through the directories that match a sink's pattern.
+type search struct {
+	pattern
+	sink     plan.Sink
+	root     string
+	browser  stage.Browser
+	listings int // that remain; negative is unlimited
+	visit    func(plan.Sink) error
+}
+
+// eachDirectory calls visit with s at each directory that may match s.To, the greatest names first.
+// It lists only those that lead to one, and at most listings of them unless that is negative.
+func (scanner *Scanner) eachDirectory(ctx context.Context, s plan.Sink, listings int, visit func(plan.Sink) error) error {
+	w := search{pattern: patternOf(s), sink: s, listings: listings, visit: visit}
+	first := w.pattern.root()
+	if first < 0 || s.Records != nil {
+		return nil
+	}
+	at := rootOf(s)
+	root, err := scanner.Sinks.Open(ctx, at, false)
+	if err != nil {
+		return err
+	}
+	defer root.Close() // read-only
+	if w.root, w.browser = strings.TrimSuffix(at.To, "/"), root.Browser; w.browser == nil {
+		return errors.ErrUnsupported
+	}
+	if err = w.below(ctx, "", w.segments[first:]); errors.Is(err, errEnough) {
+		return nil
+	}
+	return err
+}
+
+// rootOf returns the directory before the first variable of s.To, for reading.
+func rootOf(s plan.Sink) stage.Place {
+	s.Template, s.File = "", false
+	at := s.Root()
+	at.Passive = true
+	return at
+}
+
+func (w *search) below(ctx context.Context, dir string, rest []segment) error {
+	if len(rest) == 0 {
+		return w.visit(w.at(w.root + "/" + dir))
+	}
+	names, err := w.candidates(ctx, dir, rest[0], len(rest) == 1)
+	for _, name := range names {
+		if err == nil {
+			err = w.below(ctx, path.Join(dir, name), rest[1:])
+		}
+	}
+	return err
+}
+
+// candidates returns the names in dir that match a segment. Longer ones come first, so that 10 precedes 9.
+func (w *search) candidates(ctx context.Context, dir string, s segment, last bool) ([]string, error) {
+	if s.literal {
+		return []string{s.prefix}, nil
+	}
+	if w.listings == 0 {
+		return nil, errEnough
+	}
+	w.listings--
+	names, err := w.browser.Subdirectories(ctx, dir, s.prefix)
+	if err == nil && last && w.sink.Layout == plan.LayoutDir { // its records outlive an atomic directory
+		var sets []string
+		sets, err = w.browser.Subdirectories(ctx, path.Join(dir, stage.Hidden), setPrefix+s.prefix)
+		for _, name := range sets {
+			names = append(names, strings.TrimPrefix(name, setPrefix))
+		}
+	}
+	match := s.matcher()
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return name == stage.Hidden || name == "." || name == ".." || match(name) == nil
+	})
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(len(b)-len(a), cmp.Compare(b, a)) })
+	return slices.Compact(names), err
+}
+
+// setPrefix starts the name of an atomic directory's records, in the hidden directory of its parent.
+const setPrefix = "set-"
+
+// at returns the sink as it was when it wrote to dir.
+func (w *search) at(dir string) plan.Sink {
+	s := w.sink
+	values, _ := w.match(dir)
+	fill := func(text string) string { return plan.Expand(text, func(name string) string { return values[name] }) }
+	if s.To = dir; s.File {
+		s.To += "/" + fill(w.sink.Place().File)
+	}
+	if s.ManifestTo != nil {
+		s.ManifestTo = new(*s.ManifestTo)
+		s.ManifestTo.To = fill(s.ManifestTo.To)
+	}
+	return s
+}

@@ -1,0 +1,90 @@
+package history
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// later reports whether a later export under the same key or position at the site satisfies match.
+func (s *Site) later(b *runstate.Begun, match func(later *runstate.Begun) bool) bool {
+	i, _ := s.IndexIn(b)
+	return i >= 0 && slices.ContainsFunc(s.survey.sequences[b.MarkKey()], func(o *runstate.Begun) bool {
+		if !follows(o, b, s.survey.Marks[b.Run] != nil) || !match(o) {
+			return false
+		}
+		j, _ := s.IndexIn(o)
+		return j >= 0 && fileOf(o.Sinks[j]) == fileOf(b.Sinks[i])
+	})
+}
+
+// follows orders two runs by their slots if b still has its own, because the clocks of hosts differ.
+func follows(o, b *runstate.Begun, marked bool) bool {
+	if o.Export() == b.Export() {
+		return false
+	}
+	return o.Run > b.Run || marked && o.Again == b.Again && o.Slot > b.Slot && slices.Equal(o.Sinks, b.Sinks)
+}
+
+// Replaced reports whether a later export stands in for a run's, although the site has no note of
+// that. A restore takes away the notes, and the commit records of the runs since the backup.
+func (s *Site) Replaced(b *runstate.Begun) bool {
+	return s.later(b, func(o *runstate.Begun) bool {
+		if b.Key != "" {
+			return o.Again == b.Again || o.Again == 0 && (len(o.Supersedes) > 0 || s.survey.Marks[b.Run] == nil)
+		}
+		return supersedes(o, b.Run) || o.Again == b.Again && o.Slot <= b.Slot && s.survey.Marks[b.Run] == nil
+	})
+}
+
+func supersedes(b *runstate.Begun, run runstate.Token) bool {
+	return slices.ContainsFunc(b.Supersedes, func(old runstate.Superseded) bool { return old.Run == run })
+}
+
+// Moved reports whether the position was moved after a run, which settles what to do about its loss.
+func (s *Site) Moved(run runstate.Token) bool {
+	state := s.survey.Commits[run]
+	return state != nil && state.Begun.Position != nil && s.later(state.Begun, func(o *runstate.Begun) bool {
+		return o.Again == state.Begun.Again && s.survey.moves[o.Run]
+	})
+}
+
+// isMove reports whether a run is a move of a position.
+func isMove(b *runstate.Begun) bool {
+	var p struct{ History struct{ Moved bool } }
+	return b.Position != nil && json.Unmarshal(b.Plan, &p) == nil && p.History.Moved
+}
+
+// Loss is LossAt for a run that has rows and a manifest at the site. If --overwrite has replaced the
+// run, it returns deleted instead, because a table may keep the manifest.
+func (s *Site) Loss(ctx context.Context, run runstate.Token) (loss Loss, deleted bool, err error) {
+	if s.Data == nil || s.Records == nil && s.Data.Revertible == nil && s.Data.Droppable == nil {
+		return "", false, nil
+	}
+	if m := s.Manifests[run]; m != nil && m.Rows > 0 {
+		if loss, err = LossAt(ctx, s.Data, run); err != nil {
+			return "", false, err
+		}
+	}
+	state := s.survey.Commits[run]
+	if (loss != "" || state != nil && s.Replaced(state.Begun)) && s.Deleted(ctx, run) {
+		return "", true, nil
+	}
+	return loss, false, nil
+}
+
+// WentBack reports whether a directory has no trace of a run that has finished at another site, as
+// after a restore.
+func (s *Site) WentBack(ctx context.Context, b *runstate.Begun) bool {
+	if s.records(b.Run) || s.Manifests[b.Run] != nil || s.Done(ctx, b.Run) {
+		return false
+	}
+	for i := range b.Sinks {
+		if o := s.survey.siteOf(b, i); o != nil && o != s && o.Done(ctx, b.Run) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,120 @@
+package schema
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"path"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// compareLayouts warns if the new files cannot be read together with those of the job's previous
+// export, for reasons that its columns do not show. Files that cannot be read are not compared.
+func (resolver *Resolver) compareLayouts(ctx context.Context, spec plan.Plan, src source.Source, previous *previousExport) {
+	for _, s := range spec.RowSinks() {
+		if s.Records != nil {
+			continue
+		}
+		x := previous.at(ctx, s)
+		if x == nil || x.Kinship == history.Unrelated || spec.Overwrite && x.Manifest.Key == spec.Vars[plan.VarKey] {
+			continue
+		}
+		resolver.comparePartitions(ctx, spec, s, x)
+		if len(spec.Columns)+len(x.Manifest.Columns) == 0 && spec.Source.Traits().Files {
+			resolver.compareHeaders(ctx, spec, src, x)
+		}
+	}
+}
+
+func (resolver *Resolver) comparePartitions(ctx context.Context, spec plan.Plan, s plan.Sink, x *history.Previous) {
+	pattern, err := spec.PartitionPattern(s)
+	now, was := partitionNames(pattern), partitionNames(path.Dir(x.Manifest.Artifacts[0].Name))
+	if err != nil || now == was {
+		return
+	}
+	store, file, err := resolver.firstFile(ctx, x)
+	if err == nil {
+		_, err = store.Stat(ctx, file)
+	}
+	if err == nil {
+		resolver.Log.Warn("the partition columns differ from those of the previous export, so readers may fail or miss rows; use a new directory, or export the earlier keys again",
+			"now", now, "before", was, "previous_run", x.Manifest.Run, "destination", x.At.To)
+	}
+}
+
+// partitionNames lists the names in a path of name=value directories.
+func partitionNames(dir string) string {
+	var names []string
+	for segment := range strings.SplitSeq(dir, "/") {
+		if name, _, ok := strings.Cut(segment, "="); ok {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return "none"
+	}
+	return strings.Join(names, ",")
+}
+
+// compareHeaders compares the header of a passthrough export with the start of an earlier file. It
+// does not log that, which may be a row.
+func (resolver *Resolver) compareHeaders(ctx context.Context, spec plan.Plan, src source.Source, x *history.Previous) {
+	options := spec.Source.EffectiveOptions()
+	f, _ := resolver.Catalog.Format(spec.Source.Format, options) // the source has reported an invalid one
+	if dialect, ok := f.(format.Imitated); ok {
+		f, _ = resolver.Catalog.Format(spec.Source.Format, dialect.Likewise(options))
+	} else {
+		return // the format has no header
+	}
+	text, ok := f.(format.Text)
+	head, err := src.Head(ctx) // the run reports the error
+	if !ok || err != nil || len(head) == 0 {
+		return
+	}
+	file, start, err := resolver.startOf(ctx, x, 2*int64(len(head))+64) // allows for other quoting
+	if err != nil || len(start) == 0 || bytes.HasPrefix(start, head) {
+		return
+	}
+	if n, err := text.Head(start, true); err != nil || !text.SameHead(start[:n], head) {
+		resolver.Log.Warn("the header differs from that of the previous export, and rows are copied unchanged, so readers that go by position will mix up the columns; "+
+			"use --columns to fix their order", "previous_file", file)
+	}
+}
+
+// firstFile locates a file of an export.
+func (resolver *Resolver) firstFile(ctx context.Context, x *history.Previous) (stage.Store, string, error) {
+	name := x.Manifest.Artifacts[0].Final()
+	backend, err := resolver.Catalog.Backend(x.At.To)
+	if err != nil || backend.Store == nil || stage.CheckRemovable(name) != nil {
+		return nil, "", errors.ErrUnsupported
+	}
+	store, err := backend.Store(ctx, x.At)
+	return store, strings.TrimSuffix(x.At.To, "/") + "/" + name, err
+}
+
+// startOf returns up to size bytes of an export's first file, uncompressed.
+func (resolver *Resolver) startOf(ctx context.Context, x *history.Previous, size int64) (file string, start []byte, err error) {
+	store, file, err := resolver.firstFile(ctx, x)
+	if err != nil {
+		return file, nil, err
+	}
+	raw, err := store.Open(ctx, file, "", 0)
+	if err != nil {
+		return file, nil, err
+	}
+	defer raw.Close() // read-only
+	plain, err := format.ByName.Of(file).NewReader(raw)
+	if err != nil {
+		return file, nil, err
+	}
+	defer plain.Close()
+	start, err = io.ReadAll(io.LimitReader(plain, size))
+	return file, start, err
+}

@@ -1,0 +1,28 @@
+package namenode
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path"
+	"strings"
+)
+
+// Subdirectories implements stage.Browser.
+func (s *Sink) Subdirectories(ctx context.Context, dir, prefix string) (dirs []string, err error) {
+	leave, err := s.enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	entries, err := s.Client.List(ctx, path.Join(s.Dir, dir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		if e.Dir && strings.HasPrefix(e.Name, prefix) {
+			dirs = append(dirs, e.Name)
+		}
+	}
+	return dirs, err
+}

@@ -216,6 +216,7 @@ func TestSearchEntersFewDirectories(t *testing.T) {
 	}
 	for name, want := range map[string]int{p.Name: 1, "new": 8} {
 		next := in("dt=12", name)
+		next.Infer, next.Sinks[0].Format = true, "csv"
 		next.Sinks[0].Template = "/out/dt={key}"
 		entered = w.visited(func() {
 			src, _, err := w.other().Catalog.Sources().Find(t.Context(), next)

@@ -6,7 +6,11 @@ import (
 	"io/fs"
 	"path"
 	"strings"
+
+	"github.com/clinkctl/clinkctl/stage"
 )
+
+var _ stage.Browser = (*Sink)(nil)
 
 // Subdirectories implements stage.Browser.
 func (s *Sink) Subdirectories(ctx context.Context, dir, prefix string) (dirs []string, err error) {

@@ -54,7 +54,7 @@ type Place struct {
 // Laws runs every law against fresh destinations that open makes. The name is for the last part of the address; laws give
 // odd ones.
 func Laws(t *testing.T, open func(t *testing.T, name string) Place) {
-	for _, laws := range [][]law{publishLaws, fileLaws, abortLaws, worldLaws, sweepLaws, noteLaws, removeLaws, settlerLaws, folderLaws, recoveryLaws, closeLaws} {
+	for _, laws := range [][]law{publishLaws, fileLaws, abortLaws, worldLaws, sweepLaws, noteLaws, removeLaws, settlerLaws, folderLaws, browseLaws, recoveryLaws, closeLaws} {
 		for _, l := range laws {
 			t.Run(l.name, func(t *testing.T) {
 				t.Parallel()

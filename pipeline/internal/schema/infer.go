@@ -44,16 +44,9 @@ func (resolver *Resolver) Resolve(ctx context.Context, spec plan.Plan, src sourc
 	defer stall.Wait(ctx, "read the columns of source", spec.Source.Path)()
 	previous := &previousExport{resolver: resolver, plan: spec}
 	spec, src, err := resolver.detect(ctx, spec, src, previous)
-	if err == nil {
-		spec, src, err = resolver.resolveColumns(ctx, spec, src, previous)
+	if err != nil {
+		return spec, src, err
 	}
-	if err == nil {
-		resolver.compareLayouts(ctx, spec, src, previous)
-	}
-	return spec, src, err
-}
-
-func (resolver *Resolver) resolveColumns(ctx context.Context, spec plan.Plan, src source.Source, previous *previousExport) (plan.Plan, source.Source, error) {
 	if !spec.Infer {
 		if err := checkChangelog(ctx, spec, src, nil); err != nil || spec.Source.Traits().Files {
 			return spec, src, err
@@ -170,16 +163,13 @@ func (resolver *Resolver) Role(s *runstate.State) string {
 }
 
 // manifestColumns reconciles the inferred columns with those of an earlier export, which may be nil.
-// Only the job's own are binding. Another job's are an error if they evidently describe the same
-// table in a format with a schema, and are adopted only if that job may be this one.
+// Only the job's own are binding. Another job's matter only in a format with a schema. They are an
+// error if they evidently describe the same table, and are adopted only if that job may be this one.
 func (resolver *Resolver) manifestColumns(k evolution, spec plan.Plan, now []columnar.Column, x *history.Previous) ([]runstate.Column, error) {
-	if x == nil || len(x.Manifest.Columns) == 0 {
+	if x == nil || len(x.Manifest.Columns) == 0 || x.Kinship != history.Own && (!k.fixedSchema || len(now) == 0 || spec.Select != "") {
 		return k.fresh(now), nil
 	}
-	m, checked := x.Manifest, x.Kinship == history.Own || k.fixedSchema && len(now) > 0 && spec.Select == ""
-	if !checked && x.Kinship < history.SameSource {
-		return k.fresh(now), nil
-	}
+	m := x.Manifest
 	recorded := m.Columns
 	if m.SourceColumns != nil {
 		recorded = m.SourceColumns
@@ -202,7 +192,6 @@ func (resolver *Resolver) manifestColumns(k evolution, spec plan.Plan, now []col
 			resolver.Log.Warn(fmt.Sprintf("the destination has another job's files, whose columns differ in order or type; use one directory per table, "+
 				"or add `owns: [%s]` to the job file to keep that job's columns", m.Job), "job", m.Job)
 		}
-	case !checked:
 	case x.Kinship == history.Own || shared == min(len(now), len(recorded)):
 		return nil, schemaChanged(m.Run, spec, then, differs)
 	default:

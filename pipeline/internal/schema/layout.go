@@ -15,9 +15,11 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// compareLayouts warns if the new files cannot be read together with those of the job's previous
+// CompareLayouts warns if the new files cannot be read together with those of the job's previous
 // export, for reasons that its columns do not show. Files that cannot be read are not compared.
-func (resolver *Resolver) compareLayouts(ctx context.Context, spec plan.Plan, src source.Source, previous *previousExport) {
+// spec and src are results of Resolve.
+func (resolver *Resolver) CompareLayouts(ctx context.Context, spec plan.Plan, src source.Source) {
+	previous := &previousExport{resolver: resolver, plan: spec}
 	for _, s := range spec.RowSinks() {
 		if s.Records != nil {
 			continue

@@ -3,7 +3,11 @@ package blob
 import (
 	"context"
 	"strings"
+
+	"github.com/clinkctl/clinkctl/stage"
 )
+
+var _ stage.Browser = (*Destination)(nil)
 
 // Subdirectories implements stage.Browser.
 func (d *Destination) Subdirectories(ctx context.Context, dir, prefix string) ([]string, error) {

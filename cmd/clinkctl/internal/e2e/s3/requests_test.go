@@ -55,12 +55,12 @@ func TestRequestsOfRun(t *testing.T) {
 // othersOfRun are the requests of a first run that are about no artifact.
 func othersOfRun() map[s3test.Verb]int {
 	return map[s3test.Verb]int{
-		s3test.GetObject:             5,                                                                            // the id before and after it is made, the manifest before the decision and read back
+		s3test.GetObject:             6,                                                                            // the id before and after it is made and to find the previous export, the manifest before the decision and read back
 		s3test.PutObject:             3,                                                                            // the id, the same again to see that it is not replaced, the manifest
 		s3test.HeadObject:            2,                                                                            // the probe's: one object that is there, and one that is not
 		s3test.CreateMultipartUpload: 1, s3test.UploadPart: 2, s3test.ListParts: 2, s3test.AbortMultipartUpload: 1, // the probe's
 		s3test.ListMultipartUploads:            2, // the probe's, and the sweep
-		s3test.ListObjectsV2:                   1, // marks, before an ID is generated
+		s3test.ListObjectsV2:                   3, // marks, before an ID is generated; manifests and forget notes, for the previous export
 		s3test.GetBucketLifecycleConfiguration: 1,
 	}
 }

@@ -19,9 +19,15 @@ func (s *Sink) Subdirectories(ctx context.Context, dir, prefix string) (dirs []s
 		return nil, err
 	}
 	defer leave()
-	entries, err := s.Client.List(ctx, path.Join(s.Dir, dir))
+	dir = path.Join(s.Dir, dir)
+	entries, err := s.Client.List(ctx, dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
+	}
+	if err != nil {
+		if info, unknown := s.Client.Stat(ctx, dir); unknown == nil && !info.Dir {
+			return nil, nil
+		}
 	}
 	for _, e := range entries {
 		if e.Dir && strings.HasPrefix(e.Name, prefix) {

@@ -4,6 +4,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -42,6 +46,34 @@ func Postgres(url string) (*pgconn.Config, error) {
 	cfg.RuntimeParams["client_encoding"] = "UTF8"
 	cfg.RuntimeParams["application_name"] = cmp.Or(cfg.RuntimeParams["application_name"], "clinkctl")
 	return cfg, nil
+}
+
+// defaultSockets are the directories in which the driver looks for a local server.
+var defaultSockets = []string{"/var/run/postgresql", "/run/postgresql", "/private/tmp", "/tmp"}
+
+// PostgresDatabase returns the database that a URL leads to, as DATABASE, or "" if the settings are
+// invalid. If the URL names neither a host nor a service, it returns DATABASE at HOST:PORT[,...].
+func PostgresDatabase(url string) string {
+	cfg, err := Postgres(url)
+	if err != nil {
+		return ""
+	}
+	database := cmp.Or(cfg.Database, cfg.User)
+	if a, _ := parse(url, postgresParams); a.hosts != "" && a.hosts[0] != ':' || a.params.Get("host") != "" || a.params.Get("service") != "" {
+		return database
+	}
+	var servers []string
+	for _, f := range append(cfg.Fallbacks, &pgconn.FallbackConfig{Host: cfg.Host, Port: cfg.Port}) {
+		host := f.Host
+		if slices.Contains(defaultSockets, host) {
+			host = "localhost"
+		} else if !strings.HasPrefix(host, "/") {
+			host = strings.ToLower(host)
+		}
+		servers = append(servers, net.JoinHostPort(host, strconv.Itoa(int(f.Port))))
+	}
+	slices.Sort(servers)
+	return database + " at " + strings.Join(slices.Compact(servers), ",")
 }
 
 // verifyHost turns verify-ca without a CA file into verify-full, because anyone can get a certificate

@@ -46,7 +46,8 @@ type Snapshot interface {
 // Locator is a Snapshot whose URL can leave the choice of a database to the environment.
 type Locator interface {
 	// Reached names the database that the snapshot reads, without a secret and without connecting.
-	// It is stored and compared between runs, so its form must not change.
+	// It is stored and compared between runs, so its form must not change. It is "" if the
+	// connector leaves no such choice, or if the connection settings are invalid.
 	Reached() string
 }
 
@@ -65,6 +66,13 @@ type Windowed interface {
 	Window(ctx context.Context, low string) (high string, err error)
 	// Count returns the number of rows with low < cursor <= high. It is called right after Window.
 	Count(ctx context.Context, low, high string) (int64, error)
+}
+
+// Regressor is a Windowed that notices when its cursor has gone back, as after a table's identity
+// column was restarted.
+type Regressor interface {
+	// Regressed returns the source's highest cursor value if Window found it below low, or "".
+	Regressed() string
 }
 
 // ErrNotReplayable is returned for an attempt to read a Snapshot's source again.

@@ -43,6 +43,10 @@ func (cursor) advance(ctx context.Context, n *newRun, position *history.Position
 	if position.High, err = windowed.Window(ctx, low); err != nil {
 		return false, outcome.SourceFailure(err)
 	}
+	if r, ok := windowed.(source.Regressor); ok && r.Regressed() != "" {
+		n.exporter.Log.Warn("the source's highest cursor value is below the position, so new rows up to the position are not exported; "+
+			"if the cursor was restarted, export every row with `"+n.exporter.amend("--move-to", plan.StartBeginning)+"`", "highest", r.Regressed(), "position", low)
+	}
 	if last := position.Last; last != nil {
 		if window := last.Begun.Position; window.Low != window.High {
 			rows, err := windowed.Count(ctx, window.Low, window.High)

@@ -67,6 +67,9 @@ func (db *database) connect(ctx context.Context) (err error) {
 	return err
 }
 
+// Reached implements source.Locator.
+func (db *database) Reached() string { return dbconn.PostgresDatabase(db.url) }
+
 func (db *database) Begin(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
 	if err := db.connect(ctx); err != nil {
 		return nil, err

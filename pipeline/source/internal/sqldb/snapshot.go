@@ -25,8 +25,9 @@ type snapshot struct {
 	selected []Field // one per column of the projection's read schema
 	parts    []Part
 
-	cursor *cursor
-	window string // the condition chosen by Window
+	cursor    *cursor
+	window    string // the condition chosen by Window
+	regressed string // the highest value, if Window found it below the position
 }
 
 // Open returns a snapshot of the plan's table or query. It does not connect.
@@ -44,6 +45,14 @@ func Open(ctx context.Context, p plan.Plan, d Dialect, db Database) (_ source.Sn
 }
 
 func (s *snapshot) name() string { return cmp.Or(s.plan.Source.Table, "query") }
+
+// Reached implements source.Locator.
+func (s *snapshot) Reached() string {
+	if db, ok := s.db.(source.Locator); ok {
+		return db.Reached()
+	}
+	return ""
+}
 
 // failed adds the source to a database error and classifies it.
 func (s *snapshot) failed(err error) error {

@@ -65,6 +65,10 @@ func (s *snapshot) Count(ctx context.Context, low, high string) (int64, error) {
 	return strconv.ParseInt(count, 10, 64)
 }
 
+// Regressed implements source.Regressor. Only an integer cursor can regress, because the position of
+// a time cursor follows the clock and is normally above every value.
+func (s *snapshot) Regressed() string { return s.regressed }
+
 // first returns an expression's value in the first matching row, or "".
 func (s *snapshot) first(ctx context.Context, expression, where, clauses string) (string, error) {
 	rows, err := s.db.Query(ctx, s.relation.Where(where).Select(expression)+clauses+" LIMIT 1", s.relation.Args...)
@@ -103,8 +107,14 @@ func (s *snapshot) settle(ctx context.Context, low *columnar.Int128) (high *colu
 		if err != nil {
 			return nil, err
 		}
-		if high, err = c.parse(text); high == nil || low != nil && high.Compare(*low) <= 0 {
+		if high, err = c.parse(text); high == nil {
 			return nil, err
+		}
+		if low != nil && high.Compare(*low) <= 0 {
+			if high.Compare(*low) < 0 {
+				s.regressed = c.text(high)
+			}
+			return nil, nil
 		}
 	}
 	s.fields = nil

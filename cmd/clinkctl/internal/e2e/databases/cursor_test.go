@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -108,5 +109,10 @@ func testIncremental(t *testing.T, db *database) {
 	db.call(0, args...)
 	checkOneSnapshot(t, db.published(), 1001)
 	db.exec("INSERT INTO t VALUES (1001, 0, 'later than the lag')")
-	db.call(0, args...).Says("lag")
+	r := db.call(0, args...)
+	r.Says("lag")
+	equal(t, strings.Contains(r.Err, "below the position"), false)
+	db.exec("DELETE FROM t")
+	db.fill(40)
+	db.call(0, args...).Says("below the position", "--move-to beginning", "40", "1002")
 }

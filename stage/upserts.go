@@ -129,6 +129,14 @@ type Claimer interface {
 	Changes(ctx context.Context, run runstate.Token) (Changes, error)
 }
 
+// Rewinder is a GroupPublisher that applies a run in several steps.
+type Rewinder interface {
+	// Rewind makes PublishAll start over if the run is partly applied and the table is empty, and
+	// reports whether it did. finished are the run's handles that the caller cannot rebuild; if the
+	// staged data of one is gone, Rewind changes nothing and returns ErrRestage.
+	Rewind(ctx context.Context, run runstate.Token, finished []runstate.Handle) (bool, error)
+}
+
 // Changes counts applied operations. Upserts, Deletes and Netted add up to the rows read.
 type Changes struct {
 	Upserts int64 `json:"upserts"`

@@ -40,6 +40,7 @@ type Sink struct {
 	GroupPublisher stage.GroupPublisher
 	Reconciler     stage.Reconciler
 	Claimer        stage.Claimer
+	Rewinder       stage.Rewinder
 	Versioned      stage.Versioned
 	Late           Late
 
@@ -117,6 +118,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.GroupPublisher)
 	resolve(sink, &s.Reconciler)
 	resolve(sink, &s.Claimer)
+	resolve(sink, &s.Rewinder)
 	resolve(sink, &s.Versioned)
 	resolve(sink, &s.Late)
 	resolve(sink, &s.Lister)

@@ -139,7 +139,7 @@ func (t *keyedTable) Apply(ctx context.Context, b upsert.Batch) error {
 		}
 		for _, f := range b.Completed {
 			a, _ := runstate.ParseName(f.Name) // its handle has been validated
-			if _, err := dbconn.Query(ctx, conn, "INSERT INTO "+t.commits+" (target, run, artifact, receipt, mode, row_count) VALUES ($1, $2, $3, $4, 'upsert', $5)",
+			if _, err := dbconn.Query(ctx, conn, "INSERT INTO "+t.commits+" (target, run, artifact, receipt, mode, row_count) VALUES ($1, $2, $3, $4, 'upsert', $5) ON CONFLICT DO NOTHING",
 				t.bareName, a.Run, f.Name, f.Digest, f.Rows); err != nil {
 				return err
 			}

@@ -197,6 +197,7 @@ func (ar *Active) linkAfterAbort(ctx context.Context) (*runstate.Begun, error) {
 func (ar *Active) handOver() {
 	next := ar.next
 	next.Sinks, next.ManifestSinks, next.input = ar.Sinks, ar.ManifestSinks, ar.input
+	next.tablesChecked = ar.tablesChecked
 	if next.input != nil {
 		next.input.committed = append(next.input.committed, ar.State().Staged()...)
 	}

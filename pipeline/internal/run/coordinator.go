@@ -67,6 +67,9 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 			return err
 		}
 	}
+	if err := ar.checkEmptied(ctx, settler, &opts); err != nil {
+		return err
+	}
 	if opts.Abandon {
 		return ar.abandon(ctx, settler, opts.Why)
 	}

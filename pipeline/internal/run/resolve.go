@@ -30,6 +30,8 @@ func (v Verdict) filter(s *runstate.State, handles []runstate.Handle) []runstate
 // Check fails unless the verdict applies to pending files of the run.
 func (v Verdict) Check(s *runstate.State) error {
 	switch n := len(v.filter(s, s.Outstanding())); {
+	case s.Decision == runstate.Undecided && s.Begun.Continues() && v.Artifact == "" && v.As == runstate.AsPublished:
+		// It can be about the earlier links; see checkEmptied.
 	case s.Decision != runstate.Commit:
 		return fmt.Errorf("run %s has not started to commit; resume or abandon it", s.Begun.Run)
 	case n == 0 && v.Artifact == "":

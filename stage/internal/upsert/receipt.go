@@ -94,16 +94,22 @@ func (s *Sink) openReceipt(ctx context.Context, run runstate.Token) (receipt, er
 	if s.keyed() && c.Holder.Run != run {
 		return r, errUnclaimed
 	}
-	if c.Holder.Run == run && c.Last.Export == c.Holder.Export {
-		if r.Changes, err = s.Changes(ctx, c.Last.Run); err != nil {
-			return r, err
-		}
+	if r.Changes, err = s.earlierChanges(ctx, c, run); err != nil {
+		return r, err
 	}
 	r.Base = max(c.Clock, s.cfg.Now().UnixMicro())
 	if err := s.swap(ctx, r.advance()); err != nil {
 		return r, err
 	}
 	return s.receipt(ctx, run)
+}
+
+// earlierChanges returns what the earlier runs of the claim holder's export have applied.
+func (s *Sink) earlierChanges(ctx context.Context, c claim, run runstate.Token) (stage.Changes, error) {
+	if c.Holder.Run != run || c.Last.Export != c.Holder.Export {
+		return stage.Changes{}, nil
+	}
+	return s.Changes(ctx, c.Last.Run)
 }
 
 var errUnclaimed = fmt.Errorf("%w: it has neither the run's claim nor its receipt, as after a restore from a backup; resolve the run as lost and export again", stage.ErrRejected)
@@ -152,7 +158,8 @@ func (s *Sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, 
 	return stage.Evidence{State: stage.Staged, Detail: "spool file " + s.spool.Path(h)}, lost
 }
 
-// Publish removes a spool file that PublishAll has applied.
+// Publish removes a spool file that PublishAll has applied. While the run is unfinished, the file
+// stays for Rewind, and is left to Sweep.
 func (s *Sink) Publish(ctx context.Context, h runstate.Handle) error {
 	r, err := s.receiptOf(ctx, h)
 	if err != nil {
@@ -160,6 +167,9 @@ func (s *Sink) Publish(ctx context.Context, h runstate.Handle) error {
 	}
 	if !r.covers(h) {
 		return fmt.Errorf("the receipt does not cover %s", h.Name)
+	}
+	if r.File < len(r.files) {
+		return nil
 	}
 	return s.spool.Remove(h)
 }

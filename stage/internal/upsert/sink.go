@@ -55,6 +55,7 @@ var _ interface {
 	stage.SchemaChecker
 	stage.GroupPublisher
 	stage.Claimer
+	stage.Rewinder
 	stage.Sweeper
 	stage.Lister
 	stage.MarkLister

@@ -43,6 +43,12 @@ func suite(t *testing.T, newTarget func(*testing.T) target) {
 		t.Parallel()
 		metadata(newFixture(t, newTarget(t)), map[string]any{"mode": "upsert", "primary_key": []any{"id"}})
 	})
+	if at := newTarget(t); at.exec != nil {
+		t.Run("Emptied", func(t *testing.T) {
+			t.Parallel()
+			emptied(newFixture(t, newTarget(t)))
+		})
+	}
 	t.Run("Upgrade", func(t *testing.T) { upgrade(t, newTarget) })
 }
 

@@ -1,0 +1,109 @@
+//go:build integration
+
+package upserts
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// emptied kills a run in its second file, and clears the table before the retry.
+func emptied(f *fixture) {
+	for _, name := range []string{"kept-state", "lost-state"} {
+		f.snapshot(name, 1, 5)
+		f.WriteFile(name+".ndjson", f.ReadFile(name+".ndjson")+f.record("", key{"a:b", 6}, name+"-last"))
+		args := f.args(name, f.batchRows(2), "--checkpoint-rows=3")
+		f.killAt(name+"-last", args...)
+		if f.exec("TRUNCATE TABLE @"); name == "lost-state" {
+			f.loseState()
+		}
+		r := f.exits(0, args...)
+		r.Says("being written again")
+		if name == "kept-state" {
+			r.Prints("6 upserts")
+		}
+		f.assertModel()
+	}
+}
+
+// emptiedSuite recreates a table that has rejected the fifth of six rows.
+func emptiedSuite(t *testing.T, server func(*testing.T) sqlServer) {
+	backend := server(t).backend
+	const all = "1\n2\n3\n4\n5\n6"
+	stopped := func(t *testing.T, key string, flags ...string) (*database, []string) {
+		d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY, CHECK (id <> 5))")
+		args := d.job("t", key, "id\n"+all+"\n", append(flags, d.batchRows(1), "--checkpoint-rows=2")...)
+		d.exits(4, args...)
+		d.sql("DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY)")
+		return d, args
+	}
+	// suggested returns the arguments of the command that follows a phrase.
+	suggested := func(d *database, message, phrase string) []string {
+		_, rest, _ := strings.Cut(message, phrase+" `clinkctl ")
+		command, _, found := strings.Cut(rest, "`")
+		if !found {
+			d.T.Fatalf("no command follows %q: %s", phrase, message)
+		}
+		return strings.Fields(command)
+	}
+	reload := func(d *database, args []string) {
+		r := d.exits(4, args...)
+		r.Says("emptied or recreated", "--again 1")
+		d.exits(0, suggested(d, r.Err, "again, run")...)
+		d.exits(4, args...)
+		d.assert("SELECT count(*) FROM t", "0")
+		d.exits(0, append(slices.Clip(args), "--again=1")...)
+		d.assert("SELECT id FROM t ORDER BY id", all)
+	}
+	for mode, key := range map[string]string{"append": "", "upsert": "id"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			links := "2" // PostgreSQL rejects an appended row before the third commits
+			if inBatches := key != "" || backend == "mysql"; inBatches {
+				links = "3"
+				t.Run("Replay", func(t *testing.T) {
+					d, args := stopped(t, key)
+					d.exits(0, args...).Says("being written again")
+					d.assert("SELECT id FROM t ORDER BY id", all)
+					assertEqual(t, 0, len(spoolFiles(d)))
+				})
+				t.Run("LostSpool", func(t *testing.T) {
+					d, args := stopped(t, key)
+					for _, file := range spoolFiles(d) {
+						assertEqual(t, nil, os.Remove(file))
+					}
+					reload(d, args)
+				})
+			}
+			t.Run("ChainReloaded", func(t *testing.T) {
+				d, args := stopped(t, key, "--commit=checkpoint")
+				reload(d, args)
+				d.assert("SELECT count(*) FROM clinkctl_metadata WHERE name LIKE '.clinkctl/dropped-%'", links)
+			})
+			t.Run("ChainConsumed", func(t *testing.T) {
+				d, args := stopped(t, key, "--commit=checkpoint")
+				d.loseState()
+				d.exits(4, args...)
+				d.sql("INSERT INTO t VALUES (9)")
+				d.exits(0, suggested(d, d.exits(4, args...).Err, "continue with")...)
+				d.assert("SELECT id FROM t ORDER BY id", "5\n6\n9")
+				d.sql("TRUNCATE TABLE t")
+				d.loseState()
+				d.exits(0, args...).Prints("already committed")
+			})
+		})
+	}
+}
+
+func spoolFiles(d *database) (files []string) {
+	assertEqual(d.T, nil, filepath.WalkDir(d.Path("state"), func(path string, e os.DirEntry, err error) error {
+		if err == nil && !e.IsDir() && strings.Contains(e.Name(), ".sub") {
+			files = append(files, path)
+		}
+		return err
+	}))
+	return files
+}

@@ -1,0 +1,53 @@
+package upsert
+
+import (
+	"context"
+	"errors"
+
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Rewind implements stage.Rewinder for a Store that is a stage.Populated. The receipt is read before
+// the table, so the swap fails if another process applies a batch in between.
+func (s *Sink) Rewind(ctx context.Context, run runstate.Token, finished []runstate.Handle) (rewound bool, err error) {
+	table, ok := s.store.(stage.Populated)
+	if !ok {
+		return false, nil
+	}
+	err = untilSwapped(func() error {
+		r, err := s.receipt(ctx, run)
+		if err != nil || r.File == len(r.files) {
+			return err
+		}
+		var c claim
+		if _, err := s.load(ctx, ClaimRecord, &c); err != nil {
+			return err
+		}
+		before, err := s.earlierChanges(ctx, c, run)
+		if err != nil || r.Upserts == before.Upserts {
+			return err
+		}
+		var found bool
+		if err := s.guarded(ctx, func() (err error) { found, err = table.HasRows(ctx); return err }); found || err != nil {
+			return err
+		}
+		for _, h := range finished {
+			if r.covers(h) {
+				if err := s.spool.Verify(ctx, h); err != nil {
+					return err
+				}
+			}
+		}
+		// The new timestamps must also win over the tombstones of whoever deleted the rows.
+		r.Base = max(r.Base+totalRows(r.files)+1, s.cfg.Now().UnixMicro())
+		r.File, r.Row, r.Changes = 0, 0, before
+		err = s.swap(ctx, r.advance())
+		rewound = err == nil
+		return err
+	})
+	if errors.Is(err, stage.ErrUnverifiable) {
+		return false, nil
+	}
+	return rewound, err
+}

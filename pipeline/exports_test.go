@@ -1,7 +1,6 @@
 package pipeline_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"path"
@@ -162,16 +161,18 @@ func TestVerifyLossBeforeMove(t *testing.T) {
 	w.wrap = table.wrap
 	e, _ := w.process()
 	checkVerify(t, e, p, "was rolled back", "")
-	entries, err := e.Runs(p.Name) // the engine caches them
-	must(t, err)
-	move := entries[1].Begun()
-	move.Plan = bytes.Replace(move.Plan, []byte("{"), []byte(`{"history":{"moved":true},`), 1)
+	move := p
+	move.Amendment = &plan.Amendment{MoveTo: string(runs[2])}
+	w.run(t, move, "", pipeline.Done)
+	e, _ = w.process()
 	v, err := e.Verify(t.Context(), pipeline.Scope{Job: p.Name, Plan: &p}, pipeline.VerifyOptions{}, &pipeline.Activity{})
 	must(t, err)
 	if slices.ContainsFunc(v.Problems, func(f pipeline.Finding) bool { return f.Kind != "unlisted" }) || !strings.Contains(fmt.Sprint(v.Notes), "has been moved since") {
 		t.Fatalf("%+v", v) // unlike a table, the directory still has the run's files
 	}
-	table.undone = runs[2]
+	w.arrive(t, smallRows+3)
+	table.undone = w.run(t, p, "", pipeline.Done)[0].Run
+	e, _ = w.process()
 	checkVerify(t, e, p, "was rolled back", "")
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -270,9 +271,7 @@ func (n *newRun) resolveSource(ctx context.Context) (_ *publish.Mark, err error)
 	n.streams = streams.Of(req.Plan.Of(req.Run))
 	first := n.streams[0] // the request has the source and the journaled plan of one stream
 	first.Source = req.Source
-	resolver := *n.exporter.Schema
-	resolver.Latest = n.previous
-	err = resolver.ResolveStreams(ctx, n.streams)
+	err = n.resolver().ResolveStreams(ctx, n.streams)
 	if req.Plan, req.Source = first.Plan, first.Source; err != nil {
 		if mark := n.exporter.committedMark(ctx, *req); mark != nil {
 			return mark, nil
@@ -315,4 +314,11 @@ func (req Request) mayBe(a runstore.Aside) bool {
 	}
 	// The record has no plan to compare, so any export of the same source matches.
 	return req.policy.is(req, &runstate.Begun{Key: a.Begun.Key, Again: a.Begun.Again, PlanDigest: req.digest, Fingerprint: a.Begun.Fingerprint})
+}
+
+// resolver returns a schema resolver that knows the job's latest commit.
+func (n *newRun) resolver() *schema.Resolver {
+	resolver := *n.exporter.Schema
+	resolver.Latest = n.previous
+	return &resolver
 }

@@ -19,7 +19,7 @@ func (n *newRun) warn(ctx context.Context) error {
 			exporter.Warn(sink.Warner.Warnings())
 		}
 	}
-	exporter.Schema.CompareLayouts(ctx, n.request.Plan, n.request.Source)
+	n.resolver().CompareLayouts(ctx, n.request.Plan, n.request.Source)
 	var empty []string
 	for _, f := range n.request.files() {
 		if f.Bytes == 0 {

@@ -2,9 +2,9 @@ package history
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -53,8 +53,11 @@ func (s *Site) Moved(run runstate.Token) bool {
 
 // isMove reports whether a run is a move of a position.
 func isMove(b *runstate.Begun) bool {
-	var p struct{ History struct{ Moved bool } }
-	return b.Position != nil && json.Unmarshal(b.Plan, &p) == nil && p.History.Moved
+	if b.Position == nil {
+		return false
+	}
+	h := plan.HistoryOf(b)
+	return h != nil && h.Moved
 }
 
 // Loss is LossAt for a run that has rows and a manifest at the site. If --overwrite has replaced the

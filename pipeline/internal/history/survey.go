@@ -98,7 +98,7 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 	}
 	v.Journaled, v.Commits, v.sequences = map[runstate.Token]runstore.Entry{}, maps.Clone(v.Marks), map[string][]*runstate.Begun{}
 	for _, r := range slices.Concat(v.Journals, v.Claimed) {
-		if r.Err == nil && r.View.State.Decision == runstate.Commit {
+		if r.Err == nil && r.View.State.Decision == runstate.Commit && !r.View.State.Undone() {
 			v.Journaled[r.Run], v.Commits[r.Run] = r, r.View.State
 		}
 	}

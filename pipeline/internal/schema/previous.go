@@ -68,7 +68,7 @@ func (p *previousExport) published(ctx context.Context, s plan.Sink) *history.Pr
 // at returns the previous export at a directory or its siblings, or nil. The state is asked first.
 func (p *previousExport) at(ctx context.Context, s plan.Sink) *history.Previous {
 	runs, _ := p.resolver.Store.WorkingSet(p.plan.Name) // the run reports an unreadable state
-	for _, r := range slices.Backward(runs) {
+	for _, r := range slices.Backward(p.resolver.Store.WithCommit(runs, p.resolver.Latest)) {
 		if r.Err != nil || r.View.State.Decision != runstate.Commit {
 			continue
 		}

@@ -115,4 +115,6 @@ func testIncremental(t *testing.T, db *database) {
 	db.exec("DELETE FROM t")
 	db.fill(40)
 	db.call(0, args...).Says("below the position", "--move-to beginning", "40", "1002")
+	db.call(0, append([]string{"position", "--move-to", "beginning", "--yes"}, args[1:]...)...)
+	db.call(0, args...).Prints("40 rows")
 }

@@ -126,3 +126,6 @@ func (p Plan) onlyRow(out *columnar.Batch) (t columnar.Type, err error) {
 	}
 	return program.Output[0].Type, nil
 }
+
+// FilterVariables returns the names of the variables in Where.
+func (p Plan) FilterVariables() []string { return sqlparse.Variables(p.Where) }

@@ -170,7 +170,8 @@ func (d *doctor) checkState(ctx context.Context) Examined {
 	} else if len(runs) > 0 {
 		x.Pass("run time", fmt.Sprintf("the longest of %s took %s", outcome.Count(int64(len(runs)), "run", "runs"), longest))
 	}
-	if d.standing, err = examiner.Exporter.Standing(ctx, d.Plan, d.Key, d.Again, d.Found); outcome.CodeOf(err) == outcome.Usage { // other errors show at the sinks
+	d.standing, err = examiner.Exporter.Standing(ctx, d.Plan, d.Key, d.Again, d.Found)
+	if _, unreachable := errors.AsType[*export.LookupError](err); !unreachable && outcome.CodeOf(err) == outcome.Usage { // other errors show at the sinks
 		x.Fail("key", err.Error(), "use a new key, or the settings that this one was exported with")
 	}
 	return x

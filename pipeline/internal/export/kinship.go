@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -26,7 +25,7 @@ type kinship struct {
 func kinshipOf(p plan.Plan, b *runstate.Begun) kinship {
 	then, _ := plan.Decode(b.Plan) // an unreadable plan has nothing in common
 	k := kinship{then: then, filter: then.Where == p.Where, source: strings.HasPrefix(b.Sequence, sourceSequence(p))}
-	for _, name := range sqlparse.Variables(p.Where) {
+	for _, name := range p.FilterVariables() {
 		k.filter = k.filter && then.Source.Params[name] == p.Source.Params[name]
 	}
 	p.Owns = nil // a claim permits deletion, and says nothing about a position

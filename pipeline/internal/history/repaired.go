@@ -51,6 +51,15 @@ func (s *Site) Moved(run runstate.Token) bool {
 	})
 }
 
+// Continued reports whether later runs have exported or skipped all that an abandoned incremental
+// export left unread after its last link. Older releases passed a partly read file without that.
+func (s *Site) Continued(link runstate.Token) bool {
+	state := s.survey.Commits[link]
+	return state != nil && state.Begun.Position != nil &&
+		s.later(state.Begun, func(o *runstate.Begun) bool { return o.Follows == link && plan.HistoryOf(o) != nil }) &&
+		s.later(state.Begun, func(o *runstate.Begun) bool { h := plan.HistoryOf(o); return h != nil && len(h.Partial) == 0 })
+}
+
 // isMove reports whether a run is a move of a position.
 func isMove(b *runstate.Begun) bool {
 	if b.Position == nil {

@@ -337,7 +337,7 @@ func (v *verifier) checkManifests(x *exportCheck) {
 		}
 		next = m.Checkpoint + 1
 	}
-	if m := x.last(); m.Export != "" && !m.Final && !m.Rejects {
+	if m := x.last(); m.Export != "" && !m.Final && !m.Rejects && !x.site.Continued(m.Run) {
 		v.fail(foundGap, x, "", "nothing follows checkpoint %d, which is not the last; the export is running, interrupted or abandoned", m.Checkpoint)
 	}
 }

@@ -66,8 +66,11 @@ func setHelp(a *app, root *cobra.Command) {
 	})
 }
 
-// takesJob reports whether a command has the flags that describe a whole job.
-func takesJob(flags *pflag.FlagSet) bool { return flags.Lookup("columns") != nil }
+// takesJob reports whether a command documents the flags that describe a whole job.
+func takesJob(flags *pflag.FlagSet) bool {
+	f := flags.Lookup("columns")
+	return f != nil && !f.Hidden
+}
 
 // flagHelp lists flags, grouped by topic if the command describes a whole job.
 func flagHelp(flags *pflag.FlagSet, width int) string {

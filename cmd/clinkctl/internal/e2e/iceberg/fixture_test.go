@@ -8,8 +8,6 @@ import (
 	"bytes"
 	cryptorand "crypto/rand"
 	"crypto/sha256"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -18,11 +16,9 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -183,32 +179,12 @@ func (f *fixture) other(id int, flags ...string) []string {
 	return append([]string{"--from", f.Path(name + ".csv"), "--key", name, "--state", f.Path(name)}, flags...)
 }
 
-// judge is the pyiceberg process. It exits when the tests do, at the end of its input.
-var judge struct {
-	sync.Mutex
-	requests *json.Encoder
-	replies  *json.Decoder
-}
-
 // python runs statements in which t is the table, and returns what they print.
 func (f *fixture) python(code string) string {
 	f.T.Helper()
-	judge.Lock()
-	defer judge.Unlock()
-	if judge.requests == nil {
-		cmd := exec.Command(variable(f.T, "PYTHON"), "../../../../../scripts/judges/iceberg.py")
-		in, inErr := cmd.StdinPipe()
-		out, outErr := cmd.StdoutPipe()
-		check(f.T, errors.Join(inErr, outErr, cmd.Start()))
-		judge.requests, judge.replies = json.NewEncoder(in), json.NewDecoder(out)
-	}
-	var reply struct{ Out, Error string }
-	check(f.T, judge.requests.Encode(map[string]any{"catalog": f.properties, "table": f.name, "code": code}))
-	check(f.T, judge.replies.Decode(&reply))
-	if reply.Error != "" {
-		f.T.Fatal(reply.Error)
-	}
-	return reply.Out
+	out, err := harness.PyIceberg(f.properties, f.name, code)
+	check(f.T, err)
+	return out
 }
 
 func (f *fixture) expect(expression, want string) {

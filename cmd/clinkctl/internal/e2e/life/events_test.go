@@ -104,9 +104,6 @@ func (l *life) export(j *job, f *file) {
 
 func (l *life) overwrite(j *job, f *file) {
 	l.replacing(j, f)
-	if !l.sinks[0].deletes() {
-		return
-	}
 	if l.succeed(j, f, append(l.runArguments(j, f), overwriteFlags(j)...)...).Code == 0 {
 		f.stale = false
 		l.exported(j, f)
@@ -298,7 +295,7 @@ func (l *life) catchUp() {
 	for _, j := range l.jobs {
 		for _, f := range l.files {
 			if l.Keyed && f.owner == j && !f.archived {
-				if l.export(j, f); f.stale {
+				if l.export(j, f); f.stale && l.sinks[0].deletes() {
 					l.overwrite(j, f)
 				}
 			}

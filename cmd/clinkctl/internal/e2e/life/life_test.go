@@ -99,6 +99,10 @@ func (l *life) begin(open func(*life, string) destination) {
 		l.jobs = append(l.jobs, &job{names: []string{name}, region: region, glob: "*.csv", checkpoints: l.Chained})
 	}
 	l.addFile(l.jobs[0], false)
+	if l.release != "" {
+		l.releasedRun(nil, 0)
+		l.addFile(l.jobs[0], false)
+	}
 }
 
 func (l *life) path(format string, args ...any) string {

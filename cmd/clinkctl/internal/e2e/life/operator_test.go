@@ -157,7 +157,7 @@ func (l *life) succeed(j *job, f *file, args ...string) result {
 			f.stale = true
 			return r
 		}
-		if advice := l.advice(j, r); advice == nil {
+		if advice := l.advice(j, r, args); advice == nil {
 			r = l.call(args...)
 		} else if r = l.follow(j, f, r, advice); r.Code == 0 {
 			r = l.call(args...)
@@ -168,7 +168,7 @@ func (l *life) succeed(j *job, f *file, args ...string) result {
 
 // advice returns the command that an operator who knows the job's past would take from a failure, or
 // nil for a plain retry.
-func (l *life) advice(j *job, r result) []string {
+func (l *life) advice(j *job, r result, failed []string) []string {
 	choice := ""
 	if next := nextLine.FindStringSubmatch(r.text); next != nil {
 		choice = next[1]
@@ -182,6 +182,9 @@ func (l *life) advice(j *job, r result) []string {
 		case choice == "" && !strings.Contains(reason, "job even") && !strings.Contains(reason, "job odd"):
 			choice = command
 		}
+	}
+	if choice == "" && l.Keyed && strings.Contains(r.text, "--overwrite") && !slices.Contains(failed, "--overwrite") {
+		return slices.Concat(failed, overwriteFlags(j))
 	}
 	if choice == "" && r.Code != 1 && r.Code != 3 {
 		l.t.Fatalf("exit %d without a command that leads out of it", r.Code)

@@ -1,0 +1,98 @@
+//go:build integration
+
+package pgsink
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+	"github.com/clinkctl/clinkctl/internal/tcpproxy"
+)
+
+// follow runs the command that a failure suggests.
+func (d *database) follow(failure harness.Result) {
+	d.T.Helper()
+	_, command, _ := strings.Cut(failure.Err, "next: clinkctl ")
+	d.exits(0, strings.Fields(strings.ReplaceAll(command, "'", ""))...)
+}
+
+// jobFile writes a job that creates the table orders.
+func (d *database) jobFile(settings string) string {
+	d.WriteFile("job.yaml", settings+"\nsinks: [{to: '"+d.url()+"', table: "+d.schema+".orders, create_table: true}]\n")
+	return d.Path("job.yaml")
+}
+
+func TestDroppedTable(t *testing.T) {
+	bothServers(t, "", func(_ *testing.T, d *database, _ bool) {
+		job := d.jobFile("source: {path: " + d.Path("orders.csv") + "}")
+		d.exits(0, "run", job, "--key", "a")
+		d.sql("DROP TABLE orders")
+		d.follow(d.exits(4, "run", job, "--key", "a").Says("was dropped"))
+		d.exits(0, "run", job, "--key", "a")
+		d.exits(64, "run", job, "--key", "a", "--overwrite")
+		d.assertRows(6)
+
+		d.sql("TRUNCATE orders") // as a consumer may
+		d.exits(0, "run", job, "--key", "a")
+		d.assertRows(0)
+	})
+}
+
+func TestDroppedTableOfCursor(t *testing.T) {
+	bothServers(t, "CREATE TABLE l AS SELECT generate_series(1, 3) id", func(_ *testing.T, d *database, _ bool) {
+		job := d.jobFile("source: {path: '" + d.url() + "', table: " + d.schema + ".l}\nincremental: cursor\ncursor: id\nlag: 0s")
+		d.exits(0, "run", job)
+		d.sql("DROP TABLE orders; INSERT INTO l VALUES (4)")
+		r := d.exits(4, "run", job)
+		d.assert("SELECT to_regclass('orders')", "")
+		d.follow(r)
+		d.exits(0, "run", job)
+		d.exits(0, "run", job)
+		d.assertRows(4)
+	})
+}
+
+func TestRestoredDump(t *testing.T) {
+	bothServers(t, "", func(_ *testing.T, d *database, _ bool) {
+		job := d.jobFile("source: {path: '" + d.Path("{key}.csv") + "'}")
+		d.WriteFile("later.csv", harness.Header+"6,x\n")
+		d.exits(0, "run", job, "--key", "orders")
+		var backUp, restore string
+		for _, table := range []string{"orders", "clinkctl_metadata", "clinkctl_commits"} {
+			backUp += "CREATE TABLE old_" + table + " AS TABLE " + table + ";"
+			restore += "TRUNCATE " + table + "; INSERT INTO " + table + " TABLE old_" + table + ";"
+		}
+		d.sql(backUp)
+		d.exits(0, "run", job, "--key", "later")
+		d.sql(restore)
+		d.exits(0, "run", job, "--key", "later").Says("WARN")
+		d.exits(0, "run", job, "--key", "later")
+		d.assertRows(7)
+	})
+}
+
+func TestAnotherURL(t *testing.T) {
+	bothServers(t, unconstrained, func(_ *testing.T, d *database, _ bool) {
+		args := d.args("orders.csv", "a")
+		d.killAt(afterDecision(), args...)
+		d.proxy.Intercept(func([]byte) tcpproxy.Action { return tcpproxy.DropRequest }) // the old address is dead
+		for _, url := range []string{address(d.user, d.server), address(d.user, d.server) + "&connect_timeout=5"} {
+			args[4] = url
+			d.exits(0, args...)
+			d.assertRows(6)
+		}
+	})
+}
+
+func TestDatabaseFromEnvironment(t *testing.T) {
+	t.Parallel()
+	d := newDatabase(t, "POSTGRES", "")
+	for name, flags := range map[string][]string{"keyed": {"--key", "1"}, "cursor": {"--incremental", "cursor", "--cursor", "id", "--lag", "0s"}} {
+		args := append([]string{"run", "--from", "postgres://clink@" + d.server, "--query", "SELECT 1 AS id", "--to", d.Path(name) + "/", "--format", "csv"}, flags...)
+		d.Env["PGDATABASE"] = "postgres"
+		d.exits(0, args...)
+		d.Env["PGDATABASE"] = "template1"
+		d.exits(64, args...).Says("database template1", "read postgres")
+	}
+}

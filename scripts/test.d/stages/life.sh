@@ -1,0 +1,22 @@
+# shellcheck shell=bash
+
+# The quick stage plays a few lives on files.
+lives() { integration_long -run "^$1\$" ./cmd/clinkctl/internal/e2e/life -lives "$2"; }
+
+long:life() { lives TestFiles 1000; }
+long:life-released() { lives TestReleased 50; }
+
+long:life-s3() {
+  serve versitygw
+  lives TestS3 50
+}
+
+long:life-postgres() {
+  serve postgres-sink
+  lives TestPostgres 50
+}
+
+long:life-iceberg() {
+  use_python scripts/judges/iceberg-requirements.txt
+  lives TestIceberg 50
+}

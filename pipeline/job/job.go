@@ -133,7 +133,7 @@ func (d *decoding) job(top *section) *Job {
 	d.incremental(top, p, from.database)
 	d.sinks(top, p, from)
 	d.oneUnit(p, checkpoint)
-	d.serialSinks(p, checkpoint)
+	d.serialSinks(p, checkpoint, top.values["commit"] != nil)
 	d.rejects(top, p)
 	d.checkDelivery(top, p)
 	d.apart(p)

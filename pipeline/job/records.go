@@ -104,8 +104,9 @@ func (s *sink) checkRecordInput(from sourceFormat) {
 	}
 }
 
-// serialSinks applies the limits of tables and topics on parallelism and checkpoints.
-func (d *decoding) serialSinks(p *plan.Plan, checkpoint *section) {
+// serialSinks applies the limits of tables and topics on parallelism and checkpoints. An explicit
+// commit mode may override a job's for one run, so the job's checkpoint settings are then ignored.
+func (d *decoding) serialSinks(p *plan.Plan, checkpoint *section, explicitCommit bool) {
 	if p.File() {
 		return // oneUnit has done it
 	}
@@ -113,7 +114,9 @@ func (d *decoding) serialSinks(p *plan.Plan, checkpoint *section) {
 		p.Subtasks = 1 // workers still parse and encode in parallel
 	}
 	if p.SingleUnit() {
-		checkpoint.forbid([]string{"bytes", "rows", "interval"}, "has no effect, because the table is loaded in one transaction; remove it, or set commit: checkpoint")
+		if !explicitCommit {
+			checkpoint.forbid([]string{"bytes", "rows", "interval"}, "has no effect, because the table is loaded in one transaction; remove it, or set commit: checkpoint")
+		}
 		p.Checkpoint = plan.Checkpoint{}
 	}
 }

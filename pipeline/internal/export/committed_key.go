@@ -104,7 +104,7 @@ func (exporter *Exporter) followKeyAt(ctx context.Context, req Request, mark *pu
 		r.Warnings = append(r.Warnings, fmt.Sprintf("this key stays committed, but %s %s to before it; use --overwrite to export it again", at.plans[output.Sink].To, output.Loss))
 	}
 	if r.Already && r.Outcome == runstate.Done {
-		exporter.warnAboutKey(ctx, req, &r, here.Begun)
+		exporter.warnAboutKey(ctx, req, &r, here.Begun, at)
 	}
 	return r, nil
 }
@@ -148,11 +148,15 @@ func (exporter *Exporter) exportAgain(req Request) string {
 }
 
 // warnAboutKey reports what has become of the source and the output of a committed key.
-func (exporter *Exporter) warnAboutKey(ctx context.Context, req Request, r *outcome.Result, b *runstate.Begun) {
+func (exporter *Exporter) warnAboutKey(ctx context.Context, req Request, r *outcome.Result, b *runstate.Begun, at openSinks) {
 	if req.Found == nil {
 		r.Warnings = append(r.Warnings, "this key was already exported, and the source no longer exists")
 	}
-	if missing := exporter.warnMissing(ctx, b); len(missing) > 0 && !slices.Contains(r.Warnings, missing[0]) {
+	hint := outcome.RedoHint(b)
+	if _, tables := req.Plan.Records(); tables && len(at.absent) > 0 {
+		hint = "use --overwrite to refill it"
+	}
+	if missing := exporter.warnMissing(ctx, b, hint); len(missing) > 0 && !slices.Contains(r.Warnings, missing[0]) {
 		r.Warnings = append(r.Warnings, missing...)
 	}
 }
@@ -165,8 +169,15 @@ func (exporter *Exporter) reloads(ctx context.Context, req Request, s *runstate.
 	kept, renewed := false, slices.Clone(lacking)
 	for i, sink := range at.open {
 		trace, err := publish.EndAt(ctx, sink, s.Begun.Run)
+		var loss history.Loss
+		if rows := history.LastRows(s); err == nil && trace == publish.Finished && rows != "" {
+			loss, err = history.LossAt(ctx, sink, rows)
+		}
 		if err != nil {
 			return false, outcome.DestinationFailure(at.plans[i].To, err)
+		}
+		if loss != "" {
+			return false, exporter.lostKey(req, at.plans[i], loss)
 		}
 		if kept = kept || trace != publish.NoTrace; trace == publish.NoTrace && at.plans[i].Records != nil {
 			if lacking = append(lacking, at.plans[i]); !history.Wrote(s.Begun, sink) {

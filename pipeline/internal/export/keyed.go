@@ -99,7 +99,7 @@ func (keyed) confirm(ctx context.Context, exporter *Exporter, req Request, r *ou
 	if r.Outcome == runstate.Partial {
 		r.Failed(outcome.Partial(s))
 	} else if !readOnly {
-		exporter.warnAboutKey(ctx, req, r, here.Begun)
+		exporter.warnAboutKey(ctx, req, r, here.Begun, at)
 	}
 	return true, nil
 }
@@ -138,7 +138,7 @@ func (keyed) compare(ctx context.Context, exporter *Exporter, req Request, r *ou
 }
 
 // warnMissing warns if a committed key's manifest is gone. An unreachable destination proves nothing.
-func (exporter *Exporter) warnMissing(ctx context.Context, b *runstate.Begun) []string {
+func (exporter *Exporter) warnMissing(ctx context.Context, b *runstate.Begun, hint string) []string {
 	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)
 	defer cancel()
 	var missing []string
@@ -157,5 +157,5 @@ func (exporter *Exporter) warnMissing(ctx context.Context, b *runstate.Begun) []
 		return exporter.Runner.WarnGone(ctx, b)
 	}
 	return []string{fmt.Sprintf("this key was already exported, but its manifest is gone from %s, and the data may be too. Check with `%s`; %s",
-		outcome.Abbreviate(missing), exporter.Command("verify %s", b.Job), outcome.RedoHint(b))}
+		outcome.Abbreviate(missing), exporter.Command("verify %s", b.Job), hint)}
 }

@@ -20,3 +20,5 @@ long:life-iceberg() {
   use_python scripts/judges/iceberg-requirements.txt
   lives TestIceberg 50
 }
+
+long:run-cost() { integration_long -run '^TestCostOfRun$' ./cmd/clinkctl/internal/e2e/s3 -runs 1000; }

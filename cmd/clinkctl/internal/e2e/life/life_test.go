@@ -136,9 +136,7 @@ func (l *life) jobFile(j *job) string {
 		source = j.glob
 		text.WriteString("incremental: files\n")
 	}
-	if j.checkpoints {
-		text.WriteString("commit: checkpoint\n")
-	}
+	fmt.Fprintf(&text, "commit: %s\n", map[bool]string{true: "checkpoint", false: "run"}[j.checkpoints])
 	fmt.Fprintf(&text, "source: {path: '%s/%s', format: csv, columns: 'id:int64,region:int64'}\nsinks:\n", l.checkout, source)
 	for _, s := range l.sinks {
 		fmt.Fprintf(&text, "  - {%s}\n", s.settings(l.Keyed && l.Dated))

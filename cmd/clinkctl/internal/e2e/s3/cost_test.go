@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-var runs = flag.Int("runs", 60, "number of runs after which TestCostOfRun compares the requests")
+var runs = flag.Int("runs", 20, "number of runs after which TestCostOfRun compares the requests")
 
 // TestCostOfRun checks that a job's past at most doubles the requests of a run, with or without its state.
 func TestCostOfRun(t *testing.T) {

@@ -14,12 +14,13 @@ import (
 var ErrUndone = errors.New(runstate.WhyUndone)
 
 // CheckRestored compares an interrupted run with destinations that may have been restored from a
-// backup since it stopped. builds says that the run adds to the output of the one that it follows.
+// backup since it stopped. builds says that the run adds to the output of the one that it follows, and
+// lost that a table is known to lack that output.
 //
 // If a sink has lost that run, or the mark is gone along with the files beside it, CheckRestored ends
 // the run and returns ErrUndone. If a sink has lost only files that the journal counts as published,
 // it returns *OwnMark, so that the run is finished again from its mark.
-func (s *Settler) CheckRestored(ctx context.Context, builds bool) error {
+func (s *Settler) CheckRestored(ctx context.Context, builds, lost bool) error {
 	b, decided := s.state().Begun, s.state().Decision == runstate.Commit
 	if b.MarkKey() == "" || s.state().Decision == runstate.Abort || !decided && !builds {
 		return nil
@@ -34,8 +35,8 @@ func (s *Settler) CheckRestored(ctx context.Context, builds bool) error {
 	if !decided && !marked && !own.free() {
 		return nil // it has lost its slot
 	}
-	undone := false
-	if builds {
+	undone := lost
+	if builds && !lost {
 		undone, err = s.lacksPredecessor(ctx)
 	}
 	if decided && !marked && !undone && err == nil {

@@ -80,11 +80,11 @@ func (exporter *Exporter) followKeyAt(ctx context.Context, req Request, mark *pu
 	if err := exporter.checkSameExport(ctx, req, mark); err != nil {
 		return r, err
 	}
-	output, err := exporter.outputOf(ctx, at.open, mark.State())
+	output, err := exporter.outputOf(ctx, at.open, mark.State(), false)
 	if err != nil {
 		return r, err
 	}
-	if output.Loss != "" && (output.Loss != history.RolledBack || !mark.State().Final()) {
+	if output.Loss != "" && (output.Loss != history.RolledBack || !mark.State().Final() || output.Interrupted) {
 		return r, exporter.lostKey(req, at.plans[output.Sink], output.Loss)
 	}
 	if err := exporter.checkKeyHome(ctx, req, at, mark); err != nil {
@@ -135,8 +135,12 @@ func (exporter *Exporter) checkKeyHome(ctx context.Context, req Request, at open
 
 // lostKey returns the failure for a committed key whose rows a sink has lost.
 func (exporter *Exporter) lostKey(req Request, at plan.Sink, loss history.Loss) error {
-	return outcome.Failf(outcome.NeedsIntervention, exporter.exportAgain(req), "key %q was exported, but destination %s %s, so it lacks those rows. Export the key again", req.Key, at.To, loss)
+	return outcome.Fail(outcome.NeedsIntervention, exporter.exportAgain(req),
+		keyLost{fmt.Errorf("key %q was exported, but destination %s %s, so it lacks those rows. Export the key again", req.Key, at.To, loss)})
 }
+
+// keyLost marks that failure.
+type keyLost struct{ error }
 
 // exportAgain formats the command that replaces the request's key.
 func (exporter *Exporter) exportAgain(req Request) string {

@@ -42,6 +42,9 @@ func (n *newRun) earlierExports(ctx context.Context) (earlier earlierExports, er
 			if earlier.startUsed = earlier.startUsed || m.StartFrom != "" && m.StartFrom == n.request.Plan.Incremental.Start; m.Rows > 0 || m.Position != "" {
 				earlier.unknown = append(earlier.unknown, cmp.Or(m.Export, m.Run))
 			}
+			if m.Position != "" {
+				earlier.elsewhere = max(earlier.elsewhere, cmp.Or(m.Export, m.Run))
+			}
 		}
 	}
 	return earlier, nil

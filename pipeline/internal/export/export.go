@@ -93,6 +93,13 @@ func (exporter *Exporter) runAll(ctx context.Context, spec plan.Plan, key string
 	if r != nil && r.Code == outcome.Done && r.Outcome == runstate.Done && r.Run != req.Run {
 		exporter.compareWithCommitted(ctx, req, r)
 	}
+	failure := err
+	if r != nil && err == nil {
+		failure = r.Err()
+	}
+	if done := exporter.refilled(ctx, req, failure); done != nil {
+		r, err = done, nil
+	}
 	if err = req.policy.advise(exporter, req, err); r != nil && r.Err() != nil {
 		r.Failed(req.policy.advise(exporter, req, r.Err()))
 	}

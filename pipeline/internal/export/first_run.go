@@ -24,6 +24,7 @@ type earlierExports struct {
 	sequences []history.Sequence
 	complete  []*runstate.State // other exports whose source is known, oldest first
 	unknown   []runstate.Token  // the rest
+	elsewhere runstate.Token    // the latest incremental one, if another destination has its commit record
 	startUsed bool              // one of them began at the request's start_from
 }
 
@@ -140,9 +141,9 @@ func (n *newRun) refuseToStart(own ownSequence, earlier earlierExports) error {
 		text += fmt.Sprintf("; starting from %q again would repeat or skip rows", n.request.Plan.Incremental.Start)
 	}
 	text += ". Nothing was exported. Restore the job's settings, set a new --start-from, or choose a position:"
-	if own.taken != nil && len(earlier.sequences) == 0 && len(earlier.unknown) > 0 {
+	if earlier.elsewhere != "" && !slices.ContainsFunc(earlier.sequences, func(q history.Sequence) bool { return !q.Moved && q.Mark.Run > earlier.elsewhere }) {
 		text += fmt.Sprintf("\n  to continue, if a former destination still has the commit records: clinkctl position %s --move-to %s --records URL --yes",
-			outcome.JobArguments, slices.Max(earlier.unknown))
+			outcome.JobArguments, earlier.elsewhere)
 	}
 	return outcome.Failf(outcome.Usage, "", "%s%s", text, n.offers(earlier.sequences))
 }

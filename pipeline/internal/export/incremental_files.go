@@ -154,8 +154,8 @@ func (n *newRun) selectFiles(candidates []runstate.SourceFile, exported map[stri
 
 func (n *newRun) changedFiles(changed []string) error {
 	text := fmt.Sprintf("source files changed after they were exported: %s. Nothing was exported. "+
-		"Set on_changed_file to skip to ignore the changes, or to export to export all their rows again", outcome.Abbreviate(changed))
-	if !slices.ContainsFunc(n.request.Plan.Sinks, plan.Sink.Appends) {
+		"Set on_changed_file to skip to ignore the changes, or to export to write all their rows again, which duplicates appended rows and overwrites later upserts", outcome.Abbreviate(changed))
+	if _, tables := n.request.Plan.Records(); !tables {
 		text += fmt.Sprintf(". To delete their earlier rows and export them again, run `%s`", n.exporter.amend("--redo-file", changed[:min(len(changed), 5)]...))
 	}
 	return outcome.Failf(outcome.NeedsIntervention, "", "%s", text)

@@ -151,7 +151,7 @@ func (n *newRun) reviewIndexed(ctx context.Context, r history.IndexedRun) (finis
 // It reports whether the export needs no further attention.
 func (n *newRun) finishIndexed(ctx context.Context, req Request, at openSinks, mark *publish.Mark) bool {
 	exporter, s := n.exporter, mark.State()
-	output, err := exporter.outputOf(ctx, at.open, s)
+	output, err := exporter.outputOf(ctx, at.open, s, n.readOnly)
 	if err == nil && output.Interrupted && output.Loss == "" && at.canPublish(ctx, s) && exporter.Store.Entry(s.Begun.Job, s.Begun.Run).Begun() == nil {
 		r := exporter.Runner.SettleAt(ctx, mark, exporter.locate(ctx, req, s.Begun, at))
 		if err = n.settled(r); err == nil {

@@ -178,12 +178,15 @@ func (n *newRun) settle(ctx context.Context, key publish.Key, mark *publish.Mark
 
 // outputOf looks for a commit at the open row sinks.
 func (n *newRun) outputOf(ctx context.Context, s *runstate.State) (history.Output, error) {
-	return n.exporter.outputOf(ctx, n.rowSinks, s)
+	return n.exporter.outputOf(ctx, n.rowSinks, s, n.readOnly)
 }
 
-func (exporter *Exporter) outputOf(ctx context.Context, open []*features.Sink, s *runstate.State) (history.Output, error) {
+func (exporter *Exporter) outputOf(ctx context.Context, open []*features.Sink, s *runstate.State, readOnly bool) (history.Output, error) {
 	known := exporter.Store.Entry(s.Begun.Job, s.Begun.Run)
 	output, err := history.OutputOf(ctx, open, s, !known.Open() && !known.View.State.Undone())
+	if rows := history.LastRows(s); err == nil && output.Loss == history.Dropped && rows != "" && !readOnly {
+		err = history.KeepEvidence(ctx, open[output.Sink], rows)
+	}
 	if err != nil {
 		err = fmt.Errorf("look for the output of run %s: %w", s.Begun.Export(), err)
 	}
@@ -213,7 +216,7 @@ func (n *newRun) lostOutput(ctx context.Context, last *publish.Mark, at plan.Sin
 		sequences, err := commits.Sequences(ctx, n.rowSinks)
 		return cmp.Or[error](err, outcome.Failf(outcome.NeedsIntervention, "", "%s%s", text, n.offers(sequences)))
 	}
-	target := plan.StartBeginning
+	target, move := plan.StartBeginning, ""
 	for _, s := range commits.Lineage(last.Run) {
 		if start := s.Begun.Position.Start; start != "" && start != plan.StartNow {
 			target = start
@@ -221,13 +224,20 @@ func (n *newRun) lostOutput(ctx context.Context, last *publish.Mark, at plan.Sin
 		if h := plan.HistoryOf(s.Begun); h != nil && h.From != "" {
 			continue // it stands for that run
 		}
-		if output, err := n.outputOf(ctx, s); err != nil {
+		output, err := n.outputOf(ctx, s)
+		if err != nil {
 			return err
-		} else if output.Loss == "" {
-			target = string(s.Begun.Export())
+		}
+		if output.Loss != "" {
+			move = ""
+			continue
+		}
+		// A commit that relies on no rows, as after a move to a value, counts unless earlier ones are lost.
+		if move = cmp.Or(move, string(s.Begun.Export())); history.LastRows(s) != "" {
 			break
 		}
 	}
+	target = cmp.Or(move, target)
 	return outcome.Failf(outcome.NeedsIntervention, n.exporter.amend("--move-to", target),
 		"%s. Move the position back, and the next run exports the missing rows from the source, if it still has them", text)
 }

@@ -100,8 +100,8 @@ func (n *newRun) replace(s *runstate.State) error {
 	if s.Rows()+s.Rejected() == 0 {
 		return nil
 	}
-	if i := slices.IndexFunc(p.Sinks, plan.Sink.Appends); i >= 0 {
-		return outcome.Failf(outcome.Usage, "", "cannot replace the rows of run %s, because %s only appends. Delete the file's rows there, and export it with on_changed_file: export", b.Export(), p.Sinks[i].To)
+	if i := slices.IndexFunc(p.Sinks, func(s plan.Sink) bool { return s.Records != nil }); i >= 0 {
+		return outcome.Failf(outcome.Usage, "", "cannot replace the rows of run %s, because the rows in %s do not record their file. Delete the file's rows yourself, and run the job once with --on-changed-file export", b.Export(), p.Sinks[i].To)
 	}
 	if verdict := run.Ownership(p, b); !verdict.Replaceable() && !kinshipOf(p, b).filter {
 		flags := fmt.Sprintf("--owns %s --redo-file", b.Export())

@@ -3,6 +3,7 @@ package export
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/features"
@@ -37,11 +38,15 @@ func (n *newRun) chooseTables(ctx context.Context) error {
 	}
 	lost, intact := len(at.absent) > 0, map[string]bool{}
 	for i, sink := range at.open {
-		has, err := history.HasAny(ctx, sink, runs)
+		s := at.plans[i]
+		whole, part, err := n.holding(ctx, sink, runs)
 		if err != nil {
-			return outcome.DestinationFailure(at.plans[i].To, err)
+			return outcome.DestinationFailure(s.To, err)
 		}
-		lost, intact[at.plans[i].To] = lost || !has, has && at.plans[i].Appends()
+		if whole == nil && part && s.Appends() {
+			return outcome.Failf(outcome.Usage, "", "%s has only some checkpoints of key %q, which --overwrite cannot delete. %s", s.To, req.Key, req.Plan.OverwriteRefusal())
+		}
+		lost, intact[s.To] = lost || whole == nil, whole != nil && s.Appends()
 	}
 	if len(runs) == 0 || !lost {
 		return outcome.Failf(outcome.Usage, "", "%s", req.Plan.OverwriteRefusal())
@@ -55,15 +60,38 @@ func (n *newRun) chooseTables(ctx context.Context) error {
 	return nil
 }
 
+// keyRun is a run that has committed rows of the request's key.
+type keyRun struct {
+	id, export runstate.Token
+	job        string
+	rows       int64
+	final      bool // no checkpoint follows it
+}
+
+// holding returns a complete export among runs that a sink still has, if any, and whether it has any rows.
+func (n *newRun) holding(ctx context.Context, sink *features.Sink, runs []keyRun) (whole *keyRun, part bool, _ error) {
+	for _, r := range runs {
+		has, err := history.Has(ctx, sink, r.id)
+		if err == nil && !has && !n.readOnly {
+			err = history.KeepEvidence(ctx, sink, r.id)
+		}
+		if err != nil || has && r.final {
+			return &r, true, err
+		}
+		part = part || has
+	}
+	return nil, part, nil
+}
+
 // runsOfKey returns the runs that the state or a sink knows to have committed the request's key.
-func (n *newRun) runsOfKey(ctx context.Context, at openSinks) (runs []runstate.Token, _ error) {
+func (n *newRun) runsOfKey(ctx context.Context, at openSinks) (runs []keyRun, _ error) {
 	known, err := n.exporter.Store.WorkingSet(n.request.Plan.Name, runstore.ExportName(n.request.Key, ""))
 	if err != nil {
 		return nil, err
 	}
 	for _, r := range known {
-		if b := r.Begun(); b != nil && b.Key == n.request.Key && r.View.State.Decision == runstate.Commit && r.View.State.Rows() > 0 {
-			runs = append(runs, b.Run)
+		if b := r.Begun(); b != nil && b.Key == n.request.Key && r.View.State.Decision == runstate.Commit && r.View.State.Totals().Rows > 0 {
+			runs = append(runs, keyRun{b.Run, b.Export(), b.Job, r.View.State.Totals().Rows, r.View.State.Final()})
 		}
 	}
 	for i, sink := range at.open {
@@ -72,12 +100,45 @@ func (n *newRun) runsOfKey(ctx context.Context, at openSinks) (runs []runstate.T
 			return nil, err
 		}
 		for _, m := range manifests {
-			if m.Rows > 0 {
-				runs = append(runs, m.Run)
+			if m.Rows > 0 || m.Checkpoint > 1 {
+				runs = append(runs, keyRun{m.Run, cmp.Or(m.Export, m.Run), m.Job, m.Rows, m.Export == "" || m.Final})
 			}
 		}
 	}
 	return runs, nil
+}
+
+// refilled returns the result for a key that err reports as lost or taken, if an overwrite that left
+// out a table has since refilled the other sinks. No one commit record covers them all then.
+func (exporter *Exporter) refilled(ctx context.Context, req Request, err error) *outcome.Result {
+	_, lost := errors.AsType[keyLost](err)
+	_, taken := errors.AsType[*publish.KeyTakenError](err)
+	rows := req.Plan.RowSinks()
+	if !lost && !taken || req.Key == "" || req.Again > 0 || req.Plan.Overwrite || len(rows) < 2 || !slices.ContainsFunc(rows, plan.Sink.Appends) {
+		return nil
+	}
+	at, err := exporter.openExisting(ctx, rows)
+	defer at.close()
+	if err != nil || len(at.absent) > 0 {
+		return nil
+	}
+	n := &newRun{exporter: exporter, request: req, readOnly: true}
+	runs, _ := n.runsOfKey(ctx, at) // without them, the failure stands
+	runs = slices.DeleteFunc(runs, func(r keyRun) bool { return r.job != req.Plan.Name })
+	r, exports := outcome.Result{Job: req.Plan.Name, Key: req.Key, Already: true, Outcome: runstate.Done}, map[runstate.Token]bool{}
+	for i, sink := range at.open {
+		whole, _, err := n.holding(ctx, sink, runs)
+		if whole == nil || err != nil {
+			return nil
+		}
+		if exports[whole.export], r.Sinks = true, append(r.Sinks, at.plans[i].To); whole.export > r.Run {
+			r.Run, r.Rows = whole.export, whole.rows
+		}
+	}
+	if len(exports) < 2 {
+		return nil
+	}
+	return &r
 }
 
 // manifestsOfKey returns the manifests of the request's key at a sink, including those that are only

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/features"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -98,6 +97,11 @@ func (o *Output) lossAt(ctx context.Context, sink *features.Sink, trace publish.
 		}
 	}
 	o.Interrupted = o.Interrupted || trace <= publish.Committed && traced
+	if trace <= publish.Committed {
+		if loss, err := PredecessorLoss(ctx, sink, s.Begun); loss != "" || err != nil {
+			return loss, err
+		}
+	}
 	if run := LastRows(s); run != "" {
 		return LossAt(ctx, sink, run)
 	}
@@ -109,31 +113,23 @@ func (o Output) Finished() bool {
 	return !o.Interrupted && slices.ContainsFunc(o.traces, func(t publish.Trace) bool { return t > publish.Committed })
 }
 
-// HasAny reports whether a sink still has rows of one of the runs.
-func HasAny(ctx context.Context, sink *features.Sink, runs []runstate.Token) (bool, error) {
-	for _, run := range runs {
-		if deleted, err := hasNote(ctx, sink, stage.ForgottenNote(run)); deleted || err != nil {
-			if err != nil {
-				return false, err
-			}
-			continue
-		}
-		trace, err := publish.EndAt(ctx, sink, run)
-		if err == nil && trace == publish.NoTrace && sink.Stager != nil && sink.Lister != nil {
-			var receipts []string
-			if receipts, err = sink.Lister.Visible(ctx, run, stage.AllFolders); len(receipts) > 0 {
-				trace = publish.Committed
-			}
-		}
-		var loss Loss
-		if err == nil && trace != publish.NoTrace {
-			loss, err = LossAt(ctx, sink, run)
-		}
-		if err != nil || trace != publish.NoTrace && loss == "" {
-			return true, err
+// Has reports whether a sink still has the rows of a run.
+func Has(ctx context.Context, sink *features.Sink, run runstate.Token) (bool, error) {
+	if deleted, err := hasNote(ctx, sink, stage.ForgottenNote(run)); deleted || err != nil {
+		return false, err
+	}
+	trace, err := publish.EndAt(ctx, sink, run)
+	if err == nil && trace == publish.NoTrace && sink.Stager != nil && sink.Lister != nil {
+		var receipts []string
+		if receipts, err = sink.Lister.Visible(ctx, run, stage.AllFolders); len(receipts) > 0 {
+			trace = publish.Committed
 		}
 	}
-	return false, nil
+	if err != nil || trace == publish.NoTrace {
+		return false, err
+	}
+	loss, err := LossAt(ctx, sink, run)
+	return loss == "", err
 }
 
 // Seal adds the done notes that a finished run lacks, as those of older releases do.
@@ -176,30 +172,4 @@ func HomeRestored(ctx context.Context, key publish.Key, open []*features.Sink, l
 		return err == nil, err
 	}
 	return false, nil
-}
-
-// RecordDrop notes that the rows of every export to a missing table are gone, before a run creates it
-// again. It returns their number. reopen must open the table anew: a concurrent run may have created it.
-func RecordDrop(ctx context.Context, table *features.Sink, reopen func() (*features.Sink, error)) (exports int, err error) {
-	if table.Droppable == nil || !table.Droppable.Dropped() || table.ManifestLister == nil {
-		return 0, nil
-	}
-	names, err := table.ManifestLister.Manifests(ctx)
-	if err != nil || len(names) == 0 {
-		return 0, err
-	}
-	now, err := reopen()
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, now.Close()) }()
-	for _, name := range names {
-		if run, invalid := runstate.ParseManifestName(name); invalid == nil && now.Droppable.Dropped() {
-			if err := sinks.PutNote(ctx, table, stage.DroppedNote(run), struct{}{}); err != nil {
-				return exports, err
-			}
-			exports++
-		}
-	}
-	return exports, nil
 }

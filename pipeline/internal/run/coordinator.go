@@ -10,7 +10,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/features"
-	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
@@ -62,10 +61,8 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 	}
 	defer process.WaitOnSinks(ctx, "check the run's staged data at", ar.Plan)()
 	settler := ar.settler()
-	if b, h := ar.State().Begun, ar.Plan.History; !ar.Fresh && h != nil {
-		if err := settler.CheckRestored(ctx, history.Builds(b)); err != nil {
-			return err
-		}
+	if err := ar.checkRestored(ctx, settler); err != nil {
+		return err
 	}
 	if err := ar.checkEmptied(ctx, settler, &opts); err != nil {
 		return err

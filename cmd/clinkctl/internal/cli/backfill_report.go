@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -44,19 +45,29 @@ func (b *backfill) code() pipeline.Code {
 	return pipeline.WorstOf(b.results)
 }
 
+var overwriteFlags = regexp.MustCompile(` --overwrite( --commit run)?`)
+
 // retryCommand returns the command for the keys that have not succeeded, or "" if there are none.
 func (b *backfill) retryCommand() string {
-	var left []string
+	var left, lost []string
+	var overwrite string // the flags that the lost keys' own commands end in
 	for _, o := range b.keys {
-		if r, started := b.own[o.key]; !started || r.Code != pipeline.Done {
+		r, started := b.own[o.key]
+		if !started || r.Code != pipeline.Done {
 			left = append(left, o.key)
 		}
+		if flags := overwriteFlags.FindString(r.Next); flags != "" && r.Code == pipeline.NeedsIntervention && !b.first.job.Plan.Overwrite {
+			lost, overwrite = append(lost, o.key), flags
+		}
+	}
+	if len(lost) > 0 { // no retry would load them
+		left = lost
 	}
 	if len(left) == 0 {
 		return ""
 	}
 	arguments := b.app.jobArguments(b.cmd, b.first.job.Plan, flagsExcept(b.cmd.Flags(), keysFlag, "key")...)
-	return fmt.Sprintf("clinkctl run %s --keys=%s%s", arguments, quoteLine(formatKeys(left)), b.first.session.state.flags)
+	return fmt.Sprintf("clinkctl run %s --keys=%s%s%s", arguments, quoteLine(formatKeys(left)), overwrite, b.first.session.state.flags)
 }
 
 // printKey prints the results of one key as it ends. A skipped key is only counted.

@@ -18,8 +18,9 @@ import (
 
 func TestDroppedReplies(t *testing.T) {
 	for name, match := range map[string]func([]byte) bool{
-		"mark":        nth(1, kmsg.Produce),
-		"records":     nth(2, kmsg.Produce),
+		"index":       nth(1, kmsg.Produce),
+		"mark":        nth(2, kmsg.Produce),
+		"records":     nth(3, kmsg.Produce),
 		"commit":      nth(1, kmsg.EndTxn),
 		"last commit": nth(5, kmsg.EndTxn),
 	} {
@@ -39,7 +40,7 @@ func TestUnansweredRequestTimesOut(t *testing.T) {
 		t.Run(key.Name(), func(t *testing.T) {
 			f := newProxied(t)
 			f.Options["timeout"] = "2s"
-			p, release := f.pauseAt(nth(2, key))
+			p, release := f.pauseAt(nth(3, key))
 			f.Wait(p).Exits(0, "")
 			release(tcpproxy.Forward)
 			f.assertExactlyOnce()

@@ -231,7 +231,8 @@ func (l *life) edit(j *job, n int) {
 
 func (l *life) backUp(*job, int) {
 	for _, s := range l.sinks {
-		s.restore = s.backUp()
+		restore, behind := s.backUp(), s.behind
+		s.restore = func() { restore(); s.behind = behind }
 	}
 }
 
@@ -240,7 +241,7 @@ func (l *life) restore(_ *job, n int) {
 	for i, s := range l.sinks {
 		if all := n%3 == 2 || len(l.sinks) == 1; s.restore != nil && (all || i == n%3) {
 			s.restore()
-			s.behind = !all
+			s.behind = s.behind || !all
 			l.wentBack(s)
 		}
 	}

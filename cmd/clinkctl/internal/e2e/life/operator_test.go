@@ -152,8 +152,8 @@ func (l *life) succeed(j *job, f *file, args ...string) result {
 		if l.check(); attempt == patience {
 			l.t.Fatalf("the advice does not lead to exit 0")
 		}
-		// A key is refused if both its name and its source have changed.
-		if l.Keyed && r.Code == 64 && len(f.exporters) > 1 && len(j.names) > 1 && strings.Contains(r.text, "different job configuration") {
+		// A key is refused if both its name and its source have changed, or if a table has only a part of it.
+		if l.Keyed && r.Code == 64 && (len(f.exporters) > 1 && len(j.names) > 1 && strings.Contains(r.text, "different job configuration") || strings.Contains(r.text, "only some checkpoints")) {
 			f.stale = true
 			return r
 		}

@@ -50,6 +50,8 @@ func TestSchedulingPage(t *testing.T) {
 func snippetCommand(t *testing.T, s snippet) string {
 	kind, name, _ := strings.Cut(s.info, " ")
 	switch kind {
+	case "text": // sample output
+		return ""
 	case "crontab":
 		return crontabCommand(t, s.text)
 	case "systemd":

@@ -3,6 +3,7 @@
 package pgsink
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -13,7 +14,8 @@ import (
 // follow runs the command that a failure suggests.
 func (d *database) follow(failure harness.Result) {
 	d.T.Helper()
-	_, command, _ := strings.Cut(failure.Err, "next: clinkctl ")
+	const prefix = "next: clinkctl "
+	command := failure.Err[strings.LastIndex(failure.Err, prefix)+len(prefix):]
 	d.exits(0, strings.Fields(strings.ReplaceAll(command, "'", ""))...)
 }
 
@@ -61,7 +63,7 @@ func TestRestoredDump(t *testing.T) {
 		var backUp, restore string
 		for _, table := range []string{"orders", "clinkctl_metadata", "clinkctl_commits"} {
 			backUp += "CREATE TABLE old_" + table + " AS TABLE " + table + ";"
-			restore += "TRUNCATE " + table + "; INSERT INTO " + table + " TABLE old_" + table + ";"
+			restore += "TRUNCATE " + table + "; INSERT INTO " + table + " OVERRIDING SYSTEM VALUE TABLE old_" + table + ";"
 		}
 		d.sql(backUp)
 		d.exits(0, "run", job, "--key", "later")
@@ -95,4 +97,54 @@ func TestDatabaseFromEnvironment(t *testing.T) {
 		d.Env["PGDATABASE"] = "template1"
 		d.exits(64, args...).Says("database template1", "read postgres")
 	}
+}
+
+// A role that cannot create tables has the table created for it after the failure.
+func TestTableRecreatedAfterFailure(t *testing.T) {
+	bothServers(t, "", func(_ *testing.T, d *database, _ bool) {
+		job := d.jobFile("source: {path: '" + d.Path("{key}.csv") + "'}")
+		d.WriteFile("later.csv", harness.Header+"6,x\n")
+		d.exits(0, "run", job, "--keys", "orders,later")
+		d.sql("ALTER TABLE orders RENAME TO away")
+		d.exits(4, "run", job, "--key", "orders")
+		d.sql("ALTER TABLE away RENAME TO orders")
+		d.exits(0, "run", job, "--key", "orders")
+
+		d.sql("DROP TABLE orders")
+		d.exits(4, "run", job, "--key", "orders")
+		d.sql(unconstrained)
+		d.follow(d.exits(4, "run", job, "--keys", "orders,later"))
+		d.assertRows(7)
+	})
+}
+
+func TestDroppedTableAfterMove(t *testing.T) {
+	t.Parallel()
+	d := newDatabase(t, "POSTGRES", "CREATE TABLE l AS SELECT generate_series(1, 3) id")
+	job := d.jobFile("source: {path: '" + d.url() + "', table: " + d.schema + ".l}\nincremental: cursor\ncursor: id\nlag: 0s")
+	d.exits(0, "run", job)
+	d.exits(0, "position", job, "--move-to", "2", "--yes")
+	d.exits(0, "run", job)
+	d.sql("DROP TABLE orders")
+	d.follow(d.exits(4, "run", job))
+	d.exits(0, "run", job)
+	d.assertRows(3)
+}
+
+func TestDirectoryRefilledBesideTable(t *testing.T) {
+	t.Parallel()
+	d := newDatabase(t, "POSTGRES", unconstrained)
+	d.WriteFile("job.yaml", "source: {path: "+d.Path("orders.csv")+"}\nsinks: [{to: '"+d.url()+"', table: "+d.schema+".orders}, {to: "+d.Path("out")+"/}]\n")
+	args := []string{"run", d.Path("job.yaml"), "--key", "a"}
+	d.exits(0, args...)
+	if err := os.RemoveAll(d.Path("out")); err != nil {
+		t.Fatal(err)
+	}
+	d.exits(0, args...).Says("use --overwrite")
+	d.exits(0, append(args, "--overwrite")...)
+	d.exits(0, args...).Prints("already committed")
+	d.loseState()
+	d.exits(0, args...).Prints("already committed")
+	d.assertRows(6)
+	d.Verify(d.Path("out"), "--source")
 }

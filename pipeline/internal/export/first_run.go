@@ -160,7 +160,11 @@ func (n *newRun) offers(sequences []history.Sequence) (text string) {
 		if b := q.Mark.State().Begun; b.Position.Cursor == cursorOf(n.request.Plan) {
 			k := kinshipOf(n.request.Plan, b)
 			filter := map[bool]string{true: "the same filter", false: "another filter"}[k.filter]
-			text += fmt.Sprintf("\n  to continue job %s (%s, %s, %s): `%s`", b.Job, strings.TrimSpace(k.then.Source.Path+" "+k.then.Source.Table), filter, b.Position.Describe(),
+			gap := ""
+			if i := slices.IndexFunc(n.rowSinks, func(sink *features.Sink) bool { return !history.Wrote(b, sink) }); i >= 0 {
+				gap = ", leaving " + n.request.Plan.RowSinks()[i].To + " without the earlier rows"
+			}
+			text += fmt.Sprintf("\n  to continue job %s (%s, %s, %s)%s: `%s`", b.Job, strings.TrimSpace(k.then.Source.Path+" "+k.then.Source.Table), filter, b.Position.Describe(), gap,
 				n.exporter.amend("--move-to", string(b.Export())))
 		}
 	}

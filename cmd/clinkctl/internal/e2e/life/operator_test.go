@@ -176,6 +176,7 @@ func (l *life) advice(j *job, r result, failed []string) []string {
 	for _, offer := range offered.FindAllStringSubmatch(r.text, -1) {
 		reason, command := offer[1], offer[2]
 		switch {
+		case strings.Contains(reason, "without the earlier rows"):
 		case strings.Contains(reason, "consumer") && slices.ContainsFunc(l.sinks, func(s *sink) bool { return s.tookFrom(command) }),
 			slices.ContainsFunc(j.names, func(name string) bool { return strings.Contains(reason, "job "+name+" ") }):
 			return words(command)

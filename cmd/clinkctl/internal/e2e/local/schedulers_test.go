@@ -19,7 +19,7 @@ import (
 func TestSchedulingPage(t *testing.T) {
 	commands := map[string]string{} // by snippet
 	for _, s := range snippets(t, repoRoot+"docs/operations/scheduling.md") {
-		if s.info == "bash" { // installs the systemd units
+		if s.info == "bash" || s.info == "text" { // they need more than the example jobs, or are output
 			continue
 		}
 		t.Run(s.info, func(t *testing.T) {
@@ -50,8 +50,6 @@ func TestSchedulingPage(t *testing.T) {
 func snippetCommand(t *testing.T, s snippet) string {
 	kind, name, _ := strings.Cut(s.info, " ")
 	switch kind {
-	case "text": // sample output
-		return ""
 	case "crontab":
 		return crontabCommand(t, s.text)
 	case "systemd":

@@ -89,11 +89,14 @@ func TestRetries(t *testing.T) {
 			w.run().Exits(0, "")
 		}
 		w.Options["retries"] = "3"
-		n := w.ns.Count(verb)
+		n, want := w.ns.Count(verb), 3
+		if verb != hdfs.GetFileChecksum {
+			want *= 2 // the run continues after it has failed to read the job's index
+		}
 		w.set(hdfs.PlainText, hdfs.On{Verb: verb})
 		w.run("--key", "k").Exits(1, "").Says("503")
-		if n = w.ns.Count(verb) - n; n != 3 {
-			t.Errorf("%s: %d tries, and not 3", verb, n)
+		if n = w.ns.Count(verb) - n; n != want {
+			t.Errorf("%s: %d tries, and not %d", verb, n, want)
 		}
 		w.unset()
 	}

@@ -52,6 +52,8 @@ type Backend struct {
 	// Columns returns the types in which to parse a text source for an existing table, given the
 	// inferred ones, or nil if the table does not exist. It modifies nothing and may be nil.
 	Columns func(ctx context.Context, at Place, inferred []columnar.Column) ([]columnar.Column, error)
+	// Tables is nil if the backend has no tables whose columns can be read.
+	Tables Tables
 	// Diagnose checks what a record sink needs for commit and recovery, and reports every problem. It
 	// works before the first run and leaves nothing behind. schema is nil if the source is unreadable.
 	Diagnose func(ctx context.Context, at Place, schema *columnar.Schema) Diagnosis

@@ -1,0 +1,37 @@
+package stage
+
+import (
+	"context"
+
+	"github.com/clinkctl/clinkctl/columnar"
+)
+
+// Tables reads and changes the columns of a backend's tables. No sink needs to be open, and one that
+// is open may not see a change.
+type Tables interface {
+	// Describe returns the columns of a table in order, or nil if it does not exist. It modifies nothing.
+	Describe(ctx context.Context, at Place) ([]TableColumn, error)
+	// Alter makes changes in a transaction of their own, and returns the statements that do so. With
+	// dryRun it only returns them. A change that the table already satisfies has no statement, even if
+	// a concurrent run has just made it. If any change is impossible, it makes none, and the error is
+	// ErrRefused and names every such column.
+	Alter(ctx context.Context, at Place, changes []ColumnChange, dryRun bool) ([]string, error)
+}
+
+// TableColumn is a column of a destination table.
+type TableColumn struct {
+	Name     string
+	Declared string        // the type as the server spells it
+	Type     columnar.Type // Kind 0 if there is no equivalent, as for a numeric without a precision
+	Length   int           // of text, in characters; 0 if it has no limit
+	Nullable bool
+	Default  bool // the server supplies a value if a row has none
+	Key      bool // part of the primary key
+}
+
+// ColumnChange adds a nullable column or, if the table has it, widens it without changing any value.
+type ColumnChange struct {
+	Name   string
+	Type   columnar.Type // the column must hold every value of this type, and of its own
+	Length int           // likewise, for text; 0 for a new column without a limit
+}

@@ -33,17 +33,11 @@ func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d s
 	if s.unsynced {
 		d.Warn("durability", notDurable, "add replicas, or use commitlog_sync: batch with durable_writes")
 	}
-	columns, err := s.columns(ctx, metadataTable)
-	if err == nil {
-		err = s.checkPermissions(ctx, s.metadata, columns)
-	}
-	if err == nil {
-		_, err = s.Get(ctx, stage.IDNote) // needs a quorum
-	}
-	d.Try("metadata table", err, "grant SELECT and MODIFY on "+s.metadata+", and CREATE on the keyspace for the first run")
+	d.Try("metadata table", s.checkMetadata(ctx), "grant SELECT and MODIFY on "+s.metadata+", and CREATE on the keyspace for the first run")
 	d.Limits, err = s.limits(ctx)
 	d.Try("gc_grace_seconds", err, "correct the table's definition")
-	if columns, err = s.columns(ctx, s.bareName); err == nil && columns == nil && !s.CreateTable {
+	columns, err := s.columns(ctx, s.bareName)
+	if err == nil && columns == nil && !s.CreateTable {
 		err = s.missing()
 	}
 	if !d.Try("table", err, "check the table's name") {
@@ -54,6 +48,17 @@ func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d s
 		d.Try("columns and key", s.checkSchema(ctx, schema, columns), "correct the table or the job")
 	}
 	return d
+}
+
+func (s *store) checkMetadata(ctx context.Context) error {
+	columns, err := s.columns(ctx, metadataTable)
+	if err == nil {
+		err = s.checkPermissions(ctx, s.metadata, columns)
+	}
+	if err == nil {
+		_, err = s.Get(ctx, stage.IDNote) // needs a quorum
+	}
+	return err
 }
 
 func (s *store) checkSchema(ctx context.Context, schema *columnar.Schema, all []*column) error {
@@ -79,7 +84,7 @@ func (s *store) checkPermissions(ctx context.Context, table string, columns []*c
 		}
 		return nil
 	}
-	nothing := table + where(filter(columns, (*column).inPartitionKey), " IN ()")
+	nothing := noRowsOf(table, columns)
 	return errors.Join(s.exec(ctx, "SELECT count(*) FROM "+nothing), s.exec(ctx, "DELETE FROM "+nothing))
 }
 

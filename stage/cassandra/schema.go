@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -45,7 +47,22 @@ func (s *store) columns(ctx context.Context, table string) (columns []*column, e
 	for _, row := range rows {
 		columns = append(columns, &column{name: string(row[0]), kind: string(row[1]), declared: string(row[2])})
 	}
+	if len(columns) > 0 {
+		s.awaitTable(ctx, quoteName(s.keyspace)+"."+quoteName(table), columns)
+	}
 	return columns, err
+}
+
+// awaitTable waits briefly for a table that is being created, whose columns are listed before it can be used.
+func (s *store) awaitTable(ctx context.Context, table string, columns []*column) {
+	absent := func(err error) bool { return hasCode(err, gocql.ErrCodeInvalid) }
+	policy := retry.Policy{Backoff: retry.Exponential(10*time.Millisecond, time.Second), Timeout: 5 * time.Second, Retryable: absent}
+	_ = policy.Do(ctx, func() error { return s.exec(ctx, "SELECT count(*) FROM "+noRowsOf(table, columns)) }) // the next request reports any error
+}
+
+// noRowsOf returns a table's name and a condition that matches nothing.
+func noRowsOf(table string, columns []*column) string {
+	return table + where(filter(columns, (*column).inPartitionKey), " IN ()")
 }
 
 func (s *store) missing() error {

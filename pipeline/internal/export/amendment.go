@@ -30,7 +30,8 @@ func (amendment) takeOver(req Request, s *runstate.State) (run.ResumeOptions, er
 
 func (amendment) satisfiedBy(req Request, s *runstate.State) bool { return s.Begun.Export() == req.Run }
 
-func (a amendment) plan(ctx context.Context, n *newRun) (*publish.Mark, error) {
+func (a amendment) plan(ctx context.Context, run *newRun) (*publish.Mark, error) {
+	n := &positioner{newRun: run}
 	return nil, n.withKey(ctx, func(source publish.Key) error {
 		own, err := n.ownSequence(ctx, source)
 		if err != nil {
@@ -52,11 +53,11 @@ func (amendment) reserve(ctx context.Context, n *newRun) (*publish.Mark, error) 
 }
 
 // amend returns the position after the request's amendment, and the files that it exports.
-func (n *newRun) amend(ctx context.Context, own ownSequence, kind increments) (position history.Position, paths []string, err error) {
+func (n *positioner) amend(ctx context.Context, own ownSequence, kind increments) (position history.Position, paths []string, err error) {
 	change := n.request.Plan.Amendment
 	if change.MoveTo != "" {
 		position, err = n.move(ctx, own, kind)
-		n.history.Moved, position.LastRows, n.begun.Position.Low = true, "", position.High
+		n.history.Moved, n.begun.Position.Low = true, position.High
 		return position, nil, err
 	}
 	if position, _, err = n.position(ctx, own, kind); err != nil {
@@ -81,7 +82,7 @@ func (n *newRun) amend(ctx context.Context, own ownSequence, kind increments) (p
 }
 
 // move returns the position that --move-to names.
-func (n *newRun) move(ctx context.Context, own ownSequence, kind increments) (position history.Position, err error) {
+func (n *positioner) move(ctx context.Context, own ownSequence, kind increments) (position history.Position, err error) {
 	if own.open() {
 		if err := n.settleIfIntact(ctx, own.Key, own.Mark); err != nil {
 			return position, err
@@ -99,7 +100,7 @@ func (n *newRun) move(ctx context.Context, own ownSequence, kind increments) (po
 }
 
 // checkCursorValue has the source parse a value, without waiting for the lag.
-func (n *newRun) checkCursorValue(ctx context.Context, value string) error {
+func (n *positioner) checkCursorValue(ctx context.Context, value string) error {
 	if value == "" {
 		return nil
 	}
@@ -117,7 +118,7 @@ func (n *newRun) checkCursorValue(ctx context.Context, value string) error {
 }
 
 // settleIfIntact finishes a commit's run, unless a sink has lost it.
-func (n *newRun) settleIfIntact(ctx context.Context, key publish.Key, mark *publish.Mark) error {
+func (n *positioner) settleIfIntact(ctx context.Context, key publish.Key, mark *publish.Mark) error {
 	output, err := n.outputOf(ctx, mark.State())
 	if n.previous = mark.State(); err == nil && output.Loss == "" {
 		_, err = n.settle(ctx, key, mark, output)
@@ -127,7 +128,7 @@ func (n *newRun) settleIfIntact(ctx context.Context, key publish.Key, mark *publ
 
 // moveToRun returns the position after an export. If that is in an earlier sequence of the job, it
 // closes that sequence. Another job's stays open.
-func (n *newRun) moveToRun(ctx context.Context, own ownSequence, kind increments, export runstate.Token) (position history.Position, err error) {
+func (n *positioner) moveToRun(ctx context.Context, own ownSequence, kind increments, export runstate.Token) (position history.Position, err error) {
 	key, mark, err := n.findCommit(ctx, export)
 	if err != nil {
 		return position, err
@@ -142,6 +143,11 @@ func (n *newRun) moveToRun(ctx context.Context, own ownSequence, kind increments
 	if position, _, err = n.positionFrom(ctx, kind, key, mark.State()); err != nil {
 		return position, err
 	}
+	if output, err := n.outputOf(ctx, mark.State()); err != nil {
+		return position, err
+	} else if output.Loss != "" {
+		position.LastRows = "" // the operator accepts the loss
+	}
 	n.history.From, position.Start = b.Run, cmp.Or(n.request.Plan.Incremental.Start, position.Start)
 	tail, err := key.Tail(ctx)
 	if err != nil || key.ID() == own.ID() {
@@ -155,7 +161,7 @@ func (n *newRun) moveToRun(ctx context.Context, own ownSequence, kind increments
 }
 
 // findCommit returns the last commit of an export that every sink still has, or else its last.
-func (n *newRun) findCommit(ctx context.Context, export runstate.Token) (key publish.Key, _ *publish.Mark, err error) {
+func (n *positioner) findCommit(ctx context.Context, export runstate.Token) (key publish.Key, _ *publish.Mark, err error) {
 	if former := n.request.Plan.Amendment.Records; former != nil {
 		n.exporter.Sinks.UseCredentials(plan.Plan{Sinks: []plan.Sink{*former}})
 		sink, err := n.exporter.Sinks.Open(ctx, former.Place(), false)

@@ -64,14 +64,11 @@ type newRun struct {
 	index    jobIndex
 	previous *runstate.State // the job's latest commit, according to the destinations
 
-	// For an incremental job.
-	listing
-	formerSinks    []*features.Sink   // named by an amendment, and open like rowSinks
-	remainders     []plan.PartialFile // the run reads only the rest of these
-	exportedBefore bool               // the state has a commit in one of its sequences
-	repositioned   bool               // the position must be committed even without new data
-	empty          bool               // the run reads nothing
-	readOnly       bool               // the position is only reported
+	formerSinks []*features.Sink // named by an amendment, and open like rowSinks
+	// narrow, if set, removes from the source's splits what the run must not read.
+	narrow   func(context.Context, source.Source, []runstate.Split) ([]runstate.Split, error)
+	empty    bool // the run reads nothing
+	readOnly bool // it is only reported
 }
 
 // prepare opens and probes the destinations and splits the source. If the key is already committed,
@@ -214,8 +211,8 @@ func (n *newRun) split(ctx context.Context, s *streams.Stream) ([]runstate.Split
 	if err != nil {
 		return nil, outcome.SourceFailure(err)
 	}
-	if n.remainders != nil {
-		if splits, err = n.remainingSplits(ctx, s.Source, splits); err != nil {
+	if n.narrow != nil {
+		if splits, err = n.narrow(ctx, s.Source, splits); err != nil {
 			return nil, err
 		}
 	}

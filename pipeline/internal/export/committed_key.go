@@ -114,7 +114,7 @@ func (exporter *Exporter) checkSameExport(ctx context.Context, req Request, mark
 	if err := req.checkDatabase(mark.State().Begun); err != nil || req.samePlan(mark.State().Begun) {
 		return err
 	}
-	return exporter.Runner.MarkMismatch(ctx, req.located(mark.State().Begun), req.Plan)
+	return req.unlessRefilled(mark.State().Begun, exporter.Runner.MarkMismatch(ctx, req.located(mark.State().Begun), req.Plan))
 }
 
 func (req Request) checkDatabase(b *runstate.Begun) error {
@@ -136,11 +136,8 @@ func (exporter *Exporter) checkKeyHome(ctx context.Context, req Request, at open
 // lostKey returns the failure for a committed key whose rows a sink has lost.
 func (exporter *Exporter) lostKey(req Request, at plan.Sink, loss history.Loss) error {
 	return outcome.Fail(outcome.NeedsIntervention, exporter.exportAgain(req),
-		keyLost{fmt.Errorf("key %q was exported, but destination %s %s, so it lacks those rows. Export the key again", req.Key, at.To, loss)})
+		maybeRefilled{fmt.Errorf("key %q was exported, but destination %s %s, so it lacks those rows. Export the key again", req.Key, at.To, loss)})
 }
-
-// keyLost marks that failure.
-type keyLost struct{ error }
 
 // exportAgain formats the command that replaces the request's key.
 func (exporter *Exporter) exportAgain(req Request) string {

@@ -17,7 +17,7 @@ import (
 )
 
 // earlierExports scans the destinations, and adds the exports that only the state knows.
-func (n *newRun) earlierExports(ctx context.Context) (earlier earlierExports, err error) {
+func (n *positioner) earlierExports(ctx context.Context) (earlier earlierExports, err error) {
 	commits, err := history.ReadCommits(ctx, n.rowSinks)
 	if err != nil {
 		return earlier, err
@@ -50,7 +50,7 @@ func (n *newRun) earlierExports(ctx context.Context) (earlier earlierExports, er
 	return earlier, nil
 }
 
-func (n *newRun) addSequences(ctx context.Context, earlier *earlierExports, commits history.Commits) error {
+func (n *positioner) addSequences(ctx context.Context, earlier *earlierExports, commits history.Commits) error {
 	sequences, err := commits.Sequences(ctx, n.rowSinks)
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func (n *newRun) addSequences(ctx context.Context, earlier *earlierExports, comm
 }
 
 // addExport adds an export that is not incremental, given its last commit.
-func (n *newRun) addExport(ctx context.Context, earlier *earlierExports, commits history.Commits, s *runstate.State) error {
+func (n *positioner) addExport(ctx context.Context, earlier *earlierExports, commits history.Commits, s *runstate.State) error {
 	b := s.Begun
 	if b.Position != nil || s.Totals().Rows == 0 || b.Chain != nil && commits.Links(b.Export())[0] != s {
 		return nil
@@ -97,7 +97,7 @@ func (n *newRun) addExport(ctx context.Context, earlier *earlierExports, commits
 }
 
 // intact reports whether every sink still has an export that is not incremental, and warns if not.
-func (n *newRun) intact(ctx context.Context, s *runstate.State) (bool, error) {
+func (n *positioner) intact(ctx context.Context, s *runstate.State) (bool, error) {
 	if s.Begun.MarkKey() == "" {
 		return true, nil
 	}
@@ -111,7 +111,7 @@ func (n *newRun) intact(ctx context.Context, s *runstate.State) (bool, error) {
 
 // mayOwn reports whether a run has the job's name, source or cursor column. A run with another
 // value of a variable in its source has not.
-func (n *newRun) mayOwn(b *runstate.Begun) bool {
+func (n *positioner) mayOwn(b *runstate.Begun) bool {
 	p := n.request.Plan
 	k := kinshipOf(p, b)
 	if k.otherValue && !k.source && sourceSequence(k.then) != sourceSequence(p.Of(b.Export())) {
@@ -122,7 +122,7 @@ func (n *newRun) mayOwn(b *runstate.Begun) bool {
 }
 
 // mayOwnManifest is mayOwn for an export whose commit record is not at these destinations.
-func (n *newRun) mayOwnManifest(m *publish.Manifest) bool {
+func (n *positioner) mayOwnManifest(m *publish.Manifest) bool {
 	p := n.request.Plan
 	if slices.ContainsFunc(n.listed, func(f source.File) bool { return slices.Contains(m.Sources, f.Path) }) {
 		return true
@@ -132,7 +132,7 @@ func (n *newRun) mayOwnManifest(m *publish.Manifest) bool {
 }
 
 // sharesFile reports whether the source has one of files, by path or else by base name and digest.
-func (n *newRun) sharesFile(ctx context.Context, files []runstate.SourceFile) (bool, error) {
+func (n *positioner) sharesFile(ctx context.Context, files []runstate.SourceFile) (bool, error) {
 	if _, err := n.list(ctx); err != nil {
 		return false, err
 	}
@@ -152,7 +152,7 @@ func (n *newRun) sharesFile(ctx context.Context, files []runstate.SourceFile) (b
 }
 
 // unrecordedManifests returns the manifests at the row sinks whose runs are not among commits.
-func (n *newRun) unrecordedManifests(ctx context.Context, commits history.Commits) (map[runstate.Token]*publish.Manifest, error) {
+func (n *positioner) unrecordedManifests(ctx context.Context, commits history.Commits) (map[runstate.Token]*publish.Manifest, error) {
 	unrecorded := map[runstate.Token]*publish.Manifest{}
 	for _, s := range n.request.Plan.RowSinks() {
 		manifests, err := n.exporter.manifestsAt(ctx, s)
@@ -171,7 +171,7 @@ func (n *newRun) unrecordedManifests(ctx context.Context, commits history.Commit
 
 // addJournals adds to commits the job's exports that had no commit record, or still have a manifest.
 // Any other export whose record is gone was lost with it.
-func (n *newRun) addJournals(commits history.Commits, manifests map[runstate.Token]*publish.Manifest) error {
+func (n *positioner) addJournals(commits history.Commits, manifests map[runstate.Token]*publish.Manifest) error {
 	runs, err := n.exporter.Store.Runs(n.request.Plan.Name)
 	for _, r := range runs {
 		b := r.Begun()

@@ -208,6 +208,9 @@ func (exporter *Exporter) finishOwn(ctx context.Context, ar *run.Active, req Req
 		return nil, true, ar.Close()
 	}
 	opts, err := req.policy.takeOver(req, s)
+	if outcome.CodeOf(err) == outcome.Usage {
+		err = outcome.Fail(outcome.Usage, exporter.Command("abandon %s", b.Export()), err)
+	}
 	if err != nil {
 		return nil, false, errors.Join(err, ar.Close())
 	}

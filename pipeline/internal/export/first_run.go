@@ -29,7 +29,7 @@ type earlierExports struct {
 }
 
 // firstPosition returns the position of a job whose sequence holds none.
-func (n *newRun) firstPosition(ctx context.Context, own ownSequence, kind increments) (history.Position, error) {
+func (n *positioner) firstPosition(ctx context.Context, own ownSequence, kind increments) (history.Position, error) {
 	start := n.request.Plan.Incremental.Start
 	if own.Mark == nil {
 		if err := n.checkHome(ctx, own.Key, nil); err != nil {
@@ -61,7 +61,7 @@ func (n *newRun) firstPosition(ctx context.Context, own ownSequence, kind increm
 }
 
 // continueEarlier takes over the position of the one sequence that is provably the job's, if any.
-func (n *newRun) continueEarlier(ctx context.Context, own ownSequence, kind increments, sequences []history.Sequence) (position history.Position, moved bool, err error) {
+func (n *positioner) continueEarlier(ctx context.Context, own ownSequence, kind increments, sequences []history.Sequence) (position history.Position, moved bool, err error) {
 	var from *history.Sequence
 	for _, q := range sequences {
 		last := q.Mark.State()
@@ -93,7 +93,7 @@ func (n *newRun) continueEarlier(ctx context.Context, own ownSequence, kind incr
 
 // positionFrom reads the position of a commit in any sequence, as it applies to the request's source.
 // It reports whether that is provably the same source.
-func (n *newRun) positionFrom(ctx context.Context, kind increments, key publish.Key, commit *runstate.State) (history.Position, bool, error) {
+func (n *positioner) positionFrom(ctx context.Context, kind increments, key publish.Key, commit *runstate.State) (history.Position, bool, error) {
 	position, err := history.PositionAt(ctx, key, commit)
 	if err != nil {
 		return position, false, err
@@ -109,7 +109,7 @@ func (n *newRun) positionFrom(ctx context.Context, kind increments, key publish.
 }
 
 // takeOver closes another sequence in favour of the run's.
-func (n *newRun) takeOver(ctx context.Context, own ownSequence, from publish.Key, tail publish.Tail) error {
+func (n *positioner) takeOver(ctx context.Context, own ownSequence, from publish.Key, tail publish.Tail) error {
 	if n.readOnly {
 		return nil
 	}
@@ -129,7 +129,7 @@ type overtaken struct{ error }
 func (overtaken) Is(target error) bool { return target == stage.ErrOvertaken }
 
 // refuseToStart returns the failure for a job that may or may not continue earlier exports.
-func (n *newRun) refuseToStart(own ownSequence, earlier earlierExports) error {
+func (n *positioner) refuseToStart(own ownSequence, earlier earlierExports) error {
 	text := "this job has no position, but its destinations have earlier exports that may be its own"
 	if others := slices.Concat(earlier.unknown, runsOf(earlier.complete)); len(others) > 0 {
 		text += fmt.Sprintf(", such as run %s", slices.Max(others))
@@ -149,7 +149,7 @@ func (n *newRun) refuseToStart(own ownSequence, earlier earlierExports) error {
 }
 
 // offers lists the commands that give the job a position.
-func (n *newRun) offers(sequences []history.Sequence) (text string) {
+func (n *positioner) offers(sequences []history.Sequence) (text string) {
 	const most = 4
 	current := slices.DeleteFunc(slices.Clone(sequences), func(q history.Sequence) bool { return q.Moved })
 	if len(current) == 0 {
@@ -172,7 +172,7 @@ func (n *newRun) offers(sequences []history.Sequence) (text string) {
 }
 
 // likeness ranks the sequences that may be the job's.
-func (n *newRun) likeness(q history.Sequence) int {
+func (n *positioner) likeness(q history.Sequence) int {
 	if k := kinshipOf(n.request.Plan, q.Mark.State().Begun); k.job || k.filter {
 		return 1
 	}

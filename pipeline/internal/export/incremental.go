@@ -32,15 +32,15 @@ type incremental struct {
 // increments is a kind of position.
 type increments interface {
 	// at returns the position that a value of start_from stands for.
-	at(ctx context.Context, n *newRun, start string) (history.Position, error)
+	at(ctx context.Context, n *positioner, start string) (history.Position, error)
 	// rebase adapts the position of a commit that read another source to the request's source. It
 	// reports whether the data shows that the two are the same.
-	rebase(ctx context.Context, n *newRun, from history.Position, then plan.Source) (_ history.Position, same bool, _ error)
+	rebase(ctx context.Context, n *positioner, from history.Position, then plan.Source) (_ history.Position, same bool, _ error)
 	// absorb adds complete exports that were not incremental to a position, and reports whether it can.
-	absorb(n *newRun, to *history.Position, exports []*runstate.State) bool
+	absorb(n *positioner, to *history.Position, exports []*runstate.State) bool
 	// advance moves a position past the data that follows it, restricts the source to that data, and
 	// reports whether there is any.
-	advance(ctx context.Context, n *newRun, position *history.Position) (bool, error)
+	advance(ctx context.Context, n *positioner, position *history.Position) (bool, error)
 }
 
 func (incremental) sequence(req Request) sequence {
@@ -58,7 +58,8 @@ func (incremental) satisfiedBy(req Request, s *runstate.State) bool {
 	return s.Begun.Export() == req.Run && (h == nil || len(h.Partial) == 0)
 }
 
-func (i incremental) plan(ctx context.Context, n *newRun) (mark *publish.Mark, err error) {
+func (i incremental) plan(ctx context.Context, run *newRun) (mark *publish.Mark, err error) {
+	n := &positioner{newRun: run}
 	err = n.withKey(ctx, func(source publish.Key) error {
 		own, err := n.ownSequence(ctx, source)
 		if err != nil {
@@ -99,7 +100,7 @@ func (incremental) advise(exporter *Exporter, req Request, err error) error {
 const fullListEvery = 24
 
 // record makes position the one that the run commits. advance has listed the run's own files.
-func (n *newRun) record(position history.Position) {
+func (n *positioner) record(position history.Position) {
 	recorded := n.begun.Position
 	recorded.Start, recorded.Cursor, recorded.High, recorded.Total = position.Start, position.Cursor, position.High, len(position.Files)
 	n.history.Partial, n.history.LastRows = position.Partial, position.LastRows
@@ -114,7 +115,7 @@ func (n *newRun) record(position history.Position) {
 }
 
 // readNothing makes the run an empty one, which only commits a position.
-func (n *newRun) readNothing(ctx context.Context) error {
+func (n *positioner) readNothing(ctx context.Context) error {
 	p := &n.request.Plan
 	p.OnEmpty, p.MinRows, p.ExpectRows, p.CommitCheckpoints, n.empty = plan.EmptySkip, 0, nil, false, true
 	if last := n.previous; last != nil && p.Infer { // the next run compares its columns with this one's

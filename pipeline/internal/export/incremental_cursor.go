@@ -14,7 +14,7 @@ import (
 // cursor is the position of a database source: the highest exported value of a column.
 type cursor struct{}
 
-func (cursor) at(_ context.Context, n *newRun, start string) (history.Position, error) {
+func (cursor) at(_ context.Context, n *positioner, start string) (history.Position, error) {
 	position := history.Position{Start: start, Cursor: cursorOf(n.request.Plan)}
 	if start != plan.StartBeginning {
 		position.High = start
@@ -23,17 +23,17 @@ func (cursor) at(_ context.Context, n *newRun, start string) (history.Position, 
 }
 
 // rebase proves nothing, because a cursor value fits any table.
-func (cursor) rebase(_ context.Context, _ *newRun, from history.Position, _ plan.Source) (history.Position, bool, error) {
+func (cursor) rebase(_ context.Context, _ *positioner, from history.Position, _ plan.Source) (history.Position, bool, error) {
 	return from, false, nil
 }
 
 // absorb cannot tell which rows another kind of export covered.
-func (cursor) absorb(_ *newRun, _ *history.Position, exports []*runstate.State) bool {
+func (cursor) absorb(_ *positioner, _ *history.Position, exports []*runstate.State) bool {
 	return len(exports) == 0
 }
 
 // advance restricts the snapshot to the rows after the watermark and reports whether there are any.
-func (cursor) advance(ctx context.Context, n *newRun, position *history.Position) (_ bool, err error) {
+func (cursor) advance(ctx context.Context, n *positioner, position *history.Position) (_ bool, err error) {
 	windowed, ok := n.request.Source.(source.Windowed)
 	if !ok {
 		return false, outcome.Failf(outcome.Usage, "", "incremental: cursor needs a database source")

@@ -18,7 +18,7 @@ import (
 // files is the position of a file source: the list of exported files.
 type files struct{}
 
-func (files) at(ctx context.Context, n *newRun, start string) (history.Position, error) {
+func (files) at(ctx context.Context, n *positioner, start string) (history.Position, error) {
 	position := history.Position{Start: start, Files: map[string]runstate.SourceFile{}}
 	if start == "" || start == plan.StartBeginning {
 		return position, nil
@@ -40,7 +40,7 @@ func (files) at(ctx context.Context, n *newRun, start string) (history.Position,
 
 // rebase moves the paths to the source's new directory unless some still match. The source is the
 // same if it has some of the files and none of them differs.
-func (files) rebase(ctx context.Context, n *newRun, from history.Position, then plan.Source) (_ history.Position, same bool, _ error) {
+func (files) rebase(ctx context.Context, n *positioner, from history.Position, then plan.Source) (_ history.Position, same bool, _ error) {
 	listed, err := n.list(ctx)
 	now := n.request.Plan.Of(n.request.Run).Source.Path
 	has := func(p history.Position) bool {
@@ -77,14 +77,14 @@ func hasFileBelow(p history.Position, dir string) bool {
 }
 
 // absorb never replaces a file that an incremental run has recorded, since that has a digest.
-func (files) absorb(n *newRun, to *history.Position, exports []*runstate.State) bool {
+func (files) absorb(n *positioner, to *history.Position, exports []*runstate.State) bool {
 	for _, s := range slices.Backward(exports) {
 		for _, f := range n.filesOf(s.Begun) {
 			if n.rebasedFrom != "" {
 				f.Path = history.Rebase(f.Path, n.rebasedFrom, n.request.Plan.Of(n.request.Run).Source.Path)
 			}
 			if _, seen := to.Files[f.Path]; !seen {
-				to.Files[f.Path], to.Last = f.SourceFile, nil
+				to.Files[f.Path], to.Last, to.LastRows = f.SourceFile, nil, max(to.LastRows, history.LastRows(s))
 			}
 		}
 	}
@@ -92,7 +92,7 @@ func (files) absorb(n *newRun, to *history.Position, exports []*runstate.State) 
 }
 
 // advance opens the files that the job has not exported or, if there are none, the remainders.
-func (files) advance(ctx context.Context, n *newRun, position *history.Position) (bool, error) {
+func (files) advance(ctx context.Context, n *positioner, position *history.Position) (bool, error) {
 	listed, err := n.list(ctx)
 	if err == nil {
 		err = n.checkSourceExists(ctx, *position)
@@ -128,7 +128,7 @@ func sameMetadata(a, b runstate.SourceFile) bool {
 
 // selectFiles returns the candidates to export, and records them in exported and in the run's
 // position. A file that was only touched is recorded too, so that it is not hashed again.
-func (n *newRun) selectFiles(candidates []runstate.SourceFile, exported map[string]runstate.SourceFile) (paths []string, _ error) {
+func (n *positioner) selectFiles(candidates []runstate.SourceFile, exported map[string]runstate.SourceFile) (paths []string, _ error) {
 	policy := n.request.Plan.Incremental.OnChanged
 	var changed []string
 	for _, f := range candidates {
@@ -152,7 +152,7 @@ func (n *newRun) selectFiles(candidates []runstate.SourceFile, exported map[stri
 	return paths, nil
 }
 
-func (n *newRun) changedFiles(changed []string) error {
+func (n *positioner) changedFiles(changed []string) error {
 	text := fmt.Sprintf("source files changed after they were exported: %s. Nothing was exported. "+
 		"Set on_changed_file to skip to ignore the changes, or to export to write all their rows again, which duplicates appended rows and overwrites later upserts", outcome.Abbreviate(changed))
 	if _, tables := n.request.Plan.Records(); !tables {
@@ -162,7 +162,7 @@ func (n *newRun) changedFiles(changed []string) error {
 }
 
 // warnRenamed warns about new files with the content of exported ones that are no longer there.
-func (n *newRun) warnRenamed(candidates []runstate.SourceFile, position history.Position) {
+func (n *positioner) warnRenamed(candidates []runstate.SourceFile, position history.Position) {
 	if len(position.Files) == 0 {
 		return
 	}
@@ -185,7 +185,7 @@ func (n *newRun) warnRenamed(candidates []runstate.SourceFile, position history.
 }
 
 // readRemainders makes the run export the rest of the partial files, all at once.
-func (n *newRun) readRemainders(ctx context.Context, position *history.Position) error {
+func (n *positioner) readRemainders(ctx context.Context, position *history.Position) error {
 	var paths []string
 	for _, f := range position.Partial {
 		if paths = append(paths, f.Path); !n.isListed(f.Path) {
@@ -195,7 +195,11 @@ func (n *newRun) readRemainders(ctx context.Context, position *history.Position)
 	}
 	p := &n.request.Plan
 	p.CommitCheckpoints, p.Subtasks, p.Source.SplitBytes, p.ExpectRows, p.MinRows, p.OnEmpty = false, 1, 0, nil, 0, plan.EmptySkip
-	n.remainders, n.request.found.remainders = position.Partial, true
+	partial := position.Partial
+	n.narrow = func(ctx context.Context, src source.Source, splits []runstate.Split) ([]runstate.Split, error) {
+		return n.remainingSplits(ctx, src, splits, partial)
+	}
+	n.request.found.remainders = true
 	n.exporter.Log.Warn("exporting the rest of files that an abandoned export published in part", "files", outcome.Abbreviate(paths))
 	if err := n.recordFiles(ctx, paths, position); err != nil {
 		return err
@@ -204,8 +208,8 @@ func (n *newRun) readRemainders(ctx context.Context, position *history.Position)
 }
 
 // remainingSplits removes from a source's splits what has been published.
-func (n *newRun) remainingSplits(ctx context.Context, src source.Source, splits []runstate.Split) (remaining []runstate.Split, _ error) {
-	for _, f := range n.remainders {
+func (n *positioner) remainingSplits(ctx context.Context, src source.Source, splits []runstate.Split, partial []plan.PartialFile) (remaining []runstate.Split, _ error) {
+	for _, f := range partial {
 		rest, err := run.Remainder(ctx, src, splits, f)
 		if err != nil {
 			return nil, outcome.Failf(outcome.NeedsIntervention, "", "%w. Restore the file, replace its published rows with `%s`, or leave the rest out with `%s`",

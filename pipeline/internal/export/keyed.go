@@ -87,7 +87,7 @@ func (keyed) confirm(ctx context.Context, exporter *Exporter, req Request, r *ou
 		if kinshipOf(req.Plan, s.Begun).otherValue && !req.sharesSink(here.Begun) {
 			return false, nil // a key belongs to its destinations
 		}
-		return false, run.PlanMismatch(req.Plan, here.Begun, run.CommittedKey, run.ExportedWays)
+		return false, req.unlessRefilled(s.Begun, run.PlanMismatch(req.Plan, here.Begun, run.CommittedKey, run.ExportedWays))
 	}
 	if again, err := exporter.reloads(ctx, req, s, at, readOnly); again || err != nil {
 		if err == nil && !readOnly && !req.found.reloading {

@@ -17,6 +17,14 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
+// positioner finds the position at which a new run starts, and the one that it commits.
+type positioner struct {
+	*newRun
+	listing
+	exportedBefore bool // the state has a commit in one of the job's sequences
+	repositioned   bool // the position must be committed even without new data
+}
+
 // ownSequence is the sequence in which an incremental request commits.
 type ownSequence struct {
 	publish.Key
@@ -28,7 +36,7 @@ type ownSequence struct {
 func (q ownSequence) open() bool { return q.Mark != nil && q.Successor == nil }
 
 // ownSequence chooses between the source's sequence and the job's, and aims the run at its next slot.
-func (n *newRun) ownSequence(ctx context.Context, key publish.Key) (own ownSequence, err error) {
+func (n *positioner) ownSequence(ctx context.Context, key publish.Key) (own ownSequence, err error) {
 	p := n.request.Plan
 	source, err := n.readSequence(ctx, key)
 	if err != nil {
@@ -54,7 +62,7 @@ func (n *newRun) ownSequence(ctx context.Context, key publish.Key) (own ownSeque
 	return own, nil
 }
 
-func (n *newRun) readSequence(ctx context.Context, key publish.Key) (q ownSequence, err error) {
+func (n *positioner) readSequence(ctx context.Context, key publish.Key) (q ownSequence, err error) {
 	runs, err := n.exporter.Store.WorkingSet(n.request.Plan.Name)
 	if err != nil {
 		return q, err
@@ -77,7 +85,7 @@ func (n *newRun) readSequence(ctx context.Context, key publish.Key) (q ownSequen
 
 // position returns how far the job has come. It returns a mark instead if that run's chain must be
 // finished first.
-func (n *newRun) position(ctx context.Context, own ownSequence, kind increments) (history.Position, *publish.Mark, error) {
+func (n *positioner) position(ctx context.Context, own ownSequence, kind increments) (history.Position, *publish.Mark, error) {
 	if !own.open() {
 		position, err := n.firstPosition(ctx, own, kind)
 		if own.Mark == nil && outcome.CodeOf(err) == outcome.Usage {
@@ -106,7 +114,7 @@ func (n *newRun) position(ctx context.Context, own ownSequence, kind increments)
 }
 
 // compareSettings checks the request against the last commit of the position that it continues.
-func (n *newRun) compareSettings(last *runstate.Begun) error {
+func (n *positioner) compareSettings(last *runstate.Begun) error {
 	p, log := n.request.Plan, n.exporter.Log
 	if column := cursorOf(p); last.Position.Cursor != column {
 		return outcome.Failf(outcome.Usage, "", "this source is exported by cursor %q, which cannot change to %q; restore it, or set a value of the new one with `%s`",
@@ -138,7 +146,7 @@ func cursorOf(p plan.Plan) string {
 
 // finishLast checks that every sink still has the last commit of a sequence, and makes sure that its
 // run has ended. It reports whether that run is a link which has no successor yet.
-func (n *newRun) finishLast(ctx context.Context, key publish.Key, last *publish.Mark) (unfinished bool, err error) {
+func (n *positioner) finishLast(ctx context.Context, key publish.Key, last *publish.Mark) (unfinished bool, err error) {
 	output, err := n.outputOf(ctx, last.State())
 	if err != nil {
 		return false, err
@@ -153,7 +161,7 @@ func (n *newRun) finishLast(ctx context.Context, key publish.Key, last *publish.
 }
 
 // settle makes sure that a commit's run has ended, given its output. See finishLast for the result.
-func (n *newRun) settle(ctx context.Context, key publish.Key, mark *publish.Mark, output history.Output) (unfinished bool, err error) {
+func (n *positioner) settle(ctx context.Context, key publish.Key, mark *publish.Mark, output history.Output) (unfinished bool, err error) {
 	n.previous = mark.State()
 	if n.readOnly {
 		return false, nil
@@ -176,25 +184,8 @@ func (n *newRun) settle(ctx context.Context, key publish.Key, mark *publish.Mark
 	return run.UnfinishedChain(r), output.Seal(ctx, n.rowSinks, mark.State(), r.Outcome)
 }
 
-// outputOf looks for a commit at the open row sinks.
-func (n *newRun) outputOf(ctx context.Context, s *runstate.State) (history.Output, error) {
-	return n.exporter.outputOf(ctx, n.rowSinks, s, n.readOnly)
-}
-
-func (exporter *Exporter) outputOf(ctx context.Context, open []*features.Sink, s *runstate.State, readOnly bool) (history.Output, error) {
-	known := exporter.Store.Entry(s.Begun.Job, s.Begun.Run)
-	output, err := history.OutputOf(ctx, open, s, !known.Open() && !known.View.State.Undone())
-	if rows := history.LastRows(s); err == nil && output.Loss == history.Dropped && rows != "" && !readOnly {
-		err = history.KeepEvidence(ctx, open[output.Sink], rows)
-	}
-	if err != nil {
-		err = fmt.Errorf("look for the output of run %s: %w", s.Begun.Export(), err)
-	}
-	return output, err
-}
-
 // checkHome fails if the sink with the marks has lost those after last, which may be nil.
-func (n *newRun) checkHome(ctx context.Context, key publish.Key, last *publish.Mark) error {
+func (n *positioner) checkHome(ctx context.Context, key publish.Key, last *publish.Mark) error {
 	if restored, err := history.HomeRestored(ctx, key, n.rowSinks, last); err != nil || !restored {
 		return err
 	}
@@ -203,7 +194,7 @@ func (n *newRun) checkHome(ctx context.Context, key publish.Key, last *publish.M
 
 // lostOutput returns the failure for a sink that lacks rows which the position has passed. It suggests
 // a move to the latest commit up to last, which may be nil, that every sink still has.
-func (n *newRun) lostOutput(ctx context.Context, last *publish.Mark, at plan.Sink, loss history.Loss) error {
+func (n *positioner) lostOutput(ctx context.Context, last *publish.Mark, at plan.Sink, loss history.Loss) error {
 	commits, err := history.ReadCommits(ctx, n.rowSinks)
 	if err != nil {
 		return err

@@ -50,7 +50,7 @@ func (exporter *Exporter) Position(ctx context.Context, spec plan.Plan, again in
 		return report, err
 	}
 	defer source.Close(req.Source)
-	n := &newRun{exporter: exporter, request: req, readOnly: true}
+	n := &positioner{newRun: &newRun{exporter: exporter, request: req, readOnly: true}}
 	defer n.close()
 	err = n.withKey(ctx, func(key publish.Key) error { return n.report(ctx, key, &report) })
 	if errors.Is(err, fs.ErrNotExist) && len(n.rowSinks) == 0 { // nothing has been exported
@@ -62,7 +62,7 @@ func (exporter *Exporter) Position(ctx context.Context, spec plan.Plan, again in
 	return report, err
 }
 
-func (n *newRun) report(ctx context.Context, key publish.Key, report *PositionReport) error {
+func (n *positioner) report(ctx context.Context, key publish.Key, report *PositionReport) error {
 	own, err := n.ownSequence(ctx, key)
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ func (n *newRun) report(ctx context.Context, key publish.Key, report *PositionRe
 	return nil
 }
 
-func (n *newRun) summary(ctx context.Context, p history.Position) *PositionSummary {
+func (n *positioner) summary(ctx context.Context, p history.Position) *PositionSummary {
 	s := &PositionSummary{Text: p.Describe(), Cursor: p.Cursor, Value: p.High, Files: slices.Sorted(maps.Keys(p.Files))}
 	for _, f := range p.Partial {
 		s.Partial = append(s.Partial, f.Path)

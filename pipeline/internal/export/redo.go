@@ -16,7 +16,7 @@ import (
 
 // redo makes the run replace every export that has rows of the given files. Those hold the rows of
 // other files too, so it returns all the files to export.
-func (n *newRun) redo(ctx context.Context, position history.Position, files []string) ([]string, error) {
+func (n *positioner) redo(ctx context.Context, position history.Position, files []string) ([]string, error) {
 	commits, err := history.ReadCommits(ctx, n.rowSinks)
 	if err != nil || n.previous == nil {
 		return files, err
@@ -58,7 +58,7 @@ func (n *newRun) redo(ctx context.Context, position history.Position, files []st
 
 // filesRead returns the files that each commit published rows of, and those that an operator has
 // skipped since they were last read. The paths are as the position has them.
-func (n *newRun) filesRead(lineage []*runstate.State, position history.Position) (read map[runstate.Token][]string, skipped map[string]bool) {
+func (n *positioner) filesRead(lineage []*runstate.State, position history.Position) (read map[runstate.Token][]string, skipped map[string]bool) {
 	read, skipped = map[runstate.Token][]string{}, map[string]bool{}
 	now := n.request.Plan.Of(n.request.Run).Source.Path
 	for _, s := range lineage {
@@ -85,7 +85,7 @@ func (n *newRun) filesRead(lineage []*runstate.State, position history.Position)
 	return read, skipped
 }
 
-func (n *newRun) deletedEverywhere(ctx context.Context, run runstate.Token) (bool, error) {
+func (n *positioner) deletedEverywhere(ctx context.Context, run runstate.Token) (bool, error) {
 	for _, sink := range n.rowSinks {
 		if _, err := sink.Note(ctx, stage.ForgottenNote(run)); err != nil {
 			return false, outcome.IgnoreAbsent(err)
@@ -95,7 +95,7 @@ func (n *newRun) deletedEverywhere(ctx context.Context, run runstate.Token) (boo
 }
 
 // replace adds a commit to those whose output the run deletes.
-func (n *newRun) replace(s *runstate.State) error {
+func (n *positioner) replace(s *runstate.State) error {
 	p, b := n.request.Plan, s.Begun
 	if s.Rows()+s.Rejected() == 0 {
 		return nil

@@ -32,14 +32,15 @@ func (n *newRun) chooseTables(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	runs, err := n.runsOfKey(ctx, at)
+	finder := keyFinder{n.exporter, *req, false}
+	runs, err := finder.runsOfKey(ctx, at)
 	if err != nil {
 		return err
 	}
 	lost, intact := len(at.absent) > 0, map[string]bool{}
 	for i, sink := range at.open {
 		s := at.plans[i]
-		whole, part, err := n.holding(ctx, sink, runs)
+		whole, part, err := finder.holding(ctx, sink, runs)
 		if err != nil {
 			return outcome.DestinationFailure(s.To, err)
 		}
@@ -60,6 +61,13 @@ func (n *newRun) chooseTables(ctx context.Context) error {
 	return nil
 }
 
+// keyFinder finds the rows of a key without relying on its sequence.
+type keyFinder struct {
+	exporter *Exporter
+	request  Request
+	readOnly bool
+}
+
 // keyRun is a run that has committed rows of the request's key.
 type keyRun struct {
 	id, export runstate.Token
@@ -69,10 +77,10 @@ type keyRun struct {
 }
 
 // holding returns a complete export among runs that a sink still has, if any, and whether it has any rows.
-func (n *newRun) holding(ctx context.Context, sink *features.Sink, runs []keyRun) (whole *keyRun, part bool, _ error) {
+func (f keyFinder) holding(ctx context.Context, sink *features.Sink, runs []keyRun) (whole *keyRun, part bool, _ error) {
 	for _, r := range runs {
 		has, err := history.Has(ctx, sink, r.id)
-		if err == nil && !has && !n.readOnly {
+		if err == nil && !has && !f.readOnly {
 			err = history.KeepEvidence(ctx, sink, r.id)
 		}
 		if err != nil || has && r.final {
@@ -84,18 +92,18 @@ func (n *newRun) holding(ctx context.Context, sink *features.Sink, runs []keyRun
 }
 
 // runsOfKey returns the runs that the state or a sink knows to have committed the request's key.
-func (n *newRun) runsOfKey(ctx context.Context, at openSinks) (runs []keyRun, _ error) {
-	known, err := n.exporter.Store.WorkingSet(n.request.Plan.Name, runstore.ExportName(n.request.Key, ""))
+func (f keyFinder) runsOfKey(ctx context.Context, at openSinks) (runs []keyRun, _ error) {
+	known, err := f.exporter.Store.WorkingSet(f.request.Plan.Name, runstore.ExportName(f.request.Key, ""))
 	if err != nil {
 		return nil, err
 	}
 	for _, r := range known {
-		if b := r.Begun(); b != nil && b.Key == n.request.Key && r.View.State.Decision == runstate.Commit && r.View.State.Totals().Rows > 0 {
+		if b := r.Begun(); b != nil && b.Key == f.request.Key && r.View.State.Decision == runstate.Commit && r.View.State.Totals().Rows > 0 {
 			runs = append(runs, keyRun{b.Run, b.Export(), b.Job, r.View.State.Totals().Rows, r.View.State.Final()})
 		}
 	}
 	for i, sink := range at.open {
-		manifests, err := n.manifestsOfKey(ctx, at.plans[i], sink)
+		manifests, err := f.manifestsOfKey(ctx, at.plans[i], sink)
 		if err != nil {
 			return nil, err
 		}
@@ -108,10 +116,27 @@ func (n *newRun) runsOfKey(ctx context.Context, at openSinks) (runs []keyRun, _ 
 	return runs, nil
 }
 
+// maybeRefilled marks a failure that does not apply if every sink has the key after all.
+type maybeRefilled struct{ error }
+
+func (m maybeRefilled) Unwrap() error { return m.error }
+
+// unlessRefilled marks a plan mismatch if the run differs only by leaving out appended tables.
+func (req Request) unlessRefilled(b *runstate.Begun, mismatch error) error {
+	written := req.located(b).Sinks
+	req.Plan.Sinks = slices.DeleteFunc(slices.Clone(req.Plan.Sinks), func(s plan.Sink) bool {
+		return s.Appends() && !slices.ContainsFunc(written, func(id runstate.SinkID) bool { return id.To == s.To })
+	})
+	if req.samePlan(b) {
+		return maybeRefilled{mismatch}
+	}
+	return mismatch
+}
+
 // refilled returns the result for a key that err reports as lost or taken, if an overwrite that left
 // out a table has since refilled the other sinks. No one commit record covers them all then.
 func (exporter *Exporter) refilled(ctx context.Context, req Request, err error) *outcome.Result {
-	_, lost := errors.AsType[keyLost](err)
+	_, lost := errors.AsType[maybeRefilled](err)
 	_, taken := errors.AsType[*publish.KeyTakenError](err)
 	rows := req.Plan.RowSinks()
 	if !lost && !taken || req.Key == "" || req.Again > 0 || req.Plan.Overwrite || len(rows) < 2 || !slices.ContainsFunc(rows, plan.Sink.Appends) {
@@ -122,12 +147,12 @@ func (exporter *Exporter) refilled(ctx context.Context, req Request, err error) 
 	if err != nil || len(at.absent) > 0 {
 		return nil
 	}
-	n := &newRun{exporter: exporter, request: req, readOnly: true}
-	runs, _ := n.runsOfKey(ctx, at) // without them, the failure stands
+	finder := keyFinder{exporter, req, true}
+	runs, _ := finder.runsOfKey(ctx, at) // without them, the failure stands
 	runs = slices.DeleteFunc(runs, func(r keyRun) bool { return r.job != req.Plan.Name })
 	r, exports := outcome.Result{Job: req.Plan.Name, Key: req.Key, Already: true, Outcome: runstate.Done}, map[runstate.Token]bool{}
 	for i, sink := range at.open {
-		whole, _, err := n.holding(ctx, sink, runs)
+		whole, _, err := finder.holding(ctx, sink, runs)
 		if whole == nil || err != nil {
 			return nil
 		}
@@ -143,8 +168,8 @@ func (exporter *Exporter) refilled(ctx context.Context, req Request, err error) 
 
 // manifestsOfKey returns the manifests of the request's key at a sink, including those that are only
 // in its commit records or their copies.
-func (n *newRun) manifestsOfKey(ctx context.Context, s plan.Sink, sink *features.Sink) ([]*publish.Manifest, error) {
-	all, err := n.exporter.manifestsAt(ctx, s)
+func (f keyFinder) manifestsOfKey(ctx context.Context, s plan.Sink, sink *features.Sink) ([]*publish.Manifest, error) {
+	all, err := f.exporter.manifestsAt(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +178,7 @@ func (n *newRun) manifestsOfKey(ctx context.Context, s plan.Sink, sink *features
 		return nil, err
 	}
 	for _, state := range commits {
-		if i := slices.IndexFunc(state.Begun.Sinks, func(id runstate.SinkID) bool { return id.Identity == sink.Identity() }); i >= 0 && state.Begun.Key == n.request.Key {
+		if i := slices.IndexFunc(state.Begun.Sinks, func(id runstate.SinkID) bool { return id.Identity == sink.Identity() }); i >= 0 && state.Begun.Key == f.request.Key {
 			m, err := publish.ExpectedManifest(state, i)
 			if err != nil {
 				return nil, err
@@ -162,9 +187,9 @@ func (n *newRun) manifestsOfKey(ctx context.Context, s plan.Sink, sink *features
 		}
 	}
 	all = slices.DeleteFunc(all, func(m *publish.Manifest) bool {
-		return m.Key != n.request.Key || m.Rejects || slices.ContainsFunc(m.Artifacts, func(a publish.ManifestArtifact) bool { return a.As != s.Place().File })
+		return m.Key != f.request.Key || m.Rejects || slices.ContainsFunc(m.Artifacts, func(a publish.ManifestArtifact) bool { return a.As != s.Place().File })
 	})
-	key := publish.Key{Name: n.request.Key}
+	key := publish.Key{Name: f.request.Key}
 	copies, err := key.After(ctx, sink, "")
 	for _, m := range all {
 		if err == nil && !slices.ContainsFunc(copies, func(c *publish.Manifest) bool { return c.Run == m.Run }) {
@@ -178,9 +203,9 @@ func (n *newRun) manifestsOfKey(ctx context.Context, s plan.Sink, sink *features
 
 // supersedeUnrecorded adds the runs of the key that a sink shows but its sequence does not.
 func (n *newRun) supersedeUnrecorded(ctx context.Context) error {
-	p := n.request.Plan
+	p, finder := n.request.Plan, keyFinder{n.exporter, n.request, false}
 	for i, s := range p.RowSinks() {
-		manifests, err := n.manifestsOfKey(ctx, s, n.rowSinks[i])
+		manifests, err := finder.manifestsOfKey(ctx, s, n.rowSinks[i])
 		if err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"slices"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // withKey opens the row sinks and calls read with the request's sequence at them. It serves the
@@ -84,4 +86,21 @@ func (exporter *Exporter) manifestsAt(ctx context.Context, s plan.Sink) (manifes
 		manifests = append(manifests, m.Manifest)
 	}
 	return manifests, errors.Join(err, notes.Close())
+}
+
+// outputOf looks for a commit at the open row sinks.
+func (n *newRun) outputOf(ctx context.Context, s *runstate.State) (history.Output, error) {
+	return n.exporter.outputOf(ctx, n.rowSinks, s, n.readOnly)
+}
+
+func (exporter *Exporter) outputOf(ctx context.Context, open []*features.Sink, s *runstate.State, readOnly bool) (history.Output, error) {
+	known := exporter.Store.Entry(s.Begun.Job, s.Begun.Run)
+	output, err := history.OutputOf(ctx, open, s, !known.Open() && !known.View.State.Undone())
+	if rows := history.LastRows(s); err == nil && output.Loss == history.Dropped && rows != "" && !readOnly {
+		err = history.KeepEvidence(ctx, open[output.Sink], rows)
+	}
+	if err != nil {
+		err = fmt.Errorf("look for the output of run %s: %w", s.Begun.Export(), err)
+	}
+	return output, err
 }

@@ -21,15 +21,15 @@ type listing struct {
 	rebasedFrom string // the earlier source path, if the position's paths were moved from there
 }
 
-func (n *newRun) inventory() source.Inventory {
+func (n *positioner) inventory() source.Inventory {
 	return source.InventoryOf(n.exporter.Catalog.Sources())
 }
 
 // filesOf returns the source files of a run.
-func (n *newRun) filesOf(b *runstate.Begun) []source.File { return n.inventory().Files(b.Source) }
+func (n *positioner) filesOf(b *runstate.Begun) []source.File { return n.inventory().Files(b.Source) }
 
 // list returns the files that the source matches. A database has none.
-func (n *newRun) list(ctx context.Context) (_ []source.File, err error) {
+func (n *positioner) list(ctx context.Context) (_ []source.File, err error) {
 	p := n.request.Plan.Of(n.request.Run)
 	if n.complete || !p.Source.Traits().Files {
 		return n.listed, nil
@@ -63,14 +63,14 @@ func (l *listing) find(name string) runstate.SourceFile {
 
 func (l *listing) isListed(name string) bool { return l.find(name).Path != "" }
 
-func (n *newRun) hash(ctx context.Context, files []runstate.SourceFile) error {
+func (n *positioner) hash(ctx context.Context, files []runstate.SourceFile) error {
 	if err := n.inventory().Hash(ctx, n.request.Plan.Of(n.request.Run), files); err != nil {
 		return outcome.SourceFailure(err)
 	}
 	return nil
 }
 
-func (n *newRun) hasDigest(ctx context.Context, f runstate.SourceFile, digest string) (bool, error) {
+func (n *positioner) hasDigest(ctx context.Context, f runstate.SourceFile, digest string) (bool, error) {
 	one := []runstate.SourceFile{f}
 	err := n.hash(ctx, one)
 	return one[0].Digest == digest, err
@@ -78,7 +78,7 @@ func (n *newRun) hasDigest(ctx context.Context, f runstate.SourceFile, digest st
 
 // recordFiles adds the current versions of files to a position, which then has no remainder of them.
 // A file that is not listed keeps its record.
-func (n *newRun) recordFiles(ctx context.Context, paths []string, position *history.Position) error {
+func (n *positioner) recordFiles(ctx context.Context, paths []string, position *history.Position) error {
 	var current []runstate.SourceFile
 	for _, name := range paths {
 		if n.isListed(name) {
@@ -95,7 +95,7 @@ func (n *newRun) recordFiles(ctx context.Context, paths []string, position *hist
 }
 
 // readOnlyFiles restricts the source to some files and opens it.
-func (n *newRun) readOnlyFiles(ctx context.Context, paths []string) error {
+func (n *positioner) readOnlyFiles(ctx context.Context, paths []string) error {
 	n.request.Plan.Source.Only = append([]string{}, paths...)
 	src, found, err := n.exporter.Catalog.Sources().Find(ctx, n.request.Plan.Of(n.request.Run))
 	if err != nil {
@@ -107,7 +107,7 @@ func (n *newRun) readOnlyFiles(ctx context.Context, paths []string) error {
 }
 
 // readRecorded is readOnlyFiles for files that must still be as a position records them.
-func (n *newRun) readRecorded(ctx context.Context, paths []string, position history.Position) error {
+func (n *positioner) readRecorded(ctx context.Context, paths []string, position history.Position) error {
 	if err := n.readOnlyFiles(ctx, paths); err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (n *newRun) readRecorded(ctx context.Context, paths []string, position hist
 
 // checkSourceExists tells an empty source from a local directory that has disappeared, as when its
 // volume is not mounted.
-func (n *newRun) checkSourceExists(ctx context.Context, position history.Position) error {
+func (n *positioner) checkSourceExists(ctx context.Context, position history.Position) error {
 	src := n.request.Plan.Of(n.request.Run).Source
 	for _, pattern := range src.Paths() {
 		dir := history.SourceRoot(pattern)

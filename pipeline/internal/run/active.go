@@ -98,7 +98,12 @@ func (ar *Active) openSinks(ctx context.Context) error {
 	for i, id := range ar.State().Begun.Sinks {
 		s, err := ar.runner.Sinks.Reopen(ctx, ar.Plan.Sinks[i].Place().Of(ar.ID()), id)
 		if err != nil {
-			if sink := ar.Plan.Sinks[i]; sink.Records != nil && ar.runner.Sinks.Localize(sink.Place()).URL == "" {
+			sink := ar.Plan.Sinks[i]
+			if sink.Records != nil && errors.Is(err, stage.ErrElsewhere) {
+				return outcome.Failf(outcome.Incomplete, ar.runner.Command("abandon --damaged %s --reason recreated", ar.ID()),
+					"destination %s: %w. If the URL reaches the right server, the run cannot continue: abandon it, and run the job again", id.To, errors.Join(err, sinks.CloseAll(opened)))
+			}
+			if sink.Records != nil && ar.runner.Sinks.Localize(sink.Place()).URL == "" {
 				err = fmt.Errorf("%w; a password in the URL is not stored, so repeat the original command if it had one", err)
 			}
 			err = errors.Join(err, sinks.CloseAll(opened))

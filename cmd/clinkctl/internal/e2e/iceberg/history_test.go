@@ -44,3 +44,25 @@ func TestKeyAfterRollbackAndDrop(t *testing.T) {
 	f.run(0)
 	f.expect(ids, allIDs)
 }
+
+func TestRollbackOfBackfillStopsIncrementalJob(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "sqlite")
+	for name, source := range map[string]string{"job.yaml": "in*.csv'}\nincremental: files", "backfill.yaml": "in{key}.csv'}"} {
+		f.WriteFile(name, fmt.Sprintf("name: j\nsource: {path: '%s/%s\nsinks: [{to: '%s', table: %s, create_table: true}]\n", f.Dir, source, f.to, f.name))
+	}
+	job := f.Path("job.yaml")
+	f.WriteFile("in0.csv", "id\n0\n")
+	f.call(0, "run", job)
+	f.WriteFile("in1.csv", "id\n1\n")
+	f.call(0, "run", f.Path("backfill.yaml"), "--key", "1")
+	f.call(0, "run", job)
+	f.expect(ids, "[0, 1]")
+	for range 2 { // the key's snapshot, and then the one that replaced it
+		f.python(rollBack)
+		_, next, _ := strings.Cut(f.call(4, "run", job).Says("was rolled back").Err, "next: clinkctl ")
+		f.call(0, strings.Fields(next)...)
+		f.call(0, "run", job)
+		f.expect(ids, "[0, 1]")
+	}
+}

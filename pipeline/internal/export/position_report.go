@@ -37,6 +37,7 @@ type PositionSummary struct {
 	Files   []string       `json:"files,omitempty"`
 	Partial []string       `json:"partial,omitempty"` // those of Files that have a remainder
 	Pending []string       `json:"pending,omitempty"` // the source's files that are not among them
+	Changed []string       `json:"changed,omitempty"` // those of Files whose content differs now
 }
 
 // Position reports a job's position and the effect of its plan's amendment. It modifies nothing.
@@ -104,12 +105,24 @@ func (n *positioner) summary(ctx context.Context, p history.Position) *PositionS
 		s.Partial = append(s.Partial, f.Path)
 	}
 	listed, err := n.list(ctx)
-	if err != nil {
-		n.exporter.Log.Warn("cannot list the source", "error", err)
-	}
+	var touched []runstate.SourceFile
 	for _, f := range listed {
-		if _, seen := p.Files[f.Path]; !seen {
+		if old, seen := p.Files[f.Path]; !seen {
 			s.Pending = append(s.Pending, f.Path)
+		} else if !sameMetadata(old, f.SourceFile) {
+			touched = append(touched, f.SourceFile)
+		}
+	}
+	if len(touched) > 0 {
+		err = n.hash(ctx, touched)
+	}
+	if err != nil {
+		n.exporter.Log.Warn("cannot read the source", "error", err)
+		return s
+	}
+	for _, f := range touched {
+		if f.Digest != p.Files[f.Path].Digest {
+			s.Changed = append(s.Changed, f.Path)
 		}
 	}
 	return s

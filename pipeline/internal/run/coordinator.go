@@ -151,7 +151,11 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 		err = ar.twoPhaseCommit(ctx, opts)
 	}
 	if opts.Abandon && errors.Is(err, publish.ErrDecided) && (ar.State().Decision == runstate.Undecided || !ar.State().Final()) {
-		ar.runner.Log.Warn("the run already has a commit record, so it is being finished instead of abandoned", "run", ar.ID())
+		warning := "the run already has a commit record, so it is being finished instead of abandoned"
+		if ar.State().Begun.Chain != nil {
+			warning = "this checkpoint already has a commit record, so it is being finished; only later ones can be abandoned"
+		}
+		ar.runner.Log.Warn(warning, "run", ar.ID())
 		err = ar.twoPhaseCommit(ctx, ResumeOptions{})
 	}
 	if err != nil && ar.ending && errors.Is(err, syscall.ENOSPC) && ar.Journal.Failed() != nil {

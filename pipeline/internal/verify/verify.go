@@ -192,7 +192,7 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 		switch loss := losses.of(x); {
 		case loss != "":
 			err = nil
-			v.fail(foundMissing, x, "", "the table %s", loss)
+			v.fail(foundMissing, x, "", "the table %s; run the job, with this key if it has one, for the command that loads the rows again", loss)
 		case files != nil:
 			err = v.checkFiles(ctx, x, files.locate)
 		default:

@@ -223,6 +223,7 @@ func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) e
 	}
 	list("would export", report.Exports)
 	list("partly exported", shown.Partial)
+	list("changed since their export", shown.Changed)
 	list("left for the next run", shown.Pending)
 	err := ui.WriteAll(a.streams.Out, text.String())
 	if report.Problem != "" {

@@ -130,8 +130,9 @@ func (n *newRun) planOverwrite(ctx context.Context, key publish.Key) error {
 	if err := n.supersedeUnrecorded(ctx); err != nil || taken == nil {
 		return err
 	}
-	if len(n.begun.Supersedes) == 0 { // it may still commit at a sink that is not ours
-		return taken
+	if len(n.begun.Supersedes) == 0 && !slices.Contains(n.request.Plan.Owns, string(taken.Run)) {
+		return outcome.Failf(outcome.Usage, "", "key %q belongs to run %s, which may still commit at a destination that has been removed or recreated since. "+
+			"Restore that destination or, if it is gone for good, run `%s --owns %s`", key.Name, taken.Run, n.exporter.exportAgain(n.request), taken.Run)
 	}
 	n.begun.Follows = cmp.Or(n.begun.Follows, taken.Run) // whose claims the run inherits
 	return nil

@@ -141,6 +141,7 @@ func (s mortalSink) Publish(ctx context.Context, h runstate.Handle) error {
 
 var (
 	nextLine = regexp.MustCompile(`(?m)^next: (clinkctl .*)$`)
+	gone     = regexp.MustCompile(`permanently gone, run: (clinkctl .*)`) // no volume is ever unmounted
 	offered  = regexp.MustCompile("([^\n`]*)`(clinkctl [^`]*)`")
 )
 
@@ -169,6 +170,15 @@ func (l *life) succeed(j *job, f *file, args ...string) result {
 // advice returns the command that an operator who knows the job's past would take from a failure, or
 // nil for a plain retry.
 func (l *life) advice(j *job, r result, failed []string) []string {
+	if quarantine := gone.FindStringSubmatch(r.text); quarantine != nil {
+		return words(quarantine[1])
+	}
+	if strings.Contains(r.text, "Restore them and repeat the command") {
+		for _, f := range l.files {
+			l.unarchive(f)
+		}
+		return nil
+	}
 	choice := ""
 	if next := nextLine.FindStringSubmatch(r.text); next != nil {
 		choice = next[1]

@@ -37,6 +37,7 @@ type PositionSummary struct {
 	Files   []string       `json:"files,omitempty"`
 	Partial []string       `json:"partial,omitempty"` // those of Files that have a remainder
 	Pending []string       `json:"pending,omitempty"` // the source's files that are not among them
+	Changed []string       `json:"changed,omitempty"` // those of Files whose content differs now
 }
 
 // Position reports a job's position and the effect of its plan's amendment. It modifies nothing.
@@ -50,7 +51,7 @@ func (exporter *Exporter) Position(ctx context.Context, spec plan.Plan, again in
 		return report, err
 	}
 	defer source.Close(req.Source)
-	n := &newRun{exporter: exporter, request: req, readOnly: true}
+	n := &positioner{newRun: &newRun{exporter: exporter, request: req, readOnly: true}}
 	defer n.close()
 	err = n.withKey(ctx, func(key publish.Key) error { return n.report(ctx, key, &report) })
 	if errors.Is(err, fs.ErrNotExist) && len(n.rowSinks) == 0 { // nothing has been exported
@@ -62,7 +63,7 @@ func (exporter *Exporter) Position(ctx context.Context, spec plan.Plan, again in
 	return report, err
 }
 
-func (n *newRun) report(ctx context.Context, key publish.Key, report *PositionReport) error {
+func (n *positioner) report(ctx context.Context, key publish.Key, report *PositionReport) error {
 	own, err := n.ownSequence(ctx, key)
 	if err != nil {
 		return err
@@ -98,18 +99,30 @@ func (n *newRun) report(ctx context.Context, key publish.Key, report *PositionRe
 	return nil
 }
 
-func (n *newRun) summary(ctx context.Context, p history.Position) *PositionSummary {
+func (n *positioner) summary(ctx context.Context, p history.Position) *PositionSummary {
 	s := &PositionSummary{Text: p.Describe(), Cursor: p.Cursor, Value: p.High, Files: slices.Sorted(maps.Keys(p.Files))}
 	for _, f := range p.Partial {
 		s.Partial = append(s.Partial, f.Path)
 	}
 	listed, err := n.list(ctx)
-	if err != nil {
-		n.exporter.Log.Warn("cannot list the source", "error", err)
-	}
+	var touched []runstate.SourceFile
 	for _, f := range listed {
-		if _, seen := p.Files[f.Path]; !seen {
+		if old, seen := p.Files[f.Path]; !seen {
 			s.Pending = append(s.Pending, f.Path)
+		} else if !sameMetadata(old, f.SourceFile) {
+			touched = append(touched, f.SourceFile)
+		}
+	}
+	if len(touched) > 0 {
+		err = n.hash(ctx, touched)
+	}
+	if err != nil {
+		n.exporter.Log.Warn("cannot read the source", "error", err)
+		return s
+	}
+	for _, f := range touched {
+		if f.Digest != p.Files[f.Path].Digest {
+			s.Changed = append(s.Changed, f.Path)
 		}
 	}
 	return s

@@ -51,6 +51,7 @@ var layers = []struct {
 	{"pipeline/internal/transform", []string{"columnar", "format", "pipeline/internal/sqlparse"}},
 	{"pipeline/plan", []string{"pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "stage"}},
 	{"pipeline/source", []string{"columnar", "format", "runstate", "stage", "pipeline/plan"}},
+	{"pipeline/internal/sourcefiles", []string{"format", "runstate", "stage"}},
 	{"pipeline/internal/ownership", []string{"runstate", "pipeline/plan"}},
 	{"internal/features", []string{"columnar", "format", "stage"}},
 	{"pipeline/internal/streams", []string{"runstate", "pipeline/plan", "pipeline/source"}},
@@ -58,8 +59,8 @@ var layers = []struct {
 	{"pipeline/internal/readback", []string{"columnar", "format", "runstate"}},
 	{"internal/rehearse", []string{"runstate", "stage"}},
 	{"pipeline/internal/task", []string{"format/jsontext", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source"}},
-	{"pipeline/job", []string{"pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "setting", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
-	{"pipeline/source/...", []string{"pipeline/internal/sqlparse", "pipeline/source/stream", "setting", "format/jsontext", "pipeline/source/files", "pipeline/source/internal/sqldb", "columnar", "format", "runstate", "runstate/vfs", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
+	{"pipeline/job", []string{"pipeline/internal/sourcefiles", "pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "setting", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
+	{"pipeline/source/...", []string{"pipeline/internal/sourcefiles", "pipeline/internal/sqlparse", "pipeline/source/stream", "setting", "format/jsontext", "pipeline/source/files", "pipeline/source/internal/sqldb", "columnar", "format", "runstate", "runstate/vfs", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
 	{"cmd/clinkctl/internal/ui", []string{"runstate", "runstate/vfs", "pipeline"}},
 	{"cmd/clinkctl/internal/config", []string{"format", "setting", "pipeline/job", "cmd/clinkctl/internal/wiring", "cmd/clinkctl/internal/ui"}},
 	{"cmd/clinkctl/internal/status", []string{"runstate", "runstate/vfs", "stage", "pipeline", "pipeline/plan", "cmd/clinkctl/internal/ui"}},
@@ -75,7 +76,7 @@ var (
 	coordinator     = []string{"outcome", "process", "runstore", "sinks", "history", "attempts", "schema", "run", "repair", "export", "cluster"}
 	commands        = []string{"retention", "verify", "gc", "doctor"}
 	coordinatorBase = []string{"columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source",
-		"pipeline/internal/ownership", "pipeline/internal/readback", "pipeline/internal/runindex", "pipeline/internal/streams", "pipeline/internal/task"}
+		"pipeline/internal/ownership", "pipeline/internal/readback", "pipeline/internal/runindex", "pipeline/internal/sourcefiles", "pipeline/internal/streams", "pipeline/internal/task"}
 )
 
 // only says who may import a module that is kept in one place.

@@ -239,6 +239,6 @@ func (p *pooledWriter) Close() error {
 
 // ReadCompression reads the option compression of a format of text. auto, for a file to be written, is none.
 func ReadCompression(o *Options) Compressor {
-	return NewCompressor(Compression(o.Choice("compression", "file compression; auto detects it from a source's extension (.gz, .zst, .bz2) and means none for a sink; bzip2 is read-only",
+	return NewCompressor(Compression(o.Choice("compression", "file compression; auto detects it from a source's extension (.gz, .zst, .bz2) or content, and means none for a sink; bzip2 is read-only",
 		string(ByName), string(Uncompressed), string(Gzip), string(Zstd), string(Bzip2))))
 }

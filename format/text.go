@@ -60,14 +60,15 @@ var notText = []struct{ mark, name, advice string }{
 	{"\xff\xfe\x00\x00", "UTF-32LE", adviceUTF32}, {"\x00\x00\xfe\xff", "UTF-32BE", adviceUTF32},
 	{"\xff\xfe", "UTF-16LE", adviceUTF16}, {"\xfe\xff", "UTF-16BE", adviceUTF16},
 	{"\x1f\x8b", "gzip", adviceCompressed}, {"\x28\xb5\x2f\xfd", "zstd", adviceCompressed}, {"BZh91AY&SY", "bzip2", adviceCompressed},
-	{"PK\x03\x04", "a zip archive, such as a spreadsheet", "extract it, or export the sheet as CSV"},
+	{"PK\x03\x04", "a zip archive, such as a spreadsheet", "export the sheet as CSV, or give an archive of data files the extension .zip"},
+	{"\xfd7zXZ\x00", "xz", "decompress it with xz -d"}, {"\x04\x22\x4d\x18", "lz4", "decompress it with lz4 -d"},
 	{"PAR1", "Parquet", "set the source format to parquet"},
 }
 
 const (
 	adviceUTF16      = "convert it, for example with iconv -f UTF-16 -t UTF-8"
 	adviceUTF32      = "convert it, for example with iconv -f UTF-32 -t UTF-8"
-	adviceCompressed = "add the matching file extension, or set the format's compression option"
+	adviceCompressed = "remove the format's compression option, or decompress the file if it is compressed twice"
 )
 
 // RefuseNoText gives a *DataError if a file begins as UTF-16, compressed files and the like do.

@@ -232,7 +232,11 @@ func (t *tableFile) checkExtra(schema *columnar.Schema) error {
 	}
 	for _, n := range t.nodes {
 		if !declared[t.key(n.name)] {
-			return refuseColumn(n.name, "is in the file, but is not declared", "declare it, or set parquet: {extra: ignore}")
+			advice := "declare it, or set parquet: {extra: ignore}"
+			if schema.Closed && !t.missingNull {
+				advice = `to read the columns of all files, set parquet: {missing: "null"}; to drop this one, set parquet: {extra: ignore}`
+			}
+			return refuseColumn(n.name, "is in the file, but is not declared", advice)
 		}
 	}
 	return nil

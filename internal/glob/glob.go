@@ -13,6 +13,9 @@ import (
 // matches every file below.
 const Recursive = "**"
 
+// Manifests is the one pattern that matches hidden names: those of the manifests of exports.
+const Manifests = "_manifest-*.json"
+
 // ErrDirectory reports that a path names a directory where a file was expected.
 var ErrDirectory = errors.New("is a directory")
 
@@ -61,7 +64,7 @@ func MatchSegment(segment, name string) bool {
 	if segment == Escape(name) { // it names the file, even a hidden one
 		return true
 	}
-	if name == "" || name[0] == '.' || name[0] == '_' && (segment != Recursive || !strings.Contains(name, "=")) {
+	if name == "" || name[0] == '.' || name[0] == '_' && segment != Manifests && (segment != Recursive || !strings.Contains(name, "=")) {
 		return false
 	}
 	ok, _ := path.Match(segment, name) // a malformed pattern matches nothing

@@ -14,7 +14,10 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/glob"
+	"github.com/clinkctl/clinkctl/internal/shell"
 	"github.com/clinkctl/clinkctl/internal/textinput"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/setting"
@@ -131,6 +134,9 @@ func (d *decoding) isDirectory(at string) bool {
 
 // kindOf returns the format that reads a file, judging by its extension, or "".
 func (d *decoding) kindOf(name string) string {
+	if sourcefiles.IsArchive(name) { // as in orders.csv.zip
+		name = strings.TrimSuffix(name, path.Ext(name))
+	}
 	ext := format.Extension(name)
 	for _, k := range d.env.Kinds {
 		if slices.Contains(k.Exts, ext) || ext != k.Name && textinput.FormatOf(ext) == k.Name {
@@ -142,15 +148,22 @@ func (d *decoding) kindOf(name string) string {
 
 // formatOf derives the format from the paths' extensions or, for a directory or a glob without
 // one, from those of its files. tabs reports that some are TSV files.
-func (d *decoding) formatOf(s *section, src plan.Source) (name string, tabs bool) {
+func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs bool) {
 	found := map[string]bool{}
 	for _, at := range src.Paths() {
 		names, reason := []string{strings.TrimSuffix(at, "/")}, "the path has no extension"
 		if ext := path.Ext(at); ext != "" {
 			reason = "the extension ." + cmp.Or(format.Extension(at), ext[1:]) + " is not recognized"
 		}
-		if at = plan.ExpandRun(at, d.next); d.kindOf(names[0]) == "" && (d.isDirectory(at) || strings.HasSuffix(at, "*")) {
-			names, reason = d.listFiles(src, at), "no file in "+at+" has a known extension"
+		if slices.Contains([]string{"xlsx", "xlsm", "xls", "ods"}, format.Extension(at)) && s.values["csv"] == nil && !d.env.Loose {
+			s.problem("path", "is a spreadsheet, which cannot be read; export the sheet as CSV")
+			return "", false
+		}
+		if at = plan.ExpandRun(at, d.next); d.kindOf(names[0]) == "" && (d.isDirectory(at) || strings.HasSuffix(at, "*") || sourcefiles.IsArchive(at)) {
+			var emptyExport bool
+			if names, reason, emptyExport = d.listFiles(src, at); emptyExport {
+				continue
+			}
 		}
 		kinds := map[string]bool{}
 		for _, name := range names {
@@ -171,6 +184,9 @@ func (d *decoding) formatOf(s *section, src plan.Source) (name string, tabs bool
 		}
 		maps.Copy(found, kinds)
 	}
+	if len(found) == 0 {
+		return d.formatWithoutFiles(top, s), false
+	}
 	names := slices.Sorted(maps.Keys(found))
 	if len(names) > 1 && !d.env.Loose {
 		s.problem("format", "is missing and the source has %s files; choose one format, or narrow the path", strings.Join(names, " and "))
@@ -178,13 +194,40 @@ func (d *decoding) formatOf(s *section, src plan.Source) (name string, tabs bool
 	return names[0], tabs
 }
 
-// listFiles returns the files of a directory or glob.
-func (d *decoding) listFiles(src plan.Source, at string) (names []string) {
+// formatWithoutFiles returns a format for an empty export, whose manifest names none: one that the
+// job's other settings apply to. It refuses to guess the format of a file that would be written.
+func (d *decoding) formatWithoutFiles(top, s *section) string {
+	configured := []map[string]any{s.values}
+	sinks, _ := top.values["sinks"].([]any)
+	for _, sink := range sinks {
+		values, _ := sink.(map[string]any)
+		if to, _ := values["to"].(string); values["format"] != nil || d.kindOf(to) != "" || d.env.IsDatabase(to) {
+			continue
+		}
+		if configured = append(configured, values); values["compression"] == "snappy" || values["compression"] == "lz4_raw" {
+			return "parquet"
+		}
+	}
+	for _, values := range configured {
+		if i := slices.IndexFunc(d.env.Kinds, func(k format.Kind) bool { return values[k.Name] != nil }); i >= 0 {
+			return d.env.Kinds[i].Name
+		}
+	}
+	if top.values["on_empty"] == "write" && len(configured) > 1 && !d.env.Loose {
+		s.problem("format", "is missing, and on_empty: write needs it because the source is an empty export; use one of %s", d.formatsThat(isRead))
+	}
+	return "csv"
+}
+
+// listFiles returns the files of a directory, glob or archive that may show its format, and the
+// reason to give if none does.
+func (d *decoding) listFiles(src plan.Source, at string) (names []string, reason string, emptyExport bool) {
+	reason = "no file in " + at + " has a known extension"
 	i := slices.IndexFunc(d.env.Backends, func(b stage.Backend) bool {
 		return b.Store != nil && b.Scheme == strings.TrimSuffix(scheme.FindString(at), "://")
 	})
 	if i < 0 || len(d.problems) > 0 {
-		return nil
+		return nil, reason, false
 	}
 	if d.isDirectory(at) {
 		at = glob.Below(at)
@@ -195,8 +238,40 @@ func (d *decoding) listFiles(src plan.Source, at string) (names []string) {
 	if err == nil {
 		names, err = store.List(ctx, at)
 	}
+	switch directory := path.Base(at) == glob.Recursive; {
+	case directory && errors.Is(err, stage.ErrNoMatch):
+		emptyExport, err = sourcefiles.IsEmptyExport(ctx, store, at)
+	case directory && slices.ContainsFunc(names, sourcefiles.IsArchive):
+		names = slices.DeleteFunc(names, sourcefiles.IsArchive)
+		reason += " (zip archives are read only through a glob, such as " + shell.Quote(at+"/*.zip") + ")"
+	case sourcefiles.IsArchive(at) && errors.Is(err, fs.ErrNotExist):
+		reason = "no archive matches " + at
+	case err == nil:
+		names, err = archiveEntries(ctx, store, names)
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !d.env.Loose {
 		d.fail(err)
 	}
-	return names
+	if slices.ContainsFunc(names, func(name string) bool { return d.kindOf(name) == "parquet" }) {
+		names = slices.DeleteFunc(names, sourcefiles.IsTableMetadata) // reading the source explains what it is
+	}
+	return names, reason, emptyExport
+}
+
+// archiveEntries replaces the archives among files with the entries of the first that has any.
+func archiveEntries(ctx context.Context, store stage.Store, files []string) (names []string, err error) {
+	archives, opened := &sourcefiles.Archives{Store: store}, false
+	for _, name := range files {
+		if !sourcefiles.IsArchive(name) {
+			names = append(names, name)
+		} else if !opened {
+			var entries []string
+			entries, err = archives.Entries(ctx, name)
+			names, opened = append(names, entries...), len(entries) > 0
+		}
+	}
+	if _, invalid := errors.AsType[*format.DataError](err); invalid {
+		err = &pipeline.Failure{Code: pipeline.BadData, Err: err}
+	}
+	return names, err
 }

@@ -58,7 +58,7 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 		s.problem("format", "is required for a pipe or command; use one of %s", d.formatsThat(isRead))
 	} else if from.name == "" && p.Source.Path != "" {
 		var tabs bool
-		from.name, tabs = d.formatOf(s, p.Source)
+		from.name, tabs = d.formatOf(top, s, p.Source)
 		from.typed = from.typed || tabs // passthrough would put tabs in a .csv file
 	}
 	d.readingOptions(s, &p.Source, from.name)

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -103,6 +104,10 @@ func (files) advance(ctx context.Context, n *newRun, position *history.Position)
 	var candidates []runstate.SourceFile
 	now, minAge := n.exporter.Retry.Now(), time.Duration(n.request.Plan.Incremental.MinAge)
 	for _, f := range listed {
+		// A position may have passed an archive as a whole, before its entries could be read.
+		if whole, ok := position.Files[sourcefiles.ArchiveOf(f.Path)]; ok && whole.ModTime.Equal(f.ModTime) && whole.Version == f.Version {
+			continue
+		}
 		young := minAge > 0 && now.Sub(f.ModTime) < minAge
 		if f.Bytes > 0 && !young && !sameMetadata(f.SourceFile, position.Files[f.Path]) && !position.IsPartial(f.Path) {
 			candidates = append(candidates, f.SourceFile)

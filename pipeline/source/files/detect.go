@@ -16,8 +16,10 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // Bytes that detection reads. The first file gets the full sample, and the others only if a glance
@@ -36,7 +38,16 @@ type detected struct {
 	Dialect  map[string]string `json:"dialect,omitempty"`
 	Blank    bool              `json:"blank,omitempty"` // it has neither a header nor a record
 
+	// Compression is set if only the content shows it.
+	Compression format.Compression `json:"compression,omitempty"`
+
 	warnings []string
+}
+
+// headDigest covers Compression, so that a release that ignores this field refuses to resume
+// instead of reading compressed bytes as text.
+func (d detected) headDigest(head []byte) string {
+	return runstate.DigestOf(append([]byte(d.Compression), head...))
 }
 
 // detect sets f.detected and returns the start of the file's text.
@@ -62,6 +73,12 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 	if start, whole, err = t.start(ctx, *f, size); err != nil {
 		return nil, false, err
 	}
+	if c := textinput.CompressionOf(start); c != "" && t.piped == nil && t.format.Compression() == format.ByName && t.compression(*f) == format.Uncompressed {
+		f.Compression = format.Compression(c)
+		if start, whole, err = t.start(ctx, *f, size); err != nil {
+			return nil, false, err
+		}
+	}
 	if encoding := cmp.Or(textinput.EncodingOf(start), src.Encoding, textinput.UTF8); encoding != textinput.UTF8 {
 		f.Encoding = encoding
 		if start, whole, err = t.start(ctx, *f, size); err != nil {
@@ -75,7 +92,10 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 		}
 		return start, whole, nil
 	}
-	if f.Framing = textinput.FramingOf(src.Format, start); f.Framing != "" {
+	if f.Framing = textinput.FramingOf(src.Format, start); f.Framing == "" && src.Format == "ndjson" {
+		f.Framing = t.objectFraming(ctx, *f, start, whole)
+	}
+	if f.Framing != "" {
 		start, whole, err = t.start(ctx, *f, size)
 	}
 	if err != nil || !hasDialect {
@@ -90,6 +110,21 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 	dialect := detector.Detect(sample)
 	f.Dialect, f.warnings = dialect.Options, dialect.Warnings
 	return start, whole, err
+}
+
+// objectFraming finds JSON objects that share or span lines. It extends the sample to the end of
+// the first object.
+func (t text) objectFraming(ctx context.Context, f file, start []byte, whole bool) textinput.Framing {
+	for {
+		framing, more := textinput.ObjectsOf(start, whole, t.plan.Rejects())
+		if !more || len(start) >= maxHead {
+			return framing
+		}
+		var err error
+		if start, whole, err = t.start(ctx, f, 4*int64(len(start))); err != nil {
+			return "" // the reader reports it when it gets there
+		}
+	}
 }
 
 // passthrough reports whether text records are copied without parsing.
@@ -133,7 +168,7 @@ func sameDialect(a, b file) bool {
 
 // seekable reports whether positions in a file's text are also positions in the stored file.
 func (t text) seekable(f file) bool {
-	return t.compression(f) == format.Uncompressed && f.Encoding == "" && f.Framing == ""
+	return t.compression(f) == format.Uncompressed && f.Encoding == "" && f.Framing == "" && !sourcefiles.IsEntry(f.Path)
 }
 
 // normalize converts a file's decompressed bytes to UTF-8 with one record per line.
@@ -176,6 +211,7 @@ func (s *fileSource) Detect(ctx context.Context) (found plan.Detected, warnings 
 	if len(s.skipped) > 0 {
 		warnings = append(warnings, fmt.Sprintf("skipped files without a %s extension (%d, such as %s); use a glob to select files explicitly", s.plan.Source.Format, len(s.skipped), s.skipped[0]))
 	}
+	warnings = append(warnings, s.tableWarnings(ctx)...)
 	dialect, seen := map[string]string{}, map[string]bool{}
 	for _, f := range s.print.Files {
 		maps.Copy(dialect, f.Dialect)

@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -45,7 +46,7 @@ type file struct {
 
 // fileSource is files in one format. layout is what depends on the format's kind.
 type fileSource struct {
-	store      stage.Store
+	store      *sourcefiles.Archives
 	piped      Stream // set for text that can be read only once
 	formats    func(name string, options map[string]any) (format.Format, error)
 	skipped    []string // files of other formats in the source's directories
@@ -94,7 +95,7 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 	}
 	names := p.Source.Only
 	if names == nil {
-		if names, src.skipped, err = list(ctx, src.store, p); err != nil {
+		if names, src.skipped, err = list(ctx, src.store, p, true); err != nil {
 			return nil, found, err
 		}
 	}
@@ -221,16 +222,21 @@ func (s *fileSource) setVersion(path, version string) {
 }
 
 func (s Sources) open(ctx context.Context, p plan.Plan) (*fileSource, error) {
-	store, err := s.Stores(ctx, p.Source.Place())
+	store, err := s.store(ctx, p)
 	if err != nil {
 		return nil, fmt.Errorf("source %s: %w", p.Source.Path, err)
 	}
 	return s.over(store, p)
 }
 
+func (s Sources) store(ctx context.Context, p plan.Plan) (*sourcefiles.Archives, error) {
+	store, err := s.Stores(ctx, p.Source.Place())
+	return &sourcefiles.Archives{Store: store}, err
+}
+
 // over returns a source that reads from a store and has no files yet.
-func (s Sources) over(store stage.Store, p plan.Plan) (*fileSource, error) {
-	f, err := s.Formats(p.Source.Format, p.Source.Options)
+func (s Sources) over(store *sourcefiles.Archives, p plan.Plan) (*fileSource, error) {
+	f, err := s.Formats(p.Source.Format, readingOptions(p))
 	if err != nil {
 		return nil, &pipeline.Failure{Code: pipeline.Usage, Err: err}
 	}

@@ -39,11 +39,11 @@ func describe(o stage.Object) runstate.SourceFile {
 // List implements source.Inventory.
 func (s Sources) List(ctx context.Context, p plan.Plan) ([]source.File, error) {
 	defer stall.Wait(ctx, "list source", p.Source.Path)()
-	store, err := s.Stores(ctx, p.Source.Place())
+	store, err := s.store(ctx, p)
 	if err != nil {
 		return nil, err
 	}
-	names, _, err := list(ctx, store, p)
+	names, _, err := list(ctx, store, p, true)
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func (s Sources) List(ctx context.Context, p plan.Plan) ([]source.File, error) {
 // Hash implements source.Inventory.
 func (s Sources) Hash(ctx context.Context, p plan.Plan, files []runstate.SourceFile) error {
 	defer stall.Wait(ctx, "read source", p.Source.Path)()
-	store, err := s.Stores(ctx, p.Source.Place())
+	store, err := s.store(ctx, p)
 	if err != nil {
 		return err
 	}

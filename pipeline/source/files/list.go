@@ -11,30 +11,43 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/glob"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/internal/textinput"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// list returns the files of a plan's paths, and the files in its directories that have another
-// format. Every path must match, except in an incremental job, where one may have nothing new.
-func list(ctx context.Context, store stage.Store, p plan.Plan) (names, skipped []string, err error) {
+// list returns the files of a plan's paths, and the files in its directories and archives that have
+// another format. Every path must match, except in an incremental job, where one may have nothing
+// new. With refuseTables, it fails for a directory of a table format.
+func list(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, refuseTables bool) (names, skipped []string, err error) {
 	var unmatched error
 	for _, pattern := range p.Source.Paths() {
-		found, directory, err := expand(ctx, store, pattern)
-		if err == nil && directory {
-			var others []string
+		found, below, err := expand(ctx, store, pattern)
+		if err == nil && below != "" && refuseTables {
+			err = sourcefiles.RefuseTables(ctx, store, below, found)
+		}
+		var others []string
+		switch {
+		case errors.Is(err, fs.ErrNotExist) && below != "":
+			if empty, failed := sourcefiles.IsEmptyExport(ctx, store, below); empty || failed != nil {
+				err = failed
+			}
+		case err != nil:
+		case below == "":
+			found, others, err = openArchives(ctx, store, p, found)
+		default:
 			if found, others = dataFiles(found, p.Source.Format); len(found) == 0 {
 				err = fmt.Errorf("source %s has no %s files; select files such as %s with a glob: %w", pattern, p.Source.Format, path.Base(others[0]), stage.ErrNoMatch)
 			}
-			skipped = append(skipped, others...)
 		}
 		if errors.Is(err, stage.ErrNoMatch) && p.Incremental != nil {
 			unmatched = err
 		} else if err != nil {
 			return nil, nil, err
 		}
-		names = append(names, found...)
+		names, skipped = append(names, found...), append(skipped, others...)
 	}
 	if len(names) == 0 {
 		return nil, nil, unmatched
@@ -42,19 +55,66 @@ func list(ctx context.Context, store stage.Store, p plan.Plan) (names, skipped [
 	return names, skipped, nil
 }
 
-// expand lists a file, a glob or everything under a directory.
-func expand(ctx context.Context, store stage.Store, pattern string) (names []string, directory bool, err error) {
+// expand lists a file, a glob or everything under a directory. For a directory, below is the
+// pattern of its files.
+func expand(ctx context.Context, store stage.Store, pattern string) (names []string, below string, err error) {
 	if strings.HasSuffix(pattern, "/") {
 		pattern += glob.Recursive
 	}
 	names, err = store.List(ctx, pattern)
-	directory = errors.Is(err, glob.ErrDirectory)
+	if path.Base(pattern) == glob.Recursive {
+		return names, pattern, err
+	}
+	directory := errors.Is(err, glob.ErrDirectory)
 	if directory || errors.Is(err, fs.ErrNotExist) && !glob.HasWildcard(pattern) { // it may be a key prefix
-		if below, failed := store.List(ctx, glob.Below(pattern)); failed == nil || directory {
-			return below, true, failed
+		below = glob.Below(pattern)
+		if all, failed := store.List(ctx, below); failed == nil || directory {
+			return all, below, failed
 		}
 	}
-	return names, path.Base(pattern) == glob.Recursive, err
+	return names, below, err
+}
+
+// openArchives replaces each zip archive with its data files. It does not apply to the files of a
+// directory, where an archive is often a copy of files that were already exported.
+func openArchives(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, files []string) (names, skipped []string, _ error) {
+	if !slices.ContainsFunc(files, sourcefiles.IsArchive) {
+		return files, nil, nil
+	}
+	for _, name := range files {
+		entries, err := store.Entries(ctx, name)
+		stall.From(ctx).Advance()
+		if _, invalid := errors.AsType[*format.DataError](err); invalid && p.Incremental != nil {
+			entries = []string{name} // it may still be arriving, so it fails only once min_age has passed
+		} else if err != nil {
+			return nil, nil, err
+		}
+		data, others := dataFiles(entries, p.Source.Format)
+		if len(data) == 0 && len(others) == 1 { // such as export.dat
+			data, others = others, nil
+		}
+		if len(data) == 0 {
+			return nil, nil, &format.DataError{File: name, Offset: format.Unplaced, Reason: "the archive has no " + p.Source.Format + " files",
+				Advice: "check the source format, or leave the archive out"}
+		}
+		names, skipped = append(names, data...), append(skipped, others...)
+	}
+	return names, skipped, nil
+}
+
+// tableWarnings warns if the source selects data files inside the directory of a table format.
+func (s *fileSource) tableWarnings(ctx context.Context) (warnings []string) {
+	if _, ok := s.layout.(table); !ok || !s.plan.Source.Traits().Files {
+		return nil
+	}
+	names := make([]string, len(s.print.Files))
+	for i, f := range s.print.Files {
+		names[i] = f.Path
+	}
+	for _, pattern := range s.plan.Source.Paths() {
+		warnings = append(warnings, sourcefiles.TableWarnings(ctx, s.store, pattern, names)...)
+	}
+	return slices.Compact(warnings)
 }
 
 // dataFiles selects the files with an extension of the format or, if there are none, those without

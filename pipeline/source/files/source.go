@@ -102,7 +102,7 @@ func (s *fileSource) Open(ctx context.Context, r runstate.Range) (source.Reader,
 
 // Unmatched names the files that the pattern matches now and the run does not read.
 func (s *fileSource) Unmatched(ctx context.Context) []string {
-	names, _, err := list(ctx, s.store, s.plan)
+	names, _, err := list(ctx, s.store, s.plan, false)
 	if err != nil { // it is a remark for people: what the run reads is checked elsewhere
 		return nil
 	}

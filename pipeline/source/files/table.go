@@ -115,7 +115,7 @@ func share(n, rows, size int64) int64 {
 	return max(1, int64(float64(n)/float64(max(rows, 1))*float64(size)))
 }
 
-// infer gives the columns of the first file: files say what their columns are. That it has no NULL says nothing of the others, nor of
+// infer gives the columns of the first file, or of all if it unites them: files say what their columns are. That it has no NULL says nothing of the others, nor of
 // tomorrow's. The type of a column that has none there is that of the first file that has one.
 func (t table) infer(ctx context.Context) (columns []columnar.Column, err error) {
 	untyped := func(c columnar.Column) bool { return c.Type.Kind == 0 }
@@ -126,6 +126,9 @@ func (t table) infer(ctx context.Context) (columns []columnar.Column, err error)
 		}
 		if i == 0 {
 			columns = in
+		} else if t.unites() {
+			in = slices.DeleteFunc(in, func(c column) bool { return containsFold(t.plan.Source.Detected.Partitions, c.Name) })
+			columns = t.union(columns, in)
 		}
 		numbers := columnar.Numbers(in)
 		for i, c := range columns {
@@ -133,7 +136,7 @@ func (t table) infer(ctx context.Context) (columns []columnar.Column, err error)
 				columns[i].Type = in[at].Type
 			}
 		}
-		if !slices.ContainsFunc(columns, untyped) {
+		if !t.unites() && !slices.ContainsFunc(columns, untyped) {
 			break
 		}
 	}

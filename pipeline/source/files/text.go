@@ -2,6 +2,7 @@ package files
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +28,7 @@ func (t text) compression(f file) format.Compression {
 	if t.piped != nil {
 		return format.Uncompressed
 	}
-	return t.format.Compression().Of(f.Path)
+	return cmp.Or(f.Compression, t.format.Compression().Of(f.Path))
 }
 
 // stream reads the text of a file from a position on, up to the end that the file had when it was found.
@@ -107,7 +108,7 @@ func (t text) measure(ctx context.Context, f *file) error {
 		if err != nil {
 			return t.located(ctx, *f, err)
 		}
-		f.Head, f.HeadDigest = n, runstate.DigestOf(start[:n])
+		f.Head, f.HeadDigest = n, f.headDigest(start[:n])
 		f.Blank = whole && n == len(start) && len(t.format.CopyHead(start)) == 0
 		return nil
 	}
@@ -227,7 +228,7 @@ func (t text) headBytes(ctx context.Context, f file) (head []byte, alone bool, e
 	if err != nil {
 		return nil, false, err
 	}
-	if runstate.DigestOf(head) != f.HeadDigest {
+	if f.headDigest(head) != f.HeadDigest {
 		return nil, false, fmt.Errorf("%w: the header of %s was modified", source.ErrChanged, f.Path)
 	}
 	return head, alone, nil

@@ -6,11 +6,11 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"regexp"
 	"sync"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/internal/textinput"
 )
 
 // producer is the origin of a stream's bytes.
@@ -90,26 +90,17 @@ func (in *input) Close() error {
 	return in.spool.Close()
 }
 
-// bzip2Magic includes the start of the first block or trailer, since text may begin with "BZh".
-var bzip2Magic = regexp.MustCompile(`^BZh[1-9](1AY&SY|\x17rE8P)`)
-
 // detectCompression identifies a stream's compression by its magic bytes.
 func detectCompression(r *bufio.Reader) (format.Compression, error) {
-	start, err := r.Peek(10)
+	start, err := r.Peek(textinput.MagicBytes)
 	if err != nil && err != io.EOF {
 		return format.ByName, err
 	}
-	has := func(magic string) bool { return bytes.HasPrefix(start, []byte(magic)) }
-	switch {
-	case has("\x1f\x8b"):
-		return format.Gzip, nil
-	case has("\x28\xb5\x2f\xfd"), has("\x50\x2a\x4d\x18"): // pzstd starts with a skippable frame
-		return format.Zstd, nil
-	case bzip2Magic.Match(start):
-		return format.Bzip2, nil
+	if c := textinput.CompressionOf(start); c != "" {
+		return format.Compression(c), nil
 	}
 	for magic, tool := range map[string]string{"\xfd7zXZ\x00": "xz -d", "\x04\x22\x4d\x18": "lz4 -d", "PK\x03\x04": "funzip"} {
-		if has(magic) {
+		if bytes.HasPrefix(start, []byte(magic)) {
 			return format.ByName, &format.DataError{Offset: format.Unplaced, Reason: "unsupported compression", Advice: "pipe the input through " + tool}
 		}
 	}

@@ -157,8 +157,8 @@ func guessFormat(ctx context.Context, a *app, env job.Env, values, source map[st
 		return nil
 	}
 	if info, err := os.Stat(from); err == nil && info.IsDir() || strings.HasSuffix(from, "/") || strings.HasSuffix(from, glob.Recursive) ||
-		from == "" && source["command"] == nil {
-		return nil // a directory or a list: each run detects the format, and each file's dialect
+		format.Extension(from) == "zip" || from == "" && source["command"] == nil {
+		return nil // a directory, an archive or a list: each run detects the format, and each file's dialect
 	}
 	if source["format"] == nil {
 		source["format"] = formatByName(a, from)

@@ -21,7 +21,7 @@ func TestMain(m *testing.M) { harness.Main(m, nil) }
 func TestScripts(t *testing.T) { runScripts(t, "testdata") }
 
 func runScripts(t *testing.T, dir string) {
-	harness.RunScripts(t, testscript.Params{Dir: dir, Setup: func(env *testscript.Env) error {
+	harness.RunScripts(t, testscript.Params{Dir: dir, Cmds: map[string]func(*testscript.TestScript, bool, []string){"zip": cmdZip, "gzip": cmdGzip}, Setup: func(env *testscript.Env) error {
 		env.Setenv("WORLD", filepath.Join(env.WorkDir, ".tmp"))
 		return nil
 	}})

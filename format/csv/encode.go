@@ -154,7 +154,7 @@ func (e *rows) notFinite(c int, f float64) error {
 		e.nulled++
 		return e.null(c)
 	}
-	return e.refuse(c, columnar.AppendFloat64(nil, f), "is not finite", `set csv: {nonfinite: string}, or {nonfinite: "null"} if the column is not required`)
+	return e.refuse(c, columnar.AppendFloat64(nil, f), "is not finite", `set the sink's csv: {nonfinite: string}, or {nonfinite: "null"} if the column is not required`)
 }
 
 // blankNull tells whether a row of NULL would be a blank line that readers may not take for one.
@@ -164,7 +164,7 @@ func (e *rows) blankNull() bool {
 
 func (e *rows) null(c int) error {
 	if e.blankNull() {
-		return e.refuse(c, nil, "is NULL, which would be a blank line in a single-column file", `set a NULL marker with csv: {null: "\\N"}, or allow blank lines with csv: {blank_lines: keep}`)
+		return e.refuse(c, nil, "is NULL, which would be a blank line in a single-column file", `set a NULL marker with the sink's csv: {null: "\\N"}, or allow blank lines with the sink's csv: {blank_lines: keep}`)
 	}
 	e.buf = append(e.buf, e.nulls[0]...)
 	return nil

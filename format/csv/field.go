@@ -42,7 +42,7 @@ func (e *fields) field(dst, text []byte, first bool) ([]byte, error) {
 	}
 	plain := i == len(text) || !e.needsQuotes(text[i:])
 	if i < len(text) && !e.nul && bytes.IndexByte(text[i:], 0) >= 0 {
-		return dst, columnar.Refusal("has a NUL byte, which some readers reject; set csv: {nul: keep} to write it")
+		return dst, columnar.Refusal("has a NUL byte, which some readers reject; set the sink's csv: {nul: keep} to write it")
 	}
 	if first && len(text) > 0 {
 		plain = plain && (e.comment == 0 || text[0] != e.comment) && !bytes.HasPrefix(text, []byte(format.BOM))

@@ -140,7 +140,7 @@ func (e *Encoder) nonFinite(dst, name []byte) ([]byte, fault) {
 	}
 	advice := ""
 	if e.Format != "" {
-		advice = fmt.Sprintf("set %s: {nonfinite: string} or {nonfinite: \"null\"}", e.Format)
+		advice = fmt.Sprintf("set the sink's %s: {nonfinite: string} or {nonfinite: \"null\"}", e.Format)
 	}
 	return dst, unplaced(string(name), "is not finite, so JSON cannot represent it", advice)
 }

@@ -56,7 +56,7 @@ func (e *rows) row(dst []byte, b *columnar.Batch, cursors []columnar.Cursor) ([]
 // errRequired is of a float that is not finite, in a column that has no null.
 func errRequired() error {
 	return &format.DataError{Offset: format.Unplaced, Reason: "is not finite and cannot be written as null, because the column is required",
-		Advice: "set ndjson: {nonfinite: string}"}
+		Advice: "set the sink's ndjson: {nonfinite: string}"}
 }
 
 // Nulled is how many floats are null because they are not finite.

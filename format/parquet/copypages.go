@@ -32,7 +32,7 @@ type watched struct {
 }
 
 // adviceCopy is for files whose pages are damaged. Those that only look so can be read.
-const adviceCopy = adviceAgain + `, or disable passthrough by setting a sink option such as parquet: {compression: zstd}`
+const adviceCopy = adviceAgain + `, or disable passthrough with an option such as the sink's parquet: {compression: zstd}`
 
 // Write takes what comes next of the extents.
 func (w *pageWatch) Write(b []byte) (int, error) {

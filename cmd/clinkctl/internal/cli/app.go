@@ -41,7 +41,11 @@ func Main(args []string, w wiring.Wiring, s Streams) int {
 	// A closed pipe is handled as EPIPE. Unlike Ignore, this is not inherited by a source command.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	a := &app{wiring: w.WithDefaults(), console: console{streams: s, err: ui.NewTerminal(s.Err, w.Getenv)}}
-	a.log = slog.New(ui.TextHandler(a.err, slog.LevelInfo))
+	a.log = a.logger(ui.TextHandler(a.err, slog.LevelInfo))
+	a.backends = a.wiring.Backends
+	for _, k := range a.wiring.Formats {
+		a.formats = append(a.formats, k.Name)
+	}
 	root := newRootCommand(a)
 	root.SetArgs(args)
 	cmd, err := checkFlagValues(root, args)
@@ -78,6 +82,7 @@ func newRootCommand(a *app) *cobra.Command {
 			"  clinkctl guess 'orders-*.csv' --to out/ >orders.yaml",
 		SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
+			a.flags = cmd.Flags()
 			a.quiet, _ = cmd.Flags().GetBool(quietFlag) // false if the command has no such flag
 			a.verbose, _ = cmd.Flags().GetBool(verboseFlag)
 			return checkArguments(cmd, args)

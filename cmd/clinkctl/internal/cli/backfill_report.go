@@ -149,7 +149,7 @@ func (b *backfill) printPlans() error {
 		plans = append(plans, keyPlan{Key: o.key, Does: p.Does, Warnings: p.Warnings})
 		for _, w := range p.Warnings {
 			if !slices.Contains(warned, w) {
-				a.log.Warn(a.withFlagNames(w), "key", o.key)
+				a.log.Warn(w, "key", o.key)
 				warned = append(warned, w)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
@@ -30,6 +31,13 @@ type console struct {
 	jsonLog   bool          // --log-format json
 	code      pipeline.Code // worst exit code so far
 	next      string        // suggested command, printed last
+
+	// For the names of settings in hints.
+	jobFile    bool           // the job was given as a YAML file
+	flags      *pflag.FlagSet // of the command
+	formats    []string       // their names
+	backends   []stage.Backend
+	connectors []string // the sections of the job's connectors, such as sinks.0.s3
 
 	collect func([]pipeline.Result) // if set, takes the place of printResults
 }
@@ -92,7 +100,7 @@ func (c *console) printError(text string, r pipeline.Result) {
 		c.log.Error(text, "job", r.Job, "run", r.Run, "code", int(r.Code))
 		return
 	}
-	text = c.withFlagNames(text)
+	text = c.forUser(text)
 	if r.Job != "" {
 		text = displayName(r) + ": " + text
 	}

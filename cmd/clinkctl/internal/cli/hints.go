@@ -61,32 +61,8 @@ func usageHint(cmd *cobra.Command, err error) string {
 	return ""
 }
 
-// settingMention matches a compound setting name that stands alone as a word.
-var settingMention = regexp.MustCompile(
-	`"(?:[^"\\]|\\.)*"|(?:--set|column) \S+| \S+ in (?:the|a) job` + // matched only to be skipped
-		`|(^|[ (])([a-z]+(?:[_.][a-z0]+)+)` + // the name
-		`(?:: (reject|fail|skip|write|abort|resume|warn)\b|($|[ ,;)\n]|\.$|\. ))`) // a value, or the word's end
-
-// modeMention matches settings whose names are ordinary words, together with their values.
-var modeMention = regexp.MustCompile(`\b(commit): (checkpoint)\b|\b(incremental): (files|cursor)\b`)
-
-// withFlagNames rewrites the job file settings in a message as flags, if the user gave no job file.
-func (c *console) withFlagNames(message string) string {
-	if !c.flagsOnly || c.jsonLog {
-		return message
-	}
-	message = modeMention.ReplaceAllString(message, "--$1$3 $2$4")
-	return settingMention.ReplaceAllStringFunc(message, func(match string) string {
-		m := settingMention.FindStringSubmatch(match)
-		before, name, value, after := m[1], m[2], m[3], m[4]
-		for _, o := range config.JobOptions() {
-			if _, last := config.SplitPath(o.Path); name == o.Path || name == last {
-				return before + strings.TrimSpace("--"+o.Name()+" "+value) + after
-			}
-		}
-		return match
-	})
-}
+// forUser rewrites the hints in an error or warning in the terms of the command line.
+func (c *console) forUser(message string) string { return c.withJob(c.withSettingNames(message)) }
 
 // jobMention matches pipeline.JobArguments in a suggested command.
 var jobMention = regexp.MustCompile(`\bclinkctl (run|position|history) ` + regexp.QuoteMeta(pipeline.JobArguments) + `( --key .* --commit run)?`)
@@ -114,7 +90,9 @@ func (c *console) nameJob(results []pipeline.Result) {
 
 // problemText formats a validation error. One about a flag omits the setting's job file path.
 func (c *console) problemText(p job.Problem) string {
-	p.Text = c.withFlagNames(p.Text)
+	local := *c // an invalid job has no plan, but the problem's path may lead to a connector
+	local.connectors = []string{p.Path[:max(0, strings.LastIndexByte(p.Path, '.'))]}
+	p.Text = local.forUser(p.Text)
 	if slices.ContainsFunc(config.JobOptions(), func(o config.Option) bool { return o.Path == p.Path && p.Place.Name == "--"+o.Name() }) {
 		p.Path = ""
 	}

@@ -21,15 +21,17 @@ func (c *console) setLog(kind string) error {
 	}
 	switch kind {
 	case "", "text":
-		c.log = slog.New(ui.TextHandler(c.err, level))
+		c.log = c.logger(ui.TextHandler(c.err, level))
 	case "json":
-		c.log = slog.New(ui.JSONHandler(c.err, level))
+		c.log = c.logger(ui.JSONHandler(c.err, level))
 		c.jsonLog = true
 	default:
 		return config.InvalidChoice(logFormatOption(), kind, "text", "json")
 	}
 	return nil
 }
+
+func (c *console) logger(h slog.Handler) *slog.Logger { return slog.New(ui.Rewriting(h, c.forUser)) }
 
 const verboseFlag = "verbose"
 

@@ -88,7 +88,7 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 	}
 	if s, ok := ui.ScreenOf(a.streams.Out, a.wiring.Getenv); ok {
 		for i, w := range p.Warnings {
-			p.Warnings[i] = a.withFlagNames(w)
+			p.Warnings[i] = a.forUser(w)
 		}
 		return ui.WriteAll(a.streams.Out, p.summary(s))
 	}

@@ -90,7 +90,7 @@ func (c *console) printErrors(results []pipeline.Result) {
 	worst := pipeline.Done
 	for _, r := range results {
 		for _, w := range r.Warnings {
-			c.log.Warn(c.withFlagNames(w), "job", r.Job, "run", r.Run)
+			c.log.Warn(w, "job", r.Job, "run", r.Run)
 		}
 		if r.Error != "" {
 			c.printError(r.Error, r)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -66,6 +67,7 @@ func (a *app) readRequest(cmd *cobra.Command, args []string) (s *config.Settings
 	file := ""
 	if len(args) > 0 {
 		file = args[0]
+		a.jobFile = !strings.EqualFold(path.Ext(file), ".sql")
 	}
 	if s, err = a.readSettings(file, cmd.Flags(), runOptions()); err != nil {
 		return nil, w, err
@@ -97,6 +99,7 @@ func (a *app) applyModes(cmd *cobra.Command, s *config.Settings, o *request) (er
 
 // locateRequest opens a request's state and reads its Temporal settings.
 func (a *app) locateRequest(cmd *cobra.Command, s *config.Settings, o request) (_ request, err error) {
+	a.locateConnectors(o.job.Plan)
 	a.jobText = a.jobArguments(cmd, o.job.Plan, ownsFlag)
 	if o.again > 0 && o.job.Plan.Incremental != nil { // it selects the position
 		a.jobText += fmt.Sprint(" --again ", o.again)

@@ -27,7 +27,7 @@ func TextHandler(t *Terminal, level slog.Level) slog.Handler {
 	if s, draws := t.Screen(); draws {
 		return terminalHandler{out: t, screen: s, level: level}
 	}
-	return slog.NewTextHandler(t, &slog.HandlerOptions{Level: level})
+	return newKeyValueHandler(t, level)
 }
 
 // terminalHandler logs to a terminal: time of day, message, attributes.

@@ -20,3 +20,16 @@ func TestTerminalHandler(t *testing.T) {
 		t.Errorf("it is %q", out.String())
 	}
 }
+
+func TestCutHint(t *testing.T) {
+	for _, c := range []struct{ message, record, hint string }{
+		{`"a; --b" is odd; use --null NA`, `"a; --b" is odd; use --null NA`, ""},
+		{`"a; b" is odd; use --null '\N'; or not`, `"a; b" is odd`, `use --null '\N'; or not`},
+		{`set csv: {decimal: ","}`, `set csv: {decimal: ","}`, `set csv: {decimal: ","}`},
+		{"gone; run `clinkctl run --from \"${A:?}\"`", "gone", "run `clinkctl run --from \"${A:?}\"`"},
+	} {
+		if record, hint := cutHint(c.message); record != c.record || hint != c.hint {
+			t.Errorf("%q: got %q and %q", c.message, record, hint)
+		}
+	}
+}

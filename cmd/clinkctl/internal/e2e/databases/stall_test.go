@@ -71,7 +71,7 @@ func testStalls(t *testing.T, create func(*testing.T) *database, plainText strin
 				clock.AwaitWarning(p, "no progress: "+waitingTo)
 				clock.AwaitStatus(3, waitingTo, "--check")
 				stop(clock, p)
-				if r := db.Wait(p).Exits(1, "").Says("longer than max_run"); strings.Contains(r.Err, password) {
+				if r := db.Wait(p).Exits(1, "").Says("longer than --max-run"); strings.Contains(r.Err, password) {
 					t.Errorf("the password has leaked: %s", r.Err)
 				}
 				equal(t, db.published(), "")

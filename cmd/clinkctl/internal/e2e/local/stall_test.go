@@ -61,7 +61,7 @@ func TestStalledSource(t *testing.T) {
 			clock.AwaitStatus(3, "stop process "+strconv.Itoa(p.Cmd.Process.Pid), "--check", "j")
 
 			clock.Advance(harness.LongTimeout)
-			r := w.Wait(p).Exits(1, "").Says("longer than max_run", "--timeout expired while "+c.waitingTo)
+			r := w.Wait(p).Exits(1, "").Says("longer than --max-run", "--timeout expired while "+c.waitingTo)
 			if strings.Contains(r.Err, "hush") {
 				t.Errorf("the command was logged: %s", r.Err)
 			}
@@ -80,7 +80,9 @@ func TestSlowRunPassesTheCheck(t *testing.T) {
 	p := clock.Start(producerArgs(w, "seq 200000; until test -e end; do echo x; sleep 0.05; done", "--max-run", "1m")...)
 	clock.AwaitStatus(0, "ok: 1 run in progress", "--check")
 	clock.Advance(time.Hour)
-	harness.Eventually(t, func() (bool, string) { return strings.Contains(p.Err.String(), "longer than max_run"), p.Err.String() })
+	harness.Eventually(t, func() (bool, string) {
+		return strings.Contains(p.Err.String(), "longer than --max-run"), p.Err.String()
+	})
 	clock.AwaitStatus(0, "ok: 1 run in progress", "--check")
 	w.WriteFile("end", "")
 	w.Wait(p).Exits(0, "")

@@ -152,7 +152,7 @@ func TestRedisStream(t *testing.T) {
 	r, f := redisFixture(t, "hash")
 	f.WriteFile("a.csv", "id,name\n1,first\n1,second\n2,third\n3,\n")
 	args := []string{"run", "--from", f.Path("a.csv"), "--to", f.url(f.proxy.Addr), "--table", r.prefix, "--key=a", f.batchRows(1)}
-	f.exits(64, append(args, "--set=sinks.0.redis.ttl=1h")...).Says("needs mode: upsert")
+	f.exits(64, append(args, "--set=sinks.0.redis.ttl=1h")...).Says("needs --mode upsert")
 	f.exits(64, append(args, "--set=guarantee=exactly_once")...).Says("at_least_once")
 	r.do("SET", r.prefix, 1)
 	f.exits(64, args...).Says("not a stream")

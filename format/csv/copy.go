@@ -50,6 +50,7 @@ func (c copying) carefully(chunk []byte, at int64, out *columnar.Batch) error {
 			refused = c.look(chunk[i:next], i, fields)
 		}
 		if refused != nil {
+			c.explain(refused, chunk, at, c.fields)
 			refused.Offset += at
 			refused.Start += at
 			if c.reject == nil || refused.Unterminated {

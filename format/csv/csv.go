@@ -4,7 +4,7 @@
 // not at all, and a quote in a quoted field is doubled. What stands in quotes is kept byte for byte, line ends included. Blank lines
 // are no records. Whatever else is met is refused with its place, unless an option says what it means: quotes and lone carriage
 // returns in unquoted fields, text after a closing quote, records with more or fewer fields than the header, NUL bytes, what is not
-// UTF-8, columns that the header lacks or has twice, fields that are very long. NULL is an unquoted field that equals a null string;
+// UTF-8, columns that the header lacks, fields that are very long. NULL is an unquoted field that equals a null string;
 // a quoted field never is.
 //
 // What is written ends its lines with LF and quotes only what must be. It reads back as it was, by the same options.
@@ -42,7 +42,7 @@ func read(o *format.Options) *Format {
 	d := readDialect(o)
 	f := &Format{splitter: splitter{d}, compression: format.ReadCompression(o)}
 	// Copies know nothing of what makes other records of them; they can look for what is to be refused or kept.
-	f.parsed = d.replaceBad || d.shortRows || d.longRows || d.names != nil || d.ignoreCase || d.missingNull || d.excel
+	f.parsed = d.replaceBad || d.shortRows || d.longRows || d.names != nil || d.ignoreCase || d.missingNull || d.excel || d.trailing || d.dump != ""
 	for _, name := range []string{"short_rows", "long_rows", "nul", "invalid_utf8"} {
 		f.looks = f.looks || o.Given(name)
 	}
@@ -56,7 +56,7 @@ func (f *Format) Parsed() bool { return f.parsed }
 func (f *Format) Likewise(options map[string]any) map[string]any {
 	same := map[string]any{}
 	for _, name := range []string{"delimiter", "quote", "escape", "comment", "decimal", "null", "header"} {
-		if value, ok := options[name]; ok && (name != "header" || f.names == nil) {
+		if value, ok := options[name]; ok && (name != "header" || f.names == nil) && (f.dump == "" || name != "quote" && name != "escape") {
 			same[name] = value
 		}
 	}
@@ -92,8 +92,12 @@ func (d *dialect) noRecord(b []byte, i int) int {
 		if n := bytes.IndexByte(b[i:], '\n'); n >= 0 {
 			return i + n + 1
 		}
-	case d.skipEmpty:
+	case d.skipEmpty && d.emptyRow(b, i) > 0:
 		return d.emptyRow(b, i)
+	case d.dump == postgresDump && len(b) > i+len(endMarker) && bytes.HasPrefix(b[i:], []byte(endMarker)) && isBlank(b, i+len(endMarker)):
+		return i + bytes.IndexByte(b[i:], '\n') + 1
+	case d.skipRepeated:
+		return d.repeatedHeader(b, i)
 	}
 	return 0
 }

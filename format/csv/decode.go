@@ -1,6 +1,7 @@
 package csv
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 
@@ -87,6 +88,7 @@ func (d *decoder) Decode(chunk []byte, at int64, out *columnar.Batch) error {
 		}
 		over, refused := d.carefully(&r, n, out)
 		if refused != nil {
+			d.explain(refused, out.Data[:n], at, len(d.fields))
 			refused.Offset += at
 			refused.Start += at
 			if d.reject == nil || refused.Unterminated {
@@ -109,6 +111,9 @@ func (d *decoder) Decode(chunk []byte, at int64, out *columnar.Batch) error {
 func (d *decoder) carefully(r *record, n int, out *columnar.Batch) (over bool, _ *format.DataError) {
 	start, k := r.start, r.field
 	f, next, how := d.scan(out.Data[:n], r.next)
+	if k+1 == len(d.fields) {
+		next, how = d.passTrailing(out.Data[:n], next, how)
+	}
 	switch {
 	case how > recordOver:
 		err := d.fault(out.Data[:n], f, how, start, next)
@@ -177,7 +182,9 @@ func (d *decoder) absentFrom(k, start int, out *columnar.Batch) *format.DataErro
 func (d *decoder) rest(b []byte, n, next int, how outcome) (int, int, outcome) {
 	for how == delimited {
 		_, next, how = d.scan(b, next)
-		n++
+		if n++; n == len(d.fields) {
+			next, how = d.passTrailing(b, next, how)
+		}
 	}
 	return n, next, how
 }
@@ -195,12 +202,17 @@ func (d *decoder) ragged(b []byte, start, n, next int, how outcome) *format.Data
 	e := &format.DataError{Offset: int64(start), Start: int64(start),
 		Reason: fmt.Sprintf("the record has %s, but %s %d", count(n, "field"), whose, len(d.fields)),
 		Advice: "quote fields that contain a delimiter or a line break, " + advise(`short_rows: "null"`)}
+	if end := d.endIn(b, start); n < len(d.fields) && end == len(b) {
+		e.Advice += "; if this is the file's footer, " + d.adviseFooter(1)
+	}
 	if n == 1 && d.emptyRow(b, start) > 0 {
 		e.Advice = "the line has only spaces; remove it, " + advise("empty_rows: skip")
 	}
 	if n > len(d.fields) {
 		e.Advice = "quote fields that contain a delimiter or a line break; to discard the extra fields instead, set csv: {long_rows: ignore}"
-		if d.inOrder {
+		if n == len(d.fields)+1 && bytes.HasSuffix(bytes.TrimRight(b[start:d.endIn(b, start)], "\r\n"), d.delimiter) && !d.trailing {
+			e.Advice = "quote fields that contain a delimiter or a line break, or set csv: {trailing_delimiter: true} if lines may end with a delimiter"
+		} else if d.inOrder {
 			e.Advice = "name all fields with csv: {header: [...]}; " + e.Advice
 		} else if other := otherDelimiter(d.names); other != "" {
 			e.Advice = fmt.Sprintf("if the delimiter is wrong, set csv: {delimiter: %q}", other)

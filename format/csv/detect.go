@@ -2,6 +2,7 @@ package csv
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -16,18 +17,25 @@ import (
 type detection struct {
 	textinput.Sample
 	textinput.Dialect
-	format *Format
-	grid   grid // the sample in the chosen dialect
+	format  *Format
+	grid    grid // the sample in the chosen dialect
+	skipped int  // bytes of the sample that the option skip covers
 }
 
 // Detect finds a file's dialect. It departs from the defaults only on evidence, and otherwise warns.
 func (f *Format) Detect(s textinput.Sample) textinput.Dialect {
 	d := &detection{Sample: s, format: f}
 	d.Options = map[string]string{}
-	from, _ := f.skipped(s.Start)
-	text := s.Start[from:]
-	if s.Whole {
-		text = lineEnded(text)
+	d.skipped, _ = f.skipped(s.Start)
+	text := s.Start[d.skipped:]
+	end, _ := textinput.FooterStart(s.End, f.skipFooter)
+	if d.End = s.End[:end]; s.Whole {
+		end, _ = textinput.FooterStart(text, f.skipFooter)
+		text = lineEnded(text[:end])
+	}
+	if f.dump != "" {
+		d.detectInDump(text)
+		return d.Dialect
 	}
 	delimiters, skip := []string{",", ";", "\t", "|"}, 0
 	if textinput.TabSeparated(s.Ext) {
@@ -39,13 +47,24 @@ func (f *Format) Detect(s textinput.Sample) textinput.Dialect {
 	if f.given("delimiter") {
 		delimiters = []string{string(f.delimiter)}
 	}
-	if d.chooseGrid(text, delimiters); len(d.grid.rows) > 0 {
+	if !d.detectLineEnds(text, delimiters) {
+		d.chooseGrid(text, delimiters)
+	}
+	if len(d.grid.rows) > 0 {
+		d.detectUnquoted()
+		d.checkPreamble(f.skip + skip)
 		skip += d.grid.titleLines()
 		d.checkTitle()
 		d.detectQuoting()
 		d.detectDecimal()
 		d.checkPoints()
 		d.detectEmptyRows(skip > 0)
+		d.detectTrailingDelimiter()
+		d.checkBelowHeader()
+		d.checkRepeatedHeader()
+		d.checkFooter()
+		d.checkDuplicates()
+		d.checkDump()
 		d.checkShape()
 	}
 	if skip > 0 {
@@ -121,6 +140,11 @@ func (d *detection) readGrid(text []byte, delimiter string) grid {
 			g = escaped
 		}
 	}
+	if g.mayBeUnquoted(text) {
+		if g.looseQuotes = true; g.malformed() > 0 {
+			g = parseGrid(*g.dialect, text)
+		}
+	}
 	if f.hasHeader && !f.given("skip") && !f.longRows {
 		g.findHeader(d.Columns, f.given("header"))
 	}
@@ -133,7 +157,7 @@ func (d *detection) detectQuoting() {
 		d.Options["delimiter"] = string(d.grid.delimiter)
 	}
 	if d.grid.quote != d.format.quote {
-		d.Options["quote"] = one(d.grid.quote)
+		d.Options["quote"] = cmp.Or(one(d.grid.quote), none)
 	}
 	if d.grid.escape != d.format.escape {
 		d.Options["escape"] = one(d.grid.escape)

@@ -60,7 +60,7 @@ func TestDetect(t *testing.T) {
 		got := detect(t, c.given, c.text, strings.Fields(c.columns)...)
 		warnings := strings.Join(got.Warnings, "\n")
 		if fmt.Sprint(got.Options) != "map["+c.want+"]" || !strings.Contains(warnings, c.warning) || c.warning == "" && warnings != "" {
-			t.Errorf("%s: got %q, want %q and warning %q", name, got, c.want, c.warning)
+			t.Errorf("%s: got %v, want %q and warning %q", name, got, c.want, c.warning)
 		}
 	}
 }

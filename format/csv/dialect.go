@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/setting"
 )
 
@@ -26,6 +27,17 @@ type dialect struct {
 	skipEmpty bool // lines of only delimiters are not records
 	excel     bool
 	given     func(option string) bool
+
+	skipAfter, skipFooter int
+	skipRepeated          bool   // headers
+	trailing              bool   // a delimiter may follow the last field
+	mixedEnds             bool   // a lone CR ends a line
+	dump                  string // "" for CSV
+
+	// Set by Below, for one file.
+	head        fileHead
+	looseQuotes bool // a quote inside an unquoted field is text
+	keepCR      bool // a CR before a line feed is text
 
 	usualDelimiter, usualHeader bool // as nobody says which
 	ignoreCase, missingNull     bool
@@ -64,6 +76,13 @@ func readDialect(o *format.Options) *dialect {
 		skipEmpty: o.Said("empty_rows", "action for lines that have only delimiters or only spaces; keep reads them as records; detected by default", skipBlanks, keepBlanks) == skipBlanks,
 		excel:     o.Bool("excel", "write for spreadsheets: a byte order mark, CRLF, and an apostrophe before strings that look like formulas"),
 
+		skipAfter:  int(o.Whole("skip_after_header", "number of lines to skip below the header, such as an underline or units", 0, 0, maxSkip)),
+		skipFooter: int(o.Whole("skip_footer", "number of lines to skip at the end of each file, including blank ones", 0, 0, maxSkip)),
+		skipRepeated: o.Said("repeated_headers", "action for records that equal the header or a line that skip_after_header skips; by default they are kept, with a warning",
+			skipBlanks, keepBlanks) == skipBlanks,
+		trailing:  o.Bool("trailing_delimiter", "ignore a delimiter after the last field of a line; detected unless set"),
+		mixedEnds: o.Bool(textinput.MixedLineEnds, "end a line at any CR outside quotes, as well as at LF and CRLF; detected unless set"),
+
 		given:          o.Given,
 		usualDelimiter: !o.Given("delimiter"),
 		usualHeader:    !o.Given("header"),
@@ -83,6 +102,13 @@ func readDialect(o *format.Options) *dialect {
 		binary:     format.ReadBinaryText(o),
 	}
 	d.readHeader(o)
+	if !d.hasHeader && d.skipAfter > 0 {
+		o.Refuse("skip_after_header", "needs a header line; use skip instead")
+	}
+	if !d.hasHeader && d.skipRepeated {
+		o.Refuse("repeated_headers", "needs a header line; remove one of the two options")
+	}
+	d.readDump(o)
 	d.readNulls(o)
 	d.checkCharacters(o)
 	d.prepare()
@@ -99,7 +125,7 @@ func (d *dialect) prepare() {
 		}
 	}
 	d.bareQuotes = d.bareQuotes && d.quote != 0
-	d.simple = len(d.delimiter) == 1 && d.escape == 0 && !d.bareQuotes && !d.trim && !d.skipEmpty
+	d.simple = len(d.delimiter) == 1 && d.escape == 0 && !d.bareQuotes && !d.trim && !d.skipEmpty && !d.skipRepeated
 	d.parity = d.escape == 0 && d.comment == 0 && !d.bareQuotes && !d.skipEmpty
 }
 
@@ -159,7 +185,7 @@ func (d *dialect) readHeader(o *format.Options) {
 func (d *dialect) readNulls(o *format.Options) {
 	texts := o.Texts("null", `unquoted string that means NULL, or a list of them (the first is used for writing); defaults to an empty field; a quoted empty field is an empty string`)
 	if texts == nil {
-		texts = []string{""}
+		texts = d.defaultNulls()
 	}
 	for _, text := range texts {
 		special := "\r\n\x00" + string(d.delimiter)

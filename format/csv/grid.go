@@ -64,7 +64,12 @@ func (g grid) body() []gridRow {
 	if !g.hasHeader || len(g.rows) == 0 {
 		return g.rows
 	}
-	return g.rows[g.title+1:]
+	rows := g.rows[g.title+1:]
+	start, _ := skipLines(g.text, g.header().end, g.skipAfter)
+	for len(rows) > 0 && rows[0].start < start {
+		rows = rows[1:]
+	}
+	return rows
 }
 
 func (g grid) width() int { return len(g.header().cells) }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"strconv"
 
+	"golang.org/x/text/transform"
+
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/textinput"
 )
@@ -19,10 +21,19 @@ func GuessDialect(start []byte, given map[string]any) (options map[string]any, o
 			detected[name] = value
 			if n, err := strconv.Atoi(value); err == nil && name == "skip" {
 				detected[name] = n
+			} else if value == "true" {
+				detected[name] = true
 			}
 		}
 		maps.Copy(detected, given)
 		given = detected
+	}
+	if f, err := New(given); err == nil {
+		if convert := f.LineEnds(); convert != nil {
+			start, _, _ = transform.Bytes(convert, start) // cannot fail
+		}
+		end, _ := textinput.FooterStart(start, f.skipFooter)
+		start = start[:end]
 	}
 	tryWith := func(options map[string]any, name string, value any) attempt {
 		options = maps.Clone(options)
@@ -98,6 +109,7 @@ func try(start []byte, options map[string]any) attempt {
 	if err != nil {
 		return a
 	}
+	f = f.Below(start[:head], f.mayBeUnquoted(start)).(*Format)
 	sampler := f.NewSampler()
 	if sampler.AddHead(start[:head]) != nil {
 		return a

@@ -30,7 +30,7 @@ func (f *Format) Head(start []byte, whole bool) (int, error) {
 	if !f.hasHeader || !ok {
 		return from, nil
 	}
-	from = f.skipBlank(start, from)
+	from = f.headerStart(start, from)
 	end := f.end(start, from)
 	if end == 0 && whole && f.end(lineEnded(start), from) > 0 {
 		end = len(start)
@@ -43,6 +43,9 @@ func (f *Format) Head(start []byte, whole bool) (int, error) {
 		return from, nil
 	}
 	if end > 0 {
+		if end, ok = skipLines(start, end, f.skipAfter); !ok && !whole {
+			return 0, f.short(start)
+		}
 		return end, nil
 	}
 	if e := f.unfinished(start[from:], whole, true); e != nil {
@@ -79,14 +82,7 @@ func (f *Format) skipped(start []byte) (int, bool) {
 	if bytes.HasPrefix(start, []byte(format.BOM)) {
 		at = len(format.BOM)
 	}
-	for range f.skip {
-		i := bytes.IndexByte(start[at:], '\n')
-		if i < 0 {
-			return len(start), false
-		}
-		at += i + 1
-	}
-	return at, true
+	return skipLines(start, at, f.skip)
 }
 
 // CopyHead gives the header line.
@@ -95,7 +91,10 @@ func (f *Format) CopyHead(head []byte) []byte {
 		return nil
 	}
 	from, _ := f.skipped(head)
-	return f.quoteEndMarkers(format.CleanHead(head[f.skipBlank(head, from):]))
+	if from = f.headerStart(head, from); f.skipAfter > 0 {
+		head = head[:f.endIn(head, from)]
+	}
+	return f.quoteEndMarkers(format.CleanHead(head[from:]))
 }
 
 // header is the names of a file's fields. from is where the line is that has them.
@@ -104,6 +103,8 @@ type header struct {
 	from    int
 	inOrder bool // there are no names: columns are the fields in order
 	nothing bool // nor is there anything else: the file is blank
+
+	originals map[string]string // of the names that got a suffix
 }
 
 // parseHead reads a head. One without a header line has no names.
@@ -114,7 +115,7 @@ func (f *Format) parseHead(head []byte) (header, error) {
 		return h, nil
 	}
 	from, _ := f.skipped(head)
-	h.from = f.skipBlank(head, from)
+	h.from = f.headerStart(head, from)
 	if h.from == len(head) {
 		h.nothing = len(bytes.TrimSpace(bytes.TrimPrefix(head, []byte(format.BOM)))) == 0
 		return h, nil
@@ -122,6 +123,7 @@ func (f *Format) parseHead(head []byte) (header, error) {
 	head = lineEnded(bytes.Clone(head)) // quotes are taken away in place
 	for i := h.from; ; {
 		field, next, how := f.scan(head, i)
+		next, how = f.passTrailing(head, next, how)
 		if how != delimited && how != recordOver {
 			e := f.fault(head, field, how, h.from, next)
 			e.Field, e.Reason = len(h.names)+1, "(in the header) "+e.Reason
@@ -133,6 +135,7 @@ func (f *Format) parseHead(head []byte) (header, error) {
 		}
 		h.names = append(h.names, name)
 		if how == recordOver {
+			h.names, h.originals = f.distinct(h.names)
 			return h, nil
 		}
 		i = next
@@ -180,8 +183,7 @@ func (d *dialect) match(h header, schema *columnar.Schema) (layout, error) {
 		i := same[0]
 		switch {
 		case len(same) > 1:
-			return l, h.refuse(column.Name, "appears twice in the header",
-				"rename one of them in the source, or replace the header with csv: {skip: 1, header: [...]}")
+			return l, h.refuse(column.Name, "matches several unnamed fields", "declare them by position, as column1, column2 and so on")
 		case l.fields[i] >= 0:
 			return l, h.refuse(column.Name, "matches the same field as column "+schema.Columns[l.fields[i]].Name+" because of case: ignore", "declare only one of them")
 		default:
@@ -192,6 +194,9 @@ func (d *dialect) match(h header, schema *columnar.Schema) (layout, error) {
 		if err := l.matchLoosely(h, schema); err != nil {
 			return l, err
 		}
+	}
+	if err := d.checkAmbiguous(h, schema, l.fields); err != nil {
+		return l, err
 	}
 	if err := d.checkAbsent(h, schema, l.absent); err != nil {
 		return l, err

@@ -29,6 +29,7 @@ type sampler struct {
 	byName  map[string]int // of columns, by key
 	kept    format.Names
 	inOrder bool // the file at hand has no names
+	hints   sampleHints
 }
 
 // guessed is a column.
@@ -135,7 +136,9 @@ func (s *sampler) Sample(chunk []byte, at int64) error {
 	var first error
 	for i := s.skipBlank(chunk, 0); i < len(chunk); i = s.skipBlank(chunk, i) {
 		end := s.endIn(chunk, i) // before quotes are taken away
+		s.notice(chunk, i, end, at)
 		if err := s.record(chunk, i); err != nil && first == nil {
+			s.explain(err, chunk, at, len(s.fields))
 			err.Offset += at
 			err.Start += at
 			first = err
@@ -178,6 +181,9 @@ func (s *sampler) fieldsOf(b []byte, start int) (int, *format.DataError) {
 	i := start
 	for n := 1; ; n++ {
 		f, next, how := s.scan(b, i)
+		if n == len(s.fields) || len(s.fields) == 0 {
+			next, how = s.passTrailing(b, next, how)
+		}
 		var err *format.DataError
 		switch {
 		case how > recordOver:
@@ -240,5 +246,5 @@ func (s *sampler) Columns() []columnar.Column {
 	for i := range s.columns {
 		columns[i] = columnar.Column{Name: s.columns[i].name, Type: s.columns[i].guess.Type(), Sample: s.columns[i].guess.Sample(true)}
 	}
-	return columns
+	return s.withHints(columns)
 }

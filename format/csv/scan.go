@@ -42,6 +42,9 @@ func (d *dialect) scan(b []byte, i int) (f field, next int, how outcome) {
 	}
 	f = field{from: i, to: j, open: i}
 	if d.quote != 0 && j < len(b) && b[j] == d.quote {
+		if d.looseQuotes {
+			return d.scanSlow(b, i)
+		}
 		return f, j, bareQuote
 	}
 	next, how = d.fieldEnd(b, j)
@@ -116,13 +119,16 @@ func (d *dialect) scanSlow(b []byte, i int) (f field, next int, how outcome) {
 			continue
 		}
 		if j < len(b) && d.quote != 0 && b[j] == d.quote {
-			if d.bareQuotes {
+			if d.bareQuotes || d.looseQuotes {
 				continue
 			}
 			return f, j, bareQuote
 		}
 		next, how = d.fieldEnd(b, j)
 		if how == afterQuote { // a part of a delimiter, and no delimiter
+			continue
+		}
+		if d.dump == mysqlDump && j < len(b) && b[j] == '\r' && (d.keepCR || how == bareReturn) { // MySQL does not escape it
 			continue
 		}
 		if d.trim {
@@ -201,6 +207,8 @@ func (d *dialect) text(b []byte, f field) []byte {
 		return text
 	case !f.escaped:
 		return d.undoubled(text)
+	case d.dump != "":
+		return d.unescapeDump(text)
 	}
 	w := 0
 	for r := 0; r < len(text); r++ {
@@ -242,7 +250,7 @@ func (d *dialect) fault(b []byte, f field, how outcome, start, at int) *format.D
 		e.Reason, e.Advice = "has a quote in an unquoted field", whole+", "+advise("bare_quotes: keep")
 		e.Value = string(b[f.from:min(at+1, len(b))])
 	case bareReturn:
-		e.Reason, e.Advice = "unexpected carriage return", "quote the field, or use LF or CRLF line endings"
+		e.Reason, e.Advice = "unexpected carriage return", "quote the field, or set csv: {mixed_line_ends: true} if it ends a line"
 	case afterQuote:
 		e.Reason, e.Advice = "has text after its closing quote", whole+", check for an earlier unmatched quote, "+d.adviseQuotes(b, f)
 		if bytes.IndexByte(b[f.open:min(at, len(b))], '\n') >= 0 { // most likely it was never meant to be closed there

@@ -28,6 +28,9 @@ func (s splitter) Last(b []byte) int {
 		}
 		return end
 	}
+	if s.looseQuotes {
+		return s.looseLast(b)
+	}
 	end := len(b)
 	if s.odd(b) {
 		end = bytes.LastIndexByte(b, s.quote)
@@ -49,6 +52,9 @@ func (s splitter) After(b []byte, at int) int {
 	if at > len(b) {
 		return 0
 	}
+	if s.parity && s.looseQuotes {
+		return s.slowEnd(b, s.looseLast(b[:at-1]))
+	}
 	if s.parity {
 		return s.fastEnd(b, at-1, s.odd(b[:at-1]))
 	}
@@ -63,7 +69,7 @@ func (s splitter) After(b []byte, at int) int {
 
 // end gives the end of the record, or of the line that is none, which begins at b[from]; 0 if b does not have it.
 func (s splitter) end(b []byte, from int) int {
-	if s.parity {
+	if s.parity && !s.looseQuotes {
 		return s.fastEnd(b, from, false)
 	}
 	return s.slowEnd(b, from)
@@ -164,7 +170,7 @@ func (s splitter) fastRows(b []byte, max int) (end, rows int) {
 	for rows < max {
 		next := end + bytes.IndexByte(b[end:], '\n') + 1
 		if next > quote {
-			next = s.fastEnd(b, end, false)
+			next = s.end(b, end)
 			quote = s.nextQuote(b, next)
 		}
 		if next <= end {

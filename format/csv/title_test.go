@@ -31,6 +31,6 @@ func TestAmbiguousDetectionWarns(t *testing.T) {
 		}
 	}
 	if got := detect(t, nil, "# exported\nn,city\n1,Oslo\n"); got.Options["skip"] != "1" || len(got.Warnings) > 0 {
-		t.Errorf("plain comment: got %q", got)
+		t.Errorf("plain comment: got %v", got)
 	}
 }

@@ -31,7 +31,7 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 	case kind.Nested() || kind == columnar.JSON:
 		return d.nested(f, text, c, out)
 	case kind == columnar.Binary:
-		bytes, err := d.binary.Decode(text)
+		bytes, err := d.decodeBinary(text)
 		if err != nil {
 			return d.refuseValue(f, column, d.shown, err)
 		}
@@ -76,6 +76,10 @@ func (d *decoder) string(f field, column *columnar.Column, v *columnar.Vector, o
 		if i := bytes.IndexByte(text, 0); i >= 0 {
 			return refuse(f.from+i, column, text, "has a NUL byte", "check whether the file is UTF-16, binary or corrupt, "+advise("nul: keep"))
 		}
+	}
+	if d.dump != "" && f.escaped { // an escape can stand for any byte
+		text = d.unescapeDump(text)
+		f.to, f.escaped = f.from+len(text), false
 	}
 	valid := utf8.Valid(text)
 	if !valid && !d.replaceBad {
@@ -125,6 +129,9 @@ func (d *decoder) refuseValue(f field, column *columnar.Column, text []byte, cau
 
 // adviseValue names the option by which a text that is refused may be a value, if one may.
 func (d *decoder) adviseValue(t columnar.Type, text []byte) string {
+	if string(text) == `\N` && string(d.delimiter) == "\t" && d.dump == "" {
+		return "; " + adviceDump
+	}
 	if format.IsNullWord(text) {
 		return fmt.Sprintf("; if it means NULL, set csv: {null: %q}", text)
 	}

@@ -16,7 +16,13 @@ type Sample struct {
 type Dialect struct {
 	Options  map[string]string // format options to add to the job's
 	Warnings []string          // ambiguities, each with the option that resolves it
+	// LooseQuotes means that a quote inside an unquoted field is text. It is not an option, so that
+	// earlier releases can resume the run.
+	LooseQuotes bool
 }
+
+// MixedLineEnds is the option with which the source converts line ends before a format sees them.
+const MixedLineEnds = "mixed_line_ends"
 
 // Detector is a text format whose dialect varies between files.
 type Detector interface {

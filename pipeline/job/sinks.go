@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/decode"
@@ -43,6 +44,7 @@ func (d *decoding) sinks(top *section, p *plan.Plan, from sourceFormat) {
 		}
 		d.manifestPlaces(top, p, wanted)
 		selectColumns(p)
+		nameFields(p)
 		if from.typed && !from.declared || len(p.Selected) > 0 {
 			p.Infer = true
 		} else {
@@ -136,6 +138,9 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 		s.likeSource(from)
 	}
 	made, options := d.format(s.section, name)
+	if f, ok := made.(interface{ SourceOnly() []string }); ok && len(f.SourceOnly()) > 0 {
+		s.problem(name, "options that apply only to sources: %s", strings.Join(f.SourceOnly(), ", "))
+	}
 	if name == copied && !from.typed && from.name != "" {
 		name, made = from.name, from.made
 	}

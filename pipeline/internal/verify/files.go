@@ -259,8 +259,11 @@ func (v *verifier) formatOf(x *exportCheck) format.Format {
 func (v *verifier) copiedDialect(s plan.Source) (options map[string]any) {
 	f, _ := v.checker.Catalog.Format(s.Format, s.Options) // see formatOf
 	if dialect, ok := f.(format.Imitated); ok {
-		if options = dialect.Likewise(s.Options); s.Options["blank_lines"] != nil {
+		if options = dialect.Likewise(s.EffectiveOptions()); s.Options["blank_lines"] != nil {
 			options["blank_lines"] = s.Options["blank_lines"]
+		}
+		if d := options["delimiter"]; d == "\t" || d == `\t` || d == "tab" || s.Options["bare_quotes"] == "keep" {
+			options["bare_quotes"] = "keep" // the source may have had quotes inside unquoted fields
 		}
 	}
 	return options

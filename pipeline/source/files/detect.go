@@ -36,6 +36,8 @@ type detected struct {
 	Dialect  map[string]string `json:"dialect,omitempty"`
 	Blank    bool              `json:"blank,omitempty"` // it has neither a header nor a record
 
+	LooseQuotes bool `json:"loose_quotes,omitempty"` // see textinput.Dialect
+
 	warnings []string
 }
 
@@ -88,7 +90,10 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 		sample.End, err = t.bytes(ctx, f.Path, max(0, f.Size-glanceBytes), f.Size)
 	}
 	dialect := detector.Detect(sample)
-	f.Dialect, f.warnings = dialect.Options, dialect.Warnings
+	f.Dialect, f.LooseQuotes, f.warnings = dialect.Options, dialect.LooseQuotes, dialect.Warnings
+	if err == nil && f.Dialect[textinput.MixedLineEnds] != "" {
+		return t.start(ctx, *f, size)
+	}
 	return start, whole, err
 }
 
@@ -212,7 +217,7 @@ func (s *fileSource) Rebind(ctx context.Context, p plan.Plan) (source.Source, er
 	}
 	for i, f := range next.print.Files {
 		next.setVersion(f.Path, f.Version)
-		if measure && (len(f.Dialect) > 0 || f.Framing != "") {
+		if measure && (len(f.Dialect) > 0 || f.Framing != "" || f.LooseQuotes) {
 			if err := next.measure(ctx, &next.print.Files[i]); err != nil {
 				return nil, err
 			}

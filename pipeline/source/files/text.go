@@ -49,6 +49,9 @@ func (t text) stream(ctx context.Context, f file, from int64) (*stream, error) {
 	if s.ReadCloser, err = c.NewReader(stored); err == nil {
 		s.ReadCloser, err = f.normalize(s.ReadCloser)
 	}
+	if err == nil {
+		s.ReadCloser, err = t.withLineEnds(f, s.ReadCloser)
+	}
 	if err == nil && from > at {
 		_, err = io.CopyN(io.Discard, s, from)
 		if err == io.EOF {
@@ -142,10 +145,13 @@ func (t text) split(ctx context.Context, f file, piece int64) (splits []runstate
 		sp.To = runstate.Unknown
 		return []runstate.Split{sp}, nil
 	}
+	if sp.To, err = t.bodyEnd(ctx, f); err != nil {
+		return nil, err
+	}
 	if piece <= 0 || sp.To-sp.From <= piece {
 		return []runstate.Split{sp}, nil
 	}
-	if t, err = t.in(f); err != nil {
+	if t, _, err = t.body(ctx, f); err != nil {
 		return nil, err
 	}
 	r, err := t.stream(ctx, f, sp.From)
@@ -153,7 +159,7 @@ func (t text) split(ctx context.Context, f file, piece int64) (splits []runstate
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	chunker := format.NewChunker(r, t.format, 0)
+	chunker := format.NewChunker(t.upTo(r, sp.From, sp.To), t.format, 0)
 	chunker.At = sp.From
 	var buf []byte
 	for {
@@ -165,7 +171,7 @@ func (t text) split(ctx context.Context, f file, piece int64) (splits []runstate
 			return nil, t.located(ctx, f, err)
 		}
 		buf = chunk.Data
-		if at := chunk.At + chunk.Source; at-sp.From >= piece && at < f.Size {
+		if at := chunk.At + chunk.Source; at-sp.From >= piece && at < sp.To {
 			splits = append(splits, runstate.Split{Part: f.Path, From: sp.From, To: at})
 			sp.From = at
 		}
@@ -205,7 +211,10 @@ func (t text) head(ctx context.Context, f file, first []byte) ([]byte, error) {
 			Reason: fmt.Sprintf("the dialect differs from that of %s, but passthrough needs a single dialect", other.Path)}
 	}
 	// Titles may differ, so put the first header below this file's.
-	title := head[:max(0, bytes.LastIndex(head, bytes.TrimSuffix(line, lineFeed)))]
+	title := head
+	for len(t.format.CopyHead(title)) > 0 { // the header's text may recur in the lines below it
+		title = title[:max(0, bytes.LastIndex(title, bytes.TrimSuffix(line, lineFeed)))]
+	}
 	if !t.format.SameHead(slices.Concat(title, first), head) {
 		return nil, &format.DataError{File: f.Path, Line: 1, Value: string(bytes.TrimSpace(line)), Advice: advice,
 			Reason: fmt.Sprintf("differs from the header of %s, but passthrough needs identical headers", other.Path)}
@@ -269,15 +278,12 @@ func (t text) infer(ctx context.Context) ([]columnar.Column, error) {
 
 // sample gives the first rows of a file to a sampler, and tells how many there were.
 func (t text) sample(ctx context.Context, f file, sampler format.Sampler, rows int64) (n int64, err error) {
-	if t, err = t.in(f); err != nil {
+	t, head, err := t.body(ctx, f)
+	if err != nil {
 		return 0, err
 	}
 	if s, ok := sampler.(interface{ Use(format.Text) }); ok {
 		s.Use(t.format)
-	}
-	head, _, err := t.headBytes(ctx, f)
-	if err != nil {
-		return 0, err
 	}
 	if err := sampler.AddHead(head); err != nil {
 		return 0, t.located(ctx, f, err)
@@ -287,7 +293,7 @@ func (t text) sample(ctx context.Context, f file, sampler format.Sampler, rows i
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	chunker := format.NewChunker(r, t.format, 0)
+	chunker := format.NewChunker(t.upTo(r, int64(f.Head), runstate.Endless), t.format, 0)
 	chunker.At = int64(f.Head)
 	var buf []byte
 	for n < rows {

@@ -50,11 +50,7 @@ type textBlock struct {
 func (b *textBlock) Step() source.Step { return b.step }
 
 func (t text) open(ctx context.Context, f file, r runstate.Range) (source.Reader, error) {
-	t, err := t.in(f)
-	if err != nil {
-		return nil, err
-	}
-	head, _, err := t.headBytes(ctx, f)
+	t, head, err := t.body(ctx, f)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +78,7 @@ func (t text) open(ctx context.Context, f file, r runstate.Range) (source.Reader
 	if t.piped != nil {
 		reader.from.limited.R = t.piped.Consume(f.Size - reader.from.limited.N)
 	}
-	reader.chunker = format.NewChunker(io.LimitReader(reader.from, r.To-r.From), t.format, 0)
+	reader.chunker = format.NewChunker(t.upTo(reader.from, r.From, r.To), t.format, 0)
 	reader.chunker.At = r.From
 	return reader, nil
 }

@@ -79,12 +79,18 @@ func (o Option) key() string {
 	return strings.ReplaceAll(o.Path, ".", delimiter)
 }
 
+// NoHeaderFlag is the negation of its setting, source.csv.header.
+const NoHeaderFlag = "no-header"
+
+// booleanFlags are the flags of boolean job keys. They take a value only after =.
+var booleanFlags = []string{"temporal-tls", "create-table", "delete-missing", NoHeaderFlag, "trailing-delimiter", "mixed-line-ends"}
+
 // AddFlags registers options as string flags. Their values are validated along with the job
 // file.
 func AddFlags(flags *pflag.FlagSet, options ...Option) {
 	for _, o := range options {
 		flags.Var(&onceValue{repeats: o.Path == "source.path" || o.Path == "source.csv.null"}, o.Name(), o.Help)
-		if o.Name() == "temporal-tls" || o.Name() == "create-table" || o.Name() == "delete-missing" { // the boolean job keys
+		if slices.Contains(booleanFlags, o.Name()) {
 			f := flags.Lookup(o.Name())
 			f.Value, f.NoOptDefVal, f.DefValue = &onceValue{kind: "bool"}, "true", ""
 		}

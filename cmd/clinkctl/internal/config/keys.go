@@ -93,6 +93,13 @@ func JobOptions() []Option {
 	return append(slices.DeleteFunc(JobKeys(), func(o Option) bool { return o.Flag == FileOnly }),
 		Option{"source.csv.delimiter", "delimiter", "Field delimiter of a CSV source, such as ';' or tab (default: detected)"},
 		Option{"source.csv.skip", "skip", "Lines to skip above the header of a CSV source (default: detected)"},
+		Option{"source.csv.header", NoHeaderFlag, "Read the first line of a CSV source as a record; --columns names the fields"},
+		Option{"source.csv.skip_after_header", "skip-after-header", "Lines to skip below the header of a CSV source, such as an underline or units"},
+		Option{"source.csv.skip_footer", "skip-footer", "Lines to skip at the end of each CSV file, including blank ones"},
+		Option{"source.csv.repeated_headers", "repeated-headers", "Action for CSV records that equal the header (default: keep, with a warning)"},
+		Option{"source.csv.trailing_delimiter", "trailing-delimiter", "Ignore a delimiter after the last field of a CSV line (default: detected)"},
+		Option{"source.csv.mixed_line_ends", "mixed-line-ends", "End a CSV line at any CR outside quotes, as well as at LF and CRLF (default: detected)"},
+		Option{"source.csv.dump", "dump", "Read a CSV source as the text output of PostgreSQL's COPY or of mysql --batch"},
 		Option{"source.csv.null", "null", "Text that means NULL in a CSV source, such as NA; repeat it for several (default: an empty field)"})
 }
 

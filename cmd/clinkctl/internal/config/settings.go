@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/spf13/viper"
 
+	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
@@ -127,6 +128,9 @@ func readAtMost(name string, limit int64) ([]byte, error) {
 // bind applies an option's flag, or else its environment value, on top of the job file.
 func (s *Settings) bind(o Option, flags *pflag.FlagSet, fromEnv string) error {
 	f := flags.Lookup(o.Name())
+	if o.Flag == NoHeaderFlag {
+		return s.bindNegated(o, f, fromEnv)
+	}
 	if f == nil || !f.Changed {
 		if fromEnv != "" {
 			s.place(o, o.Env())
@@ -140,6 +144,23 @@ func (s *Settings) bind(o Option, flags *pflag.FlagSet, fromEnv string) error {
 		return nil
 	}
 	return s.viper.BindPFlag(o.key(), f)
+}
+
+// bindNegated is bind for a flag that turns its setting off.
+func (s *Settings) bindNegated(o Option, f *pflag.Flag, text string) error {
+	name := o.Env()
+	if f != nil && f.Changed {
+		name, text = "--"+o.Name(), f.Value.String()
+	} else if text == "" {
+		return nil
+	}
+	off, err := decode.Bool(text)
+	if err != nil {
+		return UsageErrorf("%s: %w", name, err)
+	}
+	s.place(o, name)
+	s.viper.Set(o.key(), !off)
+	return nil
 }
 
 // place records where a job setting was given.

@@ -1,0 +1,178 @@
+package csv
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/textinput"
+)
+
+// This file recognizes lines that are probably not records. It only advises: dropping them takes
+// an option.
+
+// maxFooter is the most lines that are suggested as a footer.
+const maxFooter = 10
+
+var (
+	// rowCount matches the last line of psql, sqlcmd, SQL*Plus, Db2 and the like.
+	rowCount  = regexp.MustCompile(`^(?i)\s*(\(\d+ \pL[\pL ()]*\)|(\d+|no) (rows?|record\(s\)) (selected|affected|in set)\b.*)\s*$`)
+	totalRow  = regexp.MustCompile(`^(?i)[\s",;|]*(grand )?(totals?|sum)[: ]*"?[,;\t|]`)
+	underline = regexp.MustCompile(`^[-=+ ]+$`)
+)
+
+const adviceRepeated = "set csv: {repeated_headers: skip} to drop repeated headers"
+
+// footer returns how many of the last lines of text look like a row count or a total.
+func footer(text []byte) (lines int) {
+	for n := 1; n <= maxFooter && len(text) > 0; n++ {
+		at, _ := textinput.FooterStart(text, 1)
+		line := bytes.TrimRight(text[at:], "\r\n")
+		switch {
+		case rowCount.Match(line), totalRow.Match(line):
+			lines = n
+		case len(bytes.Trim(line, " \t,;|")) > 0:
+			return lines
+		}
+		text = text[:at]
+	}
+	return lines
+}
+
+func (d *dialect) adviseFooter(lines int) string {
+	return fmt.Sprintf("set csv: {skip_footer: %d} to drop it", d.skipFooter+lines)
+}
+
+// checkFooter warns about a row count or total at the end of the file.
+func (d *detection) checkFooter() {
+	f := d.format
+	if lines := footer(d.End); lines > 0 && !f.given("skip_footer") && len(d.grid.body()) > 0 {
+		d.warn("the file seems to end with a footer, such as a row count or a total; %s, or set csv: {skip_footer: 0} if it is data", f.adviseFooter(lines))
+	}
+}
+
+// checkBelowHeader warns about an underline or a row of units.
+func (d *detection) checkBelowHeader() {
+	g, f := d.grid, d.format
+	body := g.body()
+	if !f.hasHeader || f.given("skip_after_header") || len(body) == 0 || body[0].malformed {
+		return
+	}
+	first, units := body[0], false
+	if slices.ContainsFunc(first.cells, isValue) {
+		return
+	}
+	for c := range first.cells {
+		label, values := g.column(c, body[:1]), g.column(c, body[1:])
+		units = units || len(label) == 1 && !format.IsNullWord([]byte(label[0])) && len(values) > 0 && every(values, isValue)
+	}
+	if units || every(first.cells, underline.MatchString) && strings.Contains(strings.Join(first.cells, " "), "--") {
+		d.warn("the line below the header looks like an underline or units; set csv: {skip_after_header: %d} to drop it, or set csv: {skip_after_header: 0} if it is data",
+			bytes.Count(g.text[g.header().end:first.end], lineFeed))
+	}
+}
+
+// checkRepeatedHeader warns about a record that equals the header.
+func (d *detection) checkRepeatedHeader() {
+	g := d.grid
+	if !d.format.hasHeader || d.format.given("repeated_headers") {
+		return
+	}
+	in := *g.dialect
+	in.head.rows = [][]string{g.header().cells}
+	if slices.ContainsFunc(g.body(), func(r gridRow) bool { return in.repeatedHeader(g.text, r.start) > 0 }) {
+		d.warn("a record equals the header; %s, or set csv: {repeated_headers: keep} if it is data", adviceRepeated)
+	}
+}
+
+// preamble returns how many lines precede a plausible header that is wider than the rows above it,
+// and as wide as most of those below it. It returns -1 if there is none.
+func (g grid) preamble(rows []gridRow, width int) int {
+	for i, r := range rows[:min(len(rows), maxTitleRows)] {
+		if len(r.cells) <= width {
+			continue
+		}
+		below := rows[i+1:]
+		if r.malformed || 2*fitting(below, len(r.cells)) <= len(below) || r.filled() <= width || isValue(r.cells[0]) || slices.ContainsFunc(r.cells, isNoName) {
+			break
+		}
+		return bytes.Count(g.text[:r.start], lineFeed)
+	}
+	return -1
+}
+
+func advisePreamble(lines int) string {
+	return fmt.Sprintf("if the header is on line %d, set csv: {skip: %d}", lines+1, lines)
+}
+
+// checkPreamble warns if the line that is read as the header may be above the real one. skipped is
+// the number of lines before the grid.
+func (d *detection) checkPreamble(skipped int) {
+	g, f := d.grid, d.format
+	if !f.hasHeader || len(g.body()) == 0 || g.header().matches(d.Columns) > 0 {
+		return
+	}
+	next := g.body()[0]
+	if lines := g.preamble(g.body(), g.width()); lines >= 0 {
+		d.warn("most records have more fields than the header; %s", advisePreamble(skipped+lines))
+	} else if strings.HasPrefix(g.header().cells[0], "# ") && !f.given("skip") && !f.given("header") && !slices.ContainsFunc(next.cells, isValue) {
+		d.warn("the header looks like a comment; %s, or set csv: {skip: %d} to confirm", advisePreamble(skipped+bytes.Count(g.text[:next.start], lineFeed)), skipped+g.titleLines())
+	}
+}
+
+// detectTrailingDelimiter accepts an empty field beyond the header's if every record has one. In
+// only some records, it could be the sign of a delimiter inside a value.
+func (d *detection) detectTrailingDelimiter() {
+	g, f := d.grid, d.format
+	width := g.width()
+	if !f.hasHeader {
+		width = len(f.names)
+	}
+	trailing := func(r gridRow) bool {
+		return !r.malformed && len(r.cells) == width+1 && bytes.HasSuffix(bytes.TrimRight(g.text[r.start:r.end], "\r\n"), g.delimiter)
+	}
+	switch {
+	case f.given("trailing_delimiter") || f.longRows || width == 0 || len(g.body()) == 0 || !every(g.body(), trailing):
+	case d.Passthrough:
+		d.warn("records end with a delimiter that the header lacks, and passthrough copies it; set csv: {trailing_delimiter: true} to remove it")
+	case f.hasHeader && g.header().cells[width-1] == "": // the option would remove this column
+	default:
+		d.Options["trailing_delimiter"] = "true"
+		if len(g.body()) == 1 {
+			d.warn("the only record has an empty field beyond the header's, which is ignored; set csv: {trailing_delimiter: true} to confirm")
+		}
+	}
+}
+
+// explain improves the advice of an error if its record seems not to be data. chunk starts at
+// offset at of the file, and the error's offsets are in chunk. width is that of the header.
+func (d *dialect) explain(e *format.DataError, chunk []byte, at int64, width int) {
+	start := int(e.Start)
+	end, more := skipLines(chunk, start, maxFooter)
+	lines := bytes.Count(chunk[start:end], lineFeed)
+	switch {
+	case e.Unterminated:
+	case !d.given("repeated_headers") && d.repeatedHeader(chunk, start) > 0:
+		e.Advice = "the record equals the header; " + adviceRepeated
+	case (!more || end == len(chunk)) && footer(chunk[start:]) == lines && lines > 0:
+		e.Advice = "if this is the file's footer, " + d.adviseFooter(lines)
+	case len(d.head.rows) > 0 && at == int64(d.head.size) && start < maxHead && e.Column == "" && e.Value == "":
+		d.explainWidth(e, chunk, width)
+	}
+}
+
+// explainWidth advises on a record among the first of a file whose width is not the header's.
+func (d *dialect) explainWidth(e *format.DataError, chunk []byte, width int) {
+	above := bytes.Count(chunk[:e.Start], lineFeed)
+	if above > maxTitleRows {
+		return
+	}
+	end, _ := skipLines(chunk, int(e.Start), maxTitleRows)
+	g := parseGrid(*d, chunk[e.Start:end])
+	if lines := g.preamble(g.rows, width); lines >= 0 {
+		e.Advice = advisePreamble(d.head.lines+above+lines) + "; otherwise quote fields that contain a delimiter"
+	}
+}

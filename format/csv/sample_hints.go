@@ -1,0 +1,54 @@
+package csv
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+)
+
+// sampleHints are signs of lines that are not data. Inference reads further than detection does.
+type sampleHints struct {
+	records  int
+	repeated bool // a record equals the header
+	late     bool // the first such record is beyond the reach of detection
+	footer   int  // lines at the end of the last chunk
+}
+
+// detectionBytes is the size of the sample in which detection looks for repeated headers.
+const detectionBytes = 64 << 10
+
+// notice examines the unparsed record chunk[start:end]. The chunk is at offset at of its file.
+func (s *sampler) notice(chunk []byte, start, end int, at int64) {
+	h := &s.hints
+	if h.records++; !h.repeated && s.repeatedHeader(chunk, start) > 0 && !s.given("repeated_headers") {
+		h.repeated, h.late = true, h.records >= gridRows || at+int64(end) > detectionBytes
+	}
+	if s.skipBlank(chunk, end) == len(chunk) && !s.given("skip_footer") {
+		h.footer = footer(chunk[start:])
+	}
+}
+
+// withHints adds the options that would drop such lines to the warnings about the columns' types.
+func (s *sampler) withHints(columns []columnar.Column) []columnar.Column {
+	told := false
+	for _, c := range columns {
+		if c.Sample == nil || !strings.Contains(c.Sample.Warning, "is read as string instead of") {
+			continue
+		}
+		switch told = true; {
+		case s.hints.repeated:
+			c.Sample.Warning += "; a record equals the header, so " + adviceRepeated
+		case s.hints.footer > 0:
+			c.Sample.Warning += "; if the last line is a footer, " + s.adviseFooter(s.hints.footer)
+		case strings.Contains(c.Sample.Warning, `"\\N"`) && string(s.delimiter) == "\t" && !s.given("dump"):
+			c.Sample.Warning += "; or " + adviceDump
+		}
+	}
+	if s.hints.late && !told && len(columns) > 0 {
+		columns[0].Sample = cmp.Or(columns[0].Sample, &columnar.Sample{})
+		columns[0].Sample.Warning = cmp.Or(columns[0].Sample.Warning, "has its own name as a value, in a record that equals the header; "+adviceRepeated)
+		columns[0].Sample.EvenIfCopied = true
+	}
+	return columns
+}

@@ -1,0 +1,70 @@
+package csv
+
+import (
+	"bytes"
+	"slices"
+)
+
+// Many programs write tab-separated values without any quoting. Unless the job or a quoted header
+// says otherwise, a quote there is syntax only at the start of a field.
+
+// mayBeUnquoted reports whether a dialect is tab-separated and nothing has settled its quoting.
+func (d *dialect) mayBeUnquoted(text []byte) bool {
+	first, _, _ := bytes.Cut(text, lineFeed)
+	return string(d.delimiter) == "\t" && d.quote == '"' && d.escape == 0 && !d.given("quote") && !d.given("bare_quotes") &&
+		!(d.hasHeader && bytes.HasPrefix(first, []byte(`"`)))
+}
+
+// looseLast is Last for loose quotes. It goes from quote to quote.
+func (s splitter) looseLast(b []byte) (last int) {
+	for i := 0; ; {
+		q := s.nextQuote(b, i)
+		if n := bytes.LastIndexByte(b[i:q], '\n'); n >= 0 {
+			last = i + n + 1
+		}
+		if i = q + 1; q == len(b) {
+			return last
+		}
+		for open := q == last || b[q-1] == s.delimiter[0]; open; {
+			if i = s.nextQuote(b, i) + 1; i >= len(b) {
+				return last
+			}
+			if open = b[i] == s.quote; open {
+				i++
+			}
+		}
+	}
+}
+
+// detectUnquoted turns quoting off if the file cannot be read with it, but every line is a record
+// without it. Where both readings are valid, it only warns.
+func (d *detection) detectUnquoted() {
+	g := d.grid
+	if d.LooseQuotes = g.looseQuotes; !g.looseQuotes || bytes.IndexByte(g.text, g.quote) < 0 {
+		return
+	}
+	in := *g.dialect
+	in.quote, in.looseQuotes = 0, false
+	plain := parseGrid(in, g.text)
+	plain.title = g.title
+	if len(plain.rows) <= g.title || !plain.regular() {
+		return
+	}
+	broken, rest := g.malformed(), g.text[g.rows[len(g.rows)-1].end:]
+	if len(g.rows) < gridRows && bytes.Contains(bytes.TrimLeft(rest, "\r\n"), lineFeed) && (d.Whole || len(rest) > len(g.text)/2) {
+		broken++ // a quote is never closed
+	}
+	quoted := countFunc(g.rows, func(r gridRow) bool { return !r.malformed && g.startsQuoted(r) })
+	switch {
+	case broken > 0 && broken >= quoted:
+		d.grid, d.LooseQuotes = plain, false
+		d.warn(`quotes are read as text, because they do not enclose fields; set csv: {quote: none} to confirm`)
+	case slices.ContainsFunc(g.rows, func(r gridRow) bool { return bytes.Count(g.text[r.start:r.end], lineFeed) > 1 }):
+		d.warn(`quotes join several lines into one record, although each line has %d fields; set csv: {quote: none} if the file does not use quoting, or set csv: {quote: '"'} to confirm`, g.width())
+	}
+}
+
+// startsQuoted reports whether a field of a row starts with a quote.
+func (g grid) startsQuoted(r gridRow) bool {
+	return g.text[r.start] == g.quote || bytes.Contains(g.text[r.start:r.end], []byte{g.delimiter[0], g.quote})
+}

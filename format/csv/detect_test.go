@@ -45,7 +45,7 @@ func TestDetect(t *testing.T) {
 		"hash in the header": {text: "#,city\nx,Oslo\n2,Rome\n"},
 		"pandas index":       {text: ",v\na,none\nb,2\n"},
 		"single column":      {text: "tags\na;b\nc;d\n"},
-		"short header":       {text: "a,b\nx,y,z\n1,2,3\n"},
+		"short header":       {text: "a,b\nx,y,z\n1,2,3\n", warning: "{skip: 1}"},
 		"data, then a gap":   {text: "a,b,\nx,y,\n\nu,v,w\np,q,r\n"},
 
 		"decimal comma":     {text: "n;v\n1;2,5\n2;1,250\n", want: "decimal:, delimiter:;"},

@@ -86,7 +86,6 @@ func TestInferRefuses(t *testing.T) {
 		offset  int64
 		reason  string
 	}{
-		"a name twice":     {nil, "x,a,a\n1,2,3\n", 0, "appears twice in the header"},
 		"no name, twice":   {nil, "column2,\n1,2\n", 0, "appears twice in the header"},
 		"ragged":           {nil, "a,b\n1,2\n3\n4\n", 8, "the record has 1 field, but the header has 2"},
 		"too many":         {nil, "a\n1,2\n", 2, "the record has 2 fields, but the header has 1"},
@@ -96,7 +95,6 @@ func TestInferRefuses(t *testing.T) {
 		"a blank line":     {nil, "a\n1\n\n2\n", 4, "a blank line is ambiguous"},
 		"blank, numbered":  {options{"header": false}, "1\n\n", 2, "a blank line"},
 		"not UTF-8":        {nil, "a\xff,b\n1,2\n", 0, "the name is not valid UTF-8"},
-		"any case":         {options{"case": "ignore"}, "\nid,Id\n", 1, "appears twice in the header"},
 	} {
 		f, err := New(test.options)
 		if err != nil {

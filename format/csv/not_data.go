@@ -61,14 +61,17 @@ func (d *detection) checkBelowHeader() {
 	if !f.hasHeader || f.given("skip_after_header") || len(body) == 0 || body[0].malformed {
 		return
 	}
-	first, units := body[0], false
-	if slices.ContainsFunc(first.cells, isValue) {
+	first, labels := body[0], 0
+	if len(first.cells) != g.width() || slices.ContainsFunc(first.cells, isValue) {
 		return
 	}
 	for c := range first.cells {
 		label, values := g.column(c, body[:1]), g.column(c, body[1:])
-		units = units || len(label) == 1 && !format.IsNullWord([]byte(label[0])) && len(values) > 0 && every(values, isValue)
+		if len(label) == 1 && !format.IsNullWord([]byte(label[0])) && every(values, isValue) {
+			labels += len(values)
+		}
 	}
+	units := labels > 1 || labels == 1 && first.filled() < g.width()
 	if units || every(first.cells, underline.MatchString) && strings.Contains(strings.Join(first.cells, " "), "--") {
 		d.warn("the line below the header looks like an underline or units; set csv: {skip_after_header: %d} to drop it, or set csv: {skip_after_header: 0} if it is data",
 			bytes.Count(g.text[g.header().end:first.end], lineFeed))
@@ -112,13 +115,13 @@ func advisePreamble(lines int) string {
 // the number of lines before the grid.
 func (d *detection) checkPreamble(skipped int) {
 	g, f := d.grid, d.format
-	if !f.hasHeader || len(g.body()) == 0 || g.header().matches(d.Columns) > 0 {
+	if !f.hasHeader || f.given("skip") || len(g.body()) == 0 || g.header().matches(d.Columns) > 0 {
 		return
 	}
 	next := g.body()[0]
 	if lines := g.preamble(g.body(), g.width()); lines >= 0 {
 		d.warn("most records have more fields than the header; %s", advisePreamble(skipped+lines))
-	} else if strings.HasPrefix(g.header().cells[0], "# ") && !f.given("skip") && !f.given("header") && !slices.ContainsFunc(next.cells, isValue) {
+	} else if strings.HasPrefix(g.header().cells[0], "# ") && !f.given("header") && !slices.ContainsFunc(next.cells, isValue) {
 		d.warn("the header looks like a comment; %s, or set csv: {skip: %d} to confirm", advisePreamble(skipped+bytes.Count(g.text[:next.start], lineFeed)), skipped+g.titleLines())
 	}
 }

@@ -134,14 +134,20 @@ func (d *detection) detectTrailingDelimiter() {
 	if !f.hasHeader {
 		width = len(f.names)
 	}
+	inHeader := f.hasHeader && width > 1 && g.header().cells[width-1] == ""
+	if inHeader {
+		width--
+	}
 	trailing := func(r gridRow) bool {
 		return !r.malformed && len(r.cells) == width+1 && bytes.HasSuffix(bytes.TrimRight(g.text[r.start:r.end], "\r\n"), g.delimiter)
 	}
 	switch {
 	case f.given("trailing_delimiter") || f.longRows || width == 0 || len(g.body()) == 0 || !every(g.body(), trailing):
+	case inHeader && (d.Passthrough || len(d.Columns) > 0):
+	case inHeader:
+		d.warn("every line ends with a delimiter, which adds an empty column; set csv: {trailing_delimiter: true} to drop it, or set csv: {trailing_delimiter: false} to confirm")
 	case d.Passthrough:
 		d.warn("records end with a delimiter that the header lacks, and passthrough copies it; set csv: {trailing_delimiter: true} to remove it")
-	case f.hasHeader && g.header().cells[width-1] == "": // the option would remove this column
 	default:
 		d.Options["trailing_delimiter"] = "true"
 		if len(g.body()) == 1 {

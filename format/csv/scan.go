@@ -256,7 +256,9 @@ func (d *dialect) fault(b []byte, f field, how outcome, start, at int) *format.D
 		if bytes.IndexByte(b[f.open:min(at, len(b))], '\n') >= 0 { // most likely it was never meant to be closed there
 			return d.unmatched(b, f, start)
 		}
-		at = min(at, len(b))
+		if at = min(at, len(b)); at < len(b) && b[at] == '\r' && !d.mixedEnds {
+			e.Advice = "set csv: {mixed_line_ends: true} if the carriage return ends a line"
+		}
 		rest, _, _ := bytes.Cut(b[at:min(at+16, len(b))], lineFeed) // what follows is another record, or not read yet
 		e.Value = string(b[f.open:at]) + string(bytes.TrimSuffix(rest, []byte("\r")))
 	default:

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/text/transform"
 	"pgregory.net/rapid"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -328,6 +329,9 @@ func Encode(f format.Writer, t format.Target, batches ...*columnar.Batch) ([]byt
 
 // Decode reads a whole file as one chunk.
 func Decode(f format.Text, schema *columnar.Schema, file []byte) (*columnar.Batch, error) {
+	if lines, ok := f.(interface{ LineEnds() transform.Transformer }); ok && lines.LineEnds() != nil {
+		file, _, _ = transform.Bytes(lines.LineEnds(), file) // as a source does; it cannot fail
+	}
 	n, err := f.Head(file, true)
 	if err != nil {
 		return nil, err

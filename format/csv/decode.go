@@ -131,7 +131,7 @@ func (d *decoder) carefully(r *record, n int, out *columnar.Batch) (over bool, _
 		return false, d.ragged(out.Data[:n], start, k+1, next, how)
 	case d.fields[k] >= 0:
 		if err := d.value(f, d.fields[k], out); err != nil {
-			if count, _, over := d.rest(out.Data[:n], k+1, next, how); over == recordOver && d.isRagged(count) {
+			if count, _, _, over := d.rest(out.Data[:n], k+1, next, how); over == recordOver && d.isRagged(count) {
 				return false, d.ragged(out.Data[:n], start, k+1, next, how) // the value is in the wrong column, most likely
 			}
 			err.Start = int64(start)
@@ -178,22 +178,22 @@ func (d *decoder) absentFrom(k, start int, out *columnar.Batch) *format.DataErro
 	return nil
 }
 
-// rest passes the rest of a record of which n fields are read. It gives how many fields there are, and how it ended.
-func (d *decoder) rest(b []byte, n, next int, how outcome) (int, int, outcome) {
+// rest passes the rest of a record of which n fields are read. It gives how many fields there are, the last one, and how it ended.
+func (d *decoder) rest(b []byte, n, next int, how outcome) (_ int, last field, _ int, _ outcome) {
 	for how == delimited {
-		_, next, how = d.scan(b, next)
+		last, next, how = d.scan(b, next)
 		if n++; n == len(d.fields) {
 			next, how = d.passTrailing(b, next, how)
 		}
 	}
-	return n, next, how
+	return n, last, next, how
 }
 
 // ragged makes the error of a record that has more or fewer fields than the header, of which n are read.
 func (d *decoder) ragged(b []byte, start, n, next int, how outcome) *format.DataError {
-	n, next, how = d.rest(b, n, next, how)
+	n, last, next, how := d.rest(b, n, next, how)
 	if how != recordOver {
-		return d.fault(b, field{from: next, to: next, open: next}, how, start, next)
+		return d.fault(b, last, how, start, next)
 	}
 	whose := "the header has"
 	if d.inOrder {

@@ -31,12 +31,12 @@ const maxWarnings = 10
 
 // detected is how one text file is read. It is journaled, so a resumed run never detects again.
 type detected struct {
+	LooseQuotes bool `json:"loose_quotes,omitempty"` // see textinput.Dialect
+
 	Encoding string            `json:"encoding,omitempty"`
 	Framing  textinput.Framing `json:"framing,omitempty"`
 	Dialect  map[string]string `json:"dialect,omitempty"`
 	Blank    bool              `json:"blank,omitempty"` // it has neither a header nor a record
-
-	LooseQuotes bool `json:"loose_quotes,omitempty"` // see textinput.Dialect
 
 	warnings []string
 }

@@ -140,10 +140,8 @@ func (d *detection) readGrid(text []byte, delimiter string) grid {
 			g = escaped
 		}
 	}
-	if g.mayBeUnquoted(text) {
-		if g.looseQuotes = true; g.malformed() > 0 {
-			g = parseGrid(*g.dialect, text)
-		}
+	if g.unsettled = g.mayBeUnquoted(text); g.unsettled {
+		g = g.withLooseQuotes()
 	}
 	if f.hasHeader && !f.given("skip") && !f.longRows {
 		g.findHeader(d.Columns, f.given("header"))

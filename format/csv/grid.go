@@ -17,6 +17,8 @@ type grid struct {
 	text  []byte
 	rows  []gridRow // without blank lines
 	title int       // number of rows above the header
+
+	unsettled bool // see mayBeUnquoted
 }
 
 type gridRow struct {

@@ -3,6 +3,7 @@ package csv
 import (
 	"bytes"
 	"slices"
+	"strings"
 )
 
 // Many programs write tab-separated values without any quoting. Unless the job or a quoted header
@@ -13,6 +14,19 @@ func (d *dialect) mayBeUnquoted(text []byte) bool {
 	first, _, _ := bytes.Cut(text, lineFeed)
 	return string(d.delimiter) == "\t" && d.quote == '"' && d.escape == 0 && !d.given("quote") && !d.given("bare_quotes") &&
 		!(d.hasHeader && bytes.HasPrefix(first, []byte(`"`)))
+}
+
+// withLooseQuotes returns the grid with loose quotes, unless it is valid without them and has a
+// field that needs its quotes: a program that quotes does so throughout.
+func (g grid) withLooseQuotes() grid {
+	if g.malformed() > 0 {
+		g.looseQuotes = true
+		g.rows = parseGrid(*g.dialect, g.text).rows
+		return g
+	}
+	needsQuotes := func(cell string) bool { return strings.ContainsAny(cell, "\t\n\"") }
+	g.looseQuotes = bytes.IndexByte(g.text, g.quote) < 0 || !slices.ContainsFunc(g.rows, func(r gridRow) bool { return slices.ContainsFunc(r.cells, needsQuotes) })
+	return g
 }
 
 // looseLast is Last for loose quotes. It goes from quote to quote.
@@ -40,7 +54,7 @@ func (s splitter) looseLast(b []byte) (last int) {
 // without it. Where both readings are valid, it only warns.
 func (d *detection) detectUnquoted() {
 	g := d.grid
-	if d.LooseQuotes = g.looseQuotes; !g.looseQuotes || bytes.IndexByte(g.text, g.quote) < 0 {
+	if d.LooseQuotes = g.looseQuotes; !g.unsettled || bytes.IndexByte(g.text, g.quote) < 0 {
 		return
 	}
 	in := *g.dialect

@@ -44,10 +44,13 @@ func (f *Format) SourceOnly() []string {
 // repeatedHeader returns the end of the line at b[i] if it repeats a row of the head, and 0
 // otherwise. Files that were concatenated each bring their byte order mark.
 func (d *dialect) repeatedHeader(b []byte, i int) int {
-	if bytes.HasPrefix(b[i:], []byte(format.BOM)) {
+	if len(b) > i && b[i] == format.BOM[0] && bytes.HasPrefix(b[i:], []byte(format.BOM)) {
 		i += len(format.BOM)
 	}
 	for _, cells := range d.head.rows {
+		if i == len(b) || cells[0] != "" && b[i] != cells[0][0] && b[i] != d.quote && !d.trim {
+			continue // as for nearly every record
+		}
 		for k, at := 0, i; k < len(cells); k++ {
 			f, next, how := d.scan(b, at)
 			if how > recordOver || string(b[f.from:f.to]) != cells[k] || (how == recordOver) != (k == len(cells)-1) {

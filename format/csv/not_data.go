@@ -19,7 +19,7 @@ const maxFooter = 10
 
 var (
 	// rowCount matches the last line of psql, sqlcmd, SQL*Plus, Db2 and the like.
-	rowCount  = regexp.MustCompile(`^(?i)\s*(\(\d+ \pL[\pL ()]*\)|(\d+|no) (rows?|record\(s\)) (selected|affected|in set)\b.*)\s*$`)
+	rowCount  = regexp.MustCompile(`^(?i)\s*(\(\d+ [^\d,;|\t]+\)|(\d+|no) (rows?|record\(s\)) (selected|affected|in set)\b.*)\s*$`)
 	totalRow  = regexp.MustCompile(`^(?i)[\s",;|]*(grand )?(totals?|sum)[: ]*"?[,;\t|]`)
 	underline = regexp.MustCompile(`^[-=+ ]+$`)
 )

@@ -24,7 +24,7 @@ func (s *sampler) notice(chunk []byte, start, end int, at int64) {
 	if h.records++; !h.repeated && s.repeatedHeader(chunk, start) > 0 && !s.given("repeated_headers") {
 		h.repeated, h.late = true, h.records >= gridRows || at+int64(end) > detectionBytes
 	}
-	if s.skipBlank(chunk, end) == len(chunk) && !s.given("skip_footer") {
+	if len(chunk)-end <= maxFooter && s.skipBlank(chunk, end) == len(chunk) && !s.given("skip_footer") {
 		h.footer = footer(chunk[start:])
 	}
 }

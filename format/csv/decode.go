@@ -193,7 +193,9 @@ func (d *decoder) rest(b []byte, n, next int, how outcome) (_ int, last field, _
 func (d *decoder) ragged(b []byte, start, n, next int, how outcome) *format.DataError {
 	n, last, next, how := d.rest(b, n, next, how)
 	if how != recordOver {
-		return d.fault(b, last, how, start, next)
+		e := d.fault(b, field{from: next, to: next, open: next}, how, start, next) // as rejected rows have always shown it
+		e.Advice = d.fault(b, last, how, start, next).Advice
+		return e
 	}
 	whose := "the header has"
 	if d.inOrder {

@@ -95,6 +95,12 @@ type Column struct {
 	Inferred bool      // the type was inferred, even if the schema is not Closed
 	Notation *Notation // how a text source writes the values; nil for the default
 	Sample   *Sample   // set only by inference; may be nil
+
+	Declared bool // the type was declared, even if the schema is Closed
+	Optional bool // the column is NULL in a file that lacks it
+	// Lenient makes a string take the text of any JSON value, a timestamp take a date, and a
+	// timestamptz take either as UTC.
+	Lenient bool
 }
 
 // Notation describes how a text source writes a column's dates or numbers.
@@ -110,7 +116,28 @@ type Sample struct {
 	EvenIfCopied bool   // the warning also applies to Parquet passthrough
 	Rare         bool   // hardly any record has the column
 	Integral     bool   // every value is an integer, although some are written like 3.0
+
+	// Declare, if its Kind is not 0, is the type that Warning is about to suggest. DeclareOptions
+	// follow it in the declaration.
+	Declare        Type
+	DeclareOptions []string
+
+	Rows int64 // sampled records of a text source
+	Extent
 }
+
+// Extent measures the sampled values of a column that are not NULL.
+type Extent struct {
+	Values   int
+	Length   int      // of the longest, in characters
+	Others   int      // booleans, dates and times
+	Numbers  []Digits // those that a decimal can hold, by size
+	Min, Max int64    // bounds of zero and of those without a fraction,
+	Wide     bool     // unless one cannot be read as an int64
+}
+
+// Digits counts the numbers that have so many significant digits before and after the point.
+type Digits struct{ Whole, Scale, Count int }
 
 // Numbers gives the numbers of columns by their names: of the first one, where several have the same.
 func Numbers(columns []Column) map[string]int {

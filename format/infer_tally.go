@@ -15,7 +15,14 @@ type Tally struct {
 	typed Guess // of the values that have a type, once trimmed
 	fits  int   // how many those are
 
+	Census Census
+
 	nullWords, spaced, notated, others outliers
+
+	letters   int   // values that are t or f
+	commas    int   // values such as 12,50 and 1.234,75
+	asNumbers Guess // of those
+	spellings spellings
 }
 
 // outliers counts the values that have no type for the same reason.
@@ -32,11 +39,19 @@ func (o *outliers) add(text []byte) {
 
 // Add takes a value into account.
 func (t *Tally) Add(text []byte) {
-	if t.others.count+t.notated.count > 100+t.fits/10 { // plainly text
+	if len(text) == 1 && (text[0] == 't' || text[0] == 'f') {
+		t.letters++
+	}
+	if t.others.count+t.notated.count+t.commas > 100+t.fits/10 { // plainly text
+		t.Census.addText(text)
 		return
 	}
 	g := guess(text)
+	t.Census.add(text, g)
 	if t.Merge(g); t.shapes != shapeText {
+		if g.shapes == shapeDecimal && g.traits&floatSyntax == 0 {
+			t.spellings.add(text)
+		}
 		t.typed = t.Guess
 		t.fits++
 		return
@@ -55,6 +70,9 @@ func (t *Tally) Add(text []byte) {
 		}
 	case IsNullWord(trimmed):
 		t.nullWords.add(trimmed)
+	case commaFraction.Match(text) && !commaGroups.Match(text):
+		t.commas++
+		t.asNumbers.Add(bytes.Replace(bytes.ReplaceAll(text, []byte("."), nil), []byte(","), []byte("."), 1))
 	case notationAdvice(trimmed) != "":
 		t.notated.add(trimmed)
 	default:
@@ -62,19 +80,38 @@ func (t *Tally) Add(text []byte) {
 	}
 }
 
-// Sample returns what is known besides the type, or nil. csv allows advice to name CSV options.
+// AddNumber is like Add for a text that is known to be a number.
+func (t *Tally) AddNumber(text []byte) {
+	var g Guess
+	g.AddNumber(text)
+	t.Census.add(text, g)
+	t.Merge(g)
+}
+
+// Sample returns what is known besides the type. csv allows advice to name CSV options.
 func (t *Tally) Sample(csv bool) *columnar.Sample {
-	if t.Type().Kind == columnar.Decimal && t.traits&fractional == 0 {
-		return &columnar.Sample{Integral: true}
+	isDecimal := t.Type().Kind == columnar.Decimal
+	s := &columnar.Sample{Extent: t.Census.Extent(), Integral: isDecimal && t.traits&fractional == 0}
+	switch withCommas := t.asNumbers.Type(); {
+	case csv && isDecimal && t.spellings.differ:
+		s.Warning = "is read as a decimal, so values that differ only in trailing zeros, like 3.1 and 3.10, become equal; if they are codes"
+		s.Declare.Kind = columnar.String
+	case csv && t.letters > 0 && t.letters == s.Values:
+		s.Warning, s.Declare.Kind = "is read as string; if t and f are booleans", columnar.Bool
+	case withCommas.Kind == columnar.Decimal && t.others.count == 0:
+		s.Warning, s.Declare = "is read as string; if its commas are decimal separators", Spacious(withCommas)
+		s.DeclareOptions = []string{"decimal=,", "thousands=."}
+	default:
+		s.Warning = t.warning(csv)
 	}
-	if warning := t.warning(csv); warning != "" {
-		return &columnar.Sample{Warning: warning}
-	}
-	return nil
+	return s
 }
 
 func (t *Tally) warning(csv bool) string {
 	kind := t.typed.Type().Kind
+	if t.commas > 0 && !Few(t.commas+t.others.count, t.fits) {
+		return ""
+	}
 	cause, advice := t.others, "fix the source, or declare the column's type"
 	switch {
 	case t.shapes != shapeText, t.others.count > 0 && !Few(t.others.count, t.fits):
@@ -84,6 +121,8 @@ func (t *Tally) warning(csv bool) string {
 	case kind == 0, kind == columnar.String, !csv && !kind.Temporal():
 		return ""
 	case t.others.count > 0:
+	case t.spaced.count+t.nullWords.count == 0:
+		return ""
 	case t.spaced.count > 0:
 		if cause = t.spaced; csv {
 			advice = "to ignore the spaces, set csv: {trim: true}"
@@ -112,6 +151,8 @@ var (
 	dayAndMonth = regexp.MustCompile(`^[0-3]?\d([-./])[0-3]?\d[-./](?:19|20)\d\d\b`)
 	commaGroups = regexp.MustCompile(`^-?[1-9]\d{0,2}(,\d{3})+(\.\d+)?$`)
 	pointGroups = regexp.MustCompile(`^-?[1-9]\d{0,2}(\.\d{3})+,\d+$`)
+
+	commaFraction = regexp.MustCompile(`^-?(0|[1-9]\d*|[1-9]\d{0,2}(\.\d{3})+),\d+$`)
 )
 
 // notationAdvice names the column option that would make a text a date or a number, if any.

@@ -11,6 +11,7 @@ import (
 type Reading struct {
 	Detect        bool              `json:"detect,omitempty"`         // dialect and partition detection was enabled
 	SourceColumns []runstate.Column `json:"source_columns,omitempty"` // the input of a select list
+	AddedColumns []string `json:"added_columns,omitempty"` // the job's first exports lacked them
 }
 
 // ReadingOf extracts the Reading from a run's plan. The plans of the first release, which had no
@@ -20,9 +21,11 @@ func ReadingOf(b *runstate.Begun) (r Reading) {
 		Revision int
 		Select   string
 		Columns  []runstate.Column
+		Resolved struct{ Added []string }
 		Source   struct{ Detected struct{ Off bool } }
 	}
 	r.Detect = json.Unmarshal(b.Plan, &plan) == nil && plan.Revision > 0 && !plan.Source.Detected.Off
+	r.AddedColumns = plan.Resolved.Added
 	if plan.Select != "" {
 		r.SourceColumns = plan.Columns
 	}

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/spelling"
 )
 
 // bulk reads some records at once: first it finds all their fields, then it parses them column by column, so that each loop knows its
@@ -174,6 +175,10 @@ func (d *decoder) readColumn(k int, v *columnar.Vector) {
 	case columnar.Timestamp:
 		v.I64 = parseAll(d, k, v, v.I64, columnar.ParseTimestamp)
 	case columnar.TimestampTZ:
+		if f.lenient {
+			v.I64 = parseAll(d, k, v, v.I64, spelling.ParseUTC)
+			return
+		}
 		v.I64 = parseAll(d, k, v, v.I64, columnar.ParseTimestampTZ)
 	case columnar.TimeNS, columnar.TimestampNS, columnar.TimestampTZNS:
 		v.I64 = parseAll(d, k, v, v.I64, func(text []byte) (int64, error) { return columnar.ParseNanos(text, f.typ.Kind) })

@@ -275,7 +275,7 @@ func numberOf(name string) (int, bool) {
 func (d *dialect) checkAbsent(h header, schema *columnar.Schema, absent []int) error {
 	var missing []string
 	for _, c := range absent {
-		if !d.missingNull || schema.Columns[c].Required {
+		if !d.missingNull && !schema.Columns[c].Optional || schema.Columns[c].Required {
 			missing = append(missing, schema.Columns[c].Name)
 		}
 	}

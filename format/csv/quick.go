@@ -25,6 +25,7 @@ type quickField struct {
 	end      byte // what follows the field
 	required bool
 	inferred bool // a value must be written as those were that the type was inferred from
+	lenient  bool
 	careful  bool // every value is read the careful way
 }
 
@@ -44,7 +45,8 @@ func (d *decoder) newQuick() (q quick) {
 	for _, c := range d.fields {
 		f := quickField{column: c, end: d.delimiter[0]}
 		if c >= 0 {
-			f.typ, f.required, f.inferred = d.columns[c].Type, d.columns[c].Required, d.inferred || d.columns[c].Inferred
+			f.typ, f.required, f.inferred = d.columns[c].Type, d.columns[c].Required, d.isInferred(&d.columns[c])
+			f.lenient = d.columns[c].Lenient
 			kind := f.typ.Kind
 			f.careful = kind.Nested() || kind == columnar.JSON || kind == columnar.Binary || d.comma && fraction(kind) || d.columns[c].Notation != nil
 		}

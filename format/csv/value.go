@@ -54,14 +54,16 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 			text[i] = '.'
 		}
 	}
-	if err := spelling.Parse(v, column.Type, text); err != nil {
+	if err := spelling.ParseColumn(v, column, text); err != nil {
 		return d.refuseValue(f, column, d.shown, err)
 	}
-	if (d.inferred || column.Inferred) && !format.Keeps(column.Type, text) {
+	if d.isInferred(column) && !format.Keeps(column.Type, text) {
 		return refuse(f.from, column, d.shown, string(format.RefuseKept(column.Type)), format.AdviceKept)
 	}
 	return nil
 }
+
+func (d *decoder) isInferred(c *columnar.Column) bool { return d.inferred && !c.Declared || c.Inferred }
 
 // hasEmptyValue reports whether "" is a value of the kind. For other kinds it is NULL.
 func hasEmptyValue(k columnar.Kind) bool { return k == columnar.String || k == columnar.Binary }
@@ -113,6 +115,9 @@ func (d *decoder) nested(f field, text []byte, c int, out *columnar.Batch) *form
 
 func (d *decoder) refuseValue(f field, column *columnar.Column, text []byte, cause error) *format.DataError {
 	advice := format.AdviceNumber(column.Type, text, "fix the source, or declare the column as string")
+	if d.isInferred(column) {
+		advice = format.AdviceSampled(column, text, advice)
+	}
 	reason := cause.Error()
 	if len(text) == 0 {
 		reason = "an empty field " + reason

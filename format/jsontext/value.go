@@ -41,7 +41,10 @@ func (d *Decoder) value(m *member, v *columnar.Vector, depth int) fault {
 	case kind == Object && column.Type.Map:
 		err = d.mapObject(m.fields.members[0].fields.members, column.Type, v, depth)
 	case !takes(column.Type.Kind, kind):
-		return d.wrongKind(column, kind, depth)
+		if !column.Lenient || column.Type.Kind != columnar.String {
+			return d.wrongKind(column, kind, depth)
+		}
+		err = d.json(v, depth)
 	case kind == Array:
 		err = d.list(&m.fields.members[0], v, depth)
 	case kind == Object:
@@ -70,7 +73,7 @@ func (d *Decoder) value(m *member, v *columnar.Vector, depth int) fault {
 
 func isFloat(k columnar.Kind) bool { return k == columnar.Float32 || k == columnar.Float64 }
 
-func (d *Decoder) inferred(c *columnar.Column) bool { return d.policy.Closed || c.Inferred }
+func (d *Decoder) inferred(c *columnar.Column) bool { return d.policy.Closed && !c.Declared || c.Inferred }
 
 // spelledBool appends a number or string that spells a boolean, such as 1 or "yes". Otherwise it
 // consumes nothing.
@@ -248,12 +251,16 @@ func (d *Decoder) nonFinite(at int, column *columnar.Column, v *columnar.Vector,
 }
 
 func (d *Decoder) parse(at int, column *columnar.Column, v *columnar.Vector, value []byte) fault {
-	if err := spelling.Parse(v, column.Type, value); err != nil {
+	if err := spelling.ParseColumn(v, column, value); err != nil {
 		reason := err.Error()
 		if len(value) == 0 {
 			reason = "an empty string " + reason
 		}
-		return refuse(at, column, value, reason, format.AdviceNumber(column.Type, value, "fix the source, or declare another type (json accepts any value)"))
+		advice := format.AdviceNumber(column.Type, value, "fix the source, or declare another type (json accepts any value)")
+		if d.inferred(column) && d.isTopLevel(column) {
+			advice = format.AdviceSampled(column, value, advice)
+		}
+		return refuse(at, column, value, reason, advice)
 	}
 	if d.inferred(column) && !format.Keeps(column.Type, value) {
 		return refuse(at, column, value, string(format.RefuseKept(column.Type)), format.AdviceKept)

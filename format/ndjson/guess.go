@@ -45,7 +45,9 @@ func (g *guess) see(k jsontext.Kind) bool {
 	return g.kind != anything
 }
 
-func (g *guess) giveUp() { *g = guess{kind: anything, counts: g.counts} }
+func (g *guess) giveUp() { 
+	*g = guess{kind: anything, counts: g.counts, text: format.Tally{Census: g.text.Census}}
+}
 
 // of gives the guess of a key, nil if it is new and there is no room for it.
 func (f *fields) of(key []byte, names *format.Names) *guess {
@@ -106,19 +108,21 @@ func stringType(t columnar.Type) columnar.Type {
 	return columnar.Type{Kind: columnar.String}
 }
 
-// sample returns what is known besides the type, or nil, given the number of records and keys.
+// sample returns what is known besides the type, given the number of records and keys.
 func (g *guess) sample(records, keys int) *columnar.Sample {
 	present := 0
 	for _, n := range g.counts {
 		present += n
 	}
-	numbers := g.counts[jsontext.Number]
+	s, numbers := g.text.Sample(false), g.counts[jsontext.Number]
+	s.Values = present - g.counts[jsontext.Null]
+	s.Others += g.counts[jsontext.Bool]
 	switch others := present - numbers - g.counts[jsontext.Null]; {
 	case 100*present < records, present == 1 && (records >= 10 || keys > maxUnsharedKeys):
-		return &columnar.Sample{Rare: true}
+		return &columnar.Sample{Rare: true, Extent: s.Extent}
 	case others > 0 && format.Few(others, numbers):
-		return &columnar.Sample{Warning: fmt.Sprintf(
-			"is read as json because it has non-numeric values (%d of %d sampled); fix the source, or declare the column's type", others, others+numbers)}
+		s.Warning = fmt.Sprintf(
+			"is read as json because it has non-numeric values (%d of %d sampled); fix the source, or declare the column's type", others, others+numbers)
 	}
-	return g.text.Sample(false)
+	return s
 }

@@ -63,10 +63,17 @@ func (p *sampler) record(s *jsontext.Scanner) fault {
 
 // value looks at a value that stands in so many others.
 func (p *sampler) value(e jsontext.Entry, g *guess, depth int) {
-	if e.Kind == jsontext.Null || !g.see(e.Kind) {
+	if e.Kind == jsontext.Null {
 		return
 	}
 	raw := p.b[e.From:e.To]
+	if !g.see(e.Kind) {
+		if e.Kind == jsontext.String {
+			p.scratch, raw = jsontext.Characters(raw, p.scratch)
+		}
+		g.text.Census.Add(raw, e.Kind == jsontext.Number)
+		return
+	}
 	switch e.Kind {
 	case jsontext.Number:
 		g.text.AddNumber(raw)

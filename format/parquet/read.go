@@ -191,7 +191,7 @@ func (t *tableFile) find(c columnar.Column) (*node, error) {
 	switch {
 	case len(found) > 1:
 		return nil, refuseColumn(c.Name, "appears twice in the file", "rename one of them in the source")
-	case len(found) == 0 && (c.Required || !t.missingNull):
+	case len(found) == 0 && (c.Required || !t.missingNull && !c.Optional):
 		return nil, t.lacks(c)
 	case len(found) == 0 || !c.Required && t.isNull(found[0]): // of any type
 		return nil, nil

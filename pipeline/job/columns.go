@@ -81,7 +81,7 @@ func (d *decoding) column(s *section) runstate.Column {
 	}
 	c.Type = d.columnType(s.at("type"), c.Type)
 	d.columnValue(s, c)
-	checkNotation(s, c)
+	checkNotation(s.problem, c)
 	return c
 }
 
@@ -163,23 +163,23 @@ func selectColumns(p *plan.Plan) {
 }
 
 // checkNotation checks a column's date format and number separators.
-func checkNotation(s *section, c runstate.Column) {
+func checkNotation(problem func(option, text string, args ...any), c runstate.Column) {
 	t, err := columnar.ParseType(c.Type)
 	if err != nil {
 		return // already reported
 	}
 	if err := spelling.CheckFormat(c.Format, t.Kind); c.Format != "" && err != nil {
-		s.problem("format", "%v", err)
+		problem("format", "%v", err)
 	}
 	switch {
 	case c.Value != "" && cmp.Or(c.Format, c.Decimal, c.Thousands) != "":
-		s.problem("value", "cannot be combined with format, decimal or thousands, which apply to source columns")
+		problem("value", "cannot be combined with format, decimal or thousands, which apply to source columns")
 	case c.Decimal == "" && c.Thousands == "":
 	case !spelling.IsNumber(t.Kind):
-		s.problem("type", "is %s, but decimal and thousands apply only to numbers", t)
+		problem("type", "is %s, but decimal and thousands apply only to numbers", t)
 	case c.Decimal != "" && c.Decimal != "." && c.Decimal != ",":
-		s.problem("decimal", `must be "." or ","`)
+		problem("decimal", `must be "." or ","`)
 	case c.Thousands == c.Decimal, utf8.RuneCountInString(c.Thousands) > 1, strings.ContainsAny(c.Thousands, "0123456789+-eE"):
-		s.problem("thousands", `must be one character other than the decimal separator, such as ",", "." or " "`)
+		problem("thousands", `must be one character other than the decimal separator, such as ",", "." or " "`)
 	}
 }

@@ -249,6 +249,7 @@ func (d *decoding) databaseColumns(s *section, p *plan.Plan, from sourceFormat) 
 	if from.declared {
 		d.projection(s.at("columns"), p, from)
 	}
+	d.checkTypes(s, p, from)
 	s.close()
 	return from
 }

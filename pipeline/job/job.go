@@ -117,7 +117,9 @@ func (d *decoding) job(top *section) *Job {
 	job.Grace = top.duration("grace", defaultGrace)
 	job.Lease = top.duration("lease", 0)
 	p.FailOnSourceChange = top.choice("on_source_change", "warn", "fail") == "fail"
-	p.AddColumns = top.choice("on_schema_change", "fail", "add") == "add"
+	onSchemaChange := top.choice("on_schema_change", "fail", "add", "evolve")
+	p.Evolve = onSchemaChange == "evolve"
+	p.AddColumns = onSchemaChange == "add" || p.Evolve
 	job.Workers = int(top.whole("workers", 0, 1, maxWorkers))
 	if state := top.text("state", ""); state != "" {
 		job.State = d.state(state)

@@ -32,9 +32,10 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 	name := s.text("format", "")
 	p.Source.SplitBytes = s.size("split_bytes", 0, 1)
 	p.Columns = d.columns(s)
+	d.types(s, p)
 	sample := s.whole("sample_rows", plan.DefaultSampleRows, 1, maxWhole)
 	declared := s.values["columns"] != nil
-	from := sourceFormat{name: name, declared: declared, typed: declared}
+	from := sourceFormat{name: name, declared: declared, typed: declared || len(p.Types) > 0}
 	if s.broken {
 		return from
 	}
@@ -74,6 +75,7 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 	} else if declared {
 		d.projection(s.at("columns"), p, from)
 	}
+	d.checkTypes(s, p, from)
 	if parsed, ok := from.made.(format.Parsed); ok && parsed.Parsed() {
 		from.typed = true
 	}

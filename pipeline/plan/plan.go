@@ -47,7 +47,13 @@ type Plan struct {
 
 	CommitCheckpoints bool         `json:"commit_checkpoints,omitempty"` // publish each checkpoint as it completes
 	Incremental       *Incremental `json:"incremental,omitempty"`
-	AddColumns        bool         `json:"add_columns,omitempty"` // on_schema_change: add
+	AddColumns        bool         `json:"add_columns,omitempty"` // on_schema_change: add or evolve
+	Evolve            bool         `json:"evolve,omitempty"`      // on_schema_change: evolve
+
+	// Types declares some columns of a source whose others are inferred. Like the inferred ones, they
+	// do not affect digests.
+	Types    []runstate.Column `json:"types,omitempty"`
+	Resolved Resolved          `json:"resolved,omitzero"`
 
 	Where  string  `json:"where,omitempty"`  // filter over Columns, in canonical SQL
 	Select string  `json:"select,omitempty"` // output expressions over Columns; "" is all of them

@@ -60,7 +60,7 @@ type Projection struct {
 type projected struct {
 	columnar.Column
 	from  int    // index in Read; -1 for a generated column
-	value string // template of a generated column
+	value string // template of a generated column; "" for NULL
 
 	columnar.Vector // generated values; strings are appended to the batch's Data
 }
@@ -69,20 +69,25 @@ type projected struct {
 func (p Plan) Projection() (*Projection, error) {
 	pr := &Projection{Read: &columnar.Schema{Closed: p.Infer && len(p.Selected) == 0}, vars: p.Vars}
 	named := map[string]int{} // columns read, by name
+	optional, lenient := setOf(p.Resolved.Optional), setOf(p.Resolved.Lenient)
 	for _, c := range p.Columns {
 		column, err := ParseColumn(c)
 		if err != nil {
 			return nil, err
 		}
 		to := projected{Column: column, from: -1, value: c.Value}
-		if c.Value == "" {
+		if c.Value == "" && (p.Source.Format != "" || !optional[c.Name]) {
 			column = p.forReading(column, c)
+			column.Optional, column.Lenient = optional[c.Name], lenient[c.Name]
 			to.from = pr.read(column, c.From, named)
 			if got := pr.Read.Columns[to.from]; !got.Type.Equal(column.Type) || got.Cast != column.Cast || !sameNotation(got, column) {
 				return nil, fmt.Errorf("column %s: source column %s is already read as %s", c.Name, got.Name, got.Type)
 			}
 		}
 		pr.columns = append(pr.columns, to)
+	}
+	for _, name := range p.Resolved.Deferred {
+		pr.read(columnar.Column{Name: name, Type: columnar.Type{Kind: columnar.String}, Optional: true}, "", named)
 	}
 	return pr, nil
 }
@@ -137,6 +142,12 @@ func (pr *Projection) Apply(in, out *columnar.Batch, at Position) error {
 // generate computes the values of a generated column.
 func (c *projected) generate(in *columnar.Batch, at Position, vars map[string]string) error {
 	c.Reset(c.Type)
+	if c.value == "" {
+		for range in.Rows {
+			c.Null()
+		}
+		return nil
+	}
 	perRow := strings.Contains(c.value, "{"+VarRow+"}")
 	row, skip := at.Row, at.Skip
 	var text []byte
@@ -215,7 +226,7 @@ func (p Plan) CheckValues(key string, run runstate.Token) error {
 // MayCopy reports whether the output can be a copy of a source with the given columns: the format
 // and columns are the same, and nothing requires re-encoding or splitting rows.
 func (p Plan) MayCopy(columns []columnar.Column) bool {
-	return len(columns) > 0 && len(p.Selected) == 0 && p.Checkpoint.Rows == 0 && !p.Transforms() &&
+	return len(columns) > 0 && len(p.Selected)+len(p.Types) == 0 && p.Checkpoint.Rows == 0 && !p.Transforms() &&
 		!slices.ContainsFunc(p.Sinks, func(s Sink) bool {
 			return s.Rejects || s.Records != nil || s.Format != p.Source.Format || len(s.Options) > 0 || len(s.PartitionBy) > 0 || s.MaxFileBytes > 0
 		}) &&

@@ -2,11 +2,30 @@ package plan
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/runstate"
 )
+
+// Resolved names the columns that are read in a special way. Like inferred columns, it is journaled
+// but does not affect digests.
+type Resolved struct {
+	Optional []string `json:"optional,omitempty"` // NULL in a file that lacks them; a database does lack them
+	Added    []string `json:"added,omitempty"`    // the job's first exports lacked them
+	Lenient  []string `json:"lenient,omitempty"`  // see columnar.Column.Lenient
+	Deferred []string `json:"deferred,omitempty"` // source columns without values, which are not exported yet
+}
+
+// SampleLimit returns the most records that inference reads. To widen a column for any value,
+// on_schema_change: evolve reads all of a source that can be read again.
+func (p Plan) SampleLimit() int64 {
+	if p.Evolve && p.Source.Traits().Rereadable {
+		return math.MaxInt64
+	}
+	return cmp.Or(p.Source.SampleRows, DefaultSampleRows)
+}
 
 // Infers reports whether the plan infers the type of the named source column.
 func (p Plan) Infers(name string) bool {
@@ -18,10 +37,21 @@ func (p Plan) forReading(column columnar.Column, c runstate.Column) columnar.Col
 	if cmp.Or(c.Format, c.Decimal, c.Thousands) != "" {
 		column.Notation = &columnar.Notation{Format: c.Format, Decimal: c.Decimal, Thousands: c.Thousands}
 	}
+	if slices.ContainsFunc(p.Types, func(t runstate.Column) bool { return t.Name == c.Name }) {
+		return column.Transform(func(c *columnar.Column) { c.Declared = true })
+	}
 	if len(p.Selected) > 0 && p.Infers(c.Name) {
 		return column.Transform(func(c *columnar.Column) { c.Inferred = true })
 	}
 	return column
+}
+
+func setOf(names []string) map[string]bool {
+	set := make(map[string]bool, len(names))
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
 }
 
 func sameNotation(a, b columnar.Column) bool {

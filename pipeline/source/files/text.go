@@ -251,10 +251,7 @@ func (t text) infer(ctx context.Context) ([]columnar.Column, error) {
 		return nil, nil
 	}
 	sampler := inferrer.NewSampler()
-	rows := t.plan.Source.SampleRows
-	if rows == 0 {
-		rows = plan.DefaultSampleRows
-	}
+	rows := t.plan.SampleLimit()
 	for _, f := range t.print.Files {
 		n, err := t.sample(ctx, f, sampler, rows)
 		if err != nil {
@@ -264,7 +261,13 @@ func (t text) infer(ctx context.Context) ([]columnar.Column, error) {
 			break
 		}
 	}
-	return sampler.Columns(), nil
+	columns := sampler.Columns()
+	for _, c := range columns {
+		if c.Sample != nil {
+			c.Sample.Rows = t.plan.SampleLimit() - rows
+		}
+	}
+	return columns, nil
 }
 
 // sample gives the first rows of a file to a sampler, and tells how many there were.

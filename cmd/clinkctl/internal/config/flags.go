@@ -83,7 +83,7 @@ func (o Option) key() string {
 // file.
 func AddFlags(flags *pflag.FlagSet, options ...Option) {
 	for _, o := range options {
-		flags.Var(&onceValue{repeats: o.Path == "source.path" || o.Path == "source.csv.null"}, o.Name(), o.Help)
+		flags.Var(&onceValue{repeats: o.Path == "source.path" || o.Path == "source.csv.null" || o.Path == "source.types"}, o.Name(), o.Help)
 		if o.Name() == "temporal-tls" || o.Name() == "create-table" || o.Name() == "delete-missing" { // the boolean job keys
 			f := flags.Lookup(o.Name())
 			f.Value, f.NoOptDefVal, f.DefValue = &onceValue{kind: "bool"}, "true", ""

@@ -135,6 +135,14 @@ func (s *Settings) bind(o Option, flags *pflag.FlagSet, fromEnv string) error {
 		return nil
 	}
 	s.place(o, "--"+o.Name())
+	if v, ok := f.Value.(*onceValue); ok && o.Path == "source.types" { // it adds to those of the job file
+		all, isList := s.viper.Get(o.key()).([]any)
+		if one := s.viper.Get(o.key()); one != nil && !isList {
+			all = []any{one}
+		}
+		s.viper.Set(o.key(), append(all, v.all...))
+		return nil
+	}
 	if v, ok := f.Value.(*onceValue); ok && len(v.all) > 1 {
 		s.viper.Set(o.key(), v.all)
 		return nil

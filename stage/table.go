@@ -14,7 +14,11 @@ type Tables interface {
 	// Alter makes changes in a transaction of their own, and returns the statements that do so. With
 	// dryRun it only returns them. A change that the table already satisfies has no statement, even if
 	// a concurrent run has just made it. If any change is impossible, it makes none, and the error is
-	// ErrRefused and names every such column.
+	// ErrRefused and names every such column. If the server denies them, it is ErrRefused and has the
+	// statements. It is ErrBusy if the table stays locked for the sink's lock timeout.
+	//
+	// Names match as in a load: exactly, or else in all but case. A text or JSON column satisfies any
+	// type. So does one without an equivalent type, whose values only the server can judge.
 	Alter(ctx context.Context, at Place, changes []ColumnChange, dryRun bool) ([]string, error)
 }
 
@@ -33,5 +37,5 @@ type TableColumn struct {
 type ColumnChange struct {
 	Name   string
 	Type   columnar.Type // the column must hold every value of this type, and of its own
-	Length int           // likewise, for text; 0 for a new column without a limit
+	Length int           // likewise, for text; 0 adds a column without a limit, and keeps an existing limit
 }

@@ -55,6 +55,7 @@ func Backend(random io.Reader) stage.Backend {
 		Options:      options.Known(ownOptions, defaults),
 		Expand:       expand,
 		Columns:      sourceColumns,
+		Tables:       tables{},
 		ParseURL:     upsert.URLParser(dialect.Server),
 		Diagnose:     diagnose,
 		Capabilities: capabilities,

@@ -55,6 +55,7 @@ func Backend(backends []stage.Backend, random io.Reader) stage.Backend {
 		Expand:       c.expand,
 		Open:         c.open,
 		Columns:      c.columns,
+		Tables:       c,
 		ParseURL:     parseURL,
 		Diagnose:     c.diagnose,
 		Capabilities: func(at stage.Place) stage.Capabilities {

@@ -4,13 +4,10 @@ package iceberg
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
 
 	"github.com/apache/iceberg-go"
-	"github.com/apache/iceberg-go/table"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/stage"
@@ -161,15 +158,8 @@ func findField(fields []iceberg.NestedField, name string) (found iceberg.NestedF
 
 // columns implements stage.Backend.Columns.
 func (c connector) columns(ctx context.Context, at stage.Place, inferred []columnar.Column) ([]columnar.Column, error) {
-	var t *table.Table
-	client, err := c.connect(ctx, at, false)
-	if err == nil {
-		defer client.close()
-		t, err = client.load(ctx)
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	} else if err != nil {
+	t, err := c.existing(ctx, at)
+	if t == nil {
 		return nil, err
 	}
 	fields := t.Schema().Fields()

@@ -47,6 +47,7 @@ func Backend(random io.Reader) stage.Backend {
 		Options:      options.Known(ownOptions, defaults),
 		Expand:       expand,
 		Columns:      sourceColumns,
+		Tables:       tables{},
 		ParseURL:     upsert.URLParser(dbconn.MySQLServer),
 		Diagnose:     diagnose,
 		Capabilities: func(at stage.Place) stage.Capabilities { return upsert.Capabilities(at, modes...) },

@@ -28,7 +28,7 @@ type column struct {
 	precision, scale     int // precision is in bits for integers
 	members              []string
 
-	notNull, hasDefault, automatic, generated bool
+	notNull, hasDefault, automatic, generated, primary bool
 }
 
 func integer(text string) int {
@@ -41,7 +41,8 @@ var member = regexp.MustCompile(`'((?:[^']|'')*)'`)
 // columns returns nil if the table does not exist.
 func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 	rows, err := s.query(ctx, `SELECT column_name, data_type, column_type, character_set_name, collation_name, character_maximum_length,
-			numeric_precision, coalesce(numeric_scale, datetime_precision), is_nullable, column_default IS NOT NULL, extra, generation_expression
+			numeric_precision, coalesce(numeric_scale, datetime_precision), is_nullable, column_default IS NOT NULL AND NOT (is_nullable = 'YES' AND column_default = 'NULL'),
+			extra, generation_expression, column_key
 		FROM information_schema.columns WHERE table_schema = ? AND table_name = ? ORDER BY ordinal_position`, s.database, s.bareName)
 	var checks [][]string
 	if err == nil && s.mariaDB { // its JSON type is LONGTEXT with a constraint
@@ -50,7 +51,8 @@ func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 	for _, row := range rows {
 		c := &column{name: row[0], base: row[1], declared: row[2], charset: row[3], collation: row[4], kind: cmp.Or(kinds[row[1]], columnar.String),
 			length: integer(row[5]), precision: cmp.Or(integerBits[row[1]], integer(row[6])), scale: integer(row[7]),
-			notNull: row[8] == "NO", hasDefault: row[9] == "1", automatic: strings.Contains(row[10], "auto_increment"), generated: row[11] != ""}
+			notNull: row[8] == "NO", hasDefault: row[9] == "1", automatic: strings.Contains(row[10], "auto_increment"), generated: row[11] != "",
+			primary: row[12] == "PRI"}
 		switch {
 		case integerBits[c.base] > 0 && strings.Contains(c.declared, "unsigned"):
 			c.kind = columnar.Uint64

@@ -87,7 +87,7 @@ func connect(ctx context.Context, at stage.Place) (*store, error) {
 	}
 	// wait_timeout ends a stalled process's transaction before those that wait for its locks give up.
 	seconds := max(2, int(s.lockTimeout.Seconds()))
-	s.db = sql.OpenDB(sessions{connector, fmt.Sprintf(`SET sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION', autocommit = 1,
+	s.db = sql.OpenDB(sessions{connector, fmt.Sprintf(`SET sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION', autocommit = 1, sql_quote_show_create = 1,
 		sql_safe_updates = 0, sql_select_limit = 18446744073709551615, innodb_lock_wait_timeout = %d, lock_wait_timeout = %[1]d, wait_timeout = %d`, seconds, seconds/2)})
 	s.db.SetConnMaxIdleTime(time.Duration(seconds) * time.Second / 4)
 	if err := s.describeServer(ctx); err != nil {

@@ -62,6 +62,7 @@ func Backend(env Env) stage.Backend {
 		Expand:  expand,
 		Open:    env.open,
 		Columns: sourceColumns,
+		Tables:  tables{},
 
 		ParseURL: upsert.URLParser(dbconn.PostgresServer),
 		Diagnose: env.diagnoseMode,

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -83,12 +84,21 @@ func printable(message string) string {
 
 // blockers names the transactions that hold write locks on the table, if it can.
 func (s *sink) blockers(ctx context.Context) string {
-	names, err := s.list(ctx, `SELECT DISTINCT coalesce('process ' || l.pid, 'prepared transaction ' || quote_literal(p.gid))
-		FROM pg_locks l LEFT JOIN (pg_locks x JOIN pg_prepared_xacts p ON p.transaction = x.transactionid) USING (virtualtransaction)
-		WHERE l.relation = to_regclass($1) AND l.granted AND l.mode <> 'AccessShareLock'
-			AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database()) LIMIT 5`, s.name)
-	if err != nil || len(names) == 0 {
+	return s.lockHolders(ctx, s.relation, "AccessShareLock")
+}
+
+// lockHolders names the transactions that hold a lock of any other mode on a table, if it can.
+func (c *client) lockHolders(ctx context.Context, r relation, except string) string {
+	var rows [][]string
+	err := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
+		rows, err = dbconn.Query(ctx, conn, `SELECT DISTINCT coalesce('process ' || l.pid, 'prepared transaction ' || quote_literal(p.gid))
+			FROM pg_locks l LEFT JOIN (pg_locks x JOIN pg_prepared_xacts p ON p.transaction = x.transactionid) USING (virtualtransaction)
+			WHERE l.relation = to_regclass($1) AND l.granted AND l.mode <> $2
+				AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database()) LIMIT 5`, r.name, except)
+		return err
+	})
+	if err != nil || len(rows) == 0 {
 		return ""
 	}
-	return "; " + s.name + " is in use by " + strings.Join(names, ", ")
+	return "; " + r.name + " is in use by " + strings.Join(slices.Concat(rows...), ", ")
 }

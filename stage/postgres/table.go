@@ -57,10 +57,12 @@ type column struct {
 	modifier         int    // typmod; for money, the scale
 	array, generated bool
 
-	unmodified        string // declared without its modifier
-	domain            bool   // or an array
-	notNull, required bool   // required: it also has no default
-	alwaysIdentity    bool
+	unmodified          string // declared without its modifier
+	domain              bool   // or an array
+	notNull, required   bool   // required: it also has no default
+	alwaysIdentity      bool
+	hasDefault, primary bool
+	collation           string // a COLLATE clause if it is not the type's, or ""
 }
 
 func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []column, err error) {
@@ -75,12 +77,15 @@ func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []c
 		SELECT DISTINCT ON (c.attnum) c.attname, declared,
 			CASE WHEN typtype = 'e' THEN 'text' WHEN typnamespace = 'pg_catalog'::regnamespace THEN typname END,
 			CASE typname WHEN 'money' THEN scale(0::money::numeric) ELSE modifier END, is_array, is_generated,
-			format_type(atttypid, -1), depth > 0, attnotnull, attnotnull AND NOT atthasdef AND attidentity = '' AND depth = 0, attidentity = 'a'
+			format_type(atttypid, -1), depth > 0, attnotnull, attnotnull AND NOT atthasdef AND attidentity = '' AND depth = 0, attidentity = 'a',
+			atthasdef OR attidentity <> '' OR (SELECT typdefault IS NOT NULL FROM pg_type WHERE oid = atttypid),
+			EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'p' AND a.attnum = ANY (conkey)),
+			(SELECT ' COLLATE ' || collnamespace::regnamespace || '.' || quote_ident(collname) FROM pg_collation WHERE oid = attcollation AND oid <> typcollation)
 		FROM c JOIN pg_type t ON t.oid = type_id JOIN pg_attribute a ON attrelid = to_regclass($1) AND a.attnum = c.attnum
 		ORDER BY c.attnum, depth DESC`, r.name)
 	for _, row := range rows {
 		columns = append(columns, column{row[0], row[1], row[2], int(dbconn.Integer(row[3])), row[4] == "t", row[5] == "t",
-			row[6], row[7] == "t", row[8] == "t", row[9] == "t", row[10] == "t"})
+			row[6], row[7] == "t", row[8] == "t", row[9] == "t", row[10] == "t", row[11] == "t", row[12] == "t", row[13]})
 	}
 	return columns, err
 }

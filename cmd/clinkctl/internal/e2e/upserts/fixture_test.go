@@ -174,11 +174,20 @@ func (f *fixture) loseState() {
 // pause starts clinkctl and holds its first request that contains text until it is given an action.
 func (f *fixture) pause(text string, args ...string) (*harness.Process, chan<- tcpproxy.Action) {
 	f.T.Helper()
+	return f.pauseAfter("", text, args...)
+}
+
+// pauseAfter is pause for the requests that follow one that contains first.
+func (f *fixture) pauseAfter(first, text string, args ...string) (*harness.Process, chan<- tcpproxy.Action) {
+	f.T.Helper()
 	reached, action := make(chan struct{}), make(chan tcpproxy.Action)
 	f.T.Cleanup(func() { close(action) })
-	var held atomic.Bool
+	var armed, held atomic.Bool
 	f.proxy.Intercept(func(request []byte) tcpproxy.Action {
-		if !strings.Contains(string(request), text) || held.Swap(true) {
+		if strings.Contains(string(request), first) {
+			armed.Store(true)
+		}
+		if !armed.Load() || !strings.Contains(string(request), text) || held.Swap(true) {
 			return tcpproxy.Forward
 		}
 		close(reached)

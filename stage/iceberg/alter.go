@@ -1,0 +1,164 @@
+//go:build !slim
+
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/alter"
+)
+
+// Describe implements stage.Tables.
+func (c connector) Describe(ctx context.Context, at stage.Place) ([]stage.TableColumn, error) {
+	t, err := c.existing(ctx, at)
+	if t == nil {
+		return nil, err
+	}
+	return describeSchema(t.Schema()), nil
+}
+
+func describeSchema(schema *iceberg.Schema) []stage.TableColumn {
+	columns := []stage.TableColumn{}
+	for _, f := range schema.Fields() {
+		d := stage.TableColumn{Name: f.Name, Declared: f.Type.String(), Nullable: !f.Required, Key: slices.Contains(schema.IdentifierFieldIDs, f.ID)}
+		if c, err := columnOf(f); err == nil {
+			d.Type = c.Type
+		}
+		columns = append(columns, d)
+	}
+	return columns
+}
+
+// existing returns the table's current version, or nil if it does not exist. Its files cannot be read.
+func (c connector) existing(ctx context.Context, at stage.Place) (t *table.Table, err error) {
+	client, err := c.connect(ctx, at, false)
+	if err == nil {
+		defer client.close()
+		t, err = client.load(ctx)
+	}
+	return t, ignore(err, fs.ErrNotExist)
+}
+
+// Alter implements stage.Tables. The statements are the Spark SQL for its one catalog commit.
+func (c connector) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
+	client, err := c.connect(ctx, at, false)
+	if err != nil {
+		return nil, err
+	}
+	defer client.close()
+	err = conflictPolicy().Do(ctx, func() (err error) {
+		statements, err = client.alter(ctx, changes, dryRun)
+		return err
+	})
+	return statements, err
+}
+
+func (c *client) alter(ctx context.Context, changes []stage.ColumnChange, dryRun bool) ([]string, error) {
+	t, err := c.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	tx := t.NewTransaction()
+	e := evolution{t, tx.UpdateSchema(true, false, table.WithNameMapping(t.NameMapping()))}
+	statements, err := alter.Table{Name: c.table, Columns: describeSchema(t.Schema()), Stored: e.stored, Add: e.add, Widen: e.widen}.Clauses(changes)
+	for i, clause := range statements {
+		statements[i] = "ALTER TABLE " + quoteNames(c.identifier()...) + " " + clause
+	}
+	if err != nil || dryRun || statements == nil {
+		return statements, err
+	}
+	if err := e.update.Commit(); err != nil {
+		return nil, stage.Refuse(fmt.Errorf("alter table %s: %w", c.table, err))
+	}
+	if _, err = tx.Commit(ctx); err == nil {
+		return statements, nil
+	}
+	// The reply may have been lost, or another writer may have been faster. The next attempt finds out.
+	if after, _ := c.load(ctx); transient(err) || after != nil && after.MetadataLocation() != t.MetadataLocation() {
+		return nil, fmt.Errorf("alter table %s: %w: %w", c.table, errConflict, err)
+	}
+	if errors.Is(explain("", err), stage.ErrRefused) || errors.Is(err, fs.ErrPermission) {
+		return nil, alter.Denied(c.table, err, statements)
+	}
+	return nil, explain("alter table "+c.table, err)
+}
+
+// evolution collects the changes to one version of a table.
+type evolution struct {
+	table  *table.Table
+	update *table.UpdateSchema
+}
+
+func (e evolution) tableType(t columnar.Type) (iceberg.Type, error) {
+	return (&schemaBuilder{nanos: e.table.Metadata().Version() >= 3}).tableType(t)
+}
+
+func (e evolution) stored(t columnar.Type) columnar.Type {
+	if stored, err := e.tableType(t); err == nil {
+		if c, err := columnOf(iceberg.NestedField{Type: stored}); err == nil {
+			return c.Type
+		}
+	}
+	return t
+}
+
+func (e evolution) add(to stage.ColumnChange) (string, error) {
+	t, err := e.tableType(to.Type)
+	if err != nil {
+		return "", err
+	}
+	e.update.AddColumn([]string{to.Name}, t, "", false, nil)
+	return "ADD COLUMN " + quoteNames(to.Name) + " " + sparkType(t), nil
+}
+
+func (e evolution) widen(column int, to stage.ColumnChange) (string, error) {
+	t, err := e.tableType(to.Type)
+	if err == nil {
+		_, err = iceberg.PromoteType(e.table.Schema().Field(column).Type, t)
+	}
+	if err != nil || to.Type.Precision > columnar.MaxPrecision {
+		return "", errors.New("Iceberg widens only int to long, float to double, and a decimal's precision up to 38")
+	}
+	e.update.UpdateColumn([]string{to.Name}, table.ColumnUpdate{FieldType: iceberg.Optional[iceberg.Type]{Val: t, Valid: true}})
+	return "ALTER COLUMN " + quoteNames(to.Name) + " TYPE " + sparkType(t), nil
+}
+
+func quoteNames(names ...string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = "`" + strings.ReplaceAll(name, "`", "``") + "`"
+	}
+	return strings.Join(quoted, ".")
+}
+
+func sparkType(t iceberg.Type) string {
+	switch t := t.(type) {
+	case iceberg.Int64Type:
+		return "bigint"
+	case iceberg.TimestampType:
+		return "timestamp_ntz"
+	case iceberg.TimestampTzType:
+		return "timestamp"
+	case *iceberg.ListType:
+		return "array<" + sparkType(t.Element) + ">"
+	case *iceberg.MapType:
+		return "map<" + sparkType(t.KeyType) + ", " + sparkType(t.ValueType) + ">"
+	case *iceberg.StructType:
+		var fields []string
+		for _, f := range t.FieldList {
+			fields = append(fields, quoteNames(f.Name)+": "+sparkType(f.Type))
+		}
+		return "struct<" + strings.Join(fields, ", ") + ">"
+	}
+	return t.String()
+}

@@ -1,0 +1,140 @@
+// Package alter has what the implementations of stage.Tables share: which changes a table still
+// needs, and how to wait for its lock.
+package alter
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/internal/widen"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Table is a table's definition and its server's syntax.
+type Table struct {
+	Name    string
+	Columns []stage.TableColumn // decimals may exceed columnar.MaxPrecision
+	// Stored, if set, returns the type that Columns would have for a new column of type t.
+	Stored func(t columnar.Type) columnar.Type
+	// Add and Widen return the clause that gives a column exactly this type, or why there is none.
+	Add   func(to stage.ColumnChange) (string, error)
+	Widen func(column int, to stage.ColumnChange) (string, error)
+}
+
+// Clauses returns one clause for each column that does not yet satisfy its changes.
+func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err error) {
+	columns := slices.Clone(t.Columns)
+	var changed []int
+	var problems []string
+	for _, change := range changes {
+		i := find(columns, change.Name)
+		if i < 0 {
+			changed = append(changed, len(columns))
+			columns = append(columns, stage.TableColumn{Name: change.Name, Declared: change.Type.String(), Type: change.Type, Length: change.Length})
+			continue
+		}
+		c := &columns[i]
+		to, ok := t.widened(*c, change)
+		if !ok {
+			problems = append(problems, fmt.Sprintf("column %q is %s, which cannot be widened to hold %s", c.Name, c.Declared, change.Type))
+		} else if to.Type.String() != c.Type.String() || to.Length != c.Length {
+			if c.Type, c.Length = to.Type, to.Length; !slices.Contains(changed, i) {
+				changed = append(changed, i)
+			}
+		}
+	}
+	for _, i := range changed {
+		c := columns[i]
+		to, clause := stage.ColumnChange{Name: c.Name, Type: c.Type, Length: c.Length}, ""
+		if i >= len(t.Columns) {
+			if clause, err = t.Add(to); err != nil {
+				problems = append(problems, fmt.Sprintf("column %q cannot be added (%v)", c.Name, err))
+			}
+		} else if clause, err = t.Widen(i, to); err != nil {
+			problems = append(problems, fmt.Sprintf("column %q is %s, which cannot be widened to %s (%v)", c.Name, c.Declared, describe(to), err))
+		}
+		clauses = append(clauses, clause)
+	}
+	if problems != nil {
+		return nil, stage.Refuse(fmt.Errorf("table %s: %s", t.Name, strings.Join(problems, "; ")))
+	}
+	return clauses, nil
+}
+
+func describe(c stage.ColumnChange) string {
+	if c.Length > 0 {
+		return fmt.Sprintf("%d characters", c.Length)
+	}
+	return c.Type.String()
+}
+
+// find returns the column with a name, or else the only one that differs from it in case, or -1.
+func find(columns []stage.TableColumn, name string) int {
+	if i := slices.IndexFunc(columns, func(c stage.TableColumn) bool { return c.Name == name }); i >= 0 {
+		return i
+	}
+	similar := func(c stage.TableColumn) bool { return strings.EqualFold(c.Name, name) }
+	if i := slices.IndexFunc(columns, similar); !slices.ContainsFunc(columns[i+1:], similar) {
+		return i
+	}
+	return -1
+}
+
+// widened returns the type that a column needs for a change, which may be its own.
+func (t Table) widened(c stage.TableColumn, change stage.ColumnChange) (to stage.ColumnChange, ok bool) {
+	to = stage.ColumnChange{Type: c.Type, Length: c.Length}
+	stored := change.Type
+	if t.Stored != nil {
+		stored = t.Stored(stored)
+	}
+	switch own, other := c.Type.Kind.Micros(), stored.Kind.Micros(); {
+	case own == columnar.String:
+		if c.Length > 0 {
+			to.Length = max(c.Length, change.Length)
+		}
+	case own == 0, own == columnar.JSON, c.Type.String() == stored.String():
+	case own == other && own != columnar.Decimal && !own.Nested():
+	case own == columnar.Timestamp && other == columnar.Date:
+	case own == columnar.TimestampTZ && (other == columnar.Date || other == columnar.Timestamp):
+	default:
+		to.Type, ok = widen.Number(c.Type, stored)
+		return to, ok
+	}
+	return to, true
+}
+
+// Public returns columns as stage.Tables describes them.
+func Public(columns []stage.TableColumn) []stage.TableColumn {
+	for i, c := range columns {
+		if t := c.Type; t.Precision > columnar.MaxPrecision || t.Scale < 0 || t.Scale > t.Precision {
+			columns[i].Type = columnar.Type{}
+		}
+	}
+	return columns
+}
+
+// Statement returns the one ALTER TABLE statement that has all clauses, or nil if there are none.
+func Statement(table string, clauses []string) []string {
+	if len(clauses) == 0 {
+		return nil
+	}
+	return []string{"ALTER TABLE " + table + " " + strings.Join(clauses, ", ")}
+}
+
+// Denied explains that the server does not let this user run the statements.
+func Denied(table string, err error, statements []string) error {
+	return stage.Refuse(fmt.Errorf("alter table %s: %w; ask an administrator to run: %s;", table, err, strings.Join(statements, "; ")))
+}
+
+// LockPolicy repeats an attempt that returns stage.ErrBusy. Readers queue behind a waiting ALTER TABLE,
+// so each attempt must wait only briefly.
+func LockPolicy(timeout time.Duration) retry.Policy {
+	return retry.Policy{Backoff: retry.Exponential(100*time.Millisecond, 2*time.Second), Random: rand.Float64, Timeout: max(timeout, 1),
+		Retryable: func(err error) bool { return errors.Is(err, stage.ErrBusy) }}
+}

@@ -1,0 +1,218 @@
+package mysql
+
+import (
+	"context"
+	"crypto/sha256"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/widen"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/alter"
+)
+
+const (
+	maxPrecision, maxScale = 65, 30
+	maxChar                = 255
+	maxVarchar             = 4096 // longer text leaves the row, which has 64 KiB for all columns
+
+	lockWaitTimeout = 1205
+	deadlock        = 1213
+)
+
+// foreignKeyErrors say that a foreign key prevents a change.
+var foreignKeyErrors = []uint16{1025, 1832, 1833, 3780}
+
+// tables implements stage.Tables.
+type tables struct{}
+
+func (tables) Describe(ctx context.Context, at stage.Place) (described []stage.TableColumn, err error) {
+	s, err := connect(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	all, err := s.columns(ctx)
+	for _, c := range all {
+		described = append(described, c.describe())
+	}
+	return alter.Public(described), err
+}
+
+func (tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
+	s, err := connect(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close() // this also releases the named lock
+	if statements, err = s.alterSQL(ctx, changes); err != nil || dryRun || statements == nil {
+		return statements, err
+	}
+	conn, err := s.db.Conn(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	if _, err := conn.ExecContext(ctx, "SET lock_wait_timeout = 1, wait_timeout = 60"); err != nil {
+		return nil, err
+	}
+	err = alter.LockPolicy(s.lockTimeout).Do(ctx, func() (err error) {
+		statements, err = s.alter(ctx, conn, changes)
+		return err
+	})
+	if errors.Is(err, stage.ErrBusy) {
+		err = fmt.Errorf("alter table %s: %w; retry when the other transaction has ended, or raise mysql.lock_timeout", s.name, err)
+	}
+	return statements, err
+}
+
+// alter makes the changes that the table still needs. It has no deadline, because the server may have
+// to copy the table. The named lock keeps it from narrowing a column that another run has just widened.
+func (s *store) alter(ctx context.Context, conn *sql.Conn, changes []stage.ColumnChange) ([]string, error) {
+	var locked sql.NullBool
+	name := fmt.Sprintf("clinkctl:%.16x", sha256.Sum256([]byte(strings.ToLower(s.name))))
+	if err := conn.QueryRowContext(ctx, "SELECT GET_LOCK(?, 1)", name).Scan(&locked); err != nil {
+		return nil, err
+	}
+	statements, err := s.alterSQL(ctx, changes)
+	if err != nil || statements == nil {
+		return nil, err
+	}
+	if !locked.Bool {
+		return nil, stage.ErrBusy
+	}
+	_, err = conn.ExecContext(ctx, statements[0])
+	switch number := errorNumber(err); {
+	case number == lockWaitTimeout || number == deadlock:
+		return nil, stage.ErrBusy
+	case dbconn.Permanent(err) || slices.Contains(foreignKeyErrors, number):
+		return nil, alter.Denied(s.name, err, statements)
+	case err != nil:
+		return nil, fmt.Errorf("alter table %s: %w", s.name, err)
+	}
+	return statements, nil
+}
+
+func (s *store) alterSQL(ctx context.Context, changes []stage.ColumnChange) ([]string, error) {
+	all, err := s.columns(ctx)
+	if err != nil {
+		return nil, err
+	} else if all == nil {
+		return nil, s.missing()
+	}
+	created, err := s.query(ctx, "SHOW CREATE TABLE "+s.name)
+	if err != nil {
+		return nil, refuse(err)
+	}
+	t := alter.Table{Name: s.name, Stored: storedType, Add: addColumn,
+		Widen: func(i int, to stage.ColumnChange) (string, error) { return all[i].widen(to, created[0][1]) }}
+	for _, c := range all {
+		t.Columns = append(t.Columns, c.capacity())
+	}
+	clauses, err := t.Clauses(changes)
+	return alter.Statement(s.name, clauses), err
+}
+
+// integerKinds has the signed and the unsigned kind that hold an integer of so many bits.
+var integerKinds = map[int][2]columnar.Kind{
+	8: {columnar.Int8, columnar.Uint8}, 16: {columnar.Int16, columnar.Uint16}, 24: {columnar.Int32, columnar.Uint32},
+	32: {columnar.Int32, columnar.Uint32}, 64: {columnar.Int64, columnar.Uint64},
+}
+
+func (c *column) integerKind(bits int) columnar.Kind {
+	if c.kind == columnar.Uint64 {
+		return integerKinds[bits][1]
+	}
+	return integerKinds[bits][0]
+}
+
+func (c *column) describe() stage.TableColumn {
+	d := stage.TableColumn{Name: c.name, Declared: c.declared, Type: columnar.Type{Kind: c.kind}, Nullable: !c.notNull, Key: c.primary,
+		Default: c.automatic || c.generated || c.hasDefault || c.notNull && c.base == "enum"}
+	switch {
+	case c.base == "bit" || c.base == "year" || c.kind == columnar.String && c.charset == "":
+		d.Type.Kind = 0
+	case c.declared == "tinyint(1)":
+		d.Type.Kind = columnar.Bool
+	case integerBits[c.base] > 0:
+		d.Type.Kind = c.integerKind(c.precision)
+	case c.kind == columnar.Decimal:
+		d.Type.Precision, d.Type.Scale = c.precision, c.scale
+	case c.kind == columnar.String && c.members == nil && c.base != "longtext":
+		d.Length = c.length
+	}
+	return d
+}
+
+// capacity describes the column by a type of which it holds every value.
+func (c *column) capacity() stage.TableColumn {
+	d := c.describe()
+	switch {
+	case d.Type.Kind == columnar.Bool:
+		d.Type.Kind = columnar.Int8
+	case c.base == "mediumint":
+		d.Type.Kind = c.integerKind(16)
+	case strings.HasSuffix(c.base, "text"): // its limit is in bytes
+		d.Length /= 4
+	}
+	return d
+}
+
+func storedType(t columnar.Type) columnar.Type {
+	switch t.Kind.Micros() {
+	case columnar.Bool:
+		t.Kind = columnar.Int8
+	case columnar.TimestampTZ:
+		t.Kind = columnar.Timestamp
+	}
+	return t
+}
+
+func changedType(to stage.ColumnChange) (string, error) {
+	if to.Type.Precision > maxPrecision || to.Type.Scale > maxScale {
+		return "", fmt.Errorf("a decimal has at most %d digits, %d of them after the point", maxPrecision, maxScale)
+	}
+	if to.Type.Kind == columnar.String && to.Length > 0 && to.Length <= maxVarchar {
+		return fmt.Sprintf("varchar(%d)", to.Length), nil
+	}
+	return sqlType(to.Type), nil
+}
+
+func addColumn(to stage.ColumnChange) (string, error) {
+	definition, err := changedType(to)
+	if to.Type.Kind == columnar.String { // the table's default may not have every character
+		definition += " CHARACTER SET utf8mb4"
+	}
+	return "ADD COLUMN " + quoteName(to.Name) + " " + definition, err
+}
+
+// widen returns a MODIFY clause. That replaces the whole definition, so everything but the type is
+// copied from created, the output of SHOW CREATE TABLE.
+func (c *column) widen(to stage.ColumnChange, created string) (string, error) {
+	if c.base == "mediumint" {
+		to.Type, _ = widen.Number(to.Type, c.describe().Type)
+	}
+	definition, err := changedType(to)
+	_, rest, found := strings.Cut(created, "\n  "+quoteName(c.name)+" "+c.declared)
+	attributes, _, _ := strings.Cut(rest, "\n")
+	switch {
+	case !found:
+		err = errors.New("SHOW CREATE TABLE does not have its definition")
+	case strings.Contains(c.declared, "zerofill"):
+		err = errors.New("the padding of its values would change")
+	case c.kind == columnar.Float32 && c.primary:
+		err = errors.New("keys such as 0.1 would no longer match their rows")
+	case c.base == "char" && to.Length <= maxChar:
+		definition = fmt.Sprintf("char(%d)", to.Length)
+	case strings.HasSuffix(c.base, "text"):
+		definition = "longtext"
+	case integerBits[c.base] == 0 && strings.Contains(c.declared, "unsigned"):
+		definition += " unsigned"
+	}
+	return "MODIFY COLUMN " + quoteName(c.name) + " " + definition + strings.TrimSuffix(attributes, ","), err
+}

@@ -1,0 +1,162 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/alter"
+)
+
+const maxVarchar = 10 << 20
+
+// tables implements stage.Tables.
+type tables struct{}
+
+func (tables) Describe(ctx context.Context, at stage.Place) (described []stage.TableColumn, err error) {
+	c, err := newClient(at)
+	if err != nil {
+		return nil, err
+	}
+	err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+		r, err := resolve(ctx, conn, c.Table)
+		if err != nil || !r.exists {
+			return err
+		}
+		t, err := r.definition(ctx, conn)
+		described = alter.Public(t.Columns)
+		return err
+	})
+	return described, errors.Join(refuse(err), c.close())
+}
+
+func (tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
+	c, err := newClient(at)
+	if err != nil {
+		return nil, err
+	}
+	var r relation
+	err = alter.LockPolicy(c.lockTimeout).Do(ctx, func() error {
+		// Planning needs no lock, so a run that has made the same changes and is loading is no obstacle.
+		err := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
+			if r, err = resolve(ctx, conn, c.Table); err == nil {
+				statements, err = r.alterSQL(ctx, conn, changes)
+			}
+			return err
+		})
+		if err != nil || dryRun || statements == nil {
+			return err
+		}
+		made, err := c.alter(ctx, r, changes)
+		switch state := sqlState(err); {
+		case state == lockNotAvailable || state == deadlock:
+			return stage.ErrBusy
+		case dbconn.Permanent(err):
+			return alter.Denied(r.name, err, statements)
+		}
+		statements = made
+		return err
+	})
+	if errors.Is(err, stage.ErrBusy) {
+		err = fmt.Errorf("alter table %s: %w%s; retry when the other transaction has ended, or raise postgres.lock_timeout", r.name, err, c.lockHolders(ctx, r, ""))
+	}
+	if err = errors.Join(refuse(err), c.close()); err != nil {
+		return nil, err
+	}
+	return statements, nil
+}
+
+// alter locks the table and makes the changes that it still needs. It has no deadline, because the
+// server may have to rewrite the table.
+func (c *client) alter(ctx context.Context, r relation, changes []stage.ColumnChange) ([]string, error) {
+	conn, err := c.acquire(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer c.release(conn)
+	if err := c.begin(ctx, conn); err != nil {
+		return nil, err
+	}
+	if err := conn.Exec(ctx, "SET LOCAL lock_timeout = 100; SET LOCAL extra_float_digits = 3; LOCK TABLE "+r.name).Close(); err != nil {
+		return nil, err
+	}
+	statements, err := r.alterSQL(ctx, conn, changes)
+	if err == nil && statements != nil {
+		err = conn.Exec(ctx, statements[0]).Close()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return statements, finish(ctx, conn, "COMMIT", "")
+}
+
+func (r relation) alterSQL(ctx context.Context, conn *pgconn.PgConn, changes []stage.ColumnChange) ([]string, error) {
+	if !r.exists {
+		return nil, r.missing()
+	}
+	t, err := r.definition(ctx, conn)
+	if err != nil {
+		return nil, err
+	}
+	clauses, err := t.Clauses(changes)
+	return alter.Statement(r.name, clauses), err
+}
+
+func (r relation) definition(ctx context.Context, conn *pgconn.PgConn) (alter.Table, error) {
+	columns, err := r.columns(ctx, conn)
+	t := alter.Table{Name: r.name, Columns: []stage.TableColumn{}, Add: addColumn,
+		Widen: func(i int, to stage.ColumnChange) (string, error) { return columns[i].widen(to) }}
+	for _, c := range columns {
+		t.Columns = append(t.Columns, c.describe())
+	}
+	return t, err
+}
+
+func (c column) describe() stage.TableColumn {
+	d := stage.TableColumn{Name: c.name, Declared: c.declared, Nullable: !c.notNull, Default: c.hasDefault, Key: c.primary}
+	switch kind := kinds[c.base]; {
+	case c.array, kind == columnar.Decimal && c.modifier < 0:
+	case kind == columnar.Decimal:
+		d.Type.Kind = kind
+		d.Type.Precision, d.Type.Scale = dbconn.NumericModifier(c.modifier)
+	case kind == columnar.String:
+		d.Type.Kind, d.Length = kind, max(0, c.modifier-4)
+	default:
+		d.Type.Kind = kind
+	}
+	return d
+}
+
+func changedType(to stage.ColumnChange) string {
+	if to.Type.Kind == columnar.String && to.Length > 0 && to.Length <= maxVarchar {
+		return fmt.Sprintf("varchar(%d)", to.Length)
+	}
+	return sqlType(to.Type)
+}
+
+func addColumn(to stage.ColumnChange) (string, error) {
+	if len(to.Name) > maxName || to.Name == "" || strings.ContainsRune(to.Name, 0) {
+		return "", fmt.Errorf("a name has 1 to %d bytes and no NUL; rename it with source.columns", maxName)
+	}
+	return "ADD COLUMN " + dbconn.QuotePostgres(to.Name) + " " + changedType(to), nil
+}
+
+func (c column) widen(to stage.ColumnChange) (string, error) {
+	name := dbconn.QuotePostgres(c.name)
+	clause := "ALTER COLUMN " + name + " TYPE " + changedType(to) + c.collation
+	switch {
+	case c.domain:
+		return "", errors.New("it would lose its domain")
+	case c.base == "bpchar":
+		return "", errors.New("the padding of its values would change; make it a varchar")
+	case c.base == "float4": // a plain cast would turn 0.1 into 0.10000000149011612
+		clause += " USING " + name + "::text::double precision"
+	}
+	return clause, nil
+}

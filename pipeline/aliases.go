@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/retention"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/verify"
 )
@@ -95,3 +96,11 @@ func CodeOf(err error) Code { return outcome.CodeOf(err) }
 
 // JobArguments stands for the job's file and flags in a suggested command.
 const JobArguments = outcome.JobArguments
+
+// The results of ResolveSchema.
+type (
+	SchemaResolution = schema.Resolution
+	SchemaChange     = schema.Change
+	SchemaDiff       = schema.Diff
+	SchemaDifference = schema.Difference
+)

@@ -50,6 +50,12 @@ func (e *Engine) Inferred(ctx context.Context, spec plan.Plan, src source.Source
 	return e.parts().schema.Resolve(ctx, spec, src)
 }
 
+// ResolveSchema is like Inferred, and also says how the columns differ from the plan's tables and its
+// previous export. It modifies nothing.
+func (e *Engine) ResolveSchema(ctx context.Context, spec plan.Plan, src source.Source) (SchemaResolution, error) {
+	return e.parts().schema.Explain(ctx, spec, src)
+}
+
 // GuessColumns returns column declarations for a source. Columns without values have Kind 0.
 func (e *Engine) GuessColumns(ctx context.Context, spec plan.Plan, src source.Source) ([]columnar.Column, error) {
 	return e.parts().schema.GuessColumns(ctx, spec, src)

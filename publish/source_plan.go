@@ -11,7 +11,7 @@ import (
 type Reading struct {
 	Detect        bool              `json:"detect,omitempty"`         // dialect and partition detection was enabled
 	SourceColumns []runstate.Column `json:"source_columns,omitempty"` // the input of a select list
-	AddedColumns []string `json:"added_columns,omitempty"` // the job's first exports lacked them
+	AddedColumns  []string          `json:"added_columns,omitempty"`  // the job's first exports lacked them
 }
 
 // ReadingOf extracts the Reading from a run's plan. The plans of the first release, which had no

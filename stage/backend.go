@@ -40,7 +40,7 @@ type Backend struct {
 	// SinkKeys are further keys of the sink, such as partition_by, that the Expand of a record sink
 	// receives as options.
 	SinkKeys []string
-	// TypedColumns means that no server parses text, so the types from Columns always apply.
+	// TypedColumns means that no server parses text, so the table's types always apply.
 	TypedColumns bool
 	// Capabilities is set only for record sinks. Their Expand also receives the sink's table, mode
 	// and create_table settings as options, and a URL that may hold a password. It returns a To that
@@ -50,7 +50,8 @@ type Backend struct {
 	// A backend without it cannot run on a cluster.
 	ParseURL func(url string) (Server, error)
 	// Columns returns the types in which to parse a text source for an existing table, given the
-	// inferred ones, or nil if the table does not exist. It modifies nothing and may be nil.
+	// inferred ones, or nil if the table does not exist. It modifies nothing. If it is nil, the types
+	// from Tables apply.
 	Columns func(ctx context.Context, at Place, inferred []columnar.Column) ([]columnar.Column, error)
 	// Tables is nil if the backend has no tables whose columns can be read.
 	Tables Tables

@@ -44,7 +44,7 @@ func (d *Decoder) Record() *format.DataError {
 // Absent names the columns that no object so far has had a key of. It is not ok if there was none.
 func (d *Decoder) Absent() (names []string, ok bool) {
 	for i, seen := range d.seen {
-		if !seen {
+		if !seen && !d.root.members[i].column.Optional {
 			names = append(names, d.root.members[i].column.Name)
 		}
 	}

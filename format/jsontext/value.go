@@ -73,7 +73,14 @@ func (d *Decoder) value(m *member, v *columnar.Vector, depth int) fault {
 
 func isFloat(k columnar.Kind) bool { return k == columnar.Float32 || k == columnar.Float64 }
 
-func (d *Decoder) inferred(c *columnar.Column) bool { return d.policy.Closed && !c.Declared || c.Inferred }
+func (d *Decoder) inferred(c *columnar.Column) bool {
+	return d.policy.Closed && !c.Declared || c.Inferred
+}
+
+func (d *Decoder) isTopLevel(c *columnar.Column) bool {
+	i, ok := d.root.index[c.Name]
+	return ok && d.root.members[i].column == c
+}
 
 // spelledBool appends a number or string that spells a boolean, such as 1 or "yes". Otherwise it
 // consumes nothing.

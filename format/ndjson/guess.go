@@ -45,7 +45,7 @@ func (g *guess) see(k jsontext.Kind) bool {
 	return g.kind != anything
 }
 
-func (g *guess) giveUp() { 
+func (g *guess) giveUp() {
 	*g = guess{kind: anything, counts: g.counts, text: format.Tally{Census: g.text.Census}}
 }
 

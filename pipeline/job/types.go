@@ -70,7 +70,9 @@ func (d *decoding) typesOfText(s *section, text string) []runstate.Column {
 	if c.Format, c.Decimal, c.Thousands = options["format"], options["decimal"], options["thousands"]; options["from"] != c.Name {
 		c.From = options["from"]
 	}
-	checkNotation(func(option, text string, args ...any) { s.problem("types", "column %s: %s %s", c.Name, option, fmt.Sprintf(text, args...)) }, *c)
+	checkNotation(func(option, text string, args ...any) {
+		s.problem("types", "column %s: %s %s", c.Name, option, fmt.Sprintf(text, args...))
+	}, *c)
 	return columns
 }
 

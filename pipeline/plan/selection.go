@@ -27,6 +27,12 @@ func (p Plan) SampleLimit() int64 {
 	return cmp.Or(p.Source.SampleRows, DefaultSampleRows)
 }
 
+// TypesApplyTo reports whether a run has all the declarations of p.Types, which digests do not show.
+func (p Plan) TypesApplyTo(b *runstate.Begun) bool {
+	then, _ := Decode(b.Plan) // an unreadable plan has none
+	return !slices.ContainsFunc(p.Types, func(c runstate.Column) bool { return !slices.Contains(then.Types, c) })
+}
+
 // Infers reports whether the plan infers the type of the named source column.
 func (p Plan) Infers(name string) bool {
 	return len(p.Selected) == 0 || slices.Contains(p.Selected, runstate.Column{Name: name})

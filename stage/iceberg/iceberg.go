@@ -54,7 +54,6 @@ func Backend(backends []stage.Backend, random io.Reader) stage.Backend {
 		TypedColumns: true,
 		Expand:       c.expand,
 		Open:         c.open,
-		Columns:      c.columns,
 		Tables:       c,
 		ParseURL:     parseURL,
 		Diagnose:     c.diagnose,

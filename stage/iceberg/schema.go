@@ -3,14 +3,12 @@
 package iceberg
 
 import (
-	"context"
 	"fmt"
 	"strings"
 
 	"github.com/apache/iceberg-go"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
 // primitives pairs the types that have the same values and the same Parquet encoding.
@@ -154,33 +152,4 @@ func findField(fields []iceberg.NestedField, name string) (found iceberg.NestedF
 		}
 	}
 	return found, matches == 1
-}
-
-// columns implements stage.Backend.Columns.
-func (c connector) columns(ctx context.Context, at stage.Place, inferred []columnar.Column) ([]columnar.Column, error) {
-	t, err := c.existing(ctx, at)
-	if t == nil {
-		return nil, err
-	}
-	fields := t.Schema().Fields()
-	for i, source := range inferred {
-		// CheckSchema reports columns that are unknown or unsupported.
-		if field, ok := findField(fields, source.Name); ok {
-			if column, err := columnOf(field); err == nil {
-				inferred[i].Type, inferred[i].Required = parseType(source.Type, column.Type), column.Required
-			}
-		}
-	}
-	return inferred, nil
-}
-
-// parseType returns the table's type, unless the text has another syntax and is cast afterwards.
-func parseType(inferred, stored columnar.Type) columnar.Type {
-	switch from, to := inferred.Kind.Micros(), stored.Kind.Micros(); {
-	case to == columnar.String && (from == columnar.JSON || from.Nested()):
-		return columnar.Type{Kind: columnar.JSON}
-	case to == columnar.Timestamp && from == columnar.Date, to == columnar.TimestampTZ && (from == columnar.Date || from == columnar.Timestamp):
-		return inferred
-	}
-	return stored
 }

@@ -52,6 +52,7 @@ type newRun struct {
 	exporter      *Exporter
 	request       Request
 	streams       []*streams.Stream // once their columns are resolved
+	changes       []schema.Change   // of those columns
 	sinks         []*features.Sink
 	manifestSinks []*features.Sink // as in run.Active
 	rowSinks      []*features.Sink // open only while the sequence is read
@@ -117,6 +118,9 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 	if err := n.recordDrops(ctx); err != nil {
 		return nil, err
 	}
+	if err := n.alterTables(ctx); err != nil {
+		return nil, err
+	}
 	if err := n.checkSchemas(ctx); err != nil {
 		return nil, err
 	}
@@ -128,6 +132,27 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 		return nil, err
 	}
 	return nil, n.warn(ctx)
+}
+
+// alterTables adds and widens the columns that the run needs, and opens those tables again.
+func (n *newRun) alterTables(ctx context.Context) error {
+	for i, s := range n.request.Plan.Sinks {
+		altered, err := n.exporter.Schema.Alter(ctx, n.changes, s.To)
+		if err != nil {
+			return err
+		} else if !altered {
+			continue
+		}
+		sink, err := n.createSink(ctx, s)
+		if err != nil {
+			return outcome.DestinationFailure(s.To, err)
+		}
+		_ = n.sinks[i].Close() // nothing was staged
+		if n.sinks[i] = sink; sink.Identity() != n.begun.Sinks[i].Identity {
+			return outcome.DestinationFailure(s.To, stage.ErrElsewhere)
+		}
+	}
+	return nil
 }
 
 // openSinks opens or creates the destinations and records their identities.
@@ -271,7 +296,7 @@ func (n *newRun) resolveSource(ctx context.Context) (_ *publish.Mark, err error)
 	n.streams = streams.Of(req.Plan.Of(req.Run))
 	first := n.streams[0] // the request has the source and the journaled plan of one stream
 	first.Source = req.Source
-	err = n.resolver().ResolveStreams(ctx, n.streams)
+	n.changes, err = n.resolver().ResolveStreams(ctx, n.streams)
 	if req.Plan, req.Source = first.Plan, first.Source; err != nil {
 		if mark := n.exporter.committedMark(ctx, *req); mark != nil {
 			return mark, nil

@@ -39,7 +39,7 @@ func (o overwrite) takeOver(req Request, s *runstate.State) (run.ResumeOptions, 
 // satisfiedBy also accepts an interrupted overwrite of the same data, unless that was replaced.
 func (overwrite) satisfiedBy(req Request, s *runstate.State) bool {
 	b := s.Begun
-	repeats := len(b.Supersedes) > 0 && req.Found != nil && b.Fingerprint == req.Found.Digest && b.PlanDigest == req.digest
+	repeats := len(b.Supersedes) > 0 && req.Found != nil && b.Fingerprint == req.Found.Digest && b.PlanDigest == req.digest && req.Plan.TypesApplyTo(b)
 	return b.Export() == req.Run || repeats && (s.Ended == nil || !s.Ended.Superseded)
 }
 

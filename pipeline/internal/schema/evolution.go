@@ -1,20 +1,23 @@
 package schema
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/widen"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// evolution keeps a job's inferred schema stable from run to run.
+// evolution has the rules that keep a job's inferred types stable from run to run.
 type evolution struct {
 	text        bool // source types are inferred from text
 	untyped     bool // the source does not distinguish strings from other values
-	fixedSchema bool // the output stores a schema, which must match across files
+	fixedSchema bool // an output stores a schema, so inferred types leave room
+	frozen      bool // an output is files with a schema, whose types must never change
+	follows     bool // the source has types and all outputs are tables, so only they restrict it
+	transforms  bool // the job has a filter or a select list
 }
 
 func (resolver *Resolver) evolution(p plan.Plan) (k evolution, err error) {
@@ -26,10 +29,11 @@ func (resolver *Resolver) evolution(p plan.Plan) (k evolution, err error) {
 	}
 	_, k.text = src.(format.Inferrer)
 	_, k.untyped = src.(format.Untyped)
+	k.transforms = p.Transforms()
 	for _, s := range p.Sinks {
 		if s.Records != nil { // as for Parquet, leave room in the types of a table that may be created
 			backend, err := resolver.Catalog.Backend(s.To)
-			k.fixedSchema = k.fixedSchema || err == nil && backend.Columns != nil
+			k.fixedSchema = k.fixedSchema || err == nil && (backend.Columns != nil || backend.Tables != nil)
 			continue
 		}
 		w, err := resolver.Sinks.Writer(s)
@@ -37,7 +41,7 @@ func (resolver *Resolver) evolution(p plan.Plan) (k evolution, err error) {
 			return k, err
 		}
 		if _, text := w.(format.Text); !text {
-			k.fixedSchema = true
+			k.fixedSchema, k.frozen = true, true
 		}
 	}
 	return k, nil
@@ -51,67 +55,41 @@ func (k evolution) room(t columnar.Type) columnar.Type {
 	return t
 }
 
-// fresh returns the columns for a job's first run.
-func (k evolution) fresh(now []columnar.Column) []runstate.Column {
+// typeOf returns the type of a new column.
+func (k evolution) typeOf(c columnar.Column) columnar.Type {
+	if c.Declared {
+		return c.Type
+	}
+	return k.room(c.Type)
+}
+
+// fresh returns columns that have no history.
+func (k evolution) fresh(now ...columnar.Column) []runstate.Column {
 	columns := []runstate.Column{}
 	for _, c := range now {
-		columns = append(columns, runstate.Column{Name: c.Name, Type: k.room(c.Type).String(), Required: c.Required, Unseen: c.Type.Kind == 0})
+		columns = append(columns, runstate.Column{Name: c.Name, Type: k.typeOf(c).String(), Required: c.Required, Unseen: c.Type.Kind == 0})
 	}
 	return columns
 }
 
-// columns returns the previous columns, widened as needed, or describes an incompatibility. A
-// column that had no values takes its new type, unless it was already written as a string: in an
-// output with a schema, or in rows beyond the sample.
-func (k evolution) columns(now []columnar.Column, then []runstate.Column, beyond bool) (columns []runstate.Column, differs string) {
-	if len(now) == 0 {
-		return then, ""
-	}
-	if len(then) == 0 {
-		return k.fresh(now), ""
-	}
-	was := map[string]bool{}
-	for _, c := range then {
-		was[c.Name] = true
-	}
-	for _, c := range now {
-		if !was[c.Name] {
-			return nil, c.Name + " is new"
+// column returns a column's previous type, widened as far as its new values need and the rules allow,
+// and whether that holds all of them. A number column is widened for its numbers even if others are text.
+func (k evolution) column(now columnar.Column, was columnar.Type) (columnar.Type, bool) {
+	kept, ok := k.kept(k.restated(now, was), was)
+	if _, exact := fixed(was); !exact || !k.text || now.Sample == nil || ok && !kept.Equal(was) {
+		if !ok {
+			kept = was
 		}
+		return kept, ok
 	}
-	numbers := columnar.Numbers(now)
-	for _, c := range then {
-		at, is := numbers[c.Name]
-		if !is {
-			return nil, c.Name + " is missing"
-		}
-		if c.Unseen && !beyond && !k.fixedSchema {
-			c = k.fresh(now[at : at+1])[0]
-		} else if c, differs = k.column(now[at], c); differs != "" {
-			return nil, differs
-		}
-		columns = append(columns, c)
+	need := needed(now.Sample.Extent, was)
+	if t, _ := widen.Number(was, need); t.Equal(was) {
+		return was, ok || onlyNumbers(now)
 	}
-	return columns, ""
-}
-
-// column adapts one previous column to the newly inferred type.
-func (k evolution) column(now columnar.Column, then runstate.Column) (_ runstate.Column, differs string) {
-	if now.Type.Kind == 0 {
-		return then, "" // it may remain Unseen
+	if t, widened := k.wider(need, was); widened {
+		return t, ok || onlyNumbers(now)
 	}
-	was, err := plan.ParseColumn(then)
-	if err != nil {
-		return then, err.Error()
-	}
-	if then.From != "" || then.Value != "" || then.Cast != "" {
-		return then, then.Name + " was renamed, cast or generated"
-	}
-	kept, ok := k.kept(k.restated(now, was.Type), was.Type)
-	if !ok {
-		return then, fmt.Sprintf("%s is now %s, but was %s", now.Name, k.room(now.Type), was.Type)
-	}
-	return runstate.Column{Name: then.Name, Type: kept.String(), Required: then.Required && now.Required}, ""
+	return was, ok
 }
 
 // kept returns the previous type if it can hold the new values, or a wider numeric type.
@@ -154,23 +132,27 @@ func (k evolution) holds(now, then columnar.Type) bool {
 	case k.text && now.Kind != then.Kind:
 		return false
 	}
-	_, err := columnar.NewCaster(columnar.Column{Type: now}, columnar.Column{Type: then})
+	return casts(now, then)
+}
+
+// casts reports whether every value of one type converts to another without loss.
+func casts(from, to columnar.Type) bool {
+	_, err := columnar.NewCaster(columnar.Column{Type: from}, columnar.Column{Type: to})
 	return err == nil
 }
 
 func isTime(k columnar.Kind) bool { return columnar.Date <= k && k <= columnar.TimestampTZ }
 
-// wider returns a numeric type that holds both. Outputs with a schema are never widened, because
+// wider returns a numeric type that holds both. Files with a schema are never widened, because
 // readers apply the first file's type to all files and would fail or round.
 func (k evolution) wider(now, then columnar.Type) (columnar.Type, bool) {
 	a, okNow := fixed(now)
 	b, okThen := fixed(then)
-	if !okNow || !okThen || k.fixedSchema {
+	if !okNow || !okThen || k.frozen {
 		return then, false
 	}
 	if now.Kind != columnar.Decimal && then.Kind != columnar.Decimal {
-		_, err := columnar.NewCaster(columnar.Column{Type: then}, columnar.Column{Type: now})
-		return now, err == nil
+		return now, casts(then, now)
 	}
 	scale, whole := max(a.Scale, b.Scale), a.Precision-a.Scale
 	if whole+scale > columnar.MaxPrecision {

@@ -16,7 +16,7 @@ import (
 )
 
 // CompareLayouts warns if the new files cannot be read together with those of the job's previous
-// export, for reasons that its columns do not show. Files that cannot be read are not compared.
+// export, for reasons that Resolve does not refuse. Files that cannot be read are not compared.
 // spec and src are results of Resolve.
 func (resolver *Resolver) CompareLayouts(ctx context.Context, spec plan.Plan, src source.Source) {
 	previous := &previousExport{resolver: resolver, plan: spec}
@@ -29,23 +29,44 @@ func (resolver *Resolver) CompareLayouts(ctx context.Context, spec plan.Plan, sr
 			continue
 		}
 		resolver.comparePartitions(ctx, spec, s, x)
+		resolver.compareTypes(ctx, spec, s, x)
 		if len(spec.Columns)+len(x.Manifest.Columns) == 0 && spec.Source.Traits().Files {
 			resolver.compareHeaders(ctx, spec, src, x)
 		}
 	}
 }
 
-func (resolver *Resolver) comparePartitions(ctx context.Context, spec plan.Plan, s plan.Sink, x *history.Previous) {
-	pattern, err := spec.PartitionPattern(s)
-	now, was := partitionNames(pattern), partitionNames(path.Dir(x.Manifest.Artifacts[0].Name))
-	if err != nil || now == was {
-		return
+// compareTypes warns about the columns to which a declaration, a select list or a table gives another
+// type than they have in earlier files with a schema.
+func (resolver *Resolver) compareTypes(ctx context.Context, spec plan.Plan, s plan.Sink, x *history.Previous) {
+	var d Diff
+	was := map[string]string{}
+	for _, c := range x.Manifest.Columns {
+		was[c.Name] = c.Type
 	}
+	for _, c := range spec.OutputColumns() {
+		if was[c.Name] != "" && was[c.Name] != c.Type {
+			d.Incompatible = append(d.Incompatible, Difference{Column: c.Name, From: was[c.Name], To: c.Type})
+		}
+	}
+	w, err := resolver.Sinks.Writer(s)
+	if _, text := w.(format.Text); err == nil && !text && !s.File && !d.isEmpty() && resolver.stillExists(ctx, x) {
+		resolver.Log.Warn(strings.Join(d.Lines(), "; ")+": "+mixedTypes, "previous_run", x.Manifest.Run, "destination", x.At.To)
+	}
+}
+
+func (resolver *Resolver) stillExists(ctx context.Context, x *history.Previous) bool {
 	store, file, err := resolver.firstFile(ctx, x)
 	if err == nil {
 		_, err = store.Stat(ctx, file)
 	}
-	if err == nil {
+	return err == nil
+}
+
+func (resolver *Resolver) comparePartitions(ctx context.Context, spec plan.Plan, s plan.Sink, x *history.Previous) {
+	pattern, err := spec.PartitionPattern(s)
+	now, was := partitionNames(pattern), partitionNames(path.Dir(x.Manifest.Artifacts[0].Name))
+	if err == nil && now != was && resolver.stillExists(ctx, x) {
 		resolver.Log.Warn("the partition columns differ from those of the previous export, so readers may fail or miss rows; use a new directory, or export the earlier keys again",
 			"now", now, "before", was, "previous_run", x.Manifest.Run, "destination", x.At.To)
 	}

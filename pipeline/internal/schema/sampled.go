@@ -3,7 +3,6 @@ package schema
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -14,54 +13,6 @@ import (
 
 // maxRareColumns is the most inferred columns that hardly any record has.
 const maxRareColumns = 1000
-
-// wantedColumns returns those of the source's columns that the plan exports. Selected columns with
-// a declared type have Kind 0 until withDeclared restores them.
-func (resolver *Resolver) wantedColumns(spec plan.Plan, found []columnar.Column) ([]columnar.Column, error) {
-	if slices.ContainsFunc(spec.Sinks, func(s plan.Sink) bool { return fmt.Sprint(s.Options["compat"]) == "true" }) {
-		for i, c := range found { // Spark cannot read nanosecond timestamps
-			found[i] = c.Transform(func(c *columnar.Column) { c.Type.Kind = c.Type.Kind.Micros() })
-		}
-	}
-	if len(spec.Selected) == 0 {
-		return found, resolver.checkRareColumns(spec, found)
-	}
-	var names []string
-	for _, c := range found {
-		names = append(names, c.Name)
-	}
-	var wanted []columnar.Column
-	for _, s := range spec.Selected {
-		var c columnar.Column
-		if s.Type == "" && len(found) > 0 {
-			at := slices.Index(names, s.Name)
-			if k, _ := resolver.evolution(spec); at < 0 && (k.untyped || spec.Source.Options["case"] == "ignore") {
-				at = slices.IndexFunc(names, func(name string) bool { return format.Folded(strings.TrimSpace(name)) == format.Folded(s.Name) })
-			}
-			if at < 0 {
-				return nil, outcome.Failf(outcome.Usage, "", "column %q was not found in the source, which has %s; check the name, or declare its type", s.Name, outcome.Abbreviate(names))
-			}
-			c = found[at]
-		}
-		c.Name = s.Name
-		wanted = append(wanted, c)
-	}
-	return wanted, nil
-}
-
-// withDeclared returns the plan's columns in the selected order, with their declarations.
-func withDeclared(spec plan.Plan) []runstate.Column {
-	if len(spec.Selected) == 0 {
-		return spec.Columns
-	}
-	columns := slices.Clone(spec.Selected)
-	for _, c := range spec.Columns {
-		if at := slices.Index(columns, runstate.Column{Name: c.Name}); at >= 0 {
-			columns[at] = c
-		}
-	}
-	return columns
-}
 
 // checkRareColumns rejects JSON whose keys are data, since the cost of exporting it grows with the
 // square of its size. Jobs that have already exported such columns are exempt.
@@ -90,13 +41,31 @@ func (resolver *Resolver) checkRareColumns(spec plan.Plan, found []columnar.Colu
 		Reason: "the JSON keys look like data, not column names: hardly any records share " + outcome.Abbreviate(rare)})
 }
 
-// warnAboutTypes logs the columns whose inferred type says less than the source does.
-func (resolver *Resolver) warnAboutTypes(columns []columnar.Column, copied bool) {
-	for _, c := range columns {
-		if c.Sample != nil && c.Sample.Warning != "" && (!copied || c.Sample.EvenIfCopied) {
-			resolver.Log.Warn(fmt.Sprintf("column %s %s", c.Name, c.Sample.Warning))
+// warnAboutTypes logs the columns that got their type from the sample, if it says less than the source
+// does. With all set, it logs those that have another type too.
+func (r *resolution) warnAboutTypes(now []columnar.Column, all bool) {
+	for _, c := range now {
+		if c.Sample == nil || c.Sample.Warning == "" || c.Declared || r.Plan.Copied && !c.Sample.EvenIfCopied || slices.ContainsFunc(r.Plan.Types, named(c.Name)) {
+			continue
 		}
+		if at := slices.IndexFunc(r.Plan.Columns, named(c.Name)); at >= 0 && !all && r.rules.text {
+			if chosen, err := plan.ParseColumn(r.Plan.Columns[at]); err == nil && chosen.Type.Kind != c.Type.Kind {
+				continue
+			}
+		}
+		r.warnAboutType(c)
 	}
+}
+
+func (resolver *Resolver) warnAboutType(c columnar.Column) {
+	if c.Sample == nil || c.Sample.Warning == "" {
+		return
+	}
+	text := fmt.Sprintf("column %s %s", c.Name, c.Sample.Warning)
+	if c.Sample.Declare.Kind != 0 {
+		text += ", use " + format.TypeFlag(c.Name, c.Sample.Declare, c.Sample.DeclareOptions...)
+	}
+	resolver.Log.Warn(text)
 }
 
 // restated restates a newly inferred type in the terms of the previous run's type, where the

@@ -9,48 +9,175 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
-// tableColumns returns the columns in which to parse a text source for the plan's first existing
-// table, or nil if there is none.
-func (resolver *Resolver) tableColumns(ctx context.Context, p plan.Plan, inferred []columnar.Column) ([]runstate.Column, error) {
-	k, err := resolver.evolution(p)
-	if err != nil || !k.text || p.Select != "" {
-		return nil, err
-	}
-	for _, s := range p.Sinks {
-		backend, err := resolver.Catalog.Backend(s.To)
-		if err != nil || backend.Columns == nil {
+// table is a destination table that exists.
+type table struct {
+	sink    plan.Sink
+	tables  stage.Tables
+	columns []stage.TableColumn
+	changes []stage.ColumnChange // that the run will make
+}
+
+// describeTables reads the columns of the plan's tables.
+func (r *resolution) describeTables(ctx context.Context) error {
+	p := r.Plan
+	for _, s := range p.RowSinks() {
+		backend, err := r.Catalog.Backend(s.To)
+		if err != nil || backend.Tables == nil {
 			continue // opening the sink reports the error
 		}
-		written, rowKind := slices.Clone(inferred), slices.IndexFunc(inferred, isRowKind)
-		if s.Upserts() {
-			written = slices.DeleteFunc(written, isRowKind)
-		}
 		done := stall.Wait(ctx, "read the columns of destination", s.To)
-		columns, err := backend.Columns(ctx, resolver.Sinks.Localize(s.Place()), written)
+		columns, err := backend.Tables.Describe(ctx, r.Sinks.Localize(s.Place()))
 		done()
-		if err != nil {
-			return nil, outcome.DestinationFailure(s.To, err)
+		// A plan that can do without the table is still shown. Its run reports the error.
+		if err != nil && (p.AddColumns || r.rules.text && p.Select == "") {
+			return outcome.DestinationFailure(s.To, err)
 		}
-		// A table that is the only sink parses the text itself, so it accepts all that its server does.
-		if len(p.Sinks) == 1 && p.Where == "" && p.Source.EffectiveOptions()["decimal"] != "," && !backend.TypedColumns {
-			for i := range columns {
-				columns[i].Type = columnar.Type{Kind: columnar.JSON}
-				if k.untyped {
-					columns[i].Type.Kind = columnar.String
-				}
+		if err == nil && columns != nil {
+			r.tables = append(r.tables, &table{sink: s, tables: backend.Tables, columns: columns})
+		}
+	}
+	r.rules.follows = !r.rules.text && len(r.tables) > 0 && len(r.tables) == len(p.RowSinks())
+	return nil
+}
+
+func (r *resolution) inTable(name string) bool {
+	return slices.ContainsFunc(r.tables, func(t *table) bool { return findColumn(t.columns, name) >= 0 })
+}
+
+// createsTableFromNothing reports whether a header without rows would decide the types of a new table.
+func (r *resolution) createsTableFromNothing() bool {
+	p := r.Plan
+	return r.rules.text && r.rows == 0 && r.rules.fixedSchema && !r.rules.frozen && len(r.tables) == 0 && p.OnEmpty != plan.EmptyWrite
+}
+
+// tableColumns sets the columns in which to parse a text source for the plan's first existing table.
+// It returns false if there is none.
+func (r *resolution) tableColumns(ctx context.Context, now []columnar.Column) (bool, error) {
+	p := &r.Plan
+	var deferred []columnar.Column
+	now = slices.DeleteFunc(slices.Clone(now), func(c columnar.Column) bool {
+		if len(r.tables) > 0 && p.AddColumns && r.canDefer(c) && !r.inTable(c.Name) {
+			deferred = append(deferred, c)
+			return true
+		}
+		return false
+	})
+	if err := r.fitTables(ctx, now); err != nil {
+		return false, err
+	}
+	now = append(now, r.unsampledKeys(now)...)
+	for _, s := range p.RowSinks() {
+		backend, err := r.Catalog.Backend(s.To)
+		if err != nil {
+			continue // opening the sink reports the error
+		}
+		columns, err := r.parseTypes(ctx, s, backend, now)
+		if err != nil {
+			return false, outcome.DestinationFailure(s.To, err)
+		} else if len(columns) == 0 {
+			continue
+		}
+		p.Columns = evolution{}.fresh(columns...)
+		for _, c := range columns {
+			if kind := c.Type.Kind.Micros(); kind == columnar.String && !r.rules.untyped || backend.TypedColumns && (kind == columnar.Timestamp || kind == columnar.TimestampTZ) {
+				p.Resolved.Lenient = append(p.Resolved.Lenient, c.Name)
 			}
 		}
-		if columns != nil && len(written) < len(inferred) {
-			columns = slices.Insert(columns, rowKind, inferred[rowKind])
-		}
-		if columns != nil {
-			return evolution{}.fresh(columns), nil
+		r.deferColumns(deferred)
+		r.allowAbsent(func(name string) bool {
+			return p.AddColumns || !r.rules.untyped && !slices.ContainsFunc(p.Selected, named(name))
+		})
+		return true, nil
+	}
+	return false, nil
+}
+
+// unsampledKeys returns the columns of a job's only table that JSON records may have after the sample.
+// Reading them must not replace a default or an existing value with NULL.
+func (r *resolution) unsampledKeys(now []columnar.Column) (keys []columnar.Column) {
+	p := r.Plan
+	if len(r.tables) != 1 || len(p.RowSinks()) != 1 || p.OnlyUpserts() || len(p.Selected) > 0 || !r.mayHide(now) || p.Source.Options["missing"] == "fail" {
+		return nil
+	}
+	t := r.tables[0]
+	read := make([]bool, len(t.columns)+1)
+	for _, c := range now {
+		read[findColumn(t.columns, c.Name)+1] = true
+	}
+	for i, c := range t.columns {
+		renamed := slices.ContainsFunc(p.Types, func(d runstate.Column) bool { return d.From == c.Name })
+		if !read[i+1] && !renamed && c.Nullable && !c.Default && c.Type.Kind != 0 {
+			keys = append(keys, columnar.Column{Name: c.Name, Type: c.Type})
 		}
 	}
-	if p.OnlyUpserts() { // the columns of a changelog vary from run to run: deletes have only keys
-		return k.fresh(inferred), nil
+	return keys
+}
+
+// parseTypes returns the columns with the types of a sink's table, as they will be once it is altered,
+// or nil if it has none.
+func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.Backend, now []columnar.Column) ([]columnar.Column, error) {
+	t := &table{}
+	if at := slices.IndexFunc(r.tables, func(t *table) bool { return t.sink.To == s.To }); at >= 0 {
+		t = r.tables[at]
+	} else if backend.Tables != nil || backend.Columns == nil {
+		return nil, nil
 	}
-	return nil, nil
+	isStored := func(c columnar.Column) bool {
+		return !(s.Upserts() && isRowKind(c)) && (findColumn(t.columns, c.Name) >= 0 || t.change(c.Name) == nil)
+	}
+	stored, err := r.storedTypes(ctx, s, backend, t, slices.DeleteFunc(slices.Clone(now), func(c columnar.Column) bool { return !isStored(c) }))
+	if err != nil || stored == nil {
+		return nil, err
+	}
+	columns := stored // an empty source has the table's columns, since it can still replace its rows
+	if len(now) > 0 {
+		columns = slices.Clone(now)
+		for i, c := range now {
+			if isStored(c) {
+				columns[i], stored = stored[0], stored[1:]
+			}
+		}
+	}
+	// A table that is the only sink parses the text itself, so it accepts all that its server does.
+	p := r.Plan
+	byServer := len(p.Sinks) == 1 && p.Where == "" && p.Source.EffectiveOptions()["decimal"] != "," && !backend.TypedColumns
+	for i, c := range columns {
+		switch change := t.change(c.Name); {
+		case s.Upserts() && isRowKind(c):
+		case byServer && r.rules.untyped:
+			columns[i].Type = columnar.Type{Kind: columnar.String}
+		case byServer:
+			columns[i].Type = columnar.Type{Kind: columnar.JSON}
+		case change != nil && change.Type.Precision > columnar.MaxPrecision:
+			columns[i].Type = now[i].Type
+		case change != nil:
+			columns[i].Type = change.Type
+		}
+	}
+	return columns, nil
+}
+
+// storedTypes gives columns the types in which a table's present definition has their text parsed.
+func (r *resolution) storedTypes(ctx context.Context, s plan.Sink, backend stage.Backend, t *table, columns []columnar.Column) ([]columnar.Column, error) {
+	if backend.Columns != nil {
+		defer stall.Wait(ctx, "read the columns of destination", s.To)()
+		return backend.Columns(ctx, r.Sinks.Localize(s.Place()), columns)
+	}
+	for i, c := range columns {
+		if at := findColumn(t.columns, c.Name); at >= 0 && t.columns[at].Type.Kind != 0 { // the sink reports the others
+			columns[i].Type, columns[i].Required = t.columns[at].Type, !t.columns[at].Nullable
+		}
+	}
+	return columns, nil
+}
+
+// change returns what the run will do to a column, or nil.
+func (t *table) change(name string) *stage.ColumnChange {
+	if at := slices.IndexFunc(t.changes, func(c stage.ColumnChange) bool { return c.Name == name }); at >= 0 {
+		return &t.changes[at]
+	}
+	return nil
 }

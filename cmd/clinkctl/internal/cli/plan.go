@@ -38,23 +38,24 @@ func newPlanCommand(a *app) *cobra.Command {
 
 // planReport is the output of plan.
 type planReport struct {
-	Does        string             `json:"does"`               // what `run` would do
-	Standing    *pipeline.Standing `json:"standing,omitempty"` // existing run that would be skipped or resumed
-	Job         plan.Plan          `json:"job"`
-	State       string             `json:"state"`
-	Grace       string             `json:"grace"`
-	Guarantee   string             `json:"guarantee"`
-	Columns     string             `json:"columns,omitempty"` // flag that pins the inferred columns
-	Key         string             `json:"key,omitempty"`
-	Again       int                `json:"again,omitempty"`
-	DefaultKey  string             `json:"default_key,omitempty"` // digest of plan and source, if no key was given
-	PlanDigest  string             `json:"plan_digest"`
-	Fingerprint string             `json:"fingerprint"` // of the source
-	Files       []plannedFile      `json:"files"`
-	Bytes       int64              `json:"bytes"`            // of all files
-	Memory      []sinkMemory       `json:"memory,omitempty"` // of the sinks' buffers
-	Warnings    []string           `json:"warnings,omitempty"`
-	Execution   string             `json:"execution,omitempty"` // with --temporal
+	Does        string                  `json:"does"`               // what `run` would do
+	Standing    *pipeline.Standing      `json:"standing,omitempty"` // existing run that would be skipped or resumed
+	Job         plan.Plan               `json:"job"`
+	State       string                  `json:"state"`
+	Grace       string                  `json:"grace"`
+	Guarantee   string                  `json:"guarantee"`
+	Columns     string                  `json:"columns,omitempty"` // flag that pins the inferred columns
+	Schema      []pipeline.SchemaChange `json:"schema_changes,omitempty"`
+	Key         string                  `json:"key,omitempty"`
+	Again       int                     `json:"again,omitempty"`
+	DefaultKey  string                  `json:"default_key,omitempty"` // digest of plan and source, if no key was given
+	PlanDigest  string                  `json:"plan_digest"`
+	Fingerprint string                  `json:"fingerprint"` // of the source
+	Files       []plannedFile           `json:"files"`
+	Bytes       int64                   `json:"bytes"`            // of all files
+	Memory      []sinkMemory            `json:"memory,omitempty"` // of the sinks' buffers
+	Warnings    []string                `json:"warnings,omitempty"`
+	Execution   string                  `json:"execution,omitempty"` // with --temporal
 
 	unverified bool // a destination could not be checked for an earlier export
 }
@@ -192,18 +193,18 @@ func (p *planReport) addColumns(ctx context.Context, e *pipeline.Engine, src sou
 		p.Warnings = append(p.Warnings, "plan does not read a pipe or run a command, so the columns were not checked; use clinkctl preview")
 		return nil
 	}
-	inferred, src, err := e.Inferred(ctx, p.Job, src)
+	resolved, err := e.ResolveSchema(ctx, p.Job, src)
 	if err != nil {
 		return err
 	}
-	if p.Job = inferred; inferred.Infer {
-		line, err := inferred.ColumnsLine()
+	if p.Job, p.Schema = resolved.Plan, resolved.Changes; p.Job.Infer {
+		line, err := p.Job.ColumnsLine()
 		if err != nil {
 			return err
 		}
 		p.Columns = "--columns " + singleQuote(line)
 	}
-	_, err = src.Head(ctx)
+	_, err = resolved.Source.Head(ctx)
 	return err
 }
 

@@ -43,6 +43,14 @@ func (p planReport) summary(s ui.Screen) string {
 		}
 		line(label, fmt.Sprintf("%s (%s)", sink.To, format))
 	}
+	for _, change := range p.Schema {
+		for _, difference := range change.Lines() {
+			line("Schema", difference)
+		}
+		for _, statement := range change.DDL {
+			line("DDL", statement)
+		}
+	}
 	line("State", p.State)
 	line("Execution", p.Execution)
 	line("Guarantee", p.Guarantee)

@@ -1,0 +1,182 @@
+package schema
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/widen"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// mixedTypes says what happens to a directory whose files have different types, and how to avoid it.
+const mixedTypes = "earlier Parquet files keep their types, so readers that apply the first file's types to the directory fail or silently round values; " +
+	"export to a new directory, export the earlier keys again with the same types and --overwrite, or read with union_by_name in DuckDB"
+
+const (
+	acceptLine   = "\n  to accept the change, add: "
+	setAsideLine = "\n  to set aside the rows that do not fit, add: "
+	rejectFlags  = "--on-bad-row reject --rejects-to rejects"
+)
+
+// refuse returns the failure for columns that the job may not change, with the flags that allow it.
+func (r *resolution) refuse(c *comparison) error {
+	d := c.refused
+	text := fmt.Sprintf("the source's columns differ from those of the previous run %s: %s", c.run, strings.Join(d.Lines(), "; "))
+	if slices.ContainsFunc(d.Missing, func(d Difference) bool { return d.known.Required }) {
+		return outcome.Failf(outcome.Usage, "", "%s\n  check that this is the right source; if it is, declare its columns as source.columns in the job file", text)
+	}
+	var policy, types []string
+	if len(d.Missing) > 0 {
+		policy = []string{"--on-schema-change evolve"}
+	} else if len(d.Added) > 0 {
+		policy = []string{"--on-schema-change add"}
+	}
+	for _, d := range d.Incompatible {
+		types = append(types, format.TypeFlag(d.Column, r.holdingBoth(d)))
+	}
+	if len(types) > 0 && !r.Plan.Rejects() && r.canSetAsideAll(d.Incompatible) {
+		text += setAsideLine + strings.Join(append(policy, rejectFlags), " ")
+	}
+	text += acceptLine + strings.Join(slices.Concat(policy, types), " ")
+	if len(types) > 0 && r.rules.frozen {
+		text += "\n  if a type changes, " + mixedTypes
+	}
+	return outcome.Fail(outcome.Usage, "", errors.New(text))
+}
+
+func (r *resolution) canSetAsideAll(all []Difference) bool {
+	return !slices.ContainsFunc(all, func(d Difference) bool { return !r.canSetAside(d) })
+}
+
+// holdingBoth returns a type that holds a column's earlier values and its new ones. If the job rejects
+// bad rows, a few values that are not numbers do not count.
+func (r *resolution) holdingBoth(d Difference) columnar.Type {
+	k, now, was := r.rules, d.source.Type, d.known.Type
+	if _, exact := fixed(was); exact && k.text && d.source.Sample != nil {
+		need := needed(d.source.Sample.Extent, was)
+		widened := d
+		widened.known.Type, _ = widen.Number(was, need)
+		if onlyNumbers(d.source) || r.Plan.Rejects() && !widened.hasChanged() {
+			now = need
+		}
+	}
+	if t, ok := widen.Number(was, now); ok && t.Precision <= columnar.MaxPrecision {
+		if k.text {
+			t = format.Spacious(t)
+		}
+		return t
+	}
+	text := columnar.Type{Kind: columnar.String}
+	switch nested := now.Kind.Nested() || was.Kind.Nested(); {
+	case now.Equal(was), now.Kind.IsNanos() && now.Kind.Micros() == was.Kind:
+		return now
+	case k.text && !k.untyped && nested && was.Kind != columnar.String:
+		return columnar.Type{Kind: columnar.JSON}
+	case !k.text && (casts(was, now) || !casts(now, text)):
+		return now
+	}
+	return text
+}
+
+// lacksColumns returns the error for a table that lacks some of the source's columns.
+func lacksColumns(t *table, added []Difference, related bool) error {
+	var own, lacked []string
+	for _, c := range t.columns {
+		own = append(own, c.Name)
+	}
+	for _, d := range added {
+		lacked = append(lacked, fmt.Sprintf("%q%s", d.Column, decode.DidYouMean(d.Column, own)))
+	}
+	text := fmt.Sprintf("the table has no column %s (it has %s); ", strings.Join(lacked, " or "), outcome.Abbreviate(own))
+	if !related {
+		return stage.Refuse(errors.New(text + "check the source and its header, or rename its columns with source.columns"))
+	}
+	return stage.Refuse(errors.New(text + "select and rename columns with source.columns, or let the run alter the table" + acceptLine + "--on-schema-change add"))
+}
+
+// cannotWiden returns the error for columns whose new values a table cannot be altered to hold. A new
+// column can hold them.
+func (r *resolution) cannotWiden(t *table, refused []Difference, why string) error {
+	var flags []string
+	for _, d := range refused {
+		to := d.change.Type
+		if to.Precision > columnar.MaxPrecision {
+			to = columnar.Type{Kind: columnar.String}
+		}
+		to = format.Spacious(to)
+		flags = append(flags, format.TypeFlag(successor(t, d.Column, to), to, "from="+r.sourceName(d.Column)))
+	}
+	if !r.Plan.Rejects() && r.canSetAsideAll(refused) && !slices.ContainsFunc(refused, func(d Difference) bool { return d.change.Length > 0 }) {
+		why += setAsideLine + rejectFlags
+	}
+	return stage.Refuse(fmt.Errorf("%s%s%s\n  that loads the values into new columns, and leaves %s NULL in new rows; keep it for later runs, or load a new table instead",
+		why, acceptLine, strings.Join(flags, " "), strings.Join(columnsOf(refused), ", ")))
+}
+
+func (r *resolution) sourceName(column string) string {
+	for _, c := range slices.Concat(r.Plan.Selected, r.Plan.Types) {
+		if c.Name == column && c.From != "" {
+			return c.From
+		}
+	}
+	return column
+}
+
+// successor returns the first of name_2, name_3 and so on that the table lacks, or has with that type.
+func successor(t *table, name string, to columnar.Type) string {
+	for n := 2; ; n++ {
+		next := fmt.Sprintf("%s_%d", name, n)
+		if at := findColumn(t.columns, next); at < 0 || t.columns[at].Type.Equal(to) && t.columns[at].Length == 0 {
+			return next
+		}
+	}
+}
+
+// warnAboutMisfits logs the columns that keep their types at the cost of rejected rows.
+func (r *resolution) warnAboutMisfits(misfits []Difference) {
+	for _, d := range misfits {
+		r.Log.Warn(fmt.Sprintf("column %s keeps its type, so the rows with values that do not fit it are rejected", d.Column), "type", d.From)
+	}
+}
+
+// warnAboutFirstValues logs the columns that stay strings although their first values have another type.
+func (r *resolution) warnAboutFirstValues(c *comparison, now []columnar.Column) {
+	for _, then := range c.columns {
+		at := indexOf(now, then.Name)
+		if !then.Unseen || at < 0 || now[at].Declared || !slices.ContainsFunc(c.next, func(c runstate.Column) bool { return c.Name == then.Name && c.Type == then.Type }) {
+			continue
+		}
+		if t := now[at].Type; t.Kind != 0 && t.Kind != columnar.String {
+			text := fmt.Sprintf("column %s had no values when it was first exported, so it stays a string and sorts as text; to change that, use %s",
+				then.Name, format.TypeFlag(then.Name, format.Spacious(r.rules.room(t))))
+			if r.rules.frozen {
+				text += ", but " + mixedTypes
+			}
+			r.Log.Warn(text)
+		}
+	}
+}
+
+// warnAboutPolicy logs where on_schema_change has no effect.
+func (r *resolution) warnAboutPolicy() {
+	p := r.Plan
+	if !p.AddColumns {
+		return
+	}
+	for _, s := range p.RowSinks() {
+		switch backend, err := r.Catalog.Backend(s.To); {
+		case err != nil, backend.Tables != nil:
+		case s.Records != nil:
+			r.Log.Warn("on_schema_change has no effect on a destination without a table to alter, except that the job's inferred columns may change", "destination", s.To)
+		case !p.Infer && len(p.Columns) == 0:
+			r.Log.Warn("on_schema_change has no effect, because records are copied without parsing; set sample_rows to have them parsed", "destination", s.To)
+		}
+	}
+}

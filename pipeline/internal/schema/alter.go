@@ -1,0 +1,152 @@
+package schema
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Alter makes the changes that were resolved for a destination, and reports whether there are any.
+// A sink that is open must then be opened again. Like a new table, they survive an aborted run.
+func (resolver *Resolver) Alter(ctx context.Context, changes []Change, to string) (altered bool, _ error) {
+	for _, c := range changes {
+		if c.Table != to || len(c.alter) == 0 {
+			continue
+		}
+		backend, err := resolver.Catalog.Backend(to)
+		if err != nil {
+			return false, err
+		}
+		done := stall.Wait(ctx, "alter the table of destination", to)
+		statements, err := backend.Tables.Alter(ctx, resolver.Sinks.Localize(c.sink.Place()), c.alter, false)
+		if done(); err != nil {
+			return false, outcome.DestinationFailure(to, err)
+		}
+		for _, statement := range statements {
+			resolver.Log.Warn("altered the table: "+statement, "destination", to)
+		}
+		altered = true
+	}
+	return altered, nil
+}
+
+// fitOutput is fitTables for a plan whose columns are already known.
+func (r *resolution) fitOutput(ctx context.Context) error {
+	schema, err := r.Plan.Schema()
+	if err != nil {
+		return nil // an invalid select list is reported elsewhere
+	}
+	for i := range schema.Columns {
+		schema.Columns[i].Declared = true
+	}
+	return r.fitTables(ctx, schema.Columns)
+}
+
+// fitTables compares the columns to write with each table, and plans the changes that the job allows.
+func (r *resolution) fitTables(ctx context.Context, columns []columnar.Column) error {
+	for _, t := range r.tables {
+		if len(columns) == 0 {
+			break
+		}
+		if err := r.fitTable(ctx, t, columns); err != nil {
+			return outcome.DestinationFailure(t.sink.To, err)
+		}
+	}
+	return nil
+}
+
+func (r *resolution) fitTable(ctx context.Context, t *table, columns []columnar.Column) error {
+	p := r.Plan
+	c := Change{Table: t.sink.To, Diff: r.rules.compareTable(columns, t.columns), sink: t.sink}
+	if len(c.Added) > 0 {
+		// A source that shares no column with the table is the wrong one, or has lost its header.
+		related := slices.ContainsFunc(columns, func(c columnar.Column) bool { return findColumn(t.columns, c.Name) >= 0 })
+		if _, err := r.tryAlter(ctx, t, c.Added); err != nil {
+			return err
+		} else if !p.AddColumns || !related {
+			return lacksColumns(t, c.Added, related)
+		}
+	}
+	if err := r.sortWidenings(ctx, t, &c.Diff); err != nil {
+		return err
+	}
+	var err error
+	if c.DDL, err = r.tryAlter(ctx, t, slices.Concat(c.Added, c.Widened)); err != nil {
+		return err
+	}
+	if t.changes = changesOf(slices.Concat(c.Added, c.Widened)); c.DDL != nil {
+		c.alter = t.changes
+	}
+	if !c.isEmpty() {
+		r.Changes = append(r.Changes, c)
+	}
+	return nil
+}
+
+// sortWidenings leaves in d.Widened what the run will widen, and moves the rest to d.Incompatible. The
+// sink then judges those columns value by value, unless the job evolves and can neither widen one nor
+// reject the sampled values that need it.
+func (r *resolution) sortWidenings(ctx context.Context, t *table, d *Diff) error {
+	p, wanted := r.Plan, d.Widened
+	d.Widened = nil
+	var possible, refused, setAside []Difference
+	var reasons []string
+	for _, w := range wanted {
+		sampled := w.source.Sample != nil && (!w.source.Declared || w.change.Length > 0)
+		if !sampled && !p.Evolve {
+			continue
+		}
+		_, err := r.tryAlter(ctx, t, []Difference{w})
+		if err == nil && sampled && r.rules.frozen && w.change.Length == 0 {
+			err = stage.Refuse(fmt.Errorf("column %q cannot be widened to %s, because the job also writes Parquet files, which must keep their types", w.Column, w.To))
+		}
+		switch {
+		case err != nil && !errors.Is(err, stage.ErrRefused):
+			return err
+		case err == nil && p.Evolve:
+			d.Widened = append(d.Widened, w)
+			continue
+		case err == nil:
+			possible = append(possible, w)
+		case !sampled:
+			r.Log.Warn(err.Error()+"; a value that does not fit will fail the run", "destination", t.sink.To)
+		case !p.Evolve:
+		case p.Rejects() && r.canSetAside(w):
+			setAside = append(setAside, w)
+		default:
+			refused, reasons = append(refused, w), append(reasons, err.Error())
+		}
+		d.Incompatible = append(d.Incompatible, w)
+	}
+	if len(refused) > 0 {
+		return r.cannotWiden(t, refused, strings.Join(reasons, "; "))
+	}
+	if len(possible) > 0 {
+		r.Log.Warn("some values do not fit the table; --on-schema-change evolve widens its columns", "columns", outcome.Abbreviate(columnsOf(possible)), "destination", t.sink.To)
+	}
+	r.warnAboutMisfits(setAside)
+	return nil
+}
+
+// tryAlter returns the statements that would resolve differences.
+func (r *resolution) tryAlter(ctx context.Context, t *table, differences []Difference) ([]string, error) {
+	if len(differences) == 0 {
+		return nil, nil
+	}
+	defer stall.Wait(ctx, "read the columns of destination", t.sink.To)()
+	return t.tables.Alter(ctx, r.Sinks.Localize(t.sink.Place()), changesOf(differences), true)
+}
+
+func changesOf(differences []Difference) (changes []stage.ColumnChange) {
+	for _, d := range differences {
+		changes = append(changes, d.change)
+	}
+	return changes
+}

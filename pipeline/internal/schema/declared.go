@@ -1,0 +1,126 @@
+package schema
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// wantedColumns returns those of the source's columns that the plan exports, under their output names.
+// Those with a declared type have it, and are marked Declared.
+func (r *resolution) wantedColumns(found []columnar.Column) (wanted []columnar.Column, err error) {
+	p := r.Plan
+	if slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool { return fmt.Sprint(s.Options["compat"]) == "true" }) {
+		for i, c := range found { // Spark cannot read nanosecond timestamps
+			found[i] = c.Transform(func(c *columnar.Column) { c.Type.Kind = c.Type.Kind.Micros() })
+		}
+	}
+	if len(p.Selected) == 0 {
+		if wanted, err = found, r.checkRareColumns(p, found); err != nil {
+			return nil, err
+		}
+	}
+	for _, d := range slices.Concat(p.Selected, p.Types) {
+		c, at := columnar.Column{Name: d.Name}, r.find(found, cmp.Or(d.From, d.Name))
+		if d.Type != "" {
+			if c, err = plan.ParseColumn(d); err != nil {
+				return nil, err
+			}
+			if c.Declared = true; at >= 0 {
+				c.Sample = found[at].Sample
+			}
+		} else if at >= 0 {
+			c = found[at]
+			c.Name = d.Name
+		}
+		switch selected := len(p.Selected) > 0; {
+		case !selected && at >= 0:
+			wanted[at] = c
+		case selected && (at >= 0 || c.Declared || len(found) == 0), !selected && r.mayHide(found):
+			wanted = append(wanted, c)
+		case selected && !p.AddColumns && !r.missingIsNull():
+			return nil, notFound(d.Name, found)
+		}
+	}
+	return wanted, r.checkRenames(wanted)
+}
+
+// mayHide reports whether the source can have a column that inference has not found.
+func (r *resolution) mayHide(found []columnar.Column) bool {
+	return len(found) > 0 && r.rules.text && !r.rules.untyped && r.rows >= r.Plan.SampleLimit()
+}
+
+func (r *resolution) checkRenames(wanted []columnar.Column) error {
+	for _, d := range r.Plan.Types {
+		if i := indexOf(wanted, d.Name); d.From != "" && i >= 0 && (!wanted[i].Declared || indexOf(wanted[i+1:], d.Name) >= 0) {
+			return outcome.Failf(outcome.Usage, "", "cannot rename column %s to %s, which the source also has; choose another name", d.From, d.Name)
+		}
+	}
+	return nil
+}
+
+// find returns the index of the source column that a declared name stands for, or -1.
+func (r *resolution) find(found []columnar.Column, name string) int {
+	at := indexOf(found, name)
+	if at < 0 && (r.rules.untyped || r.Plan.Source.Options["case"] == "ignore") {
+		at = slices.IndexFunc(found, func(c columnar.Column) bool { return format.Folded(strings.TrimSpace(c.Name)) == format.Folded(name) })
+	}
+	return at
+}
+
+func indexOf(columns []columnar.Column, name string) int {
+	return slices.IndexFunc(columns, func(c columnar.Column) bool { return c.Name == name })
+}
+
+func named(name string) func(runstate.Column) bool {
+	return func(c runstate.Column) bool { return c.Name == name }
+}
+
+// applyDeclarations puts the plan's columns in the selected order, and gives them their declarations.
+// A declared name that neither the source nor an earlier export has is an error.
+func (r *resolution) applyDeclarations(found []columnar.Column) error {
+	p := &r.Plan
+	if len(p.Columns) == 0 {
+		return nil
+	}
+	var selected []runstate.Column
+	for _, d := range slices.Concat(p.Selected, p.Types) {
+		at := slices.IndexFunc(p.Columns, named(d.Name))
+		switch {
+		case at < 0 && len(found) > 0 && !r.inTable(d.Name):
+			return notFound(cmp.Or(d.From, d.Name), found)
+		case at < 0:
+			continue
+		case d.Type != "":
+			p.Columns[at] = d
+		}
+		if selected = append(selected, p.Columns[at]); len(p.Types) > 0 && d.Type == columnar.String.String() {
+			p.Resolved.Lenient = append(p.Resolved.Lenient, d.Name)
+		}
+	}
+	if len(p.Selected) > 0 {
+		p.Columns = selected
+	}
+	return nil
+}
+
+func notFound(name string, found []columnar.Column) error {
+	var names []string
+	for _, c := range found {
+		names = append(names, c.Name)
+	}
+	return outcome.Failf(outcome.Usage, "", "column %q was not found in the source, which has %s; check the name, or declare its type in source.columns", name, outcome.Abbreviate(names))
+}
+
+// missingIsNull reports whether the job itself says that a missing column is NULL.
+func (r *resolution) missingIsNull() bool {
+	missing, given := r.Plan.Source.Options["missing"]
+	return given && missing != "fail"
+}

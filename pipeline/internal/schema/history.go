@@ -1,0 +1,306 @@
+package schema
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// baseline is the earlier export whose columns a run continues.
+type baseline struct {
+	run     runstate.Token
+	columns []runstate.Column
+	types   []runstate.Column // its declarations that still apply
+	added   []string          // as in plan.Resolved
+	beyond  bool              // it had rows beyond its sample
+}
+
+// comparison is the result of comparing the source with a baseline.
+type comparison struct {
+	baseline
+	next    []runstate.Column
+	diff    Diff
+	refused Diff // the part of diff that the job does not allow
+}
+
+// historyColumns sets the plan's columns from the job's history and, where that has none, from the sample.
+func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) (err error) {
+	var c *comparison
+	if !r.rules.text || r.Plan.Select != "" || !r.Plan.OnlyUpserts() { // the columns of a changelog vary: deletes have only keys
+		if c, err = r.compareWithState(now, false); c == nil && err == nil {
+			c, err = r.compareWithManifest(now, r.previous.closest(ctx))
+		}
+	}
+	switch {
+	case err != nil:
+		return err
+	case c == nil:
+		r.firstColumns(now)
+	case !c.refused.isEmpty():
+		return r.refuse(c)
+	default:
+		r.adopt(c)
+		r.warnAboutFirstValues(c, now)
+	}
+	r.allowAbsent(r.mayBeAbsent(r.Plan.Resolved.Added))
+	return nil
+}
+
+// mayBeAbsent returns a test for the columns that the job's policy lets a source lack.
+func (r *resolution) mayBeAbsent(added []string) func(name string) bool {
+	return func(name string) bool {
+		return r.Plan.Evolve || r.missingIsNull() || r.Plan.AddColumns && slices.Contains(added, name)
+	}
+}
+
+// compareWithState compares the source with the job's latest run that has rows, was not aborted and
+// wrote the same kind of format. Incompatible runs with declared columns are skipped, which takes the
+// full history. It returns nil if there is no such run.
+func (r *resolution) compareWithState(now []columnar.Column, fullHistory bool) (*comparison, error) {
+	runs, err := r.Store.WorkingSet(r.Plan.Name)
+	if fullHistory {
+		runs, err = r.Store.Runs(r.Plan.Name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	skipped := false
+	for _, e := range slices.Backward(r.Store.WithCommit(runs, r.Latest)) {
+		then, err := r.comparablePlan(e)
+		if err != nil {
+			return nil, err
+		} else if then == nil {
+			continue
+		}
+		if wroteNothing(e.View.State, *then) {
+			skipped = true
+			continue
+		}
+		c, err := r.compareWith(now, r.baselineOf(e, *then))
+		if err != nil || then.Infer || c.refused.isEmpty() {
+			return c, err
+		}
+		if skipped = true; !fullHistory {
+			break
+		}
+	}
+	if skipped && !fullHistory {
+		return r.compareWithState(now, true)
+	}
+	return nil, nil
+}
+
+// comparablePlan returns the plan of a run that can be a baseline, or nil.
+func (r *resolution) comparablePlan(e runstore.Entry) (*plan.Plan, error) {
+	b := e.Begun()
+	if b == nil || e.View.State.Decision == runstate.Abort {
+		return nil, nil
+	}
+	then, err := plan.Decode(b.Plan)
+	if err != nil {
+		return nil, err
+	}
+	if was, err := r.evolution(then); err != nil || was.fixedSchema != r.rules.fixedSchema || len(then.Columns) == 0 {
+		return nil, nil
+	}
+	return &then, nil
+}
+
+// wroteNothing reports whether a run has committed without a file or row, and so establishes no types.
+func wroteNothing(s *runstate.State, p plan.Plan) bool {
+	return p.Infer && s.Decision == runstate.Commit && s.Totals().Rows == 0 && p.OnEmpty != plan.EmptyWrite
+}
+
+// Role names the committed runs that compareWithState treats alike, so that the state's working
+// set keeps the latest of each kind.
+func (resolver *Resolver) Role(s *runstate.State) string {
+	p, err := plan.Decode(s.Begun.Plan)
+	k, unknown := resolver.evolution(p)
+	role := fmt.Sprint("schema ", err == nil, unknown == nil, k.fixedSchema, p.Infer || len(p.Columns) > 0)
+	if wroteNothing(s, p) {
+		role += " empty"
+	}
+	return role
+}
+
+func (r *resolution) baselineOf(e runstore.Entry, then plan.Plan) baseline {
+	totals := e.View.State.Totals()
+	b := baseline{run: e.Run, columns: then.Columns, added: then.Resolved.Added,
+		beyond: !then.Infer || totals.Rows+totals.Rejected+totals.Filtered > then.SampleLimit()}
+	for _, d := range then.Types {
+		// Inference could not confirm a type such as uuid. Plain numbers go on widening instead.
+		c, err := plan.ParseColumn(d)
+		if _, exact := fixed(c.Type); err == nil && r.rules.text && len(r.Plan.Selected) == 0 && d.From == "" &&
+			(!exact || d.Decimal+d.Thousands != "") && !slices.ContainsFunc(r.Plan.Types, named(d.Name)) {
+			b.types = append(b.types, d)
+		}
+	}
+	return b
+}
+
+// compareWithManifest compares the source with an earlier export, which may be nil. Only the job's own
+// is binding. Another job's matters only in a format with a schema. It is an error if it evidently
+// describes the same table, and is adopted only if that job may be this one.
+func (r *resolution) compareWithManifest(now []columnar.Column, x *history.Previous) (*comparison, error) {
+	if x == nil || len(x.Manifest.Columns) == 0 || x.Kinship != history.Own && (!r.rules.fixedSchema || len(now) == 0 || r.Plan.Select != "") {
+		return nil, nil
+	}
+	m := x.Manifest
+	recorded := m.Columns
+	if m.SourceColumns != nil {
+		recorded = m.SourceColumns
+	}
+	b := baseline{run: m.Run, added: m.AddedColumns, beyond: m.Rows+m.Rejected > r.Plan.SampleLimit()}
+	for _, c := range recorded {
+		b.columns = append(b.columns, runstate.Column{Name: c.Name, Type: c.Type, Unseen: c.Unseen})
+	}
+	c, err := r.compareWith(now, b)
+	if err != nil || x.Kinship == history.Own {
+		return c, err
+	}
+	if x.Kinship == history.Unrelated {
+		c.refused.Incompatible = c.diff.Incompatible // its types are not adopted, so no row would be rejected
+	}
+	sameTable := len(c.diff.Added) == 0 || len(c.diff.Missing) == 0
+	switch fits := c.refused.isEmpty() && (sameTable || x.Kinship == history.SameSource); {
+	case fits && x.Kinship > history.Unrelated, !fits && sameTable:
+		return c, nil
+	case !fits:
+		r.Log.Warn("the destination has another job's files with different columns; use one directory per table", "job", m.Job, "difference", c.diff.Lines()[0])
+	case !slices.EqualFunc(r.rules.fresh(now...), b.columns, func(a, b runstate.Column) bool { return a.Name == b.Name && a.Type == b.Type }):
+		r.Log.Warn(fmt.Sprintf("the destination has another job's files, whose columns differ in order or type; use one directory per table, "+
+			"or add `owns: [%s]` to the job file to keep that job's columns", m.Job), "job", m.Job)
+	}
+	return nil, nil
+}
+
+// compareWith compares the source with a baseline, and applies the job's policies to the result.
+func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *comparison, err error) {
+	p, c := r.Plan, &comparison{baseline: then}
+	now = slices.Clone(now)
+	for i := range now {
+		if !now[i].Declared && slices.Contains(p.Source.Detected.Partitions, now[i].Name) &&
+			slices.ContainsFunc(then.columns, func(c runstate.Column) bool { return c.Name == now[i].Name && c.Type == "string" }) {
+			now[i].Type = columnar.Type{Kind: columnar.String} // month=10 after month=09
+		}
+	}
+	if c.next, c.diff, err = r.rules.compare(now, then); err != nil {
+		return nil, err
+	}
+	if !p.AddColumns && !r.rules.follows {
+		c.refused.Added = c.diff.Added
+	}
+	if p.AddColumns && len(c.diff.Missing) > 0 {
+		c.added = slices.Concat(c.added, r.addedEarlier(c.diff.Missing, c.added))
+	}
+	mayBeAbsent, unrelated := r.mayBeAbsent(c.added), len(c.diff.Missing) == len(then.columns)
+	for _, d := range c.diff.Missing {
+		at := slices.IndexFunc(c.next, named(d.Column))
+		if r.rules.follows && !r.inTable(d.Column) { // it was dropped on both sides
+			c.next = slices.Delete(c.next, at, at+1)
+		} else if d.known.Required = unrelated || c.next[at].Required; d.known.Required || !mayBeAbsent(d.Column) {
+			c.refused.Missing = append(c.refused.Missing, d)
+		}
+	}
+	for _, d := range c.diff.Incompatible {
+		if !p.Rejects() || !r.canSetAside(d) {
+			c.refused.Incompatible = append(c.refused.Incompatible, d)
+		}
+	}
+	return c, nil
+}
+
+// canSetAside reports whether the values that do not fit a column can be treated as bad rows.
+func (r *resolution) canSetAside(d Difference) bool {
+	return r.rules.text && d.source.Sample != nil && d.reason == "" && !d.hasChanged()
+}
+
+// addedEarlier returns those missing columns, besides the recorded ones, that the job's first export in
+// the state lacked. Earlier releases did not record which columns they added.
+func (r *resolution) addedEarlier(missing []Difference, recorded []string) (added []string) {
+	names := slices.DeleteFunc(columnsOf(missing), func(name string) bool { return slices.Contains(recorded, name) })
+	if len(names) == 0 || r.Plan.Evolve {
+		return nil
+	}
+	runs, _ := r.Store.Runs(r.Plan.Name) // without them, the columns count as missing
+	for _, e := range runs {
+		if then, _ := r.comparablePlan(e); then != nil && !wroteNothing(e.View.State, *then) {
+			return slices.DeleteFunc(names, func(name string) bool { return slices.ContainsFunc(then.Columns, named(name)) })
+		}
+	}
+	return nil
+}
+
+// firstColumns sets the columns of a job that has no history.
+func (r *resolution) firstColumns(now []columnar.Column) {
+	p := &r.Plan
+	if r.createsTableFromNothing() {
+		return
+	}
+	p.Columns = r.rules.fresh(now...)
+	if slices.ContainsFunc(now, func(c columnar.Column) bool { return c.Type.Kind != 0 }) {
+		r.deferColumns(slices.DeleteFunc(slices.Clone(now), func(c columnar.Column) bool { return !p.Evolve || !r.canDefer(c) }))
+	}
+}
+
+// adopt sets the plan's columns to those of an accepted comparison.
+func (r *resolution) adopt(c *comparison) {
+	p := &r.Plan
+	p.Columns, p.Types = c.next, slices.Concat(p.Types, c.types)
+	var deferred []columnar.Column
+	c.diff.Added = slices.DeleteFunc(c.diff.Added, func(d Difference) bool {
+		if (p.Evolve || r.rows == 0) && r.canDefer(d.source) {
+			deferred = append(deferred, d.source)
+			return true
+		}
+		return false
+	})
+	r.deferColumns(deferred)
+	p.Resolved.Added = slices.Concat(c.added, columnsOf(c.diff.Added))
+	if p.Source.Format == "" { // a database
+		p.Resolved.Optional = slices.DeleteFunc(columnsOf(c.diff.Missing), func(name string) bool { return !slices.ContainsFunc(p.Columns, named(name)) })
+	}
+	if r.rules.follows { // the tables are compared instead
+		return
+	}
+	if !c.diff.isEmpty() {
+		r.Changes = append(r.Changes, Change{Run: c.run, Diff: c.diff})
+	}
+	if len(c.diff.Added) > 0 {
+		r.Log.Warn("added nullable columns, which earlier files lack", "columns", outcome.Abbreviate(columnsOf(c.diff.Added)))
+	}
+	if len(c.diff.Missing) > 0 {
+		r.Log.Warn("the source lacks some of the job's columns, so they are NULL", "columns", outcome.Abbreviate(columnsOf(c.diff.Missing)))
+	}
+	r.warnAboutMisfits(c.diff.Incompatible)
+}
+
+// canDefer reports whether a new column can stay out of an output with a schema until values show its
+// type. The sample must be the whole source.
+func (r *resolution) canDefer(c columnar.Column) bool {
+	p := r.Plan
+	return c.Type.Kind == 0 && r.rules.text && r.rules.fixedSchema && r.rows < p.SampleLimit() && !isRowKind(c) &&
+		!p.Transforms() && len(p.Selected) == 0 && !slices.Contains(p.Source.Detected.Partitions, c.Name) &&
+		!slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool {
+			return slices.Contains(s.PartitionBy, c.Name) || s.Upserts() && slices.Contains(s.Records.PrimaryKey, c.Name)
+		})
+}
+
+// deferColumns leaves columns out of the export.
+func (r *resolution) deferColumns(columns []columnar.Column) {
+	p := &r.Plan
+	for _, c := range columns {
+		p.Columns = slices.DeleteFunc(p.Columns, named(c.Name))
+		p.Resolved.Deferred = append(p.Resolved.Deferred, c.Name)
+	}
+	if len(columns) > 0 {
+		r.Log.Info("new columns without values are left out until they have some", "columns", outcome.Abbreviate(p.Resolved.Deferred))
+	}
+}

@@ -1,0 +1,215 @@
+// Package schema resolves a job's columns. A column's type comes from the first of these that has it:
+// the job's declarations, the destination table, the job's history, and a sample of the source.
+package schema
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// Resolver resolves columns. Only Alter modifies anything.
+type Resolver struct {
+	*process.Env
+	Store *runstore.Store
+	Sinks *sinks.Opener
+	// Latest is the job's latest commit according to its destinations, or nil if that is not known.
+	Latest *runstate.State
+}
+
+// Resolution is a plan with its columns, and a source opened for them.
+type Resolution struct {
+	Plan    plan.Plan
+	Source  source.Source
+	Changes []Change
+}
+
+// resolution is the state of one call of Explain.
+type resolution struct {
+	*Resolver
+	Resolution
+	rules    evolution
+	previous *previousExport
+	tables   []*table // that exist
+	rows     int64    // sampled from a text source
+}
+
+// ResolveStreams replaces the plan and source of each stream with the resolved ones.
+func (resolver *Resolver) ResolveStreams(ctx context.Context, all []*streams.Stream) (changes []Change, _ error) {
+	for _, s := range all {
+		r, err := resolver.Explain(ctx, s.Plan, s.Source)
+		if s.Plan, s.Source = r.Plan, r.Source; err != nil {
+			return nil, err
+		}
+		changes = append(changes, r.Changes...)
+	}
+	return changes, nil
+}
+
+// Resolve is Explain without the changes.
+func (resolver *Resolver) Resolve(ctx context.Context, spec plan.Plan, src source.Source) (plan.Plan, source.Source, error) {
+	r, err := resolver.Explain(ctx, spec, src)
+	return r.Plan, r.Source, err
+}
+
+// Explain fills in a plan's undeclared columns, and says how they differ from its tables and its
+// previous export. It fails if on_schema_change does not allow that.
+func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src source.Source) (Resolution, error) {
+	defer stall.Wait(ctx, "read the columns of source", spec.Source.Path)()
+	r := &resolution{Resolver: resolver, previous: &previousExport{resolver: resolver, plan: spec}}
+	var err error
+	if r.Plan, r.Source, err = resolver.detect(ctx, spec, src, r.previous); err != nil {
+		return r.Resolution, err
+	}
+	if r.rules, err = resolver.evolution(r.Plan); err != nil {
+		return r.Resolution, err
+	}
+	r.warnAboutPolicy()
+	if spec.Infer {
+		err = r.infer(ctx)
+	} else {
+		err = r.checkDeclared(ctx)
+	}
+	return r.Resolution, err
+}
+
+// checkDeclared resolves a plan that declares all of its columns, or copies records without any.
+func (r *resolution) checkDeclared(ctx context.Context) (err error) {
+	p := &r.Plan
+	if err := checkChangelog(ctx, *p, r.Source, nil); err != nil {
+		return err
+	}
+	if p.AddColumns {
+		if err := r.describeTables(ctx); err != nil {
+			return err
+		}
+		if err := r.fitOutput(ctx); err != nil {
+			return err
+		}
+	}
+	if p.Evolve && p.Source.Format != "ndjson" { // whose keys are optional anyway
+		r.allowAbsent(func(string) bool { return true })
+	}
+	if !p.Source.Traits().Files || p.Resolved.Optional != nil {
+		r.Source, err = r.Bind(ctx, *p, r.Source)
+	}
+	return err
+}
+
+// infer resolves a plan that leaves the type of some column open.
+func (r *resolution) infer(ctx context.Context) error {
+	p := &r.Plan
+	found, err := r.Source.Infer(ctx)
+	if err != nil {
+		return outcome.SourceFailure(err)
+	}
+	for _, c := range found {
+		if c.Sample != nil {
+			r.rows = max(r.rows, c.Sample.Rows)
+		}
+	}
+	now, err := r.wantedColumns(slices.Clone(found))
+	if err != nil {
+		return err
+	}
+	if err := r.describeTables(ctx); err != nil {
+		return err
+	}
+	fromTable, err := r.chooseColumns(ctx, now, found)
+	if !fromTable {
+		defer r.warnAboutTypes(now, err != nil) // they also explain a schema change
+	}
+	if err != nil {
+		return err
+	}
+	if err := checkChangelog(ctx, *p, r.Source, found); err != nil {
+		return err
+	}
+	if len(p.Columns) == 0 && p.OnEmpty == plan.EmptyWrite {
+		return outcome.Failf(outcome.Usage, "", "cannot infer columns from an empty source, and on_empty: write needs them; declare the columns")
+	}
+	if err := p.CheckPartitions(); err != nil {
+		return outcome.Fail(outcome.Usage, "", err)
+	}
+	if p.MayCopy(now) {
+		if p.Copied, err = r.Source.Copies(ctx); err != nil {
+			return outcome.SourceFailure(err)
+		}
+	}
+	r.Source, err = r.Bind(ctx, *p, r.Source)
+	return err
+}
+
+// chooseColumns sets the plan's columns, given the wanted ones among those found in the source. It
+// reports whether a table decides their types.
+func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Column) (fromTable bool, err error) {
+	if r.rules.text && r.Plan.Select == "" {
+		if fromTable, err = r.tableColumns(ctx, now); err != nil {
+			return true, err
+		}
+	}
+	if !fromTable {
+		err = r.historyColumns(ctx, now)
+	}
+	if err == nil {
+		err = r.applyDeclarations(found)
+	}
+	if r.Plan.AddRowKind(); err == nil && !fromTable {
+		err = r.fitOutput(ctx)
+	}
+	return fromTable, err
+}
+
+// allowAbsent lets the files of a source lack those nullable columns for which may returns true.
+func (r *resolution) allowAbsent(may func(name string) bool) {
+	for _, c := range r.Plan.Columns {
+		if r.Plan.Source.Format != "" && !c.Required && c.Value == "" && may(c.Name) {
+			r.Plan.Resolved.Optional = append(r.Plan.Resolved.Optional, c.Name)
+		}
+	}
+}
+
+// GuessColumns returns column declarations for a source. Columns without values have Kind 0.
+func (resolver *Resolver) GuessColumns(ctx context.Context, spec plan.Plan, src source.Source) ([]columnar.Column, error) {
+	spec, src, err := resolver.detect(ctx, spec, src, &previousExport{resolver: resolver, plan: spec})
+	if err != nil {
+		return nil, err
+	}
+	columns, err := src.Infer(ctx)
+	if err != nil {
+		return nil, outcome.SourceFailure(err)
+	}
+	k, err := resolver.evolution(spec)
+	for i, c := range columns {
+		resolver.warnAboutType(c)
+		if c.Type.Kind != 0 {
+			columns[i].Type = k.room(c.Type)
+		}
+	}
+	return columns, err
+}
+
+// Bind returns a source that reads the columns of p: src itself if it is a snapshot.
+func (resolver *Resolver) Bind(ctx context.Context, p plan.Plan, src source.Source) (_ source.Source, err error) {
+	if snapshot, ok := src.(source.Snapshot); ok {
+		err = snapshot.Bind(ctx, p)
+	} else if files, ok := src.(source.Rebinder); ok {
+		src, err = files.Rebind(ctx, p)
+	} else {
+		src, _, err = resolver.Catalog.Sources().Find(ctx, p)
+	}
+	if err != nil {
+		return src, outcome.SourceFailure(err)
+	}
+	return src, nil
+}

@@ -116,7 +116,7 @@ func notFound(name string, found []columnar.Column) error {
 	for _, c := range found {
 		names = append(names, c.Name)
 	}
-	return outcome.Failf(outcome.Usage, "", "column %q was not found in the source, which has %s; check the name, or declare its type in source.columns", name, outcome.Abbreviate(names))
+	return outcome.Failf(outcome.Usage, "", "column %q was not found in the source, which has %s; check the name, or declare it with its type in source.columns", name, outcome.Abbreviate(names))
 }
 
 // missingIsNull reports whether the job itself says that a missing column is NULL.

@@ -17,6 +17,7 @@ type evolution struct {
 	fixedSchema bool // an output stores a schema, so inferred types leave room
 	frozen      bool // an output is files with a schema, whose types must never change
 	follows     bool // the source has types and all outputs are tables, so only they restrict it
+	jsonAsText  bool // the only output stores JSON in string columns, where a string needs no quotes
 	transforms  bool // the job has a filter or a select list
 }
 
@@ -34,6 +35,7 @@ func (resolver *Resolver) evolution(p plan.Plan) (k evolution, err error) {
 		if s.Records != nil { // as for Parquet, leave room in the types of a table that may be created
 			backend, err := resolver.Catalog.Backend(s.To)
 			k.fixedSchema = k.fixedSchema || err == nil && (backend.Columns != nil || backend.Tables != nil)
+			k.jsonAsText = k.jsonAsText || k.text && backend.TypedColumns && len(p.RowSinks()) == 1 && !k.transforms
 			continue
 		}
 		w, err := resolver.Sinks.Writer(s)
@@ -59,6 +61,9 @@ func (k evolution) room(t columnar.Type) columnar.Type {
 func (k evolution) typeOf(c columnar.Column) columnar.Type {
 	if c.Declared {
 		return c.Type
+	}
+	if k.jsonAsText && c.Type.Kind == columnar.JSON {
+		return columnar.Type{Kind: columnar.String}
 	}
 	return k.room(c.Type)
 }

@@ -49,6 +49,11 @@ func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) 
 		r.adopt(c)
 		r.warnAboutFirstValues(c, now)
 	}
+	for _, c := range r.Plan.Columns {
+		if r.rules.jsonAsText && c.Type == columnar.String.String() {
+			r.Plan.Resolved.Lenient = append(r.Plan.Resolved.Lenient, c.Name)
+		}
+	}
 	r.allowAbsent(r.mayBeAbsent(r.Plan.Resolved.Added))
 	return nil
 }

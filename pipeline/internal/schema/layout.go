@@ -2,14 +2,18 @@ package schema
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/stage"
@@ -107,8 +111,37 @@ func (resolver *Resolver) compareHeaders(ctx context.Context, spec plan.Plan, sr
 	}
 	if n, err := text.Head(start, true); err != nil || !text.SameHead(start[:n], head) {
 		resolver.Log.Warn("the header differs from that of the previous export, and rows are copied unchanged, so readers that go by position will mix up the columns; "+
-			"use --columns to fix their order", "previous_file", file)
+			"use --columns to fix their order", "difference", headerDifference(f, options, head, start[:n]), "previous_file", file)
 	}
+}
+
+// headerDifference says how a header differs from an earlier one. It quotes only the new one.
+func headerDifference(f format.Format, options map[string]any, now, before []byte) string {
+	is, was := headerNames(f, now), headerNames(f, before)
+	if len(is) > 1 && len(was) <= 1 && bytes.ContainsAny(before, ",;|\t") {
+		return fmt.Sprintf("the delimiter is now %q", cmp.Or(options["delimiter"], ","))
+	}
+	var parts []string
+	added := slices.DeleteFunc(slices.Clone(is), func(name string) bool { return slices.Contains(was, name) })
+	if len(added) > 0 {
+		parts = append(parts, "new columns: "+outcome.Abbreviate(added))
+	}
+	if missing := len(was) - len(is) + len(added); missing > 0 {
+		parts = append(parts, fmt.Sprintf("missing columns: %d", missing))
+	}
+	return cmp.Or(strings.Join(parts, "; "), "the order is now "+outcome.Abbreviate(is))
+}
+
+// headerNames returns the names in a header, or nil if it is invalid.
+func headerNames(f format.Format, head []byte) (names []string) {
+	if inferrer, ok := f.(format.Inferrer); ok {
+		if sampler := inferrer.NewSampler(); sampler.AddHead(head) == nil {
+			for _, c := range sampler.Columns() {
+				names = append(names, c.Name)
+			}
+		}
+	}
+	return names
 }
 
 // firstFile locates a file of an export.

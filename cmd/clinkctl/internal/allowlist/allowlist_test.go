@@ -24,6 +24,16 @@ const workerURL = "postgres://etl:secret@db/shop"
 
 var errOpened = errors.New("opened")
 
+type unopenedTables struct{}
+
+func (unopenedTables) Describe(context.Context, stage.Place) ([]stage.TableColumn, error) {
+	return nil, errOpened
+}
+
+func (unopenedTables) Alter(context.Context, stage.Place, []stage.ColumnChange, bool) ([]string, error) {
+	return nil, errOpened
+}
+
 // restricted returns the production connectors behind a list. They return errOpened instead of connecting.
 func restricted(t *testing.T, entries ...string) wiring.Wiring {
 	t.Helper()
@@ -34,6 +44,7 @@ func restricted(t *testing.T, entries ...string) wiring.Wiring {
 		b.Open = func(context.Context, stage.Place, bool) (stage.Sink, error) { return nil, errOpened }
 		b.Store = func(context.Context, stage.Place) (stage.Store, error) { return nil, errOpened }
 		b.State = func(context.Context, stage.Place) (runstate.Objects, error) { return nil, errOpened }
+		b.Tables = unopenedTables{}
 		b.Columns = func(context.Context, stage.Place, []columnar.Column) ([]columnar.Column, error) {
 			return nil, errOpened
 		}
@@ -78,7 +89,9 @@ func checkPlaces(t *testing.T, places map[string]stage.Place) {
 			_, store := b.Store(t.Context(), at)
 			_, state := b.State(t.Context(), at)
 			_, columns := b.Columns(t.Context(), at, nil)
-			return []error{sink, store, state, columns}
+			_, describe := b.Tables.Describe(t.Context(), at)
+			_, alter := b.Tables.Alter(t.Context(), at, nil, false)
+			return []error{sink, store, state, columns, describe, alter}
 		})
 	}
 }

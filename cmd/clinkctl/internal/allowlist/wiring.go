@@ -62,6 +62,9 @@ func (l List) guard(b stage.Backend, check func(stage.Place) error) stage.Backen
 			return b.Columns(ctx, at, inferred)
 		}
 	}
+	if b.Tables != nil {
+		guarded.Tables = guardedTables{b.Tables, check}
+	}
 	if b.State != nil {
 		guarded.State = func(ctx context.Context, at stage.Place) (runstate.Objects, error) {
 			if err := check(at); err != nil {
@@ -123,4 +126,24 @@ func (s guardedStore) Close() error {
 		return c.Close()
 	}
 	return nil
+}
+
+// guardedTables calls check before it connects.
+type guardedTables struct {
+	tables stage.Tables
+	check  func(stage.Place) error
+}
+
+func (g guardedTables) Describe(ctx context.Context, at stage.Place) ([]stage.TableColumn, error) {
+	if err := g.check(at); err != nil {
+		return nil, err
+	}
+	return g.tables.Describe(ctx, at)
+}
+
+func (g guardedTables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) ([]string, error) {
+	if err := g.check(at); err != nil {
+		return nil, err
+	}
+	return g.tables.Alter(ctx, at, changes, dryRun)
 }

@@ -9,9 +9,10 @@ import (
 // Reading is how a run read its source. Manifests record it, so that a job that has lost its state
 // reads the next source in the same way.
 type Reading struct {
-	Detect        bool              `json:"detect,omitempty"`         // dialect and partition detection was enabled
-	SourceColumns []runstate.Column `json:"source_columns,omitempty"` // the input of a select list
-	AddedColumns  []string          `json:"added_columns,omitempty"`  // the job's first exports lacked them
+	Detect          bool              `json:"detect,omitempty"`           // dialect and partition detection was enabled
+	SourceColumns   []runstate.Column `json:"source_columns,omitempty"`   // the input of a select list
+	AddedColumns    []string          `json:"added_columns,omitempty"`    // the job's first exports lacked them
+	DeferredColumns []string          `json:"deferred_columns,omitempty"` // had no values, and were left out
 }
 
 // ReadingOf extracts the Reading from a run's plan. The plans of the first release, which had no
@@ -21,11 +22,11 @@ func ReadingOf(b *runstate.Begun) (r Reading) {
 		Revision int
 		Select   string
 		Columns  []runstate.Column
-		Resolved struct{ Added []string }
+		Resolved struct{ Added, Deferred []string }
 		Source   struct{ Detected struct{ Off bool } }
 	}
 	r.Detect = json.Unmarshal(b.Plan, &plan) == nil && plan.Revision > 0 && !plan.Source.Detected.Off
-	r.AddedColumns = plan.Resolved.Added
+	r.AddedColumns, r.DeferredColumns = plan.Resolved.Added, plan.Resolved.Deferred
 	if plan.Select != "" {
 		r.SourceColumns = plan.Columns
 	}

@@ -77,8 +77,8 @@ func (p Plan) Projection() (*Projection, error) {
 		}
 		to := projected{Column: column, from: -1, value: c.Value}
 		if c.Value == "" && (p.Source.Format != "" || !optional[c.Name]) {
-			column = p.forReading(column, c)
 			column.Optional, column.Lenient = optional[c.Name], lenient[c.Name]
+			column = p.forReading(column, c)
 			to.from = pr.read(column, c.From, named)
 			if got := pr.Read.Columns[to.from]; !got.Type.Equal(column.Type) || got.Cast != column.Cast || !sameNotation(got, column) {
 				return nil, fmt.Errorf("column %s: source column %s is already read as %s", c.Name, got.Name, got.Type)

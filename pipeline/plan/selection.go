@@ -44,6 +44,7 @@ func (p Plan) forReading(column columnar.Column, c runstate.Column) columnar.Col
 		column.Notation = &columnar.Notation{Format: c.Format, Decimal: c.Decimal, Thousands: c.Thousands}
 	}
 	if slices.ContainsFunc(p.Types, func(t runstate.Column) bool { return t.Name == c.Name }) {
+		column.Lenient = column.Lenient || column.Type.Kind == columnar.String
 		return column.Transform(func(c *columnar.Column) { c.Declared = true })
 	}
 	if len(p.Selected) > 0 && p.Infers(c.Name) {

@@ -119,7 +119,7 @@ func (n *newRun) readNothing(ctx context.Context) error {
 	p.OnEmpty, p.MinRows, p.ExpectRows, p.CommitCheckpoints, n.empty = plan.EmptySkip, 0, nil, false, true
 	if last := n.previous; last != nil && p.Infer { // the next run compares its columns with this one's
 		then, _ := plan.Decode(last.Begun.Plan) // reading the mark has checked it
-		p.Columns, p.Source.Detected = then.Columns, then.Source.Detected
+		p.Columns, p.Types, p.Resolved, p.Source.Detected = then.Columns, then.Types, then.Resolved, then.Source.Detected
 	}
 	if !p.Source.Traits().Files {
 		return nil

@@ -101,9 +101,7 @@ func (r *resolution) applyDeclarations(found []columnar.Column) error {
 		case d.Type != "":
 			p.Columns[at] = d
 		}
-		if selected = append(selected, p.Columns[at]); len(p.Types) > 0 && d.Type == columnar.String.String() {
-			p.Resolved.Lenient = append(p.Resolved.Lenient, d.Name)
-		}
+		selected = append(selected, p.Columns[at])
 	}
 	if len(p.Selected) > 0 {
 		p.Columns = selected

@@ -119,8 +119,15 @@ func (r *resolution) comparablePlan(e runstore.Entry) (*plan.Plan, error) {
 }
 
 // wroteNothing reports whether a run has committed without a file or row, and so establishes no types.
+// One without records still counts if it has types, which are those of an earlier run or of a typed source.
 func wroteNothing(s *runstate.State, p plan.Plan) bool {
-	return p.Infer && s.Decision == runstate.Commit && s.Totals().Rows == 0 && p.OnEmpty != plan.EmptyWrite
+	totals := s.Totals()
+	if !p.Infer || s.Decision != runstate.Commit || totals.Rows > 0 || p.OnEmpty == plan.EmptyWrite {
+		return false
+	}
+	return totals.Rejected+totals.Filtered > 0 || !slices.ContainsFunc(p.Columns, func(c runstate.Column) bool {
+		return !c.Unseen && p.Infers(c.Name) && !slices.ContainsFunc(p.Types, named(c.Name))
+	})
 }
 
 // Role names the committed runs that compareWithState treats alike, so that the state's working

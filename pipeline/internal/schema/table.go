@@ -68,7 +68,8 @@ func (r *resolution) tableColumns(ctx context.Context, now []columnar.Column) (b
 	if err := r.fitTables(ctx, now); err != nil {
 		return false, err
 	}
-	now = append(now, r.unsampledKeys(now)...)
+	unsampled := r.unsampledKeys(now)
+	now = append(now, unsampled...)
 	for _, s := range p.RowSinks() {
 		backend, err := r.Catalog.Backend(s.To)
 		if err != nil {
@@ -88,7 +89,7 @@ func (r *resolution) tableColumns(ctx context.Context, now []columnar.Column) (b
 		}
 		r.deferColumns(deferred)
 		r.allowAbsent(func(name string) bool {
-			return p.AddColumns || !r.rules.untyped && !slices.ContainsFunc(p.Selected, named(name))
+			return p.AddColumns || indexOf(unsampled, name) >= 0
 		})
 		return true, nil
 	}

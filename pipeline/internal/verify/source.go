@@ -51,6 +51,12 @@ func (v *verifier) planFor(x *exportCheck) (plan.Plan, int) {
 	p := v.Plan.Of(x.Run)
 	if p.Infer && p.Select == "" {
 		p.Columns = m.Columns // otherwise they are not the source's, which are inferred again
+		p.Resolved.Deferred = m.DeferredColumns
+		for _, c := range m.Columns {
+			if p.AddColumns && p.Source.Format != "" {
+				p.Resolved.Optional = append(p.Resolved.Optional, c.Name)
+			}
+		}
 	}
 	p.Sinks = append([]plan.Sink{x.site.Sink}, p.Sinks...)
 	return p, 0

@@ -54,7 +54,8 @@ func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) 
 			r.Plan.Resolved.Lenient = append(r.Plan.Resolved.Lenient, c.Name)
 		}
 	}
-	r.allowAbsent(r.mayBeAbsent(r.Plan.Resolved.Added))
+	mayBeAbsent := r.mayBeAbsent(r.Plan.Resolved.Added)
+	r.allowAbsent(func(name string) bool { return mayBeAbsent(name) || c == nil && r.Plan.AddColumns }) // any of the first files may add one
 	return nil
 }
 
@@ -253,7 +254,7 @@ func (r *resolution) addedEarlier(missing []Difference, recorded []string) (adde
 // firstColumns sets the columns of a job that has no history.
 func (r *resolution) firstColumns(now []columnar.Column) {
 	p := &r.Plan
-	if r.createsTableFromNothing() {
+	if r.createsTableFromNothing() && slices.ContainsFunc(now, func(c columnar.Column) bool { return c.Type.Kind == 0 }) {
 		return
 	}
 	p.Columns = r.rules.fresh(now...)

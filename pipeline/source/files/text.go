@@ -308,6 +308,9 @@ func (t text) sample(ctx context.Context, f file, sampler format.Sampler, rows i
 		}
 		buf = chunk.Data
 		n += chunk.Rows
+		if ctx.Err() != nil { // the sample may be the whole source
+			return n, ctx.Err()
+		}
 	}
 	return n, nil
 }

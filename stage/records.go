@@ -34,6 +34,8 @@ type Capabilities struct {
 	DeleteMissing bool      `json:"delete_missing,omitempty"` // keys that a commit lacks are deleted
 	// Modes lists every mode of the backend, whichever is configured; nil means only append.
 	Modes []string `json:"-"`
+	// Identifiers are the columns whose bytes identify a record, so that 1.5 and 1.50 would differ.
+	Identifiers []string `json:"-"`
 }
 
 // SchemaChecker validates the columns before a new run starts.

@@ -68,6 +68,7 @@ func Backend(random io.Reader) stage.Backend {
 func capabilities(at stage.Place) stage.Capabilities {
 	c := upsert.Capabilities(at, "upsert")
 	c.Guarantee = stage.EffectivelyOnce // also in the errors about a job that lacks the mode
+	c.Identifiers = c.PrimaryKey
 	return c
 }
 
@@ -141,7 +142,9 @@ func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (s
 	}
 	columns, err := s.columns(ctx, s.bareName)
 	if err == nil && create {
-		err = s.setUp(ctx, columns != nil)
+		if err = s.setUp(ctx, columns != nil); err == nil {
+			err = s.chooseScale(ctx, columns)
+		}
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close())

@@ -144,9 +144,13 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 	if err != nil {
 		return l, err
 	}
+	keepsScale, err := s.keepsScale(ctx, all)
+	if err != nil {
+		return l, err
+	}
 	fields := make([]upsert.Field, len(matched))
 	for i, c := range matched {
-		fields[i] = s.field(c, c.inPartitionKey() && len(filter(all, (*column).inPartitionKey)) == 1)
+		fields[i] = s.field(c, c.inPartitionKey() && len(filter(all, (*column).inPartitionKey)) == 1, keepsScale && source.Columns[i].Type.Kind.Spans())
 	}
 	l = source.Layout(fields)
 	l.Check = checkSize

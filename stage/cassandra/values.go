@@ -30,9 +30,9 @@ type encoder struct {
 	truncate bool // timestamps to milliseconds
 }
 
-func (e encoder) field(c *column, notEmpty bool) upsert.Field {
-	// As partition keys, 1.5 and 1.50 would differ.
-	normalize := c.inKey() && c.info.Type() == gocql.TypeDecimal
+func (e encoder) field(c *column, notEmpty, keepScale bool) upsert.Field {
+	// As partition keys, 1.5 and 1.50 differ, and the scale of a typed value may change with its type.
+	normalize := c.inKey() && c.info.Type() == gocql.TypeDecimal && !(keepScale && c.inPartitionKey())
 	return upsert.Field{Name: c.name, Encode: func(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) (_ []byte, err error) {
 		start := len(dst)
 		switch from := cursor.Type().Kind; {

@@ -38,7 +38,11 @@ func Backend(random io.Reader) stage.Backend {
 			return open(ctx, at, create, random)
 		},
 		Capabilities: func(at stage.Place) stage.Capabilities {
-			return stage.Capabilities{Ordered: true, Spools: true, Lines: at.Shape["value"] == "raw", Condition: "for read_committed consumers"}
+			c := stage.Capabilities{Ordered: true, Spools: true, Lines: at.Shape["value"] == "raw", Condition: "for read_committed consumers"}
+			if key, ok := at.Shape["key"].(string); ok {
+				c.Identifiers = []string{key}
+			}
+			return c
 		},
 	}
 }

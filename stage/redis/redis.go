@@ -61,11 +61,17 @@ func Backend(random io.Reader) stage.Backend {
 		Expand:       expand,
 		ParseURL:     upsert.URLParser(dialect.Server),
 		Diagnose:     diagnose,
-		Capabilities: func(at stage.Place) stage.Capabilities { return upsert.Capabilities(at, modes...) },
+		Capabilities: capabilities,
 		Open: func(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
 			return open(ctx, at, create, random)
 		},
 	}
+}
+
+func capabilities(at stage.Place) stage.Capabilities {
+	c := upsert.Capabilities(at, modes...)
+	c.Identifiers = c.PrimaryKey
+	return c
 }
 
 func parseURL(to string) (e dbconn.Endpoint, database int, err error) {

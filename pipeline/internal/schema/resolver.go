@@ -153,6 +153,9 @@ func (r *resolution) infer(ctx context.Context) error {
 // chooseColumns sets the plan's columns, given the wanted ones among those found in the source. It
 // reports whether a table decides their types.
 func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Column) (fromTable bool, err error) {
+	if r.Plan.Resolved.Lenient, err = r.fixKeyTypes(ctx, now); err != nil {
+		return false, err
+	}
 	if r.rules.text && r.Plan.Select == "" {
 		if fromTable, err = r.tableColumns(ctx, now); err != nil {
 			return true, err

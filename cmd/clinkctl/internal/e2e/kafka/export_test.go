@@ -37,6 +37,35 @@ func TestKeysAndHeaders(t *testing.T) {
 	f.expect("%K:%k %h %s", `3:é" n=1,tags=["a"] `+rows[0], "0: n=NULL,tags=NULL "+rows[1], "-1: n=-3,tags=[] "+rows[2])
 }
 
+func TestKeyKeepsItsText(t *testing.T) {
+	t.Parallel()
+	for name, texts := range map[string][]string{
+		"in.csv":    {"id\n1.5\n7\n", "id\n1.5\n2.25\n", "id\n7\n", "id\n1.50\nx\n"},
+		"in.ndjson": {`{"id":1.5}` + "\n" + `{"id":7}`, `{"id":1.5}` + "\n" + `{"id":2.25}`, `{"id":7}`, `{"id":1.50}` + "\n" + `{"id":"x"}`},
+	} {
+		f := newFixture(t)
+		f.Options["key"] = "id"
+		for i, text := range texts {
+			f.source(name, text)
+			f.run(0, "--key", fmt.Sprint(i))
+		}
+		f.expect("%k", "1.5", "7", "1.5", "2.25", "7", "1.50", "x")
+	}
+}
+
+// A wider type would turn the key 7 into 7.0.
+func TestKeyKeepsItsRecordedType(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.Options["key"] = "id"
+	f.source("in.csv", "id\n7\n")
+	f.run(0, "--key", "a")
+	f.source("in.csv", "id\n7\n1.5\n")
+	f.run(65, "--key", "b")
+	f.run(0, "--key", "b", "--type", "id:string")
+	f.expect("%k %s", `7 {"id":7}`, `7 {"id":"7"}`, `1.5 {"id":"1.5"}`)
+}
+
 func TestRawValues(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

@@ -12,6 +12,7 @@ import (
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/stage/cassandra"
 )
 
@@ -134,7 +135,7 @@ func TestCassandraCreateTable(t *testing.T) {
 	const types = "SELECT type FROM system_schema.columns WHERE keyspace_name = 'shop' AND table_name = '@'"
 	assertEqual(t, "", c.cql(types))
 	f.run(0, "a")
-	assertEqual(t, "frozen<list<bigint>>\ntimestamp\ndecimal\ntext\ntext", c.cql(types))
+	assertEqual(t, "frozen<list<bigint>>\ntimestamp\ntext\ntext\ntext", c.cql(types))
 	assertEqual(t, `{"at": "1969-12-31 23:59:59.999Z", "l": [1], "s": "{\"x\":1}"}`, c.cql(`SELECT JSON at, "A""; b?" AS l, s FROM @`))
 }
 
@@ -143,9 +144,33 @@ func TestCassandraEqualKeys(t *testing.T) {
 	c.cql("CREATE TABLE @ (region decimal, id decimal, name text, kept text, s int STATIC, PRIMARY KEY (region, id))")
 	c.cql("INSERT INTO @ (region, id, kept) VALUES (10, 1.500, 'kept')")
 	c.cql("INSERT INTO @ (region, s) VALUES (2, 2)")
-	f.WriteFile("a.ndjson", `{"region":10.0,"id":1.50,"name":"z"}`+"\n"+`{"region":1e1,"id":1.5,"name":"a"}`+"\n")
+	f.WriteFile("a.ndjson", `{"region":10,"id":1.50,"name":"z"}`+"\n"+`{"region":10,"id":1.5,"name":"a"}`+"\n")
 	f.run(0, "a", "--delete-missing", f.batchRows(1))
 	assertEqual(t, `{"name": "a", "kept": "kept"}`, c.cql("SELECT JSON name, kept FROM @ WHERE region IN (10, 10.0, 1e1)"))
+}
+
+func TestCassandraDecimalPartitionKey(t *testing.T) {
+	const create = "CREATE TABLE @ (region decimal, id int, name text, PRIMARY KEY (region, id))"
+	row := func(name string) string { return `{"region":1.50,"id":1,"name":"` + name + `"}` + "\n" }
+	c, f := cassandraFixture(t)
+	c.cql(create)
+	c.cql("INSERT INTO @ (region, id, name) VALUES (1.50, 1, 'theirs')")
+	f.WriteFile("a.ndjson", row("a"))
+	f.run(0, "a")
+	f.WriteFile("b.ndjson", row("b"))
+	f.run(0, "b", "--on-bad-row=reject", "--rejects-to", f.Path("rejects"))
+	assertEqual(t, `{"region": 1.50, "name": "b"}`, c.cql("SELECT JSON region, name FROM @"))
+
+	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) {
+		c, f := cassandraFixture(t)
+		c.cql(create)
+		f.WriteFile("a.ndjson", row("a"))
+		f.Using(release, func() { f.run(0, "a") })
+		f.loseState()
+		f.WriteFile("b.ndjson", row("b"))
+		f.run(0, "b")
+		assertEqual(t, `{"region": 1.5, "name": "b"}`, c.cql("SELECT JSON region, name FROM @"))
+	})
 }
 
 func TestCassandraRefusals(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/internal/tcpproxy"
 )
 
@@ -112,6 +113,30 @@ func TestRedisValues(t *testing.T) {
 			assertEqual(t, "-1", r.do("TTL", k))
 		})
 	}
+}
+
+func TestRedisKeyKeepsItsText(t *testing.T) {
+	upsert := func(f *fixture, key, csv string) {
+		f.WriteFile("in.csv", csv)
+		args := f.args(key, "--name=job")
+		args[2] = f.Path("in.csv")
+		f.exits(0, args...)
+	}
+	r, f := redisFixture(t, "json")
+	upsert(f, "a", "region,id\neu,7\n")
+	upsert(f, "b", "region,id\neu,1.10\neu,1.1\n")
+	upsert(f, "c", "region,id\neu,2.50\neu,2.x\n")
+	upsert(f, "d", "region,id,__row_kind\neu,1.10,delete\neu,2.50,delete\n")
+	upsert(f, "e", "region,id,__row_kind\neu,7,delete\neu,2.x,delete\n")
+	assertEqual(t, "["+r.prefix+":eu:1.1]", r.do("KEYS", r.id+"*"))
+
+	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) {
+		r, f := redisFixture(t, "json")
+		f.Using(release, func() { upsert(f, "a", "region,id\neu,1.50\neu,2.50\n") })
+		upsert(f, "b", "region,id\neu,7\n")
+		upsert(f, "c", "region,id,__row_kind\neu,1.50,delete\neu,7,delete\neu,0.125,delete\n")
+		assertEqual(t, "["+r.prefix+":eu:2.5]", r.do("KEYS", r.id+"*"))
+	})
 }
 
 func TestRedisVerify(t *testing.T) {

@@ -101,9 +101,7 @@ func (r *resolution) applyDeclarations(found []columnar.Column) error {
 		case d.Type != "":
 			p.Columns[at] = d
 		}
-		if selected = append(selected, p.Columns[at]); len(p.Types) > 0 && d.Type == columnar.String.String() {
-			p.Resolved.Lenient = append(p.Resolved.Lenient, d.Name)
-		}
+		selected = append(selected, p.Columns[at])
 	}
 	if len(p.Selected) > 0 {
 		p.Columns = selected
@@ -116,7 +114,7 @@ func notFound(name string, found []columnar.Column) error {
 	for _, c := range found {
 		names = append(names, c.Name)
 	}
-	return outcome.Failf(outcome.Usage, "", "column %q was not found in the source, which has %s; check the name, or declare its type in source.columns", name, outcome.Abbreviate(names))
+	return outcome.Failf(outcome.Usage, "", "column %q was not found in the source, which has %s; check the name, or declare it with its type in source.columns", name, outcome.Abbreviate(names))
 }
 
 // missingIsNull reports whether the job itself says that a missing column is NULL.

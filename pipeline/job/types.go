@@ -20,7 +20,7 @@ var typeOption = regexp.MustCompile(`^\s*"[^"]*"| (format|decimal|thousands|from
 // types decodes source.types. The last declaration of a name counts. If the job lists its columns,
 // the types apply to that list.
 func (d *decoding) types(s *section, p *plan.Plan) {
-	value := s.value("types", setting.Text, setting.List)
+	value := s.value("types", setting.Text, setting.Texts)
 	list, isList := value.([]any)
 	if value != nil && !isList {
 		list = []any{value}

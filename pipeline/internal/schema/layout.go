@@ -2,21 +2,25 @@ package schema
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
 // CompareLayouts warns if the new files cannot be read together with those of the job's previous
-// export, for reasons that its columns do not show. Files that cannot be read are not compared.
+// export, for reasons that Resolve does not refuse. Files that cannot be read are not compared.
 // spec and src are results of Resolve.
 func (resolver *Resolver) CompareLayouts(ctx context.Context, spec plan.Plan, src source.Source) {
 	previous := &previousExport{resolver: resolver, plan: spec}
@@ -29,23 +33,44 @@ func (resolver *Resolver) CompareLayouts(ctx context.Context, spec plan.Plan, sr
 			continue
 		}
 		resolver.comparePartitions(ctx, spec, s, x)
+		resolver.compareTypes(ctx, spec, s, x)
 		if len(spec.Columns)+len(x.Manifest.Columns) == 0 && spec.Source.Traits().Files {
 			resolver.compareHeaders(ctx, spec, src, x)
 		}
 	}
 }
 
-func (resolver *Resolver) comparePartitions(ctx context.Context, spec plan.Plan, s plan.Sink, x *history.Previous) {
-	pattern, err := spec.PartitionPattern(s)
-	now, was := partitionNames(pattern), partitionNames(path.Dir(x.Manifest.Artifacts[0].Name))
-	if err != nil || now == was {
-		return
+// compareTypes warns about the columns to which a declaration, a select list or a table gives another
+// type than they have in earlier files with a schema.
+func (resolver *Resolver) compareTypes(ctx context.Context, spec plan.Plan, s plan.Sink, x *history.Previous) {
+	var d Diff
+	was := map[string]string{}
+	for _, c := range x.Manifest.Columns {
+		was[c.Name] = c.Type
 	}
+	for _, c := range spec.OutputColumns() {
+		if was[c.Name] != "" && was[c.Name] != c.Type {
+			d.Incompatible = append(d.Incompatible, Difference{Column: c.Name, From: was[c.Name], To: c.Type})
+		}
+	}
+	w, err := resolver.Sinks.Writer(s)
+	if _, text := w.(format.Text); err == nil && !text && !s.File && !d.isEmpty() && resolver.stillExists(ctx, x) {
+		resolver.Log.Warn(strings.Join(d.Lines(), "; ")+": "+mixedTypes, "previous_run", x.Manifest.Run, "destination", x.At.To)
+	}
+}
+
+func (resolver *Resolver) stillExists(ctx context.Context, x *history.Previous) bool {
 	store, file, err := resolver.firstFile(ctx, x)
 	if err == nil {
 		_, err = store.Stat(ctx, file)
 	}
-	if err == nil {
+	return err == nil
+}
+
+func (resolver *Resolver) comparePartitions(ctx context.Context, spec plan.Plan, s plan.Sink, x *history.Previous) {
+	pattern, err := spec.PartitionPattern(s)
+	now, was := partitionNames(pattern), partitionNames(path.Dir(x.Manifest.Artifacts[0].Name))
+	if err == nil && now != was && resolver.stillExists(ctx, x) {
 		resolver.Log.Warn("the partition columns differ from those of the previous export, so readers may fail or miss rows; use a new directory, or export the earlier keys again",
 			"now", now, "before", was, "previous_run", x.Manifest.Run, "destination", x.At.To)
 	}
@@ -86,8 +111,37 @@ func (resolver *Resolver) compareHeaders(ctx context.Context, spec plan.Plan, sr
 	}
 	if n, err := text.Head(start, true); err != nil || !text.SameHead(start[:n], head) {
 		resolver.Log.Warn("the header differs from that of the previous export, and rows are copied unchanged, so readers that go by position will mix up the columns; "+
-			"use --columns to fix their order", "previous_file", file)
+			"use --columns to fix their order", "difference", headerDifference(f, options, head, start[:n]), "previous_file", file)
 	}
+}
+
+// headerDifference says how a header differs from an earlier one. It quotes only the new one.
+func headerDifference(f format.Format, options map[string]any, now, before []byte) string {
+	is, was := headerNames(f, now), headerNames(f, before)
+	if len(is) > 1 && len(was) <= 1 && bytes.ContainsAny(before, ",;|\t") {
+		return fmt.Sprintf("the delimiter is now %q", cmp.Or(options["delimiter"], ","))
+	}
+	var parts []string
+	added := slices.DeleteFunc(slices.Clone(is), func(name string) bool { return slices.Contains(was, name) })
+	if len(added) > 0 {
+		parts = append(parts, "new columns: "+outcome.Abbreviate(added))
+	}
+	if missing := len(was) - len(is) + len(added); missing > 0 {
+		parts = append(parts, fmt.Sprintf("missing columns: %d", missing))
+	}
+	return cmp.Or(strings.Join(parts, "; "), "the order is now "+outcome.Abbreviate(is))
+}
+
+// headerNames returns the names in a header, or nil if it is invalid.
+func headerNames(f format.Format, head []byte) (names []string) {
+	if inferrer, ok := f.(format.Inferrer); ok {
+		if sampler := inferrer.NewSampler(); sampler.AddHead(head) == nil {
+			for _, c := range sampler.Columns() {
+				names = append(names, c.Name)
+			}
+		}
+	}
+	return names
 }
 
 // firstFile locates a file of an export.

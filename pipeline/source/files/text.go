@@ -12,7 +12,6 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/stall"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -261,10 +260,7 @@ func (t text) infer(ctx context.Context) ([]columnar.Column, error) {
 		return nil, nil
 	}
 	sampler := inferrer.NewSampler()
-	rows := t.plan.Source.SampleRows
-	if rows == 0 {
-		rows = plan.DefaultSampleRows
-	}
+	rows := t.plan.SampleLimit()
 	for _, f := range t.print.Files {
 		n, err := t.sample(ctx, f, sampler, rows)
 		if err != nil {
@@ -274,7 +270,13 @@ func (t text) infer(ctx context.Context) ([]columnar.Column, error) {
 			break
 		}
 	}
-	return sampler.Columns(), nil
+	columns := sampler.Columns()
+	for _, c := range columns {
+		if c.Sample != nil {
+			c.Sample.Rows = t.plan.SampleLimit() - rows
+		}
+	}
+	return columns, nil
 }
 
 // sample gives the first rows of a file to a sampler, and tells how many there were.
@@ -313,6 +315,9 @@ func (t text) sample(ctx context.Context, f file, sampler format.Sampler, rows i
 		}
 		buf = chunk.Data
 		n += chunk.Rows
+		if ctx.Err() != nil { // the sample may be the whole source
+			return n, ctx.Err()
+		}
 	}
 	return n, nil
 }

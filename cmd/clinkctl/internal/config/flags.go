@@ -89,7 +89,7 @@ var booleanFlags = []string{"temporal-tls", "create-table", "delete-missing", No
 // file.
 func AddFlags(flags *pflag.FlagSet, options ...Option) {
 	for _, o := range options {
-		flags.Var(&onceValue{repeats: o.Path == "source.path" || o.Path == "source.csv.null"}, o.Name(), o.Help)
+		flags.Var(&onceValue{repeats: o.Path == "source.path" || o.Path == "source.csv.null" || o.Path == "source.types"}, o.Name(), o.Help)
 		if slices.Contains(booleanFlags, o.Name()) {
 			f := flags.Lookup(o.Name())
 			f.Value, f.NoOptDefVal, f.DefValue = &onceValue{kind: "bool"}, "true", ""

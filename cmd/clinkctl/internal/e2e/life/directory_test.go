@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/publish"
@@ -90,12 +89,7 @@ func (d *directory) count(dir string) map[int]int {
 	for _, name := range d.find(dir, ".csv") {
 		text, err := os.ReadFile(name)
 		d.must(err)
-		for _, line := range strings.Fields(string(text))[1:] {
-			first, _, _ := strings.Cut(line, ",")
-			id, err := strconv.Atoi(first)
-			d.must(err)
-			counts[id]++
-		}
+		d.countRows(counts, strings.Fields(string(text)))
 	}
 	return counts
 }

@@ -34,6 +34,7 @@ type setup struct {
 	TwoSinks bool
 	IDs      uint8 // seeds the IDs, which decide where the commit records are
 	Chained  bool  // the jobs start with commit: checkpoint
+	Evolving bool  // the jobs infer their columns, with on_schema_change: evolve
 }
 
 // step is one event. The step decides what N selects, such as a file or the moment of a kill.
@@ -56,6 +57,8 @@ type life struct {
 	files    []*file
 	sinks    []*sink
 	nextID   int
+	shape    shape
+	values   map[int]row // by ID
 }
 
 // play runs the lives. open creates the first destination of each.
@@ -89,7 +92,10 @@ func (l *life) begin(open func(*life, string) destination) {
 	l.dir, err = os.MkdirTemp("", "life")
 	l.must(err)
 	l.t.Cleanup(func() { l.must(os.RemoveAll(l.dir)) })
-	l.checkout = l.path("checkout")
+	l.checkout, l.values = l.path("checkout"), map[int]row{}
+	if l.Evolving = l.Evolving && l.release == ""; l.Evolving {
+		l.shape.columns = []string{"kg"}
+	}
 	l.must(os.MkdirAll(l.checkout, 0o700))
 	l.sinks = []*sink{newSink(open(l, "a"))}
 	if l.TwoSinks {
@@ -137,7 +143,12 @@ func (l *life) jobFile(j *job) string {
 		text.WriteString("incremental: files\n")
 	}
 	fmt.Fprintf(&text, "commit: %s\n", map[bool]string{true: "checkpoint", false: "run"}[j.checkpoints])
-	fmt.Fprintf(&text, "source: {path: '%s/%s', format: csv, columns: 'id:int64,region:int64'}\nsinks:\n", l.checkout, source)
+	columns := ", columns: 'id:int64,region:int64'"
+	if l.Evolving {
+		columns = ""
+		text.WriteString("on_schema_change: evolve\n")
+	}
+	fmt.Fprintf(&text, "source: {path: '%s/%s', format: csv%s}\nsinks:\n", l.checkout, source, columns)
 	for _, s := range l.sinks {
 		fmt.Fprintf(&text, "  - {%s}\n", s.settings(l.Keyed && l.Dated))
 	}

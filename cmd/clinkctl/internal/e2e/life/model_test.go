@@ -5,7 +5,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 )
 
 // file is a source file. In a keyed life, its name is a key of its owner.
@@ -61,15 +60,11 @@ func (l *life) rewrite(f *file) {
 			s.most[l.nextID] = 1
 		}
 	}
-	var text strings.Builder
-	text.WriteString("id,region\n")
-	for _, id := range f.rows {
-		fmt.Fprintf(&text, "%d,%d\n", id, id%2)
-	}
+	text := l.sourceText(f.rows)
 	if f.bad {
-		text.WriteString("truncated,\"")
+		text += "truncated,\""
 	}
-	l.must(os.WriteFile(l.sourcePath(f), []byte(text.String()), 0o600))
+	l.must(os.WriteFile(l.sourcePath(f), []byte(text), 0o600))
 }
 
 func (l *life) sourcePath(f *file) string { return l.checkout + "/" + f.name + ".csv" }

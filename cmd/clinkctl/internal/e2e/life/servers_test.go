@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -74,16 +73,6 @@ func (*table) consumed() map[int]int { return nil }
 func (*table) tookFrom(string) bool  { return false }
 func (t *table) move()               { t.moves++ }
 
-func (t *table) countIDs(ids []string) map[int]int {
-	counts := map[int]int{}
-	for _, text := range ids {
-		id, err := strconv.Atoi(text)
-		t.must(err)
-		counts[id]++
-	}
-	return counts
-}
-
 // postgresTable is the table t in a database of its own.
 type postgresTable struct {
 	table
@@ -134,7 +123,10 @@ func (p *postgresTable) visible() map[int]int {
 	if !p.exists() {
 		return map[int]int{}
 	}
-	return p.countIDs(p.sql("SELECT id FROM t"))
+	var text strings.Builder
+	_, err := p.conn.CopyTo(context.Background(), &text, "COPY t TO STDOUT (FORMAT csv, HEADER)")
+	p.must(err)
+	return p.countRows(map[int]int{}, strings.Fields(text.String()))
 }
 
 // rollBackPrepared releases the locks of interrupted runs, as an operator has to before DROP.
@@ -173,13 +165,14 @@ func (p *postgresTable) backUp() func() {
 type icebergTable struct {
 	table
 	root    string
-	catalog string   // the file's contents when ids were read
-	ids     []string // cached, because a scan is slow
+	catalog string   // the file's contents when lines were read
+	lines   []string // cached, because a scan is slow
 }
 
 func newIcebergTable(l *life, name string) destination {
 	i := &icebergTable{table: table{life: l}, root: l.path("%s", name)}
 	l.must(os.Mkdir(i.root, 0o700))
+	l.shape.fixed = true
 	return i
 }
 
@@ -200,9 +193,10 @@ func (i *icebergTable) python(code string) string {
 
 func (i *icebergTable) visible() map[int]int {
 	if now, _ := os.ReadFile(i.root + "/catalog.db"); string(now) != i.catalog { // it may not exist yet
-		i.catalog, i.ids = string(now), strings.Fields(i.python(`print(*t.scan().to_arrow()["id"].to_pylist())`))
+		i.catalog, i.lines = string(now), strings.Fields(i.python(`print(",".join(t.schema().column_names),
+    *[",".join("" if v is None else str(v) for v in r.values()) for r in t.scan().to_arrow().to_pylist()])`))
 	}
-	return i.countIDs(i.ids)
+	return i.countRows(map[int]int{}, i.lines)
 }
 
 func (i *icebergTable) lose(n int) bool {

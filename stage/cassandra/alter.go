@@ -31,7 +31,7 @@ func (tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnC
 			return "", fmt.Errorf("clinkctl does not alter Cassandra tables; run ALTER TABLE %s ADD %s %s", s.name, quoteName(to.Name), cqlType(to.Type))
 		},
 		Widen: func(int, stage.ColumnChange) (string, error) {
-			return "", errors.New("Cassandra cannot change a column's type")
+			return "", errors.New("a Cassandra column's type cannot change")
 		},
 	}.Clauses(changes)
 }

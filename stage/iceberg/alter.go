@@ -127,7 +127,7 @@ func (e evolution) widen(column int, to stage.ColumnChange) (string, error) {
 		_, err = iceberg.PromoteType(e.table.Schema().Field(column).Type, t)
 	}
 	if err != nil || to.Type.Precision > columnar.MaxPrecision {
-		return "", errors.New("Iceberg widens only int to long, float to double, and a decimal's precision up to 38")
+		return "", errors.New("an Iceberg table widens only int to long, float to double, and a decimal's precision up to 38")
 	}
 	e.update.UpdateColumn([]string{to.Name}, table.ColumnUpdate{FieldType: iceberg.Optional[iceberg.Type]{Val: t, Valid: true}})
 	return "ALTER COLUMN " + quoteNames(to.Name) + " TYPE " + sparkType(t), nil

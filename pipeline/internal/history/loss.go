@@ -82,7 +82,7 @@ func KeepEvidence(ctx context.Context, table *features.Sink, run runstate.Token)
 }
 
 // RecordDrop notes that the rows of every export to a missing table are gone, before a run creates it
-// again. It returns their number. reopen must open the table anew: a concurrent run may have created it.
+// again. It returns the number of those that had any. reopen must open the table anew: a concurrent run may have created it.
 func RecordDrop(ctx context.Context, table *features.Sink, reopen func() (*features.Sink, error)) (exports int, err error) {
 	if table.Droppable == nil || !table.Droppable.Dropped() {
 		return 0, nil
@@ -114,7 +114,9 @@ func noteDropped(ctx context.Context, table *features.Sink, gone func() (bool, e
 			if err := sinks.PutNote(ctx, table, stage.DroppedNote(run), struct{}{}); err != nil {
 				return exports, err
 			}
-			exports++
+			if m, _ := ReadManifest(ctx, table, name); m == nil || m.Rows > 0 { // only a warning depends on it
+				exports++
+			}
 		}
 	}
 	return exports, nil

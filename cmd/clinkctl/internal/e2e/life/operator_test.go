@@ -194,7 +194,7 @@ func (l *life) advice(j *job, r result, failed []string) []string {
 			choice = command
 		}
 	}
-	if choice == "" && l.Keyed && strings.Contains(r.text, "--overwrite") && !slices.Contains(failed, "--overwrite") {
+	if choice == "" && l.Keyed && (strings.Contains(r.text, "--overwrite") || strings.Contains(r.text, "add --owns")) && !slices.Contains(failed, "--overwrite") {
 		return slices.Concat(failed, overwriteFlags(j))
 	}
 	if choice == "" && r.Code != 1 && r.Code != 3 {

@@ -49,7 +49,11 @@ func (d *dialect) adviseFooter(lines int) string {
 // checkFooter warns about a row count or total at the end of the file.
 func (d *detection) checkFooter() {
 	f := d.format
-	if lines := footer(d.End); lines > 0 && !f.given("skip_footer") && len(d.grid.body()) > 0 {
+	switch lines := footer(d.End); {
+	case lines == 0 || len(d.grid.body()) == 0:
+	case f.skipFooter > 0:
+		d.warn("the footer seems to be longer than the lines that are skipped; %s", f.adviseFooter(lines))
+	case !f.given("skip_footer"):
 		d.warn("the file seems to end with a footer, such as a row count or a total; %s, or set csv: {skip_footer: 0} if it is data", f.adviseFooter(lines))
 	}
 }

@@ -84,6 +84,10 @@ func (d *decoder) string(f field, column *columnar.Column, v *columnar.Vector, o
 		f.to, f.escaped = f.from+len(text), false
 	}
 	valid := utf8.Valid(text)
+	if !valid && !d.replaceBad && d.dump == mysqlDump {
+		return refuse(f.from+format.NotUTF8(text), column, text, "is not valid UTF-8",
+			"if the column is binary, use "+format.TypeFlag(column.Name, columnar.Type{Kind: columnar.Binary})+"; otherwise run the client with --default-character-set=utf8mb4")
+	}
 	if !valid && !d.replaceBad {
 		return refuse(f.from+format.NotUTF8(text), column, text, "is not valid UTF-8", format.AdviceUTF8+", "+advise("invalid_utf8: replace"))
 	}

@@ -235,8 +235,12 @@ func (d *Decoder) extra(at int, key text) fault {
 	if err != nil {
 		return err
 	}
+	advice := "declare it"
+	if d.policy.Closed {
+		advice = "if it first appears after the sample, increase sample_rows or use on_schema_change: evolve; otherwise declare it"
+	}
 	return &format.DataError{Offset: int64(at), Value: string(name), Reason: "is an undeclared key",
-		Advice: d.policy.advise("declare it", "skip undeclared keys", "extra: ignore")}
+		Advice: d.policy.advise(advice, "skip undeclared keys", "extra: ignore")}
 }
 
 // keyText gives a key's characters. They are valid until the next key.

@@ -72,6 +72,30 @@ func (p Plan) Program() (*transform.Program, error) {
 	return nil, errors.Join(all...)
 }
 
+// Forwarded returns, for each source column, the names under which the select list outputs it. A column
+// that the filter or an expression uses has none.
+func (p Plan) Forwarded(columns []columnar.Column) [][]string {
+	outputs, names := make([][]string, len(columns)), transform.Names(columns)
+	where, _ := sqlparse.ParseExpr(p.Where) // Program reports errors
+	items, _ := sqlparse.ParseItems(p.Select)
+	expressions := []*sqlparse.Expr{where}
+	for _, item := range transform.ExpandStars(items, columns) {
+		if at := sqlparse.Lookup(names, item.Expr.Text); item.Expr.Op == sqlparse.Column && at >= 0 {
+			outputs[at] = append(outputs[at], cmp.Or(item.Name, names[at]))
+		} else {
+			expressions = append(expressions, item.Expr)
+		}
+	}
+	for _, e := range expressions {
+		e.Walk(func(e *sqlparse.Expr) {
+			if at := sqlparse.Lookup(names, e.Text); e.Op == sqlparse.Column && at >= 0 {
+				outputs[at] = nil
+			}
+		})
+	}
+	return outputs
+}
+
 // OutputColumns returns the columns that the sinks receive, or nil if the select list is invalid.
 func (p Plan) OutputColumns() (columns []runstate.Column) {
 	if p.Select == "" || len(p.Columns) == 0 {

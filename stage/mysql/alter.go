@@ -90,7 +90,9 @@ func (s *store) alter(ctx context.Context, conn *sql.Conn, changes []stage.Colum
 	switch number := errorNumber(err); {
 	case number == lockWaitTimeout || number == deadlock:
 		return nil, stage.ErrBusy
-	case dbconn.Permanent(err) || slices.Contains(foreignKeyErrors, number):
+	case slices.Contains(foreignKeyErrors, number):
+		return nil, alter.InUse(s.name, err, statements)
+	case dbconn.Permanent(err):
 		return nil, alter.Denied(s.name, err, statements)
 	case err != nil:
 		return nil, fmt.Errorf("alter table %s: %w", s.name, err)

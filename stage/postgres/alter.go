@@ -57,6 +57,9 @@ func (tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnC
 		switch state := sqlState(err); {
 		case state == lockNotAvailable || state == deadlock:
 			return stage.ErrBusy
+		case state == notSupported:
+			e, _ := errors.AsType[*pgconn.PgError](err) // its detail names the view, rule or trigger
+			return alter.InUse(r.name, fmt.Errorf("%w: %s", err, e.Detail), statements)
 		case dbconn.Permanent(err):
 			return alter.Denied(r.name, err, statements)
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -60,7 +61,8 @@ type doctor struct {
 	examiner *Examiner
 	export.Request
 	schema   *columnar.Schema // nil if unknown
-	bytes    int64            // of the source; 0 if unknown
+	changes  []schema.Change
+	bytes    int64 // of the source; 0 if unknown
 	standing *export.Standing
 }
 
@@ -121,7 +123,8 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 		return x
 	}
 	var head []byte
-	if p, src, err = examiner.Schema.Resolve(ctx, p, src); err == nil {
+	resolved, err := examiner.Schema.Explain(ctx, p, src)
+	if p, src, d.changes = resolved.Plan, resolved.Source, resolved.Changes; err == nil {
 		_, err = src.Split(ctx)
 	}
 	if err == nil {
@@ -262,7 +265,13 @@ func (d *doctor) diagnose(ctx context.Context, x *Examined, s plan.Sink) bool {
 	case err != nil:
 		x.Fail("connection", err.Error(), "correct the URL")
 	case backend.Diagnose != nil:
-		x.Diagnosis = backend.Diagnose(ctx, at, d.schema)
+		i := slices.IndexFunc(d.changes, func(c schema.Change) bool { return c.Table == s.To && len(c.DDL) > 0 })
+		if i < 0 {
+			x.Diagnosis = backend.Diagnose(ctx, at, d.schema)
+			break
+		}
+		x.Diagnosis = backend.Diagnose(ctx, at, nil) // the table does not have those columns yet
+		x.Warn("columns", "the next run alters the table: "+strings.Join(d.changes[i].DDL, "; "), "make sure that the user may do that, or run it as an administrator")
 	case s.Records != nil:
 		x.Warn("permissions", "this connector cannot test them", "try a small export")
 	default:

@@ -151,7 +151,7 @@ func (n *positioner) refuseToStart(own ownSequence, earlier earlierExports) erro
 // offers lists the commands that give the job a position.
 func (n *positioner) offers(sequences []history.Sequence) (text string) {
 	const most = 4
-	current := slices.DeleteFunc(slices.Clone(sequences), func(q history.Sequence) bool { return q.Moved })
+	current := slices.DeleteFunc(slices.Clone(sequences), func(q history.Sequence) bool { return q.Moved && !q.Displaced })
 	if len(current) == 0 {
 		current = sequences
 	}

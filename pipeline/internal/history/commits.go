@@ -67,7 +67,9 @@ func (c Commits) Lineage(run runstate.Token) (lineage []*runstate.State) {
 type Sequence struct {
 	publish.Key
 	publish.Tail
-	Moved bool // another sequence has continued it
+	Moved bool // it is closed, and the sequence that it names has a commit
+	// Displaced means that no commit continues it nevertheless: another job was first to use that sequence.
+	Displaced bool
 }
 
 // Sequences returns the incremental sequences among the commits, the most recently used first.
@@ -87,8 +89,18 @@ func (c Commits) Sequences(ctx context.Context, open []*features.Sink) (all []Se
 			return nil, err
 		}
 		if q.Moved = err != nil; q.Mark != nil {
+			q.Displaced = q.Moved && !c.continues(q.Mark.Run)
 			all = append(all, q)
 		}
 	}
 	return all, nil
+}
+
+func (c Commits) continues(run runstate.Token) bool {
+	for _, s := range c {
+		if h := plan.HistoryOf(s.Begun); s.Begun.Follows == run || h != nil && h.From == run {
+			return true
+		}
+	}
+	return false
 }

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -101,23 +102,44 @@ func lacksColumns(t *table, added []Difference, related bool) error {
 	return stage.Refuse(errors.New(text + "select and rename columns with source.columns, or let the run alter the table" + acceptLine + "--on-schema-change add"))
 }
 
-// cannotWiden returns the error for columns whose new values a table cannot be altered to hold. A new
-// column can hold them.
-func (r *resolution) cannotWiden(t *table, refused []Difference, why string) error {
-	var flags []string
+// cannotWiden returns the error for columns whose new values need a type that the table, or the job's
+// Parquet files, cannot take.
+func (r *resolution) cannotWiden(ctx context.Context, t *table, refused []Difference, why string) error {
+	_, err := r.tryAlter(ctx, t, refused)
+	var inPlace, beside []string
 	for _, d := range refused {
 		to := d.change.Type
 		if to.Precision > columnar.MaxPrecision {
 			to = columnar.Type{Kind: columnar.String}
 		}
 		to = format.Spacious(to)
-		flags = append(flags, format.TypeFlag(successor(t, d.Column, to), to, "from="+r.sourceName(d.Column)))
+		inPlace = append(inPlace, r.redeclare(d.Column, to))
+		beside = append(beside, format.TypeFlag(successor(t, d.Column, to), to, "from="+r.sourceName(d.Column)))
 	}
 	if !r.Plan.Rejects() && r.canSetAsideAll(refused) && !slices.ContainsFunc(refused, func(d Difference) bool { return d.change.Length > 0 }) {
 		why += setAsideLine + rejectFlags
 	}
-	return stage.Refuse(fmt.Errorf("%s%s%s\n  that loads the values into new columns, and leaves %s NULL in new rows; keep it for later runs, or load a new table instead",
-		why, acceptLine, strings.Join(flags, " "), strings.Join(columnsOf(refused), ", ")))
+	needsValue := func(d Difference) bool {
+		return r.nullWouldReplace(d.Column) || !t.columns[findColumn(t.columns, d.Column)].Nullable
+	}
+	switch {
+	case err == nil: // only the files are in the way
+		why += acceptLine + strings.Join(inPlace, " ") + "\n  if a type changes, " + mixedTypes
+	case slices.ContainsFunc(refused, needsValue):
+		why += "\n  change the table by hand, or load a new one"
+	default:
+		why += fmt.Sprintf("%s%s\n  that loads the values into new columns, and leaves %s NULL in new rows; keep it for later runs, or load a new table instead",
+			acceptLine, strings.Join(beside, " "), strings.Join(columnsOf(refused), ", "))
+	}
+	return stage.Refuse(errors.New(why))
+}
+
+// redeclare returns the flag that gives a column another type.
+func (r *resolution) redeclare(column string, to columnar.Type) string {
+	if from := r.sourceName(column); from != column {
+		return format.TypeFlag(column, to, "from="+from)
+	}
+	return format.TypeFlag(column, to)
 }
 
 func (r *resolution) sourceName(column string) string {

@@ -128,7 +128,7 @@ func (r *resolution) sortWidenings(ctx context.Context, t *table, d *Diff) error
 		d.Incompatible = append(d.Incompatible, w)
 	}
 	if len(refused) > 0 {
-		return r.cannotWiden(t, refused, strings.Join(reasons, "; "))
+		return r.cannotWiden(ctx, t, refused, strings.Join(reasons, "; "))
 	}
 	if len(possible) > 0 {
 		r.Log.Warn("some values do not fit the table; --on-schema-change evolve widens its columns", "columns", outcome.Abbreviate(columnsOf(possible)), "destination", t.sink.To)

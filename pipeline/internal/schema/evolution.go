@@ -151,6 +151,9 @@ func isTime(k columnar.Kind) bool { return columnar.Date <= k && k <= columnar.T
 // wider returns a numeric type that holds both. Files with a schema are never widened, because
 // readers apply the first file's type to all files and would fail or round.
 func (k evolution) wider(now, then columnar.Type) (columnar.Type, bool) {
+	if then.Kind == columnar.Float32 && now.Kind == columnar.Float64 && !k.frozen {
+		return now, true
+	}
 	a, okNow := fixed(now)
 	b, okThen := fixed(then)
 	if !okNow || !okThen || k.frozen {

@@ -160,6 +160,8 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 		if fromTable, err = r.tableColumns(ctx, now); err != nil {
 			return true, err
 		}
+	} else if r.rules.text {
+		r.keepSelectedText(now)
 	}
 	if !fromTable {
 		err = r.historyColumns(ctx, now)

@@ -88,12 +88,60 @@ func (r *resolution) tableColumns(ctx context.Context, now []columnar.Column) (b
 			}
 		}
 		r.deferColumns(deferred)
+		r.warnAboutAbsent(ctx, now)
 		r.allowAbsent(func(name string) bool {
-			return p.AddColumns || indexOf(unsampled, name) >= 0
+			return p.AddColumns && !r.nullWouldReplace(name) || indexOf(unsampled, name) >= 0
 		})
 		return true, nil
 	}
 	return false, nil
+}
+
+// nullWouldReplace reports whether writing NULL to a column differs from leaving it out, as a run
+// does if none of its files has it.
+func (r *resolution) nullWouldReplace(name string) bool {
+	return slices.ContainsFunc(r.tables, func(t *table) bool {
+		at := findColumn(t.columns, name)
+		return at >= 0 && (t.columns[at].Default || t.sink.Upserts())
+	})
+}
+
+// warnAboutAbsent logs the table's columns that a CSV source had in the job's previous run, and lacks now.
+func (r *resolution) warnAboutAbsent(ctx context.Context, now []columnar.Column) {
+	if !r.rules.untyped || r.rows == 0 || r.Plan.OnlyUpserts() {
+		return
+	}
+	recorded, _ := r.recordedColumns(ctx) // only a warning depends on them
+	var absent []string
+	for _, c := range recorded {
+		if r.find(now, c.Name) < 0 && r.inTable(c.Name) && c.Value == "" && r.Plan.Infers(c.Name) {
+			absent = append(absent, c.Name)
+		}
+	}
+	if len(absent) > 0 {
+		r.Log.Warn("the source lacks columns that the previous run had, so they get their defaults or NULL", "columns", outcome.Abbreviate(absent))
+	}
+}
+
+// keepSelectedText reads as text the columns that a select list only passes to the text columns of tables.
+func (r *resolution) keepSelectedText(now []columnar.Column) {
+	p := &r.Plan
+	if len(r.tables) < len(p.RowSinks()) {
+		return
+	}
+	for i, outputs := range p.Forwarded(now) {
+		isOther := func(t *table) bool {
+			return slices.ContainsFunc(outputs, func(name string) bool {
+				at := findColumn(t.columns, name)
+				return at < 0 || t.columns[at].Type.Kind != columnar.String
+			})
+		}
+		if c := &now[i]; len(outputs) > 0 && !c.Declared && !slices.ContainsFunc(r.tables, isOther) {
+			if c.Type, c.Declared = (columnar.Type{Kind: columnar.String}), true; !r.rules.untyped {
+				p.Resolved.Lenient = append(p.Resolved.Lenient, c.Name)
+			}
+		}
+	}
 }
 
 // unsampledKeys returns the columns of a job's only table that JSON records may have after the sample.

@@ -214,7 +214,11 @@ func (r *normalized) Read(p []byte) (int, error) {
 // Detect implements source.Detector.
 func (s *fileSource) Detect(ctx context.Context) (found plan.Detected, warnings []string, err error) {
 	if len(s.skipped) > 0 {
-		warnings = append(warnings, fmt.Sprintf("skipped files without a %s extension (%d, such as %s); use a glob to select files explicitly", s.plan.Source.Format, len(s.skipped), s.skipped[0]))
+		warning := fmt.Sprintf("skipped files without a %s extension (%d, such as %s)", s.plan.Source.Format, len(s.skipped), s.skipped[0])
+		if !sourcefiles.IsEntry(s.skipped[0]) { // a glob cannot select entries
+			warning += "; use a glob to select files explicitly"
+		}
+		warnings = append(warnings, warning)
 	}
 	warnings = append(warnings, s.tableWarnings(ctx)...)
 	dialect, seen := map[string]string{}, map[string]bool{}

@@ -132,6 +132,11 @@ func Denied(table string, err error, statements []string) error {
 	return stage.Refuse(fmt.Errorf("alter table %s: %w; ask an administrator to run: %s;", table, err, strings.Join(statements, "; ")))
 }
 
+// InUse explains that another object, such as a view, keeps anyone from running the statements.
+func InUse(table string, err error, statements []string) error {
+	return stage.Refuse(fmt.Errorf("alter table %s: %w; drop what uses the column, run this, and create it again: %s;", table, err, strings.Join(statements, "; ")))
+}
+
 // LockPolicy repeats an attempt that returns stage.ErrBusy. Readers queue behind a waiting ALTER TABLE,
 // so each attempt must wait only briefly.
 func LockPolicy(timeout time.Duration) retry.Policy {

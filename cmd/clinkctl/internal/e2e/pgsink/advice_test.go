@@ -44,5 +44,24 @@ func TestAdviceForColumnThatCannotBeWidened(t *testing.T) {
 	d.exits(0, "run", d.Path("job.yaml"), "--key=1")
 	d.WriteFile("in.csv", "id,kg\n2,2.5\n")
 	d.accept("run", d.Path("job.yaml"), "--key=2")
-	d.assert("SELECT * FROM orders ORDER BY id", "1|4|\n2||2.500000000")
+	d.assert("SELECT * FROM orders ORDER BY id", "1|4.000000000\n2|2.500000000")
+}
+
+func TestAdviceForColumnOfView(t *testing.T) {
+	t.Parallel()
+	d := newDatabase(t, "POSTGRES", "CREATE TABLE orders (id int, kg int); CREATE VIEW report AS SELECT kg FROM orders")
+	d.WriteFile("in.csv", "id,kg\n1,2.5\n")
+	_, statement, _ := strings.Cut(d.load(64, "in.csv", "1", "--on-schema-change=evolve").Says("report").Err, "create it again: ")
+	statement, _, _ = strings.Cut(statement, "\n")
+	d.sql("DROP VIEW report; " + statement + "CREATE VIEW report AS SELECT kg FROM orders")
+	d.load(0, "in.csv", "1", "--on-schema-change=evolve")
+	d.assert("SELECT * FROM report", "2.5")
+}
+
+func TestDoctorAllowsForNewColumn(t *testing.T) {
+	t.Parallel()
+	d := newDatabase(t, "POSTGRES", "CREATE TABLE orders (id int)")
+	d.WriteFile("in.csv", "id,kg\n1,4\n")
+	d.exits(0, "doctor", "--from", d.Path("in.csv"), "--to", d.url(), "--table", d.schema+".orders", "--on-schema-change=add").Prints(`ADD COLUMN "kg"`)
+	d.assert("SELECT count(*) FROM pg_attribute WHERE attrelid = 'orders'::regclass AND attnum > 0", "1")
 }

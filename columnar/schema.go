@@ -117,10 +117,10 @@ type Sample struct {
 	Rare         bool   // hardly any record has the column
 	Integral     bool   // every value is an integer, although some are written like 3.0
 
-	// Declare, if its Kind is not 0, is the type that Warning is about to suggest. DeclareOptions
-	// follow it in the declaration.
-	Declare        Type
-	DeclareOptions []string
+	// Declare, if not nil, is the type that Warning is about to suggest. DeclareOptions follow it in
+	// the declaration.
+	Declare        *Type
+	DeclareOptions string
 
 	Rows int64 // sampled records of a text source
 	Extent
@@ -129,15 +129,19 @@ type Sample struct {
 // Extent measures the sampled values of a column that are not NULL.
 type Extent struct {
 	Values   int
-	Length   int      // of the longest, in characters
-	Others   int      // booleans, dates and times
-	Numbers  []Digits // those that a decimal can hold, by size
-	Min, Max int64    // bounds of zero and of those without a fraction,
-	Wide     bool     // unless one cannot be read as an int64
+	Length   int     // of the longest, in characters
+	Others   int     // booleans, dates and times
+	Numbers  *Digits // those that a decimal can hold, by size
+	Min, Max int64   // bounds of zero and of those without a fraction,
+	Wide     bool    // unless one cannot be read as an int64
 }
 
-// Digits counts the numbers that have so many significant digits before and after the point.
-type Digits struct{ Whole, Scale, Count int }
+// Digits counts the numbers that have so many significant digits before and after the point. It is a
+// list rather than a slice, so that Sample stays comparable.
+type Digits struct {
+	Whole, Scale, Count int
+	Next                *Digits
+}
 
 // Numbers gives the numbers of columns by their names: of the first one, where several have the same.
 func Numbers(columns []Column) map[string]int {

@@ -2,7 +2,6 @@ package format
 
 import (
 	"bytes"
-	"slices"
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -54,11 +53,15 @@ func (c *Census) add(text []byte, g Guess) {
 		n, err := columnar.ParseInt64(text)
 		e.Min, e.Max, e.Wide = min(e.Min, n), max(e.Max, n), e.Wide || err != nil
 	}
-	i := slices.IndexFunc(e.Numbers, func(d columnar.Digits) bool { return d.Whole == g.whole && d.Scale == g.scale })
-	if i < 0 {
-		i, e.Numbers = len(e.Numbers), append(e.Numbers, columnar.Digits{Whole: g.whole, Scale: g.scale})
+	d := e.Numbers
+	for d != nil && (d.Whole != g.whole || d.Scale != g.scale) {
+		d = d.Next
 	}
-	e.Numbers[i].Count++
+	if d == nil {
+		d = &columnar.Digits{Whole: g.whole, Scale: g.scale, Next: e.Numbers}
+		e.Numbers = d
+	}
+	d.Count++
 }
 
 // Extent returns the measurements.
@@ -85,8 +88,6 @@ func (s *spellings) add(number []byte) {
 	copy(key[:], bytes.TrimRight(number, "0"))
 	if length, ok := s.lengths[key]; ok {
 		s.differ = int(length) != len(number)
-	} else if s.lengths == nil {
-		s.lengths = map[[maxCodeLength]byte]uint8{key: uint8(len(number))}
 	} else if len(s.lengths) < maxCodes {
 		s.lengths[key] = uint8(len(number))
 	}

@@ -22,7 +22,7 @@ type Tally struct {
 	letters   int   // values that are t or f
 	commas    int   // values such as 12,50 and 1.234,75
 	asNumbers Guess // of those
-	spellings spellings
+	spellings *spellings
 }
 
 // outliers counts the values that have no type for the same reason.
@@ -50,6 +50,9 @@ func (t *Tally) Add(text []byte) {
 	t.Census.add(text, g)
 	if t.Merge(g); t.shapes != shapeText {
 		if g.shapes == shapeDecimal && g.traits&floatSyntax == 0 {
+			if t.spellings == nil {
+				t.spellings = &spellings{lengths: map[[maxCodeLength]byte]uint8{}}
+			}
 			t.spellings.add(text)
 		}
 		t.typed = t.Guess
@@ -93,14 +96,14 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 	isDecimal := t.Type().Kind == columnar.Decimal
 	s := &columnar.Sample{Extent: t.Census.Extent(), Integral: isDecimal && t.traits&fractional == 0}
 	switch withCommas := t.asNumbers.Type(); {
-	case csv && isDecimal && t.spellings.differ:
+	case csv && isDecimal && t.spellings != nil && t.spellings.differ:
 		s.Warning = "is read as a decimal, so values that differ only in trailing zeros, like 3.1 and 3.10, become equal; if they are codes"
-		s.Declare.Kind = columnar.String
+		s.Declare = &columnar.Type{Kind: columnar.String}
 	case csv && t.letters > 0 && t.letters == s.Values:
-		s.Warning, s.Declare.Kind = "is read as string; if t and f are booleans", columnar.Bool
+		s.Warning, s.Declare = "is read as string; if t and f are booleans", &columnar.Type{Kind: columnar.Bool}
 	case withCommas.Kind == columnar.Decimal && t.others.count == 0:
-		s.Warning, s.Declare = "is read as string; if its commas are decimal separators", Spacious(withCommas)
-		s.DeclareOptions = []string{"decimal=,", "thousands=."}
+		s.Warning, s.Declare = "is read as string; if its commas are decimal separators", new(Spacious(withCommas))
+		s.DeclareOptions = "decimal=, thousands=."
 	default:
 		s.Warning = t.warning(csv)
 	}

@@ -10,11 +10,11 @@ import (
 // needed returns a type that a column of the integer or decimal type own must hold to take the sampled
 // numbers. It returns own if there are none, or for any other type.
 func needed(e columnar.Extent, own columnar.Type) columnar.Type {
-	if _, exact := fixed(own); !exact || len(e.Numbers) == 0 {
+	if _, exact := fixed(own); !exact || e.Numbers == nil {
 		return own
 	}
 	whole, scale := 0, 0
-	for _, n := range e.Numbers {
+	for n := e.Numbers; n != nil; n = n.Next {
 		whole, scale = max(whole, n.Whole), max(scale, n.Scale)
 	}
 	if scale > 0 || e.Wide || own.Kind == columnar.Decimal {
@@ -40,7 +40,7 @@ func bounds(k columnar.Kind) (least, most int64) {
 
 // countNumbers counts the sampled numbers that have at most so many digits before and after the point.
 func countNumbers(e columnar.Extent, whole, scale int) (count int) {
-	for _, n := range e.Numbers {
+	for n := e.Numbers; n != nil; n = n.Next {
 		if n.Whole <= whole && n.Scale <= scale {
 			count += n.Count
 		}

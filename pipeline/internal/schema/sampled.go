@@ -3,6 +3,7 @@ package schema
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -62,8 +63,8 @@ func (resolver *Resolver) warnAboutType(c columnar.Column) {
 		return
 	}
 	text := fmt.Sprintf("column %s %s", c.Name, c.Sample.Warning)
-	if c.Sample.Declare.Kind != 0 {
-		text += ", use " + format.TypeFlag(c.Name, c.Sample.Declare, c.Sample.DeclareOptions...)
+	if c.Sample.Declare != nil {
+		text += ", use " + format.TypeFlag(c.Name, *c.Sample.Declare, strings.Fields(c.Sample.DeclareOptions)...)
 	}
 	resolver.Log.Warn(text)
 }

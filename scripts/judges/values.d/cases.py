@@ -45,7 +45,7 @@ REFUSED = [
     ("MySQL's date 0", "csv", "n\n0000-00-00\n", {"columns": "n:date"}, ':2: column n: "0000-00-00"'),
     ("a quote that is not closed, in a long file", "csv", "a,b\n1,x\n2,\"y\n" + "3,zzzzzzzzzzzzzzzzzzzzzzzzz\n" * LONG_ROWS, {"columns": "a:int64,b:string"}, ":3: "),
     ("UTF-16 without a BOM", "csv", "a\n1\n".encode("utf-16-le"), {"columns": "a:int64"}, "UTF-16"),
-    ("an object that goes on", "ndjson", '{"a":1} {"a":2}\n', {"columns": "a:int64"}, ":1: "),
+    ("an object that goes on", "ndjson", '{"a":1} 2\n', {"columns": "a:int64"}, ":1: "),
     ("a key twice", "ndjson", '{"a":1,"a":2}\n', {"columns": "a:int64"}, ":1: column a: "),
 ]
 

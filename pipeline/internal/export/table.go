@@ -2,13 +2,17 @@ package export
 
 import (
 	"context"
+	"errors"
 	"io"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
 // checkSchemas lets tables and topics validate the columns.
@@ -64,6 +68,28 @@ func (n *newRun) schema(ctx context.Context) (*columnar.Schema, error) {
 	if !p.Infer || len(p.Columns) > 0 || p.Incremental == nil {
 		return p.Schema()
 	}
+	for {
+		schema, err := n.inferSchema(ctx, p)
+		bad, ok := errors.AsType[*format.DataError](err)
+		if !ok || !p.Source.Traits().Files {
+			return schema, err
+		}
+		// The table must exist before a bad file can be skipped. The run that reads the file reports it.
+		if p.Source.Only == nil {
+			listed, _ := source.InventoryOf(n.exporter.Catalog.Sources()).List(ctx, p.Of(n.request.Run)) // without them, err stands
+			for _, f := range listed {
+				p.Source.Only = append(p.Source.Only, f.Path)
+			}
+		}
+		at := slices.Index(p.Source.Only, bad.File)
+		if at < 0 || len(p.Source.Only) == 1 {
+			return nil, err
+		}
+		p.Source.Only = slices.Delete(p.Source.Only, at, at+1)
+	}
+}
+
+func (n *newRun) inferSchema(ctx context.Context, p plan.Plan) (*columnar.Schema, error) {
 	src, _, err := n.exporter.Catalog.Sources().Find(ctx, p)
 	if err != nil {
 		return nil, err

@@ -66,3 +66,16 @@ func TestRollbackOfBackfillStopsIncrementalJob(t *testing.T) {
 		f.expect(ids, "[0, 1]")
 	}
 }
+
+func TestBadFileInFirstIncrementalRun(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "sqlite")
+	job := f.Path("job.yaml")
+	f.WriteFile("job.yaml", fmt.Sprintf("source: {path: '%s'}\nsinks: [{to: '%s', table: %s, create_table: true}]\nincremental: files\n", f.Path("in?.csv"), f.to, f.name))
+	f.WriteFile("in0.csv", "id\n0\n")
+	f.WriteFile("in1.csv", "id\n1\n\"")
+	f.call(65, "run", job).Says("--skip-file")
+	f.call(0, "position", job, "--skip-file", f.Path("in1.csv"), "--yes")
+	f.call(0, "run", job)
+	f.expect(ids, "[0]")
+}

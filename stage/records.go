@@ -32,6 +32,12 @@ type Capabilities struct {
 	Guarantee     Guarantee `json:"guarantee,omitempty"`
 	PrimaryKey    []string  `json:"primary_key,omitempty"`    // set if rows are upserted
 	DeleteMissing bool      `json:"delete_missing,omitempty"` // keys that a commit lacks are deleted
+	// Scope limits Replaces to some rows. It is the option replace_where, with its variables expanded.
+	Scope string `json:"replace_where,omitempty"`
+	// VersionColumn is set if an upsert leaves alone a row that has a higher value in it.
+	VersionColumn string `json:"version_column,omitempty"`
+	// Sifts means that the sink's writers implement Sifter.
+	Sifts bool `json:"-"`
 	// Modes lists every mode of the backend, whichever is configured; nil means only append.
 	Modes []string `json:"-"`
 	// Identifiers are the columns whose bytes identify a record, so that 1.5 and 1.50 would differ.
@@ -57,6 +63,22 @@ type RowRestager interface {
 	// RestageRows is Open for a second copy of a lost artifact, with the same receipt. Prepare must
 	// return ErrNotReproduced, and prepare nothing, unless the digest equals that of lost.
 	RestageRows(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, lost runstate.Handle) (Writer, error)
+}
+
+// Replacer is a sink whose commits can remove rows.
+type Replacer interface {
+	// Removed returns how many rows a published run removed; known is false if that was not recorded.
+	Removed(ctx context.Context, run runstate.Token) (rows int64, known bool, err error)
+}
+
+// Sifter is a Writer that can try rows against the table's constraints before the decision.
+type Sifter interface {
+	// Sift returns an unplaced error for each row that the server refuses, given the rows that it has
+	// accepted so far. It is called for every batch of the run's only artifact or for none, in source
+	// order, and never concurrently with itself or Append. Exactly the accepted rows are then encoded
+	// and appended, perhaps after further calls. Both rows of an adjacent update pair are accepted or
+	// refused together, if they are in one batch.
+	Sift(ctx context.Context, b *columnar.Batch) ([]*format.DataError, error)
 }
 
 // Reconciler is a Sweeper whose staged data holds locks on the server. A run does not end until

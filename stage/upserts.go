@@ -129,6 +129,23 @@ type Claimer interface {
 	Changes(ctx context.Context, run runstate.Token) (Changes, error)
 }
 
+// Pairer is a Writer of a changelog.
+type Pairer interface {
+	// InPair reports whether an appended update_before may still be paired with a later row, so that
+	// a commit here would delete a row that is only being updated.
+	InPair() bool
+}
+
+// Violation, from PublishAll, is an ErrRejected about one row.
+type Violation struct {
+	Seq int64 // of the row among the run's rows at this sink, in source order, from 1
+	Err error // wraps ErrRejected
+}
+
+func (v *Violation) Error() string { return v.Err.Error() }
+
+func (v *Violation) Unwrap() error { return v.Err }
+
 // Rewinder is a GroupPublisher that applies a run in several steps.
 type Rewinder interface {
 	// Rewind makes PublishAll start over if the run is partly applied and the table is empty, and

@@ -41,6 +41,7 @@ type Sink struct {
 	Reconciler     stage.Reconciler
 	Claimer        stage.Claimer
 	Rewinder       stage.Rewinder
+	Replacer       stage.Replacer
 	Versioned      stage.Versioned
 	Late           Late
 
@@ -119,6 +120,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.Reconciler)
 	resolve(sink, &s.Claimer)
 	resolve(sink, &s.Rewinder)
+	resolve(sink, &s.Replacer)
 	resolve(sink, &s.Versioned)
 	resolve(sink, &s.Late)
 	resolve(sink, &s.Lister)

@@ -13,7 +13,7 @@ import (
 // Tables and topics as sinks. Their URLs may hold passwords, so no problem quotes them.
 
 // tableKeys are the sink keys that a record backend receives among its options.
-var tableKeys = []string{"table", "mode", "create_table", "primary_key", "delete_missing"}
+var tableKeys = []string{"table", "mode", "create_table", "primary_key", "delete_missing", "version_column", "queue", "replace_where"}
 
 // fileKeys are the sink keys that apply only to files.
 var fileKeys = []string{"format", "compression", "layout", "marker", "manifest_to", "partition_by", "max_folders", "max_file_bytes", "replace"}
@@ -22,7 +22,8 @@ var fileKeys = []string{"format", "compression", "layout", "marker", "manifest_t
 func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	out := &plan.Sink{Records: &stage.Capabilities{}}
 	table := s.text("table", "")
-	options := map[string]any{"table": d.fillName(s.at("table"), table), "mode": s.choice("mode", "append", "replace", "upsert"), "create_table": s.truth("create_table")}
+	options := map[string]any{"table": d.fillName(s.at("table"), table), "mode": s.choice("mode", "append", "replace", "upsert"), "create_table": s.truth("create_table"),
+		"version_column": s.text("version_column", ""), "queue": s.truth("queue"), "replace_where": s.text("replace_where", "")}
 	maps.DeleteFunc(options, func(name string, _ any) bool { return s.values[name] == nil })
 	key, deleteMissing := s.columnNames("primary_key"), s.truth("delete_missing")
 	if staging := s.text("staging", ""); staging != "" {
@@ -49,6 +50,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	}
 	filesOnly := slices.DeleteFunc(slices.Concat(fileKeys, d.kindNames()), func(name string) bool { return slices.Contains(backend.SinkKeys, name) })
 	s.forbid(filesOnly, "applies only to files, not to "+backend.Scheme+"://")
+	d.checkScope(s, options)
 	*out.Records = s.checkMode(backend, options, key, deleteMissing)
 	own := s.section(backend.Name)
 	own.forbid(tableKeys, "belongs directly in the sink, beside `to`")

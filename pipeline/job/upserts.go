@@ -11,7 +11,7 @@ import (
 )
 
 // upsertKeys are the sink keys that need mode: upsert.
-var upsertKeys = []string{"primary_key", "delete_missing"}
+var upsertKeys = []string{"primary_key", "delete_missing", "version_column", "queue"}
 
 // checkMode validates a sink's mode and adds the upsert settings to the backend's options. The
 // capabilities that it returns let the job be checked even if the URL is invalid.

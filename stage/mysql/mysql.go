@@ -34,7 +34,7 @@ var (
 			Read: options.Duration(func(s *settings) *time.Duration { return &s.lockTimeout })},
 		upsert.BatchOption(common),
 	}
-	allOptions = append(upsert.Options(common, modes...), ownOptions...)
+	allOptions = append(upsert.SQLOptions(common, modes...), ownOptions...)
 )
 
 // Backend returns the backend for mysql:// and mariadb:// URLs.

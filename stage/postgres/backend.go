@@ -47,7 +47,7 @@ var ownOptions = []options.Option[settings]{
 
 var modes = []string{"append", "replace", "upsert"}
 
-var allOptions = append(upsert.Options(common, modes...), ownOptions...)
+var allOptions = append(upsert.SQLOptions(common, modes...), ownOptions...)
 
 func common(s *settings) *upsert.Settings { return &s.Settings }
 

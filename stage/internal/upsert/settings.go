@@ -18,7 +18,12 @@ type Settings struct {
 	PrimaryKey    []string
 	CreateTable   bool
 	DeleteMissing bool
-	BatchRows     int // the connector sets the default
+	Queue         bool // a run waits for a newer one instead of being superseded by it
+	BatchRows     int  // the connector sets the default
+
+	// Only SQL tables have these.
+	VersionColumn string
+	ReplaceWhere  string // for scope.Parse
 }
 
 // Options returns the sink keys that a backend receives among its options.
@@ -29,7 +34,15 @@ func Options[S any](of func(*S) *Settings, modes ...string) []options.Option[S] 
 		{Name: "primary_key", Shape: true, Read: options.Texts(func(s *S) *[]string { return &of(s).PrimaryKey }, nil)},
 		{Name: "delete_missing", Shape: true, Read: options.Truth(func(s *S) *bool { return &of(s).DeleteMissing })},
 		{Name: "create_table", Read: options.Truth(func(s *S) *bool { return &of(s).CreateTable })},
+		{Name: "queue", Read: options.Truth(func(s *S) *bool { return &of(s).Queue })},
 	}
+}
+
+// SQLOptions is Options for a SQL table.
+func SQLOptions[S any](of func(*S) *Settings, modes ...string) []options.Option[S] {
+	return append(Options(of, modes...),
+		options.Option[S]{Name: "version_column", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).VersionColumn }, nil)},
+		options.Option[S]{Name: "replace_where", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).ReplaceWhere }, nil)})
 }
 
 // BatchOption returns batch_rows, which a backend lists among its own options.
@@ -43,9 +56,10 @@ func Capabilities(at stage.Place, modes ...string) stage.Capabilities {
 	c := stage.Capabilities{Ordered: true, Spools: true, Guarantee: stage.AtLeastOnce, Modes: modes}
 	var s Settings
 	// The error is about the backend's own options, since Expand has validated these.
-	_ = options.Read("", Options(func(s *Settings) *Settings { return s }, modes...), at.Shape, &s)
+	_ = options.Read("", SQLOptions(func(s *Settings) *Settings { return s }, modes...), at.Shape, &s)
 	if s.Mode == "upsert" {
 		c.Guarantee, c.PrimaryKey, c.DeleteMissing = stage.EffectivelyOnce, s.PrimaryKey, s.DeleteMissing
+		c.VersionColumn = s.VersionColumn
 	}
 	return c
 }

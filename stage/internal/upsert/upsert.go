@@ -55,7 +55,8 @@ type Columns struct {
 type Table interface {
 	// Apply performs the operations and then the receipt's swap, atomically if the server can.
 	// Otherwise it must write with the batch's timestamps, so that a late replay changes nothing. It
-	// returns ErrConflict like Swap, and stage.ErrRejected if an operator has to act.
+	// returns ErrConflict like Swap, and stage.ErrRejected if an operator has to act. That is a
+	// stage.Violation if a row is at fault, and none of the batch is then applied.
 	Apply(ctx context.Context, b Batch) error
 	// Lookup calls found, not concurrently, for each of ops whose key exists. stored is the key as
 	// Scan returns it. same reports whether the row has the values of ops[i]; deletes ignore it.

@@ -31,6 +31,6 @@ clean_up() {
 # with_binary SCRIPT ARG... runs a script that checks clinkctl with independent Python readers.
 with_binary() {
   use_python scripts/judges/requirements.txt
-  go build -o "${temp:?}/clinkctl" ./cmd/clinkctl
-  "$1" --binary "$temp/clinkctl" "${@:2}"
+  go build -o "${work:?}/clinkctl" ./cmd/clinkctl
+  "$1" --binary "$work/clinkctl" "${@:2}"
 }

@@ -30,15 +30,28 @@ func (s *Settler) Finish(ctx context.Context) error {
 
 // publishAll commits every outstanding artifact, using a rebuilt copy where one is recorded.
 func (s *Settler) publishAll(ctx context.Context) error {
-	for {
+	for announced := false; ; {
 		outstanding := s.state().Outstanding()
-		groups := s.publishGroups(ctx, outstanding)
+		held, groups := s.publishTables(ctx, outstanding)
+		if len(held) > 0 {
+			outstanding = held
+		} else {
+			if !announced {
+				if err := s.announce(ctx); err != nil {
+					return err
+				}
+			}
+			announced, groups = true, s.publishGroups(ctx, slices.DeleteFunc(slices.Clone(outstanding), s.atTable))
+		}
 		failed := s.each(ctx, outstanding, func(ctx context.Context, h runstate.Handle) error {
 			if err := groups[h.Sink]; err != nil {
 				return s.groupProblem(ctx, h, err)
 			}
 			return s.publishOne(ctx, h)
 		})
+		if failed == nil && len(held) > 0 {
+			continue // another process has applied them
+		}
 		u, ok := errors.AsType[*Unfinished](failed)
 		if !ok {
 			return failed
@@ -87,9 +100,6 @@ func (s *Settler) finishCommit(ctx context.Context) error {
 func (s *Settler) publishRun(ctx context.Context) error {
 	done, err := s.skipFinishedSinks(ctx)
 	if err != nil {
-		return err
-	}
-	if err := s.announce(ctx); err != nil {
 		return err
 	}
 	if err := s.publishAll(ctx); err != nil {
@@ -216,7 +226,7 @@ func (s *Settler) end(ctx context.Context, ended runstate.Ended) error {
 		}
 	}
 	for _, w := range ended.Warnings {
-		if w != runstate.WhyUndone {
+		if w != runstate.WhyUndone && w != runstate.WhyRetracted {
 			s.Log.Warn("could not delete leftover staged files", "error", w)
 		}
 	}

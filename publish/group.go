@@ -16,22 +16,30 @@ import (
 func (s *Settler) publishGroups(ctx context.Context, outstanding []runstate.Handle) map[int]error {
 	failed := map[int]error{}
 	for i, sink := range s.Sinks {
-		group := features.Of(sink).GroupPublisher
-		if group == nil || s.stopped() || !slices.ContainsFunc(outstanding, func(h runstate.Handle) bool { return h.Sink == i }) {
+		if features.Of(sink).GroupPublisher == nil || s.stopped() || !slices.ContainsFunc(outstanding, func(h runstate.Handle) bool { return h.Sink == i }) {
 			continue
 		}
 		handles, c := s.inSourceOrder(i), s.at(i)
 		done := stall.Wait(ctx, "publish at destination", s.state().Begun.Sinks[i].To)
-		failed[i] = group.PublishAll(ctx, handles)
+		failed[i] = s.publishGroup(ctx, sink, handles)
 		// Publishing can take long, so the retry budget starts at the first failure.
 		start, backoff := c.policy.Now(), c.policy.start()
 		for failed[i] != nil && !errors.Is(failed[i], stage.ErrRestage) && !errors.Is(failed[i], stage.ErrRejected) &&
 			!s.stopped() && c.shouldRetry(ctx, &Problem{handles[0], Unknown, failed[i]}, start, backoff) {
-			failed[i] = group.PublishAll(ctx, handles)
+			failed[i] = s.publishGroup(ctx, sink, handles)
 		}
 		done()
 	}
 	return failed
+}
+
+func (s *Settler) publishGroup(ctx context.Context, sink stage.Sink, handles []runstate.Handle) error {
+	if table := features.Of(sink).Retractor; table != nil {
+		if err := table.Inherit(ctx, handles, series(s.state().Begun), s.Repeat); err != nil {
+			return err
+		}
+	}
+	return features.Of(sink).GroupPublisher.PublishAll(ctx, handles)
 }
 
 // inSourceOrder returns a sink's handles in source order, except those that an operator resolved.

@@ -27,6 +27,7 @@ type Settler struct {
 	Stop     <-chan struct{} // when closed, no further publish or abort starts
 	Fresh    bool            // this process began the run, so no other has published any of it
 	Shared   bool            // ownership is a lease, so an earlier owner may still be running
+	Repeat   bool            // apply the rows of a retracted run again instead of skipping them
 	// BeforeEnd, if set, is called when the run is fully published or aborted, before its last record.
 	BeforeEnd func(context.Context) error
 

@@ -17,7 +17,7 @@ import (
 // Only one sink stores a run's mark, and a consumer may take its files and manifest. Two notes let
 // each sink show on its own how far the run came there:
 //
-//	next-<digest>  at the other row sinks, before anything is published: a copy of the manifest
+//	next-<digest>  at the other row sinks, before anything but a Table is published: a copy of the manifest
 //	done-<run>     in each directory, after all manifests are written: the outcome
 //
 // The first is named after the commit that the run follows, so a process that has found the last mark

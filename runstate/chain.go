@@ -165,7 +165,15 @@ func (s *State) Yielded() bool { return s.Decision == Abort && s.Why == WhyYield
 // It is the reason of an abort or, once the run has committed, a warning of its last record.
 const WhyUndone = "a destination was restored to a time before the run"
 
-// Undone reports whether the run has ended for that reason, so that it does not count as an export.
+// WhyRetracted is the warning in the last record of a run whose commit decision was taken back.
+const WhyRetracted = "a table rejected the run, so its commit was retracted"
+
+// Undone reports whether the run has ended for one of those reasons, so that it does not count as an export.
 func (s *State) Undone() bool {
-	return s.Why == WhyUndone || s.Ended != nil && slices.Contains(s.Ended.Warnings, WhyUndone)
+	return s.Why == WhyUndone || s.Retracted() || s.Ended != nil && slices.Contains(s.Ended.Warnings, WhyUndone)
+}
+
+// Retracted reports whether the run has ended with WhyRetracted.
+func (s *State) Retracted() bool {
+	return s.Ended != nil && slices.Contains(s.Ended.Warnings, WhyRetracted)
 }

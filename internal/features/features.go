@@ -41,6 +41,8 @@ type Sink struct {
 	Reconciler     stage.Reconciler
 	Claimer        stage.Claimer
 	Rewinder       stage.Rewinder
+	Retractor      Retractor
+	NoteReplacer   NoteReplacer
 	Replacer       stage.Replacer
 	Versioned      stage.Versioned
 	Late           Late
@@ -120,6 +122,8 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.Reconciler)
 	resolve(sink, &s.Claimer)
 	resolve(sink, &s.Rewinder)
+	resolve(sink, &s.Retractor)
+	resolve(sink, &s.NoteReplacer)
 	resolve(sink, &s.Replacer)
 	resolve(sink, &s.Versioned)
 	resolve(sink, &s.Late)

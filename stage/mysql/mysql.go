@@ -111,7 +111,7 @@ func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (s
 			return nil, errors.Join(refuse(err), s.Close())
 		}
 	}
-	core, err := upsert.Open(ctx, upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: "db:mysql:", Random: random}, s, create)
+	core, err := upsert.Open(ctx, upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: "db:mysql:", Atomic: true, Random: random}, s, create)
 	if err != nil {
 		return nil, refuse(err)
 	}

@@ -23,7 +23,7 @@ type upsertSink struct {
 }
 
 func (s *sink) upserts(ctx context.Context, at stage.Place) (stage.Sink, error) {
-	cfg := upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: "db:postgres:", Watch: 3 * s.env.Heartbeat}
+	cfg := upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: "db:postgres:", Atomic: true, Watch: 3 * s.env.Heartbeat}
 	core, err := upsert.Open(ctx, cfg, store{s}, false)
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func (s upsertSink) Visible(ctx context.Context, run runstate.Token, folders str
 // Claim also yields to a newer replace. The lock waits for one that began before the claim; a later
 // one fails in checkUnclaimed.
 func (s upsertSink) Claim(ctx context.Context, run, export runstate.Token, owner []byte) error {
-	if err := s.Sink.Claim(ctx, run, export, owner); err != nil {
+	if err := s.Sink.Claim(ctx, run, export, owner); err != nil || s.table.Queues() {
 		return err
 	}
 	t := s.table

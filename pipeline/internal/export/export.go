@@ -62,6 +62,7 @@ func (exporter *Exporter) runAll(ctx context.Context, spec plan.Plan, key string
 	if runs, err := exporter.Store.WorkingSet(spec.Name); err == nil { // acquire reports the error
 		exporter.Store.LogRecovered(runs)
 		exporter.locateOpen(ctx, req, runs)
+		exporter.retractCorrected(ctx, req, runs, false)
 	}
 	tried := map[runstate.Token]error{}
 	others, r, err := exporter.finishExisting(ctx, req, tried, nil)
@@ -75,6 +76,12 @@ func (exporter *Exporter) runAll(ctx context.Context, spec plan.Plan, key string
 	started := r == nil && err == nil // a pipe can be read only once
 	if started {
 		others, r, err = exporter.beginNew(ctx, req, tried, others)
+	}
+	if errors.Is(err, run.ErrSuspended) || r != nil && errors.Is(r.Err(), run.ErrSuspended) {
+		if runs, _ := exporter.Store.WorkingSet(spec.Name); missing == nil && exporter.retractCorrected(ctx, req, runs, true) {
+			started = true
+			others, r, err = exporter.beginNew(ctx, req, tried, others)
+		}
 	}
 	for restarts := 0; req.startsOver(r, err); restarts++ {
 		if r != nil && r.Outcome == runstate.Done && !r.Already {
@@ -124,9 +131,9 @@ const maxRestarts = 3
 func (req Request) startsOver(r *outcome.Result, err error) bool {
 	switch {
 	case r == nil || r.Outcome == "":
-		return errors.Is(err, stage.ErrOvertaken)
+		return errors.Is(err, stage.ErrOvertaken) || errors.Is(err, publish.ErrRetracted)
 	case r.Outcome == runstate.Aborted:
-		return errors.Is(r.Err(), publish.ErrSlotLost)
+		return errors.Is(r.Err(), publish.ErrSlotLost) || errors.Is(r.Err(), publish.ErrRetracted)
 	}
 	return !req.policy.satisfiedBy(req, r.State())
 }

@@ -56,7 +56,7 @@ func (n *newRun) aimAt(tail publish.Tail) {
 
 // settled takes the result of finishing a predecessor and fails unless that run has ended.
 func (n *newRun) settled(r outcome.Result) error {
-	if r.Outcome == "" {
+	if r.Outcome == "" || r.State().Retracted() {
 		return r.Err()
 	}
 	if !r.Already && !run.UnfinishedChain(r) {

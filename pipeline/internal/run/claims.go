@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
@@ -32,9 +33,9 @@ func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) err
 				Reason: "the source has no rows, so delete_missing would empty the table", Advice: "if that is intended, empty it directly"})
 		}
 	}
-	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(ar.Sinks[a].Identity(), ar.Sinks[b].Identity()) })
+	slices.SortFunc(order, ar.claimOrder)
 	for _, i := range order {
-		err := ar.claimTable(ctx, i)
+		err := ar.claimTable(ctx, i, ar.Export())
 		if errors.Is(err, stage.ErrSuperseded) {
 			return ar.superseded(ctx, settler, i, err)
 		}
@@ -45,22 +46,30 @@ func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) err
 	return nil
 }
 
-func (ar *Active) claimTable(ctx context.Context, sink int) error {
-	runner, b := ar.runner, ar.State().Begun
+func (ar *Active) claimOrder(a, b int) int {
+	return cmp.Compare(ar.Sinks[a].Identity(), ar.Sinks[b].Identity())
+}
+
+// claimTable takes a sink's claim, unless an export newer than export has written to it.
+func (ar *Active) claimTable(ctx context.Context, sink int, export runstate.Token) error {
+	runner, b, wait := ar.runner, ar.State().Begun, ar.runner.Wait
+	if s := ar.Plan.Sinks[sink]; wait == 0 && (s.Reach["queue"] == true || s.Records.VersionColumn != "") {
+		wait = math.MaxInt64 // as long as the holder makes progress
+	}
 	claimer := ar.Sinks[sink].Claimer
 	owner, err := publish.Owner(b)
 	if err != nil || claimer == nil {
 		return err
 	}
 	for start := runner.Retry.Now(); ; {
-		if err := claimer.Claim(ctx, b.Run, b.Export(), owner); !errors.Is(err, stage.ErrBusy) {
+		if err := claimer.Claim(ctx, b.Run, export, owner); !errors.Is(err, stage.ErrBusy) {
 			return err
 		}
 		live, _, err := runner.clearClaim(ctx, b, ar.Sinks, sink)
 		if err != nil {
 			return err
 		}
-		if live != "" && !runner.WaitFor(ctx, start, runner.Wait, process.LockPoll) {
+		if live != "" && !runner.WaitFor(ctx, start, wait, process.LockPoll) {
 			return outcome.Failf(outcome.Locked, runner.Command("resume %s", b.Export()), "run %s is applying its changes to %s; resume when it has finished, or use --wait", live, b.Sinks[sink].To)
 		}
 	}
@@ -78,7 +87,8 @@ func (ar *Active) superseded(ctx context.Context, settler *publish.Settler, sink
 	if err := ar.abort(ctx, settler, cause.Error()); err != nil {
 		return err
 	}
-	return outcome.Failf(outcome.NeedsIntervention, "", "%w, so nothing was applied; run it again only if its rows should overwrite the newer ones", cause)
+	return outcome.Failf(outcome.NeedsIntervention, "", "%w, so nothing was applied; run it again only if its rows should overwrite the newer ones. "+
+		"If several jobs share the table, set `queue: true` or `version_column`", cause)
 }
 
 // clearClaim finishes or fences a dead run that holds a sink's claim, or returns the ID of a live
@@ -102,6 +112,8 @@ func (runner *Runner) clearClaim(ctx context.Context, b *runstate.Begun, sinks [
 	case err != nil:
 		return "", nil, err
 	case r == nil:
+	case errors.Is(r.Err(), ErrSuspended) || r.Outcome == runstate.Aborted:
+		runner.Log.Warn("the table has rejected the rest of an interrupted run; rerun its job", "run", holder.Run)
 	case r.Outcome == "":
 		return "", nil, outcome.Failf(r.Code, r.Next, "run %s must first finish its changes to %s: %v", holder.Run, b.Sinks[sink].To, r.Err())
 	case !r.Already:

@@ -24,7 +24,7 @@ func (ar *Active) classify(err error) error {
 	}
 	runner, run := ar.runner, ar.Export()
 	resume := runner.Command("resume %s", run)
-	if errors.Is(err, publish.ErrUndone) {
+	if errors.Is(err, publish.ErrUndone) || errors.Is(err, publish.ErrRetracted) {
 		return outcome.Failf(outcome.Unavailable, "", "run %s was discarded, because %w; run the export again", run, err)
 	}
 	if data, ok := errors.AsType[*format.DataError](err); ok && ar.State().Begun.Continues() {

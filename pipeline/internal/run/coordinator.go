@@ -46,6 +46,7 @@ type ResumeOptions struct {
 
 	Resolve   *Verdict   // an operator's verdict to record first
 	requested *plan.Plan // of the run command, which can add a rejects sink to a chain
+	named     bool       // the command is resume, not that of another export
 	replanned bool       // this command has already re-planned the chain
 }
 
@@ -95,15 +96,24 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		}
 	}
 	if opts.Resolve != nil {
+		if err := ar.prepareTables(ctx, settler, opts); err != nil {
+			return err
+		}
 		if err := ar.resolve(ctx, settler, *opts.Resolve); err != nil {
 			return err
 		}
+		opts.Resolve = nil
 	}
 
 	// Commit: publish the files, then the manifests, and clean up.
 	defer process.WaitOnSinks(ctx, "finish the run at", ar.Plan)()
-	if err := ar.publishAll(ctx, settler, opts); err != nil {
-		return err
+	settler.Repeat = opts.Rebuild
+	err := ar.prepareTables(ctx, settler, opts)
+	if err == nil {
+		err = ar.publishAll(ctx, settler, opts)
+	}
+	if err != nil {
+		return ar.suspendAfter(ctx, settler, err)
 	}
 	ar.dropReserve()
 	return nil

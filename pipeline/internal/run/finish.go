@@ -41,6 +41,7 @@ func (runner *Runner) Resume(ctx context.Context, r runstore.Entry, opts ResumeO
 		out.Failed(err)
 		return out
 	}
+	opts.named = true
 	return runner.Finish(ctx, runner.Attach(l), opts)
 }
 

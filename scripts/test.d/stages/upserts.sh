@@ -10,6 +10,7 @@ upsert_suite() {
 upsert_kills() {
   serve "$1"
   integration_long -run "^$2\$/^Kills\$" ./cmd/clinkctl/internal/e2e/upserts -kills 50
+  integration_long -run "^$2\$/^Violations\$/^Killed" ./cmd/clinkctl/internal/e2e/upserts -retraction-step 1
 }
 
 default:upsert-postgres() { upsert_suite postgres TestPostgres; }

@@ -19,7 +19,15 @@ type claim struct {
 	Holder  claimant `json:"holder,omitzero"`
 	Last    claimant `json:"last,omitzero"` // the latest former holder that committed
 	Clock   int64    `json:"clock"`         // above every write timestamp of the former holders
+	// Overtaken is a newer export than Last, which a run that queues has written after.
+	Overtaken runstate.Token `json:"overtaken,omitempty"`
 }
+
+// newest returns the latest export, by its start, that has written to the table.
+func (c claim) newest() runstate.Token { return max(c.Last.Export, c.Overtaken) }
+
+// Queues reports whether a run writes after a newer one instead of being superseded.
+func (s Settings) Queues() bool { return s.Queue || s.VersionColumn != "" }
 
 type claimant struct {
 	Run    runstate.Token `json:"run"`
@@ -57,12 +65,12 @@ func (s *Sink) Claim(ctx context.Context, run, export runstate.Token, owner []by
 	s.mu.Unlock()
 	return s.updateClaim(ctx, func(c *claim) (bool, error) {
 		switch r, err := s.receipt(ctx, run); {
-		case err != nil || r.stored != nil || c.Holder.Run == run:
+		case err != nil || c.Holder.Run == run || r.stored != nil && (!r.Suspended || r.File == len(r.files)):
 			return false, err
 		case c.Holder.Run != "":
 			return false, stage.ErrBusy
-		case c.Last.Export > export && c.Last.Export != preceding: // else only its clock was ahead
-			return false, Superseded(c.Last.Export)
+		case c.newest() > export && c.newest() != preceding && c.Last.Run != run && !s.cfg.Queues(): // preceding's clock was ahead
+			return false, Superseded(c.newest())
 		}
 		c.Holder = claimant{run, export, string(owner)}
 		return true, nil
@@ -81,8 +89,12 @@ func (s *Sink) Release(ctx context.Context, run runstate.Token) error {
 			return false, nil
 		}
 		r, err := s.receipt(ctx, run)
-		if r.stored != nil {
-			c.Last, c.Clock = claimant{Run: run, Export: c.Holder.Export}, r.Base+totalRows(r.files)+1
+		if r.stored != nil && (!r.Suspended || r.rows() > 0 || r.Missing > 0 || !s.cfg.Atomic) {
+			newest := c.newest()
+			c.Last, c.Overtaken, c.Clock = claimant{Run: run, Export: c.Holder.Export}, "", max(c.Clock, r.Base+totalRows(r.files)+1)
+			if s.cfg.Queues() && newest > c.Last.Export {
+				c.Overtaken = newest
+			}
 		}
 		c.Holder = claimant{}
 		return true, err

@@ -20,15 +20,8 @@ func (s *Sink) PublishAll(ctx context.Context, handles []runstate.Handle) error 
 	if len(handles) == 0 {
 		return nil
 	}
-	run, _, err := s.decode(handles[0])
+	run, err := s.listFiles(ctx, handles)
 	if err != nil {
-		return err
-	}
-	var files []File
-	for _, h := range handles {
-		files = append(files, fileOf(h))
-	}
-	if err := s.swap(ctx, Swap{Name: filesRecord(run), New: marshal(files)}); err != nil && !errors.Is(err, ErrConflict) {
 		return err
 	}
 	err = untilSwapped(func() error {
@@ -36,17 +29,17 @@ func (s *Sink) PublishAll(ctx context.Context, handles []runstate.Handle) error 
 		if err != nil || r.File == len(r.files) {
 			return err
 		}
+		if r.Suspended {
+			return errSuspended
+		}
 		return s.guarded(ctx, func() error {
-			p := publisher{sink: s, receipt: r, reported: r.File, batch: &buffer{}, spare: &buffer{}}
+			p := publisher{sink: s, receipt: r, batch: &buffer{}, spare: &buffer{}}
 			err := p.publish(ctx, handles)
 			return cmp.Or(p.applying.Wait(), err)
 		})
 	})
 	if errors.Is(err, stage.ErrRefused) {
 		err = fmt.Errorf("%w: %v", stage.ErrRejected, err)
-	}
-	if errors.Is(err, stage.ErrRejected) && err != errUnclaimed {
-		return fmt.Errorf("%w. Earlier batches stay applied: fix the table and resume, or skip the rest with `clinkctl resolve %s --all --as lost --reason '...'`", err, run)
 	}
 	if err != nil {
 		return err
@@ -101,7 +94,7 @@ type publisher struct {
 	receipt      // as it will be after the current batch
 	sink         *Sink
 	table        Table
-	reported     int // File after the previous batch
+	reported     int // File after the previous batch of this process; the first also reports inherited files
 	batch, spare *buffer
 	inPair       bool // the last operation is an update_before
 	applying     errgroup.Group

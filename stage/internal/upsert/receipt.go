@@ -41,6 +41,12 @@ type receipt struct {
 	Fenced  []string `json:"fenced,omitempty"` // files that were declared lost
 	stage.Changes
 
+	// See features.Retractor.
+	Suspended    bool   `json:"suspended,omitempty"`
+	Retracted    bool   `json:"retracted,omitempty"`
+	Applied      prefix `json:"applied,omitzero"` // when the run was last suspended
+	PrefixStored bool   `json:"prefix_stored,omitempty"`
+
 	run    runstate.Token
 	stored []byte // nil if the run has no receipt
 	files  []File

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
@@ -26,6 +27,7 @@ type Config struct {
 	Backend string
 	Prefix  string // of the identity, such as "db:mysql:"; it ranks the sink as a home for marks
 	Random  io.Reader
+	Atomic  bool // Table.Apply is one transaction
 
 	BatchBytes int              // a batch ends once it is this large; 0 means 4 MiB
 	Now        func() time.Time // nil means time.Now
@@ -56,6 +58,8 @@ var _ interface {
 	stage.GroupPublisher
 	stage.Claimer
 	stage.Rewinder
+	features.Retractor
+	features.NoteReplacer
 	stage.Sweeper
 	stage.Lister
 	stage.MarkLister

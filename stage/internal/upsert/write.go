@@ -76,9 +76,9 @@ func (s *Sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
 	}
 	// Only an ID from the future proves a wrong clock. Any other may be of a run that overtook this
 	// one while it was opening its source.
-	if c.Last.Export.Began().After(s.cfg.Now()) {
+	if c.newest().Began().After(s.cfg.Now()) {
 		s.mu.Lock()
-		s.preceding = c.Last.Export
+		s.preceding = c.newest()
 		s.mu.Unlock()
 	}
 	_, err := s.encodingOf(ctx, schema, s.cfg.CreateTable)

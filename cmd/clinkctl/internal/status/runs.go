@@ -229,6 +229,9 @@ func (s *Run) fill(state *runstate.State) {
 	switch {
 	case state.Ended != nil && state.Undone():
 		s.State, s.Reason, s.Position, s.Rows, s.Artifacts, s.Pending = string(runstate.Aborted), runstate.WhyUndone, "", 0, 0, 0
+		if state.Retracted() {
+			s.Reason = runstate.WhyRetracted
+		}
 	case state.Ended != nil:
 		s.State, s.Pending = string(state.Ended.Outcome), 0
 		if state.Ended.Outcome == runstate.Aborted && b.Continues() && !s.yielded {

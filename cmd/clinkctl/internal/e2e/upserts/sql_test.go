@@ -95,6 +95,10 @@ func sqlSuite(t *testing.T, server func(*testing.T) sqlServer, caseless string) 
 		t.Parallel()
 		emptiedSuite(t, server)
 	})
+	t.Run("Violations", func(t *testing.T) {
+		t.Parallel()
+		violationSuite(t, server)
+	})
 	t.Run("Collation", func(t *testing.T) {
 		d := newDatabase(t, server, caseless)
 		d.exits(0, d.job("t", "k", "k,v,__row_kind\na,1,\nA,2,\ná,3,\nA,4,\nb,5,\nB,,delete\nC,,delete\nc,6,\nd,7,\n")...)

@@ -1,0 +1,182 @@
+//go:build integration
+
+package upserts
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+)
+
+const checked = "CREATE TABLE t (id int PRIMARY KEY, v int, CONSTRAINT positive CHECK (v >= 0))"
+
+// numbered returns the rows 1 to n with the value v, except that row bad has -1.
+func numbered(n, v, bad int) string {
+	text := "id,v\n"
+	for id := 1; id <= n; id++ {
+		text += fmt.Sprintf("%d,%d\n", id, map[bool]int{true: -1, false: v}[id == bad])
+	}
+	return text
+}
+
+func withoutKey(args []string) []string {
+	return slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--key=") })
+}
+
+// otherJob upserts one row under another name and state.
+func (d *database) otherJob(row string) {
+	d.T.Helper()
+	d.WriteFile("other.csv", "id,v\n"+row+"\n")
+	d.exits(0, "run", "--from", d.Path("other.csv"), "--to=env:TARGET", "--table", d.schema+".t", "--mode=upsert", "--primary-key=id", "--state", d.Path("other"))
+}
+
+// violationSuite tests the recovery from a row that the server rejects after the commit decision.
+func violationSuite(t *testing.T, server func(*testing.T) sqlServer) {
+	for name, mode := range map[string]func([]string) []string{
+		"Keyed":       func(args []string) []string { return args },
+		"Keyless":     withoutKey,
+		"Incremental": func(args []string) []string { return append(withoutKey(args), "--incremental=files") },
+		"Checkpoints": func(args []string) []string { return append(args, "--commit=checkpoint", "--checkpoint-rows=4") },
+	} {
+		t.Run("CorrectedSource/"+name, func(t *testing.T) {
+			d := newDatabase(t, server, checked)
+			job := mode(d.job("t", "id", numbered(9, 1, 2), d.batchRows(2)))
+			d.exits(65, job...).Says("in.csv:3:", "positive", "Nothing was written")
+			d.assert("SELECT count(*) FROM t", "0")
+			d.WriteFile("in.csv", numbered(9, 1, 7))
+			d.exits(4, job...).Says("in.csv:8:", "stopped after 6 rows")
+			if name != "Checkpoints" { // whose later checkpoints it would supersede
+				d.otherJob("10,1")
+			}
+			d.WriteFile("in.csv", numbered(10, 1, 0))
+			if name != "Keyless" && d.backend == "mysql" {
+				d.loseState()
+			}
+			d.exits(0, job...)
+			d.assert("SELECT count(*), sum(v) FROM t", "10|10")
+			d.exits(0, job...)
+			d.exits(0, "status", "--check")
+			d.Verify("job")
+		})
+	}
+	t.Run("CorrectedTable", func(t *testing.T) {
+		d := newDatabase(t, server, checked)
+		job := d.job("t", "id", numbered(3, 1, 3), d.batchRows(1))
+		d.exits(4, job...)
+		run := d.Token()
+		d.otherJob("3,5")
+		d.sql("ALTER TABLE t DROP CONSTRAINT positive")
+		d.exits(4, d.job("t", "id", "id,v\n4,1\n")...).Says("superseded", "resume "+run)
+		d.assert("SELECT v FROM t ORDER BY id", "1\n1\n5\n1")
+		d.exits(0, "resume", run).Says("a newer run has written")
+		d.assert("SELECT v FROM t ORDER BY id", "1\n1\n-1\n1")
+	})
+	t.Run("CorrectedPipe", func(t *testing.T) {
+		d := newDatabase(t, server, checked)
+		job := d.job("t", "id", numbered(3, 1, 3), d.batchRows(1), "--from-format=csv")
+		job[2], job[3] = "--from-command", "cat "+job[3]
+		d.exits(4, job...).Says("row 3 of the export")
+		d.WriteFile("in.csv", numbered(3, 2, 0))
+		d.exits(0, job...)
+		d.assert("SELECT sum(v) FROM t", "6")
+	})
+	t.Run("FilesWaitForTheTable", func(t *testing.T) {
+		d := newDatabase(t, server, checked)
+		job := d.job("t", "id", numbered(3, 1, 1), d.batchRows(1), "--set=sinks.1.to="+d.Path("out"))
+		published := func() []string { names, _ := filepath.Glob(d.Path("out/sub*")); return names }
+		d.exits(65, job...)
+		d.WriteFile("in.csv", numbered(3, 1, 3))
+		if d.exits(4, job...); len(published()) > 0 {
+			t.Fatal("files were published before the table")
+		}
+		d.WriteFile("in.csv", numbered(3, 2, 0))
+		d.exits(0, job...)
+		d.exits(0, job...).Prints("already committed")
+		if text, _ := os.ReadFile(published()[0]); len(published()) != 1 || string(text) != numbered(3, 2, 0) {
+			t.Errorf("%v: %s", published(), text)
+		}
+		d.assert("SELECT sum(v) FROM t", "6")
+		d.Verify("job")
+	})
+	t.Run("KilledWhileRetracting", func(t *testing.T) { killedWhileRetracting(newDatabase(t, server, "SELECT 1")) })
+	t.Run("Queue", func(t *testing.T) {
+		d := newDatabase(t, server, checked)
+		var jobs []*harness.Process
+		for i := range 4 {
+			name := fmt.Sprint("in", i, ".csv")
+			d.WriteFile(name, fmt.Sprintf("id,v\n%d,1\n1%[1]d,1\n", i))
+			jobs = append(jobs, d.Start("clinkctl", "run", "--from", d.Path(name), "--to", d.to, "--table", d.schema+".t", "--mode=upsert", "--primary-key=id", "--queue", d.batchRows(1)))
+		}
+		for _, p := range jobs {
+			d.ends(0, p)
+		}
+		d.assert("SELECT sum(v) FROM t", "8")
+	})
+}
+
+func TestMySQLAppendIsNotRepeatedAfterAViolation(t *testing.T) {
+	d := newDatabase(t, mysql, "CREATE TABLE t (id int, v int, CONSTRAINT positive CHECK (v >= 0))")
+	job := d.job("t", "", numbered(9, 1, 5), d.batchRows(2), "--checkpoint-rows=3")
+	d.exits(4, job...).Says("in.csv:6:")
+	d.WriteFile("in.csv", numbered(9, 2, 0))
+	d.exits(4, job...).Says("has appended 4 rows", "--rebuild")
+	d.WriteFile("in.csv", numbered(9, 1, 8))
+	d.exits(4, job...).Says("in.csv:9:")
+	d.WriteFile("in.csv", numbered(9, 1, 0))
+	d.exits(0, job...)
+	d.assert("SELECT count(*), sum(v) FROM t", "9|9")
+	d.Verify("job")
+
+	job = d.job("t", "", numbered(3, 5, 3), d.batchRows(2))
+	d.exits(4, job...)
+	d.WriteFile("in.csv", numbered(3, 6, 0))
+	_, hint, _ := strings.Cut(d.exits(4, job...).Err, "run `clinkctl resume ")
+	d.sql("DELETE FROM t WHERE v = 5")
+	d.exits(0, "resume", strings.Fields(hint)[0], "--rebuild")
+	d.assert("SELECT count(*), sum(v) FROM t", "12|27")
+}
+
+var retractionStep = flag.Int64("retraction-step", 101, "kill a retraction at every such request")
+
+// killedWhileRetracting kills the command that follows a correction. A MySQL table is appended to, and
+// has no key, so that a repeated row shows.
+func killedWhileRetracting(d *database) {
+	key, primary := "", ""
+	if d.backend == "postgres" {
+		key, primary = "id", "PRIMARY KEY"
+	}
+	d.to = d.url(d.proxy.Addr)
+	for at, killed := *retractionStep/2+1, true; killed; at += *retractionStep {
+		table := fmt.Sprint("t", at)
+		d.sql(fmt.Sprintf("CREATE TABLE %s (id int %s, v int CHECK (v >= 0))", table, primary))
+		job := append(d.job(table, key, numbered(5, 1, 4), d.batchRows(2), "--set=sinks.1.to="+d.Path(table)), "--name="+table)
+		d.exits(4, job...)
+		d.WriteFile("in.csv", numbered(5, 1, 0))
+		var seen atomic.Int64
+		process := make(chan *harness.Process, 1)
+		d.proxy.Intercept(func([]byte) tcpproxy.Action {
+			if seen.Add(1) == at {
+				_ = (<-process).Cmd.Process.Kill()
+			}
+			return tcpproxy.Forward
+		})
+		p := d.Start("clinkctl", job...)
+		process <- p
+		killed = d.Wait(p).Code == -1
+		if d.proxy.Intercept(nil); at%2 == 0 {
+			d.loseState()
+		}
+		d.exits(0, append(job, "--wait=1m")...)
+		d.assert("SELECT count(*), sum(v) FROM "+table, "5|5")
+		if names, _ := filepath.Glob(d.Path(table + "/sub*")); len(names) != 1 {
+			d.T.Fatalf("killed at request %d: published %v", at, names)
+		}
+		d.Verify(table)
+		d.T.Logf("killed at request %d: %v", at, killed)
+	}
+}

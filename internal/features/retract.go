@@ -1,0 +1,46 @@
+package features
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Retractor is a stage.Claimer that applies a run in steps, so that its server can reject a row after
+// the commit decision. The run is then suspended, and later continued or retracted. handles are as
+// for PublishAll. Every method is idempotent.
+type Retractor interface {
+	// Standing returns how far a decided run has come.
+	Standing(ctx context.Context, run runstate.Token) (Standing, error)
+	// Suspend stops every process from applying more of the run, and releases its claim.
+	Suspend(ctx context.Context, handles []runstate.Handle) error
+	// Continue ends the suspension of a run, after Claim has succeeded.
+	Continue(ctx context.Context, run runstate.Token) error
+	// Retract makes a suspension final. It returns stage.ErrBusy if the run has been continued. The rows
+	// that were applied are recorded under series, which names the export that will be repeated.
+	Retract(ctx context.Context, run runstate.Token, series string) error
+	// Inherit lets a decided run skip its first rows if a retracted run of the series has applied the
+	// same ones. If they differ and were appended, it returns ErrOtherRows, unless repeat is set.
+	Inherit(ctx context.Context, handles []runstate.Handle, series string, repeat bool) error
+}
+
+// Standing is the progress of a decided run at a Retractor.
+type Standing struct {
+	Rows      int64 // how many of its rows, in source order, are applied
+	Changed   bool  // it has changed the table
+	Atomic    bool  // a step that fails changes nothing
+	Complete  bool
+	Suspended bool
+	Retracted bool // implies Suspended
+}
+
+// ErrOtherRows is a stage.ErrRejected for a run that might append rows that a retracted one has written.
+var ErrOtherRows = fmt.Errorf("they are no longer the first rows of the source%.0w", stage.ErrRejected)
+
+// NoteReplacer can replace a note atomically, which is needed only to retract a commit record.
+type NoteReplacer interface {
+	// ReplaceNote does nothing unless the note's content is old.
+	ReplaceNote(ctx context.Context, name string, old, new []byte) error
+}

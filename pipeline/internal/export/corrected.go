@@ -1,0 +1,70 @@
+package export
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// retractCorrected retracts the request's runs that a table has rejected, if their job or source files
+// have changed since. A query or pipe cannot be compared, so its run is retracted only if it has just
+// been resumed in vain. It reports whether there was any.
+func (exporter *Exporter) retractCorrected(ctx context.Context, req Request, runs []runstore.Entry, resumed bool) (retracted bool) {
+	if !slices.ContainsFunc(req.Plan.Sinks, func(s plan.Sink) bool { return s.Records != nil }) {
+		return false
+	}
+	for _, r := range runs {
+		if r.Err != nil || !r.Open() || r.View.State.Decision != runstate.Commit || r.Export() == req.Run || !req.repeats(r.Begun()) || !req.sharesSink(req.located(r.Begun())) {
+			continue
+		}
+		l, err := exporter.Store.Lock(r)
+		if err != nil {
+			continue // acquire reports it
+		}
+		ar := exporter.Runner.Attach(l)
+		ar.Plan = ar.Plan.WithConnections(req.Plan.Of(ar.Export()))
+		done, err := exporter.Runner.Retract(ctx, ar, func() bool { return exporter.corrected(ctx, req, ar.State(), resumed) })
+		if err != nil { // finishing the run meets the same error
+			exporter.Log.Debug("could not retract a run", "run", r.Run, "error", err)
+		}
+		if retracted = retracted || done; done {
+			exporter.Log.Warn("a table rejected an earlier run of this export, so the source is exported again", "run", r.Run)
+		}
+	}
+	return retracted
+}
+
+// repeats reports whether the request asks for the export of an incomplete run.
+func (req Request) repeats(b *runstate.Begun) bool {
+	if req.policy.resumes(req, b) {
+		return req.sequence().recorded || req.Plan.Source.Connector != plan.ConnectorPipe // which may carry other data
+	}
+	shared, _ := req.compareFiles(b, byPath)
+	return !req.sequence().recorded && b.Key == "" && b.Position == nil && b.Again == req.Again && len(shared) > 0
+}
+
+// corrected reports whether a new run could export other rows than s, and all that s has left.
+func (exporter *Exporter) corrected(ctx context.Context, req Request, s *runstate.State, resumed bool) bool {
+	b := s.Begun
+	if !req.sequence().selectsFiles && req.Found == nil {
+		return false
+	}
+	if !req.Plan.Source.Traits().Fingerprinted {
+		return resumed || !req.samePlan(b)
+	}
+	if inventory := source.InventoryOf(exporter.Catalog.Sources()); req.sequence().selectsFiles {
+		listed, err := inventory.List(ctx, req.Plan.Of(req.Run))
+		present := map[string]bool{}
+		for _, f := range listed {
+			present[f.Path] = true
+		}
+		if err != nil || slices.ContainsFunc(inventory.Files(b.Source), func(f source.File) bool { return !present[f.Path] }) {
+			return false // only the spool has that file's rows
+		}
+	}
+	return !req.samePlan(b) || !exporter.sourceIntact(ctx, s)
+}

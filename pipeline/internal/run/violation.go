@@ -1,0 +1,207 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/task"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// A run whose table rejects a row after the decision is retracted at once if it has written nothing.
+// Otherwise it stays suspended, without a claim, until it is resumed or a repeated command retracts it.
+
+// ErrSuspended marks the failure of a run that has been suspended.
+var ErrSuspended = errors.New("the run is suspended")
+
+// prepareTables readies the tables of a decided run for more of its rows.
+func (ar *Active) prepareTables(ctx context.Context, settler *publish.Settler, opts ResumeOptions) error {
+	if ar.Fresh {
+		return nil
+	}
+	tables := settler.Tables()
+	slices.SortFunc(tables, func(a, b publish.Table) int { return ar.claimOrder(a.Sink, b.Sink) })
+	for _, t := range tables {
+		standing, err := t.Standing(ctx, ar.ID())
+		switch {
+		case err != nil:
+		case standing.Retracted:
+			return settler.Retract(ctx, t)
+		case standing.Suspended && opts.Resolve == nil:
+			ar.wasSuspended = true
+			err = ar.continueAt(ctx, t, opts)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// continueAt claims a table for a suspended run. Only a command that is about this run applies it over
+// the rows of a newer one.
+func (ar *Active) continueAt(ctx context.Context, t publish.Table, opts ResumeOptions) error {
+	runner, to := ar.runner, ar.Plan.Sinks[t.Sink].To
+	if ar.Plan.Sinks[t.Sink].Upserts() {
+		err := ar.claimTable(ctx, t.Sink, ar.Export())
+		if errors.Is(err, stage.ErrSuperseded) && (opts.named || opts.requested != nil) {
+			runner.Log.Warn("a newer run has written to the table since this one stopped; the remaining rows overwrite those with the same keys", "run", ar.Export(), "destination", to)
+			var now runstate.Token
+			if now, err = runstate.NewToken(runner.Retry.Now(), runner.Random); err == nil {
+				err = ar.claimTable(ctx, t.Sink, now)
+			}
+		}
+		if errors.Is(err, stage.ErrSuperseded) {
+			return outcome.Failf(outcome.NeedsIntervention, "", "run %s stopped at a rejected row and is %w to %s. To apply its remaining rows over the newer ones, run `%s`; to skip them, run `%s`",
+				ar.Export(), err, to, runner.Command("resume %s", ar.Export()), runner.Command("resolve %s --all --as lost --reason '...'", ar.Export()))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return t.Continue(ctx, ar.ID())
+}
+
+// suspendAfter releases the tables if err shows that the run cannot go on by itself, and explains it.
+func (ar *Active) suspendAfter(ctx context.Context, settler *publish.Settler, err error) error {
+	runner, resume := ar.runner, ar.runner.Command("resume %s", ar.Export())
+	t, rejection := rejectedAt(settler, err)
+	otherRows := errors.Is(rejection, features.ErrOtherRows)
+	if rejection == nil && (!ar.wasSuspended || ar.State().Ended != nil || outcome.CodeOf(ar.classify(err)) != outcome.NeedsIntervention) {
+		return err
+	}
+	if failed := settler.Suspend(ctx); failed != nil {
+		return errors.Join(err, failed)
+	}
+	if otherRows {
+		return outcome.Failf(outcome.NeedsIntervention, "", "%w. Restore them in the source and repeat the command, or delete them from the table and run `%s --rebuild`%.0w", rejection, resume, ErrSuspended)
+	}
+	if rejection == nil {
+		return fmt.Errorf("%w%.0w", err, ErrSuspended)
+	}
+	standing, failed := t.Standing(ctx, ar.ID())
+	if failed != nil || !standing.Suspended {
+		return errors.Join(err, failed)
+	}
+	retractable, failed := settler.Retractable(ctx)
+	if failed != nil {
+		return errors.Join(err, failed)
+	}
+	cause, intact := ar.locate(ctx, t, rejection)
+	if retractable && (ar.Fresh || intact) && ar.wroteNothing(ctx, settler) {
+		if failed := settler.Retract(ctx, t); !errors.Is(failed, publish.ErrRetracted) {
+			return errors.Join(cause, failed)
+		}
+		code := outcome.Usage
+		if _, data := errors.AsType[*format.DataError](cause); data {
+			code = outcome.BadData
+		}
+		return outcome.Failf(code, "", "%w\nNothing was written. Correct the source or the table, and run the same command again", cause)
+	}
+	fix := "Correct the source or the table, and run the same command again"
+	if !retractable {
+		fix = "Correct the table, and run the same command again"
+	}
+	return outcome.Failf(outcome.NeedsIntervention, resume, "%w\nThe export stopped after %s at %s, and other jobs can write to the table. %s. To skip the rest, run `%s`%.0w",
+		cause, outcome.Count(ar.earlierRows()+standing.Rows, "row", "rows"), ar.Plan.Sinks[t.Sink].To, fix, runner.Command("resolve %s --all --as lost --reason '...'", ar.Export()), ErrSuspended)
+}
+
+func (ar *Active) earlierRows() int64 {
+	if chain := ar.State().Begun.Chain; chain != nil {
+		return chain.Rows
+	}
+	return 0
+}
+
+// rejectedAt returns a table whose server has rejected the run, and its error.
+func rejectedAt(settler *publish.Settler, err error) (publish.Table, error) {
+	if u, ok := errors.AsType[*publish.Unfinished](err); ok {
+		for _, t := range settler.Tables() {
+			for _, p := range u.Problems {
+				if p.Handle.Sink == t.Sink && errors.Is(p.Err, stage.ErrRejected) {
+					return t, p.Err
+				}
+			}
+		}
+	}
+	return publish.Table{}, nil
+}
+
+// wroteNothing reports whether the export has certainly changed no table. Only a server with
+// transactions undoes a rejected batch.
+func (ar *Active) wroteNothing(ctx context.Context, settler *publish.Settler) bool {
+	return !ar.State().Begun.Continues() && !slices.ContainsFunc(settler.Tables(), func(t publish.Table) bool {
+		standing, err := t.Standing(ctx, ar.ID())
+		return err != nil || standing.Changed || !standing.Atomic
+	})
+}
+
+// locate turns a violation into a data error, with its line if the source is still as it was read.
+func (ar *Active) locate(ctx context.Context, t publish.Table, rejection error) (_ error, intact bool) {
+	s := ar.streams()[0]
+	var cfg task.Config
+	var err error
+	if intact = ar.Plan.Source.Traits().Rereadable; intact {
+		if s.Source, _, err = ar.runner.Catalog.Sources().Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, ar.State().Staged()); err == nil {
+			cfg, err = ar.taskConfig(ctx, s, ar.Sinks)
+		}
+		intact = err == nil
+	}
+	v, ok := errors.AsType[*stage.Violation](rejection)
+	if !ok {
+		return fmt.Errorf("destination %s: %w", ar.Plan.Sinks[t.Sink].To, rejection), intact
+	}
+	e := format.DataError{Offset: format.Unplaced, Row: v.Seq, Reason: v.Error()}
+	for _, h := range t.Handles {
+		if e.Row <= h.Rows && intact && len(ar.State().Resolved) == 0 {
+			u := slices.IndexFunc(ar.State().Units, func(u runstate.UnitState) bool { return u.Subtask == h.Subtask && u.Checkpoint == h.Checkpoint })
+			if located := task.LocateRow(ctx, cfg, ar.State().Units[u].Ranges, e); located != nil {
+				return located, intact
+			}
+			break
+		}
+		e.Row -= h.Rows
+	}
+	return fmt.Errorf("row %d of the export: %w", ar.earlierRows()+v.Seq, &format.DataError{Offset: format.Unplaced, Reason: v.Error()}), intact
+}
+
+// Retract takes back a run if it is suspended and wanted agrees, and reports whether it did. It
+// releases the run.
+func (runner *Runner) Retract(ctx context.Context, ar *Active, wanted func() bool) (bool, error) {
+	err := ar.retract(ctx, wanted)
+	if errors.Is(err, publish.ErrRetracted) {
+		return true, ar.Close()
+	}
+	return false, errors.Join(err, ar.Close())
+}
+
+func (ar *Active) retract(ctx context.Context, wanted func() bool) error {
+	if err := ar.openSinks(ctx); err != nil || ar.State().Ended != nil {
+		return err
+	}
+	settler := ar.settler()
+	for _, t := range settler.Tables() {
+		standing, err := t.Standing(ctx, ar.ID())
+		if err != nil {
+			return err
+		}
+		if standing.Retracted {
+			return settler.Retract(ctx, t)
+		}
+		if !standing.Suspended || standing.Complete {
+			continue
+		}
+		if retractable, err := settler.Retractable(ctx); !retractable || !wanted() {
+			return err
+		}
+		return settler.Retract(ctx, t)
+	}
+	return nil
+}

@@ -1,0 +1,154 @@
+package publish
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// A table that is written in steps can reject a row after the decision. Such tables are therefore
+// published before all other sinks, and a rejected run is suspended. Retracting it takes three steps,
+// which any process can finish:
+//
+//  1. The receipt of an incomplete table is made final. Now no sink can receive more of the run.
+//  2. The other tables follow, and the remaining staged data is deleted.
+//  3. The mark is replaced by a tombstone, so that the key or position is as it was before the run.
+
+// ErrRetracted reports that a run's decision was taken back. A new run can export its rows.
+var ErrRetracted = errors.New(runstate.WhyRetracted)
+
+// Table is a sink at which a decided run is applied in steps.
+type Table struct {
+	features.Retractor
+	Sink    int
+	Handles []runstate.Handle // in source order
+}
+
+// Tables returns those sinks of a decided run.
+func (s *Settler) Tables() (tables []Table) {
+	for i, sink := range s.Sinks {
+		if retractor := features.Of(sink).Retractor; retractor != nil {
+			if handles := s.inSourceOrder(i); len(handles) > 0 {
+				tables = append(tables, Table{retractor, i, handles})
+			}
+		}
+	}
+	return tables
+}
+
+func (s *Settler) atTable(h runstate.Handle) bool {
+	return features.Of(s.Sinks[h.Sink]).Retractor != nil
+}
+
+// series names the exports that repeat a run after it was retracted.
+func series(b *runstate.Begun) string {
+	if b.Key == "" && b.Position == nil { // each such export has a sequence of its own
+		return fmt.Sprintf("job %q %d", b.Job, b.Again)
+	}
+	return fmt.Sprintf("key %q %d", b.MarkKey(), b.Again)
+}
+
+// Suspend suspends the run at each of its tables.
+func (s *Settler) Suspend(ctx context.Context) error {
+	for _, t := range s.Tables() {
+		if err := t.Suspend(ctx, t.Handles); err != nil {
+			return fmt.Errorf("release %s: %w", s.state().Begun.Sinks[t.Sink].To, err)
+		}
+	}
+	return nil
+}
+
+// Retractable reports whether a suspended run has reached only its tables, and its mark can be replaced.
+func (s *Settler) Retractable(ctx context.Context) (bool, error) {
+	b := s.state().Begun
+	if b.MarkKey() == "" || len(s.state().Resolved) > 0 || features.Of(s.key().Home()).NoteReplacer == nil {
+		return false, nil
+	}
+	for i, sink := range s.markedRowSinks {
+		if trace, err := TraceAt(ctx, sink, b); err != nil || trace != NoTrace && s.Sinks[i].Identity() != s.key().Home().Identity() {
+			return false, err
+		}
+	}
+	for h := range s.state().Kept() { // earlier releases did not publish tables first
+		if s.atTable(h) {
+			continue
+		}
+		if e, err := s.at(h.Sink).inspect(ctx, h); err != nil || e.State == stage.Published || s.state().Finished[h.ID()] {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// Retract ends a run that is suspended at the incomplete table first, or whose retraction has begun
+// there. It returns ErrRetracted.
+func (s *Settler) Retract(ctx context.Context, first Table) error {
+	b := s.state().Begun
+	if err := first.Retract(ctx, b.Run, series(b)); err != nil {
+		return err
+	}
+	if err := s.Suspend(ctx); err != nil {
+		return err
+	}
+	for _, t := range s.Tables() {
+		if err := t.Retract(ctx, b.Run, series(b)); err != nil {
+			return err
+		}
+	}
+	for _, h := range s.state().Outstanding() {
+		if s.atTable(h) {
+			continue // end sweeps its spool
+		}
+		if err := errors.Join(s.abortReplaced(ctx, h), s.Sinks[h.Sink].Abort(ctx, h)); err != nil {
+			return fmt.Errorf("delete the staged data in %s: %w", b.Sinks[h.Sink].To, err)
+		}
+	}
+	if err := s.removeMark(ctx); err != nil {
+		return fmt.Errorf("retract the commit record: %w", err)
+	}
+	if err := s.end(ctx, runstate.Ended{Outcome: runstate.Done, Superseded: true, Warnings: []string{runstate.WhyRetracted}}); err != nil {
+		return err
+	}
+	return ErrRetracted
+}
+
+// removeMark deletes the copies of the run's mark, replaces it by a tombstone and releases its claims.
+func (s *Settler) removeMark(ctx context.Context) error {
+	q, b := s.key().own(), s.state().Begun
+	name := q.name(b.Slot)
+	for h := range s.state().Kept() {
+		if remover := features.Of(s.Sinks[h.Sink]).Remover; h.As != "" && remover != nil {
+			if err := remover.Remove(ctx, name); err != nil {
+				return err
+			}
+		}
+	}
+	old, err := q.home.Note(ctx, name)
+	if err != nil {
+		return err
+	}
+	if mark, err := readMark(name, old); err == nil && mark.Run == b.Run {
+		tombstone, _ := json.Marshal(fence{Format: fenceFormat, Run: b.Run, Key: q.key, Again: q.again, Identity: q.sinks[0]}) // it has only strings and integers
+		if err := features.Of(q.home).NoteReplacer.ReplaceNote(ctx, name, old, append(tombstone, '\n')); err != nil {
+			return err
+		}
+	}
+	return s.fenceSlot(ctx)
+}
+
+// publishTables applies the run at its tables. If one fails, it returns that table's handles and
+// errors, and the other sinks must wait.
+func (s *Settler) publishTables(ctx context.Context, outstanding []runstate.Handle) (held []runstate.Handle, failed map[int]error) {
+	tables := slices.DeleteFunc(slices.Clone(outstanding), func(h runstate.Handle) bool { return !s.atTable(h) })
+	failed = s.publishGroups(ctx, tables)
+	return slices.DeleteFunc(tables, func(h runstate.Handle) bool {
+		err, tried := failed[h.Sink]
+		return tried && err == nil
+	}), failed
+}

@@ -1,0 +1,16 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+// ReplaceNote implements features.NoteReplacer, for a job that also upserts into another table.
+func (s *sink) ReplaceNote(ctx context.Context, name string, old, new []byte) error {
+	if err := (store{s}).Swap(ctx, upsert.Swap{Name: name, Old: old, New: new}); !errors.Is(err, upsert.ErrConflict) {
+		return err
+	}
+	return nil
+}

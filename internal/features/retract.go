@@ -28,12 +28,14 @@ type Retractor interface {
 
 // Standing is the progress of a decided run at a Retractor.
 type Standing struct {
-	Rows      int64 // how many of its rows, in source order, are applied
-	Changed   bool  // it has changed the table
-	Atomic    bool  // a step that fails changes nothing
-	Complete  bool
-	Suspended bool
-	Retracted bool // implies Suspended
+	Rows     int64 // how many of its rows, in source order, are applied
+	Changed  bool  // it has changed the table
+	Atomic   bool  // a step that fails changes nothing
+	Complete bool
+
+	WasSuspended bool // now or earlier, or it has inherited the rows of such a run
+	Suspended    bool
+	Retracted    bool // implies Suspended
 }
 
 // ErrOtherRows is a stage.ErrRejected for a run that might append rows that a retracted one has written.

@@ -26,7 +26,7 @@ type Active struct {
 	Sources       []source.Source  // of each stream, if still open from beginning the run
 	ending        bool             // staging is over, so a full disk may use the journal's reserve
 	Fresh         bool             // this process began the run
-	wasSuspended  bool             // this process has found the run suspended at a table
+	wasSuspended  bool             // a table has rejected the run before
 	tablesChecked bool             // checkEmptied has passed in this process
 
 	// For a link of a chain.

@@ -30,12 +30,11 @@ func (ar *Active) prepareTables(ctx context.Context, settler *publish.Settler, o
 	slices.SortFunc(tables, func(a, b publish.Table) int { return ar.claimOrder(a.Sink, b.Sink) })
 	for _, t := range tables {
 		standing, err := t.Standing(ctx, ar.ID())
-		switch {
+		switch ar.wasSuspended = ar.wasSuspended || standing.WasSuspended; {
 		case err != nil:
 		case standing.Retracted:
 			return settler.Retract(ctx, t)
 		case standing.Suspended && opts.Resolve == nil:
-			ar.wasSuspended = true
 			err = ar.continueAt(ctx, t, opts)
 		}
 		if err != nil {
@@ -74,7 +73,8 @@ func (ar *Active) suspendAfter(ctx context.Context, settler *publish.Settler, er
 	runner, resume := ar.runner, ar.runner.Command("resume %s", ar.Export())
 	t, rejection := rejectedAt(settler, err)
 	otherRows := errors.Is(rejection, features.ErrOtherRows)
-	if rejection == nil && (!ar.wasSuspended || ar.State().Ended != nil || outcome.CodeOf(ar.classify(err)) != outcome.NeedsIntervention) {
+	failure, _ := errors.AsType[*outcome.Failure](ar.classify(err))
+	if rejection == nil && (!ar.wasSuspended || ar.State().Ended != nil || failure.Code != outcome.NeedsIntervention) {
 		return err
 	}
 	if failed := settler.Suspend(ctx); failed != nil {
@@ -84,7 +84,7 @@ func (ar *Active) suspendAfter(ctx context.Context, settler *publish.Settler, er
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w. Restore them in the source and repeat the command, or delete them from the table and run `%s --rebuild`%.0w", rejection, resume, ErrSuspended)
 	}
 	if rejection == nil {
-		return fmt.Errorf("%w%.0w", err, ErrSuspended)
+		return outcome.Failf(failure.Code, failure.Next, "%w%.0w", failure.Err, ErrSuspended)
 	}
 	standing, failed := t.Standing(ctx, ar.ID())
 	if failed != nil || !standing.Suspended {

@@ -37,7 +37,7 @@ func (r *receipt) rows() int64 { return totalRows(r.files[:r.File]) + r.Row }
 func (s *Sink) Standing(ctx context.Context, run runstate.Token) (features.Standing, error) {
 	r, err := s.receipt(ctx, run)
 	return features.Standing{Rows: r.rows(), Changed: r.rows() > 0 || r.Missing > 0, Atomic: s.cfg.Atomic,
-		Complete: r.stored != nil && r.File == len(r.files), Suspended: r.Suspended, Retracted: r.Retracted}, err
+		Complete: r.stored != nil && r.File == len(r.files), WasSuspended: r.Applied.Run != "", Suspended: r.Suspended, Retracted: r.Retracted}, err
 }
 
 // Suspend implements features.Retractor.
@@ -51,7 +51,7 @@ func (s *Sink) Suspend(ctx context.Context, handles []runstate.Handle) error {
 		if err != nil || r.Suspended {
 			return err
 		}
-		if r.Suspended = true; r.Applied.Rows != r.rows() {
+		if r.Suspended = true; r.Applied.Run == "" || r.Applied.Rows != r.rows() {
 			r.Applied = prefix{Run: run, Rows: r.rows(), Counts: r.Changes}
 			r.Applied.Digest, _ = s.digest(ctx, handles, r.rows()) // without it, no later run skips the rows
 		}

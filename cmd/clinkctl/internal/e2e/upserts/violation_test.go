@@ -3,14 +3,17 @@
 package upserts
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+	"github.com/clinkctl/clinkctl/internal/tcpproxy"
 )
 
 const checked = "CREATE TABLE t (id int PRIMARY KEY, v int, CONSTRAINT positive CHECK (v >= 0))"
@@ -141,7 +144,7 @@ func TestMySQLAppendIsNotRepeatedAfterAViolation(t *testing.T) {
 	d.assert("SELECT count(*), sum(v) FROM t", "12|27")
 }
 
-var retractionStep = flag.Int64("retraction-step", 101, "kill a retraction at every such request")
+var retractionStep = flag.Int64("retraction-step", 171, "kill a retraction at every such request")
 
 // killedWhileRetracting kills the command that follows a correction. A MySQL table is appended to, and
 // has no key, so that a repeated row shows.
@@ -154,7 +157,8 @@ func killedWhileRetracting(d *database) {
 	for at, killed := *retractionStep/2+1, true; killed; at += *retractionStep {
 		table := fmt.Sprint("t", at)
 		d.sql(fmt.Sprintf("CREATE TABLE %s (id int %s, v int CHECK (v >= 0))", table, primary))
-		job := append(d.job(table, key, numbered(5, 1, 4), d.batchRows(2), "--set=sinks.1.to="+d.Path(table)), "--name="+table)
+		job := d.job(table, key, numbered(5, 1, 4), d.batchRows(2), "--set=sinks.1.to="+d.Path(table))
+		job[1] = "--name=" + table
 		d.exits(4, job...)
 		d.WriteFile("in.csv", numbered(5, 1, 0))
 		var seen atomic.Int64
@@ -176,7 +180,8 @@ func killedWhileRetracting(d *database) {
 		if names, _ := filepath.Glob(d.Path(table + "/sub*")); len(names) != 1 {
 			d.T.Fatalf("killed at request %d: published %v", at, names)
 		}
-		d.Verify(table)
+		d.Verify(d.Path(table))
+		d.Verify(d.to, "--table", d.schema+"."+table)
 		d.T.Logf("killed at request %d: %v", at, killed)
 	}
 }

@@ -170,6 +170,9 @@ type Reading struct {
 	// Reject takes a record that the schema or the format refuses; its error ends the reading. nil: the first such record
 	// does.
 	Reject func(Rejected) error
+	// Flawed, if not nil, takes a record that has invalid or missing values but is otherwise readable. The record stays in
+	// the batch, with NULL for those values. It may be reported more than once, and may then still be rejected.
+	Flawed func(Rejected)
 	// Digest is what TableReader.Digest digests bytes by. nil: nobody asks for that.
 	Digest func([]byte) string
 }

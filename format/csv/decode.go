@@ -2,6 +2,7 @@ package csv
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -23,7 +24,7 @@ func (f *Format) NewDecoder(r format.Reading) (format.Decoder, error) {
 		}
 		return copying{f.splitter, r.Reject, len(h.names), f.looks || r.Reject != nil}, nil
 	}
-	d := &decoder{splitter: f.splitter, columns: r.Schema.Columns, reject: r.Reject, inferred: r.Schema.Closed}
+	d := &decoder{splitter: f.splitter, columns: r.Schema.Columns, reject: r.Reject, flawed: r.Flawed, inferred: r.Schema.Closed}
 	if d.layout, err = f.match(h, r.Schema); err != nil {
 		return nil, err
 	}
@@ -46,6 +47,8 @@ type decoder struct {
 	layout
 	columns []columnar.Column
 	reject  func(format.Rejected) error
+	flawed  func(format.Rejected)
+	flaw    *format.DataError // of the last field, if flawed is set
 	json    *jsontext.Decoder // of nested values
 	noBlank bool              // blank lines are refused
 	quick   quick
@@ -83,10 +86,15 @@ func (d *decoder) Decode(chunk []byte, at int64, out *columnar.Batch) error {
 			}
 			r.next = r.start
 		}
-		if d.reject != nil && r.end == 0 {
+		if (d.reject != nil || d.flawed != nil) && r.end == 0 {
 			r.end = d.endIn(out.Data[:n], r.start) // before quotes are taken away
 		}
 		over, refused := d.carefully(&r, n, out)
+		if flaw := d.flaw; flaw != nil {
+			d.explain(flaw, out.Data[:n], at, len(d.fields))
+			d.flaw, flaw.Offset, flaw.Start = nil, flaw.Offset+at, flaw.Start+at
+			d.flawed(format.Rejected{Err: flaw, Record: out.Rows + refusals, From: r.start, To: r.end})
+		}
 		if refused != nil {
 			d.explain(refused, out.Data[:n], at, len(d.fields))
 			refused.Offset += at
@@ -134,8 +142,9 @@ func (d *decoder) carefully(r *record, n int, out *columnar.Batch) (over bool, _
 			if count, _, _, over := d.rest(out.Data[:n], k+1, next, how); over == recordOver && d.isRagged(count) {
 				return false, d.ragged(out.Data[:n], start, k+1, next, how) // the value is in the wrong column, most likely
 			}
-			err.Start = int64(start)
-			return false, err
+			if err.Start = int64(start); !d.tolerate(err, d.fields[k], out) {
+				return false, err
+			}
 		}
 	}
 	r.next, r.field = next, k+1
@@ -170,12 +179,26 @@ func (d *decoder) absentFrom(k, start int, out *columnar.Batch) *format.DataErro
 		}
 		if d.columns[c].Required {
 			err := refuse(start, &d.columns[c], nil, "is missing from this record, but the column is required", adviceRequired)
-			err.Start = int64(start)
-			return err
+			if err.Start = int64(start); !d.tolerate(err, c, out) {
+				return err
+			}
+			continue
 		}
 		out.Columns[c].Null()
 	}
 	return nil
+}
+
+// tolerate replaces the current record's value of column c with NULL, if flawed records are kept.
+func (d *decoder) tolerate(err *format.DataError, c int, out *columnar.Batch) bool {
+	if d.flawed == nil {
+		return false
+	}
+	v := &out.Columns[c]
+	v.Pop(d.columns[c].Type, v.Rows()-out.Rows)
+	v.Null()
+	d.flaw = cmp.Or(d.flaw, err)
+	return true
 }
 
 // rest passes the rest of a record of which n fields are read. It gives how many fields there are, the last one, and how it ended.

@@ -1,6 +1,7 @@
 package jsontext
 
 import (
+	"bytes"
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -19,6 +20,8 @@ type Decoder struct {
 	all     bool   // that are seen
 	objects bool   // there was one
 	words   bool   // of eight bytes can be loaded at every spot
+
+	original []byte // during Salvage, the text before any change, up to the end of the record
 }
 
 // NewDecoder makes a decoder of values of some columns. Where there are none, objects are only checked.
@@ -40,6 +43,26 @@ func (d *Decoder) Record() *format.DataError {
 	d.objects = d.objects || err == nil
 	return err
 }
+
+// Salvage is Record for an object at offset start that Record has refused. Invalid and missing values
+// become NULL, and undeclared keys are skipped. original is the text as it was before decoding.
+func (d *Decoder) Salvage(original []byte, start int) (ok bool) {
+	words := d.words
+	d.original = original[:start+bytes.IndexByte(original[start:], '\n')]
+	d.rewind(start)
+	d.words = false // the fast path does not tolerate errors
+	ok = d.Record() == nil
+	d.original, d.words = nil, words && d.canLoad()
+	return ok
+}
+
+// rewind undoes the changes to the current record from an offset on, and moves there.
+func (d *Decoder) rewind(to int) {
+	copy(d.B[to:], d.original[to:])
+	d.At = to
+}
+
+func (d *Decoder) salvaging(m *members) bool { return d.original != nil && m == &d.root }
 
 // Absent names the columns that no object so far has had a key of. It is not ok if there was none.
 func (d *Decoder) Absent() (names []string, ok bool) {
@@ -165,7 +188,7 @@ func (d *Decoder) rest(m *members, into []columnar.Vector, row, start int) fault
 			continue
 		}
 		all = false
-		if column := m.members[i].column; column.Required || d.policy.Missing == MissingFail {
+		if column := m.members[i].column; (column.Required || d.policy.Missing == MissingFail) && !d.salvaging(m) {
 			return d.missing(start, column)
 		}
 		into[i].Null()
@@ -193,7 +216,7 @@ func (d *Decoder) member(m *members, into []columnar.Vector, row, depth int) fau
 	switch {
 	case err != nil:
 		return err
-	case i < 0 && d.policy.refusesExtra(), i < 0 && m.inferred && d.policy.Extra != ExtraIgnore:
+	case i < 0 && d.policy.refusesExtra() && !d.salvaging(m), i < 0 && m.inferred && d.policy.Extra != ExtraIgnore:
 		return d.extra(at, key)
 	case i < 0:
 		if d.words && !key.escaped {
@@ -208,7 +231,14 @@ func (d *Decoder) member(m *members, into []columnar.Vector, row, depth int) fau
 	default:
 		return refuse(at, m.members[i].column, nil, "appears twice in this object", d.policy.advise("", "keep the last value", "duplicates: last"))
 	}
-	return d.value(&m.members[i], &into[i], depth+1)
+	from := d.At
+	if err := d.value(&m.members[i], &into[i], depth+1); err == nil || !d.salvaging(m) {
+		return err
+	}
+	into[i].Pop(m.members[i].column.Type, into[i].Rows()-row)
+	into[i].Null()
+	d.rewind(from)
+	return d.Scanner.Value(depth + 1)
 }
 
 // find gives the member of a key, -1 if there is none.

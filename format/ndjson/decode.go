@@ -1,6 +1,7 @@
 package ndjson
 
 import (
+	"bytes"
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -13,18 +14,26 @@ type decoder struct {
 	columns []columnar.Column
 	values  *jsontext.Decoder
 	records records
+
+	flawed   func(format.Rejected)
+	original []byte // a copy of the chunk, if flawed is set
 }
 
 func (d *decoder) Decode(chunk []byte, at int64, out *columnar.Batch) error {
 	out.Reset(d.columns)
 	out.Data = chunk
+	if d.flawed != nil {
+		d.original = append(d.original[:0], chunk...)
+	}
 	d.values.Lines(out)
 	r := &d.records
 	r.begin(&d.values.Scanner, at)
 	for r.next() {
 		err := isObject(r.s)
 		if err == nil {
-			err = d.values.Record()
+			if err = d.values.Record(); err != nil && d.flawed != nil {
+				err = d.salvage(err)
+			}
 		}
 		if r.end(err) {
 			out.Rows++
@@ -33,6 +42,17 @@ func (d *decoder) Decode(chunk []byte, at int64, out *columnar.Batch) error {
 		}
 	}
 	return r.err
+}
+
+// salvage keeps the current record as a flawed one, or returns its error.
+func (d *decoder) salvage(err fault) fault {
+	r := &d.records
+	if !d.values.Salvage(d.original, r.start) {
+		return err
+	}
+	end := r.start + bytes.IndexByte(d.original[r.start:], '\n') + 1
+	d.flawed(format.Rejected{Err: placed(err, int(err.Offset), r.start, r.at), Record: r.number, From: r.start, To: end})
+	return nil
 }
 
 // Absent is as format.Absent has it.

@@ -109,7 +109,7 @@ func (f Format) NewDecoder(r format.Reading) (format.Decoder, error) {
 	}
 	policy := f.policy
 	policy.Closed = r.Schema.Closed
-	return &decoder{columns: r.Schema.Columns, values: jsontext.NewDecoder(r.Schema.Columns, policy), records: lines}, nil
+	return &decoder{columns: r.Schema.Columns, values: jsontext.NewDecoder(r.Schema.Columns, policy), records: lines, flawed: r.Flawed}, nil
 }
 
 // NewEncoder begins a file.

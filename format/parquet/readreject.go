@@ -50,7 +50,7 @@ func (r *tableReader) takeOut(out *columnar.Batch) error {
 		r.rows = append(r.rows, row)
 	}
 	slices.SortFunc(r.rows, cmp.Compare)
-	if r.reject == nil {
+	if r.reject == nil && r.flawed == nil {
 		return r.refused[r.rows[0]].err
 	}
 	texts := r.newRowTexts(out)
@@ -59,11 +59,15 @@ func (r *tableReader) takeOut(out *columnar.Batch) error {
 		if err != nil {
 			return err
 		}
-		if err := r.reject(format.Rejected{Err: r.refused[row].err, Record: row, Raw: raw}); err != nil {
+		if x := (format.Rejected{Err: r.refused[row].err, Record: row, Raw: raw}); r.flawed != nil {
+			r.flawed(x)
+		} else if err := r.reject(x); err != nil {
 			return rejection{err}
 		}
 	}
-	out.Drop(r.columns, r.rows)
+	if r.flawed == nil {
+		out.Drop(r.columns, r.rows)
+	}
 	return nil
 }
 

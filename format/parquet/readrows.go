@@ -25,6 +25,7 @@ const (
 type tableReader struct {
 	file    *tableFile
 	reject  func(format.Rejected) error
+	flawed  func(format.Rejected)
 	digest  func([]byte) string
 	columns []columnar.Column // as declared
 	sources []columnSource    // of each of them

@@ -54,6 +54,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	*out.Records = s.checkMode(backend, options, key, deleteMissing)
 	own := s.section(backend.Name)
 	own.forbid(tableKeys, "belongs directly in the sink, beside `to`")
+	own.forbid([]string{plan.OnConstraint}, "belongs at the top of the job")
 	maps.Copy(options, own.values)
 	s.close()
 

@@ -8,15 +8,15 @@ import (
 )
 
 // rejects reads what becomes of records that are refused. Their place is one more sink, the last one.
-func (d *decoding) rejects(top *section, p *plan.Plan) {
+func (d *decoding) rejects(top *section, p *plan.Plan, violations bool) {
 	what := top.choice("on_bad_row", "fail", "reject")
 	to := top.text("rejects_to", "")
 	most := top.whole("max_rejects", plan.DefaultMaxRejects, 0, maxWhole)
-	if what == "fail" {
+	if p.FailBadRows = what == "fail" && violations; what == "fail" && !violations {
 		said := top.values["on_bad_row"]
 		for _, name := range []string{"rejects_to", "max_rejects"} {
 			if top.values[name] != nil && (said == nil || said == what) {
-				top.problem(name, "requires on_bad_row: reject")
+				top.problem(name, "requires on_bad_row: reject or on_constraint: reject")
 			}
 		}
 		return
@@ -45,6 +45,24 @@ func (d *decoding) rejects(top *section, p *plan.Plan) {
 		}
 	}
 	p.Sinks = append(p.Sinks, plan.Sink{To: at, Reach: place.Reach, Shape: place.Shape, Format: plan.RejectsFormat, Ext: plan.RejectsExt, Rejects: true})
+}
+
+// onConstraint reads what becomes of rows that a table refuses, and reports whether they are rejected.
+func (d *decoding) onConstraint(top *section, p *plan.Plan) bool {
+	if top.choice(plan.OnConstraint, "fail", "reject") == "fail" {
+		return false
+	}
+	switch {
+	case len(p.Sinks) > 1:
+		top.problem(plan.OnConstraint, "reject needs a single sink, because the others would lose the rows that one table refuses; use one job per sink")
+	case len(p.Sinks) == 0 || p.Sinks[0].To == "": // that has been reported
+	case p.Sinks[0].Records == nil || !p.Sinks[0].Records.Sifts:
+		top.problem(plan.OnConstraint, "reject is not supported by this destination in this mode, because it cannot try rows against constraints before the commit; remove it")
+	default:
+		p.Sinks[0].Shape = maps.Collect(maps.All(p.Sinks[0].Shape))
+		p.Sinks[0].Shape[plan.OnConstraint] = "reject"
+	}
+	return true
 }
 
 // optionsOf gives a section of the job's top with the options of its first sink that is of the same kind as an address.

@@ -94,7 +94,8 @@ func (d *decoding) checkDeleteMissing(path string, p *plan.Plan) {
 			d.problem(path, "cannot be used with %s, because it would delete %s; remove one of the two", name, rows)
 		}
 	}
-	conflict(p.Rejects(), "on_bad_row: reject", "the keys of rejected rows")
+	conflict(p.RejectsBadRows(), "on_bad_row: reject", "the keys of rejected rows")
+	conflict(p.RejectsViolations(), "on_constraint: reject", "the keys of rejected rows")
 	conflict(p.Incremental != nil, "an incremental export", "the rows of earlier runs")
 	conflict(p.CommitCheckpoints, "commit: checkpoint", "the rows of earlier checkpoints")
 	conflict(p.OnEmpty == plan.EmptyWrite, "on_empty: write", "every row if the source is empty")

@@ -48,6 +48,8 @@ func (p Plan) Indivisible() string {
 		return "the destination is a single file"
 	case p.CommitCheckpoints:
 		return "checkpoints are committed in sequence"
+	case p.Pairs():
+		return "a changelog with rejects or a filter is read in order"
 	case p.Serial():
 		return "the table is loaded in one transaction"
 	}

@@ -16,7 +16,7 @@ func (p Plan) RowSinks() []Sink {
 func (p Plan) Records() (all stage.Capabilities, found bool) {
 	for _, s := range p.Sinks {
 		if c := s.Records; c != nil {
-			all.SingleUnit, all.Ordered = all.SingleUnit || c.SingleUnit, all.Ordered || c.Ordered
+			all.SingleUnit, all.Ordered = all.SingleUnit || c.SingleUnit || p.RejectsViolations(), all.Ordered || c.Ordered
 			all.Replaces, found = all.Replaces || c.Replaces, true
 		}
 	}

@@ -50,6 +50,11 @@ type Plan struct {
 	AddColumns        bool         `json:"add_columns,omitempty"` // on_schema_change: add or evolve
 	Evolve            bool         `json:"evolve,omitempty"`      // on_schema_change: evolve
 
+	// FailBadRows means that the rejects sink takes only constraint violations; see RejectsViolations.
+	FailBadRows bool `json:"fail_bad_rows,omitempty"`
+	// OtherSinks are the row sinks that were taken out of Sinks, to reproduce the rows of the rest.
+	OtherSinks []Sink `json:"-"`
+
 	// Types declares some columns of a source whose others are inferred. Like the inferred ones, they
 	// do not affect digests.
 	Types    []runstate.Column `json:"types,omitempty"`
@@ -154,7 +159,7 @@ func (p Plan) File() bool {
 	return slices.ContainsFunc(p.Sinks, func(s Sink) bool { return s.File })
 }
 
-// Rejects reports whether bad records go to a rejects sink instead of failing the run.
+// Rejects reports whether the plan has a rejects sink.
 func (p Plan) Rejects() bool {
 	return slices.ContainsFunc(p.Sinks, func(s Sink) bool { return s.Rejects })
 }

@@ -15,6 +15,18 @@ const (
 	RejectsFormat = "ndjson"
 )
 
+// OnConstraint is the job key that is also an option of the table, so that a release that does not
+// know it refuses to continue the run.
+const OnConstraint = "on_constraint"
+
+// RejectsBadRows reports whether invalid records go to the rejects sink instead of failing the run.
+func (p Plan) RejectsBadRows() bool { return p.Rejects() && !p.FailBadRows }
+
+// RejectsViolations reports whether the rows that the table's constraints refuse go to the rejects sink.
+func (p Plan) RejectsViolations() bool {
+	return len(p.Sinks) > 0 && p.Sinks[0].Shape[OnConstraint] == "reject"
+}
+
 // CheckRejects fails if the count exceeds MaxRejects. example may be nil.
 func (p Plan) CheckRejects(rejected int64, example *format.DataError) error {
 	if rejected <= p.MaxRejects {

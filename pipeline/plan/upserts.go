@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -19,6 +20,31 @@ func (p Plan) OnlyUpserts() bool {
 func (p Plan) ReadsRowKind() bool {
 	return slices.ContainsFunc(p.Columns, func(c runstate.Column) bool { return c.Name == stage.RowKind || c.From == stage.RowKind })
 }
+
+// UpsertKeys returns the primary key of each sink that upserts, including OtherSinks.
+func (p Plan) UpsertKeys() (keys [][]string) {
+	for _, sinks := range [][]Sink{p.Sinks, p.OtherSinks} {
+		for _, s := range sinks {
+			if s.Upserts() {
+				keys = append(keys, s.Records.PrimaryKey)
+			}
+		}
+	}
+	return keys
+}
+
+// Changelog reports whether the rows have kinds that a sink applies.
+func (p Plan) Changelog() bool {
+	return len(p.UpsertKeys()) > 0 && (p.ReadsRowKind() || strings.Contains(p.Select, stage.RowKind))
+}
+
+// KeepsFlawed reports whether the source's decoders leave a record with invalid values in the batch,
+// because it may be a delete, which needs only its key.
+func (p Plan) KeepsFlawed() bool { return !p.Source.Strict && p.Changelog() }
+
+// Pairs reports whether rows may be removed from a changelog. Whether one can be depends on its
+// neighbours, so one goroutine reads the whole source in order.
+func (p Plan) Pairs() bool { return (p.Rejects() || p.Where != "") && p.Changelog() }
 
 // AddRowKind makes an upsert of NDJSON read row kinds, which may first appear in any record.
 func (p *Plan) AddRowKind() {

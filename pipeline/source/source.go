@@ -84,10 +84,13 @@ type Step struct {
 	Size  int64 // approximate bytes in memory
 }
 
-// Rejected is a bad record that was skipped. Only plans with a rejects sink produce them.
+// Rejected is a bad record. Only plans with RejectsBadRows or KeepsFlawed produce them.
 type Rejected struct {
 	Err *format.DataError // includes the location
 	Raw []byte            // the original record; nil for binary formats
+
+	Before int  // the number of the batch's rows that precede it
+	Kept   bool // it is the batch's next row, with NULL for its invalid values; see Plan.KeepsFlawed
 }
 
 // Reader reads one range of a split. Only NewDecoder may be called concurrently.

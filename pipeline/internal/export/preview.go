@@ -98,13 +98,16 @@ func (v *preview) readRange(ctx context.Context, src source.Source, r runstate.R
 	if err != nil {
 		return err
 	}
+	ended := false
 	// Read ahead by the number of filtered rows, so that a selective filter gets large blocks.
 	for filtered := int64(0); v.left > 0; filtered += int64(decoder.Filtered) {
 		block, err := reader.Next(ctx, format.Limit{Rows: max(v.left, filtered)}, nil)
-		if err == io.EOF {
+		if err == io.EOF && (ended || !decoder.InPair()) {
 			return nil
 		}
-		if err != nil {
+		if ended = err == io.EOF; ended {
+			block = nil // for the row that the decoder has held back
+		} else if err != nil {
 			return err
 		}
 		batch := &columnar.Batch{}
@@ -118,7 +121,7 @@ func (v *preview) readRange(ctx context.Context, src source.Source, r runstate.R
 				return err
 			}
 		}
-		if v.plan.Where != "" && int64(batch.Rows) > v.left {
+		if (v.plan.Where != "" || v.plan.Pairs()) && int64(batch.Rows) > v.left {
 			batch.Truncate(schema.Columns, int(v.left))
 		}
 		v.left -= int64(batch.Rows)

@@ -80,6 +80,9 @@ func (ar *Active) startAttempt(ctx context.Context, all []*streams.Stream, opts 
 	if opts.Subtasks > 0 && !ar.Plan.Serial() {
 		subtasks = opts.Subtasks
 	}
+	if ar.Plan.Pairs() {
+		subtasks = 1
+	}
 	if err := ar.newAttempt(subtasks); err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func (r *resolution) refuse(c *comparison) error {
 	for _, d := range d.Incompatible {
 		types = append(types, format.TypeFlag(d.Column, r.holdingBoth(d)))
 	}
-	if len(types) > 0 && !r.Plan.Rejects() && r.canSetAsideAll(d.Incompatible) {
+	if len(types) > 0 && !r.Plan.RejectsBadRows() && r.canSetAsideAll(d.Incompatible) {
 		text += setAsideLine + strings.Join(append(policy, rejectFlags), " ")
 	}
 	text += acceptLine + strings.Join(slices.Concat(policy, types), " ")
@@ -64,7 +64,7 @@ func (r *resolution) holdingBoth(d Difference) columnar.Type {
 		need := needed(d.source.Sample.Extent, was)
 		widened := d
 		widened.known.Type, _ = widen.Number(was, need)
-		if onlyNumbers(d.source) || r.Plan.Rejects() && !widened.hasChanged() {
+		if onlyNumbers(d.source) || r.Plan.RejectsBadRows() && !widened.hasChanged() {
 			now = need
 		}
 	}
@@ -116,7 +116,7 @@ func (r *resolution) cannotWiden(ctx context.Context, t *table, refused []Differ
 		inPlace = append(inPlace, r.redeclare(d.Column, to))
 		beside = append(beside, format.TypeFlag(successor(t, d.Column, to), to, "from="+r.sourceName(d.Column)))
 	}
-	if !r.Plan.Rejects() && r.canSetAsideAll(refused) && !slices.ContainsFunc(refused, func(d Difference) bool { return d.change.Length > 0 }) {
+	if !r.Plan.RejectsBadRows() && r.canSetAsideAll(refused) && !slices.ContainsFunc(refused, func(d Difference) bool { return d.change.Length > 0 }) {
 		why += setAsideLine + rejectFlags
 	}
 	needsValue := func(d Difference) bool {

@@ -120,7 +120,7 @@ func (r *resolution) sortWidenings(ctx context.Context, t *table, d *Diff) error
 		case !sampled:
 			r.Log.Warn(err.Error()+"; a value that does not fit will fail the run", "destination", t.sink.To)
 		case !p.Evolve:
-		case p.Rejects() && r.canSetAside(w):
+		case p.RejectsBadRows() && r.canSetAside(w):
 			setAside = append(setAside, w)
 		default:
 			refused, reasons = append(refused, w), append(reasons, err.Error())

@@ -223,7 +223,7 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 		}
 	}
 	for _, d := range c.diff.Incompatible {
-		if !p.Rejects() || !r.canSetAside(d) {
+		if !p.RejectsBadRows() || !r.canSetAside(d) {
 			c.refused.Incompatible = append(c.refused.Incompatible, d)
 		}
 	}

@@ -2,129 +2,162 @@ package task
 
 import (
 	"bytes"
-	"cmp"
-	"context"
+	"hash/maphash"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// changeFilter removes the rows with a NULL key or an unknown row kind, so that they can be rejected
-// before any sink has them. Without a rejects sink, the upsert sinks report such rows themselves.
-type changeFilter struct {
-	columns []columnar.Column
-	checked []int // key and row kind columns
-	dropped []int // rows of the last batch
+// rowKind is the meaning of a record's stage.RowKind.
+type rowKind byte
+
+const (
+	kindInsert rowKind = iota // also every row of a source without kinds
+	kindDelete
+	kindBefore
+	kindAfter
+	kindUnknown // the record or its kind is unreadable
+)
+
+var kindNames = []string{"insert", "delete", "update_before", "update_after"}
+
+func (k rowKind) deletes() bool { return k == kindDelete || k == kindBefore }
+
+// changelog locates the columns that upsert sinks interpret. The zero value has none.
+type changelog struct {
+	columns  []columnar.Column // of the output
+	kind     []int             // at most one
+	key      []int             // of the first upsert sink
+	keys     []int             // of all of them
+	versions []int
+	keysOnly bool // no sink stores the other values of a delete
 }
 
-func newChangeFilter(p *plan.Plan) (f changeFilter) {
+func newChangelog(p *plan.Plan) (c changelog, err error) {
 	schema, err := p.Schema()
-	if err != nil || !p.Rejects() {
-		return f // an invalid plan fails elsewhere
+	if err != nil {
+		return c, err
 	}
-	f.columns = schema.Columns
-	for i, c := range f.columns {
-		if slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool {
-			return s.Upserts() && (c.Name == stage.RowKind || slices.Contains(s.Records.PrimaryKey, c.Name))
-		}) {
-			f.checked = append(f.checked, i)
-		}
-	}
-	return f
-}
-
-// find adds to the errors in bad, and returns one for each bad row, in order.
-func (f *changeFilter) find(b *columnar.Batch, bad []*format.DataError) []*format.DataError {
-	for _, i := range f.checked {
-		c := f.columns[i]
-		cursor := columnar.NewCursor(&b.Columns[i], c.Type)
-		for row := range b.Rows {
-			var e *format.DataError
-			if c.Name == stage.RowKind {
-				_, e = stage.NextChange(b, cursor)
-			} else if b.Columns[i].Valid[row] == 0 {
-				e = stage.NullKey(c.Name)
-			}
-			if e != nil {
-				e.Row, bad = int64(row)+1, append(bad, e)
+	c.columns, c.keysOnly = schema.Columns, true
+	find := func(names ...string) (found []int) {
+		for i, column := range c.columns {
+			if slices.Contains(names, column.Name) {
+				found = append(found, i)
 			}
 		}
+		return found
 	}
-	slices.SortStableFunc(bad, byRow)
-	bad, f.dropped = slices.CompactFunc(bad, func(a, b *format.DataError) bool { return a.Row == b.Row }), f.dropped[:0]
-	for _, e := range bad {
-		f.dropped = append(f.dropped, int(e.Row)-1)
+	for _, s := range slices.Concat(p.RowSinks(), p.OtherSinks) {
+		if !s.Upserts() {
+			c.keysOnly = false
+			continue
+		}
+		c.kind, c.key = find(stage.RowKind), find(s.Records.PrimaryKey...)
+		c.keys, c.versions = append(c.keys, c.key...), append(c.versions, find(s.Records.VersionColumn)...)
 	}
-	return bad
+	return c, nil
 }
 
-// checkRejectable fails for a record that may be an update_after: without it, its update_before
-// would delete the row. Such a record may not parse, so its text is searched.
-func (f *changeFilter) checkRejectable(rejected []source.Rejected) error {
-	if !slices.ContainsFunc(f.checked, func(i int) bool { return f.columns[i].Name == stage.RowKind }) {
-		return nil
+// readKinds sets the kind of each row of b, and fails those whose kind is invalid.
+func (c *changelog) readKinds(b *columnar.Batch, rows []*record) {
+	for _, i := range c.kind {
+		cursor := columnar.NewCursor(&b.Columns[i], c.columns[i].Type)
+		for _, r := range rows {
+			peek := *cursor
+			change, invalid := stage.NextChange(b, cursor)
+			at, valid := peek.Next()
+			if !valid {
+				if r.flaw != nil && r.flaw.Column == stage.RowKind {
+					r.kind = kindUnknown
+				}
+				continue
+			}
+			if r.invalid = invalid; invalid == nil && change == stage.Delete {
+				r.kind = kindDelete
+			} else if text := bytes.Trim(b.Bytes(peek.Vector().Str[at]), `" `); len(text) > 0 || invalid != nil {
+				r.kind = kindOf(text)
+			}
+		}
 	}
-	for _, r := range rejected {
-		if bytes.Contains(r.Raw, []byte("update_after")) {
-			e := *r.Err
-			e.Advice = "correct this update_after; it cannot be rejected, because its update_before would still delete the row"
-			return &e
+}
+
+// kindOf ignores case, so that the other half of a misspelled row is found.
+func kindOf(text []byte) rowKind {
+	for kind, name := range kindNames {
+		if len(text) == len(name) && bytes.EqualFold(text, []byte(name)) {
+			return rowKind(kind)
+		}
+	}
+	return kindUnknown
+}
+
+// nullKey returns the error for a row whose key is NULL, or nil.
+func (c *changelog) nullKey(b *columnar.Batch, row int) *format.DataError {
+	for _, i := range c.keys {
+		if b.Columns[i].Valid[row] == 0 {
+			return stage.NullKey(c.columns[i].Name)
 		}
 	}
 	return nil
 }
 
-func byRow(a, b *format.DataError) int { return cmp.Compare(a.Row, b.Row) }
+// excuses reports whether a row is a delete that has every value it needs. Invalid ones are NULL.
+func (c *changelog) excuses(b *columnar.Batch, row int, kind rowKind) bool {
+	return c.keysOnly && kind.deletes() && c.nullKey(b, row) == nil &&
+		!slices.ContainsFunc(c.versions, func(i int) bool { return b.Columns[i].Valid[row] == 0 })
+}
 
-// inputRow maps a row of the filtered batch to its number before, both from 1.
-func (f *changeFilter) inputRow(row int64) int64 {
-	for _, dropped := range f.dropped {
-		if int64(dropped) < row {
-			row++
+var keySeed = maphash.MakeSeed()
+
+// hashKeys sets the key of each row of b. Like a server might, it ignores case and trailing spaces.
+func (c *changelog) hashKeys(b *columnar.Batch, rows []*record) {
+	cursors := make([]*columnar.Cursor, len(c.key))
+	for n, i := range c.key {
+		cursors[n] = columnar.NewCursor(&b.Columns[i], c.columns[i].Type)
+	}
+	var text []byte
+	for _, r := range rows {
+		known := true
+		text = text[:0]
+		for _, cursor := range cursors {
+			at, valid := cursor.Next()
+			switch t := cursor.Type(); {
+			case !valid || t.Kind.Nested():
+				known = false
+			case t.Kind.Spans():
+				text = append(text, bytes.ToLower(bytes.TrimRight(b.Bytes(cursor.Vector().Str[at]), " "))...)
+			default:
+				text, _ = cursor.Vector().Append(text, t, at) // the sink reports a value that has no text
+			}
+			text = append(text, 0)
+		}
+		if known {
+			r.key = maphash.Bytes(keySeed, text) | 1
 		}
 	}
-	return row
 }
 
-// drop removes the rows that find reported. It works on a copy, because vectors may be shared.
-func (f *changeFilter) drop(b *columnar.Batch) {
-	if len(f.dropped) > 0 {
-		b.Columns = cloneVectors(b.Columns)
-		b.Drop(f.columns, f.dropped)
+// relabel writes the kinds that pairing has changed. Each of those rows has a value.
+func (c *changelog) relabel(b *columnar.Batch, rows []*record) {
+	if !slices.ContainsFunc(rows, func(r *record) bool { return r.relabeled }) {
+		return
 	}
-}
-
-func cloneVectors(vectors []columnar.Vector) (copies []columnar.Vector) {
-	for _, v := range vectors {
-		copies = append(copies, columnar.Vector{Valid: slices.Clone(v.Valid), Nulls: v.Nulls, Bool: slices.Clone(v.Bool),
-			I32: slices.Clone(v.I32), I64: slices.Clone(v.I64), I128: slices.Clone(v.I128), F32: slices.Clone(v.F32), F64: slices.Clone(v.F64),
-			Str: slices.Clone(v.Str), Len: slices.Clone(v.Len), Kids: cloneVectors(v.Kids)})
-	}
-	return copies
-}
-
-// apply fills out from d.input and returns the input rows that failed, in order.
-func (d *Decoder) apply(ctx context.Context, out *columnar.Batch) (failed []*format.DataError, _ error) {
-	if d.program == nil {
-		*out = d.input
-	} else {
-		failed = d.program.Apply(&d.input, out)
-	}
-	unfit, err := d.screen(ctx, out)
-	if err != nil {
-		d.changes.dropped = nil // those of the previous batch
-		return nil, d.Place(ctx, err)
-	}
-	for _, e := range d.changes.find(out, unfit) {
-		if failed = append(failed, e); d.program != nil {
-			e.Row = d.program.InputRow(e.Row)
+	i := c.kind[0]
+	b.Columns = slices.Clone(b.Columns)
+	v, at := &b.Columns[i], 0
+	v.Str = slices.Clone(v.Str)
+	for row, r := range rows {
+		if r.relabeled {
+			text := kindNames[r.kind]
+			if c.columns[i].Type.Kind == columnar.JSON {
+				text = `"` + text + `"`
+			}
+			v.Str[at] = columnar.Span{Off: uint32(len(b.Data)), Len: uint32(len(text))}
+			b.Data = append(b.Data, text...)
 		}
+		at += int(v.Valid[row])
 	}
-	d.changes.drop(out)
-	slices.SortStableFunc(failed, byRow)
-	return failed, nil
 }

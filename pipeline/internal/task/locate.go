@@ -21,14 +21,15 @@ func (s *subtask) locate(ctx context.Context, err error) error {
 	}
 	e := *rejected.Err
 	e.Offset, e.Row = format.Unplaced, rejected.Row
+	decoder := &Decoder{verifying: true}
 	for i, r := range s.unitWork {
-		if !s.Plan.Source.Traits().Rereadable {
+		if !s.Plan.Source.Traits().Rereadable || s.sifts() { // which rows the server refused is not known any more
 			break
 		}
 		if i == 0 {
 			r.From = max(r.From, s.unitFrom)
 		}
-		decoder, err := s.seekRow(ctx, r, &e.Row)
+		err := s.seekRow(ctx, decoder, r, &e.Row)
 		if err == nil {
 			return decoder.Place(ctx, &e)
 		}
@@ -41,13 +42,12 @@ func (s *subtask) locate(ctx context.Context, err error) error {
 }
 
 // seekRow decodes r up to the batch that holds a row, and subtracts the rows before that batch.
-func (s *subtask) seekRow(ctx context.Context, r runstate.Range, row *int64) (source.Decoder, error) {
+func (s *subtask) seekRow(ctx context.Context, decoder *Decoder, r runstate.Range, row *int64) error {
 	reader, err := s.Source.Open(ctx, r)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer reader.Close()
-	decoder := &Decoder{}
 	err = decoder.Use(&s.Plan, reader)
 	var block source.Block
 	var batch columnar.Batch
@@ -57,5 +57,5 @@ func (s *subtask) seekRow(ctx context.Context, r runstate.Range, row *int64) (so
 			_, err = decoder.Decode(ctx, block, &batch)
 		}
 	}
-	return decoder, err
+	return err
 }

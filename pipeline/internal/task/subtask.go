@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ type subtask struct {
 	number     int
 	checkpoint int // number of the current unit
 	workers    []worker
+	extensible bool            // a unit must not end inside an update pair
 	ctx        context.Context // for readers and writers, which outlive a unit's workers
 
 	readMu   sync.Mutex
@@ -50,7 +52,7 @@ func (s *subtask) run(ctx context.Context) (err error) {
 		if err := s.fill(ctx); err != nil {
 			return err
 		}
-		if s.stopped && s.Plan.SingleUnit() { // it cannot be continued, so it is discarded
+		if s.stopped && s.Plan.SingleUnit() || s.torn { // it cannot be continued, so it is discarded
 			return nil
 		}
 		if err := s.prepare(ctx); err != nil {
@@ -78,7 +80,10 @@ type input struct {
 	unitWork []runstate.Range // work at the start of the current unit
 	unitFrom int64            // position in its first range
 
+	extendTo int64 // value of rows that replaces the limits while a unit is extended; otherwise 0
+
 	stopped bool // by a shutdown request
+	torn    bool // and inside an update pair
 	failed  bool
 }
 
@@ -87,6 +92,9 @@ func (in *input) done() bool { return in.stopped || in.failed || in.reader == ni
 
 // full reports whether the current unit has reached a checkpoint limit.
 func (s *subtask) full() bool {
+	if s.extendTo > 0 {
+		return s.expired || s.rows >= s.extendTo
+	}
 	ckpt := s.Plan.Checkpoint
 	return s.expired || ckpt.Bytes > 0 && s.bytes >= ckpt.Bytes || ckpt.Rows > 0 && s.rows >= ckpt.Rows
 }
@@ -161,7 +169,11 @@ func (s *subtask) step(ctx context.Context, p *part) error {
 		s.reader, s.at, s.from = reader, s.work[0].From, s.work[0].From
 		return nil
 	}
-	if !s.inGroup && (s.stopRequested() || s.replayed()) {
+	if s.extensible && s.extendTo == 0 && s.stopRequested() { // extend decides how the unit ends
+		s.expired = true
+		return nil
+	}
+	if !s.inGroup && (!s.extensible && s.stopRequested() || s.replayed()) {
 		s.stopped = true
 		return s.endRange(p)
 	}
@@ -184,10 +196,10 @@ func (s *subtask) step(ctx context.Context, p *part) error {
 	p.blocks, p.begun, s.size = append(p.blocks, readBlock{block, s.reader}), true, s.size+step.Size
 	s.inGroup = step.To == s.at
 	s.at, s.bytes, s.rows = step.To, s.bytes+step.Bytes, s.rows+step.Rows
-	if interval := time.Duration(s.Plan.Checkpoint.Interval); interval > 0 && !s.inGroup {
+	if interval := time.Duration(s.Plan.Checkpoint.Interval); interval > 0 && !s.inGroup && s.extendTo == 0 {
 		s.expired = s.Now().Sub(s.began) >= interval
 	}
-	if s.full() {
+	if s.full() && s.extendTo == 0 {
 		s.cover()
 	}
 	return nil
@@ -242,6 +254,16 @@ func (s *subtask) limit() format.Limit {
 	}
 	if ckpt.Rows > 0 {
 		limit.Rows = ckpt.Rows - s.rows
+	}
+	if s.extendTo > 0 {
+		limit = format.Limit{Rows: s.extendTo - s.rows}
+	}
+	if s.extensible && s.until != nil && s.work[0].Split == s.until.Split { // the original may have been extended from anywhere
+		left, bound := s.until.To-s.at, &limit.Bytes
+		if s.Splits[s.until.Split].Unit != "" {
+			bound = &limit.Rows
+		}
+		*bound = min(cmp.Or(*bound, left), left)
 	}
 	return limit
 }

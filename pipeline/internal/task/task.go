@@ -32,6 +32,8 @@ type Config struct {
 	Attempt  int
 	Rejected int64 // records that earlier units rejected; they count toward max_rejects
 	Workers  int   // encoding goroutines, shared by the subtasks
+	// Verifying means that the rows were exported before. Constraints are not tried again.
+	Verifying bool
 
 	Stop     <-chan struct{} // when closed, each subtask emits its current unit and returns
 	Now      func() time.Time
@@ -129,8 +131,19 @@ func newTask(cfg Config) (*task, error) {
 }
 
 func (t *task) newSubtask(a Assignment, workers int) *subtask {
-	return &subtask{task: t, number: a.Subtask, checkpoint: a.Checkpoint,
+	if t.Plan.Pairs() || t.sifts() {
+		workers = 1 // a batch depends on those before it
+	}
+	s := &subtask{task: t, number: a.Subtask, checkpoint: a.Checkpoint,
 		input: input{work: slices.Clone(a.Ranges)}, workers: make([]worker, max(1, workers))}
+	for i := range s.workers {
+		d := &s.workers[i].decoder
+		if d.screen, d.verifying = t.screener(), t.Verifying; t.sifts() {
+			d.sift = s.sift
+		}
+	}
+	s.extensible = t.Plan.Changelog() && (t.Plan.Pairs() || t.Plan.CommitCheckpoints)
+	return s
 }
 
 func (t *task) stopRequested() bool {

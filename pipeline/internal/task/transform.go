@@ -9,7 +9,6 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
-	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -24,9 +23,18 @@ type Decoder struct {
 	reader  source.Reader
 	decoder source.Decoder
 	input   columnar.Batch
-	changes changeFilter
 
-	screener features.Screener // may be nil
+	screen, sift rowCheck // may be nil
+	verifying    bool
+
+	// These are used only if checks is set.
+	checks  bool
+	changes changelog
+	storage []record
+	records []*record       // of the last block, in source order
+	rows    []*record       // those in its batch
+	pairs   *pairs          // nil unless the plan Pairs
+	held    *columnar.Batch // the row of pairs.previous, if it awaits the next block
 }
 
 // Use prepares d for the blocks of a reader. The plan must be the same in every call.
@@ -36,7 +44,13 @@ func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 			d.plan.Vars = map[string]string{} // so that a variable is an error, not a placeholder
 		}
 		d.program, err = d.plan.Program()
-		d.changes = newChangeFilter(p)
+		d.checks = len(p.Columns) > 0 && (p.Changelog() || d.screen != nil || d.sift != nil || p.Rejects() && len(p.UpsertKeys()) > 0)
+		if err == nil && d.checks {
+			d.changes, err = newChangelog(p)
+		}
+		if d.checks && p.Pairs() {
+			d.pairs = &pairs{unordered: p.Source.Connector == plan.ConnectorDuckDB}
+		}
 	}
 	if err == nil && d.reader != reader {
 		d.reader = reader
@@ -45,34 +59,38 @@ func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 	return err
 }
 
-// Decode implements source.Decoder.
-func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.Batch) ([]source.Rejected, error) {
-	if d.program == nil && d.changes.checked == nil && d.screener == nil {
+// InPair reports whether later records may affect those that were decoded, or depend on them.
+func (d *Decoder) InPair() bool { return d.pairs != nil && d.pairs.unfinished() }
+
+// Decode implements source.Decoder. If the plan Pairs, d must get every block in order, and a row may
+// move to the next batch; a nil block ends the input and yields that row.
+func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.Batch) (rejected []source.Rejected, err error) {
+	if d.Filtered = 0; block == nil {
+		d.input.Rows = 0
+		return d.check(ctx, nil, out, true)
+	}
+	if d.program == nil && !d.checks {
 		return d.decoder.Decode(ctx, block, out)
 	}
-	rejected, err := d.decoder.Decode(ctx, block, &d.input)
-	if err != nil {
+	if rejected, err = d.decoder.Decode(ctx, block, &d.input); err != nil {
 		return nil, err
 	}
-	failed, err := d.apply(ctx, out)
-	if err != nil {
-		return nil, err
+	if d.checks {
+		return d.check(ctx, rejected, out, false)
 	}
-	if err := d.changes.checkRejectable(rejected); err != nil {
-		return nil, err
-	}
+	failed := d.program.Apply(&d.input, out)
 	if d.Filtered = d.input.Rows - out.Rows - len(failed); len(failed) == 0 {
 		return rejected, nil
 	}
-	if !d.plan.Rejects() {
+	if !d.plan.RejectsBadRows() {
 		return nil, d.decoder.Place(ctx, failed[0])
 	}
-	more, err := d.reject(ctx, failed)
+	more, err := d.originals(ctx, failed)
 	rejected = slices.Concat(rejected, more)
 	slices.SortStableFunc(rejected, func(a, b source.Rejected) int {
 		return cmp.Or(cmp.Compare(a.Err.Line, b.Err.Line), cmp.Compare(a.Err.Row, b.Err.Row))
 	})
-	return rejected, cmp.Or(err, d.changes.checkRejectable(more))
+	return rejected, err
 }
 
 // recordRejecter is a source.Decoder that retains the original records.
@@ -81,8 +99,8 @@ type recordRejecter interface {
 	RejectRows(errs []*format.DataError) ([]source.Rejected, error)
 }
 
-// reject returns the records of failed input rows. A source without text yields them as JSON.
-func (d *Decoder) reject(ctx context.Context, failed []*format.DataError) (rejected []source.Rejected, err error) {
+// originals returns the records of failed input rows. A source without text yields them as JSON.
+func (d *Decoder) originals(ctx context.Context, failed []*format.DataError) (rejected []source.Rejected, err error) {
 	if r, ok := d.decoder.(recordRejecter); ok {
 		return r.RejectRows(failed)
 	}
@@ -110,7 +128,10 @@ func (d *Decoder) reject(ctx context.Context, failed []*format.DataError) (rejec
 // Place implements source.Decoder.
 func (d *Decoder) Place(ctx context.Context, err error) error {
 	if e, ok := errors.AsType[*format.DataError](err); ok && e.Offset == format.Unplaced {
-		if e.Row = d.changes.inputRow(e.Row); d.program != nil {
+		switch {
+		case d.checks && 0 < e.Row && e.Row <= int64(len(d.rows)):
+			return d.place(ctx, d.rows[e.Row-1], e)
+		case d.program != nil:
 			e.Row = d.program.InputRow(e.Row)
 		}
 	}

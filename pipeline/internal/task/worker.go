@@ -39,9 +39,19 @@ func (s *subtask) fill(ctx context.Context) error {
 	if s.expired, s.unitWork, s.unitFrom = false, s.work, 0; s.reader != nil {
 		s.unitFrom = s.at
 	}
+	err := s.runWorkers(ctx)
+	if err == nil && s.extensible {
+		err = s.extend(ctx)
+	}
+	if err == nil {
+		err = s.discardUnused(ctx)
+	}
+	return err
+}
+
+func (s *subtask) runWorkers(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for i := range s.workers {
-		s.workers[i].decoder.screener = s.screener()
 		group.Go(func() error { return s.workers[i].work(ctx, s) })
 	}
 	return group.Wait()
@@ -147,15 +157,19 @@ func (w *worker) add(ctx context.Context, s *subtask, b readBlock, m *encodedPar
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if err := w.decoder.Use(&s.Plan, b.reader); err != nil {
-		return err
+	var read int64
+	if b.Block != nil { // see flush
+		if err := w.decoder.Use(&s.Plan, b.reader); err != nil {
+			return err
+		}
+		read = b.Step().Read
 	}
 	rejected, err := w.decoder.Decode(ctx, b.Block, &w.batch)
 	if err != nil {
 		return err
 	}
 	m.rejected, m.filtered = append(m.rejected, rejected...), m.filtered+int64(w.decoder.Filtered)
-	s.Progress(s.number, b.Step().Read, int64(w.batch.Rows))
+	s.Progress(s.number, read, int64(w.batch.Rows))
 	if w.batch.Rows == 0 && !s.Plan.Copied { // a copied row group reports its rows with its last block
 		s.release(b.Block)
 		return nil

@@ -126,6 +126,32 @@ func (p *Program) Apply(in, out *columnar.Batch) []*format.DataError {
 	return slices.CompactFunc(f.failed, func(a, b *format.DataError) bool { return a.Row == b.Row })
 }
 
+// Verdict is the filter's result for a row.
+type Verdict = byte
+
+// The verdicts.
+const (
+	False, Null, True Verdict = isFalse, isUnknown, isTrue
+)
+
+// Evaluate is Apply without removing any row: a value whose cast fails is NULL. It returns the
+// filter's verdicts, the failures of the filter, and those of the select list, each in any order.
+func (p *Program) Evaluate(in, out *columnar.Batch) (verdicts []Verdict, filterFailed, selectFailed []*format.DataError) {
+	f := &p.frame
+	*f = frame{Batch: in}
+	verdicts = p.selected.all(in.Rows)
+	if p.filter != nil {
+		verdicts = p.filter(f)
+	}
+	filterFailed, f.failed = f.failed, nil
+	out.Columns = out.Columns[:0]
+	for _, item := range p.items {
+		out.Columns = append(out.Columns, *item.eval(f))
+	}
+	out.Rows, out.Data = f.Rows, f.Data
+	return verdicts, filterFailed, f.failed
+}
+
 // keep returns the rows of in whose truth value is true. It omits the columns that no item reads.
 func (p *Program) keep(in *columnar.Batch, truth []byte) *columnar.Batch {
 	if p.rows = p.selected.set(truth); len(p.rows) == in.Rows {

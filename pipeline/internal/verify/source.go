@@ -87,10 +87,11 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 	}
 	sink := p.Sinks[i]
 	sink.File, sink.MaxFileBytes = false, 0
+	p.OtherSinks = p.RowSinks()
 	p.Sinks = append([]plan.Sink{sink}, slices.DeleteFunc(p.Sinks, func(s plan.Sink) bool { return !s.Rejects })...)
 	p.CommitCheckpoints, p.Checkpoint, p.MaxRejects = false, plan.Checkpoint{Bytes: replayBytes}, math.MaxInt64
 	p.Vars = p.RunVars(m.Key, x.Run)
-	r := &replay{Config: task.Config{Plan: p, Attempt: 1, Workers: checker.Workers, Now: checker.Retry.Now, Warn: func([]string) {},
+	r := &replay{Config: task.Config{Plan: p, Verifying: true, Attempt: 1, Workers: checker.Workers, Now: checker.Retry.Now, Warn: func([]string) {},
 		Progress: func(_ int, bytes, _ int64) { v.Activity.Advance(bytes) }}}
 	var err error
 	if r.Run, err = runstate.NewToken(checker.Retry.Now(), checker.Random); err != nil {
@@ -169,6 +170,11 @@ func (v *verifier) restage(ctx context.Context, x *exportCheck, open func(r *rep
 	}
 	for _, m := range x.links {
 		wasRejected += m.Rejected
+	}
+	if refused := wasRejected - rejected; r.Plan.RejectsViolations() && refused > 0 && rows-refused == x.Rows {
+		v.note("the table's constraints refused %s of run %s, which cannot be repeated; only the number of source records was compared, not the rows", outcome.Count(refused, "row", "rows"), x.Run)
+		x.Checked = append(x.Checked, "source row count")
+		return nil
 	}
 	if rows != x.Rows || rejected != wasRejected {
 		v.fail(foundMismatch, x, "", "the source yields %s and %d rejected, but the manifest has %d and %d", outcome.Count(rows, "row", "rows"), rejected, x.Rows, wasRejected)

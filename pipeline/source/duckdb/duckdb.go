@@ -48,7 +48,8 @@ func (s *snapshot) Bind(_ context.Context, p plan.Plan) error {
 	s.plan = p
 	run := runstate.Token(p.Vars[plan.VarRun])
 	for _, in := range p.Inputs[len(s.inputs):] {
-		spec := plan.Plan{Name: p.Name, Source: in.Source, Columns: in.Columns, Sinks: p.Sinks, Subtasks: 1}.Of(run)
+		spec := plan.Plan{Name: p.Name, Source: in.Source, Columns: in.Columns, Sinks: p.Sinks, FailBadRows: p.FailBadRows, Subtasks: 1}.Of(run)
+		spec.Source.Strict = true
 		spec.Source.Reach, spec.Vars = in.Reach, spec.RunVars(p.Vars[plan.VarKey], run)
 		t, err := openTable(s.ctx, s.Sources(), spec, func(t *table) error { return checkRowKinds(p, t) })
 		if err != nil {
@@ -81,7 +82,7 @@ func (s *snapshot) Open(ctx context.Context, _ runstate.Range) (_ source.Reader,
 	if err := execute(query, s.plan, dir.path); err != nil {
 		return nil, err
 	}
-	spec := plan.Plan{Source: plan.Source{Path: path.Join(dir.path, resultFile), Literal: []string{dir.path}, Format: "parquet", Hive: new(false)}, Sinks: s.plan.Sinks, Subtasks: 1}
+	spec := plan.Plan{Source: plan.Source{Path: path.Join(dir.path, resultFile), Literal: []string{dir.path}, Format: "parquet", Hive: new(false)}, Sinks: s.plan.Sinks, FailBadRows: s.plan.FailBadRows, Subtasks: 1}
 	for _, c := range s.plan.Columns {
 		c.Cast = columnar.CastExact.String() // DuckDB writes some types in a wider one
 		spec.Columns = append(spec.Columns, c)

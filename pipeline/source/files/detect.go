@@ -121,7 +121,7 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 // the first object.
 func (t text) objectFraming(ctx context.Context, f file, start []byte, whole bool) textinput.Framing {
 	for {
-		framing, more := textinput.ObjectsOf(start, whole, t.plan.Rejects())
+		framing, more := textinput.ObjectsOf(start, whole, t.plan.RejectsBadRows())
 		if !more || len(start) >= maxHead {
 			return framing
 		}
@@ -160,7 +160,7 @@ func (t text) in(f file) (text, error) {
 	if err != nil {
 		return t, &pipeline.Failure{Code: pipeline.Usage, Err: fmt.Errorf("source %s has the dialect %q: %w", f.Path, f.Dialect, err)}
 	}
-	if careful, ok := made.(format.Careful); ok && t.plan.Rejects() {
+	if careful, ok := made.(format.Careful); ok && t.plan.RejectsBadRows() {
 		made = careful.Careful()
 	}
 	return text{t.fileSource, made.(format.Text)}, nil

@@ -246,7 +246,7 @@ func (s Sources) over(store *sourcefiles.Archives, p plan.Plan) (*fileSource, er
 	if src.projection, err = newProjection(p); err != nil {
 		return nil, &pipeline.Failure{Code: pipeline.Usage, Err: err}
 	}
-	if careful, ok := f.(format.Careful); ok && p.Rejects() {
+	if careful, ok := f.(format.Careful); ok && p.RejectsBadRows() {
 		f = careful.Careful()
 	}
 	switch f := f.(type) {

@@ -6,7 +6,7 @@ import (
 )
 
 // RejectRows returns the original records and lines for errors about ascending rows of the last
-// batch. The plan must have a rejects sink, which makes the decoder retain its chunk.
+// batch. It needs the chunk, which the decoder retains only if it countsLines.
 func (d *textDecoder) RejectRows(errs []*format.DataError) ([]source.Rejected, error) {
 	d.rejected = d.rejected[:0]
 	offset, next := 0, 0 // of the first record not yet passed

@@ -66,7 +66,7 @@ func (s *streamStore) Open(_ context.Context, _, _ string, from int64) (io.ReadC
 }
 
 // countsLines reports whether lines are counted while reading, not by reading again after an error.
-func (t text) countsLines() bool { return t.piped != nil || t.plan.Rejects() }
+func (t text) countsLines() bool { return t.piped != nil || t.plan.Rejects() || t.plan.KeepsFlawed() }
 
 // locatedIn is like located for an error in chunk, which starts at offset at, after passed lines of
 // the range. A stream cannot be read again, so an error beyond the chunk gets the line on which its

@@ -251,8 +251,11 @@ func (t table) openRows(ctx context.Context, f file, r runstate.Range) (*tableRe
 		return nil, errors.Join(err, closer.Close())
 	}
 	reading := format.Reading{Schema: projection.Read, Digest: runstate.DigestOf}
-	if t.plan.Rejects() {
+	if t.plan.RejectsBadRows() {
 		reading.Reject = reader.reject
+	}
+	if t.plan.KeepsFlawed() {
+		reading.Flawed = func(x format.Rejected) { reader.note(x, true) }
 	}
 	if r.To > all {
 		err = fmt.Errorf("%w: %s now has %d rows", source.ErrChanged, f.Path, all)
@@ -266,11 +269,15 @@ func (t table) openRows(ctx context.Context, f file, r runstate.Range) (*tableRe
 }
 
 func (r *tableReader) reject(x format.Rejected) error {
-	e := *x.Err
-	e.File = r.f.Path
-	r.block.rejected = append(r.block.rejected, source.Rejected{Err: &e, Raw: x.Raw})
+	r.note(x, false)
 	r.block.skip = append(r.block.skip, x.Record)
 	return nil
+}
+
+func (r *tableReader) note(x format.Rejected, kept bool) {
+	e := *x.Err
+	e.File = r.f.Path
+	r.block.rejected = append(r.block.rejected, source.Rejected{Err: &e, Raw: x.Raw, Before: x.Record - len(r.block.skip), Kept: kept})
 }
 
 // Next is as source.Reader has it.

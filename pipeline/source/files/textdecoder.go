@@ -86,8 +86,11 @@ func (r *textReader) newDecoder(ctx context.Context, head []byte) (d *textDecode
 		return nil, err
 	}
 	reading := format.Reading{Schema: d.projection.Read, Head: head}
-	if r.plan.Rejects() {
+	if r.plan.RejectsBadRows() {
 		reading.Reject = d.reject
+	}
+	if r.plan.KeepsFlawed() {
+		reading.Flawed = d.note
 	}
 	if d.decoder, err = r.format.NewDecoder(reading); err != nil {
 		return nil, r.located(ctx, r.f, err)
@@ -96,9 +99,16 @@ func (r *textReader) newDecoder(ctx context.Context, head []byte) (d *textDecode
 }
 
 func (d *textDecoder) reject(x format.Rejected) error {
-	d.rejected = append(d.rejected, x)
+	d.note(x)
 	d.skip = append(d.skip, x.Record)
 	return nil
+}
+
+// note keeps the first error of each record.
+func (d *textDecoder) note(x format.Rejected) {
+	if n := len(d.rejected); n == 0 || d.rejected[n-1].Record != x.Record {
+		d.rejected = append(d.rejected, x)
+	}
 }
 
 // Decode is as source.Decoder has it.
@@ -137,7 +147,8 @@ func (d *textDecoder) toldRejected(passed int64) ([]source.Rejected, error) {
 		e.File = d.f.Path
 		e.Record = before + passed + lines.of(d.raw, e.Start-d.at) + 1
 		e.Line = before + passed + lines.of(d.raw, e.Offset-d.at) + 1
-		told = append(told, source.Rejected{Err: &e, Raw: bytes.Clone(withoutLineEnd(d.raw[x.From:x.To]))})
+		skipped, isSkipped := slices.BinarySearch(d.skip, x.Record)
+		told = append(told, source.Rejected{Err: &e, Raw: bytes.Clone(withoutLineEnd(d.raw[x.From:x.To])), Before: x.Record - skipped, Kept: !isSkipped})
 	}
 	return told, nil
 }

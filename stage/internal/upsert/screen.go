@@ -1,7 +1,6 @@
 package upsert
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"maps"
@@ -77,14 +76,11 @@ func (p *screening) encodeAll(b *columnar.Batch) (unchecked []map[string][]int) 
 	return unchecked
 }
 
-// nextChange returns a row's kind and whether the row may be rejected. An update_after may not,
-// because its update_before would still delete the key.
+// nextChange returns a row's kind and whether the row may be rejected.
 func (p *screening) nextChange(b *columnar.Batch, kinds *columnar.Cursor) (change stage.Change, rejectable bool) {
 	if change = stage.Upsert; kinds != nil {
-		peek := *kinds
 		var bad *format.DataError
-		change, bad = stage.NextChange(b, kinds)
-		if i, ok := peek.Next(); bad != nil || ok && bytes.Contains(b.Bytes(peek.Vector().Str[i]), []byte("update_after")) {
+		if change, bad = stage.NextChange(b, kinds); bad != nil {
 			return change, false
 		}
 	}

@@ -22,6 +22,7 @@ type Settings struct {
 	BatchRows     int  // the connector sets the default
 
 	// Only SQL tables have these.
+	OnConstraint  string // the job key; the data path acts on it
 	VersionColumn string
 	ReplaceWhere  string // for scope.Parse
 }
@@ -42,6 +43,7 @@ func Options[S any](of func(*S) *Settings, modes ...string) []options.Option[S] 
 func SQLOptions[S any](of func(*S) *Settings, modes ...string) []options.Option[S] {
 	return append(Options(of, modes...),
 		options.Option[S]{Name: "version_column", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).VersionColumn }, nil)},
+		options.Option[S]{Name: "on_constraint", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).OnConstraint }, nil)},
 		options.Option[S]{Name: "replace_where", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).ReplaceWhere }, nil)})
 }
 

@@ -32,7 +32,7 @@ var flagTopics = []struct{ title, flags string }{
 	{"Destination", "to format output-compression table mode replace-where primary-key delete-missing version-column queue create-table staging partition-by max-folders max-file-bytes layout marker replace"},
 	{"Job", "key keys overwrite owns again commit on-source-change name guarantee var set dry-run"},
 	{"Incremental export", "incremental cursor lag cursor-zone start-from min-age on-changed-file"},
-	{"Invalid and empty input", "on-bad-row rejects-to max-rejects on-empty expect-rows min-rows"},
+	{"Invalid and empty input", "on-bad-row on-constraint rejects-to max-rejects on-empty expect-rows min-rows"},
 	{"Recovery", "state on-pending wait timeout lease grace commit-wait max-run max-downtime"},
 	{"Performance", "subtasks workers checkpoint-bytes checkpoint-rows checkpoint-interval source-split-bytes"},
 	{"Temporal", "temporal detach temporal-namespace temporal-task-queue temporal-api-key " +

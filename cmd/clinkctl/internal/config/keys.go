@@ -83,6 +83,7 @@ func JobKeys() []Option {
 		{"expect_rows", "", "Fail unless the source has exactly this many records, including rejected and filtered ones"},
 		{"min_rows", "", "Fail if fewer rows than this would be exported"},
 		{"on_bad_row", "", "Action for an invalid row; fail aborts the run"},
+		{"on_constraint", "", "Action for a row that violates a constraint of the table; reject needs a single sink and rejects_to"},
 		{"rejects_to", "", "Directory for rejected rows"},
 		{"max_rejects", "", "Maximum number of rejected rows"},
 		{"commit_wait", "", "How long to retry an unavailable destination during commit"},

@@ -20,6 +20,7 @@ import (
 type decoder struct {
 	table, part string
 	rejects     bool
+	keepsFlawed bool
 	fields      []Field
 	casters     []*columnar.Caster
 	projection  *plan.Projection
@@ -39,7 +40,7 @@ func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 		return nil, err
 	}
 	n := len(s.selected)
-	d := &decoder{table: s.name(), part: part, rejects: s.plan.Rejects(), fields: s.selected, projection: projection,
+	d := &decoder{table: s.name(), part: part, rejects: s.plan.RejectsBadRows(), keepsFlawed: s.plan.KeepsFlawed(), fields: s.selected, projection: projection,
 		decoded: make([]columnar.Vector, n), cast: make([]columnar.Vector, n), bad: map[int]*format.DataError{}}
 	for i, want := range projection.Read.Columns {
 		from := d.fields[i].Type
@@ -65,11 +66,20 @@ func (d *decoder) Decode(_ context.Context, next source.Block, out *columnar.Bat
 		return nil, err
 	}
 	d.skipped = slices.Sorted(maps.Keys(d.bad))
-	for _, row := range d.skipped {
+	for i, row := range d.skipped {
+		r := source.Rejected{Err: d.bad[row], Raw: d.rowJSON(row, d.fields), Before: row - i}
 		if !d.rejects {
-			return nil, d.identify(d.bad[row], row)
+			if err := d.identify(r.Err, row); !d.keepsFlawed {
+				return nil, err
+			}
 		}
-		rejected = append(rejected, source.Rejected{Err: d.bad[row], Raw: d.rowJSON(row, d.fields)})
+		if d.keepsFlawed {
+			r.Before, r.Kept = row, true
+		}
+		rejected = append(rejected, r)
+	}
+	if d.keepsFlawed {
+		d.skipped = nil
 	}
 	d.batch.Drop(d.projection.Read.Columns, d.skipped)
 	err = d.projection.Apply(&d.batch, out, plan.Position{Path: d.table, Row: d.first, Skip: d.skipped})

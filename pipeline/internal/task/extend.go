@@ -1,0 +1,57 @@
+package task
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// inPair reports whether the unit would separate the halves of an update if it ended here.
+func (s *subtask) inPair() bool {
+	if s.workers[0].decoder.InPair() {
+		return true
+	}
+	return s.Plan.CommitCheckpoints && slices.ContainsFunc(s.writers, func(o output) bool {
+		pairer, ok := writerAs[stage.Pairer](o)
+		return ok && pairer.InPair()
+	})
+}
+
+// extend reads past the unit's limits until it is not inside a pair. It takes single rows at first,
+// because steps that grow quickly would keep landing in other pairs. After a stop request it tries
+// only one step; a unit that still cannot end is torn.
+func (s *subtask) extend(ctx context.Context) error {
+	defer func() { s.extendTo = 0 }()
+	for start := s.rows; !s.done() && !s.atGap() && (s.inPair() || s.until != nil); { // a replay stops by itself
+		if s.extendTo > 0 && s.stopRequested() {
+			s.stopped, s.torn = true, true
+			return nil
+		}
+		s.extendTo, s.expired = s.rows+1+(s.rows-start)/16, false
+		if err := s.runWorkers(ctx); err != nil {
+			return err
+		}
+	}
+	if s.reader != nil && s.from < s.at {
+		s.cover()
+	}
+	s.stopped = s.stopped || !s.done() && s.stopRequested()
+	if w := &s.workers[0]; w.decoder.InPair() {
+		return w.flush(ctx, s)
+	}
+	return nil
+}
+
+// atGap reports whether the unit must end because another one has the next rows.
+func (s *subtask) atGap() bool { return s.reader == nil && s.beforeGap() }
+
+// flush appends the row that the decoder has held back, when no record follows it.
+func (w *worker) flush(ctx context.Context, s *subtask) error {
+	p := &part{blocks: []readBlock{{}}}
+	result, err := w.encode(ctx, s, p)
+	if err != nil {
+		return err
+	}
+	return s.append(ctx, p, &result)
+}

@@ -1,0 +1,143 @@
+package task
+
+import "github.com/clinkctl/clinkctl/format"
+
+// maxOpenKeys bounds the memory for update_before rows that await their update_after.
+const maxOpenKeys = 1 << 20
+
+// pairs follows a changelog in source order, so that removing records never leaves half of an update.
+//
+// An update_before pairs with the update_after that follows it, unless that has the key of an open
+// one. Otherwise it is open until a later row has its key.
+type pairs struct {
+	previous *record        // nil unless the next record may be its other half
+	open     map[uint64]int // by key
+	overflow bool           // open is incomplete
+	seen     bool           // there has been an update_before
+
+	// A query's result does not show where its inputs had the records that they rejected.
+	unordered bool
+	misplaced *record // the first of them
+
+	output outputState
+}
+
+// outputState describes the end of the rows that the sinks have received.
+type outputState struct {
+	endsOpen bool // with an update_before that is not followed by its update_after
+	removed  bool // and records after it were removed
+}
+
+// unfinished reports whether the fate of a later record may depend on those so far.
+func (p *pairs) unfinished() bool { return p.previous != nil || p.anyOpen() }
+
+func (p *pairs) anyOpen() bool { return len(p.open) > 0 || p.overflow }
+
+// mayBeOpen takes 0 as an unknown key.
+func (p *pairs) mayBeOpen(key uint64) bool {
+	return p.overflow || p.open[key] > 0 || p.open[0] > 0 || key == 0 && len(p.open) > 0
+}
+
+// next pairs a record with the earlier ones, and may change it and the previous one. It returns a
+// record that is bad but cannot be rejected, or nil.
+func (p *pairs) next(r *record) (stuck *record) {
+	before := p.previous
+	p.previous = nil
+	switch {
+	case before != nil && before.kind == kindBefore && p.completes(before, r):
+		return p.join(before, r)
+	case before != nil && before.kind == kindBefore:
+		stuck = p.leaveOpen(before)
+	case before != nil && r.kind == kindAfter && r.kept() && !p.mayBeOpen(r.key):
+		stuck = before // it may be the update_before of a change of key
+	}
+	switch r.kind {
+	case kindBefore:
+		if p.seen = true; !r.filtered {
+			p.previous = r
+		}
+	case kindUnknown:
+		if p.unordered && p.misplaced == nil && r.bad() {
+			p.misplaced = r.detached()
+		}
+		if r.bad() && p.anyOpen() {
+			return r
+		} else if r.bad() && p.seen {
+			p.previous = r
+		}
+	default:
+		r.far = r.kind == kindAfter && p.mayBeOpen(r.key) || r.kind == kindInsert && p.open[r.key] > 0
+		if r.far && r.bad() {
+			return r
+		}
+		if n := p.open[r.key]; n > 1 && !r.bad() {
+			p.open[r.key]--
+		} else if n == 1 && !r.bad() {
+			delete(p.open, r.key)
+		}
+	}
+	return stuck
+}
+
+// completes reports whether r is the other half of the update_before that precedes it.
+func (p *pairs) completes(before, r *record) bool {
+	sameKey := r.key != 0 && r.key == before.key
+	if r.kind != kindAfter {
+		return r.kind == kindInsert && sameKey
+	}
+	return sameKey || !p.mayBeOpen(r.key)
+}
+
+// join gives the halves of an adjacent pair a common fate.
+func (p *pairs) join(before, after *record) (stuck *record) {
+	before.paired, after.paired = true, true
+	switch {
+	case after.bad() && before.kept():
+		before.err = &format.DataError{Offset: format.Unplaced, Reason: "its update_after is rejected"}
+	case before.bad() && after.kept():
+		after.err = &format.DataError{Offset: format.Unplaced, Reason: "its update_before is rejected"}
+	case after.filtered && before.kept(): // the row leaves the filtered set
+		before.kind, before.relabeled = kindDelete, true
+	case before.key != after.key:
+		return p.misplaced
+	}
+	return nil
+}
+
+func (p *pairs) leaveOpen(before *record) (stuck *record) {
+	if !before.kept() {
+		return nil
+	}
+	if p.open == nil {
+		p.open = map[uint64]int{}
+	}
+	if p.overflow = p.overflow || len(p.open) == maxOpenKeys; !p.overflow {
+		p.open[before.key]++
+	}
+	return p.misplaced
+}
+
+// end is next for the end of the input.
+func (p *pairs) end() (stuck *record) {
+	before := p.previous
+	if p.previous = nil; before == nil {
+		return nil
+	}
+	return p.leaveOpen(before)
+}
+
+// separate turns an update_after into an insert where removed records would make it adjacent to an
+// unrelated update_before. It returns the state after the records.
+func (s outputState) separate(records []*record) outputState {
+	for _, r := range records {
+		if !r.kept() {
+			s.removed = true
+			continue
+		}
+		if s.endsOpen && s.removed && r.kind == kindAfter && !r.far {
+			r.kind, r.relabeled = kindInsert, true
+		}
+		s = outputState{endsOpen: r.kind == kindBefore && !r.paired}
+	}
+	return s
+}

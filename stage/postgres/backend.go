@@ -70,7 +70,9 @@ func Backend(env Env) stage.Backend {
 			if at.Shape["mode"] == "upsert" {
 				return upsert.Capabilities(at, modes...)
 			}
-			return stage.Capabilities{Modes: modes, SingleUnit: true, Replaces: at.Shape["mode"] == "replace", Spools: at.Reach["two_phase"] != "on"}
+			scope, _ := at.Shape["replace_where"].(string)
+			return stage.Capabilities{Modes: modes, SingleUnit: true, Sifts: true, Replaces: at.Shape["mode"] == "replace", Scope: scope,
+				Spools: at.Reach["two_phase"] != "on"}
 		},
 	}
 }

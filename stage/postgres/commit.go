@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -114,7 +115,7 @@ func (s *sink) replay(ctx context.Context, h runstate.Handle, a runstate.Artifac
 			err = l.fail(ctx, err)
 		}
 	}
-	if _, bad := errors.AsType[*stage.RowError](err); bad || errors.Is(err, stage.ErrRefused) {
+	if _, bad := errors.AsType[*format.DataError](err); bad || errors.Is(err, stage.ErrRefused) {
 		return fmt.Errorf("%w: %v; fix the table and resume", stage.ErrRejected, err)
 	}
 	return err

@@ -17,7 +17,8 @@ type copyStream struct {
 	pipe   *io.PipeWriter
 	cancel func()
 	done   chan struct{}
-	err    error // set before done is closed
+	tag    pgconn.CommandTag // set before done is closed, like err
+	err    error
 }
 
 func startCopy(conn *pgconn.PgConn, table string, columns []string, binary bool) *copyStream {
@@ -37,7 +38,7 @@ func startCopy(conn *pgconn.PgConn, table string, columns []string, binary bool)
 	go func() {
 		defer close(c.done)
 		defer cancel()
-		_, c.err = conn.CopyFrom(ctx, input, sql)
+		c.tag, c.err = conn.CopyFrom(ctx, input, sql)
 		_ = reader.Close() // cannot fail
 	}()
 	return c

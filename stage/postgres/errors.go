@@ -19,12 +19,14 @@ import (
 
 // SQLSTATE codes.
 const (
-	notSupported     = "0A000"
-	deadlock         = "40P01"
-	undefinedObject  = "42704"
-	outOfMemory      = "53200" // also: too many prepared transactions
-	wrongState       = "55000" // also: another session is finishing the prepared transaction
-	lockNotAvailable = "55P03"
+	notSupported        = "0A000"
+	restrictViolation   = "23001"
+	foreignKeyViolation = "23503"
+	deadlock            = "40P01"
+	undefinedObject     = "42704"
+	outOfMemory         = "53200" // also: too many prepared transactions
+	wrongState          = "55000" // also: another session is finishing the prepared transaction
+	lockNotAvailable    = "55P03"
 )
 
 func sqlState(err error) string {
@@ -59,13 +61,22 @@ func (s *sink) explain(ctx context.Context, err error, before int64) error {
 		return err
 	case e.Code == lockNotAvailable || e.Code == deadlock:
 		return fmt.Errorf("%w: %s%s; retry when the other transaction has ended, or raise postgres.lock_timeout", stage.ErrBusy, e.Message, s.blockers(ctx))
-	case hasClass(e, "22", "23", "54", "P0") || badHstore(e):
-		// A bad value, a constraint violation, an oversized row or an exception in a trigger.
+	case aboutRow(e):
+		return s.rowError(e, before)
 	case dbconn.Permanent(err):
 		return permanent{fmt.Errorf("load %s: %w", s.name, err)}
-	default:
-		return err
 	}
+	return err
+}
+
+// aboutRow recognizes a bad value, a violated constraint or policy, an oversized row and an exception
+// in a trigger.
+func aboutRow(e *pgconn.PgError) bool {
+	return hasClass(e, "22", "23", "54", "P0") || badHstore(e) || e.Routine == "ExecWithCheckOptions"
+}
+
+// rowError leaves Row at 0 unless the server names a line of the COPY.
+func (s *sink) rowError(e *pgconn.PgError, before int64) *stage.RowError {
 	rejected := &stage.RowError{Err: &format.DataError{Offset: format.Unplaced, Column: e.ColumnName, Reason: "rejected by PostgreSQL: " + printable(e.Message)}}
 	if e.Detail != "" {
 		rejected.Err.Reason += " (" + printable(strings.TrimSuffix(e.Detail, ".")) + ")"

@@ -20,6 +20,29 @@ type payload struct {
 	Columns []string `json:"columns"`
 	Seq     int64    `json:"seq,omitempty"` // position of the original replace among the receipts
 	Spooled bool     `json:"spooled,omitempty"`
+	Scope   string   `json:"scope,omitempty"`   // of a replace
+	Deleted string   `json:"deleted,omitempty"` // identifies the rows that the original found in Scope
+}
+
+// envelope holds the payload of a scoped replace. A release that would ignore the scope and replace the
+// whole table finds no receipt in it, and refuses the handle.
+type envelope struct {
+	Scoped *payload `json:"scoped"`
+}
+
+func (p payload) encode() ([]byte, error) {
+	if p.Scope != "" {
+		return json.Marshal(envelope{&p})
+	}
+	return json.Marshal(p)
+}
+
+// receiptMode returns the mode column of the receipt.
+func (p payload) receiptMode() string {
+	if p.Scope != "" {
+		return scopedMode + p.Scope
+	}
+	return p.Mode
 }
 
 // newReceipt distinguishes an artifact from others of the same name.
@@ -29,7 +52,7 @@ func newReceipt(a runstate.Artifact, digest string) string {
 
 func (s *sink) decode(h runstate.Handle) (a runstate.Artifact, p payload, err error) {
 	a, err = runstate.ParseName(h.Name)
-	if err != nil || h.Backend != backendName || json.Unmarshal(h.Payload, &p) != nil || p.Receipt == "" {
+	if err != nil || h.Backend != backendName || json.Unmarshal(h.Payload, &p) != nil || json.Unmarshal(h.Payload, &envelope{&p}) != nil || p.Receipt == "" {
 		return a, p, fmt.Errorf("%s is not a valid PostgreSQL handle", h.Name)
 	}
 	if p.ID != s.id {

@@ -2,13 +2,11 @@ package postgres
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
 // load is the transaction that writes an artifact's rows and receipt.
@@ -17,12 +15,16 @@ type load struct {
 	conn     *pgconn.PgConn // nil after close
 	artifact runstate.Artifact
 	payload  payload
+	filter   filter  // the rows that a replace deletes
+	fields   []field // nil in a replay
+	traits
 
 	committed  bool // the receipt already exists, so there is nothing to write
 	superseded bool // a later replace has committed, so only the receipt is written
 
 	copy         *copyStream
 	rows, before int64 // sent in all, and before the current COPY
+	stored       int64 // according to the server; a trigger can skip rows
 }
 
 // beginLoad locks the table and inserts the receipt, which makes any other copy of the artifact
@@ -51,63 +53,34 @@ func (l *load) start(ctx context.Context) error {
 	if err := l.checkID(ctx, l.conn); err != nil {
 		return err
 	}
-	lock := "ROW EXCLUSIVE"
-	if l.payload.Mode == "replace" {
-		lock = "EXCLUSIVE" // still allows readers
+	err := l.conn.Exec(ctx, "SET CONSTRAINTS ALL DEFERRED").Close()
+	if err == nil && l.payload.Mode == "replace" {
+		err = l.lockReplaced(ctx)
+	} else if err == nil {
+		err = l.lockForInsert(ctx, l.conn)
 	}
-	if err := l.conn.Exec(ctx, "SET CONSTRAINTS ALL DEFERRED; LOCK TABLE "+l.name+" IN "+lock+" MODE").Close(); err != nil {
+	if err == nil {
+		l.traits, err = l.readTraits(ctx, l.conn)
+	}
+	if err != nil {
 		return err
 	}
 	inserted, err := dbconn.Query(ctx, l.conn, "INSERT INTO "+l.commits+" (target, run, artifact, mode) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING RETURNING seq",
-		l.bareName, l.artifact.Run, l.artifact.Name(), l.payload.Mode)
+		l.bareName, l.artifact.Run, l.artifact.Name(), l.payload.receiptMode())
 	if l.committed = len(inserted) == 0; err != nil || l.committed || l.payload.Mode != "replace" {
 		return err
 	}
-	if err := l.checkUnclaimed(ctx); err != nil {
-		return err
-	}
-	if l.payload.Receipt != "" {
-		err = l.checkLaterCommits(ctx)
-	} else {
-		l.payload.Seq, err = dbconn.Integer(inserted[0][0]), l.checkNewerRuns(ctx)
-	}
-	if err != nil || l.superseded {
-		return err
-	}
-	return l.conn.Exec(ctx, "DELETE FROM "+l.name).Close()
-}
-
-// checkNewerRuns keeps an undecided replace from overwriting a run that started after it. A first
-// attempt may follow a concurrent append.
-func (l *load) checkNewerRuns(ctx context.Context) error {
-	newer, err := dbconn.Query(ctx, l.conn, "SELECT run FROM "+l.commits+" WHERE target = $1 AND run > $2 AND (mode = 'replace' OR $3) LIMIT 1",
-		l.bareName, l.artifact.Run, l.artifact.Attempt > 1)
-	if len(newer) > 0 {
-		return permanent{fmt.Errorf("the newer run %s has already loaded %s; start a new run if you still want to replace its rows", newer[0][0], l.name)}
-	}
-	return err
-}
-
-// checkLaterCommits keeps a repeated replace from deleting rows that were committed after its
-// original transaction was lost. The table lock makes seq follow the commit order.
-func (l *load) checkLaterCommits(ctx context.Context) error {
-	later, err := dbconn.Query(ctx, l.conn, "SELECT run, mode = 'replace' FROM "+l.commits+
-		" WHERE target = $1 AND run <> $2 AND seq > $3 AND row_count IS NOT NULL AND (mode <> 'replace' OR run > $2) ORDER BY 2 DESC LIMIT 1",
-		l.bareName, l.artifact.Run, l.payload.Seq)
-	if len(later) == 0 {
-		return err
-	}
-	if l.superseded = later[0][1] == "t"; l.superseded {
-		return nil
-	}
-	return fmt.Errorf("%w: run %s has appended to %s since this replace was interrupted, and its rows would be deleted; resolve this run as lost",
-		stage.ErrRejected, later[0][0], l.name)
+	return l.replace(ctx, dbconn.Integer(inserted[0][0]))
 }
 
 // send copies rows to the table, starting a new COPY if the format changes.
 func (l *load) send(ctx context.Context, data []byte, rows int64, binary bool) error {
 	if l.committed || l.superseded || rows == 0 {
 		return nil
+	}
+	if l.rowSecurity {
+		l.rows += rows
+		return l.insert(ctx, data)
 	}
 	if l.copy == nil || l.copy.binary != binary {
 		if err := l.endCopy(ctx); err != nil {
@@ -124,7 +97,7 @@ func (l *load) endCopy(ctx context.Context) error {
 		return nil
 	}
 	err := l.copy.end(ctx)
-	l.copy = nil
+	l.stored, l.copy = l.stored+l.copy.tag.RowsAffected(), nil
 	return err
 }
 
@@ -134,11 +107,14 @@ func (l *load) complete(ctx context.Context) error {
 		return err
 	}
 	_, err := dbconn.Query(ctx, l.conn, "UPDATE "+l.commits+" SET receipt = $4, row_count = CASE WHEN NOT $6 THEN $5::bigint END WHERE target = $1 AND run = $2 AND artifact = $3",
-		l.bareName, l.artifact.Run, l.artifact.Name(), l.payload.Receipt, l.rows, l.superseded)
+		l.bareName, l.artifact.Run, l.artifact.Name(), l.payload.Receipt, l.stored, l.superseded)
 	if err != nil {
 		return err
 	}
-	return l.conn.Exec(ctx, "SET CONSTRAINTS ALL IMMEDIATE").Close()
+	if err := l.conn.Exec(ctx, "SET CONSTRAINTS ALL IMMEDIATE").Close(); err != nil {
+		return err
+	}
+	return l.checkScope(ctx)
 }
 
 // finish commits or prepares the transaction and releases the connection.

@@ -42,23 +42,36 @@ func (p *part) End() error  { return nil }
 func (p *part) Size() int64 { return int64(len(p.text.Data)) }
 
 func (p *part) Encode(b *columnar.Batch) error {
+	cursors := p.cursors(b)
+	for row := range b.Rows {
+		if _, err := p.row(b, cursors); err != nil {
+			return format.AtRow(err, row)
+		}
+	}
+	return nil
+}
+
+func (p *part) cursors(b *columnar.Batch) []*columnar.Cursor {
 	cursors := make([]*columnar.Cursor, len(p.fields))
 	for i, f := range p.fields {
 		cursors[i] = columnar.NewCursor(&b.Columns[f.index], f.from)
 	}
-	for row := range b.Rows {
-		start := p.text.Begin()
-		p.binary = binary.BigEndian.AppendUint16(p.binary, uint16(len(p.fields)))
-		for i, cursor := range cursors {
-			if err := p.value(&p.fields[i], b, cursor); err != nil {
-				err.Offset, err.Column = format.Unplaced, p.fields[i].name
-				return format.AtRow(err, row)
-			}
+	return cursors
+}
+
+// row encodes the cursors' next row. With an error, it returns the index of the field at fault.
+func (p *part) row(b *columnar.Batch, cursors []*columnar.Cursor) (int, *format.DataError) {
+	start := p.text.Begin()
+	p.binary = binary.BigEndian.AppendUint16(p.binary, uint16(len(p.fields)))
+	for i, cursor := range cursors {
+		if err := p.value(&p.fields[i], b, cursor); err != nil {
+			err.Offset, err.Column = format.Unplaced, p.fields[i].name
+			return i, err
 		}
-		p.text.Data[len(p.text.Data)-1] = '\n'
-		p.text.End(start)
 	}
-	return nil
+	p.text.Data[len(p.text.Data)-1] = '\n'
+	p.text.End(start)
+	return 0, nil
 }
 
 // value encodes the cursor's next value. Its text is followed by a tab.

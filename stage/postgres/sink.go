@@ -46,6 +46,7 @@ var _ interface {
 	stage.Lister
 	stage.MarkLister
 	stage.Warner
+	stage.Replacer
 } = (*sink)(nil)
 
 // lockDDL serializes CREATE TABLE IF NOT EXISTS, which fails if it runs concurrently. The key is

@@ -50,6 +50,30 @@ func (r relation) missing() error {
 	return stage.Refuse(fmt.Errorf("table %s does not exist; create it, or use --create-table", r.name))
 }
 
+// withTree starts a query in which tree is the table $1 with its partitions and heirs.
+const withTree = `WITH RECURSIVE tree (id) AS (SELECT $1::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id) `
+
+// traits are the properties of a table that decide how it is loaded.
+type traits struct {
+	unlogged, selfReferencing bool
+	rowSecurity               bool // for this role
+	needsText                 bool // the load cannot start with a binary COPY
+}
+
+func (r relation) readTraits(ctx context.Context, conn *pgconn.PgConn) (traits, error) {
+	rows, err := dbconn.Query(ctx, conn, `SELECT relpersistence = 'u', EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND confrelid = c.oid),
+			row_security_active(c.oid), EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgtype & 5 = 4)
+		FROM pg_class c WHERE oid = $1::regclass`, r.name)
+	if err != nil {
+		return traits{}, err
+	}
+	row := rows[0]
+	t := traits{unlogged: row[0] == "t", selfReferencing: row[1] == "t", rowSecurity: row[2] == "t"}
+	// A self-referencing foreign key or a statement trigger needs all rows in one COPY.
+	t.needsText = t.selfReferencing || row[3] == "t" || t.rowSecurity
+	return t, nil
+}
+
 // column is a table's column. For a domain or array, base and modifier describe the underlying type.
 type column struct {
 	name, declared   string
@@ -140,17 +164,14 @@ func (s *sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
 		if err != nil {
 			return err
 		}
-		rows, err := dbconn.Query(ctx, conn, `SELECT relpersistence, (SELECT min(conname || ' of ' || conrelid::regclass) FROM pg_constraint
-				WHERE confrelid = c.oid AND coalesce(pg_partition_root(conrelid), conrelid) <> c.oid AND confdeltype IN ('c', 'n', 'd'))
-			FROM pg_class c WHERE oid = $1::regclass`, s.name)
-		if err != nil {
-			return err
+		if s.Mode == "replace" {
+			if err := s.checkReach(ctx, conn); err != nil {
+				return err
+			}
 		}
-		if cascade := rows[0][1]; cascade != "" && s.Mode == "replace" {
-			return stage.Refuse(fmt.Errorf("replacing %s would modify another table through the foreign key %s; make it ON DELETE NO ACTION DEFERRABLE", s.name, cascade))
-		}
-		s.setWarnings(matched, rows[0][0] == "u")
-		return nil
+		t, err := s.readTraits(ctx, conn)
+		s.setWarnings(matched, t)
+		return err
 	}))
 }
 
@@ -178,7 +199,7 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 	return nil
 }
 
-func (s *sink) setWarnings(columns []column, unlogged bool) {
+func (s *sink) setWarnings(columns []column, t traits) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.warnings = nil
@@ -186,7 +207,10 @@ func (s *sink) setWarnings(columns []column, unlogged bool) {
 		s.warnings = append(s.warnings, "prepared transactions are disabled (max_prepared_transactions = 0), so the load uses an ordinary transaction "+
 			"backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message")
 	}
-	if unlogged {
+	if t.rowSecurity && s.Mode == "replace" {
+		s.warnings = append(s.warnings, s.name+" has row-level security, so only the rows that this role may delete are replaced")
+	}
+	if t.unlogged {
 		s.warnings = append(s.warnings, s.name+" is unlogged: a server crash empties it, but its keys stay committed")
 	}
 	for _, c := range columns {

@@ -45,10 +45,10 @@ func (s upsertSink) Claim(ctx context.Context, run, export runstate.Token, owner
 	}
 	t := s.table
 	return t.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		if err := conn.Exec(ctx, "LOCK TABLE "+t.name+" IN ROW EXCLUSIVE MODE").Close(); err != nil {
+		if err := t.awaitReplaces(ctx, conn); err != nil {
 			return fmt.Errorf("lock %s: %w%s", t.name, err, t.blockers(ctx))
 		}
-		newer, err := dbconn.Query(ctx, conn, "SELECT run FROM "+t.commits+" WHERE target = $1 AND run > $2 AND mode = 'replace' LIMIT 1", t.bareName, export)
+		newer, err := dbconn.Query(ctx, conn, "SELECT run FROM "+t.commits+" WHERE target = $1 AND run > $2 AND mode LIKE 'replace%' LIMIT 1", t.bareName, export)
 		if len(newer) > 0 {
 			return upsert.Superseded(runstate.Token(newer[0][0]))
 		}

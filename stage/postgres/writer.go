@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
@@ -19,7 +17,7 @@ import (
 // writer stages one artifact.
 type writer struct {
 	*load
-	fields   []field
+	sifter   *sifter       // set once Sift is loading the rows
 	textOnly atomic.Bool   // once set, it stays set, so a load has at most two COPY statements
 	file     *spool.Writer // nil if the transaction will be prepared
 	digest   *runstate.Hasher
@@ -30,7 +28,7 @@ type writer struct {
 var errEnded = errors.New("the transaction has already ended")
 
 func (s *sink) Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (stage.Writer, error) {
-	return s.newWriter(ctx, a, schema, payload{ID: s.id, Mode: s.Mode}, "")
+	return s.newWriter(ctx, a, schema, payload{ID: s.id, Mode: s.Mode, Scope: s.ReplaceWhere}, "")
 }
 
 func (s *sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, lost runstate.Handle) (stage.Writer, error) {
@@ -49,7 +47,8 @@ func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *colum
 	}
 	w := &writer{load: l, digest: runstate.NewHasher(), handle: runstate.Handle{
 		Name: a.Name(), Sink: a.Sink, Attempt: a.Attempt, Subtask: a.Subtask, Checkpoint: a.Checkpoint, Place: s.to, Backend: backendName, Digest: digest}}
-	if err = w.mapColumns(ctx, schema); err == nil && p.Spooled {
+	err = w.mapColumns(ctx, schema)
+	if w.textOnly.Store(l.needsText); err == nil && p.Spooled {
 		w.file, err = s.spool.Create(a)
 	}
 	if err != nil {
@@ -59,22 +58,19 @@ func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *colum
 }
 
 // mapColumns reads the table's definition, which the load's lock keeps from changing.
-func (w *writer) mapColumns(ctx context.Context, schema *columnar.Schema) error {
-	matched, err := w.match(ctx, w.conn, schema.Columns)
+func (l *load) mapColumns(ctx context.Context, schema *columnar.Schema) error {
+	matched, err := l.match(ctx, l.conn, schema.Columns)
 	if err != nil {
 		return err
 	}
-	if w.fields = newFields(schema.Columns, matched); len(w.fields) == 0 {
-		return permanent{fmt.Errorf("the source has none of the writable columns of %s", w.name)}
+	if l.fields = newFields(schema.Columns, matched); len(l.fields) == 0 {
+		return permanent{fmt.Errorf("the source has none of the writable columns of %s", l.name)}
 	}
-	for _, f := range w.fields {
-		w.payload.Columns = append(w.payload.Columns, f.name)
+	for _, f := range l.fields {
+		l.payload.Columns = append(l.payload.Columns, f.name)
+		l.needsText = l.needsText || f.array || f.kind == 0
 	}
-	// A self-referencing foreign key or a statement trigger needs all rows in one COPY.
-	single, err := dbconn.Query(ctx, w.conn, `SELECT 1 FROM pg_constraint WHERE conrelid = $1::regclass AND confrelid = conrelid
-		UNION SELECT 1 FROM pg_trigger WHERE tgrelid = $1::regclass AND tgtype & 5 = 4`, w.name)
-	w.textOnly.Store(len(single) > 0 || slices.ContainsFunc(w.fields, func(f field) bool { return f.array || f.kind == 0 }))
-	return err
+	return nil
 }
 
 func (w *writer) NewPart() format.Part {
@@ -95,12 +91,15 @@ func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 	if !slices.EqualFunc(p.fields, w.fields, func(a, b field) bool { return a.column == b.column }) {
 		return w.fail(ctx, fmt.Errorf("the columns of %s changed during the load", w.name))
 	}
-	data := p.binary
-	if !p.hasBinary || w.textOnly.Load() {
+	var err error
+	switch {
+	case w.sifter != nil: // it has loaded these rows
+	case p.hasBinary && !w.textOnly.Load():
+		err = w.send(ctx, p.binary, p.text.Records, true)
+	default:
 		w.textOnly.Store(true)
-		data = p.lines()
+		err = w.send(ctx, p.lines(), p.text.Records, false)
 	}
-	err := w.send(ctx, data, p.text.Records, p.hasBinary)
 	if err == nil && w.file != nil {
 		err = w.file.Append(&p.text)
 	}
@@ -120,13 +119,15 @@ func (w *writer) Prepare(ctx context.Context) (_ runstate.Handle, err error) {
 	switch digest := w.digest.Digest(); {
 	case w.conn == nil:
 		err = errEnded
+	case w.rows != w.handle.Rows && !w.committed && !w.superseded:
+		err = fmt.Errorf("%d rows were loaded into %s, but %d were appended", w.rows, w.name, w.handle.Rows)
 	case w.handle.Digest == "":
 		w.handle.Digest, w.payload.Receipt = digest, newReceipt(w.artifact, digest)
 	case w.handle.Digest != digest:
 		err = stage.ErrNotReproduced
 	}
 	if err == nil {
-		w.handle.Payload, err = json.Marshal(w.payload)
+		w.handle.Payload, err = w.payload.encode()
 	}
 	if err == nil {
 		err = w.prepare(ctx)

@@ -1,0 +1,45 @@
+package postgres
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+var copyUnescaper = strings.NewReplacer(`\\`, `\`, `\t`, "\t", `\n`, "\n", `\r`, "\r")
+
+// insert stores the lines of a text COPY in a table with row-level security, which COPY refuses. The
+// parameters have no types, so the server reads them as COPY would.
+func (l *load) insert(ctx context.Context, lines []byte) error {
+	columns := upsert.Join(l.payload.Columns, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) })
+	for len(lines) > 0 {
+		sql := []byte("INSERT INTO " + l.name + " (" + columns + ") OVERRIDING SYSTEM VALUE VALUES ")
+		var params [][]byte
+		for len(lines) > 0 && len(params)+len(l.payload.Columns) <= math.MaxUint16 {
+			var line []byte
+			line, lines, _ = bytes.Cut(lines, []byte("\n"))
+			sql = append(sql, '(')
+			for value := range bytes.SplitSeq(line, []byte("\t")) {
+				if string(value) == `\N` {
+					value = nil
+				} else if bytes.IndexByte(value, '\\') >= 0 {
+					value = []byte(copyUnescaper.Replace(string(value)))
+				}
+				params = append(params, value)
+				sql = fmt.Appendf(sql, "$%d,", len(params))
+			}
+			sql = append(sql[:len(sql)-1], "),"...)
+		}
+		tag, err := l.conn.ExecParams(ctx, string(sql[:len(sql)-1]), params, nil, nil, nil).Close()
+		if err != nil {
+			return err
+		}
+		l.stored += tag.RowsAffected()
+	}
+	return nil
+}

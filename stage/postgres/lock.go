@@ -1,0 +1,90 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// A scoped replace publishes its scope in shared advisory locks, which a prepared transaction keeps:
+//
+//	(hash of the table's ID, 0)                             one for the table
+//	(hash of the table's ID and column, hash of the value)  one per condition
+//
+// It proceeds if every other holder of the first has a different value for one of its columns. Each
+// transaction locks before it looks, so of two that overlap, at least one sees the other and waits.
+
+func (s *sink) lockKey(column string) uint32 { return crc32.ChecksumIEEE([]byte(s.id+column)) >> 1 }
+
+// lockScope waits until no other transaction is replacing rows that f may select.
+func (l *load) lockScope(ctx context.Context, f filter) error {
+	locks, disjoint := fmt.Sprintf("SAVEPOINT scope; SELECT pg_advisory_xact_lock_shared(%d, 0)", l.lockKey("")), []string{"false"}
+	for i, c := range f.columns {
+		value := l.valueOf(c)
+		if kind := kinds[c.base]; kind == 0 || kind == columnar.JSON {
+			continue // its type may have no hash function
+		} else if f.Scope[i].Day {
+			value = "$1::date"
+		}
+		hash, err := dbconn.Query(ctx, l.conn, "SELECT hash_array(ARRAY["+value+"]) & 2147483647", f.Scope[i].Value)
+		if err != nil {
+			return err
+		}
+		column := l.lockKey(fmt.Sprint(":", c.name, ":", f.Scope[i].Day))
+		locks += fmt.Sprintf(", pg_advisory_xact_lock_shared(%d, %s)", column, hash[0][0])
+		disjoint = append(disjoint, fmt.Sprintf("classid = %d AND objid <> %s", column, hash[0][0]))
+	}
+	rivals := fmt.Sprintf(`SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND objsubid = 2 AND granted AND pid IS DISTINCT FROM pg_backend_pid()
+			AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+		GROUP BY virtualtransaction HAVING bool_or(classid = %d) AND NOT bool_or(%s)`, l.lockKey(""), strings.Join(disjoint, " OR "))
+	for start := time.Now(); ; {
+		results, err := l.conn.Exec(ctx, locks+";"+rivals).ReadAll()
+		if err != nil {
+			return err
+		}
+		if len(results[2].Rows) == 0 {
+			return l.conn.Exec(ctx, "RELEASE scope").Close()
+		}
+		if err := l.conn.Exec(ctx, "ROLLBACK TO scope; RELEASE scope").Close(); err != nil {
+			return err
+		}
+		if time.Since(start) > l.lockTimeout {
+			return fmt.Errorf("%w: another transaction is replacing rows that may match %s%s; retry when it has ended, or raise postgres.lock_timeout",
+				stage.ErrBusy, f.Scope, l.blockers(ctx))
+		}
+		if err := retry.Sleep(ctx, rand.N(2*pollInterval)); err != nil { // random, because both may have backed off
+			return err
+		}
+	}
+}
+
+// lockForInsert takes the lock that an INSERT takes. LOCK TABLE also covers the partitions, but it
+// needs a privilege on the whole table.
+func (r relation) lockForInsert(ctx context.Context, conn *pgconn.PgConn) error {
+	allowed, err := dbconn.Query(ctx, conn, "SELECT has_table_privilege($1::regclass, 'INSERT, UPDATE, DELETE')", r.name)
+	if err != nil {
+		return err
+	}
+	if allowed[0][0] != "t" {
+		return conn.Exec(ctx, "EXPLAIN INSERT INTO "+r.name+" DEFAULT VALUES").Close()
+	}
+	return conn.Exec(ctx, "LOCK TABLE "+r.name+" IN ROW EXCLUSIVE MODE").Close()
+}
+
+// awaitReplaces waits for the replaces that are in progress, whatever their scope.
+func (s *sink) awaitReplaces(ctx context.Context, conn *pgconn.PgConn) error {
+	if err := s.lockForInsert(ctx, conn); err != nil {
+		return err
+	}
+	return conn.Exec(ctx, fmt.Sprintf("SELECT pg_advisory_xact_lock(%d, 0)", s.lockKey(""))).Close()
+}

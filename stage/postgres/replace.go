@@ -1,0 +1,190 @@
+package postgres
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/scope"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// scopedMode starts the mode of a scoped replace's receipt, and the scope follows. Releases without
+// scopes treat such a receipt like that of an append.
+const scopedMode = "replace where "
+
+// replacedScope returns the scope in a receipt's mode, and whether that is a replace.
+func replacedScope(mode string) (scope.Scope, bool) {
+	if text, scoped := strings.CutPrefix(mode, scopedMode); scoped {
+		s, err := scope.Parse(text)
+		return s, err == nil
+	}
+	return nil, mode == "replace"
+}
+
+// removedNote names the metadata row with the number of rows that a run's replace deleted.
+func removedNote(run runstate.Token) string { return "removed/" + string(run) }
+
+// Removed implements stage.Replacer.
+func (s *sink) Removed(ctx context.Context, run runstate.Token) (int64, bool, error) {
+	count, err := s.Note(ctx, removedNote(run))
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, false, nil
+	}
+	return dbconn.Integer(string(count)), err == nil, err
+}
+
+// lockReplaced keeps out other replaces of the same rows. Readers can continue.
+func (l *load) lockReplaced(ctx context.Context) (err error) {
+	if l.payload.Scope == "" {
+		return l.conn.Exec(ctx, "LOCK TABLE "+l.name+" IN EXCLUSIVE MODE").Close()
+	}
+	if err = l.lockForInsert(ctx, l.conn); err != nil {
+		return err
+	}
+	if l.filter, err = l.bindScope(ctx, l.conn, l.payload.Scope); err != nil {
+		return err
+	}
+	l.payload.Scope = l.filter.String()
+	return l.lockScope(ctx, l.filter)
+}
+
+// replace deletes the old rows. seq is the position of the receipt that has just been inserted.
+func (l *load) replace(ctx context.Context, seq int64) error {
+	err := l.checkUnclaimed(ctx)
+	if err != nil {
+		return err
+	}
+	if l.payload.Receipt != "" {
+		err = l.checkLaterCommits(ctx)
+	} else {
+		l.payload.Seq, err = seq, l.checkNewerRuns(ctx)
+	}
+	var removed int64
+	if err == nil && !l.superseded {
+		removed, err = l.deleteRows(ctx)
+	}
+	if err == nil {
+		_, err = dbconn.Query(ctx, l.conn, l.insertNote("UPDATE SET data = excluded.data"),
+			l.bareName, removedNote(l.artifact.Run), hex.EncodeToString(strconv.AppendInt(nil, removed, 10)))
+	}
+	return err
+}
+
+// checkNewerRuns keeps an undecided replace from overwriting a run that started after it. A first
+// attempt may follow a concurrent append.
+func (l *load) checkNewerRuns(ctx context.Context) error {
+	newer, err := dbconn.Query(ctx, l.conn, "SELECT min(run), mode FROM "+l.commits+" WHERE target = $1 AND run > $2 GROUP BY mode", l.bareName, l.artifact.Run)
+	for _, row := range newer {
+		if other, replaces := replacedScope(row[1]); l.filter.overlaps(other) && (replaces || l.artifact.Attempt > 1) {
+			return permanent{fmt.Errorf("the newer run %s has already loaded %s; start a new run if you still want to replace its rows", row[0], l.name)}
+		}
+	}
+	return err
+}
+
+// checkLaterCommits keeps a repeated replace from deleting rows that were committed after its
+// original transaction was lost. The locks make seq follow the order of the commits that it compares.
+// An append has no scope, so a scoped replace leaves it to deleteRows.
+func (l *load) checkLaterCommits(ctx context.Context) error {
+	later, err := dbconn.Query(ctx, l.conn, "SELECT min(run), mode FROM "+l.commits+
+		" WHERE target = $1 AND run <> $2 AND seq > $3 AND row_count IS NOT NULL AND (mode NOT LIKE 'replace%' OR run > $2) GROUP BY mode",
+		l.bareName, l.artifact.Run, l.payload.Seq)
+	for _, row := range later {
+		switch other, replaces := replacedScope(row[1]); {
+		case replaces && other.Covers(l.filter.Scope):
+			l.superseded = true
+			return nil
+		case replaces && l.filter.overlaps(other):
+			err = fmt.Errorf("%w: run %s has replaced the rows of %s where %s since this replace was interrupted, and that would be undone; resolve this run as lost",
+				stage.ErrRejected, row[0], l.name, other)
+		case !replaces && l.payload.Scope == "":
+			err = fmt.Errorf("%w: run %s has appended to %s since this replace was interrupted, and its rows would be deleted; resolve this run as lost",
+				stage.ErrRejected, row[0], l.name)
+		}
+	}
+	return err
+}
+
+// deleteRows returns the number of rows that it deleted. A scoped replace hashes the transactions that
+// wrote them, except older replaces that committed late. Its replay must find the same rows or none.
+func (l *load) deleteRows(ctx context.Context) (int64, error) {
+	if l.payload.Scope == "" {
+		tag, err := l.conn.ExecParams(ctx, "DELETE FROM "+l.name, nil, nil, nil, nil).Close()
+		return tag.RowsAffected(), l.explainReferenced(err)
+	}
+	n := len(l.filter.args)
+	rows, err := dbconn.Query(ctx, l.conn, fmt.Sprintf(`WITH deleted AS (DELETE FROM %s WHERE %s RETURNING xmin::text AS writer)
+		SELECT count(*), sum(hashtextextended(writer, 0)) FILTER (WHERE writer NOT IN (
+			SELECT xmin::text FROM %s WHERE target = $%d AND run < $%d AND seq > $%d AND mode LIKE 'replace%%')) FROM deleted`,
+		l.name, l.filter.sql, l.commits, n+1, n+2, n+3), append(l.filter.args[:n:n], l.bareName, l.artifact.Run, l.payload.Seq)...)
+	if err != nil {
+		return 0, l.explainReferenced(err)
+	}
+	if writers := rows[0][1]; l.payload.Receipt == "" {
+		l.payload.Deleted = writers
+	} else if writers != "" && writers != l.payload.Deleted {
+		return 0, fmt.Errorf("%w: the rows of %s where %s have changed since this replace was interrupted; to keep them, resolve this run as lost, or else delete them and resume",
+			stage.ErrRejected, l.name, l.payload.Scope)
+	}
+	return dbconn.Integer(rows[0][0]), nil
+}
+
+// explainReferenced explains a foreign key that forbids the deletion, whatever the new rows are.
+func (l *load) explainReferenced(err error) error {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok || e.Code != foreignKeyViolation && e.Code != restrictViolation {
+		return err
+	}
+	upsert := "--mode upsert --delete-missing"
+	if l.payload.Scope != "" {
+		upsert = "--mode upsert"
+	}
+	return permanent{fmt.Errorf("cannot replace the rows of %s, because the foreign key %s of %s refers to them; "+
+		"make it ON DELETE NO ACTION DEFERRABLE, or update the rows in place with %s and --primary-key", l.name, e.ConstraintName, e.TableName, upsert)}
+}
+
+// checkScope fails if a stored row is outside the scope, where no later replace would find it.
+func (l *load) checkScope(ctx context.Context) error {
+	if l.payload.Scope == "" || l.stored == 0 {
+		return nil
+	}
+	rows, err := dbconn.Query(ctx, l.conn, "SELECT count(*) FROM "+l.name+" WHERE "+l.filter.sql+" AND age(xmin) <= 0", l.filter.args...)
+	if err != nil {
+		return err
+	}
+	if outside := l.stored - dbconn.Integer(rows[0][0]); outside > 0 {
+		return &format.DataError{Offset: format.Unplaced,
+			Reason: fmt.Sprintf("%d of %d rows do not match %s once they are stored in %s", outside, l.stored, l.payload.Scope, l.name),
+			Advice: "check the source, the table's triggers and defaults, and the session's time zone; day() of a timestamptz is its date in UTC"}
+	}
+	return nil
+}
+
+// checkReach refuses a replace whose DELETE would remove rows that the load does not replace.
+func (s *sink) checkReach(ctx context.Context, conn *pgconn.PgConn) error {
+	rows, err := dbconn.Query(ctx, conn, withTree+`SELECT
+		(SELECT min(conname || ' of ' || conrelid::regclass) FROM pg_constraint
+			WHERE confrelid IN (TABLE tree) AND ($2 OR conrelid NOT IN (TABLE tree)) AND confdeltype IN ('c', 'n', 'd')),
+		(SELECT min(inhrelid::regclass::text) FROM pg_inherits JOIN pg_class c ON c.oid = inhparent WHERE inhparent = $1::regclass AND relkind = 'r'
+			AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = inhparent AND tgtype & 7 = 7))`, s.name, s.ReplaceWhere != "")
+	switch {
+	case err != nil:
+		return err
+	case rows[0][0] != "":
+		return stage.Refuse(fmt.Errorf("replacing the rows of %s would modify other rows through the foreign key %s; make it ON DELETE NO ACTION DEFERRABLE", s.name, rows[0][0]))
+	case rows[0][1] != "": // with a BEFORE INSERT trigger, the children are presumably partitions
+		return stage.Refuse(fmt.Errorf("replacing the rows of %[1]s would also delete those of %[2]s, which inherits from it; use --mode upsert, or detach it: ALTER TABLE %[2]s NO INHERIT %[1]s", s.name, rows[0][1]))
+	}
+	_, err = s.bindScope(ctx, conn, s.ReplaceWhere)
+	return err
+}

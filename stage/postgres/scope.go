@@ -1,0 +1,112 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/scope"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+// filter is a scope that is bound to a table. The zero value selects all rows.
+type filter struct {
+	scope.Scope          // with the table's column names, and the server's spelling of values
+	columns     []column // one per condition
+	sql         string   // a condition with a parameter for each of args
+	args        []any
+}
+
+// bindScope checks the conditions of replace_where against the table.
+func (r relation) bindScope(ctx context.Context, conn *pgconn.PgConn, text string) (f filter, err error) {
+	if f.Scope, err = scope.Parse(text); err != nil || text == "" {
+		return f, stage.Refuse(err)
+	}
+	columns, err := r.columns(ctx, conn)
+	if err != nil {
+		return f, err
+	}
+	var terms []string
+	term := func(c column, operator, value string) {
+		f.args = append(f.args, value)
+		terms = append(terms, fmt.Sprintf("%s %s $%d", dbconn.QuotePostgres(c.name), operator, len(f.args)))
+	}
+	for i, given := range f.Scope {
+		matched, err := upsert.Match(r.name, columns, func(c column) string { return c.name }, []columnar.Column{{Name: given.Column}})
+		if err != nil {
+			return f, permanent{fmt.Errorf("table %s has no column %q; correct replace_where", r.name, given.Column)}
+		}
+		c := matched[0]
+		if f.Scope[i], err = r.normalize(ctx, conn, c, given); err != nil {
+			return f, err
+		}
+		if f.columns = append(f.columns, c); !f.Scope[i].Day {
+			term(c, "=", f.Scope[i].Value)
+			continue
+		}
+		day, err := time.Parse(time.DateOnly, f.Scope[i].Value)
+		if err != nil {
+			return f, permanent{fmt.Errorf("replace_where: %q is not a day; write it as YYYY-MM-DD", given.Value)}
+		}
+		const midnight = "2006-01-02 15:04:05+00" // a column without a time zone ignores the offset
+		term(c, ">=", day.Format(midnight))
+		term(c, "<", day.AddDate(0, 0, 1).Format(midnight))
+	}
+	f.sql = strings.Join(terms, " AND ")
+	_, err = dbconn.Query(ctx, conn, "SELECT FROM (SELECT (NULL::"+r.name+").*) t WHERE "+f.sql, f.args...)
+	return f, invalidScope(err)
+}
+
+// normalize gives equal conditions one spelling, which no session setting can read differently.
+func (r relation) normalize(ctx context.Context, conn *pgconn.PgConn, c column, given scope.Condition) (scope.Condition, error) {
+	kind, value := kinds[c.base], r.valueOf(c)
+	instant := kind == columnar.Timestamp || kind == columnar.TimestampTZ
+	normal := scope.Condition{Column: c.name, Day: given.Day && instant, Value: given.Value}
+	if given.Day {
+		if c.array || !instant && kind != columnar.Date {
+			return normal, permanent{fmt.Errorf("replace_where: day() needs a date or timestamp, but column %q is %s; compare the column itself", c.name, c.declared)}
+		}
+		c, value = column{base: "date", declared: "date"}, "$1::date"
+	}
+	if exact := exactness(c, columnar.Type{Kind: columnar.String}); exact != nil && !exact([]byte(given.Value)) {
+		return normal, permanent{fmt.Errorf("replace_where: %q is not exactly a value of type %s; correct it", given.Value, c.declared)}
+	}
+	if c.array || kind == 0 || kind.Spans() || kind == columnar.Float32 || kind == columnar.Float64 {
+		return normal, nil
+	}
+	rows, err := dbconn.Query(ctx, conn, "SELECT to_json("+value+") #>> '{}'", given.Value) // JSON ignores DateStyle
+	if err == nil {
+		normal.Value = rows[0][0]
+	}
+	return normal, invalidScope(err)
+}
+
+// valueOf returns $1 with a column's type and collation. A cast could truncate it.
+func (r relation) valueOf(c column) string {
+	return "coalesce((NULL::" + r.name + ")." + dbconn.QuotePostgres(c.name) + ", $1)"
+}
+
+func invalidScope(err error) error {
+	if dbconn.Permanent(err) { // %v, so that it is not taken for a bad row
+		return permanent{fmt.Errorf("replace_where does not fit the table: %v; correct it", err)}
+	}
+	return err
+}
+
+// overlaps is Overlaps with the knowledge that plain text is compared bytewise.
+func (f filter) overlaps(other scope.Scope) bool {
+	for i, c := range f.columns {
+		plain := (c.base == "text" || c.base == "varchar") && !c.domain && c.collation == ""
+		if plain && slices.ContainsFunc(other, func(o scope.Condition) bool { return o.Column == c.name && o.Value != f.Scope[i].Value }) {
+			return false
+		}
+	}
+	return f.Overlaps(other)
+}

@@ -1,0 +1,195 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// sifter loads batches under savepoints and leaves out the rows that the server refuses. A batch
+// without such rows takes one subtransaction, and savepoints are never nested.
+type sifter struct {
+	*load
+	check string // statements that run the deferred checks
+	part  part
+	data  []byte
+}
+
+// candidate is an encoded row of a batch.
+type candidate struct {
+	row  int // from 0
+	data []byte
+	err  *format.DataError // once it has been refused
+	code string            // the SQLSTATE of err
+}
+
+// Sift implements stage.Sifter.
+func (w *writer) Sift(ctx context.Context, b *columnar.Batch) (refused []*format.DataError, err error) {
+	if w.conn == nil {
+		return nil, errEnded
+	}
+	if w.sifter == nil {
+		w.sifter, err = w.newSifter(ctx)
+		w.textOnly.Store(true) // Append needs nothing else
+	}
+	if err == nil {
+		refused, err = w.sifter.sift(ctx, b)
+	}
+	if err != nil {
+		return nil, w.fail(ctx, err)
+	}
+	return refused, nil
+}
+
+// newSifter chooses the constraints to check after each step. Those that the DELETE of a replace has
+// violated for now stay deferred until all rows are loaded.
+func (l *load) newSifter(ctx context.Context) (*sifter, error) {
+	s := &sifter{load: l, part: part{fields: l.fields}}
+	own, err := dbconn.Query(ctx, l.conn, withTree+`SELECT DISTINCT connamespace::regnamespace || '.' || quote_ident(conname)
+		FROM pg_constraint WHERE conrelid IN (TABLE tree) AND condeferrable AND conparentid = 0`, l.name)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range append([]string{"ALL"}, slices.Concat(own...)...) {
+		check := "SET CONSTRAINTS " + name + " IMMEDIATE;"
+		refusal, err := s.attempt(ctx, check, func() error { return nil })
+		if err != nil {
+			return nil, err
+		}
+		if refusal == nil {
+			if s.check += check; name == "ALL" {
+				break
+			}
+		}
+	}
+	return s, nil
+}
+
+// attempt runs f and check under a savepoint, and undoes them if the server refuses a row.
+func (s *sifter) attempt(ctx context.Context, check string, f func() error) (refusal *pgconn.PgError, err error) {
+	defer stall.From(ctx).Advance()
+	if err = s.conn.Exec(ctx, "SAVEPOINT sift").Close(); err == nil {
+		err = f()
+	}
+	if err == nil {
+		err = s.conn.Exec(ctx, check+"RELEASE sift; SET CONSTRAINTS ALL DEFERRED").Close()
+	}
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && aboutRow(e) {
+		return e, s.conn.Exec(ctx, "ROLLBACK TO sift; RELEASE sift").Close()
+	}
+	return nil, err
+}
+
+// try stores all of rows or none.
+func (s *sifter) try(ctx context.Context, rows []candidate) (*pgconn.PgError, error) {
+	s.data = s.data[:0]
+	for _, r := range rows {
+		s.data = append(s.data, r.data...)
+	}
+	sent, stored := s.rows, s.stored
+	refusal, err := s.attempt(ctx, s.check, func() error {
+		err := s.send(ctx, s.data, int64(len(rows)), s.part.hasBinary)
+		if ended := s.endCopy(ctx); err == nil {
+			err = ended
+		}
+		return err
+	})
+	if refusal != nil {
+		s.rows, s.stored = sent, stored
+	}
+	return refusal, err
+}
+
+func (s *sifter) sift(ctx context.Context, b *columnar.Batch) ([]*format.DataError, error) {
+	rows, refused := s.encode(b)
+	for len(rows) > 0 {
+		failed, err := s.pass(ctx, rows)
+		if err != nil {
+			return nil, err
+		}
+		// A row may refer to one that was stored after it was tried. Reversing resolves a whole chain.
+		progress := len(failed) < len(rows)
+		rows = nil
+		for _, r := range slices.Backward(failed) {
+			if progress && s.selfReferencing && r.code == foreignKeyViolation {
+				rows = append(rows, r)
+			} else {
+				refused = append(refused, r.err)
+			}
+		}
+	}
+	slices.SortFunc(refused, func(a, b *format.DataError) int { return int(a.Row - b.Row) })
+	return refused, nil
+}
+
+// pass stores rows in order and returns those that it had to leave out. After a failure it bisects,
+// unless the server names the line. The steps then grow again, so that frequent failures resend little.
+func (s *sifter) pass(ctx context.Context, rows []candidate) (failed []candidate, err error) {
+	for step, suspects := len(rows), 0; len(rows) > 0; {
+		if suspects > 0 {
+			step = (suspects + 1) / 2
+		}
+		step = min(step, len(rows))
+		refusal, err := s.try(ctx, rows[:step])
+		if err != nil {
+			return nil, err
+		}
+		if refusal == nil {
+			rows, suspects, step = rows[step:], max(0, suspects-step), 2*step
+			continue
+		}
+		switch rejected := s.rowError(refusal, 0); {
+		case step == 1 || rejected.Row == 1:
+			r := rows[0]
+			r.err, r.code, rejected.Err.Row = rejected.Err, refusal.Code, int64(r.row)+1
+			failed, rows, suspects = append(failed, r), rows[1:], 0
+		case rejected.Row > 1 && rejected.Row <= int64(step):
+			step, suspects = int(rejected.Row)-1, 0
+		default:
+			suspects = step
+		}
+	}
+	return failed, nil
+}
+
+// encode returns a batch's rows as input for COPY, and the errors of those that have no such form.
+func (s *sifter) encode(b *columnar.Batch) (rows []candidate, refused []*format.DataError) {
+	p := &s.part
+	p.text.Reset()
+	p.binary, p.hasBinary = p.binary[:0], !s.needsText
+	var lines [][]byte // both kinds of slice stay valid if their buffer grows
+	cursors := p.cursors(b)
+	for row := range b.Rows {
+		text, binary := len(p.text.Data), len(p.binary)
+		i, err := p.row(b, cursors)
+		if err == nil {
+			rows, lines = append(rows, candidate{row: row, data: p.binary[binary:]}), append(lines, p.text.Data[text+4:])
+			continue
+		}
+		err.Row = int64(row) + 1
+		refused = append(refused, err)
+		if f := p.fields[i]; f.from.Kind.Nested() { // its cursor may be inside the value
+			cursors[i].Reset(&b.Columns[f.index], f.from)
+			for range row + 1 {
+				cursors[i].Skip()
+			}
+		}
+		for _, cursor := range cursors[i+1:] {
+			cursor.Skip()
+		}
+	}
+	for i := 0; i < len(rows) && !p.hasBinary; i++ {
+		rows[i].data = lines[i]
+	}
+	return rows, refused
+}
+
+var _ stage.Sifter = (*writer)(nil)

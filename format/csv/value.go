@@ -28,6 +28,9 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 	text = d.text(out.Data, f)
 	d.shown = append(d.shown[:0], text[:min(len(text), 200)]...) // before it is changed in place
 	switch {
+	case kind == columnar.JSON && column.Lenient && string(bytes.TrimSpace(text)) == "null":
+		v.AddSpan(columnar.Span{Off: uint32(f.from), Len: uint32(len(text))})
+		return nil
 	case kind.Nested() || kind == columnar.JSON:
 		return d.nested(f, text, c, out)
 	case kind == columnar.Binary:

@@ -32,8 +32,8 @@ func TestRejectsProblems(t *testing.T) {
 		want string
 	}{
 		"no place":         {m{"on_bad_row": "reject"}, "rejects_to: is missing; set a directory"},
-		"not asked for":    {m{"rejects_to": "bad/"}, "rejects_to: requires on_bad_row: reject"},
-		"no bound":         {m{"max_rejects": 5}, "max_rejects: requires on_bad_row: reject"},
+		"not asked for":    {m{"rejects_to": "bad/"}, "rejects_to: requires on_bad_row: reject or on_constraint: reject"},
+		"no bound":         {m{"max_rejects": 5}, "max_rejects: requires on_bad_row: reject or on_constraint: reject"},
 		"a negative bound": {m{"on_bad_row": "reject", "rejects_to": "bad", "max_rejects": -1}, "max_rejects: must be at least 0, got -1"},
 		"a sink's place":   {m{"on_bad_row": "reject", "rejects_to": "out"}, "rejects_to: is the same destination as sinks.0.to"},
 		"inside a sink":    {m{"on_bad_row": "reject", "rejects_to": "out/bad"}, "rejects_to: is inside sinks.0.to, so readers of /home/ann/out would"},

@@ -11,6 +11,8 @@ import (
 type History struct {
 	Index int `json:"index,omitempty"` // the number of the job's last index note, as a hint
 
+	LaterKey string `json:"later_key,omitempty"` // the latest date key that the job had committed, if it is after the run's
+
 	// For an incremental job.
 	LastRows runstate.Token `json:"last_rows,omitempty"` // the last earlier run with rows that the position relies on
 	Partial  []PartialFile  `json:"partial,omitempty"`   // files of the position that have a remainder

@@ -15,6 +15,7 @@ type Resolved struct {
 	Optional []string `json:"optional,omitempty"` // NULL in a file that lacks them; a database does lack them
 	Added    []string `json:"added,omitempty"`    // the job's first exports lacked them
 	Lenient  []string `json:"lenient,omitempty"`  // see columnar.Column.Lenient
+	Numeric  []string `json:"numeric,omitempty"`  // strings for a server to parse, which are bad unless they are numbers
 	Deferred []string `json:"deferred,omitempty"` // source columns without values, which are not exported yet
 }
 

@@ -125,6 +125,8 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 	if err != nil {
 		return nil, err
 	}
+	n.warnFileOrder()
+	n.warnBackfill()
 	if err := n.describe(ctx, token, deadline); err != nil {
 		return nil, err
 	}

@@ -83,7 +83,7 @@ func (r *resolution) tableColumns(ctx context.Context, now []columnar.Column) (b
 		}
 		p.Columns = evolution{}.fresh(columns...)
 		for _, c := range columns {
-			if kind := c.Type.Kind.Micros(); kind == columnar.String && !r.rules.untyped || backend.TypedColumns && (kind == columnar.Timestamp || kind == columnar.TimestampTZ) {
+			if kind := c.Type.Kind.Micros(); kind == columnar.String && !r.rules.untyped || kind == columnar.JSON && r.rules.untyped || backend.TypedColumns && (kind == columnar.Timestamp || kind == columnar.TimestampTZ) {
 				p.Resolved.Lenient = append(p.Resolved.Lenient, c.Name)
 			}
 		}
@@ -204,9 +204,20 @@ func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.
 			columns[i].Type = now[i].Type
 		case change != nil:
 			columns[i].Type = change.Type
+		case r.keepsDigits(t, columns, i):
+			columns[i].Type = columnar.Type{Kind: columnar.String}
+			r.Plan.Resolved.Numeric = append(r.Plan.Resolved.Numeric, c.Name)
 		}
 	}
 	return columns, nil
+}
+
+// keepsDigits reports whether column i can be passed as text to a numeric that has no scale, which
+// stores 1.5 and 1.50 as written. A filter or another sink needs a number, and so one scale for all.
+func (r *resolution) keepsDigits(t *table, columns []columnar.Column, i int) bool {
+	p, at := r.Plan, findColumn(t.columns, columns[i].Name)
+	return at >= 0 && t.columns[at].Declared == "numeric" && len(p.RowSinks()) == 1 &&
+		p.Source.EffectiveOptions()["decimal"] != "," && len(p.Forwarded(columns)[i]) > 0
 }
 
 // storedTypes gives columns the types in which a table's present definition has their text parsed.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -21,40 +22,51 @@ func (s *subtask) locate(ctx context.Context, err error) error {
 	}
 	e := *rejected.Err
 	e.Offset, e.Row = format.Unplaced, rejected.Row
-	decoder := &Decoder{verifying: true}
-	for i, r := range s.unitWork {
-		if !s.Plan.Source.Traits().Rereadable || s.sifts() { // which rows the server refused is not known any more
-			break
-		}
-		if i == 0 {
-			r.From = max(r.From, s.unitFrom)
-		}
-		err := s.seekRow(ctx, decoder, r, &e.Row)
-		if err == nil {
-			return decoder.Place(ctx, &e)
-		}
-		if err != io.EOF {
-			break
-		}
+	ranges := slices.Clone(s.unitWork)
+	if len(ranges) > 0 {
+		ranges[0].From = max(ranges[0].From, s.unitFrom)
 	}
-	e.Row = rejected.Row
+	if located := LocateRow(ctx, s.Config, ranges, e); located != nil {
+		return located
+	}
 	return &e
 }
 
+// LocateRow returns e with the source location of a staged row, which e.Row counts from the start of
+// ranges. It returns nil if the source cannot show it, or if rows that a server refused are in the way.
+func LocateRow(ctx context.Context, cfg Config, ranges []runstate.Range, e format.DataError) error {
+	t, err := newTask(cfg)
+	if err != nil || !t.Plan.Source.Traits().Rereadable || t.sifts() {
+		return nil
+	}
+	d := &Decoder{screen: t.screener(), verifying: true}
+	for _, r := range ranges {
+		if err := t.seekRow(ctx, d, r, &e.Row); err == nil {
+			return d.Place(ctx, &e)
+		} else if err != io.EOF {
+			return nil
+		}
+	}
+	if d.held != nil && e.Row == 1 {
+		return d.pairs.previous.at(&e)
+	}
+	return nil
+}
+
 // seekRow decodes r up to the batch that holds a row, and subtracts the rows before that batch.
-func (s *subtask) seekRow(ctx context.Context, decoder *Decoder, r runstate.Range, row *int64) error {
-	reader, err := s.Source.Open(ctx, r)
+func (t *task) seekRow(ctx context.Context, d *Decoder, r runstate.Range, row *int64) error {
+	reader, err := t.Source.Open(ctx, r)
 	if err != nil {
 		return err
 	}
 	defer reader.Close()
-	err = decoder.Use(&s.Plan, reader)
+	err = d.Use(&t.Plan, reader)
 	var block source.Block
 	var batch columnar.Batch
 	for err == nil && *row > int64(batch.Rows) {
 		*row -= int64(batch.Rows)
 		if block, err = reader.Next(ctx, format.Limit{}, block); err == nil {
-			_, err = decoder.Decode(ctx, block, &batch)
+			_, err = d.Decode(ctx, block, &batch)
 		}
 	}
 	return err

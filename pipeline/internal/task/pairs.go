@@ -66,7 +66,7 @@ func (p *pairs) next(r *record) (stuck *record) {
 			p.previous = r
 		}
 	default:
-		r.far = r.kind == kindAfter && p.mayBeOpen(r.key) || r.kind == kindInsert && p.open[r.key] > 0
+		r.far = r.kind == kindAfter && p.mayBeOpen(r.key)
 		if r.far && r.bad() {
 			return r
 		}

@@ -131,6 +131,7 @@ func (d *Decoder) evaluate(out *columnar.Batch) {
 		}
 	}
 	note(filterFailed, func(int64) bool { return false })
+	d.checkNumbers(out)
 	d.changes.readKinds(out, d.rows)
 	excluded := func(row int64) bool {
 		return verdicts != nil && (verdicts[row] == transform.False || verdicts[row] == transform.Null && !d.rows[row].kind.deletes())
@@ -169,12 +170,18 @@ func (d *Decoder) consult(ctx context.Context, check rowCheck, out *columnar.Bat
 	if err != nil {
 		return d.Place(ctx, err)
 	}
-	for _, e := range refused {
-		r := d.rows[e.Row-1]
-		r.err = cmp.Or(r.err, e)
-	}
+	d.fail(refused)
 	d.compact(out)
 	return nil
+}
+
+// fail records errors about rows of the batch. It ignores those that are already bad or filtered.
+func (d *Decoder) fail(errs []*format.DataError) {
+	for _, e := range errs {
+		if r := d.rows[e.Row-1]; r.kept() {
+			r.err = e
+		}
+	}
 }
 
 // pair applies d.pairs to the block. An update_before at its end is held back for the next batch,

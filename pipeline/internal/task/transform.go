@@ -44,7 +44,7 @@ func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 			d.plan.Vars = map[string]string{} // so that a variable is an error, not a placeholder
 		}
 		d.program, err = d.plan.Program()
-		d.checks = len(p.Columns) > 0 && (p.Changelog() || d.screen != nil || d.sift != nil || p.Rejects() && len(p.UpsertKeys()) > 0)
+		d.checks = len(p.Columns) > 0 && (p.Changelog() || d.screen != nil || d.sift != nil || len(p.Resolved.Numeric) > 0 || p.Rejects() && len(p.UpsertKeys()) > 0)
 		if err == nil && d.checks {
 			d.changes, err = newChangelog(p)
 		}

@@ -41,7 +41,7 @@ func rejectsUnfitValues(t *testing.T, server func(*testing.T) sqlServer) {
 	d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY, v varchar(2) NOT NULL, l json)")
 	d.exits(0, d.rejecting("id,v,l\n1,skip,[1]\n2,long,[2]\nx,a,[]\n,a,[]\n3,,[3]\n4,ok,[4]\n",
 		"--columns=id:int32,v:string,l:list<int32>", "--where=v IS NULL OR v <> 'skip'")...)
-	d.exits(65, d.rejecting("id,v,__row_kind\n4,ok,update_before\n5,long,\n4,long,update_after\n")...).Says("in.csv:4: column v")
+	d.exits(65, d.rejecting("id,v,__row_kind\n4,ok,update_before\n5,long,\n4,long,update_after\n")...).Says("in.csv:4: column v", "cannot be rejected")
 	d.exits(65, d.rejecting("id\n5\n")...).Says(`lacks column "v"`)
 	d.assertRejected("3 4 5 6")
 	d.assert("SELECT concat(id, v, l) FROM t", "4ok[4]")
@@ -50,13 +50,17 @@ func rejectsUnfitValues(t *testing.T, server func(*testing.T) sqlServer) {
 func TestPostgresNeverRejectsHalfAnUpdate(t *testing.T) {
 	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
 	const before, columns = "__row_kind,id,v\nupdate_before,1,1\n", "--columns=__row_kind:string,id:int32,v:int64"
-	for _, values := range []string{",2", "1,x", "1", "1,2,3", "1,3000000000"} {
-		args := d.rejecting(before+"update_after,"+values+"\n", columns, "--select=__row_kind, id, CAST(v AS INT) AS v")
-		d.exits(65, args...).Says("in.csv:3", "cannot be rejected")
-		d.assert("SELECT * FROM t", "1|1")
+	const cast = "--select=__row_kind, id, CAST(v AS INT) AS v"
+	for _, after := range []string{"update_after,1", "update_after,1,2,3", "update,1,2"} {
+		d.exits(65, d.rejecting(before+after+"\n", columns, cast)...).Says("in.csv:3", "cannot be rejected")
 	}
-	d.exits(0, d.rejecting(before+"update_after,1,2\ninsert,2,x\n", columns)...)
-	d.assertRejected("4")
+	d.exits(65, d.rejecting(before+"update_after,1,1\nupdate_before\nupdate_after,2,2\n", columns, cast)...).Says("in.csv:4", "cannot be rejected")
+	const pair = "update_before,1,1\nupdate_after,"
+	d.exits(0, d.rejecting(before+"UPDATE_AFTER,1,2\n"+pair+",2\n"+pair+"1,x\n"+pair+"1,3000000000\nupdate_before,x,1\nupdate_after,2,2\n", columns, cast)...)
+	d.assertRejected("2 3 4 5 6 7 8 9 10 11")
+	d.assert("SELECT * FROM t", "1|1")
+	d.exits(0, d.rejecting(before+"update_after,1,2\nupdate_after,2,x\ninsert,3,update_after\n", columns, cast)...)
+	d.assertRejected("2 3 4 5 6 7 8 9 10 11 4 5")
 	d.assert("SELECT * FROM t", "1|2")
 }
 

@@ -1,0 +1,44 @@
+//go:build integration
+
+package upserts
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func (d *database) sifting(key, csv string, flags ...string) []string {
+	return d.job("t", key, csv, append(flags, "--on-constraint=reject", "--rejects-to", d.Path("bad"))...)
+}
+
+func TestPostgresRejectsViolations(t *testing.T) {
+	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v int CONSTRAINT positive CHECK (v > 0), pad text)")
+	var csv strings.Builder
+	csv.WriteString("id,v,pad\n0,-1,\n")
+	for id := 1; id <= 3000; id++ { // several blocks
+		fmt.Fprintf(&csv, "%d,1,%0300d\n", id, 0)
+	}
+	csv.WriteString("1,2,\n")
+	d.exits(65, d.sifting("", csv.String(), "--max-rejects=1")...).Says("max-rejects is 1")
+	d.exits(65, d.sifting("", "id,v\n1,-1\n2,x\n")...).Says("in.csv:3: column v")
+	d.exits(0, d.sifting("", csv.String())...)
+	d.assertRejected("2 3003")
+	files, _ := filepath.Glob(d.Path("bad") + "/*.ndjson")
+	if data, err := os.ReadFile(files[0]); err != nil || !strings.Contains(string(data), "positive") || !strings.Contains(string(data), `"raw":"0,-1,"`) {
+		t.Errorf("the rejects are %s, %v", data, err)
+	}
+	d.verifyPrints("job", "refused 2 rows")
+
+	d.clearRejects()
+	d.exits(0, d.sifting("", "id,v\n1,-1\n2,x\n", "--mode=replace", "--on-bad-row=reject")...)
+	d.assertRejected("2 3")
+	d.assert("SELECT count(*), sum(v) FROM t", "3000|3000") // no row was left to replace them with
+
+	d.exits(64, d.job("t", "", "id\n1\n", "--on-constraint=reject")...).Says("rejects-to")
+	d.exits(64, d.sifting("id", "id\n1\n", "--delete-missing")...).Says("delete")
+	d.exits(64, d.sifting("", "id\n1\n", "--set=sinks.1.to="+d.Path("copy/"))...).Says("single sink")
+	d.exits(64, "run", "--from", d.Path("in.csv"), "--to", d.Path("out")+"/", "--on-constraint=reject", "--rejects-to", d.Path("bad")).Says("not supported")
+}

@@ -154,12 +154,13 @@ type Rewinder interface {
 	Rewind(ctx context.Context, run runstate.Token, finished []runstate.Handle) (bool, error)
 }
 
-// Changes counts applied operations. Upserts, Deletes and Netted add up to the rows read.
+// Changes counts applied operations. Upserts, Deletes, Netted and Skipped add up to the rows read.
 type Changes struct {
 	Upserts int64 `json:"upserts"`
 	Deletes int64 `json:"deletes"`
 	Netted  int64 `json:"netted"`                    // replaced by a later row of the same batch
 	Missing int64 `json:"deleted_missing,omitempty"` // keys removed by delete_missing
+	Skipped int64 `json:"skipped,omitempty"`         // older than the table's row, by version_column
 }
 
 // ErrSuperseded means that a run would overwrite the changes of a newer one.

@@ -48,6 +48,20 @@ func (t *table) ExactKeys() bool {
 	return !slices.ContainsFunc(t.key, func(c *column) bool { return c.info.Type() == gocql.TypeDecimal })
 }
 
+// Identify implements upsert.Identifier. A partition key is compared by its bytes.
+func (t *table) Identify(_ context.Context, ops []upsert.Op) ([][]byte, error) {
+	ids := make([][]byte, len(ops))
+	for i, op := range ops {
+		for j, value := range op.Key.All() {
+			if !t.key[j].inPartitionKey() {
+				value = canonical(t.key[j].info, value)
+			}
+			ids[i] = upsert.Tuple(ids[i]).Append(value)
+		}
+	}
+	return ids, nil
+}
+
 // concurrently calls f with every index below n, and stops at the first error.
 func (t *table) concurrently(ctx context.Context, n int, f func(ctx context.Context, i int) error) error {
 	workers, ctx := errgroup.WithContext(ctx)

@@ -50,7 +50,7 @@ func Backend(random io.Reader) stage.Backend {
 		Tables:       tables{},
 		ParseURL:     upsert.URLParser(dbconn.MySQLServer),
 		Diagnose:     diagnose,
-		Capabilities: func(at stage.Place) stage.Capabilities { return upsert.Capabilities(at, modes...) },
+		Capabilities: func(at stage.Place) stage.Capabilities { return upsert.SQLCapabilities(at, modes...) },
 		Open: func(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
 			return open(ctx, at, create, random)
 		},

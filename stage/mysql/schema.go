@@ -178,11 +178,14 @@ func (t *table) rowCheck(ctx context.Context, omitted []string) (func(upsert.Op)
 		if size := len(op.Key) + len(op.Values); size+packetOverhead > t.maxPacket {
 			return fmt.Errorf("the row has %d bytes, but a request is limited to %d; raise the server's max_allowed_packet, up to 64 MiB", size, t.maxPacket)
 		}
-		return upsert.CheckOmitted(op, omitted)
+		if len(t.key) == 0 && len(omitted) > 0 { // an upsert needs those columns only for a new key
+			return errors.New(upsert.Omitted(omitted[0]))
+		}
+		return nil
 	}, nil
 }
 
-// checkDefinition requires transactions, and that ON DUPLICATE KEY can match only by the key.
+// checkDefinition requires transactions, and a unique index on the key.
 func (t *table) checkDefinition(ctx context.Context) error {
 	engine, err := t.query(ctx, "SELECT engine FROM information_schema.tables WHERE table_schema = ? AND table_name = ?", t.database, t.bareName)
 	if err == nil && (len(engine) == 0 || engine[0][0] != "InnoDB") {
@@ -214,12 +217,7 @@ func (t *table) checkDefinition(ctx context.Context) error {
 	if !slices.ContainsFunc(indexes, func(index string) bool { return width[index] == len(t.key) && covered[index] == len(t.key) }) {
 		return stage.Refuse(fmt.Errorf("table %s has no unique index on exactly (%s), without prefixes or generated columns; add a primary key, or correct --primary-key", t.name, columnList(t.key)))
 	}
-	for _, index := range indexes {
-		if covered[index] < len(t.key) && !numbered[index] {
-			return stage.Refuse(fmt.Errorf("table %s has the second unique index %s, through which an upsert could overwrite another key's row; make it non-unique", t.name, quoteName(index)))
-		}
-	}
-	return nil
+	return t.chooseStatements(ctx, all, slices.ContainsFunc(indexes, func(index string) bool { return covered[index] < len(t.key) && !numbered[index] }))
 }
 
 func (s *store) verifyCharset(ctx context.Context, c *column, values [][]byte) error {

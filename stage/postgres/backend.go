@@ -68,7 +68,7 @@ func Backend(env Env) stage.Backend {
 		Diagnose: env.diagnoseMode,
 		Capabilities: func(at stage.Place) stage.Capabilities {
 			if at.Shape["mode"] == "upsert" {
-				return upsert.Capabilities(at, modes...)
+				return upsert.SQLCapabilities(at, modes...)
 			}
 			return stage.Capabilities{Modes: modes, SingleUnit: true, Replaces: at.Shape["mode"] == "replace", Spools: at.Reach["two_phase"] != "on"}
 		},

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -36,10 +35,6 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 	if err != nil {
 		return l, err
 	}
-	all, err := s.columns(ctx, conn)
-	if err != nil {
-		return l, err
-	}
 	facts, err := dbconn.Query(ctx, conn, `SELECT has_table_privilege($1::text, 'DELETE'),
 		EXISTS (SELECT FROM pg_trigger WHERE tgrelid = $1::text::regclass AND tgtype & 7 = 7)`, s.name)
 	if err != nil {
@@ -51,18 +46,12 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 		fields[f.index] = upsert.Field{Name: f.name, NotNull: f.notNull && !fillsIn, Encode: f.appendChecked,
 			Verify: func(ctx context.Context, values [][]byte) error { return s.verify(ctx, f.column, values) }}
 	}
-	var omitted []string
-	for _, c := range all {
-		if c.required && !fillsIn && !slices.Contains(matched, c) {
-			omitted = append(omitted, c.name)
-		}
-	}
 	l = source.Layout(fields)
 	l.Check = func(op upsert.Op) error {
 		if op.Delete && !mayDelete {
 			return fmt.Errorf("the row is a delete; grant the DELETE privilege on %s", s.name)
 		}
-		return upsert.CheckOmitted(op, omitted)
+		return nil
 	}
 	var names upsert.Columns
 	for _, i := range source.Key {

@@ -11,19 +11,18 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/internal/dbconn"
-	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// keyedTable implements upsert.Table. A batch is bound as one array per column, which needs no
+// keyedTable implements upsert.SQLTable. A batch is bound as one array per column, which needs no
 // temporary table and no session state.
 type keyedTable struct {
 	store
-	key             []keyColumn
-	written         []column // the key, then the values
-	selfReferencing bool
-	arrays          []array
+	key      []keyColumn
+	written  []column // the key, then the values
+	arrays   []array  // for written, and then for Op.From
+	traits   upsert.Traits
+	separate bool // ON CONFLICT would fail or use up a sequence value
 }
 
 func (s store) Table(ctx context.Context, names upsert.Columns) (t upsert.Table, err error) {
@@ -35,20 +34,19 @@ func (s store) Table(ctx context.Context, names upsert.Columns) (t upsert.Table,
 }
 
 func (s store) keyedTable(ctx context.Context, conn *pgconn.PgConn, names upsert.Columns) (*keyedTable, error) {
-	self, err := dbconn.Query(ctx, conn, "SELECT 1 FROM pg_constraint WHERE conrelid = $1::regclass AND confrelid = conrelid", s.name)
-	if err != nil {
-		return nil, err
-	}
 	written, err := s.match(ctx, conn, names.All())
 	if err != nil {
 		return nil, err
 	}
 	key, err := s.uniqueKey(ctx, conn, written[:len(names.Key)])
-	var arrays []array
-	for _, c := range written {
-		arrays = append(arrays, newArray(c))
+	if err != nil {
+		return nil, err
 	}
-	return &keyedTable{s, key, written, len(self) > 0, arrays}, err
+	t := &keyedTable{store: s, key: key, written: written}
+	for _, c := range slices.Concat(written, written[:len(key)]) {
+		t.arrays = append(t.arrays, newArray(c))
+	}
+	return t, t.examine(ctx, conn, names)
 }
 
 func (t *keyedTable) ExactKeys() bool {
@@ -63,7 +61,9 @@ func (t *keyedTable) bind(ops []upsert.Op, width int) bool {
 	for _, op := range ops {
 		var value []byte
 		for i, rest := 0, op.Key; i < width; i++ {
-			if i == len(t.key) {
+			if i == len(t.written) {
+				rest = op.From
+			} else if i == len(t.key) {
 				rest = op.Values
 			}
 			if value, rest = rest.Next(); !t.arrays[i].add(value) {
@@ -92,7 +92,7 @@ func (t *keyedTable) execute(ctx context.Context, conn *pgconn.PgConn, sql strin
 
 // batch returns a FROM item with the columns c0, c1, ... and, if numbered, the position n.
 func (t *keyedTable) batch(width int, numbered bool) string {
-	list := upsert.Join(t.written[:width], ", ", func(i int, _ column) string { return fmt.Sprintf("unnest($%d) c%d", i+1, i) })
+	list := upsert.Join(t.arrays[:width], ", ", func(i int, _ array) string { return fmt.Sprintf("unnest($%d) c%d", i+1, i) })
 	if numbered {
 		list += ", generate_series(0, cardinality($1) - 1) n"
 	}
@@ -114,47 +114,75 @@ func (t *keyedTable) deleteSQL() string {
 	return "DELETE FROM " + t.name + " t USING " + t.batch(len(t.key), false) + " WHERE " + t.sameKey()
 }
 
-func (t *keyedTable) upsertSQL() string {
-	var updates []string
+// updated returns the indexes of the columns that an update sets. A key takes its last spelling.
+func (t *keyedTable) updated() (indexes []int) {
 	for i, c := range t.written {
-		if !c.alwaysIdentity && (i >= len(t.key) || !t.key[i].exact) { // a key takes its last spelling
-			updates = append(updates, dbconn.QuotePostgres(c.name)+" = excluded."+dbconn.QuotePostgres(c.name))
+		if !c.alwaysIdentity && (i >= len(t.key) || !t.key[i].exact) {
+			indexes = append(indexes, i)
 		}
 	}
+	return indexes
+}
+
+func (t *keyedTable) assignments(indexes []int, value func(int, column) string) string {
+	return upsert.Join(indexes, ", ", func(_, i int) string { return dbconn.QuotePostgres(t.written[i].name) + " = " + value(i, t.written[i]) })
+}
+
+// notNewer returns the condition that the version of the row t is not above another.
+func (t *keyedTable) notNewer(version string) string {
+	stored := "t." + dbconn.QuotePostgres(t.written[len(t.key)+t.traits.Version-1].name)
+	return "coalesce(" + stored + " <= " + version + ", " + stored + " IS NULL)"
+}
+
+// versionGuard protects a row that another writer has inserted since the versions were compared.
+func (t *keyedTable) versionGuard(keyword string, value func(int, column) string) string {
+	if t.traits.Version == 0 {
+		return ""
+	}
+	i := len(t.key) + t.traits.Version - 1
+	return keyword + t.notNewer(value(i, t.written[i]))
+}
+
+func (t *keyedTable) upsertSQL() string {
+	excluded := func(_ int, c column) string { return "excluded." + dbconn.QuotePostgres(c.name) }
 	action := "NOTHING"
-	if len(updates) > 0 {
-		action = "UPDATE SET " + strings.Join(updates, ", ")
+	if updated := t.updated(); len(updated) > 0 {
+		action = "UPDATE SET " + t.assignments(updated, excluded) + t.versionGuard(" WHERE ", excluded)
 	}
 	return fmt.Sprintf("INSERT INTO %s AS t (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s ON CONFLICT (%s) DO %s", t.name, columnList(t.written),
 		upsert.Join(t.written, ", ", typed), t.batch(len(t.written), false), columnList(t.written[:len(t.key)]), action)
 }
 
+// updateSQL returns the positions of the keys that exist.
+func (t *keyedTable) updateSQL() string {
+	rows := t.batch(len(t.written), true) + " WHERE " + t.sameKey()
+	if len(t.updated()) == 0 {
+		return "SELECT b.n FROM " + t.name + " t, " + rows
+	}
+	return "UPDATE " + t.name + " t SET " + t.assignments(t.updated(), typed) + " FROM " + rows + t.versionGuard(" AND ", typed) + " RETURNING b.n"
+}
+
+// moveSQL is updateSQL for rows whose key changes.
+func (t *keyedTable) moveSQL() string {
+	indexes := t.updated()
+	for i := range t.key {
+		if !slices.Contains(indexes, i) {
+			indexes = append(indexes, i)
+		}
+	}
+	return "UPDATE " + t.name + " t SET " + t.assignments(indexes, typed) + " FROM " + t.batch(len(t.arrays), true) + " WHERE " +
+		upsert.Join(t.key, " AND ", func(i int, k keyColumn) string { return storedKey(i, k) + " = " + typedKey(len(t.written)+i, k) }) + " RETURNING b.n"
+}
+
 func (t *keyedTable) Apply(ctx context.Context, b upsert.Batch) error {
-	err := t.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		if err := t.swap(ctx, conn, b.Receipt); err != nil {
-			return err
-		}
-		if err := t.write(ctx, conn, b.Ops); err != nil {
-			return err
-		}
-		for _, f := range b.Completed {
-			a, _ := runstate.ParseName(f.Name) // its handle has been validated
-			if _, err := dbconn.Query(ctx, conn, "INSERT INTO "+t.commits+" (target, run, artifact, receipt, mode, row_count) VALUES ($1, $2, $3, $4, 'upsert', $5) ON CONFLICT DO NOTHING",
-				t.bareName, a.Run, f.Name, f.Digest, f.Rows); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	switch e, ok := errors.AsType[*pgconn.PgError](err); {
-	case ok && rejects(e):
-		return fmt.Errorf("%w: %s", stage.ErrRejected, printable(strings.TrimRight(e.Message+": "+e.Detail, ":. ")))
-	case ok && e.Code == lockNotAvailable:
+	switch err := upsert.Apply(ctx, t, b); {
+	case sqlState(err) == lockNotAvailable:
 		return fmt.Errorf("%w%s", err, t.blockers(ctx))
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w; if the table is slow to write, lower postgres.batch_rows", err)
+	default:
+		return err
 	}
-	return err
 }
 
 // rejects reports whether an error is about the rows or the table, so that a retry cannot help.
@@ -164,39 +192,6 @@ func rejects(e *pgconn.PgError) bool {
 
 func hasClass(e *pgconn.PgError, classes ...string) bool {
 	return slices.ContainsFunc(classes, func(class string) bool { return strings.HasPrefix(e.Code, class) })
-}
-
-func (t *keyedTable) write(ctx context.Context, conn *pgconn.PgConn, ops []upsert.Op) error {
-	err := conn.Exec(ctx, "SET CONSTRAINTS ALL DEFERRED; SET LOCAL jit = off").Close()
-	if err == nil && !t.ExactKeys() {
-		ops, err = t.net(ctx, conn, ops)
-	}
-	deletes, upserts := upsert.Split(ops)
-	steps := [][]upsert.Op{deletes, upserts} // deletes may free unique values
-	if t.selfReferencing {
-		steps = slices.Collect(upsert.Runs(ops))
-	}
-	for _, step := range steps {
-		switch {
-		case err != nil || len(step) == 0:
-		case step[0].Delete:
-			err = t.execute(ctx, conn, t.deleteSQL(), step, len(t.key), nil)
-		default:
-			err = t.execute(ctx, conn, t.upsertSQL(), step, len(t.written), nil)
-		}
-	}
-	return err
-}
-
-// net keeps the last operation among keys that the server treats as equal.
-func (t *keyedTable) net(ctx context.Context, conn *pgconn.PgConn, ops []upsert.Op) ([]upsert.Op, error) {
-	last := make([]upsert.Op, 0, len(ops))
-	sql := "SELECT max(n) FROM " + t.batch(len(t.key), true) + " GROUP BY " + upsert.Join(t.key, ", ", typedKey) + " ORDER BY 1"
-	err := t.execute(ctx, conn, sql, ops, len(t.key), func(row [][]byte) error {
-		last = append(last, ops[dbconn.Integer(string(row[0]))])
-		return nil
-	})
-	return last, err
 }
 
 // exactOutput makes the server print keys in a form that reads back as the same value.
@@ -226,6 +221,23 @@ func (t *keyedTable) Lookup(ctx context.Context, ops []upsert.Op, found func(int
 
 func (t *keyedTable) Scan(ctx context.Context, visit func(upsert.Tuple) error) error {
 	columns := upsert.Join(t.key, ", ", storedKey)
+	var key upsert.Tuple
+	return t.scan(ctx, "SELECT "+columns+" FROM "+t.name+" t WHERE ROW("+columns+") IS NOT NULL", func(row [][]byte) error {
+		key = key[:0].Append(row...)
+		return visit(key)
+	})
+}
+
+func (t *keyedTable) ScanReferences(ctx context.Context, chain upsert.Chain, visit func(child, parent upsert.Tuple) error) error {
+	columns := upsert.Join(t.key, ", ", func(_ int, k keyColumn) string { return "c." + dbconn.QuotePostgres(k.name) })
+	var child, parent upsert.Tuple
+	return refuse(t.scan(ctx, "SELECT "+columns+", "+upsert.Join(t.key, ", ", storedKey)+chain.From(), func(row [][]byte) error {
+		child, parent = child[:0].Append(row[:len(t.key)]...), parent[:0].Append(row[len(t.key):]...)
+		return visit(child, parent)
+	}))
+}
+
+func (t *keyedTable) scan(ctx context.Context, sql string, visit func(row [][]byte) error) error {
 	conn, err := t.acquire(ctx) // not through request, whose deadline a large table would exceed
 	if err != nil {
 		return err
@@ -234,9 +246,5 @@ func (t *keyedTable) Scan(ctx context.Context, visit func(upsert.Tuple) error) e
 	if err := errors.Join(t.begin(ctx, conn), conn.Exec(ctx, exactOutput).Close()); err != nil {
 		return err
 	}
-	var key upsert.Tuple
-	return t.execute(ctx, conn, "SELECT "+columns+" FROM "+t.name+" t WHERE ROW("+columns+") IS NOT NULL", nil, 0, func(row [][]byte) error {
-		key = key[:0].Append(row...)
-		return visit(key)
-	})
+	return t.execute(ctx, conn, sql, nil, 0, visit)
 }

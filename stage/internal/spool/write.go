@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
 	"path/filepath"
 
@@ -38,6 +39,19 @@ func (b *Buffer) Begin() (start int) {
 func (b *Buffer) End(start int) {
 	binary.BigEndian.PutUint32(b.Data[start-prefixBytes:], uint32(len(b.Data)-start))
 	b.Records++
+}
+
+// All iterates over the records.
+func (b *Buffer) All() iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for rest := b.Data; len(rest) > 0; {
+			end := prefixBytes + int(binary.BigEndian.Uint32(rest))
+			if !yield(rest[prefixBytes:end]) {
+				return
+			}
+			rest = rest[end:]
+		}
+	}
 }
 
 // Reset empties the buffer and keeps its memory.

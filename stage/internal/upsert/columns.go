@@ -60,12 +60,9 @@ func (s Source) Layout(fields []Field) (l Layout) {
 	return l
 }
 
-// CheckOmitted rejects an upsert if the export omits columns that need a value.
-func CheckOmitted(op Op, omitted []string) error {
-	if op.Delete || len(omitted) == 0 {
-		return nil
-	}
-	return fmt.Errorf("the row lacks column %q, which is NOT NULL and has no default; export it, or give it a default", omitted[0])
+// Omitted explains why a new row cannot be inserted without a column.
+func Omitted(column string) string {
+	return fmt.Sprintf("the new row lacks column %q, which is NOT NULL and has no default; export it, or give it a default", column)
 }
 
 // AppendText is a Field.Encode that writes a value's text. Lists and structs become JSON, and a JSON

@@ -60,19 +60,60 @@ func (s *Sink) lookUpAll(ctx context.Context, handles []runstate.Handle, results
 	if err != nil {
 		return err
 	}
-	return s.readBatches(ctx, handles, func(ops []Op) error {
-		found := slices.Clone(ops)
-		for i := range found {
-			found[i].Values = Tuple(absent)
+	versioned, _ := table.(SQLTable)
+	if s.cfg.VersionColumn == "" || versioned == nil {
+		return s.readBatches(ctx, handles, true, func(ops []Op) error { return lookUp(ctx, table, ops, results.put) })
+	}
+	// An operation that is older than the table's row proves only that its key is in the export, so
+	// it must not replace the result of another.
+	for _, wantOld := range []bool{true, false} {
+		if err := s.lookUpVersions(ctx, versioned, handles, wantOld, results); err != nil {
+			return err
 		}
-		err := table.Lookup(ctx, ops, func(i int, stored Tuple, same bool) {
-			if found[i].Key, found[i].Values = slices.Clone(stored), Tuple(different); same {
-				found[i].Values = Tuple(equal)
+	}
+	return nil
+}
+
+// lookUpVersions records the results of either the outdated operations or the others.
+func (s *Sink) lookUpVersions(ctx context.Context, table SQLTable, handles []runstate.Handle, wantOld bool, results *netter) error {
+	afterOldDelete := false
+	return s.readBatches(ctx, handles, false, func(ops []Op) error {
+		tx, err := table.Begin(ctx, false)
+		if err != nil {
+			return err
+		}
+		old, err := outdated(ctx, tx, table.Traits().Version, ops, false)
+		if tx.Rollback(); err != nil {
+			return err
+		}
+		i := -1
+		return lookUp(ctx, table, ops, func(result Op) error {
+			i++
+			skippedMove := afterOldDelete && !result.Delete && string(result.Values) == absent
+			if afterOldDelete = old[i] && result.Delete; old[i] != wantOld || skippedMove {
+				return nil
 			}
+			if wantOld {
+				result.Delete, result.Values = false, Tuple(equal)
+			}
+			return results.put(result)
 		})
-		for i := 0; err == nil && i < len(found); i++ {
-			err = results.put(found[i])
-		}
-		return err
 	})
+}
+
+// lookUp visits each operation, with the stored key and with the result in place of its values.
+func lookUp(ctx context.Context, table Table, ops []Op, visit func(Op) error) error {
+	found := slices.Clone(ops)
+	for i := range found {
+		found[i].Values = Tuple(absent)
+	}
+	err := table.Lookup(ctx, ops, func(i int, stored Tuple, same bool) {
+		if found[i].Key, found[i].Values = slices.Clone(stored), Tuple(different); same {
+			found[i].Values = Tuple(equal)
+		}
+	})
+	for i := 0; err == nil && i < len(found); i++ {
+		err = visit(found[i])
+	}
+	return err
 }

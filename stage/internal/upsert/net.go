@@ -23,33 +23,172 @@ type buffer struct {
 func (b *buffer) reset() { b.ops, b.bytes, b.arena = b.ops[:0], 0, b.arena[:0] }
 
 func (b *buffer) add(op Op) {
-	size := len(op.Key) + len(op.Values)
+	size := len(op.Key) + len(op.Values) + len(op.From)
 	if b.bytes += size; len(b.arena)+size > cap(b.arena) { // earlier operations keep the old arena
 		b.arena = make([]byte, 0, 2*b.bytes)
 	}
-	start := len(b.arena)
-	b.arena = append(append(b.arena, op.Key...), op.Values...)
-	op.Key, op.Values = slices.Clip(b.arena[start:start+len(op.Key)]), slices.Clip(b.arena[start+len(op.Key):])
+	if op.Key, op.Values = b.copy(op.Key), b.copy(op.Values); op.From != nil {
+		op.From = b.copy(op.From)
+	}
 	b.ops = append(b.ops, op)
 }
 
-// net keeps only the last operation of each key, in order, and returns how many it dropped.
-func (b *buffer) net() (dropped int) {
-	// An open-addressing table of positions in ops, from 1, avoids an allocation per key.
-	size, seed := 2<<bits.Len(uint(len(b.ops))), maphash.MakeSeed()
+func (b *buffer) copy(t Tuple) Tuple {
+	start := len(b.arena)
+	b.arena = append(b.arena, t...)
+	return slices.Clip(b.arena[start:])
+}
+
+// number gives each of ops the position of the first one with its key, as id.
+func (b *buffer) number(ops []Op, key func(i int) []byte) {
+	// An open-addressing table of positions, from 1, avoids an allocation per key.
+	size, seed := 2<<bits.Len(uint(len(ops))), maphash.MakeSeed()
 	b.index = slices.Grow(b.index[:0], size)[:size]
 	clear(b.index)
-	first := len(b.ops) // the survivors collect in ops[first:]
-	for _, op := range slices.Backward(b.ops) {
-		slot := int(maphash.Bytes(seed, op.Key)) & (size - 1)
-		for b.index[slot] != 0 && !bytes.Equal(b.ops[b.index[slot]-1].Key, op.Key) {
+	for i := range ops {
+		k := key(i)
+		slot := int(maphash.Bytes(seed, k)) & (size - 1)
+		for b.index[slot] != 0 && !bytes.Equal(key(int(b.index[slot]-1)), k) {
 			slot = (slot + 1) & (size - 1)
 		}
 		if b.index[slot] == 0 {
-			b.ops[first-1], b.index[slot] = op, int32(first)
-			first--
+			b.index[slot] = int32(i + 1)
+		}
+		ops[i].id = b.index[slot] - 1
+	}
+}
+
+func (b *buffer) numberByBytes(ops []Op) { b.number(ops, func(i int) []byte { return ops[i].Key }) }
+
+// net keeps only the last operation of each key, in order, and returns how many it dropped.
+func (b *buffer) net() (dropped int) {
+	b.numberByBytes(b.ops)
+	before := len(b.ops)
+	b.ops = netted(b.ops[:0], b.ops, false)
+	return before - len(b.ops)
+}
+
+func changesKey(op Op) bool { return op.From != nil }
+
+// withoutMoves replaces each change of a key with a delete and an upsert. It may return ops itself.
+func withoutMoves(ops []Op) []Op {
+	if !slices.ContainsFunc(ops, changesKey) {
+		return ops
+	}
+	simple := make([]Op, 0, 2*len(ops))
+	for _, op := range ops {
+		if changesKey(op) {
+			simple = append(simple, Op{Delete: true, Key: op.From, Values: op.Values, Seq: op.Seq - 1, id: op.fromID})
+		}
+		op.From = nil
+		simple = append(simple, op)
+	}
+	return simple
+}
+
+// numberMoves copies the ids from withoutMoves(ops) to ops.
+func numberMoves(ops, simple []Op) {
+	if len(ops) == len(simple) {
+		return
+	}
+	for i := range ops {
+		if changesKey(ops[i]) {
+			ops[i].fromID, simple = simple[0].id, simple[1:]
+		}
+		ops[i].id, simple = simple[0].id, simple[1:]
+	}
+}
+
+func idLimit(ops []Op) (limit int32) {
+	for i := range ops {
+		limit = max(limit, ops[i].id+1, ops[i].fromID+1)
+	}
+	return limit
+}
+
+// netted drops the numbered operations that a later one of the same key overwrites. With keepDeletes,
+// an upsert does not overwrite a delete. It returns ops itself if it drops none, and otherwise
+// appends to dst.
+func netted(dst, ops []Op, keepDeletes bool) []Op {
+	const upserted, deleted = 1, 2
+	later, drop, dropped := make([]byte, idLimit(ops)), make([]bool, len(ops)), false
+	for i := len(ops) - 1; i >= 0; i-- {
+		switch op := &ops[i]; {
+		case op.From != nil:
+			later[op.id], later[op.fromID] = 0, 0
+		case later[op.id] == deleted || later[op.id] == upserted && !(op.Delete && keepDeletes):
+			drop[i], dropped = true, true
+		case op.Delete:
+			later[op.id] = deleted
+		default:
+			later[op.id] = upserted
 		}
 	}
-	b.ops = slices.Delete(b.ops, 0, first)
-	return first
+	if !dropped {
+		return ops
+	}
+	for i, op := range ops {
+		if !drop[i] {
+			dst = append(dst, op)
+		}
+	}
+	return dst
+}
+
+// statement orders the kinds of statements so that deletes and moves free unique values first.
+func (op *Op) statement() int {
+	switch {
+	case op.Delete:
+		return 0
+	case op.From != nil:
+		return 1
+	}
+	return 2
+}
+
+// regroup divides numbered operations into few steps, each of one kind and with distinct keys. It
+// keeps only the order of each key's operations.
+func regroup(ops []Op) [][]Op {
+	const kinds = 3
+	earliest, places := make([]int32, idLimit(ops)), make([]int32, len(ops))
+	var sizes []int
+	for i := range ops {
+		op := &ops[i]
+		place := earliest[op.id]
+		if op.From != nil {
+			place = max(place, earliest[op.fromID])
+		}
+		place += (int32(op.statement()) - place%kinds + kinds) % kinds
+		if places[i], earliest[op.id] = place, place+1; op.From != nil {
+			earliest[op.fromID] = place + 1
+		}
+		for len(sizes) <= int(place) {
+			sizes = append(sizes, 0)
+		}
+		sizes[place]++
+	}
+	if slices.Contains(sizes, len(ops)) {
+		return [][]Op{ops}
+	}
+	steps := make([][]Op, len(sizes))
+	for i, size := range sizes {
+		steps[i] = make([]Op, 0, size)
+	}
+	for i, place := range places {
+		steps[place] = append(steps[place], ops[i])
+	}
+	return steps
+}
+
+// stretches divides numbered operations into steps of one kind and with distinct keys, in their
+// order. A change of a key is a step of its own.
+func stretches(ops []Op) (steps [][]Op) {
+	seen, start := make(map[int32]int, len(ops)), 0
+	for i := range ops {
+		if at, ok := seen[ops[i].id]; i > start && (ok && at >= start || ops[i].statement() != ops[start].statement() || changesKey(ops[i])) {
+			steps, start = append(steps, ops[start:i]), i
+		}
+		seen[ops[i].id] = i
+	}
+	return append(steps, ops[start:])
 }

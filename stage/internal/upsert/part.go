@@ -1,6 +1,7 @@
 package upsert
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -29,8 +30,11 @@ func badRow(err error, column string) error {
 // part encodes rows as spool records.
 type part struct {
 	*encoding
-	ctx context.Context
-	out spool.Buffer
+	ctx       context.Context
+	out       spool.Buffer
+	marks     bool // update_after is marked
+	after     bool // the current row is to be marked
+	hasBefore bool
 }
 
 // input is a field's position in a batch.
@@ -57,9 +61,11 @@ func (p *part) Encode(b *columnar.Batch) error {
 		change := stage.Upsert
 		if kinds != nil {
 			var bad *format.DataError
+			p.after = p.marks && atUpdateAfter(b, *kinds)
 			if change, bad = stage.NextChange(b, kinds); bad != nil {
 				return format.AtRow(bad, row)
 			}
+			p.hasBefore = p.hasBefore || change == stage.UpdateBefore
 		}
 		if err := p.encodeRow(b, inputs, row, change); err != nil {
 			return format.AtRow(err, row)
@@ -73,14 +79,21 @@ func (p *part) Encode(b *columnar.Batch) error {
 	return nil
 }
 
+func atUpdateAfter(b *columnar.Batch, kinds columnar.Cursor) bool {
+	i, ok := kinds.Next()
+	return ok && bytes.HasSuffix(bytes.TrimSuffix(b.Bytes(kinds.Vector().Str[i]), []byte(`"`)), []byte("update_after"))
+}
+
 func (p *part) encodeRow(b *columnar.Batch, inputs []input, row int, change stage.Change) (err error) {
 	start := p.out.Begin()
 	data := append(p.out.Data, byte(change), 0)
 	for i := range inputs {
 		f, in, isKey := &p.fields[i], &inputs[i], i < len(p.Key)
 		switch {
-		case !isKey && change != stage.Upsert:
-			in.Skip()
+		case !isKey && change != stage.Upsert && i != len(p.Key)+p.version-1:
+			if in.Skip(); p.version != 0 {
+				data = append(data, 0)
+			}
 		case !in.IsNull():
 			field := len(data)
 			if data, err = f.Encode(append(data, 0), b, &in.Cursor); err == ErrUnchecked {
@@ -91,14 +104,16 @@ func (p *part) encodeRow(b *columnar.Batch, inputs []input, row int, change stag
 			data = endField(data, field)
 		case isKey:
 			return stage.NullKey(f.Name)
-		case f.NotNull:
+		case f.NotNull && change == stage.Upsert:
 			return badRow(errors.New("is NULL, but the table's column is NOT NULL"), f.Name)
 		default:
 			in.Next()
 			data = append(data, 0)
 		}
 		if i == len(p.Key)-1 {
-			data = endField(data, start+1)
+			if data = endField(data, start+1); p.after {
+				data = markAfter(data, start)
+			}
 		}
 	}
 	if p.check != nil {

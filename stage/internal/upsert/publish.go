@@ -1,6 +1,7 @@
 package upsert
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -101,38 +102,56 @@ type publisher struct {
 	receipt      // as it will be after the current batch
 	sink         *Sink
 	table        Table
+	handles      map[File]runstate.Handle
 	reported     int // File after the previous batch
 	batch, spare *buffer
-	inPair       bool // the last operation is an update_before
 	applying     errgroup.Group
+	amended      *receipt // by the batch that is being applied
+
+	before  Op       // the previous row, if it is an update_before; otherwise its Seq is 0
+	dropped int      // the batch's update_before rows that have no operation
+	fates   *diskMap // by Seq
 }
 
 func (p *publisher) publish(ctx context.Context, handles []runstate.Handle) (err error) {
 	if p.table, err = p.sink.table(ctx, handles); err != nil {
 		return err
 	}
-	byFile := map[File]runstate.Handle{}
+	defer func() { p.fates.close() }()
+	p.handles = map[File]runstate.Handle{}
 	for _, h := range handles {
-		byFile[fileOf(h)] = h
+		p.handles[fileOf(h)] = h
 	}
 	for _, f := range p.files[p.File:] {
-		if _, ok := byFile[f]; !ok && !slices.Contains(p.Fenced, f.Name) { // an operator has resolved it
+		if _, ok := p.handles[f]; !ok && !slices.Contains(p.Fenced, f.Name) { // an operator has resolved it
 			p.Fenced = append(p.Fenced, f.Name)
 		}
 	}
-	if p.sink.cfg.DeleteMissing && p.File == 0 && p.Row == 0 && len(p.Fenced) == 0 {
+	whole := len(p.Fenced) == 0 && len(handles) == len(p.files)
+	if p.sink.cfg.DeleteMissing && p.File == 0 && p.Row == 0 && whole {
 		if err := p.deleteMissing(ctx, handles); err != nil {
 			return err
 		}
 	}
+	if err := p.addRows(ctx); err != nil {
+		return err
+	}
+	if p.Postponed && whole {
+		if err := p.deleteReferenced(ctx, handles); err != nil {
+			return err
+		}
+	}
+	return p.flush(ctx)
+}
+
+func (p *publisher) addRows(ctx context.Context) error {
 	for before := totalRows(p.files[:p.File]); p.File < len(p.files); p.File, p.Row = p.File+1, 0 {
 		f := p.files[p.File]
 		if !slices.Contains(p.Fenced, f.Name) {
-			err := p.sink.read(ctx, byFile[f], p.Row, func(record []byte) error {
-				op := decodeOp(record)
+			err := p.readKinds(ctx, f, p.Row, func(kind rowKind, op Op) error {
 				op.Seq = before + p.Row + 1
-				err := p.add(ctx, op)
-				p.Row, p.inPair = p.Row+1, stage.Change(record[0]) == stage.UpdateBefore
+				err := p.add(ctx, kind, op)
+				p.Row++
 				return err
 			})
 			if err != nil {
@@ -141,82 +160,114 @@ func (p *publisher) publish(ctx context.Context, handles []runstate.Handle) (err
 		}
 		before += f.Rows
 	}
-	return p.flush(ctx)
+	if p.before.Seq == 0 {
+		return nil
+	}
+	return p.settleBefore(ctx, &Op{Delete: true})
 }
 
-// add never separates an update pair, whose delete would trigger cascades.
-func (p *publisher) add(ctx context.Context, op Op) error {
-	if p.sink.full(p.batch) && (!p.inPair || op.Delete) {
+// add never ends a batch between an update_before and an upsert.
+func (p *publisher) add(ctx context.Context, kind rowKind, op Op) error {
+	inPair := p.before.Seq != 0 && !op.Delete
+	if p.before.Seq != 0 {
+		if err := p.settleBefore(ctx, &op); err != nil {
+			return err
+		}
+	}
+	if !inPair && (p.sink.full(p.batch) || len(p.batch.ops)+p.dropped >= p.sink.cfg.BatchRows) {
 		if err := p.flush(ctx); err != nil {
 			return err
 		}
 	}
-	p.batch.add(op)
+	if kind == beforeRow {
+		p.before = Op{Delete: true, Key: append(p.before.Key[:0], op.Key...), Values: append(p.before.Values[:0], op.Values...), Seq: op.Seq}
+	} else {
+		p.batch.add(op)
+	}
 	return nil
+}
+
+// settleBefore turns the previous row, an update_before, into a delete, a part of next or nothing.
+func (p *publisher) settleBefore(ctx context.Context, next *Op) (err error) {
+	f := paired
+	if next.Delete || !bytes.Equal(next.Key, p.before.Key) {
+		f, err = p.fateOf(ctx, p.before.Seq)
+	}
+	switch f {
+	case alone:
+		p.batch.add(p.before)
+	case moved:
+		next.From = p.before.Key
+		p.dropped++
+	case paired:
+		p.Netted++
+		p.dropped++
+	}
+	p.before.Seq = 0
+	return err
 }
 
 // flush starts to apply the batch once the previous one has succeeded.
 func (p *publisher) flush(ctx context.Context) error {
-	if p.sink.keyed() {
-		p.Netted += int64(p.batch.net())
+	ops := withoutMoves(p.batch.ops)
+	if all := len(ops); p.sink.keyed() {
+		p.batch.numberByBytes(ops)
+		if numberMoves(p.batch.ops, ops); p.sink.cfg.VersionColumn == "" {
+			ops = netted(nil, ops, true)
+		}
+		p.Netted += int64(all - len(ops))
 	}
-	for _, op := range p.batch.ops {
+	for i := range ops {
 		switch {
-		case op.Seq == 0:
+		case ops[i].Seq == 0:
 			p.Missing++
-		case op.Delete:
+		case ops[i].Delete:
 			p.Deletes++
 		default:
 			p.Upserts++
 		}
 	}
-	if err := cmp.Or(p.applying.Wait(), ctx.Err()); err != nil {
+	if err := cmp.Or(p.wait(), ctx.Err()); err != nil {
 		return err
 	}
-	b := Batch{Ops: p.batch.ops, Receipt: p.advance(), Base: p.Base, Completed: p.applied(p.reported)}
+	b := Batch{Ops: ops, Rows: p.batch.ops, Receipt: p.advance(), Base: p.Base, Completed: p.applied(p.reported)}
+	r := p.receipt
+	b.amend = func(by stage.Changes) Swap {
+		addCounts(&r.Changes, by)
+		swap := r.advance()
+		p.amended = &receipt{Version: r.Version, stored: r.stored, Changes: by}
+		return swap
+	}
 	p.applying.Go(func() error { return p.table.Apply(ctx, b) })
-	p.batch, p.spare, p.reported = p.spare, p.batch, p.File
+	p.batch, p.spare, p.reported, p.dropped = p.spare, p.batch, p.File, 0
 	p.batch.reset()
 	return nil
 }
 
-// deleteMissing deletes the table's keys that the export does not mention. It precedes the export's
-// rows, which may need the unique values that it frees, and is repeated until one of them is applied.
-func (p *publisher) deleteMissing(ctx context.Context, handles []runstate.Handle) error {
-	keys := p.sink.newNetter()
-	defer keys.close()
-	if err := p.table.Scan(ctx, func(key Tuple) error { return keys.put(Op{Delete: true, Key: key}) }); err != nil {
-		return err
+// wait returns once no batch is being applied.
+func (p *publisher) wait() error {
+	err := p.applying.Wait()
+	if a := p.amended; a != nil {
+		p.Version, p.stored, p.amended = a.Version, a.stored, nil
+		addCounts(&p.Changes, a.Changes)
 	}
-	err := p.sink.readBatches(ctx, handles, func(ops []Op) (err error) {
-		for i, op := range ops {
-			ops[i] = Op{Delete: true, Key: op.Key}
-		}
-		if !p.table.ExactKeys() {
-			err = p.table.Lookup(ctx, slices.Clone(ops), func(i int, stored Tuple, _ bool) { ops[i].Key = slices.Clone(stored) })
-		}
-		for i := 0; err == nil && i < len(ops); i++ {
-			err = keys.put(Op{Key: ops[i].Key})
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return keys.drain(ctx, func(op Op) error {
-		if op.Delete {
-			return p.add(ctx, op)
-		}
-		return nil
-	})
+	return err
 }
 
-// readBatches visits the handles' operations in netted, non-empty batches.
-func (s *Sink) readBatches(ctx context.Context, handles []runstate.Handle, visit func([]Op) error) error {
+func addCounts(c *stage.Changes, more stage.Changes) {
+	c.Upserts, c.Deletes, c.Netted, c.Skipped = c.Upserts+more.Upserts, c.Deletes+more.Deletes, c.Netted+more.Netted, c.Skipped+more.Skipped
+}
+
+// readBatches visits the handles' operations in non-empty batches. With net, a batch has only the last
+// operation of each key.
+func (s *Sink) readBatches(ctx context.Context, handles []runstate.Handle, net bool, visit func([]Op) error) error {
 	var b buffer
 	flush := func() error {
 		defer b.reset()
-		if b.net(); len(b.ops) == 0 || ctx.Err() != nil {
+		if net {
+			b.net()
+		}
+		if len(b.ops) == 0 || ctx.Err() != nil {
 			return ctx.Err()
 		}
 		return visit(b.ops)

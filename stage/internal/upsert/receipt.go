@@ -34,6 +34,8 @@ func totalRows(files []File) (rows int64) {
 }
 
 type receipt struct {
+	Postponed bool `json:"postponed,omitempty"` // some missing keys are deleted after the last row
+
 	Version int64    `json:"version"` // makes every value distinct
 	Base    int64    `json:"base"`
 	File    int      `json:"file"`             // the number of files that are applied or fenced
@@ -120,6 +122,7 @@ func (s *Sink) keyed() bool { return len(s.cfg.PrimaryKey) > 0 }
 type payload struct {
 	Identity string `json:"identity"`
 	Columns
+	MarksUpdates bool `json:"marks_updates,omitempty"`
 }
 
 func (s *Sink) decode(h runstate.Handle) (runstate.Token, Columns, error) {

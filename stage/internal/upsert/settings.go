@@ -64,6 +64,13 @@ func Capabilities(at stage.Place, modes ...string) stage.Capabilities {
 	return c
 }
 
+// SQLCapabilities is Capabilities for a SQLTable.
+func SQLCapabilities(at stage.Place, modes ...string) stage.Capabilities {
+	c := Capabilities(at, modes...)
+	c.Sifts = true
+	return c
+}
+
 var tableParameter = regexp.MustCompile(`[?&]table=([^&@]*)$`)
 
 // CutTable splits a destination into a connection URL and its last parameter, the table.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/maphash"
 	"io"
 	"os"
@@ -43,14 +42,10 @@ func (n *netter) put(op Op) error {
 
 func (n *netter) spill() error {
 	for len(n.files) < fanOut {
-		f, err := os.CreateTemp(n.dir, "keys-*.tmp")
-		if err != nil { // the spool is not local
-			f, err = os.CreateTemp("", "clinkctl-keys-*.tmp")
-		}
+		f, err := temporaryFile(n.dir)
 		if err != nil {
-			return fmt.Errorf("create a temporary file: %w; set TMPDIR to a writable directory", err)
+			return err
 		}
-		_ = os.Remove(f.Name()) // so that a crash leaves nothing; close tries again
 		n.files, n.writers, n.seed = append(n.files, f), append(n.writers, bufio.NewWriterSize(f, 16<<10)), maphash.MakeSeed()
 	}
 	n.net()
@@ -113,6 +108,6 @@ func (n *netter) replay(partition int, visit func(Op) error) error {
 
 func (n *netter) close() {
 	for _, f := range n.files {
-		_, _ = f.Close(), os.Remove(f.Name()) // the content no longer matters
+		removeFile(f)
 	}
 }

@@ -81,18 +81,37 @@ func appendOp(dst []byte, op Op) []byte {
 	return append(Tuple(append(dst, byte(change))).Append(op.Key), op.Values...)
 }
 
-// Runs splits ops into stretches of only upserts or only deletes.
-func Runs(ops []Op) iter.Seq[[]Op] {
-	return func(yield func([]Op) bool) {
-		for start, end := 0, 1; start < len(ops); end++ {
-			if end == len(ops) || ops[end].Delete != ops[start].Delete {
-				if !yield(ops[start:end]) {
-					return
-				}
-				start = end
-			}
-		}
+// rowKind is a stage.Change that tells update_after from insert.
+type rowKind byte
+
+const (
+	insertRow   = rowKind(stage.Upsert)
+	deleteRow   = rowKind(stage.Delete)
+	beforeRow   = rowKind(stage.UpdateBefore)
+	afterRow    = rowKind('A')
+	unmarkedRow = rowKind('?') // an insert or update_after in the spool of an older release
+)
+
+// markAfter marks the upsert that starts at start as an update_after. It pads the uvarint of the key's
+// length with a zero byte, which older releases read correctly. To them, a new Change would be a delete.
+func markAfter(data []byte, start int) []byte {
+	_, n := binary.Uvarint(data[start+1:])
+	data[start+n] |= 0x80
+	return slices.Insert(data, start+n+1, 0)
+}
+
+// kindOf returns the kind of a record, given whether its file has the marks of markAfter.
+func kindOf(record []byte, marked bool) rowKind {
+	switch kind := rowKind(record[0]); {
+	case kind != insertRow:
+		return kind
+	case !marked:
+		return unmarkedRow
 	}
+	if _, n := binary.Uvarint(record[1:]); n > 1 && record[n] == 0 {
+		return afterRow
+	}
+	return insertRow
 }
 
 // Split separates the deletes from the upserts, keeping their order.

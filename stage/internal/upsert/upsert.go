@@ -1,8 +1,8 @@
 // Package upsert turns a key-value or SQL store into a sink for changelogs. A connector stores small
 // metadata records, encodes values and applies a batch; this package does the rest.
 //
-// Rows are validated and spooled in parallel. After the commit decision, one writer nets them by key
-// and applies them in source order. Every batch advances the run's receipt by compare-and-swap,
+// Rows are validated and spooled in parallel. After the commit decision, one writer applies them in
+// batches, with the result that one statement per row would have. Every batch advances the run's receipt by compare-and-swap,
 // which fences any other process that publishes the same run. The table's claim keeps other runs
 // out meanwhile. Without a primary key, rows are appended, and there is no netting and no claim.
 package upsert
@@ -13,6 +13,7 @@ import (
 	"io"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // ErrConflict means that a Swap did not find the expected value.
@@ -69,22 +70,29 @@ type Table interface {
 
 // Batch is one step of a run.
 type Batch struct {
-	// Ops is in source order and may be empty. No two have the same Key, unless rows are appended.
-	// Without ExactKeys, Apply must let the last of the keys that the server treats as equal win.
-	Ops     []Op
+	// Ops is in source order, may be empty and changes no key. Unless rows are appended, a key has at
+	// most a delete and a later upsert. Without ExactKeys, Apply must keep the order of equal keys.
+	Ops []Op
+	// Rows are the same changes before netting, for a SQLTable.
+	Rows    []Op
 	Receipt Swap
 	// Base + Op.Seq is a write timestamp in Unix microseconds. It is the same in every replay, and
 	// above those of all earlier runs.
 	Base      int64
 	Completed []File // the artifacts that this batch completes
+
+	amend func(by stage.Changes) Swap // follows Receipt and corrects its counts
 }
 
 // Op is an upsert or a delete.
 type Op struct {
 	Delete bool
 	Key    Tuple
-	Values Tuple // empty for a delete
+	Values Tuple // a delete needs none but its version
+	From   Tuple // the key that the row had before, if the upsert changes it
 	Seq    int64 // row number in the run, from 1; 0 for the deletion of a missing key
+
+	id, fromID int32 // equal for the equal keys of a batch
 }
 
 // Source describes the exported columns.

@@ -36,6 +36,7 @@ type encoding struct {
 	schema  []columnar.Column
 	fields  []Field // key, then values; Source is an index in schema
 	rowKind int     // index in schema, or -1
+	version int     // position among the values, from 1, or 0
 	check   func(Op) error
 }
 
@@ -64,7 +65,11 @@ func (s *Sink) encodingOf(ctx context.Context, schema *columnar.Schema, create b
 			e.fields[i].Source++
 		}
 	}
-	e.Key, e.Values, s.encoding = names[:len(l.Key)], names[len(l.Key):], e
+	e.Key, e.Values = names[:len(l.Key)], names[len(l.Key):]
+	if e.version, err = s.cfg.Version(e.Columns); err != nil {
+		return nil, err
+	}
+	s.encoding = e
 	return e, nil
 }
 
@@ -96,7 +101,7 @@ func (s *Sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *col
 	if err != nil {
 		return nil, err
 	}
-	w := &writer{ctx: ctx, sink: s, encoding: e, digest: lost.Digest}
+	w := &writer{ctx: ctx, sink: s, encoding: e, digest: lost.Digest, marks: e.rowKind >= 0 && (lost.Digest == "" || marksUpdates(lost))}
 	if err := s.guarded(ctx, func() (err error) { w.file, err = s.spool.Create(a); return err }); err != nil {
 		return nil, err
 	}
@@ -119,6 +124,10 @@ type writer struct {
 	encoding *encoding
 	file     *spool.Writer
 	digest   string // that a rebuilt artifact must have
+	marks    bool   // see marksUpdates
+	pairs    pairing
+	tracked  int64 // rows
+	trial    *trial
 }
 
 func (w *writer) NewPart() format.Part {
@@ -127,25 +136,39 @@ func (w *writer) NewPart() format.Part {
 		p = &part{}
 	}
 	p.out.Reset()
-	p.ctx, p.encoding = w.ctx, w.encoding
+	p.ctx, p.encoding, p.marks, p.after, p.hasBefore = w.ctx, w.encoding, w.marks, false, false
 	return p
 }
 
 func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 	defer w.sink.parts.Put(encoded)
+	if err := w.track(encoded.(*part)); err != nil {
+		return err
+	}
 	return w.sink.guarded(ctx, func() error { return w.file.Append(&encoded.(*part).out) })
 }
 
 func (w *writer) Size() int64 { return w.file.Size() }
 
 func (w *writer) Prepare(ctx context.Context) (h runstate.Handle, err error) {
+	w.release()
 	if w.digest != "" && w.digest != w.file.Digest() {
 		return h, stage.ErrNotReproduced
 	}
 	s := w.sink
 	err = s.guarded(ctx, func() (err error) { h, err = w.file.Prepare(); return err })
-	h.Place, h.Backend, h.Payload = s.cfg.Place.To, s.cfg.Backend, marshal(payload{s.Identity(), w.encoding.Columns})
+	h.Place, h.Backend, h.Payload = s.cfg.Place.To, s.cfg.Backend, marshal(payload{s.Identity(), w.encoding.Columns, w.marks})
 	return h, err
 }
 
-func (w *writer) Discard(context.Context) error { return w.file.Discard() }
+func (w *writer) Discard(context.Context) error {
+	w.release()
+	return w.file.Discard()
+}
+
+// release frees what only the appending of rows needs.
+func (w *writer) release() {
+	w.pairs.waiting.close()
+	w.trial.end()
+	w.trial = nil
+}

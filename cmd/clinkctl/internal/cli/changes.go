@@ -16,6 +16,9 @@ func summarizeChanges(text *strings.Builder, r pipeline.Result, to string) {
 		}
 		fmt.Fprintf(text, "    %s read: %s, %s, %s netted away", ui.Plural(r.Rows, "row", "rows"),
 			ui.Plural(c.Upserts, "upsert", "upserts"), ui.Plural(c.Deletes, "delete", "deletes"), ui.Plural(c.Netted, "row", "rows"))
+		if c.Skipped > 0 {
+			fmt.Fprintf(text, ", %s skipped", ui.Plural(c.Skipped, "older row", "older rows"))
+		}
 		if c.Missing > 0 {
 			fmt.Fprintf(text, "; %s deleted", ui.Plural(c.Missing, "missing key", "missing keys"))
 		}

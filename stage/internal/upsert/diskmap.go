@@ -1,0 +1,133 @@
+package upsert
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"hash/maphash"
+	"io"
+	"os"
+)
+
+// diskMap maps keys to numbers in bounded memory. It tells keys apart by a 128-bit hash, and keeps the
+// entries that do not fit in a temporary file. An absent key has the value 0.
+type diskMap struct {
+	dir    string
+	limit  int // of the entries in memory
+	seeds  [2]maphash.Seed
+	memory map[keyHash]int64
+	err    error // the first failure, after which values are arbitrary
+
+	file        *os.File // an open-addressing table of hashes and values
+	slots, used int64
+}
+
+type keyHash [16]byte
+
+const slotBytes = int64(len(keyHash{}) + 8)
+
+func (s *Sink) newDiskMap() *diskMap {
+	return &diskMap{dir: s.cfg.Place.Spool, limit: maxBatchRows, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, memory: map[keyHash]int64{}}
+}
+
+// numberKey returns the key for a property of a numbered item.
+func numberKey(property byte, n int64) []byte {
+	return binary.AppendVarint(append(make([]byte, 0, 1+binary.MaxVarintLen64), property), n)
+}
+
+func (m *diskMap) hash(key []byte) (h keyHash) {
+	binary.LittleEndian.PutUint64(h[:], maphash.Bytes(m.seeds[0], key))
+	binary.LittleEndian.PutUint64(h[8:], maphash.Bytes(m.seeds[1], key)|1) // zero is an empty slot
+	return h
+}
+
+func (m *diskMap) get(key []byte) int64 {
+	h := m.hash(key)
+	value, found := m.memory[h]
+	if !found && m.file != nil {
+		_, value, _ = m.find(h)
+	}
+	return value
+}
+
+func (m *diskMap) set(key []byte, value int64) {
+	h := m.hash(key)
+	switch _, found := m.memory[h]; {
+	case found && value == 0:
+		delete(m.memory, h)
+	case found || m.file == nil && len(m.memory) < m.limit:
+		m.memory[h] = value
+	default:
+		if 2*m.used >= m.slots {
+			m.grow()
+		}
+		m.store(h, value)
+	}
+}
+
+// find returns the slot that has a hash, or else the one where it belongs.
+func (m *diskMap) find(h keyHash) (slot, value int64, found bool) {
+	var entry [slotBytes]byte
+	for slot = int64(binary.LittleEndian.Uint64(h[:]) >> 1); m.err == nil; slot++ {
+		slot %= m.slots
+		_, m.err = m.file.ReadAt(entry[:], slot*slotBytes)
+		if stored := keyHash(entry[:]); stored == h || stored == (keyHash{}) {
+			return slot, int64(binary.LittleEndian.Uint64(entry[len(h):])), stored == h
+		}
+	}
+	return 0, 0, false
+}
+
+func (m *diskMap) store(h keyHash, value int64) {
+	slot, _, found := m.find(h)
+	if !found {
+		m.used++
+	}
+	if m.err == nil {
+		_, m.err = m.file.WriteAt(binary.LittleEndian.AppendUint64(h[:], uint64(value)), slot*slotBytes)
+	}
+}
+
+func (m *diskMap) grow() {
+	file, err := temporaryFile(m.dir)
+	if m.err = cmp.Or(m.err, err); err != nil {
+		return
+	}
+	old, slots := m.file, m.slots
+	defer removeFile(old)
+	m.file, m.slots, m.used = file, 8*max(slots, int64(m.limit)), 0
+	m.err = cmp.Or(m.err, file.Truncate(m.slots*slotBytes))
+	var entry [slotBytes]byte
+	for in := bufio.NewReader(old); slots > 0 && m.err == nil; slots-- {
+		_, m.err = io.ReadFull(in, entry[:])
+		if value := int64(binary.LittleEndian.Uint64(entry[len(keyHash{}):])); value != 0 {
+			m.store(keyHash(entry[:]), value)
+		}
+	}
+}
+
+func (m *diskMap) close() {
+	if m != nil {
+		removeFile(m.file)
+	}
+}
+
+// temporaryFile creates a file in dir, if that is a local directory.
+func temporaryFile(dir string) (*os.File, error) {
+	f, err := os.CreateTemp(dir, "keys-*.tmp")
+	if err != nil {
+		f, err = os.CreateTemp("", "clinkctl-keys-*.tmp")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("create a temporary file: %w; set TMPDIR to a writable directory", err)
+	}
+	_ = os.Remove(f.Name()) // so that a crash leaves nothing; removeFile tries again
+	return f, nil
+}
+
+func removeFile(f *os.File) {
+	if f != nil {
+		_, _ = f.Close(), os.Remove(f.Name()) // the content no longer matters
+	}
+}

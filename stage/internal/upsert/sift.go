@@ -1,0 +1,181 @@
+package upsert
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Clearer is a Tx of a table that supports mode replace.
+type Clearer interface {
+	// Clear deletes the rows that a replace would.
+	Clear(ctx context.Context) error
+}
+
+// trial applies rows in source order, in a transaction that is never committed. Constraints are not
+// deferred and no row is netted away, so a row's verdict does not depend on the batches.
+type trial struct {
+	applier
+	pairs pairing
+	seq   int64 // of the latest row
+
+	// undecided has the update_before rows that may still be paired, by Seq, as far as they fit. They
+	// have not been applied.
+	undecided map[int64]Op
+	bytes     int
+
+	// These describe the current batch.
+	first    int64             // its first Seq
+	ops      []Op              // to apply
+	partners map[int64][]int64 // the update_before rows of an update_after
+	from     Tuple             // for the current row
+}
+
+var _ stage.Sifter = (*writer)(nil)
+
+// Sift implements stage.Sifter for a SQLTable.
+func (w *writer) Sift(ctx context.Context, b *columnar.Batch) (refused []*format.DataError, err error) {
+	p := part{encoding: w.encoding, ctx: ctx, marks: true}
+	if err := p.Encode(b); err != nil {
+		return nil, err
+	}
+	var rows []Op
+	var kinds []rowKind
+	for record := range p.out.All() {
+		rows, kinds = append(rows, decodeOp(record)), append(kinds, kindOf(record, true))
+	}
+	err = w.sink.guarded(ctx, func() (err error) {
+		if w.trial == nil {
+			err = w.beginTrial(ctx)
+		}
+		if err == nil && len(rows) > 0 {
+			refused, err = w.trial.sift(ctx, rows, kinds)
+		}
+		return err
+	})
+	if errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrRefused) { // no row is at fault
+		err = fmt.Errorf("%v%.0w%.0w", err, stage.ErrRefused, stage.ErrUnpublishable)
+	}
+	return refused, err
+}
+
+func (w *writer) beginTrial(ctx context.Context) error {
+	opened, err := w.sink.store.Table(ctx, w.encoding.Columns)
+	if err != nil {
+		return err
+	}
+	table, ok := opened.(SQLTable)
+	if !ok {
+		return stage.Refuse(fmt.Errorf("the %s backend has no constraints to check", w.sink.cfg.Backend))
+	}
+	tx, err := table.Begin(ctx, true)
+	if err != nil {
+		return err
+	}
+	t := &trial{applier: applier{Traits: table.Traits(), table: table, tx: tx}, undecided: map[int64]Op{}}
+	t.RowByRow = t.RowByRow || t.SelfReferencing // one statement might accept a child before its parent
+	t.pairs, w.trial = pairing{waiting: w.sink.newDiskMap(), decide: t.decide}, t
+	if clearer, ok := tx.(Clearer); ok && w.sink.cfg.Mode == "replace" {
+		if err := clearer.Clear(ctx); err != nil {
+			return err
+		}
+	}
+	return tx.Check(ctx)
+}
+
+func (t *trial) end() {
+	if t != nil {
+		t.tx.Rollback()
+		t.pairs.waiting.close()
+	}
+}
+
+func (t *trial) decide(before, after int64, f fate) {
+	op, known := t.undecided[before]
+	delete(t.undecided, before)
+	t.bytes -= len(op.Key) + len(op.Values)
+	if t.partners[after] = append(t.partners[after], before); known && f == alone {
+		t.ops = append(t.ops, op)
+	} else if f == moved {
+		t.from = op.Key
+	}
+}
+
+// collect turns a batch's rows into operations.
+func (t *trial) collect(ctx context.Context, rows []Op, kinds []rowKind) error {
+	keys, err := identify(ctx, t.table, t.tx, rows)
+	t.first, t.ops, t.partners = t.seq+1, nil, map[int64][]int64{}
+	for i, key := range keys {
+		op := rows[i]
+		t.seq, t.from = t.seq+1, nil
+		t.pairs.next(kinds[i], key, t.seq)
+		if op.Seq, op.From = t.seq, t.from; kinds[i] != beforeRow {
+			t.ops = append(t.ops, op)
+		} else if len(t.undecided) < maxBatchRows && t.bytes < batchBytes || i+1 == len(rows) || kinds[i+1] == afterRow {
+			op.Key, op.Values = slices.Clone(op.Key), slices.Clone(op.Values)
+			t.undecided[op.Seq], t.bytes = op, t.bytes+len(op.Key)+len(op.Values)
+		}
+	}
+	slices.SortFunc(t.ops, bySeq)
+	return cmp.Or(err, t.pairs.waiting.err)
+}
+
+func bySeq(a, b Op) int { return cmp.Compare(a.Seq, b.Seq) }
+
+func (t *trial) sift(ctx context.Context, rows []Op, kinds []rowKind) (refused []*format.DataError, err error) {
+	if err := t.collect(ctx, rows, kinds); err != nil {
+		return nil, err
+	}
+	t.numbered = false
+	if err := t.number(ctx, t.ops); err != nil {
+		return nil, err
+	}
+	report := func(seq int64, reason string) {
+		refused = append(refused, &format.DataError{Offset: format.Unplaced, Row: seq - t.first + 1, Reason: reason})
+	}
+	err = t.inOrder(ctx, t.ops, func(op Op, refusal error) error {
+		if op.Seq < t.first { // an update_before that has been accepted; the next row of its key replaces it
+			return nil
+		}
+		if err := t.retryAfterDeletes(ctx, op); err != errStillRefused {
+			return err
+		}
+		for _, before := range t.partners[op.Seq] {
+			if before < t.first {
+				return &format.DataError{Offset: format.Unplaced, Row: op.Seq - t.first + 1, Reason: refusal.Error(),
+					Advice: "the row cannot be set aside, because its update_before alone would delete the key; correct it"}
+			}
+			report(before, "its update_after is "+refusal.Error())
+		}
+		report(op.Seq, refusal.Error())
+		return nil
+	})
+	slices.SortFunc(refused, func(a, b *format.DataError) int { return cmp.Compare(a.Row, b.Row) })
+	return refused, err
+}
+
+var errStillRefused = errors.New("the row is refused")
+
+// retryAfterDeletes assumes that the undecided rows before op are deletes, if op needs that.
+func (t *trial) retryAfterDeletes(ctx context.Context, op Op) error {
+	deletes := slices.DeleteFunc(slices.SortedFunc(maps.Values(t.undecided), bySeq), func(before Op) bool { return before.Seq > op.Seq })
+	if len(deletes) == 0 {
+		return errStillRefused
+	}
+	err := t.try(ctx, "step", func() error { return t.writeAll(ctx, [][]Op{deletes, {op}}, Separately) })
+	if errors.Is(err, stage.ErrRejected) {
+		return errStillRefused
+	}
+	for _, before := range deletes {
+		delete(t.undecided, before.Seq)
+		t.bytes -= len(before.Key) + len(before.Values)
+	}
+	return err
+}

@@ -1,0 +1,155 @@
+package upsert
+
+import (
+	"context"
+	"slices"
+)
+
+// SQLTable is a Table with transactions and constraints. Its Apply calls the function Apply.
+type SQLTable interface {
+	Table
+	Traits() Traits
+	// Begin starts a transaction in which constraints are deferred if they can be. A trial may be idle
+	// for any length of time.
+	Begin(ctx context.Context, trial bool) (Tx, error)
+	// ScanReferences visits the keys of the rows that a chain of Traits.Chains connects, as Scan does.
+	ScanReferences(ctx context.Context, chain Chain, visit func(child, parent Tuple) error) error
+}
+
+// Identifier finds the keys that a server treats as equal.
+type Identifier interface {
+	// Identify returns a value for each operation that is equal for equal keys, also between calls.
+	Identify(ctx context.Context, ops []Op) ([][]byte, error)
+}
+
+// Tx is a transaction. Each call has its own deadline, and ops are not empty and have distinct keys.
+// Errors are those of Table.Apply, but a stage.Violation need not have a Seq. After one, the caller
+// rolls back to a savepoint.
+type Tx interface {
+	Identifier
+	// Exec runs a savepoint statement.
+	Exec(ctx context.Context, statement string) error
+	Swap(ctx context.Context, s Swap) error
+
+	Upsert(ctx context.Context, ops []Op, form Form) error
+	Delete(ctx context.Context, ops []Op) error
+	// Move updates the row with the key From of each operation, and returns those that have none.
+	Move(ctx context.Context, ops []Op) (absent []Op, err error)
+	// Outdated reports for each operation whether its key's row has a higher version. NULL is the
+	// lowest. Keys may be repeated.
+	Outdated(ctx context.Context, ops []Op, lock bool) ([]bool, error)
+
+	// Check checks the deferred constraints, and stops deferring them.
+	Check(ctx context.Context) error
+	Commit(ctx context.Context, completed []File) error
+	// Rollback must always be called, also after Commit.
+	Rollback()
+}
+
+// Form is a way to upsert. A table that cannot use one uses another.
+type Form int
+
+// The forms.
+const (
+	Fastest    Form = iota // Merged where it is known to give the result of Separately
+	Separately             // update the keys that exist, and insert the others
+	Merged                 // one INSERT with a conflict clause
+)
+
+// Traits says how the rows of a table depend on each other.
+type Traits struct {
+	Keyed   bool
+	Version int // the version column's position in Op.Values, from 1; 0 if there is none
+	// Sequential means that Fastest accepts equal keys and applies them in order.
+	Sequential bool
+
+	SelfReferencing bool
+	Ordered         bool    // through a foreign key's action, netting or reordering could change the result
+	RowByRow        bool    // so could writing several rows in one statement
+	Chains          []Chain // along which a delete removes, or is prevented by, another row of the table
+}
+
+// Action is the effect of a foreign key when the referenced row changes.
+type Action int
+
+// The actions.
+const (
+	Restrict Action = iota
+	Tolerate        // the key is checked when the batch ends
+	Cascade
+	Overwrite // SET NULL or SET DEFAULT
+)
+
+// ForeignKey is a constraint of the table Child. All names are quoted.
+type ForeignKey struct {
+	Child, Parent       string
+	Columns, Referenced []string
+	OnDelete, OnUpdate  Action
+}
+
+// Chain is a path of foreign keys. The child of each is the parent of the next.
+type Chain []ForeignKey
+
+// From returns the FROM clause that joins the chain's first parent, as t, to its last child, as c.
+func (c Chain) From() string {
+	from, parent := " FROM "+c[0].Parent+" t", "t"
+	for i, fk := range c {
+		child := parent + "_"
+		if i == len(c)-1 {
+			child = "c"
+		}
+		from += " JOIN " + fk.Child + " " + child + " ON " + Join(fk.Columns, " AND ", func(j int, name string) string {
+			return child + "." + name + " = " + parent + "." + fk.Referenced[j]
+		})
+		parent = child
+	}
+	return from
+}
+
+// TraitsOf examines the foreign keys that lead to a table, directly or not. updated are the columns
+// that an upsert may change.
+func TraitsOf(table string, updated []string, keys []ForeignKey) (t Traits) {
+	acts := func(fk ForeignKey) bool { return max(fk.OnDelete, fk.OnUpdate) >= Cascade }
+	affects := leadingTo(table, keys, acts)
+	for _, fk := range keys {
+		if fk.Parent != table {
+			continue
+		}
+		changed := slices.ContainsFunc(fk.Referenced, func(name string) bool { return slices.Contains(updated, name) })
+		t.SelfReferencing = t.SelfReferencing || fk.Child == table
+		t.Ordered = t.Ordered || acts(fk) && (affects[fk.Child] || changed)
+		t.RowByRow = t.RowByRow || fk.OnUpdate >= Cascade && affects[fk.Child] && changed
+	}
+	deletes := func(fk ForeignKey) bool {
+		return fk.OnDelete == Cascade || fk.OnDelete == Restrict && fk.Child == table
+	}
+	reaches := leadingTo(table, keys, deletes)
+	var extend func(chain Chain, parent string)
+	extend = func(chain Chain, parent string) {
+		for _, fk := range keys {
+			switch longer := append(slices.Clip(chain), fk); {
+			case fk.Parent != parent || !deletes(fk) || !reaches[fk.Child]:
+			case fk.Child == table:
+				t.Chains = append(t.Chains, longer)
+			case !slices.ContainsFunc(longer, func(earlier ForeignKey) bool { return earlier.Parent == fk.Child }):
+				extend(longer, fk.Child)
+			}
+		}
+	}
+	extend(nil, table)
+	return t
+}
+
+// leadingTo returns a table and those from which some of the foreign keys lead down to it.
+func leadingTo(table string, keys []ForeignKey, follow func(ForeignKey) bool) map[string]bool {
+	found := map[string]bool{table: true}
+	for known := 0; known < len(found); {
+		known = len(found)
+		for _, fk := range keys {
+			if found[fk.Child] && follow(fk) {
+				found[fk.Parent] = true
+			}
+		}
+	}
+	return found
+}

@@ -1,0 +1,206 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+// transaction implements upsert.Tx.
+type transaction struct {
+	*table
+	tx    *sql.Tx
+	trial bool
+	stop  func()
+}
+
+func (t *table) Begin(ctx context.Context, trial bool) (upsert.Tx, error) {
+	// database/sql ends a transaction with its context, so the deadline must apply only to this call.
+	lifetime, stop := context.WithCancel(context.WithoutCancel(ctx))
+	ctx, cancel := t.deadline(ctx)
+	defer cancel()
+	defer context.AfterFunc(ctx, stop)()
+	tx, err := t.db.BeginTx(lifetime, nil)
+	if err == nil && trial {
+		_, err = tx.ExecContext(ctx, "SET @clinkctl_wait = @@wait_timeout, wait_timeout = 2147483")
+	}
+	if err != nil {
+		stop()
+		return nil, err
+	}
+	return transaction{t, tx, trial, stop}, nil
+}
+
+// Rollback ignores errors, because they mean that the connection and its transaction are gone.
+func (x transaction) Rollback() {
+	if x.trial {
+		_ = x.Exec(context.Background(), "SET wait_timeout = @clinkctl_wait")
+	}
+	_ = x.tx.Rollback()
+	x.stop()
+}
+
+const (
+	noDefault      = 1364
+	hasChildren    = 1451
+	cascadeTooDeep = 3008
+)
+
+// rejections are the errors about a row that have no SQLSTATE of their own: data truncated, no
+// default, incorrect value, SIGNAL, no partition, CHECK and an exhausted AUTO_INCREMENT.
+var rejections = []uint16{1265, noDefault, 1366, 1644, 1526, 3819, 1467, cascadeTooDeep, unconvertible}
+
+var quotedField = regexp.MustCompile(`^Field '(.*)' doesn't`)
+
+func classify(err error) error {
+	e, ok := errors.AsType[*mysql.MySQLError](err)
+	if !ok || !dbconn.Permanent(e) && !slices.Contains(rejections, e.Number) {
+		return err
+	}
+	err = fmt.Errorf("%w: error %d: %.400q", stage.ErrRejected, e.Number, e.Message)
+	if m := quotedField.FindStringSubmatch(e.Message); m != nil && e.Number == noDefault {
+		err = fmt.Errorf("%w: %s", stage.ErrRejected, upsert.Omitted(m[1]))
+	}
+	if state := string(e.SQLState[:]); strings.HasPrefix(state, "22") || state == "23000" || slices.Contains(rejections, e.Number) {
+		return &stage.Violation{Err: err}
+	}
+	return err
+}
+
+// send executes an operation for all of ops. visit, unless it is nil, receives each result row and the
+// position of the statement's first operation.
+func (t *table) send(ctx context.Context, tx *sql.Tx, op operation, ops []upsert.Op, visit func(first int, row [][]byte)) error {
+	next := func(first int) (int, error) {
+		ctx, cancel := t.deadline(ctx)
+		defer cancel()
+		statement, n, err := t.bind(ctx, op, ops[first:])
+		if err != nil {
+			return 0, err
+		}
+		if tx != nil {
+			statement = tx.StmtContext(ctx, statement)
+			defer statement.Close() // only the transaction's copy
+		}
+		if visit == nil {
+			_, err := statement.ExecContext(ctx, t.args...)
+			return n, err
+		}
+		rows, err := statement.QueryContext(ctx, t.args...)
+		if err != nil {
+			return 0, err
+		}
+		return n, visitRows(rows, func(row [][]byte) error { visit(first, row); return nil })
+	}
+	for done := 0; done < len(ops); {
+		n, err := next(done)
+		if done += n; err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Exec observes the deadline, unlike the methods of sql.Tx that end a transaction.
+func (x transaction) Exec(ctx context.Context, statement string) error {
+	ctx, cancel := x.deadline(ctx)
+	defer cancel()
+	_, err := x.tx.ExecContext(ctx, statement)
+	return classify(err)
+}
+
+func (x transaction) Check(context.Context) error { return nil } // no constraint can be deferred
+
+func (x transaction) Commit(ctx context.Context, _ []upsert.File) error { return x.Exec(ctx, "COMMIT") }
+
+func (x transaction) Swap(ctx context.Context, swap upsert.Swap) error {
+	ctx, cancel := x.deadline(ctx)
+	defer cancel()
+	return classify(swapped(x.tx.ExecContext(ctx, x.updateRecord(), swap.New, x.bareName, swap.Name, swap.Old)))
+}
+
+func (x transaction) Delete(ctx context.Context, ops []upsert.Op) error {
+	return classify(x.send(ctx, x.tx, deleteRows, ops, nil))
+}
+
+func (x transaction) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) error {
+	if merged := form == upsert.Merged || form == upsert.Fastest && !x.separate; merged && x.mayMerge || !x.mayUpdate {
+		return classify(x.send(ctx, x.tx, upsertRows, ops, nil))
+	}
+	err := x.updateOrInsert(ctx, updateRows, ops)
+	switch number := errorNumber(err); {
+	case len(ops) > 1:
+	case number == duplicateKey: // another writer may have just added the key
+		err = x.updateOrInsert(ctx, updateRows, ops)
+	case number == hasChildren && !x.ExactKeys(): // to InnoDB, another spelling is another key
+		err = x.updateOrInsert(ctx, updateValues, ops)
+	}
+	return classify(err)
+}
+
+func (x transaction) updateOrInsert(ctx context.Context, update operation, ops []upsert.Op) error {
+	present, absent, err := x.divide(ctx, ops, ops)
+	if err == nil && len(x.assigned(update)) > 0 {
+		err = x.send(ctx, x.tx, update, present, nil)
+	}
+	if err != nil {
+		return err
+	}
+	return x.send(ctx, x.tx, insertRows, absent, nil)
+}
+
+// divide locks the rows of keys, and sorts ops by whether they exist. It drops those of newer rows.
+func (x transaction) divide(ctx context.Context, ops, keys []upsert.Op) (present, absent []upsert.Op, err error) {
+	exists, newer, err := x.probe(ctx, lockRows, keys)
+	for i, op := range ops {
+		if !exists[i] {
+			absent = append(absent, op)
+		} else if !newer[i] {
+			present = append(present, op)
+		}
+	}
+	return present, absent, err
+}
+
+func (x transaction) probe(ctx context.Context, op operation, ops []upsert.Op) (exists, newer []bool, err error) {
+	exists, newer = make([]bool, len(ops)), make([]bool, len(ops))
+	return exists, newer, x.send(ctx, x.tx, op, ops, func(first int, row [][]byte) {
+		i := first + integer(string(row[0]))
+		exists[i], newer[i] = true, string(row[1]) == "1"
+	})
+}
+
+func (x transaction) Move(ctx context.Context, ops []upsert.Op) ([]upsert.Op, error) {
+	old := slices.Clone(ops)
+	for i := range old {
+		old[i].Key = old[i].From
+	}
+	present, absent, err := x.divide(ctx, ops, old)
+	if err == nil {
+		err = x.send(ctx, x.tx, moveRows, present, nil)
+	}
+	return absent, classify(err)
+}
+
+func (x transaction) Outdated(ctx context.Context, ops []upsert.Op, lock bool) ([]bool, error) {
+	_, newer, err := x.probe(ctx, map[bool]operation{false: probeRows, true: lockRows}[lock], ops)
+	return newer, classify(err)
+}
+
+func (x transaction) Identify(ctx context.Context, ops []upsert.Op) (ids [][]byte, err error) {
+	err = x.send(ctx, x.tx, identifyRows, ops, func(_ int, row [][]byte) {
+		for key := range slices.Chunk(row, len(x.key)) {
+			ids = append(ids, upsert.Tuple(nil).Append(key...))
+		}
+	})
+	return ids, classify(err)
+}

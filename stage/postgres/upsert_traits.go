@@ -1,0 +1,65 @@
+package postgres
+
+import (
+	"context"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+func (t *keyedTable) Traits() upsert.Traits { return t.traits }
+
+// examine sets traits and separate.
+func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names upsert.Columns) error {
+	// An INSERT evaluates defaults and checks NOT NULL before it finds a conflict.
+	needValues, err := dbconn.Query(ctx, conn, `SELECT attname
+		FROM pg_attribute JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum
+		WHERE attrelid = $1::regclass AND attnum > 0 AND attgenerated = '' AND (attidentity <> ''
+			OR coalesce(coalesce(pg_get_expr(adbin, adrelid), typdefault) LIKE '%nextval(%', attnotnull OR typnotnull)
+			OR EXISTS (SELECT FROM pg_depend JOIN pg_proc p ON p.oid = refobjid AND refclassid = 'pg_proc'::regclass JOIN pg_language l ON l.oid = prolang
+				WHERE classid = 'pg_attrdef'::regclass AND objid = d.oid AND provolatile = 'v' AND lanname <> 'c'))`, t.name)
+	if err != nil {
+		return err
+	}
+	t.separate = slices.ContainsFunc(needValues, func(row []string) bool {
+		return !slices.ContainsFunc(t.written, func(c column) bool { return c.name == row[0] })
+	})
+	keys, err := t.foreignKeys(ctx, conn)
+	if err != nil {
+		return err
+	}
+	var updated []string
+	for _, i := range t.updated() {
+		updated = append(updated, dbconn.QuotePostgres(t.written[i].name))
+	}
+	t.traits = upsert.TraitsOf(t.name, updated, keys)
+	t.traits.Keyed = true
+	t.traits.Version, err = t.Version(names)
+	return err
+}
+
+// foreignKeys returns those that lead to the table, directly or not. A deferrable one does not hold
+// back a delete that may free a unique value.
+func (t *keyedTable) foreignKeys(ctx context.Context, conn *pgconn.PgConn) (keys []upsert.ForeignKey, err error) {
+	rows, err := dbconn.Query(ctx, conn, `WITH RECURSIVE below (id) AS (
+			SELECT $1::regclass::oid UNION SELECT conrelid FROM pg_constraint JOIN below ON confrelid = id),
+		named AS (SELECT id, format('%I.%I', nspname, relname) name FROM below JOIN pg_class c ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace)
+		SELECT k.oid, child.name, parent.name, a.attname, r.attname, confupdtype,
+			CASE WHEN confdeltype = 'a' AND condeferrable AND (SELECT count(*) FROM pg_index WHERE indrelid = $1::regclass AND indisunique) > 1 THEN 't' ELSE confdeltype::text END
+		FROM pg_constraint k JOIN named child ON child.id = conrelid JOIN named parent ON parent.id = confrelid
+			CROSS JOIN unnest(conkey, confkey) u (own, referenced)
+			JOIN pg_attribute a ON a.attrelid = conrelid AND a.attnum = own JOIN pg_attribute r ON r.attrelid = confrelid AND r.attnum = referenced
+		ORDER BY 1`, t.name)
+	actions := map[string]upsert.Action{"t": upsert.Tolerate, "c": upsert.Cascade, "n": upsert.Overwrite, "d": upsert.Overwrite}
+	for i, row := range rows {
+		if i == 0 || row[0] != rows[i-1][0] {
+			keys = append(keys, upsert.ForeignKey{Child: row[1], Parent: row[2], OnUpdate: actions[row[5]], OnDelete: actions[row[6]]})
+		}
+		fk := &keys[len(keys)-1]
+		fk.Columns, fk.Referenced = append(fk.Columns, dbconn.QuotePostgres(row[3])), append(fk.Referenced, dbconn.QuotePostgres(row[4]))
+	}
+	return keys, err
+}

@@ -1,0 +1,196 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+// keyedTx implements upsert.Tx.
+type keyedTx struct {
+	*keyedTable
+	conn *pgconn.PgConn
+}
+
+func (t *keyedTable) Begin(ctx context.Context, _ bool) (upsert.Tx, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout+t.lockTimeout)
+	defer cancel()
+	conn, err := t.acquire(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err = t.begin(ctx, conn); err == nil {
+		err = conn.Exec(ctx, "SET CONSTRAINTS ALL DEFERRED; SET LOCAL jit = off").Close()
+	}
+	if err != nil {
+		t.release(conn)
+		return nil, err
+	}
+	return keyedTx{t, conn}, nil
+}
+
+func (x keyedTx) Rollback() { x.release(x.conn) }
+
+const notNullViolation = "23502"
+
+// run gives f a deadline, and classifies its error.
+func (x keyedTx) run(ctx context.Context, f func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout+x.lockTimeout)
+	defer cancel()
+	err := f(ctx)
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok || !rejects(e) && !hasClass(e, "27") {
+		return err
+	}
+	reason := printable(strings.TrimRight(e.Message+": "+e.Detail, ":. "))
+	if e.Code == notNullViolation && e.TableName == x.bareName && !slices.ContainsFunc(x.written, func(c column) bool { return c.name == e.ColumnName }) {
+		reason = upsert.Omitted(e.ColumnName)
+	}
+	err = fmt.Errorf("%w: %s", stage.ErrRejected, reason)
+	if hasClass(e, "21", "22", "23", "27", "54", "P0") || badHstore(e) || e.Routine == "ExecWithCheckOptions" { // the last is a policy
+		return &stage.Violation{Err: err}
+	}
+	return err
+}
+
+func (x keyedTx) query(ctx context.Context, sql string, ops []upsert.Op, width int, visit func(row [][]byte) error) error {
+	return x.run(ctx, func(ctx context.Context) error { return x.execute(ctx, x.conn, sql, ops, width, visit) })
+}
+
+// selects reports which of ops a statement returns the position of.
+func (x keyedTx) selects(ctx context.Context, sql string, ops []upsert.Op, width int) ([]bool, error) {
+	selected := make([]bool, len(ops))
+	return selected, x.query(ctx, sql, ops, width, func(row [][]byte) error {
+		if row[0] != nil {
+			selected[dbconn.Integer(string(row[0]))] = true
+		}
+		return nil
+	})
+}
+
+// update returns the operations whose position a statement does not return.
+func (x keyedTx) update(ctx context.Context, sql string, ops []upsert.Op, width int) (absent []upsert.Op, err error) {
+	updated, err := x.selects(ctx, sql, ops, width)
+	for i, op := range ops {
+		if !updated[i] {
+			absent = append(absent, op)
+		}
+	}
+	return absent, err
+}
+
+func (x keyedTx) Exec(ctx context.Context, sql string) error {
+	return x.run(ctx, func(ctx context.Context) error { return x.conn.Exec(ctx, sql).Close() })
+}
+
+func (x keyedTx) Check(ctx context.Context) error {
+	return x.Exec(ctx, "SET CONSTRAINTS ALL IMMEDIATE")
+}
+
+func (x keyedTx) Swap(ctx context.Context, swap upsert.Swap) error {
+	return x.run(ctx, func(ctx context.Context) error { return x.swap(ctx, x.conn, swap) })
+}
+
+// Upsert inserts with a conflict clause in every form, in case another writer has just added the key.
+func (x keyedTx) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) (err error) {
+	if form == upsert.Separately || form == upsert.Fastest && x.separate {
+		if ops, err = x.update(ctx, x.updateSQL(), ops, len(x.written)); err != nil || len(ops) == 0 {
+			return err
+		}
+	}
+	return x.query(ctx, x.upsertSQL(), ops, len(x.written), nil)
+}
+
+func (x keyedTx) Delete(ctx context.Context, ops []upsert.Op) error {
+	return x.query(ctx, x.deleteSQL(), ops, len(x.key), nil)
+}
+
+func (x keyedTx) Move(ctx context.Context, ops []upsert.Op) ([]upsert.Op, error) {
+	return x.update(ctx, x.moveSQL(), ops, len(x.arrays))
+}
+
+func (x keyedTx) Outdated(ctx context.Context, ops []upsert.Op, lock bool) ([]bool, error) {
+	width := len(x.key) + x.traits.Version
+	sql := "SELECT CASE WHEN NOT " + x.notNewer(typed(width-1, x.written[width-1])) + " THEN b.n END FROM " + x.batch(width, true) + " JOIN " + x.name + " t ON " + x.sameKey()
+	if lock {
+		sql += " FOR NO KEY UPDATE OF t"
+	}
+	return x.selects(ctx, sql, ops, width)
+}
+
+// Identify asks the server only if a key has no canonical form on the client.
+func (x keyedTx) Identify(ctx context.Context, ops []upsert.Op) ([][]byte, error) {
+	ids, local := make([][]byte, len(ops)), true
+	for i := 0; local && i < len(ops); i++ {
+		ids[i], local = x.canonicalKey(ops[i].Key)
+	}
+	if local {
+		return ids, nil
+	}
+	// The window makes the answer exact within one call, also for types whose equal values print differently.
+	sql := "SELECT b.n, " + upsert.Join(x.key, ", ", func(i int, k keyColumn) string { return "first_value(" + k.identity(i) + ") OVER w" }) +
+		" FROM " + x.batch(len(x.key), true) + " WINDOW w AS (PARTITION BY " + upsert.Join(x.key, ", ", typedKey) + ")"
+	var key upsert.Tuple
+	return ids, x.query(ctx, sql, ops, len(x.key), func(row [][]byte) error {
+		key = key[:0].Append(row[1:]...)
+		ids[dbconn.Integer(string(row[0]))], _ = x.canonicalKey(key)
+		return nil
+	})
+}
+
+// identity returns an expression whose text is the same for equal values of the key's ith column.
+func (k keyColumn) identity(i int) string {
+	switch value := typedKey(i, k); {
+	case k.exact:
+		return value
+	case k.collate != "": // the hash follows the type and the collation
+		return fmt.Sprintf("ARRAY[hash_array_extended(ARRAY[%s], 1), hash_array_extended(ARRAY[%[1]s], 2)]", value)
+	case k.base == "numeric" && !k.array:
+		return "regexp_replace(" + value + "::text, '[.]0*$|([.][0-9]*[1-9])0+$', E'\\\\1')"
+	default:
+		return "to_json(" + value + ") #>> '{}'"
+	}
+}
+
+// canonicalKey converts the fields that it can to binary, and reports whether equal keys are then the same.
+func (t *keyedTable) canonicalKey(key upsert.Tuple) (id upsert.Tuple, certain bool) {
+	id, certain = make(upsert.Tuple, 0, len(key)+8), true
+	var scratch [16]byte
+	for i, value := range key.All() {
+		f, converted := field{kind: kinds[t.key[i].base]}, false
+		switch f.kind {
+		case columnar.UUID, columnar.Date, columnar.Timestamp, columnar.TimestampTZ, columnar.Bool:
+			var binary []byte
+			if binary, converted = f.appendBinary(scratch[:0], value); converted {
+				value = binary
+			}
+		}
+		id, certain = id.Append(value), certain && (converted || t.key[i].exact)
+	}
+	return id, certain
+}
+
+func (x keyedTx) Commit(ctx context.Context, completed []upsert.File) error {
+	for _, f := range completed {
+		a, _ := runstate.ParseName(f.Name) // its handle has been validated
+		err := x.run(ctx, func(ctx context.Context) error {
+			_, err := dbconn.Query(ctx, x.conn, "INSERT INTO "+x.commits+" (target, run, artifact, receipt, mode, row_count) VALUES ($1, $2, $3, $4, 'upsert', $5) ON CONFLICT DO NOTHING",
+				x.bareName, a.Run, f.Name, f.Digest, f.Rows)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return x.run(ctx, func(ctx context.Context) error { return finish(ctx, x.conn, "COMMIT", "") })
+}

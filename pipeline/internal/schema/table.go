@@ -226,9 +226,10 @@ func (r *resolution) storedTypes(ctx context.Context, s plan.Sink, backend stage
 		defer stall.Wait(ctx, "read the columns of destination", s.To)()
 		return backend.Columns(ctx, r.Sinks.Localize(s.Place()), columns)
 	}
+	versioned := s.Upserts() && s.Records.VersionColumn != "" // a delete may lack its version; the sink checks the other rows
 	for i, c := range columns {
 		if at := findColumn(t.columns, c.Name); at >= 0 && t.columns[at].Type.Kind != 0 { // the sink reports the others
-			columns[i].Type, columns[i].Required = t.columns[at].Type, !t.columns[at].Nullable
+			columns[i].Type, columns[i].Required = t.columns[at].Type, !t.columns[at].Nullable && !versioned
 		}
 	}
 	return columns, nil

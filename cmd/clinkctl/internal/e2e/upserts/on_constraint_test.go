@@ -42,3 +42,16 @@ func TestPostgresRejectsViolations(t *testing.T) {
 	d.exits(64, d.sifting("", "id\n1\n", "--set=sinks.1.to="+d.Path("copy/"))...).Says("single sink")
 	d.exits(64, "run", "--from", d.Path("in.csv"), "--to", d.Path("out")+"/", "--on-constraint=reject", "--rejects-to", d.Path("bad")).Says("not supported")
 }
+
+func TestPostgresRejectsViolatingPairs(t *testing.T) { rejectsViolatingPairs(t, postgres) }
+func TestMySQLRejectsViolatingPairs(t *testing.T)    { rejectsViolatingPairs(t, mysql) }
+
+func rejectsViolatingPairs(t *testing.T, server func(*testing.T) sqlServer) {
+	d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL, CHECK (v > 0)); INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)")
+	d.exits(65, d.sifting("id", "id,v,__row_kind\n1,,update_before\n9,9,insert\n1,-1,update_after\n")...).Says("in.csv:4", "cannot be rejected")
+	d.exits(0, d.sifting("id", "id,v,__row_kind\n1,,update_before\n10,-1,update_after\n2,,delete\n4,-4,insert\n3,,update_before\n3,30,update_after\n",
+		"--commit=checkpoint", "--checkpoint-rows=1")...)
+	d.assertRejected("2 3 5")
+	d.assert("SELECT * FROM t ORDER BY id", "1|1\n3|30")
+	d.verifyPrints("job", "refused 3 rows")
+}

@@ -97,7 +97,7 @@ func (d *Decoder) list(decoded []source.Rejected) {
 	}
 	for i := range decoded {
 		bad := &decoded[i]
-		for len(d.rows) < bad.Before {
+		for len(d.rows) < min(bad.Before, d.input.Rows) { // a query passes on the rejects of its inputs
 			add(true)
 		}
 		r := add(bad.Kept)

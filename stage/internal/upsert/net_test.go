@@ -30,7 +30,7 @@ func TestNetKeepsLastOperationsInOrder(t *testing.T) {
 			b.add(op)
 			want = append(slices.DeleteFunc(want, func(o Op) bool { return slices.Equal(o.Key, op.Key) }), op)
 		}
-		if dropped := b.net(); dropped != n-len(want) || !reflect.DeepEqual(b.ops, want) {
+		if dropped := b.net(); dropped != n-len(want) || !slices.EqualFunc(b.ops, want, func(a, b Op) bool { a.id = 0; return reflect.DeepEqual(a, b) }) {
 			t.Fatalf("dropped %d of %d: got %v, want %v", dropped, n, b.ops, want)
 		}
 	}

@@ -82,17 +82,22 @@ func twoProcesses(t *testing.T, dir string) (m *memory, a, b *Sink) {
 	return m, open(2), open(3)
 }
 
-// spoolRows stages one file of alternating row kinds and keys.
-func spoolRows(t *testing.T, s *Sink, run runstate.Token, rows string) []runstate.Handle {
+// batchOf parses alternating row kinds and keys.
+func batchOf(rows string) *columnar.Batch {
 	var b columnar.Batch
 	b.Reset(changelog.Columns)
 	for i, word := range strings.Fields(rows) {
 		b.Columns[i%2].AddSpan(columnar.Span{Off: uint32(len(b.Data)), Len: uint32(len(word))})
 		b.Data, b.Rows = append(b.Data, word...), b.Rows+i%2
 	}
+	return &b
+}
+
+// spoolRows stages one file.
+func spoolRows(t *testing.T, s *Sink, run runstate.Token, rows string) []runstate.Handle {
 	w, err := s.Open(t.Context(), runstate.Artifact{Run: run, Attempt: 1, Checkpoint: 1}, changelog)
 	must(t, err)
-	must(t, stage.Write(t.Context(), w, &b))
+	must(t, stage.Write(t.Context(), w, batchOf(rows)))
 	h, err := w.Prepare(t.Context())
 	must(t, err)
 	return []runstate.Handle{h}

@@ -71,9 +71,10 @@ func TestMySQLTypes(t *testing.T) {
 func TestMySQLUnsuitableTables(t *testing.T) {
 	d := newDatabase(t, mysql, `CREATE TABLE myisam (id int PRIMARY KEY) ENGINE = MyISAM; CREATE TABLE two (id int PRIMARY KEY, v int UNIQUE);
 		CREATE TABLE prefix (id varchar(9), PRIMARY KEY (id(2))); CREATE TABLE surrogate (n int AUTO_INCREMENT PRIMARY KEY, id int UNIQUE)`)
-	for table, problem := range map[string]string{"myisam": "InnoDB", "two": "second unique index", "prefix": "no unique index", "absent": "--create-table"} {
+	for table, problem := range map[string]string{"myisam": "InnoDB", "prefix": "no unique index", "absent": "--create-table"} {
 		d.exits(64, d.job(table, "id", "id\n1\n")...).Says(problem)
 	}
+	d.exits(0, d.job("two", "id", "id\n1\n")...)
 	d.exits(0, d.job("surrogate", "id", "id\n1\n")...)
 	d.to = strings.Replace(d.url(service(t, "MYSQL_REPLICA")), d.schema, "replicated", 1)
 	d.exits(64, d.job("t", "id", "id\n1\n")...).Says("read-only")

@@ -1,0 +1,5 @@
+//go:build integration && long
+
+package upserts
+
+const defaultTwins = 300

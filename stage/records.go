@@ -3,6 +3,7 @@ package stage
 import (
 	"context"
 	"errors"
+	"iter"
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -108,6 +109,29 @@ type Transaction struct {
 type RowError struct {
 	Row int64 // in the artifact, from 1
 	Err *format.DataError
+	// Finder may be set if Row is 0, because the server did not say which row it was.
+	Finder RowFinder
+}
+
+// RowFinder searches for a rejected row after its Writer has been discarded.
+type RowFinder interface {
+	// FindRow returns the row's number from 1, or 0. batches start at the artifact's first row, and may go
+	// on after its last. It leaves the destination's rows unchanged.
+	FindRow(ctx context.Context, batches iter.Seq[*columnar.Batch]) int64
+}
+
+// Announcer is a sink that can affect other systems by being created.
+type Announcer interface {
+	// Announcements returns warnings about what Open has created. It is called at once, because the run
+	// may end before it consults a Warner.
+	Announcements() []string
+}
+
+// Reviewer is a table whose loads can have side effects that the user should know about.
+type Reviewer interface {
+	// Review returns warnings about a run that has just been published with these handles. written
+	// names the export's columns; it is nil for a checkpoint that others follow.
+	Review(ctx context.Context, handles []runstate.Handle, written []string) ([]string, error)
 }
 
 func (e *RowError) Error() string { return e.Err.Error() }

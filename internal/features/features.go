@@ -33,6 +33,7 @@ type Sink struct {
 	SchemaChecker stage.SchemaChecker
 	Warner        stage.Warner
 	Locator       Locator
+	Announcer     stage.Announcer
 
 	// Committing.
 	Set            stage.Set
@@ -66,6 +67,7 @@ type Sink struct {
 	Droppable     stage.Droppable
 	Revertible    stage.Revertible
 	Populated     stage.Populated
+	Reviewer      stage.Reviewer
 
 	wide interface{ Wide() int }
 }
@@ -114,6 +116,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.SchemaChecker)
 	resolve(sink, &s.Warner)
 	resolve(sink, &s.Locator)
+	resolve(sink, &s.Announcer)
 	resolve(sink, &s.Set)
 	resolve(sink, &s.Swapper)
 	resolve(sink, &s.GroupPublisher)
@@ -141,6 +144,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.Droppable)
 	resolve(sink, &s.Revertible)
 	resolve(sink, &s.Populated)
+	resolve(sink, &s.Reviewer)
 	resolve(sink, &s.wide)
 	return s
 }

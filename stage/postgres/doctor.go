@@ -39,7 +39,12 @@ func (env Env) diagnose(ctx context.Context, at stage.Place, schema *columnar.Sc
 	if err != nil {
 		d.Fail("catalog", err.Error(), "check the table's name, and that its schema exists and grants USAGE")
 	} else if s.exists && schema != nil {
-		d.Try("columns", s.CheckSchema(ctx, schema), "change the table or the job as described")
+		if err = s.CheckSchema(ctx, schema); err == nil {
+			err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+				return s.diagnoseColumnGrants(ctx, conn, schema, &d)
+			})
+		}
+		d.Try("columns", err, "change the table or the job as described")
 		for _, w := range s.Warnings() {
 			d.Warn("table", w, "alter the table if that is not intended")
 		}
@@ -100,12 +105,18 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 	// require reports whether the object exists, and checks the privileges on it.
 	require := func(kind, lookup, object string, privileges ...string) bool {
 		for _, p := range privileges {
-			rows, failed := dbconn.Query(ctx, conn, "SELECT has_"+kind+"_privilege("+lookup+"($1), $2), quote_ident(current_user)", object, p)
+			has := kind
+			if object == s.name && p == "INSERT" {
+				has = "any_column" // diagnoseColumnGrants checks which
+			}
+			rows, failed := dbconn.Query(ctx, conn, "SELECT has_"+has+"_privilege("+lookup+"($1), $2), quote_ident(current_user)", object, p)
 			if err = errors.Join(err, failed); failed != nil || rows[0][0] == "" {
 				return false
 			}
 			if rows[0][0] == "t" {
 				d.Pass(p+" on "+object, "")
+			} else if kind == "SCHEMA" && s.exists { // it is needed only for the bookkeeping tables
+				d.Fail(p+" on "+object, "permission denied", "grant it, or have an administrator run: "+s.setupSQL(rows[0][1]))
 			} else {
 				d.Fail(p+" on "+object, "permission denied", fmt.Sprintf("GRANT %s ON %s %s TO %s", p, kind, object, rows[0][1]))
 			}
@@ -116,6 +127,9 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 		return require("TABLE", "to_regclass", name, privileges...)
 	}
 	byMode := map[string][]string{"replace": {"DELETE"}, "upsert": {"SELECT", "UPDATE", "DELETE"}}
+	if s.ReplaceWhere != "" {
+		byMode["replace"] = append(byMode["replace"], "SELECT")
+	}
 	if !table(s.name, append(byMode[s.Mode], "INSERT")...) && !s.CreateTable {
 		d.Fail("table", s.name+" does not exist", "create it, or use --create-table")
 	}
@@ -125,6 +139,28 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 	}
 	if (!metadata || !s.exists && s.CreateTable) && !require("SCHEMA", "to_regnamespace", s.schema, "CREATE") {
 		d.Fail("schema", s.schema+" does not exist", "CREATE SCHEMA "+s.schema)
+	}
+	risk, failed := s.publicationRisk(ctx, conn)
+	if risk != "" && metadata {
+		d.Pass("logical replication", risk+"; "+s.subscriberAdvice())
+	} else if risk != "" {
+		d.Warn("logical replication", risk, s.subscriberAdvice())
+	}
+	return errors.Join(err, failed)
+}
+
+// diagnoseColumnGrants checks a role that may insert only into some columns.
+func (s *sink) diagnoseColumnGrants(ctx context.Context, conn *pgconn.PgConn, schema *columnar.Schema, d *stage.Diagnosis) error {
+	matched, err := s.match(ctx, conn, schema.Columns)
+	for _, c := range matched {
+		role, err := dbconn.Query(ctx, conn, `SELECT quote_ident(current_user)
+			WHERE has_any_column_privilege($1::regclass, 'INSERT') AND NOT has_column_privilege($1::regclass, $2::text, 'INSERT')`, s.name, c.name)
+		if err != nil {
+			return err
+		}
+		if name := dbconn.QuotePostgres(c.name); len(role) > 0 && !c.generated {
+			d.Fail("INSERT on column "+name, "permission denied", fmt.Sprintf("GRANT INSERT (%s) ON TABLE %s TO %s", name, s.name, role[0][0]))
+		}
 	}
 	return err
 }

@@ -19,14 +19,15 @@ import (
 
 // SQLSTATE codes.
 const (
-	notSupported        = "0A000"
-	restrictViolation   = "23001"
-	foreignKeyViolation = "23503"
-	deadlock            = "40P01"
-	undefinedObject     = "42704"
-	outOfMemory         = "53200" // also: too many prepared transactions
-	wrongState          = "55000" // also: another session is finishing the prepared transaction
-	lockNotAvailable    = "55P03"
+	notSupported          = "0A000"
+	restrictViolation     = "23001"
+	foreignKeyViolation   = "23503"
+	deadlock              = "40P01"
+	insufficientPrivilege = "42501"
+	undefinedObject       = "42704"
+	outOfMemory           = "53200" // also: too many prepared transactions
+	wrongState            = "55000" // also: another session is finishing the prepared transaction
+	lockNotAvailable      = "55P03"
 )
 
 func sqlState(err error) string {

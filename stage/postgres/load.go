@@ -22,6 +22,7 @@ type load struct {
 	committed  bool // the receipt already exists, so there is nothing to write
 	superseded bool // a later replace has committed, so only the receipt is written
 
+	sent         bool // only the deferred checks remain
 	copy         *copyStream
 	rows, before int64 // sent in all, and before the current COPY
 	stored       int64 // according to the server; a trigger can skip rows
@@ -111,6 +112,7 @@ func (l *load) complete(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	l.sent = true
 	if err := l.conn.Exec(ctx, "SET CONSTRAINTS ALL IMMEDIATE").Close(); err != nil {
 		return err
 	}

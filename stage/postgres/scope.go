@@ -53,7 +53,7 @@ func (r relation) bindScope(ctx context.Context, conn *pgconn.PgConn, text strin
 		}
 		day, err := time.Parse(time.DateOnly, f.Scope[i].Value)
 		if err != nil {
-			return f, permanent{fmt.Errorf("replace_where: %q is not a day; write it as YYYY-MM-DD", given.Value)}
+			return f, permanent{fmt.Errorf("%q is not a day; write it as YYYY-MM-DD in replace_where", given.Value)}
 		}
 		const midnight = "2006-01-02 15:04:05+00" // a column without a time zone ignores the offset
 		term(c, ">=", day.Format(midnight))
@@ -71,12 +71,12 @@ func (r relation) normalize(ctx context.Context, conn *pgconn.PgConn, c column, 
 	normal := scope.Condition{Column: c.name, Day: given.Day && instant, Value: given.Value}
 	if given.Day {
 		if c.array || !instant && kind != columnar.Date {
-			return normal, permanent{fmt.Errorf("replace_where: day() needs a date or timestamp, but column %q is %s; compare the column itself", c.name, c.declared)}
+			return normal, permanent{fmt.Errorf("day() needs a date or timestamp, but column %q is %s; compare the column itself in replace_where", c.name, c.declared)}
 		}
 		c, value = column{base: "date", declared: "date"}, "$1::date"
 	}
 	if exact := exactness(c, columnar.Type{Kind: columnar.String}); exact != nil && !exact([]byte(given.Value)) {
-		return normal, permanent{fmt.Errorf("replace_where: %q is not exactly a value of type %s; correct it", given.Value, c.declared)}
+		return normal, permanent{fmt.Errorf("%q is not exactly a value of type %s; correct replace_where", given.Value, c.declared)}
 	}
 	if c.array || kind == 0 || kind.Spans() || kind == columnar.Float32 || kind == columnar.Float64 {
 		return normal, nil

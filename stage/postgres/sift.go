@@ -18,9 +18,10 @@ import (
 // without such rows takes one subtransaction, and savepoints are never nested.
 type sifter struct {
 	*load
-	check string // statements that run the deferred checks
-	part  part
-	data  []byte
+	check  string                                // statements that run the deferred checks
+	stopAt func(row int, e *pgconn.PgError) bool // optional; ends the sifting with e
+	part   part
+	data   []byte
 }
 
 // candidate is an encoded row of a batch.
@@ -149,6 +150,9 @@ func (s *sifter) pass(ctx context.Context, rows []candidate) (failed []candidate
 		switch rejected := s.rowError(refusal, 0); {
 		case step == 1 || rejected.Row == 1:
 			r := rows[0]
+			if s.stopAt != nil && s.stopAt(r.row, refusal) {
+				return nil, refusal
+			}
 			r.err, r.code, rejected.Err.Row = rejected.Err, refusal.Code, int64(r.row)+1
 			failed, rows, suspects = append(failed, r), rows[1:], 0
 		case rejected.Row > 1 && rejected.Row <= int64(step):

@@ -28,6 +28,7 @@ type sink struct {
 	metadata, commits string // qualified names of the bookkeeping tables
 	id                string // random, in hexadecimal; stored per table
 	prepares          bool   // new loads use prepared transactions
+	announcements     []string
 	spool             spool.Dir
 	parts             sync.Pool
 
@@ -47,20 +48,13 @@ var _ interface {
 	stage.MarkLister
 	stage.Warner
 	stage.Replacer
+	stage.Reviewer
+	stage.Announcer
 } = (*sink)(nil)
 
 // lockDDL serializes CREATE TABLE IF NOT EXISTS, which fails if it runs concurrently. The key is
 // "clinkctl" in ASCII.
 const lockDDL = `SELECT pg_advisory_xact_lock(x'636c696e6b63746c'::bigint);`
-
-const createBookkeeping = lockDDL + `
-CREATE TABLE IF NOT EXISTS %s (
-	target text, name text COLLATE "C", data bytea NOT NULL, updated_at timestamptz NOT NULL DEFAULT now(),
-	PRIMARY KEY (target, name));
-CREATE TABLE IF NOT EXISTS %s (
-	target text, run text COLLATE "C", artifact text, receipt text, mode text NOT NULL, row_count bigint,
-	seq bigint GENERATED ALWAYS AS IDENTITY, loaded_at timestamptz NOT NULL DEFAULT now(),
-	PRIMARY KEY (target, run, artifact))`
 
 func (env Env) open(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
 	c, err := newClient(at)
@@ -85,7 +79,7 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 	}
 	s.metadata, s.commits = s.schema+".clinkctl_metadata", s.schema+".clinkctl_commits"
 	rows, err := dbconn.Query(ctx, conn, `SELECT pg_is_in_recovery(), current_setting('max_prepared_transactions'),
-		to_regclass($1) IS NOT NULL, to_regclass($2) IS NOT NULL`, s.metadata, s.commits)
+		to_regclass($1) IS NOT NULL, to_regclass($2) IS NOT NULL, quote_ident(current_user)`, s.metadata, s.commits)
 	if err != nil {
 		return err
 	}
@@ -109,8 +103,8 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 	case !s.exists && !s.CreateTable:
 		return s.missing()
 	case !hasMetadata:
-		if err := conn.Exec(ctx, fmt.Sprintf(createBookkeeping, s.metadata, s.commits)).Close(); err != nil {
-			return fmt.Errorf("create %s and %s: %w; the schema must exist, and the first load needs the CREATE privilege on it", s.metadata, s.commits, err)
+		if err := s.createBookkeeping(ctx, conn, rows[0][4]); err != nil {
+			return err
 		}
 	}
 	var id [12]byte

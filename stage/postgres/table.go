@@ -50,30 +50,6 @@ func (r relation) missing() error {
 	return stage.Refuse(fmt.Errorf("table %s does not exist; create it, or use --create-table", r.name))
 }
 
-// withTree starts a query in which tree is the table $1 with its partitions and heirs.
-const withTree = `WITH RECURSIVE tree (id) AS (SELECT $1::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id) `
-
-// traits are the properties of a table that decide how it is loaded.
-type traits struct {
-	unlogged, selfReferencing bool
-	rowSecurity               bool // for this role
-	needsText                 bool // the load cannot start with a binary COPY
-}
-
-func (r relation) readTraits(ctx context.Context, conn *pgconn.PgConn) (traits, error) {
-	rows, err := dbconn.Query(ctx, conn, `SELECT relpersistence = 'u', EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND confrelid = c.oid),
-			row_security_active(c.oid), EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgtype & 5 = 4)
-		FROM pg_class c WHERE oid = $1::regclass`, r.name)
-	if err != nil {
-		return traits{}, err
-	}
-	row := rows[0]
-	t := traits{unlogged: row[0] == "t", selfReferencing: row[1] == "t", rowSecurity: row[2] == "t"}
-	// A self-referencing foreign key or a statement trigger needs all rows in one COPY.
-	t.needsText = t.selfReferencing || row[3] == "t" || t.rowSecurity
-	return t, nil
-}
-
 // column is a table's column. For a domain or array, base and modifier describe the underlying type.
 type column struct {
 	name, declared   string
@@ -206,6 +182,10 @@ func (s *sink) setWarnings(columns []column, t traits) {
 	if s.twoPhase == "auto" && s.Mode != "upsert" && !s.prepares {
 		s.warnings = append(s.warnings, "prepared transactions are disabled (max_prepared_transactions = 0), so the load uses an ordinary transaction "+
 			"backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message")
+	}
+	if t.notifies && s.Mode != "upsert" {
+		s.warnings = append(s.warnings, "a trigger of "+s.name+" may use NOTIFY or a temporary table, which a prepared transaction cannot, so the load uses an "+
+			"ordinary transaction backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message")
 	}
 	if t.rowSecurity && s.Mode == "replace" {
 		s.warnings = append(s.warnings, s.name+" has row-level security, so only the rows that this role may delete are replaced")

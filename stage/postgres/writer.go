@@ -40,15 +40,16 @@ func (s *sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *col
 }
 
 func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, p payload, digest string) (stage.Writer, error) {
-	p.Spooled, p.Columns = !s.prepares, nil
+	p.Columns = nil
 	l, err := s.beginLoad(ctx, a, p)
 	if err != nil {
 		return nil, err
 	}
 	w := &writer{load: l, digest: runstate.NewHasher(), handle: runstate.Handle{
 		Name: a.Name(), Sink: a.Sink, Attempt: a.Attempt, Subtask: a.Subtask, Checkpoint: a.Checkpoint, Place: s.to, Backend: backendName, Digest: digest}}
+	l.payload.Spooled = !s.prepares || l.notifies
 	err = w.mapColumns(ctx, schema)
-	if w.textOnly.Store(l.needsText); err == nil && p.Spooled {
+	if w.textOnly.Store(l.needsText); err == nil && l.payload.Spooled {
 		w.file, err = s.spool.Create(a)
 	}
 	if err != nil {

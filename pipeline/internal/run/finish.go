@@ -58,6 +58,7 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 		}
 		runner.OnLeft(left)
 	}
+	r.Warnings = append(r.Warnings, ar.review(ctx)...)
 	digest := ar.State().Begun.PlanDigest
 	if closed := ar.Close(); closed != nil && err == nil {
 		err = outcome.Fail(outcome.Incomplete, runner.Command("resume %s", r.Run), closed)

@@ -83,7 +83,11 @@ func (opener *Opener) Open(ctx context.Context, at stage.Place, create bool) (*f
 		return nil, err
 	}
 	defer stall.Wait(ctx, "open destination", at.To)()
-	return features.Open(ctx, backend, opener.Localize(at), create)
+	sink, err := features.Open(ctx, backend, opener.Localize(at), create)
+	if sink != nil && sink.Announcer != nil {
+		opener.Warn(sink.Announcer.Announcements())
+	}
+	return sink, err
 }
 
 // placeOf is SinkOf in the form that backends take.

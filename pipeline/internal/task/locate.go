@@ -15,6 +15,7 @@ import (
 // locate adds the source location to a row that a server rejected, by reading the current unit
 // again. If that is not possible, it gives the row's number in the unit.
 func (s *subtask) locate(ctx context.Context, err error) error {
+	s.findRow(ctx, err)
 	rejected, ok := errors.AsType[*stage.RowError](err)
 	if !ok || rejected.Row < 1 {
 		return err

@@ -24,17 +24,24 @@ var (
 func TestKills(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 0))
 	steps := []string{"FROM STDIN", lastStatement, markContent, "SELECT receipt"}
+	modes := [][]string{{"--replace-where", "part = 1"}, nil, {"--mode", "replace"}, {"--commit", "checkpoint", "--checkpoint-rows", "100"}}
 	counts := map[string]int{}
 	for round := range *kills {
 		t.Run(strconv.Itoa(round), func(t *testing.T) {
 			d := newDatabase(t, []string{"POSTGRES", "POSTGRES_STOCK"}[round%2], unconstrained)
 			d.WriteSource(300, 0, 20)
-			args := d.args("orders.csv", "a", [][]string{nil, {"--mode", "replace"}, {"--commit", "checkpoint", "--checkpoint-rows", "100"}}[round%3]...)
+			mode := round / 2 % len(modes)
+			scoped := mode == 0
+			if scoped {
+				d.sql(`ALTER TABLE orders ADD part int DEFAULT 1;
+					INSERT INTO orders SELECT -i, 'old', 1 + i % 2 FROM generate_series(1, 200) i`)
+			}
+			args := d.args("orders.csv", "a", modes[mode]...)
 			table := []string{address(d.user, d.server), "--table", d.schema + ".orders"}
 			defer d.CollectGarbage(table...)()
 			anyRequests := make([]string, random.IntN(20))
 			p, action := d.pause(after(slices.Concat(steps[:1+random.IntN(len(steps))], anyRequests)...), args...)
-			if round%20 < 2 {
+			if round%18 < 2 {
 				counts["server"]++
 				if out, err := exec.Command("../../../../../scripts/services/postgres-sink", "crash", service(t, "POSTGRES_SINK_DIR")).CombinedOutput(); err != nil {
 					t.Fatalf("%v: %s", err, out)
@@ -46,6 +53,9 @@ func TestKills(t *testing.T) {
 			action <- []tcpproxy.Action{tcpproxy.Forward, tcpproxy.DropRequest}[random.IntN(2)]
 			d.Wait(p)
 			d.assert("SELECT count(*) % 100, count(*) - count(DISTINCT id) FROM orders", "0|0")
+			if scoped { // all of the old rows, or all of the new ones
+				d.assert("SELECT (count(*), count(*) FILTER (WHERE id < 0)) IN ((100, 100), (300, 0)) FROM orders WHERE part = 1", "t")
+			}
 			if random.IntN(2) == 0 {
 				counts["state deleted"]++
 				d.loseState()
@@ -59,6 +69,9 @@ func TestKills(t *testing.T) {
 				}
 			}
 			d.exits(0, args...)
+			if scoped {
+				d.assert("WITH other AS (DELETE FROM orders WHERE part = 2 RETURNING id) SELECT count(*) FROM other", "100")
+			}
 			d.assertRows(300)
 			d.assertNothingOpen()
 			d.Verify(append(table, "--source")...)

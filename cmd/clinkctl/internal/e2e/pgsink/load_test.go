@@ -75,7 +75,7 @@ func TestBadRows(t *testing.T) {
 	bothServers(t, "CREATE TABLE orders (id int PRIMARY KEY, n numeric(4,1) NOT NULL CHECK (n > 0) UNIQUE DEFERRABLE INITIALLY DEFERRED)", func(_ *testing.T, d *database, _ bool) {
 		for row, says := range map[string][]string{
 			"1,2": {"in.csv:3", "orders_pkey"}, "2,-1": {"in.csv:3", "orders_n_check"}, "2,": {"in.csv:3", "not-null"},
-			"x,2": {"in.csv:3", "column id"}, "2,1.25": {"in.csv:3", "exactly"}, "2,1": {"orders_n_key"},
+			"x,2": {"in.csv:3", "column id"}, "2,1.25": {"in.csv:3", "exactly"}, "2,1": {"in.csv:3", "orders_n_key"},
 		} {
 			d.WriteFile("in.csv", "id,n\n1,1\n"+row+"\n3,3\n")
 			d.load(65, "in.csv", "a").Says(says...)

@@ -1,0 +1,42 @@
+package run
+
+import (
+	"context"
+
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// review returns the sinks' warnings about a run that this process has just completed.
+func (ar *Active) review(ctx context.Context) (warnings []string) {
+	state := ar.State()
+	if state.Ended == nil || state.Ended.Outcome != runstate.Done || state.Ended.Superseded {
+		return nil
+	}
+	var written []string
+	if state.Final() && state.Totals().Rows > 0 {
+		for _, c := range ar.Plan.OutputColumns() {
+			written = append(written, c.Name)
+		}
+	}
+	for i, sink := range ar.Sinks {
+		if sink.Reviewer == nil {
+			continue
+		}
+		var handles []runstate.Handle
+		for h := range state.Kept() {
+			if h.Sink == i {
+				handles = append(handles, h)
+			}
+		}
+		found, err := sink.Reviewer.Review(ctx, handles, written)
+		if err != nil { // the export is complete all the same
+			ar.runner.Log.Warn("could not check the table after the load", "destination", ar.Plan.Sinks[i].To, "error", err)
+		}
+		warnings = append(warnings, found...)
+	}
+	if !state.Final() { // only the last checkpoint's result is reported
+		ar.runner.Warn(warnings)
+		return nil
+	}
+	return warnings
+}

@@ -1,0 +1,46 @@
+package task
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// findRow has the sink search the current unit for a rejected row whose number the server did not give.
+func (s *subtask) findRow(ctx context.Context, err error) {
+	if e, ok := errors.AsType[*stage.RowError](err); ok && e.Finder != nil && s.Plan.Source.Traits().Rereadable {
+		e.Row = e.Finder.FindRow(ctx, func(yield func(*columnar.Batch) bool) { s.reread(ctx, yield) })
+	}
+}
+
+// reread decodes the current unit again. It stops at any error, since only a message depends on it.
+func (s *subtask) reread(ctx context.Context, yield func(*columnar.Batch) bool) {
+	decoder := &Decoder{}
+	var batch columnar.Batch
+	for i, r := range s.unitWork {
+		if i == 0 {
+			r.From = max(r.From, s.unitFrom)
+		}
+		reader, err := s.Source.Open(ctx, r)
+		if err != nil {
+			return
+		}
+		var block source.Block
+		for err = decoder.Use(&s.Plan, reader); err == nil; {
+			if block, err = reader.Next(ctx, format.Limit{}, block); err == nil {
+				_, err = decoder.Decode(ctx, block, &batch)
+			}
+			if err == nil && batch.Rows > 0 && !yield(&batch) {
+				break
+			}
+		}
+		if closed := reader.Close(); closed != nil || err != io.EOF {
+			return
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+)
+
+// bookkeepingDDL creates the tables that all loads into the schema share. Messages quote it.
+func (r relation) bookkeepingDDL() string {
+	return `CREATE TABLE IF NOT EXISTS ` + r.schema + `.clinkctl_metadata (target text, name text COLLATE "C", data bytea NOT NULL, ` +
+		`updated_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (target, name)); ` +
+		`CREATE TABLE IF NOT EXISTS ` + r.schema + `.clinkctl_commits (target text, run text COLLATE "C", artifact text, receipt text, mode text NOT NULL, ` +
+		`row_count bigint, seq bigint GENERATED ALWAYS AS IDENTITY, loaded_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (target, run, artifact));`
+}
+
+// setupSQL is what an administrator runs for a role that may not create the bookkeeping tables.
+func (r relation) setupSQL(role string) string {
+	return fmt.Sprintf("%s GRANT SELECT, INSERT, UPDATE ON %[2]s.clinkctl_metadata, %[2]s.clinkctl_commits TO %s;", r.bookkeepingDDL(), r.schema, role)
+}
+
+func (s *sink) createBookkeeping(ctx context.Context, conn *pgconn.PgConn, role string) error {
+	risk, err := s.publicationRisk(ctx, conn)
+	if err != nil {
+		return err
+	}
+	if risk != "" {
+		s.announcements = []string{risk + "; " + s.subscriberAdvice()}
+	}
+	err = conn.Exec(ctx, lockDDL+s.bookkeepingDDL()).Close()
+	if sqlState(err) == insufficientPrivilege {
+		return fmt.Errorf("create %s and %s: %w; grant the CREATE privilege on the schema, or have an administrator run: %s", s.metadata, s.commits, err, s.setupSQL(role))
+	} else if err != nil {
+		return fmt.Errorf("create %s and %s: %w; the schema must exist", s.metadata, s.commits, err)
+	}
+	return nil
+}
+
+// Announcements implements stage.Announcer.
+func (s *sink) Announcements() []string { return s.announcements }
+
+// Announcements implements stage.Announcer.
+func (s upsertSink) Announcements() []string { return s.table.announcements }
+
+// publicationRisk describes the publications that include any new table in the schema, or returns "".
+func (r relation) publicationRisk(ctx context.Context, conn *pgconn.PgConn) (string, error) {
+	facts, err := dbconn.Query(ctx, conn, "SELECT to_regclass('pg_catalog.pg_publication_namespace') IS NOT NULL FROM pg_publication LIMIT 1")
+	if len(facts) == 0 {
+		return "", err
+	}
+	sql, args := "SELECT quote_ident(pubname) FROM pg_publication p WHERE puballtables", []any{}
+	if facts[0][0] == "t" { // since version 15
+		sql, args = sql+" OR p.oid IN (SELECT pnpubid FROM pg_publication_namespace WHERE pnnspid = to_regnamespace($1))", append(args, r.schema)
+	}
+	names, err := dbconn.Query(ctx, conn, sql+" ORDER BY 1", args...)
+	if len(names) == 0 {
+		return "", err
+	}
+	return fmt.Sprintf("the publication %s includes clinkctl's two bookkeeping tables in %s, and logical replication stops at a subscriber that lacks them",
+		strings.Join(slices.Concat(names...), ", "), r.schema), nil
+}
+
+func (r relation) subscriberAdvice() string {
+	return "on each subscriber, run: CREATE SCHEMA IF NOT EXISTS " + r.schema + "; " + r.bookkeepingDDL()
+}

@@ -1,0 +1,57 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+)
+
+// withTree starts a query in which tree is the table $1 with its partitions and heirs.
+const withTree = `WITH RECURSIVE tree (id) AS (SELECT $1::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id) `
+
+// traits are the properties of a table that decide how it is loaded.
+type traits struct {
+	unlogged, selfReferencing bool
+	rowSecurity               bool // for this role
+	notifies                  bool // see triggersNotify
+	needsText                 bool // the load cannot start with a binary COPY
+}
+
+func (s *sink) readTraits(ctx context.Context, conn *pgconn.PgConn) (traits, error) {
+	rows, err := dbconn.Query(ctx, conn, withTree+`SELECT relpersistence = 'u', EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND confrelid = c.oid),
+			row_security_active(c.oid), EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgtype & 5 = 4),
+			EXISTS (SELECT FROM pg_trigger WHERE tgrelid IN (TABLE tree) AND NOT tgisinternal)
+		FROM pg_class c WHERE oid = $1::regclass`, s.name)
+	if err != nil {
+		return traits{}, err
+	}
+	row := rows[0]
+	t := traits{unlogged: row[0] == "t", selfReferencing: row[1] == "t", rowSecurity: row[2] == "t"}
+	// A self-referencing foreign key or a statement trigger needs all rows in one COPY.
+	t.needsText = t.selfReferencing || row[3] == "t" || t.rowSecurity
+	if row[4] == "t" && s.prepares && s.twoPhase == "auto" {
+		t.notifies, err = s.triggersNotify(ctx, conn)
+	}
+	return t, err
+}
+
+// triggersNotify reports whether a trigger may do what a prepared transaction cannot, which the server
+// tells only at the end. It follows the names of functions and tables through the triggers' source text.
+func (s *sink) triggersNotify(ctx context.Context, conn *pgconn.PgConn) (bool, error) {
+	events := 4 // INSERT, in pg_trigger.tgtype
+	if s.Mode == "replace" {
+		events |= 8 // DELETE
+	}
+	rows, err := dbconn.Query(ctx, conn, withTree+`, named (name, code) AS (
+			SELECT lower(proname), lower(prosrc) COLLATE "C" FROM pg_proc WHERE pronamespace <> 'pg_catalog'::regnamespace
+			UNION ALL SELECT lower(relname), lower(prosrc) COLLATE "C" FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid JOIN pg_proc p ON p.oid = tgfoid
+				WHERE NOT tgisinternal AND tgrelid NOT IN (TABLE tree)
+		), reached (code) AS (
+			SELECT lower(prosrc) COLLATE "C" FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid
+				WHERE tgrelid IN (TABLE tree) AND NOT tgisinternal AND tgenabled <> 'D' AND tgtype & $2::int <> 0
+			UNION SELECT n.code FROM reached r, regexp_split_to_table(r.code, '\W+') word JOIN named n ON n.name = word COLLATE "C")
+		SELECT 1 FROM reached WHERE code ~ '\m((pg_)?notify|triggered_change_notification|temp(orary)?\s+table)\M' LIMIT 1`, s.name, events)
+	return len(rows) > 0, err
+}

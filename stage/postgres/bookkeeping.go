@@ -30,7 +30,7 @@ func (s *sink) createBookkeeping(ctx context.Context, conn *pgconn.PgConn, role 
 		return err
 	}
 	if risk != "" {
-		s.announcements = []string{risk + "; " + s.subscriberAdvice()}
+		s.announcements = []string{risk + "; " + s.subscriberAdvice(conn)}
 	}
 	err = conn.Exec(ctx, lockDDL+s.bookkeepingDDL()).Close()
 	if sqlState(err) == insufficientPrivilege {
@@ -65,6 +65,11 @@ func (r relation) publicationRisk(ctx context.Context, conn *pgconn.PgConn) (str
 		strings.Join(slices.Concat(names...), ", "), r.schema), nil
 }
 
-func (r relation) subscriberAdvice() string {
-	return "on each subscriber, run: CREATE SCHEMA IF NOT EXISTS " + r.schema + "; " + r.bookkeepingDDL()
+// subscriberAdvice avoids double quotes if it can, because a log line escapes them.
+func (r relation) subscriberAdvice(conn *pgconn.PgConn) string {
+	ddl := r.bookkeepingDDL()
+	if conn.ParameterStatus("server_encoding") == "UTF8" {
+		ddl = strings.ReplaceAll(ddl, `COLLATE "C"`, "COLLATE ucs_basic") // the same order
+	}
+	return "on each subscriber, run: CREATE SCHEMA IF NOT EXISTS " + r.schema + "; " + ddl
 }

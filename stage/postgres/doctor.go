@@ -142,9 +142,9 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 	}
 	risk, failed := s.publicationRisk(ctx, conn)
 	if risk != "" && metadata {
-		d.Pass("logical replication", risk+"; "+s.subscriberAdvice())
+		d.Pass("logical replication", risk+"; "+s.subscriberAdvice(conn))
 	} else if risk != "" {
-		d.Warn("logical replication", risk, s.subscriberAdvice())
+		d.Warn("logical replication", risk, s.subscriberAdvice(conn))
 	}
 	return errors.Join(err, failed)
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// advised returns the rest of the line after a phrase. A log line has its quotes escaped.
+// advised returns the rest of the line after a phrase. A log line ends with a quote.
 func (d *database) advised(text, phrase string) string {
 	d.T.Helper()
 	_, rest, found := strings.Cut(text, phrase)
@@ -17,7 +17,7 @@ func (d *database) advised(text, phrase string) string {
 		d.T.Fatalf("no %q in: %s", phrase, text)
 	}
 	rest, _, _ = strings.Cut(rest, "\n")
-	return strings.ReplaceAll(strings.TrimSuffix(rest, `"`), `\"`, `"`)
+	return strings.TrimSuffix(rest, `"`)
 }
 
 // warnings runs a load and returns the warnings in its JSON result.

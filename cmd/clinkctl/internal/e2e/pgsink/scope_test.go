@@ -97,7 +97,6 @@ func TestInvalidScopes(t *testing.T) {
 
 func TestOnlyOverlappingScopesWait(t *testing.T) {
 	bothServers(t, days, func(_ *testing.T, d *database, _ bool) {
-		d.Call(harness.Wiring(backend()), d.dayArgs("first", "4,2026-01-04")...).Exits(0, "")
 		p, action := d.pause(afterDecision(), d.dayArgs("a", "10,2026-01-01", "--replace-where", monday)...)
 		d.exits(0, d.dayArgs("b", "20,2026-01-02", impatient, "--replace-where", tuesday+" AND id = 20")...)
 		d.exits(0, d.dayArgs("c", "30,2026-01-03", impatient)...)
@@ -108,7 +107,7 @@ func TestOnlyOverlappingScopesWait(t *testing.T) {
 		action <- tcpproxy.Forward
 		d.Wait(p).Exits(0, "")
 		d.Wait(waiting).Exits(0, "")
-		d.assertIDs("2 3 4 12 20 30")
+		d.assertIDs("2 3 12 20 30")
 	})
 }
 
@@ -133,7 +132,13 @@ func TestOldScopedReplace(t *testing.T) {
 		"old whole table":      {afterDecision, "--mode=replace", where + tuesday, "20,2026-01-02", 4, "1 3 20"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bothServers(t, days, func(_ *testing.T, d *database, _ bool) {
+			t.Parallel()
+			servers := []string{"POSTGRES_STOCK"} // a rebuild makes the same checks as a replay
+			if name == "other day" || name == "append in scope" {
+				servers = append(servers, "POSTGRES")
+			}
+			for _, server := range servers {
+				d := newDatabase(t, server, days)
 				d.loseTransaction(c.killAt(), d.dayArgs("old", "10,2026-01-01", c.old))
 				d.exits(0, d.dayArgs("new", c.row, c.newer)...)
 				d.exits(c.code, "resume", "--state", d.Path("old"))
@@ -142,7 +147,8 @@ func TestOldScopedReplace(t *testing.T) {
 					d.exits(0, "resume", "--state", d.Path("old"))
 					d.assertIDs("2 3 10")
 				}
-			})
+				d.assertNothingOpen()
+			}
 		})
 	}
 }
@@ -155,6 +161,16 @@ func TestLostScopedReplacesEndInOrder(t *testing.T) {
 	d.exits(0, "resume", "--state", d.Path("a"))
 	d.exits(0, "resume", "--state", d.Path("b"))
 	d.assertIDs("2 3 11")
+}
+
+func TestUpsertYieldsToNewerScopedReplace(t *testing.T) {
+	t.Parallel()
+	d := newDatabase(t, "POSTGRES", days+"ALTER TABLE orders ADD PRIMARY KEY (id)")
+	p, action := d.pause(after("upsert/claim"), d.dayArgs("old", "10,2026-01-01", "--mode=upsert", "--primary-key=id")...)
+	d.exits(0, d.dayArgs("new", "20,2026-01-01", "--replace-where", monday)...)
+	action <- tcpproxy.Forward
+	d.Wait(p).Exits(4, "").Says("superseded")
+	d.assertIDs("2 3 20")
 }
 
 func TestReleaseAndScopes(t *testing.T) {

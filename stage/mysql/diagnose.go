@@ -40,7 +40,7 @@ func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d s
 	if err == nil {
 		_, err = s.Layout(ctx, source, false)
 	}
-	d.Try("columns, key and privileges", err, "correct the table or the job; the user needs SELECT, INSERT and UPDATE")
+	d.Try("columns, key and privileges", err, "correct the table or the job; the user needs SELECT, INSERT and UPDATE, and DELETE for a replace")
 	if err := s.check(ctx, "DELETE FROM "+s.name+" WHERE false"); err != nil && s.Mode == "upsert" {
 		d.Warn("DELETE privilege", err.Error(), "grant it if the source has deletes")
 	}

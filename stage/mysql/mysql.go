@@ -1,5 +1,5 @@
-// Package mysql upserts into and appends to a MySQL or MariaDB table, through package upsert. Each
-// batch is one InnoDB transaction that also advances the run's receipt.
+// Package mysql writes to a MySQL or MariaDB table, through package upsert. Each batch, or a whole
+// replace, is one InnoDB transaction that also advances the run's receipt.
 package mysql
 
 import (
@@ -27,7 +27,7 @@ type settings struct {
 func common(s *settings) *upsert.Settings { return &s.Settings }
 
 var (
-	modes      = []string{"append", "upsert"}
+	modes      = []string{"append", "replace", "upsert"}
 	defaults   = settings{upsert.Settings{Mode: "append", BatchRows: 16384}, 30 * time.Second}
 	ownOptions = []options.Option[settings]{
 		{Name: "lock_timeout", Help: "maximum time to wait for a lock that another transaction holds",
@@ -43,7 +43,7 @@ func Backend(random io.Reader) stage.Backend {
 	return stage.Backend{
 		Name: backendName, Scheme: backendName, Aliases: []string{"mariadb"},
 		NoSets:       "a table has no directories",
-		Keeps:        "use mode: upsert with delete_missing for a table",
+		Keeps:        "use mode: replace for a table",
 		Options:      options.Known(ownOptions, defaults),
 		Expand:       expand,
 		Columns:      sourceColumns,

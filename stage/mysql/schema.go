@@ -91,6 +91,11 @@ func sourceColumns(ctx context.Context, at stage.Place, inferred []columnar.Colu
 	if err != nil || all == nil {
 		return nil, err
 	}
+	if len(inferred) == 0 && s.Mode == "replace" { // an empty source can still replace the table's rows
+		for _, c := range all {
+			inferred = append(inferred, columnar.Column{Name: c.name})
+		}
+	}
 	matched, err := s.match(all, inferred)
 	for i, c := range matched {
 		inferred[i] = columnar.Column{Name: inferred[i].Name, Type: c.sourceType(inferred[i].Type)}
@@ -129,6 +134,11 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 	matched, err := s.match(all, source.Columns)
 	if err != nil {
 		return l, err
+	}
+	if s.Mode == "replace" {
+		if _, err := s.removal(ctx, all); err != nil {
+			return l, err
+		}
 	}
 	triggers, err := s.query(ctx, `SELECT 1 FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?
 		AND action_timing = 'BEFORE' AND event_manipulation = 'INSERT'`, s.database, s.bareName)

@@ -16,13 +16,14 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// claimTables takes the claim of every upsert sink that the run has rows for. It goes in identity
+// claimTables takes the claim of every table in which the run changes rows. It goes in identity
 // order, so that two runs cannot wait for each other.
 func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) error {
 	rows := make([]int64, len(ar.Sinks))
 	var order []int
 	for h := range ar.State().Kept() {
-		if rows[h.Sink] += h.Rows; ar.Plan.Sinks[h.Sink].Upserts() && !slices.Contains(order, h.Sink) {
+		s := ar.Plan.Sinks[h.Sink]
+		if rows[h.Sink] += h.Rows; s.Records != nil && !s.Appends() && !slices.Contains(order, h.Sink) {
 			order = append(order, h.Sink)
 		}
 	}

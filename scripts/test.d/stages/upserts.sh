@@ -17,5 +17,5 @@ default:upsert-mariadb() { upsert_suite mariadb TestMySQL; }
 conda:upsert-mysql() { upsert_suite mysql TestMySQL; }
 
 long:kill-upsert-postgres() { upsert_kills postgres TestPostgres; }
-long:kill-upsert-mariadb() { upsert_kills mariadb TestMySQL; }
-long:kill-upsert-mysql() { upsert_kills mysql TestMySQL; }
+long:kill-upsert-mariadb() { upsert_kills mariadb 'TestMySQL(Replaces)?'; }
+long:kill-upsert-mysql() { upsert_kills mysql 'TestMySQL(Replaces)?'; }

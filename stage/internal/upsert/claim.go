@@ -61,6 +61,10 @@ func (s *Sink) Claim(ctx context.Context, run, export runstate.Token, owner []by
 			return false, err
 		case c.Holder.Run != "":
 			return false, stage.ErrBusy
+		case s.replaces():
+			if err := s.checkReplace(ctx, run); err != nil {
+				return false, err
+			}
 		case c.Last.Export > export && c.Last.Export != preceding: // else only its clock was ahead
 			return false, Superseded(c.Last.Export)
 		}

@@ -36,6 +36,9 @@ func (s *Sink) PublishAll(ctx context.Context, handles []runstate.Handle) error 
 		if err != nil || r.File == len(r.files) {
 			return err
 		}
+		if s.replaces() {
+			return s.replace(ctx, r, handles)
+		}
 		return s.guarded(ctx, func() error {
 			p := publisher{sink: s, receipt: r, reported: r.File, batch: &buffer{}, spare: &buffer{}}
 			err := p.publish(ctx, handles)

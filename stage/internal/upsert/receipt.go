@@ -40,6 +40,7 @@ type receipt struct {
 	Row     int64    `json:"row"`              // rows applied of the next one
 	Fenced  []string `json:"fenced,omitempty"` // files that were declared lost
 	stage.Changes
+	Replaced *replaced `json:"replaced,omitempty"`
 
 	run    runstate.Token
 	stored []byte // nil if the run has no receipt
@@ -91,7 +92,7 @@ func (s *Sink) openReceipt(ctx context.Context, run runstate.Token) (receipt, er
 	if err != nil || r.stored != nil {
 		return r, err
 	}
-	if s.keyed() && c.Holder.Run != run {
+	if (s.keyed() || s.replaces()) && c.Holder.Run != run {
 		return r, errUnclaimed
 	}
 	if r.Changes, err = s.earlierChanges(ctx, c, run); err != nil {

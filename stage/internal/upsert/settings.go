@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/dbconn"
@@ -51,7 +52,7 @@ func BatchOption[S any](of func(*S) *Settings) options.Option[S] {
 		Read: options.Whole(func(s *S) *int { return &of(s).BatchRows }, 1, maxBatchRows)}
 }
 
-// Capabilities describes a place in upsert or append mode.
+// Capabilities describes a place in any mode.
 func Capabilities(at stage.Place, modes ...string) stage.Capabilities {
 	c := stage.Capabilities{Ordered: true, Spools: true, Guarantee: stage.AtLeastOnce, Modes: modes}
 	var s Settings
@@ -60,6 +61,9 @@ func Capabilities(at stage.Place, modes ...string) stage.Capabilities {
 	if s.Mode == "upsert" {
 		c.Guarantee, c.PrimaryKey, c.DeleteMissing = stage.EffectivelyOnce, s.PrimaryKey, s.DeleteMissing
 		c.VersionColumn = s.VersionColumn
+	}
+	if s.Mode == "replace" && slices.Contains(modes, s.Mode) {
+		c.Guarantee, c.SingleUnit, c.Replaces, c.Scope = "", true, true, s.ReplaceWhere
 	}
 	return c
 }

@@ -46,6 +46,8 @@ type Sink struct {
 	preceding runstate.Token // the last export that had committed when this process began a run
 	listed    runstate.Token // the run whose files are cached
 	listing   []File
+
+	firstAttempt runstate.Token // the run whose first attempt this process has staged
 }
 
 var _ interface {
@@ -56,6 +58,7 @@ var _ interface {
 	stage.GroupPublisher
 	stage.Claimer
 	stage.Rewinder
+	stage.Replacer
 	stage.Sweeper
 	stage.Lister
 	stage.MarkLister

@@ -87,6 +87,11 @@ func (s *Sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
 
 // Open implements stage.Stager.
 func (s *Sink) Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (stage.Writer, error) {
+	if a.Attempt <= 1 {
+		s.mu.Lock()
+		s.firstAttempt = a.Run
+		s.mu.Unlock()
+	}
 	return s.RestageRows(ctx, a, schema, runstate.Handle{})
 }
 

@@ -1,0 +1,177 @@
+package upsert
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/internal/scope"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// A replace holds the table's claim like an upsert, but applies all its rows in one transaction.
+
+// Replacer is a Store that supports mode replace.
+type Replacer interface {
+	// Replace performs r in one transaction. Its errors are those of Table.Apply.
+	Replace(ctx context.Context, r Replacement) error
+}
+
+// Replacement deletes the rows in the store's scope and inserts others.
+type Replacement struct {
+	Columns Columns
+	// Rows passes the new rows to insert, in batches that it must not keep.
+	Rows func(insert func([]Op) error) error
+	// Start is the transaction's first write, which makes other publishers of the run wait.
+	Start Swap
+	// Finish returns its last write.
+	Finish func(removed int64) Swap
+}
+
+// replaced is the part of a receipt that describes a finished replace.
+type replaced struct {
+	Scope   string `json:"scope,omitempty"`
+	Removed int64  `json:"removed"`
+	Dropped bool   `json:"dropped,omitempty"` // a newer replace covers it, so it changed nothing
+}
+
+func (s *Sink) replaces() bool { return s.cfg.Mode == "replace" }
+
+// Removed implements stage.Replacer.
+func (s *Sink) Removed(ctx context.Context, run runstate.Token) (rows int64, known bool, err error) {
+	r, err := s.receipt(ctx, run)
+	if r.Replaced == nil {
+		return 0, false, err
+	}
+	return r.Replaced.Removed, true, err
+}
+
+// overtaker returns a newer run whose rows a replace might delete, or "". It prefers a replace that
+// covers the whole scope. Appends and upserts count only if they began after since, in Unix
+// microseconds, and not during the replace's first attempt, which a frequent job would starve.
+func (s *Sink) overtaker(ctx context.Context, run runstate.Token, since int64) (newer runstate.Token, covers bool, err error) {
+	ours, err := scope.Parse(s.cfg.ReplaceWhere)
+	if err != nil {
+		return "", false, err
+	}
+	names, err := s.list(ctx, receiptRecord(""))
+	if err != nil {
+		return "", false, err
+	}
+	s.mu.Lock()
+	latest, firstAttempt := max(run, s.preceding), s.firstAttempt == run
+	s.mu.Unlock()
+	for _, name := range names {
+		other := runstate.Token(strings.TrimPrefix(name, receiptRecord("")))
+		if other <= latest {
+			continue
+		}
+		var r receipt
+		if _, err := s.load(ctx, name, &r); err != nil {
+			return "", false, err
+		}
+		if r.Replaced == nil {
+			if !firstAttempt && r.Upserts+r.Deletes > 0 && other.Began().UnixMicro() >= since {
+				newer = other
+			}
+			continue
+		}
+		switch theirs, err := scope.Parse(r.Replaced.Scope); {
+		case err != nil:
+			return "", false, fmt.Errorf("decode the metadata record %s: %w", name, err)
+		case theirs.Covers(ours):
+			return other, true, nil
+		case theirs.Overlaps(ours) && !r.Replaced.Dropped:
+			newer = other
+		}
+	}
+	return newer, false, nil
+}
+
+// checkReplace keeps a replace that has been overtaken from being decided.
+func (s *Sink) checkReplace(ctx context.Context, run runstate.Token) error {
+	newer, _, err := s.overtaker(ctx, run, 0)
+	if newer != "" {
+		return Superseded(newer)
+	}
+	return err
+}
+
+// replace applies a decided run completely or not at all.
+func (s *Sink) replace(ctx context.Context, r receipt, handles []runstate.Handle) error {
+	if len(r.Fenced) > 0 || len(handles) != len(r.files) {
+		return fmt.Errorf("%w: some of the run's rows were declared lost, so it cannot replace any", stage.ErrRejected)
+	}
+	_, columns, err := s.decode(handles[0]) // a replace has only one artifact
+	if err != nil {
+		return err
+	}
+	newer, covers, err := s.overtaker(ctx, r.run, r.Base)
+	switch {
+	case err != nil:
+		return err
+	case covers:
+		r.File, r.Replaced = len(r.files), &replaced{Scope: s.cfg.ReplaceWhere, Dropped: true}
+		return s.swap(ctx, r.advance())
+	case newer != "":
+		return fmt.Errorf("%w: the newer run %s has written to the table since this replace was interrupted, and its rows might be deleted", stage.ErrRejected, newer)
+	}
+	defer s.heartbeat(ctx, r.run)()
+	return s.guarded(ctx, func() error {
+		return s.store.(Replacer).Replace(ctx, Replacement{
+			Columns: columns,
+			Rows:    func(insert func([]Op) error) error { return s.readInOrder(ctx, handles, insert) },
+			Start:   r.advance(),
+			Finish: func(removed int64) Swap {
+				r.File, r.Upserts, r.Replaced = len(r.files), totalRows(r.files), &replaced{Scope: s.cfg.ReplaceWhere, Removed: removed}
+				return r.advance()
+			},
+		})
+	})
+}
+
+// readInOrder visits every row of the handles, in non-empty batches.
+func (s *Sink) readInOrder(ctx context.Context, handles []runstate.Handle, visit func([]Op) error) error {
+	var b buffer
+	var seq int64
+	for _, h := range handles {
+		err := s.read(ctx, h, 0, func(record []byte) error {
+			op := decodeOp(record)
+			seq++
+			op.Seq = seq
+			if b.add(op); !s.full(&b) {
+				return nil
+			}
+			defer b.reset()
+			return visit(b.ops)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if len(b.ops) == 0 {
+		return nil
+	}
+	return visit(b.ops)
+}
+
+// heartbeat shows Claimant that the run is alive while its receipt is uncommitted.
+func (s *Sink) heartbeat(ctx context.Context, run runstate.Token) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var beating errgroup.Group
+	beating.Go(func() error {
+		for retry.Sleep(ctx, s.cfg.Watch/4) == nil {
+			// At worst, another process takes the run for dead and waits for its transaction.
+			_ = s.updateClaim(ctx, func(c *claim) (bool, error) { return c.Holder.Run == run, nil })
+		}
+		return nil
+	})
+	return func() {
+		cancel()
+		_ = beating.Wait()
+	}
+}

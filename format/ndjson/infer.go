@@ -29,7 +29,18 @@ func (p *sampler) Columns() []columnar.Column {
 	for i, c := range columns {
 		columns[i].Sample = p.columns.byName[c.Name].sample(p.records, len(columns))
 	}
+	if p.format.keepStrings {
+		timesToStrings(columns)
+	}
 	return columns
+}
+
+func timesToStrings(columns []columnar.Column) {
+	for i, c := range columns {
+		if timesToStrings(c.Type.Fields); c.Type.Kind.Temporal() {
+			columns[i].Type = columnar.Type{Kind: columnar.String}
+		}
+	}
 }
 
 // Sample is as format.Sampler has it. Of what the options say, it leaves keys that are twice, and what is no character, to the

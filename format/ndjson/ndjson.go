@@ -35,6 +35,7 @@ type Format struct {
 	policy      jsontext.Policy
 	limit       int // how many bytes a line can have, its line feed aside
 	parsed      bool
+	keepStrings bool
 }
 
 // New makes the format from its options.
@@ -52,6 +53,7 @@ func read(o *format.Options) Format {
 		policy:      jsontext.ReadPolicy("ndjson", o),
 		limit:       int(o.Size("max_record", "maximum size of a line; a longer line fails the run, even with on_bad_row: reject", format.MaxRecord, 1, format.MaxRecord)),
 	}
+	f.keepStrings = o.Choice("strings", "inferred type of strings that hold dates or times; keep leaves them as they are written", "infer", "keep") == "keep"
 	f.parsed = f.policy.Duplicates != jsontext.DuplicatesFail || f.policy.Surrogates == jsontext.TextReplace || f.policy.InvalidUTF8 == jsontext.TextReplace
 	return f
 }

@@ -36,6 +36,8 @@ type Capabilities struct {
 	Scope string `json:"replace_where,omitempty"`
 	// VersionColumn is set if an upsert leaves alone a row that has a higher value in it.
 	VersionColumn string `json:"version_column,omitempty"`
+	// TombstoneKey is the key column of a topic that receives a delete as a record without a value.
+	TombstoneKey string `json:"tombstone_key,omitempty"`
 	// Sifts means that the sink's writers implement Sifter.
 	Sifts bool `json:"-"`
 	// Modes lists every mode of the backend, whichever is configured; nil means only append.

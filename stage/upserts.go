@@ -77,6 +77,11 @@ func NextChange(b *columnar.Batch, c *columnar.Cursor) (Change, *format.DataErro
 	if c.Type().Kind == columnar.JSON {
 		text = bytes.Trim(text, `"`)
 	}
+	return ParseChange(text)
+}
+
+// ParseChange reads the text of a RowKind value.
+func ParseChange(text []byte) (Change, *format.DataError) {
 	switch string(text) {
 	case "", "insert", "update_after":
 		return Upsert, nil

@@ -22,9 +22,16 @@ func (p Plan) ReadsRowKind() bool {
 
 // AddRowKind makes an upsert of NDJSON read row kinds, which may first appear in any record.
 func (p *Plan) AddRowKind() {
-	if p.OnlyUpserts() && p.Source.Format == "ndjson" && p.Source.Options["missing"] != "fail" && p.Select == "" && len(p.Columns) > 0 && !p.ReadsRowKind() {
+	if p.OnlyChangelogs() && p.Source.Format == "ndjson" && p.Source.Options["missing"] != "fail" && p.Select == "" && len(p.Columns) > 0 && !p.ReadsRowKind() {
 		p.Columns = append(slices.Clip(p.Columns), runstate.Column{Name: stage.RowKind, Type: "string"})
 	}
+}
+
+// OnlyChangelogs reports whether every row sink upserts or sends tombstones.
+func (p Plan) OnlyChangelogs() bool {
+	return len(p.Sinks) > 0 && !slices.ContainsFunc(p.Sinks, func(s Sink) bool {
+		return !s.Rejects && !s.Upserts() && (s.Records == nil || s.Records.TombstoneKey == "")
+	})
 }
 
 // Appends reports whether the sink is a table or topic whose rows a later run cannot replace.

@@ -79,9 +79,9 @@ func (s *sink) CompareRows(ctx context.Context, _ *columnar.Schema, published []
 			where.include(r.extent)
 		}
 	})
-	for _, h := range expected {
+	for i, h := range expected {
 		if diff.Compared += h.Rows; err == nil {
-			err = s.addSpooled(ctx, h, rows)
+			err = s.addSpooled(ctx, expected[i:], rows)
 		}
 	}
 	if err == nil && len(where.Offsets) > 0 {
@@ -94,21 +94,24 @@ func (s *sink) CompareRows(ctx context.Context, _ *columnar.Schema, published []
 	return diff, err
 }
 
-func (s *sink) addSpooled(ctx context.Context, h runstate.Handle, rows *multiset.Diff) error {
-	file, err := s.spool.Open(ctx, h)
+// addSpooled adds the records of the first handle.
+func (s *sink) addSpooled(ctx context.Context, handles []runstate.Handle, rows *multiset.Diff) error {
+	records, err := s.readRecords(ctx, handles)
 	if err != nil {
 		return err
 	}
-	defer file.Close()
+	defer records.file.Close()
 	for {
-		record, err := file.Next()
+		record, err := records.next(ctx)
 		if err == io.EOF {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		rows.Add(multiset.Expected, record)
+		if record != nil {
+			rows.Add(multiset.Expected, record)
+		}
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -38,6 +39,13 @@ func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d s
 	}
 	if exists && metadata.writeOnly {
 		d.Fail("receipts", "not authorized to read topic "+metadata.name, "grant the Read ACL on it")
+	}
+	if exists {
+		warnings, _ := c.checkLogStart(ctx, metadata) // the other checks report an unreachable broker
+		for _, w := range warnings {
+			problem, fix, _ := strings.Cut(w, "; ")
+			d.Warn("receipts", problem, fix)
+		}
 	}
 	data.leader = cmp.Or(brokers.NodeIDs()...) // any broker can report its limit
 	s := &sink{cluster: c, id: "check", data: data, log: newMetadataLog(c, metadata, "")}

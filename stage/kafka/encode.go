@@ -11,22 +11,27 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
 	"github.com/clinkctl/clinkctl/format/rowtext"
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
 // layout maps columns to the parts of a record.
 type layout struct {
-	columns   []columnar.Column // none for raw lines
-	fields    []int             // the key's column, or -1, and then those of the headers
-	nonFinite format.NonFinite
-	topic     topic
-	compacted bool
-	overhead  int // bytes that count toward max.message.bytes but are not spooled
+	columns    []columnar.Column // none for raw lines
+	fields     []int             // the key's column, or -1, and then those of the headers
+	names      []string          // of the fields, and then stage.RowKind with tombstones
+	tombstones bool
+	rowKind    int // its column, or -1
+	nonFinite  format.NonFinite
+	topic      topic
+	compacted  bool
+	overhead   int // bytes that count toward max.message.bytes but are not spooled
 }
 
 func newLayout(s settings, t topic, columns []columnar.Column) (*layout, error) {
 	l := &layout{columns: columns, nonFinite: format.NonFinite(s.nonFinite), topic: t,
-		compacted: strings.Contains(t.cleanup, "compact"), overhead: batchOverhead}
+		compacted: strings.Contains(t.cleanup, "compact"), overhead: batchOverhead,
+		names: append([]string{s.key}, s.headers...), tombstones: s.tombstones, rowKind: -1}
 	if l.compacted && s.key == "" {
 		return nil, fmt.Errorf("topic %s is compacted, so its records need a key; set the kafka option key", t.name)
 	}
@@ -34,7 +39,7 @@ func newLayout(s settings, t topic, columns []columnar.Column) (*layout, error) 
 	for _, c := range columns {
 		names = append(names, c.Name)
 	}
-	for _, name := range append([]string{s.key}, s.headers...) {
+	for _, name := range l.names {
 		column := slices.Index(names, name)
 		if name == "" {
 			column = -1
@@ -46,7 +51,26 @@ func newLayout(s settings, t topic, columns []columnar.Column) (*layout, error) 
 	for _, name := range s.headers {
 		l.overhead += len(name) + headerOverhead
 	}
+	if s.tombstones {
+		l.names, l.rowKind = append(l.names, stage.RowKind), slices.Index(names, stage.RowKind)
+		if l.rowKind < 0 && len(columns) > 0 {
+			return nil, fmt.Errorf("tombstones need the column %s; export it, or remove the option", stage.RowKind)
+		}
+		if problems := stage.CheckChangelog(columns, nil); problems != nil {
+			return nil, problems[0]
+		}
+	}
 	return l, jsontext.CheckNames(columns)
+}
+
+func (l *layout) needsKey() bool { return l.compacted || l.tombstones }
+
+func (l *layout) nullKey() error {
+	reason := fmt.Sprintf("is NULL, but the compacted topic %s requires a key", l.topic.name)
+	if l.tombstones {
+		reason = "is NULL, but a changelog needs a key"
+	}
+	return &format.DataError{Offset: format.Unplaced, Column: l.names[0], Reason: reason}
 }
 
 // part encodes rows as spool records.
@@ -57,6 +81,9 @@ type part struct {
 	objects *rowtext.Writer   // nil for raw lines
 	members []string          // the text before each column's value
 	cursors []columnar.Cursor // one per field
+	kinds   columnar.Cursor
+	change  stage.Change // of the last row, with tombstones
+	found   [][]byte     // the members of a raw line, by names
 	lines   []byte
 	scratch []byte
 }
@@ -93,11 +120,7 @@ func (p *part) Encode(b *columnar.Batch) (err error) {
 		}
 		lines = p.lines
 	}
-	for i, c := range p.fields {
-		if c >= 0 {
-			p.cursors[i].Reset(&b.Columns[c], p.columns[c].Type)
-		}
-	}
+	p.rewind(b)
 	p.out.Data = slices.Grow(p.out.Data, len(lines)+8*b.Rows)
 	// In unparsed CSV or NDJSON, extra lines are blank or belong to a quoted field.
 	extra := p.objects == nil && bytes.Count(lines, []byte("\n")) > b.Rows
@@ -123,15 +146,28 @@ func (p *part) Encode(b *columnar.Batch) (err error) {
 	return nil
 }
 
+// rewind moves the cursors to the start of a batch.
+func (p *part) rewind(b *columnar.Batch) {
+	for i, c := range p.fields {
+		if c >= 0 {
+			p.cursors[i].Reset(&b.Columns[c], p.columns[c].Type)
+		}
+	}
+	if p.rowKind >= 0 {
+		p.kinds.Reset(&b.Columns[p.rowKind], p.columns[p.rowKind].Type)
+	}
+}
+
 func notOneLine() error {
 	return &format.DataError{Offset: format.Unplaced, Reason: "a record is not exactly one line, so it cannot be sent raw", Advice: "use kafka: {value: json}"}
 }
 
+// addRecord advances every cursor, even past a row that lacks a key or is too large.
 func (p *part) addRecord(b *columnar.Batch, value []byte) error {
-	if p.compacted && p.cursors[0].IsNull() {
-		return &format.DataError{Offset: format.Unplaced, Column: p.columns[p.fields[0]].Name,
-			Reason: fmt.Sprintf("is NULL, but the compacted topic %s requires a key", p.topic.name)}
+	if p.objects == nil && (len(p.names) > 1 || p.names[0] != "") {
+		return p.addLine(value)
 	}
+	keyless := p.needsKey() && p.cursors[0].IsNull()
 	start := p.out.Begin()
 	for i, c := range p.fields {
 		if c < 0 {
@@ -140,6 +176,20 @@ func (p *part) addRecord(b *columnar.Batch, value []byte) error {
 			return jsontext.Within(err, p.columns[c].Name)
 		}
 	}
+	if p.tombstones {
+		var bad *format.DataError
+		if p.change, bad = stage.NextChange(b, &p.kinds); bad != nil {
+			return bad
+		}
+	}
+	if keyless {
+		return p.nullKey()
+	}
+	return p.endRecord(start, value)
+}
+
+func (p *part) endRecord(start int, value []byte) error {
+	value = spooledValue(p.change, value)
 	if size := len(p.out.Data) - start + len(value) + p.overhead; size > p.topic.maxBytes {
 		return &format.DataError{Offset: format.Unplaced, Advice: "shorten the row, or raise the topic's max.message.bytes",
 			Reason: fmt.Sprintf("the Kafka record takes %d bytes, but topic %s accepts at most %d", size, p.topic.name, p.topic.maxBytes)}

@@ -39,8 +39,13 @@ func Backend(random io.Reader) stage.Backend {
 		},
 		Capabilities: func(at stage.Place) stage.Capabilities {
 			c := stage.Capabilities{Ordered: true, Spools: true, Lines: at.Shape["value"] == "raw", Condition: "for read_committed consumers"}
-			if key, ok := at.Shape["key"].(string); ok {
-				c.Identifiers = []string{key}
+			var s settings
+			_ = options.Read(backendName, knownOptions(), at.Shape, &s) // Expand has validated them
+			if s.key != "" {
+				c.Identifiers = []string{s.key}
+			}
+			if s.tombstones {
+				c.TombstoneKey = s.key
 			}
 			return c
 		},
@@ -56,6 +61,8 @@ type sink struct {
 	log    *metadataLog
 	spool  spool.Dir
 	random io.Reader
+
+	warnings []string
 }
 
 // payload is the backend's part of a handle.
@@ -69,14 +76,21 @@ func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (s
 		return nil, stage.Refuse(err)
 	}
 	data, metadata, err := c.openTopics(ctx, create)
+	var warnings []string
+	if err == nil && create {
+		warnings, err = c.checkLogStart(ctx, metadata)
+	}
 	if err != nil {
 		c.client.Close()
 		return nil, err
 	}
 	// Topic IDs are random, so recreating either topic makes a different destination.
 	id := fmt.Sprintf("%.12x", sha256.Sum256(append(metadata.id[:], data.id[:]...)))
-	return &sink{cluster: c, to: at.To, id: id, data: data, log: newMetadataLog(c, metadata, id), spool: spool.At(at, id), random: random}, nil
+	return &sink{cluster: c, to: at.To, id: id, data: data, log: newMetadataLog(c, metadata, id), spool: spool.At(at, id), random: random, warnings: warnings}, nil
 }
+
+// Warnings implements stage.Warner.
+func (s *sink) Warnings() []string { return s.warnings }
 
 func (s *sink) Identity() string { return "~kafka:" + s.id }
 

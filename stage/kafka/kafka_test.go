@@ -44,7 +44,7 @@ func TestExpandRejectsWithoutQuotingSecrets(t *testing.T) {
 		{"a/t", given{"sasl": "plain"}, "requires a user"},
 		{"a/t", given{"mode": "replace"}, "use append"},
 		{"a/t", given{"table": "x"}, "names the topic"},
-		{"a/t", given{"value": "raw", "key": "id"}, "needs columns"},
+		{"a/t", given{"tombstones": true}, "needs a key"},
 		{"a/t", given{"tls": false, "ca_file": "ca.pem"}, "is false"},
 		{"a/t", given{"transaction_timeout": "1ms"}, "from 1s"},
 	} {

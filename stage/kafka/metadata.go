@@ -80,7 +80,7 @@ func (l *metadataLog) refresh(ctx context.Context) error {
 	var end int64
 	err := l.cluster.request(ctx, func(ctx context.Context) (err error) {
 		if _, err = l.cluster.recheck(ctx, l.topic); err == nil {
-			end, err = l.offset(l.cluster.admin.ListEndOffsets(ctx, l.topic.name))
+			end, err = l.topic.offset(l.cluster.admin.ListEndOffsets(ctx, l.topic.name))
 		}
 		return err
 	})
@@ -90,8 +90,9 @@ func (l *metadataLog) refresh(ctx context.Context) error {
 	return l.readTo(ctx, end)
 }
 
-func (l *metadataLog) offset(listed kadm.ListedOffsets, err error) (int64, error) {
-	at, ok := listed.Lookup(l.topic.name, 0)
+// offset returns the listed offset of partition 0.
+func (t topic) offset(listed kadm.ListedOffsets, err error) (int64, error) {
+	at, ok := listed.Lookup(t.name, 0)
 	if err == nil && !ok {
 		err = kerr.UnknownTopicOrPartition
 	}
@@ -177,7 +178,7 @@ func (l *metadataLog) fetch(ctx context.Context, offset int64, maxBytes int32) (
 		opts := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: offset, IsolationLevel: kgo.ReadUncommitted(), Topic: t.name}
 		fetched, after := kgo.ProcessFetchPartition(opts, &resp.Topics[0].Partitions[0], l.decompressor, nil)
 		if offset == 0 && errors.Is(fetched.Err, kerr.OffsetOutOfRange) { // the log starts later
-			after, fetched.Err = l.offset(l.cluster.admin.ListStartOffsets(ctx, t.name))
+			after, fetched.Err = t.offset(l.cluster.admin.ListStartOffsets(ctx, t.name))
 		}
 		if records, next = fetched.Records, after; fetched.Err == nil && next <= offset {
 			return errPending

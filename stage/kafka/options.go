@@ -21,6 +21,7 @@ import (
 type settings struct {
 	value, key, nonFinite string
 	headers               []string
+	tombstones            bool
 
 	compression        string
 	transaction        string
@@ -50,6 +51,8 @@ func knownOptions() []options.Option[settings] {
 			Read: options.Text(func(s *settings) *string { return &s.key }, nil)},
 		{Name: "headers", Shape: true, Help: "Columns to send as record headers of the same name",
 			Read: options.Texts(func(s *settings) *[]string { return &s.headers }, nil)},
+		{Name: "tombstones", Shape: true, Help: "Send the deletes of a changelog as records with a null value; needs key",
+			Read: options.Truth(func(s *settings) *bool { return &s.tombstones })},
 		{Name: "nonfinite", Shape: true, Help: "How to write NaN and infinities, which JSON lacks",
 			Read: options.Choice(func(s *settings) *string { return &s.nonFinite }, "fail", "null", "string")},
 		{Name: "metadata_topic", Shape: true, Help: "Compacted topic for receipts, marks and manifests; created if absent",
@@ -129,8 +132,7 @@ func readSettings(a address, given map[string]any) (settings, error) {
 		invalid bool
 		reason  string
 	}{
-		{"key", s.value == "raw", "needs columns, but raw lines are not parsed; use value: json"},
-		{"headers", s.value == "raw", "needs columns, but raw lines are not parsed; use value: json"},
+		{"tombstones", s.tombstones && s.key == "", "needs a key to delete; set the kafka option key"},
 		{"transaction_bytes", s.transaction == "run", "has no effect with transaction: run; remove it"},
 		{"transaction_timeout", s.transactionTimeout < time.Second || s.transactionTimeout > 24*time.Hour, "must be from 1s to 24h"},
 		{"partitions", !s.create, "applies only to a new topic; remove it, or set create_table"},

@@ -45,7 +45,7 @@ func (s *sink) publish(ctx context.Context, handles []runstate.Handle) error {
 		if p.producer, p.limit, err = s.transactionalProducer(ctx, a.Run); err != nil {
 			return err
 		}
-		p.records = &recordSender{producer: p.producer, topic: s.data.name, headers: s.headers}
+		p.records = &recordSender{producer: p.producer, topic: s.data.name, headers: s.headers, tombstones: s.tombstones}
 		err = p.run(ctx, handles)
 		p.close()
 		if err == nil {
@@ -92,9 +92,9 @@ func (p *publisher) run(ctx context.Context, handles []runstate.Handle) error {
 	if err := p.sink.log.refresh(ctx); err != nil {
 		return err
 	}
-	for _, h := range handles {
+	for i, h := range handles {
 		if r := p.sink.log.receipt(h); !r.Complete {
-			if err := p.sendFile(ctx, h, r.Rows); err != nil {
+			if err := p.sendFile(ctx, handles[i:], r.Rows); err != nil {
 				return err
 			}
 		}
@@ -102,16 +102,17 @@ func (p *publisher) run(ctx context.Context, handles []runstate.Handle) error {
 	return p.commit(ctx)
 }
 
-// sendFile sends the records of a spool file after the first skip, and commits full transactions.
-func (p *publisher) sendFile(ctx context.Context, h runstate.Handle, skip int64) error {
+// sendFile sends the records of the first handle after the first skip, and commits full transactions.
+func (p *publisher) sendFile(ctx context.Context, handles []runstate.Handle, skip int64) error {
 	p.stall.Stop()
-	file, err := p.sink.spool.Open(ctx, h)
+	h := handles[0]
+	records, err := p.sink.readRecords(ctx, handles)
 	if err != nil {
 		return err
 	}
-	defer file.Close()
+	defer records.file.Close()
 	for range skip {
-		if _, err := file.Next(); err != nil {
+		if _, err := records.file.Next(); err != nil {
 			return err
 		}
 	}
@@ -119,14 +120,16 @@ func (p *publisher) sendFile(ctx context.Context, h runstate.Handle, skip int64)
 		return err
 	}
 	for row := skip + 1; p.ctx.Err() == nil; row++ {
-		data, err := file.Next()
+		data, err := records.next(ctx)
 		if err == io.EOF {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		p.records.send(data)
+		if data != nil {
+			p.records.send(data)
+		}
 		p.bytes += int64(len(data))
 		p.spans[len(p.spans)-1].to = row
 		if !p.full() {

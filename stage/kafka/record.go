@@ -50,12 +50,13 @@ type slab struct {
 
 // recordSender sends verified spool records.
 type recordSender struct {
-	producer *producer
-	topic    string
-	headers  []string
-	now      time.Time // read once per slab
-	slab     *slab
-	free     sync.Pool
+	producer   *producer
+	topic      string
+	headers    []string
+	tombstones bool
+	now        time.Time // read once per slab
+	slab       *slab
+	free       sync.Pool
 }
 
 func (d *recordSender) send(spooled []byte) {
@@ -72,7 +73,9 @@ func (d *recordSender) send(spooled []byte) {
 		header.Value, data = cutField(data)
 		r.Headers = append(r.Headers, header)
 	}
-	r.Value = data
+	if len(data) > 0 || !d.tombstones {
+		r.Value = data
+	}
 	d.producer.client.Produce(d.producer.ctx, r, s.promise)
 }
 

@@ -21,23 +21,13 @@ func (s *sink) ScreenRows(_ context.Context, schema *columnar.Schema, b *columna
 	if err != nil {
 		return nil, err
 	}
-	var cursors []*columnar.Cursor
-	for i, c := range p.fields {
-		if c >= 0 {
-			p.cursors[i].Reset(&b.Columns[c], p.columns[c].Type)
-			cursors = append(cursors, &p.cursors[i])
-		}
-	}
+	p.rewind(b)
 	var row int64
 	for line := range bytes.Lines(lines) {
 		row++
 		p.out.Reset()
-		keyless := p.compacted && p.cursors[0].IsNull()
 		if e, ok := errors.AsType[*format.DataError](p.addRecord(b, line[:len(line)-1])); ok {
 			e.Row, bad = row, append(bad, e)
-		}
-		for i := 0; keyless && i < len(cursors); i++ { // addRecord has consumed nothing
-			cursors[i].Skip()
 		}
 	}
 	return bad, nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,6 +18,8 @@ import (
 
 // maxBatchBytes keeps a produce request below the broker's default socket.request.max.bytes.
 const maxBatchBytes = 96 << 20
+
+const uncleanElection = "unclean.leader.election.enable"
 
 type topic struct {
 	name      string
@@ -44,7 +47,7 @@ func (c *cluster) openTopics(ctx context.Context, create bool) (data, metadata t
 		return data, metadata, err
 	}
 	metadata, err = c.openTopic(ctx, c.metadataTopic, create, 1,
-		map[string]*string{"cleanup.policy": new("compact"), "unclean.leader.election.enable": new("false")})
+		map[string]*string{"cleanup.policy": new("compact"), uncleanElection: new("false")})
 	if err == nil && metadata.cleanup != "compact" {
 		err = stage.Refuse(fmt.Errorf("metadata topic %s has cleanup.policy=%s, so receipts could expire; set it to compact", metadata.name, metadata.cleanup))
 	}
@@ -55,7 +58,7 @@ func (c *cluster) openTopic(ctx context.Context, name string, create bool, parti
 	err = c.request(ctx, func(ctx context.Context) error {
 		t, err = c.describe(ctx, name)
 		if create && errors.Is(err, fs.ErrNotExist) {
-			_, err = c.admin.CreateTopic(ctx, int32(partitions), -1, configs, name)
+			err = c.createTopic(ctx, name, partitions, configs)
 			if err == nil || errors.Is(err, kerr.TopicAlreadyExists) {
 				return fmt.Errorf("%w for the new topic to appear", errPending)
 			}
@@ -72,13 +75,42 @@ func (c *cluster) openTopic(ctx context.Context, name string, create bool, parti
 			return fmt.Errorf("read max.message.bytes: %w", err)
 		}
 		t.cleanup, t.maxBytes = config["cleanup.policy"], min(limit, maxBatchBytes)
-		t.unclean = config["unclean.leader.election.enable"] == "true"
+		t.unclean = config[uncleanElection] == "true"
 		return nil
 	})
 	if err != nil {
 		return t, fmt.Errorf("open topic %s: %w", name, err)
 	}
 	return t, nil
+}
+
+// createTopic leaves uncleanElection to the broker if its policy forbids the setting.
+func (c *cluster) createTopic(ctx context.Context, name string, partitions int, configs map[string]*string) error {
+	created, err := c.admin.CreateTopic(ctx, int32(partitions), -1, configs, name)
+	if !isAny(err, kerr.PolicyViolation, kerr.InvalidConfig, kerr.InvalidPartitions, kerr.InvalidReplicationFactor) {
+		return err
+	}
+	if configs[uncleanElection] == nil {
+		return stage.Refuse(fmt.Errorf("the broker refuses to create it (%w): %q; create the topic yourself", err, created.ErrMessage))
+	}
+	configs = maps.Clone(configs)
+	delete(configs, uncleanElection)
+	return c.createTopic(ctx, name, partitions, configs)
+}
+
+// checkLogStart warns if the metadata topic has lost its oldest records. Compaction does not move
+// the start of a log; retention and DeleteRecords do.
+func (c *cluster) checkLogStart(ctx context.Context, metadata topic) (warnings []string, err error) {
+	var start int64
+	err = c.request(ctx, func(ctx context.Context) (err error) {
+		start, err = metadata.offset(c.admin.ListStartOffsets(ctx, metadata.name))
+		return err
+	})
+	if start > 0 && err == nil {
+		warnings = append(warnings, fmt.Sprintf("metadata topic %s has lost its records before offset %d, so a key that was committed before then may be sent again; "+
+			"check the topic before you repeat an old key", metadata.name, start))
+	}
+	return warnings, err
 }
 
 func configValues(resources kadm.ResourceConfigs, err error) (map[string]string, error) {

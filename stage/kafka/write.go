@@ -44,13 +44,14 @@ type writer struct {
 	file   *spool.Writer
 	digest string // that a rebuilt artifact must have
 	nulled int64
+	inPair bool // the last row is an update_before
 	parts  sync.Pool
 }
 
 func (w *writer) NewPart() format.Part {
 	p := w.parts.Get().(*part)
 	p.out.Reset()
-	p.json.Nulled = 0
+	p.json.Nulled, p.change = 0, 0
 	return p
 }
 
@@ -60,7 +61,9 @@ func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 	}
 	p := encoded.(*part)
 	defer w.parts.Put(p)
-	w.nulled += p.json.Nulled
+	if w.nulled += p.json.Nulled; p.change != 0 {
+		w.inPair = p.change == stage.UpdateBefore
+	}
 	return w.file.Append(&p.out)
 }
 

@@ -33,7 +33,7 @@ type comparison struct {
 // historyColumns sets the plan's columns from the job's history and, where that has none, from the sample.
 func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) (err error) {
 	var c *comparison
-	if !r.rules.text || r.Plan.Select != "" || !r.Plan.OnlyUpserts() { // the columns of a changelog vary: deletes have only keys
+	if !r.rules.text || r.Plan.Select != "" || !r.Plan.OnlyChangelogs() { // the columns of a changelog vary: deletes have only keys
 		if c, err = r.compareWithState(now, false); c == nil && err == nil {
 			c, err = r.compareWithManifest(now, r.previous.closest(ctx))
 		}

@@ -26,6 +26,8 @@ func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d s
 	d.Try("topology", s.checkTopology(), "correct the URL")
 	if s.server[evictionPolicy] == "" {
 		d.Warn("eviction", unknownPolicy, "allow the user to run INFO")
+	} else if s.evicts() && !s.appends() {
+		d.Warn("eviction", "maxmemory-policy is "+s.server[evictionPolicy]+", which can evict rows and the record of which runs have committed", "use noeviction unless the server is a cache")
 	} else {
 		d.Try("eviction", s.checkEviction(), "run CONFIG SET maxmemory-policy noeviction")
 	}
@@ -47,17 +49,21 @@ func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d s
 
 func (s *store) checkTopology() error {
 	switch {
-	case s.server["cluster_enabled"] == "1":
-		return errors.New("the server is part of a Redis Cluster, where a batch and its receipt cannot be written together; use a standalone server")
+	case s.server["cluster_enabled"] == "1" && !hasHashTag(s.settings.Table):
+		return errors.New("the server is part of a Redis Cluster, where a batch and its receipt must be in one slot; give the table a hash tag, as in --table '{customers}', or use a standalone server")
 	case s.server["role"] == "slave" || s.server["sentinel_masters"] != "":
 		return errors.New("the server is a replica or a Sentinel; connect to the primary")
 	}
 	return nil
 }
 
+// evicts reports whether the server may evict the metadata.
+func (s *store) evicts() bool { return strings.HasPrefix(s.server[evictionPolicy], "allkeys-") }
+
+// checkEviction allows upserts, because repeating them adds no duplicates.
 func (s *store) checkEviction() error {
-	if policy := s.server[evictionPolicy]; strings.HasPrefix(policy, "allkeys-") {
-		return fmt.Errorf("maxmemory-policy is %s, which can evict the record of which runs have committed; use noeviction, or a volatile-* policy with the ttl option", policy)
+	if s.evicts() && s.appends() {
+		return fmt.Errorf("maxmemory-policy is %s, which can evict the stream and the record of which runs have committed; use noeviction, a volatile-* policy or --mode upsert", s.server[evictionPolicy])
 	}
 	return nil
 }

@@ -130,10 +130,17 @@ func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (s
 }
 
 func (s sink) Condition() string {
+	var risks []string
 	if risk := s.store.durabilityRisk(); risk != "" {
-		return "barring a Redis crash (" + risk + ")"
+		risks = append(risks, "a Redis crash ("+risk+")")
 	}
-	return ""
+	if s.store.evicts() {
+		risks = append(risks, "eviction (maxmemory-policy is "+s.store.server[evictionPolicy]+")")
+	}
+	if risks == nil {
+		return ""
+	}
+	return "barring " + strings.Join(risks, " and ")
 }
 
 func (s sink) Warnings() []string {
@@ -143,14 +150,17 @@ func (s sink) Warnings() []string {
 	return nil
 }
 
-// CompareRows does not report keys as lost if they may have expired.
+// CompareRows does not report keys as lost if they may have expired or been evicted.
 func (s sink) CompareRows(ctx context.Context, schema *columnar.Schema, published []string, expected []runstate.Handle) (stage.RowDiff, error) {
 	diff, err := s.Sink.CompareRows(ctx, schema, published, expected)
-	if err != nil || s.store.ttl == 0 || diff.Missing == 0 || diff.Altered+diff.Extra > 0 || len(published) == 0 {
+	if err != nil || diff.Missing == 0 || diff.Altered+diff.Extra > 0 || len(published) == 0 {
 		return diff, err
 	}
+	if s.store.evicts() {
+		return diff, fmt.Errorf("the server evicts keys, so the absent ones %w", stage.ErrUnverifiable)
+	}
 	a, err := runstate.ParseName(published[0])
-	if err == nil && time.Since(a.Run.Began()) >= s.store.ttl {
+	if err == nil && s.store.ttl > 0 && time.Since(a.Run.Began()) >= s.store.ttl {
 		err = fmt.Errorf("the export is older than its ttl, so the absent keys %w", stage.ErrUnverifiable)
 	}
 	return diff, err

@@ -77,19 +77,47 @@ func connect(ctx context.Context, at stage.Place) (*store, error) {
 		return nil, stage.Refuse(err)
 	}
 	silenceDriver()
-	s.client = redis.NewClient(&redis.Options{
+	config := redis.Options{
 		Addr: e.Hosts[0], Username: e.User, Password: e.Password, DB: database, TLSConfig: secure,
 		AuthEmptyPassword: e.User != "", // or the driver would act as the default user
 		Protocol:          2, DisableIdentity: true, DialerRetries: 1,
 		ReadTimeout: requestTimeout, WriteTimeout: requestTimeout, ContextTimeoutEnabled: true,
-	})
-	if err = s.describeServer(ctx); errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+	}
+	s.client = redis.NewClient(new(config))
+	if hasHashTag(s.settings.Table) {
+		err = s.followSlot(ctx, config)
+	}
+	if err == nil {
+		err = s.describeServer(ctx)
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
 		err = fmt.Errorf("%w; check whether the server requires TLS (rediss://) or a client certificate", err)
 	}
 	if err != nil {
 		return nil, errors.Join(refuse(err), s.Close())
 	}
 	return s, nil
+}
+
+// hasHashTag reports whether a cluster keeps all keys that contain the name in one slot.
+func hasHashTag(name string) bool {
+	_, rest, _ := strings.Cut(name, "{")
+	return strings.IndexByte(rest, '}') > 0
+}
+
+// followSlot connects to the cluster node that serves the table, if that is another one.
+func (s *store) followSlot(ctx context.Context, config redis.Options) error {
+	_, err := s.Get(ctx, stage.IDNote)
+	address, moved := redis.IsMovedError(err)
+	if !moved {
+		return err
+	}
+	if strings.HasPrefix(address, ":") { // the same host
+		address = config.Addr[:strings.LastIndexByte(config.Addr, ':')] + address
+	}
+	config.Addr, err = address, s.client.Close()
+	s.client = redis.NewClient(&config)
+	return err
 }
 
 func (s *store) Close() error { return s.client.Close() }

@@ -216,18 +216,65 @@ func TestRedisSecurity(t *testing.T) {
 	f.assertModel()
 }
 
-func TestRedisServerSettings(t *testing.T) {
+func TestRedisCluster(t *testing.T) {
 	r, f := redisFixture(t, "json")
 	f.snapshot("a", 1, 2)
+	f.at("redis://:"+password+"@"+service(t, "REDIS_CLUSTER")).run(64, "a").Says("Redis Cluster", "--table '{customers}'")
+	for _, node := range []string{"REDIS_CLUSTER", "REDIS_CLUSTER_OWNER"} {
+		r.Client = redis.NewClient(&redis.Options{Addr: service(t, node), Password: password, Protocol: 2})
+		defer r.Close()
+		for deadline := time.Now().Add(harness.Timeout); !strings.Contains(r.do("CLUSTER", "INFO"), "cluster_state:ok"); time.Sleep(20 * time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatal("the cluster has not formed")
+			}
+		}
+	}
+	r.prefix = r.id + "{customers}"
+	f = newFixture(t, r.target("json")).at("redis://:" + password + "@" + service(t, "REDIS_CLUSTER"))
+	f.snapshot("a", 1, 5)
+	f.run(0, "a")
+	f.snapshot("b", 4, 9)
+	f.run(0, "b", "--delete-missing")
+	f.assertModel()
+}
+
+// evictedMetadata repeats upserts into a cache that has lost its metadata, during a run and after one.
+func evictedMetadata(r redisTable, f *fixture) {
+	f.snapshot("cache", 1, 2)
+	p, action := f.pause("a%3Ab:2", f.args("cache", f.batchRows(1), "--commit-wait=500ms")...)
+	r.do("DEL", "_clinkctl:"+r.prefix)
+	action <- tcpproxy.Forward
+	f.ends(3, p)
+	f.run(3, "cache").Says("abandon --damaged " + f.Token())
 	f.Env["REDISCLI_AUTH"] = password
-	f.at("redis://"+service(t, "REDIS_CLUSTER")).run(64, "a").Says("Redis Cluster")
+	f.exits(0, "abandon", "--damaged", f.Token(), "--reason=evicted")
+	for range 2 {
+		f.run(0, "cache").Prints("and eviction (maxmemory-policy is allkeys-lru)")
+		f.assertModel()
+		r.do("DEL", "_clinkctl:"+r.prefix, r.prefix+":a%3Ab:1")
+	}
+	f.snapshot("full", 1, 2)
+}
+
+func TestRedisKeepsStrings(t *testing.T) {
+	r, f := redisFixture(t, "json")
+	const row = `{"region":"eu","id":1,"at":"2026-01-01T10:00:00+02:00","more":{"times":["10:00:00.50"]}}`
+	f.WriteFile("a.ndjson", row)
+	f.run(0, "a", "--set=source.ndjson.strings=keep")
+	assertEqual(t, row, r.do("GET", r.prefix+":eu:1"))
+}
+
+func TestRedisServerSettings(t *testing.T) {
+	t.Parallel()
+	r := newRedisTable(t)
 	r.Client = redis.NewClient(&redis.Options{Addr: service(t, "REDIS_EVICTING"), Password: password, ReadTimeout: time.Minute})
 	defer r.Close()
 	r.do("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
-	f = newFixture(t, r.target("hash"))
+	f := newFixture(t, r.target("hash"))
 	f.at("redis://:"+password+"@"+f.proxy.Addr).snapshot("full", 1, 2)
-	f.run(64, "full").Says("allkeys-lru")
-	f.exits(4, append([]string{"doctor"}, f.jobFile("full")...)...).Prints("allkeys-lru", "appendonly is off")
+	f.exits(64, "run", "--from", f.Path("full.ndjson"), "--to", f.url(""), "--table", r.prefix).Says("allkeys-lru")
+	f.exits(0, append([]string{"doctor"}, f.jobFile("full")...)...).Prints("allkeys-lru", "appendonly is off")
+	evictedMetadata(r, f)
 
 	r.do("CONFIG", "SET", "maxmemory-policy", "noeviction")
 	p, action := f.pause("a%3Ab:1", f.args("full")...)

@@ -18,7 +18,9 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-var mysqlParams = []string{"socket", "connect-timeout", "ssl-mode", "ssl-ca", "ssl-cert", "ssl-key", "charset"}
+const cleartextParam = "enable-cleartext-plugin"
+
+var mysqlParams = []string{"socket", "connect-timeout", "ssl-mode", "ssl-ca", "ssl-cert", "ssl-key", "charset", cleartextParam}
 
 // Temporary errors that share the SQLSTATE of a bad query.
 const (
@@ -65,8 +67,27 @@ func MySQL(url string) (driver.Connector, error) {
 	} else if err := configureTLS(cfg, host, a.params); err != nil {
 		return nil, configError(err.Error())
 	}
+	if err := allowCleartext(cfg, a.params); err != nil {
+		return nil, err
+	}
 	connector, err := mysql.NewConnector(cfg)
 	return timedConnector{connector, timeout}, err
+}
+
+// allowCleartext lets the driver send the password itself, as IAM, PAM and LDAP logins require. The
+// default ssl-mode would give it to anyone on the network path, so another must be chosen.
+func allowCleartext(cfg *mysql.Config, params url.Values) (err error) {
+	if !params.Has(cleartextParam) {
+		return nil
+	}
+	if cfg.AllowCleartextPasswords, err = strconv.ParseBool(params.Get(cleartextParam)); err != nil {
+		return configError(cleartextParam + " must be true or false")
+	}
+	if cfg.AllowCleartextPasswords && cfg.AllowFallbackToPlaintext {
+		return configError(cleartextParam + " sends the password itself, which ssl-mode=PREFERRED does not protect; " +
+			"set ssl-ca or ssl-mode=VERIFY_IDENTITY, or ssl-mode=DISABLED behind a local proxy")
+	}
+	return nil
 }
 
 // timedConnector limits the whole handshake; the driver's own timeout covers only dialing.
@@ -78,7 +99,11 @@ type timedConnector struct {
 func (c timedConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	return c.Connector.Connect(ctx)
+	conn, err := c.Connector.Connect(ctx)
+	if errors.Is(err, mysql.ErrCleartextPassword) {
+		err = configError("the server asks for the password in cleartext, as for an IAM, PAM or LDAP login; add " + cleartextParam + "=true to the URL")
+	}
+	return conn, err
 }
 
 // configureTLS applies the ssl-* parameters, which are named after the mysql client's options.

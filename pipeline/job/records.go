@@ -53,6 +53,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	d.checkScope(s, options)
 	*out.Records = s.checkMode(backend, options, key, deleteMissing)
 	own := s.section(backend.Name)
+	own.forbid([]string{"new_primary_key"}, "is not an option; set primary_key in the sink")
 	own.forbid(tableKeys, "belongs directly in the sink, beside `to`")
 	maps.Copy(options, own.values)
 	s.close()

@@ -10,14 +10,19 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// upsertKeys are the sink keys that need mode: upsert.
+// upsertKeys are the sink keys that need mode: upsert. The first also applies to a new SQL table.
 var upsertKeys = []string{"primary_key", "delete_missing", "version_column", "queue"}
 
 // checkMode validates a sink's mode and adds the upsert settings to the backend's options. The
 // capabilities that it returns let the job be checked even if the URL is invalid.
 func (s *section) checkMode(backend *stage.Backend, options map[string]any, key []string, deleteMissing bool) stage.Capabilities {
 	mode, _ := options["mode"].(string)
+	isSQL := slices.Contains(backend.Modes(), "upsert") && slices.Contains(backend.Modes(), "replace")
+	keyOption := "primary_key"
 	switch {
+	case mode != "upsert" && isSQL && options["create_table"] == true:
+		s.forbid(upsertKeys[1:], "requires mode: upsert")
+		keyOption = "new_primary_key"
 	case mode != "upsert":
 		s.forbid(upsertKeys, "requires mode: upsert")
 		return backend.InMode(mode)
@@ -33,7 +38,10 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 		if list = append(list, name); slices.Contains(key[:i], name) {
 			s.problem("primary_key", "has %s twice; remove one", name)
 		}
-		options["primary_key"] = list
+		options[keyOption] = list
+	}
+	if mode != "upsert" {
+		return backend.InMode(mode)
 	}
 	if deleteMissing {
 		options["delete_missing"] = true
@@ -80,6 +88,9 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 			for _, err := range stage.CheckChangelog(schema.Columns, c.PrimaryKey) {
 				d.problem(path+".primary_key", "%v", err)
 			}
+		}
+		if c.TombstoneKey != "" && (p.Rejects() || p.Where != "") {
+			d.problem(path+".kafka.tombstones", "cannot be used with on_bad_row: reject or where, which could drop a delete or half of an update; remove one of the two")
 		}
 		if c.DeleteMissing {
 			d.checkDeleteMissing(path+".delete_missing", p)

@@ -2,11 +2,13 @@ package cassandra
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"math"
 	"math/big"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -27,14 +29,15 @@ var (
 // encoder converts text to the value encodings of the CQL native protocol, version 4. The driver
 // would do that only after the commit decision, and would round some values silently.
 type encoder struct {
-	truncate bool // timestamps to milliseconds
+	truncate bool          // timestamps to milliseconds
+	from     columnar.Kind // of the source value, if it must not be rounded to a float
 }
 
 func (e encoder) field(c *column, notEmpty, keepScale bool) upsert.Field {
 	// As partition keys, 1.5 and 1.50 differ, and the scale of a typed value may change with its type.
 	normalize := c.inKey() && c.info.Type() == gocql.TypeDecimal && !(keepScale && c.inPartitionKey())
 	return upsert.Field{Name: c.name, Encode: func(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) (_ []byte, err error) {
-		start := len(dst)
+		start, e := len(dst), encoder{e.truncate, exactKind(cursor.Type())}
 		switch from := cursor.Type().Kind; {
 		case from.Nested():
 			dst, err = (&jsontext.Encoder{NonFinite: format.NonFiniteString}).Append(dst, b, cursor)
@@ -92,10 +95,10 @@ func (e encoder) append(dst []byte, t gocql.TypeInfo, text []byte) ([]byte, erro
 		return appendVarint(appendInt32(dst, scale), v), err
 	case gocql.TypeFloat:
 		v, err := columnar.ParseFloat32(text)
-		return binary.BigEndian.AppendUint32(dst, math.Float32bits(v)), err
+		return binary.BigEndian.AppendUint32(dst, math.Float32bits(v)), cmp.Or(err, e.checkFloat(text, 32))
 	case gocql.TypeDouble:
 		v, err := columnar.ParseFloat64(text)
-		return binary.BigEndian.AppendUint64(dst, math.Float64bits(v)), err
+		return binary.BigEndian.AppendUint64(dst, math.Float64bits(v)), cmp.Or(err, e.checkFloat(text, 64))
 	case gocql.TypeDate:
 		days, err := columnar.ParseDate(text)
 		return binary.BigEndian.AppendUint32(dst, uint32(days)+1<<31), err
@@ -120,6 +123,28 @@ func (e encoder) append(dst []byte, t gocql.TypeInfo, text []byte) ([]byte, erro
 		return append(dst, address.Unmap().AsSlice()...), nil
 	}
 	return e.appendNested(dst, t, text)
+}
+
+// exactKind returns the kind of a scalar, or of a list's integers. Lists of fractions are usually
+// embeddings, which are meant to be narrowed.
+func exactKind(t columnar.Type) columnar.Kind {
+	if !t.Kind.Nested() {
+		return t.Kind
+	}
+	for t.Kind == columnar.List {
+		t = t.Fields[0].Type
+	}
+	if slices.Contains([]columnar.Kind{columnar.Int32, columnar.Int64, columnar.Uint32, columnar.Uint64}, t.Kind) {
+		return t.Kind
+	}
+	return 0
+}
+
+func (e encoder) checkFloat(text []byte, bits int) error {
+	if e.from != 0 && !upsert.FitsFloat(text, bits, e.from) {
+		return errors.New("would be rounded")
+	}
+	return nil
 }
 
 func appendInt32(dst []byte, v int) []byte { return binary.BigEndian.AppendUint32(dst, uint32(v)) }

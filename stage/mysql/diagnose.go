@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/stage"
@@ -41,6 +42,10 @@ func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d s
 		_, err = s.Layout(ctx, source, false)
 	}
 	d.Try("columns, key and privileges", err, "correct the table or the job; the user needs SELECT, INSERT and UPDATE, and DELETE for a replace")
+	if s.otherZone != "" {
+		problem, fix, _ := strings.Cut(s.otherZone, "; ")
+		d.Warn("time zone", problem, fix)
+	}
 	if err := s.check(ctx, "DELETE FROM "+s.name+" WHERE false"); err != nil && s.Mode == "upsert" {
 		d.Warn("DELETE privilege", err.Error(), "grant it if the source has deletes")
 	}

@@ -22,16 +22,19 @@ const backendName = "mysql"
 type settings struct {
 	upsert.Settings
 	lockTimeout time.Duration
+	timeZone    string
 }
 
 func common(s *settings) *upsert.Settings { return &s.Settings }
 
 var (
 	modes      = []string{"append", "replace", "upsert"}
-	defaults   = settings{upsert.Settings{Mode: "append", BatchRows: 16384}, 30 * time.Second}
+	defaults   = settings{Settings: upsert.Settings{Mode: "append", BatchRows: 16384}, lockTimeout: 30 * time.Second}
 	ownOptions = []options.Option[settings]{
 		{Name: "lock_timeout", Help: "maximum time to wait for a lock that another transaction holds",
 			Read: options.Duration(func(s *settings) *time.Duration { return &s.lockTimeout })},
+		{Name: "time_zone", Shape: true, Help: "time zone of the session, for times without an offset and for defaults such as CURRENT_TIMESTAMP; default: UTC",
+			Read: options.Text(func(s *settings) *string { return &s.timeZone }, checkZone)},
 		upsert.BatchOption(common),
 	}
 	allOptions = append(upsert.SQLOptions(common, modes...), ownOptions...)
@@ -124,9 +127,12 @@ func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (s
 
 const notDurable = "innodb_flush_log_at_trx_commit is not 1, so a server crash can undo a completed export"
 
-func (s sink) Warnings() []string {
-	if s.store.durable {
-		return nil
+func (s sink) Warnings() (all []string) {
+	if !s.store.durable {
+		all = append(all, notDurable)
 	}
-	return []string{notDurable}
+	if s.store.otherZone != "" {
+		all = append(all, s.store.otherZone)
+	}
+	return all
 }

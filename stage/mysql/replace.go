@@ -57,6 +57,8 @@ func (s *store) predicate(c *column, condition scope.Condition) (text string, ar
 	switch {
 	case c.kind == columnar.JSON:
 		return "", nil, errors.New("is JSON, which cannot be compared; use another column")
+	case c.kind == columnar.Timestamp && c.zone != nil:
+		return "", nil, errors.New("would be written in the zone of mysql.time_zone, but a scope is in UTC; remove that option, or use a DATE column")
 	case condition.Day && c.kind != columnar.Date && c.kind != columnar.Timestamp:
 		return "", nil, fmt.Errorf("is %s, so it has no day; remove day()", c.declared)
 	case condition.Day && c.kind == columnar.Timestamp:

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/stage"
@@ -20,6 +21,9 @@ import (
 // packetOverhead is the allowance for everything in a request but its values.
 const packetOverhead = 64 << 10
 
+// needsPrimaryKey are the errors of innodb_force_primary_key and sql_require_primary_key.
+var needsPrimaryKey = []uint16{1173, 3750}
+
 type column struct {
 	name, base, declared string
 	charset, collation   string
@@ -27,6 +31,7 @@ type column struct {
 	length               int // of a string: in characters for CHAR and VARCHAR, otherwise in bytes
 	precision, scale     int // precision is in bits for integers
 	members              []string
+	zone                 *time.Location // of the session; nil for UTC
 
 	notNull, hasDefault, automatic, generated, primary bool
 }
@@ -52,7 +57,7 @@ func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 		c := &column{name: row[0], base: row[1], declared: row[2], charset: row[3], collation: row[4], kind: cmp.Or(kinds[row[1]], columnar.String),
 			length: integer(row[5]), precision: cmp.Or(integerBits[row[1]], integer(row[6])), scale: integer(row[7]),
 			notNull: row[8] == "NO", hasDefault: row[9] == "1", automatic: strings.Contains(row[10], "auto_increment"), generated: row[11] != "",
-			primary: row[12] == "PRI"}
+			primary: row[12] == "PRI", zone: s.zone}
 		switch {
 		case integerBits[c.base] > 0 && strings.Contains(c.declared, "unsigned"):
 			c.kind = columnar.Uint64
@@ -104,18 +109,19 @@ func sourceColumns(ctx context.Context, at stage.Place, inferred []columnar.Colu
 }
 
 func (s *store) createTable(source upsert.Source) string {
-	definitions := upsert.Join(source.Columns, ", ", func(i int, c columnar.Column) string {
+	key := s.CreatedKey()
+	definitions := upsert.Join(source.Columns, ", ", func(_ int, c columnar.Column) string {
 		definition := sqlType(c.Type)
-		if slices.Contains(source.Key, i) {
-			definition = s.keyType(c.Type, len(source.Key))
+		if slices.Contains(key, c.Name) {
+			definition = s.keyType(c.Type, len(key))
 		}
 		if c.Required {
 			definition += " NOT NULL"
 		}
 		return quoteName(c.Name) + " " + definition
 	})
-	if len(source.Key) > 0 {
-		definitions += ", PRIMARY KEY (" + upsert.Join(s.PrimaryKey, ", ", func(_ int, name string) string { return quoteName(name) }) + ")"
+	if len(key) > 0 {
+		definitions += ", PRIMARY KEY (" + upsert.Join(key, ", ", func(_ int, name string) string { return quoteName(name) }) + ")"
 	}
 	return "CREATE TABLE IF NOT EXISTS " + s.name + " (" + definitions + ") ENGINE = InnoDB CHARACTER SET utf8mb4"
 }
@@ -123,7 +129,9 @@ func (s *store) createTable(source upsert.Source) string {
 func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (l upsert.Layout, err error) {
 	all, err := s.columns(ctx)
 	if err == nil && all == nil && create {
-		if _, err := s.query(ctx, s.createTable(source)); err != nil {
+		if _, err := s.query(ctx, s.createTable(source)); slices.Contains(needsPrimaryKey, errorNumber(err)) {
+			return l, stage.Refuse(fmt.Errorf("create table %s: %w; add --primary-key", s.name, err))
+		} else if err != nil {
 			return l, refuse(fmt.Errorf("create table %s: %w", s.name, err))
 		}
 		all, err = s.columns(ctx)
@@ -135,10 +143,11 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 	if err != nil {
 		return l, err
 	}
-	if s.Mode == "replace" {
-		if _, err := s.removal(ctx, all); err != nil {
-			return l, err
-		}
+	if s.otherZone, err = s.zoneWarning(ctx, source.Columns); err == nil && s.Mode == "replace" {
+		_, err = s.removal(ctx, all)
+	}
+	if err != nil {
+		return l, err
 	}
 	triggers, err := s.query(ctx, `SELECT 1 FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?
 		AND action_timing = 'BEFORE' AND event_manipulation = 'INSERT'`, s.database, s.bareName)

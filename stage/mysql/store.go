@@ -54,7 +54,9 @@ type store struct {
 	name, metadata     string // qualified and quoted
 	mariaDB, durable   bool
 	maxPacket          int
-	table              *table // the latest; it has prepared statements
+	zone               *time.Location // of the session; nil for UTC
+	otherZone          string         // a warning from Layout
+	table              *table         // the latest; it has prepared statements
 }
 
 // sessions runs a statement on every new connection.
@@ -87,10 +89,17 @@ func connect(ctx context.Context, at stage.Place) (*store, error) {
 	}
 	// wait_timeout ends a stalled process's transaction before those that wait for its locks give up.
 	seconds := max(2, int(s.lockTimeout.Seconds()))
-	s.db = sql.OpenDB(sessions{connector, fmt.Sprintf(`SET sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION', autocommit = 1, sql_quote_show_create = 1,
-		sql_safe_updates = 0, sql_select_limit = 18446744073709551615, innodb_lock_wait_timeout = %d, lock_wait_timeout = %[1]d, wait_timeout = %d`, seconds, seconds/2)})
+	setUp := fmt.Sprintf(`SET sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION', autocommit = 1, sql_quote_show_create = 1,
+		sql_safe_updates = 0, sql_select_limit = 18446744073709551615, innodb_lock_wait_timeout = %d, lock_wait_timeout = %[1]d, wait_timeout = %d`, seconds, seconds/2)
+	if s.zone, _ = parseZone(s.timeZone); s.zone != nil { // the option has been validated
+		setUp += ", time_zone = '" + s.timeZone + "'"
+	}
+	s.db = sql.OpenDB(sessions{connector, setUp})
 	s.db.SetConnMaxIdleTime(time.Duration(seconds) * time.Second / 4)
-	if err := s.describeServer(ctx); err != nil {
+	if err = s.describeServer(ctx); errorNumber(err) == unknownTimeZone {
+		err = stage.Refuse(fmt.Errorf("%w; load the server's time zone tables, or set mysql.time_zone to an offset such as +09:00", err))
+	}
+	if err != nil {
 		return nil, errors.Join(refuse(err), s.Close())
 	}
 	return s, nil

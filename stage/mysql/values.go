@@ -25,7 +25,7 @@ func (c *column) encode(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) 
 	switch {
 	case c.kind == columnar.JSON && from != columnar.String:
 		dst, err = new(jsontext.Encoder).Append(dst, b, cursor)
-	case c.kind == columnar.Float64 && from == columnar.Float32:
+	case c.kind == columnar.Float64 && from == columnar.Float32 && !c.fixedPoint():
 		i, _ := cursor.Next()
 		dst = columnar.AppendFloat64(dst, float64(cursor.Vector().F32[i]))
 	default:
@@ -36,7 +36,7 @@ func (c *column) encode(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) 
 	}
 	text := dst[start:]
 	both, ok := c.appendCanonical(dst, text)
-	if !ok {
+	if !ok || (c.kind == columnar.Float32 || c.kind == columnar.Float64) && !c.fitsFloat(text, from) {
 		return nil, upsert.BadValue(text, "cannot be stored exactly as %s; correct the value or change the column's type", c.declared)
 	}
 	dst = append(both[:start], both[len(dst):]...)
@@ -44,6 +44,25 @@ func (c *column) encode(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) 
 		return dst, upsert.ErrUnchecked
 	}
 	return dst, nil
+}
+
+// fixedPoint reports whether a float column is declared as FLOAT(M,D) or DOUBLE(M,D).
+func (c *column) fixedPoint() bool { return strings.Contains(c.declared, ",") }
+
+// fitsFloat reports whether a float column keeps the digits of a valid number.
+func (c *column) fitsFloat(text []byte, from columnar.Kind) bool {
+	bits := 64
+	if c.kind == columnar.Float32 {
+		bits = 32
+	}
+	if c.fixedPoint() {
+		v, _ := strconv.ParseFloat(string(text), bits)
+		_, fraction, _ := strings.Cut(strconv.FormatFloat(v, 'f', -1, bits), ".")
+		if len(fraction) > c.scale || math.Abs(v) >= math.Pow10(c.precision-c.scale) {
+			return false
+		}
+	}
+	return upsert.FitsFloat(text, bits, from)
 }
 
 // appendCanonical appends the one spelling of a value, and reports whether the column can hold it.
@@ -121,21 +140,23 @@ func (c *column) appendDecimal(dst, text []byte) ([]byte, bool) {
 	return append(dst, v.FloatString(c.scale)...), scale <= c.scale && len(whole) <= c.precision-c.scale
 }
 
-// appendTimestamp converts a value with an offset to UTC, the session's zone.
+// appendTimestamp converts a value with an offset to the session's zone.
 func (c *column) appendTimestamp(dst, text []byte) ([]byte, bool) {
 	const second, day = 1_000_000, 86400 * 1_000_000
 	var micros int64
 	var err error
+	var isInstant bool
 	if len(text) <= len("2006-01-02") {
 		var days int32
 		days, err = columnar.ParseDate(text)
 		micros = int64(days) * day
-	} else if bytes.ContainsAny(text[len("2006-01-02"):], "Zz+-") {
+	} else if isInstant = bytes.ContainsAny(text[len("2006-01-02"):], "Zz+-"); isInstant {
 		micros, err = columnar.ParseTimestampTZ(text)
 	} else {
 		micros, err = columnar.ParseTimestamp(text)
 	}
-	if err != nil || c.base == "timestamp" && (micros < second || micros/second > math.MaxInt32) {
+	micros, instant, ok := c.inZone(micros, isInstant)
+	if err != nil || !ok || c.base == "timestamp" && (instant < second || instant/second > math.MaxInt32) {
 		return dst, false
 	}
 	if c.kind == columnar.Date {

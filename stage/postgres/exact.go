@@ -3,13 +3,13 @@ package postgres
 import (
 	"bytes"
 	"math"
-	"math/big"
 	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 // exactness returns a function that reports whether the column stores a value without rounding it,
@@ -63,11 +63,11 @@ func scalarExactness(to column, from columnar.Kind) func([]byte) bool {
 		}
 	case "float4":
 		if !from.Spans() && from != columnar.Float32 {
-			return func(text []byte) bool { return fitsFloat(text, 32, from) }
+			return func(text []byte) bool { return upsert.FitsFloat(text, 32, from) }
 		}
 	case "float8":
 		if !from.Spans() && from != columnar.Float32 && from != columnar.Float64 {
-			return func(text []byte) bool { return fitsFloat(text, 64, from) }
+			return func(text []byte) bool { return upsert.FitsFloat(text, 64, from) }
 		}
 	}
 	return nil
@@ -102,18 +102,4 @@ func fitsScale(text []byte, scale int) bool {
 		}
 	}
 	return significant == 0 || significant-min(whole, digits)-exponent <= scale
-}
-
-// fitsFloat reports whether a number equals the nearest float, or that float's shortest text.
-func fitsFloat(text []byte, bits int, from columnar.Kind) bool {
-	f, err := strconv.ParseFloat(string(text), bits)
-	if err != nil || math.IsNaN(f) || math.IsInf(f, 0) || bits == 64 && len(text) <= 15 {
-		return true
-	}
-	if wide, _ := strconv.ParseFloat(string(text), 64); from == columnar.Float64 && wide == f {
-		return true
-	}
-	value, ok := new(big.Rat).SetString(string(text))
-	shortest, _ := new(big.Rat).SetString(strconv.FormatFloat(f, 'e', -1, bits))
-	return !ok || value.Cmp(shortest) == 0 || value.Cmp(new(big.Rat).SetFloat64(f)) == 0
 }

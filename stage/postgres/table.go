@@ -169,8 +169,8 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 		}
 		definitions = append(definitions, definition)
 	}
-	if len(s.PrimaryKey) > 0 {
-		definitions = append(definitions, "PRIMARY KEY ("+upsert.Join(s.PrimaryKey, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) })+")")
+	if key := s.CreatedKey(); len(key) > 0 {
+		definitions = append(definitions, "PRIMARY KEY ("+upsert.Join(key, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) })+")")
 	}
 	if err := conn.Exec(ctx, lockDDL+"CREATE TABLE IF NOT EXISTS "+s.name+" ("+strings.Join(definitions, ", ")+")").Close(); err != nil {
 		return fmt.Errorf("create table %s: %w", s.name, err)

@@ -13,7 +13,7 @@ upsert_kills() {
 }
 
 default:upsert-postgres() { upsert_suite postgres TestPostgres; }
-default:upsert-mariadb() { upsert_suite mariadb TestMySQL; }
+default:upsert-mariadb() { upsert_suite mariadb 'Test(MySQL|MariaDB)'; }
 conda:upsert-mysql() { upsert_suite mysql TestMySQL; }
 
 long:kill-upsert-postgres() { upsert_kills postgres TestPostgres; }

@@ -52,7 +52,7 @@ func (s *Sink) Removed(ctx context.Context, run runstate.Token) (rows int64, kno
 
 // overtaker returns a newer run whose rows a replace might delete, or "". It prefers a replace that
 // covers the whole scope. Appends and upserts count only if they began after since, in Unix
-// microseconds, and not during the replace's first attempt, which a frequent job would starve.
+// seconds, and not during the replace's first attempt, which a frequent job would starve.
 func (s *Sink) overtaker(ctx context.Context, run runstate.Token, since int64) (newer runstate.Token, covers bool, err error) {
 	ours, err := scope.Parse(s.cfg.ReplaceWhere)
 	if err != nil {
@@ -75,7 +75,7 @@ func (s *Sink) overtaker(ctx context.Context, run runstate.Token, since int64) (
 			return "", false, err
 		}
 		if r.Replaced == nil {
-			if !firstAttempt && r.Upserts+r.Deletes > 0 && other.Began().UnixMicro() >= since {
+			if !firstAttempt && r.Upserts+r.Deletes > 0 && other.Began().Unix() >= since {
 				newer = other
 			}
 			continue
@@ -110,7 +110,7 @@ func (s *Sink) replace(ctx context.Context, r receipt, handles []runstate.Handle
 	if err != nil {
 		return err
 	}
-	newer, covers, err := s.overtaker(ctx, r.run, r.Base)
+	newer, covers, err := s.overtaker(ctx, r.run, r.Base/1_000_000)
 	switch {
 	case err != nil:
 		return err

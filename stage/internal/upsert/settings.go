@@ -24,8 +24,12 @@ type Settings struct {
 
 	// Only SQL tables have these.
 	VersionColumn string
-	ReplaceWhere  string // for scope.Parse
+	ReplaceWhere  string   // for scope.Parse
+	newKey        []string // primary_key without mode upsert, under a name that release 641c604 refuses
 }
+
+// CreatedKey returns the primary key that create_table gives a new table.
+func (s Settings) CreatedKey() []string { return slices.Concat(s.PrimaryKey, s.newKey) }
 
 // Options returns the sink keys that a backend receives among its options.
 func Options[S any](of func(*S) *Settings, modes ...string) []options.Option[S] {
@@ -43,6 +47,7 @@ func Options[S any](of func(*S) *Settings, modes ...string) []options.Option[S] 
 func SQLOptions[S any](of func(*S) *Settings, modes ...string) []options.Option[S] {
 	return append(Options(of, modes...),
 		options.Option[S]{Name: "version_column", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).VersionColumn }, nil)},
+		options.Option[S]{Name: "new_primary_key", Read: options.Texts(func(s *S) *[]string { return &of(s).newKey }, nil)},
 		options.Option[S]{Name: "replace_where", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).ReplaceWhere }, nil)})
 }
 

@@ -49,7 +49,7 @@ func JobKeys() []Option {
 		{"sinks.0.to", "to", "Destination path or URL: a directory, a single file such as orders.csv, a database, a topic or env:NAME"},
 		{"sinks.0.table", "table", "Table to load, if the destination is a database"},
 		{"sinks.0.mode", "mode", "Add rows to the table, replace its contents atomically, or upsert and delete by key"},
-		{"sinks.0.primary_key", "primary-key", "Key columns for mode upsert, such as region,id"},
+		{"sinks.0.primary_key", "primary-key", "Key columns for mode upsert or a new SQL table, such as region,id"},
 		{"sinks.0.delete_missing", "delete-missing", "With mode upsert, also delete the keys that are absent from this export"},
 		{"sinks.0.version_column", "version-column", "With mode upsert, keep a row of the table that has a higher value in this column; implies queue"},
 		{"sinks.0.queue", "queue", "With mode upsert, take turns with other runs instead of stopping if a newer one has written to the table"},

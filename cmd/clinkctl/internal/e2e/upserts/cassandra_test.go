@@ -127,6 +127,20 @@ func TestCassandraValues(t *testing.T) {
 	f.exits(4, verify...).Prints("is missing")
 }
 
+func TestCassandraFloats(t *testing.T) {
+	_, f := cassandraFixture(t)
+	f.exec("CREATE TABLE @ (region text, id bigint, name text, f float, g double, l list<float>, PRIMARY KEY (region, id))")
+	const columns = "--columns=region:string,id:int64,f:int64,g:int64,l:list<int64>"
+	for member, column := range map[string]string{`"f":16777217`: "f", `"g":9007199254740993`: "g", `"l":[16777217]`: "l"} {
+		f.WriteFile("a.ndjson", `{"region":"eu","id":1,`+member+"}")
+		f.run(65, "a", columns).Says("column "+column, "would be rounded")
+	}
+	f.WriteFile("a.ndjson", `{"region":"eu","id":1,"f":16777216,"g":9007199254740992,"l":[1]}`)
+	f.run(0, "a", columns)
+	f.WriteFile("b.ndjson", `{"region":"eu","id":1,"f":0.123456789,"l":[0.123456789]}`)
+	f.run(0, "b", "--name=text")
+}
+
 func TestCassandraCreateTable(t *testing.T) {
 	c, f := cassandraFixture(t)
 	f.WriteFile("a.ndjson", `{"region":"","id":1.50,"A\"; b?":[1],"at":"1969-12-31T23:59:59.999999Z","s":{"x":1}}`+"\n")

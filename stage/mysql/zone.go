@@ -1,0 +1,104 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	_ "time/tzdata" // containers often have no zone database
+
+	"github.com/clinkctl/clinkctl/columnar"
+)
+
+const unknownTimeZone = 1298
+
+var (
+	zoneOffset = regexp.MustCompile(`^[+-](0\d|1[0-3]):[0-5]\d$`)
+	zoneName   = regexp.MustCompile(`^[A-Za-z][\w/+-]*$`)
+)
+
+// parseZone reads the option time_zone. It returns nil for UTC. A valid name is safe in an SQL string.
+func parseZone(name string) (*time.Location, error) {
+	switch {
+	case name == "" || name == "UTC" || name == "+00:00":
+		return nil, nil
+	case zoneOffset.MatchString(name):
+		offset, err := time.ParseDuration(strings.Replace(name, ":", "h", 1) + "m")
+		return time.FixedZone(name, int(offset.Seconds())), err
+	case zoneName.MatchString(name) && name != "Local":
+		if zone, err := time.LoadLocation(name); err == nil {
+			return zone, nil
+		}
+	}
+	return nil, errors.New("must be UTC, an offset such as +09:00, or a zone such as Asia/Tokyo")
+}
+
+func checkZone(name string) error {
+	_, err := parseZone(name)
+	return err
+}
+
+func offsetAt(zone *time.Location, instant int64) int64 {
+	_, seconds := time.UnixMicro(instant).In(zone).Zone()
+	return int64(seconds) * 1_000_000
+}
+
+// instantsOf returns the instants at which a zone's clocks show a time: none if they skip it, and
+// two if they repeat it. All are in microseconds.
+func instantsOf(zone *time.Location, local int64) (instants []int64) {
+	const day = 86400 * 1_000_000
+	for _, near := range []int64{local - day, local + day} {
+		offset := offsetAt(zone, near)
+		if offsetAt(zone, local-offset) == offset && !slices.Contains(instants, local-offset) {
+			instants = append(instants, local-offset)
+		}
+	}
+	return instants
+}
+
+// inZone returns a value as the session writes it, and as the instant that a TIMESTAMP would store.
+// ok is false if the server could not tell that instant from the local time.
+func (c *column) inZone(micros int64, isInstant bool) (local, instant int64, ok bool) {
+	if local = micros; c.zone == nil {
+		return local, local, true
+	}
+	if isInstant {
+		local += offsetAt(c.zone, micros)
+	}
+	if c.base != "timestamp" {
+		return local, local, true
+	}
+	instants := instantsOf(c.zone, local)
+	if len(instants) == 0 || isInstant && len(instants) > 1 {
+		return 0, 0, false
+	}
+	return local, instants[0], true
+}
+
+// zoneWarning names the columns that get other values from a session in UTC than from the server's
+// other clients, or returns "".
+func (s *store) zoneWarning(ctx context.Context, source []columnar.Column) (string, error) {
+	if s.timeZone != "" {
+		return "", nil
+	}
+	rows, err := s.query(ctx, `SELECT column_name, data_type, if(@@global.time_zone = 'SYSTEM', @@system_time_zone, @@global.time_zone)
+		FROM information_schema.columns WHERE table_schema = ? AND table_name = ?
+			AND (data_type = 'timestamp' OR extra LIKE '%on update%' OR data_type IN ('datetime', 'date', 'time') AND lower(column_default) REGEXP 'cur|now')
+			AND (CONVERT_TZ(now(), '+00:00', @@global.time_zone) <> now() OR CONVERT_TZ(now() + INTERVAL 6 MONTH, '+00:00', @@global.time_zone) <> now() + INTERVAL 6 MONTH)
+		ORDER BY ordinal_position`, s.database, s.bareName)
+	var names []string
+	for _, row := range rows {
+		i := slices.IndexFunc(source, func(c columnar.Column) bool { return strings.EqualFold(c.Name, row[0]) })
+		if row[1] == "timestamp" && i >= 0 && source[i].Type.Kind.Micros() != columnar.TimestampTZ || row[1] != "timestamp" && i < 0 {
+			names = append(names, quoteName(row[0]))
+		}
+	}
+	if names == nil {
+		return "", err
+	}
+	return fmt.Sprintf("the server's time zone is %s, but times in %s of %s are written in UTC; set the mysql option time_zone to the server's zone, or to UTC to keep this",
+		rows[0][2], strings.Join(names, ", "), s.name), nil
+}

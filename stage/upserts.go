@@ -77,6 +77,11 @@ func NextChange(b *columnar.Batch, c *columnar.Cursor) (Change, *format.DataErro
 	if c.Type().Kind == columnar.JSON {
 		text = bytes.Trim(text, `"`)
 	}
+	return ParseChange(text)
+}
+
+// ParseChange reads the text of a RowKind value.
+func ParseChange(text []byte) (Change, *format.DataError) {
 	switch string(text) {
 	case "", "insert", "update_after":
 		return Upsert, nil
@@ -138,7 +143,7 @@ type Pairer interface {
 
 // Violation, from PublishAll, is an ErrRejected about one row.
 type Violation struct {
-	Seq int64 // of the row among the run's rows at this sink, in source order, from 1
+	Seq int64 // of the row among the run's rows at this sink, in source order, from 1; lower if there is none
 	Err error // wraps ErrRejected
 }
 

@@ -48,7 +48,7 @@ func (ar *Active) prepareTables(ctx context.Context, settler *publish.Settler, o
 // the rows of a newer one.
 func (ar *Active) continueAt(ctx context.Context, t publish.Table, opts ResumeOptions) error {
 	runner, to := ar.runner, ar.Plan.Sinks[t.Sink].To
-	if ar.Plan.Sinks[t.Sink].Upserts() {
+	if !ar.Plan.Sinks[t.Sink].Appends() {
 		err := ar.claimTable(ctx, t.Sink, ar.Export())
 		if errors.Is(err, stage.ErrSuperseded) && (opts.named || opts.requested != nil) {
 			runner.Log.Warn("a newer run has written to the table since this one stopped; the remaining rows overwrite those with the same keys", "run", ar.Export(), "destination", to)
@@ -98,6 +98,9 @@ func (ar *Active) suspendAfter(ctx context.Context, settler *publish.Settler, er
 	if retractable && (ar.Fresh || intact) && ar.wroteNothing(ctx, settler) {
 		if failed := settler.Retract(ctx, t); !errors.Is(failed, publish.ErrRetracted) {
 			return errors.Join(cause, failed)
+		}
+		if errors.Is(cause, stage.ErrSuperseded) {
+			return outcome.Failf(outcome.NeedsIntervention, "", "%w\nNothing was written. Run the job again only if its rows should replace the newer ones", cause)
 		}
 		code := outcome.Usage
 		if _, data := errors.AsType[*format.DataError](cause); data {
@@ -159,6 +162,9 @@ func (ar *Active) locate(ctx context.Context, t publish.Table, rejection error) 
 		return fmt.Errorf("destination %s: %w", ar.Plan.Sinks[t.Sink].To, rejection), intact
 	}
 	e := format.DataError{Offset: format.Unplaced, Row: v.Seq, Reason: v.Error()}
+	if v.Seq < 1 {
+		return &e, intact
+	}
 	for _, h := range t.Handles {
 		if e.Row <= h.Rows && intact && len(ar.State().Resolved) == 0 {
 			u := slices.IndexFunc(ar.State().Units, func(u runstate.UnitState) bool { return u.Subtask == h.Subtask && u.Checkpoint == h.Checkpoint })

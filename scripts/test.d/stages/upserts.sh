@@ -14,9 +14,9 @@ upsert_kills() {
 }
 
 default:upsert-postgres() { upsert_suite postgres TestPostgres; }
-default:upsert-mariadb() { upsert_suite mariadb TestMySQL; }
+default:upsert-mariadb() { upsert_suite mariadb 'Test(MySQL|MariaDB)'; }
 conda:upsert-mysql() { upsert_suite mysql TestMySQL; }
 
 long:kill-upsert-postgres() { upsert_kills postgres TestPostgres; }
-long:kill-upsert-mariadb() { upsert_kills mariadb TestMySQL; }
-long:kill-upsert-mysql() { upsert_kills mysql TestMySQL; }
+long:kill-upsert-mariadb() { upsert_kills mariadb 'TestMySQL(Replaces)?'; }
+long:kill-upsert-mysql() { upsert_kills mysql 'TestMySQL(Replaces)?'; }

@@ -30,9 +30,6 @@ func Apply(ctx context.Context, table SQLTable, b Batch) error {
 	if err == nil {
 		err = tx.Commit(ctx, b.Completed)
 	}
-	if v, ok := errors.AsType[*stage.Violation](err); ok && v.Seq == 0 {
-		return v.Err
-	}
 	return err
 }
 
@@ -171,7 +168,7 @@ func (a *applier) skipOverwritten(ops []Op) func(Op, error) error {
 			return nil
 		}
 		if op.Seq == 0 {
-			return fmt.Errorf("delete a key that the export lacks: %w", errors.Unwrap(err))
+			return &stage.Violation{Seq: -1, Err: fmt.Errorf("delete a key that the export lacks: %w", errors.Unwrap(err))}
 		}
 		return &stage.Violation{Seq: op.Seq, Err: errors.Unwrap(err)}
 	}

@@ -69,6 +69,11 @@ func (s *Sink) Claim(ctx context.Context, run, export runstate.Token, owner []by
 			return false, err
 		case c.Holder.Run != "":
 			return false, stage.ErrBusy
+		case s.replaces() && r.Suspended: // replace compares it with the newer runs
+		case s.replaces():
+			if err := s.checkReplace(ctx, run); err != nil {
+				return false, err
+			}
 		case c.newest() > export && c.newest() != preceding && c.Last.Run != run && !s.cfg.Queues(): // preceding's clock was ahead
 			return false, Superseded(c.newest())
 		}

@@ -33,6 +33,9 @@ func (s *Sink) PublishAll(ctx context.Context, handles []runstate.Handle) error 
 		if r.Suspended {
 			return errSuspended
 		}
+		if s.replaces() {
+			return s.replace(ctx, r, handles)
+		}
 		return s.guarded(ctx, func() error {
 			p := publisher{sink: s, receipt: r, batch: &buffer{}, spare: &buffer{}}
 			err := p.publish(ctx, handles)

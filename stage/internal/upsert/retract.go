@@ -97,7 +97,7 @@ func (s *Sink) Continue(ctx context.Context, run runstate.Token) error {
 		switch {
 		case err != nil || !r.Suspended:
 			return err
-		case r.Retracted || s.keyed() && r.File < len(r.files) && c.Holder.Run != run:
+		case r.Retracted || (s.keyed() || s.replaces()) && r.File < len(r.files) && c.Holder.Run != run:
 			return errSuspended
 		}
 		r.Suspended = false

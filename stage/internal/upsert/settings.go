@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/dbconn"
@@ -24,8 +25,12 @@ type Settings struct {
 	// Only SQL tables have these.
 	OnConstraint  string // the job key; the data path acts on it
 	VersionColumn string
-	ReplaceWhere  string // for scope.Parse
+	ReplaceWhere  string   // for scope.Parse
+	newKey        []string // primary_key without mode upsert, under a name that release 641c604 refuses
 }
+
+// CreatedKey returns the primary key that create_table gives a new table.
+func (s Settings) CreatedKey() []string { return slices.Concat(s.PrimaryKey, s.newKey) }
 
 // Options returns the sink keys that a backend receives among its options.
 func Options[S any](of func(*S) *Settings, modes ...string) []options.Option[S] {
@@ -44,6 +49,7 @@ func SQLOptions[S any](of func(*S) *Settings, modes ...string) []options.Option[
 	return append(Options(of, modes...),
 		options.Option[S]{Name: "version_column", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).VersionColumn }, nil)},
 		options.Option[S]{Name: "on_constraint", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).OnConstraint }, nil)},
+		options.Option[S]{Name: "new_primary_key", Read: options.Texts(func(s *S) *[]string { return &of(s).newKey }, nil)},
 		options.Option[S]{Name: "replace_where", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).ReplaceWhere }, nil)})
 }
 
@@ -53,7 +59,7 @@ func BatchOption[S any](of func(*S) *Settings) options.Option[S] {
 		Read: options.Whole(func(s *S) *int { return &of(s).BatchRows }, 1, maxBatchRows)}
 }
 
-// Capabilities describes a place in upsert or append mode.
+// Capabilities describes a place in any mode.
 func Capabilities(at stage.Place, modes ...string) stage.Capabilities {
 	c := stage.Capabilities{Ordered: true, Spools: true, Guarantee: stage.AtLeastOnce, Modes: modes}
 	var s Settings
@@ -62,6 +68,9 @@ func Capabilities(at stage.Place, modes ...string) stage.Capabilities {
 	if s.Mode == "upsert" {
 		c.Guarantee, c.PrimaryKey, c.DeleteMissing = stage.EffectivelyOnce, s.PrimaryKey, s.DeleteMissing
 		c.VersionColumn = s.VersionColumn
+	}
+	if s.Mode == "replace" && slices.Contains(modes, s.Mode) {
+		c.Guarantee, c.SingleUnit, c.Replaces, c.Scope = "", true, true, s.ReplaceWhere
 	}
 	return c
 }

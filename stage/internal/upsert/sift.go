@@ -13,12 +13,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Clearer is a Tx of a table that supports mode replace.
-type Clearer interface {
-	// Clear deletes the rows that a replace would.
-	Clear(ctx context.Context) error
-}
-
 // trial applies rows in source order, in a transaction that is never committed. Constraints are not
 // deferred and no row is netted away, so a row's verdict does not depend on the batches.
 type trial struct {
@@ -82,8 +76,8 @@ func (w *writer) beginTrial(ctx context.Context) error {
 	t := &trial{applier: applier{Traits: table.Traits(), table: table, tx: tx}, undecided: map[int64]Op{}}
 	t.RowByRow = t.RowByRow || t.SelfReferencing // one statement might accept a child before its parent
 	t.pairs, w.trial = pairing{waiting: w.sink.newDiskMap(), decide: t.decide}, t
-	if clearer, ok := tx.(Clearer); ok && w.sink.cfg.Mode == "replace" {
-		if err := clearer.Clear(ctx); err != nil {
+	if clearer, ok := tx.(Clearer); ok && w.sink.replaces() {
+		if _, err := clearer.Clear(ctx); err != nil {
 			return err
 		}
 	}

@@ -48,6 +48,8 @@ type Sink struct {
 	preceding runstate.Token // the last export that had committed when this process began a run
 	listed    runstate.Token // the run whose files are cached
 	listing   []File
+
+	firstAttempt runstate.Token // the run whose first attempt this process has staged
 }
 
 var _ interface {
@@ -60,6 +62,7 @@ var _ interface {
 	stage.Rewinder
 	features.Retractor
 	features.NoteReplacer
+	stage.Replacer
 	stage.Sweeper
 	stage.Lister
 	stage.MarkLister

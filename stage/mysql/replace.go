@@ -1,0 +1,136 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/scope"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// removal selects the rows that a replace deletes.
+type removal struct {
+	from            string // FROM and WHERE
+	args            []any
+	selfReferencing bool
+}
+
+// removal validates the scope, the foreign keys and the privilege.
+func (s *store) removal(ctx context.Context, all []*column) (r removal, err error) {
+	conditions, err := scope.Parse(s.ReplaceWhere)
+	if err != nil {
+		return r, stage.Refuse(err)
+	}
+	where := []string{"true"}
+	for _, condition := range conditions {
+		matched, err := s.match(all, []columnar.Column{{Name: condition.Column}})
+		if err != nil {
+			return r, err
+		}
+		text, args, err := s.predicate(matched[0], condition)
+		if err != nil {
+			return r, stage.Refuse(fmt.Errorf("replace_where: column %q of %s %w", matched[0].name, s.name, err))
+		}
+		where, r.args = append(where, text), append(r.args, args...)
+	}
+	r.from = " FROM " + s.name + " WHERE " + strings.Join(where, " AND ")
+	if r.selfReferencing, err = s.checkReferences(ctx); err != nil {
+		return r, err
+	}
+	return r, s.check(ctx, "DELETE"+r.from)
+}
+
+// predicate returns a condition that can use an index on the column.
+func (s *store) predicate(c *column, condition scope.Condition) (text string, args []any, err error) {
+	name := quoteName(c.name)
+	switch {
+	case c.kind == columnar.JSON:
+		return "", nil, errors.New("is JSON, which cannot be compared; use another column")
+	case c.kind == columnar.Timestamp && c.zone != nil:
+		return "", nil, errors.New("would be written in the zone of mysql.time_zone, but a scope is in UTC; remove that option, or use a DATE column")
+	case condition.Day && c.kind != columnar.Date && c.kind != columnar.Timestamp:
+		return "", nil, fmt.Errorf("is %s, so it has no day; remove day()", c.declared)
+	case condition.Day && c.kind == columnar.Timestamp:
+		day, ok := (&column{kind: columnar.Date}).appendCanonical(nil, []byte(condition.Value))
+		if !ok {
+			return "", nil, fmt.Errorf("cannot have the day %q; write it as 2026-11-30", condition.Value)
+		}
+		return name + " BETWEEN ? AND ?", []any{string(day) + " 00:00:00", string(day) + " 23:59:59.999999"}, nil
+	}
+	value, ok := c.appendCanonical([]byte{}, []byte(condition.Value))
+	if !ok {
+		return "", nil, fmt.Errorf("is %s, so it cannot equal %q; correct the value", c.declared, condition.Value)
+	}
+	text, args = name+" = "+c.operand(), []any{c.argument(value)}
+	if c.charset != "" { // the collation may equate values that belong to different scopes
+		text, args = text+" AND CAST(CONVERT("+name+" USING utf8mb4) AS binary) = CAST(? AS binary)", append(args, value)
+	}
+	return text, args, nil
+}
+
+// checkReferences refuses foreign keys through which the delete would change rows outside the scope.
+func (s *store) checkReferences(ctx context.Context) (selfReferencing bool, err error) {
+	rows, err := s.query(ctx, `SELECT constraint_name, constraint_schema, table_name, delete_rule,
+			BINARY constraint_schema = unique_constraint_schema AND BINARY table_name = referenced_table_name
+		FROM information_schema.referential_constraints WHERE unique_constraint_schema = ? AND referenced_table_name = ? ORDER BY 2, 3, 1`, s.database, s.bareName)
+	for _, row := range rows {
+		self, modified := row[4] == "1", "another table"
+		if self {
+			selfReferencing, modified = true, "rows outside the scope"
+		}
+		if row[3] != "RESTRICT" && row[3] != "NO ACTION" && (!self || s.ReplaceWhere != "") {
+			return false, stage.Refuse(fmt.Errorf("replacing rows of %s would modify %s through the foreign key %s of %s.%s; use --mode upsert, or remove its ON DELETE %s",
+				s.name, modified, quoteName(row[0]), quoteName(row[1]), quoteName(row[2]), row[3]))
+		}
+	}
+	return selfReferencing, err
+}
+
+// Clear implements upsert.Clearer.
+func (x transaction) Clear(ctx context.Context) (int64, error) {
+	all, err := x.columns(ctx)
+	if err != nil {
+		return 0, err
+	}
+	old, err := x.removal(ctx, all)
+	if err != nil {
+		return 0, err
+	}
+	removed, err := old.delete(ctx, x.tx)
+	if errorNumber(err) != hasChildren {
+		return removed, classify(err)
+	}
+	instead := "--mode upsert"
+	if x.ReplaceWhere == "" {
+		instead += " --delete-missing"
+	}
+	return 0, fmt.Errorf("%v; MySQL cannot defer a foreign key, so use %s for rows that others refer to%.0w", classify(err), instead, stage.ErrRejected)
+}
+
+// delete has no deadline, because its duration depends on the size of the table.
+func (r removal) delete(ctx context.Context, tx *sql.Tx) (removed int64, err error) {
+	exec := func(verb string) (int64, error) {
+		result, err := tx.ExecContext(ctx, verb+r.from, r.args...)
+		if err != nil {
+			return 0, err
+		}
+		return result.RowsAffected()
+	}
+	if !r.selfReferencing {
+		return exec("DELETE")
+	}
+	// InnoDB does not count cascaded deletes. It also checks foreign keys row by row, so each pass
+	// deletes the rows that are no longer referenced, and the last statement reports any that remain.
+	err = tx.QueryRowContext(ctx, "SELECT count(*)"+r.from+" FOR UPDATE", r.args...).Scan(&removed)
+	for deleted := removed; deleted > 0 && err == nil; {
+		deleted, err = exec("DELETE IGNORE")
+	}
+	if err == nil {
+		_, err = exec("DELETE")
+	}
+	return removed, err
+}

@@ -27,6 +27,7 @@ type (
 	Failure     = outcome.Failure
 	Result      = outcome.Result
 	SinkChanges = outcome.SinkChanges
+	SinkRemoved = outcome.SinkRemoved
 	Progress    = outcome.Progress
 	Share       = outcome.Share
 	Snapshot    = outcome.Snapshot
@@ -58,6 +59,7 @@ type (
 	VerifyOptions  = verify.VerifyOptions
 	Verification   = verify.Verification
 	VerifiedExport = verify.VerifiedExport
+	ReplacedExport = verify.ReplacedExport
 	Finding        = verify.Finding
 	GCOptions      = gc.GCOptions
 	Leftover       = gc.Leftover

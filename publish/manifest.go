@@ -49,6 +49,8 @@ type Manifest struct {
 	Position   string           `json:"position,omitempty"`   // that an incremental job has reached
 	StartFrom  string           `json:"start_from,omitempty"` // its starting position
 
+	ReplaceWhere string `json:"replace_where,omitempty"` // the rows of the table that the run replaced
+
 	// With `commit: checkpoint`, an export has one manifest per checkpoint.
 	Export     runstate.Token `json:"export,omitempty"`
 	Checkpoint int            `json:"checkpoint,omitempty"`
@@ -95,7 +97,7 @@ func manifest(s *runstate.State, sink int) (runstate.Outcome, []byte, error) {
 		m.Sources = append(m.Sources, split.Part)
 	}
 	m.Sources = slices.Compact(m.Sources)
-	m.Reading, m.Identity = ReadingOf(b), identityOf(b)
+	m.Reading, m.Identity, m.ReplaceWhere = ReadingOf(b), identityOf(b), scopeOf(b, sink)
 	if b.Position != nil {
 		m.Position, m.StartFrom = b.Position.Describe(), b.Position.Start
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Reading is how a run read its source. Manifests record it, so that a job that has lost its state
@@ -40,4 +41,15 @@ func identityOf(b *runstate.Begun) *runstate.JobIdentity {
 		return nil
 	}
 	return plan.Identity
+}
+
+// scopeOf extracts a sink's replace_where from a run's plan.
+func scopeOf(b *runstate.Begun, sink int) string {
+	var plan struct {
+		Sinks []struct{ Records stage.Capabilities }
+	}
+	if json.Unmarshal(b.Plan, &plan) != nil || sink >= len(plan.Sinks) {
+		return ""
+	}
+	return plan.Sinks[sink].Records.Scope
 }

@@ -66,7 +66,7 @@ func (s *Settler) removeRun(ctx context.Context, sink int, run runstate.Token, f
 		return err
 	}
 	if at := features.Of(s.Sinks[sink]); at.Set != nil || at.Stager != nil {
-		return nil // Appear deletes the whole directory, and a table has lost the rows or upserts them
+		return nil // Appear deletes the whole directory, and a table has lost, replaced or upserted the rows
 	}
 	data, notes := features.Of(s.Sinks[sink]).Remover, features.Of(s.manifests(sink)).Remover
 	if data == nil || notes == nil {

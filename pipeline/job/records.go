@@ -50,7 +50,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	}
 	filesOnly := slices.DeleteFunc(slices.Concat(fileKeys, d.kindNames()), func(name string) bool { return slices.Contains(backend.SinkKeys, name) })
 	s.forbid(filesOnly, "applies only to files, not to "+backend.Scheme+"://")
-	d.checkScope(s, options)
+	d.checkScope(s, backend, options)
 	*out.Records = s.checkMode(backend, options, key, deleteMissing)
 	own := s.section(backend.Name)
 	own.forbid(tableKeys, "belongs directly in the sink, beside `to`")

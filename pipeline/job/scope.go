@@ -1,22 +1,50 @@
 package job
 
-import "github.com/clinkctl/clinkctl/internal/scope"
+import (
+	"github.com/clinkctl/clinkctl/internal/scope"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/stage"
+)
 
-// checkScope expands the variables of replace_where in a backend's options, and sets the mode that
-// it implies.
-func (d *decoding) checkScope(s *section, options map[string]any) {
+// checkScope validates replace_where in a backend's options, expands its variables, and sets the mode
+// that it implies. An invalid one is removed, so that the backend does not report it again.
+func (d *decoding) checkScope(s *section, backend *stage.Backend, options map[string]any) {
 	text, given := options["replace_where"].(string)
 	if !given {
 		return
 	}
+	delete(options, "replace_where")
 	parsed, err := scope.Parse(text)
-	if err != nil {
+	switch mode := options["mode"]; {
+	case err != nil:
 		s.problem("replace_where", "%v", err)
+	case len(parsed) == 0:
+		s.problem("replace_where", "is empty; write a condition such as day = {key}, or use mode: replace to replace every row")
+	case backend.Capabilities(stage.Place{Shape: map[string]any{"mode": "replace", "replace_where": text}}).Scope == "":
+		s.problem("replace_where", "the %s backend cannot replace rows; remove it, or write to PostgreSQL, MySQL or Iceberg", backend.Name)
+	case mode != nil && mode != "replace":
+		s.problem("replace_where", "cannot be combined with mode: %s; remove the mode", mode)
+	default:
+		for i, c := range parsed {
+			parsed[i].Value = d.scopeValue(s.at("replace_where"), c.Value)
+		}
+		options["replace_where"], options["mode"] = parsed.String(), "replace"
 	}
-	for i, c := range parsed {
-		parsed[i].Value = d.fillName(s.at("replace_where"), c.Value)
-	}
-	if options["replace_where"] = parsed.String(); options["mode"] == nil {
-		options["mode"] = "replace"
-	}
+}
+
+// scopeValue expands the variables in a condition's value. They are data, so they may hold any text.
+func (d *decoding) scopeValue(at, template string) string {
+	value := plan.Expand(template, func(name string) string {
+		if plan.RunVariable(name, d.next) != "" {
+			d.problem(at, "uses {%s}, which changes with every run, so a retry or correction would replace other rows; use {key} instead", name)
+			return ""
+		}
+		if value, set := d.own[name]; set && value == "" && !d.env.Loose {
+			d.problem(at, "uses {%s}, which is empty; give it a value", name)
+		}
+		value, _ := d.stands(at, name)
+		return value
+	})
+	d.expanded.add(value, template)
+	return value
 }

@@ -40,7 +40,7 @@ func (p Plan) Serial() bool {
 func (p Plan) CheckModes(key string, again int) error {
 	atomic := p.File() || slices.ContainsFunc(p.Sinks, func(s Sink) bool { return s.Layout == LayoutDir })
 	templated := slices.ContainsFunc(p.RowSinks(), func(s Sink) bool { return len(VariablesOf(s.To)) > 0 })
-	records, hasRecords := p.Records()
+	records, _ := p.Records()
 	incremental := p.Incremental != nil
 	for _, rule := range []struct {
 		broken bool
@@ -49,8 +49,9 @@ func (p Plan) CheckModes(key string, again int) error {
 		{p.CommitCheckpoints && atomic, "commit: checkpoint publishes in several steps, so it cannot write a single file or layout: dir; use an ordinary directory"},
 		{p.CommitCheckpoints && !p.Source.Traits().Rereadable, "commit: checkpoint needs a file source, because a database snapshot or pipe cannot be continued after a crash"},
 		{p.Checkpoint.Interval > 0 && p.File(), "checkpoint.interval cannot be used with a single-file destination"},
+		{slices.ContainsFunc(p.Sinks, Sink.Scoped) && (p.CommitCheckpoints || incremental), "replace_where deletes the matching rows at every commit, so it cannot be incremental or commit per checkpoint; use --key and commit: run"},
 		{records.Replaces && (p.CommitCheckpoints || incremental), "mode: replace deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint"},
-		{p.Overwrite && hasRecords && (key == "" || again > 0), p.OverwriteRefusal()},
+		{p.Overwrite && !p.OnlyScopedTables() && (key == "" || again > 0), p.OverwriteRefusal()},
 		{p.Overwrite && key == "", "--overwrite needs --key to identify the export to replace"},
 		{p.Overwrite && again > 0, "--overwrite replaces every copy of the key; remove --again"},
 		{p.Overwrite && p.CommitCheckpoints, "--overwrite must commit all at once, so that a failure leaves the old data; change it to commit: run"},
@@ -67,19 +68,25 @@ func (p Plan) CheckModes(key string, again int) error {
 
 // OverwriteRefusal explains why a key that is still in a table or topic cannot be overwritten.
 func (p Plan) OverwriteRefusal() string {
-	return "--overwrite works only for files, and for a table that has lost the key's rows. " + p.correctionHint()
+	return "--overwrite works only for files, and for a table that has replace_where or has lost the key's rows. " + p.correctionHint()
 }
 
 // correctionHint says how to export a committed key to tables and topics again.
 func (p Plan) correctionHint() string {
 	const again = "use --again N instead, where N is 1 the first time, 2 the next, and so on"
-	appends := slices.ContainsFunc(p.RowSinks(), func(s Sink) bool { return s.Records == nil || !s.Records.Replaces && !s.Upserts() })
-	if records, _ := p.Records(); !appends && (records.Replaces || slices.ContainsFunc(p.Sinks, func(s Sink) bool { return s.Records != nil && s.Records.DeleteMissing })) {
+	appends := slices.ContainsFunc(p.RowSinks(), func(s Sink) bool { return s.Records == nil || s.Appends() })
+	if !appends && slices.ContainsFunc(p.Sinks, func(s Sink) bool { return s.ReplacesAll() || s.Records != nil && s.Records.DeleteMissing }) {
 		return "To make this export the table's entire contents, which deletes the rows of every other key, " + again
 	}
 	if !appends {
 		return "To apply this key's rows again, " + again
 	}
-	return "To correct one key, delete its rows from each destination, then " + again + ". " +
+	how := "To correct one key, delete"
+	if !slices.ContainsFunc(p.Sinks, func(s Sink) bool {
+		return s.Records != nil && !s.Scoped() && (!s.Appends() || !slices.Contains(s.Records.Modes, "replace"))
+	}) {
+		how = "To correct one key, add a condition that matches exactly its rows, such as --replace-where 'day = {key}'. If there is none, delete"
+	}
+	return how + " its rows from each destination, then " + again + ". " +
 		"Do not switch to mode: replace, which deletes the rows of every other key too"
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -71,6 +72,9 @@ type Plan struct {
 	// Rerun is a shell command without secrets that repeats the export, if its source cannot be
 	// resumed. It lacks --state, and does not affect digests.
 	Rerun string `json:"rerun,omitempty"`
+
+	// Within is the scope of sinks that were removed from the plan, which still decides what a bad row is.
+	Within scope.Scope `json:"-"`
 
 	Overwrite          bool `json:"-"` // replace the key's earlier exports
 	FailOnSourceChange bool `json:"-"` // fail instead of warning if a committed key's source has changed

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog/rest"
@@ -24,6 +23,11 @@ const (
 	summaryRun    = "clinkctl.run"
 	summaryMode   = "clinkctl.mode"
 	summarySource = "source-snapshot-id" // of a cherry-pick
+	summaryScope  = "clinkctl.replace-where"
+
+	// modeScoped is the summaryMode of a scoped replace. Older releases would take modeReplace for an
+	// older run's, and remove its rows when they replay a replace.
+	modeScoped = "replace_where"
 )
 
 // errConflict means that the table changed during a commit, possibly through that commit.
@@ -130,53 +134,61 @@ func (c *commit) attempt(ctx context.Context, t *table.Table) error {
 	if err := tx.AssertRefSnapshotID(table.MainBranch); err != nil {
 		return err
 	}
-	properties := iceberg.Properties{receiptPrefix + string(c.run): c.mode}
-	switch err := c.addSnapshot(ctx, t, tx); {
-	case errors.Is(err, errSuperseded):
-		properties[receiptPrefix+string(c.run)] = "superseded"
-	case err != nil:
+	properties, err := c.addSnapshot(ctx, t, tx)
+	if errors.Is(err, errSuperseded) {
+		properties = iceberg.Properties{receiptPrefix + string(c.run): superseded}
+	} else if err != nil {
 		return err
-	default:
-		if c.mode == modeReplace {
-			properties[lastReplaceProperty] = string(c.run)
-		}
-		if slices.ContainsFunc(c.files, func(f dataFile) bool { return f.Rows > 0 }) {
-			properties[lastCommitProperty] = lastCommit(c.run, t.Metadata())
-		}
 	}
 	if err := tx.SetProperties(properties); err != nil {
 		return err
 	}
-	_, err := tx.Commit(ctx)
+	_, err = tx.Commit(ctx)
 	if errors.Is(err, rest.ErrBadRequest) {
 		err = fmt.Errorf("%w: %w", stage.ErrRejected, err)
 	}
 	return explain("commit to table "+c.table, err)
 }
 
-func (c *commit) addSnapshot(ctx context.Context, t *table.Table, tx *table.Transaction) (err error) {
-	var oldData, oldDeletes, added []iceberg.DataFile
+// addSnapshot returns the table properties to set with the snapshot.
+func (c *commit) addSnapshot(ctx context.Context, t *table.Table, tx *table.Transaction) (_ iceberg.Properties, err error) {
+	var r replacement
 	if c.mode == modeReplace {
-		if oldData, oldDeletes, err = c.replaced(ctx, t); err != nil {
-			return err
+		if r, err = c.replaced(ctx, t); err != nil {
+			return nil, err
 		}
 	}
 	if c.entries == nil {
 		if err := c.publishFiles(ctx, t.Metadata()); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	rowID := t.Metadata().NextRowID()
-	for i, entry := range c.entries {
+	entries, err := c.withoutReplaced(t, r.newer)
+	if err != nil {
+		return nil, err
+	}
+	var added []iceberg.DataFile
+	var rows int64
+	for _, entry := range entries {
 		if t.Metadata().Version() >= 3 {
-			entry.FirstRowID(rowID)
-			rowID += c.files[i].Rows
+			entry.FirstRowID(t.Metadata().NextRowID() + rows)
 		}
-		added = append(added, entry.Build())
+		file := entry.Build()
+		added, rows = append(added, file), rows+file.Count()
+	}
+	receipt := receiptPrefix + string(c.run)
+	properties, summary := iceberg.Properties{receipt: c.mode}, iceberg.Properties{summaryRun: string(c.run), summaryMode: c.mode}
+	if scope := c.replaceWhere.String(); scope != "" {
+		properties[receipt] = replaceReceipt{new(r.rows()), scope, rows == 0}.String()
+		summary[summaryMode], summary[summaryScope] = modeScoped, scope
+	} else if c.mode == modeReplace {
+		properties[receipt], properties[lastReplaceProperty] = replaceReceipt{Removed: new(r.rows())}.String(), string(c.run)
+	}
+	if rows > 0 {
+		properties[lastCommitProperty] = lastCommit(c.run, t.Metadata())
 	}
 	// With nothing to remove this is an append. The receipt makes a scan for duplicates unnecessary.
-	return tx.ReplaceFiles(ctx, oldData, added, oldDeletes, iceberg.Properties{summaryRun: string(c.run), summaryMode: c.mode},
-		table.WithoutDuplicateCheck(), table.WithoutAutoNameMapping())
+	return properties, tx.ReplaceFiles(ctx, r.data, added, r.deletes, summary, table.WithoutDuplicateCheck(), table.WithoutAutoNameMapping())
 }
 
 // publishFiles moves the files into the data directory, where readers still ignore them, and sets

@@ -85,6 +85,9 @@ func (c *client) planTable(columns []columnar.Column) (table.Metadata, error) {
 	if err == nil {
 		_, err = c.newLayout(m, columns)
 	}
+	if err == nil {
+		err = c.checkScope(m)
+	}
 	return m, err
 }
 

@@ -54,7 +54,7 @@ func (c *client) diagnoseTable(ctx context.Context, d *stage.Diagnosis, m table.
 	d.Pass("table", fmt.Sprintf("format version %d at %s", m.Version(), m.Location()))
 	if schema != nil {
 		_, err := c.newLayout(m, schema.Columns)
-		d.Try("columns and partitions", errors.Join(err, c.checkSpec(m)), "change the job or the table")
+		d.Try("columns and partitions", errors.Join(err, c.checkSpec(m), c.checkScope(m)), "change the job or the table")
 	}
 	if !c.sqlite() { // a commit without updates changes nothing
 		d.Try("commit privilege", c.setProperties(ctx, m, nil), "allow this user to write the table's data and properties")

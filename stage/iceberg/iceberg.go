@@ -58,7 +58,8 @@ func Backend(backends []stage.Backend, random io.Reader) stage.Backend {
 		ParseURL:     parseURL,
 		Diagnose:     c.diagnose,
 		Capabilities: func(at stage.Place) stage.Capabilities {
-			return stage.Capabilities{Replaces: at.Shape["mode"] == modeReplace, Modes: []string{modeAppend, modeReplace}}
+			scope, _ := at.Shape["replace_where"].(string)
+			return stage.Capabilities{Replaces: at.Shape["mode"] == modeReplace, Scope: scope, Modes: []string{modeAppend, modeReplace}}
 		},
 	}
 }

@@ -138,7 +138,8 @@ func (s *sink) Garbage(ctx context.Context) (found []stage.Found, err error) {
 	properties := t.Properties()
 	names, err := s.Manifests(ctx)
 	for _, name := range names {
-		if run, err := runstate.ParseManifestName(name); err == nil && properties[receiptPrefix+string(run)] != "" {
+		run, err := runstate.ParseManifestName(name)
+		if receipt := properties[receiptPrefix+string(run)]; err == nil && receipt != "" && !parseReceipt(receipt).Permanent {
 			found = append(found, stage.Found{Run: run, Name: "table property " + receiptPrefix + string(run), Since: run.Began()})
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/location"
+	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -28,6 +29,8 @@ type settings struct {
 	table      string
 	mode       string
 	create     bool
+
+	replaceWhere scope.Scope
 
 	partitionBy  []string
 	maxOpen      int
@@ -93,6 +96,7 @@ func (c connector) allOptions() []options.Option[settings] {
 	all := append(knownOptions(), []options.Option[settings]{
 		{Name: "table", Read: options.Text(func(s *settings) *string { return &s.table }, nil)},
 		{Name: "mode", Shape: true, Read: options.Choice(func(s *settings) *string { return &s.mode }, modeAppend, modeReplace)},
+		{Name: "replace_where", Shape: true, Read: options.As(setting.Text, readScope)},
 		{Name: "create_table", Read: options.Truth(func(s *settings) *bool { return &s.create })},
 		{Name: "partition_by", Read: options.As(setting.Texts, readPartitionBy)},
 		{Name: "max_folders", Shape: true, Read: options.Whole(func(s *settings) *int { return &s.maxOpen }, 1, maxPartitions)},
@@ -115,6 +119,11 @@ func (c connector) allOptions() []options.Option[settings] {
 		})})
 	}
 	return all
+}
+
+func readScope(s *settings, v any) (err error) {
+	s.replaceWhere, err = scope.Parse(fmt.Sprint(v))
+	return err
 }
 
 func readPartitionBy(s *settings, v any) (err error) {
@@ -229,6 +238,7 @@ func (s settings) validate(given map[string]any) error {
 		reason  string
 	}{
 		{"token credential oauth_url scope sigv4 region ca_file", s.sqlite(), "applies only to a REST catalog; remove it"},
+		{"replace_where", s.mode != modeReplace, "requires mode: replace"},
 		{"catalog_name", !s.sqlite(), "applies only to a SQLite catalog; use warehouse"},
 		{"location properties", !s.create, "applies only to a new table; remove it, or set create_table"},
 		{"credential sigv4", s.token != "", "cannot be combined with token; remove one of them"},

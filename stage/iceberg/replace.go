@@ -8,17 +8,22 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// A replace takes effect as if it had committed when its run started, however late it is resumed.
+// A replace takes effect as if it had committed when its run started, however late it is resumed. It
+// keeps newer rows, and leaves out those of its own that a newer replace would have removed.
 
-// lastReplaceProperty holds the ID of the last run that replaced the table's rows.
+// lastReplaceProperty holds the ID of the last run that replaced all of the table's rows.
 const lastReplaceProperty = "clinkctl.last-replace"
 
 var errSuperseded = errors.New("a newer run has replaced the table")
@@ -27,6 +32,9 @@ var errSuperseded = errors.New("a newer run has replaced the table")
 type base struct {
 	Snapshot    *int64 `json:"snapshot_id"` // nil if there was none
 	LastReplace string `json:"last_replace"`
+	// Ahead lists the scoped replaces that had committed although their IDs are higher than the run's.
+	Ahead []runstate.Token `json:"ahead,omitempty"`
+	Files *fileSum         `json:"files,omitempty"` // in the run's scope, if it has one
 }
 
 func baseNote(run runstate.Token) string { return stage.Hidden + "/base-" + string(run) + ".json" }
@@ -36,7 +44,24 @@ func (s *sink) recordBase(ctx context.Context, run runstate.Token) error {
 	if err != nil {
 		return err
 	}
-	data, err := json.Marshal(base{currentSnapshot(t), t.Properties()[lastReplaceProperty]})
+	b := base{Snapshot: currentSnapshot(t), LastReplace: t.Properties()[lastReplaceProperty], Ahead: slices.Sorted(maps.Keys(scopesAfter(t, run)))}
+	if len(s.replaceWhere) > 0 {
+		if err := s.checkScope(t.Metadata()); err != nil {
+			return stage.Refuse(fmt.Errorf("table %s: %w", s.table, err))
+		}
+		files, err := s.scopeFiles(t)
+		if err != nil {
+			return err
+		}
+		sum, err := files.sum(ctx, t.CurrentSnapshot())
+		if err != nil {
+			return err
+		} else if files.mixed != nil {
+			return stage.Refuse(fmt.Errorf("table %s: %w", s.table, mixedFile(files.mixed, s.replaceWhere)))
+		}
+		b.Files = &sum
+	}
+	data, err := json.Marshal(b)
 	if err != nil {
 		return err
 	}
@@ -50,53 +75,118 @@ func currentSnapshot(t *table.Table) *int64 {
 	return nil
 }
 
-// replaced returns the data and delete files that the run removes from t, or errSuperseded.
-func (c *commit) replaced(ctx context.Context, t *table.Table) (data, deletes []iceberg.DataFile, err error) {
+// scopesAfter returns the scoped replaces with higher IDs than run that a receipt or snapshot shows.
+func scopesAfter(t *table.Table, run runstate.Token) map[runstate.Token]scope.Scope {
+	scopes := map[runstate.Token]scope.Scope{}
+	add := func(id, text string) {
+		if parsed, _ := scope.Parse(text); id > string(run) && len(parsed) > 0 { // other runs have no scope
+			scopes[runstate.Token(id)] = parsed
+		}
+	}
+	for name, value := range t.Properties() {
+		if id, ok := strings.CutPrefix(name, receiptPrefix); ok {
+			add(id, parseReceipt(value).Scope)
+		}
+	}
+	for _, s := range t.Metadata().Snapshots() {
+		add(summary(s, summaryRun), summary(s, summaryScope))
+	}
+	return scopes
+}
+
+// replacement is what a replace does to one version of the table.
+type replacement struct {
+	data, deletes []iceberg.DataFile // to remove
+	newer         map[runstate.Token]scope.Scope
+}
+
+// replaced returns what the run removes from t, or errSuperseded.
+func (c *commit) replaced(ctx context.Context, t *table.Table) (r replacement, err error) {
 	var b base
 	if err := c.readJSON(ctx, baseNote(c.run), &b); errors.Is(err, fs.ErrNotExist) {
-		return nil, nil, c.tooLate(err.Error())
+		return r, c.tooLate(err.Error())
 	} else if err != nil {
-		return nil, nil, err
+		return r, err
 	}
 	// Clocks order only runs that overlapped.
 	if last := t.Properties()[lastReplaceProperty]; last != b.LastReplace && last > string(c.run) {
-		return nil, nil, errSuperseded
+		return r, errSuperseded
 	}
-	since, err := c.snapshotsSince(t, b.Snapshot)
+	r.newer = scopesAfter(t, c.run)
+	maps.DeleteFunc(r.newer, func(run runstate.Token, _ scope.Scope) bool { return slices.Contains(b.Ahead, run) })
+	for _, newer := range r.newer {
+		if newer.Covers(c.replaceWhere) {
+			return r, errSuperseded
+		}
+	}
+	files, err := c.scopeFiles(t)
 	if err != nil {
-		return nil, nil, err
+		return r, fmt.Errorf("%w: table %s: %w", stage.ErrRejected, c.table, err)
+	}
+	since, err := c.snapshotsSince(ctx, t, b, files, r.newer)
+	if err != nil {
+		return r, err
 	}
 	err = c.eachEntry(ctx, t, func(e iceberg.ManifestEntry) error {
+		f := e.DataFile()
+		covered, isData := files.covers(f), f.ContentType() == iceberg.EntryContentData
 		switch keep, known := since[e.SnapshotID()]; {
+		case covered == outside || keep:
+		case covered == undecided && isData:
+			return fmt.Errorf("%w: table %s: %w", stage.ErrRejected, c.table, mixedFile(f, c.replaceWhere))
+		case covered == undecided: // it may apply to other partitions, and cannot apply to the new files
 		case !known && b.Snapshot == nil: // expiry has cut the history short
 			return c.tooLate(historyLost)
-		case keep:
-		case e.DataFile().ContentType() == iceberg.EntryContentData:
-			data = append(data, e.DataFile())
+		case isData:
+			r.data = append(r.data, f)
 		default:
-			deletes = append(deletes, e.DataFile())
+			r.deletes = append(r.deletes, f)
 		}
 		return nil
 	})
-	return data, deletes, err
+	return r, err
+}
+
+// withoutReplaced returns those of the run's files that no newer replace would have removed.
+func (c *commit) withoutReplaced(t *table.Table, newer map[runstate.Token]scope.Scope) ([]*iceberg.DataFileBuilder, error) {
+	files := slices.Clone(c.entries)
+	for run, s := range newer {
+		if !s.Overlaps(c.replaceWhere) {
+			continue
+		}
+		r, err := newRegion(t.Metadata(), s)
+		if err != nil || slices.ContainsFunc(files, func(f *iceberg.DataFileBuilder) bool { return r.covers(f.Build()) == undecided }) {
+			return nil, c.tooLate(fmt.Sprintf("run %s has replaced the rows where %s, which this run's files do not separate from others", run, s))
+		}
+		files = slices.DeleteFunc(files, func(f *iceberg.DataFileBuilder) bool { return r.covers(f.Build()) == inside })
+	}
+	return files, nil
 }
 
 const historyLost = "snapshots since the run started have expired or been rolled back"
 
-// snapshotsSince returns the snapshots after base, and for each whether its files hold newer rows.
-func (c *commit) snapshotsSince(t *table.Table, base *int64) (map[int64]bool, error) {
+// snapshotsSince returns the snapshots after the base that have changed the run's scope, and for each
+// whether its files hold newer rows.
+func (c *commit) snapshotsSince(ctx context.Context, t *table.Table, b base, files *scopeFiles, newer map[runstate.Token]scope.Scope) (map[int64]bool, error) {
 	keep, compacted := map[int64]bool{}, false
 	id := currentSnapshot(t)
-	for id != nil && (base == nil || *id != *base) {
+	for id != nil && (b.Snapshot == nil || *id != *b.Snapshot) {
 		s := t.SnapshotByID(*id)
 		if _, cycle := keep[*id]; cycle || s == nil || s.Summary == nil {
 			return nil, c.tooLate(historyLost)
 		}
+		asAtBase, asAtParent, err := files.compare(ctx, s, b)
+		if asAtBase || err != nil {
+			return keep, err
+		}
+		mode := summary(*s, summaryMode)
+		_, isNewer := newer[runstate.Token(summary(*s, summaryRun))]
 		switch keep[*id] = false; {
-		case s.Summary.Properties[summaryMode] == modeReplace: // by an older run
+		case asAtParent:
+		case !isNewer && (mode == modeReplace || mode == modeScoped): // by an older run
 		case s.Summary.Operation == table.OpReplace:
 			compacted = true
-		case s.Summary.Operation != table.OpAppend:
+		case !isNewer && s.Summary.Operation != table.OpAppend:
 			return nil, c.tooLate(fmt.Sprintf("snapshot %d (%s) changed rows after the run started", *id, s.Summary.Operation))
 		case compacted:
 			return nil, c.tooLate("rows that were appended after the run started may have been compacted with older ones")
@@ -105,7 +195,7 @@ func (c *commit) snapshotsSince(t *table.Table, base *int64) (map[int64]bool, er
 		}
 		id = s.ParentSnapshotID
 	}
-	if id == nil && base != nil {
+	if id == nil && b.Snapshot != nil {
 		return nil, c.tooLate(historyLost)
 	}
 	return keep, nil

@@ -127,7 +127,7 @@ func (keyed) compare(ctx context.Context, exporter *Exporter, req Request, r *ou
 	if _, files := req.compareFiles(b, byContent); len(files) > 0 {
 		changed += " (" + outcome.Abbreviate(files) + ")"
 	}
-	if _, records := req.Plan.Records(); !records {
+	if req.Plan.OnlyScopedTables() {
 		changed += "; use --overwrite to replace the export"
 	}
 	if req.Plan.FailOnSourceChange {

@@ -172,8 +172,12 @@ func (n *newRun) copiesOf(ctx context.Context, key publish.Key) ([]int, error) {
 
 // supersede adds the runs of one sequence whose output has not been deleted yet.
 func (n *newRun) supersede(ctx context.Context, key publish.Key, tail publish.Tail) error {
-	return key.Marks(ctx, 0, tail.Next, func(m *publish.Mark) bool {
+	var uncovered error
+	err := key.Marks(ctx, 0, tail.Next, func(m *publish.Mark) bool {
 		s := m.State()
+		if uncovered = n.checkScopes(ctx, s); uncovered != nil {
+			return false
+		}
 		n.begun.Supersedes = append(n.begun.Supersedes, superseded(s))
 		if len(s.Begun.Supersedes) > 0 {
 			// If in doubt, its predecessors are listed again: deleting is idempotent.
@@ -183,6 +187,7 @@ func (n *newRun) supersede(ctx context.Context, key publish.Key, tail publish.Ta
 		}
 		return s.Begun.Follows != ""
 	})
+	return cmp.Or(err, uncovered)
 }
 
 // superseded lists the files of a commit.

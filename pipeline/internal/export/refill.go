@@ -20,8 +20,8 @@ import (
 // An overwrite also refills a sink that has lost a key. The commit records may have been lost with it,
 // so the runs to replace are then found from what the other sinks hold.
 
-// chooseTables rejects an overwrite of tables unless a sink has lost the key. It then removes from the
-// plan the appended tables that still have the rows.
+// chooseTables rejects an overwrite of tables unless all are scoped or a sink has lost the key. It then
+// removes from the plan the appended tables that still have the rows.
 func (n *newRun) chooseTables(ctx context.Context) error {
 	req := &n.request
 	if _, tables := req.Plan.Records(); !tables {
@@ -49,7 +49,7 @@ func (n *newRun) chooseTables(ctx context.Context) error {
 		}
 		lost, intact[s.To] = lost || whole == nil, whole != nil && s.Appends()
 	}
-	if len(runs) == 0 || !lost {
+	if (len(runs) == 0 || !lost) && !req.Plan.OnlyScopedTables() {
 		return outcome.Failf(outcome.Usage, "", "%s", req.Plan.OverwriteRefusal())
 	}
 	req.Plan.Sinks = slices.DeleteFunc(slices.Clone(req.Plan.Sinks), func(s plan.Sink) bool {

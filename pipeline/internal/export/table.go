@@ -35,7 +35,7 @@ func (n *newRun) checkSchemas(ctx context.Context) error {
 // recordDrops notes the exports that were in a missing table, before the run creates it again.
 func (n *newRun) recordDrops(ctx context.Context) error {
 	for i, s := range n.request.Plan.Sinks {
-		if s.Records == nil || s.Records.Replaces {
+		if s.Records == nil || s.ReplacesAll() {
 			continue
 		}
 		lost, err := history.RecordDrop(ctx, n.sinks[i], func() (*features.Sink, error) { return n.exporter.Sinks.Open(ctx, s.Place(), false) })

@@ -14,6 +14,13 @@ type SinkChanges struct {
 	stage.Changes
 }
 
+// SinkRemoved is what a replace removed from one table.
+type SinkRemoved struct {
+	To    string `json:"to"`
+	Rows  int64  `json:"rows"`
+	Scope string `json:"replace_where,omitempty"`
+}
+
 // PlanOf returns a run's journaled plan with the overrides of its last attempt.
 func PlanOf(s *runstate.State) (plan.Plan, error) {
 	p, err := plan.Decode(s.Begun.Plan)
@@ -45,6 +52,7 @@ type Result struct {
 	Warnings []string         `json:"warnings,omitempty"`
 	UpToDate bool             `json:"up_to_date,omitempty"` // an incremental job found no new data
 	Changes  []SinkChanges    `json:"changes,omitempty"`    // at each upsert sink, unless Already
+	Removed  []SinkRemoved    `json:"removed,omitempty"`    // at each replaced table, unless Already
 
 	state     *runstate.State // nil if there is no run
 	err       error           // the cause of Error

@@ -17,7 +17,7 @@ func RedoHint(b *runstate.Begun) string {
 	switch _, records := p.Records(); {
 	case p.OnlyUpserts() && b.Position == nil:
 		return fmt.Sprintf("to apply all rows again, use --again %d", b.Again+1)
-	case records && b.Position == nil:
+	case records && b.Position == nil && (b.Key == "" || !p.OnlyScopedTables()):
 	case b.Key != "" && b.Chain != nil:
 		return "to replace it with a complete export, use --overwrite without per-checkpoint commits"
 	case b.Key != "":

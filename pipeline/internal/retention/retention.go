@@ -79,6 +79,9 @@ func (pruner *Pruner) Forget(ctx context.Context, job string, spec *plan.Plan, k
 			return nil, outcome.Fail(outcome.Unavailable, "", err)
 		}
 	}
+	if len(f.tables) > 0 && slices.ContainsFunc(f.exports, func(s Export) bool { return s.Kept == "" }) {
+		pruner.Log.Warn("only files are deleted; the job's tables and topics keep their rows", "destinations", outcome.Abbreviate(f.tables))
+	}
 	for i := range f.exports {
 		if s := &f.exports[i]; do && s.Kept == "" {
 			if err := f.forget(ctx, s); err != nil {
@@ -95,6 +98,7 @@ type retention struct {
 	pruner   *Pruner
 	runs     []runstore.Entry       // of the job, and those that it claims
 	sinks    []plan.Sink            // the job's directories and single files, possibly as templates
+	tables   []string               // its tables and topics
 	rowSinks map[runstate.Token]int // how many of them have the rows of each run in the state
 	exports  []Export
 	read     map[manifestAt]*publish.Manifest // cache of retention.manifest

@@ -48,10 +48,11 @@ func (f *retention) findSinks() error {
 			continue
 		}
 		used := []string{}
-		tables := slices.DeleteFunc(p.Sinks, func(s plan.Sink) bool { return s.Records == nil })
-		for _, s := range slices.Concat(reached, tables) {
+		for _, s := range reached {
 			used = append(used, s.Place().To)
 		}
+		f.tables = tablesOf(p)
+		used = append(used, f.tables...)
 		if directories != nil && !slices.Equal(directories, used) {
 			return outcome.Failf(outcome.Usage, "", "jobs named %s have exported to different destinations; pass the job file instead of the name", f.Job)
 		}
@@ -59,11 +60,21 @@ func (f *retention) findSinks() error {
 	}
 	if f.Plan != nil {
 		f.sinks = slices.DeleteFunc(slices.Clone(f.Plan.Sinks), func(s plan.Sink) bool { return s.Records != nil })
+		f.tables = tablesOf(*f.Plan)
 	}
 	if countRowSinks(f.sinks) == 0 {
 		return outcome.Failf(outcome.Usage, "", "job %s has no destination that supports deletion; forget deletes files, not the rows of a table or topic", f.Job)
 	}
 	return nil
+}
+
+func tablesOf(p plan.Plan) (addresses []string) {
+	for _, s := range p.Sinks {
+		if s.Records != nil {
+			addresses = append(addresses, s.To)
+		}
+	}
+	return addresses
 }
 
 func countRowSinks(sinks []plan.Sink) (n int) {

@@ -51,6 +51,7 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 	err := ar.drive(ctx, opts)
 	r.Fill(ar.State())
 	r.Changes = ar.changes(ctx)
+	ar.reportRemoved(ctx, &r)
 	if runner.OnLeft != nil {
 		left := r
 		if err != nil && r.Outcome == "" {

@@ -37,6 +37,8 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 	case ways != ExportedWays:
 	case !verdict.Replaceable():
 		ways = "That export " + verdict.Why + ", so use a different key"
+	case records && now.OnlyScopedTables():
+		ways = "Restore the previous configuration, use --overwrite to replace the rows that match replace_where, or use a new key"
 	case records:
 		ways = "Restore the previous configuration, or use a new key"
 	case verdict.Relation == ownership.Foreign:

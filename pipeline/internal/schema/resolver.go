@@ -80,6 +80,9 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 	} else {
 		err = r.checkDeclared(ctx)
 	}
+	if _, invalid := r.Plan.BindScope(); err == nil && invalid != nil {
+		err = outcome.Fail(outcome.Usage, "", invalid)
+	}
 	return r.Resolution, err
 }
 

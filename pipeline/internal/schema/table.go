@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -196,6 +197,8 @@ func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.
 	for i, c := range columns {
 		switch change := t.change(c.Name); {
 		case s.Upserts() && isRowKind(c):
+		case byServer && change == nil && slices.ContainsFunc(s.ReplaceWhere(), func(on scope.Condition) bool { return on.Find(columns) == i }):
+			// The data path compares its values.
 		case byServer && r.rules.untyped:
 			columns[i].Type = columnar.Type{Kind: columnar.String}
 		case byServer:

@@ -119,12 +119,14 @@ func (d *Decoder) apply(ctx context.Context, out *columnar.Batch) (failed []*for
 		d.changes.dropped = nil // those of the previous batch
 		return nil, d.Place(ctx, err)
 	}
-	for _, e := range d.changes.find(out, unfit) {
+	for _, e := range d.changes.find(out, append(unfit, outsideScope(d.scope, out)...)) {
 		if failed = append(failed, e); d.program != nil {
 			e.Row = d.program.InputRow(e.Row)
 		}
 	}
-	d.changes.drop(out)
+	if d.plan.Rejects() {
+		d.changes.drop(out)
+	}
 	slices.SortStableFunc(failed, byRow)
 	return failed, nil
 }

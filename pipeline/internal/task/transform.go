@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/pipeline/internal/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -27,6 +28,7 @@ type Decoder struct {
 	changes changeFilter
 
 	screener features.Screener // may be nil
+	scope    []scope.Bound
 }
 
 // Use prepares d for the blocks of a reader. The plan must be the same in every call.
@@ -35,7 +37,9 @@ func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 		if d.plan = *p; p.Vars == nil {
 			d.plan.Vars = map[string]string{} // so that a variable is an error, not a placeholder
 		}
-		d.program, err = d.plan.Program()
+		if d.program, err = d.plan.Program(); err == nil {
+			d.scope, err = p.BindScope()
+		}
 		d.changes = newChangeFilter(p)
 	}
 	if err == nil && d.reader != reader {
@@ -47,7 +51,7 @@ func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 
 // Decode implements source.Decoder.
 func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.Batch) ([]source.Rejected, error) {
-	if d.program == nil && d.changes.checked == nil && d.screener == nil {
+	if d.program == nil && d.changes.checked == nil && d.screener == nil && d.scope == nil {
 		return d.decoder.Decode(ctx, block, out)
 	}
 	rejected, err := d.decoder.Decode(ctx, block, &d.input)

@@ -86,6 +86,7 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 		return nil, errors.New("its settings are unknown; pass the job file")
 	}
 	sink := p.Sinks[i]
+	p.Within = p.RowScope()
 	sink.File, sink.MaxFileBytes = false, 0
 	p.Sinks = append([]plan.Sink{sink}, slices.DeleteFunc(p.Sinks, func(s plan.Sink) bool { return !s.Rejects })...)
 	p.CommitCheckpoints, p.Checkpoint, p.MaxRejects = false, plan.Checkpoint{Bytes: replayBytes}, math.MaxInt64

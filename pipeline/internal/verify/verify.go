@@ -38,6 +38,15 @@ type Verification struct {
 	Exports  []VerifiedExport `json:"exports"`
 	Problems []Finding        `json:"problems"`
 	Notes    []string         `json:"notes"` // what was skipped or cannot be proved
+	Replaced []ReplacedExport `json:"replaced,omitempty"`
+}
+
+// ReplacedExport is an export whose rows a later replace has removed from a table. It is not checked.
+type ReplacedExport struct {
+	Run runstate.Token `json:"run"`
+	Key string         `json:"key,omitempty"`
+	To  string         `json:"to"`
+	By  runstate.Token `json:"by"`
 }
 
 // VerifiedExport is one export at one destination.
@@ -87,10 +96,11 @@ type verifier struct {
 // exportCheck is one export at one site.
 type exportCheck struct {
 	VerifiedExport
-	site      *history.Site
-	links     []*publish.Manifest // one per commit, in order
-	artifacts []publish.ManifestArtifact
-	latest    bool // no later run has committed at the site
+	site       *history.Site
+	links      []*publish.Manifest // one per commit, in order
+	artifacts  []publish.ManifestArtifact
+	latest     bool // no later run has committed at the site
+	overlapped bool // a later replace may have removed some of its rows
 }
 
 func (x *exportCheck) last() *publish.Manifest { return x.links[len(x.links)-1] }
@@ -112,7 +122,7 @@ func (checker *Checker) Verify(ctx context.Context, scope history.Scope, opts Ve
 	}
 	defer found.Close()
 	opts.Deep = opts.Deep || opts.Source
-	v := &verifier{Survey: found, checker: checker, VerifyOptions: opts, Verification: Verification{[]VerifiedExport{}, []Finding{}, []string{}},
+	v := &verifier{Survey: found, checker: checker, VerifyOptions: opts, Verification: Verification{Exports: []VerifiedExport{}, Problems: []Finding{}, Notes: []string{}},
 		listed: map[string][]source.File{}}
 	var places []string
 	for _, s := range v.Sites {
@@ -161,6 +171,10 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 	for _, name := range slices.Sorted(maps.Keys(s.Damaged)) {
 		v.report(foundAltered, s, "", name, "%v", s.Damaged[name])
 	}
+	replacements, err := v.replacements(ctx, s)
+	if err != nil {
+		return err
+	}
 	losses, err := v.findLosses(ctx, s)
 	if err != nil {
 		return err
@@ -171,7 +185,7 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 		if replaced {
 			v.note("later runs have replaced %s/%s, so its earlier exports cannot be checked", s.At.To, x.file())
 		}
-		return replaced
+		return replaced || v.skipReplaced(x, replacements)
 	})
 	if s.Searched && len(exports) == 0 && len(s.Manifests) > 0 { // another job's directory matches the template
 		return nil
@@ -374,7 +388,12 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 		}
 	}
 	x.Checked = append(x.Checked, "receipts")
-	if locator := x.site.Data.FileLocator; locator != nil {
+	locator := x.site.Data.FileLocator
+	if x.overlapped && !hasFiles(ctx, locator, x) {
+		v.note("a later replace may have removed rows of some exports from %s, so only their commits were checked", x.To)
+		return nil
+	}
+	if locator != nil {
 		return v.checkFiles(ctx, x, locateIn(locator))
 	}
 	var err error

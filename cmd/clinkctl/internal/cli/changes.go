@@ -8,8 +8,13 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
-// summarizeChanges writes the counts of a destination if it is an upsert sink.
+// summarizeChanges writes the counts of a destination if it is an upsert sink or a replaced table.
 func summarizeChanges(text *strings.Builder, r pipeline.Result, to string) {
+	for _, c := range r.Removed {
+		if c.To == to {
+			fmt.Fprintf(text, "    replaced %s: %s removed\n", ui.EscapeLine(replacedRows(c.Scope)), ui.Plural(c.Rows, "row", "rows"))
+		}
+	}
 	for _, c := range r.Changes {
 		if c.To != to {
 			continue
@@ -21,4 +26,12 @@ func summarizeChanges(text *strings.Builder, r pipeline.Result, to string) {
 		}
 		text.WriteByte('\n')
 	}
+}
+
+// replacedRows describes the rows that a replace with this replace_where removes.
+func replacedRows(scope string) string {
+	if scope == "" {
+		return "the whole table"
+	}
+	return "the rows where " + scope
 }

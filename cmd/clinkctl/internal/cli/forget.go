@@ -40,7 +40,7 @@ func newForgetCommand(a *app) *cobra.Command {
 			"manifest is deleted first, so a partly deleted export never looks complete. If the command" +
 			" is interrupted, run it again.\n\n" +
 			"A key stays committed after its files are deleted. Use `clinkctl run --overwrite` to export " +
-			"it again.",
+			"it again. If the job also writes tables or topics, they keep their rows.",
 		Example: "  clinkctl forget orders.yaml --key 2026-11-30\n" +
 			"  clinkctl forget orders.yaml --keep-last 7 --keep-within 30d\n" +
 			"  clinkctl forget orders.yaml --keep-last 7 --keep-within 30d --yes",

@@ -41,7 +41,10 @@ func (p planReport) summary(s ui.Screen) string {
 		if format == "lines" {
 			format = p.Job.Source.Format + ", passthrough"
 		}
-		line(label, fmt.Sprintf("%s (%s)", sink.To, format))
+		line(label, strings.TrimSuffix(fmt.Sprintf("%s (%s)", sink.To, format), " ()"))
+		if sink.Records != nil && sink.Records.Replaces {
+			line("Replaces", replacedRows(sink.Records.Scope))
+		}
 	}
 	for _, change := range p.Schema {
 		for _, difference := range change.Lines() {

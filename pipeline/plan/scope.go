@@ -1,0 +1,54 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/scope"
+)
+
+// Scoped reports whether the sink is a table that has replace_where.
+func (s Sink) Scoped() bool { return s.Records != nil && s.Records.Scope != "" }
+
+// ReplacesAll reports whether a commit removes every existing row of the sink's table.
+func (s Sink) ReplacesAll() bool { return s.Records != nil && s.Records.Replaces && !s.Scoped() }
+
+// ReplaceWhere returns the rows that a replace is limited to. It is empty unless the sink is scoped.
+func (s Sink) ReplaceWhere() scope.Scope {
+	if !s.Scoped() {
+		return nil
+	}
+	parsed, _ := scope.Parse(s.Records.Scope) // Scope.String wrote it
+	return parsed
+}
+
+// OnlyScopedTables reports whether every table or topic of the plan, if it has any, is scoped.
+func (p Plan) OnlyScopedTables() bool {
+	return !slices.ContainsFunc(p.Sinks, func(s Sink) bool { return s.Records != nil && !s.Scoped() })
+}
+
+// RowScope returns the conditions that every exported row must meet.
+func (p Plan) RowScope() scope.Scope {
+	all := slices.Clone(p.Within)
+	for _, s := range p.Sinks {
+		all = append(all, s.ReplaceWhere()...)
+	}
+	return all
+}
+
+// BindScope binds RowScope to the output columns. A plan without columns has no rows to check.
+func (p Plan) BindScope() ([]scope.Bound, error) {
+	conditions := p.RowScope()
+	if len(conditions) == 0 {
+		return nil, nil
+	}
+	schema, err := p.Schema()
+	if err != nil || len(schema.Columns) == 0 {
+		return nil, err
+	}
+	bound, err := conditions.Bind(schema.Columns)
+	if err != nil {
+		return nil, fmt.Errorf("replace_where: %w", err)
+	}
+	return bound, nil
+}

@@ -1,0 +1,159 @@
+//go:build !slim
+
+package iceberg
+
+import (
+	"encoding/binary"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/scope"
+)
+
+// coverage says how many of a file's rows are in a scope, going by its partition alone.
+type coverage int
+
+const (
+	outside coverage = iota
+	undecided
+	inside
+)
+
+// region is a scope in one version of a table. An empty one is the whole table.
+type region struct {
+	table      table.Metadata
+	conditions []condition
+}
+
+type condition struct {
+	scope.Bound
+	field int // the column's ID
+	value any // from canonical; for day(), the days since 1970
+}
+
+func newRegion(m table.Metadata, s scope.Scope) (r region, _ error) {
+	r.table = m
+	for _, c := range s {
+		field, found := findField(m.CurrentSchema().Fields(), c.Column)
+		if !found {
+			return r, fmt.Errorf("replace_where: there is no column %q; use a partition column", c.Column)
+		}
+		column, err := columnOf(field)
+		if err != nil {
+			return r, err
+		}
+		bound, err := scope.Scope{c}.Bind([]columnar.Column{column})
+		if err != nil {
+			return r, fmt.Errorf("replace_where: %w", err)
+		}
+		var value any
+		switch b := bound[0]; {
+		case b.Type.Kind == columnar.String && c.Day:
+			return r, fmt.Errorf("replace_where: day() needs a date or timestamp, but column %q is a string; compare the column itself", field.Name)
+		case b.Type.Kind == columnar.String:
+			value = c.Value
+		case c.Day:
+			value = b.Parsed.I32[0]
+		default:
+			identity := partitionField{PartitionField: iceberg.PartitionField{Transform: iceberg.IdentityTransform{}}}
+			if value, err = decodeValue(field.Type, identity.appendValue(nil, &columnar.Batch{Columns: []columnar.Vector{b.Parsed}}, b.Type, 0)); err != nil {
+				return r, err
+			}
+		}
+		r.conditions = append(r.conditions, condition{bound[0], field.ID, canonical(value)})
+	}
+	return r, nil
+}
+
+// canonical makes partition values comparable, whichever Go type a manifest or a widened column gives them.
+func canonical(value any) any {
+	switch v := value.(type) {
+	case iceberg.DecimalLiteral:
+		return canonical(iceberg.Decimal(v))
+	case iceberg.Decimal:
+		return string(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(v.Val.HighBits())), v.Val.LowBits()))
+	}
+	if v := reflect.ValueOf(value); v.CanInt() {
+		return v.Int()
+	}
+	return value
+}
+
+// decidedBy reports whether the rows of one value of a partition field all meet c, or all fail to.
+func (c condition) decidedBy(f iceberg.PartitionField) bool {
+	name := f.Transform.String()
+	return f.SourceID() == c.field && (name == "identity" || (name == "day" || name == "hour") && (c.Day || c.Type.Kind == columnar.Date))
+}
+
+// on evaluates c for the value of a field that decides it.
+func (c condition) on(f iceberg.PartitionField, value any) coverage {
+	value = canonical(value)
+	if n, ok := value.(int64); ok && f.Transform.String() == "hour" {
+		value = floorDiv(n, 24)
+	} else if ok && c.Day && c.Type.Kind != columnar.Date && f.Transform.String() == "identity" {
+		value = scope.DayOf(n, c.Type.Kind)
+	}
+	switch {
+	case value != nil && reflect.TypeOf(value) != reflect.TypeOf(c.value):
+		return undecided
+	case value == c.value:
+		return inside
+	}
+	return outside
+}
+
+// covers classifies a data or delete file.
+func (r region) covers(file iceberg.DataFile) coverage {
+	if len(r.conditions) == 0 {
+		return inside
+	}
+	spec, partition, all := r.table.PartitionSpecByID(int(file.SpecID())), file.Partition(), inside
+	if spec == nil {
+		return undecided
+	}
+	for _, c := range r.conditions {
+		one := undecided
+		for _, f := range spec.Fields() {
+			if value, ok := partition[f.FieldID]; ok && one == undecided && c.decidedBy(f) {
+				one = c.on(f, value)
+			}
+		}
+		all = min(all, one)
+	}
+	return all
+}
+
+// checkScope fails unless the scope consists of whole partitions of the spec that new files get.
+func (s settings) checkScope(m table.Metadata) error {
+	r, err := newRegion(m, s.replaceWhere)
+	spec := m.PartitionSpec()
+	var fields []iceberg.PartitionField
+	for _, f := range spec.Fields() {
+		fields = append(fields, f)
+	}
+	for _, c := range r.conditions {
+		if err != nil || slices.ContainsFunc(fields, c.decidedBy) {
+			continue
+		}
+		term, actual := c.Column, describeSpec(spec, m.CurrentSchema())
+		if c.Day {
+			term = "day(" + term + ")"
+		}
+		if actual == "" {
+			actual = "none"
+		}
+		return fmt.Errorf("replace_where must cover whole partitions, but the partitioning (%s) lacks %s; add it to the table's partitioning, or for a new table to partition_by", actual, term)
+	}
+	return err
+}
+
+// mixedFile describes a data file that may have rows both inside and outside a scope.
+func mixedFile(file iceberg.DataFile, s scope.Scope) error {
+	return fmt.Errorf("replace_where (%s) must cover whole partitions, but %s has partition spec %d, which does not separate those rows; "+
+		"rewrite the table's older files with its current partitioning, as Spark's rewrite_data_files does with rewrite-all", s, file.FilePath(), file.SpecID())
+}

@@ -9,17 +9,14 @@ import (
 // checkScope validates replace_where in a backend's options, expands its variables, and sets the mode
 // that it implies. An invalid one is removed, so that the backend does not report it again.
 func (d *decoding) checkScope(s *section, backend *stage.Backend, options map[string]any) {
-	text, given := options["replace_where"].(string)
-	if !given {
+	text, _ := options["replace_where"].(string)
+	if delete(options, "replace_where"); text == "" {
 		return
 	}
-	delete(options, "replace_where")
 	parsed, err := scope.Parse(text)
 	switch mode := options["mode"]; {
 	case err != nil:
 		s.problem("replace_where", "%v", err)
-	case len(parsed) == 0:
-		s.problem("replace_where", "is empty; write a condition such as day = {key}, or use mode: replace to replace every row")
 	case backend.Capabilities(stage.Place{Shape: map[string]any{"mode": "replace", "replace_where": text}}).Scope == "":
 		s.problem("replace_where", "the %s backend cannot replace rows; remove it, or write to PostgreSQL, MySQL or Iceberg", backend.Name)
 	case mode != nil && mode != "replace":

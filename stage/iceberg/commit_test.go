@@ -44,8 +44,13 @@ func (t *testTable) check(err error) {
 
 // begin opens the table and starts a run.
 func (t *testTable) begin(mode string) (*sink, runstate.Artifact) {
+	return t.beginWith(map[string]any{"mode": mode})
+}
+
+func (t *testTable) beginWith(options map[string]any) (*sink, runstate.Artifact) {
+	options["create_table"] = true
 	backend := Backend([]stage.Backend{file.Backend(vfs.OS(), cryptorand.Reader)}, cryptorand.Reader)
-	at, err := backend.Expand("iceberg+sqlite://"+t.dir+"/c.db?table=a.b", map[string]any{"create_table": true, "mode": mode}, 0)
+	at, err := backend.Expand("iceberg+sqlite://"+t.dir+"/c.db?table=a.b", options, 0)
 	t.check(err)
 	at.Schema = func(context.Context) (*columnar.Schema, error) { return &t.schema, nil }
 	s, err := backend.Open(t.Context(), at, true)

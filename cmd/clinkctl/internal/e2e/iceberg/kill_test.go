@@ -10,7 +10,9 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -27,8 +29,9 @@ import (
 )
 
 var (
-	kills = flag.Int("kills", 3, "processes to kill per catalog")
-	seed  = flag.Uint64("seed", 1, "seed of the kill points")
+	kills  = flag.Int("kills", 3, "processes to kill per catalog")
+	seed   = flag.Uint64("seed", 1, "seed of the kill points")
+	scoped = flag.Bool("scoped", false, "kill scoped replaces, of a new key and with --overwrite")
 )
 
 // mainKilled is clinkctl that sends itself SIGKILL at step $KILL_AT of the table's storage, or else
@@ -68,10 +71,14 @@ func (s steppingFS) Open(name string) (vfs.File, error) { s.step(); return s.FS.
 // TestKills kills exports at random steps. The state may then be deleted, and two processes may race
 // to finish while gc runs.
 func TestKills(t *testing.T) {
-	modes := []struct{ flag, want, partial string }{
+	type mode struct{ flag, want, partial string }
+	modes := []mode{
 		{"--mode=append", "[0, 1, 2, 3, 4, 5, 7] 2", ""},
 		{"--mode=replace", allIDs + " 2", ""},
 		{"--commit=checkpoint", "[0, 1, 2, 3, 4, 5, 7] 3", "[0, 1, 2, 7] 2"},
+	}
+	if *scoped {
+		modes = []mode{{"--key=k", "[0, 1, 2, 3, 4, 5, 7] 3", ""}, {"--overwrite", "[0, 1, 2, 3, 4, 5, 7] 3", ""}}
 	}
 	const contents = ids + ", len(t.snapshots())"
 	eachCatalog(t, func(t *testing.T, kind string) {
@@ -80,6 +87,13 @@ func TestKills(t *testing.T) {
 		for round := 0; killed < *kills; round++ {
 			f, m := newFixture(t, kind), round%len(modes)
 			f.run(0, f.other(7, "--partition-by", "name")...)
+			before, overwrites := "[7] 1", modes[m].flag == "--overwrite"
+			if *scoped {
+				f.WriteFile("orders.csv", "id,name\n8,y\n")
+				f.run(0, "--key", map[bool]string{true: "k", false: "earlier"}[overwrites])
+				f.WriteFile("orders.csv", "id,name\n0,y\n1,y\n2,y\n3,y\n4,y\n5,y\n")
+				before, f.flags = "[7, 8] 2", append(f.flags, "--replace-where", "name = y")
+			}
 			f.flags = append(f.flags, modes[m].flag, "--commit-wait", "1m")
 			if steps[m] > 0 {
 				f.Env["KILL_AT"] = fmt.Sprint(1 + random.IntN(steps[m]))
@@ -91,12 +105,12 @@ func TestKills(t *testing.T) {
 				continue
 			}
 			killed++
-			if runs := f.RunDirs(); len(runs) > 0 && f.StateOf(runs[0]).Decision == runstate.Commit {
+			if slices.ContainsFunc(f.RunDirs(), func(dir string) bool { s := f.StateOf(dir); return s.Decision == runstate.Commit && s.Rows() > 1 }) {
 				decided++
 			}
 			if got := f.python("print(" + contents + ")"); got == modes[m].want || got == modes[m].partial {
 				visible++
-			} else if got != "[7] 1" {
+			} else if got != before {
 				t.Fatalf("a kill at step %s left %s", f.Env["KILL_AT"], got)
 			}
 			if random.IntN(3) == 0 {
@@ -105,7 +119,7 @@ func TestKills(t *testing.T) {
 			}
 			stopGC := f.CollectGarbage(f.jobFile())
 			finishers := []*harness.Process{f.Start("clinkctl", f.command()...)}
-			if round%2 == 0 {
+			if round%2 == 0 && !overwrites { // of two overwrites, one may give up
 				finishers = append(finishers, f.Start("clinkctl", f.command("--state", f.Path("rival"))...))
 				raced++
 			}
@@ -114,7 +128,11 @@ func TestKills(t *testing.T) {
 			}
 			stopGC()
 			f.Verify(f.jobFile(), "--deep", "--key", "k")
-			f.expect(contents, modes[m].want)
+			if overwrites { // repeating a finished one adds a snapshot
+				f.expect(ids, strings.TrimSuffix(modes[m].want, " 3"))
+			} else {
+				f.expect(contents, modes[m].want)
+			}
 		}
 		t.Logf("seed %d: %d kills, %d after a decision, %d after a snapshot, %d with the state deleted, %d races", *seed, killed, decided, visible, deleted, raced)
 	})

@@ -173,7 +173,7 @@ func (l *life) badFile(j *job, _ int) {
 	}
 }
 
-// correctFile replaces a file's rows. A table can replace only what it has lost.
+// correctFile replaces a file's rows. Without a scope, a table can replace only what it has lost.
 func (l *life) correctFile(j *job, n int) {
 	f := l.pick(j, n)
 	if f == nil || !l.sinks[0].deletes() || !l.Keyed && (f.stale || f.bad) {
@@ -210,7 +210,7 @@ func (l *life) edit(j *job, n int) {
 	l.release = ""
 	switch n % 6 {
 	case 0:
-		j.checkpoints = !j.checkpoints
+		j.checkpoints, l.scopes.used = !j.checkpoints, l.scopes.planned
 	case 1:
 		if len(j.names) < 3 {
 			j.names = append(j.names, j.name()+"x")

@@ -15,8 +15,9 @@ import (
 )
 
 var (
-	lives = flag.Int("lives", 20, "number of lives per destination")
-	seed  = flag.Uint64("seed", 1, "seed of the first life; 0 is random")
+	lives  = flag.Int("lives", 20, "number of lives per destination")
+	seed   = flag.Uint64("seed", 1, "seed of the first life; 0 is random")
+	scoped = flag.Bool("scoped", false, "use replace_where in every life of a table")
 )
 
 const stepsPerLife = 30
@@ -53,6 +54,7 @@ type life struct {
 	host     int
 	release  string // a released binary, until something happens that it cannot cope with
 	commands int
+	scopes   scopes
 	jobs     []*job
 	files    []*file
 	sinks    []*sink
@@ -98,6 +100,7 @@ func (l *life) begin(open func(*life, string) destination) {
 	}
 	l.must(os.MkdirAll(l.checkout, 0o700))
 	l.sinks = []*sink{newSink(open(l, "a"))}
+	l.chooseScopes()
 	if l.TwoSinks {
 		l.sinks = append(l.sinks, newSink(newDirectory(l, "b")))
 	}
@@ -142,15 +145,19 @@ func (l *life) jobFile(j *job) string {
 		source = j.glob
 		text.WriteString("incremental: files\n")
 	}
-	fmt.Fprintf(&text, "commit: %s\n", map[bool]string{true: "checkpoint", false: "run"}[j.checkpoints])
-	columns := ", columns: 'id:int64,region:int64'"
+	fmt.Fprintf(&text, "commit: %s\n", map[bool]string{true: "checkpoint", false: "run"}[j.checkpoints && !l.scopes.used])
+	columns := ", columns: '" + strings.Join(l.fixedColumns(), ":int64,") + ":int64'"
 	if l.Evolving {
 		columns = ""
 		text.WriteString("on_schema_change: evolve\n")
 	}
 	fmt.Fprintf(&text, "source: {path: '%s/%s', format: csv%s}\nsinks:\n", l.checkout, source, columns)
-	for _, s := range l.sinks {
-		fmt.Fprintf(&text, "  - {%s}\n", s.settings(l.Keyed && l.Dated))
+	for i, s := range l.sinks {
+		settings := s.settings(l.Keyed && l.Dated)
+		if i == 0 && l.scopes.used {
+			settings += fmt.Sprintf(", replace_where: 'batch = {key} AND region = %d'", j.region)
+		}
+		fmt.Fprintf(&text, "  - {%s}\n", settings)
 	}
 	name := l.path("job%d.yaml", j.region)
 	l.must(os.WriteFile(name, []byte(text.String()), 0o600))

@@ -45,6 +45,9 @@ func (s *sink) delivered() map[int]int {
 
 func (l *life) addFile(owner *job, bad bool) *file {
 	f := &file{name: fmt.Sprint("f", len(l.files)), owner: owner, bad: bad, exporters: map[string]bool{}}
+	if l.scopes.planned {
+		f.name = fmt.Sprint(len(l.files)) // the value of batch
+	}
 	l.files = append(l.files, f)
 	l.rewrite(f)
 	return f
@@ -60,7 +63,7 @@ func (l *life) rewrite(f *file) {
 			s.most[l.nextID] = 1
 		}
 	}
-	text := l.sourceText(f.rows)
+	text := l.sourceText(f)
 	if f.bad {
 		text += "truncated,\""
 	}

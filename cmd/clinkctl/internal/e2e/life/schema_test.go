@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// shape is the columns that the source's next file has besides id and region.
+// shape is the columns that the source's next file has besides the fixed ones.
 type shape struct {
 	columns []string
 	added   int
@@ -44,16 +44,18 @@ func (l *life) widerValue(j *job, _ int) {
 	}
 }
 
-// sourceText returns a CSV file with these rows, and remembers their values.
-func (l *life) sourceText(ids []int) string {
-	names := append([]string{"id", "region"}, l.shape.columns...)
+// sourceText returns a CSV file with the rows of f, and remembers their values.
+func (l *life) sourceText(f *file) string {
+	names := append(l.fixedColumns(), l.shape.columns...)
 	text := strings.Join(names, ",") + "\n"
-	for _, id := range ids {
+	for _, id := range f.rows {
 		r, fields := row{}, []string{}
 		for _, name := range names {
 			switch r[name] = strconv.Itoa(id); {
 			case name == "region":
 				r[name] = strconv.Itoa(id % 2)
+			case name == "batch":
+				r[name] = f.name
 			case name == "kg" && l.shape.scale > 0:
 				r[name] += "." + strings.Repeat("7", l.shape.scale)
 			}

@@ -61,13 +61,13 @@ func (b bucket) settings(dated bool) string {
 	return fmt.Sprintf("%s, s3: {endpoint: '%s'}", fileSettings("s3://"+filepath.Base(b.root)+"/out", dated), service("S3"))
 }
 
-// table is what all tables have in common: rows are appended, and nobody takes them.
+// table is what all tables have in common: rows are appended or replaced by scope, and nobody takes them.
 type table struct {
 	*life
 	moves int
 }
 
-func (*table) deletes() bool         { return false }
+func (t *table) deletes() bool       { return t.scopes.used }
 func (*table) consume()              {}
 func (*table) consumed() map[int]int { return nil }
 func (*table) tookFrom(string) bool  { return false }
@@ -178,7 +178,11 @@ func newIcebergTable(l *life, name string) destination {
 
 func (i *icebergTable) settings(bool) string {
 	warehouse := url.QueryEscape(i.root + "/warehouse" + strings.Repeat("/", i.moves%2))
-	return fmt.Sprintf("to: 'iceberg+sqlite://%s/catalog.db?warehouse=%s', table: shop.t, create_table: true", i.root, warehouse)
+	settings := fmt.Sprintf("to: 'iceberg+sqlite://%s/catalog.db?warehouse=%s', table: shop.t, create_table: true", i.root, warehouse)
+	if i.scopes.planned {
+		settings += ", partition_by: [batch, region]"
+	}
+	return settings
 }
 
 // python runs statements if the table exists.

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -51,6 +50,11 @@ type Plan struct {
 	AddColumns        bool         `json:"add_columns,omitempty"` // on_schema_change: add or evolve
 	Evolve            bool         `json:"evolve,omitempty"`      // on_schema_change: evolve
 
+	// FailBadRows means that the rejects sink takes only constraint violations; see RejectsViolations.
+	FailBadRows bool `json:"fail_bad_rows,omitempty"`
+	// OtherSinks are the row sinks that were taken out of Sinks, to reproduce the rows of the rest.
+	OtherSinks []Sink `json:"-"`
+
 	// Types declares some columns of a source whose others are inferred. Like the inferred ones, they
 	// do not affect digests.
 	Types    []runstate.Column `json:"types,omitempty"`
@@ -72,9 +76,6 @@ type Plan struct {
 	// Rerun is a shell command without secrets that repeats the export, if its source cannot be
 	// resumed. It lacks --state, and does not affect digests.
 	Rerun string `json:"rerun,omitempty"`
-
-	// Within is the scope of sinks that were removed from the plan, which still decides what a bad row is.
-	Within scope.Scope `json:"-"`
 
 	Overwrite          bool `json:"-"` // replace the key's earlier exports
 	FailOnSourceChange bool `json:"-"` // fail instead of warning if a committed key's source has changed
@@ -158,7 +159,7 @@ func (p Plan) File() bool {
 	return slices.ContainsFunc(p.Sinks, func(s Sink) bool { return s.File })
 }
 
-// Rejects reports whether bad records go to a rejects sink instead of failing the run.
+// Rejects reports whether the plan has a rejects sink.
 func (p Plan) Rejects() bool {
 	return slices.ContainsFunc(p.Sinks, func(s Sink) bool { return s.Rejects })
 }

@@ -27,18 +27,13 @@ func (p Plan) OnlyScopedTables() bool {
 	return !slices.ContainsFunc(p.Sinks, func(s Sink) bool { return s.Records != nil && !s.Scoped() })
 }
 
-// RowScope returns the conditions that every exported row must meet.
-func (p Plan) RowScope() scope.Scope {
-	all := slices.Clone(p.Within)
-	for _, s := range p.Sinks {
-		all = append(all, s.ReplaceWhere()...)
-	}
-	return all
-}
-
-// BindScope binds RowScope to the output columns. A plan without columns has no rows to check.
+// BindScope returns the conditions that every exported row must meet: those of all sinks. A plan
+// without columns has no rows to check.
 func (p Plan) BindScope() ([]scope.Bound, error) {
-	conditions := p.RowScope()
+	var conditions scope.Scope
+	for _, s := range slices.Concat(p.Sinks, p.OtherSinks) {
+		conditions = append(conditions, s.ReplaceWhere()...)
+	}
 	if len(conditions) == 0 {
 		return nil, nil
 	}

@@ -6,18 +6,17 @@ import (
 	"github.com/clinkctl/clinkctl/internal/scope"
 )
 
-// outsideScope returns an unplaced error for each condition that a row does not meet. No later replace
-// of the scope would remove such a row.
-func outsideScope(conditions []scope.Bound, b *columnar.Batch) (bad []*format.DataError) {
-	for i := 0; i < len(conditions) && b.Rows > 0; i++ {
-		c, next := &conditions[i], 0
+// checkScope fails the rows outside replace_where, since no later replace would remove them.
+func (d *Decoder) checkScope(b *columnar.Batch) {
+	for i := range d.scope {
+		c, next := &d.scope[i], 0
 		v := &b.Columns[c.Index]
 		for row, valid := range v.Valid {
 			value := next
-			if next += int(valid); valid == 1 && c.Matches(b, value) {
+			if next += int(valid); !d.rows[row].kept() || valid == 1 && c.Matches(b, value) {
 				continue
 			}
-			e := &format.DataError{Offset: format.Unplaced, Row: int64(row) + 1, Column: c.Column,
+			e := &format.DataError{Offset: format.Unplaced, Column: c.Column,
 				Reason: "is outside replace_where (" + scope.Scope{c.Condition}.String() + ")",
 				Advice: "correct the row or the condition, or leave such rows out with --where"}
 			switch {
@@ -31,8 +30,7 @@ func outsideScope(conditions []scope.Bound, b *columnar.Batch) (bad []*format.Da
 				text, _ := v.Append(nil, c.Type, value) // a value without text is not shown
 				e.Value = string(text)
 			}
-			bad = append(bad, e)
+			d.rows[row].err = e
 		}
 	}
-	return bad
 }

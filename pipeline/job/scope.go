@@ -1,6 +1,8 @@
 package job
 
 import (
+	"time"
+
 	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -24,6 +26,9 @@ func (d *decoding) checkScope(s *section, backend *stage.Backend, options map[st
 	default:
 		for i, c := range parsed {
 			parsed[i].Value = d.scopeValue(s.at("replace_where"), c.Value)
+			if day, err := time.Parse("20060102", parsed[i].Value); c.Day && err == nil { // as keys often are
+				parsed[i].Value = day.Format(time.DateOnly)
+			}
 		}
 		options["replace_where"], options["mode"] = parsed.String(), "replace"
 	}

@@ -43,7 +43,7 @@ func (p Plan) BindScope() ([]scope.Bound, error) {
 	}
 	bound, err := conditions.Bind(schema.Columns)
 	if err != nil {
-		return nil, fmt.Errorf("replace_where: %w", err)
+		return nil, fmt.Errorf("replace_where is invalid: %w", err)
 	}
 	return bound, nil
 }

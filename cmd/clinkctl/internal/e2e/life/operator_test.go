@@ -142,6 +142,7 @@ func (s mortalSink) Publish(ctx context.Context, h runstate.Handle) error {
 var (
 	nextLine = regexp.MustCompile(`(?m)^next: (clinkctl .*)$`)
 	gone     = regexp.MustCompile(`permanently gone, run: (clinkctl .*)`) // no volume is ever unmounted
+	dropped  = regexp.MustCompile(`42P01\); fix the table and resume\nnext: clinkctl resume (\S+)`)
 	offered  = regexp.MustCompile("([^\n`]*)`(clinkctl [^`]*)`")
 )
 
@@ -172,6 +173,9 @@ func (l *life) succeed(j *job, f *file, args ...string) result {
 func (l *life) advice(j *job, r result, failed []string) []string {
 	if quarantine := gone.FindStringSubmatch(r.text); quarantine != nil {
 		return words(quarantine[1])
+	}
+	if run := dropped.FindStringSubmatch(r.text); run != nil && l.scopes.used { // rather than create the table by hand
+		return []string{"resolve", run[1], "--all", "--as", "lost", "--reason", "dropped"}
 	}
 	if strings.Contains(r.text, "Restore them and repeat the command") {
 		for _, f := range l.files {

@@ -78,7 +78,7 @@ func TestKills(t *testing.T) {
 		{"--commit=checkpoint", "[0, 1, 2, 3, 4, 5, 7] 3", "[0, 1, 2, 7] 2"},
 	}
 	if *scoped {
-		modes = []mode{{"--key=k", "[0, 1, 2, 3, 4, 5, 7] 3", ""}, {"--overwrite", "[0, 1, 2, 3, 4, 5, 7] 3", ""}}
+		modes = []mode{{"--mode=replace", "[0, 1, 2, 3, 4, 5, 7] 3", ""}, {"--overwrite", "[0, 1, 2, 3, 4, 5, 7] 3", ""}}
 	}
 	const contents = ids + ", len(t.snapshots())"
 	eachCatalog(t, func(t *testing.T, kind string) {

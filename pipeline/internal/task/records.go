@@ -53,6 +53,7 @@ type rowCheck func(ctx context.Context, b *columnar.Batch) ([]*format.DataError,
 func (d *Decoder) check(ctx context.Context, decoded []source.Rejected, out *columnar.Batch, last bool) ([]source.Rejected, error) {
 	d.list(decoded)
 	d.evaluate(out)
+	d.checkScope(out)
 	if i := slices.IndexFunc(d.records, (*record).bad); i >= 0 && !d.plan.RejectsBadRows() {
 		return nil, d.place(ctx, d.records[i], d.records[i].err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/pipeline/internal/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -30,6 +31,7 @@ type Decoder struct {
 	// These are used only if checks is set.
 	checks  bool
 	changes changelog
+	scope   []scope.Bound
 	storage []record
 	records []*record       // of the last block, in source order
 	rows    []*record       // those in its batch
@@ -43,8 +45,10 @@ func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 		if d.plan = *p; p.Vars == nil {
 			d.plan.Vars = map[string]string{} // so that a variable is an error, not a placeholder
 		}
-		d.program, err = d.plan.Program()
-		d.checks = len(p.Columns) > 0 && (p.Changelog() || d.screen != nil || d.sift != nil || len(p.Resolved.Numeric) > 0 || p.Rejects() && len(p.UpsertKeys()) > 0)
+		if d.program, err = d.plan.Program(); err == nil {
+			d.scope, err = p.BindScope()
+		}
+		d.checks = len(p.Columns) > 0 && (p.Changelog() || d.scope != nil || d.screen != nil || d.sift != nil || len(p.Resolved.Numeric) > 0 || p.Rejects() && len(p.UpsertKeys()) > 0)
 		if err == nil && d.checks {
 			d.changes, err = newChangelog(p)
 		}

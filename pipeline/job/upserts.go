@@ -40,6 +40,10 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 	}
 	c := backend.InMode(mode)
 	c.PrimaryKey, c.DeleteMissing = key, deleteMissing
+	if options["version_column"] != nil && !c.Sifts { // only SQL tables sift
+		s.problem("version_column", "the %s backend cannot compare versions; remove it, and sort the source so that a key's newest row comes last", backend.Name)
+		delete(options, "version_column")
+	}
 	return c
 }
 

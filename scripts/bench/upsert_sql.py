@@ -6,21 +6,30 @@ from measure import run
 from upsert_workload import Target, Workload
 
 VALUES = ["name", "email", "balance", "updated"]
-CREATE = """DROP TABLE IF EXISTS bench;
-  CREATE TABLE bench (id bigint PRIMARY KEY, name varchar(40), email varchar(80), balance decimal(12,2), updated {});"""
-OLD = "INSERT INTO bench SELECT i * 2, 'old name', 'old.address@example.com', 0, '2020-01-01' FROM"
+COLUMNS = ", ".join(["id", *VALUES])
+OLD = f"INSERT INTO bench ({COLUMNS}) SELECT i * 2, 'old name', concat('old.', 1000000 + i, '@example.com'), 0, '2020-01-01' FROM"
+
+
+def create(work: Workload, timestamp: str, serial: str) -> str:
+    """Returns the statements that replace the table with an empty one."""
+    table = f"""DROP TABLE IF EXISTS child, bench;
+      CREATE TABLE bench (id bigint PRIMARY KEY, name varchar(40), email varchar(80), balance decimal(12,2), updated {timestamp}"""
+    if not work.constraints:
+        return table + ");"
+    return f"""{table}, number {serial}, UNIQUE (email));
+      CREATE TABLE child (id bigint PRIMARY KEY, FOREIGN KEY (id) REFERENCES bench (id) ON DELETE CASCADE);"""
 
 
 def postgres(server: dict[str, str], work: Workload) -> Target:
     """The baseline is COPY into a temporary table and one INSERT ... ON CONFLICT."""
     url = f"postgres://clink:test-secret@{server['CLINKCTL_TEST_POSTGRES']}/postgres?sslmode=disable"
     psql = [server["CLINKCTL_TEST_POSTGRES_CLIENT"], "-XAt", "-F", " ", "-v", "ON_ERROR_STOP=1", "-d", url, "-c"]
-    merge = "INSERT INTO bench SELECT * FROM s ON CONFLICT (id) DO UPDATE SET " + ", ".join(f"{c} = excluded.{c}" for c in VALUES)
+    merge = f"INSERT INTO bench ({COLUMNS}) SELECT * FROM s ON CONFLICT (id) DO UPDATE SET " + ", ".join(f"{c} = excluded.{c}" for c in VALUES)
     return Target(
         ["--to", url, "--table=bench"],
-        [*psql, "CREATE TEMP TABLE s (LIKE bench)", "-c", f"\\copy s from '{work.csv}' csv header", "-c", merge],
-        lambda: run(*psql, f"{CREATE.format('timestamp')} {OLD} generate_series(1, {work.count // 2}) i", "-c", "CHECKPOINT"),
-        lambda: run(*psql, "SELECT count(*), sum(hashtext(b::text)) FILTER (WHERE id % 97 = 0) FROM bench b"),
+        [*psql, f"CREATE TEMP TABLE s AS SELECT {COLUMNS} FROM bench LIMIT 0", "-c", f"\\copy s from '{work.csv}' csv header", "-c", merge],
+        lambda: run(*psql, f"{create(work, 'timestamp', 'bigserial')} {OLD} generate_series(1, {work.count // 2}) i", "-c", "CHECKPOINT"),
+        lambda: run(*psql, f"SELECT count(*), sum(hashtext(({COLUMNS})::text)) FILTER (WHERE id % 97 = 0) FROM bench"),
     )
 
 
@@ -38,11 +47,11 @@ def mysql(server: dict[str, str], work: Workload) -> Target:
     rows, updates = work.rows(), ", ".join(f"{c} = VALUES({c})" for c in VALUES)
     with open(script, "w") as f:
         while values := ",".join("({},'{}','{}',{},'{}')".format(*row) for row in islice(rows, 1000)):
-            f.write(f"INSERT INTO bench.bench VALUES {values} ON DUPLICATE KEY UPDATE {updates};\n")
+            f.write(f"INSERT INTO bench.bench ({COLUMNS}) VALUES {values} ON DUPLICATE KEY UPDATE {updates};\n")
     return Target(
         ["--to", f"mysql://clink:test-secret@{address}/bench", "--table=bench"],
         ["sh", "-c", 'exec "$@" <"$0"', script, *client[:-1]],
-        lambda: run(*client, f"USE bench; {CREATE.format('datetime')} {OLD} {series}"),
+        lambda: run(*client, f"USE bench; {create(work, 'datetime', 'bigint AUTO_INCREMENT UNIQUE')} {OLD} {series}"),
         lambda: run(*client, f"SELECT count(*), sum(crc32(concat_ws(',', id, {', '.join(VALUES)}))) FROM bench.bench"),
     )
 

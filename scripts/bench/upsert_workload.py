@@ -7,7 +7,8 @@ from dataclasses import dataclass
 class Workload:
     """A CSV file with the IDs from 1 to count."""
 
-    def __init__(self, directory: str, count: int) -> None:
+    def __init__(self, directory: str, count: int, constraints: bool = False) -> None:
+        self.constraints = constraints
         self.directory, self.count, self.csv = directory, count, f"{directory}/rows.csv"
         with open(self.csv, "w") as f:
             f.write("id,name,email,balance,updated\n")

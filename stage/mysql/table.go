@@ -46,11 +46,15 @@ func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, 
 		if err != nil {
 			return nil, err
 		}
-		var updated []string
-		for _, c := range t.assigned(updateRows) {
-			updated = append(updated, quoteName(c.name))
+		var values, respelled []string
+		for i, c := range matched {
+			if i >= len(t.key) {
+				values = append(values, quoteName(c.name))
+			} else if !c.exact() {
+				respelled = append(respelled, quoteName(c.name))
+			}
 		}
-		t.traits = upsert.TraitsOf(t.name, updated, keys)
+		t.traits = upsert.TraitsOf(t.name, values, respelled, keys)
 		t.traits.RowByRow = false // InnoDB cascades after each row
 	}
 	return t, t.checkDefinition(ctx)
@@ -94,7 +98,7 @@ func (t *table) chooseStatements(ctx context.Context, all []*column, secondIndex
 func (t *table) foreignKeys(ctx context.Context) (keys []upsert.ForeignKey, err error) {
 	// Reading those of every table is slow. A cycle needs a foreign key here, and a reference to a value needs an index.
 	own, err := t.query(ctx, "SELECT count(DISTINCT constraint_name) FROM information_schema.key_column_usage WHERE table_schema = ? AND table_name = ?", t.database, t.bareName)
-	if err != nil || integer(own[0][0]) <= 1 {
+	if err != nil || integer(own[0][0]) <= 1 && t.ExactKeys() {
 		return nil, err
 	}
 	rules, err := t.query(ctx, "SELECT table_name, constraint_name, delete_rule, update_rule FROM information_schema.referential_constraints WHERE constraint_schema = ?", t.database)

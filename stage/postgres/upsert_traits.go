@@ -31,11 +31,15 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 	if err != nil {
 		return err
 	}
-	var updated []string
+	var values, respelled []string
 	for _, i := range t.updated() {
-		updated = append(updated, dbconn.QuotePostgres(t.written[i].name))
+		if name := dbconn.QuotePostgres(t.written[i].name); i >= len(t.key) {
+			values = append(values, name)
+		} else if !t.key[i].binary() {
+			respelled = append(respelled, name)
+		}
 	}
-	t.traits = upsert.TraitsOf(t.name, updated, keys)
+	t.traits = upsert.TraitsOf(t.name, values, respelled, keys)
 	t.traits.Keyed = true
 	t.traits.Version, err = t.Version(names)
 	return err

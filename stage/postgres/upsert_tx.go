@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -162,14 +161,18 @@ func (k keyColumn) identity(i int) string {
 	}
 }
 
+// binary reports whether equal values have one binary form, although they have several texts.
+func (k keyColumn) binary() bool {
+	return !k.array && slices.Contains([]string{"uuid", "date", "timestamp", "timestamptz", "bool"}, k.base)
+}
+
 // canonicalKey converts the fields that it can to binary, and reports whether equal keys are then the same.
 func (t *keyedTable) canonicalKey(key upsert.Tuple) (id upsert.Tuple, certain bool) {
 	id, certain = make(upsert.Tuple, 0, len(key)+8), true
 	var scratch [16]byte
 	for i, value := range key.All() {
 		f, converted := field{kind: kinds[t.key[i].base]}, false
-		switch f.kind {
-		case columnar.UUID, columnar.Date, columnar.Timestamp, columnar.TimestampTZ, columnar.Bool:
+		if t.key[i].binary() {
 			var binary []byte
 			if binary, converted = f.appendBinary(scratch[:0], value); converted {
 				value = binary

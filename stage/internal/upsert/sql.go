@@ -106,19 +106,21 @@ func (c Chain) From() string {
 	return from
 }
 
-// TraitsOf examines the foreign keys that lead to a table, directly or not. updated are the columns
-// that an upsert may change.
-func TraitsOf(table string, updated []string, keys []ForeignKey) (t Traits) {
+// TraitsOf examines the foreign keys that lead to a table, directly or not. An upsert may change
+// the columns in values, and the spelling of those in respelled.
+func TraitsOf(table string, values, respelled []string, keys []ForeignKey) (t Traits) {
 	acts := func(fk ForeignKey) bool { return max(fk.OnDelete, fk.OnUpdate) >= Cascade }
 	affects := leadingTo(table, keys, acts)
 	for _, fk := range keys {
 		if fk.Parent != table {
 			continue
 		}
-		changed := slices.ContainsFunc(fk.Referenced, func(name string) bool { return slices.Contains(updated, name) })
+		refersTo := func(columns []string) bool {
+			return slices.ContainsFunc(fk.Referenced, func(name string) bool { return slices.Contains(columns, name) })
+		}
 		t.SelfReferencing = t.SelfReferencing || fk.Child == table
-		t.Ordered = t.Ordered || acts(fk) && (affects[fk.Child] || changed)
-		t.RowByRow = t.RowByRow || fk.OnUpdate >= Cascade && affects[fk.Child] && changed
+		t.Ordered = t.Ordered || acts(fk) && (affects[fk.Child] || refersTo(values)) || fk.OnUpdate == Overwrite && refersTo(respelled)
+		t.RowByRow = t.RowByRow || fk.OnUpdate >= Cascade && affects[fk.Child] && (refersTo(values) || refersTo(respelled))
 	}
 	deletes := func(fk ForeignKey) bool {
 		return fk.OnDelete == Cascade || fk.OnDelete == Restrict && fk.Child == table

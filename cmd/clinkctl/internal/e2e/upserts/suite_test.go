@@ -29,7 +29,7 @@ func suite(t *testing.T, newTarget func(*testing.T) target) {
 	for name, test := range map[string]func(*fixture, *rand.Rand){
 		"RandomChangelogs": randomChangelogs, "Counts": counts, "BadRows": badRows, "DeleteMissing": deleteMissing, "Kills": randomKills,
 		"LostReply": lostReply, "StalledBeforeDecision": stalledBeforeDecision, "StalledWhileApplying": stalledWhileApplying, "LostSpool": lostSpool,
-		"DoctorAndVerify": doctorAndVerify,
+		"DoctorAndVerify": doctorAndVerify, "UnexportedColumn": unexportedColumn,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -73,6 +73,22 @@ func counts(f *fixture, _ *rand.Rand) {
 	f.assertModel()
 	f.WriteFile("a.ndjson", f.record("delete", a, ""))
 	f.run(0, "a", "--again=3")
+}
+
+// unexportedColumn checks that a delete clears a column that the export lacks, and an update does not.
+func unexportedColumn(f *fixture, _ *rand.Rand) {
+	a, b, c := key{"eu", 1}, key{"eu", 2}, key{"eu", 3}
+	f.WriteFile("a.ndjson", f.record("", a, "1")+f.record("", b, "2")+f.record("", c, "3"))
+	f.run(0, "a")
+	f.WriteFile("b.ndjson", f.record("update_before", a, "")+f.record("update_before", b, "")+f.record("delete", c, "")+f.record("insert", c, "")+
+		f.record("update_after", a, "")+f.record("update_after", b, ""))
+	f.run(0, "b", f.batchRows(4))
+	if f.backend != "redis" { // which replaces the whole value
+		f.model[a], f.model[b] = "1", "2"
+	}
+	if f.backend == "redis" || f.backend == "cassandra" {
+		f.run(64, "a", "--version-column=name").Says("cannot compare versions")
+	}
 }
 
 func badRows(f *fixture, _ *rand.Rand) {

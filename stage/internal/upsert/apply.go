@@ -12,23 +12,9 @@ import (
 // Apply implements Table.Apply for a SQL table. The result is that of one statement per operation,
 // if those would succeed.
 func Apply(ctx context.Context, table SQLTable, b Batch) error {
-	tx, err := table.Begin(ctx, false)
-	if err != nil {
-		return err
-	}
-	defer tx.Rollback()
-	if err := tx.Swap(ctx, b.Receipt); err != nil {
-		return err
-	}
-	a := applier{Traits: table.Traits(), table: table, tx: tx, numbered: table.ExactKeys()}
-	if len(b.Rows) > 0 {
-		err = a.apply(ctx, b.Rows)
-	}
-	if err == nil && a.counts.Skipped > 0 {
-		err = tx.Swap(ctx, b.amend(a.counts))
-	}
-	if err == nil {
-		err = tx.Commit(ctx, b.Completed)
+	err := transact(ctx, table, b, (*applier).quickly)
+	if errors.Is(err, stage.ErrRejected) {
+		err = transact(ctx, table, b, (*applier).carefully)
 	}
 	if v, ok := errors.AsType[*stage.Violation](err); ok && v.Seq == 0 {
 		return v.Err
@@ -36,13 +22,31 @@ func Apply(ctx context.Context, table SQLTable, b Batch) error {
 	return err
 }
 
+func transact(ctx context.Context, table SQLTable, b Batch, write func(*applier, context.Context, []Op) error) error {
+	tx, err := table.Begin(ctx, false)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	a := applier{Traits: table.Traits(), table: table, tx: tx}
+	if err = tx.Swap(ctx, b.Receipt); err == nil && len(b.Rows) > 0 {
+		err = write(&a, ctx, b.Rows)
+	}
+	if swap, changed := b.amend(a.counts); err == nil && changed {
+		err = tx.Swap(ctx, swap)
+	}
+	if err != nil {
+		return err
+	}
+	return tx.Commit(ctx, b.Completed)
+}
+
 // applier writes operations in a transaction.
 type applier struct {
 	Traits
-	table    SQLTable
-	tx       Tx
-	numbered bool          // the ids follow the server's equality
-	counts   stage.Changes // corrections for the outdated operations
+	table  SQLTable
+	tx     Tx
+	counts stage.Changes // corrections for the outdated operations
 }
 
 func isViolation(err error) bool {
@@ -50,18 +54,19 @@ func isViolation(err error) bool {
 	return ok
 }
 
-// apply tries the quickest way that cannot change the result, then source order, and then only the last
-// operation of each key, which can succeed where the intermediate states are invalid.
-func (a *applier) apply(ctx context.Context, ops []Op) error {
-	if !a.Sequential || a.Ordered || slices.ContainsFunc(ops, func(op Op) bool { return op.Delete || changesKey(op) }) {
+// quickly nets and reorders as far as that cannot change the result.
+func (a *applier) quickly(ctx context.Context, ops []Op) error {
+	if !a.table.ExactKeys() && (!a.Sequential || a.Ordered || slices.ContainsFunc(ops, func(op Op) bool { return op.Delete || changesKey(op) })) {
 		if err := a.number(ctx, ops); err != nil {
 			return err
 		}
 	}
-	err := a.attempt(ctx, func() error { return a.writeAll(ctx, a.quickSteps(ops), Fastest) })
-	if !errors.Is(err, stage.ErrRejected) {
-		return err
-	}
+	return a.writeAll(ctx, a.quickSteps(ops), Fastest)
+}
+
+// carefully tries source order, and then only the last operation of each key, which can succeed where
+// the intermediate states are invalid.
+func (a *applier) carefully(ctx context.Context, ops []Op) error {
 	if err := a.number(ctx, ops); err != nil {
 		return err
 	}
@@ -84,14 +89,14 @@ func (a *applier) apply(ctx context.Context, ops []Op) error {
 	return a.attempt(ctx, inOrder)
 }
 
-// number replaces the ids, which follow the keys' bytes, with ones that follow the server.
+// number gives equal ids to the keys that the server treats as equal.
 func (a *applier) number(ctx context.Context, ops []Op) error {
-	if a.numbered || !a.Keyed {
+	if !a.Keyed {
 		return nil
 	}
 	simple := withoutMoves(ops)
 	keys, err := identify(ctx, a.table, a.tx, simple)
-	if a.numbered = err == nil; a.numbered {
+	if err == nil {
 		new(buffer).number(simple, func(i int) []byte { return keys[i] })
 		numberMoves(ops, simple)
 	}

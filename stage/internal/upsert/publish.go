@@ -231,12 +231,16 @@ func (p *publisher) flush(ctx context.Context) error {
 		return err
 	}
 	b := Batch{Ops: ops, Rows: p.batch.ops, Receipt: p.advance(), Base: p.Base, Completed: p.applied(p.reported)}
-	r := p.receipt
-	b.amend = func(by stage.Changes) Swap {
+	original := p.receipt
+	b.amend = func(by stage.Changes) (Swap, bool) {
+		if p.amended = nil; by.Skipped == 0 {
+			return Swap{}, false
+		}
+		r := original
 		addCounts(&r.Changes, by)
 		swap := r.advance()
 		p.amended = &receipt{Version: r.Version, stored: r.stored, Changes: by}
-		return swap
+		return swap, true
 	}
 	p.applying.Go(func() error { return p.table.Apply(ctx, b) })
 	p.batch, p.spare, p.reported, p.dropped = p.spare, p.batch, p.File, 0

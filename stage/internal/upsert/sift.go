@@ -133,7 +133,6 @@ func (t *trial) sift(ctx context.Context, rows []Op, kinds []rowKind) (refused [
 	if err := t.collect(ctx, rows, kinds); err != nil {
 		return nil, err
 	}
-	t.numbered = false
 	if err := t.number(ctx, t.ops); err != nil {
 		return nil, err
 	}

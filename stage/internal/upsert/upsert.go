@@ -81,7 +81,8 @@ type Batch struct {
 	Base      int64
 	Completed []File // the artifacts that this batch completes
 
-	amend func(by stage.Changes) Swap // follows Receipt and corrects its counts
+	// amend returns the swap that follows Receipt and corrects its counts. Only the last call matters.
+	amend func(by stage.Changes) (s Swap, changed bool)
 }
 
 // Op is an upsert or a delete.

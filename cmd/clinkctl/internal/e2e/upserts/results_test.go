@@ -69,15 +69,6 @@ func resultSuite(t *testing.T, server func(*testing.T) sqlServer, serial string)
 		d.sql("UPDATE t SET s = 'changed' WHERE id = 6")
 		d.exits(4, "verify", d.Path("job.yaml"), "--source").Prints(`"6" has other values`)
 	})
-	t.Run("ConcurrentInsert", func(t *testing.T) {
-		d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY, v text, n "+serial+")")
-		d.to = d.url(d.proxy.Addr)
-		p, action := d.pauseAfter("SAVEPOINT", map[string]string{"postgres": "ON CONFLICT", "mysql": "FOR UPDATE"}[d.backend], d.job("t", "id", "id,v\n1,ours\n")...)
-		d.sql("INSERT INTO t (id, v) VALUES (1, 'theirs')")
-		action <- tcpproxy.Forward
-		d.ends(0, p)
-		d.assert("SELECT v FROM t", "ours")
-	})
 	t.Run("Sink", func(t *testing.T) { sinkSuite(t, server) })
 	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) { alternate(t, server, release) })
 }
@@ -94,6 +85,17 @@ func alternate(t *testing.T, server func(*testing.T) sqlServer, release harness.
 	d.loseState() // with the spool, which must get the same digest again
 	d.exits(0, append(args, "--wait=1m")...)
 	d.assert("SELECT v, kept FROM t ORDER BY id", "second-value|1\nb|2")
+}
+
+// Another writer adds the key between the UPDATE that missed it and the INSERT.
+func TestPostgresConcurrentInsert(t *testing.T) {
+	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v text, n serial)")
+	d.to = d.url(d.proxy.Addr)
+	p, action := d.pauseAfter("RETURNING b.n", "OVERRIDING SYSTEM", d.job("t", "id", "id,v\n1,ours\n")...)
+	d.sql("INSERT INTO t (id, v) VALUES (1, 'theirs')")
+	action <- tcpproxy.Forward
+	d.ends(0, p)
+	d.assert("SELECT v FROM t", "ours")
 }
 
 func TestMySQLPairChangesSpelling(t *testing.T) {

@@ -33,9 +33,11 @@ func TestDoctorVerifyAndGC(t *testing.T) {
 
 		f.python("t.io.delete(t.scan().plan_files()[0].file.file_path)")
 		f.call(4, "verify", job)
-		f.run(0, f.other(7, "--mode", "replace")...)
+		f.python("t.delete()")
 		f.call(0, "verify", job)
 		f.call(4, "verify", job, "--deep").Prints("unverifiable")
+		f.run(0, f.other(7, "--mode", "replace")...)
+		f.call(0, "verify", job, "--deep").Prints("a later replace has removed")
 	})
 }
 

@@ -88,8 +88,11 @@ func (ar *Active) superseded(ctx context.Context, settler *publish.Settler, sink
 	if err := ar.abort(ctx, settler, cause.Error()); err != nil {
 		return err
 	}
-	return outcome.Failf(outcome.NeedsIntervention, "", "%w, so nothing was applied; run it again only if its rows should overwrite the newer ones. "+
-		"If several jobs share the table, set `queue: true` or `version_column`", cause)
+	advice := "run it again only if its rows should overwrite the newer ones"
+	if ar.Plan.Sinks[sink].Upserts() {
+		advice += ". If several jobs share the table, add --queue"
+	}
+	return outcome.Failf(outcome.NeedsIntervention, "", "%w, so nothing was applied; %s", cause, advice)
 }
 
 // clearClaim finishes or fences a dead run that holds a sink's claim, or returns the ID of a live

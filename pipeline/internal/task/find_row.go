@@ -20,7 +20,7 @@ func (s *subtask) findRow(ctx context.Context, err error) {
 
 // reread decodes the current unit again. It stops at any error, since only a message depends on it.
 func (s *subtask) reread(ctx context.Context, yield func(*columnar.Batch) bool) {
-	decoder := &Decoder{}
+	decoder := &Decoder{verifying: true}
 	var batch columnar.Batch
 	for i, r := range s.unitWork {
 		if i == 0 {

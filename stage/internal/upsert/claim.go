@@ -19,7 +19,7 @@ type claim struct {
 	Holder  claimant `json:"holder,omitzero"`
 	Last    claimant `json:"last,omitzero"` // the latest former holder that committed
 	Clock   int64    `json:"clock"`         // above every write timestamp of the former holders
-	// Overtaken is a newer export than Last, which a run that queues has written after.
+	// Overtaken is a newer export than Last, which a replace or a run that queues has written after.
 	Overtaken runstate.Token `json:"overtaken,omitempty"`
 }
 
@@ -97,7 +97,7 @@ func (s *Sink) Release(ctx context.Context, run runstate.Token) error {
 		if r.stored != nil && (!r.Suspended || r.rows() > 0 || r.Missing > 0 || !s.cfg.Atomic) {
 			newest := c.newest()
 			c.Last, c.Overtaken, c.Clock = claimant{Run: run, Export: c.Holder.Export}, "", max(c.Clock, r.Base+totalRows(r.files)+1)
-			if s.cfg.Queues() && newest > c.Last.Export {
+			if (s.cfg.Queues() || s.replaces()) && newest > c.Last.Export {
 				c.Overtaken = newest
 			}
 		}

@@ -138,7 +138,7 @@ func TestMySQLAlterKeepsDefinitions(t *testing.T) {
 	d.alter(nil, false, "id:uint64 m:decimal(2,1) x:string:300 s:string:10 d:decimal(3,2) c:string:3", "decimal(4,2) unsigned", " char(3)")
 	d.assert(attributes, before)
 	d.assertColumns("id uint64 required default key; m decimal(11,1) default; x string; s string(10) required default; d decimal(4,2); c string(3)")
-	d.exits(4, d.job("t", "", "d\n60\n")...).Says("the server rejected the data")
+	d.exits(65, d.job("t", "", "d\n60\n")...).Says("the server rejected the data")
 }
 
 func TestCassandraAlter(t *testing.T) {

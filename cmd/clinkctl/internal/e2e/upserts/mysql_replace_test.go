@@ -58,10 +58,7 @@ func TestMySQLReplace(t *testing.T) {
 
 func TestMySQLReplaceIsAtomic(t *testing.T) {
 	d := newDatabase(t, mysql, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (9)")
-	r := d.Wait(d.Start("clinkctl", d.replace("", "id\n1\n2\n3\n4\n5\n2\n6\n", d.batchRows(4))...))
-	if r.Says("1062"); r.Code == 0 {
-		t.Error("a duplicate key was accepted")
-	}
+	d.exits(65, d.replace("", "id\n1\n2\n3\n4\n5\n2\n6\n", d.batchRows(4))...).Says("in.csv:7:", "1062")
 	d.assert("SELECT id FROM t", "9")
 }
 
@@ -76,7 +73,7 @@ func TestMySQLReplaceForeignKeys(t *testing.T) {
 	d.assert("SELECT id FROM t ORDER BY id", "4\n5")
 	d.exits(0, d.replace("", "id\n6\n")...)
 	d.sql("CREATE TABLE child (id int, FOREIGN KEY (id) REFERENCES t (id)); INSERT INTO child VALUES (6)")
-	d.Wait(d.Start("clinkctl", d.replace("", "id\n6\n7\n")...)).Says("--delete-missing")
+	d.exits(64, d.replace("", "id\n6\n7\n")...).Says("--delete-missing")
 	d.assert("SELECT id FROM t", "6")
 }
 

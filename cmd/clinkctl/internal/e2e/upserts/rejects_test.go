@@ -65,16 +65,16 @@ func TestPostgresNeverRejectsHalfAnUpdate(t *testing.T) {
 }
 
 func TestPostgresRejectsAgainInReplays(t *testing.T) {
-	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, a inet, CONSTRAINT stop CHECK (id < 0))")
-	args := d.rejecting("id,a\n1,x\n2,::1\n3,x\n4,y\n", "--staging", d.Path("spool"))
-	d.exits(4, args...)
+	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, a inet, CONSTRAINT stop CHECK (id < 5))")
+	args := d.rejecting("id,a\n1,x\n2,::1\n3,x\n4,y\n5,::2\n", d.batchRows(1), "--staging", d.Path("spool"))
+	d.exits(4, args...).Says("in.csv:6:")
 	if err := os.Rename(d.Path("spool"), d.Path("lost")); err != nil {
 		t.Fatal(err)
 	}
 	d.sql("ALTER TABLE t DROP CONSTRAINT stop")
 	d.exits(0, args...)
 	d.assertRejected("2 4 5")
-	d.assert("SELECT * FROM t", "2|::1")
+	d.assert("SELECT * FROM t ORDER BY id", "2|::1\n5|::2")
 	d.WriteFile("job.yaml", fmt.Sprintf("source: {path: %q}\non_bad_row: reject\nrejects_to: %q\nsinks: [{to: 'env:TARGET', table: %s.t, mode: upsert, primary_key: id}]",
 		d.Path("in.csv"), d.Path("bad"), d.schema))
 	d.Verify(d.Path("job.yaml"), "--source")

@@ -54,6 +54,14 @@ func isViolation(err error) bool {
 	return ok
 }
 
+// apply is Apply for a batch that shares its transaction with others.
+func (a *applier) apply(ctx context.Context, ops []Op) error {
+	if err := a.attempt(ctx, func() error { return a.quickly(ctx, ops) }); !errors.Is(err, stage.ErrRejected) {
+		return err
+	}
+	return a.carefully(ctx, ops)
+}
+
 // quickly nets and reorders as far as that cannot change the result.
 func (a *applier) quickly(ctx context.Context, ops []Op) error {
 	if !a.table.ExactKeys() && (!a.Sequential || a.Ordered || slices.ContainsFunc(ops, func(op Op) bool { return op.Delete || changesKey(op) })) {

@@ -53,7 +53,7 @@ var layers = []struct {
 	{"pipeline/source", []string{"columnar", "format", "runstate", "stage", "pipeline/plan"}},
 	{"pipeline/internal/sourcefiles", []string{"format", "runstate", "stage"}},
 	{"pipeline/internal/ownership", []string{"runstate", "pipeline/plan"}},
-	{"internal/features", []string{"columnar", "format", "stage"}},
+	{"internal/features", []string{"columnar", "format", "runstate", "stage"}},
 	{"pipeline/internal/streams", []string{"runstate", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/internal/runindex", []string{"runstate", "runstate/vfs"}},
 	{"pipeline/internal/readback", []string{"columnar", "format", "runstate"}},

@@ -274,7 +274,8 @@ func TestWorkerRefusesSubmission(t *testing.T) {
 func TestSubmissionCoversUnencodedSettings(t *testing.T) {
 	handled := []string{
 		"Origin", "Overwrite", "FailOnSourceChange", "URL", "URLEnv", // in storedSubmission
-		"Amendment",    // position runs locally
+		"Amendment",            // position runs locally
+		"OtherSinks", "Strict", // set on local copies of a plan
 		"Vars", "Only", // set by the coordinator
 		"Command", "WorkDir", "Literal", // only in plans that a cluster rejects
 	}

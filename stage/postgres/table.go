@@ -59,7 +59,7 @@ type column struct {
 
 	unmodified          string // declared without its modifier
 	domain              bool   // or an array
-	notNull, required   bool   // required: it also has no default
+	notNull             bool
 	alwaysIdentity      bool
 	hasDefault, primary bool
 	collation           string // a COLLATE clause if it is not the type's, or ""
@@ -77,7 +77,7 @@ func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []c
 		SELECT DISTINCT ON (c.attnum) c.attname, declared,
 			CASE WHEN typtype = 'e' THEN 'text' WHEN typnamespace = 'pg_catalog'::regnamespace THEN typname END,
 			CASE typname WHEN 'money' THEN scale(0::money::numeric) ELSE modifier END, is_array, is_generated,
-			format_type(atttypid, -1), depth > 0, attnotnull, attnotnull AND NOT atthasdef AND attidentity = '' AND depth = 0, attidentity = 'a',
+			format_type(atttypid, -1), depth > 0, attnotnull, attidentity = 'a',
 			atthasdef OR attidentity <> '' OR (SELECT typdefault IS NOT NULL FROM pg_type WHERE oid = atttypid),
 			EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'p' AND a.attnum = ANY (conkey)),
 			(SELECT ' COLLATE ' || collnamespace::regnamespace || '.' || quote_ident(collname) FROM pg_collation WHERE oid = attcollation AND oid <> typcollation)
@@ -85,7 +85,7 @@ func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []c
 		ORDER BY c.attnum, depth DESC`, r.name)
 	for _, row := range rows {
 		columns = append(columns, column{row[0], row[1], row[2], int(dbconn.Integer(row[3])), row[4] == "t", row[5] == "t",
-			row[6], row[7] == "t", row[8] == "t", row[9] == "t", row[10] == "t", row[11] == "t", row[12] == "t", row[13]})
+			row[6], row[7] == "t", row[8] == "t", row[9] == "t", row[10] == "t", row[11] == "t", row[12]})
 	}
 	return columns, err
 }

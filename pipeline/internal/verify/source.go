@@ -258,7 +258,7 @@ func (v *verifier) compareRecords(ctx context.Context, x *exportCheck) error {
 	}, func(r *replay, expected []runstate.Handle) error {
 		comparer := sink.RowComparer
 		schema, err := r.Plan.Schema()
-		if comparer == nil || err != nil {
+		if comparer == nil || err != nil || r.Plan.Sinks[0].Records.Replaces { // its rows have no key
 			x.Checked = append(x.Checked, "source row count")
 			return err
 		}

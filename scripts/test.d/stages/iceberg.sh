@@ -16,4 +16,5 @@ default:iceberg() {
 long:kill-iceberg() {
   serve_iceberg
   integration_long -run '^TestKills$' $iceberg_e2e -kills 50
+  integration_long -run '^TestKills$' $iceberg_e2e -kills 50 -scoped
 }

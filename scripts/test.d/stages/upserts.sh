@@ -20,3 +20,9 @@ conda:upsert-mysql() { upsert_suite mysql TestMySQL; }
 long:kill-upsert-postgres() { upsert_kills postgres TestPostgres; }
 long:kill-upsert-mariadb() { upsert_kills mariadb 'TestMySQL(Replaces)?'; }
 long:kill-upsert-mysql() { upsert_kills mysql 'TestMySQL(Replaces)?'; }
+
+long:twins() {
+  serve postgres
+  serve mariadb
+  integration_long -parallel 4 -run '^Test(Postgres|MySQL)Twin$' ./cmd/clinkctl/internal/e2e/upserts
+}

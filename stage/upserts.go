@@ -166,6 +166,8 @@ type Changes struct {
 	Netted  int64 `json:"netted"`                    // replaced by a later row of the same batch
 	Missing int64 `json:"deleted_missing,omitempty"` // keys removed by delete_missing
 	Skipped int64 `json:"skipped,omitempty"`         // older than the table's row, by version_column
+	// Reinserted counts the changes of a key that the server refused, and that became a delete and an upsert.
+	Reinserted int64 `json:"reinserted,omitempty"`
 }
 
 // ErrSuperseded means that a run would overwrite the changes of a newer one.

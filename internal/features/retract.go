@@ -21,15 +21,15 @@ type Retractor interface {
 	// Retract makes a suspension final. It returns stage.ErrBusy if the run has been continued. The rows
 	// that were applied are recorded under series, which names the export that will be repeated.
 	Retract(ctx context.Context, run runstate.Token, series string) error
-	// Inherit lets a decided run skip its first rows if a retracted run of the series has applied the
-	// same ones. If they differ and were appended, it returns ErrOtherRows, unless repeat is set.
-	Inherit(ctx context.Context, handles []runstate.Handle, series string, repeat bool) error
+	// Inherit lets a decided run skip those of its first rows that a retracted run of the series has
+	// applied. It returns ErrOtherRows if applying the others again is unsafe. With repeat it skips none.
+	Inherit(ctx context.Context, handles []runstate.Handle, series string, repeat bool) (skipped int64, err error)
 }
 
 // Standing is the progress of a decided run at a Retractor.
 type Standing struct {
 	Rows     int64 // how many of its rows, in source order, are applied
-	Changed  bool  // it has changed the table
+	Missing  int64 // how many keys delete_missing has removed
 	Atomic   bool  // a step that fails changes nothing
 	Complete bool
 
@@ -38,8 +38,9 @@ type Standing struct {
 	Retracted    bool // implies Suspended
 }
 
-// ErrOtherRows is a stage.ErrRejected for a run that might append rows that a retracted one has written.
-var ErrOtherRows = fmt.Errorf("they are no longer the first rows of the source%.0w", stage.ErrRejected)
+// ErrOtherRows is a stage.ErrRejected for a run that would repeat what a retracted one has done. The
+// message ends with how to undo that.
+var ErrOtherRows = fmt.Errorf("the rows differ from those of a retracted run%.0w", stage.ErrRejected)
 
 // NoteReplacer can replace a note atomically, which is needed only to retract a commit record.
 type NoteReplacer interface {

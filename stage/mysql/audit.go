@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -44,4 +45,15 @@ func (s *store) HasRows(ctx context.Context) (bool, error) {
 		return false, fmt.Errorf("the user may not read %s, so its contents %w", s.name, stage.ErrUnverifiable)
 	}
 	return len(rows) > 0, err
+}
+
+// Count implements upsert.Counter.
+func (s *store) Count(ctx context.Context) (int64, error) {
+	rows, err := s.query(ctx, "SELECT count(*) FROM "+s.name)
+	if denied(err) {
+		return 0, fmt.Errorf("the user may not read %s, so its contents %w", s.name, stage.ErrUnverifiable)
+	} else if err != nil {
+		return 0, err
+	}
+	return dbconn.Integer(rows[0][0]), nil
 }

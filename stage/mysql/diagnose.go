@@ -25,7 +25,7 @@ func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d s
 	} else if err == nil {
 		err = s.check(ctx, s.insertRecord())
 	}
-	d.Try("metadata table", err, "grant CREATE, SELECT, INSERT and UPDATE on "+s.metadata)
+	d.Try("metadata table", err, "give the user the privileges CREATE, SELECT, INSERT and UPDATE on "+s.metadata)
 	columns, err := s.columns(ctx)
 	if err == nil && columns == nil && !s.CreateTable {
 		err = s.missing()

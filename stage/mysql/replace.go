@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -74,10 +75,13 @@ func (s *store) predicate(c *column, condition scope.Condition) (text string, ar
 
 // checkReferences refuses foreign keys through which the delete would change rows outside the scope.
 func (s *store) checkReferences(ctx context.Context) (selfReferencing bool, err error) {
-	rows, err := s.query(ctx, `SELECT constraint_name, constraint_schema, table_name, delete_rule,
-			BINARY constraint_schema = unique_constraint_schema AND BINARY table_name = referenced_table_name
-		FROM information_schema.referential_constraints WHERE unique_constraint_schema = ? AND referenced_table_name = ? ORDER BY 2, 3, 1`, s.database, s.bareName)
+	rows, err := s.query(ctx, `SELECT DISTINCT constraint_name, table_schema, table_name, '',
+			BINARY table_schema = referenced_table_schema AND BINARY table_name = referenced_table_name
+		FROM information_schema.key_column_usage WHERE referenced_table_schema = ? AND referenced_table_name = ? ORDER BY 2, 3, 1`, s.database, s.bareName)
 	for _, row := range rows {
+		if row[3], err = s.deleteRule(ctx, row[1], row[2], row[0]); err != nil {
+			return false, err
+		}
 		self, modified := row[4] == "1", "another table"
 		if self {
 			selfReferencing, modified = true, "rows outside the scope"
@@ -88,6 +92,27 @@ func (s *store) checkReferences(ctx context.Context) (selfReferencing bool, err 
 		}
 	}
 	return selfReferencing, err
+}
+
+var onDelete = regexp.MustCompile(`\) ON DELETE (CASCADE|SET NULL|SET DEFAULT)`)
+
+// deleteRule reads the table's definition, because MariaDB hides referential_constraints from a user
+// whose grants are on tables. If that is hidden too, it assumes the worst.
+func (s *store) deleteRule(ctx context.Context, database, table, constraint string) (string, error) {
+	rows, err := s.query(ctx, "SHOW CREATE TABLE "+quoteName(database)+"."+quoteName(table))
+	if denied(err) {
+		return "CASCADE", nil
+	} else if err != nil {
+		return "", err
+	}
+	_, definition, found := strings.Cut(rows[0][1], "CONSTRAINT "+quoteName(constraint)+" FOREIGN KEY")
+	definition, _, _ = strings.Cut(definition, "\n")
+	if m := onDelete.FindStringSubmatch(definition); m != nil {
+		return m[1], nil
+	} else if !found {
+		return "CASCADE", nil
+	}
+	return "RESTRICT", nil
 }
 
 // Clear implements upsert.Clearer.

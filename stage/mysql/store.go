@@ -205,7 +205,7 @@ func (s *store) setUp(ctx context.Context) error {
 		_, err = s.query(ctx, s.createMetadata())
 	}
 	if dbconn.Permanent(err) {
-		return fmt.Errorf("%w; grant CREATE, SELECT, INSERT and UPDATE on %s", err, s.metadata)
+		return fmt.Errorf("%w; the user needs the privileges CREATE, SELECT, INSERT and UPDATE on %s", err, s.metadata)
 	}
 	return err
 }

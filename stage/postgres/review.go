@@ -91,7 +91,7 @@ func (s *sink) checkSequence(ctx context.Context, conn *pgconn.PgConn, q sequenc
 	fix := fmt.Sprintf("SELECT setval(%[1]s, %s(%s::bigint, nextval(%[1]s)))%[4]s;", q.literal, further, value, from)
 	if !q.checkable {
 		return fmt.Sprintf("the load wrote to %s without advancing the sequence %s, and needs SELECT on both to compare them; "+
-			"if other inserts use that default, run: %s", q.column, q.name, fix), nil
+			"if other inserts use that default, have its owner run: %s", q.column, q.name, fix), nil
 	}
 	next := fmt.Sprintf("coalesce(pg_sequence_last_value(%[1]s)::numeric + %s, (SELECT seqstart FROM pg_sequence WHERE seqrelid = %[1]s::regclass))", q.literal, q.increment)
 	if q.selectable { // this also sees a restart
@@ -101,5 +101,5 @@ func (s *sink) checkSequence(ctx context.Context, conn *pgconn.PgConn, q sequenc
 	if err != nil || behind[0][0] != "t" {
 		return "", err
 	}
-	return fmt.Sprintf("the sequence %s is behind the values in column %s, so an insert that uses it may repeat one; to advance it, run: %s", q.name, q.column, fix), nil
+	return fmt.Sprintf("the sequence %s is behind the values in column %s, so an insert that uses it may repeat one; to advance it, have its owner run: %s", q.name, q.column, fix), nil
 }

@@ -78,7 +78,7 @@ func (exporter *Exporter) followKeyAt(ctx context.Context, req Request, mark *pu
 	b := mark.State().Begun
 	here := exporter.locate(ctx, req, b, at)
 	if err := exporter.checkSameExport(ctx, req, mark); err != nil {
-		return r, err
+		return exporter.unlessSuspended(ctx, req, mark, at, err)
 	}
 	output, err := exporter.outputOf(ctx, at.open, mark.State(), false)
 	if err != nil {

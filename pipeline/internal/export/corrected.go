@@ -2,11 +2,16 @@ package export
 
 import (
 	"context"
+	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/shell"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -67,4 +72,27 @@ func (exporter *Exporter) corrected(ctx context.Context, req Request, s *runstat
 		}
 	}
 	return !req.samePlan(b) || !exporter.sourceIntact(ctx, s)
+}
+
+// unlessSuspended returns the failure for a key that has another plan. If a table has rejected that run,
+// the request can replace it, as long as it is of the same job.
+func (exporter *Exporter) unlessSuspended(ctx context.Context, req Request, mark *publish.Mark, at openSinks, mismatch error) (r outcome.Result, _ error) {
+	b := mark.State().Begun
+	for i, table := range at.open {
+		if table.Retractor == nil {
+			continue
+		}
+		standing, _ := table.Retractor.Standing(ctx, b.Run) // without it, the mismatch stands
+		if !standing.Suspended || standing.Complete {
+			continue
+		}
+		if b.Job != req.Plan.Name {
+			return r, outcome.Failf(outcome.Usage, "", "key %q belongs to run %s of job %s, which stopped after writing %s to %s; a new key would write them again. "+
+				"To replace that run with this one, add --name %s", req.Key, b.Export(), b.Job, outcome.Count(standing.Rows, "row", "rows"), at.plans[i].To, shell.Quote(b.Job))
+		}
+		if r = exporter.Runner.Adopt(ctx, mark); errors.Is(r.Err(), run.ErrSuspended) || errors.Is(r.Err(), publish.ErrRetracted) {
+			return r, nil
+		}
+	}
+	return outcome.Result{}, mismatch
 }

@@ -68,7 +68,7 @@ func (n *positioner) readSequence(ctx context.Context, key publish.Key) (q ownSe
 		return q, err
 	}
 	for _, r := range runs {
-		if b := r.Begun(); b != nil && b.Sequence == key.Name && r.View.State.Decision == runstate.Commit {
+		if b := r.Begun(); b != nil && b.Sequence == key.Name && r.View.State.Decision == runstate.Commit && !r.View.State.Retracted() {
 			key.Hint, n.exportedBefore = b.Slot, true
 		}
 	}

@@ -143,3 +143,13 @@ func (ar *Active) changes(ctx context.Context) (all []outcome.SinkChanges) {
 	}
 	return all
 }
+
+func warnReinserted(all []outcome.SinkChanges) (warnings []string) {
+	for _, c := range all {
+		if c.Reinserted > 0 {
+			warnings = append(warnings, fmt.Sprintf("%s refused %s, so clinkctl deleted the old key and upserted the new one; that fires ON DELETE actions and loses "+
+				"unexported columns. Check that the new keys are free, and that foreign keys have ON UPDATE CASCADE", c.To, outcome.Count(c.Reinserted, "change of a key", "changes of a key")))
+		}
+	}
+	return warnings
+}

@@ -52,6 +52,7 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 	err := ar.drive(ctx, opts)
 	r.Fill(ar.State())
 	r.Changes = ar.changes(ctx)
+	r.Warnings = append(r.Warnings, warnReinserted(r.Changes)...)
 	ar.reportRemoved(ctx, &r)
 	if runner.OnLeft != nil {
 		left := r

@@ -81,7 +81,7 @@ func (ar *Active) suspendAfter(ctx context.Context, settler *publish.Settler, er
 		return errors.Join(err, failed)
 	}
 	if otherRows {
-		return outcome.Failf(outcome.NeedsIntervention, "", "%w. Restore them in the source and repeat the command, or delete them from the table and run `%s --rebuild`%.0w", rejection, resume, ErrSuspended)
+		return outcome.Failf(outcome.NeedsIntervention, "", "%w, and run `%s --rebuild`%.0w", rejection, resume, ErrSuspended)
 	}
 	if rejection == nil {
 		return outcome.Failf(failure.Code, failure.Next, "%w%.0w", failure.Err, ErrSuspended)
@@ -106,14 +106,18 @@ func (ar *Active) suspendAfter(ctx context.Context, settler *publish.Settler, er
 		if _, data := errors.AsType[*format.DataError](cause); data {
 			code = outcome.BadData
 		}
-		return outcome.Failf(code, "", "%w\nNothing was written. Correct the source or the table, and run the same command again", cause)
+		return outcome.Failf(code, "", "%w\nThis run wrote nothing. Correct the source or the table, and run the same command again", cause)
 	}
 	fix := "Correct the source or the table, and run the same command again"
 	if !retractable {
 		fix = "Correct the table, and run the same command again"
 	}
-	return outcome.Failf(outcome.NeedsIntervention, resume, "%w\nThe export stopped after %s at %s, and other jobs can write to the table. %s. To skip the rest, run `%s`%.0w",
-		cause, outcome.Count(ar.earlierRows()+standing.Rows, "row", "rows"), ar.Plan.Sinks[t.Sink].To, fix, runner.Command("resolve %s --all --as lost --reason '...'", ar.Export()), ErrSuspended)
+	done := outcome.Count(ar.earlierRows()+standing.Rows, "row", "rows")
+	if standing.Missing > 0 {
+		done += " and the deletion of " + outcome.Count(standing.Missing, "missing key", "missing keys")
+	}
+	return outcome.Failf(outcome.NeedsIntervention, resume, "%w\nThe export stopped after %s at %s. Leave those rows in place; other jobs can write to the table. %s. To skip the rest, run `%s`%.0w",
+		cause, done, ar.Plan.Sinks[t.Sink].To, fix, runner.Command("resolve %s --all --as lost --reason '...'", ar.Export()), ErrSuspended)
 }
 
 func (ar *Active) earlierRows() int64 {
@@ -142,7 +146,7 @@ func rejectedAt(settler *publish.Settler, err error) (publish.Table, error) {
 func (ar *Active) wroteNothing(ctx context.Context, settler *publish.Settler) bool {
 	return !ar.State().Begun.Continues() && !slices.ContainsFunc(settler.Tables(), func(t publish.Table) bool {
 		standing, err := t.Standing(ctx, ar.ID())
-		return err != nil || standing.Changed || !standing.Atomic
+		return err != nil || standing.Rows+standing.Missing > 0 || !standing.Atomic
 	})
 }
 

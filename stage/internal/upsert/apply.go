@@ -128,8 +128,15 @@ func (a *applier) orderedSteps(ops []Op) [][]Op {
 	return stretches(ops)
 }
 
+// splitMoves is withoutMoves for operations that will be written.
+func (a *applier) splitMoves(ops []Op) []Op {
+	simple := withoutMoves(ops)
+	a.counts.Reinserted += int64(len(simple) - len(ops))
+	return simple
+}
+
 func (a *applier) lastSteps(ops []Op) [][]Op {
-	last := netted(nil, withoutMoves(ops), false)
+	last := netted(nil, a.splitMoves(ops), false)
 	if a.SelfReferencing {
 		return stretches(last)
 	}
@@ -201,7 +208,7 @@ func (a *applier) inOrder(ctx context.Context, ops []Op, refused func(Op, error)
 func (a *applier) bisect(ctx context.Context, ops []Op, refused func(Op, error) error) error {
 	err := a.try(ctx, "step", func() error { return a.write(ctx, ops, Separately) })
 	if errors.Is(err, stage.ErrRejected) && changesKey(ops[0]) { // the new key exists, or the old one cannot be updated
-		err = a.try(ctx, "step", func() error { return a.writeAll(ctx, stretches(withoutMoves(ops)), Separately) })
+		err = a.try(ctx, "step", func() error { return a.writeAll(ctx, stretches(a.splitMoves(ops)), Separately) })
 	}
 	switch {
 	case !isViolation(err):

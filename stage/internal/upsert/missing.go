@@ -45,7 +45,7 @@ func (p *publisher) deleteReferenced(ctx context.Context, handles []runstate.Han
 		err = p.missingKeys(ctx, handles, func(key Tuple) error { return p.addMissing(ctx, key) })
 	}
 	if err == nil && held != nil {
-		err = fmt.Errorf("%w: the key %s is not in the export, but a row that is still refers to it; export that key too, or change the reference", stage.ErrRejected, held)
+		err = fmt.Errorf("%w: the key %s is not in the export, but an exported row refers to it; export that key too, or change the reference", stage.ErrRejected, held)
 	}
 	p.File, p.Row = len(p.files), 0
 	return err

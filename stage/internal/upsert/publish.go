@@ -229,7 +229,7 @@ func (p *publisher) flush(ctx context.Context) error {
 	b := Batch{Ops: ops, Rows: p.batch.ops, Receipt: p.advance(), Base: p.Base, Completed: p.applied(p.reported)}
 	original := p.receipt
 	b.amend = func(by stage.Changes) (Swap, bool) {
-		if p.amended = nil; by.Skipped == 0 {
+		if p.amended = nil; by == (stage.Changes{}) {
 			return Swap{}, false
 		}
 		r := original
@@ -256,6 +256,7 @@ func (p *publisher) wait() error {
 
 func addCounts(c *stage.Changes, more stage.Changes) {
 	c.Upserts, c.Deletes, c.Netted, c.Skipped = c.Upserts+more.Upserts, c.Deletes+more.Deletes, c.Netted+more.Netted, c.Skipped+more.Skipped
+	c.Reinserted += more.Reinserted
 }
 
 // readBatches visits the handles' operations in non-empty batches. With net, a batch has only the last

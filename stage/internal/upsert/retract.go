@@ -2,31 +2,13 @@ package upsert
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
-
-// prefix describes the first rows of a run, which it has applied.
-type prefix struct {
-	Run    runstate.Token `json:"run,omitempty"`
-	Rows   int64          `json:"rows,omitempty"`
-	Digest string         `json:"digest,omitempty"` // "" if the spool could not be read
-	Counts stage.Changes  `json:"counts,omitzero"`
-}
-
-// prefixRecord names the prefix of a series' retracted run. It is empty once a run has taken it over.
-func prefixRecord(series string) string {
-	sum := sha256.Sum256([]byte(series))
-	return "retracted/" + hex.EncodeToString(sum[:16])
-}
 
 var errSuspended = fmt.Errorf("%w: the run is suspended", stage.ErrRejected)
 
@@ -36,7 +18,7 @@ func (r *receipt) rows() int64 { return totalRows(r.files[:r.File]) + r.Row }
 // Standing implements features.Retractor.
 func (s *Sink) Standing(ctx context.Context, run runstate.Token) (features.Standing, error) {
 	r, err := s.receipt(ctx, run)
-	return features.Standing{Rows: r.rows(), Changed: r.rows() > 0 || r.Missing > 0, Atomic: s.cfg.Atomic,
+	return features.Standing{Rows: r.rows(), Missing: r.Missing, Atomic: s.cfg.Atomic,
 		Complete: r.stored != nil && r.File == len(r.files), WasSuspended: r.Applied.Run != "", Suspended: r.Suspended, Retracted: r.Retracted}, err
 }
 
@@ -53,7 +35,10 @@ func (s *Sink) Suspend(ctx context.Context, handles []runstate.Handle) error {
 		}
 		if r.Suspended = true; r.Applied.Run == "" || r.Applied.Rows != r.rows() {
 			r.Applied = prefix{Run: run, Rows: r.rows(), Counts: r.Changes}
-			r.Applied.Digest, _ = s.digest(ctx, handles, r.rows()) // without it, no later run skips the rows
+			_, _ = s.describe(ctx, handles, &r.Applied) // without its digests, no later run skips the rows
+			if !s.keyed() && r.rows() > 0 {
+				r.Applied.Table, _ = s.count(ctx) // it only adds a check
+			}
 		}
 		return s.swap(ctx, r.advance())
 	})
@@ -61,29 +46,6 @@ func (s *Sink) Suspend(ctx context.Context, handles []runstate.Handle) error {
 		return err
 	}
 	return s.Release(ctx, run)
-}
-
-// digest hashes the columns and the first rows of a run, wherever its files end.
-func (s *Sink) digest(ctx context.Context, handles []runstate.Handle, rows int64) (string, error) {
-	_, columns, err := s.decode(handles[0])
-	hash := sha256.New()
-	hash.Write(marshal(columns))
-	var size []byte
-	for i := 0; i < len(handles) && rows > 0 && err == nil; i++ {
-		err = s.read(ctx, handles[i], 0, func(record []byte) error {
-			size = binary.AppendUvarint(size[:0], uint64(len(record)))
-			hash.Write(size)
-			hash.Write(record)
-			if rows--; rows == 0 {
-				return io.EOF
-			}
-			return nil
-		})
-	}
-	if err != nil && err != io.EOF {
-		return "", err
-	}
-	return hex.EncodeToString(hash.Sum(nil)), nil
 }
 
 // Continue implements features.Retractor.
@@ -136,8 +98,8 @@ func (s *Sink) Retract(ctx context.Context, run runstate.Token, series string) e
 }
 
 // Inherit implements features.Retractor.
-func (s *Sink) Inherit(ctx context.Context, handles []runstate.Handle, series string, repeat bool) error {
-	return untilSwapped(func() error {
+func (s *Sink) Inherit(ctx context.Context, handles []runstate.Handle, series string, repeat bool) (skipped int64, err error) {
+	err = untilSwapped(func() error {
 		var p prefix
 		old, err := s.load(ctx, prefixRecord(series), &p)
 		if err != nil || p.Rows == 0 {
@@ -152,40 +114,28 @@ func (s *Sink) Inherit(ctx context.Context, handles []runstate.Handle, series st
 			return err
 		}
 		if r.rows() == 0 && r.Missing == 0 && !repeat {
-			if err := s.skipPrefix(ctx, &r, handles, p); err != nil {
+			if skipped, err = s.skippable(ctx, handles, p); err == nil && skipped > 0 {
+				err = s.skip(ctx, &r, p, skipped)
+			}
+			if err != nil {
 				return err
 			}
 		}
 		return s.swap(ctx, Swap{prefixRecord(series), old, marshal(prefix{})})
 	})
+	return skipped, err
 }
 
-// skipPrefix moves a new receipt past p if the table still has the effect of those rows. Otherwise
-// upserts start from the first row, which converges.
-func (s *Sink) skipPrefix(ctx context.Context, r *receipt, handles []runstate.Handle, p prefix) error {
-	var c claim
-	if _, err := s.load(ctx, ClaimRecord, &c); err != nil || s.keyed() && (c.Last.Run != p.Run || s.cfg.DeleteMissing) {
-		return err
-	}
-	if table, ok := s.store.(stage.Populated); ok {
-		var found bool
-		err := s.guarded(ctx, func() (err error) { found, err = table.HasRows(ctx); return err })
-		if !found && !errors.Is(err, stage.ErrUnverifiable) {
-			return err
-		}
-	}
-	digest, err := s.digest(ctx, handles, p.Rows)
-	if err != nil || digest != p.Digest && s.keyed() {
-		return err
-	}
-	if digest != p.Digest {
-		return fmt.Errorf("run %s has appended %d rows of this export, and %w", p.Run, p.Rows, features.ErrOtherRows)
-	}
-	for r.Row = p.Rows; r.Row > r.files[r.File].Rows; r.File++ { // the last step is left to PublishAll
+// skip moves a new receipt past some rows of p. It leaves the last step to PublishAll.
+func (s *Sink) skip(ctx context.Context, r *receipt, p prefix, rows int64) error {
+	for r.Row = rows; r.Row > r.files[r.File].Rows; r.File++ {
 		r.Row -= r.files[r.File].Rows
 	}
-	r.Changes, r.Applied = p.Counts, p
-	r.Applied.Run = r.run
+	if r.Applied = (prefix{Run: r.run}); rows == p.Rows {
+		r.Changes = p.Counts
+	} else {
+		r.Netted += rows
+	}
 	return s.swap(ctx, r.advance())
 }
 

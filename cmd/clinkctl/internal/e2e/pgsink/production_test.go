@@ -59,7 +59,7 @@ func TestSequenceBehind(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d := newDatabase(t, "POSTGRES", "CREATE TABLE orders (id "+c.column+" PRIMARY KEY, n serial)")
 			d.WriteFile("in.csv", "id\n3\n-2\n")
-			d.sql(d.advised(d.warnings("in.csv", "a", c.flags...), "to advance it, run: "))
+			d.sql(d.advised(d.warnings("in.csv", "a", c.flags...), "to advance it, have its owner run: "))
 			d.assert("INSERT INTO orders DEFAULT VALUES RETURNING id", c.next)
 			d.WriteFile("in.csv", "id\n2\n")
 			if w := d.warnings("in.csv", "b", c.flags...); w != "" {
@@ -110,7 +110,7 @@ func TestRestrictedRole(t *testing.T) {
 	d.sql(setup + "GRANT" + d.advised(report, "fix: GRANT"))
 	d.exits(0, d.doctor()...)
 	d.WriteFile("in.csv", "id,name\n1,a\n")
-	d.sql(d.advised(d.warnings("in.csv", "a"), "that default, run: "))
+	d.sql(d.advised(d.warnings("in.csv", "a"), "that default, have its owner run: "))
 	d.assert("SELECT nextval('orders_id_seq')", "2")
 
 	d.sql("ALTER TABLE orders ENABLE ROW LEVEL SECURITY; CREATE POLICY low ON orders WITH CHECK (id < 10)")

@@ -263,3 +263,14 @@ func TestMySQLReplaces(t *testing.T) {
 		replaceKills(newFixture(t, mysql(t).target), rand.New(rand.NewPCG(*seed, 0)))
 	})
 }
+
+func TestMySQLReplaceSeesForeignKeysWithTableGrants(t *testing.T) {
+	d := newDatabase(t, mysql, `CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE plain (id int, FOREIGN KEY (id) REFERENCES t (id));
+		CREATE TABLE child (id int, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE)`)
+	d.sql(fmt.Sprintf(`CREATE USER %s IDENTIFIED BY '%s'; GRANT CREATE, SELECT, INSERT, UPDATE ON clinkctl_metadata TO %[1]s;
+		GRANT SELECT, INSERT, UPDATE, DELETE ON t TO %[1]s; GRANT SELECT ON plain TO %[1]s; GRANT SELECT ON child TO %[1]s`, d.schema, password))
+	d.to = strings.Replace(d.to, "clink:", d.schema+":", 1)
+	d.exits(64, d.replace("", "id\n1\n")...).Says("another table", "child")
+	d.sql("DROP TABLE child")
+	d.exits(0, d.replace("", "id\n1\n")...)
+}

@@ -49,7 +49,7 @@ func violationSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		t.Run("CorrectedSource/"+name, func(t *testing.T) {
 			d := newDatabase(t, server, checked)
 			job := mode(d.job("t", "id", numbered(9, 1, 2), d.batchRows(2)))
-			d.exits(65, job...).Says("in.csv:3:", "positive", "Nothing was written")
+			d.exits(65, job...).Says("in.csv:3:", "positive", "wrote nothing")
 			d.assert("SELECT count(*) FROM t", "0")
 			d.WriteFile("in.csv", numbered(9, 1, 7))
 			d.exits(4, job...).Says("in.csv:8:", "stopped after 6 rows")
@@ -78,6 +78,37 @@ func violationSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.assert("SELECT v FROM t ORDER BY id", "1\n1\n5\n1")
 		d.exits(0, "resume", run).Says("a newer run has written")
 		d.assert("SELECT v FROM t ORDER BY id", "1\n1\n-1\n1")
+	})
+	t.Run("UndoneRows", func(t *testing.T) {
+		d := newDatabase(t, server, checked+"; INSERT INTO t VALUES (0, 1)")
+		job := d.job("t", "id", numbered(5, 1, 5), d.batchRows(2))
+		d.exits(4, job...)
+		d.sql("DELETE FROM t WHERE id = 2")
+		d.WriteFile("in.csv", numbered(5, 1, 0))
+		d.exits(0, job...)
+		d.assert("SELECT sum(v) FROM t", "6")
+	})
+	t.Run("ChangedKeysAreNotRepeated", func(t *testing.T) {
+		d := newDatabase(t, server, `CREATE TABLE t (id int PRIMARY KEY, v int UNIQUE, kept int); INSERT INTO t VALUES (1, 1, 1), (2, 2, 2)`)
+		const changes = "__row_kind,id,v\nupdate_before,1,\nupdate_after,10,%d\nupdate_before,2,\nupdate_after,1,2\ninsert,6,6\ninsert,7,%d\ninsert,9,9\n"
+		job := d.job("t", "id", fmt.Sprintf(changes, 1, 9), d.batchRows(2))
+		d.exits(4, job...).Says("in.csv:8:")
+		d.WriteFile("in.csv", fmt.Sprintf(changes, 5, 7))
+		d.exits(4, job...).Says("has changed keys")
+		d.WriteFile("in.csv", fmt.Sprintf(changes, 1, 7))
+		d.exits(0, job...).Says("rows=5")
+		d.assert("SELECT id, v, coalesce(kept, 0) FROM t ORDER BY id", "1|2|2\n6|6|0\n7|7|0\n9|9|0\n10|1|1")
+		d.exits(0, d.job("t", "id", "__row_kind,id,v\nupdate_before,6,\nupdate_after,7,7\n")...).Says("refused 1 change of a key")
+	})
+	t.Run("AnotherConfiguration", func(t *testing.T) {
+		d := newDatabase(t, server, checked)
+		job := d.job("t", "id", numbered(3, 1, 3), d.batchRows(1))
+		d.exits(4, job...)
+		d.loseState()
+		job = append(job, "--on-constraint=reject", "--rejects-to", d.Path("bad"))
+		d.exits(64, slices.Concat(job[:1], job[2:])...).Says("stopped after writing 2 rows", "--name job")
+		d.exits(0, job...).Prints("1 row rejected")
+		d.exits(0, "history", d.to, "--table", d.schema+".t").Prints("job")
 	})
 	t.Run("CorrectedPipe", func(t *testing.T) {
 		d := newDatabase(t, server, checked)
@@ -137,11 +168,11 @@ func TestMySQLAppendIsNotRepeatedAfterAViolation(t *testing.T) {
 
 	job = d.job("t", "", numbered(3, 5, 3), d.batchRows(2))
 	d.exits(4, job...)
-	d.WriteFile("in.csv", numbered(3, 6, 0))
-	_, hint, _ := strings.Cut(d.exits(4, job...).Err, "run `clinkctl resume ")
+	d.WriteFile("in.csv", numbered(3, 5, 0))
 	d.sql("DELETE FROM t WHERE v = 5")
+	_, hint, _ := strings.Cut(d.exits(4, job...).Err, "run `clinkctl resume ")
 	d.exits(0, "resume", strings.Fields(hint)[0], "--rebuild")
-	d.assert("SELECT count(*), sum(v) FROM t", "12|27")
+	d.assert("SELECT count(*), sum(v) FROM t", "12|24")
 }
 
 var retractionStep = flag.Int64("retraction-step", 171, "kill a retraction at every such request")

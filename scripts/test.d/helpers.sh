@@ -4,11 +4,17 @@
 # gotest ARG... is go test, except that it fails on a skip and if no test ran.
 gotest() { GOGC=400 go test -json -timeout 20m "$@" | go run ./scripts/gotest "$@"; }
 
+# The slim build starts several times faster, and tests start it thousands of times.
+slim=,slim
+
+# full_build makes the rest of a stage test the build with every connector.
+full_build() { slim=; }
+
 # integration ARG... runs tests that use a server or tool, which the test cache cannot track.
-integration() { gotest -count=1 -tags integration "$@"; }
+integration() { gotest -count=1 -tags "integration$slim" "$@"; }
 
 # integration_long ARG... adds the tests tagged long, and prints the results that they log.
-integration_long() { gotest -count=1 -tags integration,long -timeout 3h -v "$@"; }
+integration_long() { gotest -count=1 -tags "integration,long$slim" -timeout 3h -v "$@"; }
 
 # serve NAME starts scripts/services/NAME until the stage ends, and exports its variables.
 serve() {

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 
 default:cli() {
+  full_build
   need jq
   need xxhsum xxhash
   need systemd-analyze systemd

@@ -3,12 +3,14 @@
 cloud_e2e=./cmd/clinkctl/internal/e2e/cloud
 
 default:cloud() {
+  full_build
   serve fake-gcs
   serve azurite
   integration ./stage/gcs ./stage/azure $cloud_e2e
 }
 
 long:kill-cloud() {
+  full_build
   serve fake-gcs
   serve azurite
   integration_long -run '^TestKill$' $cloud_e2e -kills 50

@@ -15,6 +15,7 @@ default:api() {
 }
 
 default:compat() {
-  gotest $compat
+  gotest -tags slim $compat
+  gotest -run '^Test(Iceberg|Interface)' $compat # which cover the connectors that slim omits
   gotest -run '^TestReplay$' ./cmd/clinkctl/internal/temporal
 }

@@ -3,6 +3,7 @@
 iceberg_e2e=./cmd/clinkctl/internal/e2e/iceberg
 
 serve_iceberg() {
+  full_build
   use_python scripts/judges/iceberg-requirements.txt
   serve iceberg
   serve versitygw

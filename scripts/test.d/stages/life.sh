@@ -17,6 +17,7 @@ long:life-postgres() {
 }
 
 long:life-iceberg() {
+  full_build
   use_python scripts/judges/iceberg-requirements.txt
   lives TestIceberg 50
 }

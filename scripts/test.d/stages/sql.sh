@@ -3,12 +3,14 @@
 sql_e2e=./cmd/clinkctl/internal/e2e/sql
 
 default:sql() {
+  full_build
   use_python scripts/test.d/duckdb-requirements.txt
   serve postgres
   integration -run '^TestDuckDB' $sql_e2e
 }
 
 long:sql() {
+  full_build
   use_python scripts/test.d/duckdb-requirements.txt
   integration_long -run 'Kills$|RandomFilters$' $sql_e2e -kills 50 -filters 10000
   go test -run '^$' -fuzz FuzzSQL -fuzztime 1m $sql_e2e

@@ -3,6 +3,7 @@
 temporal_e2e=./cmd/clinkctl/internal/e2e/temporal
 
 conda:temporal() {
+  full_build
   serve temporal
   serve versitygw
   serve postgres-sink
@@ -13,6 +14,7 @@ conda:temporal() {
 }
 
 long:kill-temporal() {
+  full_build
   serve temporal
   serve versitygw
   integration_long -run '^TestFaults$' $temporal_e2e -faults 100

@@ -24,7 +24,7 @@ var (
 func TestKills(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 0))
 	steps := []string{"FROM STDIN", lastStatement, markContent, "SELECT receipt"}
-	modes := [][]string{{"--replace-where", "part = 1"}, nil, {"--mode", "replace"}, {"--commit", "checkpoint", "--checkpoint-rows", "100"}}
+	modes := [][]string{{"--replace-where", "part = 1", "--select", "id, name, 1 AS part"}, nil, {"--mode", "replace"}, {"--commit", "checkpoint", "--checkpoint-rows", "100"}}
 	counts := map[string]int{}
 	for round := range *kills {
 		t.Run(strconv.Itoa(round), func(t *testing.T) {

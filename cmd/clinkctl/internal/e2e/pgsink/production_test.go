@@ -128,7 +128,7 @@ func TestPublishedSchema(t *testing.T) {
 	d, subscriber := newDatabase(t, "POSTGRES", orders), newDatabase(t, "POSTGRES_STOCK", "")
 	d.sql("CREATE PUBLICATION " + d.schema + " FOR TABLES IN SCHEMA " + d.schema)
 	ddl := d.advised(d.exits(0, d.doctor()...).Prints("warn  logical replication").Out, "on each subscriber, run: ")
-	if got := d.advised(d.load(64, "orders.csv", "a", "--replace-where=nope = 1").Err, "on each subscriber, run: "); got != ddl {
+	if got := d.advised(d.load(65, "orders.csv", "a", "--replace-where=name = other").Err, "on each subscriber, run: "); got != ddl {
 		t.Errorf("run advises %s, and doctor %s", got, ddl)
 	}
 	subscriber.sql(ddl)

@@ -10,7 +10,6 @@ upsert_suite() {
 upsert_kills() {
   serve "$1"
   integration_long -run "^$2\$/^Kills\$" ./cmd/clinkctl/internal/e2e/upserts -kills 50
-  integration_long -run "^$2\$/^Violations\$/^Killed" ./cmd/clinkctl/internal/e2e/upserts -retraction-step 1
 }
 
 default:upsert-postgres() { upsert_suite postgres TestPostgres; }
@@ -20,6 +19,12 @@ conda:upsert-mysql() { upsert_suite mysql TestMySQL; }
 long:kill-upsert-postgres() { upsert_kills postgres TestPostgres; }
 long:kill-upsert-mariadb() { upsert_kills mariadb 'TestMySQL(Replaces)?'; }
 long:kill-upsert-mysql() { upsert_kills mysql 'TestMySQL(Replaces)?'; }
+
+long:kill-retraction() {
+  serve postgres
+  serve mariadb
+  integration_long -run '^Test(Postgres|MySQL)$/^Violations$/^Killed' ./cmd/clinkctl/internal/e2e/upserts -retraction-step "${RETRACTION_STEP:-1}"
+}
 
 long:twins() {
   serve postgres

@@ -58,7 +58,7 @@ func TestMySQLReplace(t *testing.T) {
 
 func TestMySQLReplaceIsAtomic(t *testing.T) {
 	d := newDatabase(t, mysql, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (9)")
-	d.exits(65, d.replace("", "id\n1\n2\n3\n4\n5\n2\n6\n", d.batchRows(4))...).Says("in.csv:7:", "1062")
+	d.exits(65, d.replace("", "id\n1\n2\n3\n4\n5\n2\n6\n", d.batchRows(4))...).Says("in1.csv:7:", "1062")
 	d.assert("SELECT id FROM t", "9")
 }
 

@@ -47,7 +47,7 @@ func (d *decoding) rejects(top *section, p *plan.Plan, violations bool) {
 	p.Sinks = append(p.Sinks, plan.Sink{To: at, Reach: place.Reach, Shape: place.Shape, Format: plan.RejectsFormat, Ext: plan.RejectsExt, Rejects: true})
 }
 
-// onConstraint reads what becomes of rows that a table refuses, and reports whether they are rejected.
+// onConstraint reads the action for rows that a table refuses, and reports whether they are rejected.
 func (d *decoding) onConstraint(top *section, p *plan.Plan) bool {
 	if top.choice(plan.OnConstraint, "fail", "reject") == "fail" {
 		return false

@@ -13,7 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
-// fate is what becomes of an update_before.
+// fate is the result of pairing an update_before.
 type fate int64
 
 const (

@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -125,27 +124,6 @@ func (db *database) Query(ctx context.Context, query string, args ...string) ([]
 		values[i] = arg
 	}
 	return dbconn.Query(ctx, db.leader, query, values...)
-}
-
-func (db *database) Horizon(ctx context.Context) (time.Time, error) {
-	rows, err := db.Query(ctx, `SELECT (1000000 * extract(epoch FROM
-		CASE WHEN pg_is_in_recovery() THEN pg_last_xact_replay_timestamp() ELSE now() END))::int8`)
-	if err != nil {
-		return time.Time{}, err
-	}
-	if rows[0][0] == "" {
-		return time.Time{}, errors.New("the replica has not replayed a transaction since it started; retry later or read from the primary")
-	}
-	return time.UnixMicro(dbconn.Integer(rows[0][0])), nil
-}
-
-func (db *database) Cursor(f sqldb.Field) sqldb.Cursor {
-	name := sqldb.Postgres.Quote(f.Name)
-	c := sqldb.Cursor{Expression: name, Invalid: name + " IS NULL", Precision: time.Microsecond, UTC: "+00"}
-	if digits := f.Own.(wire).modifier; 0 <= digits && digits < 6 {
-		c.Precision = time.Duration(math.Pow10(9 - int(digits)))
-	}
-	return c
 }
 
 func (db *database) Close() error {

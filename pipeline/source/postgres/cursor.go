@@ -1,0 +1,32 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+func (db *database) Horizon(ctx context.Context) (time.Time, error) {
+	rows, err := db.Query(ctx, `SELECT (1000000 * extract(epoch FROM
+		CASE WHEN pg_is_in_recovery() THEN pg_last_xact_replay_timestamp() ELSE now() END))::int8`)
+	if err != nil {
+		return time.Time{}, err
+	}
+	if rows[0][0] == "" {
+		return time.Time{}, errors.New("the replica has not replayed a transaction since it started; retry later or read from the primary")
+	}
+	return time.UnixMicro(dbconn.Integer(rows[0][0])), nil
+}
+
+func (db *database) Cursor(f sqldb.Field) sqldb.Cursor {
+	name := sqldb.Postgres.Quote(f.Name)
+	c := sqldb.Cursor{Expression: name, Invalid: name + " IS NULL", Precision: time.Microsecond, UTC: "+00"}
+	if digits := f.Own.(wire).modifier; 0 <= digits && digits < 6 {
+		c.Precision = time.Duration(math.Pow10(9 - int(digits)))
+	}
+	return c
+}

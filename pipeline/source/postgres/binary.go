@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"math/bits"
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -101,52 +100,6 @@ func outOfRange(n, infinity int64, t time.Time, layout string) *sqldb.BadValue {
 // decodeJSONB skips the version byte.
 func decodeJSONB(v *columnar.Vector, cell []byte, at uint32) *sqldb.BadValue {
 	return sqldb.DecodeBytes(v, cell[1:], at+1)
-}
-
-var powersOfTen = [...]uint64{1, 10, 100, 1000, 10000}
-
-// decodeNumeric reads 16-bit words: the digit count, the weight of the first digit, the sign, the
-// display scale, and the digits in base 10000.
-func decodeNumeric(t columnar.Type) sqldb.DecodeFunc {
-	const negative = 0x4000
-	unfit := "does not fit " + t.String()
-	return func(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
-		weight, sign := int(int16(binary.BigEndian.Uint16(cell[2:]))), binary.BigEndian.Uint16(cell[4:])
-		if sign > negative { // a numeric with a precision cannot be infinite
-			return sqldb.Unfit("NaN", unfit)
-		}
-		var hi, lo, lost uint64
-		digits := cell[8:]
-		for left := 4*(weight+1) + t.Scale; left > 0; left -= 4 { // decimal digits still to add
-			digit, factor := uint64(0), uint64(10000)
-			if len(digits) > 0 {
-				digit, digits = uint64(binary.BigEndian.Uint16(digits)), digits[2:]
-			}
-			if left < 4 {
-				lost |= digit % powersOfTen[4-left]
-				digit, factor = digit/powersOfTen[4-left], powersOfTen[left]
-			}
-			overflow, upper := bits.Mul64(hi, factor)
-			middle, lower := bits.Mul64(lo, factor)
-			var carry uint64
-			lo, carry = bits.Add64(lower, digit, 0)
-			hi, carry = bits.Add64(upper, middle, carry)
-			lost |= overflow | carry
-		}
-		x := columnar.Int128{Hi: int64(hi), Lo: lo}
-		if lost != 0 || len(digits) > 0 || x.Hi < 0 || !x.Fits(t.Precision) {
-			return sqldb.Unfit("", unfit)
-		}
-		if sign == negative {
-			x = x.Neg()
-		}
-		if t.Precision > columnar.Narrow {
-			v.I128 = append(v.I128, x)
-		} else {
-			v.I64 = append(v.I64, int64(x.Lo))
-		}
-		return valid(v)
-	}
 }
 
 // decodeArray reads 32-bit words: the number of dimensions, flags, the element type, and each

@@ -59,8 +59,7 @@ func (db *database) connect(ctx context.Context) (err error) {
 	if db.cfg, err = dbconn.Postgres(db.url); err != nil {
 		return err
 	}
-	db.cfg.BuildFrontend = newFrontend
-	if db.leader, err = pgconn.ConnectConfig(ctx, db.cfg); err == nil {
+	if db.leader, err = dial(ctx, db.cfg); err == nil {
 		db.idle <- db.leader
 	}
 	return err

@@ -1,14 +1,12 @@
 package postgres
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"io"
 	"sync"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
@@ -24,7 +22,7 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 		w := f.Own.(wire)
 		list, formats = append(list, sqldb.Postgres.Quote(f.Name)+w.cast), append(formats, w.format)
 	}
-	return &rows{db, conn, start(ctx, conn, r.Select(list...), r.Args, formats)}, nil
+	return &rows{db, conn, messagesOf(conn), start(ctx, conn, r.Select(list...), r.Args, formats)}, nil
 }
 
 // acquire returns a new connection in the snapshot, or one whose part has ended, whichever comes
@@ -42,7 +40,7 @@ func (db *database) acquire(ctx context.Context, r sqldb.Relation) (*pgconn.PgCo
 	defer cancel()
 	joined := make(chan *pgconn.PgConn)
 	joining.Go(func() {
-		conn, err := pgconn.ConnectConfig(ctx, db.cfg)
+		conn, err := dial(ctx, db.cfg)
 		if err != nil {
 			return
 		}
@@ -68,10 +66,14 @@ func (db *database) acquire(ctx context.Context, r sqldb.Relation) (*pgconn.PgCo
 type rows struct {
 	db     *database
 	conn   *pgconn.PgConn
+	in     *messages
 	result *pgconn.ResultReader
 }
 
 func (r *rows) Append(data []byte) ([]byte, error) {
+	if cells, ok := r.in.takeRow(); ok {
+		return append(data, cells...), nil
+	}
 	if !r.result.NextRow() {
 		_, err := r.result.Close()
 		if err == io.EOF {
@@ -91,8 +93,4 @@ func (r *rows) Close() {
 		r.db.idle <- r.conn
 		r.conn = nil
 	}
-}
-
-func newFrontend(r io.Reader, w io.Writer) *pgproto3.Frontend {
-	return pgproto3.NewFrontend(bufio.NewReaderSize(r, 256<<10), w)
 }

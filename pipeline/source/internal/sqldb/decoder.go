@@ -30,6 +30,7 @@ type decoder struct {
 	batch         columnar.Batch // shares the vectors above
 	first         int64          // number of its first row, from 1
 	starts        []uint32       // offset of each row
+	offsets       []uint32       // of each row's next cell
 	bad           map[int]*format.DataError
 	skipped       []int // sorted keys of bad
 }
@@ -60,6 +61,7 @@ func (d *decoder) Decode(_ context.Context, next source.Block, out *columnar.Bat
 	b := next.(*block)
 	d.first = b.step.To - b.step.Rows + 1
 	d.batch = columnar.Batch{Rows: int(b.step.Rows), Data: b.data, Columns: d.batch.Columns[:0]}
+	d.starts = append(d.starts[:0], b.starts...)
 	clear(d.bad)
 	d.decodeCells()
 	if err := d.castColumns(); err != nil {
@@ -87,21 +89,19 @@ func (d *decoder) Decode(_ context.Context, next source.Block, out *columnar.Bat
 	return rejected, err
 }
 
+// decodeCells works column by column, so that the processor can predict the calls and overlap the rows.
 func (d *decoder) decodeCells() {
-	data, fields, vectors := d.batch.Data, d.fields, d.decoded
-	for i := range vectors {
-		vectors[i].Reset(fields[i].Type)
-	}
-	d.starts = d.starts[:0]
-	var offset uint32
-	for row := range d.batch.Rows {
-		d.starts = append(d.starts, offset)
-		for i := range vectors {
+	d.offsets = append(d.offsets[:0], d.starts...)
+	data, offsets := d.batch.Data, d.offsets
+	for i := range d.fields {
+		v, decode := &d.decoded[i], d.fields[i].Decode
+		v.Reset(d.fields[i].Type)
+		for row, offset := range offsets {
 			cell, at, next := NextCell(data, offset)
-			offset = next
-			if v := &vectors[i]; cell == nil {
+			offsets[row] = next
+			if cell == nil {
 				v.Null()
-			} else if bad := fields[i].Decode(v, cell, at); bad != nil {
+			} else if bad := decode(v, cell, at); bad != nil {
 				v.Null()
 				d.reject(row, i, *bad)
 			}

@@ -21,8 +21,9 @@ const (
 
 // block holds the undecoded cells of consecutive rows.
 type block struct {
-	step source.Step
-	data []byte
+	step   source.Step
+	data   []byte
+	starts []uint32 // offset of each row
 }
 
 func (b *block) Step() source.Step { return b.step }
@@ -60,13 +61,14 @@ func (r *reader) Next(ctx context.Context, limit format.Limit, reuse source.Bloc
 	if !ok {
 		b = &block{data: make([]byte, 0, blockBytes+blockBytes/32)}
 	}
-	b.data = b.data[:0]
+	b.data, b.starts = b.data[:0], b.starts[:0]
 	maxBytes, maxRows := min(cmp.Or(limit.Bytes, blockBytes), blockBytes), min(cmp.Or(limit.Rows, blockBytes), blockBytes)
 	var rows int64
 	monitor := stall.From(ctx) // a slow query may take minutes to fill a block
 	for r.err == nil && rows < maxRows && int64(len(b.data)) < maxBytes {
+		start := uint32(len(b.data))
 		if b.data, r.err = r.rows.Append(b.data); r.err == nil {
-			rows++
+			b.starts, rows = append(b.starts, start), rows+1
 			monitor.Advance()
 		}
 	}

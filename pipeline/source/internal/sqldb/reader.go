@@ -44,7 +44,9 @@ func (s *snapshot) Open(ctx context.Context, r runstate.Range) (source.Reader, e
 	}
 	running, cancel := context.WithCancel(s.ctx)
 	defer context.AfterFunc(ctx, cancel)()
-	rows, err := s.db.Read(running, s.relation.Where(s.window).Where(s.parts[r.Split].Where), s.selected)
+	part := s.relation.Where(s.window).Where(s.parts[r.Split].Where)
+	part.Order = s.order
+	rows, err := s.db.Read(running, part, s.selected)
 	if err != nil {
 		cancel()
 		return nil, s.failed(err)

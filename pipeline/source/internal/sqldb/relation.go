@@ -35,6 +35,7 @@ type Relation struct {
 	Query  string   // with placeholders
 	Args   []string // one per placeholder
 	Filter string
+	Order  string // an ORDER BY list; set only with a Filter
 }
 
 // Where returns the relation restricted by a condition, which may be empty.
@@ -53,6 +54,9 @@ func (r Relation) Select(expressions ...string) string {
 	s := "SELECT " + strings.Join(expressions, ", ") + " FROM " + cmp.Or(r.Table, "("+r.Query+"\n) AS q")
 	if r.Filter != "" {
 		s += " WHERE " + r.Filter
+	}
+	if r.Order != "" {
+		s += " ORDER BY " + r.Order
 	}
 	return s
 }

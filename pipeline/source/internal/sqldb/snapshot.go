@@ -19,11 +19,13 @@ import (
 type snapshot struct {
 	ctx      context.Context // bounds every reader
 	db       Database
+	dialect  Dialect
 	plan     plan.Plan
 	relation Relation
 	fields   []Field // nil outside a transaction
 	selected []Field // one per column of the projection's read schema
 	parts    []Part
+	order    string // see Relation.Order
 
 	cursor    *cursor
 	window    string // the condition chosen by Window
@@ -32,7 +34,7 @@ type snapshot struct {
 
 // Open returns a snapshot of the plan's table or query. It does not connect.
 func Open(ctx context.Context, p plan.Plan, d Dialect, db Database) (_ source.Snapshot, err error) {
-	s := &snapshot{ctx: ctx, db: db, plan: p}
+	s := &snapshot{ctx: ctx, db: db, dialect: d, plan: p}
 	if p.Source.Query != "" {
 		s.relation, err = d.query(p.Source.Query, p.Vars)
 	} else {
@@ -148,8 +150,11 @@ func (s *snapshot) Split(ctx context.Context) (splits []runstate.Split, err erro
 	if err := s.begin(ctx); err != nil {
 		return nil, s.failed(err)
 	}
+	if err := s.orderRows(ctx); err != nil {
+		return nil, s.failed(err)
+	}
 	n := max(1, s.plan.Subtasks)
-	if s.plan.Uses(plan.VarRow) { // each part would count from 1
+	if s.plan.Uses(plan.VarRow) || s.order != "" { // each part would be counted or sorted by itself
 		n = 1
 	}
 	if s.parts, err = s.db.Partition(ctx, s.relation.Where(s.window), n); err != nil {

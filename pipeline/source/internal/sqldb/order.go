@@ -1,0 +1,84 @@
+package sqldb
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+)
+
+// orderRows makes the last row of each upserted key the one with the highest cursor value. Sorting
+// needs a single part and space on the server, so it is done only if a key may occur twice.
+func (s *snapshot) orderRows(ctx context.Context) error {
+	s.order = ""
+	if s.cursor == nil || s.window == noRows {
+		return nil
+	}
+	for _, sink := range s.plan.Sinks {
+		if sink.Records == nil || len(sink.Records.PrimaryKey) == 0 {
+			continue
+		}
+		if repeats, err := s.mayRepeat(ctx, sink.Records.PrimaryKey); err != nil {
+			return err
+		} else if repeats {
+			s.order = s.cursorOrder()
+			break
+		}
+	}
+	return nil
+}
+
+// cursorOrder returns an ORDER BY list under which tied rows keep the order in which they are read.
+func (s *snapshot) cursorOrder() string {
+	order := s.cursor.Expression
+	if s.cursor.kind == columnar.Int64 { // it has no ties
+		return order
+	}
+	if name := s.dialect.Quote(s.plan.Source.Cursor.Column); name != order { // the expression may round
+		order += ", " + name
+	}
+	if s.dialect == MySQL { // its window functions sort the rows first; this one counts up
+		return order + ", UUID_SHORT()"
+	}
+	return order + ", row_number() OVER ()"
+}
+
+// mayRepeat reports whether two rows of the window may have the same key in the output.
+func (s *snapshot) mayRepeat(ctx context.Context, key []string) (bool, error) {
+	columns, err := s.exactColumns(key)
+	if err != nil || len(columns) == 0 {
+		return true, err
+	}
+	found, err := s.first(ctx, "1", s.window, " GROUP BY "+strings.Join(columns, ", ")+" HAVING count(*) > 1")
+	return found != "", err
+}
+
+// exactColumns returns the quoted source columns that are output under one of the names, and whose
+// values differ at every destination if they differ here. Text does not, because of collations.
+func (s *snapshot) exactColumns(names []string) (quoted []string, err error) {
+	scope, err := s.plan.Scope()
+	if err != nil {
+		return nil, err
+	}
+	forwarded := s.plan.Forwarded(scope.Columns)
+	for i, c := range s.plan.Columns {
+		outputs := forwarded[i]
+		if s.plan.Select == "" {
+			outputs = []string{c.Name}
+		}
+		if c.Value != "" || !slices.ContainsFunc(outputs, func(name string) bool { return slices.Contains(names, name) }) {
+			continue
+		}
+		at := slices.IndexFunc(s.selected, func(f Field) bool { return f.Name == cmp.Or(c.From, c.Name) })
+		if at >= 0 && exact(s.selected[at].Type) && exact(scope.Columns[i].Type) {
+			quoted = append(quoted, s.dialect.Quote(s.selected[at].Name))
+		}
+	}
+	return quoted, nil
+}
+
+func exact(t columnar.Type) bool {
+	return columnar.Int8 <= t.Kind && t.Kind <= columnar.Uint64 || t.Kind == columnar.UUID
+}

@@ -75,14 +75,30 @@ func (c *Conn) Table(ctx context.Context, query string, args ...string) (names [
 		return nil, nil, err
 	}
 	defer result.Close()
+	rows, err = readAll(result.Rows)
+	return result.Columns(), rows, err
+}
+
+// Unprepared is Query for a statement that cannot be prepared.
+func (c *Conn) Unprepared(ctx context.Context, statement string) ([][]string, error) {
+	result, err := c.conn.(driver.QueryerContext).QueryContext(ctx, statement, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer result.Close()
+	return readAll(result)
+}
+
+func readAll(result driver.Rows) (rows [][]string, err error) {
+	values := make([]driver.Value, len(result.Columns()))
 	for {
-		if err := result.Next(result.Values); err == io.EOF {
-			return result.Columns(), rows, nil
+		if err := result.Next(values); err == io.EOF {
+			return rows, nil
 		} else if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		var row []string
-		for _, v := range result.Values {
+		for _, v := range values {
 			row = append(row, string(AppendValue(nil, v)))
 		}
 		rows = append(rows, row)

@@ -64,6 +64,7 @@ var (
 	word        = regexp.MustCompile(`^[\w[:^ascii:]][\w$[:^ascii:]]*`)
 	dollarQuote = regexp.MustCompile(`^\$([A-Za-z_[:^ascii:]][\w[:^ascii:]]*)?\$`)
 	placeholder = regexp.MustCompile(`^\$\d+`)
+	namedParam  = regexp.MustCompile(`^[:@$][\w[:^ascii:]]+`)
 )
 
 // table parses NAME or SCHEMA.NAME. Either part may be quoted.
@@ -163,7 +164,9 @@ func (d Dialect) token(s string) (tokenKind, int) {
 		return quoted, through(s, len(tag), tag)
 	case d == SQLite && c == '[':
 		return quoted, through(s, 1, "]")
-	case d != MySQL && placeholder.MatchString(s):
+	case d == SQLite && namedParam.MatchString(s):
+		return parameter, len(namedParam.FindString(s))
+	case d == Postgres && placeholder.MatchString(s):
 		return parameter, len(placeholder.FindString(s))
 	case d != Postgres && c == '?':
 		return parameter, 1

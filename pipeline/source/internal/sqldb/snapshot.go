@@ -59,6 +59,9 @@ func (s *snapshot) failed(err error) error {
 	if err == nil {
 		return nil
 	}
+	if db, ok := s.db.(Adviser); ok {
+		err = db.Advise(err)
+	}
 	if dbconn.Permanent(err) {
 		err = stage.Refuse(err)
 	}
@@ -122,6 +125,7 @@ func (s *snapshot) Infer(ctx context.Context) (columns []columnar.Column, err er
 }
 
 func (s *snapshot) Bind(ctx context.Context, p plan.Plan) error {
+	p = withoutUnused(p)
 	projection, err := p.Projection()
 	if err != nil {
 		return stage.Refuse(err)
@@ -182,5 +186,3 @@ func (s *snapshot) Head(context.Context) ([]byte, error) { return nil, nil }
 func (s *snapshot) Copies(context.Context) (bool, error) { return false, nil }
 func (s *snapshot) Unmatched(context.Context) []string   { return nil }
 func (s *snapshot) Close() error                         { return s.db.Close() }
-
-func (s *snapshot) Check(context.Context, []runstate.Range) ([]string, error) { return nil, nil }

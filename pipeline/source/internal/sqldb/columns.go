@@ -1,0 +1,100 @@
+package sqldb
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Wanted is what a job asks of a relation, before its columns are known.
+type Wanted struct {
+	All   bool     // every column is exported
+	Names []string // the columns that the job mentions, whose case may differ from the server's
+}
+
+// WantedBy returns what the plan of a job asks for.
+func WantedBy(p plan.Plan) (w Wanted) {
+	listed := p.Selected
+	if !p.Infer {
+		listed = p.Columns
+	}
+	var renamed []string
+	for _, c := range slices.Concat(listed, p.Types) {
+		if c.Value == "" {
+			w.Names = append(w.Names, cmp.Or(c.From, c.Name))
+		}
+		renamed = append(renamed, c.Name)
+	}
+	if len(listed) == 0 { // otherwise expressions can refer only to the listed columns
+		var used []string
+		used, w.All = usedBy(p)
+		w.Names = append(w.Names, slices.DeleteFunc(used, func(name string) bool { return sqlparse.Lookup(renamed, name) >= 0 })...)
+	}
+	if c := p.Source.Cursor; c != nil {
+		w.Names = append(w.Names, c.Column)
+	}
+	return w
+}
+
+// usedBy returns the columns in a plan's filter and select list, and whether it selects all.
+func usedBy(p plan.Plan) (names []string, all bool) {
+	visit := func(e *sqlparse.Expr) {
+		if all = all || e.Op == sqlparse.Star; e.Op == sqlparse.Column {
+			names = append(names, e.Text)
+		}
+	}
+	where, _ := sqlparse.ParseExpr(p.Where) // both were validated with the job
+	items, _ := sqlparse.ParseItems(p.Select)
+	where.Walk(visit)
+	for _, item := range items {
+		item.Expr.Walk(visit)
+	}
+	return names, all || len(items) == 0
+}
+
+// withoutUnused returns a plan that generates NULL for the columns that nothing uses, instead of
+// reading them. A required column is still read, since it decides which rows are bad.
+func withoutUnused(p plan.Plan) plan.Plan {
+	used, all := usedBy(p)
+	if all {
+		return p
+	}
+	var names []string
+	for _, c := range p.Columns {
+		names = append(names, c.Name)
+	}
+	p.Resolved.Optional = slices.Clone(p.Resolved.Optional)
+	for i, c := range p.Columns {
+		if !c.Required && c.Name != stage.RowKind && !slices.ContainsFunc(used, func(name string) bool { return sqlparse.Lookup(names, name) == i }) {
+			p.Resolved.Optional = append(p.Resolved.Optional, c.Name)
+		}
+	}
+	return p
+}
+
+// filteredDecoder explains why a bad value fails a job whose filter would exclude its row.
+type filteredDecoder struct{ source.Decoder }
+
+// adviseOnFilter wraps a decoder if the plan has a filter.
+func (s *snapshot) adviseOnFilter(d source.Decoder, err error) (source.Decoder, error) {
+	if err != nil || s.plan.Where == "" {
+		return d, err
+	}
+	return filteredDecoder{d}, nil
+}
+
+func (d filteredDecoder) Decode(ctx context.Context, block source.Block, out *columnar.Batch) ([]source.Rejected, error) {
+	rejected, err := d.Decoder.Decode(ctx, block, out)
+	if e, ok := errors.AsType[*format.DataError](err); ok {
+		e.Advice = cmp.Or(e.Advice, "correct the value") + "; --where applies only after a row is read, so to leave this one out, put the condition in --query"
+	}
+	return rejected, err
+}

@@ -1,0 +1,59 @@
+package sqldb
+
+import (
+	"context"
+
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// A Database may also implement the source interfaces of package features, and those below.
+
+// Warner is a Database that learns of problems while it reads.
+type Warner interface {
+	// Warnings returns those that it has not returned before. It may be called during a Read.
+	Warnings(ctx context.Context) []string
+}
+
+// Adviser is a Database that knows the remedies for some errors of its server.
+type Adviser interface {
+	// Advise returns err, with advice if it has any.
+	Advise(err error) error
+}
+
+// Warning returns a warning for features.SourceReviewer.
+func Warning(name, detail, fix string) stage.Check {
+	return stage.Check{Name: name, Detail: detail, Fix: fix, Warning: true}
+}
+
+// Review implements features.SourceReviewer.
+func (s *snapshot) Review() []stage.Check {
+	if db, ok := s.db.(features.SourceReviewer); ok {
+		return db.Review()
+	}
+	return nil
+}
+
+// Diagnose implements features.SourceDiagnoser.
+func (s *snapshot) Diagnose(ctx context.Context, d *stage.Diagnosis) {
+	if db, ok := s.db.(features.SourceDiagnoser); ok {
+		db.Diagnose(ctx, d)
+	}
+}
+
+// RowSecurity implements features.RowSecured.
+func (s *snapshot) RowSecurity() (active, known bool) {
+	if db, ok := s.db.(features.RowSecured); ok {
+		return db.RowSecurity()
+	}
+	return false, false
+}
+
+// Check has nothing to verify, since a snapshot cannot change.
+func (s *snapshot) Check(ctx context.Context, _ []runstate.Range) ([]string, error) {
+	if db, ok := s.db.(Warner); ok {
+		return db.Warnings(ctx), nil
+	}
+	return nil, nil
+}

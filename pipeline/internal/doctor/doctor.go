@@ -14,6 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/diskspace"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/rehearse"
 	"github.com/clinkctl/clinkctl/pipeline/internal/export"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
@@ -136,7 +137,23 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	for _, w := range examiner.Sinks.Warnings(p) {
 		x.Warn("columns", w, "ignore this if those readers are not used")
 	}
+	if err == nil {
+		d.reviewSource(ctx, &x, p, src)
+	}
 	return x
+}
+
+// reviewSource adds the checks of a source that has been split.
+func (d *doctor) reviewSource(ctx context.Context, x *Examined, p plan.Plan, src source.Source) {
+	if reviewer, ok := src.(features.SourceReviewer); ok {
+		x.Checks = append(x.Checks, reviewer.Review()...)
+	}
+	if diagnoser, ok := src.(features.SourceDiagnoser); ok {
+		diagnoser.Diagnose(ctx, &x.Diagnosis)
+	}
+	if err := d.examiner.Exporter.CheckRowSecurity(ctx, p, src); err != nil {
+		x.Fail("deletes", err.Error(), "correct the problem that the error names")
+	}
 }
 
 func (d *doctor) checkState(ctx context.Context) Examined {

@@ -29,7 +29,8 @@ func Connector() source.Connector {
 			return stage.Server(server), err
 		},
 		Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
-			return sqldb.Open(ctx, p, sqldb.Postgres, &database{url: p.Source.URL, idle: make(chan *pgconn.PgConn, max(1, p.Subtasks))})
+			db := &database{url: p.Source.URL, idle: make(chan *pgconn.PgConn, max(1, p.Subtasks)), security: rowSecurityFor(p)}
+			return sqldb.Open(ctx, p, sqldb.Postgres, db)
 		},
 	}
 }
@@ -40,11 +41,9 @@ type database struct {
 	leader   *pgconn.PgConn      // takes the snapshot
 	snapshot string              // its exported name, if there are several parts
 	idle     chan *pgconn.PgConn // connections in the snapshot that are not reading
+	begin    string              // starts a transaction with the leader's settings
+	security rowSecurity
 }
-
-const begin = `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
-	SET LOCAL DateStyle = ISO; SET LOCAL extra_float_digits = 3;
-	SET LOCAL standard_conforming_strings = on; SET LOCAL idle_in_transaction_session_timeout = 0`
 
 // rewritten finds locked tables whose storage is newer than the snapshot. After TRUNCATE or a
 // rewriting ALTER TABLE, an older snapshot sees no rows at all.
@@ -73,8 +72,9 @@ func (db *database) Begin(ctx context.Context, r sqldb.Relation) ([]sqldb.Field,
 	if err := db.connect(ctx); err != nil {
 		return nil, err
 	}
+	db.begin = db.beginStatements()
 	for range 5 {
-		if err := db.leader.Exec(ctx, begin).Close(); err != nil {
+		if err := db.leader.Exec(ctx, db.begin).Close(); err != nil {
 			return nil, err
 		}
 		if err := lock(ctx, db.leader, r); err != nil {
@@ -85,13 +85,28 @@ func (db *database) Begin(ctx context.Context, r sqldb.Relation) ([]sqldb.Field,
 			return nil, err
 		}
 		if len(stale) == 0 {
-			return db.describe(ctx, r)
+			return db.inspect(ctx, r)
 		}
 		if err := db.End(ctx); err != nil {
 			return nil, err
 		}
 	}
 	return nil, errors.New("a table was truncated or rewritten during every attempt to take a snapshot; retry later")
+}
+
+// inspect finishes setting up a snapshot, and returns the relation's columns.
+func (db *database) inspect(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
+	if err := db.findPolicy(ctx, r); err != nil {
+		return nil, err
+	}
+	if err := db.fixMoney(ctx, r); err != nil {
+		return nil, err
+	}
+	fields, err := db.describe(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return fields, db.checkEncoding(fields)
 }
 
 // lock locks a relation's tables by planning a query. LOCK TABLE needs more privileges, and

@@ -1,0 +1,122 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// rowSecurity is what is known about the row-level security policies that apply to a read.
+type rowSecurity struct {
+	accepted bool // by the job
+	deletes  bool // the job removes the rows that the source lacks
+
+	checked bool
+	policy  string   // the server's description of one that applies
+	watched bool     // a function may still meet one
+	secured []string // the result of securedTables so far
+}
+
+func rowSecurityFor(p plan.Plan) rowSecurity {
+	return rowSecurity{accepted: p.Source.AcceptRowSecurity, deletes: p.DeletesAbsentRows() || p.Overwrite}
+}
+
+const acceptPolicy = "read as a role with BYPASSRLS, or add --accept-row-security if the visible rows are all that you want"
+
+// securedTables lists the tables that the transaction has used and that have a policy for its role.
+const securedTables = `SELECT DISTINCT relation::regclass FROM pg_catalog.pg_locks
+	WHERE pid = pg_backend_pid() AND locktype = 'relation' AND row_security_active(relation)`
+
+// findPolicy plans the locked relation again with row_security off, which makes the server refuse
+// it if any policy would apply. The server thus accounts for views, owners, FORCE and BYPASSRLS.
+//
+// Planning does not look into most functions. A job that deletes therefore also reads with
+// row_security off, and for any other job Warnings looks at the tables that the read has used.
+func (db *database) findPolicy(ctx context.Context, r sqldb.Relation) (err error) {
+	s := &db.security
+	if err := db.leader.Exec(ctx, "SAVEPOINT policy; SET LOCAL row_security = off").Close(); err != nil {
+		return err
+	}
+	s.policy = ""
+	if err := lock(ctx, db.leader, r); policyError(err) != nil {
+		s.policy = policyError(err).Message
+	} else if err != nil {
+		return err
+	}
+	unexpected := s.policy == "" && !s.accepted
+	s.checked, s.watched = true, unexpected && !s.deletes
+	end := "ROLLBACK TO policy; RELEASE policy" // a subtransaction cannot export its snapshot
+	if unexpected && s.deletes {
+		end += "; SET LOCAL row_security = off"
+	}
+	if err = db.leader.Exec(ctx, end).Close(); err == nil && s.watched {
+		var rows [][]string
+		rows, err = db.Query(ctx, securedTables) // those behind a view that bypasses their policies
+		s.secured = slices.Concat(rows...)
+	}
+	return err
+}
+
+// policyError returns the error of a statement that met a policy with row_security off, or nil.
+// Its code is that of any missing privilege, and its text may be translated.
+func policyError(err error) *pgconn.PgError {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Routine == "check_enable_rls" {
+		return e
+	}
+	return nil
+}
+
+// RowSecurity implements features.RowSecured.
+func (db *database) RowSecurity() (active, known bool) {
+	return db.security.policy != "", db.security.checked
+}
+
+// Review implements features.SourceReviewer.
+func (db *database) Review() []stage.Check {
+	s := db.security
+	if s.policy == "" || s.accepted {
+		return nil
+	}
+	effect := "the export may lack rows"
+	if s.deletes {
+		effect += ", which are then deleted from the destination"
+	}
+	return []stage.Check{sqldb.Warning("row security", fmt.Sprintf("row-level security applies to the source, so %s (%s)", effect, s.policy), acceptPolicy)}
+}
+
+// Advise implements sqldb.Adviser.
+func (db *database) Advise(err error) error {
+	if policyError(err) != nil && db.security.checked && db.security.deletes && !db.security.accepted {
+		return fmt.Errorf("%w; this job would delete the rows that the policy hides, so %s", err, acceptPolicy)
+	}
+	return err
+}
+
+// Warnings implements sqldb.Warner. It has an answer once the only connection has read its rows.
+func (db *database) Warnings(ctx context.Context) (warnings []string) {
+	s := &db.security
+	if !s.watched || db.snapshot != "" { // only a table is read in parts, and it calls no functions
+		return nil
+	}
+	select {
+	case conn := <-db.idle:
+		defer func() { db.idle <- conn }()
+		rows, _ := dbconn.Query(ctx, conn, securedTables) // the rows are complete, even if the connection is lost now
+		for _, table := range slices.Concat(rows...) {
+			if !slices.Contains(s.secured, table) {
+				s.secured = append(s.secured, table)
+				warnings = append(warnings, "a function has read table "+table+", which has row-level security, so the export may lack rows; "+acceptPolicy)
+			}
+		}
+	default:
+	}
+	return warnings
+}

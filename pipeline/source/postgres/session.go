@@ -1,0 +1,112 @@
+package postgres
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// beginStatements returns the statements that start a transaction in which the text of a value
+// does not depend on the defaults of the server, the database or the role.
+func (db *database) beginStatements() string {
+	sql := `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
+		SET LOCAL DateStyle = ISO; SET LOCAL extra_float_digits = 3;
+		SET LOCAL standard_conforming_strings = on; SET LOCAL idle_in_transaction_session_timeout = 0`
+	// Other sessions read the signs of an interval in the SQL standard's style differently.
+	if !db.chosen("IntervalStyle") || db.leader.ParameterStatus("IntervalStyle") == "sql_standard" {
+		sql += "; SET LOCAL IntervalStyle = postgres"
+	}
+	for _, setting := range [][2]string{{"bytea_output", "hex"}, {"xmlbinary", "base64"}} {
+		if !db.chosen(setting[0]) {
+			sql += "; SET LOCAL " + setting[0] + " = " + setting[1]
+		}
+	}
+	if db.unchecked() { // or the server would fail the whole query at the first invalid byte
+		sql += "; SET LOCAL client_encoding = SQL_ASCII"
+	}
+	return sql
+}
+
+// chosen reports whether the options of the URL, or PGOPTIONS, have a setting.
+func (db *database) chosen(setting string) bool {
+	return strings.Contains(strings.ToLower(db.cfg.RuntimeParams["options"]), strings.ToLower(setting)+"=")
+}
+
+// fixMoney has money written as in the C locale. lc_monetary also affects to_char, so it is left
+// alone unless the result has such a column. It must also stay if its currency does not have two
+// decimal places: the server stores a number of minor units, so the amounts would change.
+func (db *database) fixMoney(ctx context.Context, r sqldb.Relation) error {
+	const moneyOID, moneyArrayOID, setting = 790, 791, "; SET LOCAL lc_monetary = 'C'"
+	localized, err := db.Query(ctx, "SELECT 1 WHERE scale(0::money::numeric) = 2 AND (-1234.5)::money::text <> '-$1,234.50'")
+	if err != nil || len(localized) == 0 || db.chosen("lc_monetary") {
+		return err
+	}
+	statement, err := db.leader.Prepare(ctx, "", r.Select("*"), nil)
+	if err != nil || !slices.ContainsFunc(statement.Fields, func(f pgconn.FieldDescription) bool {
+		return f.DataTypeOID == moneyOID || f.DataTypeOID == moneyArrayOID
+	}) {
+		return err
+	}
+	db.begin += setting
+	return db.leader.Exec(ctx, setting).Close()
+}
+
+// unchecked reports whether the database stores text without knowing its encoding.
+func (db *database) unchecked() bool {
+	return db.leader.ParameterStatus("server_encoding") == "SQL_ASCII"
+}
+
+// checkEncoding makes text that is not UTF-8 a bad value, if the server does not check that.
+func (db *database) checkEncoding(fields []sqldb.Field) error {
+	if !db.unchecked() {
+		return nil
+	}
+	for i, f := range fields {
+		if !utf8.ValidString(f.Name) {
+			return sqldb.Refusef("the name of column %d, %q, is not valid UTF-8; rename the column", i+1, f.Name)
+		}
+		fields[i] = validating(f)
+		fields[i].As = func(want columnar.Column) sqldb.Field {
+			as := f.As(want)
+			if want.Type.Kind == columnar.Binary && as.Type.Kind == columnar.String {
+				as.Type = want.Type
+			}
+			return validating(as)
+		}
+	}
+	return nil
+}
+
+// validating returns a field that refuses invalid UTF-8 in a string or in the elements of a list.
+func validating(f sqldb.Field) sqldb.Field {
+	decode, t, list := f.Decode, f.Type, f.Type.Kind == columnar.List
+	advice := "declare the column as binary, convert it in a query, or set on_bad_row: reject"
+	if list {
+		t, advice = t.Fields[0].Type, "convert it in a query, or set on_bad_row: reject"
+	}
+	if t.Kind != columnar.String && t.Kind != columnar.JSON {
+		return f
+	}
+	f.Decode = func(v *columnar.Vector, cell []byte, at uint32) *sqldb.BadValue {
+		texts := []columnar.Span{{Len: uint32(len(cell))}}
+		if list {
+			var elements columnar.Vector
+			if elements.Reset(f.Type); decode(&elements, cell, 0) == nil {
+				texts = elements.Kids[0].Str
+			}
+		}
+		for _, span := range texts {
+			if text := cell[span.Off:][:span.Len]; !utf8.Valid(text) {
+				return &sqldb.BadValue{Value: string(text), Reason: "is not valid UTF-8, which a SQL_ASCII database does not enforce", Advice: advice}
+			}
+		}
+		return decode(v, cell, at)
+	}
+	return f
+}

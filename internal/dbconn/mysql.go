@@ -38,6 +38,10 @@ func MySQL(url string) (driver.Connector, error) {
 	if err != nil {
 		return nil, err
 	}
+	return mysqlConnector(a)
+}
+
+func mysqlConnector(a address) (driver.Connector, error) {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Passwd, cfg.DBName = cmp.Or(a.user, os.Getenv("USER")), cmp.Or(a.password, os.Getenv("MYSQL_PWD")), a.database
 	cfg.Logger = &mysql.NopLogger{}

@@ -2,9 +2,12 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"database/sql/driver"
 	"errors"
+	"io"
+	"regexp"
 	"slices"
 	"strconv"
 
@@ -21,47 +24,65 @@ import (
 func Connector() source.Connector {
 	return source.Connector{
 		Name: "mysql", Schemes: []string{"mysql", "mariadb"},
-		Resolve: func(url, _ string) (string, error) { return dbconn.RedactMySQL(url) },
+		Resolve: func(url, _ string) (string, error) {
+			parsed, err := dbconn.ParseMySQLSource(url)
+			if err != nil {
+				return "", err
+			}
+			return parsed.Redacted(), nil
+		},
 		ParseURL: func(url string) (stage.Server, error) {
-			server, err := dbconn.MySQLServer(url)
+			server, err := dbconn.MySQLSourceServer(url)
 			return stage.Server(server), err
 		},
 		Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
+			parsed, invalid := dbconn.ParseMySQLSource(p.Source.URL)
 			connect := func(ctx context.Context) (driver.Conn, error) {
-				connector, err := dbconn.MySQL(p.Source.URL)
+				if invalid != nil {
+					return nil, invalid
+				}
+				connector, err := parsed.Connector()
 				if err != nil {
 					return nil, err
 				}
 				return connector.Connect(ctx)
 			}
-			return sqldb.Open(ctx, p, sqldb.MySQL, &database{sqldb.Conn{Connect: connect}})
+			return sqldb.Open(ctx, p, sqldb.MySQL, &database{Conn: sqldb.Conn{Connect: connect}, zone: parsed.Zone, wanted: sqldb.WantedBy(p)})
 		},
 	}
 }
 
-type database struct{ sqldb.Conn }
+type database struct {
+	sqldb.Conn
+	zone    string          // of the session; "" is UTC
+	local   map[string]bool // the TIMESTAMP columns, if there is a zone
+	wanted  sqldb.Wanted
+	omitted []string // the invisible columns that the job does not name
+	pending pending
+}
 
 func (db *database) Begin(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
-	err := db.Exec(ctx,
-		// A server-wide select limit would silently truncate the result, and a slow sink can
-		// exceed the default write timeout.
-		"SET SESSION sql_select_limit = 18446744073709551615, net_write_timeout = 86400",
-		"SET TRANSACTION ISOLATION LEVEL REPEATABLE READ",
-		"START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY")
-	if err != nil {
+	if err := db.configure(ctx); err != nil {
 		return nil, err
 	}
-	result, err := db.Start(ctx, r.Select("*")+" LIMIT 0", r.Args...)
+	if err := db.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ", "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"); err != nil {
+		return nil, err
+	}
+	result, err := db.startEmpty(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	defer result.Close()
+	db.local = map[string]bool{}
+	for i, name := range result.Columns() {
+		db.local[name] = db.zone != "" && result.TypeName(i) == "TIMESTAMP"
+	}
 	return describe(result), nil
 }
 
 // Partition returns one part, since connections cannot share a snapshot without a global lock.
 func (db *database) Partition(ctx context.Context, r sqldb.Relation, _ int) ([]sqldb.Part, error) {
-	names, steps, err := db.Table(ctx, "EXPLAIN FORMAT=TRADITIONAL "+r.Select("*"), r.Args...)
+	names, steps, err := db.Table(ctx, "EXPLAIN FORMAT=TRADITIONAL "+r.Select("1"), r.Args...)
 	if errorNumber(err) == errViewNoExplain {
 		err = nil
 	}
@@ -75,13 +96,20 @@ func (db *database) Partition(ctx context.Context, r sqldb.Relation, _ int) ([]s
 func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (_ sqldb.Rows, err error) {
 	// MariaDB ignores ORDER BY in a subquery, so run the user's query unchanged if possible.
 	query, unchanged := r.Query, r.Table == "" && r.Filter == ""
-	out, list := &rows{db: db, text: []byte{}}, []string{"1"} // the list must not be empty
+	ambiguous, err := db.ambiguous(ctx, r, fields)
+	if err != nil {
+		return nil, err
+	}
+	out := &rows{ctx: ctx, db: db, text: []byte{}, flagged: ambiguous != ""}
+	list := []string{cmp.Or(ambiguous, "1")} // it must not be empty
 	for _, f := range fields {
-		c, expression := f.Own.(column), sqldb.MySQL.Quote(f.Name)
-		if c.bits {
-			expression, unchanged = "CAST("+expression+" AS UNSIGNED)", false
+		expression := db.expression(f)
+		if unchanged && expression != sqldb.MySQL.Quote(f.Name) {
+			if unchanged = false; orderBy.MatchString(query) {
+				db.pending.add("column " + f.Name + " makes the query run as a subquery, whose ORDER BY the server may ignore; if the order matters, add LIMIT 18446744073709551615 after it")
+			}
 		}
-		out.indexes, list = append(out.indexes, c.index), append(list, expression)
+		out.indexes, list = append(out.indexes, f.Own.(column).index), append(list, expression)
 	}
 	if !unchanged {
 		query = r.Select(list...)
@@ -93,18 +121,28 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 	return out, err
 }
 
+// orderBy matches a query that ends with an ORDER BY of plain columns, and so has no LIMIT.
+var orderBy = regexp.MustCompile("(?i)\\border\\s+by(\\s*[\\w.`]+(\\s+(asc|desc))?\\s*(,|$))+$")
+
 type rows struct {
+	ctx     context.Context // of Read
 	db      *database
 	result  *sqldb.Result
 	indexes []int  // of the fields in the result
 	text    []byte // never nil, which would be NULL
+	flagged bool   // the result's first column is the condition of ambiguous
 }
 
 func (r *rows) Append(data []byte) ([]byte, error) {
 	if err := r.result.Next(r.result.Values); errors.Is(err, mysql.ErrInvalidConn) {
 		return data, errors.New("the connection to the server was lost")
+	} else if err == io.EOF {
+		return data, cmp.Or(r.finish(), io.EOF)
 	} else if err != nil {
 		return data, err
+	}
+	if r.flagged && r.result.Values[0] == int64(1) {
+		r.db.pending.add(repeatedHour)
 	}
 	for _, i := range r.indexes {
 		if v := r.result.Values[i]; v == nil {
@@ -117,13 +155,24 @@ func (r *rows) Append(data []byte) ([]byte, error) {
 	return data, nil
 }
 
+// finish asks the server whether the result was complete.
+func (r *rows) finish() error {
+	r.result.Close()
+	warnings, err := r.db.serverWarnings(r.ctx)
+	r.db.pending.add(warnings...)
+	return err
+}
+
 // Close disconnects, because closing only the result would first download the rest of it.
 func (r *rows) Close() { _ = r.db.Close() }
 
 // Server error numbers.
 const (
 	errSyntax          = 1064
+	errTableDenied     = 1142
+	errColumnDenied    = 1143
 	errPrivilegeNeeded = 1227
+	errUnknownTimeZone = 1298
 	errViewNoExplain   = 1345
 )
 

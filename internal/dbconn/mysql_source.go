@@ -1,0 +1,47 @@
+package dbconn
+
+import (
+	"database/sql/driver"
+	"regexp"
+	"slices"
+)
+
+const zoneParam = "time_zone"
+
+var (
+	mysqlSourceParams = append(slices.Clip(mysqlParams), zoneParam)
+	// mysqlZone matches an offset, a name or SYSTEM. All are safe in an SQL string.
+	mysqlZone = regexp.MustCompile(`^([+-]\d\d?:\d\d|[A-Za-z][\w/+-]*)$`)
+)
+
+// MySQLSource is the URL of a MySQL or MariaDB source, which may also have a time zone.
+type MySQLSource struct {
+	// Zone is the session's time zone, or "" for UTC. It is safe in an SQL string.
+	Zone    string
+	address address
+}
+
+// ParseMySQLSource validates a URL without any I/O.
+func ParseMySQLSource(url string) (s MySQLSource, err error) {
+	if s.address, err = parse(url, mysqlSourceParams); err != nil {
+		return MySQLSource{}, err
+	}
+	params := s.address.params
+	if s.Zone = params.Get(zoneParam); params.Has(zoneParam) && !mysqlZone.MatchString(s.Zone) {
+		return MySQLSource{}, configError(zoneParam + " must be UTC, SYSTEM, an offset such as +09:00, or a zone such as Asia/Tokyo")
+	}
+	if params.Del(zoneParam); s.Zone == "UTC" || s.Zone == "+00:00" { // the server may have no names
+		s.Zone = ""
+	}
+	return s, nil
+}
+
+// Redacted returns the URL without its secrets. It also omits the zone, so that a job which adds one
+// keeps its keys and its position.
+func (s MySQLSource) Redacted() string { return s.address.redacted() }
+
+// Connector is like MySQL. Its sessions start in UTC.
+func (s MySQLSource) Connector() (driver.Connector, error) { return mysqlConnector(s.address) }
+
+// MySQLSourceServer describes the URL of a source.
+func MySQLSourceServer(url string) (Server, error) { return describe(url, "mysql", mysqlSourceParams) }

@@ -1,0 +1,72 @@
+package mysql
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// startEmpty runs a query that has the relation's columns and no rows. SELECT * leaves out a table's
+// invisible columns, and needs the privilege on all others.
+func (db *database) startEmpty(ctx context.Context, r sqldb.Relation) (*sqldb.Result, error) {
+	start := func(list ...string) (*sqldb.Result, error) {
+		return db.Start(ctx, r.Select(list...)+" LIMIT 0", r.Args...)
+	}
+	if r.Table == "" {
+		return start("*")
+	}
+	c, err := db.listColumns(ctx, r.Table)
+	if err != nil {
+		return nil, err
+	}
+	db.omitted = c.omitted
+	result, err := start(append([]string{"*"}, c.invisible...)...)
+	if n := errorNumber(err); n != errTableDenied && n != errColumnDenied {
+		return result, err
+	}
+	if list := slices.Concat(c.visible, c.invisible, c.unknown); !db.wanted.All && len(list) > 0 {
+		return start(list...)
+	}
+	if len(c.visible) > 0 {
+		err = sqldb.Refusef("%w; the user may read only %s, so list those with --columns or grant the others", err, strings.Join(c.visible, ", "))
+	}
+	return nil, err
+}
+
+// tableColumns has quoted column names.
+type tableColumns struct {
+	visible   []string // those that the user may read
+	invisible []string // those that the job names
+	omitted   []string // invisible, and the job does not name them
+	unknown   []string // named by the job, but missing or not granted; the server can tell which
+}
+
+func (db *database) listColumns(ctx context.Context, table string) (c tableColumns, err error) {
+	header, rows, err := db.Table(ctx, "SHOW FULL COLUMNS FROM "+table)
+	if err != nil {
+		return c, err
+	}
+	extra, privileges := slices.Index(header, "Extra"), slices.Index(header, "Privileges")
+	unknown := slices.Clone(db.wanted.Names)
+	for _, row := range rows {
+		is := func(name string) bool { return strings.EqualFold(name, row[0]) }
+		invisible := extra >= 0 && strings.Contains(row[extra], "INVISIBLE")
+		switch name := sqldb.MySQL.Quote(row[0]); {
+		case invisible && slices.ContainsFunc(db.wanted.Names, is):
+			c.invisible = append(c.invisible, name)
+		case invisible:
+			c.omitted = append(c.omitted, name)
+		case privileges < 0 || strings.Contains(row[privileges], "select"):
+			c.visible = append(c.visible, name)
+		default:
+			continue
+		}
+		unknown = slices.DeleteFunc(unknown, is)
+	}
+	for _, name := range unknown {
+		c.unknown = append(c.unknown, sqldb.MySQL.Quote(name))
+	}
+	return c, nil
+}

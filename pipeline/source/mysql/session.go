@@ -1,0 +1,49 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// sessionSettings override the server's defaults that would change or truncate a result:
+//
+//   - A slow sink can exceed the default write timeout.
+//   - Notes and divisions by zero, which are NULL either way, would fill the list of warnings.
+//     TRADITIONAL would add that mode again; the others that it stands for are also listed.
+//
+// The rest of sql_mode stays, because it decides what the user's query means.
+const sessionSettings = `SET SESSION sql_select_limit = 18446744073709551615, net_write_timeout = 86400, sql_notes = 0,
+	sql_mode = REPLACE(REPLACE(REPLACE(@@sql_mode, 'PAD_CHAR_TO_FULL_LENGTH', ''), 'ERROR_FOR_DIVISION_BY_ZERO', ''), 'TRADITIONAL', '')`
+
+// configure connects and sets up the session.
+func (db *database) configure(ctx context.Context) error {
+	if err := db.Exec(ctx, sessionSettings); err != nil {
+		return err
+	}
+	// MySQL lets only administrators raise this limit. serverWarnings notices if it is too low.
+	if err := db.Exec(ctx, "SET SESSION max_error_count = 65535"); err != nil && errorNumber(err) == 0 {
+		return err
+	}
+	if db.zone == "" {
+		return nil
+	}
+	err := db.Exec(ctx, "SET SESSION time_zone = '"+db.zone+"'") // dbconn has validated it
+	if errorNumber(err) == errUnknownTimeZone {
+		return sqldb.Refusef("%w; check the URL's time_zone, and load the server's time zone tables or use an offset such as +09:00", err)
+	}
+	return err
+}
+
+// expression returns what to select for a field.
+func (db *database) expression(f sqldb.Field) string {
+	quoted := sqldb.MySQL.Quote(f.Name)
+	switch {
+	case f.Own.(column).bits:
+		return "CAST(" + quoted + " AS UNSIGNED)"
+	case db.local[f.Name]: // a zero date stays one
+		return fmt.Sprintf("IF(UNIX_TIMESTAMP(%s) > 0, CAST(%s AS CHAR), CAST(%[1]s AS CHAR))", quoted, db.inUTC(f.Name))
+	}
+	return quoted
+}

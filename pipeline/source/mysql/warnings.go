@@ -1,0 +1,96 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// truncations has the remedy for each warning with which the server returns less than was asked for.
+var truncations = map[string]string{
+	"1260": "raise the server's group_concat_max_len",
+	"1301": "raise the server's max_allowed_packet",
+	"1931": "raise the server's max_recursive_iterations, or remove LIMIT ROWS EXAMINED",
+}
+
+// pending holds warnings until they are reported. It drops repetitions.
+type pending struct {
+	mu       sync.Mutex
+	texts    []string
+	reported int
+}
+
+func (p *pending) add(texts ...string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, text := range texts {
+		if !slices.Contains(p.texts, text) {
+			p.texts = append(p.texts, text)
+		}
+	}
+}
+
+// Warnings implements sqldb.Warner.
+func (db *database) Warnings(context.Context) (texts []string) {
+	p := &db.pending
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	texts, p.reported = slices.Clone(p.texts[p.reported:]), len(p.texts)
+	return texts
+}
+
+// Review implements features.SourceReviewer.
+func (db *database) Review() []stage.Check {
+	if !db.wanted.All || len(db.omitted) == 0 {
+		return nil
+	}
+	return []stage.Check{sqldb.Warning("invisible columns", "the table's invisible columns are not exported: "+strings.Join(db.omitted, ", "),
+		"list the columns that you want with --columns")}
+}
+
+// Query also fails for an incomplete result, in which a cursor could find no new rows.
+func (db *database) Query(ctx context.Context, query string, args ...string) ([][]string, error) {
+	rows, err := db.Conn.Query(ctx, query, args...)
+	if err == nil {
+		_, err = db.serverWarnings(ctx)
+	}
+	return rows, err
+}
+
+// serverWarnings fails if the result of the previous statement is incomplete, or may be. Otherwise
+// it describes the first warning of each kind.
+func (db *database) serverWarnings(ctx context.Context) (texts []string, err error) {
+	rows, err := db.Unprepared(ctx, "SHOW WARNINGS") // the level, the code and the message
+	if err != nil {
+		return nil, err
+	}
+	var codes []string
+	for _, row := range rows {
+		if remedy, truncated := truncations[row[1]]; truncated {
+			return nil, sqldb.Refusef("the server returned an incomplete result: %s (warning %s); %s", row[2], row[1], remedy)
+		}
+		if !slices.Contains(codes, row[1]) {
+			codes = append(codes, row[1])
+			texts = append(texts, fmt.Sprintf("the source's server reported warning %s: %s; check that the query returns what you expect", row[1], row[2]))
+		}
+	}
+	count, err := db.Unprepared(ctx, "SHOW COUNT(*) WARNINGS")
+	if err != nil || len(count) == 0 {
+		return texts, err
+	}
+	if total, _ := strconv.Atoi(count[0][0]); total > len(rows) {
+		example := ""
+		if len(rows) > 0 {
+			example = fmt.Sprintf(", such as %q", rows[0][2])
+		}
+		return nil, sqldb.Refusef("the query caused %d warnings%s, and the server keeps only %d (max_error_count), so another may say that the result is incomplete; "+
+			"change the query so that it does not cause them", total, example, len(rows))
+	}
+	return texts, nil
+}

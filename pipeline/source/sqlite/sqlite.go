@@ -75,7 +75,7 @@ func (db *database) Begin(ctx context.Context, r sqldb.Relation) (fields []sqldb
 		fields = append(fields, sqldb.Field{Name: name, Own: result.TypeName(i),
 			As: func(want columnar.Column) sqldb.Field { return fieldFor(want, db.plan.Infer) }})
 	}
-	return fields, nil
+	return fields, db.checkNames(r, result.Columns())
 }
 
 // classify marks the errors that a retry cannot fix.

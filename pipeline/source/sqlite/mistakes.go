@@ -1,0 +1,41 @@
+package sqlite
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+var (
+	numberedName  = regexp.MustCompile(`^(.*):\d+$`)
+	missingModule = regexp.MustCompile(`no such module: (\w+)`)
+)
+
+// checkNames rejects a query with two columns of one name, which SQLite renames to NAME:1 in a
+// subquery. A job that lists its columns does not export that name by accident.
+func (db *database) checkNames(r sqldb.Relation, names []string) error {
+	for _, name := range names {
+		m := numberedName.FindStringSubmatch(name)
+		if m == nil || r.Table != "" || strings.Contains(r.Query, name) || !sqldb.WantedBy(db.plan).All {
+			continue
+		}
+		if slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(other, m[1]) }) {
+			return sqldb.Refusef("two columns are named %q; rename one with AS", m[1])
+		}
+	}
+	return nil
+}
+
+// Advise implements sqldb.Adviser.
+func (db *database) Advise(err error) error {
+	switch m := missingModule.FindStringSubmatch(err.Error()); {
+	case m == nil:
+		return err
+	case strings.EqualFold(m[1], "fts3"), strings.EqualFold(m[1], "fts4"):
+		return fmt.Errorf("%w; clinkctl cannot read FTS3 and FTS4 tables, so export the ordinary table that holds their text, whose name ends in _content", err)
+	}
+	return fmt.Errorf("%w; clinkctl cannot load extensions, so copy the virtual table to an ordinary one with a program that has this module", err)
+}

@@ -245,6 +245,9 @@ func (d *decoding) databaseColumns(s *section, p *plan.Plan, from sourceFormat) 
 			s.problem(name, "does not apply to a database; to choose the output format, set sinks.0.format")
 		}
 	}
+	if s.value("encoding") != nil {
+		s.problem("encoding", "does not apply to a database; for text that is not valid UTF-8, declare the column as binary or convert it in a query")
+	}
 	from.name, from.typed, from.database = "", true, true
 	if from.declared {
 		d.projection(s.at("columns"), p, from)

@@ -40,6 +40,9 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 		return from
 	}
 	handled, database := d.connector(s, p, at)
+	if p.Source.AcceptRowSecurity = s.truth("accept_row_security"); p.Source.AcceptRowSecurity && p.Source.Connector != "postgres" && (!database || p.Source.Connector != "") {
+		s.problem("accept_row_security", "applies only to a PostgreSQL source; remove it")
+	}
 	switch {
 	case handled:
 	case !s.given:

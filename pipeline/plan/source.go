@@ -25,6 +25,9 @@ type Source struct {
 	Cursor *Cursor           `json:"cursor,omitempty"`
 	// Reached is the result of source.Locator. It does not affect digests.
 	Reached string `json:"reached,omitempty"`
+	// RowSecurity is set when a run begins. Neither it nor AcceptRowSecurity affects digests.
+	RowSecurity       RowSecurity `json:"row_security,omitempty"`
+	AcceptRowSecurity bool        `json:"accept_row_security,omitempty"`
 
 	MorePaths []string `json:"more_paths,omitempty"`        // further paths or globs, in the store of Path
 	Encoding  string   `json:"encoding,omitempty"`          // of text without a byte order mark; "" is UTF-8

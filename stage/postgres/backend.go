@@ -32,6 +32,7 @@ type Env struct {
 type settings struct {
 	upsert.Settings
 	twoPhase    string
+	timeZone    string
 	lockTimeout time.Duration
 }
 
@@ -42,6 +43,7 @@ var ownOptions = []options.Option[settings]{
 		Read: options.Choice(func(s *settings) *string { return &s.twoPhase }, "auto", "on", "off")},
 	{Name: "lock_timeout", Help: "maximum time to wait for a lock that another transaction holds",
 		Read: options.Duration(func(s *settings) *time.Duration { return &s.lockTimeout })},
+	zoneOption,
 	upsert.BatchOption(common),
 }
 

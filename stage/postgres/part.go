@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"encoding/binary"
+	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -11,7 +12,8 @@ import (
 // field maps a source column to a table column.
 type field struct {
 	column
-	index    int // in the source
+	index    int            // in the source
+	zone     *time.Location // see inZone; usually nil
 	from     columnar.Type
 	kind     columnar.Kind // of the column's base type; 0 if only the server can parse it
 	verbatim bool          // the source's bytes are the value's text

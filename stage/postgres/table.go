@@ -146,8 +146,10 @@ func (s *sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
 			}
 		}
 		t, err := s.readTraits(ctx, conn)
-		s.setWarnings(matched, t)
-		return err
+		if s.setWarnings(matched, t); err != nil {
+			return err
+		}
+		return s.warnAboutZone(ctx, conn, newFields(schema.Columns, matched))
 	}))
 }
 

@@ -43,6 +43,9 @@ func (f *field) appendText(dst []byte, b *columnar.Batch, cursor *columnar.Curso
 	if t.Kind == columnar.Float32 && f.kind == columnar.Float64 {
 		return columnar.AppendFloat64(dst, float64(v.F32[i])), nil
 	}
+	if f.zone != nil {
+		return f.appendLocal(dst, v.I64[i], t.Kind), nil
+	}
 	if !t.Kind.Spans() {
 		return v.Append(dst, t, i)
 	}

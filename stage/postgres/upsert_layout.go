@@ -42,7 +42,7 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 	}
 	mayDelete, fillsIn := facts[0][0] == "t", facts[0][1] == "t" // a BEFORE INSERT trigger may replace NULLs
 	fields := make([]upsert.Field, len(matched))
-	for _, f := range newFields(source.Columns, matched) {
+	for _, f := range s.inZone(newFields(source.Columns, matched)) {
 		fields[f.index] = upsert.Field{Name: f.name, NotNull: f.notNull && !fillsIn, Encode: f.appendChecked,
 			Verify: func(ctx context.Context, values [][]byte) error { return s.verify(ctx, f.column, values) }}
 	}

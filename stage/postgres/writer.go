@@ -64,7 +64,7 @@ func (l *load) mapColumns(ctx context.Context, schema *columnar.Schema) error {
 	if err != nil {
 		return err
 	}
-	if l.fields = newFields(schema.Columns, matched); len(l.fields) == 0 {
+	if l.fields = l.inZone(newFields(schema.Columns, matched)); len(l.fields) == 0 {
 		return permanent{fmt.Errorf("the source has none of the writable columns of %s", l.name)}
 	}
 	for _, f := range l.fields {

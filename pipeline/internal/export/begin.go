@@ -32,6 +32,7 @@ func (exporter *Exporter) beginNew(ctx context.Context, req Request, tried map[r
 	mark, err := n.prepare(ctx)
 	others = append(others, n.finished...)
 	if errors.Is(err, errUpToDate) {
+		n.warnAboutSource()
 		return others, &outcome.Result{Job: req.Plan.Name, UpToDate: true}, nil
 	}
 	if err != nil {
@@ -102,6 +103,9 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 		return mark, err
 	}
 	if err := n.stillVisible(ctx); err != nil {
+		return nil, err
+	}
+	if err := n.reviewSource(ctx); err != nil {
 		return nil, err
 	}
 	for i, s := range p.Sinks {

@@ -15,7 +15,7 @@ import (
 
 func (db *database) Cursor(f sqldb.Field) sqldb.Cursor {
 	name := sqldb.MySQL.Quote(f.Name)
-	return sqldb.Cursor{Expression: name, Invalid: name + " IS NULL", Precision: time.Duration(math.Pow10(9 - f.Own.(column).scale))}
+	return db.inZone(f.Name, sqldb.Cursor{Expression: name, Invalid: name + " IS NULL", Precision: time.Duration(math.Pow10(9 - f.Own.(column).scale))})
 }
 
 func (db *database) Horizon(ctx context.Context) (time.Time, error) {

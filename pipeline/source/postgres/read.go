@@ -46,7 +46,7 @@ func (db *database) acquire(ctx context.Context, r sqldb.Relation) (*pgconn.PgCo
 		if err != nil {
 			return
 		}
-		if conn.Exec(ctx, begin+"; SET TRANSACTION SNAPSHOT "+db.snapshot).Close() == nil && lock(ctx, conn, r) == nil {
+		if conn.Exec(ctx, db.begin+"; SET TRANSACTION SNAPSHOT "+db.snapshot).Close() == nil && lock(ctx, conn, r) == nil {
 			select {
 			case joined <- conn:
 				return

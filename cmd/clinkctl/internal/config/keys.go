@@ -24,6 +24,7 @@ func JobKeys() []Option {
 		{"source.path", "from", "Source: a file, directory, glob or URL (repeat it for several), a database URL, env:NAME for a database URL in a variable, or - for stdin"},
 		{"source.table", "from-table", "Database table or view to export"},
 		{"source.query", "query", "SQL query to export; template variables such as {key} become bound parameters"},
+		{"source.accept_row_security", "accept-row-security", "Export only the rows that PostgreSQL's row-level security shows to the role, without a warning, even if that deletes the others from the destination"},
 		{"source.command", "from-command", "Shell command whose output is exported if it exits with status 0; a list in a job file runs without a shell"},
 		{"source.format", "from-format", "Source format (default: from the file extension)"},
 		{"source.encoding", "encoding", "Encoding of a text source, such as windows-1252 (default: UTF-8, or as a byte order mark says)"},

@@ -11,6 +11,7 @@ import (
 // Cursor describes how SQL compares a cursor column.
 type Cursor struct {
 	Expression string        // compared with the bounds
+	Local      string        // if Expression converts a column to UTC, that column, which an index can serve
 	Invalid    string        // condition for rows that no window would contain
 	Precision  time.Duration // smallest step of a timestamp
 	UTC        string        // suffix that marks a timestamp literal as UTC
@@ -98,7 +99,7 @@ func (c *cursor) compare(operator string, v *columnar.Int128) string {
 	case columnar.TimestampTZ:
 		literal = "'" + timeOf(v).Format(wallClock) + c.UTC + "'"
 	}
-	return c.Expression + " " + operator + " " + literal
+	return c.indexed(operator, v) + c.Expression + " " + operator + " " + literal
 }
 
 const noRows = "1 = 0"

@@ -88,7 +88,7 @@ func (r *reader) Next(ctx context.Context, limit format.Limit, reuse source.Bloc
 }
 
 func (r *reader) NewDecoder() (source.Decoder, error) {
-	return r.snapshot.newDecoder(r.snapshot.partName(r.split))
+	return r.snapshot.adviseOnFilter(r.snapshot.newDecoder(r.snapshot.partName(r.split)))
 }
 
 func (r *reader) Digest() string { return "" }

@@ -158,7 +158,7 @@ func (s *snapshot) checkValues(ctx context.Context, c Cursor) error {
 	}
 	return &format.DataError{Offset: format.Unplaced, Column: s.plan.Source.Cursor.Column,
 		Reason: "the cursor is NULL or invalid in some rows, which would never be exported",
-		Advice: "fix the rows where " + c.Invalid + ", or exclude them with a query"}
+		Advice: "fix the rows where " + c.Invalid + ", or exclude them in --query; --where applies only after a row is read"}
 }
 
 // checkUnique rejects an integer cursor with ties, since no lag covers a value that is used again.

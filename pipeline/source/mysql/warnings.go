@@ -63,8 +63,8 @@ func (db *database) Query(ctx context.Context, query string, args ...string) ([]
 	return rows, err
 }
 
-// serverWarnings fails if the result of the previous statement is incomplete, or may be. Otherwise
-// it describes the first warning of each kind.
+// serverWarnings fails if the result of the previous statement is incomplete. Otherwise it
+// describes the first warning of each kind.
 func (db *database) serverWarnings(ctx context.Context) (texts []string, err error) {
 	rows, err := db.Unprepared(ctx, "SHOW WARNINGS") // the level, the code and the message
 	if err != nil {
@@ -85,12 +85,8 @@ func (db *database) serverWarnings(ctx context.Context) (texts []string, err err
 		return texts, err
 	}
 	if total, _ := strconv.Atoi(count[0][0]); total > len(rows) {
-		example := ""
-		if len(rows) > 0 {
-			example = fmt.Sprintf(", such as %q", rows[0][2])
-		}
-		return nil, sqldb.Refusef("the query caused %d warnings%s, and the server keeps only %d (max_error_count), so another may say that the result is incomplete; "+
-			"change the query so that it does not cause them", total, example, len(rows))
+		texts = append(texts, fmt.Sprintf("the query caused %d warnings, and the server keeps only %d (max_error_count), so another may say that the result is incomplete; "+
+			"change the query so that it does not cause them", total, len(rows)))
 	}
 	return texts, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 var (
@@ -14,20 +15,23 @@ var (
 	missingModule = regexp.MustCompile(`no such module: (\w+)`)
 )
 
-// checkNames rejects a query with two columns of one name, which SQLite renames to NAME:1 in a
+// checkNames warns about a query with two columns of one name, which SQLite renames to NAME:1 in a
 // subquery. A job that lists its columns does not export that name by accident.
-func (db *database) checkNames(r sqldb.Relation, names []string) error {
+func (db *database) checkNames(r sqldb.Relation, names []string) (warnings []stage.Check) {
 	for _, name := range names {
 		m := numberedName.FindStringSubmatch(name)
 		if m == nil || r.Table != "" || strings.Contains(r.Query, name) || !sqldb.WantedBy(db.plan).All {
 			continue
 		}
 		if slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(other, m[1]) }) {
-			return sqldb.Refusef("two columns are named %q; rename one with AS", m[1])
+			warnings = append(warnings, sqldb.Warning("column names", fmt.Sprintf("two columns are named %q, so one is exported as %q", m[1], name), "rename it with AS"))
 		}
 	}
-	return nil
+	return warnings
 }
+
+// Review implements features.SourceReviewer.
+func (db *database) Review() []stage.Check { return db.warnings }
 
 // Advise implements sqldb.Adviser.
 func (db *database) Advise(err error) error {

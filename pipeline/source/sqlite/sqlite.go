@@ -58,7 +58,8 @@ func open(path string) (driver.Conn, error) {
 
 type database struct {
 	sqldb.Conn
-	plan plan.Plan
+	plan     plan.Plan
+	warnings []stage.Check
 }
 
 func (db *database) Begin(ctx context.Context, r sqldb.Relation) (fields []sqldb.Field, err error) {
@@ -75,7 +76,8 @@ func (db *database) Begin(ctx context.Context, r sqldb.Relation) (fields []sqldb
 		fields = append(fields, sqldb.Field{Name: name, Own: result.TypeName(i),
 			As: func(want columnar.Column) sqldb.Field { return fieldFor(want, db.plan.Infer) }})
 	}
-	return fields, db.checkNames(r, result.Columns())
+	db.warnings = db.checkNames(r, result.Columns())
+	return fields, nil
 }
 
 // classify marks the errors that a retry cannot fix.

@@ -30,7 +30,7 @@ func TestMySQLWarnings(t *testing.T) {
 	db.fails(64, "max_allowed_packet", "--query", "SELECT repeat(name, 100000000) AS n FROM t WHERE id = 1")
 	// Each sum with a name causes a warning, and the server keeps only the first.
 	db.fails(64, incomplete, "--query", "SELECT concat(name, id) + 0 AS a, if(id = 300, "+cut+", 0) AS n FROM t")
-	db.fails(64, "max_error_count", "--query", "SELECT sum(concat(a.name, b.id) + 0) AS n FROM t a, t b")
+	db.call(0, db.command("--query", "SELECT sum(concat(a.name, b.id) + 0) AS n FROM t a, t b")...).Says("max_error_count")
 	equal(t, db.export("--query", "SELECT sum(a.id / b.version) AS n FROM t a, t b"), `{"n":null}`)
 
 	r := db.call(0, db.command("--query", "SELECT id FROM t WHERE concat(name, id) + 0 = {key}", "--key", "1")...)

@@ -11,7 +11,7 @@ func TestSQLiteMistakes(t *testing.T) {
 	}
 	equal(t, db.export("--query", "SELECT ':k' AS a$b FROM t WHERE id = {k}", "--var", "k=1"), `{"a$b":":k"}`)
 
-	db.fails(64, `two columns are named "id"`, "--query", "SELECT * FROM t a, t b")
+	db.call(0, db.command("--query", "SELECT * FROM t a, t b")...).Says("two columns are named", "id:1")
 	equal(t, db.export("--query", "SELECT * FROM t a, t b", "--columns", "id"), `{"id":1}`)
 	equal(t, db.export("--query", `SELECT id, 2 AS "id:1" FROM t`), `{"id":1,"id:1":2}`)
 

@@ -15,7 +15,21 @@ import (
 
 func (db *database) Cursor(f sqldb.Field) sqldb.Cursor {
 	name := sqldb.MySQL.Quote(f.Name)
-	return sqldb.Cursor{Expression: name, Invalid: name + " IS NULL", Precision: time.Duration(math.Pow10(9 - f.Own.(column).scale))}
+	c := sqldb.Cursor{Expression: name, Invalid: name + " IS NULL", Precision: time.Duration(math.Pow10(9 - f.Own.(column).scale)),
+		FromUnix: "TIMESTAMP'1970-01-01 00:00:00' + INTERVAL " + name + " SECOND"}
+	if f.Type.Kind.Temporal() { // a zero date, which some SQL modes reject as a literal
+		c.Invalid += " OR " + name + " < '0001-01-01'"
+	}
+	return c
+}
+
+// Clock implements sqldb.Server.
+func (db *database) Clock(ctx context.Context) (time.Time, error) {
+	rows, err := db.Query(ctx, "SELECT UTC_TIMESTAMP(6)")
+	if err != nil {
+		return time.Time{}, err
+	}
+	return time.Parse(time.DateTime, rows[0][0])
 }
 
 func (db *database) Horizon(ctx context.Context) (time.Time, error) {

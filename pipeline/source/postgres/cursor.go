@@ -22,9 +22,22 @@ func (db *database) Horizon(ctx context.Context) (time.Time, error) {
 	return time.UnixMicro(dbconn.Integer(rows[0][0])), nil
 }
 
+// Clock implements sqldb.Server.
+func (db *database) Clock(ctx context.Context) (time.Time, error) {
+	rows, err := db.Query(ctx, "SELECT (1000000 * extract(epoch FROM clock_timestamp()))::int8")
+	if err != nil {
+		return time.Time{}, err
+	}
+	return time.UnixMicro(dbconn.Integer(rows[0][0])), nil
+}
+
 func (db *database) Cursor(f sqldb.Field) sqldb.Cursor {
 	name := sqldb.Postgres.Quote(f.Name)
-	c := sqldb.Cursor{Expression: name, Invalid: name + " IS NULL", Precision: time.Microsecond, UTC: "+00"}
+	c := sqldb.Cursor{Expression: name, Invalid: name + " IS NULL", Precision: time.Microsecond, UTC: "+00",
+		FromUnix: "to_timestamp(" + name + ")::timestamptz(0)"}
+	if f.Type.Kind.Temporal() {
+		c.Invalid += " OR " + name + " IN ('infinity', '-infinity')"
+	}
 	if digits := f.Own.(wire).modifier; 0 <= digits && digits < 6 {
 		c.Precision = time.Duration(math.Pow10(9 - int(digits)))
 	}

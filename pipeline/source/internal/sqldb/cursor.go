@@ -14,6 +14,7 @@ type Cursor struct {
 	Invalid    string        // condition for rows that no window would contain
 	Precision  time.Duration // smallest step of a timestamp
 	UTC        string        // suffix that marks a timestamp literal as UTC
+	FromUnix   string        // converts the column from Unix seconds to a UTC time in whole seconds
 }
 
 const wallClock = "2006-01-02 15:04:05.000000"
@@ -70,6 +71,16 @@ func (c *cursor) parse(text string) (*columnar.Int128, error) {
 	}
 	return nil, Refusef("cursor position %q is not a date or timestamp; write it like 2026-01-31 or 2026-01-31T12:00:00Z", text)
 }
+
+// read parses a value that the server has returned. A time without an offset is on the column's clock.
+func (c *cursor) read(text string) (*columnar.Int128, error) {
+	inUTC := *c
+	inUTC.zone = time.UTC
+	return inUTC.parse(text)
+}
+
+// below reports whether a is lower than b.
+func below(a, b *columnar.Int128) bool { return b != nil && (a == nil || a.Compare(*b) < 0) }
 
 func valueOf(t time.Time) *columnar.Int128 { return new(columnar.Int128Of(t.UnixMicro())) }
 func timeOf(v *columnar.Int128) time.Time  { return time.UnixMicro(int64(v.Lo)).UTC() }

@@ -3,24 +3,18 @@ package sqldb
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
-
-// replicaGrace is how long after the lag a replica may take to prove that it has caught up.
-const replicaGrace = 30 * time.Second
 
 var _ source.Windowed = (*snapshot)(nil)
 
 func (s *snapshot) Window(ctx context.Context, low string) (high string, err error) {
 	defer func() { err = s.failed(err) }()
-	s.window = noRows
+	s.window, s.held = noRows, nil
 	if err := s.openCursor(ctx); err != nil || s.cursor == nil {
 		return low, err
 	}
@@ -42,7 +36,7 @@ func (s *snapshot) Window(ctx context.Context, low string) (high string, err err
 		return "", err
 	}
 	window := s.cursor.between(from, to)
-	if found, err := s.first(ctx, "1", window, ""); err != nil || found == "" {
+	if found, err := s.exists(ctx, window); err != nil || !found {
 		return low, err
 	}
 	s.window = window
@@ -58,16 +52,30 @@ func (s *snapshot) Count(ctx context.Context, low, high string) (int64, error) {
 	if err := cmp.Or(lowErr, highErr); err != nil {
 		return 0, err
 	}
-	count, err := s.first(ctx, "count(*)", s.cursor.between(from, to), "")
+	count, err := s.count(ctx, s.cursor.between(from, to))
+	return count, s.failed(err)
+}
+
+// count returns the number of matching rows. It takes a snapshot if there is none.
+func (s *snapshot) count(ctx context.Context, where string) (int64, error) {
+	if err := s.begin(ctx); err != nil {
+		return 0, err
+	}
+	count, err := s.first(ctx, "count(*)", where, "")
 	if err != nil {
-		return 0, s.failed(err)
+		return 0, err
 	}
 	return strconv.ParseInt(count, 10, 64)
 }
 
-// Regressed implements source.Regressor. Only an integer cursor can regress, because the position of
-// a time cursor follows the clock and is normally above every value.
-func (s *snapshot) Regressed() string { return s.regressed }
+// exists reports whether a row matches. It takes a snapshot if there is none.
+func (s *snapshot) exists(ctx context.Context, where string) (bool, error) {
+	if err := s.begin(ctx); err != nil {
+		return false, err
+	}
+	found, err := s.first(ctx, "1", where, "")
+	return found != "", err
+}
 
 // first returns an expression's value in the first matching row, or "".
 func (s *snapshot) first(ctx context.Context, expression, where, clauses string) (string, error) {
@@ -78,9 +86,33 @@ func (s *snapshot) first(ctx context.Context, expression, where, clauses string)
 	return rows[0][0], nil
 }
 
-// openCursor sets s.cursor, unless the column has neither a type nor values.
+// highest returns the highest valid cursor value, or nil.
+func (s *snapshot) highest(ctx context.Context) (*columnar.Int128, error) {
+	text, err := s.first(ctx, "max("+s.cursor.Expression+")", "NOT ("+s.cursor.Invalid+")", "")
+	if err != nil {
+		return nil, err
+	}
+	return s.cursor.read(text)
+}
+
+// end releases the snapshot, if there is one.
+func (s *snapshot) end(ctx context.Context) error {
+	if s.fields == nil {
+		return nil
+	}
+	s.fields = nil
+	return s.db.End(ctx)
+}
+
+// TextTimes is a Database that stores times as text, not all of which fits a timestamp column.
+type TextTimes interface {
+	// TimeKind returns Timestamp or TimestampTZ for a cursor whose first rows were sampled as strings.
+	TimeKind(ctx context.Context, r Relation, f Field, rows int64) (columnar.Kind, error)
+}
+
+// openCursor takes a snapshot and sets s.cursor, unless the column has neither a type nor values.
 func (s *snapshot) openCursor(ctx context.Context) error {
-	if err := s.begin(ctx); err != nil {
+	if err := s.begin(ctx); err != nil || s.cursor != nil {
 		return err
 	}
 	f, err := s.field(s.plan.Source.Cursor.Column)
@@ -94,86 +126,11 @@ func (s *snapshot) openCursor(ctx context.Context) error {
 	if f = fields[0]; f.Type.Kind == 0 {
 		return s.checkValues(ctx, s.db.Cursor(f))
 	}
-	s.cursor, err = newCursor(s.db.Cursor(f), f.Type, s.plan.Source.Cursor)
-	return err
-}
-
-// settle returns a value up to which all rows have committed. If there may be new rows, it ends
-// the snapshot, because only a later one is certain to contain them all.
-func (s *snapshot) settle(ctx context.Context, low *columnar.Int128) (high *columnar.Int128, err error) {
-	c, lag := s.cursor, time.Duration(s.plan.Source.Cursor.Lag)
-	if c.kind == columnar.Int64 {
-		text, err := s.first(ctx, "max("+c.Expression+")", "NOT ("+c.Invalid+")", "")
-		if err != nil {
-			return nil, err
-		}
-		if high, err = c.parse(text); high == nil {
-			return nil, err
-		}
-		if low != nil && high.Compare(*low) <= 0 {
-			if high.Compare(*low) < 0 {
-				s.regressed = c.text(high)
-			}
-			return nil, nil
-		}
-	}
-	s.fields = nil
-	if err := s.db.End(ctx); err != nil {
-		return nil, err
-	}
-	horizon, err := s.db.Horizon(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if c.kind != columnar.Int64 {
-		return c.before(horizon.Add(-lag)), nil
-	}
-	return high, s.await(ctx, horizon, lag)
-}
-
-// await waits for lag, and until the database's horizon has advanced as far.
-func (s *snapshot) await(ctx context.Context, start time.Time, lag time.Duration) error {
-	began := time.Now()
-	for {
-		horizon, err := s.db.Horizon(ctx) // also keeps the connection from timing out
-		waited := time.Since(began)
-		if err != nil || waited >= lag && horizon.Sub(start) >= lag {
+	if db, ok := s.db.(TextTimes); ok && f.Type.Kind == columnar.String {
+		if f.Type.Kind, err = db.TimeKind(ctx, s.relation, f, cmp.Or(s.plan.Source.SampleRows, plan.DefaultSampleRows)); err != nil {
 			return err
 		}
-		stall.From(ctx).Advance() // this wait is intended and bounded
-		if waited > lag+replicaGrace {
-			return fmt.Errorf("the replica has replayed nothing after %s, so rows may still be missing; read from the primary, or commit a heartbeat there every few seconds", horizon.UTC().Format(time.RFC3339))
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(min(max(lag-waited, 100*time.Millisecond), 5*time.Second)):
-		}
 	}
-}
-
-func (s *snapshot) checkValues(ctx context.Context, c Cursor) error {
-	if found, err := s.first(ctx, "1", c.Invalid, ""); err != nil || found == "" {
-		return err
-	}
-	return &format.DataError{Offset: format.Unplaced, Column: s.plan.Source.Cursor.Column,
-		Reason: "the cursor is NULL or invalid in some rows, which would never be exported",
-		Advice: "fix the rows where " + c.Invalid + ", or exclude them with a query"}
-}
-
-// checkUnique rejects an integer cursor with ties, since no lag covers a value that is used again.
-// It checks rows instead of constraints, which views, queries and partitioned tables lack.
-func (s *snapshot) checkUnique(ctx context.Context, low *columnar.Int128) error {
-	c, where := s.cursor, ""
-	if c.kind != columnar.Int64 {
-		return nil
-	}
-	if low != nil {
-		where = c.compare(">=", low)
-	}
-	tie, err := s.first(ctx, c.Expression, where, " GROUP BY 1 HAVING count(*) > 1")
-	if err != nil || tie == "" {
-		return err
-	}
-	return Refusef("cursor column %s is not unique: %s occurs more than once; use an auto-increment or timestamp column", s.plan.Source.Cursor.Column, tie)
+	s.cursor, err = newCursor(s.db.Cursor(f), f.Type, s.plan.Source.Cursor)
+	return err
 }

@@ -1,0 +1,61 @@
+// Package cursorcheck describes what a database source can verify about an incremental cursor, and
+// the rows that a job has missed or is waiting for. Cursor values are as in source.Windowed.
+package cursorcheck
+
+import (
+	"context"
+	"log/slog"
+	"time"
+)
+
+// Checker is a source.Windowed that compares cursors with the state of its server.
+type Checker interface {
+	// CheckPosition returns how the source has fallen behind a position, or nil. It fails if the
+	// position is not a value of the cursor. It is called before Window.
+	CheckPosition(ctx context.Context, p Position) (*Regression, error)
+	// LogWaits makes Window log what it waits for.
+	LogWaits(log *slog.Logger)
+	// Held returns what Window has left for a later run although the lag has passed, or nil.
+	Held() *Hold
+}
+
+// Position is the range Low < cursor <= High of a job's last commit. It is empty if that commit only
+// set the position.
+type Position struct {
+	Low, High string
+	Accepted  string        // the source's highest value when an operator set High above it
+	Age       time.Duration // of the commit's snapshot
+}
+
+// Regression is a source that is behind a position.
+type Regression struct {
+	Kind    Kind   // Regressed or AheadOfClock
+	Highest string // for Regressed, the source's highest value
+	Reused  bool   // new rows can receive values that the position has passed
+}
+
+// Hold describes committed rows that are older than the lag but cannot be exported yet.
+type Hold struct {
+	Rows    int64  `json:"rows"`
+	Reason  string `json:"reason"`
+	Overdue bool   `json:"overdue,omitempty"` // the transaction is older than ten lags, or its age is unknown
+}
+
+// Kind is the cause of a Loss.
+type Kind string
+
+// The kinds of losses. Their values are stored and appear in JSON output.
+const (
+	LateRows     Kind = "late_rows"      // rows appeared in a range that had been exported
+	Regressed    Kind = "regressed"      // the source's highest value fell below exported ones
+	AheadOfClock Kind = "ahead_of_clock" // the position was later than the server's time
+)
+
+// Loss is a range After < cursor <= Through of which a job has missed rows, or may have.
+type Loss struct {
+	Kind    Kind   `json:"kind"`
+	Rows    int64  `json:"rows,omitempty"` // a lower bound; 0 if unknown
+	After   string `json:"after,omitempty"`
+	Through string `json:"through"`
+	Highest string `json:"highest,omitempty"` // as in Regression
+}

@@ -1,0 +1,44 @@
+package cursorcheck
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Add returns losses with a newly found one, and reports whether that was unknown. Losses of one
+// kind are merged, which bounds the size of a commit record.
+func Add(losses []Loss, found Loss) (_ []Loss, added bool) {
+	losses = slices.Clone(losses)
+	i := slices.IndexFunc(losses, func(l Loss) bool { return l.Kind == found.Kind })
+	if i < 0 {
+		return append(losses, found), true
+	}
+	known := &losses[i]
+	if found.Rows == 0 && known.Through == found.Through {
+		return losses, false
+	}
+	if found.Kind == Regressed && known.After != found.After { // either may be the lower one
+		known.After = ""
+	}
+	known.Rows, known.Through, known.Highest = known.Rows+found.Rows, found.Through, found.Highest
+	return losses, true
+}
+
+// String describes the loss to users.
+func (l Loss) String() string {
+	switch l.Kind {
+	case Regressed:
+		return fmt.Sprintf("the cursor went back, as after a restore, a restarted counter or a deletion of the newest rows: its highest value was %s, below the position %s, and new rows up to that position are not exported",
+			l.Highest, l.Through)
+	case AheadOfClock:
+		return fmt.Sprintf("the position %s was ahead of the server's clock, so new rows up to it are not exported; check the clock and the cursor's time zone", l.Through)
+	}
+	rows, span := fmt.Sprintf("%d rows", l.Rows), "up to "+l.Through
+	if l.Rows == 1 {
+		rows = "1 row"
+	}
+	if l.After != "" {
+		span = "after " + l.After + " and " + span
+	}
+	return fmt.Sprintf("the job has missed %s with a cursor value %s, committed later than the lag allows", rows, span)
+}

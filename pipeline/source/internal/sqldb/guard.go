@@ -1,0 +1,60 @@
+package sqldb
+
+import (
+	"context"
+	"time"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/cursorcheck"
+)
+
+// bounds is the range low < cursor <= high that the lag allows at the server's time at.
+type bounds struct {
+	low, high *columnar.Int128
+	at        time.Time
+}
+
+// A guard returns the highest value up to b.high that is below the rows of all open transactions,
+// and the reason if that is not b.high. It is called outside a snapshot, and leaves none.
+type guard func(ctx context.Context, b bounds) (*columnar.Int128, cursorcheck.Hold, error)
+
+// openGuard is called in a snapshot. It returns nil if the database shows no open transactions.
+func (s *snapshot) openGuard(ctx context.Context) (guard, error) {
+	switch db := s.db.(type) {
+	case WriterLister:
+		list, err := db.WatchWriters(ctx)
+		return writerGuard{s, list}.bound, err
+	case DirtyReader:
+		return dirtyGuard{s, db}.bound, nil
+	}
+	return nil, nil
+}
+
+// overdueAge is the age from which a transaction that holds back the bound deserves a warning.
+func (s *snapshot) overdueAge() time.Duration { return max(10*s.lag(), time.Second) }
+
+// Limited is a Database that cannot always see the transactions that may commit rows late.
+type Limited interface {
+	// CursorLimit says what the session cannot see, or returns "". It is called outside a snapshot.
+	CursorLimit(ctx context.Context, r Relation, integer bool) (string, error)
+}
+
+// CursorNote says why the job's cursor is not fully checked against open transactions. It returns ""
+// if it is, or if the job has no cursor. It ends the snapshot.
+func (s *snapshot) CursorNote(ctx context.Context) (note string, err error) {
+	defer func() { err = s.failed(err) }()
+	db, ok := s.db.(Limited)
+	if !ok || s.plan.Source.Cursor == nil {
+		return "", nil
+	}
+	if err := s.openCursor(ctx); err != nil || s.cursor == nil {
+		return "", err
+	}
+	if err := s.end(ctx); err != nil {
+		return "", err
+	}
+	return db.CursorLimit(ctx, s.relation, s.cursor.kind == columnar.Int64)
+}
+
+// ReplicaLimit is the CursorLimit of a replica.
+const ReplicaLimit = "a replica does not show the primary's open transactions, so only the lag protects rows that commit late"

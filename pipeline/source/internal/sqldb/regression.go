@@ -1,0 +1,64 @@
+package sqldb
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/cursorcheck"
+)
+
+var _ cursorcheck.Checker = (*snapshot)(nil)
+
+func (s *snapshot) CheckPosition(ctx context.Context, p cursorcheck.Position) (_ *cursorcheck.Regression, err error) {
+	defer func() { err = s.failed(err) }()
+	if err := s.openCursor(ctx); err != nil || s.cursor == nil {
+		return nil, err
+	}
+	c := s.cursor
+	low, lowErr := c.parse(p.Low)
+	high, highErr := c.parse(cmp.Or(p.Accepted, p.High))
+	if err := cmp.Or(highErr, lowErr); err != nil || high == nil {
+		return nil, err
+	}
+	// The position of an integer cursor is the value of a row. That of a time cursor follows the
+	// clock, so all that is known is that a range had rows.
+	exported := c.compare(">=", high)
+	if c.kind != columnar.Int64 {
+		if p.Low == p.High {
+			return nil, nil
+		}
+		if ahead, err := s.aheadOfClock(ctx, high); err != nil || ahead {
+			return &cursorcheck.Regression{Kind: cursorcheck.AheadOfClock}, err
+		}
+		if low == nil {
+			return nil, nil
+		}
+		exported = c.compare(">", low)
+	}
+	if found, err := s.exists(ctx, exported); err != nil || found {
+		return nil, err
+	}
+	// A replica may not have the rows yet, if the last run read from another server.
+	if now, horizon, err := s.times(ctx); err != nil || p.Low != p.High && now.Sub(horizon) > max(p.Age, 0) {
+		return nil, err
+	}
+	if found, err := s.exists(ctx, exported); err != nil || found {
+		return nil, err
+	}
+	highest, err := s.highest(ctx)
+	if highest == nil {
+		return nil, err
+	}
+	return &cursorcheck.Regression{Kind: cursorcheck.Regressed, Highest: c.text(highest), Reused: c.kind == columnar.Int64}, nil
+}
+
+// aheadOfClock reports whether a row that is written now would have a value up to position.
+func (s *snapshot) aheadOfClock(ctx context.Context, position *columnar.Int128) (bool, error) {
+	clock := s.db.Horizon
+	if server, ok := s.db.(Server); ok {
+		clock = server.Clock
+	}
+	now, err := clock(ctx)
+	return below(s.cursor.before(now), position), err
+}

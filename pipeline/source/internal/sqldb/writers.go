@@ -1,0 +1,106 @@
+package sqldb
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/cursorcheck"
+)
+
+// Writer is an open transaction that may have written rows.
+type Writer struct {
+	ID    string    // the same for as long as it is open
+	Name  string    // for users, such as "the transaction of process 7"
+	Start time.Time // on the server's clock; zero if unknown
+}
+
+// WriterLister is a Database that can list the open transactions on a relation's tables.
+type WriterLister interface {
+	// WatchWriters is called in a snapshot of the relation, and list outside one.
+	WatchWriters(ctx context.Context) (list func(context.Context) ([]Writer, error), err error)
+}
+
+// writerGuard knows which transactions have written, but not their values. A time cursor stays one
+// lag below the start of each. If that says nothing about its values, the transaction must end
+// before the bound can move. Writers that appear during that wait have values above the bound.
+type writerGuard struct {
+	*snapshot
+	list func(context.Context) ([]Writer, error)
+}
+
+func (g writerGuard) bound(ctx context.Context, b bounds) (_ *columnar.Int128, hold cursorcheck.Hold, err error) {
+	writers, err := g.list(ctx)
+	if err != nil {
+		return nil, hold, err
+	}
+	var awaited []Writer
+	for _, w := range writers {
+		switch {
+		case w.Start.After(b.at):
+		case w.Start.IsZero() || g.cursor.kind == columnar.Int64:
+			awaited = append(awaited, w)
+		default:
+			if limit := g.cursor.before(w.Start.Add(-g.lag())); below(limit, b.high) {
+				b.high, hold = limit, g.holdFor(w, b.at.Sub(w.Start))
+			}
+		}
+	}
+	if len(awaited) == 0 {
+		return b.high, hold, nil
+	}
+	if found, err := g.exists(ctx, g.cursor.between(b.low, b.high)); err != nil || !found {
+		return b.low, cursorcheck.Hold{Reason: "a transaction was open"}, cmp.Or(err, g.end(ctx)) // nothing to wait for
+	}
+	if open, err := g.outlast(ctx, awaited); err != nil || open.Reason != "" {
+		return b.low, open, err
+	}
+	return b.high, hold, nil
+}
+
+// outlast waits for transactions to end, and returns the hold for one that does not. It allows them
+// at least the lag, so that a job whose lag covers its writers always advances.
+func (g writerGuard) outlast(ctx context.Context, awaited []Writer) (hold cursorcheck.Hold, _ error) {
+	now, _, err := g.times(ctx)
+	if err != nil {
+		return hold, err
+	}
+	began, limit, logged := time.Now(), max(g.lag(), min(g.overdueAge(), time.Minute)), false
+	for {
+		open, err := g.list(ctx)
+		awaited = slices.DeleteFunc(awaited, func(w Writer) bool {
+			return !slices.ContainsFunc(open, func(o Writer) bool { return o.ID == w.ID })
+		})
+		if err != nil || len(awaited) == 0 {
+			return hold, err
+		}
+		oldest, waited := slices.MinFunc(awaited, func(a, b Writer) int { return a.Start.Compare(b.Start) }), time.Since(began)
+		age := waited
+		if !oldest.Start.IsZero() {
+			age += now.Sub(oldest.Start)
+		}
+		if waited >= limit || age >= g.overdueAge() {
+			return g.holdFor(oldest, age), nil
+		}
+		if !logged && waited >= time.Second {
+			g.logWait("waiting for the end of "+oldest.Name+", which has written to the source", "at_most", limit)
+			logged = true
+		}
+		if err := pause(ctx, min(10*time.Millisecond+waited/4, time.Second)); err != nil {
+			return hold, err
+		}
+	}
+}
+
+// holdFor describes a writer. If its start is unknown, age is a lower bound.
+func (g writerGuard) holdFor(w Writer, age time.Duration) cursorcheck.Hold {
+	open := age.Round(100 * time.Millisecond).String()
+	if w.Start.IsZero() {
+		open = "at least " + open
+	}
+	return cursorcheck.Hold{Reason: fmt.Sprintf("%s has written to the source and has been open for %s", w.Name, open),
+		Overdue: w.Start.IsZero() || age >= g.overdueAge()}
+}

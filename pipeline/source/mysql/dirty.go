@@ -1,0 +1,90 @@
+package mysql
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// INNODB_TRX needs the PROCESS privilege and does not say which tables a transaction has changed.
+// READ UNCOMMITTED needs only SELECT and shows the rows themselves, also those of a prepared XA
+// transaction and those behind a view.
+
+var _ interface {
+	sqldb.Server
+	sqldb.DirtyReader
+	sqldb.Limited
+} = (*database)(nil)
+
+// queryAt runs a query in a transaction of its own.
+func (db *database) queryAt(ctx context.Context, isolation, query string, args []string) ([][]string, error) {
+	if err := db.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL "+isolation, "START TRANSACTION READ ONLY"); err != nil {
+		return nil, err
+	}
+	rows, err := db.Query(ctx, query, args...)
+	if ended := db.End(ctx); err == nil {
+		err = ended
+	}
+	return rows, err
+}
+
+// ReadsDirty implements sqldb.DirtyReader. Some storage engines and compatible servers refuse.
+func (db *database) ReadsDirty(ctx context.Context, r sqldb.Relation) (bool, error) {
+	_, err := db.queryAt(ctx, "READ UNCOMMITTED", r.Select("1")+" LIMIT 0", r.Args)
+	if number := errorNumber(err); number != 0 && !slices.Contains(transient, number) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// transient lists the errors that say nothing about support: shutdown, lock wait timeout, deadlock,
+// an interrupted query, a killed connection, and the statement timeouts of MariaDB and MySQL.
+var transient = []uint16{1053, 1205, 1213, 1317, 1927, 1969, 3024}
+
+// QueryTwice implements sqldb.DirtyReader.
+func (db *database) QueryTwice(ctx context.Context, query string, args ...string) (committed, dirty [][]string, err error) {
+	if committed, err = db.queryAt(ctx, "REPEATABLE READ", query, args); err == nil {
+		dirty, err = db.queryAt(ctx, "READ UNCOMMITTED", query, args)
+	}
+	return committed, dirty, err
+}
+
+// oldestWriter compares with the system's time zone, in which InnoDB reports the start.
+const oldestWriter = `SELECT trx_mysql_thread_id, TIMESTAMPDIFF(SECOND, trx_started, CONVERT_TZ(UTC_TIMESTAMP(), '+00:00', 'SYSTEM'))
+	FROM information_schema.INNODB_TRX WHERE trx_rows_modified > 0 ORDER BY trx_started LIMIT 1`
+
+// OldestWriter implements sqldb.DirtyReader.
+func (db *database) OldestWriter(ctx context.Context) (name string, age time.Duration, _ error) {
+	rows, err := db.Query(ctx, oldestWriter)
+	if errorNumber(err) != 0 { // it only improves a message, and usually lacks the privilege
+		return "", 0, nil
+	}
+	if err != nil || len(rows) == 0 {
+		return "", 0, err
+	}
+	if name = "that of connection " + rows[0][0]; rows[0][0] == "0" {
+		name = "a prepared one (see XA RECOVER)"
+	}
+	seconds, err := strconv.Atoi(rows[0][1])
+	return name, time.Duration(seconds) * time.Second, err
+}
+
+// CursorLimit implements sqldb.Limited.
+func (db *database) CursorLimit(ctx context.Context, r sqldb.Relation, _ bool) (string, error) {
+	rows, err := db.Query(ctx, "SELECT VERSION()")
+	if err != nil {
+		return "", err
+	}
+	// Horizon explains a replica whose state cannot be read.
+	if delay, _ := db.replicationDelay(ctx, strings.Contains(rows[0][0], "MariaDB")); delay > 0 {
+		return sqldb.ReplicaLimit, nil
+	}
+	if ok, err := db.ReadsDirty(ctx, r); err != nil || ok {
+		return "", err
+	}
+	return "the server refuses READ UNCOMMITTED for this source, so only the lag protects rows that commit late", nil
+}

@@ -1,0 +1,86 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// lockedTables lists the user tables that planning the relation has locked, which include its
+// partitions and the tables behind views. Lower OIDs belong to the system.
+const lockedTables = `SELECT coalesce(array_agg(DISTINCT c.oid), '{}') FROM pg_catalog.pg_locks l
+	JOIN pg_catalog.pg_class c ON c.oid = l.relation
+	WHERE l.pid = pg_backend_pid() AND l.locktype = 'relation' AND c.oid >= 16384 AND c.relkind IN ('r', 'p', 'm', 'f')`
+
+// writeLocks lists the transactions that hold or await the lock of INSERT, UPDATE, MERGE and COPY.
+// Every role can read it. A prepared transaction keeps its virtual ID and has no process.
+const writeLocks = `SELECT DISTINCT virtualtransaction, pid FROM pg_catalog.pg_locks
+	WHERE locktype = 'relation' AND mode = 'RowExclusiveLock' AND relation = ANY ($1::oid[])
+	AND database = (SELECT oid FROM pg_catalog.pg_database WHERE datname = current_database())`
+
+// starts omits the sessions of other roles unless the user is in pg_read_all_stats.
+const starts = `SELECT pid, (1000000 * extract(epoch FROM xact_start))::int8
+	FROM pg_catalog.pg_stat_activity WHERE xact_start IS NOT NULL`
+
+var _ interface {
+	sqldb.Server
+	sqldb.WriterLister
+	sqldb.Limited
+} = (*database)(nil)
+
+// WatchWriters implements sqldb.WriterLister.
+func (db *database) WatchWriters(ctx context.Context) (func(context.Context) ([]sqldb.Writer, error), error) {
+	tables, err := db.Query(ctx, lockedTables)
+	return func(ctx context.Context) ([]sqldb.Writer, error) { return db.writers(ctx, tables[0][0]) }, err
+}
+
+func (db *database) writers(ctx context.Context, tables string) (writers []sqldb.Writer, _ error) {
+	locks, err := db.Query(ctx, writeLocks, tables)
+	if err != nil || len(locks) == 0 {
+		return nil, err
+	}
+	// If a process has begun another transaction since, the one that had the lock has ended.
+	sessions, err := db.Query(ctx, starts)
+	if err != nil && !denied(err) {
+		return nil, err
+	}
+	for _, lock := range locks {
+		pid := lock[1]
+		w := sqldb.Writer{ID: lock[0], Name: "the transaction of process " + pid}
+		if pid == "" {
+			w.Name = "a prepared transaction (see pg_prepared_xacts)"
+		} else if i := slices.IndexFunc(sessions, func(row []string) bool { return row[0] == pid }); i >= 0 {
+			w.Start = time.UnixMicro(dbconn.Integer(sessions[i][1]))
+		}
+		writers = append(writers, w)
+	}
+	return writers, nil
+}
+
+// denied reports whether an administrator has revoked the access to a view.
+func denied(err error) bool {
+	const insufficientPrivilege = "42501"
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && e.Code == insufficientPrivilege
+}
+
+// CursorLimit implements sqldb.Limited.
+func (db *database) CursorLimit(ctx context.Context, _ sqldb.Relation, _ bool) (string, error) {
+	rows, err := db.Query(ctx, "SELECT pg_is_in_recovery(), pg_has_role('pg_read_all_stats', 'USAGE'), quote_ident(current_user)")
+	switch {
+	case err != nil:
+		return "", err
+	case rows[0][0] == "t":
+		return sqldb.ReplicaLimit, nil
+	case rows[0][1] == "t":
+		return "", nil
+	}
+	return "this role sees which transactions write to the source but not when they began, so a run waits for them to end; " +
+		"to show it their start, run: GRANT pg_read_all_stats TO " + rows[0][2], nil
+}

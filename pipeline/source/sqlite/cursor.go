@@ -1,0 +1,66 @@
+package sqlite
+
+import (
+	"cmp"
+	"context"
+	"io"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+var _ interface {
+	sqldb.TextTimes
+	sqldb.Limited
+} = (*database)(nil)
+
+// TimeKind implements sqldb.TextTimes. It accepts up to nine fractional digits, and a mix of values
+// with and without an offset if the latter are in UTC, as SQLite's date functions assume.
+func (db *database) TimeKind(ctx context.Context, r sqldb.Relation, f sqldb.Field, n int64) (columnar.Kind, error) {
+	rows, err := db.Read(ctx, r, []sqldb.Field{f})
+	if err != nil {
+		return 0, err
+	}
+	defer rows.Close()
+	var row []byte
+	var local, zoned string // a value of each form
+	for range n {
+		if row, err = rows.Append(row[:0]); err == io.EOF {
+			break
+		} else if err = cmp.Or(err, ctx.Err()); err != nil {
+			return 0, err
+		}
+		cell, _, _ := sqldb.NextCell(row, 0)
+		if cell == nil {
+			continue
+		}
+		if text := cell[1:]; parses(text, columnar.TimestampTZNS) {
+			zoned = string(text)
+		} else if parses(text, columnar.TimestampNS) {
+			local = string(text)
+		} else {
+			return 0, sqldb.Refusef("cursor column %s has type string because of values such as %.60q; it must hold only integers, only dates or only ISO 8601 timestamps", f.Name, text)
+		}
+	}
+	if local == "" {
+		return columnar.TimestampTZ, nil
+	}
+	if zone := db.plan.Source.Cursor.Zone; zoned != "" && zone != "UTC" && zone != "Etc/UTC" {
+		return 0, sqldb.Refusef("cursor column %s has values with an offset, such as %q, and without, such as %q; if the latter are in UTC, use --cursor-zone UTC, and otherwise convert them in a query",
+			f.Name, zoned, local)
+	}
+	return columnar.Timestamp, nil
+}
+
+func parses(text []byte, k columnar.Kind) bool {
+	_, err := columnar.ParseNanos(text, k)
+	return err == nil
+}
+
+// CursorLimit implements sqldb.Limited. With one writer at a time, integers commit in order.
+func (db *database) CursorLimit(_ context.Context, _ sqldb.Relation, integer bool) (string, error) {
+	if integer {
+		return "", nil
+	}
+	return "SQLite does not show a reader the open transaction, so only the lag protects rows that commit late", nil
+}

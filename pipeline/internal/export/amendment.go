@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -99,7 +100,8 @@ func (n *positioner) move(ctx context.Context, own ownSequence, kind increments)
 	return position, err
 }
 
-// checkCursorValue has the source parse a value, without waiting for the lag.
+// checkCursorValue has the source parse a value, without waiting for the lag. If the source is
+// below the value, that counts as accepted.
 func (n *positioner) checkCursorValue(ctx context.Context, value string) error {
 	if value == "" {
 		return nil
@@ -108,7 +110,12 @@ func (n *positioner) checkCursorValue(ctx context.Context, value string) error {
 	p.Source.Cursor = &plan.Cursor{Column: p.Source.Cursor.Column, Zone: p.Source.Cursor.Zone}
 	src, _, err := n.exporter.Catalog.Sources().Find(ctx, p)
 	defer source.Close(src)
-	if windowed, ok := src.(source.Windowed); ok && err == nil {
+	if checker, ok := src.(cursorcheck.Checker); ok && err == nil {
+		var behind *cursorcheck.Regression
+		if behind, err = checker.CheckPosition(ctx, cursorcheck.Position{Low: value, High: value}); behind != nil {
+			n.history.Accepted = behind.Highest
+		}
+	} else if windowed, ok := src.(source.Windowed); ok && err == nil {
 		_, err = windowed.Window(ctx, value)
 	}
 	if err != nil {

@@ -3,6 +3,7 @@ package export
 import (
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -39,26 +40,27 @@ func (cursor) advance(ctx context.Context, n *positioner, position *history.Posi
 		return false, outcome.Failf(outcome.Usage, "", "incremental: cursor needs a database source")
 	}
 	defer stall.Wait(ctx, "find the new rows of source", n.request.Plan.Source.Path)()
-	low := position.High
+	checker, checks := windowed.(cursorcheck.Checker)
+	low, found := position.High, &n.request.found.cursor
+	if checks {
+		checker.LogWaits(n.exporter.Log)
+		if err := n.checkRegression(ctx, checker, position); err != nil {
+			return false, outcome.SourceFailure(err)
+		}
+	}
 	if position.High, err = windowed.Window(ctx, low); err != nil {
 		return false, outcome.SourceFailure(err)
 	}
-	if r, ok := windowed.(source.Regressor); ok && r.Regressed() != "" {
-		n.exporter.Log.Warn("the source's highest cursor value is below the position, so new rows up to the position are not exported; "+
-			"if the cursor was restarted, export every row with `"+n.exporter.amend("--move-to", plan.StartBeginning)+"`", "highest", r.Regressed(), "position", low)
+	if err := n.recount(ctx, windowed, position.Last); err != nil {
+		return false, outcome.SourceFailure(err)
 	}
-	if last := position.Last; last != nil {
-		if window := last.Begun.Position; window.Low != window.High {
-			rows, err := windowed.Count(ctx, window.Low, window.High)
-			if err != nil {
-				return false, outcome.SourceFailure(err)
-			}
-			if late := rows - last.Rows() - last.Rejected() - last.Filtered(); late > 0 {
-				n.exporter.Log.Warn("rows were committed later than the lag allows and were not exported; increase --lag and export them separately",
-					"rows", late, "after", window.Low, "through", window.High)
-			}
-		}
+	if checks {
+		found.held = checker.Held()
+		n.logHold(found.held)
 	}
-	n.begun.Position.Low = low
+	if position.High == low {
+		n.history.Accepted = position.Accepted
+	}
+	n.begun.Position.Low, found.position, found.losses = low, position.High, n.history.Losses
 	return position.High != low, nil
 }

@@ -85,7 +85,8 @@ func (n *positioner) readSequence(ctx context.Context, key publish.Key) (q ownSe
 
 // position returns how far the job has come. It returns a mark instead if that run's chain must be
 // finished first.
-func (n *positioner) position(ctx context.Context, own ownSequence, kind increments) (history.Position, *publish.Mark, error) {
+func (n *positioner) position(ctx context.Context, own ownSequence, kind increments) (position history.Position, _ *publish.Mark, _ error) {
+	defer func() { n.history.Losses = position.Losses }() // only a move drops them
 	if !own.open() {
 		position, err := n.firstPosition(ctx, own, kind)
 		if own.Mark == nil && outcome.CodeOf(err) == outcome.Usage {
@@ -106,7 +107,7 @@ func (n *positioner) position(ctx context.Context, own ownSequence, kind increme
 	if err != nil {
 		return history.Position{}, nil, err
 	}
-	position, err := history.PositionAt(ctx, own.Key, last)
+	position, err = history.PositionAt(ctx, own.Key, last)
 	if err == nil {
 		err = n.absorbIndexed(ctx, kind, &position, last)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -20,8 +21,10 @@ type Position struct {
 
 	// Last is the commit whose slots list Files, or nil if the next one must list them all.
 	Last *runstate.State
-	// LastRows is as in plan.History.
+	// These are as in plan.History.
 	LastRows runstate.Token
+	Losses   []cursorcheck.Loss
+	Accepted string
 }
 
 // Describe returns the position as shown to users.
@@ -36,7 +39,7 @@ func PositionAt(ctx context.Context, key publish.Key, last *runstate.State) (Pos
 	p := Position{Start: b.Position.Start, Cursor: b.Position.Cursor, High: b.Position.High, Files: map[string]runstate.SourceFile{},
 		Last: last, LastRows: LastRows(last)}
 	if h := plan.HistoryOf(b); h != nil {
-		p.Partial = h.Partial
+		p.Partial, p.Losses, p.Accepted = h.Partial, h.Losses, h.Accepted
 	}
 	add := func(s *runstate.State) {
 		for _, f := range s.Begun.Position.Files {

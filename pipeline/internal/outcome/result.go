@@ -3,6 +3,7 @@ package outcome
 import (
 	"errors"
 
+	"github.com/clinkctl/clinkctl/internal/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -53,6 +54,9 @@ type Result struct {
 	UpToDate bool             `json:"up_to_date,omitempty"` // an incremental job found no new data
 	Changes  []SinkChanges    `json:"changes,omitempty"`    // at each upsert sink, unless Already
 	Removed  []SinkRemoved    `json:"removed,omitempty"`    // at each replaced table, unless Already
+
+	Losses []cursorcheck.Loss `json:"losses,omitempty"`    // of a cursor job, until its position is moved
+	Held   *cursorcheck.Hold  `json:"held_back,omitempty"` // what it left for a later run
 
 	state     *runstate.State // nil if there is no run
 	err       error           // the cause of Error
@@ -132,6 +136,9 @@ func (r Result) Replaced() int {
 	}
 	return len(r.state.Begun.Supersedes)
 }
+
+// Blocked reports whether an overdue transaction keeps a cursor job from exporting committed rows.
+func (r Result) Blocked() bool { return r.Held != nil && r.Held.Overdue && r.Held.Rows > 0 }
 
 // FailedResult returns the result of a command that failed before it had a run.
 func FailedResult(err error) Result {

@@ -17,6 +17,7 @@ import (
 const (
 	stateFailed   = "failed"
 	stateUpToDate = "up_to_date"
+	stateMissed   = "missed_rows"
 )
 
 // unjournaled returns the row for an ID that the state has no journal of.
@@ -61,6 +62,10 @@ func withExports(e *pipeline.Engine, job string, runs []Run, exports []pipeline.
 func withAttempts(e *pipeline.Engine, runs []Run, attempts []pipeline.Attempt) []Run {
 	index := positions(runs)
 	for _, a := range attempts {
+		if len(a.Losses) > 0 {
+			runs = append(runs, missedRows(e, a))
+			continue
+		}
 		i, ok := index[a.ID]
 		if !ok {
 			r := unjournaled(e, a.Job, a.ID, a.ID.Began())
@@ -78,6 +83,18 @@ func withAttempts(e *pipeline.Engine, runs []Run, attempts []pipeline.Attempt) [
 		}
 	}
 	return runs
+}
+
+// missedRows returns the row for the known losses of a cursor job.
+func missedRows(e *pipeline.Engine, a pipeline.Attempt) Run {
+	r := unjournaled(e, a.Job, "", a.Ended)
+	r.State, r.Code, r.Losses, r.Sinks, r.Variables = stateMissed, pipeline.NeedsIntervention, a.Losses, a.To, a.Identity.Variables
+	var texts []string
+	for _, loss := range a.Losses {
+		texts = append(texts, loss.String())
+	}
+	r.Reason = strings.Join(texts, "; ") + ". Each run of the job prints the commands that repair or accept this"
+	return r
 }
 
 // withUpToDate adds the last time that an incremental job found no new data: to its latest run if

@@ -118,6 +118,10 @@ func runProblems(runs []Run) (problems []Problem) {
 			problems = append(problems, stallProblem(r.Job+" "+r.keyText(), r.Progress))
 			continue
 		}
+		if r.State == stateMissed {
+			problems = append(problems, Problem{Code: r.Code, Text: r.Job + variablesSuffix(r.Variables) + ": " + r.reasonText()})
+			continue
+		}
 		if r.State == stateFailed {
 			text := fmt.Sprintf("%s %s: latest attempt failed with exit code %d%s; repeat it, or dismiss it with `clinkctl abandon %s%s`",
 				r.Job, r.keyText(), r.ExitCode, ui.ReasonSuffix(r.reasonText()), r.Run, r.flags)

@@ -61,7 +61,7 @@ const upToDateFile = ui.MonitoringDir + "/up-to-date"
 // NoteUpToDate records the successes among results that left no run. Failures are only logged.
 func NoteUpToDate(e *pipeline.Engine, results []pipeline.Result, log *slog.Logger) {
 	for _, r := range results {
-		if !r.UpToDate {
+		if !r.UpToDate || r.Blocked() {
 			continue
 		}
 		name, now := path.Join(e.State, r.Job, upToDateFile), e.Patience.Now().UTC().Format(time.RFC3339Nano)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -54,6 +55,8 @@ type Run struct {
 	Variables map[string]string `json:"variables,omitempty"`
 	ExitCode  pipeline.Code     `json:"exit_code,omitempty"`  // of a recorded failure
 	FailedKey bool              `json:"failed_key,omitempty"` // the key's last attempt, and no commit of it is known
+
+	Losses []cursorcheck.Loss `json:"losses,omitempty"` // in the state missed_rows
 
 	started       time.Time      // more precise than Began, if known
 	took          *time.Duration // nil if unknown

@@ -22,6 +22,7 @@ type jobMetrics struct {
 	took            time.Duration
 	pending         int
 	failing         int       // sets of variable values whose latest attempt failed
+	losses, missed  int64     // of a cursor job: its known losses, and their rows as far as counted
 	oldest, success time.Time // zero if there is none
 	expires         time.Time
 }
@@ -36,6 +37,10 @@ var families = []struct {
 }{
 	{"clinkctl_exit_code", "Exit code of the last command that worked on the job.", func(m jobMetrics) (float64, bool) { return float64(m.code), true }},
 	{"clinkctl_failing", "Sets of the job's variable values whose latest attempt failed.", func(m jobMetrics) (float64, bool) { return float64(m.failing), true }},
+	{"clinkctl_losses", "Known losses of a cursor job that are neither repaired nor accepted.", func(m jobMetrics) (float64, bool) { return float64(m.losses), true }},
+	{"clinkctl_missed_rows", "Rows that those losses are known to comprise.", func(m jobMetrics) (float64, bool) { return float64(m.missed), true }},
+	{"clinkctl_held_back_rows", "Committed rows that the last command left for a later run. Absent if there were none.",
+		func(m jobMetrics) (float64, bool) { return heldRows(m.last) }},
 	{"clinkctl_duration_seconds", "Duration of that command.", func(m jobMetrics) (float64, bool) { return m.took.Seconds(), true }},
 	{"clinkctl_rows", "Rows of the job's last run.", func(m jobMetrics) (float64, bool) { return float64(m.last.Rows), true }},
 	{"clinkctl_bytes", "Bytes written by the job's last run, at all destinations.", func(m jobMetrics) (float64, bool) { return float64(m.last.Bytes), true }},
@@ -48,6 +53,13 @@ var families = []struct {
 }
 
 func seconds(t time.Time) (float64, bool) { return float64(t.Unix()), !t.IsZero() }
+
+func heldRows(r pipeline.Result) (float64, bool) {
+	if r.Held == nil {
+		return 0, false
+	}
+	return float64(r.Held.Rows), r.Held.Rows > 0
+}
 
 // exposition renders the Prometheus text format, version 0.0.4.
 func exposition(jobs []jobMetrics) string {
@@ -121,7 +133,7 @@ func (m *jobMetrics) addState(e *pipeline.Engine, before string) error {
 			}
 		}
 	}
-	if m.last.UpToDate {
+	if m.last.UpToDate && !m.last.Blocked() {
 		m.success = e.Patience.Now()
 	}
 	runs, _, err := status.List(e, status.Query{Names: []string{m.job}, All: true, Health: true, NoFailedKeys: true})
@@ -131,8 +143,11 @@ func (m *jobMetrics) addState(e *pipeline.Engine, before string) error {
 		if r.LastSuccess().After(m.success) {
 			m.success = r.LastSuccess()
 		}
+		for _, loss := range r.Losses {
+			m.losses, m.missed = m.losses+1, m.missed+loss.Rows
+		}
 		if r.Finished() {
-			if r.Code != pipeline.Done {
+			if r.Code != pipeline.Done && len(r.Losses) == 0 {
 				failing[fmt.Sprint(r.Variables)] = true
 			}
 			continue

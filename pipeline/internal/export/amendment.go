@@ -82,14 +82,25 @@ func (n *positioner) amend(ctx context.Context, own ownSequence, kind increments
 	return position, paths, n.recordFiles(ctx, paths, &position)
 }
 
+// currentPosition is the value of --move-to that keeps a cursor where it is, and so only accepts its
+// losses. Unlike the cursor's value, it is still right after further runs.
+const currentPosition = "current"
+
 // move returns the position that --move-to names.
 func (n *positioner) move(ctx context.Context, own ownSequence, kind increments) (position history.Position, err error) {
+	to := n.request.Plan.Amendment.MoveTo
+	if to == currentPosition && cursorOf(n.request.Plan) != "" {
+		if position, _, err = n.position(ctx, own, kind); err != nil {
+			return position, err
+		}
+		n.history.Losses = nil
+		return position, n.checkCursorValue(ctx, position.High)
+	}
 	if own.open() {
 		if err := n.settleIfIntact(ctx, own.Key, own.Mark); err != nil {
 			return position, err
 		}
 	}
-	to := n.request.Plan.Amendment.MoveTo
 	if export, err := runstate.ParseToken(to); err == nil {
 		return n.moveToRun(ctx, own, kind, export)
 	}

@@ -61,6 +61,6 @@ func (cursor) advance(ctx context.Context, n *positioner, position *history.Posi
 	if position.High == low {
 		n.history.Accepted = position.Accepted
 	}
-	n.begun.Position.Low, found.position, found.losses = low, position.High, n.history.Losses
+	n.begun.Position.Low, found.losses = low, n.history.Losses
 	return position.High != low, nil
 }

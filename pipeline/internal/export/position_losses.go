@@ -18,9 +18,8 @@ import (
 
 // cursorFindings is what a request has learned about a cursor, which its result reports.
 type cursorFindings struct {
-	position string
-	losses   []cursorcheck.Loss
-	held     *cursorcheck.Hold
+	losses []cursorcheck.Loss
+	held   *cursorcheck.Hold
 }
 
 func (n *positioner) addLoss(loss cursorcheck.Loss) {
@@ -84,15 +83,15 @@ func (exporter *Exporter) reportCursor(req Request, r *outcome.Result) {
 		return
 	}
 	found := req.found.cursor
-	if s := r.State(); s != nil && s.Begun.Position != nil {
+	if s := r.State(); s != nil {
 		if h := plan.HistoryOf(s.Begun); h != nil {
-			found.position, found.losses = s.Begun.Position.High, h.Losses
+			found.losses = h.Losses
 		}
 	}
 	r.Losses, r.Held = found.losses, found.held
 	for _, loss := range found.losses {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("%s. To export the range again, which duplicates the rows that a destination has unless they are upserted, run `%s`. To accept this instead, run `%s`",
-			loss, exporter.amend("--move-to", repairFrom(found.losses)), exporter.amend("--move-to", found.position)))
+			loss, exporter.amend("--move-to", repairFrom(found.losses)), exporter.amend("--move-to", currentPosition)))
 	}
 }
 

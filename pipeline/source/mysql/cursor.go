@@ -17,8 +17,8 @@ func (db *database) Cursor(f sqldb.Field) sqldb.Cursor {
 	name := sqldb.MySQL.Quote(f.Name)
 	c := sqldb.Cursor{Expression: name, Invalid: name + " IS NULL", Precision: time.Duration(math.Pow10(9 - f.Own.(column).scale)),
 		FromUnix: "TIMESTAMP'1970-01-01 00:00:00' + INTERVAL " + name + " SECOND"}
-	if f.Type.Kind.Temporal() { // a zero date, which some SQL modes reject as a literal
-		c.Invalid += " OR " + name + " < '0001-01-01'"
+	if f.Type.Kind.Temporal() { // a zero date, which some SQL modes reject as a string
+		c.Invalid += " OR " + name + " = 0"
 	}
 	return c
 }

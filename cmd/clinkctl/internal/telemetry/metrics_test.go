@@ -18,7 +18,7 @@ import (
 func TestExposition(t *testing.T) {
 	at := time.Unix(1796002200, 0)
 	got := exposition([]jobMetrics{
-		{job: "orders", last: pipeline.Result{Rows: 1204331, Bytes: 98123456}, took: 72500 * time.Millisecond, success: at},
+		{job: "orders", last: pipeline.Result{Rows: 1204331, Bytes: 98123456}, took: 72500 * time.Millisecond, success: at, losses: 1, missed: 7},
 		{job: "invoices", code: pipeline.Incomplete, pending: 2, failing: 1, oldest: at},
 	})
 	want := `# HELP clinkctl_exit_code Exit code of the last command that worked on the job.
@@ -29,6 +29,14 @@ clinkctl_exit_code{job="invoices",clinkctl_job="invoices"} 3
 # TYPE clinkctl_failing gauge
 clinkctl_failing{job="orders",clinkctl_job="orders"} 0
 clinkctl_failing{job="invoices",clinkctl_job="invoices"} 1
+# HELP clinkctl_losses Known losses of a cursor job that are neither repaired nor accepted.
+# TYPE clinkctl_losses gauge
+clinkctl_losses{job="orders",clinkctl_job="orders"} 1
+clinkctl_losses{job="invoices",clinkctl_job="invoices"} 0
+# HELP clinkctl_missed_rows Rows that those losses are known to comprise.
+# TYPE clinkctl_missed_rows gauge
+clinkctl_missed_rows{job="orders",clinkctl_job="orders"} 7
+clinkctl_missed_rows{job="invoices",clinkctl_job="invoices"} 0
 # HELP clinkctl_duration_seconds Duration of that command.
 # TYPE clinkctl_duration_seconds gauge
 clinkctl_duration_seconds{job="orders",clinkctl_job="orders"} 72.5

@@ -3,6 +3,7 @@ package plan
 import (
 	"encoding/json"
 
+	"github.com/clinkctl/clinkctl/internal/cursorcheck"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -19,6 +20,10 @@ type History struct {
 	Skipped  []string       `json:"skipped,omitempty"`   // files that an operator has passed
 	Moved    bool           `json:"moved,omitempty"`     // an operator has set the position,
 	From     runstate.Token `json:"from,omitempty"`      // to that of this run
+
+	// For a cursor.
+	Losses   []cursorcheck.Loss `json:"losses,omitempty"`   // found since an operator last set the position
+	Accepted string             `json:"accepted,omitempty"` // see cursorcheck.Position
 }
 
 // PartialFile is a file of which an abandoned export published only some ranges.

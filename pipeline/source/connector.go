@@ -68,13 +68,6 @@ type Windowed interface {
 	Count(ctx context.Context, low, high string) (int64, error)
 }
 
-// Regressor is a Windowed that notices when its cursor has gone back, as after a table's identity
-// column was restarted.
-type Regressor interface {
-	// Regressed returns the source's highest cursor value if Window found it below low, or "".
-	Regressed() string
-}
-
 // ErrNotReplayable is returned for an attempt to read a Snapshot's source again.
 var ErrNotReplayable = errors.New("a database snapshot or pipe cannot be read again")
 

@@ -7,6 +7,7 @@
 //	<time>-<series>-<key>   the last failure of a key, or of the exports without one
 //	<time>-<series>-ok      a success since the failures of other keys
 //	committed-<run>         the newest export that a retry found and the state has no journal of
+//	losses-<series>-<digest> the known losses of a cursor job, as its last run found them
 //
 // A series is one set of variable values. Series and key are digests and the time is in nanoseconds,
 // so one listing tells a run what to write and delete. It is empty for a healthy job.
@@ -59,6 +60,7 @@ type directory struct {
 	path      string
 	entries   []entry  // oldest first
 	committed []string // names, oldest first
+	losses    []string // names
 }
 
 func (l Log) list(job string) (*directory, error) {
@@ -67,6 +69,8 @@ func (l Log) list(job string) (*directory, error) {
 	for _, name := range names {
 		if strings.HasPrefix(name, committedPrefix) {
 			d.committed = append(d.committed, name)
+		} else if strings.HasPrefix(name, lossesPrefix) {
+			d.losses = append(d.losses, name)
 		} else if parts := strings.Split(name, "-"); len(parts) == 3 {
 			if at, err := strconv.ParseInt(parts[0], 10, 64); err == nil {
 				d.entries = append(d.entries, entry{at, parts[1], parts[2]})

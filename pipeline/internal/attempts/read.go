@@ -39,7 +39,10 @@ func (l Log) Read(q Query) ([]Attempt, error) {
 			found = append(found, *a)
 		}
 	}
-	return found, err
+	if err != nil {
+		return found, err
+	}
+	return d.appendLosses(found)
 }
 
 // failures reads the last failure of each series and key, oldest first.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/redact"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -34,6 +35,7 @@ type Attempt struct {
 	Rows      int64                `json:"rows,omitempty"`
 	Code      outcome.Code         `json:"code"`
 	Error     string               `json:"error,omitempty"`
+	Losses    []cursorcheck.Loss   `json:"losses,omitempty"` // if set, the record is neither a failure nor an export
 
 	Latest      bool `json:"-"` // nothing with the same variable values has succeeded or failed since
 	Uncommitted bool `json:"-"` // it has a key, of which no commit is known
@@ -62,6 +64,7 @@ func (l Log) Requested(req Request, began time.Time, results []outcome.Result) {
 	own := &results[len(results)-1]
 	l.Resumed(results[:len(results)-1])
 	l.record(req, began, *own)
+	l.recordLosses(req, *own)
 	l.warnOutOfOrder(req, own)
 }
 

@@ -118,6 +118,7 @@ func (exporter *Exporter) runAll(ctx context.Context, spec plan.Plan, key string
 		}
 	}
 	if r != nil {
+		exporter.reportCursor(req, r)
 		others = append(others, *r)
 	}
 	return others, err

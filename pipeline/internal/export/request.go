@@ -40,6 +40,7 @@ type findings struct {
 	located    map[runstate.Token]*runstate.Begun // runs with the request's addresses for their sinks
 	remainders bool                               // the new run exports the rest of partial files
 	reloading  bool                               // a table has lost the key
+	cursor     cursorFindings
 }
 
 func newFindings() *findings { return &findings{located: map[runstate.Token]*runstate.Begun{}} }

@@ -144,6 +144,7 @@ func (db *database) Cursor(f sqldb.Field) sqldb.Cursor {
 		c.Expression = "strftime('%Y-%m-%d %H:%M:%f000', " + name + ")"
 	default:
 		c.Expression, c.Invalid = name, "typeof("+name+") <> 'integer'"
+		c.FromUnix = "datetime(" + name + ", 'unixepoch')"
 	}
 	return c
 }

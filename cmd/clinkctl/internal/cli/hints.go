@@ -85,6 +85,9 @@ func (c *console) withJob(message string) string {
 func (c *console) nameJob(results []pipeline.Result) {
 	for i, r := range results {
 		results[i].Error, results[i].Next = c.withJob(r.Error), c.withJob(r.Next)
+		for j, w := range r.Warnings {
+			r.Warnings[j] = c.withJob(w)
+		}
 	}
 }
 

@@ -46,7 +46,7 @@ func newPositionCommand(a *app) *cobra.Command {
 		f.Hidden = !slices.Contains([]string{"state", "json", config.VarFlag, ownsFlag}, f.Name)
 	})
 	addQuiet(cmd)
-	cmd.Flags().StringVar(&opts.moveTo, "move-to", "", "Continue after this `position`: a run ID, beginning, a cursor value or, for files, now or a time")
+	cmd.Flags().StringVar(&opts.moveTo, "move-to", "", "Continue after this `position`: a run ID, beginning, a cursor value, current to accept the losses of a cursor or, for files, now or a time")
 	cmd.Flags().StringVar(&opts.records, "records", "", "With --move-to RUN, the `destination` that has the run's commit record, if the job no longer writes there")
 	cmd.Flags().StringArrayVar(&opts.skip, "skip-file", nil, "Treat this source `file` as exported; repeat it for several")
 	cmd.Flags().StringArrayVar(&opts.redo, "redo-file", nil, "Export this source `file` again and delete its earlier rows; repeat it for several")

@@ -115,7 +115,9 @@ var stagingDeadline = regexp.MustCompile(` until \d[\dT:-]+Z`)
 // summarize writes the summary of one run.
 func summarize(text *strings.Builder, r pipeline.Result) {
 	name := displayName(r)
-	if r.UpToDate {
+	if r.Held != nil && r.Held.Rows > 0 {
+		fmt.Fprintf(text, "%s: %s held back for a later run\n", name, ui.Plural(r.Held.Rows, "row", "rows"))
+	} else if r.UpToDate {
 		fmt.Fprintf(text, "%s: up to date: no new data\n", name)
 	}
 	if r.Run == "" { // no run started

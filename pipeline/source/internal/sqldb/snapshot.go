@@ -25,9 +25,9 @@ type snapshot struct {
 	selected []Field // one per column of the projection's read schema
 	parts    []Part
 
-	cursor    *cursor
-	window    string // the condition chosen by Window
-	regressed string // the highest value, if Window found it below the position
+	cursor *cursor
+	window string // the condition chosen by Window
+	settlement
 }
 
 // Open returns a snapshot of the plan's table or query. It does not connect.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -109,12 +108,5 @@ func testIncremental(t *testing.T, db *database) {
 	db.call(0, args...)
 	checkOneSnapshot(t, db.published(), 1001)
 	db.exec("INSERT INTO t VALUES (1001, 0, 'later than the lag')")
-	r := db.call(0, args...)
-	r.Says("lag")
-	equal(t, strings.Contains(r.Err, "below the position"), false)
-	db.exec("DELETE FROM t")
-	db.fill(40)
-	db.call(0, args...).Says("below the position", "--move-to beginning", "40", "1002")
-	db.call(0, append([]string{"position", "--move-to", "beginning", "--yes"}, args[1:]...)...)
-	db.call(0, args...).Prints("40 rows")
+	db.call(0, args...).Says("lag")
 }

@@ -45,6 +45,8 @@ func suite(t *testing.T, create func(*testing.T) *database) {
 		"BadRows": testBadRows, "Empty": testEmpty, "Commands": testCommands, "Mistakes": testMistakes,
 		"Snapshot": testSnapshot, "Kills": testKills, "Incremental": testIncremental,
 		"IntegerCursor": testIntegerCursor, "TimeCursor": testTimeCursor, "BadCursor": testBadCursor,
+		"LateRows": testLateRows, "RestartedCounter": testRestartedCounter, "DeletedNewestRows": testDeletedNewestRows,
+		"RestoredBackup": testRestoredBackup, "AheadOfClock": testAheadOfClock, "UnixSeconds": testUnixSeconds,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

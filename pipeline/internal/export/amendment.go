@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -81,14 +82,25 @@ func (n *positioner) amend(ctx context.Context, own ownSequence, kind increments
 	return position, paths, n.recordFiles(ctx, paths, &position)
 }
 
+// currentPosition is the value of --move-to that keeps a cursor where it is, and so only accepts its
+// losses. Unlike the cursor's value, it is still right after further runs.
+const currentPosition = "current"
+
 // move returns the position that --move-to names.
 func (n *positioner) move(ctx context.Context, own ownSequence, kind increments) (position history.Position, err error) {
+	to := n.request.Plan.Amendment.MoveTo
+	if to == currentPosition && cursorOf(n.request.Plan) != "" {
+		if position, _, err = n.position(ctx, own, kind); err != nil {
+			return position, err
+		}
+		n.history.Losses = nil
+		return position, n.checkCursorValue(ctx, position.High)
+	}
 	if own.open() {
 		if err := n.settleIfIntact(ctx, own.Key, own.Mark); err != nil {
 			return position, err
 		}
 	}
-	to := n.request.Plan.Amendment.MoveTo
 	if export, err := runstate.ParseToken(to); err == nil {
 		return n.moveToRun(ctx, own, kind, export)
 	}
@@ -99,7 +111,8 @@ func (n *positioner) move(ctx context.Context, own ownSequence, kind increments)
 	return position, err
 }
 
-// checkCursorValue has the source parse a value, without waiting for the lag.
+// checkCursorValue has the source parse a value, without waiting for the lag. If the source is
+// below the value, that counts as accepted.
 func (n *positioner) checkCursorValue(ctx context.Context, value string) error {
 	if value == "" {
 		return nil
@@ -108,7 +121,12 @@ func (n *positioner) checkCursorValue(ctx context.Context, value string) error {
 	p.Source.Cursor = &plan.Cursor{Column: p.Source.Cursor.Column, Zone: p.Source.Cursor.Zone}
 	src, _, err := n.exporter.Catalog.Sources().Find(ctx, p)
 	defer source.Close(src)
-	if windowed, ok := src.(source.Windowed); ok && err == nil {
+	if checker, ok := src.(cursorcheck.Checker); ok && err == nil {
+		var behind *cursorcheck.Regression
+		if behind, err = checker.CheckPosition(ctx, cursorcheck.Position{Low: value, High: value}); behind != nil {
+			n.history.Accepted = behind.Highest
+		}
+	} else if windowed, ok := src.(source.Windowed); ok && err == nil {
 		_, err = windowed.Window(ctx, value)
 	}
 	if err != nil {

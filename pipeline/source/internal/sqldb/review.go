@@ -8,7 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// A Database may also implement the source interfaces of package features, and those below.
+// A Database may also implement features.SourceReviewer, features.RowSecured and the interfaces below.
 
 // Warner is a Database that learns of problems while it reads.
 type Warner interface {
@@ -33,13 +33,6 @@ func (s *snapshot) Review() []stage.Check {
 		return db.Review()
 	}
 	return nil
-}
-
-// Diagnose implements features.SourceDiagnoser.
-func (s *snapshot) Diagnose(ctx context.Context, d *stage.Diagnosis) {
-	if db, ok := s.db.(features.SourceDiagnoser); ok {
-		db.Diagnose(ctx, d)
-	}
 }
 
 // RowSecurity implements features.RowSecured.

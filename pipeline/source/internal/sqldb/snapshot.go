@@ -27,9 +27,9 @@ type snapshot struct {
 	parts    []Part
 	order    string // see Relation.Order
 
-	cursor    *cursor
-	window    string // the condition chosen by Window
-	regressed string // the highest value, if Window found it below the position
+	cursor *cursor
+	window string // the condition chosen by Window
+	settlement
 }
 
 // Open returns a snapshot of the plan's table or query. It does not connect.

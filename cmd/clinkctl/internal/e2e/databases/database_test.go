@@ -46,6 +46,8 @@ func suite(t *testing.T, create func(*testing.T) *database) {
 		"Snapshot": testSnapshot, "Kills": testKills, "Incremental": testIncremental,
 		"IntegerCursor": testIntegerCursor, "TimeCursor": testTimeCursor, "BadCursor": testBadCursor,
 		"UpsertOrder": testUpsertOrder,
+		"LateRows": testLateRows, "RestartedCounter": testRestartedCounter, "DeletedNewestRows": testDeletedNewestRows,
+		"RestoredBackup": testRestoredBackup, "AheadOfClock": testAheadOfClock, "UnixSeconds": testUnixSeconds,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

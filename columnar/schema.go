@@ -101,6 +101,15 @@ type Column struct {
 	// Lenient makes a string take the text of any JSON value, a timestamp take a date, and a
 	// timestamptz take either as UTC. In CSV, it makes the text null a json value instead of NULL.
 	Lenient bool
+
+	Native Native // set if the source is a database
+}
+
+// Native is a column's type in a database server, for a table on a server of the same kind.
+type Native struct {
+	Server string // the name of the connector
+	Type   string // that defines a column like it, in SQL; "" if it is unknown or not built in
+	Family string // shared by the types that read each other's text; may be "" if that does not matter
 }
 
 // Notation describes how a text source writes a column's dates or numbers.

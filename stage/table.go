@@ -31,6 +31,8 @@ type TableColumn struct {
 	Nullable bool
 	Default  bool // the server supplies a value if a row has none
 	Key      bool // part of the primary key
+
+	Family string // as in columnar.Native
 }
 
 // ColumnChange adds a nullable column or, if the table has it, widens it without changing any value.
@@ -38,4 +40,6 @@ type ColumnChange struct {
 	Name   string
 	Type   columnar.Type // the column must hold every value of this type, and of its own
 	Length int           // likewise, for text; 0 adds a column without a limit, and keeps an existing limit
+
+	Native columnar.Native // the type of an added column, if the table's server has it
 }

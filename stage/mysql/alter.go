@@ -111,7 +111,8 @@ func (s *store) alterSQL(ctx context.Context, changes []stage.ColumnChange) ([]s
 	if err != nil {
 		return nil, refuse(err)
 	}
-	t := alter.Table{Name: s.name, Stored: storedType, Add: addColumn,
+	t := alter.Table{Name: s.name, Stored: storedType,
+		Add:   func(to stage.ColumnChange) (string, error) { return s.addColumn(ctx, to) },
 		Widen: func(i int, to stage.ColumnChange) (string, error) { return all[i].widen(to, created[0][1]) }}
 	for _, c := range all {
 		t.Columns = append(t.Columns, c.capacity())
@@ -134,9 +135,11 @@ func (c *column) integerKind(bits int) columnar.Kind {
 }
 
 func (c *column) describe() stage.TableColumn {
-	d := stage.TableColumn{Name: c.name, Declared: c.declared, Type: columnar.Type{Kind: c.kind}, Nullable: !c.notNull, Key: c.primary,
+	d := stage.TableColumn{Name: c.name, Declared: c.declared, Type: columnar.Type{Kind: c.kind}, Nullable: !c.notNull, Key: c.primary, Family: c.base,
 		Default: c.automatic || c.generated || c.hasDefault || c.notNull && c.base == "enum"}
 	switch {
+	case c.base == "timestamp":
+		d.Family = "datetime"
 	case c.base == "bit" || c.base == "year" || c.kind == columnar.String && c.charset == "":
 		d.Type.Kind = 0
 	case c.declared == "tinyint(1)":
@@ -185,7 +188,10 @@ func changedType(to stage.ColumnChange) (string, error) {
 	return sqlType(to.Type), nil
 }
 
-func addColumn(to stage.ColumnChange) (string, error) {
+func (s *store) addColumn(ctx context.Context, to stage.ColumnChange) (string, error) {
+	if native, err := s.nativeDefinition(ctx, to.Native); native != "" || err != nil {
+		return "ADD COLUMN " + quoteName(to.Name) + " " + native, err
+	}
 	definition, err := changedType(to)
 	if to.Type.Kind == columnar.String { // the table's default may not have every character
 		definition += " CHARACTER SET utf8mb4"

@@ -35,7 +35,7 @@ func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d s
 	}
 	source, err := s.Source(schema)
 	if err == nil && columns == nil {
-		d.Try("CREATE TABLE", s.check(ctx, s.createTable(source)), "grant CREATE on "+s.name)
+		d.Try("CREATE TABLE", s.createTable(ctx, source, s.check), "grant CREATE on "+s.name)
 		return d
 	}
 	if err == nil {

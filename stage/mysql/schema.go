@@ -34,6 +34,10 @@ type column struct {
 	zone                 *time.Location // of the session; nil for UTC
 
 	notNull, hasDefault, automatic, generated, primary bool
+
+	fromMySQL  bool // the values come from another MySQL or MariaDB server,
+	ownType    bool // and from a column of this very type
+	signedZero bool // a float keeps -0
 }
 
 func integer(text string) int {
@@ -41,7 +45,10 @@ func integer(text string) int {
 	return n
 }
 
-var member = regexp.MustCompile(`'((?:[^']|'')*)'`)
+var (
+	member         = regexp.MustCompile(`'((?:[^']|'')*)'`)
+	unescapeMember = strings.NewReplacer("''", "'", `\\`, `\`, `\0`, "\x00", `\n`, "\n", `\r`, "\r")
+)
 
 // columns returns nil if the table does not exist.
 func (s *store) columns(ctx context.Context) (columns []*column, err error) {
@@ -67,7 +74,7 @@ func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 			c.kind = columnar.JSON
 		}
 		for _, m := range member.FindAllStringSubmatch(c.declared, -1) {
-			c.members = append(c.members, strings.NewReplacer("''", "'", `\\`, `\`).Replace(m[1]))
+			c.members = append(c.members, unescapeMember.Replace(m[1]))
 		}
 		columns = append(columns, c)
 	}
@@ -108,28 +115,43 @@ func sourceColumns(ctx context.Context, at stage.Place, inferred []columnar.Colu
 	return inferred, err
 }
 
-func (s *store) createTable(source upsert.Source) string {
+// columnType returns the type of a column of a new table.
+func (s *store) columnType(ctx context.Context, c columnar.Column, key []string) (string, error) {
+	if slices.Contains(key, c.Name) {
+		native, err := s.keyDefinition(ctx, c, len(key))
+		return cmp.Or(native, s.keyType(c.Type, len(key))), err
+	}
+	native, err := s.nativeDefinition(ctx, c.Native)
+	return cmp.Or(native, sqlType(c.Type)), err
+}
+
+// createTable passes the statement that creates the table to run.
+func (s *store) createTable(ctx context.Context, source upsert.Source, run func(context.Context, string) error) error {
 	key := s.CreatedKey()
-	definitions := upsert.Join(source.Columns, ", ", func(_ int, c columnar.Column) string {
-		definition := sqlType(c.Type)
-		if slices.Contains(key, c.Name) {
-			definition = s.keyType(c.Type, len(key))
+	var definitions []string
+	for _, c := range source.Columns {
+		definition, err := s.columnType(ctx, c, key)
+		if err != nil {
+			return err
 		}
 		if c.Required {
 			definition += " NOT NULL"
 		}
-		return quoteName(c.Name) + " " + definition
-	})
-	if len(key) > 0 {
-		definitions += ", PRIMARY KEY (" + upsert.Join(key, ", ", func(_ int, name string) string { return quoteName(name) }) + ")"
+		definitions = append(definitions, quoteName(c.Name)+" "+definition)
 	}
-	return "CREATE TABLE IF NOT EXISTS " + s.name + " (" + definitions + ") ENGINE = InnoDB CHARACTER SET utf8mb4"
+	if len(key) > 0 {
+		definitions = append(definitions, "PRIMARY KEY ("+upsert.Join(key, ", ", func(_ int, name string) string { return quoteName(name) })+")")
+	}
+	return run(ctx, "CREATE TABLE IF NOT EXISTS "+s.name+" ("+strings.Join(definitions, ", ")+") ENGINE = InnoDB CHARACTER SET utf8mb4")
 }
 
 func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (l upsert.Layout, err error) {
 	all, err := s.columns(ctx)
 	if err == nil && all == nil && create {
-		if _, err := s.query(ctx, s.createTable(source)); slices.Contains(needsPrimaryKey, errorNumber(err)) {
+		if err = s.createTable(ctx, source, s.exec); slices.Contains(tooWide, errorNumber(err)) {
+			err = s.createTable(ctx, withoutLengths(source), s.exec)
+		}
+		if slices.Contains(needsPrimaryKey, errorNumber(err)) {
 			return l, stage.Refuse(fmt.Errorf("create table %s: %w; add --primary-key", s.name, err))
 		} else if err != nil {
 			return l, refuse(fmt.Errorf("create table %s: %w", s.name, err))
@@ -161,6 +183,9 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 		switch i := slices.Index(matched, c); {
 		case c.generated:
 		case i >= 0:
+			native := source.Columns[i].Native
+			c.fromMySQL, c.ownType = native.Server == backendName, parseNative(native).String() == c.declared
+			c.signedZero = c.fromMySQL && c.isFloat() && !slices.Contains(source.Key, i)
 			fields[i] = upsert.Field{Name: c.name, NotNull: needsValue, Encode: c.encode,
 				Verify: func(ctx context.Context, values [][]byte) error { return s.verifyCharset(ctx, c, values) }}
 		case needsValue && !c.hasDefault && c.base != "enum":

@@ -23,12 +23,13 @@ const (
 	requestTimeout = time.Minute // in addition to the lock timeout
 	driverPacket   = 64 << 20    // the driver's own limit
 
-	noSuchDatabase = 1049
-	duplicateKey   = 1062
-	tableDenied    = 1142
-	columnDenied   = 1143
-	noSuchTable    = 1146
-	unconvertible  = 3988 // MariaDB substitutes ? instead
+	noSuchDatabase   = 1049
+	duplicateKey     = 1062
+	tableDenied      = 1142
+	columnDenied     = 1143
+	noSuchTable      = 1146
+	unknownCollation = 1273
+	unconvertible    = 3988 // MariaDB substitutes ? instead
 )
 
 func errorNumber(err error) uint16 {
@@ -87,9 +88,10 @@ func connect(ctx context.Context, at stage.Place) (*store, error) {
 	if err = errors.Join(err, options.Read(backendName, allOptions, options.Join(at.Reach, at.Shape), &s.settings)); err != nil {
 		return nil, stage.Refuse(err)
 	}
+	// The client validates dates, and lets invalid ones pass only from another MySQL table.
 	// wait_timeout ends a stalled process's transaction before those that wait for its locks give up.
 	seconds := max(2, int(s.lockTimeout.Seconds()))
-	setUp := fmt.Sprintf(`SET sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION', autocommit = 1, sql_quote_show_create = 1,
+	setUp := fmt.Sprintf(`SET sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION,ALLOW_INVALID_DATES', autocommit = 1, sql_quote_show_create = 1,
 		sql_safe_updates = 0, sql_select_limit = 18446744073709551615, innodb_lock_wait_timeout = %d, lock_wait_timeout = %[1]d, wait_timeout = %d`, seconds, seconds/2)
 	if s.zone, _ = parseZone(s.timeZone); s.zone != nil { // the option has been validated
 		setUp += ", time_zone = '" + s.timeZone + "'"
@@ -164,6 +166,11 @@ func (s *store) query(ctx context.Context, statement string, args ...any) (all [
 		return nil
 	})
 	return all, err
+}
+
+func (s *store) exec(ctx context.Context, statement string) error {
+	_, err := s.query(ctx, statement)
+	return err
 }
 
 // check has the server validate a statement and its privileges without running it.

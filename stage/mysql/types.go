@@ -46,10 +46,15 @@ func (s *store) keyType(t columnar.Type, columns int) string {
 		return fmt.Sprintf("varbinary(%d)", 3072/columns)
 	case !t.Kind.Spans() && !t.Kind.Nested():
 		return sqlType(t)
-	case s.mariaDB:
-		return fmt.Sprintf("varchar(%d) COLLATE %s", 768/columns, exactMariaDB)
 	}
-	return fmt.Sprintf("varchar(%d) COLLATE %s", 768/columns, exactMySQL)
+	return fmt.Sprintf("varchar(%d) COLLATE %s", 768/columns, s.exactCollation())
+}
+
+func (s *store) exactCollation() string {
+	if s.mariaDB {
+		return exactMariaDB
+	}
+	return exactMySQL
 }
 
 // exact reports whether values that the server treats as equal have one encoding.

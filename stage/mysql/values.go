@@ -35,8 +35,14 @@ func (c *column) encode(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) 
 		return nil, err
 	}
 	text := dst[start:]
+	if c.signedZero && string(text) == "-0.0" {
+		return dst, nil
+	}
 	both, ok := c.appendCanonical(dst, text)
-	if !ok || (c.kind == columnar.Float32 || c.kind == columnar.Float64) && !c.fitsFloat(text, from) {
+	if !ok && c.fromMySQL && c.isDate() {
+		both, ok = c.appendUnusualDate(dst, text)
+	}
+	if !ok || c.isFloat() && !c.ownType && !c.fitsFloat(text, from) {
 		return nil, upsert.BadValue(text, "cannot be stored exactly as %s; correct the value or change the column's type", c.declared)
 	}
 	dst = append(both[:start], both[len(dst):]...)
@@ -45,6 +51,9 @@ func (c *column) encode(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) 
 	}
 	return dst, nil
 }
+
+func (c *column) isFloat() bool { return c.kind == columnar.Float32 || c.kind == columnar.Float64 }
+func (c *column) isDate() bool  { return c.kind == columnar.Date || c.kind == columnar.Timestamp }
 
 // fixedPoint reports whether a float column is declared as FLOAT(M,D) or DOUBLE(M,D).
 func (c *column) fixedPoint() bool { return strings.Contains(c.declared, ",") }
@@ -168,6 +177,9 @@ func (c *column) appendTimestamp(dst, text []byte) ([]byte, bool) {
 }
 
 func (c *column) appendString(dst, text []byte) ([]byte, bool) {
+	if c.members != nil && bytes.ContainsFunc(text, func(r rune) bool { return r > 0xffff }) {
+		return append(dst, text...), strings.Contains(c.declared, "?") // as the catalog shows it, so the server decides
+	}
 	switch c.base {
 	case "enum":
 		return append(dst, text...), slices.Contains(c.members, string(text))
@@ -180,7 +192,9 @@ func (c *column) appendString(dst, text []byte) ([]byte, bool) {
 	case "char":
 		text = bytes.TrimRight(text, " ")
 	}
-	fits := c.length == 0 || len(text) <= c.length || strings.HasSuffix(c.base, "char") && utf8.RuneCount(text) <= c.length
+	// The limit of a TEXT is in bytes, of which other character sets may need fewer than UTF-8.
+	inCharacters := strings.HasSuffix(c.base, "char") || c.charset != "" && !strings.HasPrefix(c.charset, "utf8")
+	fits := c.length == 0 || len(text) <= c.length || inCharacters && utf8.RuneCount(text) <= c.length
 	return append(dst, text...), fits && (c.charset == "" || utf8.Valid(text))
 }
 
@@ -195,6 +209,12 @@ func (c *column) argument(value []byte) any {
 			return uint64(v)
 		} else if err == nil {
 			return v
+		}
+	}
+	if c.kind == columnar.Float32 && c.fixedPoint() { // it rounds its largest value up to one that it refuses
+		limit := math.Pow10(c.precision-c.scale) - math.Pow10(-c.scale)
+		if v, _ := columnar.ParseFloat64(value); math.Abs(v) == float64(float32(limit)) {
+			return math.Copysign(limit, v)
 		}
 	}
 	return value
@@ -221,7 +241,11 @@ func (c *column) output() string {
 
 // canonical returns the encoding of a stored value, or the value itself if it has none.
 func (c *column) canonical(stored []byte) []byte {
-	if value, ok := c.appendCanonical([]byte{}, stored); ok && stored != nil {
+	value, ok := c.appendCanonical([]byte{}, stored)
+	if !ok && c.isDate() {
+		value, ok = c.appendUnusualDate([]byte{}, stored)
+	}
+	if ok && stored != nil {
 		return value
 	}
 	return stored
@@ -234,6 +258,9 @@ func (c *column) same(stored, encoded []byte) bool {
 	if c.base == "json" { // MySQL reorders and reformats it
 		var a, b any
 		return json.Unmarshal(stored, &a) == nil && json.Unmarshal(encoded, &b) == nil && reflect.DeepEqual(a, b)
+	}
+	if c.isFloat() { // it may be -0
+		encoded = c.canonical(encoded)
 	}
 	return bytes.Equal(c.canonical(stored), encoded)
 }

@@ -92,7 +92,8 @@ func (s *store) zoneWarning(ctx context.Context, source []columnar.Column) (stri
 	var names []string
 	for _, row := range rows {
 		i := slices.IndexFunc(source, func(c columnar.Column) bool { return strings.EqualFold(c.Name, row[0]) })
-		if row[1] == "timestamp" && i >= 0 && source[i].Type.Kind.Micros() != columnar.TimestampTZ || row[1] != "timestamp" && i < 0 {
+		local := i >= 0 && source[i].Type.Kind.Micros() != columnar.TimestampTZ && parseNative(source[i].Native).base != "timestamp"
+		if row[1] == "timestamp" && local || row[1] != "timestamp" && i < 0 {
 			names = append(names, quoteName(row[0]))
 		}
 	}

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -122,7 +123,10 @@ func (r relation) definition(ctx context.Context, conn *pgconn.PgConn) (alter.Ta
 }
 
 func (c column) describe() stage.TableColumn {
-	d := stage.TableColumn{Name: c.name, Declared: c.declared, Nullable: !c.notNull, Default: c.hasDefault, Key: c.primary}
+	d := stage.TableColumn{Name: c.name, Declared: c.declared, Nullable: !c.notNull, Default: c.hasDefault, Key: c.primary, Family: c.family}
+	if c.array {
+		d.Family += "[]"
+	}
 	switch kind := kinds[c.base]; {
 	case c.array, kind == columnar.Decimal && c.modifier < 0:
 	case kind == columnar.Decimal:
@@ -147,7 +151,7 @@ func addColumn(to stage.ColumnChange) (string, error) {
 	if len(to.Name) > maxName || to.Name == "" || strings.ContainsRune(to.Name, 0) {
 		return "", fmt.Errorf("a name has 1 to %d bytes and no NUL; rename it with source.columns", maxName)
 	}
-	return "ADD COLUMN " + dbconn.QuotePostgres(to.Name) + " " + changedType(to), nil
+	return "ADD COLUMN " + dbconn.QuotePostgres(to.Name) + " " + cmp.Or(nativeType(to.Native), changedType(to)), nil
 }
 
 func (c column) widen(to stage.ColumnChange) (string, error) {

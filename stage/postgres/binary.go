@@ -19,8 +19,29 @@ const (
 	epochMicros = epochDays * 86400 * 1_000_000
 )
 
+// special has the binary forms of values that are common enough not to slow a load down, but that
+// the parsers of columnar do not know.
+var special = map[columnar.Kind]map[string]string{
+	columnar.Date:        {"infinity": "\x7f\xff\xff\xff", "-infinity": "\x80\x00\x00\x00"},
+	columnar.Timestamp:   infiniteTimestamps,
+	columnar.TimestampTZ: infiniteTimestamps,
+	columnar.Time:        {"24:00:00": "\x00\x00\x00\x14\x1d\xd7\x60\x00"},
+	columnar.Decimal:     {"NaN": "\x00\x00\x00\x00\xc0\x00\x00\x00"},
+}
+
+var infiniteTimestamps = map[string]string{"infinity": "\x7f\xff\xff\xff\xff\xff\xff\xff", "-infinity": "\x80\x00\x00\x00\x00\x00\x00\x00"}
+
 // appendBinary appends a value's binary form. It reports false if the server has to parse the text.
 func (f *field) appendBinary(dst, text []byte) ([]byte, bool) {
+	out, ok := f.appendParsed(dst, text)
+	if !ok {
+		form, known := special[f.kind][string(text)]
+		return append(dst, form...), known
+	}
+	return out, true
+}
+
+func (f *field) appendParsed(dst, text []byte) ([]byte, bool) {
 	order := binary.BigEndian
 	switch f.kind {
 	case columnar.String:

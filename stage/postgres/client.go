@@ -121,10 +121,12 @@ func (c *client) request(ctx context.Context, f func(context.Context, *pgconn.Pg
 	return f(ctx, conn)
 }
 
-// begin starts a transaction, overriding the defaults that would weaken or interrupt it.
+// begin starts a transaction, overriding the defaults that would weaken or interrupt it, or that
+// would misread values.
 func (c *client) begin(ctx context.Context, conn *pgconn.PgConn) error {
 	return conn.Exec(ctx, fmt.Sprintf(`BEGIN ISOLATION LEVEL READ COMMITTED;
 		SET LOCAL lock_timeout = %d; SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0;
+		SET LOCAL array_nulls = on; SET LOCAL xmloption = content;
 		SELECT set_config('transaction_timeout', '0', true) WHERE current_setting('transaction_timeout', true) <> '0';
 		SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`,
 		min(max(1, c.lockTimeout.Milliseconds()), math.MaxInt32))).Close()

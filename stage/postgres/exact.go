@@ -12,6 +12,21 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
+// sourceExactness is exactness for a column that may come from PostgreSQL. A type holds its own values,
+// except that the decimal places of money depend on the locale.
+func sourceExactness(to column, from columnar.Column) func(text []byte) bool {
+	exact := exactness(to, from.Type)
+	switch {
+	case nativeType(from.Native) != to.declared:
+		return exact
+	case to.money.local: // any other notation is the source's own locale
+		return func(text []byte) bool { return !dollars.Match(text) || exact(text) }
+	case to.base == "money":
+		return exact
+	}
+	return nil
+}
+
 // exactness returns a function that reports whether the column stores a value without rounding it,
 // or nil if it always does. Invalid values pass, because the server rejects them.
 func exactness(to column, from columnar.Type) func(text []byte) bool {
@@ -23,6 +38,9 @@ func exactness(to column, from columnar.Type) func(text []byte) bool {
 		return exact
 	}
 	return func(text []byte) bool {
+		if bytes.HasPrefix(text, []byte("[")) { // the bounds, as in [0:1]={1,2}
+			text = text[bytes.IndexByte(text, '=')+1:]
+		}
 		for element := range bytes.FieldsFuncSeq(text, func(r rune) bool { return strings.ContainsRune(`{},"`, r) }) {
 			if !exact(element) {
 				return false

@@ -16,13 +16,14 @@ type field struct {
 	kind     columnar.Kind // of the column's base type; 0 if only the server can parse it
 	verbatim bool          // the source's bytes are the value's text
 	exact    func(text []byte) bool
+	localize func(text []byte) []byte // may be nil
 }
 
 func newFields(source []columnar.Column, matched []column) (fields []field) {
 	for i, to := range matched {
 		if from := source[i].Type; !to.generated {
 			fields = append(fields, field{column: to, index: i, from: from, kind: kinds[to.base],
-				verbatim: from.Kind == columnar.String && !to.array, exact: exactness(to, from)})
+				verbatim: from.Kind == columnar.String && !to.array, exact: sourceExactness(to, source[i]), localize: localizer(to, source[i])})
 		}
 	}
 	return fields
@@ -94,6 +95,9 @@ func (p *part) value(f *field, b *columnar.Batch, cursor *columnar.Cursor) *form
 	}
 	if f.exact != nil && !f.exact(text) {
 		return &format.DataError{Value: string(text), Reason: "cannot be stored exactly as " + f.declared, Advice: "correct the value or change the column's type"}
+	}
+	if f.localize != nil {
+		text = f.localize(text)
 	}
 	if p.hasBinary {
 		start := len(p.binary)

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,6 +64,9 @@ type column struct {
 	alwaysIdentity      bool
 	hasDefault, primary bool
 	collation           string // a COLLATE clause if it is not the type's, or ""
+	family              string // see dbconn.PostgresFamily
+	delimiter           byte   // of an array's elements
+	money               moneyNotation
 }
 
 func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []column, err error) {
@@ -80,12 +84,13 @@ func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []c
 			format_type(atttypid, -1), depth > 0, attnotnull, attidentity = 'a',
 			atthasdef OR attidentity <> '' OR (SELECT typdefault IS NOT NULL FROM pg_type WHERE oid = atttypid),
 			EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'p' AND a.attnum = ANY (conkey)),
-			(SELECT ' COLLATE ' || collnamespace::regnamespace || '.' || quote_ident(collname) FROM pg_collation WHERE oid = attcollation AND oid <> typcollation)
+			(SELECT ' COLLATE ' || collnamespace::regnamespace || '.' || quote_ident(collname) FROM pg_collation WHERE oid = attcollation AND oid <> typcollation),
+			`+dbconn.PostgresFamily+`, typdelim, CASE typname WHEN 'money' THEN 1234.5::money::text END
 		FROM c JOIN pg_type t ON t.oid = type_id JOIN pg_attribute a ON attrelid = to_regclass($1) AND a.attnum = c.attnum
 		ORDER BY c.attnum, depth DESC`, r.name)
 	for _, row := range rows {
 		columns = append(columns, column{row[0], row[1], row[2], int(dbconn.Integer(row[3])), row[4] == "t", row[5] == "t",
-			row[6], row[7] == "t", row[8] == "t", row[9] == "t", row[10] == "t", row[11] == "t", row[12]})
+			row[6], row[7] == "t", row[8] == "t", row[9] == "t", row[10] == "t", row[11] == "t", row[12], row[13], row[14][0], moneyNotationOf(row[15])})
 	}
 	return columns, err
 }
@@ -160,7 +165,7 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 		if len(c.Name) > maxName || strings.ContainsRune(c.Name, 0) {
 			return stage.Refuse(fmt.Errorf("the column name %q is longer than %d bytes or contains NUL; rename it with source.columns", c.Name, maxName))
 		}
-		definition := dbconn.QuotePostgres(c.Name) + " " + sqlType(c.Type)
+		definition := dbconn.QuotePostgres(c.Name) + " " + cmp.Or(nativeType(c.Native), sqlType(c.Type))
 		if c.Required {
 			definition += " NOT NULL"
 		}

@@ -69,7 +69,7 @@ func (f *field) appendList(dst []byte, b *columnar.Batch, cursor *columnar.Curso
 	dst = append(dst, '{')
 	for n := range cursor.Vector().Len[i] {
 		if n > 0 {
-			dst = append(dst, ',')
+			dst = append(dst, f.delimiter)
 		}
 		switch {
 		case elements.IsNull():
@@ -97,7 +97,7 @@ func (f *field) appendJSONArray(dst, array []byte) (_ []byte, err error) {
 	dst = append(dst, '{')
 	for n, element := range elements {
 		if n > 0 {
-			dst = append(dst, ',')
+			dst = append(dst, f.delimiter)
 		}
 		switch {
 		case string(element) == "null":

@@ -3,6 +3,7 @@ package postgres
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
@@ -26,6 +27,17 @@ func sqlType(t columnar.Type) string {
 		return sqlType(t.Fields[0].Type) + "[]"
 	}
 	return sqlTypes[t.Kind.Micros()]
+}
+
+// typeName matches what format_type writes for a built-in type.
+var typeName = regexp.MustCompile(`^("char"|"bit"|[a-z][a-z0-9_ ]*)(\(\d+(,-?\d+)?\)[a-z ]*)?(\[\])*$`)
+
+// nativeType returns the type of a new column that comes from PostgreSQL, or "" to go by its values.
+func nativeType(n columnar.Native) string {
+	if n.Server != backendName || !typeName.MatchString(n.Type) {
+		return ""
+	}
+	return n.Type
 }
 
 var kinds = map[string]columnar.Kind{

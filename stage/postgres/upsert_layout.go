@@ -81,6 +81,8 @@ func (f *field) appendChecked(dst []byte, b *columnar.Batch, cursor *columnar.Cu
 	switch {
 	case f.exact != nil && !f.exact(text):
 		return nil, upsert.BadValue(text, "cannot be stored exactly as %s; correct the value or change the column's type", f.declared)
+	case f.localize != nil:
+		dst = append(dst[:start], f.localize(text)...)
 	case f.array:
 	case f.kind == columnar.Int16 || f.kind == columnar.Int32 || f.kind == columnar.Int64:
 		n, err := columnar.ParseInt(bytes.TrimSpace(text), f.kind)
@@ -121,7 +123,7 @@ func (s store) verify(ctx context.Context, c column, values [][]byte) error {
 	for _, value := range values {
 		texts.add(value)
 	}
-	err := s.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+	err := s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		return conn.ExecParams(ctx, sql, [][]byte{texts.data}, nil, []int16{1}, nil).Read().Err
 	})
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && rejects(e) {

@@ -32,10 +32,11 @@ func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err erro
 	columns := slices.Clone(t.Columns)
 	var changed []int
 	var problems []string
+	native := map[int]columnar.Native{} // of the added columns
 	for _, change := range changes {
 		i := find(columns, change.Name)
 		if i < 0 {
-			changed = append(changed, len(columns))
+			changed, native[len(columns)] = append(changed, len(columns)), change.Native
 			columns = append(columns, stage.TableColumn{Name: change.Name, Declared: change.Type.String(), Type: change.Type, Length: change.Length})
 			continue
 		}
@@ -51,7 +52,7 @@ func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err erro
 	}
 	for _, i := range changed {
 		c := columns[i]
-		to, clause := stage.ColumnChange{Name: c.Name, Type: c.Type, Length: c.Length}, ""
+		to, clause := stage.ColumnChange{Name: c.Name, Type: c.Type, Length: c.Length, Native: native[i]}, ""
 		if i >= len(t.Columns) {
 			if clause, err = t.Add(to); err != nil {
 				problems = append(problems, fmt.Sprintf("column %q cannot be added (%v)", c.Name, err))

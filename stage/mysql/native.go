@@ -1,0 +1,117 @@
+package mysql
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+// label is a member of an ENUM or SET, as the server quotes it.
+const label = `'(?:[^'\\]|''|\\[\\0nr])*'`
+
+// definition matches a source's type. Only the parts that it captures are put in a statement.
+var definition = regexp.MustCompile(`^([a-z]+[46]?)(\((?:\d+(?:,\d+)?|` + label + `(?:,` + label + `)*)\))?((?: unsigned)?(?: zerofill)?)(?: /\*[^*]*\*/)?(?: COLLATE (\w+))?$`)
+
+// nativeType is the type of a column that comes from MySQL or MariaDB. It is zero for others.
+type nativeType struct{ base, arguments, attributes, collation string }
+
+func parseNative(n columnar.Native) nativeType {
+	m := definition.FindStringSubmatch(n.Type)
+	if n.Server != backendName || m == nil {
+		return nativeType{}
+	}
+	return nativeType{strings.Replace(m[1], "geomcollection", "geometrycollection", 1), m[2], m[3], m[4]}
+}
+
+func (n nativeType) String() string { return n.base + n.arguments + n.attributes }
+
+// canCreate reports whether the server can have a column of the type, with all of its values.
+func (s *store) canCreate(n nativeType) bool {
+	switch n.base {
+	case "", "null", "vector": // few versions have the last
+		return false
+	case "uuid", "inet4", "inet6":
+		return s.mariaDB
+	case "enum", "set": // the catalog shows ? for an emoji, and for bytes
+		return n.collation != "binary" && !strings.Contains(n.arguments, "?")
+	}
+	return true
+}
+
+// nativeDefinition returns the definition of a new column like the source's, or "" if there is none.
+func (s *store) nativeDefinition(ctx context.Context, source columnar.Native) (string, error) {
+	switch n := parseNative(source); {
+	case !s.canCreate(n):
+		return "", nil
+	case n.base == "timestamp": // or the server may make it NOT NULL and update it by itself
+		return n.String() + " NULL", nil
+	case n.base == "float" || n.base == "double": // (M,D) would round the values of a view
+		return n.base + n.attributes, nil
+	case n.collation == "":
+		return n.String(), nil
+	default:
+		// The character set keeps the row as short as the source's. Collations differ between servers.
+		charset, _, _ := strings.Cut(n.collation, "_")
+		_, err := s.query(ctx, "SELECT CONVERT('' USING "+quoteName(charset)+") COLLATE "+quoteName(n.collation))
+		if errorNumber(err) == unknownCollation {
+			n.collation, err = charset+"_bin", nil
+		} else if dbconn.Permanent(err) {
+			return "", nil
+		}
+		return n.String() + " CHARACTER SET " + quoteName(charset) + " COLLATE " + quoteName(n.collation), err
+	}
+}
+
+// tooWide are the errors of a column and of a row that exceed the server's limits.
+var tooWide = []uint16{1074, 1118}
+
+// withoutLengths returns a source whose strings get the types that are stored outside the row. Those
+// of a view may be too long for a table.
+func withoutLengths(source upsert.Source) upsert.Source {
+	source.Columns = slices.Clone(source.Columns)
+	for i, c := range source.Columns {
+		if base := parseNative(c.Native).base; strings.HasSuffix(base, "char") || strings.HasSuffix(base, "binary") {
+			source.Columns[i].Native.Type = ""
+		}
+	}
+	return source
+}
+
+// keyDefinition is nativeDefinition for one of so many key columns, which share the 3072 bytes of an
+// index entry. Only identical strings are the same key, whatever the source's collation.
+func (s *store) keyDefinition(ctx context.Context, c columnar.Column, columns int) (string, error) {
+	n := parseNative(c.Native)
+	length := integer(strings.Trim(n.arguments, "()"))
+	switch {
+	case n.base == "timestamp": // it can be neither declared NULL nor left to the server's default
+		return "datetime" + n.arguments, nil
+	case strings.HasSuffix(n.base, "char") && 0 < length && length <= 768/columns:
+		return "varchar" + n.arguments + " COLLATE " + s.exactCollation(), nil
+	case strings.HasSuffix(n.base, "binary") && 0 < length && length <= 3072/columns,
+		!c.Type.Kind.Spans(), slices.Contains([]string{"date", "time", "datetime", "decimal", "enum", "set", "uuid", "inet4", "inet6"}, n.base):
+		return s.nativeDefinition(ctx, c.Native)
+	}
+	return "", nil
+}
+
+// unusualDate matches the dates that MySQL stores but no calendar has, such as 0000-00-00 and 2026-02-31.
+var unusualDate = regexp.MustCompile(`^(\d{4}-(?:0\d|1[0-2])-(?:[0-2]\d|3[01]))(?: ((?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d)(?:\.(\d{1,6}))?)?$`)
+
+// appendUnusualDate is appendCanonical for those dates.
+func (c *column) appendUnusualDate(dst, text []byte) ([]byte, bool) {
+	m := unusualDate.FindStringSubmatch(string(text))
+	if m == nil || c.base == "timestamp" && strings.ContainsAny(m[0], "123456789") {
+		return dst, false
+	}
+	dst = append(dst, m[1]...)
+	clock, fraction := (m[2] + "00:00:00")[:8], strings.TrimRight(m[3], "0")
+	if c.kind == columnar.Date {
+		return dst, clock == "00:00:00" && fraction == ""
+	}
+	return append(dst, " "+clock+"."+(fraction + "000000")[:6]...), len(fraction) <= c.scale
+}

@@ -150,7 +150,7 @@ func (k evolution) compareTable(now []columnar.Column, table []stage.TableColumn
 		at := findColumn(table, c.Name)
 		if at < 0 {
 			if t := k.typeOf(c); !isRowKind(c) { // the sink says what to do with a changelog
-				d.Added = append(d.Added, Difference{Column: c.Name, To: t.String(), source: c, change: stage.ColumnChange{Name: c.Name, Type: t}})
+				d.Added = append(d.Added, Difference{Column: c.Name, To: t.String(), source: c, change: stage.ColumnChange{Name: c.Name, Type: t, Native: c.Native}})
 			}
 			continue
 		}

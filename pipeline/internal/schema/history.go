@@ -254,6 +254,7 @@ func (r *resolution) addedEarlier(missing []Difference, recorded []string) (adde
 // firstColumns sets the columns of a job that has no history.
 func (r *resolution) firstColumns(now []columnar.Column) {
 	p := &r.Plan
+	r.first = true
 	if r.createsTableFromNothing() && slices.ContainsFunc(now, func(c columnar.Column) bool { return c.Type.Kind == 0 }) {
 		return
 	}

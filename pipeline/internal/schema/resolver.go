@@ -42,6 +42,7 @@ type resolution struct {
 	previous *previousExport
 	tables   []*table // that exist
 	rows     int64    // sampled from a text source
+	first    bool     // the job has no earlier columns
 }
 
 // ResolveStreams replaces the plan and source of each stream with the resolved ones.
@@ -173,7 +174,7 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 		err = r.applyDeclarations(found)
 	}
 	if r.Plan.AddRowKind(); err == nil && !fromTable {
-		err = r.fitOutput(ctx)
+		err = r.fitNative(ctx)
 	}
 	return fromTable, err
 }

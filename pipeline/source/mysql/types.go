@@ -12,6 +12,8 @@ import (
 type column struct {
 	index, scale int
 	bits         bool // MariaDB sends BIT columns as bytes but BIT expressions as digits, so both need a cast
+
+	native columnar.Native // as far as the result describes it
 }
 
 // kinds maps the driver's type names. All other types are strings.
@@ -36,7 +38,8 @@ func describe(result *sqldb.Result) (fields []sqldb.Field) {
 		if typeName == "DECIMAL" && precision <= columnar.MaxPrecision {
 			t = columnar.Type{Kind: columnar.Decimal, Precision: int(max(precision, scale, 1)), Scale: int(scale)}
 		}
-		f := sqldb.Field{Name: name, Type: t, Decode: sqldb.DecodeText(t), Own: column{i, int(min(scale, 6)), typeName == "BIT"}}
+		f := sqldb.Field{Name: name, Type: t, Decode: sqldb.DecodeText(t),
+			Own: column{index: i, scale: int(min(scale, 6)), bits: typeName == "BIT", native: resultType(typeName, precision, scale)}}
 		if t.Kind == columnar.TimestampTZ { // the session's zone is UTC
 			f.Decode = sqldb.DecodeText(columnar.Type{Kind: columnar.Timestamp})
 		}

@@ -63,16 +63,24 @@ func decodeUUID(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
 func decodeDate(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
 	days := int64(int32(binary.BigEndian.Uint32(cell)))
 	if days < columnar.MinDate-epochDays || days > columnar.MaxDate-epochDays {
-		return outOfRange(days, math.MaxInt32, time.Unix((days+epochDays)*86400, 0), time.DateOnly)
+		return outOfRange(days, math.MaxInt32, time.Unix((days+epochDays)*86400, 0), "")
 	}
 	v.I32 = append(v.I32, int32(days+epochDays))
 	return valid(v)
 }
 
 func decodeTimestamp(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
+	return decodeMicros(v, cell, " 15:04:05.999999")
+}
+
+func decodeTimestampTZ(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
+	return decodeMicros(v, cell, " 15:04:05.999999-07")
+}
+
+func decodeMicros(v *columnar.Vector, cell []byte, clock string) *sqldb.BadValue {
 	micros := int64(binary.BigEndian.Uint64(cell))
 	if micros < columnar.MinTimestamp-epochMicros || micros > columnar.MaxTimestamp-epochMicros {
-		return outOfRange(micros, math.MaxInt64, time.UnixMicro(micros).Add(epochMicros*time.Microsecond), time.DateTime+".999999")
+		return outOfRange(micros, math.MaxInt64, time.UnixMicro(micros).Add(epochMicros*time.Microsecond), clock)
 	}
 	v.I64 = append(v.I64, micros+epochMicros)
 	return valid(v)
@@ -87,8 +95,13 @@ func decodeTime(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
 	return valid(v)
 }
 
-func outOfRange(n, infinity int64, t time.Time, layout string) *sqldb.BadValue {
-	text := t.UTC().Format(layout)
+// outOfRange returns a value as the server writes it, given the layout of its time of day.
+func outOfRange(n, infinity int64, t time.Time, clock string) *sqldb.BadValue {
+	year, rest := t.UTC().Year(), t.UTC().Format("-01-02"+clock)
+	if year < 1 {
+		year, rest = 1-year, rest+" BC"
+	}
+	text := fmt.Sprintf("%04d%s", year, rest)
 	switch n {
 	case infinity:
 		text = "infinity"

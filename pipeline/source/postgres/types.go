@@ -3,6 +3,8 @@ package postgres
 import (
 	"context"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -13,10 +15,13 @@ type wire struct {
 	format   int16
 	cast     string // appended to the column in the select list
 	modifier int32  // the type modifier, or -1
+
+	described pgconn.FieldDescription // set only in the fields that describe returns
 }
 
 const (
 	binaryFormat = 1
+	moneyOID     = 790
 	numericOID   = 1700
 )
 
@@ -40,7 +45,7 @@ var scalars = map[uint32]struct {
 	1082: {columnar.Date, decodeDate},
 	1083: {columnar.Time, decodeTime},
 	1114: {columnar.Timestamp, decodeTimestamp},
-	1184: {columnar.TimestampTZ, decodeTimestamp},
+	1184: {columnar.TimestampTZ, decodeTimestampTZ},
 	2950: {columnar.UUID, decodeUUID},
 	3802: {columnar.JSON, decodeJSONB},
 }
@@ -72,10 +77,17 @@ func (db *database) describe(ctx context.Context, r sqldb.Relation) (fields []sq
 				f = array(scalar(c.Name, uint32(dbconn.Integer(found[0][0])), int32(dbconn.Integer(found[0][1]))))
 			}
 		}
+		w := f.Own.(wire)
+		w.described = c
+		f.Own = w
 		f.As = func(want columnar.Column) sqldb.Field {
 			switch k := f.Type.Kind; {
 			case want.Type.Kind == columnar.String && !k.Spans():
 				return text(f.Name)
+			case c.DataTypeOID == moneyOID && want.Type.Kind == columnar.Decimal:
+				amount := text(f.Name)
+				amount.Own = wire{cast: "::numeric"}
+				return amount
 			case k == columnar.List && !f.Type.Fields[0].Type.Kind.Spans() && want.Type.Equal(columnar.ListOf(columnar.Type{Kind: columnar.String})):
 				return array(text(f.Name), false)
 			}

@@ -24,6 +24,7 @@ type decoder struct {
 	fields      []Field
 	casters     []*columnar.Caster
 	projection  *plan.Projection
+	unfit       []unfitValues // by field
 
 	// The current block:
 	decoded, cast []columnar.Vector
@@ -51,7 +52,7 @@ func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 		if err != nil {
 			return nil, Refusef("column %s: %w", want.Name, err)
 		}
-		d.casters = append(d.casters, caster)
+		d.casters, d.unfit = append(d.casters, caster), append(d.unfit, s.unfitValues(d.fields[i]))
 	}
 	return d, nil
 }
@@ -103,7 +104,7 @@ func (d *decoder) decodeCells() {
 				v.Null()
 			} else if bad := fields[i].Decode(v, cell, at); bad != nil {
 				v.Null()
-				d.reject(row, i, *bad)
+				d.handleUnfit(row, i, *bad)
 			}
 		}
 	}
@@ -122,6 +123,7 @@ func (d *decoder) castColumns() error {
 			if err != nil {
 				return err
 			}
+			d.unfit[i].restore(v, &d.batch.Data)
 		}
 		d.batch.Columns = append(d.batch.Columns, *v)
 	}

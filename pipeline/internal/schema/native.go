@@ -1,0 +1,138 @@
+package schema
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/scope"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// nativeSource is a source whose columns have types in a database server.
+type nativeSource interface {
+	// NativeTypes returns them by column name. It is called after Infer.
+	NativeTypes(ctx context.Context) (map[string]columnar.Native, error)
+}
+
+// nativeColumn is a column whose type is not declared, and whose values reach the sinks unchanged.
+type nativeColumn struct {
+	columnar.Column
+	outputs []string // its names there
+	used    bool     // the job also looks at its values
+}
+
+// fitNative is fitOutput for inferred columns. Tables on the source's kind of server get the source's
+// own types for new columns, and every value of those types.
+func (r *resolution) fitNative(ctx context.Context) error {
+	p := &r.Plan
+	sinks := p.RowSinks()
+	own := slices.DeleteFunc(slices.Clone(sinks), func(s plan.Sink) bool {
+		backend, err := r.Catalog.Backend(s.To)
+		return err != nil || backend.Name != p.Source.Connector
+	})
+	startsFiles := r.first && slices.ContainsFunc(sinks, func(s plan.Sink) bool { return s.Records == nil })
+	if len(own) == 0 && !startsFiles {
+		return r.fitOutput(ctx)
+	}
+	columns, err := r.nativeColumns(ctx)
+	if err != nil {
+		return err
+	}
+	if startsFiles {
+		r.mentionNumbers(columns)
+	}
+	if len(own) > 0 {
+		p.Resolved.Native = outputTypes(columns)
+	}
+	if err := r.fitOutput(ctx); err != nil || len(own) < len(sinks) { // it compares the exported types
+		return err
+	}
+	for _, c := range columns {
+		if !c.used && isNarrower(c.Type) && r.tablesHold(c) {
+			p.Resolved.Verbatim = append(p.Resolved.Verbatim, c.Name)
+		}
+	}
+	return nil
+}
+
+func (r *resolution) nativeColumns(ctx context.Context) (columns []nativeColumn, _ error) {
+	src, ok := r.Source.(nativeSource)
+	if !ok {
+		return nil, nil
+	}
+	types, err := src.NativeTypes(ctx)
+	if err != nil {
+		return nil, outcome.SourceFailure(err)
+	}
+	p := r.Plan
+	all, err := p.Scope()
+	if err != nil {
+		return nil, err
+	}
+	alone := p.Forwarded(all.Columns)
+	p.Where = ""
+	outputs := p.Forwarded(all.Columns)
+	for i, c := range all.Columns {
+		if c.Native = types[c.Name]; !p.Infers(c.Name) || slices.ContainsFunc(p.Types, named(c.Name)) {
+			continue
+		}
+		readAgain := slices.ContainsFunc(p.Columns, func(o runstate.Column) bool { return o.From == c.Name })
+		columns = append(columns, nativeColumn{c, outputs[i], len(alone[i]) == 0 || readAgain || slices.ContainsFunc(outputs[i], r.inScope)})
+	}
+	return columns, nil
+}
+
+// inScope reports whether replace_where names an output column.
+func (r *resolution) inScope(name string) bool {
+	return slices.ContainsFunc(r.Plan.Sinks, func(s plan.Sink) bool {
+		return slices.ContainsFunc(s.ReplaceWhere(), func(on scope.Condition) bool { return on.Find([]columnar.Column{{Name: name}}) >= 0 })
+	})
+}
+
+func outputTypes(columns []nativeColumn) map[string]string {
+	types := map[string]string{}
+	for _, c := range columns {
+		for _, name := range c.outputs {
+			if c.Native.Type != "" {
+				types[name] = c.Native.Type
+			}
+		}
+	}
+	return types
+}
+
+// isNarrower reports whether a database type that is exported as t may have values that t lacks.
+func isNarrower(t columnar.Type) bool {
+	return isTime(t.Kind) || t.Kind == columnar.Decimal || t.Kind == columnar.List
+}
+
+// tablesHold reports whether every table has the column with a type of its family, or will get it.
+func (r *resolution) tablesHold(c nativeColumn) bool {
+	created := len(r.tables) < len(r.Plan.RowSinks())
+	for _, t := range r.tables {
+		for _, name := range c.outputs {
+			if at := findColumn(t.columns, name); at < 0 {
+				created = true
+			} else if t.columns[at].Family != c.Native.Family {
+				return false
+			}
+		}
+	}
+	return c.Native.Family != "" && (!created || c.Native.Type != "")
+}
+
+// mentionNumbers logs the numbers that become text for lack of a precision. Later exports do not repeat
+// it, since another type would not match their earlier files.
+func (r *resolution) mentionNumbers(columns []nativeColumn) {
+	for _, c := range columns {
+		if c.Native.Type == "numeric" && len(c.outputs) > 0 {
+			r.Log.Info(fmt.Sprintf("column %s is a number without a precision, so it is exported as text; for a decimal, use %s",
+				c.Name, format.TypeFlag(c.Name, columnar.Type{Kind: columnar.Decimal, Precision: columnar.MaxPrecision, Scale: 9})))
+		}
+	}
+}

@@ -1,0 +1,28 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// parseColumn returns a column as the data path carries it. A verbatim column only goes to table
+// columns of its own database type, so it is text, which holds values such as infinity. Its recorded
+// type stays the same, whichever sinks the job has.
+func (p Plan) parseColumn(c runstate.Column) (columnar.Column, error) {
+	if slices.Contains(p.Resolved.Verbatim, c.Name) {
+		c.Type = columnar.String.String()
+	}
+	return ParseColumn(c)
+}
+
+// withNative tells the output columns of a database source where they come from.
+func (p Plan) withNative(columns []columnar.Column) []columnar.Column {
+	if p.Source.Format == "" {
+		for i, c := range columns {
+			columns[i].Native = columnar.Native{Server: p.Source.Connector, Type: p.Resolved.Native[c.Name]}
+		}
+	}
+	return columns
+}

@@ -1,0 +1,34 @@
+package sqldb
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+)
+
+// NativeTyper is a Database whose kind of server also has tables that can be loaded.
+type NativeTyper interface {
+	// NativeTypes returns the Type and Family of each of the fields that Begin returned.
+	NativeTypes(ctx context.Context, r Relation, fields []Field) ([]columnar.Native, error)
+}
+
+// NativeTypes returns the server's types by column name.
+func (s *snapshot) NativeTypes(ctx context.Context) (map[string]columnar.Native, error) {
+	db, ok := s.db.(NativeTyper)
+	if !ok {
+		return nil, nil
+	}
+	types, err := db.NativeTypes(ctx, s.relation, s.fields)
+	byName := map[string]columnar.Native{}
+	for i, t := range types {
+		byName[s.fields[i].Name] = t
+	}
+	return byName, s.failed(err)
+}
+
+// formats reports whether a field is verbatim and is still decoded as its own type, so that the server
+// need not format it. The cast to string does that, and unfitValues supplies the rest.
+func (s *snapshot) formats(f Field) bool {
+	return slices.Contains(s.plan.Resolved.Verbatim, f.Name) && !f.Type.Kind.Nested() && !f.Type.Kind.Spans()
+}

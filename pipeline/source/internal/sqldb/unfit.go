@@ -1,0 +1,76 @@
+package sqldb
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+)
+
+// unfitValues says what becomes of the values that a field's type cannot hold.
+type unfitValues struct {
+	typeFlag string // declares the column as string
+	isDate   bool
+	nullZero bool // a zero date is NULL
+	verbatim bool // the column is cast to text, so the server's own text can take their place
+
+	kept  []keptValue // of the current block, in order
+	spans []columnar.Span
+}
+
+type keptValue struct {
+	row  int
+	text string
+}
+
+func (s *snapshot) unfitValues(f Field) unfitValues {
+	text := columnar.Type{Kind: columnar.String}
+	u := unfitValues{typeFlag: format.TypeFlag(f.Name, text), nullZero: s.plan.Source.NullZeroDates, verbatim: s.formats(f),
+		isDate: slices.Contains([]columnar.Kind{columnar.Date, columnar.Timestamp, columnar.TimestampTZ}, f.Type.Kind)}
+	for _, c := range s.plan.Columns {
+		if c.From == f.Name {
+			u.typeFlag = format.TypeFlag(c.Name, text, "from="+c.From)
+		}
+	}
+	return u
+}
+
+var zeroDate = regexp.MustCompile(`^0000-00-00( 00:00:00(\.0*)?)?$`)
+
+// handleUnfit deals with a value that could not be decoded, and is NULL for now.
+func (d *decoder) handleUnfit(row, column int, bad BadValue) {
+	u := &d.unfit[column]
+	switch zero := u.isDate && zeroDate.MatchString(bad.Value); {
+	case zero && u.nullZero:
+	case u.verbatim && bad.Value != "":
+		u.kept = append(u.kept, keptValue{row, bad.Value})
+	default:
+		advice := "use " + u.typeFlag + " to export it as text, convert it in a query, or set on_bad_row: reject"
+		if zero {
+			advice = "use --zero-dates null to export it as NULL, or " + u.typeFlag + " to export it as text"
+		}
+		bad.Advice = cmp.Or(bad.Advice, advice)
+		d.reject(row, column, bad)
+	}
+}
+
+// restore replaces the NULLs of the kept values in a string vector, whose bytes are in data.
+func (u *unfitValues) restore(v *columnar.Vector, data *[]byte) {
+	if len(u.kept) == 0 {
+		return
+	}
+	u.spans, v.Str = append(u.spans[:0], v.Str...), v.Str[:0]
+	others, kept := u.spans, u.kept
+	for row, valid := range v.Valid {
+		if valid != 0 {
+			v.Str, others = append(v.Str, others[0]), others[1:]
+		} else if len(kept) > 0 && kept[0].row == row {
+			v.Str = append(v.Str, columnar.Span{Off: uint32(len(*data)), Len: uint32(len(kept[0].text))})
+			*data, kept = append(*data, kept[0].text...), kept[1:]
+			v.Valid[row], v.Nulls = 1, v.Nulls-1
+		}
+	}
+	u.kept = u.kept[:0]
+}

@@ -1,0 +1,51 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// resultType returns what a result tells about a column's type, which excludes lengths and labels.
+// Only dates and times have a family, because the exported types hold all values of the others.
+func resultType(typeName string, precision, scale int64) columnar.Native {
+	switch name := strings.ToLower(typeName); name {
+	case "date":
+		return columnar.Native{Type: name, Family: name}
+	case "time":
+		return columnar.Native{Type: fmt.Sprintf("time(%d)", min(scale, 6)), Family: name}
+	case "datetime", "timestamp":
+		return columnar.Native{Type: fmt.Sprintf("%s(%d)", name, min(scale, 6)), Family: "datetime"}
+	case "year":
+		return columnar.Native{Type: name}
+	case "decimal":
+		if precision > columnar.MaxPrecision && precision <= 65 { // an expression may claim more than a column can have
+			return columnar.Native{Type: fmt.Sprintf("decimal(%d,%d)", precision, scale)}
+		}
+	}
+	return columnar.Native{}
+}
+
+// NativeTypes implements sqldb.NativeTyper.
+func (db *database) NativeTypes(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (types []columnar.Native, err error) {
+	var columns [][]string // name, type, collation, ...
+	if r.Table != "" {
+		if columns, err = db.Query(ctx, "SHOW FULL COLUMNS FROM "+r.Table); err != nil {
+			return nil, err
+		}
+	}
+	for _, f := range fields {
+		t := f.Own.(column).native
+		if i := slices.IndexFunc(columns, func(c []string) bool { return c[0] == f.Name }); i >= 0 && t.Family == "" {
+			if t.Type = columns[i][1]; columns[i][2] != "" {
+				t.Type += " COLLATE " + columns[i][2]
+			}
+		}
+		types = append(types, t)
+	}
+	return types, nil
+}

@@ -1,0 +1,59 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// nativeTypes resolves each column's domains and array down to a scalar type. It returns that type's
+// family, its name if another database can have a column of it, and the number of dimensions. The
+// values of regclass, aclitem and the like name objects that only this database is sure to have.
+const nativeTypes = `WITH RECURSIVE chain(n, oid, modifier, dimensions, declared, depth) AS (
+		SELECT n, type_id, modifier, 0, attndims::int, 0
+		FROM unnest($1::oid[], $2::int4[], $3::oid[], $4::int4[]) WITH ORDINALITY c(type_id, modifier, table_id, number, n)
+			LEFT JOIN pg_catalog.pg_attribute ON attrelid = table_id AND attnum = number
+		UNION ALL
+		SELECT n, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, greatest(modifier, typtypmod),
+			dimensions + (typtype <> 'd')::int, declared, depth + 1
+		FROM chain JOIN pg_catalog.pg_type USING (oid) WHERE typtype = 'd' OR typinput = 'array_in'::regproc)
+	SELECT DISTINCT ON (n) ` + dbconn.PostgresFamily + `,
+		CASE WHEN typname = 'json' THEN 'jsonb'
+			WHEN typnamespace = 'pg_catalog'::regnamespace AND typtype IN ('b', 'r', 'm') AND typname !~ '^(reg|acl|gts|pg_(?!lsn|snap))' THEN format_type(oid, modifier)
+			WHEN typdelim = ',' THEN 'text' END,
+		dimensions, declared
+	FROM chain JOIN pg_catalog.pg_type USING (oid) ORDER BY n, depth DESC`
+
+// NativeTypes implements sqldb.NativeTyper.
+func (db *database) NativeTypes(ctx context.Context, _ sqldb.Relation, fields []sqldb.Field) (types []columnar.Native, err error) {
+	var lists [4][]string
+	for _, f := range fields {
+		c := f.Own.(wire).described
+		for i, value := range []any{c.DataTypeOID, c.TypeModifier, c.TableOID, c.TableAttributeNumber} {
+			lists[i] = append(lists[i], fmt.Sprint(value))
+		}
+	}
+	var arrays []string
+	for _, list := range lists {
+		arrays = append(arrays, "{"+strings.Join(list, ",")+"}")
+	}
+	rows, err := db.Query(ctx, nativeTypes, arrays...)
+	for _, row := range rows {
+		t := columnar.Native{Family: row[0], Type: row[1]}
+		switch nested, declared := dbconn.Integer(row[2]), int(dbconn.Integer(row[3])); {
+		case nested > 1: // the elements are arrays themselves, which takes a domain
+			t = columnar.Native{Family: t.Family + "[]"}
+		case nested == 1 && t.Type != "":
+			t.Type += strings.Repeat("[]", max(1, declared))
+			fallthrough
+		case nested == 1:
+			t.Family += "[]"
+		}
+		types = append(types, t)
+	}
+	return types, err
+}

@@ -114,6 +114,7 @@ func TestProblems(t *testing.T) {
 		{"source.columns.1", m{"name": "b", "type": "list<int64>", "value": "[]"}, "value: cannot be of type list<int64>"},
 		{"source.columns.1", m{"name": "b", "type": "string", "value": "x", "from": "y"}, "value: cannot be combined with from or cast, which apply to source columns"},
 		{"source.columns", []any{m{"name": "a", "type": "int64"}, m{"name": "b", "from": "a", "type": "string"}}, "column b: source column a is already read as int64; declare it once"},
+		{"source.zero_dates", "null", "applies only to database sources; remove it"},
 		{"source.sample_rows", 0, "must be at least 1, got 0"},
 		{"sinks.0.ndjson", m{"compression": "bzip2"}, "compression: bzip2 is read-only; use gzip or zstd"},
 

@@ -49,6 +49,9 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 	case at != "":
 		d.files(s, p, paths)
 	}
+	if p.Source.NullZeroDates = s.choice("zero_dates", "keep", "null") == "null"; p.Source.NullZeroDates && !database {
+		s.problem("zero_dates", "applies only to database sources; remove it")
+	}
 	if database {
 		p.Source.SampleRows = sample
 		return d.databaseColumns(s, p, from)

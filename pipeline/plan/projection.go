@@ -19,7 +19,7 @@ func (p Plan) Schema() (*columnar.Schema, error) {
 	}
 	if p.Select == "" || len(p.Columns) == 0 {
 		scope, err := p.Scope()
-		s.Columns = scope.Columns
+		s.Columns = p.withNative(scope.Columns)
 		return s, err
 	}
 	p.Where, p.Vars = "", nil // neither affects the types
@@ -27,7 +27,7 @@ func (p Plan) Schema() (*columnar.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Columns = program.Output
+	s.Columns = p.withNative(program.Output)
 	return s, nil
 }
 
@@ -71,7 +71,7 @@ func (p Plan) Projection() (*Projection, error) {
 	named := map[string]int{} // columns read, by name
 	optional, lenient := setOf(p.Resolved.Optional), setOf(p.Resolved.Lenient)
 	for _, c := range p.Columns {
-		column, err := ParseColumn(c)
+		column, err := p.parseColumn(c)
 		if err != nil {
 			return nil, err
 		}
@@ -237,7 +237,7 @@ func (p Plan) MayCopy(columns []columnar.Column) bool {
 
 // ColumnsLine formats the columns for --columns, omitting what that syntax cannot express.
 func (p Plan) ColumnsLine() (string, error) {
-	p.Copied, p.Select = false, ""
+	p.Copied, p.Select, p.Resolved.Verbatim = false, "", nil
 	s, err := p.Schema()
 	if err != nil {
 		return "", err

@@ -17,6 +17,11 @@ type Resolved struct {
 	Lenient  []string `json:"lenient,omitempty"`  // see columnar.Column.Lenient
 	Numeric  []string `json:"numeric,omitempty"`  // strings for a server to parse, which are bad unless they are numbers
 	Deferred []string `json:"deferred,omitempty"` // source columns without values, which are not exported yet
+
+	// Verbatim columns are read as text, whatever their type; see Plan.parseColumn.
+	Verbatim []string `json:"verbatim,omitempty"`
+	// Native has the columnar.Native.Type of output columns.
+	Native map[string]string `json:"native,omitempty"`
 }
 
 // SampleLimit returns the most records that inference reads. To widen a column for any value,

@@ -23,6 +23,8 @@ type Source struct {
 	// Params holds the variables for a query or command, except those that derive from the run ID.
 	Params map[string]string `json:"params,omitempty"`
 	Cursor *Cursor           `json:"cursor,omitempty"`
+	// NullZeroDates reads 0000-00-00 as NULL. It does not affect digests.
+	NullZeroDates bool `json:"null_zero_dates,omitempty"`
 	// Reached is the result of source.Locator. It does not affect digests.
 	Reached string `json:"reached,omitempty"`
 
@@ -66,7 +68,7 @@ type Detected struct {
 // that following a warning's advice never turns a committed export into a different one.
 func (p Plan) withoutDetection() Plan {
 	p.Source.Detected, p.Source.Detect, p.Source.Hive, p.AddColumns = Detected{}, nil, nil, false
-	p.Evolve, p.Types, p.Resolved = false, nil, Resolved{}
+	p.Evolve, p.Types, p.Resolved, p.Source.NullZeroDates = false, nil, Resolved{}, false
 	return p
 }
 

@@ -30,7 +30,7 @@ func (p Plan) Transforms() bool { return p.Where != "" || p.Select != "" }
 func (p Plan) Scope() (transform.Scope, error) {
 	scope := transform.Scope{Vars: p.Vars, Untyped: map[string]bool{}}
 	for _, c := range p.Columns {
-		column, err := ParseColumn(c)
+		column, err := p.parseColumn(c)
 		if err != nil {
 			return scope, err
 		}
@@ -101,6 +101,7 @@ func (p Plan) OutputColumns() (columns []runstate.Column) {
 	if p.Select == "" || len(p.Columns) == 0 {
 		return p.Columns
 	}
+	p.Resolved.Verbatim = nil
 	if schema, err := p.Schema(); err == nil {
 		for _, c := range schema.Columns {
 			columns = append(columns, runstate.Column{Name: c.Name, Type: c.Type.String(), Required: c.Required})

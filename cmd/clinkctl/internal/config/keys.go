@@ -42,6 +42,7 @@ func JobKeys() []Option {
 		{"source.columns.0.thousands", FileOnly, "Thousands separator of this column in a CSV or JSON source"},
 		{"source.columns.0.cast", FileOnly, "Cast for Parquet and database sources: exact allows any cast and rejects values that do not fit; lossy rounds"},
 		{"source.columns.0.value", FileOnly, "Value of a column that is not in the source; may use template variables and {file}, {path}, {row}"},
+		{"source.zero_dates", "zero-dates", "Keep a database's 0000-00-00, which only a MySQL table or a string column holds, or read it as NULL"},
 		{"source.sample_rows", "sample-rows", "Rows to sample when inferring columns"},
 		{"where", "", "Export only the rows that satisfy this SQL condition, such as \"amount > 0\""},
 		{"select", "", "Output columns as a SQL select list, such as \"id, CAST(ts AS DATE) AS day\" (default: all)"},

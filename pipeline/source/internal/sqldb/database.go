@@ -74,9 +74,9 @@ type DecodeFunc func(v *columnar.Vector, cell []byte, at uint32) *BadValue
 // BadValue is a value that does not fit its column's type.
 type BadValue struct{ Value, Reason, Advice string }
 
-// Unfit returns a BadValue that a string column would accept.
+// Unfit returns a BadValue that a string column would accept. The decoder adds the advice.
 func Unfit(value, reason string) *BadValue {
-	return &BadValue{value, reason, "declare the column as string, convert it in a query, or set on_bad_row: reject"}
+	return &BadValue{Value: value, Reason: reason}
 }
 
 // A cell is a big-endian 32-bit length followed by that many bytes, or the length nullCell.

@@ -135,7 +135,7 @@ func (s *snapshot) Bind(ctx context.Context, p plan.Plan) error {
 		if err != nil {
 			return s.failed(err)
 		}
-		if f.As != nil {
+		if f.As != nil && !s.formats(f) {
 			f = f.As(want)
 		}
 		s.selected = append(s.selected, f)

@@ -42,7 +42,7 @@ func (db *database) chosen(setting string) bool {
 // alone unless the result has such a column. It must also stay if its currency does not have two
 // decimal places: the server stores a number of minor units, so the amounts would change.
 func (db *database) fixMoney(ctx context.Context, r sqldb.Relation) error {
-	const moneyOID, moneyArrayOID, setting = 790, 791, "; SET LOCAL lc_monetary = 'C'"
+	const moneyArrayOID, setting = 791, "; SET LOCAL lc_monetary = 'C'"
 	localized, err := db.Query(ctx, "SELECT 1 WHERE scale(0::money::numeric) = 2 AND (-1234.5)::money::text <> '-$1,234.50'")
 	if err != nil || len(localized) == 0 || db.chosen("lc_monetary") {
 		return err

@@ -3,7 +3,6 @@
 package databases
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -12,7 +11,9 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/cursorcheck"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // begin runs statements on another connection, which stays open.
@@ -37,11 +38,13 @@ func (db *database) asReader(table string) (admin, user string) {
 func (db *database) cursorNote(column string) string {
 	s := db.open(cursor(column, 0, ""))
 	defer source.Close(s.Snapshot)
-	note, err := s.Snapshot.(interface {
-		CursorNote(context.Context) (string, error)
-	}).CursorNote(db.T.Context())
-	check(db.T, err)
-	return note
+	var d stage.Diagnosis
+	s.Snapshot.(features.SourceDiagnoser).Diagnose(db.T.Context(), &d)
+	for _, c := range d.Checks {
+		equal(db.T, c.Name, "open transactions")
+		return c.Detail
+	}
+	return ""
 }
 
 func (j *cursorJob) holds(rows int64, overdue bool, reason string) {

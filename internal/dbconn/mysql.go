@@ -38,13 +38,14 @@ func MySQL(url string) (driver.Connector, error) {
 	if err != nil {
 		return nil, err
 	}
-	return mysqlConnector(a)
+	return mysqlConnector(a, nil)
 }
 
-func mysqlConnector(a address) (driver.Connector, error) {
+// mysqlConnector uses the driver's dialer if dial is nil.
+func mysqlConnector(a address, dial DialFunc) (driver.Connector, error) {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Passwd, cfg.DBName = cmp.Or(a.user, os.Getenv("USER")), cmp.Or(a.password, os.Getenv("MYSQL_PWD")), a.database
-	cfg.Logger = &mysql.NopLogger{}
+	cfg.Logger, cfg.DialFunc = &mysql.NopLogger{}, dial
 	cfg.Params = map[string]string{"time_zone": "'+00:00'"}
 	if err := cfg.Apply(mysql.Charset("utf8mb4", "")); err != nil {
 		return nil, err

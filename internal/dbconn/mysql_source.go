@@ -2,6 +2,7 @@ package dbconn
 
 import (
 	"database/sql/driver"
+	"net"
 	"regexp"
 	"slices"
 )
@@ -41,7 +42,9 @@ func ParseMySQLSource(url string) (s MySQLSource, err error) {
 func (s MySQLSource) Redacted() string { return s.address.redacted() }
 
 // Connector is like MySQL. Its sessions start in UTC.
-func (s MySQLSource) Connector() (driver.Connector, error) { return mysqlConnector(s.address) }
+func (s MySQLSource) Connector() (driver.Connector, error) {
+	return mysqlConnector(s.address, Paced(new(net.Dialer).DialContext))
+}
 
 // MySQLSourceServer describes the URL of a source.
 func MySQLSourceServer(url string) (Server, error) { return describe(url, "mysql", mysqlSourceParams) }

@@ -147,6 +147,8 @@ func (r *rows) Append(data []byte) ([]byte, error) {
 	for _, i := range r.indexes {
 		if v := r.result.Values[i]; v == nil {
 			data = sqldb.AppendCell(data, nil)
+		} else if text, _ := v.([]byte); text != nil {
+			data = sqldb.AppendCell(data, text)
 		} else {
 			r.text = sqldb.AppendValue(r.text[:0], v)
 			data = sqldb.AppendCell(data, r.text)

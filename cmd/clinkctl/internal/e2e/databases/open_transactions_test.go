@@ -3,6 +3,7 @@
 package databases
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"

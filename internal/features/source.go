@@ -25,3 +25,9 @@ type RowSecured interface {
 	// known is false if there is no snapshot, or if the server has no such policies.
 	RowSecurity() (active, known bool)
 }
+
+// PacedReader is a source.Reader that knows whether its producer is what limits the export.
+type PacedReader interface {
+	// KeepsUp reports whether the blocks are consumed faster than they arrive.
+	KeepsUp() bool
+}

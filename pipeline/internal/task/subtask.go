@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -135,18 +136,25 @@ func (s *subtask) nextPart(ctx context.Context) *part {
 	return p
 }
 
-// read replaces the blocks of an open part with its next ones. It reads the whole part if it can,
-// so that other workers need not wait, but a single worker reads block by block.
+// read replaces the blocks of an open part with its next ones. It reads the whole part so that
+// other workers need not wait, unless they would be of no use.
 func (s *subtask) read(ctx context.Context, p *part) {
 	clear(p.blocks)
 	p.blocks = p.blocks[:0]
 	for p.err == nil && !s.done() && !s.full() && (!p.begun || s.size < s.partEnd) {
-		if len(s.workers) == 1 && len(p.blocks) > 0 || len(p.ended) >= maxHeldReaders {
+		if len(p.blocks) > 0 && s.oneWorkerSuffices() || len(p.ended) >= maxHeldReaders {
 			return
 		}
 		p.err = s.step(ctx, p)
 	}
 	s.endPart(p, p.err != nil)
+}
+
+// oneWorkerSuffices reports whether to process each block as it arrives. It is then still in the
+// processor's cache, which saves time as well as memory.
+func (s *subtask) oneWorkerSuffices() bool {
+	paced, ok := s.reader.(features.PacedReader)
+	return len(s.workers) == 1 || ok && paced.KeepsUp()
 }
 
 // endPart lets other workers read, or tells them not to.

@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
@@ -20,6 +22,9 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 	var formats []int16
 	for _, f := range fields {
 		w := f.Own.(wire)
+		if f.Type.Kind == columnar.String { // both formats have the same bytes, and this one costs the server less
+			w.format = 0
+		}
 		list, formats = append(list, sqldb.Postgres.Quote(f.Name)+w.cast), append(formats, w.format)
 	}
 	return &rows{db, conn, messagesOf(conn), start(ctx, conn, r.Select(list...), r.Args, formats)}, nil
@@ -86,6 +91,9 @@ func (r *rows) Append(data []byte) ([]byte, error) {
 	}
 	return data, nil
 }
+
+// KeepsUp implements features.PacedReader.
+func (r *rows) KeepsUp() bool { return dbconn.KeepsUp(r.conn.Conn()) }
 
 func (r *rows) Close() {
 	if r.conn != nil {

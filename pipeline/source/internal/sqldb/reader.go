@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -93,6 +94,12 @@ func (r *reader) Next(ctx context.Context, limit format.Limit, reuse source.Bloc
 
 func (r *reader) NewDecoder() (source.Decoder, error) {
 	return r.snapshot.adviseOnFilter(r.snapshot.newDecoder(r.snapshot.partName(r.split)))
+}
+
+// KeepsUp implements features.PacedReader.
+func (r *reader) KeepsUp() bool {
+	rows, ok := r.rows.(features.PacedReader)
+	return ok && rows.KeepsUp()
 }
 
 func (r *reader) Digest() string { return "" }

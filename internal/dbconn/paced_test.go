@@ -1,0 +1,31 @@
+package dbconn
+
+import (
+	"testing"
+	"time"
+)
+
+func TestResponseFallsBehind(t *testing.T) {
+	var r response
+	now := time.Now()
+	receive := func(mebibytes int, busy, waiting time.Duration) {
+		for range mebibytes {
+			from := now.Add(busy)
+			now = from.Add(waiting)
+			r.add(1<<20, from, now)
+		}
+	}
+	receive(1, 0, time.Hour) // the time before the first row says nothing about the rate
+	if receive(10, time.Second, 0); r.behind {
+		t.Error("a client is judged by the start of a response")
+	}
+	if receive(10, time.Second, time.Second); r.behind {
+		t.Error("a client that waits for the server is behind")
+	}
+	if receive(100, time.Second, 0); !r.behind {
+		t.Error("a client that never waits is not behind")
+	}
+	if receive(100, 0, time.Second); !r.behind {
+		t.Error("reading ahead makes a slow client look fast")
+	}
+}

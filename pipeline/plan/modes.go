@@ -47,7 +47,8 @@ func (p Plan) CheckModes(key string, again int) error {
 		text   string
 	}{
 		{p.CommitCheckpoints && atomic, "commit: checkpoint publishes in several steps, so it cannot write a single file or layout: dir; use an ordinary directory"},
-		{p.CommitCheckpoints && !p.Source.Traits().Rereadable, "commit: checkpoint needs a file source, because a database snapshot or pipe cannot be continued after a crash"},
+		{p.CommitCheckpoints && !p.Source.Traits().Rereadable && !p.CommitsRanges(), "commit: checkpoint needs a file source or incremental: cursor, because a database snapshot or pipe cannot be continued after a crash"},
+		{p.Checkpoint.Interval > 0 && p.CommitsRanges(), "checkpoint.interval cannot end a range of a cursor, which is chosen before it is read; use checkpoint.rows or checkpoint.bytes"},
 		{p.Checkpoint.Interval > 0 && p.File(), "checkpoint.interval cannot be used with a single-file destination"},
 		{slices.ContainsFunc(p.Sinks, Sink.Scoped) && (p.CommitCheckpoints || incremental), "replace_where deletes the matching rows at every commit, so it cannot be incremental or commit per checkpoint; use --key and commit: run"},
 		{records.Replaces && (p.CommitCheckpoints || incremental), "mode: replace deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint"},

@@ -70,6 +70,8 @@ type newRun struct {
 	narrow   func(context.Context, source.Source, []runstate.Split) ([]runstate.Split, error)
 	empty    bool // the run reads nothing
 	readOnly bool // it is only reported
+	// continues means that it is a later range of a load, whose first range has logged the warnings.
+	continues bool
 }
 
 // prepare opens and probes the destinations and splits the source. If the key is already committed,
@@ -127,7 +129,7 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 	}
 	n.warnFileOrder()
 	n.warnBackfill()
-	if err := n.describe(ctx, token, deadline); err != nil {
+	if err := n.describe(ctx, token, deadline); err != nil || n.continues {
 		return nil, err
 	}
 	return nil, n.warn(ctx)

@@ -51,6 +51,9 @@ func (exporter *Exporter) runAll(ctx context.Context, spec plan.Plan, key string
 		return nil, err
 	}
 	defer func() { source.Close(req.Source) }()
+	ranges := &load{}
+	defer ranges.close()
+	req.policy = ranges.policyFor(req)
 	if err := runstate.CheckHome(exporter.Store.FS, exporter.Store.Dir); err != nil {
 		return nil, outcome.Fail(outcome.Usage, "", err)
 	}
@@ -83,7 +86,24 @@ func (exporter *Exporter) runAll(ctx context.Context, spec plan.Plan, key string
 			others, r, err = exporter.beginNew(ctx, req, tried, others)
 		}
 	}
-	for restarts := 0; req.startsOver(r, err); restarts++ {
+	beginAnother := func() {
+		source.Close(req.Source)
+		r = nil
+		if req, missing, err = exporter.NewRequest(ctx, spec, key, again); err == nil && missing == nil {
+			req.policy = ranges.policyFor(req)
+			others, r, err = exporter.beginNew(ctx, req, tried, others)
+		}
+		started, err = true, errors.Join(err, missing)
+	}
+	for restarts := 0; ; restarts++ {
+		for ranges.committed(exporter, req, r) {
+			if r, restarts, err = nil, 0, errStoppedLoad; !exporter.Stopped() {
+				beginAnother()
+			}
+		}
+		if !req.startsOver(r, err) {
+			break
+		}
 		if r != nil && r.Outcome == runstate.Done && !r.Already {
 			others = append(others, *r)
 		}
@@ -91,11 +111,7 @@ func (exporter *Exporter) runAll(ctx context.Context, spec plan.Plan, key string
 			err = cmp.Or[error](err, outcome.Failf(outcome.Locked, "", "another process committed to the same destination first; run the command again"))
 			break
 		}
-		source.Close(req.Source)
-		if req, missing, err = exporter.NewRequest(ctx, spec, key, again); err == nil && missing == nil {
-			others, r, err = exporter.beginNew(ctx, req, tried, others)
-		}
-		started, err = true, errors.Join(err, missing)
+		beginAnother()
 	}
 	if r != nil && r.Code == outcome.Done && r.Outcome == runstate.Done && r.Run != req.Run {
 		exporter.compareWithCommitted(ctx, req, r)
@@ -110,6 +126,7 @@ func (exporter *Exporter) runAll(ctx context.Context, spec plan.Plan, key string
 	if err = req.policy.advise(exporter, req, err); r != nil && r.Err() != nil {
 		r.Failed(req.policy.advise(exporter, req, r.Err()))
 	}
+	others, r, err = ranges.report(others, r, err)
 	for _, run := range slices.Sorted(maps.Keys(tried)) {
 		if tried[run] != nil {
 			o := outcome.Result{Run: run, Job: spec.Name}
@@ -123,7 +140,7 @@ func (exporter *Exporter) runAll(ctx context.Context, spec plan.Plan, key string
 	return others, err
 }
 
-// maxRestarts limits how often one command starts over after losing a race.
+// maxRestarts limits how often in a row one command starts over after losing a race.
 const maxRestarts = 3
 
 // startsOver reports whether the request needs a new run: its own lost a race, or r is the result

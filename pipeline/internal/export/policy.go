@@ -11,7 +11,7 @@ import (
 )
 
 // policy is an export mode: which runs count as the requested export, and how a new one relates to
-// the earlier commits. Policies hold no state.
+// the earlier commits. Policies hold no state, except for the load that the ranges of a cursor share.
 type policy interface {
 	matcher
 	planner

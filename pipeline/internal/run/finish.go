@@ -42,7 +42,7 @@ func (runner *Runner) Resume(ctx context.Context, r runstore.Entry, opts ResumeO
 		return out
 	}
 	opts.named = true
-	return runner.Finish(ctx, runner.Attach(l), opts)
+	return warnUnfinishedLoad(runner.Finish(ctx, runner.Attach(l), opts))
 }
 
 // finishRun drives a run, releases it and returns its result. If another run committed the key, the

@@ -132,13 +132,20 @@ func (ar *Active) checkComplete(ctx context.Context, all []*streams.Stream) erro
 	return nil
 }
 
-// checkRowCount enforces on_empty, expect_rows and min_rows.
 func (ar *Active) checkRowCount() error {
-	p, rows, rejected := ar.Plan, ar.State().Totals().Rows, ar.State().Totals().Rejected
-	filtered := ar.State().Totals().Filtered
+	return CheckRowCount(ar.Plan, ar.State().Totals(), len(ar.State().Begun.Supersedes) > 0)
+}
+
+// CheckRowCount enforces on_empty, expect_rows and min_rows on the totals of a run, which may replace
+// an earlier export. The last range of a load is checked for all of them.
+func CheckRowCount(p plan.Plan, totals runstate.Chain, replaces bool) error {
+	earlier := p.History.CursorRange()
+	rows, rejected, filtered := earlier.Rows+totals.Rows, earlier.Rejected+totals.Rejected, earlier.Filtered+totals.Filtered
 	var reason string
 	switch {
-	case len(ar.State().Begun.Supersedes) > 0 && rows == 0 && p.OnEmpty != plan.EmptyWrite:
+	case earlier.More:
+		return nil
+	case replaces && rows == 0 && p.OnEmpty != plan.EmptyWrite:
 		reason = "the source has no rows, so the previous export was kept; set on_empty: write to replace it with an empty one"
 	case p.OnEmpty == plan.EmptyFail && rows == 0:
 		reason = "the source has no rows, and on_empty is fail"
@@ -215,7 +222,7 @@ func (ar *Active) reopenStream(ctx context.Context, s *streams.Stream, kept []ru
 }
 
 func (ar *Active) emptyToWrite() bool {
-	if ar.Plan.OnEmpty != plan.EmptyWrite || ar.State().Totals().Rows > 0 {
+	if r := ar.Plan.History.CursorRange(); ar.Plan.OnEmpty != plan.EmptyWrite || r.More || r.Rows+ar.State().Totals().Rows > 0 {
 		return false
 	}
 	for kept := range ar.State().Kept() {

@@ -1,0 +1,21 @@
+package run
+
+import (
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// UnfinishedLoad reports whether r is about a range of a cursor that succeeded and was not the last of
+// its load. Only the job's run command can continue that, since it needs the source's credentials.
+func UnfinishedLoad(r outcome.Result) bool {
+	return r.Code == outcome.Done && r.Outcome == runstate.Done && r.State() != nil && plan.HistoryOf(r.State().Begun).CursorRange().More
+}
+
+// warnUnfinishedLoad adds a warning to the result of a resumed range that others must follow.
+func warnUnfinishedLoad(r outcome.Result) outcome.Result {
+	if UnfinishedLoad(r) {
+		r.Warnings = append(r.Warnings, "this run was one range of a larger load, which has reached "+r.State().Begun.Position.Describe()+"; run the job again to export the rest")
+	}
+	return r
+}

@@ -1,0 +1,78 @@
+package sqldb
+
+import (
+	"context"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// cursorRange is the part of a snapshot with from < cursor <= to.
+type cursorRange struct {
+	*snapshot
+	from, to *columnar.Int128
+	before   int64 // rows in the earlier ranges
+}
+
+// Split divides the range by cursor value if the database can read several parts. The database's own
+// parts divide the table's storage, and a range usually lies within one of them.
+func (r *cursorRange) Split(ctx context.Context) ([]runstate.Split, error) {
+	splits, err := r.snapshot.Split(ctx)
+	if err != nil || len(splits) == 1 {
+		return splits, err
+	}
+	rows, err := r.Count(ctx, r.text(r.from), r.text(r.to))
+	if err != nil {
+		return nil, err
+	}
+	from, share := r.from, max(1, rows/int64(len(r.parts)))
+	for i := range r.parts {
+		to := r.to
+		if i < len(r.parts)-1 {
+			if to, err = r.cut(ctx, from, r.to, share); err != nil {
+				return nil, r.failed(err)
+			}
+		}
+		r.parts[i], from = Part{Where: r.cursor.between(from, to), Rows: share}, to
+	}
+	return splits, nil
+}
+
+func (r *cursorRange) text(v *columnar.Int128) string {
+	if v == nil {
+		return ""
+	}
+	return r.cursor.text(v)
+}
+
+func (r *cursorRange) Open(ctx context.Context, part runstate.Range) (source.Reader, error) {
+	reader, err := r.snapshot.Open(ctx, part)
+	if err != nil || len(r.parts) > 1 { // several parts each count from 1
+		return reader, err
+	}
+	return rangeReader{reader, r.before}, nil
+}
+
+// rangeReader continues the row numbers of the earlier ranges, for {row} and for errors.
+type rangeReader struct {
+	source.Reader
+	before int64
+}
+
+func (r rangeReader) NewDecoder() (source.Decoder, error) {
+	decoder, err := r.Reader.NewDecoder()
+	return rangeDecoder{decoder, r.before}, err
+}
+
+type rangeDecoder struct {
+	source.Decoder
+	before int64
+}
+
+func (d rangeDecoder) Decode(ctx context.Context, next source.Block, out *columnar.Batch) ([]source.Rejected, error) {
+	step := &next.(*block).step
+	step.To += d.before
+	defer func() { step.To -= d.before }()
+	return d.Decoder.Decode(ctx, next, out)
+}

@@ -8,6 +8,10 @@ type CursorRange struct {
 	Rows     int64 `json:"rows,omitempty"`
 	Rejected int64 `json:"rejected,omitempty"`
 	Filtered int64 `json:"filtered,omitempty"`
+
+	// Those that shared the run's snapshot had SharedRecords records, with cursor values after SharedLow.
+	SharedLow     string `json:"shared_low,omitempty"`
+	SharedRecords int64  `json:"shared_records,omitempty"`
 }
 
 // Records returns the number of source records in the load's earlier ranges.

@@ -43,6 +43,7 @@ type load struct {
 	source  rangeSource     // nil until the first range
 	bound   string          // of the window
 	records int64           // in the window, and in the ranges that earlier commands committed
+	found   *findings       // of the request that opened it
 	limit   plan.Checkpoint // of a range
 	total   *outcome.Result // of the ranges that this command has committed and not yet reported
 	last    runstate.Token  // the latest of them
@@ -66,7 +67,9 @@ func (l *load) advance(ctx context.Context, n *positioner, position *history.Pos
 		p.Checkpoint = plan.Checkpoint{}
 	}
 	if n.continues = position.Last != nil && position.Last.Begun.Run == l.last; n.continues {
-		n.request.Source, n.begun.Position.Low, position.High = l.source, position.High, l.bound
+		n.history.Range.SharedLow, n.history.Range.SharedRecords = snapshotRead(position.Last)
+		n.request.Source, *n.request.found = l.source, *l.found
+		n.begun.Position.Low, position.High = position.High, l.bound
 		return true, nil
 	}
 	if earlier.Records() > 0 {
@@ -88,7 +91,7 @@ func (l *load) open(ctx context.Context, n *positioner, position *history.Positi
 		source.Close(src)
 		return false, outcome.Failf(outcome.Usage, "", "the %s source cannot be read in ranges; use commit: run", p.Source.Connector)
 	}
-	n.request.Source = src
+	n.request.Source, l.found = src, n.request.found
 	if found, err = l.cursor.advance(ctx, n, position); !found || err != nil {
 		return false, err
 	}
@@ -149,16 +152,4 @@ func (l *load) warnUnindexed(ctx context.Context, n *newRun) error {
 		n.exporter.Log.Warn("the cursor has no usable index, so every range scans the whole source; create an index on "+expression+", or use larger checkpoints", "rows", l.records)
 	}
 	return nil
-}
-
-// rangeAfter returns the totals with which the run after a commit starts. last may be nil.
-func rangeAfter(last *runstate.State) plan.CursorRange {
-	if last == nil {
-		return plan.CursorRange{}
-	}
-	r := plan.HistoryOf(last.Begun).CursorRange()
-	if !r.More {
-		return plan.CursorRange{}
-	}
-	return plan.CursorRange{Rows: r.Rows + last.Rows(), Rejected: r.Rejected + last.Rejected(), Filtered: r.Filtered + last.Filtered()}
 }

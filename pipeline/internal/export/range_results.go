@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -68,4 +69,26 @@ func (l *load) plus(r outcome.Result) *outcome.Result {
 		sum.Skipped, sum.Reinserted = sum.Skipped+c.Skipped, sum.Reinserted+c.Reinserted
 	}
 	return &r
+}
+
+// rangeAfter returns the totals with which the run after a commit starts. last may be nil.
+func rangeAfter(last *runstate.State) plan.CursorRange {
+	if last == nil {
+		return plan.CursorRange{}
+	}
+	r := plan.HistoryOf(last.Begun).CursorRange()
+	if !r.More {
+		return plan.CursorRange{}
+	}
+	return plan.CursorRange{Rows: r.Rows + last.Rows(), Rejected: r.Rejected + last.Rejected(), Filtered: r.Filtered + last.Filtered()}
+}
+
+// snapshotRead returns what the snapshot of a commit has exported up to that commit's position: the
+// cursor value after which it began, and the number of source records.
+func snapshotRead(commit *runstate.State) (low string, records int64) {
+	low, records = commit.Begun.Position.Low, commit.Rows()+commit.Rejected()+commit.Filtered()
+	if r := plan.HistoryOf(commit.Begun).CursorRange(); r.SharedRecords > 0 {
+		return r.SharedLow, records + r.SharedRecords
+	}
+	return low, records
 }

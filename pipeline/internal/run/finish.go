@@ -42,7 +42,11 @@ func (runner *Runner) Resume(ctx context.Context, r runstore.Entry, opts ResumeO
 		return out
 	}
 	opts.named = true
-	return warnUnfinishedLoad(runner.Finish(ctx, runner.Attach(l), opts))
+	out := runner.Finish(ctx, runner.Attach(l), opts)
+	if r.Open() && UnfinishedLoad(out) {
+		out.Warnings = append(out.Warnings, "this run was one range of a larger load, and reached "+out.State().Begun.Position.Describe()+"; run the job again to export the rest")
+	}
+	return out
 }
 
 // finishRun drives a run, releases it and returns its result. If another run committed the key, the

@@ -11,11 +11,3 @@ import (
 func UnfinishedLoad(r outcome.Result) bool {
 	return r.Code == outcome.Done && r.Outcome == runstate.Done && r.State() != nil && plan.HistoryOf(r.State().Begun).CursorRange().More
 }
-
-// warnUnfinishedLoad adds a warning to the result of a resumed range that others must follow.
-func warnUnfinishedLoad(r outcome.Result) outcome.Result {
-	if UnfinishedLoad(r) {
-		r.Warnings = append(r.Warnings, "this run was one range of a larger load, which has reached "+r.State().Begun.Position.Describe()+"; run the job again to export the rest")
-	}
-	return r
-}

@@ -13,7 +13,9 @@ func (ar *Active) review(ctx context.Context) (warnings []string) {
 		return nil
 	}
 	var written []string
-	if state.Final() && state.Totals().Rows > 0 {
+	load := ar.Plan.History.CursorRange()
+	final := state.Final() && !load.More
+	if final && load.Rows+state.Totals().Rows > 0 {
 		for _, c := range ar.Plan.OutputColumns() {
 			written = append(written, c.Name)
 		}

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -57,6 +58,41 @@ func testKills(t *testing.T, db *database) {
 		checkOneSnapshot(t, db.published(), rows)
 	}
 	t.Logf("seed %d: %d kills, %d restarted from a new snapshot, %d concurrent commits", *seed, killed, restarted, commits.Load())
+	killLoads(db, random, rows)
+}
+
+// killLoads kills a cursor job that commits ranges, at random journal records, and sometimes deletes
+// its state. No kill may cost a published row, and in the end each row must be published once.
+func killLoads(db *database, random *rand.Rand, rows int) {
+	loads := 0
+	for killed := 0; killed < *kills; loads++ {
+		if loads > 20**kills {
+			db.T.Fatal("the loads finish before they can be killed")
+		}
+		args := db.load("id", "--checkpoint-rows", "250", "--expect-rows", fmt.Sprint(rows), "--subtasks", fmt.Sprint(1+random.IntN(3)))
+		state, published := db.Path(fmt.Sprint("state/job", db.exports)), 0
+		records := func() int { return strings.Count(db.glob(state+"/*/journal"), "\n") }
+		for finished := false; !finished; {
+			last := records() + 1 + random.IntN(20)
+			p := db.Start("clinkctl", args...)
+			eventually(db.T, func() bool { return p.Exited() || killed < *kills && records() >= last })
+			_ = p.Cmd.Process.Kill() // it may have finished
+			r := db.Wait(p)
+			if finished = r.Code != -1; !finished {
+				killed++
+			}
+			before := published
+			if published = len(db.values("id")); published < before || r.Code > 0 {
+				db.T.Fatalf("seed %d: exit %d with %d rows published, after %d: %s", *seed, r.Code, published, before, r.Err)
+			}
+			if random.IntN(2) == 0 {
+				check(db.T, os.RemoveAll(state))
+			}
+		}
+		db.hasOneTo("id", rows)
+		equal(db.T, db.commits(), "[250 250 250 250 250 250 250 250]")
+	}
+	db.T.Logf("seed %d: %d kills in %d loads", *seed, *kills, loads)
 }
 
 func checkOneSnapshot(t *testing.T, published string, rows int) {

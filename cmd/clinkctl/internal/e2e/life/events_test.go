@@ -42,7 +42,7 @@ var events = map[string]event{
 	"inspect":        {2, (*life).inspect},
 }
 
-func stepNames() []string {
+func stepNames(events map[string]event) []string {
 	names := []string{idle}
 	for round := range 6 { // interleaved, because the generator favours the first elements
 		for _, name := range slices.Sorted(maps.Keys(events)) {

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	lives  = flag.Int("lives", 20, "number of lives per destination")
+	lives  = flag.Int("lives", 20, "number of lives per destination; a cursor plays a quarter as many")
 	seed   = flag.Uint64("seed", 1, "seed of the first life; 0 is random")
 	scoped = flag.Bool("scoped", false, "use replace_where in every life of a table")
 )
@@ -27,6 +27,8 @@ func TestMain(m *testing.M) {
 }
 
 func TestFiles(t *testing.T) { play(t, newDirectory, "") }
+
+func TestCursor(t *testing.T) { playCursor(t, newSQLiteSource, newDirectory) }
 
 // setup is what stays the same throughout a life.
 type setup struct {
@@ -60,23 +62,32 @@ type life struct {
 	sinks    []*sink
 	nextID   int
 	shape    shape
-	values   map[int]row // by ID
+	values   map[int]row  // by ID
+	table    *sourceTable // nil if the source is files
 }
 
-// play runs the lives. open creates the first destination of each.
+// play runs the lives of a file source. open creates the first destination of each.
 func play(t *testing.T, open func(*life, string) destination, release string) {
-	for name, value := range map[string]any{"checks": *lives, "seed": *seed, "nofailfile": true} {
+	playEvents(t, events, *lives, func(l *life) {
+		l.release = release
+		l.begin(open)
+		l.addFirstFiles()
+	})
+}
+
+func playEvents(t *testing.T, events map[string]event, count int, begin func(*life)) {
+	for name, value := range map[string]any{"checks": count, "seed": *seed, "nofailfile": true} {
 		if err := flag.Set("rapid."+name, fmt.Sprint(value)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	anyStep := rapid.Custom(func(t *rapid.T) step {
-		return step{rapid.SampledFrom(stepNames()).Draw(t, "name"), rapid.IntRange(0, 3).Draw(t, "job") / 3, rapid.IntRange(0, 39).Draw(t, "n")}
+		return step{rapid.SampledFrom(stepNames(events)).Draw(t, "name"), rapid.IntRange(0, 3).Draw(t, "job") / 3, rapid.IntRange(0, 39).Draw(t, "n")}
 	})
 	rapid.Check(t, func(t *rapid.T) {
-		l := &life{setup: rapid.Make[setup]().Draw(t, "setup"), t: t, release: release}
+		l := &life{setup: rapid.Make[setup]().Draw(t, "setup"), t: t}
 		steps := rapid.SliceOfN(anyStep, stepsPerLife, stepsPerLife).Draw(t, "steps")
-		l.begin(open)
+		begin(l)
 		for _, s := range steps {
 			if s.Name != idle {
 				t.Logf("== %v", s)
@@ -107,6 +118,9 @@ func (l *life) begin(open func(*life, string) destination) {
 	for region, name := range []string{"even", "odd"} {
 		l.jobs = append(l.jobs, &job{names: []string{name}, region: region, glob: "*.csv", checkpoints: l.Chained})
 	}
+}
+
+func (l *life) addFirstFiles() {
 	l.addFile(l.jobs[0], false)
 	if l.release != "" {
 		l.releasedRun(nil, 0)
@@ -140,9 +154,13 @@ func (j *job) name() string { return j.names[len(j.names)-1] }
 func (l *life) jobFile(j *job) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "name: %s\nwhere: region = %d%s\ncheckpoint: {rows: 2}\ncommit_wait: 0s\n", j.name(), j.region, j.filter)
-	source := "{key}.csv"
-	if !l.Keyed {
-		source = j.glob
+	source := fmt.Sprintf("path: '%s/{key}.csv', format: csv", l.checkout)
+	switch {
+	case l.table != nil:
+		source = fmt.Sprintf("path: '%s', table: s", l.table.url())
+		text.WriteString(l.table.settings())
+	case !l.Keyed:
+		source = fmt.Sprintf("path: '%s/%s', format: csv", l.checkout, j.glob)
 		text.WriteString("incremental: files\n")
 	}
 	fmt.Fprintf(&text, "commit: %s\n", map[bool]string{true: "checkpoint", false: "run"}[j.checkpoints && !l.scopes.used])
@@ -151,7 +169,7 @@ func (l *life) jobFile(j *job) string {
 		columns = ""
 		text.WriteString("on_schema_change: evolve\n")
 	}
-	fmt.Fprintf(&text, "source: {path: '%s/%s', format: csv%s}\nsinks:\n", l.checkout, source, columns)
+	fmt.Fprintf(&text, "source: {%s%s}\nsinks:\n", source, columns)
 	for i, s := range l.sinks {
 		settings := s.settings(l.Keyed && l.Dated)
 		if i == 0 && l.scopes.used {

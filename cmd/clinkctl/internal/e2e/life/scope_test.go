@@ -7,7 +7,7 @@ type scopes struct {
 }
 
 func (l *life) chooseScopes() {
-	if isTable := !l.sinks[0].deletes(); isTable && (*scoped || l.Keyed && l.IDs&2 != 0) {
+	if isTable := !l.sinks[0].deletes(); isTable && l.table == nil && (*scoped || l.Keyed && l.IDs&2 != 0) {
 		l.Keyed, l.scopes = true, scopes{planned: true, used: l.IDs&4 == 0}
 	}
 }
@@ -15,6 +15,9 @@ func (l *life) chooseScopes() {
 func (l *life) fixedColumns() []string {
 	if l.scopes.planned {
 		return []string{"id", "region", "batch"}
+	}
+	if l.table != nil {
+		return []string{"id", "region", "item"}
 	}
 	return []string{"id", "region"}
 }

@@ -32,7 +32,8 @@ func TestS3(t *testing.T) {
 
 func TestPostgres(t *testing.T) {
 	t.Setenv("PGPASSWORD", "test-secret")
-	play(t, newPostgresTable, "")
+	t.Run("Files", func(t *testing.T) { play(t, newPostgresTable, "") })
+	t.Run("Cursor", func(t *testing.T) { playCursor(t, newPostgresSource, newPostgresTable) })
 }
 
 func TestIceberg(t *testing.T) { play(t, newIcebergTable, "") }
@@ -113,9 +114,23 @@ func (p *postgresTable) sql(statement string) (values []string) {
 }
 
 func (p *postgresTable) settings(bool) string {
-	return fmt.Sprintf("to: '%s&connect_timeout=%d', table: t, create_table: true, postgres: {two_phase: '%s'}",
-		postgresURL(p.database), 30+p.moves, []string{"on", "off"}[p.IDs%2])
+	mode := fmt.Sprintf("postgres: {two_phase: '%s'}", []string{"on", "off"}[p.IDs%2])
+	if p.upserts() {
+		mode = "mode: upsert, primary_key: [item]"
+	}
+	return fmt.Sprintf("to: '%s&connect_timeout=%d', table: t, create_table: true, %s", postgresURL(p.database), 30+p.moves, mode)
 }
+
+// postgresSource is a database of its own, which the destination's backups do not include.
+type postgresSource struct{ *postgresTable }
+
+func newPostgresSource(l *life) database {
+	return postgresSource{newPostgresTable(l, "").(*postgresTable)}
+}
+
+func (p postgresSource) url() string { return postgresURL(p.database) }
+
+func (p postgresSource) exec(statement string) { p.sql(statement) }
 
 func (p *postgresTable) exists() bool { return p.sql("SELECT to_regclass('t')")[0] != "" }
 

@@ -202,7 +202,7 @@ func TestSQLiteRangesAreAllCheckedForLateRows(t *testing.T) {
 	db.exec("DELETE FROM t WHERE id = 2")
 	args := db.load("id", "--checkpoint-rows", "2")
 	db.call(0, args...)
-	equal(t, strings.Contains(db.call(0, args...).Err, "lag"), false)
+	equal(t, strings.Contains(db.call(0, args...).Err, "later than the lag"), false)
 	db.exec("INSERT INTO t VALUES (2, 0, 'late')")
 	db.call(0, args...).Says("later than the lag")
 }

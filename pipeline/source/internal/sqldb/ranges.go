@@ -85,7 +85,7 @@ func (s *snapshot) cut(ctx context.Context, from, end *columnar.Int128, n int64)
 		}
 		v, err := printed.parse(rows[0][0])
 		if err != nil || v == nil || from != nil && v.Compare(*from) <= 0 {
-			continue // a value such as -infinity or a zero date cannot be a position
+			continue // a value such as a year BC cannot be a position
 		}
 		if next, err := s.firstAfter(ctx, v, end); err != nil || next == "" {
 			return end, err

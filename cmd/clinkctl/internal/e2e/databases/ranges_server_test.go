@@ -16,7 +16,7 @@ func TestMySQLRanges(t *testing.T) { rangeSuite(t, newMySQL) }
 func TestPostgresRangesOfInstants(t *testing.T) {
 	db, role := newPostgres(t), uniqueName()
 	db.exec("CREATE TABLE t (id int, at timestamptz, secret text)",
-		"INSERT INTO t SELECT i, '-infinity' FROM generate_series(1, 3) i",
+		"INSERT INTO t SELECT i, '0044-03-15 BC' FROM generate_series(1, 3) i",
 		"INSERT INTO t SELECT i, timestamptz '2020-01-01Z' + i * interval '1 microsecond' FROM generate_series(4, 9) i",
 		"CREATE ROLE "+role+" LOGIN PASSWORD '"+password+"'", "ALTER ROLE "+role+" SET TimeZone = 'Asia/Kathmandu'",
 		"GRANT SELECT (id, at) ON t TO "+role)

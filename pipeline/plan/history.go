@@ -19,6 +19,8 @@ type History struct {
 	Skipped  []string       `json:"skipped,omitempty"`   // files that an operator has passed
 	Moved    bool           `json:"moved,omitempty"`     // an operator has set the position,
 	From     runstate.Token `json:"from,omitempty"`      // to that of this run
+
+	Range CursorRange `json:"range,omitzero"`
 }
 
 // PartialFile is a file of which an abandoned export published only some ranges.

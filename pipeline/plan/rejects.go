@@ -27,9 +27,10 @@ func (p Plan) RejectsViolations() bool {
 	return len(p.Sinks) > 0 && p.Sinks[0].Shape[OnConstraint] == "reject"
 }
 
-// CheckRejects fails if the count exceeds MaxRejects. example may be nil.
+// CheckRejects fails if the count, with that of a load's earlier ranges, exceeds MaxRejects. example
+// may be nil.
 func (p Plan) CheckRejects(rejected int64, example *format.DataError) error {
-	if rejected <= p.MaxRejects {
+	if rejected += p.History.CursorRange().Rejected; rejected <= p.MaxRejects {
 		return nil
 	}
 	e := &format.DataError{Offset: format.Unplaced, Reason: fmt.Sprintf("%d records were rejected, but max_rejects is %d", rejected, p.MaxRejects)}

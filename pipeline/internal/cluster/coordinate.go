@@ -129,7 +129,7 @@ func (c *coordination) runSubmission(ctx context.Context, s Submission) ([]outco
 	}
 	if last.Run != "" {
 		r := node.Runner.Resume(ctx, node.Store.Entry(s.Plan.Name, last.Run), run.OptionsFor(s.Plan))
-		if r.Outcome != runstate.Aborted || !outcome.StartsOverAfter(r.State().Why) {
+		if !run.UnfinishedLoad(r) && (r.Outcome != runstate.Aborted || !outcome.StartsOverAfter(r.State().Why)) {
 			return []outcome.Result{r}, nil
 		}
 	}

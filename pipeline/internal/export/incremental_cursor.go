@@ -49,13 +49,14 @@ func (cursor) advance(ctx context.Context, n *positioner, position *history.Posi
 	}
 	if last := position.Last; last != nil {
 		if window := last.Begun.Position; window.Low != window.High {
-			rows, err := windowed.Count(ctx, window.Low, window.High)
+			after, read := snapshotRead(last)
+			rows, err := windowed.Count(ctx, after, window.High)
 			if err != nil {
 				return false, outcome.SourceFailure(err)
 			}
-			if late := rows - last.Rows() - last.Rejected() - last.Filtered(); late > 0 {
+			if late := rows - read; late > 0 {
 				n.exporter.Log.Warn("rows were committed later than the lag allows and were not exported; increase --lag and export them separately",
-					"rows", late, "after", window.Low, "through", window.High)
+					"rows", late, "after", after, "through", window.High)
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql/driver"
 	"errors"
+	"io"
 	"slices"
 	"strconv"
 
@@ -98,12 +99,17 @@ type rows struct {
 	result  *sqldb.Result
 	indexes []int  // of the fields in the result
 	text    []byte // never nil, which would be NULL
+
+	complete bool // the result has ended and is closed
 }
 
 func (r *rows) Append(data []byte) ([]byte, error) {
 	if err := r.result.Next(r.result.Values); errors.Is(err, mysql.ErrInvalidConn) {
 		return data, errors.New("the connection to the server was lost")
 	} else if err != nil {
+		if r.complete = err == io.EOF; r.complete {
+			r.result.Close()
+		}
 		return data, err
 	}
 	for _, i := range r.indexes {
@@ -117,8 +123,13 @@ func (r *rows) Append(data []byte) ([]byte, error) {
 	return data, nil
 }
 
-// Close disconnects, because closing only the result would first download the rest of it.
-func (r *rows) Close() { _ = r.db.Close() }
+// Close keeps the snapshot for another read if the result is complete. Otherwise it disconnects,
+// because closing only the result would first download the rest of it.
+func (r *rows) Close() {
+	if !r.complete {
+		_ = r.db.Close()
+	}
+}
 
 // Server error numbers.
 const (

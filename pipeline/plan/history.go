@@ -24,6 +24,7 @@ type History struct {
 	// For a cursor.
 	Losses   []cursorcheck.Loss `json:"losses,omitempty"`   // found since an operator last set the position
 	Accepted string             `json:"accepted,omitempty"` // see cursorcheck.Position
+	Range    CursorRange        `json:"range,omitzero"`
 }
 
 // PartialFile is a file of which an abandoned export published only some ranges.

@@ -59,10 +59,11 @@ func (n *positioner) recount(ctx context.Context, windowed source.Windowed, last
 	if last == nil || last.Begun.Position.Low == last.Begun.Position.High {
 		return nil
 	}
-	window := last.Begun.Position
-	rows, err := windowed.Count(ctx, window.Low, window.High)
-	if late := rows - last.Rows() - last.Rejected() - last.Filtered(); err == nil && late > 0 {
-		n.addLoss(cursorcheck.Loss{Kind: cursorcheck.LateRows, Rows: late, After: window.Low, Through: window.High})
+	high := last.Begun.Position.High
+	low, read := snapshotRead(last)
+	rows, err := windowed.Count(ctx, low, high)
+	if late := rows - read; err == nil && late > 0 {
+		n.addLoss(cursorcheck.Loss{Kind: cursorcheck.LateRows, Rows: late, After: low, Through: high})
 	}
 	return err
 }

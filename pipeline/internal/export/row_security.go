@@ -29,7 +29,7 @@ func (n *newRun) reviewSource(ctx context.Context) error {
 
 // warnAboutSource logs what the source may have left out.
 func (n *newRun) warnAboutSource() {
-	if reviewer, ok := n.request.Source.(features.SourceReviewer); ok {
+	if reviewer, ok := n.request.Source.(features.SourceReviewer); ok && !n.continues {
 		for _, w := range reviewer.Review() {
 			n.exporter.Log.Warn(w.Detail + "; " + w.Fix)
 		}

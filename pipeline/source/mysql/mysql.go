@@ -131,6 +131,8 @@ type rows struct {
 	indexes []int  // of the fields in the result
 	text    []byte // never nil, which would be NULL
 	flagged bool   // the result's first column is the condition of ambiguous
+
+	complete bool // the result has ended and is closed
 }
 
 func (r *rows) Append(data []byte) ([]byte, error) {
@@ -160,13 +162,19 @@ func (r *rows) Append(data []byte) ([]byte, error) {
 // finish asks the server whether the result was complete.
 func (r *rows) finish() error {
 	r.result.Close()
+	r.complete = true
 	warnings, err := r.db.serverWarnings(r.ctx)
 	r.db.pending.add(warnings...)
 	return err
 }
 
-// Close disconnects, because closing only the result would first download the rest of it.
-func (r *rows) Close() { _ = r.db.Close() }
+// Close keeps the snapshot for another read if the result is complete. Otherwise it disconnects,
+// because closing only the result would first download the rest of it.
+func (r *rows) Close() {
+	if !r.complete {
+		_ = r.db.Close()
+	}
+}
 
 // Server error numbers.
 const (

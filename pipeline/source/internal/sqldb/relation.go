@@ -35,7 +35,7 @@ type Relation struct {
 	Query  string   // with placeholders
 	Args   []string // one per placeholder
 	Filter string
-	Order  string // an ORDER BY list; set only with a Filter
+	Order  string // what follows ORDER BY; set only with a Filter
 }
 
 // Where returns the relation restricted by a condition, which may be empty.

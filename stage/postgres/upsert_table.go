@@ -90,11 +90,12 @@ func (t *keyedTable) execute(ctx context.Context, conn *pgconn.PgConn, sql strin
 	return cmp.Or(err, closed)
 }
 
-// batch returns a FROM item with the columns c0, c1, ... and, if numbered, the position n.
+// batch returns a FROM item with the columns c0, c1, ... and, if numbered, the position n. The
+// subqueries hide its size from the planner, which would otherwise scan the table for every batch.
 func (t *keyedTable) batch(width int, numbered bool) string {
-	list := upsert.Join(t.arrays[:width], ", ", func(i int, _ array) string { return fmt.Sprintf("unnest($%d) c%d", i+1, i) })
+	list := upsert.Join(t.arrays[:width], ", ", func(i int, _ array) string { return fmt.Sprintf("unnest((SELECT $%d)) c%d", i+1, i) })
 	if numbered {
-		list += ", generate_series(0, cardinality($1) - 1) n"
+		list += ", generate_series(0, cardinality((SELECT $1)) - 1) n"
 	}
 	return "(SELECT " + list + ") b"
 }

@@ -23,14 +23,14 @@ type Checker interface {
 // set the position.
 type Position struct {
 	Low, High string
-	Accepted  string        // the source's highest value when an operator set High above it
+	Accepted  string        // Regression.Highest when an operator set High above it
 	Age       time.Duration // of the commit's snapshot
 }
 
 // Regression is a source that is behind a position.
 type Regression struct {
 	Kind    Kind   // Regressed or AheadOfClock
-	Highest string // for Regressed, the source's highest value
+	Highest string // the source's highest value, or the server's time
 	Reused  bool   // new rows can receive values that the position has passed
 }
 

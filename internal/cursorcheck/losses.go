@@ -40,5 +40,5 @@ func (l Loss) String() string {
 	if l.After != "" {
 		span = "after " + l.After + " and " + span
 	}
-	return fmt.Sprintf("the job has missed %s with a cursor value %s, committed later than the lag allows", rows, span)
+	return fmt.Sprintf("the job has missed at least %s with a cursor value %s, committed later than the lag allows", rows, span)
 }

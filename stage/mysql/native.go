@@ -15,17 +15,21 @@ import (
 const label = `'(?:[^'\\]|''|\\[\\0nr])*'`
 
 // definition matches a source's type. Only the parts that it captures are put in a statement.
-var definition = regexp.MustCompile(`^([a-z]+[46]?)(\((?:\d+(?:,\d+)?|` + label + `(?:,` + label + `)*)\))?((?: unsigned)?(?: zerofill)?)(?: /\*[^*]*\*/)?(?: COLLATE (\w+))?$`)
+var definition = regexp.MustCompile(`^([a-z]+[46]?)(\((?:\d+(?:,\d+)?|` + label + `(?:,` + label + `)*)\))?((?: unsigned)?(?: zerofill)?)(?: /\*[^*]*\*/)?(?: COLLATE (\w+))?( KEY)?$`)
 
 // nativeType is the type of a column that comes from MySQL or MariaDB. It is zero for others.
-type nativeType struct{ base, arguments, attributes, collation string }
+type nativeType struct {
+	base, arguments, attributes, collation string
+
+	key bool // the column is in a unique key of the source
+}
 
 func parseNative(n columnar.Native) nativeType {
 	m := definition.FindStringSubmatch(n.Type)
 	if n.Server != backendName || m == nil {
 		return nativeType{}
 	}
-	return nativeType{strings.Replace(m[1], "geomcollection", "geometrycollection", 1), m[2], m[3], m[4]}
+	return nativeType{strings.Replace(m[1], "geomcollection", "geometrycollection", 1), m[2], m[3], m[4], m[5] != ""}
 }
 
 func (n nativeType) String() string { return n.base + n.arguments + n.attributes }
@@ -83,7 +87,8 @@ func withoutLengths(source upsert.Source) upsert.Source {
 }
 
 // keyDefinition is nativeDefinition for one of so many key columns, which share the 3072 bytes of an
-// index entry. Only identical strings are the same key, whatever the source's collation.
+// index entry. A key of the source keeps its collation, so that it is still the same row if its case
+// changes. In any other column, only identical strings are the same key.
 func (s *store) keyDefinition(ctx context.Context, c columnar.Column, columns int) (string, error) {
 	n := parseNative(c.Native)
 	length := integer(strings.Trim(n.arguments, "()"))
@@ -91,6 +96,9 @@ func (s *store) keyDefinition(ctx context.Context, c columnar.Column, columns in
 	case n.base == "timestamp": // it can be neither declared NULL nor left to the server's default
 		return "datetime" + n.arguments, nil
 	case strings.HasSuffix(n.base, "char") && 0 < length && length <= 768/columns:
+		if n.key {
+			return s.nativeDefinition(ctx, c.Native)
+		}
 		return "varchar" + n.arguments + " COLLATE " + s.exactCollation(), nil
 	case strings.HasSuffix(n.base, "binary") && 0 < length && length <= 3072/columns,
 		!c.Type.Kind.Spans(), slices.Contains([]string{"date", "time", "datetime", "decimal", "enum", "set", "uuid", "inet4", "inet6"}, n.base):

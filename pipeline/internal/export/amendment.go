@@ -82,8 +82,8 @@ func (n *positioner) amend(ctx context.Context, own ownSequence, kind increments
 	return position, paths, n.recordFiles(ctx, paths, &position)
 }
 
-// currentPosition is the value of --move-to that keeps a cursor where it is, and so only accepts its
-// losses. Unlike the cursor's value, it is still right after further runs.
+// currentPosition is the value of --move-to that accepts a cursor's losses and continues with the
+// rows that are written from now on. Unlike a cursor value, it is still right after further runs.
 const currentPosition = "current"
 
 // move returns the position that --move-to names.
@@ -94,7 +94,10 @@ func (n *positioner) move(ctx context.Context, own ownSequence, kind increments)
 			return position, err
 		}
 		n.history.Losses = nil
-		return position, n.checkCursorValue(ctx, position.High)
+		if err = n.checkCursorValue(ctx, position.High); n.history.Accepted != "" {
+			position.High, n.history.Accepted = n.history.Accepted, ""
+		}
+		return position, err
 	}
 	if own.open() {
 		if err := n.settleIfIntact(ctx, own.Key, own.Mark); err != nil {

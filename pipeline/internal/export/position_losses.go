@@ -40,7 +40,7 @@ func (n *positioner) checkRegression(ctx context.Context, checker cursorcheck.Ch
 		return err
 	}
 	if n.previous == nil { // the user has chosen it
-		n.exporter.Log.Warn("the starting position is above the source's highest cursor value, so new rows up to it will not be exported", "highest", behind.Highest, "position", position.High)
+		n.exporter.Log.Warn("the starting position is above the source's highest cursor value or its clock, so new rows up to it will not be exported", "highest", behind.Highest, "position", position.High)
 		position.Accepted = behind.Highest
 		return nil
 	}
@@ -91,7 +91,7 @@ func (exporter *Exporter) reportCursor(req Request, r *outcome.Result) {
 	}
 	r.Losses, r.Held = found.losses, found.held
 	for _, loss := range found.losses {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("%s. To export the range again, which duplicates the rows that a destination has unless they are upserted, run `%s`. To accept this instead, run `%s`",
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s. To export the range again, which duplicates the rows that a destination has unless they are upserted, run `%s`. To accept this and continue with the rows written from now on, run `%s`",
 			loss, exporter.amend("--move-to", repairFrom(found.losses)), exporter.amend("--move-to", currentPosition)))
 	}
 }

@@ -14,11 +14,11 @@ import (
 )
 
 // reviewSource records whether a row-level security policy applies to the run, and stops it if
-// that would delete rows. Otherwise it logs the source's warnings. The sinks must be open.
+// that would lose rows. Otherwise it logs the source's warnings. The sinks must be open.
 func (n *newRun) reviewSource(ctx context.Context) error {
 	p := &n.request.Plan
 	p.Source.RowSecurity = rowSecurityOf(*p, n.request.Source)
-	if p.Source.RowSecurity == plan.RowSecurityActive && (p.DeletesAbsentRows() || len(n.begun.Supersedes) > 0) {
+	if p.Source.RowSecurity == plan.RowSecurityActive && (losesHiddenRows(*p) || len(n.begun.Supersedes) > 0) {
 		if err := n.exporter.refuseNewPolicy(ctx, *p, n.sinks); err != nil {
 			return err
 		}
@@ -39,13 +39,16 @@ func (n *newRun) warnAboutSource() {
 // CheckRowSecurity returns the error with which a new row-level security policy would stop a run
 // of p, given a source that has been split. It modifies nothing.
 func (exporter *Exporter) CheckRowSecurity(ctx context.Context, p plan.Plan, src source.Source) error {
-	if rowSecurityOf(p, src) != plan.RowSecurityActive || !p.DeletesAbsentRows() {
+	if rowSecurityOf(p, src) != plan.RowSecurityActive || !losesHiddenRows(p) {
 		return nil
 	}
 	at, _ := exporter.openExisting(ctx, p.RowSinks()) // the checks of the sinks report the error
 	defer at.close()
 	return exporter.refuseNewPolicy(ctx, p, at.open)
 }
+
+// losesHiddenRows reports whether a run deletes the rows that it cannot see, or moves a cursor past them.
+func losesHiddenRows(p plan.Plan) bool { return p.DeletesAbsentRows() || p.Source.Cursor != nil }
 
 func rowSecurityOf(p plan.Plan, src source.Source) plan.RowSecurity {
 	secured, ok := src.(features.RowSecured)
@@ -86,16 +89,21 @@ func (exporter *Exporter) refuseNewPolicy(ctx context.Context, p plan.Plan, open
 		case then.Source.RowSecurity == plan.RowSecurityAccepted:
 			return nil
 		case then.Source.RowSecurity == plan.RowSecurityNone:
-			return outcome.Failf(outcome.Usage, "", "a row-level security policy now applies to the source, but none did in run %s, so this run would delete "+
-				"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to delete them", s.Begun.Export())
+			verb := "delete"
+			if p.Source.Cursor != nil {
+				verb = "permanently skip"
+			}
+			return outcome.Failf(outcome.Usage, "", "a row-level security policy now applies to the source, but none did in run %s, so this run would %s "+
+				"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s them", s.Begun.Export(), verb)
 		}
 	}
 	return nil
 }
 
-// mayBeSameJob also matches a job whose generated name has changed with the role in its URL.
+// mayBeSameJob also matches a job whose generated name has changed with the role in its URL or,
+// if this run deletes rows whichever job wrote them, with its query.
 func mayBeSameJob(p, then plan.Plan, b *runstate.Begun) bool {
 	v := run.Ownership(p, b)
-	sameRelation := then.Source.Table == p.Source.Table && then.Source.Query == p.Source.Query
-	return !v.OtherValue && (v.Relation != ownership.Foreign || v.Unnamed && sameRelation)
+	sameRows := then.Source.Table == p.Source.Table && then.Source.Query == p.Source.Query || p.DeletesAbsentRows()
+	return !v.OtherValue && (v.Relation != ownership.Foreign || v.Unnamed && sameRows)
 }

@@ -163,8 +163,8 @@ func (k evolution) compareTable(now []columnar.Column, table []stage.TableColumn
 		}
 		if t, ok := widen.Number(own.Type, need); ok && !t.Equal(own.Type) {
 			wider.To, wider.change.Type = t.String(), t
-		} else if own.Length > 0 && c.Sample != nil && c.Sample.Length > own.Length {
-			wider.To, wider.change.Type, wider.change.Length = fmt.Sprintf("%d characters", c.Sample.Length), own.Type, c.Sample.Length
+		} else if length := lengthOf(c); own.Length > 0 && length > own.Length {
+			wider.To, wider.change.Type, wider.change.Length = fmt.Sprintf("%d characters", length), own.Type, length
 		} else {
 			continue
 		}

@@ -3,7 +3,9 @@ package schema
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -135,4 +137,17 @@ func (r *resolution) mentionNumbers(columns []nativeColumn) {
 				c.Name, format.TypeFlag(c.Name, columnar.Type{Kind: columnar.Decimal, Precision: columnar.MaxPrecision, Scale: 9})))
 		}
 	}
+}
+
+var varchar = regexp.MustCompile(`^(?:varchar|character varying)\((\d+)\)(?: |$)`)
+
+// lengthOf returns the characters that a column's sampled values or its database type need, or 0.
+func lengthOf(c columnar.Column) (length int) {
+	if c.Sample != nil {
+		return c.Sample.Length
+	}
+	if m := varchar.FindStringSubmatch(c.Native.Type); m != nil {
+		length, _ = strconv.Atoi(m[1])
+	}
+	return length
 }

@@ -32,7 +32,7 @@ func resultType(typeName string, precision, scale int64) columnar.Native {
 
 // NativeTypes implements sqldb.NativeTyper.
 func (db *database) NativeTypes(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (types []columnar.Native, err error) {
-	var columns [][]string // name, type, collation, ...
+	var columns [][]string // name, type, collation, nullable, key, ...
 	if r.Table != "" {
 		if columns, err = db.Query(ctx, "SHOW FULL COLUMNS FROM "+r.Table); err != nil {
 			return nil, err
@@ -43,6 +43,9 @@ func (db *database) NativeTypes(ctx context.Context, r sqldb.Relation, fields []
 		if i := slices.IndexFunc(columns, func(c []string) bool { return c[0] == f.Name }); i >= 0 && t.Family == "" {
 			if t.Type = columns[i][1]; columns[i][2] != "" {
 				t.Type += " COLLATE " + columns[i][2]
+				if key := columns[i][4]; key == "PRI" || key == "UNI" {
+					t.Type += " KEY"
+				}
 			}
 		}
 		types = append(types, t)

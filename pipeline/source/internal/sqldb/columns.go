@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -97,4 +99,21 @@ func (d filteredDecoder) Decode(ctx context.Context, block source.Block, out *co
 		e.Advice = cmp.Or(e.Advice, "correct the value") + "; --where applies only after a row is read, so to leave this one out, put the condition in --query"
 	}
 	return rejected, err
+}
+
+// checkReadable fails if the role lacks the privilege on a selected column. PostgreSQL describes such
+// columns without an error.
+func (s *snapshot) checkReadable(ctx context.Context) error {
+	if s.dialect != Postgres || s.relation.Table == "" {
+		return nil
+	}
+	var list []string
+	for _, f := range s.selected {
+		list = append(list, s.dialect.Quote(f.Name))
+	}
+	_, err := s.db.Query(ctx, s.relation.Select(list...)+" LIMIT 0")
+	if dbconn.Permanent(err) {
+		return fmt.Errorf("%w; list the columns that the role may read with --columns, or grant the others", err)
+	}
+	return err
 }

@@ -25,13 +25,13 @@ func (s *snapshot) CheckPosition(ctx context.Context, p cursorcheck.Position) (_
 	// clock, so all that is known is that a range had rows.
 	exported := c.compare(">=", high)
 	if c.kind != columnar.Int64 {
-		if p.Low == p.High {
+		if p.Accepted != "" {
 			return nil, nil
 		}
-		if ahead, err := s.aheadOfClock(ctx, high); err != nil || ahead {
-			return &cursorcheck.Regression{Kind: cursorcheck.AheadOfClock}, err
+		if past, err := s.past(ctx); err != nil || below(past, high) {
+			return &cursorcheck.Regression{Kind: cursorcheck.AheadOfClock, Highest: c.text(past), Reused: true}, err
 		}
-		if low == nil {
+		if low == nil || p.Low == p.High {
 			return nil, nil
 		}
 		exported = c.compare(">", low)
@@ -53,12 +53,12 @@ func (s *snapshot) CheckPosition(ctx context.Context, p cursorcheck.Position) (_
 	return &cursorcheck.Regression{Kind: cursorcheck.Regressed, Highest: c.text(highest), Reused: c.kind == columnar.Int64}, nil
 }
 
-// aheadOfClock reports whether a row that is written now would have a value up to position.
-func (s *snapshot) aheadOfClock(ctx context.Context, position *columnar.Int128) (bool, error) {
+// past returns the highest value of a time cursor that a row which is written now cannot have.
+func (s *snapshot) past(ctx context.Context) (*columnar.Int128, error) {
 	clock := s.db.Horizon
 	if server, ok := s.db.(Server); ok {
 		clock = server.Clock
 	}
 	now, err := clock(ctx)
-	return below(s.cursor.before(now), position), err
+	return s.cursor.before(now), err
 }

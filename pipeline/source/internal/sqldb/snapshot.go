@@ -154,6 +154,9 @@ func (s *snapshot) Split(ctx context.Context) (splits []runstate.Split, err erro
 	if err := s.begin(ctx); err != nil {
 		return nil, s.failed(err)
 	}
+	if err := s.checkReadable(ctx); err != nil {
+		return nil, s.failed(err)
+	}
 	if err := s.orderRows(ctx); err != nil {
 		return nil, s.failed(err)
 	}

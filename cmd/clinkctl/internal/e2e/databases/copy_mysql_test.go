@@ -137,3 +137,14 @@ func TestMySQLZeroDates(t *testing.T) {
 	c.WriteFile("zero.csv", "id,c0\n1,0000-00-00\n")
 	c.call(65, "run", "--from", c.Path("zero.csv"), "--to", c.to, "--table", c.create("loaded")).Says("cannot be stored exactly")
 }
+
+func TestMySQLCopyKeepsKeyCollation(t *testing.T) {
+	t.Parallel()
+	db := newMySQL(t)
+	db.exec("CREATE TABLE t (email varchar(20) COLLATE utf8mb4_general_ci PRIMARY KEY)", "INSERT INTO t VALUES ('a')")
+	for _, email := range []string{"Bob@example.com", "bob@example.com"} {
+		db.exec("UPDATE t SET email = '" + email + "'")
+		db.call(0, "run", "--from", db.url, "--from-table", "t", "--to", db.url, "--table", "copied", "--create-table", "--mode", "upsert", "--primary-key", "email")
+		equal(t, db.client("SELECT email FROM copied"), email)
+	}
+}

@@ -121,3 +121,22 @@ func suggestion(t *testing.T, message, from string, n int) []string {
 	}
 	return []string{flags[n][1], strings.Trim(flags[n][2], "'")}
 }
+
+func TestPostgresCopyFollowsVarchar(t *testing.T) {
+	testCopyFollowsVarchar(t, newPostgres(t), "ALTER name TYPE")
+}
+
+func TestMySQLCopyFollowsVarchar(t *testing.T) { testCopyFollowsVarchar(t, newMySQL(t), "MODIFY name") }
+
+func testCopyFollowsVarchar(t *testing.T, db *database, alter string) {
+	t.Parallel()
+	db.exec("CREATE TABLE t (name varchar(3))", "INSERT INTO t VALUES ('abc')")
+	job := []string{"run", "--from", db.url, "--from-table", "t", "--to", db.url, "--table", "copied", "--create-table", "--mode", "replace"}
+	db.call(0, job...)
+	db.exec("ALTER TABLE t " + alter + " varchar(6)")
+	db.call(0, job...)
+	db.exec("UPDATE t SET name = 'abcdef'")
+	db.call(65, job...)
+	db.call(0, append(job, "--on-schema-change", "evolve")...)
+	equal(t, db.client("SELECT name FROM copied"), "abcdef")
+}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,7 +19,7 @@ func testLateRows(t *testing.T, db *database) {
 	j.run("1 4")
 	j.reports(0)
 	db.exec("INSERT INTO t VALUES (2), (3)")
-	j.run("1 4").Says("missed 2 rows with a cursor value after 1 and up to 4")
+	j.run("1 4").Says("missed at least 2 rows with a cursor value after 1 and up to 4")
 	j.reports(2, cursorcheck.LateRows)
 	db.exec("INSERT INTO t VALUES (6)")
 	j.run("1 4 6")
@@ -139,4 +140,23 @@ func TestSQLiteCursorText(t *testing.T) {
 	db.cursorJob("at", "1s", "--cursor-zone", "UTC", "--start-from", "2024-01-01T10:30:00Z").run("2 3 4")
 	db.exec("INSERT INTO t VALUES (5, 'yesterday')")
 	db.call(64, db.cursorJob("at", "1s", "--cursor-zone", "UTC").args...).Says(`"yesterday"`)
+}
+
+func testAcceptKeepsNewRows(t *testing.T, db *database) {
+	db.insertAt(5, time.Now().UTC().Add(-time.Hour))
+	byID, byTime := db.cursorJob("id", "1ms"), db.cursorJob("at", "1ms", "--cursor-zone", "Asia/Tokyo")
+	byID.run("5")
+	byTime.run("5")
+	db.exec("UPDATE t SET id = 1")
+	byTime.args[slices.Index(byTime.args, "Asia/Tokyo")] = "UTC"
+	for _, j := range []*cursorJob{byID, byTime} {
+		j.run("5")
+		j.accept()
+	}
+	db.insertAt(2, time.Now().UTC())
+	byID.run("2 5")
+	byID.reports(0)
+	eventually(t, func() bool { return strings.Contains(db.call(0, byTime.args...).Out, "1 row") })
+	byTime.run("2 5")
+	byTime.reports(0)
 }

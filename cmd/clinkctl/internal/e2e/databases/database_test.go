@@ -45,7 +45,7 @@ func suite(t *testing.T, create func(*testing.T) *database) {
 		"BadRows": testBadRows, "Empty": testEmpty, "Commands": testCommands, "Mistakes": testMistakes,
 		"Snapshot": testSnapshot, "Kills": testKills, "Incremental": testIncremental,
 		"IntegerCursor": testIntegerCursor, "TimeCursor": testTimeCursor, "BadCursor": testBadCursor,
-		"UpsertOrder": testUpsertOrder,
+		"UpsertOrder": testUpsertOrder, "AcceptKeepsNewRows": testAcceptKeepsNewRows,
 		"LateRows": testLateRows, "RestartedCounter": testRestartedCounter, "DeletedNewestRows": testDeletedNewestRows,
 		"RestoredBackup": testRestoredBackup, "AheadOfClock": testAheadOfClock, "UnixSeconds": testUnixSeconds,
 	} {

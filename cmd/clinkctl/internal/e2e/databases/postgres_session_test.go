@@ -96,3 +96,15 @@ func TestSQLiteFullTextTable(t *testing.T) {
 	db.fails(64, "ends in _content", "--from-table", "docs")
 	equal(t, db.export("--from-table", "docs_content"), `{"docid":1,"c0body":"text"}`)
 }
+
+func TestPostgresDoctorChecksColumnGrants(t *testing.T) {
+	t.Parallel()
+	db := newPostgres(t)
+	role, url := db.newRole()
+	db.fill(1)
+	db.exec("GRANT SELECT (id) ON t TO " + role)
+	db.url = url
+	db.call(4, asDoctor(db.command("--from-table", "t"))...).Prints("--columns")
+	db.fails(64, "--columns", "--from-table", "t")
+	equal(t, db.export("--from-table", "t", "--columns", "id"), `{"id":1}`)
+}

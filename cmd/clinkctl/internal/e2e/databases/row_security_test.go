@@ -110,6 +110,7 @@ func TestPostgresNewPolicyStopsDeletes(t *testing.T) {
 		table("replaced", "--mode", "replace"),
 		table("scoped", "--replace-where", "version = 0"),
 		{"--to", db.Path("out") + "/", "--format", "ndjson", "--key", "k", "--overwrite"},
+		table("appended", "--incremental", "cursor", "--cursor", "id", "--lag", "1ms"),
 	}
 	file := []string{"--to", db.Path("one.csv"), "--replace", "ours"}
 	for _, job := range append(jobs, file) {
@@ -129,6 +130,7 @@ func TestPostgresNewPolicyStopsDeletes(t *testing.T) {
 	other, otherURL := db.newRole() // which changes the generated name of the job
 	db.exec("GRANT SELECT ON t TO " + other)
 	db.call(64, append([]string{"run", "--from", otherURL, "--from-table", "t"}, jobs[1]...)...).Says(policyRefusal)
+	db.call(64, append([]string{"run", "--from", url, "--query", "TABLE t"}, jobs[1]...)...).Says(policyRefusal)
 	equal(t, rows(), "5\t5\t5\txxxxx")
 
 	for _, job := range jobs {

@@ -52,7 +52,7 @@ func (n *positioner) firstPosition(ctx context.Context, own ownSequence, kind in
 		return position, err
 	}
 	if len(earlier.sequences)+len(earlier.unknown) > 0 || earlier.startUsed || own.taken != nil || !kind.absorb(n, &position, earlier.complete) {
-		return position, n.refuseToStart(own, earlier)
+		return position, n.refuseToStart(ctx, own, earlier)
 	}
 	if n.exportedBefore {
 		n.exporter.Log.Warn("this job has exported before, but these destinations hold no position for it, so it starts over")
@@ -129,7 +129,7 @@ type overtaken struct{ error }
 func (overtaken) Is(target error) bool { return target == stage.ErrOvertaken }
 
 // refuseToStart returns the failure for a job that may or may not continue earlier exports.
-func (n *positioner) refuseToStart(own ownSequence, earlier earlierExports) error {
+func (n *positioner) refuseToStart(ctx context.Context, own ownSequence, earlier earlierExports) error {
 	text := "this job has no position, but its destinations have earlier exports that may be its own"
 	if others := slices.Concat(earlier.unknown, runsOf(earlier.complete)); len(others) > 0 {
 		text += fmt.Sprintf(", such as run %s", slices.Max(others))
@@ -145,11 +145,11 @@ func (n *positioner) refuseToStart(own ownSequence, earlier earlierExports) erro
 		text += fmt.Sprintf("\n  to continue, if a former destination still has the commit records: clinkctl position %s --move-to %s --records URL --yes",
 			outcome.JobArguments, earlier.elsewhere)
 	}
-	return outcome.Failf(outcome.Usage, "", "%s%s", text, n.offers(earlier.sequences))
+	return outcome.Failf(outcome.Usage, "", "%s%s", text, n.offers(ctx, earlier.sequences))
 }
 
 // offers lists the commands that give the job a position.
-func (n *positioner) offers(sequences []history.Sequence) (text string) {
+func (n *positioner) offers(ctx context.Context, sequences []history.Sequence) (text string) {
 	const most = 4
 	current := slices.DeleteFunc(slices.Clone(sequences), func(q history.Sequence) bool { return q.Moved && !q.Displaced })
 	if len(current) == 0 {
@@ -160,15 +160,35 @@ func (n *positioner) offers(sequences []history.Sequence) (text string) {
 		if b := q.Mark.State().Begun; b.Position.Cursor == cursorOf(n.request.Plan) {
 			k := kinshipOf(n.request.Plan, b)
 			filter := map[bool]string{true: "the same filter", false: "another filter"}[k.filter]
-			gap := ""
+			target, gap := n.continuation(ctx, q.Mark.State())
 			if i := slices.IndexFunc(n.rowSinks, func(sink *features.Sink) bool { return !history.Wrote(b, sink) }); i >= 0 {
-				gap = ", leaving " + n.request.Plan.RowSinks()[i].To + " without the earlier rows"
+				gap += ", leaving " + n.request.Plan.RowSinks()[i].To + " without the earlier rows"
 			}
 			text += fmt.Sprintf("\n  to continue job %s (%s, %s, %s)%s: `%s`", b.Job, strings.TrimSpace(k.then.Source.Path+" "+k.then.Source.Table), filter, b.Position.Describe(), gap,
-				n.exporter.amend("--move-to", string(b.Export())))
+				n.exporter.amend("--move-to", target))
 		}
 	}
 	return text + fmt.Sprintf("\n  to export everything, which duplicates the rows that a destination already has: `%s`", n.exporter.amend("--move-to", plan.StartBeginning))
+}
+
+// continuation returns the value of --move-to that continues from a commit without skipping rows that a
+// sink has lost since, and a remark if that is not the commit itself.
+func (n *positioner) continuation(ctx context.Context, last *runstate.State) (target, remark string) {
+	output, err := n.outputOf(ctx, last)
+	if err == nil && output.Loss == "" {
+		return string(last.Begun.Export()), ""
+	}
+	var commits history.Commits
+	if err == nil {
+		commits, err = history.ReadCommits(ctx, n.rowSinks)
+	}
+	if err == nil {
+		target, err = n.latestIntact(ctx, commits, last.Begun.Run)
+	}
+	if err != nil {
+		return string(last.Begun.Export()), fmt.Sprintf(", if every destination still has its rows (%v)", err)
+	}
+	return target, ", from before the rows that " + n.request.Plan.RowSinks()[output.Sink].To + " has lost"
 }
 
 // likeness ranks the sequences that may be the job's.

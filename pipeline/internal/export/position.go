@@ -206,10 +206,20 @@ func (n *positioner) lostOutput(ctx context.Context, last *publish.Mark, at plan
 	}
 	if last == nil {
 		sequences, err := commits.Sequences(ctx, n.rowSinks)
-		return cmp.Or[error](err, outcome.Failf(outcome.NeedsIntervention, "", "%s%s", text, n.offers(sequences)))
+		return cmp.Or[error](err, outcome.Failf(outcome.NeedsIntervention, "", "%s%s", text, n.offers(ctx, sequences)))
 	}
+	target, err := n.latestIntact(ctx, commits, last.Run)
+	if err != nil {
+		return err
+	}
+	return outcome.Failf(outcome.NeedsIntervention, n.exporter.amend("--move-to", target),
+		"%s. Move the position back, and the next run exports the missing rows from the source, if it still has them", text)
+}
+
+// latestIntact returns the value of --move-to for the latest commit up to last that every sink still has.
+func (n *positioner) latestIntact(ctx context.Context, commits history.Commits, last runstate.Token) (string, error) {
 	target, move := plan.StartBeginning, ""
-	for _, s := range commits.Lineage(last.Run) {
+	for _, s := range commits.Lineage(last) {
 		if start := s.Begun.Position.Start; start != "" && start != plan.StartNow {
 			target = start
 		}
@@ -218,7 +228,7 @@ func (n *positioner) lostOutput(ctx context.Context, last *publish.Mark, at plan
 		}
 		output, err := n.outputOf(ctx, s)
 		if err != nil {
-			return err
+			return "", err
 		}
 		if output.Loss != "" {
 			move = ""
@@ -229,7 +239,5 @@ func (n *positioner) lostOutput(ctx context.Context, last *publish.Mark, at plan
 			break
 		}
 	}
-	target = cmp.Or(move, target)
-	return outcome.Failf(outcome.NeedsIntervention, n.exporter.amend("--move-to", target),
-		"%s. Move the position back, and the next run exports the missing rows from the source, if it still has them", text)
+	return cmp.Or(move, target), nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 )
 
-// unfitValues says what becomes of the values that a field's type cannot hold.
+// unfitValues configures the handling of values that are invalid for a field's type.
 type unfitValues struct {
 	typeFlag string // declares the column as string
 	isDate   bool

@@ -44,7 +44,7 @@ var layers = []struct {
 	{"stage/namenode", []string{"runstate", "stage", "stage/options", "stage/ranged"}},
 	{"stage/webhdfs", []string{"runstate", "setting", "stage", "stage/kerberos", "stage/options", "stage/ranged", "stage/namenode"}},
 	{"stage/hdfs", []string{"runstate", "setting", "stage", "stage/kerberos", "stage/options", "stage/ranged", "stage/namenode"}},
-	{"stage/...", []string{"format/jsontext", "format/rowtext", "format/ndjson", "stage/internal/alter", "stage/internal/spool", "stage/internal/upsert", "stage/internal/blob", "columnar", "format", "runstate", "runstate/vfs", "setting", "stage", "stage/options", "stage/ranged"}},
+	{"stage/...", []string{"format/jsontext", "format/rowtext", "format/ndjson", "stage/internal/alter", "stage/internal/loadorder", "stage/internal/spool", "stage/internal/upsert", "stage/internal/blob", "columnar", "format", "runstate", "runstate/vfs", "setting", "stage", "stage/options", "stage/ranged"}},
 	{"publish", []string{"columnar", "format", "runstate", "runstate/vfs", "stage"}},
 	{"pipeline", []string{"columnar", "format", "runstate", "runstate/vfs", "stage", "publish"}},
 	{"pipeline/internal/sqlparse", []string{"columnar"}},
@@ -54,13 +54,14 @@ var layers = []struct {
 	{"pipeline/internal/sourcefiles", []string{"format", "runstate", "stage"}},
 	{"pipeline/internal/ownership", []string{"runstate", "pipeline/plan"}},
 	{"internal/features", []string{"columnar", "format", "runstate", "stage"}},
+	{"pipeline/internal/tableset", []string{"runstate", "stage", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/internal/streams", []string{"runstate", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/internal/runindex", []string{"runstate", "runstate/vfs"}},
 	{"pipeline/internal/readback", []string{"columnar", "format", "runstate"}},
 	{"internal/rehearse", []string{"runstate", "stage"}},
 	{"pipeline/internal/task", []string{"format/jsontext", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/job", []string{"pipeline/internal/sourcefiles", "pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "setting", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
-	{"pipeline/source/...", []string{"pipeline/internal/sourcefiles", "pipeline/internal/sqlparse", "pipeline/source/stream", "setting", "format/jsontext", "pipeline/source/files", "pipeline/source/internal/sqldb", "columnar", "format", "runstate", "runstate/vfs", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
+	{"pipeline/source/...", []string{"pipeline/internal/sourcefiles", "pipeline/internal/sqlparse", "pipeline/source/stream", "setting", "format/jsontext", "pipeline/source/files", "pipeline/source/internal/sqldb", "pipeline/internal/tableset", "columnar", "format", "runstate", "runstate/vfs", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
 	{"cmd/clinkctl/internal/ui", []string{"runstate", "runstate/vfs", "pipeline"}},
 	{"cmd/clinkctl/internal/config", []string{"format", "setting", "pipeline/job", "cmd/clinkctl/internal/wiring", "cmd/clinkctl/internal/ui"}},
 	{"cmd/clinkctl/internal/status", []string{"runstate", "runstate/vfs", "stage", "pipeline", "pipeline/plan", "cmd/clinkctl/internal/ui"}},
@@ -76,7 +77,7 @@ var (
 	coordinator     = []string{"outcome", "process", "runstore", "sinks", "history", "attempts", "schema", "run", "repair", "export", "cluster"}
 	commands        = []string{"retention", "verify", "gc", "doctor"}
 	coordinatorBase = []string{"columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source",
-		"pipeline/internal/ownership", "pipeline/internal/readback", "pipeline/internal/runindex", "pipeline/internal/sourcefiles", "pipeline/internal/streams", "pipeline/internal/task"}
+		"pipeline/internal/ownership", "pipeline/internal/readback", "pipeline/internal/runindex", "pipeline/internal/sourcefiles", "pipeline/internal/streams", "pipeline/internal/tableset", "pipeline/internal/task"}
 )
 
 // only says who may import a module that is kept in one place.

@@ -55,6 +55,8 @@ type Backend struct {
 	Columns func(ctx context.Context, at Place, inferred []columnar.Column) ([]columnar.Column, error)
 	// Tables is nil if the backend has no tables whose columns can be read.
 	Tables Tables
+	// TableSets is nil if a record backend cannot receive many tables in one run.
+	TableSets TableSets
 	// Diagnose checks what a record sink needs for commit and recovery, and reports every problem. It
 	// works before the first run and leaves nothing behind. schema is nil if the source is unreadable.
 	Diagnose func(ctx context.Context, at Place, schema *columnar.Schema) Diagnosis
@@ -86,6 +88,11 @@ type Place struct {
 	Spool  string                                              // directory or URL for spool files; it may not exist yet
 	// SpoolBackend is the backend of Spool, if that is a URL.
 	SpoolBackend *Backend
+
+	// For a run that exports many tables; see TableSets. At a file store, the root is a directory, and
+	// the members are in it or below it.
+	Tables string `json:",omitempty"` // set in a root: the template of its members' names
+	Under  string `json:",omitempty"` // set in a member: the To of its root
 }
 
 // Of returns a copy of p scoped to the given run.

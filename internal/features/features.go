@@ -39,6 +39,7 @@ type Sink struct {
 	Set            stage.Set
 	Swapper        stage.Swapper
 	GroupPublisher stage.GroupPublisher
+	JointLoader    JointLoader
 	Reconciler     stage.Reconciler
 	Claimer        stage.Claimer
 	Rewinder       stage.Rewinder
@@ -122,6 +123,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.Set)
 	resolve(sink, &s.Swapper)
 	resolve(sink, &s.GroupPublisher)
+	resolve(sink, &s.JointLoader)
 	resolve(sink, &s.Reconciler)
 	resolve(sink, &s.Claimer)
 	resolve(sink, &s.Rewinder)

@@ -20,6 +20,9 @@ type Source struct {
 	Connector string `json:"connector,omitempty"`
 	Table     string `json:"table,omitempty"`
 	Query     string `json:"query,omitempty"` // with its template variables unexpanded
+	// Tables holds the patterns that select many tables, instead of Table or Query.
+	Tables        []string `json:"tables,omitempty"`
+	ExcludeTables []string `json:"exclude_tables,omitempty"`
 	// Params holds the variables for a query or command, except those that derive from the run ID.
 	Params map[string]string `json:"params,omitempty"`
 	Cursor *Cursor           `json:"cursor,omitempty"`

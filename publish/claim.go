@@ -23,6 +23,8 @@ type claim struct {
 	Sinks []string `json:"sinks,omitempty"`
 	Slot  int      `json:"slot,omitempty"`
 	To    []string `json:"to,omitempty"` // for messages
+	// Member is set if the claim is at one of many tables, and Sinks are their roots.
+	Member bool `json:"member,omitempty"`
 }
 
 // KeyTakenError reports that a run with a different set of sinks holds the key at one of ours.
@@ -31,9 +33,15 @@ type KeyTakenError struct {
 	Again int
 	Run   runstate.Token
 	To    []string // that run's destinations, if known
+	// Member means that the run exports many tables, of which this destination is one.
+	Member bool
 }
 
 func (e *KeyTakenError) Error() string {
+	if e.Member {
+		return fmt.Sprintf("key %q belongs to run %s, which exports this destination as one of many tables under %s; use another key or destination, or run that job with --overwrite",
+			e.Key, e.Run, strings.Join(e.To, " and "))
+	}
 	where := "has already exported to one of these destinations"
 	if len(e.To) > 0 {
 		where = "exports to " + strings.Join(e.To, " and ")
@@ -79,7 +87,7 @@ func (k Key) pass(ctx context.Context, last slot, tombstone bool) (err error) {
 	if c := last.claim(); c != nil {
 		home := slices.IndexFunc(k.Sinks, func(s stage.Sink) bool { return len(c.Sinks) > 0 && s.Identity() == c.Sinks[0] })
 		if home < 0 { // an address found in a note is never opened with our credentials
-			return &KeyTakenError{k.Name, k.Again, last.fence.Run, c.To}
+			return &KeyTakenError{k.Name, k.Again, last.fence.Run, c.To, c.Member}
 		}
 		q := sequence{key: k.Name, again: k.Again, sinks: c.Sinks, home: k.Sinks[home]}
 		if tombstone {
@@ -95,7 +103,7 @@ func (k Key) pass(ctx context.Context, last slot, tombstone bool) (err error) {
 	if slices.Equal(rowIdentities(b), k.own().sinks) {
 		return &ForeignMark{last.mark}
 	}
-	return &KeyTakenError{k.Name, k.Again, b.Run, rowDestinations(b)}
+	return &KeyTakenError{k.Name, k.Again, b.Run, rowDestinations(b), false}
 }
 
 func (s *Settler) key() Key {
@@ -105,8 +113,11 @@ func (s *Settler) key() Key {
 
 // isOurs reports whether c names this run's slot.
 func (s *Settler) isOurs(c *claim) bool {
-	return c != nil && c.Slot == s.state().Begun.Slot && slices.Equal(c.Sinks, s.key().own().sinks)
+	return s.key().names(c) && c.Slot == s.state().Begun.Slot
 }
+
+// names reports whether a claim, which may be nil, is for a slot of the key's own sequence.
+func (k Key) names(c *claim) bool { return c != nil && slices.Equal(c.Sinks, k.own().sinks) }
 
 // claimKey claims the key at each of several sinks, in identity order.
 func (s *Settler) claimKey(ctx context.Context) error {
@@ -141,11 +152,15 @@ func (s *Settler) fenceSlot(ctx context.Context) error {
 	if b.MarkKey() == "" || !s.state().EverCommittable() {
 		return nil
 	}
+	var claimed []stage.Sink
+	if len(k.Sinks) > 1 && b.Follows == "" { // see claimKey
+		claimed = k.Sinks
+	}
+	if b.Key != "" {
+		claimed = slices.Concat(claimed, s.Sinks[len(b.OwnSinks()):])
+	}
 	claims := map[int]int{} // slot of our claim, by sink
-	for i, sink := range k.Sinks {
-		if len(k.Sinks) == 1 || b.Follows != "" {
-			break // see claimKey
-		}
+	for i, sink := range claimed {
 		last, err := k.at(sink).last(ctx)
 		if err != nil {
 			return err
@@ -165,7 +180,7 @@ func (s *Settler) fenceSlot(ctx context.Context) error {
 		return err
 	}
 	for i, number := range claims {
-		if _, err := k.at(k.Sinks[i]).putFence(ctx, number+1, fence{Run: b.Run}); err != nil {
+		if _, err := k.at(claimed[i]).putFence(ctx, number+1, fence{Run: b.Run}); err != nil {
 			return err
 		}
 	}
@@ -173,7 +188,7 @@ func (s *Settler) fenceSlot(ctx context.Context) error {
 }
 
 func rowDestinations(b *runstate.Begun) (to []string) {
-	for _, id := range b.Sinks {
+	for _, id := range b.OwnSinks() {
 		if !id.Rejects {
 			to = append(to, id.To)
 		}
@@ -182,7 +197,7 @@ func rowDestinations(b *runstate.Begun) (to []string) {
 }
 
 func rowIdentities(b *runstate.Begun) (identities []string) {
-	for _, id := range b.Sinks {
+	for _, id := range b.OwnSinks() {
 		if !id.Rejects {
 			identities = append(identities, id.Identity)
 		}

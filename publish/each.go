@@ -17,7 +17,7 @@ func (s *Settler) each(ctx context.Context, handles []runstate.Handle, do func(c
 	return s.all(ctx, handles, do, s.stopped)
 }
 
-// all calls do for every handle: concurrently at Wide sinks, in order elsewhere. Problems do not
+// all calls do for every handle: concurrently at Wide sinks and across members, in order elsewhere. Problems do not
 // stop the other handles and are returned together as *Unfinished. Any other error stops the loop
 // once the calls in flight have returned.
 func (s *Settler) all(ctx context.Context, handles []runstate.Handle, do func(context.Context, runstate.Handle) error, stopped func() bool) error {
@@ -27,7 +27,10 @@ func (s *Settler) all(ctx context.Context, handles []runstate.Handle, do func(co
 	for i, sink := range s.Sinks {
 		turns[i] = make(chan struct{}, Width(sink))
 	}
-	halted := false
+	halted, members := false, len(s.state().Begun.Streams) > 0
+	if members {
+		group.SetLimit(max(memberWidth, Width(s.Sinks[0])))
+	}
 	for i, h := range handles {
 		if halted = stopped(); halted || within.Err() != nil {
 			break
@@ -35,7 +38,7 @@ func (s *Settler) all(ctx context.Context, handles []runstate.Handle, do func(co
 		stall.From(ctx).Advance()
 		found.at[h.ID()] = i
 		turn := turns[h.Sink]
-		if cap(turn) == 1 {
+		if cap(turn) == 1 && !members {
 			if err := found.take(do(ctx, h)); err != nil {
 				return errors.Join(err, group.Wait())
 			}

@@ -38,8 +38,13 @@ func (s *Settler) publishEnding(ctx context.Context, sink int) error {
 	if err := s.publishManifest(ctx, sink); err != nil {
 		return err
 	}
+	return s.reveal(ctx, sink, s.state().Outcome() == runstate.Done && s.state().Final())
+}
+
+// reveal does what follows a sink's manifest.
+func (s *Settler) reveal(ctx context.Context, sink int, complete bool) error {
 	to := s.state().Begun.Sinks[sink].To
-	if marker := s.ending(sink).Marker; marker != "" && s.state().Outcome() == runstate.Done && s.state().Final() {
+	if marker := s.ending(sink).Marker; marker != "" && complete {
 		if err := PutMarker(ctx, s.Sinks[sink], marker); err != nil {
 			return fmt.Errorf("%w in %s", err, to)
 		}

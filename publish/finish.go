@@ -42,6 +42,7 @@ func (s *Settler) publishAll(ctx context.Context) error {
 				}
 			}
 			announced, groups = true, s.publishGroups(ctx, slices.DeleteFunc(slices.Clone(outstanding), s.atTable))
+			s.commitJoint(ctx, outstanding, groups)
 		}
 		failed := s.each(ctx, outstanding, func(ctx context.Context, h runstate.Handle) error {
 			if err := groups[h.Sink]; err != nil {
@@ -108,7 +109,10 @@ func (s *Settler) publishRun(ctx context.Context) error {
 	if err := s.removeSuperseded(ctx); err != nil {
 		return err
 	}
-	for i := range s.Sinks {
+	if err := s.endMembers(ctx, done); err != nil {
+		return err
+	}
+	for i := range s.state().Begun.OwnSinks() {
 		if s.stopped() {
 			return ErrStopped
 		}
@@ -167,13 +171,23 @@ func (s *Settler) publishManifest(ctx context.Context, sink int) error {
 	if string(there) == ours {
 		return nil
 	}
-	m, err := ReadManifest(there)
-	if err != nil || m.Run != s.state().Begun.Run {
-		err = errors.Join(err, fmt.Errorf("%s in %s is not this run's manifest; move it away and resume", name, s.state().Begun.Sinks[sink].To))
-		return &ManifestConflict{err}
+	m, err := s.ownManifest(sink, there)
+	if err != nil {
+		return err
 	}
 	s.Log.Warn("another process has already published this run's manifest", "outcome", m.Outcome)
 	return s.fixManifest(sink, m.Outcome, there)
+}
+
+// ownManifest decodes the file that a sink has under the name of the run's manifest.
+func (s *Settler) ownManifest(sink int, text []byte) (*Manifest, error) {
+	b := s.state().Begun
+	m, err := ReadManifest(text)
+	if err != nil || m.Run != b.Run {
+		err = errors.Join(err, fmt.Errorf("%s in %s is not this run's manifest; move it away and resume", runstate.ManifestName(b.Run), b.Sinks[sink].To))
+		return nil, &ManifestConflict{err}
+	}
+	return m, nil
 }
 
 // publishedAt returns a sink's handles, except those declared lost.
@@ -207,7 +221,9 @@ func (s *Settler) fixManifest(sink int, outcome runstate.Outcome, text []byte) e
 
 // end removes leftover staged data and writes the journal's last record.
 func (s *Settler) end(ctx context.Context, ended runstate.Ended) error {
-	for i, sink := range s.Sinks {
+	var mu sync.Mutex
+	err := s.eachSink(ctx, func(ctx context.Context, i int) error {
+		sink := s.Sinks[i]
 		if claimer := features.Of(sink).Claimer; claimer != nil {
 			if err := claimer.Release(ctx, s.state().Begun.Run); err != nil {
 				return fmt.Errorf("release the claim on %s: %w", s.state().Begun.Sinks[i].To, err)
@@ -221,9 +237,15 @@ func (s *Settler) end(ctx context.Context, ended runstate.Ended) error {
 				return fmt.Errorf("roll back the transactions in %s: %w", s.state().Begun.Sinks[i].To, err)
 			} else if err != nil {
 				// Leftovers are invisible to readers and no handle refers to them.
+				mu.Lock()
 				ended.Warnings = append(ended.Warnings, fmt.Sprintf("clean up %s: %v", s.state().Begun.Sinks[i].To, err))
+				mu.Unlock()
 			}
 		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	for _, w := range ended.Warnings {
 		if w != runstate.WhyUndone && w != runstate.WhyRetracted {

@@ -19,15 +19,9 @@ func (s *Settler) publishGroups(ctx context.Context, outstanding []runstate.Hand
 		if features.Of(sink).GroupPublisher == nil || s.stopped() || !slices.ContainsFunc(outstanding, func(h runstate.Handle) bool { return h.Sink == i }) {
 			continue
 		}
-		handles, c := s.inSourceOrder(i), s.at(i)
+		handles := s.inSourceOrder(i)
 		done := stall.Wait(ctx, "publish at destination", s.state().Begun.Sinks[i].To)
-		failed[i] = s.publishGroup(ctx, sink, handles)
-		// Publishing can take long, so the retry budget starts at the first failure.
-		start, backoff := c.policy.Now(), c.policy.start()
-		for failed[i] != nil && !errors.Is(failed[i], stage.ErrRestage) && !errors.Is(failed[i], stage.ErrRejected) &&
-			!s.stopped() && c.shouldRetry(ctx, &Problem{handles[0], Unknown, failed[i]}, start, backoff) {
-			failed[i] = s.publishGroup(ctx, sink, handles)
-		}
+		failed[i] = s.retryGroup(ctx, i, handles[0], func() error { return s.publishGroup(ctx, sink, handles) })
 		done()
 	}
 	return failed
@@ -48,7 +42,12 @@ func (s *Settler) publishGroup(ctx context.Context, sink stage.Sink, handles []r
 
 // inSourceOrder returns a sink's handles in source order, except those that an operator resolved.
 func (s *Settler) inSourceOrder(sink int) (handles []runstate.Handle) {
-	units := slices.Clone(s.state().Units)
+	var units []runstate.UnitState
+	for _, u := range s.state().Units {
+		if slices.ContainsFunc(u.Handles, func(h runstate.Handle) bool { return h.Sink == sink }) {
+			units = append(units, u)
+		}
+	}
 	slices.SortStableFunc(units, func(a, b runstate.UnitState) int {
 		return slices.CompareFunc(a.Ranges, b.Ranges, func(a, b runstate.Range) int {
 			return cmp.Or(cmp.Compare(a.Split, b.Split), cmp.Compare(a.From, b.From))

@@ -51,6 +51,11 @@ type Manifest struct {
 
 	ReplaceWhere string `json:"replace_where,omitempty"` // the rows of the table that the run replaced
 
+	// In a run of many tables, a manifest is either that of one table or lists several. Rows and Bytes
+	// then count all of those, but Artifacts has only the files in the manifest's own directory.
+	Table  string          `json:"table,omitempty"`
+	Tables []ManifestTable `json:"tables,omitempty"`
+
 	// With `commit: checkpoint`, an export has one manifest per checkpoint.
 	Export     runstate.Token `json:"export,omitempty"`
 	Checkpoint int            `json:"checkpoint,omitempty"`
@@ -90,6 +95,23 @@ type LostRange struct {
 // manifest encodes a sink's manifest. It depends only on the journal, so every process that
 // finishes the run produces the same bytes.
 func manifest(s *runstate.State, sink int) (runstate.Outcome, []byte, error) {
+	var m Manifest
+	if len(s.Begun.Streams) > 0 && !s.Begun.Sinks[sink].Rejects {
+		m = newTableManifests(s).of(sink)
+	} else {
+		m = describe(s, sink)
+	}
+	data, err := m.encode()
+	return m.Outcome, data, err
+}
+
+func (m *Manifest) encode() ([]byte, error) {
+	data, err := json.MarshalIndent(m, "", "  ")
+	return append(data, '\n'), err
+}
+
+// describe returns the manifest of one sink's artifacts.
+func describe(s *runstate.State, sink int) Manifest {
 	b := s.Begun
 	m := Manifest{Format: ManifestFormat, Outcome: runstate.Done, Run: b.Run, Job: b.Job, Origin: b.Origin, Key: b.Key, Again: b.Again,
 		Guarantee: b.Guarantee, Fingerprint: b.Fingerprint, Columns: b.Columns, Artifacts: []ManifestArtifact{}}
@@ -134,8 +156,7 @@ func manifest(s *runstate.State, sink int) (runstate.Outcome, []byte, error) {
 			}
 		}
 	}
-	data, err := json.MarshalIndent(m, "", "  ")
-	return m.Outcome, append(data, '\n'), err
+	return m
 }
 
 func (m *Manifest) add(s *runstate.State, u runstate.Unit, h runstate.Handle) {
@@ -179,8 +200,7 @@ func withVersions(ctx context.Context, sink stage.Sink, text []byte, handles []r
 	if !some {
 		return text, nil
 	}
-	data, err := json.MarshalIndent(m, "", "  ")
-	return append(data, '\n'), err
+	return m.encode()
 }
 
 // ReadManifest decodes a manifest of any supported format.

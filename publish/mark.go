@@ -32,11 +32,14 @@ type Mark struct {
 // State returns the replayed journal of the mark: a fully staged, undecided run.
 func (m *Mark) State() *runstate.State { return m.state }
 
-// RowSinks returns the sinks that receive rows. The rejects sink takes no part in identifying a
-// key, because users routinely empty it.
+// RowSinks returns the sinks that identify a key: those that receive rows, or the roots of a run's
+// tables. The rejects sink takes no part, because users routinely empty it.
 func RowSinks(sinks []stage.Sink, ids []runstate.SinkID) []stage.Sink {
 	var rows []stage.Sink
 	for i, s := range sinks {
+		if ids[i].Stream > 0 {
+			break
+		}
 		if !ids[i].Rejects {
 			rows = append(rows, s)
 		}
@@ -106,7 +109,7 @@ func (m *Mark) check() error {
 	if b.Run != m.Run || b.MarkKey() != m.Key || b.Again != m.Again || b.PlanDigest != m.PlanDigest {
 		return fmt.Errorf("its header (run %s, key %q) does not match its journal (run %s, key %q) or plan", m.Run, m.Key, b.Run, b.Key)
 	}
-	if len(m.Manifests) != len(b.Sinks) {
+	if len(m.Manifests) != len(b.OwnSinks()) {
 		return fmt.Errorf("it has %d manifests for %d sinks", len(m.Manifests), len(b.Sinks))
 	}
 	for _, text := range m.Manifests {
@@ -139,7 +142,7 @@ const largeMark = 16 << 20
 func (s *Settler) putMark(ctx context.Context) (stored json.RawMessage, manifests []string, err error) {
 	b, q := s.state().Begun, s.key().own()
 	m := Mark{Format: MarkFormat, Run: b.Run, Key: b.MarkKey(), Again: b.Again, PlanDigest: b.PlanDigest}
-	for i := range b.Sinks {
+	for i := range b.OwnSinks() {
 		_, text, err := manifest(s.state(), i)
 		if err != nil {
 			return nil, nil, err
@@ -172,7 +175,7 @@ func (s *Settler) copyMark(ctx context.Context, mark any) error {
 	q, b := s.key().own(), s.state().Begun
 	for h := range s.state().Kept() {
 		sink := s.Sinks[h.Sink]
-		if h.As == "" || sink.Identity() == q.home.Identity() {
+		if h.As == "" || sink.Identity() == q.home.Identity() || b.Sinks[h.Sink].Stream > 0 { // a table's next run finds the root
 			continue
 		}
 		if err := putJSON(ctx, sink, q.name(b.Slot), mark); err != nil {

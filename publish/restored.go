@@ -70,10 +70,10 @@ func (s *Settler) nothingAtHome(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	for h := range s.state().Kept() {
-		if s.Sinks[h.Sink].Identity() != home.Identity() {
+		if s.Sinks[s.state().Begun.RootOf(h.Sink)].Identity() != home.Identity() {
 			continue
 		}
-		if e, err := home.Inspect(ctx, h); e.State == stage.Published || err != nil {
+		if e, err := s.Sinks[h.Sink].Inspect(ctx, h); e.State == stage.Published || err != nil {
 			return false, err
 		}
 	}
@@ -92,11 +92,11 @@ func (s *Settler) lostFinished(ctx context.Context) bool {
 		if err != nil || trace > Committed {
 			continue
 		}
-		for _, h := range s.publishedAt(i) {
-			if _, resolved := s.state().Resolved[h.ID()]; resolved || pending[h.ID()] {
+		for h := range s.state().Kept() {
+			if _, resolved := s.state().Resolved[h.ID()]; resolved || pending[h.ID()] || s.state().Begun.RootOf(h.Sink) != i {
 				continue
 			}
-			if e, _ := sink.Inspect(ctx, h); e.State == stage.Staged || e.State == stage.Gone && (e.NeverPublished || trace == NoTrace) {
+			if e, _ := s.Sinks[h.Sink].Inspect(ctx, h); e.State == stage.Staged || e.State == stage.Gone && (e.NeverPublished || trace == NoTrace) {
 				return true
 			}
 		}

@@ -85,13 +85,13 @@ var (
 
 func (s *Settler) state() *runstate.State { return s.Journal.State() }
 
-// at returns the committer for a sink. The retry budget is per sink: once it is exhausted, each
-// remaining artifact gets a single attempt.
+// at returns the committer for a sink. The retry budget is per sink, or per root: once it is exhausted,
+// each remaining artifact gets a single attempt.
 func (s *Settler) at(sink int) committer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.Patience
-	if s.exhausted[sink] {
+	if s.exhausted[s.state().Begun.RootOf(sink)] {
 		p.Wait = 0
 	}
 	return committer{s.Sinks[sink], p, s.Log}
@@ -103,7 +103,7 @@ func (s *Settler) unanswered(p Problem) {
 	if s.exhausted == nil {
 		s.exhausted = map[int]bool{}
 	}
-	s.exhausted[p.Handle.Sink] = p.Fate == Unknown
+	s.exhausted[s.state().Begun.RootOf(p.Handle.Sink)] = p.Fate == Unknown
 }
 
 func (s *Settler) stopped() bool {
@@ -280,7 +280,7 @@ func (s *Settler) decideByArtifact(ctx context.Context, units []surveyed) error 
 // manifestAt returns a destination that has the run's manifest, or "".
 func (s *Settler) manifestAt(ctx context.Context) (string, error) {
 	b := s.state().Begun
-	for i := range s.Sinks {
+	for i := range b.OwnSinks() {
 		_, err := s.manifests(i).Note(ctx, runstate.ManifestName(b.Run))
 		if err == nil {
 			return b.Sinks[i].To, nil
@@ -327,6 +327,9 @@ func (s *Settler) Decide(ctx context.Context) error {
 	if err := Gate(s.state()); err != nil {
 		return err
 	}
+	if err := s.loadJoint(ctx); err != nil {
+		return err
+	}
 	if err := s.Here(); err != nil {
 		return err
 	}
@@ -341,6 +344,9 @@ func (s *Settler) Decide(ctx context.Context) error {
 		return s.decide(nil)
 	}
 	if err := s.claimKey(ctx); err != nil {
+		return err
+	}
+	if err := s.claimMembers(ctx); err != nil {
 		return err
 	}
 	stored, manifests, err := s.putMark(ctx)

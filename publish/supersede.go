@@ -21,7 +21,10 @@ func (s *Settler) endIfDeleted(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	deleted := false
-	for i := range RowSinks(s.Sinks, b.Sinks) {
+	for i, id := range b.Sinks {
+		if id.Rejects || id.Stream > 0 && !deleted { // a root is noted first
+			continue
+		}
 		_, err := s.manifests(i).Note(ctx, stage.ForgottenNote(b.Run))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -49,13 +52,17 @@ func (s *Settler) removeSuperseded(ctx context.Context) error {
 		return nil
 	}
 	for _, old := range b.Supersedes {
-		for i, id := range b.Sinks {
+		err := s.eachSink(ctx, func(ctx context.Context, i int) error {
 			if s.stopped() {
 				return ErrStopped
 			}
-			if err := s.removeRun(ctx, i, old.Run, old.Files[id.Identity]); err != nil {
-				return fmt.Errorf("delete the output of replaced run %s in %s: %w", old.Run, id.To, err)
+			if err := s.removeRun(ctx, i, old.Run, old.Files[b.Sinks[i].Identity]); err != nil {
+				return fmt.Errorf("delete the output of replaced run %s in %s: %w", old.Run, b.Sinks[i].To, err)
 			}
+			return nil
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return nil

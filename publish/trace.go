@@ -134,8 +134,8 @@ func (k Key) After(ctx context.Context, sink stage.Sink, run runstate.Token) (la
 // markedRowSinks yields the sinks that keep traces of the run.
 func (s *Settler) markedRowSinks(yield func(int, stage.Sink) bool) {
 	b := s.state().Begun
-	for i, sink := range s.Sinks {
-		if b.MarkKey() != "" && !b.Sinks[i].Rejects && !yield(i, sink) {
+	for i, id := range b.OwnSinks() {
+		if b.MarkKey() != "" && !id.Rejects && !yield(i, s.Sinks[i]) {
 			return
 		}
 	}
@@ -189,6 +189,9 @@ func (s *Settler) skipFinishedSinks(ctx context.Context) (map[int]bool, error) {
 			return nil, fmt.Errorf("look for the end of the run in %s: %w", s.state().Begun.Sinks[i].To, err)
 		}
 		done[i] = outcome == runstate.Done
+	}
+	for i := range s.Sinks {
+		done[i] = done[s.state().Begun.RootOf(i)]
 	}
 	for _, h := range s.state().Outstanding() {
 		if done[h.Sink] {

@@ -37,9 +37,14 @@ type Position struct {
 	Total int          `json:"total,omitempty"`
 }
 
+// TableCursors is the Cursor of a run whose plan holds a position for each table.
+const TableCursors = "*"
+
 // Describe returns the position as shown to users.
 func (p *Position) Describe() string {
 	switch {
+	case p.Cursor == TableCursors:
+		return "one cursor value per table"
 	case p.Cursor == "":
 		return fmt.Sprintf("source files: %d", p.Total)
 	case p.High == "":

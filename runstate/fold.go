@@ -163,13 +163,16 @@ func (s *State) checkBegun(b *Begun) error {
 			return fmt.Errorf("split %d is [%d, %d)", i, sp.From, sp.To)
 		}
 	}
-	if len(b.Sinks) == 0 || b.Sinks[0].Rejects {
+	if len(b.OwnSinks()) == 0 || b.Sinks[0].Rejects {
 		return fmt.Errorf("begun without sinks for rows")
 	}
-	for i, id := range b.Sinks[:len(b.Sinks)-1] {
+	for i, id := range b.Sinks[:len(b.OwnSinks())-1] {
 		if id.Rejects {
 			return fmt.Errorf("sink %d of %d is a rejects sink but is not the last one", i, len(b.Sinks))
 		}
+	}
+	if err := checkStreams(b); err != nil {
+		return err
 	}
 	return checkChain(b)
 }
@@ -197,10 +200,10 @@ func (s *State) checkPrepared(u *Unit) error {
 	case u.Rows < 0 || u.Rejected < 0 || u.Rows+u.Rejected > 0 && len(u.Ranges) == 0:
 		return fmt.Errorf("a unit of %d rows and %d rejected records has %d ranges", u.Rows, u.Rejected, len(u.Ranges))
 	}
-	if err := s.checkHandles(u); err != nil {
+	if err := s.checkRanges(u.Ranges); err != nil {
 		return err
 	}
-	return s.checkRanges(u.Ranges)
+	return s.checkHandles(u)
 }
 
 func (s *State) checkHandles(u *Unit) error {
@@ -223,27 +226,6 @@ func (s *State) checkHandles(u *Unit) error {
 	return s.checkSinks(u, sinks)
 }
 
-// checkSinks tells whether a unit has handles where it must. One without rows has them in every sink for rows, or in none of these.
-func (s *State) checkSinks(u *Unit, has map[int]bool) error {
-	inRows := u.Rows > 0
-	for i, id := range s.Begun.Sinks {
-		inRows = inRows || !id.Rejects && has[i]
-	}
-	for i, id := range s.Begun.Sinks {
-		want := inRows
-		if id.Rejects {
-			want = u.Rejected > 0
-		}
-		if has[i] != want {
-			return fmt.Errorf("a unit of %d rows and %d rejected records has handles in %d of %d sinks", u.Rows, u.Rejected, len(has), len(s.Begun.Sinks))
-		}
-	}
-	if u.Rejected > 0 && !s.Begun.Sinks[len(s.Begun.Sinks)-1].Rejects {
-		return fmt.Errorf("a unit has %d rejected records, but the run has no rejects sink", u.Rejected)
-	}
-	return nil
-}
-
 func (s *State) checkDropped(d *Dropped) error {
 	i, ok := s.units[d.UnitID]
 	if !ok || s.Units[i].Dropped {
@@ -261,7 +243,7 @@ func (s *State) checkDecided(d *Decided) error {
 	}
 	switch d.Decision {
 	case Commit:
-		if n := len(d.Manifests); n != 0 && n != len(s.Begun.Sinks) {
+		if n := len(d.Manifests); n != 0 && n != len(s.Begun.OwnSinks()) {
 			return fmt.Errorf("decided with %d manifests for %d sinks", n, len(s.Begun.Sinks))
 		}
 		return s.Committable()
@@ -312,7 +294,7 @@ func (s *State) checkManifest(m *ManifestRecord) error {
 	if s.Decision != Commit || len(s.Outstanding()) > 0 {
 		return fmt.Errorf("a manifest before every artifact is finished")
 	}
-	if m.Sink < 0 || m.Sink >= len(s.Begun.Sinks) || DigestOf([]byte(m.Bytes)) != m.Digest {
+	if m.Sink < 0 || m.Sink >= len(s.Begun.OwnSinks()) || DigestOf([]byte(m.Bytes)) != m.Digest {
 		return fmt.Errorf("the manifest of sink %d does not match its digest", m.Sink)
 	}
 	if m.Outcome != Done && m.Outcome != Partial {
@@ -329,7 +311,7 @@ func (s *State) checkEnded(e *Ended) error {
 		return nil
 	case len(s.Outstanding()) > 0:
 		return fmt.Errorf("ended %s with artifacts outstanding", e.Outcome)
-	case len(s.Manifests) < len(s.Begun.Sinks):
+	case len(s.Manifests) < len(s.Begun.OwnSinks()):
 		return fmt.Errorf("ended %s with a manifest at %d of %d sinks", e.Outcome, len(s.Manifests), len(s.Begun.Sinks))
 	case e.Outcome != s.Outcome():
 		return fmt.Errorf("ended %q, and its manifests say %q", e.Outcome, s.Outcome())

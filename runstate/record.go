@@ -18,10 +18,11 @@ import (
 //	3  artifacts can be in folders, and several of a checkpoint
 //	4  a run can commit in a slot other than 0, be part of a chain or supersede others; artifacts
 //	   can be restaged; remote tasks can stage units
+//	5  a run can have streams
 //
-// A journal declares format 4 only if its begun record needs it. A restaged record may follow in a
+// A journal declares format 4 or 5 only if its begun record needs it. A restaged record may follow in a
 // journal of format 3 too, so that runs of earlier releases can be rebuilt.
-const Format = 4
+const Format = 5
 
 // Record is one line of a journal: when it was written, and exactly one of the others.
 type Record struct {
@@ -65,6 +66,8 @@ type Begun struct {
 	Position   *Position    `json:"position,omitempty"`
 	Supersedes []Superseded `json:"supersedes,omitempty"`
 	Workflow   *Workflow    `json:"workflow,omitempty"` // set if a cluster began the run
+
+	Streams []Stream `json:"streams,omitempty"` // set if the run exports many tables
 }
 
 // Workflow identifies the workflow that drives a run on a cluster.
@@ -75,6 +78,9 @@ type Workflow struct {
 
 // format returns the oldest journal format that can hold the record.
 func (b *Begun) format() int {
+	if len(b.Streams) > 0 {
+		return 5
+	}
 	if b.Slot > 0 || b.Sequence != "" || b.Chain != nil || len(b.Supersedes) > 0 || b.Workflow != nil {
 		return 4
 	}
@@ -111,6 +117,7 @@ type SinkID struct {
 	// Manifests is the identity of the place where its manifest goes; "" where that is the destination.
 	Manifests string `json:"manifests,omitempty"`
 	Folders   string `json:"folders,omitempty"` // pattern of those that the run's artifacts are in: dt=2026-11-30/region=*; "": none
+	Stream    int    `json:"stream,omitempty"`  // see Stream
 }
 
 // Split is a piece of the source that can be read again: positions [From, To) of a source's part.
@@ -119,6 +126,8 @@ type Split struct {
 	From int64  `json:"from"`
 	To   int64  `json:"to"`             // Unknown until a range has reached the end
 	Unit string `json:"unit,omitempty"` // of positions; "" is bytes
+
+	Stream int `json:"stream,omitempty"` // see Stream
 }
 
 // Unknown is the end of a split whose length is known only when it has been read. What is still to be read of it ends at

@@ -60,7 +60,7 @@ func markIdentity(to, name string, data []byte) (runstate.Token, string, error) 
 		if strings.TrimSuffix(sink.To, "/") == to+file {
 			return note.Run, sink.Identity, nil
 		}
-		if !sink.Rejects {
+		if !sink.Rejects && sink.Stream == 0 {
 			identities = append(identities, sink.Identity)
 		}
 	}

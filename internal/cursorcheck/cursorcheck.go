@@ -53,6 +53,7 @@ const (
 
 // Loss is a range After < cursor <= Through of which a job has missed rows, or may have.
 type Loss struct {
+	Table   string `json:"table,omitempty"` // only in the results of a job of many tables
 	Kind    Kind   `json:"kind"`
 	Rows    int64  `json:"rows,omitempty"` // a lower bound; 0 if unknown
 	After   string `json:"after,omitempty"`

@@ -26,6 +26,10 @@ func Add(losses []Loss, found Loss) (_ []Loss, added bool) {
 
 // String describes the loss to users.
 func (l Loss) String() string {
+	if table := l.Table; table != "" {
+		l.Table = ""
+		return "table " + table + ": " + l.String()
+	}
 	switch l.Kind {
 	case Regressed:
 		return fmt.Sprintf("the cursor went back, as after a restore, a restarted counter or a deletion of the newest rows: its highest value was %s, below the position %s, and new rows up to that position are not exported",

@@ -33,7 +33,11 @@ const databaseOutput = "parquet"
 // even an invalid one, and whether it is a database.
 func (d *decoding) connector(s *section, p *plan.Plan, at string) (handled, database bool) {
 	p.Source.Table, p.Source.Query = s.text("table", ""), s.text("query", "")
-	selects := s.values["table"] != nil || s.values["query"] != nil
+	p.Source.Tables, p.Source.ExcludeTables = s.tablePatterns("tables"), s.tablePatterns("exclude_tables")
+	if !d.many {
+		s.forbid([]string{"exclude_tables"}, "requires source.tables (--from-tables)")
+	}
+	selects := s.values["table"] != nil || s.values["query"] != nil || d.many
 	switch {
 	case s.value("command", setting.Text, setting.Texts) != nil:
 		if at != "" || selects {
@@ -109,10 +113,13 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 		return
 	}
 	switch table, query := s.values["table"] != nil, s.values["query"] != nil; {
+	case d.many && (table || query):
+		s.problem("tables", "cannot be combined with source.table or source.query; choose one")
+	case d.many:
 	case table && query:
 		s.problem("query", "cannot be combined with source.table; choose one")
 	case !table && !query:
-		s.problem("path", "is a database; select the rows with source.table or source.query")
+		s.problem("path", "is a database; select the rows with source.table, source.tables or source.query")
 	}
 	src.Connector, src.URL = c.Name, d.fillName(s.at("path"), at)
 	var err error
@@ -122,6 +129,9 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 	d.warnAboutURL(s.at("path"), src.URL, c.ParseURL)
 	template, _ := c.Resolve(at, d.cwd) // fails if a variable is in the host name
 	d.identify(p, cmp.Or(src.Table, "query"), cmp.Or(template, src.Path), src.Table, src.Query)
+	if d.many { // the patterns are left out, so that the job keeps its name and its exports when they change
+		d.identify(p, "tables", cmp.Or(template, src.Path), "tables")
+	}
 	table := d.fillName(s.at("table"), src.Table)
 	d.expanded.addURL(src.Path, at, d.own)
 	d.expanded.add(table, src.Table)

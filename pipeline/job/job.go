@@ -79,7 +79,7 @@ func Decode(settings map[string]any, where func(path string) Place, env Env) (*J
 	if d.cwd, err = env.Getwd(); err != nil {
 		return nil, fmt.Errorf("find the working directory: %w", err)
 	}
-	job := d.job(&section{d: d, values: settings, given: true})
+	job := d.anyJob(settings)
 	if err := d.err(); err != nil {
 		return nil, err
 	}
@@ -97,17 +97,41 @@ type decoding struct {
 	next     runstate.Token    // of a run that would begin now
 	written  map[string]string // places with names in braces, as they are written
 	expanded expansions
+	many     bool // the job has source.tables
 	problems []Problem
 	keys     []setting.Key // that were asked for
 	failed   error         // of the machine
 }
 
+// anyJob decodes a job of one table or of many.
+func (d *decoding) anyJob(settings map[string]any) *Job {
+	source, _ := settings["source"].(map[string]any)
+	d.many = source["tables"] != nil
+	top := &section{d: d, values: withoutUnusedCursorKeys(settings), given: true}
+	entries, matches := d.tableEntries(top)
+	job := d.job(top)
+	if !d.many || len(d.problems) > 0 {
+		return job
+	}
+	var rules []plan.Plan
+	for _, entry := range entries {
+		rules = append(rules, d.decodeEntry(settings, entry, &job.Plan))
+	}
+	if len(d.problems) == 0 {
+		d.manyTables(top, &job.Plan, rules, matches)
+	}
+	return job
+}
+
+// job decodes the job of one table.
 func (d *decoding) job(top *section) *Job {
 	job := &Job{}
 	p := &job.Plan
 	d.named = d.name(top)
 	d.vars(top)
-	p.Subtasks = int(top.whole("subtasks", 1, 1, maxSubtasks))
+	if p.Subtasks = int(top.whole("subtasks", 1, 1, maxSubtasks)); d.many {
+		p.Subtasks = 1 // the setting counts the readers of all tables
+	}
 	p.OnPending = plan.OnPending(top.choice("on_pending", string(plan.PendingResume), string(plan.PendingAbort)))
 	p.OnEmpty = plan.OnEmpty(top.choice("on_empty", string(plan.EmptySkip), string(plan.EmptyWrite), string(plan.EmptyFail)))
 	d.rowCounts(top, p)

@@ -18,9 +18,10 @@ func Keys(kinds []format.Kind, backends []stage.Backend) []setting.Key {
 		Stat: func(string) (vfs.Info, error) { return vfs.Info{}, fs.ErrNotExist },
 	}
 	d := &decoding{env: nowhere, where: func(string) Place { return Place{} }}
-	d.job(&section{d: d, values: map[string]any{
+	d.anyJob(map[string]any{
+		"tables": []any{map[string]any{}},
 		"source": map[string]any{"path": "/from", "columns": []any{map[string]any{}}},
 		"sinks":  []any{map[string]any{"to": "/to"}},
-	}})
+	})
 	return d.keys
 }

@@ -26,7 +26,7 @@ func (d *decoding) vars(top *section) {
 		switch {
 		case !callersName.MatchString(name):
 			s.problem(name, "invalid variable name; use lower-case letters, digits and underscores")
-		case slices.Contains(plan.Variables, name):
+		case slices.Contains(plan.Variables, name) || d.many && plan.IsTableVariable(name):
 			s.problem(name, "{%s} is a built-in variable; choose another name", name)
 		case len(plan.VariablesOf(v)) > 0:
 			s.problem(name, "invalid value %q: variables cannot contain other variables", v)
@@ -79,6 +79,12 @@ func (d *decoding) stands(at, name string) (v string, later bool) {
 	if !d.known(at, name, plan.VarKey, plan.VarJob, plan.VarRun, plan.VarDate) {
 		return "", false
 	}
+	if d.many && plan.IsTableVariable(name) {
+		if !strings.HasSuffix(at, ".to") {
+			d.problem(at, "cannot use {%s}, because all tables share this directory", name)
+		}
+		return "", true
+	}
 	if v := plan.RunVariable(name, d.next); v != "" {
 		return v, true
 	}
@@ -99,11 +105,15 @@ func (d *decoding) stands(at, name string) (v string, later bool) {
 
 // known refuses a name in braces that stands for nothing. names are those that can be there beside the caller's own.
 func (d *decoding) known(at, name string, names ...string) bool {
-	names = append(names, slices.Sorted(maps.Keys(d.own))...)
+	if names = append(slices.Clip(names), slices.Sorted(maps.Keys(d.own))...); d.many {
+		names = append(names, plan.VarSchema, plan.VarTable)
+	}
 	form, date := plan.DateFormat(name)
 	switch {
 	case date && plan.ValidDateFormat(form), slices.Contains(names, name), d.env.Loose:
 		return true
+	case plan.IsTableVariable(name):
+		d.problem(at, "unknown variable {%s}; define it with --var, or export many tables with --from-tables", name)
 	case date:
 		d.problem(at, "unsupported strftime directive in {%s}; use a format such as {date:%%Y%%m%%d}", name)
 	default:

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -25,6 +26,10 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	options := map[string]any{"table": d.fillName(s.at("table"), table), "mode": s.choice("mode", "append", "replace", "upsert"), "create_table": s.truth("create_table"),
 		"version_column": s.text("version_column", ""), "queue": s.truth("queue"), "replace_where": s.text("replace_where", "")}
 	maps.DeleteFunc(options, func(name string, _ any) bool { return s.values[name] == nil })
+	template, _ := options["table"].(string)
+	if d.many {
+		template, options["table"] = cmp.Or(template, "{"+plan.VarTable+"}"), anyTable
+	}
 	key, deleteMissing := s.columnNames("primary_key"), s.truth("delete_missing")
 	if staging := s.text("staging", ""); staging != "" {
 		out.Staging = d.staging(s.at("staging"), staging)
@@ -60,6 +65,10 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	s.close()
 
 	out.URL = d.fillName(s.at("to"), to)
+	if d.many && backend.TableSets == nil {
+		s.problem("to", "%s:// cannot receive many tables; use files, Iceberg, PostgreSQL or MySQL, or one job per table", backend.Scheme)
+		return out
+	}
 	place, err := backend.Expand(out.URL, options, 0)
 	if err != nil {
 		if !d.env.Loose {
@@ -70,7 +79,11 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	d.warnAboutURL(s.at("to"), out.URL, backend.ParseURL)
 	out.To, out.Reach, out.Shape, out.Records = place.To, place.Reach, place.Shape, new(backend.Capabilities(place))
 	d.expanded.addURL(out.To, to+" "+table, d.own)
-	if out.URL != to || table != "" && options["table"] != table { // the default job name is the same for every key
+	if d.many {
+		d.expanded.add(template, table)
+		d.checkTableSet(s, backend, out, template)
+	}
+	if d.many || out.URL != to || table != "" && options["table"] != table { // the default job name is the same for every key
 		d.written[out.To] = redact.Stable(to) + " " + table
 	}
 	return out

@@ -30,7 +30,7 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 		s.problem("mode", "the %s backend does not support upsert; use %s", backend.Name, strings.Join(backend.Modes(), " or "))
 		delete(options, "mode")
 		return stage.Capabilities{}
-	case s.values["primary_key"] == nil:
+	case s.values["primary_key"] == nil && !s.d.many: // each source table's is the default
 		s.problem("mode", "upsert needs a primary key; set primary_key")
 	}
 	var list []any
@@ -88,7 +88,7 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 			}
 			top.problem("guarantee", "%s cannot be met, because %s (%s) is %s; ask for that instead", required, what, path, c.Guarantee)
 		}
-		if schema, err := p.Schema(); err == nil && len(schema.Columns) > 0 && len(c.PrimaryKey) > 0 {
+		if schema, err := p.Schema(); err == nil && len(schema.Columns) > 0 && len(c.PrimaryKey) > 0 && c.PrimaryKey[0] != anyTable {
 			for _, err := range stage.CheckChangelog(schema.Columns, c.PrimaryKey) {
 				d.problem(path+".primary_key", "%v", err)
 			}

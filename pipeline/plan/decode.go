@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 )
 
@@ -16,7 +17,11 @@ func Decode(text []byte) (Plan, error) {
 		return p, fmt.Errorf("decode the journaled plan: %w", err)
 	}
 	options := []map[string]any{p.Source.Options, p.Source.Reach}
-	for _, s := range p.Sinks {
+	sinks := slices.Clip(p.Sinks)
+	for _, rule := range p.Rules {
+		sinks = append(sinks, rule.Sinks...)
+	}
+	for _, s := range sinks {
 		options = append(options, s.Options, s.Reach, s.Shape)
 		if s.ManifestTo != nil {
 			options = append(options, s.ManifestTo.Reach, s.ManifestTo.Shape)

@@ -21,7 +21,7 @@ func (p Plan) Digest() (string, error) {
 	}
 	p.OnPending, p.CommitWait, p.ExactlyOnce, p.MaxRejects, p.MaxRun, p.MaxDowntime = "", 0, false, 0, 0, 0
 	p.Revision, p.ExpectRows, p.MinRows = 0, nil, 0
-	p = p.withoutConnections().withoutDetection().withoutOwnership()
+	p = p.withoutTables().withoutConnections().withoutDetection().withoutOwnership()
 	slices.SortFunc(p.Sinks, func(a, b Sink) int { return cmp.Compare(a.To, b.To) })
 	text, err := json.Marshal(p)
 	if err != nil {
@@ -74,6 +74,8 @@ func (p Plan) WithConnections(o Plan) Plan {
 		for _, s := range o.Sinks {
 			if s.To == p.Sinks[i].To {
 				p.Sinks[i].Reach, p.Sinks[i].ManifestTo = s.Reach, s.ManifestTo
+			} else if s.To == p.Sinks[i].Under && s.Records == nil {
+				p.Sinks[i].Reach = s.Reach
 			}
 		}
 	}
@@ -97,7 +99,7 @@ func (p Plan) withoutConnections() Plan {
 // Differences describes how p differs from the earlier plan o, apart from tuning options.
 func (p Plan) Differences(o Plan) []string {
 	var diff []string
-	p, o = p.withoutDetection().withoutOwnership(), o.withoutDetection().withoutOwnership()
+	p, o = p.withoutTables().withoutDetection().withoutOwnership(), o.withoutTables().withoutDetection().withoutOwnership()
 	p.Revision, p.ExpectRows, p.MinRows = o.Revision, o.ExpectRows, o.MinRows
 	p.OnPending, p.CommitWait, p.ExactlyOnce, p.MaxRejects, p.MaxRun, p.MaxDowntime = o.OnPending, o.CommitWait, o.ExactlyOnce, o.MaxRejects, o.MaxRun, o.MaxDowntime
 	if p.Infer && o.Infer {

@@ -25,6 +25,8 @@ type History struct {
 	Losses   []cursorcheck.Loss `json:"losses,omitempty"`   // found since an operator last set the position
 	Accepted string             `json:"accepted,omitempty"` // see cursorcheck.Position
 	Range    CursorRange        `json:"range,omitzero"`
+
+	Tables []TableRecord `json:"tables,omitempty"` // for a job of many tables, sorted
 }
 
 // PartialFile is a file of which an abandoned export published only some ranges.
@@ -46,6 +48,7 @@ func HistoryOf(b *runstate.Begun) *History {
 // Redo is set.
 type Amendment struct {
 	MoveTo  string   // a run ID, or a value of Incremental.Start
+	Tables  []string // patterns of the tables that MoveTo applies to; nil means all
 	Records *Sink    // a former destination that holds that run's commit record
 	Skip    []string // source files to pass
 	Redo    []string // source files to export again, in place of their earlier rows

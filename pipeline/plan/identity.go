@@ -64,10 +64,10 @@ func HideValue(value string) string {
 
 // FilterDigest identifies the where condition, without the values of its variables.
 func (p Plan) FilterDigest() string {
-	if p.Where == "" {
+	if p.filter() == "" {
 		return ""
 	}
-	return runstate.DigestOf([]byte(p.Where))
+	return runstate.DigestOf([]byte(p.filter()))
 }
 
 // Root returns the directory that holds the sink's exports of every key and run: the destination

@@ -46,19 +46,20 @@ func (p Plan) CheckModes(key string, again int) error {
 		broken bool
 		text   string
 	}{
+		{p.CommitCheckpoints && p.ManyTables(), "commit: checkpoint cannot be used with many tables, which commit together; use commit: run"},
 		{p.CommitCheckpoints && atomic, "commit: checkpoint publishes in several steps, so it cannot write a single file or layout: dir; use an ordinary directory"},
 		{p.CommitCheckpoints && !p.Source.Traits().Rereadable && !p.CommitsRanges(), "commit: checkpoint needs a file source or incremental: cursor, because a database snapshot or pipe cannot be continued after a crash"},
 		{p.Checkpoint.Interval > 0 && p.CommitsRanges(), "checkpoint.interval cannot end a range of a cursor, which is chosen before it is read; use checkpoint.rows or checkpoint.bytes"},
 		{p.Checkpoint.Interval > 0 && p.File(), "checkpoint.interval cannot be used with a single-file destination"},
 		{slices.ContainsFunc(p.Sinks, Sink.Scoped) && (p.CommitCheckpoints || incremental), "replace_where deletes the matching rows at every commit, so it cannot be incremental or commit per checkpoint; use --key and commit: run"},
 		{records.Replaces && (p.CommitCheckpoints || incremental), "mode: replace deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint"},
-		{p.Overwrite && !p.OnlyScopedTables() && (key == "" || again > 0), p.OverwriteRefusal()},
+		{p.Overwrite && !p.OnlyScopedTables() && !p.ManyTables() && (key == "" || again > 0), p.OverwriteRefusal()},
 		{p.Overwrite && key == "", "--overwrite needs --key to identify the export to replace"},
 		{p.Overwrite && again > 0, "--overwrite replaces every copy of the key; remove --again"},
 		{p.Overwrite && p.CommitCheckpoints, "--overwrite must commit all at once, so that a failure leaves the old data; change it to commit: run"},
 		{incremental && key != "", "an incremental job tracks its own position; remove --key"},
 		{incremental && (atomic || templated), "an incremental job adds files to one fixed directory, so it cannot use a single file, layout: dir, {run} or {date}; use partition_by instead"},
-		{incremental && p.Source.Cursor == nil && !p.Source.Traits().Files, "incremental: files needs a file source; for a database, use incremental: cursor"},
+		{incremental && p.Source.Cursor == nil && !p.Source.Traits().Files && !p.ManyTables(), "incremental: files needs a file source; for a database, use incremental: cursor"},
 	} {
 		if rule.broken {
 			return errors.New(rule.text)

@@ -64,6 +64,8 @@ type Plan struct {
 	Select string  `json:"select,omitempty"` // output expressions over Columns; "" is all of them
 	Inputs []Input `json:"inputs,omitempty"` // the tables of a ConnectorDuckDB source
 
+	Rules []TableRule `json:"tables,omitempty"` // set if the source has Tables
+
 	// These decide which exports the job may delete. They do not affect digests.
 	Identity  *runstate.JobIdentity `json:"identity,omitempty"`
 	Templates map[string]string     `json:"templates,omitempty"` // of the Fields that use user-defined variables
@@ -110,6 +112,10 @@ type Sink struct {
 	Staging string              `json:"staging,omitempty"` // its spool directory, if not the default
 	URLEnv  string              `json:"url_env,omitempty"` // the variable that holds URL
 	URL     string              `json:"-"`                 // as given; it may hold a password
+
+	// In a job of many tables, these are as in stage.Place.
+	Tables string `json:"tables,omitempty"`
+	Under  string `json:"under,omitempty"`
 }
 
 // Location is a separate directory for manifests.
@@ -137,7 +143,10 @@ const DefaultMaxFolders = 100
 // Place returns the destination in the form that backends take.
 func (s Sink) Place() stage.Place {
 	at := stage.Place{To: s.To, Reach: s.Reach, Shape: s.Shape, Set: s.Layout == LayoutDir,
-		URL: s.URL, URLEnv: s.URLEnv, Spool: s.Staging}
+		URL: s.URL, URLEnv: s.URLEnv, Spool: s.Staging, Tables: s.Tables, Under: s.Under}
+	if s.Tables != "" && s.Records == nil {
+		at.File = s.rootFile()
+	}
 	if s.File {
 		i := strings.LastIndexByte(s.To, '/')
 		at.To, at.File, at.Ours = cmp.Or(s.To[:i], "/"), s.To[i+1:], s.Replace == ReplaceOurs

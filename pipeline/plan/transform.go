@@ -153,4 +153,4 @@ func (p Plan) onlyRow(out *columnar.Batch) (t columnar.Type, err error) {
 }
 
 // FilterVariables returns the names of the variables in Where.
-func (p Plan) FilterVariables() []string { return sqlparse.Variables(p.Where) }
+func (p Plan) FilterVariables() []string { return sqlparse.Variables(p.filter()) }

@@ -88,6 +88,9 @@ const currentPosition = "current"
 
 // move returns the position that --move-to names.
 func (n *positioner) move(ctx context.Context, own ownSequence, kind increments) (position history.Position, err error) {
+	if n.request.Plan.ManyTables() {
+		return n.moveTables(ctx, own)
+	}
 	to := n.request.Plan.Amendment.MoveTo
 	if to == currentPosition && cursorOf(n.request.Plan) != "" {
 		if position, _, err = n.position(ctx, own, kind); err != nil {

@@ -62,6 +62,10 @@ type newRun struct {
 	finished      []outcome.Result // of predecessors that had to be finished first
 	copyReported  bool             // a warning has said that a destination is a copy
 
+	// For many tables.
+	tables      *tableRuns
+	overwritten []map[string]*runstate.State // history.Views of each run that it replaces
+
 	history  plan.History
 	index    jobIndex
 	previous *runstate.State // the job's latest commit, according to the destinations
@@ -97,6 +101,11 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 	if err := n.openSinks(ctx); err != nil {
 		return nil, err
 	}
+	if n.tables != nil {
+		if err := n.openTables(ctx); err != nil {
+			return nil, err
+		}
+	}
 	reconciled, err := exporter.Runner.Reconcile(ctx, &n.begun, n.sinks)
 	if n.finished = append(n.finished, slices.DeleteFunc(reconciled, func(r outcome.Result) bool { return n.request.policy.is(n.request, r.State().Begun) })...); err != nil {
 		return nil, err
@@ -118,16 +127,12 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 			return nil, outcome.DestinationFailure(s.ManifestTo.To, err)
 		}
 	}
-	if err := n.recordDrops(ctx); err != nil {
-		return nil, err
+	deadline, err := n.checkSinks(ctx)
+	if err == nil && n.tables != nil {
+		var first time.Time
+		first, err = n.checkTables(ctx)
+		deadline = earliest(deadline, first)
 	}
-	if err := n.alterTables(ctx); err != nil {
-		return nil, err
-	}
-	if err := n.checkSchemas(ctx); err != nil {
-		return nil, err
-	}
-	deadline, err := n.checkLimits(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -137,6 +142,16 @@ func (n *newRun) prepare(ctx context.Context) (*publish.Mark, error) {
 		return nil, err
 	}
 	return nil, n.warn(ctx)
+}
+
+// checkSinks readies the plan's sinks for its columns. It returns the result of checkLimits.
+func (n *newRun) checkSinks(ctx context.Context) (deadline time.Time, _ error) {
+	for _, step := range []func(context.Context) error{n.recordDrops, n.alterTables, n.checkSchemas} {
+		if err := step(ctx); err != nil {
+			return deadline, err
+		}
+	}
+	return n.checkLimits(ctx)
 }
 
 // alterTables adds and widens the columns that the run needs, and opens those tables again.
@@ -203,7 +218,7 @@ func sameIdentity(sinks []runstate.SinkID) string {
 }
 
 // describe builds the begun record.
-func (n *newRun) describe(ctx context.Context, token runstate.Token, deadline time.Time) error {
+func (n *newRun) describe(ctx context.Context, token runstate.Token, deadline time.Time) (err error) {
 	exporter, p, found := n.exporter, n.request.Plan, n.request.Found
 	var splits []runstate.Split
 	for _, s := range n.streams {
@@ -213,10 +228,15 @@ func (n *newRun) describe(ctx context.Context, token runstate.Token, deadline ti
 		}
 		splits = append(splits, own...)
 	}
+	if n.tables != nil {
+		if splits, err = n.describeTables(); err != nil {
+			return err
+		}
+	}
 	if p.Revision = plan.CurrentRevision; n.request.sequence().recorded {
 		n.addToIndex(ctx)
 		p.History = &n.history
-	} else if _, records := p.Records(); records || p.CommitCheckpoints {
+	} else if _, records := p.Records(); records || p.CommitCheckpoints || p.ManyTables() {
 		p.History = &n.history
 	}
 	spec, err := json.Marshal(p)
@@ -295,24 +315,38 @@ func (n *newRun) close() {
 func (n *newRun) resolveSource(ctx context.Context) (_ *publish.Mark, err error) {
 	req := &n.request
 	if n.empty {
-		req.Plan = req.Plan.Of(req.Run)
+		req.Plan, n.tables = req.Plan.Of(req.Run), nil
 		return nil, nil
 	}
+	if req.Plan.ManyTables() {
+		err = n.resolveTables(ctx)
+		req.Plan = req.Plan.Of(req.Run)
+	} else {
+		err = n.resolveStreams(ctx)
+	}
+	if err != nil {
+		if mark := n.exporter.committedMark(ctx, *req); mark != nil {
+			return mark, nil
+		}
+	}
+	return nil, err
+}
+
+// resolveStreams resolves the columns of a single table.
+func (n *newRun) resolveStreams(ctx context.Context) (err error) {
+	req := &n.request
 	n.streams = streams.Of(req.Plan.Of(req.Run))
 	first := n.streams[0] // the request has the source and the journaled plan of one stream
 	first.Source = req.Source
 	n.changes, err = n.resolver().ResolveStreams(ctx, n.streams)
 	if req.Plan, req.Source = first.Plan, first.Source; err != nil {
-		if mark := n.exporter.committedMark(ctx, *req); mark != nil {
-			return mark, nil
-		}
-		return nil, err
+		return err
 	}
 	if rebound, ok := req.Source.(source.Rebinder); ok {
 		req.Found = new(*req.Found)
 		req.Found.Own, err = rebound.Own()
 	}
-	return nil, err
+	return err
 }
 
 // stillVisible fails if a quarantined run of the same export still has published files.

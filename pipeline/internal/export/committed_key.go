@@ -90,6 +90,11 @@ func (exporter *Exporter) followKeyAt(ctx context.Context, req Request, mark *pu
 	if err := exporter.checkKeyHome(ctx, req, at, mark); err != nil {
 		return r, err
 	}
+	if !output.Interrupted {
+		if err := exporter.checkKeyTables(ctx, req, mark.State()); err != nil {
+			return r, err
+		}
+	}
 	here.Interrupted = output.Interrupted
 	if r = exporter.Runner.SettleAt(ctx, mark, here); r.Outcome == runstate.Done || r.Outcome == runstate.Partial {
 		if err := output.Seal(ctx, at.open, mark.State(), r.Outcome); err != nil { // a chain's next link needs them

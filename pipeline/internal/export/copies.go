@@ -24,12 +24,12 @@ import (
 // opened sinks.
 func relocate(b *runstate.Begun, sinks []plan.Sink, open []*features.Sink) *runstate.Begun {
 	p, err := plan.Decode(b.Plan)
-	if err != nil || len(p.Sinks) != len(b.Sinks) {
+	if err != nil || len(p.Sinks) != len(b.OwnSinks()) {
 		return b // its users report that
 	}
 	moved := *b
 	moved.Sinks = slices.Clone(b.Sinks)
-	for i, id := range b.Sinks {
+	for i, id := range b.OwnSinks() {
 		j := slices.IndexFunc(open, func(s *features.Sink) bool { return s.Identity() == id.Identity })
 		if j < 0 || sameAddress(sinks[j], p.Sinks[i]) {
 			continue
@@ -52,7 +52,7 @@ func sameAddress(a, b plan.Sink) bool {
 func (exporter *Exporter) locate(ctx context.Context, req Request, b *runstate.Begun, ours openSinks) run.Location {
 	at := exporter.findOriginal(ctx, req, b, ours.plans, ours.open)
 	req.found.located[b.Run] = at.Begun
-	for i, id := range b.Sinks {
+	for i, id := range b.OwnSinks() {
 		j := slices.IndexFunc(ours.open, func(s *features.Sink) bool { return s.Identity() == id.Identity })
 		if then, err := sinks.SinkOf(b, id); err == nil && j >= 0 && at.Original == "" && at.Begun.Sinks[i].To != id.To {
 			exporter.Sinks.Redirect(then, ours.plans[j])
@@ -69,7 +69,7 @@ func (exporter *Exporter) locateOpen(ctx context.Context, req Request, runs []ru
 			continue
 		}
 		ours := req.Plan.ForKey(b.Key).Of(b.Export()).Sinks
-		if slices.ContainsFunc(b.Sinks, func(id runstate.SinkID) bool {
+		if slices.ContainsFunc(b.OwnSinks(), func(id runstate.SinkID) bool {
 			return !slices.ContainsFunc(ours, func(s plan.Sink) bool { return s.To == id.To })
 		}) {
 			at, _ := exporter.openExisting(ctx, ours) // the run is then resumed at its own addresses
@@ -98,7 +98,7 @@ func (n *newRun) locate(ctx context.Context, mark *publish.Mark) (run.Location, 
 // warnCopy warns if the job's previous run wrote to another directory with one of our IDs.
 func (n *newRun) warnCopy(ctx context.Context, runs []runstore.Entry) {
 	if len(runs) > 0 && runs[len(runs)-1].Begun() != nil && !n.copyReported {
-		n.warnOnce(n.exporter.findOriginal(ctx, n.request, runs[len(runs)-1].Begun(), n.request.Plan.Sinks, n.sinks))
+		n.warnOnce(n.exporter.findOriginal(ctx, n.request, runs[len(runs)-1].Begun(), n.request.Plan.Sinks, n.sinks[:len(n.request.Plan.Sinks)]))
 	}
 }
 

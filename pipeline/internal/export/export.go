@@ -136,6 +136,7 @@ func (exporter *Exporter) runAll(ctx context.Context, spec plan.Plan, key string
 	}
 	if r != nil {
 		exporter.reportCursor(req, r)
+		exporter.reportTables(req, r)
 		others = append(others, *r)
 	}
 	return others, err

@@ -103,7 +103,7 @@ const fullListEvery = 24
 func (n *positioner) record(position history.Position) {
 	recorded := n.begun.Position
 	recorded.Start, recorded.Cursor, recorded.High, recorded.Total = position.Start, position.Cursor, position.High, len(position.Files)
-	n.history.Partial, n.history.LastRows = position.Partial, position.LastRows
+	n.history.Partial, n.history.LastRows, n.history.Tables = position.Partial, position.LastRows, position.Tables
 	switch last := position.Last; {
 	case position.Cursor != "":
 	case last != nil && n.begun.Slot-last.Begun.Position.Base < fullListEvery:

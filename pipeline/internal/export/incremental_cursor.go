@@ -51,7 +51,7 @@ func (cursor) advance(ctx context.Context, n *positioner, position *history.Posi
 	if position.High, err = windowed.Window(ctx, low); err != nil {
 		return false, outcome.SourceFailure(err)
 	}
-	if err := n.recount(ctx, windowed, position.Last); err != nil {
+	if err := n.recount(ctx, windowed, lastRange(*position)); err != nil {
 		return false, outcome.SourceFailure(err)
 	}
 	if checks {

@@ -142,7 +142,7 @@ func (exporter *Exporter) warnMissing(ctx context.Context, b *runstate.Begun, hi
 	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)
 	defer cancel()
 	var missing []string
-	for _, id := range b.Sinks {
+	for _, id := range b.OwnSinks() {
 		if id.Rejects {
 			continue
 		}

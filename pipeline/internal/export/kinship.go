@@ -24,7 +24,7 @@ type kinship struct {
 
 func kinshipOf(p plan.Plan, b *runstate.Begun) kinship {
 	then, _ := plan.Decode(b.Plan) // an unreadable plan has nothing in common
-	k := kinship{then: then, filter: then.Where == p.Where, source: strings.HasPrefix(b.Sequence, sourceSequence(p))}
+	k := kinship{then: then, filter: then.FilterDigest() == p.FilterDigest(), source: strings.HasPrefix(b.Sequence, sourceSequence(p))}
 	for _, name := range p.FilterVariables() {
 		k.filter = k.filter && then.Source.Params[name] == p.Source.Params[name]
 	}

@@ -14,9 +14,9 @@ import (
 func (n *newRun) checkLimits(ctx context.Context) (deadline time.Time, err error) {
 	p, now := n.request.Plan, n.exporter.Retry.Now()
 	var expiry time.Duration
-	for i, sink := range n.sinks {
-		if c := sink.Conditional; c != nil && !strings.Contains(n.begun.Guarantee, c.Condition()) {
-			n.begun.Guarantee += " " + c.Condition()
+	for i, sink := range n.sinks[:len(p.Sinks)] {
+		if c := sink.Conditional; c != nil {
+			n.begun.Guarantee = withCondition(n.begun.Guarantee, c.Condition())
 		}
 		limited := sink.Limited
 		if limited == nil {
@@ -29,8 +29,11 @@ func (n *newRun) checkLimits(ctx context.Context) (deadline time.Time, err error
 		if err := sinks.CheckHold(p, limits, p.Sinks[i].To); err != nil {
 			return deadline, err
 		}
-		if until := now.Add(limits.Hold); limits.Hold > 0 && (deadline.IsZero() || until.Before(deadline)) {
-			deadline = until
+		if limits.Hold > 0 {
+			deadline = earliest(deadline, now.Add(limits.Hold))
+		}
+		if p.Sinks[i].Under != "" {
+			continue // its root has the commit records, and the same credentials
 		}
 		if limits.Expiry > 0 && p.Incremental != nil && !p.Sinks[i].Rejects {
 			return deadline, outcome.Failf(outcome.Usage, "", "destination %s deletes commit records after %s (%s), so an incremental job would lose its position; restrict that rule to the data files, by prefix or tag",
@@ -48,4 +51,20 @@ func (n *newRun) checkLimits(ctx context.Context) (deadline time.Time, err error
 		n.begun.Guarantee += " for retries within " + outcome.Count(int64(expiry.Hours()/24), "day", "days")
 	}
 	return deadline, nil
+}
+
+// withCondition adds a condition to a guarantee, unless that has it.
+func withCondition(guarantee, condition string) string {
+	if condition = strings.TrimSpace(condition); strings.Contains(guarantee, condition) {
+		return guarantee
+	}
+	return guarantee + " " + condition
+}
+
+// earliest returns the earlier of two deadlines, where the zero time is none.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
 }

@@ -45,10 +45,11 @@ func compareNumbers(a, b string) int {
 func (n *newRun) warnBackfill() {
 	p := n.request.Plan
 	own, dated := datekey.Parse(n.request.Key)
-	i := slices.IndexFunc(p.Sinks, func(s plan.Sink) bool {
-		return lastRowWins(s) || s.Records != nil && s.Records.Replaces && s.Records.Scope == ""
-	})
-	if !dated || i < 0 {
+	i := 0
+	for i < len(p.Sinks) && !slices.ContainsFunc(p.SinksUnder(i), func(s plan.Sink) bool { return lastRowWins(s) || s.ReplacesAll() }) {
+		i++
+	}
+	if !dated || i == len(p.Sinks) {
 		return
 	}
 	runs, _ := n.exporter.Store.WorkingSet(p.Name) // only a warning depends on them
@@ -74,7 +75,7 @@ func (n *newRun) warnBackfill() {
 	}
 	n.history.LaterKey = newest.String()
 	effect := "so these older rows overwrite newer ones with the same primary key; afterwards, apply the later keys again in order with --again"
-	if p.Sinks[i].Records.Replaces {
+	if slices.ContainsFunc(p.SinksUnder(i), plan.Sink.ReplacesAll) {
 		effect = "so this older export replaces its rows; afterwards, export the later key again with --again"
 	}
 	n.exporter.Log.Warn("the job has already committed a later key to this table, "+effect, "key", n.request.Key, "later_key", n.history.LaterKey, "destination", p.Sinks[i].To)

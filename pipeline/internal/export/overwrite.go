@@ -75,7 +75,7 @@ func (n *newRun) planOverwrite(ctx context.Context, key publish.Key) error {
 	for i := 0; i < len(copies); i++ {
 		key.Again = copies[i]
 		tail, err := key.Begin(ctx)
-		if err != nil && !errors.As(err, &taken) {
+		if err != nil && (!errors.As(err, &taken) || taken.Member) {
 			return err
 		}
 		restored, err := history.HomeRestored(ctx, key, n.rowSinks, tail.Mark)
@@ -172,6 +172,9 @@ func (n *newRun) copiesOf(ctx context.Context, key publish.Key) ([]int, error) {
 
 // supersede adds the runs of one sequence whose output has not been deleted yet.
 func (n *newRun) supersede(ctx context.Context, key publish.Key, tail publish.Tail) error {
+	if n.request.Plan.ManyTables() {
+		return n.supersedeTables(ctx, key, tail)
+	}
 	var uncovered error
 	err := key.Marks(ctx, 0, tail.Next, func(m *publish.Mark) bool {
 		s := m.State()
@@ -197,7 +200,7 @@ func superseded(s *runstate.State) runstate.Superseded {
 		id := s.Begun.Sinks[h.Sink].Identity
 		old.Files[id] = append(old.Files[id], h.Final())
 	}
-	for _, id := range s.Begun.Sinks {
+	for _, id := range s.Begun.OwnSinks() {
 		if sink, err := sinks.SinkOf(s.Begun, id); err == nil && sink.Layout == plan.LayoutDir && sink.Marker != "" {
 			old.Files[id.Identity] = append(old.Files[id.Identity], sink.Marker)
 		}

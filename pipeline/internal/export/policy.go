@@ -78,6 +78,9 @@ func policyOf(p plan.Plan, key string) policy {
 }
 
 func incrementsOf(p plan.Plan) increments {
+	if p.ManyTables() {
+		return tableCursors{}
+	}
 	if p.Source.Cursor != nil {
 		return cursor{}
 	}

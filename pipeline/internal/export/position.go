@@ -139,6 +139,9 @@ func (n *positioner) compareSettings(last *runstate.Begun) error {
 }
 
 func cursorOf(p plan.Plan) string {
+	if p.ManyTables() {
+		return runstate.TableCursors
+	}
 	if p.Source.Cursor == nil {
 		return ""
 	}

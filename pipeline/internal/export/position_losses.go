@@ -31,15 +31,14 @@ func (n *positioner) addLoss(loss cursorcheck.Loss) {
 // checkRegression records a loss if the source has fallen behind the position.
 func (n *positioner) checkRegression(ctx context.Context, checker cursorcheck.Checker, position *history.Position) error {
 	last := cursorcheck.Position{Low: position.High, High: position.High, Accepted: position.Accepted}
-	if position.Last != nil {
-		b := position.Last.Begun
-		last.Low, last.Age = b.Position.Low, n.exporter.Retry.Now().Sub(b.Run.Began())
+	if r := lastRange(*position); r != nil {
+		last.Low, last.Age = r.low, n.exporter.Retry.Now().Sub(r.run.Began())
 	}
 	behind, err := checker.CheckPosition(ctx, last)
 	if err != nil || behind == nil {
 		return err
 	}
-	if n.previous == nil { // the user has chosen it
+	if n.previous == nil && position.Table == nil { // the user has chosen it
 		n.exporter.Log.Warn("the starting position is above the source's highest cursor value or its clock, so new rows up to it will not be exported", "highest", behind.Highest, "position", position.High)
 		position.Accepted = behind.Highest
 		return nil
@@ -54,16 +53,34 @@ func (n *positioner) checkRegression(ctx context.Context, checker cursorcheck.Ch
 	return nil
 }
 
-// recount records a loss if the range of the last commit, which may be nil, has more rows than it read.
-func (n *positioner) recount(ctx context.Context, windowed source.Windowed, last *runstate.State) error {
-	if last == nil || last.Begun.Position.Low == last.Begun.Position.High {
+// committedRange is the range low < cursor <= high of a commit. Its snapshot had read records after from.
+type committedRange struct {
+	run             runstate.Token
+	low, high, from string
+	read            int64
+}
+
+// lastRange returns the range that ends at a position, or nil.
+func lastRange(p history.Position) *committedRange {
+	if t := p.Table; t != nil {
+		return &committedRange{t.Run, t.Low, t.High, t.Low, t.Read}
+	}
+	if p.Last == nil {
 		return nil
 	}
-	high := last.Begun.Position.High
-	low, read := snapshotRead(last)
-	rows, err := windowed.Count(ctx, low, high)
-	if late := rows - read; err == nil && late > 0 {
-		n.addLoss(cursorcheck.Loss{Kind: cursorcheck.LateRows, Rows: late, After: low, Through: high})
+	b := p.Last.Begun
+	from, read := snapshotRead(p.Last)
+	return &committedRange{b.Run, b.Position.Low, b.Position.High, from, read}
+}
+
+// recount records a loss if a range, which may be nil, has more rows than its commit read.
+func (n *positioner) recount(ctx context.Context, windowed source.Windowed, last *committedRange) error {
+	if last == nil || last.low == last.high {
+		return nil
+	}
+	rows, err := windowed.Count(ctx, last.from, last.high)
+	if late := rows - last.read; err == nil && late > 0 {
+		n.addLoss(cursorcheck.Loss{Kind: cursorcheck.LateRows, Rows: late, After: last.from, Through: last.high})
 	}
 	return err
 }
@@ -91,9 +108,14 @@ func (exporter *Exporter) reportCursor(req Request, r *outcome.Result) {
 	}
 	r.Losses, r.Held = found.losses, found.held
 	for _, loss := range found.losses {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("%s. To export the range again, which duplicates the rows that a destination has unless they are upserted, run `%s`. To accept this and continue with the rows written from now on, run `%s`",
-			loss, exporter.amend("--move-to", repairFrom(found.losses)), exporter.amend("--move-to", currentPosition)))
+		r.Warnings = append(r.Warnings, exporter.lossWarning(loss, found.losses))
 	}
+}
+
+// lossWarning describes one of a cursor's losses and the ways to clear them all.
+func (exporter *Exporter) lossWarning(loss cursorcheck.Loss, all []cursorcheck.Loss) string {
+	return fmt.Sprintf("%s. To export the range again, which duplicates the rows that a destination has unless they are upserted, run `%s`. To accept this and continue with the rows written from now on, run `%s`",
+		loss, exporter.moveTable(loss.Table, repairFrom(all)), exporter.moveTable(loss.Table, currentPosition))
 }
 
 // repairFrom returns a position before all losses, since a move clears them all.

@@ -24,7 +24,7 @@ import (
 // removes from the plan the appended tables that still have the rows.
 func (n *newRun) chooseTables(ctx context.Context) error {
 	req := &n.request
-	if _, tables := req.Plan.Records(); !tables {
+	if _, tables := req.Plan.Records(); !tables || req.Plan.ManyTables() { // see chooseOverwritten
 		return nil
 	}
 	at, err := n.exporter.openExisting(ctx, req.Plan.RowSinks())
@@ -139,7 +139,7 @@ func (exporter *Exporter) refilled(ctx context.Context, req Request, err error) 
 	_, lost := errors.AsType[maybeRefilled](err)
 	_, taken := errors.AsType[*publish.KeyTakenError](err)
 	rows := req.Plan.RowSinks()
-	if !lost && !taken || req.Key == "" || req.Again > 0 || req.Plan.Overwrite || len(rows) < 2 || !slices.ContainsFunc(rows, plan.Sink.Appends) {
+	if !lost && !taken || req.Key == "" || req.Again > 0 || req.Plan.Overwrite || len(rows) < 2 || req.Plan.ManyTables() || !slices.ContainsFunc(rows, plan.Sink.Appends) {
 		return nil
 	}
 	at, err := exporter.openExisting(ctx, rows)

@@ -41,6 +41,9 @@ type findings struct {
 	remainders bool                               // the new run exports the rest of partial files
 	reloading  bool                               // a table has lost the key
 	cursor     cursorFindings
+
+	cursors map[string]cursorFindings // of each of many tables
+	missing []string                  // the tables that have disappeared
 }
 
 func newFindings() *findings { return &findings{located: map[runstate.Token]*runstate.Begun{}} }

@@ -89,15 +89,20 @@ func (exporter *Exporter) refuseNewPolicy(ctx context.Context, p plan.Plan, open
 		case then.Source.RowSecurity == plan.RowSecurityAccepted:
 			return nil
 		case then.Source.RowSecurity == plan.RowSecurityNone:
-			verb := "delete"
-			if p.Source.Cursor != nil {
-				verb = "permanently skip"
-			}
-			return outcome.Failf(outcome.Usage, "", "a row-level security policy now applies to the source, but none did in run %s, so this run would %s "+
-				"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s them", s.Begun.Export(), verb)
+			return newPolicy(p, s.Begun.Export())
 		}
 	}
 	return nil
+}
+
+// newPolicy returns the failure for a policy that did not apply in an earlier run.
+func newPolicy(p plan.Plan, before runstate.Token) error {
+	verb := "delete"
+	if p.Source.Cursor != nil {
+		verb = "permanently skip"
+	}
+	return outcome.Failf(outcome.Usage, "", "a row-level security policy now applies to the source, but none did in run %s, so this run would %s "+
+		"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s them", before, verb)
 }
 
 // mayBeSameJob also matches a job whose generated name has changed with the role in its URL or,

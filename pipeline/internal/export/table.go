@@ -19,7 +19,7 @@ import (
 func (n *newRun) checkSchemas(ctx context.Context) error {
 	p := n.request.Plan
 	schema, err := p.Schema()
-	if err != nil || n.empty || p.Infer && len(p.Columns) == 0 {
+	if err != nil || n.empty || p.ManyTables() || p.Infer && len(p.Columns) == 0 {
 		return err
 	}
 	for i, sink := range n.sinks {
@@ -35,7 +35,7 @@ func (n *newRun) checkSchemas(ctx context.Context) error {
 // recordDrops notes the exports that were in a missing table, before the run creates it again.
 func (n *newRun) recordDrops(ctx context.Context) error {
 	for i, s := range n.request.Plan.Sinks {
-		if s.Records == nil || s.ReplacesAll() {
+		if s.Records == nil || s.ReplacesAll() || s.Tables != "" {
 			continue
 		}
 		lost, err := history.RecordDrop(ctx, n.sinks[i], func() (*features.Sink, error) { return n.exporter.Sinks.Open(ctx, s.Place(), false) })
@@ -55,7 +55,7 @@ func (n *newRun) createSink(ctx context.Context, s plan.Sink) (*features.Sink, e
 	if n.readOnly {
 		return n.exporter.Sinks.Open(ctx, at, false)
 	}
-	if s.Records != nil {
+	if s.Records != nil && s.Tables == "" {
 		at.Schema = n.schema
 	}
 	return n.exporter.Sinks.Open(ctx, at, true)

@@ -8,18 +8,29 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // warn logs the likely mistakes in a run that is about to start.
 func (n *newRun) warn(ctx context.Context) error {
 	exporter := n.exporter
 	exporter.Warn(exporter.Sinks.Warnings(n.request.Plan))
-	for _, sink := range slices.Concat(n.sinks, n.manifestSinks) {
+	var warnings []string
+	own := len(n.request.Plan.Sinks)
+	for _, sink := range slices.Concat(n.sinks[:own], n.manifestSinks[:own]) {
 		if sink != nil && sink.Warner != nil {
-			exporter.Warn(sink.Warner.Warnings())
+			warnings = append(warnings, sink.Warner.Warnings()...)
 		}
 	}
-	n.resolver().CompareLayouts(ctx, n.request.Plan, n.request.Source)
+	if exporter.Warn(warnings); n.tables != nil {
+		exporter.Warn(slices.DeleteFunc(n.tableWarnings(), func(w string) bool { return slices.Contains(warnings, w) }))
+		_ = n.tables.each(ctx, func(t *tableRun, ctx context.Context) error { // it cannot fail
+			t.resolver().CompareLayouts(ctx, t.request.Plan, t.request.Source)
+			return nil
+		})
+	} else if !n.request.Plan.ManyTables() {
+		n.resolver().CompareLayouts(ctx, n.request.Plan, n.request.Source)
+	}
 	var empty []string
 	for _, f := range n.request.files() {
 		if f.Bytes == 0 {
@@ -65,13 +76,13 @@ func (n *newRun) compareIdentities(runs []runstore.Entry) {
 	last := map[string]runstate.SinkID{}
 	for _, r := range runs {
 		if b := r.Begun(); b != nil {
-			for _, id := range b.Sinks {
+			for _, id := range b.OwnSinks() {
 				last[id.To] = id
 			}
 		}
 	}
-	for _, id := range n.begun.Sinks {
-		if was, ok := last[id.To]; ok && was.Identity != id.Identity {
+	for _, id := range n.begun.OwnSinks() {
+		if was, ok := last[id.To]; ok && stage.FolderOf(was.Identity) != stage.FolderOf(id.Identity) {
 			n.exporter.Log.Warn("the destination's ID has changed since the previous run; check that its volume is mounted",
 				"destination", id.To, "identity", id.Identity, "was", was.Identity)
 		}

@@ -25,6 +25,9 @@ type Position struct {
 	LastRows runstate.Token
 	Losses   []cursorcheck.Loss
 	Accepted string
+
+	Tables []plan.TableRecord  // of a job of many tables
+	Table  *plan.TablePosition // set instead of Last for one of those tables
 }
 
 // Describe returns the position as shown to users.
@@ -40,6 +43,9 @@ func PositionAt(ctx context.Context, key publish.Key, last *runstate.State) (Pos
 		Last: last, LastRows: LastRows(last)}
 	if h := plan.HistoryOf(b); h != nil {
 		p.Partial, p.Losses, p.Accepted = h.Partial, h.Losses, h.Accepted
+	}
+	if p.Cursor == runstate.TableCursors {
+		p.Tables, p.LastRows = TablesAfter(last), ""
 	}
 	add := func(s *runstate.State) {
 		for _, f := range s.Begun.Position.Files {

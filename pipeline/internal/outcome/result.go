@@ -22,11 +22,16 @@ type SinkRemoved struct {
 	Scope string `json:"replace_where,omitempty"`
 }
 
-// PlanOf returns a run's journaled plan with the overrides of its last attempt.
+// PlanOf returns a run's journaled plan with the overrides of its last attempt. It has every sink of
+// the run, including those of its tables.
 func PlanOf(s *runstate.State) (plan.Plan, error) {
 	p, err := plan.Decode(s.Begun.Plan)
 	if n := len(s.Attempts); n > 0 && s.Attempts[n-1].MaxRejects != nil {
 		p.MaxRejects = *s.Attempts[n-1].MaxRejects
+	}
+	for _, stream := range s.Begun.Streams {
+		table, invalid := plan.Decode(stream.Plan)
+		p.Sinks, err = append(p.Sinks, table.RowSinks()...), errors.Join(err, invalid)
 	}
 	return p, err
 }
@@ -55,6 +60,9 @@ type Result struct {
 	Changes  []SinkChanges    `json:"changes,omitempty"`    // at each upsert sink, unless Already
 	Removed  []SinkRemoved    `json:"removed,omitempty"`    // at each replaced table, unless Already
 
+	Tables  []TableResult `json:"tables,omitempty"`         // if the job has many
+	Missing []string      `json:"missing_tables,omitempty"` // that the source had in the job's previous run
+
 	Losses []cursorcheck.Loss `json:"losses,omitempty"`    // of a cursor job, until its position is moved
 	Held   *cursorcheck.Hold  `json:"held_back,omitempty"` // what it left for a later run
 
@@ -70,14 +78,14 @@ func (r *Result) Fill(s *runstate.State) {
 	r.Run, r.Job, r.Key, r.Label = b.Export(), b.Job, b.Key, b.Guarantee
 	total := s.Totals()
 	r.Rows, r.Pending, r.Handles, r.Bytes, r.Sinks = total.Rows, len(s.Outstanding()), total.Files, total.Bytes, nil
-	for _, sink := range b.Sinks {
+	for _, sink := range b.OwnSinks() {
 		if sink.Rejects {
 			r.Rejects = sink.To
 			continue
 		}
 		r.Sinks = append(r.Sinks, sink.To)
 	}
-	r.Rejected, r.Filtered = total.Rejected, total.Filtered
+	r.Rejected, r.Filtered, r.Tables = total.Rejected, total.Filtered, TablesOf(s)
 	if n := s.Nulled(); n > 0 && s.Decision != runstate.Abort {
 		r.Warnings = append(r.Warnings, Count(n, "NaN or infinite value was", "NaN or infinite values were")+" written as null (option nonfinite)")
 	}

@@ -14,7 +14,9 @@ import (
 func WaitOnSinks(ctx context.Context, action string, p plan.Plan) (done func()) {
 	var names []string
 	for _, s := range p.Sinks {
-		names = append(names, s.To)
+		if s.Under == "" {
+			names = append(names, s.To)
+		}
 	}
 	return stall.Wait(ctx, action, "destination "+strings.Join(names, " or "))
 }

@@ -29,7 +29,7 @@ func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) err
 		}
 	}
 	for i, s := range ar.Plan.Sinks {
-		if s.Upserts() && s.Records.DeleteMissing && rows[i] == 0 {
+		if s.Upserts() && s.Records.DeleteMissing && rows[i] == 0 && !ar.Plan.ManyTables() { // one of many may be empty
 			return ar.abortIfPermanent(ctx, settler, &format.DataError{Offset: format.Unplaced,
 				Reason: "the source has no rows, so delete_missing would empty the table", Advice: "if that is intended, empty it directly"})
 		}

@@ -36,7 +36,7 @@ func (Local) Stage(ctx context.Context, ar *Active, s *streams.Stream, ranges []
 	}
 	state := ar.State()
 	if len(ranges) == 0 {
-		return task.WriteEmpty(ctx, cfg, state.NextCheckpoint(0))
+		return task.WriteEmpty(ctx, cfg, 0, state.NextCheckpoint(0))
 	}
 	var work []task.Assignment
 	for n, share := range task.Assign(ranges, state.Attempts[len(state.Attempts)-1].Subtasks, s.Source.Size) {
@@ -47,16 +47,23 @@ func (Local) Stage(ctx context.Context, ar *Active, s *streams.Stream, ranges []
 }
 
 // taskConfig connects the data path to a stream's sinks and to the run's journal and progress.
-func (ar *Active) taskConfig(ctx context.Context, s *streams.Stream, open []*features.Sink) (cfg task.Config, err error) {
+func (ar *Active) taskConfig(ctx context.Context, s *streams.Stream, open []*features.Sink) (task.Config, error) {
+	return ar.streamConfig(ctx, ar.baseConfig(), s, open)
+}
+
+// baseConfig returns what all streams share. It reads the run's state, so none may be staging.
+func (ar *Active) baseConfig() task.Config {
 	runner, state := ar.runner, ar.State()
-	cfg = task.Config{
-		Plan: s.Plan, Source: s.Source, Splits: s.Splits,
-		Run: ar.ID(), Attempt: len(state.Attempts), Rejected: state.Totals().Rejected, Workers: runner.Workers,
-		Stop: runner.Stop, Now: runner.Retry.Now, Progress: runner.Progress.Read, Warn: runner.Warn,
-		Emit: func(u runstate.Unit) error {
-			defer stall.Wait(ctx, "write the journal in", runner.Store.Home)()
-			return ar.Journal.Append(runstate.Record{Prepared: new(s.ForJournal(u))})
-		},
+	return task.Config{Run: ar.ID(), Attempt: len(state.Attempts), Rejected: state.Totals().Rejected, Workers: runner.Workers,
+		Stop: runner.Stop, Now: runner.Retry.Now, Progress: runner.Progress.Read, Warn: runner.Warn}
+}
+
+func (ar *Active) streamConfig(ctx context.Context, cfg task.Config, s *streams.Stream, open []*features.Sink) (task.Config, error) {
+	runner := ar.runner
+	cfg.Plan, cfg.Source, cfg.Splits = s.Plan, s.Source, s.Splits
+	cfg.Emit = func(u runstate.Unit) error {
+		defer stall.Wait(ctx, "write the journal in", runner.Store.Home)()
+		return ar.Journal.Append(runstate.Record{Prepared: new(s.ForJournal(u))})
 	}
 	input, chained := s.Source.(*chainInput)
 	if chained && input.sinks != nil {

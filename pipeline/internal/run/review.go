@@ -3,24 +3,37 @@ package run
 import (
 	"context"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // review returns the sinks' warnings about a run that this process has just completed.
 func (ar *Active) review(ctx context.Context) (warnings []string) {
 	state := ar.State()
-	if state.Ended == nil || state.Ended.Outcome != runstate.Done || state.Ended.Superseded {
+	if state.Ended == nil || state.Ended.Outcome != runstate.Done || state.Ended.Superseded || ar.Sinks == nil {
 		return nil
 	}
+	for _, s := range ar.streams() {
+		warnings = append(warnings, ar.reviewStream(ctx, s)...)
+	}
+	if !state.Final() { // only the last checkpoint's result is reported
+		ar.runner.Warn(warnings)
+		return nil
+	}
+	return warnings
+}
+
+func (ar *Active) reviewStream(ctx context.Context, s *streams.Stream) (warnings []string) {
 	var written []string
-	load := ar.Plan.History.CursorRange()
+	state, load := ar.State(), ar.Plan.History.CursorRange()
 	final := state.Final() && !load.More
 	if final && load.Rows+state.Totals().Rows > 0 {
-		for _, c := range ar.Plan.OutputColumns() {
+		for _, c := range s.Plan.OutputColumns() {
 			written = append(written, c.Name)
 		}
 	}
-	for i, sink := range ar.Sinks {
+	for _, i := range s.Sinks {
+		sink := ar.Sinks[i]
 		if sink.Reviewer == nil {
 			continue
 		}
@@ -35,10 +48,6 @@ func (ar *Active) review(ctx context.Context) (warnings []string) {
 			ar.runner.Log.Warn("could not check the table after the load", "destination", ar.Plan.Sinks[i].To, "error", err)
 		}
 		warnings = append(warnings, found...)
-	}
-	if !state.Final() { // only the last checkpoint's result is reported
-		ar.runner.Warn(warnings)
-		return nil
 	}
 	return warnings
 }

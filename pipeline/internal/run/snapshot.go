@@ -1,10 +1,12 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -12,13 +14,15 @@ import (
 // stageSnapshot is stageAll for a non-replayable source. There is no second round.
 func (ar *Active) stageSnapshot(ctx context.Context, settler *publish.Settler, opts ResumeOptions) error {
 	var failed error
-	if all := ar.streams(); ar.Sources != nil {
+	all := ar.streams()
+	read, lacksEmpty := ar.readSnapshot, ar.emptyToWrite
+	if ar.Plan.ManyTables() {
+		read, lacksEmpty = ar.stageTables, func() bool { return len(ar.emptyTables(all)) > 0 }
+	}
+	if ar.Sources != nil {
 		ar.Sources = nil
 		if failed = ar.startAttempt(ctx, all, opts); failed == nil {
-			failed = ar.stageRanges(ctx, all, ar.State().Open())
-		}
-		if failed == nil && ar.emptyToWrite() {
-			failed = ar.stageRanges(ctx, all, nil)
+			failed = read(ctx, all)
 		}
 	}
 	if failed == nil {
@@ -28,11 +32,18 @@ func (ar *Active) stageSnapshot(ctx context.Context, settler *publish.Settler, o
 		if opts.CommitOnly {
 			return errCommitOnly
 		}
-		if ar.State().Tiled() == nil && !ar.emptyToWrite() {
-			return ar.checkRowCount()
+		if ar.State().Tiled() == nil && !lacksEmpty() {
+			return cmp.Or(ar.Plan.CheckRejects(ar.State().Rejected(), nil), ar.checkRowCount())
 		}
 		failed = fmt.Errorf("run %s was interrupted before all rows were staged", ar.ID())
 	}
 	settler.Stop = nil // a shutdown has nothing to preserve, so let the cleanup finish
 	return fmt.Errorf("%w; %w", failed, outcome.ErrPartialRead)
+}
+
+func (ar *Active) readSnapshot(ctx context.Context, all []*streams.Stream) error {
+	if err := ar.stageRanges(ctx, all, ar.State().Open()); err != nil || !ar.emptyToWrite() {
+		return err
+	}
+	return ar.stageRanges(ctx, all, nil)
 }

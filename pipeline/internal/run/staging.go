@@ -83,6 +83,9 @@ func (ar *Active) startAttempt(ctx context.Context, all []*streams.Stream, opts 
 	if ar.Plan.Pairs() {
 		subtasks = 1
 	}
+	if ar.Plan.ManyTables() {
+		subtasks = max(1, len(ar.State().Begun.Splits)) // see stageTables
+	}
 	if err := ar.newAttempt(subtasks); err != nil {
 		return err
 	}

@@ -25,6 +25,19 @@ type Resolver struct {
 	Sinks *sinks.Opener
 	// Latest is the job's latest commit according to its destinations, or nil if that is not known.
 	Latest *runstate.State
+	// Runs, unless it is nil, replaces the job's runs in the state. A table of many has its own.
+	Runs []runstore.Entry
+}
+
+// runs returns a job's working set, or all its runs.
+func (resolver *Resolver) runs(job string, all bool) ([]runstore.Entry, error) {
+	switch {
+	case resolver.Runs != nil:
+		return resolver.Runs, nil
+	case all:
+		return resolver.Store.Runs(job)
+	}
+	return resolver.Store.WorkingSet(job)
 }
 
 // Resolution is a plan with its columns, and a source opened for them.

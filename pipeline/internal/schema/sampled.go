@@ -27,7 +27,7 @@ func (resolver *Resolver) checkRareColumns(spec plan.Plan, found []columnar.Colu
 	if len(rare) <= maxRareColumns || spec.Source.Detected.Off {
 		return nil
 	}
-	runs, err := resolver.Store.WorkingSet(spec.Name)
+	runs, err := resolver.runs(spec.Name, false)
 	if err != nil {
 		return err
 	}

@@ -28,6 +28,12 @@ func CheckHold(p plan.Plan, l stage.Limits, to string) error {
 // a destination cannot provide.
 func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 	text := LabelUnkeyed
+	for _, rule := range p.Rules { // the weakest table decides
+		if c := rule.Cursor; c != nil && (p.Source.Cursor == nil || c.Lag > p.Source.Cursor.Lag) {
+			p.Source.Cursor = c
+		}
+		p.Sinks = slices.Concat(p.Sinks, rule.Sinks)
+	}
 	if c := p.Source.Cursor; c != nil {
 		text = fmt.Sprintf("%s if rows commit within %s", LabelKeyed, time.Duration(c.Lag))
 	} else if key != "" || p.Incremental != nil {

@@ -60,7 +60,7 @@ func (opener *Opener) putMarker(ctx context.Context, s plan.Sink, id runstate.Si
 // not. With renew, it also checks a destination that has lost its hidden directory, by creating one.
 func (opener *Opener) StillPublished(ctx context.Context, b *runstate.Begun, renew bool) (published bool, missing []string, err error) {
 	var replaced error
-	for _, id := range b.Sinks {
+	for _, id := range b.OwnSinks() {
 		if id.Rejects {
 			continue
 		}
@@ -92,7 +92,7 @@ func (opener *Opener) StillPublished(ctx context.Context, b *runstate.Begun, ren
 // replaced rejects directory is ignored, since any manifest implies that all files were published.
 func (opener *Opener) ManifestOutcome(ctx context.Context, b *runstate.Begun) (runstate.Outcome, error) {
 	worst := runstate.Done
-	for _, id := range b.Sinks {
+	for _, id := range b.OwnSinks() {
 		data, err := opener.ManifestAt(ctx, b, id, false)
 		if id.Rejects && errors.Is(err, stage.ErrElsewhere) {
 			opener.Log.Warn("the run's rejects directory has been replaced", "run", b.Run, "destination", id.To)
@@ -156,7 +156,7 @@ func (opener *Opener) OutputOf(ctx context.Context, b *runstate.Begun) (outcome 
 
 // doneOutcome returns the outcome in a run's done notes, provided that every row sink shows its end.
 func (opener *Opener) doneOutcome(ctx context.Context, b *runstate.Begun) (found runstate.Outcome, err error) {
-	for _, id := range b.Sinks {
+	for _, id := range b.OwnSinks() {
 		if id.Rejects {
 			continue
 		}
@@ -204,7 +204,7 @@ func (opener *Opener) OpenRemovable(ctx context.Context, at stage.Place) (*featu
 
 // forgotten reports whether forget has deleted, or is deleting, a keyed run's output.
 func (opener *Opener) forgotten(ctx context.Context, b *runstate.Begun) (bool, error) {
-	for _, id := range b.Sinks {
+	for _, id := range b.OwnSinks() {
 		for _, name := range []string{stage.ForgetNote(b.Run), stage.ForgottenNote(b.Run)} {
 			_, err := opener.noteAt(ctx, b, id, name, false)
 			if err == nil {

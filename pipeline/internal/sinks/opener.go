@@ -65,8 +65,8 @@ func Probe(ctx context.Context, sink *features.Sink, run runstate.Token) error {
 // reached through ours.
 func (opener *Opener) ShareConnections(theirs, ours *runstate.Begun) bool {
 	reachable := runstate.Begun{Sinks: slices.Clone(ours.Sinks)}
-	for _, our := range ours.Sinks {
-		for _, their := range theirs.Sinks {
+	for _, our := range ours.OwnSinks() {
+		for _, their := range theirs.OwnSinks() {
 			if place, ok := opener.Connections.Load(our.To); ok && their.Identity == our.Identity {
 				opener.Connections.LoadOrStore(their.To, place)
 				reachable.Sinks = append(reachable.Sinks, their)
@@ -98,7 +98,11 @@ func placeOf(b *runstate.Begun, id runstate.SinkID) (stage.Place, error) {
 
 // SinkOf returns a destination as the run's journaled plan describes it.
 func SinkOf(b *runstate.Begun, id runstate.SinkID) (plan.Sink, error) {
-	spec, err := plan.Decode(b.Plan)
+	text := b.Plan
+	if id.Stream > 0 {
+		text = b.Streams[id.Stream-1].Plan
+	}
+	spec, err := plan.Decode(text)
 	if err != nil {
 		return plan.Sink{}, err
 	}
@@ -219,7 +223,12 @@ func (opener *Opener) Redirect(journaled, ours plan.Sink) {
 
 // Localize completes a journaled place with this process's credentials and spool directory.
 func (opener *Opener) Localize(at stage.Place) stage.Place {
-	if given, ok := opener.Connections.Load(at.To); ok {
+	if given, ok := opener.Connections.Load(at.Under); ok && at.Under != "" {
+		root := given.(stage.Place)
+		if at.URL = root.URL; root.URL == "" {
+			at.To, at.Under, at.Reach = root.To+strings.TrimPrefix(at.To, at.Under), root.To, root.Reach
+		}
+	} else if given, ok := opener.Connections.Load(at.To); ok {
 		ours := given.(stage.Place)
 		if at.URL, at.Reach = ours.URL, ours.Reach; ours.URL == "" {
 			at.To = ours.To
@@ -237,7 +246,7 @@ func (opener *Opener) Localize(at stage.Place) stage.Place {
 // WithinSinks reports whether ours has every row sink of theirs, so that finishing their run opens
 // no unexpected address.
 func WithinSinks(theirs, ours *runstate.Begun) bool {
-	return !slices.ContainsFunc(theirs.Sinks, func(id runstate.SinkID) bool {
+	return !slices.ContainsFunc(theirs.OwnSinks(), func(id runstate.SinkID) bool {
 		return !id.Rejects && !slices.ContainsFunc(ours.Sinks, func(o runstate.SinkID) bool { return o.To == id.To })
 	})
 }

@@ -1,6 +1,6 @@
 // Package streams divides a run into streams. A stream is one table's way from the source to its
 // sinks. It has a single-table plan and numbers its own splits and sinks from 0, so that connectors
-// and the data path need not know about the others. A job has one stream.
+// and the data path need not know about the others. A job has one stream unless it has Source.Tables.
 package streams
 
 import (
@@ -35,11 +35,37 @@ func Of(p plan.Plan) []*Stream {
 }
 
 // OfRun returns the streams of a run that has begun, with its template variables.
-func OfRun(p plan.Plan, b *runstate.Begun) []*Stream {
-	p.Vars = p.RunVars(b.Key, b.Export())
-	all := Of(p)
-	all[0].Fingerprint, all[0].Splits = b.Source, b.Splits
+// p has the sinks of all streams.
+func OfRun(p plan.Plan, b *runstate.Begun) (all []*Stream) {
+	if !p.ManyTables() {
+		p.Vars = p.RunVars(b.Key, b.Export())
+		all = Of(p)
+		all[0].Fingerprint, all[0].Splits = b.Source, b.Splits
+		return all
+	}
+	for i, stream := range b.Streams {
+		s := &Stream{Sinks: b.SinksOf(i + 1), Fingerprint: b.Source}
+		s.Plan, _ = plan.Decode(stream.Plan) // decoding p has checked it
+		s.Plan.Sinks, s.Plan.Vars = Select(s, p.Sinks), s.Plan.RunVars(b.Key, b.Export())
+		all = append(all, s)
+	}
+	for i, split := range b.Splits {
+		s := all[split.Stream-1]
+		s.FirstSplit, s.Splits = i-len(s.Splits), append(s.Splits, split)
+	}
 	return all
+}
+
+// Only returns a copy of the stream with some of its sinks.
+func (s *Stream) Only(keep func(plan.Sink) bool) *Stream {
+	part := *s
+	part.Plan.Sinks, part.Sinks = nil, nil
+	for i, sink := range s.Plan.Sinks {
+		if keep(sink) {
+			part.Plan.Sinks, part.Sinks = append(part.Plan.Sinks, sink), append(part.Sinks, s.Sinks[i])
+		}
+	}
+	return &part
 }
 
 // Select returns a stream's elements of a list that has one for each of the run's sinks.

@@ -16,7 +16,7 @@ import (
 // assignment and stops where the unit ended.
 func Replay(ctx context.Context, cfg Config, u runstate.UnitState, subtasks int) error {
 	if len(u.Ranges) == 0 {
-		return WriteEmpty(ctx, cfg, u.Checkpoint)
+		return WriteEmpty(ctx, cfg, 0, u.Checkpoint)
 	}
 	cfg.Plan.Checkpoint.Interval = 0
 	t, err := newTask(cfg)

@@ -80,13 +80,13 @@ func Run(ctx context.Context, cfg Config, work []Assignment) error {
 	return nil
 }
 
-// WriteEmpty stages a file without rows at every row sink, as a unit of subtask 0.
-func WriteEmpty(ctx context.Context, cfg Config, checkpoint int) error {
+// WriteEmpty stages a file without rows at every row sink, as one unit.
+func WriteEmpty(ctx context.Context, cfg Config, subtask, checkpoint int) error {
 	t, err := newTask(cfg)
 	if err != nil {
 		return err
 	}
-	s := t.newSubtask(Assignment{Checkpoint: checkpoint}, 1)
+	s := t.newSubtask(Assignment{Subtask: subtask, Checkpoint: checkpoint}, 1)
 	if err = s.openWriters(ctx); err == nil {
 		err = s.prepare(ctx)
 	}

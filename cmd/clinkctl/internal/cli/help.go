@@ -28,7 +28,7 @@ func resolveAlias(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 
 // flagTopics groups the flags of run, plan, preview and doctor in the help. Any others are listed last.
 var flagTopics = []struct{ title, flags string }{
-	{"Source", "from from-table query accept-row-security from-command from-format delimiter skip no-header skip-after-header skip-footer repeated-headers trailing-delimiter mixed-line-ends dump null zero-dates encoding compression hive-partitioning on-schema-change columns type where select sample-rows"},
+	{"Source", "from from-table from-tables exclude-tables query accept-row-security from-command from-format delimiter skip no-header skip-after-header skip-footer repeated-headers trailing-delimiter mixed-line-ends dump null zero-dates encoding compression hive-partitioning on-schema-change columns type where select sample-rows"},
 	{"Destination", "to format output-compression table mode replace-where primary-key delete-missing version-column queue create-table staging partition-by max-folders max-file-bytes layout marker replace"},
 	{"Job", "key keys overwrite owns again commit on-source-change name guarantee var set dry-run"},
 	{"Incremental export", "incremental cursor lag cursor-zone start-from min-age on-changed-file"},

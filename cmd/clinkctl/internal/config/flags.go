@@ -89,7 +89,7 @@ var booleanFlags = []string{"accept-row-security", "temporal-tls", "create-table
 // file.
 func AddFlags(flags *pflag.FlagSet, options ...Option) {
 	for _, o := range options {
-		flags.Var(&onceValue{repeats: o.Path == "source.path" || o.Path == "source.csv.null" || o.Path == "source.types"}, o.Name(), o.Help)
+		flags.Var(&onceValue{repeats: slices.Contains(listFlags, o.Path)}, o.Name(), o.Help)
 		if slices.Contains(booleanFlags, o.Name()) {
 			f := flags.Lookup(o.Name())
 			f.Value, f.NoOptDefVal, f.DefValue = &onceValue{kind: "bool"}, "true", ""
@@ -154,3 +154,6 @@ func GivenValues(f *pflag.Flag, getenv func(string) string) (values []string) {
 	}
 	return values
 }
+
+// listFlags are the settings whose flags can be repeated.
+var listFlags = []string{"source.path", "source.csv.null", "source.types", "source.tables", "source.exclude_tables"}

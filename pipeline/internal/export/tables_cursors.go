@@ -1,0 +1,211 @@
+package export
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/shell"
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// tableCursors is the position of a job of many tables: a cursor value for each that has a cursor. The
+// others are exported whole by every run.
+type tableCursors struct{ cursor }
+
+func (tableCursors) at(context.Context, *positioner, string) (history.Position, error) {
+	return history.Position{Cursor: runstate.TableCursors}, nil
+}
+
+// advance takes the snapshot, and leaves out the tables that have no new rows.
+func (tableCursors) advance(ctx context.Context, n *positioner, position *history.Position) (bool, error) {
+	if err := n.listTables(ctx, position.Tables); err != nil {
+		return false, err
+	}
+	if err := n.tables.each(ctx, (*tableRun).checkPosition); err != nil {
+		return false, err
+	}
+	if err := n.beginSnapshot(ctx); err != nil {
+		return false, err
+	}
+	if err := n.tables.each(ctx, (*tableRun).advance); err != nil {
+		return false, err
+	}
+	found := n.request.found
+	found.cursors, n.repositioned = map[string]cursorFindings{}, n.repositioned || len(found.missing) > 0
+	for _, t := range n.tables.all {
+		found.cursors[t.table.Ref], n.repositioned = t.request.found.cursor, n.repositioned || t.repositioned
+	}
+	n.tables.leaveOut(func(t *tableRun) bool { return t.idle })
+	position.Tables = n.tables.records()
+	return len(n.tables.all) > 0, nil
+}
+
+// checkPosition makes sure that a table can continue from its position, or gives it its first.
+func (t *tableRun) checkPosition(ctx context.Context) error {
+	p, at := t.request.Plan, t.record.Position
+	switch {
+	case p.Source.Cursor == nil:
+		t.record.Position = nil
+		return nil
+	case at == nil:
+		return t.firstPosition(ctx)
+	case at.Cursor != p.Source.Cursor.Column:
+		return outcome.Failf(outcome.Usage, "", "it is exported by cursor %q, which cannot change to %q; restore it, or set a value of the new one with `%s`",
+			at.Cursor, p.Source.Cursor.Column, t.moveTo("VALUE"))
+	case at.LastRows == "":
+		return nil
+	}
+	sink, loss, err := t.exporter.lossAt(ctx, p.RowSinks(), at.Sinks, at.LastRows, t.readOnly)
+	if loss == "" {
+		return err
+	}
+	return outcome.Failf(outcome.NeedsIntervention, t.moveTo(plan.StartBeginning), "destination %s %s, so it lacks rows that this job has already exported. Nothing was exported. "+
+		"To continue without them, run `%s`. Otherwise empty the table's destinations, unless they are upserted, and move its position back", sink.To, loss, t.moveTo(currentPosition))
+}
+
+// firstPosition starts a table at its start_from. Without one, its destinations must not have rows that
+// it would add again.
+func (t *tableRun) firstPosition(ctx context.Context) error {
+	p := t.request.Plan
+	start, _ := cursor{}.at(ctx, &positioner{newRun: t.newRun}, p.Incremental.Start) // it cannot fail
+	t.record.Position, t.joins = &plan.TablePosition{Cursor: start.Cursor, Low: start.High, High: start.High}, true
+	for _, s := range p.RowSinks() {
+		if s.Upserts() || p.Incremental.Start != "" {
+			continue
+		}
+		manifests, err := t.exporter.manifestsAt(ctx, s)
+		if err != nil {
+			return err
+		}
+		value, last := "VALUE", runstate.Token("")
+		for _, m := range manifests {
+			if m.Rows > 0 && m.Run > last {
+				value, last = history.CursorValue(m, start.Cursor, value), m.Run
+			}
+		}
+		if last != "" {
+			return outcome.Failf(outcome.Usage, "", "it has no position, but %s has earlier exports, such as run %s. To continue after their last cursor value, run `%s`. "+
+				"To export everything, which duplicates the rows that are there, run `%s`", s.To, last, t.moveTo(value), t.moveTo(plan.StartBeginning))
+		}
+	}
+	return nil
+}
+
+// advance is cursor.advance for one table, if it has a cursor.
+func (t *tableRun) advance(ctx context.Context) error {
+	at := t.record.Position
+	if at == nil {
+		return nil
+	}
+	n := &positioner{newRun: t.newRun}
+	position := history.Position{Cursor: at.Cursor, High: at.High, Accepted: at.Accepted}
+	if !t.joins {
+		position.Table = at
+	}
+	n.begun.Position, n.history.Losses = &runstate.Position{Cursor: at.Cursor}, at.Losses
+	found, err := cursor{}.advance(ctx, n, &position)
+	if err != nil {
+		return err
+	}
+	n.begun.Position.High, at.Losses, at.Accepted = position.High, n.history.Losses, n.history.Accepted
+	if t.repositioned = n.repositioned; found || t.joins || n.repositioned {
+		at.Low, at.High, at.Run, at.Read = n.begun.Position.Low, position.High, t.request.Run, 0
+	}
+	if t.idle = !found && !t.joins; t.idle {
+		t.warnAboutSource()
+	}
+	return nil
+}
+
+// moveTo formats the command that moves the table's position.
+func (t *tableRun) moveTo(value string) string { return t.exporter.moveTable(t.table.Ref, value) }
+
+func (exporter *Exporter) moveTable(table, value string) string {
+	if table == "" {
+		return exporter.amend("--move-to", value)
+	}
+	return exporter.amend("--for-table "+shell.Quote(table)+" --move-to", value)
+}
+
+// moveTables is move for many tables. It applies to those that the amendment names, or to all.
+func (n *positioner) moveTables(ctx context.Context, own ownSequence) (position history.Position, err error) {
+	change := n.request.Plan.Amendment
+	if position.Cursor = runstate.TableCursors; own.open() {
+		if err := n.settleIfIntact(ctx, own.Key, own.Mark); err != nil {
+			return position, err
+		}
+		position.Tables = history.TablesAfter(own.Mark.State())
+	}
+	var earlier *history.Position
+	if export, invalid := runstate.ParseToken(change.MoveTo); invalid == nil {
+		then, err := n.moveToRun(ctx, own, tableCursors{}, export)
+		if earlier = &then; err != nil {
+			return position, err
+		}
+		if change.Tables == nil && !own.open() {
+			return then, nil
+		}
+	}
+	if err := n.listTables(ctx, position.Tables); err != nil {
+		return position, err
+	}
+	if err := n.chooseAmended(change.Tables); err != nil {
+		return position, err
+	}
+	err = n.tables.each(ctx, func(t *tableRun, ctx context.Context) error { return t.move(ctx, change.MoveTo, earlier) })
+	position.Tables, n.tables = n.tables.records(), nil
+	return position, err
+}
+
+// chooseAmended keeps the tables that have a cursor and match one of the patterns, if there are any.
+func (n *positioner) chooseAmended(texts []string) error {
+	n.tables.leaveOut(func(t *tableRun) bool { return t.request.Plan.Source.Cursor == nil })
+	patterns, err := tablename.ParseAll(texts)
+	if err != nil {
+		return outcome.Fail(outcome.Usage, "", err)
+	}
+	for _, p := range patterns {
+		if !slices.ContainsFunc(n.tables.all, func(t *tableRun) bool { return p.Match(t.table.Name) }) {
+			return outcome.Failf(outcome.Usage, "", "--for-table %s matches none of the job's tables that have a cursor", p)
+		}
+	}
+	n.tables.leaveOut(func(t *tableRun) bool {
+		return len(patterns) > 0 && !slices.ContainsFunc(patterns, func(p tablename.Pattern) bool { return p.Match(t.table.Name) })
+	})
+	return nil
+}
+
+// move sets a table's position to a value of --move-to or, if that is a run, to the table's in earlier.
+func (t *tableRun) move(ctx context.Context, to string, earlier *history.Position) error {
+	was, column := t.record.Position, t.request.Plan.Source.Cursor.Column
+	if earlier != nil {
+		i := slices.IndexFunc(earlier.Tables, func(r plan.TableRecord) bool { return r.Table == t.table.Ref })
+		if was, to = nil, plan.StartBeginning; i >= 0 && earlier.Tables[i].Position != nil {
+			was, to = earlier.Tables[i].Position, earlier.Tables[i].Position.High
+		}
+	}
+	current := to == currentPosition
+	switch {
+	case (current || earlier != nil) && was != nil && was.Cursor != column:
+		return outcome.Failf(outcome.Usage, "", "that position is a value of cursor %q, not of %q; move to a value instead", was.Cursor, column)
+	case current && was == nil:
+		return nil
+	case current:
+		to = was.High
+	case to == plan.StartBeginning:
+		to = ""
+	}
+	n := &positioner{newRun: t.newRun}
+	if err := n.checkCursorValue(ctx, to); err != nil {
+		return err
+	}
+	if current && n.history.Accepted != "" {
+		to, n.history.Accepted = n.history.Accepted, ""
+	}
+	t.record.Position = &plan.TablePosition{Cursor: column, Low: to, High: to, Run: t.request.Run, Accepted: n.history.Accepted}
+	return nil
+}

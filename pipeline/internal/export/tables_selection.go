@@ -1,0 +1,83 @@
+package export
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// reviewSelection fails if the tables cannot be exported. A pattern that matches nothing is a mistake,
+// unless it matches a table that the job had before.
+func (n *newRun) reviewSelection(planned tableset.Planned, listing tableset.Listing, records []plan.TableRecord) error {
+	problems := planned.Problems
+	for _, pattern := range listing.Unmatched {
+		if len(listing.Tables) > 0 && !matchesAny(pattern, records, nil) {
+			problems = append(problems, tableset.Unmatched(pattern))
+		}
+	}
+	for _, pattern := range planned.UnusedRules {
+		if len(listing.Tables) > 0 && !matchesAny(pattern, records, listing.Tables) {
+			problems = append(problems, outcome.Failf(outcome.Usage, "", "tables: the entry for %s applies to no table; correct or remove it, or move it above an entry that matches the same tables", pattern))
+		}
+	}
+	for i, err := range problems {
+		problems[i] = outcome.Fail(outcome.Usage, "", err)
+	}
+	if len(problems) == 0 {
+		n.exporter.Warn(listing.Warnings)
+	}
+	return outcome.Combine(problems)
+}
+
+// matchesAny reports whether a pattern matches a recorded table that is not among except.
+func matchesAny(text string, records []plan.TableRecord, except []tableset.Table) bool {
+	pattern, err := tablename.Parse(text)
+	return err == nil && slices.ContainsFunc(records, func(r plan.TableRecord) bool {
+		return pattern.Match(nameOf(r)) && !slices.ContainsFunc(except, func(t tableset.Table) bool { return t.Ref == r.Table })
+	})
+}
+
+func nameOf(r plan.TableRecord) tablename.Name {
+	return tablename.Name{Schema: r.Schema, Table: r.Name}
+}
+
+// reportAbsent returns the records of the tables that the run lacks, and warns about those that have just
+// disappeared from the source. The others were excluded, or belong to a job with other patterns.
+func (n *newRun) reportAbsent(records map[string]plan.TableRecord) []plan.TableRecord {
+	included, _ := tablename.ParseAll(n.request.Plan.Source.Tables) // listing the tables has checked them
+	excluded, _ := tablename.ParseAll(n.request.Plan.Source.ExcludeTables)
+	absent := slices.SortedFunc(maps.Values(records), func(a, b plan.TableRecord) int { return cmp.Compare(a.Table, b.Table) })
+	for i, r := range absent {
+		matches := func(p tablename.Pattern) bool { return p.Match(nameOf(r)) }
+		if r.Missing == "" && slices.ContainsFunc(included, matches) && !slices.ContainsFunc(excluded, matches) {
+			absent[i].Missing = n.request.Run
+			n.request.found.missing = append(n.request.found.missing, r.Table)
+		}
+	}
+	return absent
+}
+
+// reportTables adds to the request's result the tables that have disappeared, and what their cursors missed.
+func (exporter *Exporter) reportTables(req Request, r *outcome.Result) {
+	if !req.Plan.ManyTables() || r.Code != outcome.Done {
+		return
+	}
+	if r.Missing = req.found.missing; len(r.Missing) > 0 {
+		r.Warnings = append(r.Warnings, "the source no longer has these tables, or the role cannot see them; their exported data stays: "+outcome.Abbreviate(r.Missing))
+	}
+	for _, table := range slices.Sorted(maps.Keys(req.found.cursors)) {
+		found := req.found.cursors[table]
+		for _, loss := range found.losses {
+			loss.Table = table
+			r.Losses, r.Warnings = append(r.Losses, loss), append(r.Warnings, exporter.lossWarning(loss, found.losses))
+		}
+		if held := found.held; held != nil && (r.Held == nil || held.Overdue && !r.Blocked()) {
+			r.Held = held
+		}
+	}
+}

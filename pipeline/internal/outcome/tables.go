@@ -1,0 +1,68 @@
+package outcome
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// TableResult is one table's part of a result.
+type TableResult struct {
+	Table    string   `json:"table"`
+	Rows     int64    `json:"rows"`
+	Bytes    int64    `json:"bytes"`
+	Rejected int64    `json:"rejected,omitempty"`
+	Filtered int64    `json:"filtered,omitempty"`
+	Position string   `json:"position,omitempty"`
+	Sinks    []string `json:"sinks"`
+}
+
+// TablesOf returns what a run has staged of each of its tables, or nil if it is not a run of many.
+func TablesOf(s *runstate.State) (tables []TableResult) {
+	for i, view := range s.ByStream() {
+		total := view.Totals()
+		t := TableResult{Table: s.Begun.Streams[i].Table, Rows: total.Rows, Bytes: total.Bytes, Rejected: total.Rejected, Filtered: total.Filtered}
+		if p := view.Begun.Position; p != nil {
+			t.Position = p.Describe()
+		}
+		for _, id := range view.Begun.Sinks {
+			if !id.Rejects {
+				t.Sinks = append(t.Sinks, id.To)
+			}
+		}
+		tables = append(tables, t)
+	}
+	return tables
+}
+
+// maxListed limits the lines of a combined failure.
+const maxListed = 50
+
+// Combine returns one failure for the errors that are not nil, with the worst of their codes, or nil.
+func Combine(errs []error) error {
+	var lines []string
+	var found []error
+	combined := &Failure{}
+	for _, err := range errs {
+		if err == nil {
+			continue
+		}
+		line := err.Error()
+		if f, ok := errors.AsType[*Failure](err); ok && f.Next != "" {
+			combined.Next, line = f.Next, line+": `"+f.Next+"`"
+		}
+		found, lines, combined.Code = append(found, err), append(lines, line), Worst(combined.Code, CodeOf(err))
+	}
+	switch len(found) {
+	case 0:
+		return nil
+	case 1:
+		return Fail(combined.Code, combined.Next, found[0])
+	}
+	if len(lines) > maxListed {
+		lines = append(lines[:maxListed], fmt.Sprintf("and %d more", len(lines)-maxListed))
+	}
+	return Failf(combined.Code, "", "%d problems:\n  %s%.0w", len(found), strings.Join(lines, "\n  "), errors.Join(found...))
+}

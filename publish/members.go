@@ -1,0 +1,144 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+	"golang.org/x/sync/errgroup"
+)
+
+// A run of many tables commits in a sequence that is named after its roots, so that tables can come and
+// go. It also claims its key at the sink of each table, a member, where other jobs would look for it.
+
+// memberWidth is how many members are worked on at once.
+const memberWidth = 8
+
+// eachSink calls do for the run's own sinks in order, and then for its members.
+func (s *Settler) eachSink(ctx context.Context, do func(ctx context.Context, sink int) error) error {
+	for i := range s.state().Begun.OwnSinks() {
+		if err := do(ctx, i); err != nil {
+			return err
+		}
+	}
+	return s.eachMember(ctx, do)
+}
+
+// eachMember calls do concurrently for the run's members. It starts no more after an error.
+func (s *Settler) eachMember(ctx context.Context, do func(ctx context.Context, sink int) error) error {
+	b := s.state().Begun
+	group, within := errgroup.WithContext(ctx)
+	group.SetLimit(memberWidth)
+	for i := len(b.OwnSinks()); i < len(b.Sinks); i++ {
+		group.Go(func() error {
+			if err := within.Err(); err != nil {
+				return err
+			}
+			return do(ctx, i) // not the group's context: a started call must finish
+		})
+	}
+	return group.Wait()
+}
+
+// MemberTakenError reports that another job holds the key at the destination of one table.
+type MemberTakenError struct {
+	Table, To, Key string
+	Run            runstate.Token
+}
+
+func (e *MemberTakenError) Error() string {
+	return fmt.Sprintf("table %s: key %q at %s belongs to run %s of another job, so the rows would be duplicated; use another key, or leave the table out with --exclude-tables",
+		e.Table, e.Key, e.To, e.Run)
+}
+
+// Unwrap makes the error abort a run.
+func (e *MemberTakenError) Unwrap() error { return stage.ErrUnpublishable }
+
+// memberClaims reads and writes one run's claims at its members.
+type memberClaims struct {
+	key   Key
+	begun *runstate.Begun
+	mu    sync.Mutex
+	slots map[int]slot // the occupied slots of key that claims have named; their marks are large
+}
+
+func newMemberClaims(b *runstate.Begun, sinks []stage.Sink) *memberClaims {
+	return &memberClaims{key: KeyOf(b, sinks), begun: b, slots: map[int]slot{}}
+}
+
+// CheckMembers returns a *MemberTakenError for each table of a new run at which another job holds its
+// key. It modifies nothing.
+func CheckMembers(ctx context.Context, b *runstate.Begun, sinks []stage.Sink) error {
+	claims, errs := newMemberClaims(b, sinks), make([]error, len(sinks))
+	var group errgroup.Group
+	group.SetLimit(memberWidth)
+	for i := len(b.OwnSinks()); i < len(sinks) && b.Key != ""; i++ {
+		group.Go(func() error {
+			last, err := claims.key.at(sinks[i]).last(ctx)
+			if errs[i] = err; err == nil {
+				_, errs[i] = claims.pass(ctx, i, last, false)
+			}
+			return nil
+		})
+	}
+	return errors.Join(append(errs, group.Wait())...)
+}
+
+// pass is Key.pass for a member. It reports whether a commit in the run's own sequence holds the claim.
+func (c *memberClaims) pass(ctx context.Context, sink int, last slot, tombstone bool) (held bool, err error) {
+	if claim := last.claim(); c.key.names(claim) {
+		return c.committed(ctx, claim.Slot, last.fence.Run, tombstone)
+	}
+	err = c.key.pass(ctx, last, tombstone)
+	if taken, ok := errors.AsType[*KeyTakenError](err); ok {
+		id := c.begun.Sinks[sink]
+		return false, &MemberTakenError{c.begun.Streams[id.Stream-1].Table, id.To, taken.Key, taken.Run}
+	}
+	return false, err
+}
+
+// committed reports whether a slot of the run's own sequence holds a mark.
+func (c *memberClaims) committed(ctx context.Context, number int, owner runstate.Token, tombstone bool) (_ bool, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.slots[number]
+	switch {
+	case !s.free():
+	case tombstone:
+		s, err = c.key.own().putFence(ctx, number, fence{Run: owner})
+	default:
+		s, err = c.key.own().read(ctx, number)
+	}
+	c.slots[number] = s
+	return s.mark != nil, err
+}
+
+// claimMembers claims the key at every member that the run's sequence does not hold yet.
+func (s *Settler) claimMembers(ctx context.Context) error {
+	b := s.state().Begun
+	if len(b.Streams) == 0 || b.Key == "" {
+		return nil
+	}
+	claims := newMemberClaims(b, s.Sinks)
+	ours := &claim{Sinks: claims.key.own().sinks, Slot: b.Slot, To: rowDestinations(b), Member: true}
+	return s.eachMember(ctx, func(ctx context.Context, i int) error {
+		q := claims.key.at(s.Sinks[i])
+		last, err := q.last(ctx)
+		for err == nil && !s.isOurs(last.claim()) {
+			if !last.free() { // a run whose own slot is taken must not fence others
+				if mark, err := s.findMark(ctx); err != nil || mark != nil {
+					return err
+				}
+			}
+			var held bool
+			if held, err = claims.pass(ctx, i, last, true); held || err != nil {
+				return err
+			}
+			last, err = q.putFence(ctx, last.number+1, fence{Run: b.Run, Claim: ours})
+		}
+		return err
+	})
+}

@@ -24,6 +24,7 @@ func mutationsOf(model string) []Mutation {
 	add("rebuild", rebuildMutations())
 	add("chain", chainMutations())
 	add("move", moveMutations())
+	add("tables", tablesMutations())
 	return mutations
 }
 

@@ -4,7 +4,7 @@ package main
 const CannotFinish = "a process that runs alone cannot finish"
 
 // soloSteps exceeds the longest uninterrupted execution of any system.
-const soloSteps = 64
+const soloSteps = 96
 
 // system is a set of deterministic processes that starts in the zero state. All nondeterminism
 // comes from scheduling and faults.

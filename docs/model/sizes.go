@@ -48,6 +48,13 @@ func QuickSizes() []Size {
 		moveModel{jobs: []moveJob{runIn(0), runIn(1)}, items: 3, slots: 8, tombstones: 1}.size(),
 		moveModel{jobs: []moveJob{runIn(0), runIn(1), runIn(2)}, items: 2, slots: 4, tombstones: 1}.size(),
 		moveModel{jobs: []moveJob{{moveReleased, 0}, {moveSkip, 0}, runIn(1)}, items: 2, slots: 5}.size(),
+		tableClaims{jobs: []tableJob{exportTables, overwriteTables, oneTable}, tables: 2}.size(),
+		tableClaims{jobs: []tableJob{overwriteTables, overwriteTables, oneTable}, tables: 2, exported: true}.size(),
+		tableClaims{jobs: []tableJob{overwriteTables, oneTable}, tables: 2, restarts: 2}.size(),
+		tableFiles{jobs: []tableJob{overwriteTables}, tables: 2, slots: 3}.size(),
+		tableFiles{jobs: []tableJob{exportTables, overwriteTables}, tables: 2, slots: 2}.size(),
+		tableLoad{jobs: []tableJob{exportTables, overwriteTables}, snapshots: 2, slots: 2}.size(),
+		tableCursors{procs: 2, tables: 2, rows: 2, slots: 3}.size(),
 	}
 }
 
@@ -76,6 +83,13 @@ func LongSizes() []Size {
 		chainModel{modes: []chainMode{checkpoint, overwrite}, items: 2, slots: 3}.size(),
 		moveModel{jobs: []moveJob{runIn(0), runIn(1), runIn(1)}, items: 2, slots: 7, tombstones: 1}.size(),
 		moveModel{jobs: []moveJob{runIn(0), runIn(1), runIn(2)}, items: 2, slots: 6, tombstones: 1}.size(),
+		tableClaims{jobs: []tableJob{overwriteTables, overwriteTables, oneTable}, tables: 2, restarts: 1}.size(),
+		tableClaims{jobs: []tableJob{exportTables, overwriteTables, oneTable}, tables: 3}.size(),
+		tableFiles{jobs: []tableJob{overwriteTables}, tables: 3, slots: 3}.size(),
+		tableFiles{jobs: []tableJob{overwriteTables}, tables: 2, slots: 4}.size(),
+		tableFiles{jobs: []tableJob{overwriteTables, overwriteTables}, tables: 2, slots: 3}.size(),
+		tableLoad{jobs: []tableJob{overwriteTables, overwriteTables}, snapshots: 3, slots: 3}.size(),
+		tableCursors{procs: 2, tables: 3, rows: 2, slots: 3}.size(),
 	}
 }
 

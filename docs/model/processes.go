@@ -3,8 +3,8 @@ package main
 // CannotFinish is reported for a state from which some process, running alone, never finishes.
 const CannotFinish = "a process that runs alone cannot finish"
 
-// soloSteps exceeds the longest uninterrupted execution of any system.
-const soloSteps = 96
+// soloSteps exceeds the longest uninterrupted execution of a system that has no soloLimit method.
+const soloSteps = 64
 
 // system is a set of deterministic processes that starts in the zero state. All nondeterminism
 // comes from scheduling and faults.
@@ -52,10 +52,14 @@ func (m interleaving[S]) Broken(s S) []string {
 	if broken := m.violations(&solo); len(broken) > 0 {
 		return broken
 	}
+	limit := soloSteps
+	if long, ok := m.system.(interface{ soloLimit() int }); ok {
+		limit = long.soloLimit()
+	}
 	for i := range m.processes() {
 		solo = s
 		for steps := 0; !m.finished(&solo, i); steps++ {
-			if steps == soloSteps {
+			if steps == limit {
 				return []string{CannotFinish}
 			}
 			m.step(&solo, i)

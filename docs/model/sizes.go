@@ -87,9 +87,9 @@ func LongSizes() []Size {
 		tableClaims{jobs: []tableJob{exportTables, overwriteTables, oneTable}, tables: 3}.size(),
 		tableFiles{jobs: []tableJob{overwriteTables}, tables: 3, slots: 3}.size(),
 		tableFiles{jobs: []tableJob{overwriteTables}, tables: 2, slots: 4}.size(),
-		tableFiles{jobs: []tableJob{overwriteTables, overwriteTables}, tables: 2, slots: 3}.size(),
+		tableFiles{jobs: []tableJob{exportTables, overwriteTables}, tables: 2, slots: 3}.size(),
 		tableLoad{jobs: []tableJob{overwriteTables, overwriteTables}, snapshots: 3, slots: 3}.size(),
-		tableCursors{procs: 2, tables: 3, rows: 2, slots: 3}.size(),
+		tableCursors{procs: 2, tables: 3, rows: 1, slots: 4}.size(),
 	}
 }
 

@@ -55,6 +55,7 @@ type filesState struct {
 }
 
 func (m tableFiles) keeps(rule tableRule) bool          { return m.without&rule == 0 }
+func (m tableFiles) soloLimit() int                     { return 128 }
 func (m tableFiles) processes() int                     { return len(m.jobs) }
 func (m tableFiles) finished(s *filesState, i int) bool { return s.procs[i].pc >= filesDone }
 func (m tableFiles) inBounds(s *filesState) bool        { return s.tail <= m.slots }

@@ -47,13 +47,17 @@ func Connector() source.Connector {
 				}
 				return connector.Connect(ctx)
 			}
-			return sqldb.Open(ctx, p, sqldb.MySQL, &database{Conn: sqldb.Conn{Connect: connect}, zone: parsed.Zone, wanted: sqldb.WantedBy(p)})
+			db := &database{Conn: &sqldb.Conn{Connect: connect}, zone: parsed.Zone, wanted: sqldb.WantedBy(p)}
+			if len(p.Source.Tables) > 0 {
+				return sqldb.OpenTables(ctx, p, sqldb.MySQL, &catalog{database: db}, 1)
+			}
+			return sqldb.Open(ctx, p, sqldb.MySQL, db)
 		},
 	}
 }
 
 type database struct {
-	sqldb.Conn
+	*sqldb.Conn
 	zone    string          // of the session; "" is UTC
 	local   map[string]bool // the TIMESTAMP columns, if there is a zone
 	wanted  sqldb.Wanted
@@ -61,13 +65,23 @@ type database struct {
 	pending pending
 }
 
+const (
+	repeatableRead = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"
+	startSnapshot  = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"
+)
+
 func (db *database) Begin(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
 	if err := db.configure(ctx); err != nil {
 		return nil, err
 	}
-	if err := db.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ", "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"); err != nil {
+	if err := db.Exec(ctx, repeatableRead, startSnapshot); err != nil {
 		return nil, err
 	}
+	return db.open(ctx, r)
+}
+
+// open locks a relation's definition until the transaction ends, and returns its columns.
+func (db *database) open(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
 	result, err := db.startEmpty(ctx, r)
 	if err != nil {
 		return nil, err
@@ -181,9 +195,12 @@ const (
 	errSyntax          = 1064
 	errTableDenied     = 1142
 	errColumnDenied    = 1143
+	errNoSuchTable     = 1146
+	errDeadlock        = 1213
 	errPrivilegeNeeded = 1227
 	errUnknownTimeZone = 1298
 	errViewNoExplain   = 1345
+	errTableChanged    = 1412
 )
 
 func errorNumber(err error) uint16 {

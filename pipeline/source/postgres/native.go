@@ -2,8 +2,9 @@ package postgres
 
 import (
 	"context"
-	"fmt"
 	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
@@ -30,18 +31,11 @@ const nativeTypes = `WITH RECURSIVE chain(n, oid, modifier, dimensions, declared
 
 // NativeTypes implements sqldb.NativeTyper.
 func (db *database) NativeTypes(ctx context.Context, _ sqldb.Relation, fields []sqldb.Field) (types []columnar.Native, err error) {
-	var lists [4][]string
+	var columns []pgconn.FieldDescription
 	for _, f := range fields {
-		c := f.Own.(wire).described
-		for i, value := range []any{c.DataTypeOID, c.TypeModifier, c.TableOID, c.TableAttributeNumber} {
-			lists[i] = append(lists[i], fmt.Sprint(value))
-		}
+		columns = append(columns, f.Own.(wire).described)
 	}
-	var arrays []string
-	for _, list := range lists {
-		arrays = append(arrays, "{"+strings.Join(list, ",")+"}")
-	}
-	rows, err := db.Query(ctx, nativeTypes, arrays...)
+	rows, err := db.Query(ctx, nativeTypes, columnArrays(columns)...)
 	for _, row := range rows {
 		t := columnar.Native{Family: row[0], Type: row[1]}
 		switch nested, declared := dbconn.Integer(row[2]), int(dbconn.Integer(row[3])); {

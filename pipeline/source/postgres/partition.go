@@ -21,9 +21,25 @@ const storage = `WITH RECURSIVE tree(oid) AS (
 	FROM tree JOIN pg_catalog.pg_class c USING (oid) LEFT JOIN pg_catalog.pg_am a ON a.oid = c.relam
 	WHERE c.relkind <> 'p'`
 
-// Partition divides a table by page number. A partitioned table is read through its parent, whose
-// privileges and row security apply, so each part takes the same pages of every partition.
 func (db *database) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
+	parts, err := db.divide(ctx, r, n)
+	if err == nil && len(parts) > 1 {
+		err = db.exportSnapshot(ctx)
+	}
+	return parts, err
+}
+
+func (db *database) exportSnapshot(ctx context.Context) error {
+	exported, err := db.Query(ctx, "SELECT quote_literal(pg_export_snapshot())")
+	if err == nil {
+		db.snapshot = exported[0][0]
+	}
+	return err
+}
+
+// divide divides a table by page number. A partitioned table is read through its parent, whose
+// privileges and row security apply, so each part takes the same pages of every partition.
+func (db *database) divide(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
 	whole, err := db.estimate(ctx, r)
 	if err != nil || r.Table == "" || n == 1 {
 		return []sqldb.Part{whole}, err
@@ -42,15 +58,14 @@ func (db *database) Partition(ctx context.Context, r sqldb.Relation, n int) ([]s
 	}
 	cuts := boundaries(pages, n)
 	// System columns need the privilege on the whole table.
-	exported, err := db.Query(ctx, "SELECT quote_literal(pg_export_snapshot()) WHERE has_table_privilege($1::text, 'SELECT')", r.Table)
-	if err != nil || len(exported) == 0 || len(cuts) == 0 {
+	granted, err := db.Query(ctx, "SELECT 1 WHERE has_table_privilege($1::text, 'SELECT')", r.Table)
+	if err != nil || len(granted) == 0 || len(cuts) == 0 {
 		return []sqldb.Part{whole}, err
 	}
-	db.snapshot = exported[0][0]
 	parts := make([]sqldb.Part, len(cuts)+1)
 	for i := range parts {
 		// A partition that is attached later would be visible only to the parts that start later.
-		where := "tableoid = ANY ('{" + strings.Join(oids, ",") + "}')"
+		where := "tableoid = ANY ('" + arrayOf(oids) + "')"
 		if i > 0 {
 			where += fmt.Sprintf(" AND ctid >= '(%d,0)'", cuts[i-1])
 		}
@@ -61,6 +76,9 @@ func (db *database) Partition(ctx context.Context, r sqldb.Relation, n int) ([]s
 	}
 	return parts, nil
 }
+
+// arrayOf returns the text of an array of numbers.
+func arrayOf(numbers []string) string { return "{" + strings.Join(numbers, ",") + "}" }
 
 // boundaries returns increasing page numbers that divide tables into at most n similar parts.
 func boundaries(pages []int64, n int) (cuts []int) {

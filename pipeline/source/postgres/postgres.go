@@ -29,6 +29,10 @@ func Connector() source.Connector {
 			return stage.Server(server), err
 		},
 		Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
+			if len(p.Source.Tables) > 0 {
+				readers := max(1, p.Subtasks)
+				return sqldb.OpenTables(ctx, p, sqldb.Postgres, newCatalog(p.Source.URL, readers), readers)
+			}
 			db := &database{url: p.Source.URL, idle: make(chan *pgconn.PgConn, max(1, p.Subtasks)), security: rowSecurityFor(p)}
 			return sqldb.Open(ctx, p, sqldb.Postgres, db)
 		},
@@ -72,25 +76,31 @@ func (db *database) Begin(ctx context.Context, r sqldb.Relation) ([]sqldb.Field,
 		return nil, err
 	}
 	db.begin = db.beginStatements()
-	for range 5 {
+	if err := db.takeSnapshot(ctx, func() error { return lock(ctx, db.leader, r) }); err != nil {
+		return nil, err
+	}
+	return db.inspect(ctx, r)
+}
+
+// takeSnapshot starts a transaction whose snapshot has the rows of all tables that lockAll locks.
+func (db *database) takeSnapshot(ctx context.Context, lockAll func() error) error {
+	for range sqldb.SnapshotAttempts {
 		if err := db.leader.Exec(ctx, db.begin).Close(); err != nil {
-			return nil, err
+			return err
 		}
-		if err := lock(ctx, db.leader, r); err != nil {
-			return nil, err
-		}
-		stale, err := db.Query(ctx, rewritten)
-		if err != nil {
-			return nil, err
-		}
-		if len(stale) == 0 {
-			return db.inspect(ctx, r)
+		if err := lockAll(); errorCode(err) != deadlockDetected {
+			if err != nil {
+				return err
+			}
+			if stale, err := db.Query(ctx, rewritten); err != nil || len(stale) == 0 {
+				return err
+			}
 		}
 		if err := db.End(ctx); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return nil, errors.New("a table was truncated or rewritten during every attempt to take a snapshot; retry later")
+	return sqldb.ErrRewritten
 }
 
 // inspect finishes setting up a snapshot, and returns the relation's columns.
@@ -116,10 +126,29 @@ func lock(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relation) error {
 		query = r.Select("*") // or the planner would skip unused subqueries
 	}
 	_, err := start(ctx, conn, query+" LIMIT 0", r.Args, nil).Close()
+	return withHint(err)
+}
+
+func withHint(err error) error {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Hint != "" {
 		return fmt.Errorf("%w. %s", err, e.Hint)
 	}
 	return err
+}
+
+// SQLSTATE codes.
+const (
+	undefinedSchema       = "3F000"
+	deadlockDetected      = "40P01"
+	insufficientPrivilege = "42501"
+	undefinedTable        = "42P01"
+)
+
+func errorCode(err error) string {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return e.Code
+	}
+	return ""
 }
 
 func start(ctx context.Context, conn *pgconn.PgConn, query string, args []string, formats []int16) *pgconn.ResultReader {

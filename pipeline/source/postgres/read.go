@@ -18,6 +18,11 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 	if err != nil {
 		return nil, err
 	}
+	return startRows(ctx, conn, r, fields, func() { db.idle <- conn }), nil
+}
+
+// startRows starts a query. Closing the result calls release.
+func startRows(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relation, fields []sqldb.Field, release func()) *rows {
 	var list []string
 	var formats []int16
 	for _, f := range fields {
@@ -27,7 +32,7 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 		}
 		list, formats = append(list, sqldb.Postgres.Quote(f.Name)+w.cast), append(formats, w.format)
 	}
-	return &rows{db, conn, messagesOf(conn), start(ctx, conn, r.Select(list...), r.Args, formats)}, nil
+	return &rows{release, conn, messagesOf(conn), start(ctx, conn, r.Select(list...), r.Args, formats)}
 }
 
 // acquire returns a new connection in the snapshot, or one whose part has ended, whichever comes
@@ -69,10 +74,10 @@ func (db *database) acquire(ctx context.Context, r sqldb.Relation) (*pgconn.PgCo
 }
 
 type rows struct {
-	db     *database
-	conn   *pgconn.PgConn
-	in     *messages
-	result *pgconn.ResultReader
+	release func()
+	conn    *pgconn.PgConn
+	in      *messages
+	result  *pgconn.ResultReader
 }
 
 func (r *rows) Append(data []byte) ([]byte, error) {
@@ -98,7 +103,7 @@ func (r *rows) KeepsUp() bool { return dbconn.KeepsUp(r.conn.Conn()) }
 func (r *rows) Close() {
 	if r.conn != nil {
 		_, _ = r.result.Close() // Append has reported any error
-		r.db.idle <- r.conn
+		r.release()
 		r.conn = nil
 	}
 }

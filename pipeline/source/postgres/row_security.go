@@ -51,18 +51,22 @@ func (db *database) findPolicy(ctx context.Context, r sqldb.Relation) (err error
 	} else if err != nil {
 		return err
 	}
-	unexpected := s.policy == "" && !s.accepted
-	s.checked, s.watched = true, unexpected && !s.deletes
-	end := "ROLLBACK TO policy; RELEASE policy" // a subtransaction cannot export its snapshot
-	if unexpected && s.deletes {
-		end += "; SET LOCAL row_security = off"
-	}
+	s.checked, s.watched = true, s.policy == "" && !s.accepted && !s.deletes
+	end := "ROLLBACK TO policy; RELEASE policy" + s.setting() // a subtransaction cannot export its snapshot
 	if err = db.leader.Exec(ctx, end).Close(); err == nil && s.watched {
 		var rows [][]string
 		rows, err = db.Query(ctx, securedTables) // those behind a view that bypasses their policies
 		s.secured = slices.Concat(rows...)
 	}
 	return err
+}
+
+// setting returns a statement to append, if an unexpected policy must fail the read.
+func (s *rowSecurity) setting() string {
+	if s.policy == "" && !s.accepted && s.deletes {
+		return "; SET LOCAL row_security = off"
+	}
+	return ""
 }
 
 // policyError returns the error of a statement that met a policy with row_security off, or nil.
@@ -101,7 +105,7 @@ func (db *database) Advise(err error) error {
 }
 
 // Warnings implements sqldb.Warner. It has an answer once the only connection has read its rows.
-func (db *database) Warnings(ctx context.Context) (warnings []string) {
+func (db *database) Warnings(ctx context.Context) []string {
 	s := &db.security
 	if !s.watched || db.snapshot != "" { // only a table is read in parts, and it calls no functions
 		return nil
@@ -109,14 +113,20 @@ func (db *database) Warnings(ctx context.Context) (warnings []string) {
 	select {
 	case conn := <-db.idle:
 		defer func() { db.idle <- conn }()
-		rows, _ := dbconn.Query(ctx, conn, securedTables) // the rows are complete, even if the connection is lost now
-		for _, table := range slices.Concat(rows...) {
-			if !slices.Contains(s.secured, table) {
-				s.secured = append(s.secured, table)
-				warnings = append(warnings, "a function has read table "+table+", which has row-level security, so the export may lack rows; "+acceptPolicy)
-			}
-		}
+		return s.newlySecured(ctx, conn)
 	default:
+		return nil
+	}
+}
+
+// newlySecured warns about the tables with a policy that a connection has used since findPolicy.
+func (s *rowSecurity) newlySecured(ctx context.Context, conn *pgconn.PgConn) (warnings []string) {
+	rows, _ := dbconn.Query(ctx, conn, securedTables) // the rows are complete, even if the connection is lost now
+	for _, table := range slices.Concat(rows...) {
+		if !slices.Contains(s.secured, table) {
+			s.secured = append(s.secured, table)
+			warnings = append(warnings, "a function has read table "+table+", which has row-level security, so the export may lack rows; "+acceptPolicy)
+		}
 	}
 	return warnings
 }

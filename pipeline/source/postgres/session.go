@@ -42,19 +42,28 @@ func (db *database) chosen(setting string) bool {
 // alone unless the result has such a column. It must also stay if its currency does not have two
 // decimal places: the server stores a number of minor units, so the amounts would change.
 func (db *database) fixMoney(ctx context.Context, r sqldb.Relation) error {
-	const moneyArrayOID, setting = 791, "; SET LOCAL lc_monetary = 'C'"
-	localized, err := db.Query(ctx, "SELECT 1 WHERE scale(0::money::numeric) = 2 AND (-1234.5)::money::text <> '-$1,234.50'")
-	if err != nil || len(localized) == 0 || db.chosen("lc_monetary") {
+	if localized, err := db.localizesMoney(ctx); err != nil || !localized {
 		return err
 	}
 	statement, err := db.leader.Prepare(ctx, "", r.Select("*"), nil)
-	if err != nil || !slices.ContainsFunc(statement.Fields, func(f pgconn.FieldDescription) bool {
-		return f.DataTypeOID == moneyOID || f.DataTypeOID == moneyArrayOID
-	}) {
+	if err != nil || !slices.ContainsFunc(statement.Fields, isMoney) {
 		return err
 	}
-	db.begin += setting
-	return db.leader.Exec(ctx, setting).Close()
+	db.begin += plainMoney
+	return db.leader.Exec(ctx, plainMoney).Close()
+}
+
+const plainMoney = "; SET LOCAL lc_monetary = 'C'"
+
+// localizesMoney reports whether a result with money needs plainMoney.
+func (db *database) localizesMoney(ctx context.Context) (bool, error) {
+	localized, err := db.Query(ctx, "SELECT 1 WHERE scale(0::money::numeric) = 2 AND (-1234.5)::money::text <> '-$1,234.50'")
+	return len(localized) > 0 && !db.chosen("lc_monetary"), err
+}
+
+func isMoney(f pgconn.FieldDescription) bool {
+	const moneyArrayOID = 791
+	return f.DataTypeOID == moneyOID || f.DataTypeOID == moneyArrayOID
 }
 
 // unchecked reports whether the database stores text without knowing its encoding.

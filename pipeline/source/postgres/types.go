@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -16,7 +18,7 @@ type wire struct {
 	cast     string // appended to the column in the select list
 	modifier int32  // the type modifier, or -1
 
-	described pgconn.FieldDescription // set only in the fields that describe returns
+	described pgconn.FieldDescription // set only in the fields that fieldsOf returns
 }
 
 const (
@@ -50,32 +52,68 @@ var scalars = map[uint32]struct {
 	3802: {columnar.JSON, decodeJSONB},
 }
 
-// elementType finds the base type and modifier of an array's elements. It returns nothing for other
-// types, and for a column that is declared with several dimensions.
-const elementType = `WITH RECURSIVE chain(oid, modifier, depth) AS (
-		SELECT oid, $2::int4, 0 FROM pg_catalog.pg_type WHERE typarray = $1
+// elementTypes finds the base type and modifier of the elements of each array column. It omits other
+// types, and columns that are declared with several dimensions.
+const elementTypes = `WITH RECURSIVE chain(n, oid, modifier, depth) AS (
+		SELECT n, t.oid, modifier, 0
+		FROM unnest($1::oid[], $2::int4[], $3::oid[], $4::int4[]) WITH ORDINALITY c(type_id, modifier, table_id, number, n)
+			JOIN pg_catalog.pg_type t ON typarray = type_id
+		WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = table_id AND attnum = number AND attndims > 1)
 		UNION ALL
-		SELECT typbasetype, typtypmod, depth + 1 FROM chain JOIN pg_catalog.pg_type USING (oid) WHERE typtype = 'd')
-	SELECT oid, modifier FROM chain
-	WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = $3 AND attnum = $4::int4 AND attndims > 1)
-	ORDER BY depth DESC LIMIT 1`
+		SELECT n, typbasetype, typtypmod, depth + 1 FROM chain JOIN pg_catalog.pg_type USING (oid) WHERE typtype = 'd')
+	SELECT DISTINCT ON (n) n, oid, modifier FROM chain ORDER BY n, depth DESC`
 
-// describe returns a relation's columns. The server reports domains as their base types.
-func (db *database) describe(ctx context.Context, r sqldb.Relation) (fields []sqldb.Field, err error) {
+// columnArrays returns the parameters of elementTypes and nativeTypes.
+func columnArrays(columns []pgconn.FieldDescription) (arrays []string) {
+	var lists [4][]string
+	for _, c := range columns {
+		for i, value := range []any{c.DataTypeOID, c.TypeModifier, c.TableOID, c.TableAttributeNumber} {
+			lists[i] = append(lists[i], fmt.Sprint(value))
+		}
+	}
+	for _, list := range lists {
+		arrays = append(arrays, arrayOf(list))
+	}
+	return arrays
+}
+
+// describe returns a relation's columns.
+func (db *database) describe(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
 	statement, err := db.leader.Prepare(ctx, "", r.Select("*"), nil)
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range statement.Fields {
-		f, known := scalar(c.Name, c.DataTypeOID, c.TypeModifier)
-		if !known && c.DataTypeOID != numericOID {
-			found, err := dbconn.Query(ctx, db.leader, elementType, c.DataTypeOID, c.TypeModifier, c.TableOID, c.TableAttributeNumber)
-			if err != nil {
-				return nil, err
-			}
-			if len(found) > 0 {
-				f = array(scalar(c.Name, uint32(dbconn.Integer(found[0][0])), int32(dbconn.Integer(found[0][1]))))
-			}
+	return db.fieldsOf(ctx, statement.Fields)
+}
+
+// arrayFields returns the fields of the columns that are arrays.
+func (db *database) arrayFields(ctx context.Context, columns []pgconn.FieldDescription) (map[pgconn.FieldDescription]sqldb.Field, error) {
+	unknown := slices.DeleteFunc(slices.Clone(columns), func(c pgconn.FieldDescription) bool {
+		_, known := scalars[c.DataTypeOID]
+		return known || c.DataTypeOID == numericOID
+	})
+	if len(unknown) == 0 {
+		return nil, nil
+	}
+	rows, err := db.Query(ctx, elementTypes, columnArrays(unknown)...)
+	fields := map[pgconn.FieldDescription]sqldb.Field{}
+	for _, row := range rows {
+		c := unknown[dbconn.Integer(row[0])-1]
+		fields[c] = array(scalar(c.Name, uint32(dbconn.Integer(row[1])), int32(dbconn.Integer(row[2]))))
+	}
+	return fields, err
+}
+
+// fieldsOf returns a field for each column. The server reports domains as their base types.
+func (db *database) fieldsOf(ctx context.Context, columns []pgconn.FieldDescription) (fields []sqldb.Field, err error) {
+	arrays, err := db.arrayFields(ctx, columns)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range columns {
+		f, ok := arrays[c]
+		if !ok {
+			f, _ = scalar(c.Name, c.DataTypeOID, c.TypeModifier)
 		}
 		w := f.Own.(wire)
 		w.described = c

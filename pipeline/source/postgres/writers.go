@@ -2,11 +2,8 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
-
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -64,11 +61,7 @@ func (db *database) writers(ctx context.Context, tables string) (writers []sqldb
 }
 
 // denied reports whether an administrator has revoked the access to a view.
-func denied(err error) bool {
-	const insufficientPrivilege = "42501"
-	e, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && e.Code == insufficientPrivilege
-}
+func denied(err error) bool { return errorCode(err) == insufficientPrivilege }
 
 // CursorLimit implements sqldb.Limited.
 func (db *database) CursorLimit(ctx context.Context, _ sqldb.Relation, _ bool) (string, error) {

@@ -31,8 +31,11 @@ func Connector() source.Connector {
 		Name: "sqlite", Schemes: []string{"sqlite"}, Resolve: resolve,
 		Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 			path := plan.Expand(strings.TrimPrefix(p.Source.Path, prefix), func(name string) string { return p.Vars[name] })
-			connect := func(context.Context) (driver.Conn, error) { return open(path) }
-			return sqldb.Open(ctx, p, sqldb.SQLite, &database{Conn: sqldb.Conn{Connect: connect}, plan: p})
+			db := &database{Conn: &sqldb.Conn{Connect: func(context.Context) (driver.Conn, error) { return open(path) }}, plan: p}
+			if len(p.Source.Tables) > 0 {
+				return sqldb.OpenTables(ctx, p, sqldb.SQLite, catalog{db}, 1)
+			}
+			return sqldb.Open(ctx, p, sqldb.SQLite, db)
 		},
 	}
 }
@@ -57,16 +60,24 @@ func open(path string) (driver.Conn, error) {
 }
 
 type database struct {
-	sqldb.Conn
+	*sqldb.Conn
 	plan     plan.Plan
 	warnings []stage.Check
 }
 
-func (db *database) Begin(ctx context.Context, r sqldb.Relation) (fields []sqldb.Field, err error) {
-	// The snapshot starts with the transaction's first read.
-	if err := db.Exec(ctx, "BEGIN", "SELECT 1 FROM sqlite_schema LIMIT 1"); err != nil {
-		return nil, classify(err)
+func (db *database) Begin(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
+	if err := db.takeSnapshot(ctx); err != nil {
+		return nil, err
 	}
+	return db.describe(ctx, r)
+}
+
+// takeSnapshot starts a transaction. Its snapshot starts with the first read.
+func (db *database) takeSnapshot(ctx context.Context) error {
+	return classify(db.Exec(ctx, "BEGIN", "SELECT 1 FROM sqlite_schema LIMIT 1"))
+}
+
+func (db *database) describe(ctx context.Context, r sqldb.Relation) (fields []sqldb.Field, err error) {
 	result, err := db.Start(ctx, r.Select("*")+" LIMIT 0", r.Args...)
 	if err != nil {
 		return nil, classify(err)

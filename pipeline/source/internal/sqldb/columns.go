@@ -104,7 +104,7 @@ func (d filteredDecoder) Decode(ctx context.Context, block source.Block, out *co
 // checkReadable fails if the role lacks the privilege on a selected column. PostgreSQL describes such
 // columns without an error.
 func (s *snapshot) checkReadable(ctx context.Context) error {
-	if s.dialect != Postgres || s.relation.Table == "" {
+	if s.dialect != Postgres || s.relation.Table == "" || s.granted {
 		return nil
 	}
 	var list []string

@@ -42,7 +42,12 @@ type Limited interface {
 
 // Diagnose implements features.SourceDiagnoser.
 func (s *snapshot) Diagnose(ctx context.Context, d *stage.Diagnosis) {
-	if note, err := s.cursorNote(ctx); err != nil {
+	note, err := s.cursorNote(ctx)
+	reportCursor(d, note, err)
+}
+
+func reportCursor(d *stage.Diagnosis, note string, err error) {
+	if err != nil {
 		d.Fail("cursor", err.Error(), "correct the problem that the error names")
 	} else if note != "" {
 		d.Pass("open transactions", note)

@@ -59,10 +59,16 @@ func (r *reader) Next(ctx context.Context, limit format.Limit, reuse source.Bloc
 	if err := cmp.Or(ctx.Err(), r.snapshot.ctx.Err()); err != nil {
 		return nil, err
 	}
+	if r.err == io.EOF {
+		return nil, io.EOF
+	}
 	defer context.AfterFunc(ctx, r.cancel)()
 	b, ok := reuse.(*block)
 	if !ok {
-		b = &block{data: make([]byte, 0, blockBytes+blockBytes/32)}
+		b = &block{}
+		if r.at > 0 { // the first block grows as needed, since most tables of a database are small
+			b.data = make([]byte, 0, blockBytes+blockBytes/32)
+		}
 	}
 	b.data, b.starts = b.data[:0], b.starts[:0]
 	maxBytes, maxRows := min(cmp.Or(limit.Bytes, blockBytes), blockBytes), min(cmp.Or(limit.Rows, blockBytes), blockBytes)

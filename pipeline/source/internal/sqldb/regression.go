@@ -3,6 +3,7 @@ package sqldb
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/cursorcheck"
@@ -10,7 +11,14 @@ import (
 
 var _ cursorcheck.Checker = (*snapshot)(nil)
 
-func (s *snapshot) CheckPosition(ctx context.Context, p cursorcheck.Position) (_ *cursorcheck.Regression, err error) {
+func (s *snapshot) CheckPosition(ctx context.Context, p cursorcheck.Position) (*cursorcheck.Regression, error) {
+	return s.checkPosition(ctx, p, s.times)
+}
+
+// timesFunc returns the server's time and its horizon, as they were before the snapshot of the next query.
+type timesFunc func(context.Context) (now, horizon time.Time, err error)
+
+func (s *snapshot) checkPosition(ctx context.Context, p cursorcheck.Position, times timesFunc) (_ *cursorcheck.Regression, err error) {
 	defer func() { err = s.failed(err) }()
 	if err := s.openCursor(ctx); err != nil || s.cursor == nil {
 		return nil, err
@@ -40,7 +48,7 @@ func (s *snapshot) CheckPosition(ctx context.Context, p cursorcheck.Position) (_
 		return nil, err
 	}
 	// A replica may not have the rows yet, if the last run read from another server.
-	if now, horizon, err := s.times(ctx); err != nil || p.Low != p.High && now.Sub(horizon) > max(p.Age, 0) {
+	if now, horizon, err := times(ctx); err != nil || p.Low != p.High && now.Sub(horizon) > max(p.Age, 0) {
 		return nil, err
 	}
 	if found, err := s.exists(ctx, exported); err != nil || found {

@@ -32,6 +32,7 @@ func (d Dialect) Quote(name string) string {
 // Relation is a table or a query, optionally filtered.
 type Relation struct {
 	Table  string   // quoted; "" for a query
+	Only   bool     // in PostgreSQL, without the tables that inherit from it
 	Query  string   // with placeholders
 	Args   []string // one per placeholder
 	Filter string
@@ -51,7 +52,11 @@ func (r Relation) Where(condition string) Relation {
 
 // Select returns a statement that selects expressions from the relation.
 func (r Relation) Select(expressions ...string) string {
-	s := "SELECT " + strings.Join(expressions, ", ") + " FROM " + cmp.Or(r.Table, "("+r.Query+"\n) AS q")
+	s := "SELECT " + strings.Join(expressions, ", ") + " FROM "
+	if r.Only {
+		s += "ONLY "
+	}
+	s += cmp.Or(r.Table, "("+r.Query+"\n) AS q")
 	if r.Filter != "" {
 		s += " WHERE " + r.Filter
 	}

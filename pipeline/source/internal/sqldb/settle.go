@@ -23,13 +23,14 @@ type Server interface {
 type settlement struct {
 	waitLog *slog.Logger // may be nil
 	held    *cursorcheck.Hold
+	turns   *turns // nil unless other cursors use the same connection
 }
 
 func (s *settlement) LogWaits(log *slog.Logger) { s.waitLog = log }
 func (s *settlement) Held() *cursorcheck.Hold   { return s.held }
 
 func (s *settlement) logWait(message string, args ...any) {
-	if s.waitLog != nil {
+	if s.waitLog != nil && s.turns.isNew(message) {
 		s.waitLog.Info(message, args...)
 	}
 }
@@ -124,14 +125,16 @@ func (s *snapshot) await(ctx context.Context, b bounds) error {
 			}
 			return fmt.Errorf("new rows are held back (%d): %s", rows, notReplayed(horizon))
 		}
-		if err := pause(ctx, min(max(lag-waited, 100*time.Millisecond), 5*time.Second)); err != nil {
+		if err := s.pause(ctx, min(max(lag-waited, 100*time.Millisecond), 5*time.Second)); err != nil {
 			return err
 		}
 	}
 }
 
-// pause sleeps as part of an intended, bounded wait, which is not a stall.
-func pause(ctx context.Context, d time.Duration) error {
+// pause sleeps as part of an intended, bounded wait, which is not a stall. It is called outside a
+// snapshot.
+func (s *settlement) pause(ctx context.Context, d time.Duration) error {
+	defer s.turns.yield()()
 	stall.From(ctx).Advance()
 	select {
 	case <-ctx.Done():

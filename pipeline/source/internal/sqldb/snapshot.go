@@ -26,6 +26,7 @@ type snapshot struct {
 	selected []Field // one per column of the projection's read schema
 	parts    []Part
 	order    string // see Relation.Order
+	granted  bool   // the role is known to have the privilege on every column
 
 	cursor *cursor
 	window string // the condition chosen by Window
@@ -64,10 +65,15 @@ func (s *snapshot) failed(err error) error {
 	if db, ok := s.db.(Adviser); ok {
 		err = db.Advise(err)
 	}
+	return fmt.Errorf("read %s from %s: %w", s.name(), s.plan.Source.Path, classify(err))
+}
+
+// classify marks the errors that a retry cannot fix.
+func classify(err error) error {
 	if dbconn.Permanent(err) {
-		err = stage.Refuse(err)
+		return stage.Refuse(err)
 	}
-	return fmt.Errorf("read %s from %s: %w", s.name(), s.plan.Source.Path, err)
+	return err
 }
 
 // begin takes the snapshot if there is none.
@@ -82,6 +88,10 @@ func (s *snapshot) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return s.setFields(fields)
+}
+
+func (s *snapshot) setFields(fields []Field) error {
 	if len(fields) == 0 {
 		return Refusef("the result has no columns")
 	}

@@ -25,7 +25,7 @@ func TestQueryBindsOnlyVariablesInCode(t *testing.T) {
 			}
 			r, err := d.query(prefix+"{key},{date:%Y}; -- end", map[string]string{"key": "'", "date:%Y": "2026"})
 			if err != nil || r.Query != want || !slices.Equal(r.Args, []string{"'", "2026"}) {
-				t.Errorf("%s: got %q, %v", prefix, r, err)
+				t.Errorf("%s: got %+v, %v", prefix, r, err)
 			}
 		}
 	}

@@ -14,19 +14,34 @@ var _ source.Windowed = (*snapshot)(nil)
 
 func (s *snapshot) Window(ctx context.Context, low string) (high string, err error) {
 	defer func() { err = s.failed(err) }()
-	s.window, s.held = noRows, nil
+	to, err := s.upperBound(ctx, low)
+	if err != nil {
+		return "", err
+	}
+	return s.restrict(ctx, low, to)
+}
+
+// upperBound returns the highest value that may be exported, or nil. It may end the snapshot.
+func (s *snapshot) upperBound(ctx context.Context, low string) (*columnar.Int128, error) {
+	s.held = nil
 	if err := s.openCursor(ctx); err != nil || s.cursor == nil {
+		return nil, err
+	}
+	from, err := s.cursor.parse(low)
+	if err != nil {
+		return nil, err
+	}
+	return s.settle(ctx, from)
+}
+
+// restrict checks the cursor's values and sets the window. It returns low if that has no rows.
+func (s *snapshot) restrict(ctx context.Context, low string, to *columnar.Int128) (high string, _ error) {
+	s.window = noRows
+	if err := s.begin(ctx); err != nil || s.cursor == nil {
 		return low, err
 	}
 	from, err := s.cursor.parse(low)
 	if err != nil {
-		return "", err
-	}
-	to, err := s.settle(ctx, from)
-	if err != nil {
-		return "", err
-	}
-	if err := s.begin(ctx); err != nil {
 		return "", err
 	}
 	if err := s.checkValues(ctx, s.cursor.Cursor); err != nil {

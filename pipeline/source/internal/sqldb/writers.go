@@ -89,7 +89,7 @@ func (g writerGuard) outlast(ctx context.Context, awaited []Writer) (hold cursor
 			g.logWait("waiting for the end of "+oldest.Name+", which has written to the source", "at_most", limit)
 			logged = true
 		}
-		if err := pause(ctx, min(10*time.Millisecond+waited/4, time.Second)); err != nil {
+		if err := g.pause(ctx, min(10*time.Millisecond+waited/4, time.Second)); err != nil {
 			return hold, err
 		}
 	}

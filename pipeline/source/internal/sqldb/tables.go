@@ -1,0 +1,172 @@
+package sqldb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Catalog is a read-only session for many tables. It connects on first use, and may be a source.Locator.
+type Catalog interface {
+	// List returns the selected tables, in any order, and warnings.
+	List(ctx context.Context, s *Selector) (tableset.Listing, error)
+	// Attach sets m.DB to a database that takes snapshots of its own on the session's connection. It may
+	// narrow m.Relation. It is called after List.
+	Attach(m *Member)
+	// Share locks the tables, takes one snapshot and sets their Fields. It may replace DB and Relation.
+	// From then on, their Begin, End and Close are not called, and Read is called only for as many
+	// readers as OpenTables allows. Any other use of the server happens alone, with no reader open.
+	Share(ctx context.Context, members []*Member) error
+	io.Closer
+}
+
+// Member is a table of a shared snapshot.
+type Member struct {
+	tableset.Request
+	Relation Relation
+	DB       Database
+	Fields   []Field
+	Granted  bool // the role is known to have the privilege on every column
+}
+
+// SnapshotAttempts is how often a snapshot is taken before giving up with ErrRewritten.
+const SnapshotAttempts = 5
+
+// ErrRewritten reports that no snapshot had the rows of all its tables.
+var ErrRewritten = errors.New("a table was truncated or rewritten during every attempt to take a snapshot; retry later")
+
+// Vanished describes a listed table that no longer exists. The server's error is not wrapped, because it
+// would count as permanent.
+func Vanished(cause error) error {
+	return fmt.Errorf("a table was dropped or renamed after the tables were listed (%v); run the job again", cause)
+}
+
+// tables implements tableset.Source.
+type tables struct {
+	ctx     context.Context // bounds every use of the server
+	cancel  context.CancelFunc
+	path    string
+	dialect Dialect
+	catalog Catalog
+	choose  *Selector
+	readers int64
+	gate    *semaphore.Weighted // a reader takes one unit, and any other use of the server all
+}
+
+// OpenTables returns a tableset.Source that allows the given number of open readers. It does not connect.
+func OpenTables(ctx context.Context, p plan.Plan, d Dialect, c Catalog, readers int) (source.Snapshot, error) {
+	selector, err := newSelector(p.Source)
+	if err != nil {
+		return nil, stage.Refuse(err)
+	}
+	t := &tables{path: p.Source.Path, dialect: d, catalog: c, choose: selector, readers: int64(readers), gate: semaphore.NewWeighted(int64(readers))}
+	t.ctx, t.cancel = context.WithCancel(ctx)
+	return t, nil
+}
+
+var _ tableset.Source = (*tables)(nil)
+
+// enter waits for units of the gate. The returned context also ends when the source does.
+func (t *tables) enter(ctx context.Context, units int64) (_ context.Context, leave func(), _ error) {
+	if err := t.ctx.Err(); err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(t.ctx, cancel)
+	if err := t.gate.Acquire(ctx, units); err != nil {
+		stop()
+		cancel()
+		return nil, nil, err
+	}
+	return ctx, func() { stop(); cancel(); t.gate.Release(units) }, nil
+}
+
+// alone calls f while nothing else uses the server.
+func alone[T any](ctx context.Context, t *tables, f func(context.Context) (T, error)) (none T, _ error) {
+	ctx, leave, err := t.enter(ctx, t.readers)
+	if err != nil {
+		return none, err
+	}
+	defer leave()
+	return f(ctx)
+}
+
+func (t *tables) List(ctx context.Context) (tableset.Listing, error) {
+	defer stall.Wait(ctx, "connect and list the tables of source", t.path)()
+	l, err := alone(ctx, t, func(ctx context.Context) (tableset.Listing, error) { return t.catalog.List(ctx, t.choose) })
+	if err != nil {
+		return tableset.Listing{}, fmt.Errorf("list the tables of %s: %w", t.path, classify(err))
+	}
+	t.choose.complete(&l)
+	return l, nil
+}
+
+func (t *tables) Begin(ctx context.Context, requests []tableset.Request, log *slog.Logger) ([]source.Snapshot, error) {
+	return alone(ctx, t, func(ctx context.Context) (sources []source.Snapshot, err error) {
+		members, all := make([]*Member, len(requests)), make([]*table, len(requests))
+		for i, r := range requests {
+			m := &Member{Request: r}
+			if m.Relation, err = t.dialect.table(r.Plan.Source.Table); err != nil {
+				return nil, err
+			}
+			t.catalog.Attach(m)
+			s := &snapshot{ctx: t.ctx, db: m.DB, dialect: t.dialect, plan: r.Plan, relation: m.Relation}
+			members[i], all[i] = m, &table{local: s, s: s, set: t, low: r.Low}
+		}
+		if err := settleAll(ctx, all, log); err != nil {
+			return nil, err
+		}
+		defer stall.Wait(ctx, "lock the tables and take a snapshot of source", t.path)()
+		if err := t.catalog.Share(ctx, members); err != nil {
+			return nil, fmt.Errorf("take a snapshot of %s: %w", t.path, classify(err))
+		}
+		for i, m := range members {
+			s := all[i].s
+			s.db, s.relation, s.granted = m.DB, m.Relation, m.Granted
+			if err := s.setFields(m.Fields); err != nil {
+				return nil, s.failed(err)
+			}
+			sources = append(sources, all[i])
+		}
+		return sources, nil
+	})
+}
+
+// Reached implements source.Locator.
+func (t *tables) Reached() string {
+	if c, ok := t.catalog.(source.Locator); ok {
+		return c.Reached()
+	}
+	return ""
+}
+
+func (t *tables) Close() error {
+	t.cancel()
+	return t.catalog.Close()
+}
+
+var errManyTables = errors.New("a source of many tables has no rows of its own")
+
+func (*tables) Split(context.Context) ([]runstate.Split, error)  { return nil, errManyTables }
+func (*tables) Head(context.Context) ([]byte, error)             { return nil, errManyTables }
+func (*tables) Infer(context.Context) ([]columnar.Column, error) { return nil, errManyTables }
+func (*tables) Copies(context.Context) (bool, error)             { return false, errManyTables }
+func (*tables) Bind(context.Context, plan.Plan) error            { return errManyTables }
+func (*tables) Open(context.Context, runstate.Range) (source.Reader, error) {
+	return nil, errManyTables
+}
+func (*tables) Check(context.Context, []runstate.Range) ([]string, error) { return nil, errManyTables }
+func (*tables) Size(runstate.Range) int64                                 { return 0 }
+func (*tables) Unmatched(context.Context) []string                        { return nil }

@@ -1,0 +1,64 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// catalog implements sqldb.Catalog. All tables use its connection.
+type catalog struct {
+	*database
+	engines map[tablename.Name]string // of the selected tables; "" for a view
+}
+
+func (c *catalog) Attach(m *sqldb.Member) {
+	m.DB = &database{Conn: c.Conn, zone: c.zone, wanted: sqldb.WantedBy(m.Plan)}
+}
+
+func (c *catalog) Share(ctx context.Context, members []*sqldb.Member) error {
+	for range sqldb.SnapshotAttempts {
+		switch err := c.takeSnapshot(ctx, members); errorNumber(err) {
+		case errTableChanged, errDeadlock:
+		case errNoSuchTable:
+			return sqldb.Vanished(err)
+		default:
+			return err
+		}
+		if err := c.End(ctx); err != nil {
+			return err
+		}
+	}
+	return sqldb.ErrRewritten
+}
+
+// takeSnapshot opens every table, and then reads a row of each. That fails for a table which was truncated
+// or rebuilt after the snapshot began. InnoDB begins it at the first such read, when all tables are locked,
+// but several engines agree on a moment only at the start of the transaction.
+func (c *catalog) takeSnapshot(ctx context.Context, members []*sqldb.Member) (err error) {
+	start := "START TRANSACTION READ ONLY"
+	for _, m := range members {
+		if c.engines[m.Table.Name] != "InnoDB" {
+			start = startSnapshot
+		}
+	}
+	if err := c.Exec(ctx, repeatableRead, start); err != nil {
+		return err
+	}
+	for _, m := range members {
+		if m.Fields, err = m.DB.(*database).open(ctx, m.Relation); err != nil {
+			return fmt.Errorf("table %s: %w", m.Table.Ref, err)
+		}
+	}
+	for _, m := range members {
+		if c.engines[m.Table.Name] == "" { // a view's first row may cost as much as all
+			continue
+		}
+		if _, err := c.Unprepared(ctx, m.Relation.Select("1")+" LIMIT 1"); err != nil {
+			return fmt.Errorf("table %s: %w", m.Table.Ref, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,167 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// catalog implements sqldb.Catalog. Its leader holds the snapshot and one lock on every table. All
+// its other work happens after a savepoint, to which it returns to release the locks on indexes.
+type catalog struct {
+	*database
+	selector *sqldb.Selector
+	listed   map[tablename.Name]*relation
+	pool     *pool
+	queries  int // that the leader may still run before it returns to the savepoint
+
+	fields  []sqldb.Field     // of all tables
+	natives []columnar.Native // of those fields, once a table has asked
+}
+
+const (
+	toSavepoint = "ROLLBACK TO locked"
+	// batchTables is the number of tables that are described in one round trip.
+	batchTables = 200
+)
+
+func newCatalog(url string, readers int) *catalog {
+	db := &database{url: url, idle: make(chan *pgconn.PgConn, 1)}
+	return &catalog{database: db, pool: newPool(db, readers)}
+}
+
+// relist applies the job's patterns to the catalog.
+func (c *catalog) relist(ctx context.Context) ([]*relation, error) {
+	tables, err := c.exported(ctx, c.selector)
+	c.listed = map[tablename.Name]*relation{}
+	for _, r := range tables {
+		c.listed[r.Name] = r
+	}
+	return tables, err
+}
+
+func (c *catalog) Attach(m *sqldb.Member) {
+	m.DB = &database{url: c.url, cfg: c.cfg, leader: c.leader, security: rowSecurityFor(m.Plan)}
+	m.Relation = c.listed[m.Table.Name].scope()
+}
+
+func (c *catalog) Share(ctx context.Context, members []*sqldb.Member) error {
+	err := c.takeSnapshot(ctx, func() error { return c.lockAll(ctx, members) })
+	if code := errorCode(err); code == undefinedTable || code == undefinedSchema {
+		return sqldb.Vanished(err)
+	} else if err != nil {
+		return err
+	}
+	if c.pool.size > 1 {
+		if err := c.exportSnapshot(ctx); err != nil {
+			return err
+		}
+	}
+	if err := c.leader.Exec(ctx, "SAVEPOINT locked"+noJIT).Close(); err != nil {
+		return err
+	}
+	if _, err := c.relist(ctx); err != nil { // partitions may have come and gone
+		return err
+	}
+	for _, m := range members {
+		r := c.listed[m.Table.Name]
+		if r == nil || !r.separable() {
+			return fmt.Errorf("table %s was replaced or attached to another after the tables were listed; run the job again", m.Table.Ref)
+		}
+		m.Relation, m.Granted = r.scope(), r.granted
+	}
+	return c.inspectAll(ctx, members)
+}
+
+// lockAll uses LOCK TABLE where it can, which unlike a query does not take the snapshot yet.
+func (c *catalog) lockAll(ctx context.Context, members []*sqldb.Member) error {
+	var lockable, statements []string
+	for _, m := range members {
+		if r := c.listed[m.Table.Name]; r.lockable {
+			lockable = append(lockable, r.quoted())
+		} else {
+			statements = append(statements, "SELECT FROM "+r.quoted()+" LIMIT 0")
+		}
+	}
+	if len(lockable) > 0 {
+		statements = slices.Insert(statements, 0, "LOCK TABLE "+strings.Join(lockable, ", ")+" IN ACCESS SHARE MODE")
+	}
+	return withHint(c.leader.Exec(ctx, strings.Join(statements, "; ")).Close())
+}
+
+// inspectAll does for each table what inspect does for one.
+func (c *catalog) inspectAll(ctx context.Context, members []*sqldb.Member) error {
+	localized, err := c.localizesMoney(ctx)
+	if err != nil {
+		return err
+	}
+	columns, err := c.describeAll(ctx, members)
+	if err != nil {
+		return err
+	}
+	if c.fields, err = c.fieldsOf(ctx, slices.Concat(columns...)); err != nil {
+		return err
+	}
+	first := 0
+	for i, m := range members {
+		t := &table{database: m.DB.(*database), catalog: c, relation: c.listed[m.Table.Name], firstField: first}
+		m.DB, m.Fields, first = t, c.fields[first:][:len(columns[i])], first+len(columns[i])
+		if err := c.checkEncoding(m.Fields); err != nil {
+			return fmt.Errorf("table %s: %w", m.Table.Ref, err)
+		}
+		if err := t.checkPolicy(ctx); err != nil {
+			return fmt.Errorf("table %s: %w", m.Table.Ref, err)
+		}
+		if t.settings = t.security.setting(); localized && slices.ContainsFunc(columns[i], isMoney) {
+			t.settings += plainMoney
+		}
+	}
+	return nil
+}
+
+// describeAll returns the columns of each table.
+func (c *catalog) describeAll(ctx context.Context, members []*sqldb.Member) (columns [][]pgconn.FieldDescription, _ error) {
+	for batch := range slices.Chunk(members, batchTables) {
+		pipeline := c.leader.StartPipeline(ctx)
+		for _, m := range batch {
+			pipeline.SendPrepare("", m.Relation.Select("*"), nil)
+		}
+		err := pipeline.Sync()
+		for i := 0; err == nil && i < len(batch); i++ {
+			var result any
+			result, err = pipeline.GetResults()
+			if statement, ok := result.(*pgconn.StatementDescription); ok && err == nil {
+				columns = append(columns, statement.Fields)
+			} else if err == nil {
+				err = fmt.Errorf("the server did not describe table %s", batch[i].Table.Ref)
+			}
+		}
+		if err = cmp.Or(err, pipeline.Close()); err != nil {
+			return nil, err
+		}
+	}
+	return columns, nil
+}
+
+// tidy precedes a query on the leader. From time to time, and after an error, it returns to the savepoint.
+func (c *catalog) tidy(ctx context.Context) error {
+	const interval = 32
+	if c.queries--; c.queries >= 0 && c.leader.TxStatus() != 'E' {
+		return nil
+	}
+	c.queries = interval
+	return c.leader.Exec(ctx, toSavepoint).Close()
+}
+
+func (c *catalog) Close() error {
+	c.pool.close()
+	return nil
+}

@@ -1,0 +1,130 @@
+package postgres
+
+import (
+	"slices"
+
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// Values of pg_class.relkind.
+const (
+	ordinaryTable    = "r"
+	partitionedTable = "p"
+	foreignTable     = "f"
+	plainView        = "v"
+)
+
+// relation is a row of the catalog, and its place in the export.
+type relation struct {
+	sqldb.Entry
+	oid, kind string
+	partition bool
+	parents   []*relation
+	bytes     int64
+	granted   bool // the role may select from the whole table
+	lockable  bool // by LOCK TABLE
+	secured   bool // a row-level security policy applies
+
+	choice  sqldb.Choice
+	stores  []*relation // the relations whose rows it exports, itself included; nil unless it is exported
+	partial bool        // it has a descendant that is not among them
+}
+
+func (r *relation) ref() string { return sqldb.Ref(r.Schema, r.Table) }
+
+func (r *relation) ancestors() (all []*relation) {
+	for _, parent := range r.parents {
+		all = append(append(all, parent), parent.ancestors()...)
+	}
+	return all
+}
+
+// exporter returns the table as part of which r's rows are exported, or nil.
+//
+// That is the highest selected ancestor of a partition. A table that merely inherits may have more
+// columns than its parent, so it is exported by itself if it is selected. Otherwise its rows appear in
+// an ancestor, as they do in a query, unless it is excluded.
+func (r *relation) exporter() *relation {
+	if !r.partition && r.choice == sqldb.Excluded {
+		return nil
+	}
+	if !r.partition && r.choice.Selected() {
+		return r
+	}
+	for _, parent := range r.parents {
+		if e := parent.exporter(); e != nil {
+			return e
+		}
+	}
+	excluded := slices.ContainsFunc(r.ancestors(), func(a *relation) bool { return a.choice == sqldb.Excluded })
+	if r.choice == sqldb.Named || r.choice == sqldb.Matched && !excluded {
+		return r
+	}
+	return nil
+}
+
+// assign gives the rows of each relation to at most one exported table.
+func assign(all []*relation) {
+	for _, r := range all {
+		e := r.exporter()
+		if e != nil {
+			e.stores = append(e.stores, r)
+		}
+		for _, a := range r.ancestors() {
+			a.partial = a.partial || a != e
+		}
+	}
+}
+
+// oids returns the array of the relations whose rows r exports.
+func (r *relation) oids() string {
+	var oids []string
+	for _, s := range r.stores {
+		oids = append(oids, s.oid)
+	}
+	return arrayOf(oids)
+}
+
+// scope returns the rows that r exports. It leaves out partitions that are attached later, which
+// no lock of a reader prevents, provided that the role may read system columns.
+func (r *relation) scope() sqldb.Relation {
+	scope := sqldb.Relation{Table: r.quoted(), Only: len(r.stores) == 1}
+	if scope.Only || !r.granted {
+		return scope
+	}
+	return scope.Where("tableoid = ANY ('" + r.oids() + "')")
+}
+
+// separable reports whether scope can leave out the descendants that r does not export.
+func (r *relation) separable() bool { return !r.partial || len(r.stores) == 1 || r.granted }
+
+func (r *relation) quoted() string {
+	return sqldb.Postgres.Quote(r.Schema) + "." + sqldb.Postgres.Quote(r.Table)
+}
+
+// warnings describes the patterns that have no effect on an exported table, and the rows that the
+// snapshot does not cover.
+func (r *relation) warnings() (warnings []string) {
+	var excluded, named, foreign []string
+	for _, s := range r.stores {
+		if s != r && s.choice == sqldb.Excluded {
+			excluded = append(excluded, s.ref())
+		} else if s != r && s.choice == sqldb.Named {
+			named = append(named, s.ref())
+		}
+		if s.kind == foreignTable {
+			foreign = append(foreign, s.ref())
+		}
+	}
+	if len(excluded) > 0 {
+		warnings = append(warnings, "excluding "+sqldb.Some(excluded)+" has no effect, because "+r.ref()+
+			" is exported with all its partitions; filter its rows, or exclude it and name the partitions that you want")
+	}
+	if len(named) > 0 {
+		warnings = append(warnings, "the rows of "+sqldb.Some(named)+" are exported only as part of "+r.ref()+"; exclude that table to export its partitions separately")
+	}
+	if len(foreign) > 0 {
+		warnings = append(warnings, "the snapshot does not cover foreign tables, so the rows of "+sqldb.Some(foreign)+" may be newer than the others")
+	}
+	return warnings
+}

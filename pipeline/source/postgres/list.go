@@ -1,0 +1,156 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// allRelations lists what can be selected from. Sizes come from statistics, because pg_relation_size
+// waits for locks. An extension owns its member tables, and the child tables in its schemas, which is
+// where TimescaleDB stores rows. Before version 13, LOCK TABLE needs a privilege on each descendant.
+const allRelations = `WITH members AS (SELECT classid, objid FROM pg_catalog.pg_depend WHERE deptype = 'e')
+	SELECT c.oid, n.nspname, c.relname, c.relkind, c.relispartition, pg_table_is_visible(c.oid),
+		n.nspname LIKE 'pg\_%' OR n.nspname = 'information_schema'
+			OR c.oid IN (SELECT objid FROM members WHERE classid = 'pg_catalog.pg_class'::regclass)
+			OR n.oid IN (SELECT objid FROM members WHERE classid = 'pg_catalog.pg_namespace'::regclass)
+				AND c.oid IN (SELECT inhrelid FROM pg_catalog.pg_inherits),
+		greatest((c.relpages::int8 + coalesce(toast.relpages, 0)) * current_setting('block_size')::int,
+			pg_stat_get_live_tuples(c.oid) * (28 + 4 * c.relnatts)),
+		has_table_privilege(c.oid, 'SELECT'),
+		c.relkind IN ('r', 'p') AND (NOT c.relhassubclass OR current_setting('server_version_num')::int >= 130000),
+		row_security_active(c.oid)
+	FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+		LEFT JOIN pg_catalog.pg_class toast ON toast.oid = c.reltoastrelid
+	WHERE c.relkind IN ('r', 'p', 'v', 'm', 'f') AND c.relpersistence <> 't' ORDER BY 2, 3`
+
+// inheritance omits a partition that is being detached, which its parent no longer shows. That column
+// exists since version 14.
+const inheritance = `SELECT inhrelid, inhparent FROM pg_catalog.pg_inherits i
+	WHERE to_jsonb(i) ->> 'inhdetachpending' IS DISTINCT FROM 'true' ORDER BY inhseqno`
+
+// exported returns the tables that a job exports, according to the transaction's snapshot.
+func (db *database) exported(ctx context.Context, s *sqldb.Selector) (tables []*relation, _ error) {
+	rows, err := db.Query(ctx, allRelations)
+	if err != nil {
+		return nil, err
+	}
+	all, byOID := make([]*relation, len(rows)), map[string]*relation{}
+	for i, row := range rows {
+		r := &relation{Entry: sqldb.Entry{Name: tablename.Name{Schema: row[1], Table: row[2]}, Visible: row[5] == "t"},
+			oid: row[0], kind: row[3], partition: row[4] == "t", bytes: dbconn.Integer(row[7]),
+			granted: row[8] == "t", lockable: row[8] == "t" && row[9] == "t", secured: row[10] == "t"}
+		if row[6] == "t" {
+			r.Class = sqldb.System
+		} else if r.kind != ordinaryTable && r.kind != partitionedTable {
+			r.Class = sqldb.Derived
+		}
+		all[i], byOID[r.oid], r.choice = r, r, s.Choose(r.Entry)
+	}
+	if rows, err = db.Query(ctx, inheritance); err != nil {
+		return nil, err
+	}
+	for _, row := range rows {
+		if child, parent := byOID[row[0]], byOID[row[1]]; child != nil && parent != nil { // not indexes
+			child.parents = append(child.parents, parent)
+		}
+	}
+	assign(all)
+	for _, r := range all {
+		if r.stores != nil {
+			tables = append(tables, r)
+		}
+	}
+	return tables, nil
+}
+
+// obstacles lists, in order, what could keep the role from reading each table, and then names for GRANT.
+const obstacles = `SELECT NOT has_schema_privilege(relnamespace, 'USAGE'), NOT has_any_column_privilege(oid, 'SELECT'),
+		relpersistence = 'u' AND pg_is_in_recovery(), NOT relispopulated,
+		NOT EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = oid AND attnum > 0 AND NOT attisdropped),
+		relnamespace::regnamespace, quote_ident(relname), quote_ident(current_user)
+	FROM unnest($1::oid[]) WITH ORDINALITY t(oid, n) JOIN pg_catalog.pg_class USING (oid) ORDER BY n`
+
+// requiredColumns lists the NOT NULL columns of each table, the primary key first. Since version 18, a
+// constraint that is not validated also sets attnotnull.
+const requiredColumns = `SELECT n, attname, attnum = ANY (k.conkey)
+	FROM unnest($1::oid[]) WITH ORDINALITY t(id, n)
+		JOIN pg_catalog.pg_attribute ON attrelid = id AND attnum > 0 AND attnotnull AND NOT attisdropped
+		LEFT JOIN pg_catalog.pg_constraint k ON k.conrelid = id AND k.contype = 'p'
+	WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_constraint v WHERE v.conrelid = id AND v.contype = 'n' AND NOT v.convalidated AND v.conkey[1] = attnum)
+	ORDER BY n, array_position(k.conkey, attnum), attnum`
+
+func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listing, err error) {
+	if err := c.connect(ctx); err != nil {
+		return l, err
+	}
+	c.selector, c.begin = s, c.beginStatements()
+	if err := c.leader.Exec(ctx, c.begin+noJIT).Close(); err != nil {
+		return l, err
+	}
+	tables, err := c.relist(ctx)
+	if err != nil {
+		return l, err
+	}
+	var oids []string
+	for _, r := range tables {
+		oids = append(oids, r.oid)
+	}
+	rows, err := c.Query(ctx, obstacles, arrayOf(oids))
+	if err != nil {
+		return l, err
+	}
+	for i, r := range tables {
+		t := tableset.Table{Name: r.Name, Ref: r.ref(), Unreadable: r.unreadable(rows[i])}
+		for _, s := range r.stores {
+			t.Bytes += s.bytes
+		}
+		l.Tables, l.Warnings = append(l.Tables, t), append(l.Warnings, r.warnings()...)
+	}
+	if rows, err = c.Query(ctx, requiredColumns, arrayOf(oids)); err != nil {
+		return l, err
+	}
+	for _, row := range rows {
+		t := &l.Tables[dbconn.Integer(row[0])-1]
+		if t.NotNull = append(t.NotNull, row[1]); row[2] == "t" {
+			t.PrimaryKey = append(t.PrimaryKey, row[1])
+		}
+	}
+	return l, c.End(ctx)
+}
+
+// noJIT keeps the server from compiling catalog queries, whose cost it overestimates. Version 10 and
+// compatible servers lack the setting.
+const noJIT = "; SELECT set_config('jit', 'off', true) WHERE current_setting('jit', true) = 'on'"
+
+// unreadable interprets a row of obstacles.
+func (r *relation) unreadable(row []string) error {
+	schema, table, role := row[5], row[5]+"."+row[6], row[7]
+	var grants []string
+	if row[0] == "t" {
+		grants = append(grants, fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s;", schema, role))
+	}
+	if row[1] == "t" || !r.separable() {
+		grants = append(grants, fmt.Sprintf("GRANT SELECT ON %s TO %s;", table, role))
+	}
+	switch {
+	case !utf8.ValidString(r.ref()):
+		return errors.New("its name is not valid UTF-8; rename or exclude it")
+	case len(grants) > 0:
+		return errors.New("permission denied; exclude it, or run: " + strings.Join(grants, " "))
+	case row[2] == "t" && r.kind != partitionedTable:
+		return errors.New("a standby does not have the rows of an unlogged table; exclude it, or read from the primary")
+	case row[3] == "t":
+		return fmt.Errorf("the materialized view is not populated; exclude it, or run: REFRESH MATERIALIZED VIEW %s;", table)
+	case row[4] == "t":
+		return errors.New("it has no columns; exclude it")
+	}
+	return nil
+}

@@ -1,0 +1,144 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// table is the sqldb.Database of one table in a catalog's snapshot.
+type table struct {
+	*database
+	catalog    *catalog
+	relation   *relation
+	firstField int    // in catalog.fields
+	settings   string // statements to append before a read
+
+	mu       sync.Mutex
+	warnings []string
+}
+
+// checkPolicy does what findPolicy does, but asks the server only if the catalog leaves a doubt.
+func (t *table) checkPolicy(ctx context.Context) error {
+	if t.relation.kind != plainView && !t.relation.secured {
+		t.security.checked = true
+		return nil
+	}
+	if err := t.leader.Exec(ctx, toSavepoint).Close(); err != nil { // another table may have left its setting
+		return err
+	}
+	t.catalog.queries = 0
+	return t.findPolicy(ctx, t.relation.scope())
+}
+
+func (t *table) Query(ctx context.Context, query string, args ...string) ([][]string, error) {
+	if err := t.catalog.tidy(ctx); err != nil {
+		return nil, err
+	}
+	return t.database.Query(ctx, query, args...)
+}
+
+// Clock implements sqldb.Server.
+func (t *table) Clock(ctx context.Context) (time.Time, error) {
+	if err := t.catalog.tidy(ctx); err != nil {
+		return time.Time{}, err
+	}
+	return t.database.Clock(ctx)
+}
+
+func (t *table) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
+	if err := t.catalog.tidy(ctx); err != nil {
+		return nil, err
+	}
+	if t.catalog.pool.size == 1 {
+		n = 1
+	}
+	return t.divide(ctx, r, n)
+}
+
+// NativeTypes implements sqldb.NativeTyper. The first call fetches those of all tables.
+func (t *table) NativeTypes(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (_ []columnar.Native, err error) {
+	c := t.catalog
+	if c.natives == nil {
+		c.queries = 0
+		if err := c.leader.Exec(ctx, toSavepoint+noJIT).Close(); err != nil {
+			return nil, err
+		}
+		if c.natives, err = c.NativeTypes(ctx, r, c.fields); err != nil {
+			return nil, err
+		}
+	}
+	return c.natives[t.firstField:][:len(fields)], nil
+}
+
+// Read prefers any free connection, but falls back on the leader, which already has the table's lock.
+// Another connection would queue for it behind an ALTER TABLE that is waiting for the leader. Only the
+// leader reads views, because only it has verified the tables behind them.
+func (t *table) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (sqldb.Rows, error) {
+	pool := t.catalog.pool
+	for leaderOnly := t.relation.kind == plainView || t.relation.kind == foreignTable; ; leaderOnly = true {
+		conn, err := pool.acquire(ctx, leaderOnly)
+		if err != nil {
+			return nil, err
+		}
+		if err = t.prepare(ctx, conn, r); err == nil {
+			return startRows(ctx, conn, r, fields, func() { t.release(conn) }), nil
+		}
+		if pool.release(conn); conn == t.leader {
+			return nil, err
+		}
+	}
+}
+
+// unchanged is true if a name still means the same table, and the snapshot can see the rows in its
+// files. The leader's locks allow a schema to be renamed, and end with its connection.
+const unchanged = `SELECT %s::regclass::oid = %s AND NOT EXISTS (SELECT FROM pg_catalog.pg_class
+	WHERE oid = ANY ('%s') AND relfilenode <> 0 AND relfilenode <> pg_relation_filenode(oid))`
+
+// prepare releases the locks of a connection's previous table, and takes and verifies those of this one.
+// Importing the snapshot again fails if the leader is gone.
+func (t *table) prepare(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relation) error {
+	c, lock := t.catalog, r.Select()+" LIMIT 0"
+	statements := "ROLLBACK; " + c.pool.join() + "; SET LOCAL lock_timeout = '100ms'; " + lock + "; SET LOCAL lock_timeout TO DEFAULT"
+	if conn == t.leader {
+		if conn.IsClosed() {
+			return errors.New("the connection that held the snapshot was lost")
+		}
+		statements, c.queries = toSavepoint+"; "+lock, 0
+	}
+	name := "E'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(r.Table) + "'"
+	results, err := conn.Exec(ctx, statements+t.settings+"; "+fmt.Sprintf(unchanged, name, t.relation.oid, t.relation.oids())).ReadAll()
+	if code := errorCode(err); code == undefinedTable || code == undefinedSchema {
+		return sqldb.Vanished(err)
+	}
+	if err == nil && string(results[len(results)-1].Rows[0][0]) != "t" {
+		return errors.New("the table was replaced or truncated after the snapshot was taken; run the job again")
+	}
+	return err
+}
+
+// release returns a connection to the pool, after looking at the tables that a view's functions have read.
+func (t *table) release(conn *pgconn.PgConn) {
+	defer t.catalog.pool.release(conn)
+	if t.security.watched {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.warnings = append(t.warnings, t.security.newlySecured(t.catalog.pool.ctx, conn)...)
+	}
+}
+
+// Warnings implements sqldb.Warner.
+func (t *table) Warnings(context.Context) (warnings []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	warnings, t.warnings = t.warnings, nil
+	return warnings
+}

@@ -1,0 +1,102 @@
+package sqlite
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// catalog implements sqldb.Catalog. All tables use its connection.
+type catalog struct{ *database }
+
+const (
+	relations = `SELECT l.name, l.type, s.sql FROM pragma_table_list l LEFT JOIN sqlite_schema s ON s.name = l.name AND l.type = 'virtual' AND s.type = 'table'
+		WHERE l.schema = 'main' ORDER BY 1`
+
+	// columns lists the key first. Unlike other keys, one without an index is the row ID and cannot be NULL.
+	columns = `SELECT name, pk > 0, "notnull" OR pk > 0 AND NOT EXISTS (SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk')
+		FROM pragma_table_xinfo(?1) ORDER BY pk = 0, pk, cid`
+)
+
+var oldFullText = regexp.MustCompile(`(?i)\bUSING\W+fts[34]\b`)
+
+func (c catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listing, _ error) {
+	if err := c.takeSnapshot(ctx); err != nil {
+		return l, err
+	}
+	rows, err := c.Query(ctx, relations)
+	if err != nil {
+		return l, classify(err)
+	}
+	shadows := map[string]bool{} // SQLite recognizes only those of the modules that it has
+	var skipped []string
+	for _, row := range rows {
+		name, kind := row[0], row[1]
+		if oldFullText.MatchString(row[2]) { // it is listed before them
+			for _, suffix := range []string{"content", "segments", "segdir", "docsize", "stat"} {
+				shadows[name+"_"+suffix] = true
+			}
+		}
+		e := sqldb.Entry{Name: tablename.Name{Schema: "main", Table: name}, Visible: true}
+		if kind == "shadow" || shadows[name] || strings.HasPrefix(name, "sqlite_") {
+			e.Class = sqldb.System
+		} else if kind != "table" {
+			e.Class = sqldb.Derived
+		}
+		if choice := s.Choose(e); choice.Selected() {
+			l.Tables = append(l.Tables, c.inspect(ctx, e.Name, kind))
+		} else if choice == sqldb.Skipped && kind == "virtual" {
+			skipped = append(skipped, sqldb.Ref(name))
+		}
+	}
+	if len(skipped) > 0 { // unlike a view, one may hold the only copy of its rows
+		l.Warnings = append(l.Warnings, "wildcards do not select virtual tables, so these are not exported: "+sqldb.Some(skipped)+"; name them in --from-tables or --exclude-tables")
+	}
+	return l, c.End(ctx)
+}
+
+// inspect describes a selected table.
+func (c catalog) inspect(ctx context.Context, name tablename.Name, kind string) tableset.Table {
+	t := tableset.Table{Name: name, Ref: sqldb.Ref(name.Table)}
+	rows, err := c.Query(ctx, columns, name.Table)
+	if err != nil { // such as a view of a missing table
+		t.Unreadable = c.Advise(err)
+		return t
+	}
+	for _, row := range rows {
+		if row[1] == "1" {
+			t.PrimaryKey = append(t.PrimaryKey, row[0])
+		}
+		if row[2] == "1" {
+			t.NotNull = append(t.NotNull, row[0])
+		}
+	}
+	if kind == "table" {
+		const typicalCellBytes = 16
+		parts, _ := c.Partition(ctx, sqldb.Relation{Table: sqldb.SQLite.Quote(name.Table)}, 1) // fails only if ctx has ended
+		t.Bytes = parts[0].Rows * int64(len(rows)) * typicalCellBytes
+	}
+	return t
+}
+
+func (c catalog) Attach(m *sqldb.Member) { m.DB = &database{Conn: c.Conn, plan: m.Plan} }
+
+func (c catalog) Share(ctx context.Context, members []*sqldb.Member) (err error) {
+	if err := c.takeSnapshot(ctx); err != nil {
+		return err
+	}
+	for _, m := range members {
+		if m.Fields, err = m.DB.(*database).describe(ctx, m.Relation); err != nil {
+			if strings.Contains(err.Error(), "no such table") {
+				return sqldb.Vanished(err)
+			}
+			return fmt.Errorf("table %s: %w", m.Table.Ref, c.Advise(err))
+		}
+	}
+	return nil
+}

@@ -129,8 +129,8 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 	d.warnAboutURL(s.at("path"), src.URL, c.ParseURL)
 	template, _ := c.Resolve(at, d.cwd) // fails if a variable is in the host name
 	d.identify(p, cmp.Or(src.Table, "query"), cmp.Or(template, src.Path), src.Table, src.Query)
-	if d.many { // the patterns are left out, so that the job keeps its name and its exports when they change
-		d.identify(p, "tables", cmp.Or(template, src.Path), "tables")
+	if d.many {
+		d.identify(p, "tables", cmp.Or(template, src.Path), d.expanded.written(src.Tables), d.expanded.written(src.ExcludeTables))
 	}
 	table := d.fillName(s.at("table"), src.Table)
 	d.expanded.addURL(src.Path, at, d.own)

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -32,6 +33,16 @@ func (e *expansions) add(text, template string) {
 		template = ""
 	}
 	e.templates[text] = template
+}
+
+// written returns texts with the job's own variables in place of their values, in a fixed order.
+func (e *expansions) written(texts []string) string {
+	var all []string
+	for _, text := range texts {
+		all = append(all, cmp.Or(e.templates[text], text))
+	}
+	slices.Sort(all)
+	return strings.Join(all, ",")
 }
 
 // addPath is add for a path that has been made absolute. It keeps the resolved segments that

@@ -27,7 +27,7 @@ func RunScripts(t *testing.T, p testscript.Params) {
 	cmds := map[string]func(*testscript.TestScript, bool, []string){
 		"exits": cmdExits, "start": cmdStart, "signal": cmdSignal, "await": cmdAwait, "says": cmdSays, "ended": cmdEnded,
 		"run-token": cmdRunToken, "flip": cmdFlip, "truncate": cmdTruncate, "no-escapes": cmdNoEscapes, "last-line": cmdLastLine,
-		"tree": cmdTree, "rows": cmdRows,
+		"tree": cmdTree, "rows": cmdRows, "sqlite": cmdSQLite,
 	}
 	maps.Copy(cmds, p.Cmds)
 	setup := p.Setup

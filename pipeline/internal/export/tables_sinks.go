@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/features"
@@ -20,7 +21,8 @@ import (
 // openTables opens the sinks of every table, and adds them to the run's after its own.
 func (n *newRun) openTables(ctx context.Context) error {
 	err := n.tables.each(ctx, func(t *tableRun, ctx context.Context) error {
-		t.withRejects, t.request.Plan.Sinks = t.request.Plan.Sinks, t.request.Plan.RowSinks() // the run has opened that one
+		rows := t.request.Plan.RowSinks() // the run has opened the one for rejects
+		t.withRejects, t.request.Plan.Sinks, t.streams[0].Sinks = t.request.Plan.Sinks, rows, t.streams[0].Sinks[:len(rows)]
 		t.begun.Supersedes = n.begun.Supersedes
 		return t.openSinks(ctx)
 	})
@@ -69,8 +71,9 @@ func (n *newRun) checkTables(ctx context.Context) (deadline time.Time, err error
 	if err := n.tables.each(ctx, func(t *tableRun, ctx context.Context) error { return t.review(ctx, n) }); err != nil {
 		return deadline, err
 	}
+	var files sync.Mutex
 	err = n.tables.each(ctx, func(t *tableRun, ctx context.Context) (err error) {
-		if err = t.probe(ctx, n.sinks); err == nil {
+		if err = t.probe(ctx, n.sinks, &files); err == nil {
 			t.deadline, err = t.checkSinks(ctx)
 		}
 		return err
@@ -112,7 +115,12 @@ func (t *tableRun) review(ctx context.Context, whole *newRun) (err error) {
 }
 
 // probe checks a table's sinks. For an ordinary directory, the probe of its root has done that.
-func (t *tableRun) probe(ctx context.Context, roots []*features.Sink) error {
+// Single files take turns, because the probes of one directory use the same names.
+func (t *tableRun) probe(ctx context.Context, roots []*features.Sink, files sync.Locker) error {
+	if t.request.Plan.File() {
+		files.Lock()
+		defer files.Unlock()
+	}
 	for i, s := range t.request.Plan.Sinks {
 		sink := t.sinks[i]
 		if s.Records != nil || s.File || s.Layout == plan.LayoutDir {

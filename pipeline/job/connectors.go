@@ -35,7 +35,7 @@ func (d *decoding) connector(s *section, p *plan.Plan, at string) (handled, data
 	p.Source.Table, p.Source.Query = s.text("table", ""), s.text("query", "")
 	p.Source.Tables, p.Source.ExcludeTables = s.tablePatterns("tables"), s.tablePatterns("exclude_tables")
 	if !d.many {
-		s.forbid([]string{"exclude_tables"}, "requires source.tables (--from-tables)")
+		s.forbid([]string{"exclude_tables"}, "requires source.tables")
 	}
 	selects := s.values["table"] != nil || s.values["query"] != nil || d.many
 	switch {

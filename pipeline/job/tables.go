@@ -155,9 +155,9 @@ func (d *decoding) root(at string, s plan.Sink) plan.Sink {
 	switch names := plan.VariablesOf(root.Tables); {
 	case s.To == "":
 	case !slices.Contains(names, plan.VarTable):
-		d.problem(at+".to", "would be the destination of every table; put {table} in it, as in out/{table}/")
+		d.problem(at, "would be the destination of every table; put {table} in it, as in out/{table}/")
 	case strings.HasSuffix(root.To, ":/"):
-		d.problem(at+".to", "has a table variable in its bucket or host; all tables need one place for their commit record")
+		d.problem(at, "has a table variable in its bucket or host; all tables need one place for their commit record")
 	}
 	// A marker announces one export, so the root needs a directory of the export's own, or the tables' files.
 	if root.Template != "" || len(plan.VariablesOf(root.To)) > 0 || s.File && !strings.Contains(root.Tables, "/") {
@@ -191,7 +191,7 @@ func (d *decoding) tableEntries(top *section) (entries []*section, matches [][]s
 	list, ok := v.([]any)
 	switch {
 	case v != nil && !d.many:
-		top.problem("tables", "holds the settings of single tables, and requires source.tables (--from-tables)")
+		top.problem("tables", "holds the settings of single tables, and requires source.tables")
 	case v != nil && !ok:
 		top.problem("tables", "%v; for example:\n  tables:\n    - {match: public.orders, partition_by: region}", decode.Mismatch("a list", v))
 	}

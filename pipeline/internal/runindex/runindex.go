@@ -43,6 +43,7 @@ type Index struct {
 	FS    vfs.FS
 	Dir   string // the job's directory
 	Width int    // maximum concurrent requests
+	Eager bool   // the job's journals are large, so it gets an index whatever their number
 }
 
 // Optional interfaces of state in an object store.
@@ -150,7 +151,7 @@ func (x Index) Add(run runstate.Token, before string, prune func(names []string)
 	for {
 		stamp := x.Stamp()
 		v, _, err := x.load(before, stamp)
-		if err != nil || v.number == 0 && len(v.Names) <= Threshold {
+		if err != nil || v.number == 0 && len(v.Names) <= Threshold && !x.Eager {
 			return err
 		}
 		if v.number == 0 {

@@ -44,7 +44,7 @@ func (store *Store) Begin(b runstate.Begun, exportDigest string, runs []Entry, b
 	if err != nil {
 		return nil, err
 	}
-	if err := store.register(b.Job, b.Run, stamp); err != nil {
+	if err := store.register(&b, stamp); err != nil {
 		return nil, errors.Join(err, lock.Release(), runstate.Unmake(store.FS, dir))
 	}
 	journal, err := runstate.Import(store.FS, dir, line, store.options())
@@ -110,13 +110,13 @@ func (store *Store) Complete(job string, line []byte) error {
 	}
 	dir := path.Join(store.Dir, job, string(s.Begun.Run))
 	if _, err := runstate.Read(store.FS, dir, runstate.Format); !errors.Is(err, runstate.ErrNoRun) {
-		return store.register(job, s.Begun.Run, "") // a damaged journal is reported when the run is resumed
+		return store.register(s.Begun, "") // a damaged journal is reported when the run is resumed
 	}
 	// A directory of objects is listed only once it has one, and the run may not have a lease yet.
 	if err := vfs.WriteNew(store.FS, path.Join(dir, "claimed"), nil); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if err := store.register(job, s.Begun.Run, ""); err != nil {
+	if err := store.register(s.Begun, ""); err != nil {
 		return err
 	}
 	journal, err := runstate.Import(store.FS, dir, line, store.options())

@@ -82,8 +82,10 @@ func (store *Store) namesWithAsides(job string) ([]string, error) {
 
 // register adds a run to the working set. It must be called after the run's directory is created
 // and before its journal is. stamp is the index's Stamp from before both.
-func (store *Store) register(job string, run runstate.Token, stamp string) error {
-	err := store.index(job).Add(run, stamp, func(names []string) ([]string, error) { return store.prune(job, names) })
+func (store *Store) register(b *runstate.Begun, stamp string) error {
+	job, index := b.Job, store.index(b.Job)
+	index.Eager = len(b.Streams) > runindex.Threshold
+	err := index.Add(b.Run, stamp, func(names []string) ([]string, error) { return store.prune(job, names) })
 	if err != nil {
 		return fmt.Errorf("update the run index of job %s: %w", job, err)
 	}

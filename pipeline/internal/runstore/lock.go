@@ -92,7 +92,7 @@ func (store *Store) LockAdopted(ctx context.Context, mark *publish.Mark) (l *Loc
 	if err != nil {
 		return nil, err
 	}
-	if err := store.register(b.Job, b.Run, stamp); err != nil {
+	if err := store.register(b, stamp); err != nil {
 		return nil, errors.Join(err, lock.Release())
 	}
 	l, err = store.openLocked(dir, lock)

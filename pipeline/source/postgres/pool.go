@@ -82,6 +82,7 @@ func (p *pool) release(conn *pgconn.PgConn) {
 	switch {
 	case p.ctx.Err() != nil, conn != p.db.leader && conn.IsClosed():
 		disconnect(conn)
+		p.dialed-- // another may take its place
 	case conn == p.db.leader:
 		p.db.idle <- conn
 	default:
@@ -94,7 +95,7 @@ func (p *pool) close() {
 	p.mu.Lock()
 	p.cancel()
 	p.mu.Unlock()
-	p.joining.Wait()
+	defer p.joining.Wait() // last, since a pooler may hold one back until another has left
 	for {
 		select {
 		case conn := <-p.others:

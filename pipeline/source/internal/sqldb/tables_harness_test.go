@@ -79,7 +79,7 @@ func (db *database) connect(driver, address string) {
 }
 
 func (db *database) dialPostgres(host, name string) session {
-	conn, err := pgconn.Connect(db.Context(), "postgres://clink:test-secret@"+host+"/"+name+"?sslmode=disable")
+	conn, err := pgconn.Connect(db.Context(), "postgres://clink:test-secret@"+host+"/"+name+"?sslmode=disable&lock_timeout=30s")
 	db.check(err)
 	db.Cleanup(func() { conn.Conn().Close() })
 	return func(statements string) (string, error) {
@@ -315,6 +315,13 @@ func (e *export) read() map[string][]int64 {
 		values[ref] = slices.Sorted(slices.Values(slices.Concat(parts[i]...)))
 	}
 	return values
+}
+
+// finish takes the snapshot, reads all tables and releases their locks.
+func (e *export) finish() map[string][]int64 {
+	e.Helper()
+	defer e.source.Close()
+	return e.begin().read()
 }
 
 // create creates tables with the one column id, and gives each its position as a row.

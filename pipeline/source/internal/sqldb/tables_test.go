@@ -46,12 +46,12 @@ func selection(db *database) {
 	db.equal(e.Unmatched, "[v* nothing clinkctl_metadata]")
 	db.contains(e.Warnings, "only if a pattern spells out their name")
 	db.contains(e.Warnings, "clinkctl's own tables are never exported")
-	db.equal(e.begin().read(), "map[a:[1] b:[2] v:[2]]")
+	db.equal(e.finish(), "map[a:[1] b:[2] v:[2]]")
 }
 
 func oddNames(db *database) {
 	db.create(`"a b"`, `"Upper"`, `"a.b"`, `"""q"`, `"it's \"`, `"größe"`, "\"x`y\"", `"select"`)
-	db.equal(db.list("*").begin().read(), `map["""q":[4] "a.b":[3] Upper:[2] a b:[1] größe:[6] it's \:[5] select:[8] x`+"`y:[7]]")
+	db.equal(db.list("*").finish(), `map["""q":[4] "a.b":[3] Upper:[2] a b:[1] größe:[6] it's \:[5] select:[8] x`+"`y:[7]]")
 	db.equal(db.list(`"a.b"`, "upper").refs(), `["a.b"]`)
 }
 

@@ -12,21 +12,19 @@ import (
 const zstdWindow = 2 * pageBytes
 
 // zstdCodec is the library's codec with an encoder of our own: one for all pages, whose memory is bounded and kept.
-type zstdCodec struct {
-	pqzstd.Codec
-	once    sync.Once
-	encoder *zstd.Encoder
-	err     error
-}
+type zstdCodec struct{ pqzstd.Codec }
+
+// zstdEncoder is shared by all formats, since a run of many tables has one for each.
+var zstdEncoder = sync.OnceValues(func() (*zstd.Encoder, error) {
+	return zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(zstdWindow),
+		zstd.WithZeroFrames(true), zstd.WithEncoderCRC(false))
+})
 
 // Encode compresses a page.
 func (c *zstdCodec) Encode(dst, src []byte) ([]byte, error) {
-	c.once.Do(func() {
-		c.encoder, c.err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(zstdWindow),
-			zstd.WithZeroFrames(true), zstd.WithEncoderCRC(false))
-	})
-	if c.err != nil {
-		return dst, c.err
+	encoder, err := zstdEncoder()
+	if err != nil {
+		return dst, err
 	}
-	return c.encoder.EncodeAll(src, dst[:0]), nil
+	return encoder.EncodeAll(src, dst[:0]), nil
 }

@@ -61,6 +61,9 @@ func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
 	if w := o.session.state.ephemeralWarning(); w != "" {
 		a.log.Warn(w)
 	}
+	if o.job.Plan.ManyTables() && a.wiring.RelaxGC != nil {
+		a.wiring.RelaxGC() // each table allocates its buffers anew
+	}
 	results := a.execute(cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
 		if err = o.session.state.probe(pipeline.Unavailable); err != nil {
 			return nil

@@ -292,6 +292,9 @@ func (n *newRun) begin(runs []runstore.Entry) (*run.Active, error) {
 		return nil, outcome.Failf(outcome.Unavailable, "", "start the run in %s: %w", n.exporter.Store.Home, err)
 	}
 	ar.Sinks, ar.ManifestSinks, n.taken = n.sinks, n.manifestSinks, true
+	if n.tables != nil {
+		ar.Snapshot = n.request.Source
+	}
 	for _, s := range n.streams {
 		ar.Sources = append(ar.Sources, s.Source)
 	}

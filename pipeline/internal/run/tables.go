@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -39,7 +40,8 @@ func (ar *Active) stageTables(ctx context.Context, all []*streams.Stream) error 
 		work = append(work, w)
 	}
 	slices.SortStableFunc(work, func(a, b tableWork) int { return cmp.Compare(b.bytes, a.bytes) })
-	if err := ar.runTables(ctx, work); err != nil {
+	err := ar.runTables(ctx, work)
+	if source.Close(ar.Snapshot); err != nil { // its locks would last through the commit
 		return err
 	}
 	work = nil

@@ -1,23 +1,24 @@
 # shellcheck shell=bash
 
 databases_e2e=./cmd/clinkctl/internal/e2e/databases
+database_sources=./pipeline/source/internal/sqldb
 
 default:postgres() {
   serve postgres
   serve pgbouncer
-  integration -run '^TestPostgres' $databases_e2e
+  integration -run '^TestPostgres' $databases_e2e $database_sources
 }
 
 mysql_suite() {
   serve "$1"
-  integration -run '^TestMySQL' $databases_e2e
+  integration -run '^TestMySQL' $databases_e2e $database_sources
 }
 
 default:mariadb() { mysql_suite mariadb; }
 
 default:sqlite() {
   need sqlite3
-  integration -run '^TestSQLite' $databases_e2e
+  integration -run '^TestSQLite' $databases_e2e $database_sources
 }
 
 long:postgres-18() { POSTGRES_VERSION=18 default:postgres; }

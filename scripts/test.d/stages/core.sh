@@ -6,15 +6,17 @@ default:quick() {
     return 1
   fi
   # The stages compat, s3 and webhdfs run these slower suites in full, and lint runs vet.
-  local packages
-  mapfile -t packages < <(go list -e -tags slim ./... | grep -vE '/(compat|(e2e|stage)/(s3|webhdfs)(/.*)?)$')
+  local packages others='/(compat|(e2e|stage)/(s3|webhdfs)(/.*)?)$'
+  # In a full run, the stage unit runs these without -short.
+  [ -z "${background:-}" ] || others+='|/clinkctl/((pipeline|format)(/.*)?|publish|runstate|columnar)$'
+  mapfile -t packages < <(go list -e -tags slim ./... | grep -vE "$others")
   gotest -short -vet=off -tags slim "${packages[@]}"
 }
 
 default:race() {
   need gcc build-essential
   export CGO_ENABLED=1
-  gotest -race -short -skip EveryByte ./publish ./runstate ./runstate/objects
+  gotest -race -short -skip 'EveryByte|PlainEncoding' ./publish ./runstate ./runstate/objects
   # The other tests repeat these code paths at each fault point; --long race runs them all.
   gotest -race -short -run 'Workers|EveryFormat|Two|Concurrent|Stalled|TakenOver|Stop|Progress|Wait' ./pipeline
 }

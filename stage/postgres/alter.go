@@ -18,15 +18,15 @@ import (
 const maxVarchar = 10 << 20
 
 // tables implements stage.Tables.
-type tables struct{}
+type tables struct{ *backend }
 
-func (tables) Describe(ctx context.Context, at stage.Place) (described []stage.TableColumn, err error) {
-	c, err := newClient(at)
+func (b tables) Describe(ctx context.Context, at stage.Place) (described []stage.TableColumn, err error) {
+	c, err := b.newClient(at)
 	if err != nil {
 		return nil, err
 	}
 	err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		r, err := resolve(ctx, conn, c.Table)
+		r, err := c.resolve(ctx, conn)
 		if err != nil || !r.exists {
 			return err
 		}
@@ -37,8 +37,8 @@ func (tables) Describe(ctx context.Context, at stage.Place) (described []stage.T
 	return described, errors.Join(refuse(err), c.close())
 }
 
-func (tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
-	c, err := newClient(at)
+func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
+	c, err := b.newClient(at)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +46,7 @@ func (tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnC
 	err = alter.LockPolicy(c.lockTimeout).Do(ctx, func() error {
 		// Planning needs no lock, so a run that has made the same changes and is loading is no obstacle.
 		err := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
-			if r, err = resolve(ctx, conn, c.Table); err == nil {
+			if r, err = c.resolve(ctx, conn); err == nil {
 				statements, err = r.alterSQL(ctx, conn, changes)
 			}
 			return err
@@ -79,6 +79,7 @@ func (tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnC
 // alter locks the table and makes the changes that it still needs. It has no deadline, because the
 // server may have to rewrite the table.
 func (c *client) alter(ctx context.Context, r relation, changes []stage.ColumnChange) ([]string, error) {
+	defer c.pool.awaitTurn(ctx)()
 	conn, err := c.acquire(ctx)
 	if err != nil {
 		return nil, err

@@ -2,7 +2,7 @@
 //
 // An artifact is one transaction that writes the rows and a receipt. It is staged as a prepared
 // transaction or, where those are disabled, as an open transaction backed by a spool file. Upserts
-// use package upsert instead.
+// use package upsert instead. The tables of a set share one transaction; see root.
 package postgres
 
 import (
@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -29,11 +30,20 @@ type Env struct {
 	Heartbeat time.Duration // interval; 0 means one second
 }
 
+// backend is the state that a Backend's sinks share.
+type backend struct {
+	env   Env
+	pools pools
+}
+
 type settings struct {
 	upsert.Settings
 	twoPhase    string
 	timeZone    string
 	lockTimeout time.Duration
+
+	root, member bool     // of a table set; a root's Table is its template
+	notNull      []string // of a member that is created
 }
 
 var defaults = settings{Settings: upsert.Settings{Mode: "append", BatchRows: 20_000}, twoPhase: "auto", lockTimeout: 30 * time.Second}
@@ -51,32 +61,41 @@ var modes = []string{"append", "replace", "upsert"}
 
 var allOptions = append(upsert.SQLOptions(common, modes...), ownOptions...)
 
+// storedOptions are those of a Place. Only Member sets not_null.
+var storedOptions = append(slices.Clip(allOptions),
+	options.Option[settings]{Name: "not_null", Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)})
+
 func common(s *settings) *upsert.Settings { return &s.Settings }
 
 // Backend returns the backend for postgres:// URLs.
 func Backend(env Env) stage.Backend {
 	env.Heartbeat = cmp.Or(env.Heartbeat, time.Second)
+	b := &backend{env: env, pools: pools{byURL: map[string]*pool{}}}
 	return stage.Backend{
 		Name: backendName, Scheme: "postgres", Aliases: []string{"postgresql"},
 		NoSets:  "a table has no directories",
 		Keeps:   "use mode: replace for a table",
 		Options: options.Known(ownOptions, defaults),
 		Expand:  expand,
-		Open:    env.open,
-		Columns: sourceColumns,
-		Tables:  tables{},
+		Open:    b.open,
+		Columns: b.sourceColumns,
+		Tables:  tables{b},
 
-		ParseURL: upsert.URLParser(dbconn.PostgresServer),
-		Diagnose: env.diagnoseMode,
-		Capabilities: func(at stage.Place) stage.Capabilities {
-			if at.Shape["mode"] == "upsert" {
-				return upsert.SQLCapabilities(at, modes...)
-			}
-			scope, _ := at.Shape["replace_where"].(string)
-			return stage.Capabilities{Modes: modes, SingleUnit: true, Sifts: true, Replaces: at.Shape["mode"] == "replace", Scope: scope,
-				Spools: at.Reach["two_phase"] != "on"}
-		},
+		TableSets:    tableSets{},
+		ParseURL:     upsert.URLParser(dbconn.PostgresServer),
+		Diagnose:     b.diagnoseMode,
+		Capabilities: capabilities,
 	}
+}
+
+func capabilities(at stage.Place) stage.Capabilities {
+	scope, _ := at.Shape["replace_where"].(string)
+	c := stage.Capabilities{Modes: modes, SingleUnit: true, Replaces: at.Shape["mode"] == "replace", Scope: scope, Spools: at.Reach["two_phase"] != "on"}
+	if at.Shape["mode"] == "upsert" {
+		c = upsert.Capabilities(at, modes...)
+	}
+	c.Sifts = at.Tables == "" && at.Under == ""
+	return c
 }
 
 const identifier = `([\pL_][\pL\pN_$]*|"([^"\x00]|"")+")`
@@ -104,6 +123,9 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 func settingsOf(at stage.Place) (settings, error) {
 	s := defaults
 	_, s.Table = upsert.CutTable(at.To)
-	err := options.Read(backendName, allOptions, options.Join(at.Reach, at.Shape), &s)
+	err := options.Read(backendName, storedOptions, options.Join(at.Reach, at.Shape), &s)
+	if s.root, s.member = at.Tables != "", at.Under != ""; err == nil && (s.root || s.member) {
+		err, s.twoPhase = s.checkForSet(), "off"
+	}
 	return s, stage.Refuse(err)
 }

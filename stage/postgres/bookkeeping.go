@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,6 +23,36 @@ func (r relation) bookkeepingDDL() string {
 // setupSQL is what an administrator runs for a role that may not create the bookkeeping tables.
 func (r relation) setupSQL(role string) string {
 	return fmt.Sprintf("%s GRANT SELECT, INSERT, UPDATE ON %[2]s.clinkctl_metadata, %[2]s.clinkctl_commits TO %s;", r.bookkeepingDDL(), r.schema, role)
+}
+
+var errNoSchema = errors.New("the schema does not exist")
+
+// createsSchema reports whether create_table also applies to the schema.
+func (s settings) createsSchema() bool { return s.CreateTable && (s.root || s.member) }
+
+func mayCreateSchema(ctx context.Context, conn *pgconn.PgConn) bool {
+	rows, _ := dbconn.Query(ctx, conn, "SELECT WHERE has_database_privilege(current_database(), 'CREATE')") // an error counts as no
+	return len(rows) > 0
+}
+
+// createSchema has a transaction of its own, because it fails if another session is faster.
+func (s *sink) createSchema(ctx context.Context) error {
+	var role string
+	err := s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+		rows, err := dbconn.Query(ctx, conn, "SELECT quote_ident(current_user)")
+		if err != nil {
+			return err
+		}
+		role = rows[0][0]
+		return conn.Exec(ctx, "CREATE SCHEMA "+s.schema).Close()
+	})
+	switch state := sqlState(err); {
+	case err == nil || state == duplicateSchema || state == uniqueViolation:
+		return nil
+	case state == insufficientPrivilege:
+		return fmt.Errorf("create schema %s: %w; have an administrator run: CREATE SCHEMA %[1]s; GRANT USAGE, CREATE ON SCHEMA %[1]s TO %[3]s", s.schema, err, role)
+	}
+	return fmt.Errorf("create schema %s: %w", s.schema, err)
 }
 
 func (s *sink) createBookkeeping(ctx context.Context, conn *pgconn.PgConn, role string) error {

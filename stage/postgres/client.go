@@ -3,16 +3,14 @@ package postgres
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"math"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -20,88 +18,54 @@ import (
 const (
 	requestTimeout = time.Minute // in addition to the lock timeout; it does not apply to a load
 	closeTimeout   = 5 * time.Second
-	maxIdle        = 3
 )
 
-// client is a small connection pool. It keeps no session state, so it works through PgBouncer.
+// client is one table's use of a pool.
 type client struct {
 	settings
-	config *pgconn.Config
-	idle   chan *pgconn.PgConn
+	pool   *pool
 	gate   stage.Gate
+	closed sync.Once
 }
 
-func newClient(at stage.Place) (*client, error) {
+func (b *backend) newClient(at stage.Place) (*client, error) {
 	s, err := settingsOf(at)
 	if err != nil {
 		return nil, err
 	}
 	connection, _ := upsert.CutTable(cmp.Or(at.URL, at.To))
-	config, err := dbconn.Postgres(connection)
-	return &client{settings: s, config: config, idle: make(chan *pgconn.PgConn, maxIdle)}, stage.Refuse(err)
+	p, err := b.pools.join(connection, !s.member)
+	return &client{settings: s, pool: p}, stage.Refuse(err)
 }
 
 func (c *client) acquire(ctx context.Context) (*pgconn.PgConn, error) {
-	for {
-		select {
-		case conn := <-c.idle:
-			ctx, cancel := context.WithTimeout(ctx, closeTimeout)
-			err := conn.Ping(ctx)
-			cancel()
-			if err == nil {
-				return conn, nil
-			}
-			disconnect(conn)
-		default:
-			conn, err := pgconn.ConnectConfig(ctx, c.config)
-			if errors.Is(err, fs.ErrNotExist) { // a missing Unix socket must not pass for an absent note
-				err = errors.New(err.Error())
-			}
-			return conn, err
-		}
+	if c.member {
+		return c.pool.get(ctx, recently)
 	}
+	return c.pool.get(ctx, 0)
+}
+
+// hold is acquire for a load, which Close does not wait for.
+func (c *client) hold(ctx context.Context) (*pgconn.PgConn, error) {
+	leave, err := c.gate.Enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	return c.acquire(ctx)
 }
 
 // release rolls back any open transaction and returns the connection to the pool.
 func (c *client) release(conn *pgconn.PgConn) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
-	if leave, err := c.gate.Enter(ctx); err == nil {
-		defer leave()
-		c.recycle(ctx, conn)
-	} else {
-		disconnect(conn)
-	}
-}
-
-// recycle is release for a caller that has entered the gate.
-func (c *client) recycle(ctx context.Context, conn *pgconn.PgConn) {
-	if !conn.IsClosed() && (conn.TxStatus() == 'I' || conn.Exec(ctx, "ROLLBACK").Close() == nil) {
-		select {
-		case c.idle <- conn:
-			return
-		default:
-		}
-	}
-	disconnect(conn)
-}
-
-func disconnect(conn *pgconn.PgConn) {
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
-	defer cancel()
-	dbconn.Disconnect(ctx, conn)
+	c.pool.put(ctx, conn)
 }
 
 func (c *client) close() error {
 	err := c.gate.Close()
-	for {
-		select {
-		case conn := <-c.idle:
-			disconnect(conn)
-		default:
-			return err
-		}
-	}
+	c.closed.Do(func() { c.pool.leave(c.member) })
+	return err
 }
 
 // request runs f on a pooled connection, with a deadline.
@@ -111,13 +75,14 @@ func (c *client) request(ctx context.Context, f func(context.Context, *pgconn.Pg
 		return err
 	}
 	defer leave()
+	defer c.pool.awaitTurn(ctx)()
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+c.lockTimeout)
 	defer cancel()
 	conn, err := c.acquire(ctx)
 	if err != nil {
 		return err
 	}
-	defer c.recycle(ctx, conn)
+	defer c.pool.put(ctx, conn)
 	return f(ctx, conn)
 }
 
@@ -129,8 +94,11 @@ func (c *client) begin(ctx context.Context, conn *pgconn.PgConn) error {
 		SET LOCAL array_nulls = on; SET LOCAL xmloption = content;
 		SELECT set_config('transaction_timeout', '0', true) WHERE current_setting('transaction_timeout', true) <> '0';
 		SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`,
-		min(max(1, c.lockTimeout.Milliseconds()), math.MaxInt32))).Close()
+		milliseconds(c.lockTimeout))).Close()
 }
+
+// milliseconds converts a timeout for a server setting.
+func milliseconds(d time.Duration) int64 { return min(max(1, d.Milliseconds()), math.MaxInt32) }
 
 // transact runs f in a short transaction.
 func (c *client) transact(ctx context.Context, f func(context.Context, *pgconn.PgConn) error) error {

@@ -115,6 +115,11 @@ func (s *sink) replay(ctx context.Context, h runstate.Handle, a runstate.Artifac
 			err = l.fail(ctx, err)
 		}
 	}
+	return afterDecision(err)
+}
+
+// afterDecision marks an error of a replay that only an operator can remove.
+func afterDecision(err error) error {
 	if _, bad := errors.AsType[*format.DataError](err); bad || errors.Is(err, stage.ErrRefused) {
 		return fmt.Errorf("%w: %v; fix the table and resume", stage.ErrRejected, err)
 	}
@@ -122,6 +127,16 @@ func (s *sink) replay(ctx context.Context, h runstate.Handle, a runstate.Artifac
 }
 
 func (l *load) commitFile(ctx context.Context, file *spool.Reader) error {
+	if err := l.sendFile(ctx, file); err != nil {
+		return err
+	}
+	if err := l.complete(ctx); err != nil {
+		return err
+	}
+	return l.finish(ctx, "COMMIT", "")
+}
+
+func (l *load) sendFile(ctx context.Context, file *spool.Reader) error {
 	var lines []byte
 	for rows, end := int64(0), false; !end; {
 		line, err := file.Next()
@@ -137,10 +152,7 @@ func (l *load) commitFile(ctx context.Context, file *spool.Reader) error {
 			lines, rows = lines[:0], 0
 		}
 	}
-	if err := l.complete(ctx); err != nil {
-		return err
-	}
-	return l.finish(ctx, "COMMIT", "")
+	return nil
 }
 
 func (s *sink) Abort(ctx context.Context, h runstate.Handle) error {

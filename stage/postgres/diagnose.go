@@ -10,15 +10,17 @@ import (
 )
 
 // diagnoseMode adds the checks of an upsert's columns and key to diagnose.
-func (env Env) diagnoseMode(ctx context.Context, at stage.Place, schema *columnar.Schema) stage.Diagnosis {
-	c, err := newClient(at)
-	if err != nil || c.Mode != "upsert" || schema == nil || len(schema.Columns) == 0 {
-		return env.diagnose(ctx, at, schema)
+func (b *backend) diagnoseMode(ctx context.Context, at stage.Place, schema *columnar.Schema) stage.Diagnosis {
+	c, err := b.newClient(at)
+	if err == nil {
+		defer c.close()
 	}
-	defer c.close()
-	d, s := env.diagnose(ctx, at, nil), &sink{client: c, env: env}
+	if err != nil || c.root || c.Mode != "upsert" || schema == nil || len(schema.Columns) == 0 {
+		return b.diagnose(ctx, at, schema)
+	}
+	d, s := b.diagnose(ctx, at, nil), &sink{client: c, env: b.env}
 	unreachable := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
-		s.relation, err = resolve(ctx, conn, c.Table)
+		s.relation, err = c.resolve(ctx, conn)
 		return err
 	})
 	source, err := c.Source(schema)

@@ -23,8 +23,8 @@ func (s *sink) Manifests(ctx context.Context) ([]string, error) {
 }
 
 // diagnose implements stage.Backend.Diagnose. It only reads the catalogs, so it takes no locks.
-func (env Env) diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d stage.Diagnosis) {
-	c, err := newClient(at)
+func (b *backend) diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d stage.Diagnosis) {
+	c, err := b.newClient(at)
 	if err == nil {
 		defer c.close()
 		err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error { return conn.Ping(ctx) })
@@ -32,7 +32,7 @@ func (env Env) diagnose(ctx context.Context, at stage.Place, schema *columnar.Sc
 	if !d.Try("connection", err, "check the URL, the password and pg_hba.conf") {
 		return d
 	}
-	s := &sink{client: c, env: env, prepares: true} // diagnoseServer reports the fallback
+	s := &sink{client: c, env: b.env, prepares: true} // diagnoseServer reports the fallback
 	err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		return errors.Join(s.diagnoseServer(ctx, conn, &d), diagnoseTransactions(ctx, conn, &d), s.diagnoseTables(ctx, conn, &d))
 	})
@@ -99,7 +99,7 @@ func diagnoseTransactions(ctx context.Context, conn *pgconn.PgConn, d *stage.Dia
 }
 
 func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage.Diagnosis) (err error) {
-	if s.relation, err = resolve(ctx, conn, s.Table); err != nil {
+	if s.relation, err = s.resolve(ctx, conn); err != nil {
 		return err
 	}
 	// require reports whether the object exists, and checks the privileges on it.
@@ -115,7 +115,7 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 			}
 			if rows[0][0] == "t" {
 				d.Pass(p+" on "+object, "")
-			} else if kind == "SCHEMA" && s.exists { // it is needed only for the bookkeeping tables
+			} else if kind == "SCHEMA" && (s.exists || s.root && !s.CreateTable) { // it is needed only for the bookkeeping tables
 				d.Fail(p+" on "+object, "permission denied", "grant it, or have an administrator run: "+s.setupSQL(rows[0][1]))
 			} else {
 				d.Fail(p+" on "+object, "permission denied", fmt.Sprintf("GRANT %s ON %s %s TO %s", p, kind, object, rows[0][1]))
@@ -130,15 +130,17 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 	if s.ReplaceWhere != "" {
 		byMode["replace"] = append(byMode["replace"], "SELECT")
 	}
-	if !table(s.name, append(byMode[s.Mode], "INSERT")...) && !s.CreateTable {
+	if !s.root && !table(s.name, append(byMode[s.Mode], "INSERT")...) && !s.CreateTable {
 		d.Fail("table", s.name+" does not exist", "create it, or use --create-table")
 	}
 	metadata := table(s.schema+".clinkctl_metadata", "SELECT", "INSERT", "UPDATE")
 	if table(s.schema+".clinkctl_commits", "SELECT", "INSERT", "UPDATE") != metadata {
 		d.Fail("receipts", "only one of clinkctl_metadata and clinkctl_commits exists", "restore the other, or drop both to forget all committed keys")
 	}
-	if (!metadata || !s.exists && s.CreateTable) && !require("SCHEMA", "to_regnamespace", s.schema, "CREATE") {
-		d.Fail("schema", s.schema+" does not exist", "CREATE SCHEMA "+s.schema)
+	if (!metadata || !s.root && !s.exists && s.CreateTable) && !require("SCHEMA", "to_regnamespace", s.schema, "CREATE") {
+		if !s.createsSchema() || !mayCreateSchema(ctx, conn) {
+			d.Fail("schema", s.schema+" does not exist", "CREATE SCHEMA "+s.schema)
+		}
 	}
 	risk, failed := s.publicationRisk(ctx, conn)
 	if risk != "" && metadata {

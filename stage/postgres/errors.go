@@ -23,11 +23,14 @@ const (
 	restrictViolation     = "23001"
 	foreignKeyViolation   = "23503"
 	deadlock              = "40P01"
+	uniqueViolation       = "23505"
+	duplicateSchema       = "42P06"
 	insufficientPrivilege = "42501"
 	undefinedObject       = "42704"
-	outOfMemory           = "53200" // also: too many prepared transactions
+	outOfMemory           = "53200" // also: too many prepared transactions or locks
 	wrongState            = "55000" // also: another session is finishing the prepared transaction
 	lockNotAvailable      = "55P03"
+	queryCanceled         = "57014"
 )
 
 func sqlState(err error) string {
@@ -96,6 +99,9 @@ func printable(message string) string {
 
 // blockers names the transactions that hold write locks on the table, if it can.
 func (s *sink) blockers(ctx context.Context) string {
+	if s.root {
+		return ""
+	}
 	return s.lockHolders(ctx, s.relation, "AccessShareLock")
 }
 

@@ -9,6 +9,11 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
+const (
+	deferConstraints = "SET CONSTRAINTS ALL DEFERRED"
+	checkConstraints = "SET CONSTRAINTS ALL IMMEDIATE"
+)
+
 // load is the transaction that writes an artifact's rows and receipt.
 type load struct {
 	*sink
@@ -19,6 +24,7 @@ type load struct {
 	fields   []field // nil in a replay
 	traits
 
+	resumed    bool // an earlier attempt of the run may have been overtaken
 	committed  bool // the receipt already exists, so there is nothing to write
 	superseded bool // a later replace has committed, so only the receipt is written
 
@@ -31,16 +37,11 @@ type load struct {
 // beginLoad locks the table and inserts the receipt, which makes any other copy of the artifact
 // wait. If p has a receipt, this repeats a load that was lost after the decision.
 func (s *sink) beginLoad(ctx context.Context, a runstate.Artifact, p payload) (*load, error) {
-	leave, err := s.gate.Enter(ctx)
+	conn, err := s.hold(ctx)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := s.acquire(ctx)
-	leave()
-	if err != nil {
-		return nil, err
-	}
-	l := &load{sink: s, conn: conn, artifact: a, payload: p}
+	l := &load{sink: s, conn: conn, artifact: a, payload: p, resumed: a.Attempt > 1}
 	if err := l.start(ctx); err != nil {
 		return nil, l.fail(ctx, err)
 	}
@@ -48,20 +49,29 @@ func (s *sink) beginLoad(ctx context.Context, a runstate.Artifact, p payload) (*
 }
 
 func (l *load) start(ctx context.Context) error {
-	if err := l.begin(ctx, l.conn); err != nil {
+	err := l.begin(ctx, l.conn)
+	if err == nil {
+		err = l.conn.Exec(ctx, deferConstraints).Close()
+	}
+	if err == nil {
+		err = l.reserve(ctx)
+	}
+	if err == nil {
+		l.traits, err = l.readTraits(ctx, l.conn)
+	}
+	if err != nil {
 		return err
 	}
-	if err := l.checkID(ctx, l.conn); err != nil {
-		return err
-	}
-	err := l.conn.Exec(ctx, "SET CONSTRAINTS ALL DEFERRED").Close()
+	return l.clear(ctx)
+}
+
+// reserve locks the table, inserts the receipt, and compares a replace with the other runs.
+func (l *load) reserve(ctx context.Context) error {
+	err := l.checkID(ctx, l.conn)
 	if err == nil && l.payload.Mode == "replace" {
 		err = l.lockReplaced(ctx)
 	} else if err == nil {
 		err = l.lockForInsert(ctx, l.conn)
-	}
-	if err == nil {
-		l.traits, err = l.readTraits(ctx, l.conn)
 	}
 	if err != nil {
 		return err
@@ -71,7 +81,7 @@ func (l *load) start(ctx context.Context) error {
 	if l.committed = len(inserted) == 0; err != nil || l.committed || l.payload.Mode != "replace" {
 		return err
 	}
-	return l.replace(ctx, dbconn.Integer(inserted[0][0]))
+	return l.checkReplace(ctx, dbconn.Integer(inserted[0][0]))
 }
 
 // send copies rows to the table, starting a new COPY if the format changes.
@@ -104,19 +114,23 @@ func (l *load) endCopy(ctx context.Context) error {
 
 // complete fills in the receipt and checks deferred constraints, so that only the commit remains.
 func (l *load) complete(ctx context.Context) error {
+	if err := l.fillReceipt(ctx); err != nil || l.committed {
+		return err
+	}
+	l.sent = true
+	if err := l.conn.Exec(ctx, checkConstraints).Close(); err != nil {
+		return err
+	}
+	return l.checkScope(ctx)
+}
+
+func (l *load) fillReceipt(ctx context.Context) error {
 	if err := l.endCopy(ctx); err != nil || l.committed {
 		return err
 	}
 	_, err := dbconn.Query(ctx, l.conn, "UPDATE "+l.commits+" SET receipt = $4, row_count = CASE WHEN NOT $6 THEN $5::bigint END WHERE target = $1 AND run = $2 AND artifact = $3",
 		l.bareName, l.artifact.Run, l.artifact.Name(), l.payload.Receipt, l.stored, l.superseded)
-	if err != nil {
-		return err
-	}
-	l.sent = true
-	if err := l.conn.Exec(ctx, "SET CONSTRAINTS ALL IMMEDIATE").Close(); err != nil {
-		return err
-	}
-	return l.checkScope(ctx)
+	return err
 }
 
 // finish commits or prepares the transaction and releases the connection.

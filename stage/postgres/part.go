@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"encoding/binary"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -39,6 +41,22 @@ type part struct {
 	binary    []byte
 	hasBinary bool // every value has a binary form
 	scratch   []byte
+}
+
+// newPart reuses a part from free if it can.
+func newPart(free *sync.Pool, fields []field, binary bool) *part {
+	p, ok := free.Get().(*part)
+	if !ok {
+		p = &part{}
+	}
+	p.text.Reset()
+	p.fields, p.binary, p.hasBinary = fields, p.binary[:0], binary
+	return p
+}
+
+// fits reports whether the part was encoded for the same columns.
+func (p *part) fits(fields []field) bool {
+	return slices.EqualFunc(p.fields, fields, func(a, b field) bool { return a.column == b.column })
 }
 
 func (p *part) End() error  { return nil }

@@ -58,19 +58,26 @@ func (l *load) lockReplaced(ctx context.Context) (err error) {
 	return l.lockScope(ctx, l.filter)
 }
 
-// replace deletes the old rows. seq is the position of the receipt that has just been inserted.
-func (l *load) replace(ctx context.Context, seq int64) error {
-	err := l.checkUnclaimed(ctx)
-	if err != nil {
+// checkReplace keeps a replace from undoing other runs. seq is the position of the receipt that has just
+// been inserted.
+func (l *load) checkReplace(ctx context.Context, seq int64) error {
+	if err := l.checkUnclaimed(ctx); err != nil {
 		return err
 	}
 	if l.payload.Receipt != "" {
-		err = l.checkLaterCommits(ctx)
-	} else {
-		l.payload.Seq, err = seq, l.checkNewerRuns(ctx)
+		return l.checkLaterCommits(ctx)
+	}
+	l.payload.Seq = seq
+	return l.checkNewerRuns(ctx)
+}
+
+// clear deletes the old rows if the load is a replace, and records their number.
+func (l *load) clear(ctx context.Context) (err error) {
+	if l.committed || l.payload.Mode != "replace" {
+		return nil
 	}
 	var removed int64
-	if err == nil && !l.superseded {
+	if !l.superseded {
 		removed, err = l.deleteRows(ctx)
 	}
 	if err == nil {
@@ -85,7 +92,7 @@ func (l *load) replace(ctx context.Context, seq int64) error {
 func (l *load) checkNewerRuns(ctx context.Context) error {
 	newer, err := dbconn.Query(ctx, l.conn, "SELECT min(run), mode FROM "+l.commits+" WHERE target = $1 AND run > $2 GROUP BY mode", l.bareName, l.artifact.Run)
 	for _, row := range newer {
-		if other, replaces := replacedScope(row[1]); l.filter.overlaps(other) && (replaces || l.artifact.Attempt > 1) {
+		if other, replaces := replacedScope(row[1]); l.filter.overlaps(other) && (replaces || l.resumed) {
 			return permanent{fmt.Errorf("the newer run %s has already loaded %s; start a new run if you still want to replace its rows", row[0], l.name)}
 		}
 	}
@@ -170,13 +177,14 @@ func (l *load) checkScope(ctx context.Context) error {
 	return nil
 }
 
-// checkReach refuses a replace whose DELETE would remove rows that the load does not replace.
+// checkReach refuses a replace whose DELETE would remove rows that the load does not replace. The
+// foreign keys of a member are left to its root, which knows the other tables.
 func (s *sink) checkReach(ctx context.Context, conn *pgconn.PgConn) error {
 	rows, err := dbconn.Query(ctx, conn, withTree+`SELECT
 		(SELECT min(conname || ' of ' || conrelid::regclass) FROM pg_constraint
-			WHERE confrelid IN (TABLE tree) AND ($2 OR conrelid NOT IN (TABLE tree)) AND confdeltype IN ('c', 'n', 'd')),
+			WHERE NOT $3::bool AND confrelid IN (TABLE tree) AND ($2 OR conrelid NOT IN (TABLE tree)) AND confdeltype IN ('c', 'n', 'd')),
 		(SELECT min(inhrelid::regclass::text) FROM pg_inherits JOIN pg_class c ON c.oid = inhparent WHERE inhparent = $1::regclass AND relkind = 'r'
-			AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = inhparent AND tgtype & 7 = 7))`, s.name, s.ReplaceWhere != "")
+			AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = inhparent AND tgtype & 7 = 7))`, s.name, s.ReplaceWhere != "", s.member)
 	switch {
 	case err != nil:
 		return err

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -31,6 +32,7 @@ type sink struct {
 	announcements     []string
 	spool             spool.Dir
 	parts             sync.Pool
+	advanced          atomic.Bool // no sequence is behind the rows that this member has committed
 
 	mu         sync.Mutex
 	staged     map[string]*load // open transactions that await the decision, by transaction ID
@@ -56,30 +58,44 @@ var _ interface {
 // "clinkctl" in ASCII.
 const lockDDL = `SELECT pg_advisory_xact_lock(x'636c696e6b63746c'::bigint);`
 
-func (env Env) open(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
-	c, err := newClient(at)
+func (b *backend) open(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
+	c, err := b.newClient(at)
 	if err != nil {
 		return nil, err
 	}
-	s := &sink{client: c, env: env, to: at.To, staged: map[string]*load{}, heartbeats: map[runstate.Token]func(){}}
-	if err := c.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error { return s.attach(ctx, conn, create) }); err != nil {
+	s := &sink{client: c, env: b.env, to: at.To, staged: map[string]*load{}, heartbeats: map[runstate.Token]func(){}}
+	attach := func(ctx context.Context, conn *pgconn.PgConn) error { return s.attach(ctx, conn, create) }
+	if err = c.transact(ctx, attach); err == errNoSchema {
+		if err = s.createSchema(ctx); err == nil {
+			err = c.transact(ctx, attach)
+		}
+	}
+	if err != nil {
 		return nil, errors.Join(refuse(err), c.close())
 	}
 	s.spool = spool.At(at, s.Identity())
-	if s.Mode == "upsert" {
+	switch {
+	case s.root:
+		return &root{ledger: s, notes: s}, nil
+	case s.Mode == "upsert":
 		return s.upserts(ctx, at)
+	case s.member:
+		return &member{memberFeatures: s, table: s}, nil
 	}
 	return s, nil
 }
 
 // attach checks the server and reads the table's ID. With create, it sets up what is missing.
 func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (err error) {
-	if s.relation, err = resolve(ctx, conn, s.Table); err != nil {
+	if s.relation, err = s.resolve(ctx, conn); err != nil {
 		return err
 	}
 	s.metadata, s.commits = s.schema+".clinkctl_metadata", s.schema+".clinkctl_commits"
+	// Unlike to_regclass, pg_class shows both tables or neither while another session creates them.
 	rows, err := dbconn.Query(ctx, conn, `SELECT pg_is_in_recovery(), current_setting('max_prepared_transactions'),
-		to_regclass($1) IS NOT NULL, to_regclass($2) IS NOT NULL, quote_ident(current_user)`, s.metadata, s.commits)
+		EXISTS (SELECT FROM pg_class WHERE relnamespace = id AND relname = 'clinkctl_metadata'),
+		EXISTS (SELECT FROM pg_class WHERE relnamespace = id AND relname = 'clinkctl_commits'),
+		quote_ident(current_user), id IS NULL FROM to_regnamespace($1) id`, s.schema)
 	if err != nil {
 		return err
 	}
@@ -100,8 +116,10 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 	switch {
 	case !create:
 		return fmt.Errorf("nothing has been loaded into %s: %w", s.name, fs.ErrNotExist)
-	case !s.exists && !s.CreateTable:
+	case !s.exists && !s.CreateTable && !s.root:
 		return s.missing()
+	case rows[0][5] == "t" && s.createsSchema():
+		return errNoSchema
 	case !hasMetadata:
 		if err := s.createBookkeeping(ctx, conn, rows[0][4]); err != nil {
 			return err
@@ -120,7 +138,7 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 
 // readID returns "" if there is no ID, or on a standby, whose answers may be out of date.
 func (s *sink) readID(ctx context.Context, conn *pgconn.PgConn) (string, error) {
-	rows, err := dbconn.Query(ctx, conn, s.selectNote()+" AND NOT pg_is_in_recovery()", s.bareName, stage.IDNote)
+	rows, err := dbconn.Query(ctx, conn, s.selectID(), s.bareName, stage.IDNote)
 	if len(rows) == 0 {
 		return "", err
 	}
@@ -147,10 +165,36 @@ func (s *sink) query(ctx context.Context, sql string, args ...any) (rows [][]str
 	return rows, err
 }
 
-// list is query for a single column.
-func (s *sink) list(ctx context.Context, sql string, args ...any) ([]string, error) {
-	rows, err := s.query(ctx, sql, args...)
-	return slices.Concat(rows...), err
+// list returns the values that a query selects. It takes one round trip, so it checks the ID only
+// afterwards, and sql must modify nothing.
+func (s *sink) list(ctx context.Context, sql string, args ...any) (values []string, err error) {
+	var batch pgconn.Batch
+	add := func(sql string, args ...any) {
+		params := make([][]byte, len(args))
+		for i, arg := range args {
+			params[i] = fmt.Append([]byte{}, arg)
+		}
+		batch.ExecParams(sql, params, nil, nil, nil)
+	}
+	add("BEGIN ISOLATION LEVEL READ COMMITTED")
+	add("SELECT set_config('lock_timeout', $1, true), set_config('statement_timeout', '0', true)", milliseconds(s.lockTimeout))
+	add(s.selectID(), s.bareName, stage.IDNote)
+	add(sql, args...)
+	add("COMMIT")
+	err = s.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+		results, err := conn.ExecBatch(ctx, &batch).ReadAll()
+		if err != nil {
+			return err
+		}
+		if id := results[2].Rows; len(id) == 0 || string(id[0][0]) != s.id {
+			return stage.ErrElsewhere
+		}
+		for _, value := range slices.Concat(results[3].Rows...) {
+			values = append(values, string(value))
+		}
+		return nil
+	})
+	return values, err
 }
 
 func (s *sink) Identity() string { return "db:postgres:" + s.id }
@@ -175,11 +219,13 @@ func (s *sink) selectNote() string {
 	return "SELECT encode(data, 'hex') FROM " + s.metadata + " WHERE target = $1 AND name = $2"
 }
 
+func (s *sink) selectID() string { return s.selectNote() + " AND NOT pg_is_in_recovery()" }
+
 func (s *sink) PutNote(ctx context.Context, name string, data []byte) error {
 	if err := stage.CheckNote(name); err != nil {
 		return err
 	}
-	inserted, err := s.list(ctx, s.insertNote("NOTHING"), s.bareName, name, hex.EncodeToString(data))
+	inserted, err := s.query(ctx, s.insertNote("NOTHING"), s.bareName, name, hex.EncodeToString(data))
 	if err == nil && len(inserted) == 0 {
 		return fmt.Errorf("%s: %w", name, fs.ErrExist)
 	}

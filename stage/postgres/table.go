@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -25,7 +26,11 @@ type relation struct {
 	exists       bool // when it was resolved
 }
 
-func resolve(ctx context.Context, conn *pgconn.PgConn, table string) (relation, error) {
+func (s settings) resolve(ctx context.Context, conn *pgconn.PgConn) (relation, error) {
+	table := s.Table
+	if s.root {
+		return resolveRoot(ctx, conn, table)
+	}
 	rows, err := dbconn.Query(ctx, conn, `SELECT quote_ident(coalesce(nspname, p[cardinality(p) - 1], current_schema())),
 			quote_ident(p[cardinality(p)]), p[cardinality(p)], relkind
 		FROM parse_ident($1) p LEFT JOIN pg_class c ON c.oid = to_regclass($1) LEFT JOIN pg_namespace n ON n.oid = relnamespace`, table)
@@ -39,13 +44,15 @@ func resolve(ctx context.Context, conn *pgconn.PgConn, table string) (relation, 
 		err = errors.New("search_path has no usable schema; write the table as SCHEMA.TABLE")
 	case len(r.bareName) > maxName:
 		err = fmt.Errorf("the table name %s is longer than %d bytes; shorten it", table, maxName)
-	case r.bareName == "clinkctl_metadata" || r.bareName == "clinkctl_commits":
+	case reserved(r.bareName):
 		err = fmt.Errorf("the table name %s is reserved; choose another", table)
 	case r.exists && row[3] != "r" && row[3] != "p":
 		err = fmt.Errorf("%s is not an ordinary or partitioned table; load the underlying table instead", r.name)
 	}
 	return r, stage.Refuse(err)
 }
+
+func reserved(table string) bool { return table == "clinkctl_metadata" || table == "clinkctl_commits" }
 
 func (r relation) missing() error {
 	return stage.Refuse(fmt.Errorf("table %s does not exist; create it, or use --create-table", r.name))
@@ -109,13 +116,13 @@ func (r relation) match(ctx context.Context, conn *pgconn.PgConn, source []colum
 }
 
 // sourceColumns implements stage.Backend.Columns.
-func sourceColumns(ctx context.Context, at stage.Place, inferred []columnar.Column) (columns []columnar.Column, err error) {
-	c, err := newClient(at)
+func (b *backend) sourceColumns(ctx context.Context, at stage.Place, inferred []columnar.Column) (columns []columnar.Column, err error) {
+	c, err := b.newClient(at)
 	if err != nil {
 		return nil, err
 	}
 	err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		r, err := resolve(ctx, conn, c.Table)
+		r, err := c.resolve(ctx, conn)
 		if err != nil || !r.exists {
 			return err
 		}
@@ -168,7 +175,7 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 			return stage.Refuse(fmt.Errorf("the column name %q is longer than %d bytes or contains NUL; rename it with source.columns", c.Name, maxName))
 		}
 		definition := dbconn.QuotePostgres(c.Name) + " " + cmp.Or(nativeType(c.Native), sqlType(c.Type))
-		if c.Required {
+		if c.Required || slices.Contains(s.notNull, c.Name) {
 			definition += " NOT NULL"
 		}
 		definitions = append(definitions, definition)

@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -59,37 +60,35 @@ func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *colum
 }
 
 // mapColumns reads the table's definition, which the load's lock keeps from changing.
-func (l *load) mapColumns(ctx context.Context, schema *columnar.Schema) error {
-	matched, err := l.match(ctx, l.conn, schema.Columns)
-	if err != nil {
-		return err
-	}
-	if l.fields = l.inZone(newFields(schema.Columns, matched)); len(l.fields) == 0 {
-		return permanent{fmt.Errorf("the source has none of the writable columns of %s", l.name)}
-	}
+func (l *load) mapColumns(ctx context.Context, schema *columnar.Schema) (err error) {
+	l.fields, err = l.writableFields(ctx, l.conn, schema)
 	for _, f := range l.fields {
 		l.payload.Columns = append(l.payload.Columns, f.name)
 		l.needsText = l.needsText || f.array || f.kind == 0
 	}
-	return nil
+	return err
 }
 
-func (w *writer) NewPart() format.Part {
-	p, ok := w.parts.Get().(*part)
-	if !ok {
-		p = &part{}
+func (s *sink) writableFields(ctx context.Context, conn *pgconn.PgConn, schema *columnar.Schema) ([]field, error) {
+	matched, err := s.match(ctx, conn, schema.Columns)
+	if err != nil {
+		return nil, err
 	}
-	p.text.Reset()
-	p.fields, p.binary, p.hasBinary = w.fields, p.binary[:0], !w.textOnly.Load()
-	return p
+	fields := s.inZone(newFields(schema.Columns, matched))
+	if len(fields) == 0 {
+		return nil, permanent{fmt.Errorf("the source has none of the writable columns of %s", s.name)}
+	}
+	return fields, nil
 }
+
+func (w *writer) NewPart() format.Part { return newPart(&w.parts, w.fields, !w.textOnly.Load()) }
 
 func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 	if w.conn == nil {
 		return errEnded
 	}
 	p := encoded.(*part)
-	if !slices.EqualFunc(p.fields, w.fields, func(a, b field) bool { return a.column == b.column }) {
+	if !p.fits(w.fields) {
 		return w.fail(ctx, fmt.Errorf("the columns of %s changed during the load", w.name))
 	}
 	var err error

@@ -1,0 +1,88 @@
+package postgres
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/stage/internal/loadorder"
+)
+
+// outside is the index of a table that is not in the graph.
+const outside = -1
+
+// graph holds some tables and the foreign keys that refer to them.
+type graph struct {
+	tables []node
+	keys   []foreignKey
+}
+
+type node struct {
+	*sink
+	found, rowSecurity bool
+	lacks              string // the privileges that the role needs for an append or replace
+	role               string
+}
+
+// foreignKey is a constraint of Child, which may be outside. Partitions count as their table.
+type foreignKey struct {
+	loadorder.Reference
+	child, columns string // quoted
+	onDelete       string // as in pg_constraint.confdeltype
+	indexed        bool   // the server can find the rows that refer to a key
+	readable       bool   // the role may select the columns
+}
+
+// acts reports whether deleting a parent row modifies its children.
+func (k foreignKey) acts() bool { return k.onDelete != "a" && k.onDelete != "r" }
+
+// waits reports whether a parent row may be deleted and inserted again.
+func (k foreignKey) waits() bool { return k.Deferrable && k.onDelete == "a" }
+
+func (k foreignKey) String() string { return k.Name + " of " + k.child }
+
+func jsonList(names []string) string {
+	text, _ := json.Marshal(append([]string{}, names...)) // strings cannot fail
+	return string(text)
+}
+
+// readGraph takes two queries, however many tables there are.
+func readGraph(ctx context.Context, conn *pgconn.PgConn, tables []*sink) (g graph, _ error) {
+	var names, modes []string
+	for _, t := range tables {
+		names, modes = append(names, t.name), append(modes, t.Mode)
+		if t.ReplaceWhere != "" {
+			modes[len(modes)-1] = "scoped"
+		}
+	}
+	rows, err := dbconn.Query(ctx, conn, `SELECT id IS NOT NULL, row_security_active(id), concat_ws(', ',
+			CASE WHEN mode = 'scoped' AND NOT has_any_column_privilege(id, 'SELECT') THEN 'SELECT' END,
+			CASE WHEN mode <> 'upsert' AND NOT has_any_column_privilege(id, 'INSERT') THEN 'INSERT' END,
+			CASE WHEN mode IN ('replace', 'scoped') AND NOT has_table_privilege(id, 'DELETE') THEN 'DELETE' END), quote_ident(current_user)
+		FROM ROWS FROM (json_array_elements_text($1), json_array_elements_text($2)) WITH ORDINALITY t (name, mode, n), to_regclass(name) id
+		ORDER BY n`, jsonList(names), jsonList(modes))
+	if err != nil {
+		return g, err
+	}
+	for i, row := range rows {
+		g.tables = append(g.tables, node{tables[i], row[0] == "t", row[1] == "t", row[2], row[3]})
+	}
+	// A constraint has a copy for each partition, which matters only if that is itself one of the tables.
+	rows, err = dbconn.Query(ctx, conn, `WITH RECURSIVE tree (id, n, is_partition) AS (
+			SELECT c.oid, n - 1, relispartition FROM json_array_elements_text($1) WITH ORDINALITY t (name, n) JOIN pg_class c ON c.oid = to_regclass(name)
+			UNION SELECT inhrelid, n, false FROM pg_inherits JOIN tree ON inhparent = id)
+		SELECT coalesce(child.n, -1), parent.n, quote_ident(conname), condeferrable,
+			(SELECT relnamespace::regnamespace || '.' || quote_ident(relname) FROM pg_class WHERE oid = conrelid),
+			(SELECT string_agg(quote_ident(attname), ', ' ORDER BY array_position(conkey, attnum)) FROM pg_attribute WHERE attrelid = conrelid AND attnum = ANY (conkey)),
+			confdeltype, EXISTS (SELECT FROM pg_index WHERE indrelid = conrelid AND indkey[0] = ANY (conkey)),
+			has_schema_privilege(connamespace, 'USAGE') AND has_table_privilege(conrelid, 'SELECT')
+		FROM pg_constraint JOIN tree parent ON parent.id = confrelid LEFT JOIN tree child ON child.id = conrelid
+		WHERE contype = 'f' AND (conparentid = 0 OR parent.is_partition OR child.is_partition) ORDER BY 2, 1, 5, 3`, jsonList(names))
+	for _, row := range rows {
+		reference := loadorder.Reference{Child: int(dbconn.Integer(row[0])), Parent: int(dbconn.Integer(row[1])), Name: row[2], Deferrable: row[3] == "t"}
+		g.keys = append(g.keys, foreignKey{reference, row[4], row[5], row[6], row[7] == "t", row[8] == "t"})
+	}
+	return g, err
+}

@@ -1,0 +1,163 @@
+package postgres
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// memberLoad is one table's share of a joint transaction.
+type memberLoad struct {
+	load
+	handle  runstate.Handle
+	receipt string // load.payload has it only in a replay, or once the rows are sent
+}
+
+// memberLoads decodes the artifacts of the appended and replaced members.
+func memberLoads(tables []features.TableLoad) (loads []*memberLoad, _ error) {
+	for _, t := range tables {
+		m, joint := features.Of(t.Table).Sink.(*member)
+		if !joint || len(t.Handles) == 0 {
+			continue
+		}
+		if len(t.Handles) > 1 {
+			return nil, fmt.Errorf("%s has %d artifacts, but a load takes one", m.table.name, len(t.Handles))
+		}
+		a, p, err := m.table.decode(t.Handles[0])
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", m.table.name, err)
+		}
+		loads = append(loads, &memberLoad{load{sink: m.table, artifact: a, payload: p, resumed: m.staged.Load() != p.Receipt}, t.Handles[0], p.Receipt})
+	}
+	return loads, nil
+}
+
+// LoadAll implements features.JointLoader.
+func (r *root) LoadAll(ctx context.Context, tables []features.TableLoad) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.rollBack()
+	tx, err := r.transaction(ctx, tables, func(l *memberLoad) { l.payload.Receipt = "" })
+	if err != nil || tx == nil {
+		return err
+	}
+	tx.keepAlive()
+	if err := r.savePositions(ctx, tx); err != nil {
+		tx.close()
+		return err
+	}
+	r.open = tx
+	return nil
+}
+
+// CommitAll implements features.JointLoader.
+func (r *root) CommitAll(ctx context.Context, tables []features.TableLoad) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	loads, err := memberLoads(tables)
+	if err != nil {
+		return err
+	}
+	// A failed commit does not matter, because replay looks for the receipts.
+	committed := r.open != nil && r.open.holds(loads) && r.open.commit(ctx) == nil
+	if r.rollBack(); !committed && len(loads) > 0 {
+		if err := r.replay(ctx, tables, loads); err != nil {
+			return err
+		}
+	}
+	return r.advanceSequences(ctx, tables)
+}
+
+// replay repeats and commits a transaction that was lost, unless it has committed.
+func (r *root) replay(ctx context.Context, tables []features.TableLoad, loads []*memberLoad) error {
+	if done, err := haveReceipts(ctx, loads); err != nil || done {
+		return err
+	}
+	positions := map[string]position{}
+	data, err := r.Note(ctx, positionsNote(loads[0].artifact.Run))
+	if err == nil {
+		err = json.Unmarshal(data, &positions)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // without a position, every other commit counts as later
+		return err
+	}
+	tx, err := r.transaction(ctx, tables, func(l *memberLoad) { l.payload.Seq, l.payload.Deleted = positions[l.id].Seq, positions[l.id].Deleted })
+	if err != nil {
+		return afterDecision(err)
+	}
+	return tx.commit(ctx)
+}
+
+func haveReceipts(ctx context.Context, loads []*memberLoad) (bool, error) {
+	for _, l := range loads {
+		if found, err := l.hasReceipt(ctx, l.handle); !found {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// position is what a replay needs to know about the original replace of a table. A single table has it
+// in its handle, but a member's handle is journaled before the load.
+type position struct {
+	Seq     int64  `json:"seq"`
+	Deleted string `json:"deleted,omitempty"`
+}
+
+// positionsNote names the root's metadata row with a run's positions, by table ID.
+func positionsNote(run runstate.Token) string { return "positions/" + string(run) }
+
+// savePositions commits them on another connection, so that they outlive a lost transaction.
+func (r *root) savePositions(ctx context.Context, tx *jointTx) error {
+	positions := map[string]position{}
+	for _, l := range tx.loads {
+		if l.payload.Mode == "replace" && !l.committed {
+			positions[l.id] = position{l.payload.Seq, l.payload.Deleted}
+		}
+	}
+	if len(positions) == 0 {
+		return nil
+	}
+	data, _ := json.Marshal(positions) // it has only strings and integers
+	_, err := r.notes.query(ctx, r.notes.insertNote("UPDATE SET data = excluded.data"), r.notes.bareName, positionsNote(tx.run), hex.EncodeToString(data))
+	return err
+}
+
+// transaction loads the tables, after adjust has prepared each load. It returns nil if there is nothing
+// to load.
+func (r *root) transaction(ctx context.Context, tables []features.TableLoad, adjust func(*memberLoad)) (*jointTx, error) {
+	for evicted := false; ; evicted = true {
+		loads, err := memberLoads(tables)
+		if err != nil || len(loads) == 0 {
+			return nil, err
+		}
+		conn, err := r.notes.hold(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for _, l := range loads {
+			l.conn = conn
+			adjust(l)
+		}
+		tx := &jointTx{root: r.notes, conn: conn, run: loads[0].artifact.Run, loads: loads}
+		if err = tx.write(ctx); err == nil {
+			return tx, nil
+		}
+		if err = tx.fail(ctx, err); evicted || !errors.Is(err, stage.ErrBusy) || tx.current == nil || !tx.current.evictStalled(ctx) {
+			return nil, err
+		}
+	}
+}
+
+// holds reports whether the transaction has written exactly these artifacts.
+func (tx *jointTx) holds(loads []*memberLoad) bool {
+	return slices.EqualFunc(tx.loads, loads, func(a, b *memberLoad) bool { return a.id == b.id && a.receipt == b.receipt })
+}

@@ -1,0 +1,158 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// jointTx is the transaction that runs the loads of a set's members.
+type jointTx struct {
+	root      *sink
+	conn      *pgconn.PgConn // nil after close
+	run       runstate.Token
+	loads     []*memberLoad // in the caller's order
+	current   *memberLoad   // the one to blame for an error, if any
+	stopPings func()        // set by keepAlive
+}
+
+// write does everything but commit.
+func (tx *jointTx) write(ctx context.Context) error {
+	if err := tx.begin(ctx); err != nil {
+		return err
+	}
+	// All runs lock in the same order, whichever tables they have.
+	byName := slices.SortedFunc(slices.Values(tx.loads), func(a, b *memberLoad) int { return strings.Compare(a.name, b.name) })
+	if err := tx.each(ctx, byName, (*memberLoad).reserve); err != nil {
+		return err
+	}
+	parentsFirst, err := tx.sort(ctx)
+	if err != nil {
+		return err
+	}
+	childrenFirst := slices.Clone(parentsFirst)
+	slices.Reverse(childrenFirst)
+	if err := tx.each(ctx, childrenFirst, (*memberLoad).clear); err != nil {
+		return err
+	}
+	if err := tx.each(ctx, parentsFirst, func(l *memberLoad, ctx context.Context) error { return tx.fill(ctx, l) }); err != nil {
+		return err
+	}
+	if err := tx.conn.Exec(ctx, checkConstraints).Close(); err != nil {
+		return err
+	}
+	return tx.each(ctx, tx.loads, (*memberLoad).checkScope)
+}
+
+func (tx *jointTx) begin(ctx context.Context) error {
+	if err := tx.root.begin(ctx, tx.conn); err != nil {
+		return err
+	}
+	return tx.conn.Exec(ctx, fmt.Sprintf("%s; SET LOCAL jit = off; SET LOCAL idle_in_transaction_session_timeout = %d; SELECT pg_advisory_xact_lock_shared(%d, %d)",
+		deferConstraints, milliseconds(tx.root.stallLimit()), jointLockClass, jointLockObject)).Close()
+}
+
+func (tx *jointTx) each(ctx context.Context, loads []*memberLoad, step func(*memberLoad, context.Context) error) error {
+	for _, tx.current = range loads {
+		if err := step(tx.current, ctx); err != nil {
+			return err
+		}
+	}
+	tx.current = nil
+	return nil
+}
+
+// sort checks the foreign keys again, now that they cannot change. Tables that a replay skips count as
+// outside the export, so that no deletion cascades into them.
+func (tx *jointTx) sort(ctx context.Context) (sorted []*memberLoad, _ error) {
+	var written []*memberLoad
+	var tables []*sink
+	for _, l := range tx.loads {
+		if l.committed || l.superseded {
+			sorted = append(sorted, l)
+		} else {
+			written, tables = append(written, l), append(tables, l.sink)
+		}
+	}
+	g, err := readGraph(ctx, tx.conn, tables)
+	if err != nil {
+		return nil, err
+	}
+	order, err := g.sort()
+	if err != nil {
+		return nil, permanent{err}
+	}
+	for _, i := range order {
+		written[i].rowSecurity, sorted = g.tables[i].rowSecurity, append(sorted, written[i])
+	}
+	return sorted, nil
+}
+
+// fill copies a table's spool file and completes its receipt.
+func (tx *jointTx) fill(ctx context.Context, l *memberLoad) error {
+	if !l.committed && !l.superseded {
+		tx.keepAlive() // a large file takes long to verify
+		file, err := l.spool.Open(ctx, l.handle)
+		if tx.stopKeepAlive(); err != nil {
+			return fmt.Errorf("load %s: %w", l.name, err)
+		}
+		defer file.Close()
+		if err := l.sendFile(ctx, file); err != nil {
+			return err
+		}
+	}
+	l.payload.Receipt = l.receipt
+	return l.fillReceipt(ctx)
+}
+
+// commit also closes the transaction.
+func (tx *jointTx) commit(ctx context.Context) error {
+	defer tx.close()
+	tx.stopKeepAlive()
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return finish(ctx, tx.conn, "COMMIT", "")
+}
+
+// fail rolls back and explains err.
+func (tx *jointTx) fail(ctx context.Context, err error) error {
+	tx.close()
+	cause, fromServer := errors.AsType[*pgconn.PgError](err)
+	table := tx.root.name
+	switch {
+	case fromServer && cause.Code == outOfMemory:
+		return fmt.Errorf("%w: %v; one transaction locks all %d tables, so raise max_locks_per_transaction, or export fewer tables", stage.ErrBusy, err, len(tx.loads))
+	case tx.current != nil:
+		table, err = tx.current.name, tx.current.explain(ctx, err, 0)
+	case fromServer && cause.TableName != "": // a deferred constraint
+		table = cause.SchemaName + "." + cause.TableName
+		fallthrough
+	default:
+		err = tx.root.explain(ctx, err, 0)
+	}
+	if bad, ok := errors.AsType[*format.DataError](err); ok {
+		bad.File = table
+		return bad
+	}
+	return err
+}
+
+// close rolls back the transaction if it is still open. It is idempotent.
+func (tx *jointTx) close() {
+	if tx.conn == nil {
+		return
+	}
+	if tx.stopKeepAlive(); tx.current != nil && tx.current.copy != nil {
+		tx.current.copy.abort()
+	}
+	tx.root.release(tx.conn)
+	tx.conn = nil
+}

@@ -1,0 +1,129 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/spool"
+)
+
+// memberFeatures are those that a member shares with a single table.
+type memberFeatures interface {
+	ledger
+	stage.SchemaChecker
+	stage.Warner
+	stage.Replacer
+	stage.Reviewer
+	stage.Droppable
+	stage.Populated
+}
+
+// member is an appended or replaced table of a set. It stages a spool file, which its root loads.
+type member struct {
+	memberFeatures
+	table  *sink        // the same value
+	staged atomic.Value // the receipt of the artifact that this process has staged in a first attempt
+}
+
+var _ interface {
+	stage.Stager
+	stage.Sweeper
+} = (*member)(nil)
+
+func (m *member) Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (stage.Writer, error) {
+	w := &spoolWriter{member: m, artifact: a}
+	err := m.table.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
+		w.fields, err = m.table.writableFields(ctx, conn, schema)
+		return err
+	})
+	if err == nil {
+		w.file, err = m.table.spool.Create(a)
+	}
+	if err != nil {
+		return nil, m.table.explain(ctx, err, 0)
+	}
+	return w, nil
+}
+
+// Publish only removes the spool file. Loading one table alone would break the set's atomicity.
+func (m *member) Publish(ctx context.Context, h runstate.Handle) error {
+	switch committed, err := m.table.hasReceipt(ctx, h); {
+	case err != nil:
+		return err
+	case !committed:
+		return fmt.Errorf("the transaction that loads %s and the other tables has not committed", m.table.name)
+	}
+	return m.table.spool.Remove(h)
+}
+
+func (m *member) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {
+	leave, err := m.table.gate.Enter(ctx)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	return m.table.spool.Sweep(run, live)
+}
+
+// hasReceipt reports whether an artifact has been committed. It returns ErrForeign if another has its name.
+func (s *sink) hasReceipt(ctx context.Context, h runstate.Handle) (bool, error) {
+	a, p, err := s.decode(h)
+	if err != nil {
+		return false, err
+	}
+	receipt, err := s.receipt(ctx, a)
+	if receipt != "" && receipt != p.Receipt {
+		return false, stage.ErrForeign
+	}
+	return receipt != "", err
+}
+
+// spoolWriter stages a member's rows as the input of a text COPY. It needs no connection.
+type spoolWriter struct {
+	*member
+	artifact runstate.Artifact
+	fields   []field
+	file     *spool.Writer
+	parts    sync.Pool
+}
+
+func (w *spoolWriter) NewPart() format.Part { return newPart(&w.parts, w.fields, false) }
+
+func (w *spoolWriter) Append(_ context.Context, encoded format.Part) error {
+	p := encoded.(*part)
+	if !p.fits(w.fields) {
+		return fmt.Errorf("the columns of %s changed during the load", w.table.name)
+	}
+	defer w.parts.Put(p)
+	return w.file.Append(&p.text)
+}
+
+func (w *spoolWriter) Size() int64 { return w.file.Size() }
+
+func (w *spoolWriter) Prepare(context.Context) (runstate.Handle, error) {
+	h, err := w.file.Prepare()
+	if err != nil {
+		return runstate.Handle{}, err
+	}
+	t := w.table
+	p := payload{ID: t.id, Receipt: newReceipt(w.artifact, h.Digest), Mode: t.Mode, Scope: t.ReplaceWhere, Spooled: true}
+	for _, f := range w.fields {
+		p.Columns = append(p.Columns, f.name)
+	}
+	if w.artifact.Attempt <= 1 {
+		w.staged.Store(p.Receipt)
+	}
+	h.Place, h.Backend = t.to, backendName
+	h.Payload, err = p.encode()
+	return h, err
+}
+
+func (w *spoolWriter) Discard(context.Context) error { return w.file.Discard() }

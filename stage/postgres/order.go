@@ -1,0 +1,153 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/loadorder"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+const makeDeferrable = "recreate it with ON DELETE NO ACTION DEFERRABLE"
+
+// Order implements features.JointLoader.
+func (r *root) Order(ctx context.Context, members []stage.Sink) (order []int, err error) {
+	tables := make([]*sink, len(members))
+	for i, m := range members {
+		if tables[i], err = tableOf(m); err != nil {
+			return nil, err
+		}
+	}
+	var g graph
+	var referenced []error
+	err = r.notes.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
+		if err = conn.Exec(ctx, "SET LOCAL jit = off").Close(); err == nil {
+			g, err = readGraph(ctx, conn, tables)
+		}
+		if err == nil {
+			referenced, err = g.findOutsideRows(ctx, conn)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, refuse(err)
+	}
+	order, err = g.sort()
+	if err = errors.Join(append(referenced, err)...); err != nil {
+		return nil, stage.Refuse(err)
+	}
+	r.notes.mu.Lock()
+	defer r.notes.mu.Unlock()
+	r.notes.warnings = g.warnings()
+	return order, nil
+}
+
+// sort returns the indexes of the tables, parents first, or every reason why they cannot be loaded.
+func (g graph) sort() ([]int, error) {
+	var problems []error
+	for _, t := range g.tables {
+		if !t.found {
+			problems = append(problems, t.missing())
+		} else if t.lacks != "" {
+			problems = append(problems, fmt.Errorf("the role may not %s the rows of %s; have its owner run: GRANT %s ON %[2]s TO %[4]s", t.Mode, t.name, t.lacks, t.role))
+		}
+	}
+	var references []loadorder.Reference
+	for _, k := range g.keys {
+		if err := g.check(k); err != nil {
+			problems = append(problems, err)
+		} else if k.Child != outside {
+			// Each upserted table has its own transactions, and RESTRICT is never deferred.
+			mode := g.tables[k.Parent].Mode
+			references = append(references, loadorder.Reference{Child: k.Child, Parent: k.Parent, Name: k.String(),
+				Deferrable: k.Deferrable && (mode == "append" || mode == "replace" && k.onDelete != "r")})
+		}
+	}
+	order, cycle := loadorder.Sort(len(g.tables), references)
+	if cycle != nil {
+		fix := "choose one and " + makeDeferrable
+		if g.tables[cycle[0].Child].Mode == "upsert" {
+			fix = "upserts change one table at a time, so drop one of the keys, or make it DEFERRABLE and use mode: replace"
+		}
+		problems = append(problems, fmt.Errorf("no table can be loaded first, because the foreign keys %s form a cycle; %s",
+			upsert.Join(cycle, ", ", func(_ int, r loadorder.Reference) string { return r.Name }), fix))
+	}
+	return order, errors.Join(problems...)
+}
+
+// check returns the problem that a foreign key causes whatever the order of the tables, or nil.
+func (g graph) check(k foreignKey) error {
+	parent := g.tables[k.Parent]
+	var child node
+	if k.Child != outside {
+		if child = g.tables[k.Child]; (child.Mode == "upsert") != (parent.Mode == "upsert") {
+			return fmt.Errorf("the foreign key %s (mode: %s) refers to %s (mode: %s), but upserts cannot share a transaction with other modes; "+
+				"upsert both tables or neither", k, child.Mode, parent.name, parent.Mode)
+		}
+	}
+	replaced := k.Child != outside && child.Mode == "replace"
+	emptied := replaced && child.ReplaceWhere == "" && (!child.rowSecurity || k.Child == k.Parent)
+	switch {
+	case parent.Mode == "upsert" && parent.DeleteMissing && k.Child != outside && k.Child != k.Parent:
+		return g.checkDeleteMissing(k)
+	case parent.Mode != "replace" || emptied:
+	case k.acts():
+		return fmt.Errorf("replacing the rows of %s would modify other rows through the foreign key %s; replace all of that table too, or %s", parent.name, k, makeDeferrable)
+	case k.Child != outside && !replaced && !k.waits() && parent.ReplaceWhere == "":
+		return g.referenced(k)
+	}
+	return nil
+}
+
+// checkDeleteMissing allows for a parent's missing keys being deleted before its children are upserted.
+func (g graph) checkDeleteMissing(k foreignKey) error {
+	parent, child := g.tables[k.Parent], g.tables[k.Child]
+	switch {
+	case !k.acts():
+		return fmt.Errorf("delete_missing would fail on %s, because the foreign key %s still refers to the missing rows; "+
+			"recreate it with ON DELETE CASCADE, or use mode: replace", parent.name, k)
+	case k.onDelete == "c" && !child.DeleteMissing && slices.ContainsFunc(g.keys, func(next foreignKey) bool { return next.Parent == k.Child && next.acts() }):
+		return fmt.Errorf("delete_missing on %s would cascade through the foreign key %s to rows that the export may not restore; set delete_missing for %s too", parent.name, k, child.name)
+	}
+	return nil
+}
+
+func (g graph) referenced(k foreignKey) error {
+	return fmt.Errorf("cannot replace the rows of %s, because the foreign key %s refers to them; replace that table too, or %s", g.tables[k.Parent].name, k, makeDeferrable)
+}
+
+// findOutsideRows reports the other tables whose rows would make a DELETE fail. Those that the role
+// cannot read are left to the load.
+func (g graph) findOutsideRows(ctx context.Context, conn *pgconn.PgConn) (problems []error, _ error) {
+	for _, k := range g.keys {
+		parent := g.tables[k.Parent]
+		if k.Child != outside || k.acts() || k.waits() || !k.readable || parent.Mode != "replace" || parent.ReplaceWhere != "" || parent.rowSecurity {
+			continue
+		}
+		rows, err := dbconn.Query(ctx, conn, "SELECT FROM "+k.child+" WHERE ROW("+k.columns+") IS NOT NULL LIMIT 1")
+		if err != nil {
+			return nil, err
+		}
+		if len(rows) > 0 {
+			problems = append(problems, g.referenced(k))
+		}
+	}
+	return problems, nil
+}
+
+// warnings names the foreign keys that make a replace take quadratic time.
+func (g graph) warnings() (warnings []string) {
+	for _, k := range g.keys {
+		if parent := g.tables[k.Parent]; parent.Mode == "replace" && !k.indexed {
+			warnings = append(warnings, fmt.Sprintf("the foreign key %s has no index, so each row that is deleted from %s takes a scan of that table; "+
+				"if it is large, run: CREATE INDEX ON %s (%s)", k, parent.name, k.child, k.columns))
+		}
+	}
+	return warnings
+}

@@ -1,0 +1,155 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+)
+
+const (
+	poolSize = 4
+	// queueTimeout is how long a request waits for its turn before it takes an extra connection. The
+	// requests ahead of it may be waiting for a lock that only it can release.
+	queueTimeout = 2 * time.Second
+	// recently is how long a table set trusts an idle connection, and keeps it after the last Close.
+	recently = time.Second
+)
+
+// pools holds a backend's connections, by URL.
+type pools struct {
+	mu    sync.Mutex // also guards the fields of each pool
+	byURL map[string]*pool
+}
+
+// pool is shared by all tables of a database. It keeps no session state, so it works through PgBouncer.
+type pool struct {
+	*pools
+	url    string
+	turns  chan struct{} // limits the short requests; a load or a scan does not count
+	config *pgconn.Config
+	users  int
+	idle   []idleConn
+	expiry *time.Timer
+}
+
+type idleConn struct {
+	*pgconn.PgConn
+	since time.Time
+}
+
+// join returns the pool of a URL. With reload, it reads the password and certificate files again.
+func (all *pools) join(url string, reload bool) (*pool, error) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	p := all.byURL[url]
+	if p == nil {
+		p = &pool{pools: all, url: url, turns: make(chan struct{}, poolSize)}
+	}
+	if reload || p.config == nil {
+		config, err := dbconn.Postgres(url)
+		if err != nil {
+			return nil, err
+		}
+		p.config = config
+	}
+	if p.expiry != nil {
+		p.expiry.Stop()
+	}
+	all.byURL[url], p.users = p, p.users+1
+	return p, nil
+}
+
+// leave ends a join. The last user closes the connections, at once or, with linger, shortly afterwards.
+func (p *pool) leave(linger bool) {
+	p.mu.Lock()
+	if p.users--; p.users == 0 && linger {
+		p.expiry = time.AfterFunc(recently, p.closeUnused)
+	}
+	p.mu.Unlock()
+	if !linger {
+		p.closeUnused()
+	}
+}
+
+func (p *pool) closeUnused() {
+	var idle []idleConn
+	p.mu.Lock()
+	if p.users == 0 && p.byURL[p.url] == p {
+		idle, p.idle = p.idle, nil
+		delete(p.byURL, p.url)
+	}
+	p.mu.Unlock()
+	for _, conn := range idle {
+		disconnect(conn.PgConn)
+	}
+}
+
+// awaitTurn delays a request while poolSize others are running.
+func (p *pool) awaitTurn(ctx context.Context) (done func()) {
+	select {
+	case p.turns <- struct{}{}:
+		return func() { <-p.turns }
+	case <-time.After(queueTimeout):
+	case <-ctx.Done():
+	}
+	return func() {}
+}
+
+// get returns an idle connection or a new one. It tests one that has been idle for longer than trusted.
+func (p *pool) get(ctx context.Context, trusted time.Duration) (*pgconn.PgConn, error) {
+	for {
+		var conn idleConn
+		p.mu.Lock()
+		config := p.config
+		if last := len(p.idle) - 1; last >= 0 {
+			conn, p.idle = p.idle[last], p.idle[:last]
+		}
+		p.mu.Unlock()
+		if conn.PgConn == nil {
+			conn, err := pgconn.ConnectConfig(ctx, config)
+			if errors.Is(err, fs.ErrNotExist) { // a missing Unix socket must not pass for an absent note
+				err = errors.New(err.Error())
+			}
+			return conn, err
+		}
+		if time.Since(conn.since) < trusted || ping(ctx, conn.PgConn) == nil {
+			return conn.PgConn, nil
+		}
+		disconnect(conn.PgConn)
+	}
+}
+
+// put rolls back any open transaction and keeps or closes the connection.
+func (p *pool) put(ctx context.Context, conn *pgconn.PgConn) {
+	usable := !conn.IsClosed() && (conn.TxStatus() == 'I' || conn.Exec(ctx, "ROLLBACK").Close() == nil)
+	p.mu.Lock()
+	keep := usable && p.users > 0 && len(p.idle) < poolSize
+	if keep {
+		p.idle = append(p.idle, idleConn{conn, time.Now()})
+	}
+	for i := 0; !usable && i < len(p.idle); i++ { // the others may be broken too
+		p.idle[i].since = time.Time{}
+	}
+	p.mu.Unlock()
+	if !keep {
+		disconnect(conn)
+	}
+}
+
+func ping(ctx context.Context, conn *pgconn.PgConn) error {
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
+	defer cancel()
+	return conn.Ping(ctx)
+}
+
+func disconnect(conn *pgconn.PgConn) {
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	dbconn.Disconnect(ctx, conn)
+}

@@ -1,0 +1,121 @@
+package postgres
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"sync"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// ledger is the part of a sink that only uses the bookkeeping tables.
+type ledger interface {
+	stage.Sink
+	stage.Lister
+	stage.MarkLister
+	stage.ManifestLister
+	stage.Announcer
+	features.NoteReplacer
+}
+
+// root holds the notes of a table set, and loads its appended and replaced members in one transaction.
+type root struct {
+	ledger
+	notes *sink // the same value
+
+	mu   sync.Mutex // held while the transaction is in use
+	open *jointTx   // awaits the decision
+}
+
+var _ interface {
+	features.JointLoader
+	stage.Sweeper
+	stage.Finder
+	stage.Warner
+} = (*root)(nil)
+
+// resolveRoot returns the schema of a root's notes, and a target that is too long to be a table's name.
+func resolveRoot(ctx context.Context, conn *pgconn.PgConn, template string) (relation, error) {
+	parts, err := parseTemplate(template)
+	if err != nil {
+		return relation{}, stage.Refuse(err)
+	}
+	r := relation{name: template, bareName: fmt.Sprintf("%s %x", template, sha256.Sum256([]byte(template)))}
+	if len(parts) == 2 && fill(parts[0], "", "") == parts[0] {
+		rows, err := dbconn.Query(ctx, conn, "SELECT quote_ident($1)", parts[0])
+		if err == nil {
+			r.schema = rows[0][0]
+		}
+		return r, err
+	}
+	path, err := dbconn.Query(ctx, conn, `SELECT quote_ident(s), has_table_privilege(to_regclass(quote_ident(s) || '.clinkctl_metadata'), 'SELECT')
+		FROM unnest(current_schemas(false)) WITH ORDINALITY p (s, n) ORDER BY n`)
+	if err != nil {
+		return r, err
+	}
+	if len(path) == 0 {
+		return r, stage.Refuse(fmt.Errorf("search_path has no usable schema for the commit records of %s; add ?search_path=SCHEMA to the URL, or name a schema in --table", template))
+	}
+	// The notes stay where they are if a new schema, such as "$user", comes first in search_path.
+	r.schema = path[0][0]
+	for _, row := range path {
+		if row[1] != "t" {
+			continue
+		}
+		found, err := dbconn.Query(ctx, conn, "SELECT FROM "+row[0]+".clinkctl_metadata WHERE target = $1 AND name = $2", r.bareName, stage.IDNote)
+		if err != nil || len(found) > 0 {
+			r.schema = row[0]
+			return r, err
+		}
+	}
+	return r, nil
+}
+
+func (r *root) Marks(ctx context.Context) ([]string, error) { return r.notes.Marks(ctx) }
+
+// Found implements stage.Finder. A set leaves nothing staged on the server.
+func (r *root) Found(context.Context) ([]stage.Found, error) { return nil, nil }
+
+// Warnings returns those of the last call of Order.
+func (r *root) Warnings() []string { return r.notes.Warnings() }
+
+func (r *root) Sweep(_ context.Context, run runstate.Token, _ []runstate.Handle) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.open != nil && r.open.run == run {
+		r.rollBack()
+	}
+	return nil
+}
+
+func (r *root) Close() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.rollBack()
+	return r.notes.Close()
+}
+
+// rollBack is for a caller that holds mu.
+func (r *root) rollBack() {
+	if r.open != nil {
+		r.open.close()
+		r.open = nil
+	}
+}
+
+// tableOf returns the table behind an open member, in any mode.
+func tableOf(opened stage.Sink) (*sink, error) {
+	switch s := features.Of(opened).Sink.(type) {
+	case *member:
+		return s.table, nil
+	case upsertSink:
+		return s.table, nil
+	}
+	return nil, fmt.Errorf("%s is not a member of a PostgreSQL table set", opened.Identity())
+}

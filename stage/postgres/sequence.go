@@ -1,0 +1,65 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+)
+
+// sequence is the source of a column's default.
+type sequence struct {
+	table, name, literal, column string // quoted
+	descending                   bool
+	min, max, increment          string
+
+	selectable, checkable, settable bool // by this role
+}
+
+// findSequences returns the sequences of the written columns, which are given by table.
+func findSequences(ctx context.Context, conn *pgconn.PgConn, written map[string][]string) (found []sequence, _ error) {
+	rows, err := dbconn.Query(ctx, conn, `SELECT attname, t, name, quote_literal(name), quote_ident(attname), seqincrement < 0, seqmin, seqmax, seqincrement,
+			has_sequence_privilege(seqrelid, 'SELECT'), has_sequence_privilege(seqrelid, 'SELECT, USAGE') AND has_column_privilege(attrelid, attnum, 'SELECT'),
+			has_sequence_privilege(seqrelid, 'UPDATE')
+		FROM json_array_elements_text($1) t JOIN pg_attribute ON attrelid = to_regclass(t) CROSS JOIN LATERAL (
+				SELECT refobjid FROM pg_attrdef d JOIN pg_depend ON classid = 'pg_attrdef'::regclass AND objid = d.oid AND refclassid = 'pg_class'::regclass
+					WHERE adrelid = attrelid AND adnum = attnum AND pg_get_expr(adbin, adrelid) = format('nextval(%L::regclass)', refobjid::regclass)
+				UNION SELECT objid FROM pg_depend WHERE attidentity <> '' AND classid = 'pg_class'::regclass AND refclassid = classid
+					AND refobjid = attrelid AND refobjsubid = attnum AND deptype = 'i') used (id)
+			JOIN pg_sequence ON seqrelid = used.id JOIN pg_class c ON c.oid = seqrelid, concat(relnamespace::regnamespace, '.', quote_ident(relname)) name
+		WHERE NOT attisdropped AND NOT seqcycle AND atttypid = ANY ('{int2,int4,int8,numeric}'::regtype[]) ORDER BY t, attnum`,
+		jsonList(slices.Collect(maps.Keys(written))))
+	for _, row := range rows {
+		if slices.ContainsFunc(written[row[1]], func(name string) bool { return strings.EqualFold(name, row[0]) }) {
+			found = append(found, sequence{row[1], row[2], row[3], row[4], row[5] == "t", row[6], row[7], row[8], row[9] == "t", row[10] == "t", row[11] == "t"})
+		}
+	}
+	return found, err
+}
+
+// extreme returns the parts of a query for the column's value that the sequence would reach last.
+func (q sequence) extreme() (value, from string) {
+	if value = "max(" + q.column + ")"; q.descending {
+		value = "min(" + q.column + ")"
+	}
+	return value, fmt.Sprintf(" FROM %s WHERE %s BETWEEN %s AND %s", q.table, q.column, q.min, q.max)
+}
+
+// behind returns that value, and whether the sequence has yet to pass it.
+func (q sequence) behind(ctx context.Context, conn *pgconn.PgConn) (string, bool, error) {
+	next := fmt.Sprintf("coalesce(pg_sequence_last_value(%[1]s)::numeric + %s, (SELECT seqstart FROM pg_sequence WHERE seqrelid = %[1]s::regclass))", q.literal, q.increment)
+	if q.selectable { // this also sees a restart
+		next = fmt.Sprintf("(SELECT last_value::numeric + is_called::int * %s FROM %s)", q.increment, q.name)
+	}
+	value, from := q.extreme()
+	rows, err := dbconn.Query(ctx, conn, fmt.Sprintf("SELECT %[1]s, (%[1]s::numeric - %s) * sign(%s::numeric) >= 0%s", value, next, q.increment, from))
+	if err != nil {
+		return "", false, err
+	}
+	return rows[0][0], rows[0][1] == "t", nil
+}

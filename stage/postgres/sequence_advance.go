@@ -1,0 +1,106 @@
+package postgres
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+// maxSteps is the longest distance that a sequence is advanced with nextval. setval could undo a
+// concurrent nextval, so it is used only when others would need more steps than this to get ahead.
+const maxSteps = 100_000
+
+// advance moves the sequence past the column's values by whole increments, and reports whether it is there.
+func (q sequence) advance(ctx context.Context, conn *pgconn.PgConn) (bool, error) {
+	target, behind, err := q.behind(ctx, conn)
+	if err != nil || !behind {
+		return true, err
+	}
+	stepsFrom := func(value string) string { return fmt.Sprintf("div(%s::numeric - %s, %s)", target, value, q.increment) }
+	last, next := "pg_sequence_last_value("+q.literal+")", "nextval("+q.literal+")"
+	// The lock keeps out another run's setval. The first nextval reveals where a restart has left it.
+	sql := fmt.Sprintf("SELECT pg_advisory_xact_lock(%d, %s::regclass::oid::int); SELECT %s;", jointLockClass+1, q.literal, next)
+	if q.settable {
+		sql += fmt.Sprintf("SELECT setval(%s, (v + %s * %s)::bigint) FROM %s v WHERE %[2]s > %[5]d;", q.literal, stepsFrom("v"), q.increment, last, maxSteps)
+	}
+	sql += fmt.Sprintf("SELECT FROM (SELECT generate_series(1, %d) FROM %s v WHERE %s BETWEEN 1 AND %[1]d OFFSET 0) steps WHERE %[4]s <= 0 LIMIT 1; SELECT %s <= 0",
+		maxSteps, last, stepsFrom("v"), stepsFrom(next), stepsFrom(last))
+	results, err := conn.Exec(ctx, sql).ReadAll()
+	return err == nil && string(results[len(results)-1].Rows[0][0]) == "t", err
+}
+
+// advanceSequences follows the commit, because a rollback would not undo it. It leaves to Review the
+// sequences that the server does not let it advance.
+func (r *root) advanceSequences(ctx context.Context, loads []features.TableLoad) error {
+	written, tables := map[string][]string{}, map[string]*sink{}
+	for _, l := range loads {
+		if len(l.Handles) == 0 {
+			continue
+		}
+		t, err := tableOf(l.Table)
+		if err == nil {
+			tables[t.name] = t
+			written[t.name], err = t.writtenColumns(l.Handles[0])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	var sequences []sequence
+	err := r.notes.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
+		if err = conn.Exec(ctx, "SET LOCAL jit = off").Close(); err == nil {
+			sequences, err = findSequences(ctx, conn, written)
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("find the sequences: %w", err)
+	}
+	behind := map[string]bool{}
+	for _, q := range sequences {
+		advanced, err := tables[q.table].advanceSequence(ctx, q)
+		if err != nil {
+			return fmt.Errorf("advance the sequence %s: %w", q.name, err)
+		}
+		behind[q.table] = behind[q.table] || !advanced
+	}
+	for name, t := range tables {
+		t.advanced.Store(!behind[name])
+	}
+	return nil
+}
+
+func (s *sink) advanceSequence(ctx context.Context, q sequence) (advanced bool, err error) {
+	if !q.checkable {
+		return false, nil
+	}
+	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
+		if err = conn.Exec(ctx, fmt.Sprint("SET LOCAL statement_timeout = ", milliseconds(requestTimeout/2))).Close(); err == nil { // a column may have no index
+			advanced, err = q.advance(ctx, conn)
+		}
+		return err
+	})
+	if dbconn.Permanent(err) || sqlState(err) == queryCanceled {
+		return false, nil
+	}
+	return advanced, err
+}
+
+// writtenColumns returns the columns of an artifact in any mode.
+func (s *sink) writtenColumns(h runstate.Handle) ([]string, error) {
+	if s.Mode != "upsert" {
+		_, p, err := s.decode(h)
+		return p.Columns, err
+	}
+	var columns upsert.Columns
+	err := json.Unmarshal(h.Payload, &columns)
+	return slices.Concat(columns.Key, columns.Values), err
+}

@@ -76,6 +76,9 @@ type column struct {
 	money               moneyNotation
 }
 
+// typeOfColumn is a join that always uses the index. pg_type grows with the number of tables.
+const typeOfColumn = "LATERAL (SELECT * FROM pg_type WHERE oid = type_id OFFSET 0) t"
+
 func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []column, err error) {
 	rows, err := dbconn.Query(ctx, conn, `WITH RECURSIVE c AS (
 			SELECT attnum, attname, format_type(atttypid, atttypmod) declared, attgenerated <> '' is_generated,
@@ -84,7 +87,7 @@ func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []c
 		UNION ALL
 			SELECT attnum, attname, declared, is_generated, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END,
 				greatest(modifier, typtypmod), is_array OR typtype <> 'd', depth + 1
-			FROM c JOIN pg_type t ON t.oid = type_id WHERE typtype = 'd' OR typinput = 'array_in'::regproc)
+			FROM c, `+typeOfColumn+` WHERE typtype = 'd' OR typinput = 'array_in'::regproc)
 		SELECT DISTINCT ON (c.attnum) c.attname, declared,
 			CASE WHEN typtype = 'e' THEN 'text' WHEN typnamespace = 'pg_catalog'::regnamespace THEN typname END,
 			CASE typname WHEN 'money' THEN scale(0::money::numeric) ELSE modifier END, is_array, is_generated,
@@ -93,7 +96,7 @@ func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []c
 			EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'p' AND a.attnum = ANY (conkey)),
 			(SELECT ' COLLATE ' || collnamespace::regnamespace || '.' || quote_ident(collname) FROM pg_collation WHERE oid = attcollation AND oid <> typcollation),
 			`+dbconn.PostgresFamily+`, typdelim, CASE typname WHEN 'money' THEN 1234.5::money::text END
-		FROM c JOIN pg_type t ON t.oid = type_id JOIN pg_attribute a ON attrelid = to_regclass($1) AND a.attnum = c.attnum
+		FROM c CROSS JOIN `+typeOfColumn+` JOIN pg_attribute a ON attrelid = to_regclass($1) AND a.attnum = c.attnum
 		ORDER BY c.attnum, depth DESC`, r.name)
 	for _, row := range rows {
 		columns = append(columns, column{row[0], row[1], row[2], int(dbconn.Integer(row[3])), row[4] == "t", row[5] == "t",

@@ -22,7 +22,7 @@ type traits struct {
 func (s *sink) readTraits(ctx context.Context, conn *pgconn.PgConn) (traits, error) {
 	rows, err := dbconn.Query(ctx, conn, withTree+`SELECT relpersistence = 'u', EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND confrelid = c.oid),
 			row_security_active(c.oid), EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgtype & 5 = 4),
-			EXISTS (SELECT FROM pg_trigger WHERE tgrelid IN (TABLE tree) AND NOT tgisinternal)
+			EXISTS (SELECT FROM pg_trigger WHERE tgrelid = ANY (ARRAY(TABLE tree)) AND NOT tgisinternal)
 		FROM pg_class c WHERE oid = $1::regclass`, s.name)
 	if err != nil {
 		return traits{}, err

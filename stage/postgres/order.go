@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -94,26 +93,11 @@ func (g graph) check(k foreignKey) error {
 	replaced := k.Child != outside && child.Mode == "replace"
 	emptied := replaced && child.ReplaceWhere == "" && (!child.rowSecurity || k.Child == k.Parent)
 	switch {
-	case parent.Mode == "upsert" && parent.DeleteMissing && k.Child != outside && k.Child != k.Parent:
-		return g.checkDeleteMissing(k)
 	case parent.Mode != "replace" || emptied:
 	case k.acts():
 		return fmt.Errorf("replacing the rows of %s would modify other rows through the foreign key %s; replace all of that table too, or %s", parent.name, k, makeDeferrable)
 	case k.Child != outside && !replaced && !k.waits() && parent.ReplaceWhere == "":
 		return g.referenced(k)
-	}
-	return nil
-}
-
-// checkDeleteMissing allows for a parent's missing keys being deleted before its children are upserted.
-func (g graph) checkDeleteMissing(k foreignKey) error {
-	parent, child := g.tables[k.Parent], g.tables[k.Child]
-	switch {
-	case !k.acts():
-		return fmt.Errorf("delete_missing would fail on %s, because the foreign key %s still refers to the missing rows; "+
-			"recreate it with ON DELETE CASCADE, or use mode: replace", parent.name, k)
-	case k.onDelete == "c" && !child.DeleteMissing && slices.ContainsFunc(g.keys, func(next foreignKey) bool { return next.Parent == k.Child && next.acts() }):
-		return fmt.Errorf("delete_missing on %s would cascade through the foreign key %s to rows that the export may not restore; set delete_missing for %s too", parent.name, k, child.name)
 	}
 	return nil
 }

@@ -54,6 +54,9 @@ func TestMirrorByUpserts(t *testing.T) {
 	d.exits(0, d.mirrorArgs(from, "upsert", "a")...)
 	d.assert(shopRows, from.sql(shopRows))
 	d.assert(`INSERT INTO customer (name) VALUES ('next') RETURNING id`, "3")
+	from.sql(`DELETE FROM "Order"; UPDATE customer SET referrer = NULL; DELETE FROM customer WHERE id = 2`)
+	d.exits(0, d.mirrorArgs(from, "upsert", "b", "--delete-missing")...)
+	d.assert(shopRows, from.sql(shopRows))
 }
 
 func TestMirrorFailsAsAWhole(t *testing.T) {

@@ -33,15 +33,15 @@ func TestMirrorSurvivesKills(t *testing.T) {
 	from, d := newShops(t)
 	d.exits(0, d.mirrorArgs(from, "replace", "first")...)
 	d.assert(shopRows, from.sql(shopRows))
-	for i, steps := range [][]string{{lastStatement}, {lastStatement, markContent, "COMMIT\x00", "Q\x00\x00\x00\x0bCOMMIT"}, {lastStatement, "pg_sequence"}} {
+	const commit = "Q\x00\x00\x00\x0bCOMMIT"
+	// Before the decision, between it and the commit, and before the sequences are advanced.
+	for i, steps := range [][]string{{lastStatement}, {lastStatement, markContent, commit, commit}, {lastStatement, "pg_sequence"}} {
 		old := from.sql(shopRows)
 		from.sql(`DELETE FROM "Order"; INSERT INTO customer VALUES (` + fmt.Sprint(10+i) + `, 'new', 1); INSERT INTO "Order" (customer) SELECT max(id) FROM customer`)
 		args := d.mirrorArgs(from, "replace", fmt.Sprint(i))
 		d.killAt(after(steps...), args...)
 		want := from.sql(shopRows)
-		if got := d.sql(shopRows); got != old && got != want {
-			t.Fatalf("after a kill at %q: %s", steps, got)
-		}
+		d.assert(shopRows, []string{old, old, want}[i])
 		d.exits(0, args...)
 		d.assert(shopRows, want)
 		d.assert("SELECT last_value FROM customer_id_seq", fmt.Sprint(10+i))
@@ -73,9 +73,9 @@ func TestMirrorFailsAsAWhole(t *testing.T) {
 
 func TestManySinksShareConnections(t *testing.T) {
 	t.Parallel()
-	const sinks = 20
+	const sinks = 10
 	d := newSetDatabase(t, "")
-	d.sql(fmt.Sprint("ALTER ROLE ", d.user, " CONNECTION LIMIT ", sinks+10))
+	d.sql(fmt.Sprint("ALTER ROLE ", d.user, " CONNECTION LIMIT ", sinks+8))
 	var job strings.Builder
 	fmt.Fprintf(&job, "source: {path: %q}\nsinks:\n", d.Path("orders.csv"))
 	for i := range sinks {

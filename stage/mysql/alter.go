@@ -29,10 +29,10 @@ const (
 var foreignKeyErrors = []uint16{1025, 1832, 1833, 3780}
 
 // tables implements stage.Tables.
-type tables struct{}
+type tables struct{ shared *pools }
 
-func (tables) Describe(ctx context.Context, at stage.Place) (described []stage.TableColumn, err error) {
-	s, err := connect(ctx, at)
+func (t tables) Describe(ctx context.Context, at stage.Place) (described []stage.TableColumn, err error) {
+	s, err := connect(ctx, t.shared, at)
 	if err != nil {
 		return nil, err
 	}
@@ -44,20 +44,22 @@ func (tables) Describe(ctx context.Context, at stage.Place) (described []stage.T
 	return alter.Public(described), err
 }
 
-func (tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
-	s, err := connect(ctx, at)
+func (t tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
+	s, err := connect(ctx, t.shared, at)
 	if err != nil {
 		return nil, err
 	}
-	defer s.Close() // this also releases the named lock
+	defer s.Close()
 	if statements, err = s.alterSQL(ctx, changes); err != nil || dryRun || statements == nil {
 		return statements, err
 	}
+	s.altering.Lock()
+	defer s.altering.Unlock()
 	conn, err := s.db.Conn(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer conn.Close()
+	defer discard(conn) // with its settings and the named lock
 	if _, err := conn.ExecContext(ctx, "SET lock_wait_timeout = 1, wait_timeout = 60"); err != nil {
 		return nil, err
 	}

@@ -9,10 +9,10 @@ import (
 )
 
 // Dropped implements stage.Droppable.
-func (s sink) Dropped() bool { return s.dropped }
+func (s status) Dropped() bool { return s.dropped }
 
 // HasRows implements stage.Populated.
-func (s sink) HasRows(ctx context.Context) (bool, error) { return s.store.HasRows(ctx) }
+func (s status) HasRows(ctx context.Context) (bool, error) { return s.store.HasRows(ctx) }
 
 func (s *store) firstRow() string { return "SELECT 1 FROM " + s.name + " LIMIT 1" }
 

@@ -9,8 +9,8 @@ import (
 )
 
 // diagnose implements stage.Backend.Diagnose. It prepares statements but runs none that writes.
-func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d stage.Diagnosis) {
-	s, err := connect(ctx, at)
+func (shared *pools) diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d stage.Diagnosis) {
+	s, err := connect(ctx, shared, at)
 	if !d.Try("connection", err, "check the URL, MYSQL_PWD and the ssl-* parameters") {
 		return d
 	}
@@ -26,6 +26,9 @@ func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d s
 		err = s.check(ctx, s.insertRecord())
 	}
 	d.Try("metadata table", err, "give the user the privileges CREATE, SELECT, INSERT and UPDATE on "+s.metadata)
+	if s.role == setRoot {
+		return d
+	}
 	columns, err := s.columns(ctx)
 	if err == nil && columns == nil && !s.CreateTable {
 		err = s.missing()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,7 @@ type settings struct {
 	upsert.Settings
 	lockTimeout time.Duration
 	timeZone    string
+	notNull     []string // columns of a new table
 }
 
 func common(s *settings) *upsert.Settings { return &s.Settings }
@@ -38,24 +40,29 @@ var (
 		upsert.BatchOption(common),
 	}
 	allOptions = append(upsert.SQLOptions(common, modes...), ownOptions...)
+	// placeOptions adds what only tableSets.Member sets.
+	placeOptions = append(slices.Clip(allOptions), options.Option[settings]{Name: notNullOption,
+		Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)})
 )
 
 // Backend returns the backend for mysql:// and mariadb:// URLs.
 func Backend(random io.Reader) stage.Backend {
 	random = stage.Locked(random)
+	shared := &pools{open: map[poolKey]*pool{}}
 	return stage.Backend{
 		Name: backendName, Scheme: backendName, Aliases: []string{"mariadb"},
 		NoSets:       "a table has no directories",
 		Keeps:        "use mode: replace for a table",
 		Options:      options.Known(ownOptions, defaults),
 		Expand:       expand,
-		Columns:      sourceColumns,
-		Tables:       tables{},
+		Columns:      shared.sourceColumns,
+		Tables:       tables{shared},
+		TableSets:    tableSets{},
 		ParseURL:     upsert.URLParser(dbconn.MySQLServer),
-		Diagnose:     diagnose,
-		Capabilities: func(at stage.Place) stage.Capabilities { return upsert.SQLCapabilities(at, modes...) },
+		Diagnose:     shared.diagnose,
+		Capabilities: capabilities,
 		Open: func(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
-			return open(ctx, at, create, random)
+			return open(ctx, shared, at, create, random)
 		},
 	}
 }
@@ -100,12 +107,23 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 
 type sink struct {
 	*upsert.Sink
+	status
+}
+
+// jointSink is an appended or replaced member of a table set, which its root loads.
+type jointSink struct {
+	upsert.Member
+	status
+}
+
+// status has the methods that report on a table.
+type status struct {
 	store   *store
 	dropped bool
 }
 
-func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (stage.Sink, error) {
-	s, err := connect(ctx, at)
+func open(ctx context.Context, shared *pools, at stage.Place, create bool, random io.Reader) (stage.Sink, error) {
+	s, err := connect(ctx, shared, at)
 	if err != nil {
 		return nil, err
 	}
@@ -118,17 +136,23 @@ func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (s
 	if err != nil {
 		return nil, refuse(err)
 	}
+	if s.role == setRoot {
+		return &root{Member: core, store: s}, nil
+	}
 	dropped, err := s.absent(ctx)
 	if err != nil {
 		return nil, errors.Join(err, core.Close())
 	}
-	return sink{core, s, dropped}, nil
+	if s.role == setMember && s.Mode != "upsert" {
+		return jointSink{core, status{s, dropped}}, nil
+	}
+	return sink{core, status{s, dropped}}, nil
 }
 
 const notDurable = "innodb_flush_log_at_trx_commit is not 1, so a server crash can undo a completed export"
 
-func (s sink) Warnings() (all []string) {
-	if !s.store.durable {
+func (s status) Warnings() (all []string) {
+	if !s.store.durable && s.store.role != setMember { // the root reports it
 		all = append(all, notDurable)
 	}
 	if s.store.otherZone != "" {

@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"regexp"
@@ -39,8 +38,10 @@ func (s *store) removal(ctx context.Context, all []*column) (r removal, err erro
 		where, r.args = append(where, text), append(r.args, args...)
 	}
 	r.from = " FROM " + s.name + " WHERE " + strings.Join(where, " AND ")
-	if r.selfReferencing, err = s.checkReferences(ctx); err != nil {
-		return r, err
+	if s.role == singleTable { // a root checks all its tables together
+		if r.selfReferencing, err = s.checkReferences(ctx); err != nil {
+			return r, err
+		}
 	}
 	return r, s.check(ctx, "DELETE"+r.from)
 }
@@ -125,6 +126,11 @@ func (x transaction) Clear(ctx context.Context) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
+	own, err := x.ownReferences(ctx)
+	if err != nil {
+		return 0, err
+	}
+	old.selfReferencing = old.selfReferencing || len(own) > 0
 	removed, err := old.delete(ctx, x.tx)
 	if errorNumber(err) != hasChildren {
 		return removed, classify(err)
@@ -137,7 +143,7 @@ func (x transaction) Clear(ctx context.Context) (int64, error) {
 }
 
 // delete has no deadline, because its duration depends on the size of the table.
-func (r removal) delete(ctx context.Context, tx *sql.Tx) (removed int64, err error) {
+func (r removal) delete(ctx context.Context, tx session) (removed int64, err error) {
 	exec := func(verb string) (int64, error) {
 		result, err := tx.ExecContext(ctx, verb+r.from, r.args...)
 		if err != nil {

@@ -93,8 +93,8 @@ func (s *store) match(all []*column, source []columnar.Column) ([]*column, error
 }
 
 // sourceColumns implements stage.Backend.Columns.
-func sourceColumns(ctx context.Context, at stage.Place, inferred []columnar.Column) ([]columnar.Column, error) {
-	s, err := connect(ctx, at)
+func (shared *pools) sourceColumns(ctx context.Context, at stage.Place, inferred []columnar.Column) ([]columnar.Column, error) {
+	s, err := connect(ctx, shared, at)
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +134,7 @@ func (s *store) createTable(ctx context.Context, source upsert.Source, run func(
 		if err != nil {
 			return err
 		}
-		if c.Required {
+		if c.Required || slices.Contains(s.notNull, c.Name) {
 			definition += " NOT NULL"
 		}
 		definitions = append(definitions, quoteName(c.Name)+" "+definition)

@@ -184,7 +184,7 @@ func (t *table) bind(ctx context.Context, op operation, ops []upsert.Op) (statem
 	}
 	shape := [2]int{int(op), n}
 	if statement = t.prepared[shape]; statement == nil {
-		if statement, err = t.db.PrepareContext(ctx, t.statement(op, n)); err == nil {
+		if statement, err = t.preparer.PrepareContext(ctx, t.statement(op, n)); err == nil {
 			t.prepared[shape] = statement
 		}
 	}

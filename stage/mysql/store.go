@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
@@ -50,87 +50,60 @@ func refuse(err error) error {
 // store implements upsert.Store.
 type store struct {
 	settings
-	db                 *sql.DB
+	*pool
+	role               role
 	database, bareName string
-	name, metadata     string // qualified and quoted
-	mariaDB, durable   bool
-	maxPacket          int
+	name, metadata     string         // qualified and quoted
 	zone               *time.Location // of the session; nil for UTC
 	otherZone          string         // a warning from Layout
-	table              *table         // the latest; it has prepared statements
+	closed             sync.Once
 }
 
-// sessions runs a statement on every new connection.
-type sessions struct {
-	driver.Connector
-	setUp string
-}
+// role is a store's part in a table set.
+type role int
 
-func (s sessions) Connect(ctx context.Context) (driver.Conn, error) {
-	conn, err := s.Connector.Connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := conn.(driver.ExecerContext).ExecContext(ctx, s.setUp, nil); err != nil {
-		return nil, errors.Join(err, conn.Close())
-	}
-	return conn, nil
-}
+const (
+	singleTable role = iota
+	setMember
+	setRoot // it has records but no table
+)
 
-func connect(ctx context.Context, at stage.Place) (*store, error) {
+func connect(ctx context.Context, shared *pools, at stage.Place) (*store, error) {
 	s := &store{settings: defaults}
 	_, s.settings.Table = upsert.CutTable(at.To)
 	connection, _ := upsert.CutTable(cmp.Or(at.URL, at.To))
-	connector, err := dbconn.MySQL(connection)
-	if err == nil {
-		s.database, s.bareName, err = splitName(s.settings.Table)
-	}
-	if err = errors.Join(err, options.Read(backendName, allOptions, options.Join(at.Reach, at.Shape), &s.settings)); err != nil {
+	var err error
+	s.database, s.bareName, err = splitName(s.settings.Table)
+	if err = errors.Join(err, options.Read(backendName, placeOptions, options.Join(at.Reach, at.Shape), &s.settings)); err != nil {
 		return nil, stage.Refuse(err)
 	}
-	// The client validates dates, and lets invalid ones pass only from another MySQL table.
-	// wait_timeout ends a stalled process's transaction before those that wait for its locks give up.
-	seconds := max(2, int(s.lockTimeout.Seconds()))
-	setUp := fmt.Sprintf(`SET sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION,ALLOW_INVALID_DATES', autocommit = 1, sql_quote_show_create = 1,
-		sql_safe_updates = 0, sql_select_limit = 18446744073709551615, innodb_lock_wait_timeout = %d, lock_wait_timeout = %[1]d, wait_timeout = %d`, seconds, seconds/2)
-	if s.zone, _ = parseZone(s.timeZone); s.zone != nil { // the option has been validated
-		setUp += ", time_zone = '" + s.timeZone + "'"
+	s.zone, _ = parseZone(s.timeZone) // the option has been validated
+	key := poolKey{connection, s.lockTimeout, s.timeZone}
+	switch {
+	case at.Tables != "":
+		s.role = setRoot
+		s.database, s.bareName = rootTarget(s.database, s.bareName)
+	case at.Under != "":
+		s.role = setMember
+	default:
+		shared = nil
 	}
-	s.db = sql.OpenDB(sessions{connector, setUp})
-	s.db.SetConnMaxIdleTime(time.Duration(seconds) * time.Second / 4)
-	if err = s.describeServer(ctx); errorNumber(err) == unknownTimeZone {
-		err = stage.Refuse(fmt.Errorf("%w; load the server's time zone tables, or set mysql.time_zone to an offset such as +09:00", err))
+	if s.pool, err = shared.acquire(ctx, key); err != nil {
+		return nil, err
 	}
-	if err != nil {
-		return nil, errors.Join(refuse(err), s.Close())
+	if s.database = cmp.Or(s.database, s.defaultDatabase); s.database == "" {
+		return nil, errors.Join(stage.Refuse(errors.New("the URL has no database; use mysql://USER@HOST/DATABASE")), s.Close())
+	}
+	s.name, s.metadata = quoteName(s.database)+"."+quoteName(s.bareName), quoteName(s.database)+"."+metadataTable
+	if s.foldsNames {
+		s.bareName = strings.ToLower(s.bareName)
 	}
 	return s, nil
 }
 
-func (s *store) Close() error { return s.db.Close() }
-
-func (s *store) deadline(ctx context.Context) (context.Context, func()) {
-	return context.WithTimeout(ctx, requestTimeout+s.lockTimeout)
-}
-
-func (s *store) describeServer(ctx context.Context) error {
-	rows, err := s.query(ctx, "SELECT DATABASE(), VERSION(), @@read_only, @@lower_case_table_names, @@innodb_flush_log_at_trx_commit, @@max_allowed_packet")
-	if err != nil {
-		return err
-	}
-	row := rows[0]
-	if s.database = cmp.Or(s.database, row[0]); s.database == "" {
-		return stage.Refuse(errors.New("the URL has no database; use mysql://USER@HOST/DATABASE"))
-	}
-	if row[2] != "0" && row[2] != "OFF" { // a replica's metadata may be out of date
-		return stage.Refuse(errors.New("the server is read-only; connect to the primary"))
-	}
-	s.name, s.metadata = quoteName(s.database)+"."+quoteName(s.bareName), quoteName(s.database)+"."+metadataTable
-	if row[3] != "0" {
-		s.bareName = strings.ToLower(s.bareName)
-	}
-	s.mariaDB, s.durable, s.maxPacket = strings.Contains(row[1], "MariaDB"), row[4] == "1" || row[4] == "3", min(integer(row[5]), driverPacket)
-	return nil
+func (s *store) Close() (err error) {
+	s.closed.Do(func() { err = s.pool.release() })
+	return err
 }
 
 // visitRows calls visit with each row as text, which is nil for NULL, and closes rows.
@@ -150,10 +123,10 @@ func visitRows(rows *sql.Rows, visit func(row [][]byte) error) error {
 }
 
 // query returns a statement's rows as text, with "" for NULL.
-func (s *store) query(ctx context.Context, statement string, args ...any) (all [][]string, err error) {
-	ctx, cancel := s.deadline(ctx)
+func (p *pool) query(ctx context.Context, statement string, args ...any) (all [][]string, err error) {
+	ctx, cancel := p.request(ctx)
 	defer cancel()
-	rows, err := s.db.QueryContext(ctx, statement, args...)
+	rows, err := p.db.QueryContext(ctx, statement, args...)
 	if err != nil {
 		return nil, err
 	}
@@ -175,7 +148,7 @@ func (s *store) exec(ctx context.Context, statement string) error {
 
 // check has the server validate a statement and its privileges without running it.
 func (s *store) check(ctx context.Context, statement string) error {
-	ctx, cancel := s.deadline(ctx)
+	ctx, cancel := s.request(ctx)
 	defer cancel()
 	prepared, err := s.db.PrepareContext(ctx, statement)
 	if err != nil {
@@ -198,16 +171,18 @@ func (s *store) insertRecord() string {
 
 // setUp creates the metadata table, unless the run is bound to fail.
 func (s *store) setUp(ctx context.Context) error {
-	columns, err := s.columns(ctx)
-	if err != nil {
-		return err
-	}
-	if columns == nil && !s.CreateTable { // a dropped table opens, so that its records can be read
-		if id, _ := s.Get(ctx, stage.IDNote); id == nil {
-			return s.missing()
+	if !s.CreateTable && s.role != setRoot {
+		columns, err := s.columns(ctx)
+		if err != nil {
+			return err
+		}
+		if columns == nil { // a dropped table opens, so that its records can be read
+			if id, _ := s.Get(ctx, stage.IDNote); id == nil {
+				return s.missing()
+			}
 		}
 	}
-	err = s.check(ctx, s.updateRecord())
+	err := s.check(ctx, s.updateRecord())
 	if errorNumber(err) == noSuchTable {
 		_, err = s.query(ctx, s.createMetadata())
 	}
@@ -237,15 +212,19 @@ func (s *store) List(ctx context.Context, prefix string) (names []string, err er
 }
 
 func (s *store) Swap(ctx context.Context, swap upsert.Swap) error {
-	ctx, cancel := s.deadline(ctx)
+	ctx, cancel := s.request(ctx)
 	defer cancel()
+	return s.swapOn(ctx, s.db, swap)
+}
+
+func (s *store) swapOn(ctx context.Context, on session, swap upsert.Swap) error {
 	if len(swap.New)+packetOverhead > s.maxPacket {
 		return fmt.Errorf("%s has %d bytes; raise the server's max_allowed_packet, or use fewer checkpoints", swap.Name, len(swap.New))
 	}
 	if swap.Old != nil {
-		return swapped(s.db.ExecContext(ctx, s.updateRecord(), swap.New, s.bareName, swap.Name, swap.Old))
+		return swapped(on.ExecContext(ctx, s.updateRecord(), swap.New, s.bareName, swap.Name, swap.Old))
 	}
-	return swapped(s.db.ExecContext(ctx, s.insertRecord(), swap.New, s.bareName, swap.Name))
+	return swapped(on.ExecContext(ctx, s.insertRecord(), swap.New, s.bareName, swap.Name))
 }
 
 func swapped(result sql.Result, err error) error {

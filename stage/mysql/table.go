@@ -22,6 +22,7 @@ type table struct {
 	mayUpdate bool // the user can lock and update rows
 	separate  bool // ON DUPLICATE KEY would fail, use up a number or ignore the version
 
+	preparer session
 	prepared map[[2]int]*sql.Stmt // by operation and rows
 	args     []any
 }
@@ -35,13 +36,8 @@ func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, 
 	if err != nil {
 		return nil, err
 	}
-	if s.table != nil {
-		for _, statement := range s.table.prepared {
-			_ = statement.Close() // at worst, it lasts as long as its connection
-		}
-	}
-	t := &table{store: s, key: matched[:len(names.Key)], values: matched[len(names.Key):], prepared: map[[2]int]*sql.Stmt{}}
-	if s.table = t; len(t.key) > 0 {
+	t := &table{store: s, key: matched[:len(names.Key)], values: matched[len(names.Key):], preparer: s.db, prepared: map[[2]int]*sql.Stmt{}}
+	if len(t.key) > 0 {
 		keys, err := t.foreignKeys(ctx)
 		if err != nil {
 			return nil, err
@@ -54,10 +50,21 @@ func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, 
 				respelled = append(respelled, quoteName(c.name))
 			}
 		}
-		t.traits = upsert.TraitsOf(t.name, values, respelled, keys)
+		t.traits = upsert.TraitsOf(t.catalogName(), values, respelled, keys)
 		t.traits.RowByRow = false // InnoDB cascades after each row
 	}
+	if t.traits.SelfReferences, err = t.selfReferences(ctx); err != nil {
+		return nil, err
+	}
 	return t, t.checkDefinition(ctx)
+}
+
+// Release implements upsert.Releaser.
+func (t *table) Release() {
+	for _, statement := range t.prepared {
+		_ = statement.Close() // at worst, it lasts as long as its connection
+	}
+	clear(t.prepared)
 }
 
 func (t *table) Traits() upsert.Traits { return t.traits }
@@ -92,42 +99,6 @@ func (t *table) chooseStatements(ctx context.Context, all []*column, secondIndex
 	t.mayUpdate = denied == nil
 	t.traits.Keyed, t.traits.Sequential = true, !t.separate || !t.mayUpdate
 	return nil
-}
-
-// foreignKeys returns those of the table's database that the user can see, unless none can matter.
-func (t *table) foreignKeys(ctx context.Context) (keys []upsert.ForeignKey, err error) {
-	// Reading those of every table is slow. A cycle needs a foreign key here, and a reference to a value needs an index.
-	own, err := t.query(ctx, "SELECT count(DISTINCT constraint_name) FROM information_schema.key_column_usage WHERE table_schema = ? AND table_name = ?", t.database, t.bareName)
-	if err != nil || integer(own[0][0]) <= 1 && t.ExactKeys() {
-		return nil, err
-	}
-	rules, err := t.query(ctx, "SELECT table_name, constraint_name, delete_rule, update_rule FROM information_schema.referential_constraints WHERE constraint_schema = ?", t.database)
-	if err != nil {
-		return nil, err
-	}
-	rows, err := t.query(ctx, `SELECT table_name, constraint_name, referenced_table_name, column_name, referenced_column_name, ordinal_position
-		FROM information_schema.key_column_usage WHERE table_schema = ? AND referenced_table_schema = table_schema
-		ORDER BY CAST(table_name AS binary), 2, 6`, t.database)
-	actions := map[string]upsert.Action{"CASCADE": upsert.Cascade, "SET NULL": upsert.Overwrite, "SET DEFAULT": upsert.Overwrite}
-	byName := map[[2]string][]string{}
-	for _, rule := range rules {
-		byName[[2]string(rule)] = rule[2:]
-	}
-	qualified := func(name string) string {
-		if name == t.bareName {
-			return t.name
-		}
-		return quoteName(t.database) + "." + quoteName(name)
-	}
-	for _, row := range rows {
-		if row[5] == "1" || keys == nil {
-			rule := append(byName[[2]string(row)], "CASCADE", "CASCADE") // assume the worst if it is hidden
-			keys = append(keys, upsert.ForeignKey{Child: qualified(row[0]), Parent: qualified(row[2]), OnDelete: actions[rule[0]], OnUpdate: actions[rule[1]]})
-		}
-		fk := &keys[len(keys)-1]
-		fk.Columns, fk.Referenced = append(fk.Columns, quoteName(row[3])), append(fk.Referenced, quoteName(row[4]))
-	}
-	return keys, err
 }
 
 func (t *table) ExactKeys() bool {

@@ -16,10 +16,17 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
+// session executes statements: a pool, one connection or a transaction.
+type session interface {
+	ExecContext(ctx context.Context, statement string, args ...any) (sql.Result, error)
+	QueryRowContext(ctx context.Context, statement string, args ...any) *sql.Row
+	PrepareContext(ctx context.Context, statement string) (*sql.Stmt, error)
+}
+
 // transaction implements upsert.Tx.
 type transaction struct {
 	*table
-	tx    *sql.Tx
+	tx    session
 	trial bool
 	stop  func()
 }
@@ -38,7 +45,7 @@ func (t *table) Begin(ctx context.Context, trial bool) (upsert.Tx, error) {
 		stop()
 		return nil, err
 	}
-	return transaction{t, tx, trial, stop}, nil
+	return transaction{t, tx, trial, func() { _ = tx.Rollback(); stop() }}, nil
 }
 
 // Rollback ignores errors, because they mean that the connection and its transaction are gone.
@@ -46,7 +53,6 @@ func (x transaction) Rollback() {
 	if x.trial {
 		_ = x.Exec(context.Background(), "SET wait_timeout = @clinkctl_wait")
 	}
-	_ = x.tx.Rollback()
 	x.stop()
 }
 
@@ -79,7 +85,7 @@ func classify(err error) error {
 
 // send executes an operation for all of ops. visit, unless it is nil, receives each result row and the
 // position of the statement's first operation.
-func (t *table) send(ctx context.Context, tx *sql.Tx, op operation, ops []upsert.Op, visit func(first int, row [][]byte)) error {
+func (t *table) send(ctx context.Context, on session, op operation, ops []upsert.Op, visit func(first int, row [][]byte)) error {
 	next := func(first int) (int, error) {
 		ctx, cancel := t.deadline(ctx)
 		defer cancel()
@@ -87,7 +93,7 @@ func (t *table) send(ctx context.Context, tx *sql.Tx, op operation, ops []upsert
 		if err != nil {
 			return 0, err
 		}
-		if tx != nil {
+		if tx, ok := on.(*sql.Tx); ok {
 			statement = tx.StmtContext(ctx, statement)
 			defer statement.Close() // only the transaction's copy
 		}
@@ -125,7 +131,7 @@ func (x transaction) Commit(ctx context.Context, _ []upsert.File) error { return
 func (x transaction) Swap(ctx context.Context, swap upsert.Swap) error {
 	ctx, cancel := x.deadline(ctx)
 	defer cancel()
-	return classify(swapped(x.tx.ExecContext(ctx, x.updateRecord(), swap.New, x.bareName, swap.Name, swap.Old)))
+	return classify(x.swapOn(ctx, x.tx, swap))
 }
 
 func (x transaction) Delete(ctx context.Context, ops []upsert.Op) error {

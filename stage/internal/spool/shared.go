@@ -145,7 +145,7 @@ func (s *shared) open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 	if err != nil {
 		return nil, lostIfAbsent(s.path(h), err)
 	}
-	return &Reader{file: file, in: bufio.NewReaderSize(file, bufferBytes), record: make([]byte, prefixBytes), monitor: stall.From(ctx)}, nil
+	return &Reader{file: file, in: bufio.NewReaderSize(file, bufferFor(h)), record: make([]byte, prefixBytes), monitor: stall.From(ctx)}, nil
 }
 
 func (s *shared) remove(h runstate.Handle) error {

@@ -96,8 +96,8 @@ func (d Dir) Open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	digest, buf := runstate.NewHasher(), make([]byte, bufferBytes)
-	for at := int64(0); err == nil; at += bufferBytes {
+	digest, buf := runstate.NewHasher(), make([]byte, bufferFor(h))
+	for at := int64(0); err == nil; at += int64(len(buf)) {
 		if err = ctx.Err(); err == nil {
 			var n int
 			n, err = f.ReadAt(buf, at)
@@ -107,12 +107,15 @@ func (d Dir) Open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 	}
 	if err == io.EOF {
 		if digest.Digest() == h.Digest {
-			return &Reader{file: f, in: bufio.NewReaderSize(f, bufferBytes), record: buf, monitor: stall.From(ctx)}, nil
+			return &Reader{file: f, in: bufio.NewReaderSize(f, len(buf)), record: buf, monitor: stall.From(ctx)}, nil
 		}
 		err = fmt.Errorf("%w: %s does not match the journaled digest", ErrLost, f.Name())
 	}
 	return nil, errors.Join(err, f.Close())
 }
+
+// bufferFor keeps the buffers small in a run of many small tables.
+func bufferFor(h runstate.Handle) int { return int(min(bufferBytes, max(h.Bytes, 0)+4096)) }
 
 // Reader reads the records of a verified file.
 type Reader struct {

@@ -85,6 +85,11 @@ func (a *applier) carefully(ctx context.Context, ops []Op) error {
 			return err
 		}
 	}
+	if a.Version == 0 && len(a.SelfReferences) > 0 {
+		if err := a.attempt(ctx, func() error { return a.writeParentsFirst(ctx, ops) }); !errors.Is(err, stage.ErrRejected) {
+			return err
+		}
+	}
 	if v, ok := errors.AsType[*stage.Violation](refusal); !ok || v.Seq != 0 {
 		return refusal
 	}

@@ -26,6 +26,14 @@ type claim struct {
 // newest returns the latest export, by its start, that has written to the table.
 func (c claim) newest() runstate.Token { return max(c.Last.Export, c.Overtaken) }
 
+// record notes that a run has written to the table. If it may follow a newer one, that is remembered.
+func (c *claim) record(last claimant, clock int64, mayFollowNewer bool) {
+	newest := c.newest()
+	if c.Last, c.Overtaken, c.Clock = last, "", max(c.Clock, clock); mayFollowNewer && newest > last.Export {
+		c.Overtaken = newest
+	}
+}
+
 // Queues reports whether a run writes after a newer one instead of being superseded.
 func (s Settings) Queues() bool { return s.Queue || s.VersionColumn != "" }
 
@@ -95,11 +103,7 @@ func (s *Sink) Release(ctx context.Context, run runstate.Token) error {
 		}
 		r, err := s.receipt(ctx, run)
 		if r.stored != nil && (!r.Suspended || r.rows() > 0 || r.Missing > 0 || !s.cfg.Atomic) {
-			newest := c.newest()
-			c.Last, c.Overtaken, c.Clock = claimant{Run: run, Export: c.Holder.Export}, "", max(c.Clock, r.Base+totalRows(r.files)+1)
-			if (s.cfg.Queues() || s.replaces()) && newest > c.Last.Export {
-				c.Overtaken = newest
-			}
+			c.record(claimant{Run: run, Export: c.Holder.Export}, r.Base+totalRows(r.files)+1, s.cfg.Queues() || s.replaces())
 		}
 		c.Holder = claimant{}
 		return true, err

@@ -54,6 +54,7 @@ func (s *Sink) CompareRows(ctx context.Context, _ *columnar.Schema, _ []string, 
 
 func (s *Sink) lookUpAll(ctx context.Context, handles []runstate.Handle, results *netter) error {
 	table, err := s.table(ctx, handles)
+	defer release(table)
 	if err == nil && s.cfg.DeleteMissing {
 		err = table.Scan(ctx, func(key Tuple) error { return results.put(Op{Delete: true, Key: key, Values: Tuple(different)}) })
 	}

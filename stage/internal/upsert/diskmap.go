@@ -27,8 +27,10 @@ type keyHash [16]byte
 
 const slotBytes = int64(len(keyHash{}) + 8)
 
-func (s *Sink) newDiskMap() *diskMap {
-	return &diskMap{dir: s.cfg.Place.Spool, limit: maxBatchRows, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, memory: map[keyHash]int64{}}
+func (s *Sink) newDiskMap() *diskMap { return newDiskMap(s.cfg.Place.Spool) }
+
+func newDiskMap(dir string) *diskMap {
+	return &diskMap{dir: dir, limit: maxBatchRows, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, memory: map[keyHash]int64{}}
 }
 
 // numberKey returns the key for a property of a numbered item.

@@ -61,11 +61,11 @@ func (p *publisher) deleteUnreferenced(ctx context.Context, handles []runstate.H
 	if !ok || len(table.Traits().Chains) == 0 {
 		return nil, p.missingKeys(ctx, handles, remove)
 	}
-	g := graph{nodes: p.sink.newDiskMap(), facts: p.sink.newDiskMap()}
-	defer g.close()
-	if g.keys, err = temporaryFile(p.sink.cfg.Place.Spool); err != nil {
+	g, err := newGraph(p.sink.cfg.Place.Spool)
+	if err != nil {
 		return nil, err
 	}
+	defer g.close()
 	if err := p.missingKeys(ctx, handles, g.addNode); err != nil || g.size == 0 {
 		return nil, err
 	}
@@ -146,6 +146,11 @@ const (
 
 const lengthBytes = 4
 
+func newGraph(dir string) (*graph, error) {
+	keys, err := temporaryFile(dir)
+	return &graph{keys: keys, nodes: newDiskMap(dir), facts: newDiskMap(dir)}, err
+}
+
 func (g *graph) get(property byte, n int64) int64  { return g.facts.get(numberKey(property, n)) }
 func (g *graph) set(property byte, n, value int64) { g.facts.set(numberKey(property, n), value) }
 func (g *graph) failure() error                    { return cmp.Or(g.err, g.nodes.err, g.facts.err) }
@@ -157,10 +162,15 @@ func (g *graph) close() {
 }
 
 func (g *graph) addNode(key Tuple) error {
-	g.nodes.set(key, g.size+lengthBytes)
+	g.nodes.set(key, g.store(key))
+	return g.err
+}
+
+// store adds a node that cannot be found by its key.
+func (g *graph) store(key Tuple) (node int64) {
 	n, err := g.keys.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(key))), key...))
-	g.size += int64(n)
-	return err
+	node, g.size, g.err = g.size+lengthBytes, g.size+int64(n), cmp.Or(g.err, err)
+	return node
 }
 
 func (g *graph) key(node int64) Tuple {
@@ -181,13 +191,17 @@ func (g *graph) addEdge(childKey, parentKey Tuple) error {
 	if child := g.nodes.get(childKey); child == 0 {
 		g.set(nodeState, parent, referenced)
 	} else {
-		g.edges++
-		g.set(childCount, parent, g.get(childCount, parent)+1)
-		g.set(edgeParent, g.edges, parent)
-		g.set(nextEdge, g.edges, g.get(firstEdge, child))
-		g.set(firstEdge, child, g.edges)
+		g.link(child, parent)
 	}
 	return g.failure()
+}
+
+func (g *graph) link(child, parent int64) {
+	g.edges++
+	g.set(childCount, parent, g.get(childCount, parent)+1)
+	g.set(edgeParent, g.edges, parent)
+	g.set(nextEdge, g.edges, g.get(firstEdge, child))
+	g.set(firstEdge, child, g.edges)
 }
 
 // climb calls visit with every node, and with the parents of those for which it returns true.

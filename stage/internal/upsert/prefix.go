@@ -158,6 +158,7 @@ func (s *Sink) tableShows(ctx context.Context, handles []runstate.Handle, rows, 
 	if err != nil || rows == 0 {
 		return false, err
 	}
+	defer release(table)
 	last, intact := s.newNetter(), true
 	defer last.close()
 	err = s.readFirst(ctx, handles, horizon, func(seq int64, record []byte) error {

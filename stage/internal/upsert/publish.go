@@ -39,6 +39,7 @@ func (s *Sink) PublishAll(ctx context.Context, handles []runstate.Handle) error 
 		return s.guarded(ctx, func() error {
 			p := publisher{sink: s, receipt: r, batch: &buffer{}, spare: &buffer{}}
 			err := p.publish(ctx, handles)
+			defer release(p.table)
 			return cmp.Or(p.applying.Wait(), err)
 		})
 	})

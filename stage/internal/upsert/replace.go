@@ -95,18 +95,25 @@ func (s *Sink) replace(ctx context.Context, r receipt, handles []runstate.Handle
 	if len(r.Fenced) > 0 || len(handles) != len(r.files) {
 		return fmt.Errorf("%w: some of the run's rows were declared lost, so it cannot replace any", stage.ErrRejected)
 	}
-	newer, covers, err := s.overtaker(ctx, r.run, r.Base/1_000_000)
-	switch {
-	case err != nil:
+	if dropped, err := s.yieldToNewer(ctx, &r, r.Base/1_000_000); err != nil {
 		return err
-	case covers:
-		r.File, r.Replaced = len(r.files), &replaced{Scope: s.cfg.ReplaceWhere, Dropped: true}
+	} else if dropped {
 		return s.swap(ctx, r.advance())
-	case newer != "":
-		return fmt.Errorf("%w: the newer run %s has written to the table since this replace was interrupted, and its rows might be deleted%.0w", stage.ErrRejected, newer, stage.ErrSuperseded)
 	}
 	defer s.heartbeat(ctx, r.run)()
 	return s.guarded(ctx, func() error { return s.replaceRows(ctx, r, handles) })
+}
+
+// yieldToNewer completes the receipt of a decided replace if a newer one covers it, and fails if it
+// might delete other newer rows. See overtaker for since.
+func (s *Sink) yieldToNewer(ctx context.Context, r *receipt, since int64) (dropped bool, _ error) {
+	newer, covers, err := s.overtaker(ctx, r.run, since)
+	if covers {
+		r.File, r.Replaced = len(r.files), &replaced{Scope: s.cfg.ReplaceWhere, Dropped: true}
+	} else if newer != "" {
+		err = fmt.Errorf("%w: the newer run %s has written to the table since this replace was interrupted, and its rows might be deleted%.0w", stage.ErrRejected, newer, stage.ErrSuperseded)
+	}
+	return covers, err
 }
 
 // replaceRows writes the receipt first, which makes other publishers of the run wait.
@@ -128,8 +135,7 @@ func (s *Sink) replaceRows(ctx context.Context, r receipt, handles []runstate.Ha
 	if err != nil {
 		return err
 	}
-	a := applier{Traits: table.Traits(), table: table, tx: tx}
-	if err := s.readInOrder(ctx, handles, func(ops []Op) error { return a.apply(ctx, ops) }); err != nil {
+	if err := s.insertAll(ctx, table, tx, handles); err != nil {
 		return err
 	}
 	r.File, r.Upserts, r.Replaced = len(r.files), totalRows(r.files), &replaced{Scope: s.cfg.ReplaceWhere, Removed: removed}
@@ -139,27 +145,37 @@ func (s *Sink) replaceRows(ctx context.Context, r receipt, handles []runstate.Ha
 	return tx.Commit(ctx, r.files)
 }
 
-// readInOrder visits every row of the handles, in non-empty batches.
-func (s *Sink) readInOrder(ctx context.Context, handles []runstate.Handle, visit func([]Op) error) error {
-	var b buffer
-	var seq int64
-	for _, h := range handles {
-		err := s.read(ctx, h, 0, func(record []byte) error {
-			op := decodeOp(record)
-			seq++
-			op.Seq = seq
-			if b.add(op); !s.full(&b) {
-				return nil
-			}
-			defer b.reset()
-			return visit(b.ops)
-		})
-		if err != nil {
-			return err
+// opSource visits operations, which are valid only during the visit.
+type opSource func(visit func(Op) error) error
+
+// rowsOf returns every row of the handles, in source order.
+func (s *Sink) rowsOf(ctx context.Context, handles []runstate.Handle) opSource {
+	return func(visit func(Op) error) (err error) {
+		var seq int64
+		for i := 0; i < len(handles) && err == nil; i++ {
+			err = s.read(ctx, handles[i], 0, func(record []byte) error {
+				op := decodeOp(record)
+				seq++
+				op.Seq = seq
+				return visit(op)
+			})
 		}
+		return err
 	}
-	if len(b.ops) == 0 {
-		return nil
+}
+
+// inBatches visits rows in non-empty batches.
+func (s *Sink) inBatches(rows opSource, visit func([]Op) error) error {
+	var b buffer
+	err := rows(func(op Op) error {
+		if b.add(op); !s.full(&b) {
+			return nil
+		}
+		defer b.reset()
+		return visit(b.ops)
+	})
+	if err != nil || len(b.ops) == 0 {
+		return err
 	}
 	return visit(b.ops)
 }

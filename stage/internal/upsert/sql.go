@@ -63,6 +63,9 @@ type Traits struct {
 	// Sequential means that Fastest accepts equal keys and applies them in order.
 	Sequential bool
 
+	// SelfReferences is set if rows should be sorted so that each follows the one that it refers to.
+	SelfReferences []SelfReference
+
 	SelfReferencing bool
 	Ordered         bool    // through a foreign key's action, netting or reordering could change the result
 	RowByRow        bool    // so could writing several rows in one statement

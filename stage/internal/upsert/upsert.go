@@ -68,6 +68,15 @@ type Table interface {
 	ExactKeys() bool
 }
 
+// Releaser is a Table that holds resources, such as prepared statements, until it is released.
+type Releaser interface{ Release() }
+
+func release(table Table) {
+	if r, ok := table.(Releaser); ok {
+		r.Release()
+	}
+}
+
 // Batch is one step of a run.
 type Batch struct {
 	// Ops is in source order, may be empty and changes no key. Unless rows are appended, a key has at

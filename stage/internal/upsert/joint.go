@@ -1,0 +1,178 @@
+package upsert
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// The appended and replaced tables of a table set are loaded in one transaction, which also inserts
+// their receipts. It takes no claims. Instead it updates the claim record of each replaced table, and
+// that row's lock keeps other runs out until the transaction ends.
+
+// Member is the part of a Sink that a table of a joint load exposes.
+type Member interface {
+	stage.Sink
+	stage.Stager
+	stage.RowRestager
+	stage.SchemaChecker
+	stage.Replacer
+	stage.RowComparer
+	stage.Sweeper
+	stage.Lister
+	stage.MarkLister
+	stage.ManifestLister
+	features.Screener
+	features.NoteReplacer
+}
+
+// Load is one table's part of a joint load. Its store must accept a nil Swap.Old in a transaction.
+type Load struct {
+	Sink    *Sink
+	Handles []runstate.Handle
+}
+
+// Committed reports whether the table has the run's receipt.
+func (l Load) Committed(ctx context.Context) (bool, error) {
+	r, err := l.Sink.receiptOf(ctx, l.Handles[0])
+	return r.stored != nil, err
+}
+
+// JointTx is the transaction of a joint load.
+type JointTx interface {
+	// Records returns a Tx that can only swap the records of a store and clear its table.
+	Records(store Store) Tx
+	// Rows returns a Tx on a table, which is valid until the next call.
+	Rows(table SQLTable) Tx
+	// CheckDeletes returns stage.ErrRefused if clearing these stores would affect the rows of others.
+	CheckDeletes(ctx context.Context, cleared []Store) error
+}
+
+// TableError is an error at one table of a joint load.
+type TableError struct {
+	Table string
+	Err   error
+}
+
+func (e *TableError) Error() string { return fmt.Sprintf("table %s: %v", e.Table, e.Err) }
+
+func (e *TableError) Unwrap() error { return e.Err }
+
+// jointTable is a Load and its uncommitted receipt.
+type jointTable struct {
+	Load
+	receipt
+}
+
+// LoadJointly writes tables that are not Committed, given parents first, and leaves the transaction
+// open. After ErrConflict, the caller rolls back and starts over. Before the decision, a newer
+// replace makes it return stage.ErrSuperseded; after it, that table keeps the newer rows.
+func LoadJointly(ctx context.Context, tx JointTx, loads []Load, decided bool) error {
+	var tables []*jointTable
+	for _, load := range loads {
+		tables = append(tables, &jointTable{Load: load})
+	}
+	// Runs lock their tables in one order, so they cannot deadlock.
+	byIdentity := slices.SortedFunc(slices.Values(tables), func(a, b *jointTable) int { return cmp.Compare(a.Sink.Identity(), b.Sink.Identity()) })
+	if err := eachTable(byIdentity, func(t *jointTable) error { return t.lock(ctx, tx.Records(t.Sink.store), decided) }); err != nil {
+		return err
+	}
+	tables = slices.DeleteFunc(tables, func(t *jointTable) bool { return t.File == len(t.files) })
+	var replaced []*jointTable
+	var stores []Store
+	for _, t := range slices.Backward(tables) {
+		if t.Sink.replaces() {
+			replaced, stores = append(replaced, t), append(stores, t.Sink.store)
+		}
+	}
+	if err := tx.CheckDeletes(ctx, stores); err != nil {
+		return err
+	}
+	if err := eachTable(replaced, func(t *jointTable) error { return t.clear(ctx, tx.Records(t.Sink.store)) }); err != nil {
+		return err
+	}
+	return eachTable(tables, func(t *jointTable) error {
+		return t.Sink.guarded(ctx, func() error { return t.load(ctx, tx) })
+	})
+}
+
+func eachTable(tables []*jointTable, do func(*jointTable) error) error {
+	for _, t := range tables {
+		if err := do(t); err != nil {
+			return &TableError{t.Sink.cfg.Table, err}
+		}
+	}
+	return nil
+}
+
+// lock inserts the table's receipt, which makes other processes that load the same run wait.
+func (t *jointTable) lock(ctx context.Context, tx Tx, decided bool) (err error) {
+	if t.run, _, err = t.Sink.decode(t.Handles[0]); err != nil {
+		return err
+	}
+	for _, h := range t.Handles {
+		t.files = append(t.files, fileOf(h))
+	}
+	t.Base = t.Sink.cfg.Now().UnixMicro()
+	if err := tx.Swap(ctx, t.advance()); err != nil {
+		return err
+	}
+	if err := tx.Swap(ctx, Swap{Name: filesRecord(t.run), New: marshal(t.files)}); errors.Is(err, ErrConflict) {
+		return fmt.Errorf("%w: the metadata record %s is missing; restore it", stage.ErrRejected, receiptRecord(t.run))
+	} else if err != nil || !t.Sink.replaces() {
+		return err
+	}
+	return t.takeTurn(ctx, tx, decided)
+}
+
+// takeTurn orders a replace among the table's other runs.
+func (t *jointTable) takeTurn(ctx context.Context, tx Tx, decided bool) error {
+	var c claim
+	old, err := t.Sink.load(ctx, ClaimRecord, &c)
+	if err != nil {
+		return err
+	}
+	if c.Holder.Run != "" {
+		return fmt.Errorf("%w: run %s has not finished its changes; wait for it, or rerun its job if it has died", stage.ErrBusy, c.Holder.Run)
+	}
+	c.Version++
+	c.record(claimant{Run: t.run, Export: t.run}, t.Base+totalRows(t.files)+1, true)
+	if err := tx.Swap(ctx, Swap{ClaimRecord, old, marshal(c)}); err != nil {
+		return err
+	}
+	if !decided {
+		return t.Sink.checkReplace(ctx, t.run)
+	}
+	if dropped, err := t.Sink.yieldToNewer(ctx, &t.receipt, 0); !dropped {
+		return err
+	}
+	return tx.Swap(ctx, t.advance())
+}
+
+func (t *jointTable) clear(ctx context.Context, tx Tx) (err error) {
+	t.Replaced = &replaced{Scope: t.Sink.cfg.ReplaceWhere}
+	t.Replaced.Removed, err = tx.(Clearer).Clear(ctx)
+	return err
+}
+
+func (t *jointTable) load(ctx context.Context, joint JointTx) error {
+	if t.Upserts = totalRows(t.files); t.Upserts > 0 {
+		opened, err := t.Sink.table(ctx, t.Handles)
+		if err != nil {
+			return err
+		}
+		defer release(opened)
+		table := opened.(SQLTable)
+		if err := t.Sink.insertAll(ctx, table, joint.Rows(table), t.Handles); err != nil {
+			return err
+		}
+	}
+	t.File = len(t.files)
+	return joint.Records(t.Sink.store).Swap(ctx, t.advance())
+}

@@ -1,0 +1,102 @@
+package upsert
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// SelfReference is a foreign key from a table to itself that the server checks after each row. Its
+// columns are positions in an operation's key followed by its values.
+type SelfReference struct{ Columns, Referenced []int }
+
+// insertAll inserts the handles' rows in source order or, if a row precedes the one that it refers to,
+// parents first.
+func (s *Sink) insertAll(ctx context.Context, table SQLTable, tx Tx, handles []runstate.Handle) error {
+	a := applier{Traits: table.Traits(), table: table, tx: tx}
+	insert := func(rows opSource) error {
+		return s.inBatches(rows, func(ops []Op) error { return a.apply(ctx, ops) })
+	}
+	rows := s.rowsOf(ctx, handles)
+	if len(a.SelfReferences) == 0 {
+		return insert(rows)
+	}
+	if err := a.try(ctx, "source_order", func() error { return insert(rows) }); !errors.Is(err, stage.ErrRejected) {
+		return err
+	}
+	return insert(parentsFirst(s.cfg.Place.Spool, a.SelfReferences, rows))
+}
+
+// parentsFirst sorts rows in bounded memory, with temporary files in dir. It compares values by their
+// encoding. Rows on a cycle come last.
+func parentsFirst(dir string, references []SelfReference, rows opSource) opSource {
+	return func(visit func(Op) error) error {
+		g, err := newGraph(dir)
+		if err != nil {
+			return err
+		}
+		defer g.close()
+		err = rows(func(op Op) error {
+			node := g.store(Tuple(nil).Append(binary.AppendVarint(nil, op.Seq), op.Key, op.Values))
+			g.nodes.set(numberKey(0, op.Seq), node)
+			for i, r := range references {
+				if value := op.project(i, r.Referenced); value != nil {
+					g.nodes.set(value, node)
+				}
+			}
+			return g.failure()
+		})
+		if err != nil {
+			return err
+		}
+		err = rows(func(op Op) error {
+			for i, r := range references {
+				if node, parent := g.nodes.get(numberKey(0, op.Seq)), g.nodes.get(op.project(i, r.Columns)); parent != 0 && parent != node {
+					g.link(parent, node) // reversed, because peel starts with the children
+				}
+			}
+			return g.failure()
+		})
+		if err != nil {
+			return err
+		}
+		_, err = g.peel(func(row Tuple) error {
+			seq, _ := binary.Varint(row.Field(0))
+			return visit(Op{Seq: seq, Key: row.Field(1), Values: row.Field(2)})
+		})
+		return err
+	}
+}
+
+// project returns the number of a reference and some of the fields, or nil if one of them is NULL.
+func (op Op) project(reference int, positions []int) Tuple {
+	fields, projected := Tuple(slices.Concat(op.Key, op.Values)), Tuple(numberKey(1, int64(reference)))
+	for _, position := range positions {
+		value := fields.Field(position)
+		if value == nil {
+			return nil
+		}
+		projected = projected.Append(value)
+	}
+	return projected
+}
+
+// writeParentsFirst writes a batch's last operations, with the upserts sorted by their references.
+func (a *applier) writeParentsFirst(ctx context.Context, ops []Op) error {
+	deletes, upserts := Split(netted(nil, a.splitMoves(ops), false))
+	var sorted []Op
+	err := parentsFirst("", a.SelfReferences, func(visit func(Op) error) (err error) {
+		for i := 0; i < len(upserts) && err == nil; i++ {
+			err = visit(upserts[i])
+		}
+		return err
+	})(func(op Op) error { sorted = append(sorted, op); return nil })
+	if err != nil {
+		return err
+	}
+	return a.writeAll(ctx, [][]Op{deletes, sorted}, Merged)
+}

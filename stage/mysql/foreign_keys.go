@@ -1,0 +1,155 @@
+package mysql
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+// foreignKey is a constraint that the user can see. Its Child and Parent are catalog names.
+type foreignKey struct {
+	upsert.ForeignKey
+	database, table, name string // of the child and the constraint, unquoted
+}
+
+func (fk foreignKey) String() string { return quoteName(fk.name) + " of " + fk.Child }
+
+// qualify returns a table's catalog name, which is the same for all its spellings.
+func (p *pool) qualify(database, table string) string {
+	name := quoteName(database) + "." + quoteName(table)
+	if p.foldsNames {
+		return strings.ToLower(name)
+	}
+	return name
+}
+
+func (s *store) catalogName() string { return s.qualify(s.database, s.bareName) }
+
+// readForeignKeys returns those that meet a condition on key_column_usage with one parameter.
+func (p *pool) readForeignKeys(ctx context.Context, condition, database string) (keys []foreignKey, err error) {
+	rows, err := p.query(ctx, `SELECT table_schema, table_name, constraint_name, referenced_table_schema, referenced_table_name,
+			column_name, referenced_column_name, ordinal_position
+		FROM information_schema.key_column_usage WHERE `+condition+` ORDER BY CAST(table_schema AS binary), CAST(table_name AS binary), 3, 8`, database)
+	actions := map[string]upsert.Action{"CASCADE": upsert.Cascade, "SET NULL": upsert.Overwrite, "SET DEFAULT": upsert.Overwrite}
+	byName := map[[3]string][]string{}
+	for i, row := range rows {
+		if i == 0 || row[0] != rows[i-1][0] {
+			rules, err := p.query(ctx, `SELECT constraint_schema, table_name, constraint_name, delete_rule, update_rule
+				FROM information_schema.referential_constraints WHERE constraint_schema = ?`, row[0])
+			if err != nil {
+				return nil, err
+			}
+			for _, rule := range rules {
+				byName[[3]string(rule)] = rule[3:]
+			}
+		}
+		if row[7] == "1" || keys == nil {
+			rule := append(byName[[3]string(row)], "CASCADE", "CASCADE") // assume the worst if it is hidden
+			keys = append(keys, foreignKey{upsert.ForeignKey{Child: p.qualify(row[0], row[1]), Parent: p.qualify(row[3], row[4]),
+				OnDelete: actions[rule[0]], OnUpdate: actions[rule[1]]}, row[0], row[1], row[2]})
+		}
+		fk := &keys[len(keys)-1]
+		fk.Columns, fk.Referenced = append(fk.Columns, quoteName(row[5])), append(fk.Referenced, quoteName(row[6]))
+	}
+	return keys, err
+}
+
+// catalog caches the foreign keys for a table set, because reading them opens every table of the server.
+type catalog struct {
+	mu       sync.Mutex
+	byParent map[string]map[string][]foreignKey // by the parent's database, and then its catalog name
+}
+
+func (c *catalog) forget() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.byParent = nil
+}
+
+// referencesTo returns the foreign keys that refer to a table, given its database and catalog name.
+func (p *pool) referencesTo(ctx context.Context, database, name string) ([]foreignKey, error) {
+	c := &p.catalog
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byParent == nil {
+		c.byParent = map[string]map[string][]foreignKey{}
+	}
+	if c.byParent[database] == nil {
+		keys, err := p.readForeignKeys(ctx, "referenced_table_schema = ?", database)
+		if err != nil {
+			return nil, err
+		}
+		c.byParent[database] = map[string][]foreignKey{}
+		for _, fk := range keys {
+			c.byParent[database][fk.Parent] = append(c.byParent[database][fk.Parent], fk)
+		}
+	}
+	return c.byParent[database][name], nil
+}
+
+// ownReferences returns the foreign keys from a member of a table set to itself.
+func (s *store) ownReferences(ctx context.Context) ([]foreignKey, error) {
+	if s.role != setMember {
+		return nil, nil
+	}
+	keys, err := s.referencesTo(ctx, s.database, s.catalogName())
+	return slices.DeleteFunc(slices.Clone(keys), func(fk foreignKey) bool { return fk.Child != fk.Parent }), err
+}
+
+// selfReferences returns the ownReferences whose columns are all written.
+func (t *table) selfReferences(ctx context.Context) (references []upsert.SelfReference, _ error) {
+	keys, err := t.ownReferences(ctx)
+	written := slices.Concat(t.key, t.values)
+	positions := func(names []string) (all []int) {
+		for _, name := range names {
+			all = append(all, slices.IndexFunc(written, func(c *column) bool { return strings.EqualFold(quoteName(c.name), name) }))
+		}
+		return all
+	}
+	for _, fk := range keys {
+		if r := (upsert.SelfReference{Columns: positions(fk.Columns), Referenced: positions(fk.Referenced)}); !slices.Contains(slices.Concat(r.Columns, r.Referenced), -1) {
+			references = append(references, r)
+		}
+	}
+	return references, err
+}
+
+// foreignKeys returns at least the visible ones that can affect an upsert of the table.
+func (t *table) foreignKeys(ctx context.Context) (keys []upsert.ForeignKey, err error) {
+	read := t.databaseKeys
+	if t.role == setMember {
+		read = t.descendantKeys
+	}
+	found, err := read(ctx)
+	for _, fk := range found {
+		keys = append(keys, fk.ForeignKey)
+	}
+	return keys, err
+}
+
+// databaseKeys returns the foreign keys within the table's database, unless none can matter.
+func (t *table) databaseKeys(ctx context.Context) ([]foreignKey, error) {
+	// Reading those of every table is slow. A cycle needs a foreign key here, and a reference to a value needs an index.
+	own, err := t.query(ctx, "SELECT count(DISTINCT constraint_name) FROM information_schema.key_column_usage WHERE table_schema = ? AND table_name = ?", t.database, t.bareName)
+	if err != nil || integer(own[0][0]) <= 1 && t.ExactKeys() {
+		return nil, err
+	}
+	return t.readForeignKeys(ctx, "table_schema = ? AND referenced_table_schema = table_schema", t.database)
+}
+
+// descendantKeys returns the foreign keys that lead to the table, directly or not.
+func (t *table) descendantKeys(ctx context.Context) ([]foreignKey, error) {
+	keys, err := t.referencesTo(ctx, t.database, t.catalogName())
+	keys, seen := slices.Clone(keys), map[string]bool{t.catalogName(): true}
+	for i := 0; i < len(keys) && err == nil; i++ {
+		if fk := keys[i]; !seen[fk.Child] {
+			var more []foreignKey
+			more, err = t.referencesTo(ctx, fk.database, fk.Child)
+			keys, seen[fk.Child] = append(keys, more...), true
+		}
+	}
+	return keys, err
+}

@@ -1,0 +1,91 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"sync"
+
+	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+// jointTx implements upsert.JointTx. It does not use sql.Tx, which would keep the prepared statements
+// of every table until its end.
+type jointTx struct {
+	pool    *pool
+	conn    *sql.Conn
+	reading sync.Mutex // held while a result may be open, which a ping would corrupt
+	stop    func()
+	pings   sync.WaitGroup
+}
+
+func (p *pool) beginJoint(ctx context.Context) (*jointTx, error) {
+	request, cancel := p.deadline(ctx)
+	defer cancel()
+	conn, err := p.db.Conn(request)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := conn.ExecContext(request, "START TRANSACTION"); err != nil {
+		discard(conn)
+		return nil, err
+	}
+	x := &jointTx{pool: p, conn: conn}
+	alive, stop := context.WithCancel(context.WithoutCancel(ctx))
+	x.stop = stop
+	x.pings.Go(func() { x.keepAlive(alive) })
+	return x, nil
+}
+
+// keepAlive lets the transaction wait for the decision and the upserts, unless the process stalls.
+func (x *jointTx) keepAlive(ctx context.Context) {
+	for retry.Sleep(ctx, x.pool.key.idleLimit()/3) == nil {
+		x.reading.Lock()
+		request, cancel := x.pool.deadline(context.WithoutCancel(ctx)) // cancelling it would close the connection
+		_ = x.conn.PingContext(request)                                // the next statement reports a lost one
+		cancel()
+		x.reading.Unlock()
+	}
+}
+
+// end executes COMMIT or ROLLBACK, and gives up the connection.
+func (x *jointTx) end(ctx context.Context, statement string) error {
+	x.stop()
+	x.pings.Wait()
+	ctx, cancel := x.pool.deadline(ctx)
+	defer cancel()
+	if _, err := x.conn.ExecContext(ctx, statement); err != nil {
+		discard(x.conn)
+		return err
+	}
+	return x.conn.Close()
+}
+
+func (x *jointTx) Records(s upsert.Store) upsert.Tx {
+	return jointRecords{transaction{table: &table{store: s.(*store)}, tx: x.conn}, &x.reading}
+}
+
+func (x *jointTx) Rows(opened upsert.SQLTable) upsert.Tx {
+	t := opened.(*table)
+	t.preparer = x.conn
+	return transaction{table: t, tx: x.conn}
+}
+
+func (x *jointTx) CheckDeletes(ctx context.Context, cleared []upsert.Store) error {
+	stores := make([]*store, len(cleared))
+	for i, s := range cleared {
+		stores[i] = s.(*store)
+	}
+	return checkDeletes(ctx, stores)
+}
+
+type jointRecords struct {
+	transaction
+	reading *sync.Mutex
+}
+
+func (x jointRecords) Clear(ctx context.Context) (int64, error) {
+	x.reading.Lock()
+	defer x.reading.Unlock()
+	return x.transaction.Clear(ctx)
+}

@@ -1,0 +1,110 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/loadorder"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+func (s status) tableStore() *store { return s.store }
+
+// storesOf returns the stores of a root's members.
+func (r *root) storesOf(tables []stage.Sink) (stores []*store, _ error) {
+	for _, table := range tables {
+		member, ok := features.Of(table).Sink.(interface{ tableStore() *store })
+		if !ok || member.tableStore().key != r.store.key {
+			return nil, stage.Refuse(errors.New("all tables of a MySQL destination must have the same URL, lock_timeout and time_zone"))
+		}
+		stores = append(stores, member.tableStore())
+	}
+	return stores, nil
+}
+
+// Order implements features.JointLoader.
+func (r *root) Order(ctx context.Context, tables []stage.Sink) ([]int, error) {
+	stores, err := r.storesOf(tables)
+	if err != nil {
+		return nil, err
+	}
+	r.store.catalog.forget()
+	var problems []error
+	var replaced []*store
+	numbers := map[string]int{}
+	for i, s := range stores {
+		if other, taken := numbers[s.catalogName()]; taken {
+			problems = append(problems, fmt.Errorf("%s and %s are one table on this server; exclude one of their source tables", stores[other].name, s.name))
+		}
+		if numbers[s.catalogName()] = i; s.Mode == "replace" {
+			replaced = append(replaced, s)
+		}
+	}
+	var references []loadorder.Reference
+	for i, parent := range stores {
+		keys, err := parent.referencesTo(ctx, parent.database, parent.catalogName())
+		if err != nil {
+			return nil, err
+		}
+		for _, fk := range keys {
+			child, exported := numbers[fk.Child]
+			if !exported {
+				continue
+			}
+			references = append(references, loadorder.Reference{Child: child, Parent: i, Name: fk.String()})
+			if mode := stores[child].Mode; (mode == "upsert") != (parent.Mode == "upsert") {
+				problems = append(problems, fmt.Errorf("the foreign key %s (mode %s) refers to %s (mode %s), but upserts are not in the transaction that loads the other tables; upsert both or neither",
+					fk, mode, fk.Parent, parent.Mode))
+			}
+		}
+	}
+	order, cycle := loadorder.Sort(len(stores), references)
+	if cycle != nil {
+		problems = append(problems, fmt.Errorf("the foreign keys %s form a cycle, and MySQL cannot defer them; drop one of them at the destination, or exclude one of the tables",
+			upsert.Join(cycle, ", ", func(_ int, r loadorder.Reference) string { return r.Name })))
+	}
+	err = checkDeletes(ctx, replaced)
+	if err != nil && !errors.Is(err, stage.ErrRefused) {
+		return nil, err
+	}
+	if err := errors.Join(append(problems, err)...); err != nil {
+		return nil, stage.Refuse(err)
+	}
+	return order, nil
+}
+
+// checkDeletes refuses the foreign keys that would prevent clearing the tables, children first, or
+// would change rows that are not replaced.
+func checkDeletes(ctx context.Context, cleared []*store) error {
+	byName := map[string]*store{}
+	for _, s := range cleared {
+		byName[s.catalogName()] = s
+	}
+	var problems []error
+	for _, parent := range cleared {
+		keys, err := parent.referencesTo(ctx, parent.database, parent.catalogName())
+		if err != nil {
+			return err
+		}
+		for _, fk := range keys {
+			child := byName[fk.Child]
+			if child != nil && child.ReplaceWhere == "" {
+				continue
+			}
+			switch rule, err := parent.deleteRule(ctx, fk.database, fk.table, fk.name); {
+			case err != nil:
+				return err
+			case rule != "RESTRICT":
+				problems = append(problems, fmt.Errorf("replacing %s would modify rows that are not replaced, through ON DELETE %s of the foreign key %s; replace all of that table too, or use --mode upsert",
+					fk.Parent, rule, fk))
+			case child == nil && parent.ReplaceWhere == "": // the rows of a scope may be unreferenced
+				problems = append(problems, fmt.Errorf("%s cannot be replaced, because the foreign key %s refers to it and MySQL cannot defer it; replace that table too, or use --mode upsert --delete-missing",
+					fk.Parent, fk))
+			}
+		}
+	}
+	return stage.Refuse(errors.Join(problems...))
+}

@@ -1,0 +1,173 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+const (
+	// maxRequests limits a pool's concurrent statements outside transactions. Transactions have no
+	// limit, because they make such requests and could starve them; a run has at most two.
+	maxRequests = 4
+	linger      = time.Second // of a shared pool after its last store is closed
+)
+
+type poolKey struct {
+	url         string
+	lockTimeout time.Duration
+	timeZone    string
+}
+
+// pool has the connections to a server, and what is known about it.
+type pool struct {
+	db       *sql.DB
+	key      poolKey
+	requests chan struct{}
+	altering sync.Mutex
+	catalog  catalog
+
+	defaultDatabase              string
+	mariaDB, durable, foldsNames bool
+	maxPacket                    int
+
+	owner  *pools // nil if the pool belongs to a single table
+	users  int    // guarded by owner.mu
+	expiry *time.Timer
+}
+
+// pools lets the roots and members of table sets share connections.
+type pools struct {
+	mu   sync.Mutex
+	open map[poolKey]*pool
+}
+
+// acquire returns a shared pool, or a private one if shared is nil.
+func (shared *pools) acquire(ctx context.Context, key poolKey) (*pool, error) {
+	if shared == nil {
+		return openPool(ctx, key)
+	}
+	shared.mu.Lock()
+	defer shared.mu.Unlock()
+	p := shared.open[key]
+	if p == nil {
+		var err error
+		if p, err = openPool(ctx, key); err != nil {
+			return nil, err
+		}
+		p.owner, shared.open[key] = shared, p
+	} else if p.users == 0 {
+		p.expiry.Stop()
+		p.catalog.forget()
+	}
+	p.users++
+	return p, nil
+}
+
+func (p *pool) release() error {
+	if p.owner == nil {
+		return p.db.Close()
+	}
+	p.owner.mu.Lock()
+	defer p.owner.mu.Unlock()
+	if p.users--; p.users == 0 {
+		p.expiry = time.AfterFunc(linger, p.expire)
+	}
+	return nil
+}
+
+func (p *pool) expire() {
+	p.owner.mu.Lock()
+	defer p.owner.mu.Unlock()
+	if p.users == 0 && p.owner.open[p.key] == p {
+		delete(p.owner.open, p.key)
+		_ = p.db.Close() // all its connections are idle
+	}
+}
+
+// idleLimit is the session's wait_timeout, which ends a stalled process's transaction before those
+// that wait for its locks give up.
+func (key poolKey) idleLimit() time.Duration {
+	return max(time.Second, (key.lockTimeout / 2).Truncate(time.Second))
+}
+
+func openPool(ctx context.Context, key poolKey) (*pool, error) {
+	connector, err := dbconn.MySQL(key.url)
+	if err != nil {
+		return nil, stage.Refuse(err)
+	}
+	// The client validates dates, and lets invalid ones pass only from another MySQL table.
+	setUp := fmt.Sprintf(`SET sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION,ALLOW_INVALID_DATES', autocommit = 1, sql_quote_show_create = 1,
+		sql_safe_updates = 0, sql_select_limit = 18446744073709551615, innodb_lock_wait_timeout = %d, lock_wait_timeout = %[1]d, wait_timeout = %d`,
+		max(2, key.lockTimeout/time.Second), key.idleLimit()/time.Second)
+	if zone, _ := parseZone(key.timeZone); zone != nil { // the option has been validated
+		setUp += ", time_zone = '" + key.timeZone + "'"
+	}
+	p := &pool{db: sql.OpenDB(sessions{connector, setUp}), key: key, requests: make(chan struct{}, maxRequests)}
+	p.db.SetConnMaxIdleTime(key.idleLimit() / 2)
+	p.db.SetMaxIdleConns(maxRequests + 2)
+	if err = p.describeServer(ctx); errorNumber(err) == unknownTimeZone {
+		err = stage.Refuse(fmt.Errorf("%w; load the server's time zone tables, or set mysql.time_zone to an offset such as +09:00", err))
+	}
+	if err != nil {
+		return nil, errors.Join(refuse(err), p.db.Close())
+	}
+	return p, nil
+}
+
+func (p *pool) describeServer(ctx context.Context) error {
+	rows, err := p.query(ctx, "SELECT DATABASE(), VERSION(), @@read_only, @@lower_case_table_names, @@innodb_flush_log_at_trx_commit, @@max_allowed_packet")
+	if err != nil {
+		return err
+	}
+	row := rows[0]
+	if row[2] != "0" && row[2] != "OFF" { // a replica's metadata may be out of date
+		return stage.Refuse(errors.New("the server is read-only; connect to the primary"))
+	}
+	p.defaultDatabase, p.mariaDB, p.foldsNames = row[0], strings.Contains(row[1], "MariaDB"), row[3] != "0"
+	p.durable, p.maxPacket = row[4] == "1" || row[4] == "3", min(integer(row[5]), driverPacket)
+	return nil
+}
+
+func (p *pool) deadline(ctx context.Context) (context.Context, func()) {
+	return context.WithTimeout(ctx, requestTimeout+p.key.lockTimeout)
+}
+
+// request is deadline for a statement outside a transaction, once it is that statement's turn.
+func (p *pool) request(ctx context.Context) (context.Context, func()) {
+	select {
+	case p.requests <- struct{}{}:
+		ctx, cancel := p.deadline(ctx)
+		return ctx, func() { cancel(); <-p.requests }
+	case <-ctx.Done():
+		return ctx, func() {}
+	}
+}
+
+// discard closes a connection instead of returning it to its pool.
+func discard(conn *sql.Conn) { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }
+
+// sessions runs a statement on every new connection.
+type sessions struct {
+	driver.Connector
+	setUp string
+}
+
+func (s sessions) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := s.Connector.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := conn.(driver.ExecerContext).ExecContext(ctx, s.setUp, nil); err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return conn, nil
+}

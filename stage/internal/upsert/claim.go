@@ -1,7 +1,6 @@
 package upsert
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -110,21 +109,35 @@ func (s *Sink) Release(ctx context.Context, run runstate.Token) error {
 	})
 }
 
+// Holder implements features.Stepper.
+func (s *Sink) Holder(ctx context.Context) (run runstate.Token, progress string, err error) {
+	holder, progress, err := s.holder(ctx)
+	return holder.Run, progress, err
+}
+
+func (s *Sink) holder(ctx context.Context) (_ claimant, progress string, _ error) {
+	var c claim
+	if _, err := s.load(ctx, ClaimRecord, &c); err != nil || c.Holder.Run == "" {
+		return claimant{}, "", err
+	}
+	receipt, err := s.get(ctx, receiptRecord(c.Holder.Run))
+	return c.Holder, fmt.Sprintf("%s%d", receipt, c.Version), err
+}
+
 // Claimant implements stage.Claimer. The holder's receipt serves as its heartbeat.
 func (s *Sink) Claimant(ctx context.Context, self runstate.Token) (*stage.Transaction, error) {
 	const polls = 30
-	var first []byte
+	var first string
 	for poll := 0; ; poll++ {
-		var c claim
-		if _, err := s.load(ctx, ClaimRecord, &c); err != nil || c.Holder.Run == "" {
+		holder, progress, err := s.holder(ctx)
+		if err != nil || holder.Run == "" {
 			return nil, err
 		}
-		progress, err := s.get(ctx, receiptRecord(c.Holder.Run))
-		if progress = fmt.Append(progress, c.Version); poll == 0 {
+		if poll == 0 {
 			first = progress
 		}
-		if live := c.Holder.Run == self || !bytes.Equal(progress, first); err != nil || live || poll == polls {
-			return &stage.Transaction{ID: ClaimRecord, Run: c.Holder.Run, Owner: []byte(c.Holder.Owner), Dead: !live}, err
+		if live := holder.Run == self || progress != first; live || poll == polls {
+			return &stage.Transaction{ID: ClaimRecord, Run: holder.Run, Owner: []byte(holder.Owner), Dead: !live}, nil
 		}
 		if err := retry.Sleep(ctx, s.cfg.Watch/polls); err != nil {
 			return nil, err

@@ -28,7 +28,6 @@ func (p *publisher) deleteMissing(ctx context.Context, handles []runstate.Handle
 
 // deleteReferenced follows the export's rows, which should have removed the references.
 func (p *publisher) deleteReferenced(ctx context.Context, handles []runstate.Handle) error {
-	p.File, p.Row = len(p.files)-1, p.files[len(p.files)-1].Rows // the run is not complete yet
 	if err := p.flush(ctx); err != nil {
 		return err
 	}
@@ -58,7 +57,8 @@ var errUnreadable = errors.New("the user cannot read a table through which rows 
 func (p *publisher) deleteUnreferenced(ctx context.Context, handles []runstate.Handle) (held Tuple, err error) {
 	remove := func(key Tuple) error { return p.addMissing(ctx, key) }
 	table, ok := p.table.(SQLTable)
-	if !ok || len(table.Traits().Chains) == 0 {
+	inSet := p.until != allSteps || p.mirrors != nil
+	if !ok || len(table.Traits().Chains) == 0 && (!inSet || len(table.Traits().Referrers) == 0) {
 		return nil, p.missingKeys(ctx, handles, remove)
 	}
 	g, err := newGraph(p.sink.cfg.Place.Spool)
@@ -73,6 +73,11 @@ func (p *publisher) deleteUnreferenced(ctx context.Context, handles []runstate.H
 		if err := table.ScanReferences(ctx, chain, g.addEdge); errors.Is(err, stage.ErrRefused) {
 			return nil, errUnreadable
 		} else if err != nil {
+			return nil, err
+		}
+	}
+	if inSet {
+		if err := p.keepReferenced(ctx, table, g); err != nil {
 			return nil, err
 		}
 	}

@@ -12,12 +12,18 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
 // PublishAll implements stage.GroupPublisher.
 func (s *Sink) PublishAll(ctx context.Context, handles []runstate.Handle) error {
+	return s.publishUntil(ctx, handles, allSteps, nil)
+}
+
+// publishUntil applies a run up to a step, and releases the claim if that completes it.
+func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, until step, mirrors []features.TableLoad) error {
 	if len(handles) == 0 {
 		return nil
 	}
@@ -25,9 +31,10 @@ func (s *Sink) PublishAll(ctx context.Context, handles []runstate.Handle) error 
 	if err != nil {
 		return err
 	}
+	complete := true
 	err = untilSwapped(func() error {
 		r, err := s.openReceipt(ctx, run)
-		if err != nil || r.File == len(r.files) {
+		if complete = true; err != nil || r.File == len(r.files) {
 			return err
 		}
 		if r.Suspended {
@@ -37,16 +44,17 @@ func (s *Sink) PublishAll(ctx context.Context, handles []runstate.Handle) error 
 			return s.replace(ctx, r, handles)
 		}
 		return s.guarded(ctx, func() error {
-			p := publisher{sink: s, receipt: r, batch: &buffer{}, spare: &buffer{}}
+			p := publisher{sink: s, receipt: r, batch: &buffer{}, spare: &buffer{}, until: until, mirrors: mirrors}
 			err := p.publish(ctx, handles)
 			defer release(p.table)
+			complete = p.File == len(p.files)
 			return cmp.Or(p.applying.Wait(), err)
 		})
 	})
 	if errors.Is(err, stage.ErrRefused) {
 		err = fmt.Errorf("%w: %v", stage.ErrRejected, err)
 	}
-	if err != nil {
+	if err != nil || !complete {
 		return err
 	}
 	return s.Release(ctx, run)
@@ -65,7 +73,11 @@ func (s *Sink) table(ctx context.Context, handles []runstate.Handle) (Table, err
 		}
 		all = columns
 	}
-	return s.store.Table(ctx, all)
+	table, err := s.store.Table(ctx, all)
+	if sqlTable, ok := table.(SQLTable); ok && err == nil {
+		s.name.Store(new(sqlTable.Traits().Name))
+	}
+	return table, err
 }
 
 // read visits the records of a spool file after the first skip.
@@ -99,6 +111,8 @@ type publisher struct {
 	receipt      // as it will be after the current batch
 	sink         *Sink
 	table        Table
+	until        step
+	mirrors      []features.TableLoad // see features.Stepper
 	handles      map[File]runstate.Handle
 	reported     int // File after the previous batch of this process; the first also reports inherited files
 	batch, spare *buffer
@@ -125,15 +139,23 @@ func (p *publisher) publish(ctx context.Context, handles []runstate.Handle) (err
 		}
 	}
 	whole := len(p.Fenced) == 0 && len(handles) == len(p.files)
-	if p.sink.cfg.DeleteMissing && p.File == 0 && p.Row == 0 && whole {
+	if p.sink.cfg.DeleteMissing && p.File == 0 && p.Row == 0 && whole && !p.Pruned {
 		if err := p.deleteMissing(ctx, handles); err != nil {
 			return err
 		}
+	}
+	if p.until == deletingUnreferenced {
+		p.Pruned = true
+		return p.flush(ctx)
 	}
 	if err := p.addRows(ctx); err != nil {
 		return err
 	}
 	if p.Postponed && whole {
+		p.File, p.Row = len(p.files)-1, p.files[len(p.files)-1].Rows // the run is not complete yet
+		if p.until == applyingRows {
+			return p.flush(ctx)
+		}
 		if err := p.deleteReferenced(ctx, handles); err != nil {
 			return err
 		}

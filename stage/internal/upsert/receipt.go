@@ -35,6 +35,7 @@ func totalRows(files []File) (rows int64) {
 
 type receipt struct {
 	Postponed bool `json:"postponed,omitempty"` // some missing keys are deleted after the last row
+	Pruned    bool `json:"pruned,omitempty"`    // DeleteUnreferenced has deleted the others
 
 	Version int64    `json:"version"` // makes every value distinct
 	Base    int64    `json:"base"`

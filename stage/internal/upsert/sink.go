@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/features"
@@ -42,6 +43,7 @@ type Sink struct {
 	spool spool.Dir
 	gate  stage.Gate
 	parts sync.Pool
+	name  atomic.Pointer[string] // Traits.Name, once it is known
 
 	mu        sync.Mutex
 	encoding  *encoding

@@ -58,6 +58,7 @@ const (
 
 // Traits says how the rows of a table depend on each other.
 type Traits struct {
+	Name    string // as in a ForeignKey
 	Keyed   bool
 	Version int // the version column's position in Op.Values, from 1; 0 if there is none
 	// Sequential means that Fastest accepts equal keys and applies them in order.
@@ -70,6 +71,8 @@ type Traits struct {
 	Ordered         bool    // through a foreign key's action, netting or reordering could change the result
 	RowByRow        bool    // so could writing several rows in one statement
 	Chains          []Chain // along which a delete removes, or is prevented by, another row of the table
+
+	Referrers []ForeignKey // of other tables to this one
 }
 
 // Action is the effect of a foreign key when the referenced row changes.
@@ -112,6 +115,7 @@ func (c Chain) From() string {
 // TraitsOf examines the foreign keys that lead to a table, directly or not. An upsert may change
 // the columns in values, and the spelling of those in respelled.
 func TraitsOf(table string, values, respelled []string, keys []ForeignKey) (t Traits) {
+	t.Name = table
 	acts := func(fk ForeignKey) bool { return max(fk.OnDelete, fk.OnUpdate) >= Cascade }
 	affects := leadingTo(table, keys, acts)
 	for _, fk := range keys {
@@ -120,6 +124,9 @@ func TraitsOf(table string, values, respelled []string, keys []ForeignKey) (t Tr
 		}
 		refersTo := func(columns []string) bool {
 			return slices.ContainsFunc(fk.Referenced, func(name string) bool { return slices.Contains(columns, name) })
+		}
+		if fk.Child != table {
+			t.Referrers = append(t.Referrers, fk)
 		}
 		t.SelfReferencing = t.SelfReferencing || fk.Child == table
 		t.Ordered = t.Ordered || acts(fk) && (affects[fk.Child] || refersTo(values)) || fk.OnUpdate == Overwrite && refersTo(respelled)

@@ -1,0 +1,103 @@
+package upsert
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// step says how far a publisher goes.
+type step int
+
+const (
+	allSteps step = iota
+	deletingUnreferenced
+	applyingRows
+)
+
+var _ features.Stepper = (*Sink)(nil)
+
+// DeleteUnreferenced implements features.Stepper.
+func (s *Sink) DeleteUnreferenced(ctx context.Context, handles []runstate.Handle) error {
+	if !s.cfg.DeleteMissing {
+		return nil
+	}
+	return s.publishUntil(ctx, handles, deletingUnreferenced, nil)
+}
+
+// ApplyRows implements features.Stepper.
+func (s *Sink) ApplyRows(ctx context.Context, handles []runstate.Handle) error {
+	return s.publishUntil(ctx, handles, applyingRows, nil)
+}
+
+// DeleteRest implements features.Stepper.
+func (s *Sink) DeleteRest(ctx context.Context, handles []runstate.Handle, mirrors []features.TableLoad) error {
+	return s.publishUntil(ctx, handles, allSteps, mirrors)
+}
+
+// catalogName returns Traits.Name of a SQL table.
+func (s *Sink) catalogName(ctx context.Context, handles []runstate.Handle) (string, error) {
+	if name := s.name.Load(); name != nil {
+		return *name, nil
+	}
+	table, err := s.table(ctx, handles)
+	if err != nil {
+		return "", err
+	}
+	defer release(table)
+	return table.(SQLTable).Traits().Name, nil
+}
+
+// keepReferenced marks the missing keys that have to stay because a row of another table refers to them.
+// Before the rows, any reference counts, since a later upsert may change it. After them, the server
+// decides, unless it would change the exported rows of another table.
+func (p *publisher) keepReferenced(ctx context.Context, table SQLTable, g *graph) error {
+	for _, fk := range table.Traits().Referrers {
+		if p.until == allSteps {
+			if mirrored, err := p.isMirror(ctx, fk.Child); err != nil {
+				return err
+			} else if !mirrored || fk.OnDelete < Cascade {
+				continue
+			}
+		}
+		// The chain leads to the other table and back, so it yields the keys that are referred to.
+		back := ForeignKey{Child: fk.Parent, Parent: fk.Child, Columns: fk.Referenced, Referenced: fk.Columns}
+		var kept Tuple
+		err := table.ScanReferences(ctx, Chain{fk, back}, func(_, key Tuple) error {
+			if node := g.nodes.get(key); node != 0 {
+				g.set(nodeState, node, referenced)
+				kept = append(kept[:0], key...)
+			}
+			return g.failure()
+		})
+		switch {
+		case errors.Is(err, stage.ErrRefused):
+			return errUnreadable
+		case err != nil:
+			return err
+		case kept != nil && p.until == allSteps:
+			return fmt.Errorf("%w: the key %s is not in the export, but an exported row of %s refers to it; export that key too, or change the reference", stage.ErrRejected, kept, fk.Child)
+		}
+	}
+	return nil
+}
+
+func (p *publisher) isMirror(ctx context.Context, table string) (bool, error) {
+	var err error
+	found := slices.ContainsFunc(p.mirrors, func(m features.TableLoad) bool {
+		other, ok := features.Of(m.Table).Retractor.(interface {
+			catalogName(context.Context, []runstate.Handle) (string, error)
+		})
+		var name string
+		if ok {
+			name, err = other.catalogName(ctx, m.Handles)
+		}
+		return err != nil || name == table
+	})
+	return found && err == nil, err
+}

@@ -15,8 +15,8 @@ type Stepper interface {
 	// ApplyRows applies the rows. That completes the table, unless it still has missing keys.
 	ApplyRows(ctx context.Context, handles []runstate.Handle) error
 	// DeleteRest deletes those keys and completes the table. It returns stage.ErrRejected rather than
-	// let a foreign key's action change one of mirrors, which hold only exported rows by now.
-	DeleteRest(ctx context.Context, handles []runstate.Handle, mirrors []TableLoad) error
+	// let a foreign key's action change a member with delete_missing, which has only exported rows by now.
+	DeleteRest(ctx context.Context, handles []runstate.Handle, members []TableLoad) error
 
 	// Holder returns at once the run that holds the claim, or "", and a value that changes whenever that
 	// run makes progress at the table.

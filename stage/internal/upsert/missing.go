@@ -57,7 +57,7 @@ var errUnreadable = errors.New("the user cannot read a table through which rows 
 func (p *publisher) deleteUnreferenced(ctx context.Context, handles []runstate.Handle) (held Tuple, err error) {
 	remove := func(key Tuple) error { return p.addMissing(ctx, key) }
 	table, ok := p.table.(SQLTable)
-	inSet := p.until != allSteps || p.mirrors != nil
+	inSet := p.until != allSteps || p.members != nil
 	if !ok || len(table.Traits().Chains) == 0 && (!inSet || len(table.Traits().Referrers) == 0) {
 		return nil, p.missingKeys(ctx, handles, remove)
 	}

@@ -23,7 +23,7 @@ func (s *Sink) PublishAll(ctx context.Context, handles []runstate.Handle) error 
 }
 
 // publishUntil applies a run up to a step, and releases the claim if that completes it.
-func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, until step, mirrors []features.TableLoad) error {
+func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, until step, members []features.TableLoad) error {
 	if len(handles) == 0 {
 		return nil
 	}
@@ -44,7 +44,7 @@ func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, unti
 			return s.replace(ctx, r, handles)
 		}
 		return s.guarded(ctx, func() error {
-			p := publisher{sink: s, receipt: r, batch: &buffer{}, spare: &buffer{}, until: until, mirrors: mirrors}
+			p := publisher{sink: s, receipt: r, batch: &buffer{}, spare: &buffer{}, until: until, members: members}
 			err := p.publish(ctx, handles)
 			defer release(p.table)
 			complete = p.File == len(p.files)
@@ -112,7 +112,7 @@ type publisher struct {
 	sink         *Sink
 	table        Table
 	until        step
-	mirrors      []features.TableLoad // see features.Stepper
+	members      []features.TableLoad // see features.Stepper
 	handles      map[File]runstate.Handle
 	reported     int // File after the previous batch of this process; the first also reports inherited files
 	batch, spare *buffer

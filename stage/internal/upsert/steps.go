@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -36,12 +35,15 @@ func (s *Sink) ApplyRows(ctx context.Context, handles []runstate.Handle) error {
 }
 
 // DeleteRest implements features.Stepper.
-func (s *Sink) DeleteRest(ctx context.Context, handles []runstate.Handle, mirrors []features.TableLoad) error {
-	return s.publishUntil(ctx, handles, allSteps, mirrors)
+func (s *Sink) DeleteRest(ctx context.Context, handles []runstate.Handle, members []features.TableLoad) error {
+	return s.publishUntil(ctx, handles, allSteps, members)
 }
 
-// catalogName returns Traits.Name of a SQL table.
-func (s *Sink) catalogName(ctx context.Context, handles []runstate.Handle) (string, error) {
+// mirrorName returns Traits.Name of a SQL table with delete_missing, and otherwise "".
+func (s *Sink) mirrorName(ctx context.Context, handles []runstate.Handle) (string, error) {
+	if !s.cfg.DeleteMissing || len(handles) == 0 {
+		return "", nil
+	}
 	if name := s.name.Load(); name != nil {
 		return *name, nil
 	}
@@ -59,9 +61,12 @@ func (s *Sink) catalogName(ctx context.Context, handles []runstate.Handle) (stri
 func (p *publisher) keepReferenced(ctx context.Context, table SQLTable, g *graph) error {
 	for _, fk := range table.Traits().Referrers {
 		if p.until == allSteps {
+			if fk.OnDelete < Cascade {
+				continue
+			}
 			if mirrored, err := p.isMirror(ctx, fk.Child); err != nil {
 				return err
-			} else if !mirrored || fk.OnDelete < Cascade {
+			} else if !mirrored {
 				continue
 			}
 		}
@@ -88,16 +93,15 @@ func (p *publisher) keepReferenced(ctx context.Context, table SQLTable, g *graph
 }
 
 func (p *publisher) isMirror(ctx context.Context, table string) (bool, error) {
-	var err error
-	found := slices.ContainsFunc(p.mirrors, func(m features.TableLoad) bool {
-		other, ok := features.Of(m.Table).Retractor.(interface {
-			catalogName(context.Context, []runstate.Handle) (string, error)
-		})
-		var name string
-		if ok {
-			name, err = other.catalogName(ctx, m.Handles)
+	type mirror interface {
+		mirrorName(context.Context, []runstate.Handle) (string, error)
+	}
+	for _, load := range p.members {
+		if other, ok := features.Of(load.Table).Retractor.(mirror); ok {
+			if name, err := other.mirrorName(ctx, load.Handles); err != nil || name == table {
+				return err == nil, err
+			}
 		}
-		return err != nil || name == table
-	})
-	return found && err == nil, err
+	}
+	return false, nil
 }

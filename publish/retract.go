@@ -54,6 +54,15 @@ func series(b *runstate.Begun) string {
 	return fmt.Sprintf("key %q %d", b.MarkKey(), b.Again)
 }
 
+// inherit lets the run skip the rows that a retracted run of its series has written to a table.
+func (s *Settler) inherit(ctx context.Context, table features.Retractor, handles []runstate.Handle) error {
+	skipped, err := table.Inherit(ctx, handles, series(s.state().Begun), s.Repeat)
+	if err == nil && skipped > 0 {
+		s.Log.Warn("skipping the first rows, which the earlier run of this export has written", "rows", skipped, "destination", handles[0].Place)
+	}
+	return err
+}
+
 // Suspend suspends the run at each of its tables.
 func (s *Settler) Suspend(ctx context.Context) error {
 	for _, t := range s.Tables() {
@@ -146,6 +155,9 @@ func (s *Settler) removeMark(ctx context.Context) error {
 // errors, and the other sinks must wait.
 func (s *Settler) publishTables(ctx context.Context, outstanding []runstate.Handle) (held []runstate.Handle, failed map[int]error) {
 	tables := slices.DeleteFunc(slices.Clone(outstanding), func(h runstate.Handle) bool { return !s.atTable(h) })
+	if len(s.state().Begun.Streams) > 0 {
+		return s.publishMembers(ctx, tables)
+	}
 	failed = s.publishGroups(ctx, tables)
 	return slices.DeleteFunc(tables, func(h runstate.Handle) bool {
 		err, tried := failed[h.Sink]

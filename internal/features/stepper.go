@@ -21,6 +21,8 @@ type Stepper interface {
 	// Holder returns at once the run that holds the claim, or "", and a value that changes whenever that
 	// run makes progress at the table.
 	Holder(ctx context.Context) (run runstate.Token, progress string, err error)
+	// Heartbeat shows progress while the holder has other work to do.
+	Heartbeat(ctx context.Context, run runstate.Token) (stop func())
 }
 
 // Stepper returns the sink's Retractor if that is a Stepper, and otherwise nil.

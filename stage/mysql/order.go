@@ -14,28 +14,27 @@ import (
 func (s status) tableStore() *store { return s.store }
 
 // storesOf returns the stores of a root's members.
-func (r *root) storesOf(tables []stage.Sink) (stores []*store, _ error) {
+func storesOf(tables []stage.Sink) (stores []*store, _ error) {
 	for _, table := range tables {
-		member, ok := features.Of(table).Sink.(interface{ tableStore() *store })
-		if !ok || member.tableStore().key != r.store.key {
-			return nil, stage.Refuse(errors.New("all tables of a MySQL destination must have the same URL, lock_timeout and time_zone"))
+		s := features.Of(table).Sink.(interface{ tableStore() *store }).tableStore()
+		if stores = append(stores, s); s.timeZone != stores[0].timeZone { // they share a session
+			return nil, stage.Refuse(fmt.Errorf("%s and %s have different values of mysql.time_zone; set one for all tables", stores[0].name, s.name))
 		}
-		stores = append(stores, member.tableStore())
 	}
 	return stores, nil
 }
 
 // Order implements features.JointLoader.
 func (r *root) Order(ctx context.Context, tables []stage.Sink) ([]int, error) {
-	stores, err := r.storesOf(tables)
+	stores, err := storesOf(tables)
 	if err != nil {
 		return nil, err
 	}
-	r.store.catalog.forget()
 	var problems []error
 	var replaced []*store
 	numbers := map[string]int{}
 	for i, s := range stores {
+		s.catalog.forget()
 		if other, taken := numbers[s.catalogName()]; taken {
 			problems = append(problems, fmt.Errorf("%s and %s are one table on this server; exclude one of their source tables", stores[other].name, s.name))
 		}

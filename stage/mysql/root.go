@@ -90,7 +90,7 @@ func (r *root) load(ctx context.Context, loads []features.TableLoad, decided boo
 		if err != nil || len(sorted) == 0 {
 			return err
 		}
-		if r.loaded, err = r.store.beginJoint(ctx); err != nil {
+		if r.loaded, err = sorted[0].Sink.Store().(*store).beginJoint(ctx); err != nil {
 			return err
 		}
 		if err = upsert.LoadJointly(ctx, r.loaded, sorted, decided); err == nil {

@@ -34,7 +34,7 @@ func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
 	root := at
 	// No table has this To, because the braces in theirs are escaped.
 	root.To = strings.NewReplacer("%7Btable%7D", "{table}", "%7Bschema%7D", "{schema}").Replace(withTable(at.To, database, table))
-	root.Tables, root.Reach, root.Shape = template, only(at.Reach, "lock_timeout"), only(at.Shape, "time_zone")
+	root.Tables, root.Reach, root.Shape = template, only(at.Reach, "lock_timeout"), only(at.Shape, "time_zone") // the key of their pool
 	return root, nil
 }
 

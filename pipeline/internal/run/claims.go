@@ -20,18 +20,23 @@ import (
 // claimTables takes the claim of every table in which the run changes rows. It goes in identity
 // order, so that two runs cannot wait for each other.
 func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) error {
-	rows := make([]int64, len(ar.Sinks))
-	var order []int
+	rows, changed := make([]int64, len(ar.Sinks)), make([]bool, len(ar.Sinks))
 	for h := range ar.State().Kept() {
-		s := ar.Plan.Sinks[h.Sink]
-		if rows[h.Sink] += h.Rows; s.Records != nil && !s.Appends() && !slices.Contains(order, h.Sink) {
-			order = append(order, h.Sink)
-		}
+		rows[h.Sink], changed[h.Sink] = rows[h.Sink]+h.Rows, true
 	}
+	mayBeEmpty := ar.Plan.ManyTables() && !ar.whollyEmpty()
+	var order []int
 	for i, s := range ar.Plan.Sinks {
-		if s.Upserts() && s.Records.DeleteMissing && rows[i] == 0 && !ar.Plan.ManyTables() { // one of many may be empty
+		if s.Upserts() && s.Records.DeleteMissing && rows[i] == 0 && !mayBeEmpty {
+			tables := "the table"
+			if ar.Plan.ManyTables() {
+				tables = "every table"
+			}
 			return ar.abortIfPermanent(ctx, settler, &format.DataError{Offset: format.Unplaced,
-				Reason: "the source has no rows, so delete_missing would empty the table", Advice: "if that is intended, empty it directly"})
+				Reason: "the source has no rows, so delete_missing would empty " + tables, Advice: "if that is intended, empty it directly"})
+		}
+		if changed[i] && s.Records != nil && !s.Appends() && ar.Sinks[i].Claimer != nil {
+			order = append(order, i)
 		}
 	}
 	slices.SortFunc(order, ar.claimOrder)
@@ -45,6 +50,29 @@ func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) err
 		}
 	}
 	return nil
+}
+
+// decide records the commit decision. For many tables, that first loads the appended and replaced ones,
+// during which the run's claims must not look abandoned.
+func (ar *Active) decide(ctx context.Context, settler *publish.Settler) error {
+	stop := func() {}
+	if i := slices.IndexFunc(ar.Sinks, func(s *features.Sink) bool { return s.Stepper() != nil }); i >= 0 && ar.Plan.ManyTables() {
+		stop = ar.Sinks[i].Stepper().Heartbeat(ctx, ar.ID())
+	}
+	err := settler.Decide(ctx)
+	switch stop(); {
+	case err == nil:
+		return nil
+	case !errors.Is(err, stage.ErrSuperseded):
+		return ar.abortIfPermanent(ctx, settler, err)
+	}
+	if winner := settler.Winner(ctx); winner != nil {
+		return ar.abortIfPermanent(ctx, settler, winner)
+	}
+	if failed := ar.abort(ctx, settler, err.Error()); failed != nil {
+		return failed
+	}
+	return outcome.Failf(outcome.NeedsIntervention, "", "%w, so nothing was applied; run it again only if its rows should overwrite the newer ones", err)
 }
 
 func (ar *Active) claimOrder(a, b int) int {
@@ -93,37 +121,6 @@ func (ar *Active) superseded(ctx context.Context, settler *publish.Settler, sink
 		advice += ". If several jobs share the table, add --queue"
 	}
 	return outcome.Failf(outcome.NeedsIntervention, "", "%w, so nothing was applied; %s", cause, advice)
-}
-
-// clearClaim finishes or fences a dead run that holds a sink's claim, or returns the ID of a live
-// one. Mistaking a slow run for dead is safe: its slot decides, and each batch checks the receipt.
-func (runner *Runner) clearClaim(ctx context.Context, b *runstate.Begun, sinks []*features.Sink, sink int) (live runstate.Token, finished []outcome.Result, err error) {
-	claimer := sinks[sink].Claimer
-	if claimer == nil {
-		return "", nil, nil
-	}
-	holder, err := claimer.Claimant(ctx, b.Run)
-	if err != nil || holder == nil {
-		return "", nil, err
-	}
-	if !holder.Dead {
-		return holder.Run, nil, nil
-	}
-	r, err := runner.settleOwner(ctx, *holder, sinks, func(theirs *runstate.Begun) bool { return runner.Sinks.ShareConnections(theirs, b) })
-	switch {
-	case errors.Is(err, publish.ErrSlotElsewhere):
-		return "", nil, outcome.Failf(outcome.NeedsIntervention, "", "run %s has not finished its changes to %s and also has other destinations; rerun its job first", holder.Run, b.Sinks[sink].To)
-	case err != nil:
-		return "", nil, err
-	case r == nil:
-	case errors.Is(r.Err(), ErrSuspended) || r.Outcome == runstate.Aborted:
-		runner.Log.Warn("the table has rejected the rest of an interrupted run; rerun its job", "run", holder.Run)
-	case r.Outcome == "":
-		return "", nil, outcome.Failf(r.Code, r.Next, "run %s must first finish its changes to %s: %v", holder.Run, b.Sinks[sink].To, r.Err())
-	case !r.Already:
-		finished = append(finished, *r)
-	}
-	return "", finished, claimer.Release(ctx, holder.Run)
 }
 
 // changes returns the counts of a run that this process has just completed.

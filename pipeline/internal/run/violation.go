@@ -28,16 +28,20 @@ func (ar *Active) prepareTables(ctx context.Context, settler *publish.Settler, o
 	}
 	tables := settler.Tables()
 	slices.SortFunc(tables, func(a, b publish.Table) int { return ar.claimOrder(a.Sink, b.Sink) })
+	var suspended []publish.Table
 	for _, t := range tables {
 		standing, err := t.Standing(ctx, ar.ID())
 		switch ar.wasSuspended = ar.wasSuspended || standing.WasSuspended; {
 		case err != nil:
+			return err
 		case standing.Retracted:
 			return settler.Retract(ctx, t)
 		case standing.Suspended && opts.Resolve == nil:
-			err = ar.continueAt(ctx, t, opts)
+			suspended = append(suspended, t)
 		}
-		if err != nil {
+	}
+	for _, t := range suspended {
+		if err := ar.continueAt(ctx, t, opts); err != nil {
 			return err
 		}
 	}
@@ -116,8 +120,13 @@ func (ar *Active) suspendAfter(ctx context.Context, settler *publish.Settler, er
 	if standing.Missing > 0 {
 		done += " and the deletion of " + outcome.Count(standing.Missing, "missing key", "missing keys")
 	}
-	return outcome.Failf(outcome.NeedsIntervention, resume, "%w\nThe export stopped after %s at %s. Leave those rows in place; other jobs can write to the table. %s. To skip the rest, run `%s`%.0w",
-		cause, done, ar.Plan.Sinks[t.Sink].To, fix, runner.Command("resolve %s --all --as lost --reason '...'", ar.Export()), ErrSuspended)
+	state, rest := "Leave those rows in place; other jobs can write to the table", "the rest"
+	if ar.Plan.ManyTables() {
+		state = "Other upserted tables may have changed too, and nothing else has been written"
+		rest = "the rest of every upserted table and write everything else"
+	}
+	return outcome.Failf(outcome.NeedsIntervention, resume, "%w\nThe export stopped after %s at %s. %s. %s. To skip %s, run `%s`%.0w",
+		cause, done, ar.Plan.Sinks[t.Sink].To, state, fix, rest, runner.Command("resolve %s --all --as lost --reason '...'", ar.Export()), ErrSuspended)
 }
 
 func (ar *Active) earlierRows() int64 {
@@ -130,9 +139,12 @@ func (ar *Active) earlierRows() int64 {
 // rejectedAt returns a table whose server has rejected the run, and its error.
 func rejectedAt(settler *publish.Settler, err error) (publish.Table, error) {
 	if u, ok := errors.AsType[*publish.Unfinished](err); ok {
+		rejections := slices.DeleteFunc(slices.Clone(u.Problems), func(p publish.Problem) bool {
+			return !errors.Is(p.Err, stage.ErrRejected) || errors.Is(p.Err, publish.ErrHeldBack)
+		})
 		for _, t := range settler.Tables() {
-			for _, p := range u.Problems {
-				if p.Handle.Sink == t.Sink && errors.Is(p.Err, stage.ErrRejected) {
+			for _, p := range rejections {
+				if p.Handle.Sink == t.Sink {
 					return t, p.Err
 				}
 			}
@@ -152,6 +164,9 @@ func (ar *Active) wroteNothing(ctx context.Context, settler *publish.Settler) bo
 
 // locate turns a violation into a data error, with its line if the source is still as it was read.
 func (ar *Active) locate(ctx context.Context, t publish.Table, rejection error) (_ error, intact bool) {
+	if b := ar.State().Begun; ar.Plan.ManyTables() {
+		return rejectedInTable(b.Streams[b.Sinks[t.Sink].Stream-1].Table, ar.Plan.Sinks[t.Sink].To, rejection), false
+	}
 	s := ar.streams()[0]
 	var cfg task.Config
 	var err error
@@ -180,6 +195,18 @@ func (ar *Active) locate(ctx context.Context, t publish.Table, rejection error) 
 		e.Row -= h.Rows
 	}
 	return fmt.Errorf("row %d of the export: %w", ar.earlierRows()+v.Seq, &format.DataError{Offset: format.Unplaced, Reason: v.Error()}), intact
+}
+
+// rejectedInTable is locate for one table of a snapshot, which cannot be read again.
+func rejectedInTable(table, to string, rejection error) error {
+	v, ok := errors.AsType[*stage.Violation](rejection)
+	if !ok {
+		return fmt.Errorf("table %s: destination %s: %w", table, to, rejection)
+	}
+	if v.Seq > 0 {
+		table += fmt.Sprintf(", row %d", v.Seq)
+	}
+	return fmt.Errorf("table %s: %w", table, &format.DataError{Offset: format.Unplaced, Reason: v.Error()})
 }
 
 // Retract takes back a run if it is suspended and wanted agrees, and reports whether it did. It

@@ -100,7 +100,7 @@ func (s *Sink) replace(ctx context.Context, r receipt, handles []runstate.Handle
 	} else if dropped {
 		return s.swap(ctx, r.advance())
 	}
-	defer s.heartbeat(ctx, r.run)()
+	defer s.Heartbeat(ctx, r.run)()
 	return s.guarded(ctx, func() error { return s.replaceRows(ctx, r, handles) })
 }
 
@@ -180,8 +180,8 @@ func (s *Sink) inBatches(rows opSource, visit func([]Op) error) error {
 	return visit(b.ops)
 }
 
-// heartbeat shows Claimant that the run is alive while its receipt is uncommitted.
-func (s *Sink) heartbeat(ctx context.Context, run runstate.Token) (stop func()) {
+// Heartbeat shows Claimant that the run is alive while its receipt does not change.
+func (s *Sink) Heartbeat(ctx context.Context, run runstate.Token) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var beating errgroup.Group
 	beating.Go(func() error {

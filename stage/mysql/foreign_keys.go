@@ -100,34 +100,30 @@ func (s *store) ownReferences(ctx context.Context) ([]foreignKey, error) {
 }
 
 // selfReferences returns the ownReferences whose columns are all written.
-func (t *table) selfReferences(ctx context.Context) (references []upsert.SelfReference, _ error) {
+func (t *table) selfReferences(ctx context.Context) ([]upsert.SelfReference, error) {
 	keys, err := t.ownReferences(ctx)
-	written := slices.Concat(t.key, t.values)
-	positions := func(names []string) (all []int) {
-		for _, name := range names {
-			all = append(all, slices.IndexFunc(written, func(c *column) bool { return strings.EqualFold(quoteName(c.name), name) }))
-		}
-		return all
+	var written []string
+	for _, c := range slices.Concat(t.key, t.values) {
+		written = append(written, quoteName(c.name))
 	}
+	return upsert.SelfReferencesOf(t.catalogName(), written, definitions(keys)), err
+}
+
+func definitions(keys []foreignKey) (all []upsert.ForeignKey) {
 	for _, fk := range keys {
-		if r := (upsert.SelfReference{Columns: positions(fk.Columns), Referenced: positions(fk.Referenced)}); !slices.Contains(slices.Concat(r.Columns, r.Referenced), -1) {
-			references = append(references, r)
-		}
+		all = append(all, fk.ForeignKey)
 	}
-	return references, err
+	return all
 }
 
 // foreignKeys returns at least the visible ones that can affect an upsert of the table.
-func (t *table) foreignKeys(ctx context.Context) (keys []upsert.ForeignKey, err error) {
+func (t *table) foreignKeys(ctx context.Context) ([]upsert.ForeignKey, error) {
 	read := t.databaseKeys
 	if t.role == setMember {
 		read = t.descendantKeys
 	}
 	found, err := read(ctx)
-	for _, fk := range found {
-		keys = append(keys, fk.ForeignKey)
-	}
-	return keys, err
+	return definitions(found), err
 }
 
 // databaseKeys returns the foreign keys within the table's database, unless none can matter.

@@ -85,9 +85,11 @@ func (a *applier) carefully(ctx context.Context, ops []Op) error {
 			return err
 		}
 	}
-	if a.Version == 0 && len(a.SelfReferences) > 0 {
-		if err := a.attempt(ctx, func() error { return a.writeParentsFirst(ctx, ops) }); !errors.Is(err, stage.ErrRejected) {
-			return err
+	// Source order may have failed only because a row precedes the one that it refers to.
+	if len(a.SelfReferences) > 0 && !slices.ContainsFunc(ops, changesKey) && len(netted(nil, ops, false)) == len(ops) {
+		inOrder = func() error { return a.writeParentsFirst(ctx, ops) }
+		if refusal = a.attempt(ctx, inOrder); !errors.Is(refusal, stage.ErrRejected) {
+			return refusal
 		}
 	}
 	if v, ok := errors.AsType[*stage.Violation](refusal); !ok || v.Seq != 0 {

@@ -10,9 +10,28 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// SelfReference is a foreign key from a table to itself that the server checks after each row. Its
-// columns are positions in an operation's key followed by its values.
+// SelfReference is a foreign key from a table to itself. Its columns are
+// positions in an operation's key followed by its values.
 type SelfReference struct{ Columns, Referenced []int }
+
+// SelfReferencesOf returns a table's foreign keys to itself whose columns are all written. Names are quoted.
+func SelfReferencesOf(table string, written []string, keys []ForeignKey) (references []SelfReference) {
+	positions := func(names []string) (all []int) {
+		for _, name := range names {
+			all = append(all, slices.Index(written, name))
+		}
+		return all
+	}
+	for _, fk := range keys {
+		if fk.Child != table || fk.Parent != table {
+			continue
+		}
+		if r := (SelfReference{positions(fk.Columns), positions(fk.Referenced)}); !slices.Contains(slices.Concat(r.Columns, r.Referenced), -1) {
+			references = append(references, r)
+		}
+	}
+	return references
+}
 
 // insertAll inserts the handles' rows in source order or, if a row precedes the one that it refers to,
 // parents first.
@@ -85,9 +104,10 @@ func (op Op) project(reference int, positions []int) Tuple {
 	return projected
 }
 
-// writeParentsFirst writes a batch's last operations, with the upserts sorted by their references.
+// writeParentsFirst writes operations with distinct keys: the deletes, and then the upserts sorted by
+// their references.
 func (a *applier) writeParentsFirst(ctx context.Context, ops []Op) error {
-	deletes, upserts := Split(netted(nil, a.splitMoves(ops), false))
+	deletes, upserts := Split(ops)
 	var sorted []Op
 	err := parentsFirst("", a.SelfReferences, func(visit func(Op) error) (err error) {
 		for i := 0; i < len(upserts) && err == nil; i++ {
@@ -95,8 +115,10 @@ func (a *applier) writeParentsFirst(ctx context.Context, ops []Op) error {
 		}
 		return err
 	})(func(op Op) error { sorted = append(sorted, op); return nil })
-	if err != nil {
-		return err
+	for _, step := range [][]Op{deletes, sorted} {
+		if err == nil && len(step) > 0 {
+			err = a.bisect(ctx, step, a.skipOverwritten(nil)) // one statement may update before it inserts
+		}
 	}
-	return a.writeAll(ctx, [][]Op{deletes, sorted}, Merged)
+	return err
 }

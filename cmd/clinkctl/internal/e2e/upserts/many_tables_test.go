@@ -188,10 +188,18 @@ func TestMySQLManyTablesKilledBeforeCommit(t *testing.T) {
 		m.exits(0, append(job, "--again=1")...)
 		m.assertMirrored()
 	})
+	t.Run("RejectedReplayGivenUp", func(t *testing.T) {
+		m, job := kill(t)
+		m.sql("INSERT INTO audit VALUES (1)")
+		m.exits(0, "resolve", m.Token(), "--all", "--as", "lost", "--reason", "test")
+		m.assert("SELECT id FROM users", "9")
+		m.exits(4, job...).Says("partial")
+	})
 	t.Run("RejectedReplay", func(t *testing.T) {
 		m, job := kill(t)
 		m.sql("INSERT INTO audit VALUES (1)")
 		r := m.exits(4, job...).Says("table audit", "Duplicate entry")
+		m.assert("SELECT id FROM users", "9")
 		m.sql("DELETE FROM audit")
 		m.suggested(0, r, "resume")
 		m.assertMirrored()

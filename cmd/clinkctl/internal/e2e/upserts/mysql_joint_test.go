@@ -32,6 +32,8 @@ type jointRun struct {
 	run     runstate.Token
 	root    *features.Sink
 	loads   []features.TableLoad
+
+	lockTimeout string // of the members
 }
 
 var jointSchema = &columnar.Schema{Columns: []columnar.Column{
@@ -56,7 +58,7 @@ func newJointDatabase(t *testing.T, setUp string) *database {
 }
 
 func (d *database) jointRun(began time.Time) *jointRun {
-	j := &jointRun{database: d, backend: mysqlsink.Backend(rand.Reader)}
+	j := &jointRun{database: d, backend: mysqlsink.Backend(rand.Reader), lockTimeout: "30s"}
 	j.run, _ = runstate.NewToken(began, rand.Reader)
 	at, err := j.backend.TableSets.Root(j.expand(nil), "{table}")
 	assertEqual(d.T, nil, err)
@@ -65,7 +67,7 @@ func (d *database) jointRun(began time.Time) *jointRun {
 }
 
 func (j *jointRun) expand(options map[string]any) stage.Place {
-	all := map[string]any{"table": "x", "lock_timeout": "2s"}
+	all := map[string]any{"table": "x", "lock_timeout": j.lockTimeout}
 	maps.Copy(all, options)
 	at, err := j.backend.Expand(j.to, all, 0)
 	assertEqual(j.T, nil, err)
@@ -143,11 +145,12 @@ func TestMySQLJointCommitSurvivesLostConnection(t *testing.T) {
 }
 
 func TestMySQLJointTransactionOutlastsIdleLimit(t *testing.T) {
-	j := newJointDatabase(t, family).jointRun(time.Now()).addFamily("1")
-	assertEqual(t, nil, j.load())
+	d := newJointDatabase(t, family)
+	j, waiter := d.jointRun(time.Now()), d.jointRun(time.Now())
+	j.lockTimeout, waiter.lockTimeout = "4s", "3s" // the first is idle for longer than half of its own
+	assertEqual(t, nil, j.addFamily("1").load())
 	assertEqual(t, nil, os.RemoveAll(j.Path("spool"))) // so that a replay would fail
-	// This waits for the locks for twice the idle limit.
-	assertError(t, j.jointRun(time.Now()).addFamily("2").load(), stage.ErrBusy, "lock_timeout")
+	assertError(t, waiter.addFamily("2").load(), stage.ErrBusy, "lock_timeout")
 	assertEqual(t, nil, j.commit())
 	j.assert(familyRows, "1|1|1")
 }
@@ -248,6 +251,7 @@ func TestMySQLJointSharesConnections(t *testing.T) {
 		return tcpproxy.Forward
 	})
 	j := d.jointRun(time.Now())
+	modes := []string{"append", "replace", "upsert"}
 	j.loads = make([]features.TableLoad, 60)
 	var opening errgroup.Group
 	opening.SetLimit(8)
@@ -258,12 +262,10 @@ func TestMySQLJointSharesConnections(t *testing.T) {
 		})
 	}
 	assertEqual(t, nil, errors.Join(opening.Wait(), j.load(), j.commit()))
-	if n := connections.Load(); n > 20 { // idle ones are replaced after half a second
+	if n := connections.Load(); n > 10 {
 		t.Errorf("%d connections were opened", n)
 	}
 	d.assert("SELECT * FROM `T.57` UNION ALL SELECT * FROM `T.58` UNION ALL SELECT * FROM `T.59`", "1|2\n1|2")
 	d.assert(`SELECT group_concat(column_key, is_nullable ORDER BY ordinal_position) FROM information_schema.columns
 		WHERE table_schema = database() AND table_name IN ('T.0', 'T.1', 'T.2') GROUP BY table_name ORDER BY table_name`, "YES,YES\nPRINO,NO\nPRINO,NO")
 }
-
-var modes = []string{"append", "replace", "upsert"}

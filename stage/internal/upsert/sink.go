@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/features"
@@ -42,6 +43,7 @@ type Sink struct {
 	spool spool.Dir
 	gate  stage.Gate
 	parts sync.Pool
+	name  atomic.Pointer[string] // Traits.Name, once it is known
 
 	mu        sync.Mutex
 	encoding  *encoding
@@ -98,6 +100,9 @@ func Open(ctx context.Context, cfg Config, store Store, create bool) (*Sink, err
 
 // Identity implements stage.Sink.
 func (s *Sink) Identity() string { return s.cfg.Prefix + hex.EncodeToString(s.id) }
+
+// Store returns the store that the sink was opened with.
+func (s *Sink) Store() Store { return s.store }
 
 // Close implements stage.Sink.
 func (s *Sink) Close() error { return errors.Join(s.gate.Close(), s.store.Close()) }

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/api/googleapi"
 	"google.golang.org/api/iterator"
 
+	"github.com/clinkctl/clinkctl/internal/clientpool"
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
 )
 
@@ -27,6 +28,7 @@ import (
 type bucket struct {
 	settings
 	handle *storage.BucketHandle
+	rules  clientpool.Memo[[]storage.LifecycleRule]
 }
 
 func (b *bucket) object(key string, match blob.Version) *storage.ObjectHandle {

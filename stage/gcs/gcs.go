@@ -98,7 +98,7 @@ func connect(ctx context.Context, s settings, bucketName string) (blob.Bucket, e
 	// to an object.
 	client.SetRetry(storage.WithPolicy(storage.RetryAlways), storage.WithMaxAttempts(s.Retries),
 		storage.WithBackoff(gax.Backoff{Initial: 500 * time.Millisecond, Max: 20 * time.Second, Multiplier: 2}))
-	return &bucket{s, client.Bucket(bucketName).UserProject(s.billingProject)}, nil
+	return &bucket{settings: s, handle: client.Bucket(bucketName).UserProject(s.billingProject)}, nil
 }
 
 // asStored turns off decompressive transcoding, under which GCS ignores ranges and returns more bytes

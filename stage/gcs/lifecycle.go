@@ -20,19 +20,24 @@ import (
 const day = 24 * time.Hour
 
 // Limits finds the lifecycle rules that delete staging objects and marks.
-func (b *bucket) Limits(ctx context.Context, at blob.Address, now time.Time) (l stage.Limits, err error) {
+func (b *bucket) Limits(ctx context.Context, at blob.Address, now time.Time) (l stage.Limits, _ error) {
+	rules, err := b.rules.Get(func() ([]storage.LifecycleRule, error) { return b.readRules(ctx) })
+	l.Hold, l.HoldBy = lifetime(rules, at.Key(blob.StagingPrefix), "", now)
+	l.Expiry, l.ExpiryBy = lifetime(rules, at.Key(stage.Hidden+"/key-"), ".json", now)
+	return l, err
+}
+
+func (b *bucket) readRules(ctx context.Context) ([]storage.LifecycleRule, error) {
 	attrs, err := b.handle.Attrs(ctx)
 	switch err = b.wrap(err, "read the lifecycle rules of", ""); {
 	case errors.Is(err, fs.ErrPermission) && b.Holds != 0:
-		return l, nil
+		return nil, nil
 	case errors.Is(err, fs.ErrPermission):
-		return l, fmt.Errorf("%w: cannot read how long the bucket keeps staged files; allow storage.buckets.get or set the holds option, such as holds: 168h", stage.ErrRefused)
+		return nil, fmt.Errorf("%w: cannot read how long the bucket keeps staged files; allow storage.buckets.get or set the holds option, such as holds: 168h", stage.ErrRefused)
 	case err != nil:
-		return l, err
+		return nil, err
 	}
-	l.Hold, l.HoldBy = lifetime(attrs.Lifecycle.Rules, at.Key(blob.StagingPrefix), "", now)
-	l.Expiry, l.ExpiryBy = lifetime(attrs.Lifecycle.Rules, at.Key(stage.Hidden+"/key-"), ".json", now)
-	return l, nil
+	return attrs.Lifecycle.Rules, nil
 }
 
 // lifetime returns the least age at which a rule may delete a new internal object with the given

@@ -11,6 +11,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/clientpool"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/namenode"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -30,18 +31,19 @@ type Env struct {
 // Backend is HDFS over its native protocol as a backend.
 func Backend(env Env) stage.Backend {
 	env.Random = stage.Locked(env.Random)
+	pool := &clientpool.Pool[*client]{}
 	return stage.Backend{
 		Name: scheme, Scheme: scheme, Options: options.Known(knownOptions(), defaults()), Expand: expand, Memory: memory, Keeps: namenode.NoReplace,
 		Barring: "power loss at the cluster", Instead: "webhdfs://",
 		Open: func(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
-			s, err := open(ctx, env, at, create)
+			s, err := open(ctx, pool, env, at, create)
 			if err != nil {
 				return nil, fmt.Errorf("open destination %s: %w", at.To, err)
 			}
 			return s, nil
 		},
 		Store: func(_ context.Context, at stage.Place) (stage.Store, error) {
-			c, err := connect(env, at)
+			c, err := borrow(pool, env, at)
 			if err != nil {
 				return nil, stage.Refuse(err)
 			}
@@ -50,13 +52,14 @@ func Backend(env Env) stage.Backend {
 	}
 }
 
-func open(ctx context.Context, env Env, at stage.Place, create bool) (stage.Sink, error) {
-	c, err := connect(env, at)
+func open(ctx context.Context, pool *clientpool.Pool[*client], env Env, at stage.Place, create bool) (stage.Sink, error) {
+	c, err := borrow(pool, env, at)
 	if err != nil {
 		return nil, stage.Refuse(err) // nobody was asked yet
 	}
-	return namenode.Open(ctx, namenode.Options{Backend: scheme, At: at.To, As: at.File, Dir: c.at.Path, Client: c,
-		Random: env.Random, Sleep: env.Sleep, Block: c.block, Checksum: c.checksum, Retries: c.retries, Set: at.Set, Passive: at.Passive, Run: at.Run}, create)
+	return namenode.Open(ctx, namenode.Options{Backend: scheme, At: at.To, As: at.File, Dir: c.dir, Client: c,
+		Random: env.Random, Sleep: env.Sleep, Block: c.block, Checksum: c.checksum, Retries: c.retries, Set: at.Set, Passive: at.Passive, Run: at.Run,
+		Member: at.Under != ""}, create)
 }
 
 // buffered is what the library has in packets of an upload, at most.

@@ -133,6 +133,7 @@ type Options struct {
 	Run runstate.Token
 
 	Passive bool // see stage.Place
+	Member  bool // it belongs to a table set, so Probe may not be called
 }
 
 // Sink is an open destination.
@@ -150,7 +151,7 @@ type Sink struct {
 	fresh sync.Map // notes that were put and not read since, by name
 
 	checkedDirs sync.Map               // directories that passed checkTarget
-	warning     atomic.Pointer[string] // set by Probe
+	warning     atomic.Pointer[string] // set by checkTarget
 
 	algorithmMu sync.Mutex
 	algorithm   string // of the server's checksums, once it is known
@@ -171,7 +172,7 @@ var (
 // Open opens a destination. create makes it if it is absent; otherwise an absent one is fs.ErrNotExist.
 func Open(ctx context.Context, o Options, create bool) (stage.Sink, error) {
 	if err := ctx.Err(); err != nil {
-		return nil, err
+		return nil, errors.Join(err, o.Client.Close())
 	}
 	s := &Sink{Options: o, hidden: path.Join(o.Dir, stage.Hidden)}
 	if o.Set {
@@ -180,7 +181,11 @@ func Open(ctx context.Context, o Options, create bool) (stage.Sink, error) {
 	if o.Set && o.Run != "" {
 		s.away = path.Join(s.hidden, wholePrefix+string(o.Run))
 	}
-	if err := s.openID(ctx, create); err != nil {
+	err := s.openID(ctx, create)
+	if err == nil && create && o.Member && !o.Passive { // the root's probe does not cover this directory
+		err = s.explainDenied(s.checkTarget(ctx, "."))
+	}
+	if err != nil {
 		if o.Set && errors.Is(err, fs.ErrNotExist) {
 			if _, taken := (&set{Sink: s}).appeared(ctx, o.Run); taken != nil {
 				err = fmt.Errorf("%w; %w", taken, err)

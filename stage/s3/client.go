@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -25,6 +26,7 @@ import (
 	"github.com/aws/smithy-go/logging"
 	"github.com/aws/smithy-go/middleware"
 
+	"github.com/clinkctl/clinkctl/internal/clientpool"
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
@@ -46,6 +48,12 @@ type client struct {
 	custom  bool // the endpoint is not AWS's own
 	tls     bool
 	buffers *blob.Buffers
+	sending chan struct{} // a semaphore for the parts in flight
+
+	// What is known about the bucket. The sinks that share a client are all in one.
+	lists   atomic.Int32 // how the store lists uploads
+	partCRC atomic.Bool  // the probe showed that the server verifies a part's CRC32
+	rules   clientpool.Memo[bucketRules]
 }
 
 // newClient finds region, endpoint and credentials as the AWS SDK does: environment, profile, web identity, container, the
@@ -72,7 +80,7 @@ func newClient(ctx context.Context, s settings, wrap func(http.RoundTripper) htt
 	if err != nil {
 		return nil, fmt.Errorf("load the AWS configuration: %w", err)
 	}
-	c := &client{settings: s, key: key, creds: cfg.Credentials, buffers: &blob.Buffers{}}
+	c := &client{settings: s, key: key, creds: cfg.Credentials, buffers: &blob.Buffers{}, sending: make(chan struct{}, s.parallel)}
 	c.Client = s3.NewFromConfig(cfg, func(o *s3.Options) { c.configure(o, transport, wrap) })
 	if key != nil && !c.tls {
 		return nil, errors.New("s3 option customer_key: the key would be sent unencrypted; use an https endpoint")

@@ -20,7 +20,7 @@ func (s *sink) Found(ctx context.Context) ([]stage.Found, error) {
 		return nil, err
 	}
 	defer leave()
-	uploads, err := s.uploads(ctx, s.at.key(""))
+	uploads, err := s.ownUploads(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -26,6 +27,24 @@ func (s *sink) lifecycle(ctx context.Context) (rules []types.LifecycleRule, serv
 		return nil, server, err
 	}
 	return out.Rules, server, nil
+}
+
+// bucketRules is a result of lifecycle.
+type bucketRules struct {
+	rules  []types.LifecycleRule
+	server string
+	denied error
+}
+
+// sharedLifecycle is lifecycle with one request for all sinks of a client.
+func (s *sink) sharedLifecycle(ctx context.Context) ([]types.LifecycleRule, string, error) {
+	r, err := s.client.rules.Get(func() (r bucketRules, err error) {
+		if r.rules, r.server, err = s.lifecycle(ctx); isDenied(err) {
+			r.denied, err = err, nil
+		}
+		return r, err
+	})
+	return r.rules, r.server, cmp.Or(err, r.denied)
 }
 
 // shortest returns the shortest nonzero period of the enabled rules, and names its rule.

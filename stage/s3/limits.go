@@ -29,7 +29,7 @@ func (s *sink) Limits(ctx context.Context) (l stage.Limits, err error) {
 	if l.Access, err = s.client.access(ctx); err != nil {
 		return l, err
 	}
-	rules, server, err := s.lifecycle(ctx)
+	rules, server, err := s.sharedLifecycle(ctx)
 	switch {
 	case s.client.holds != 0: // the option stands in for rules that cannot be read
 		l.Hold, l.HoldBy = s.client.holds, "the holds option"

@@ -40,6 +40,15 @@ func (s *sink) uploads(ctx context.Context, prefix string) ([]types.MultipartUpl
 	return all, wrap(err, "list the uploads of %s", s.at)
 }
 
+// ownUploads lists the uploads that can belong to this destination. The root of a table set has only
+// test uploads. Those of a member in a directory such as table=orders would look like its partitions.
+func (s *sink) ownUploads(ctx context.Context) ([]types.MultipartUpload, error) {
+	if s.place.Tables != "" {
+		return s.uploads(ctx, s.at.key(stage.Hidden+"/"))
+	}
+	return s.uploads(ctx, s.at.key(""))
+}
+
 func (s *sink) listUploads(ctx context.Context, prefix string, encoding types.EncodingType) (all []types.MultipartUpload, err error) {
 	c := s.client
 	in := &s3.ListMultipartUploadsInput{Bucket: aws.String(s.at.bucket), Prefix: &prefix, EncodingType: encoding,

@@ -120,11 +120,11 @@ func (s *sink) probePart(w *writer, data []byte) error {
 	wrong.ChecksumCRC32 = crc32Of(data[1:])
 	_, err := c.UploadPart(w.ctx, wrong, c.unsigned, c.once)
 	if isRejected(err) {
-		s.partCRC.Store(true)
+		s.client.partCRC.Store(true)
 		if err := w.put(1, data); !isRejected(err) {
 			return err
 		}
-		s.partCRC.Store(false)
+		s.client.partCRC.Store(false)
 	}
 	return w.put(1, data)
 }
@@ -133,14 +133,14 @@ const verifiesCRC32 = "crc32"
 
 // ProbeResult returns what Probe learned about uploads, for other processes of the same run.
 func (s *sink) ProbeResult() string {
-	if s.partCRC.Load() {
+	if s.client.partCRC.Load() {
 		return verifiesCRC32
 	}
 	return ""
 }
 
 // UseProbeResult applies another process's ProbeResult.
-func (s *sink) UseProbeResult(result string) { s.partCRC.Store(result == verifiesCRC32) }
+func (s *sink) UseProbeResult(result string) { s.client.partCRC.Store(result == verifiesCRC32) }
 
 // listed lists the uploads of a probe's key, of which there is one, and learns from it whether the store lists uploads by prefix.
 func (s *sink) listed(ctx context.Context, key, upload string) ([]types.MultipartUpload, error) {
@@ -149,16 +149,16 @@ func (s *sink) listed(ctx context.Context, key, upload string) ([]types.Multipar
 		return nil, refusePrefix(err)
 	}
 	if slices.ContainsFunc(uploads, func(u types.MultipartUpload) bool { return aws.ToString(u.UploadId) == upload }) {
-		s.lists.Store(listsByPrefix)
+		s.client.lists.Store(listsByPrefix)
 		return uploads, nil
 	}
-	s.lists.Store(listsByKey)
+	s.client.lists.Store(listsByKey)
 	return s.uploads(ctx, key)
 }
 
 // learnLists begins an upload to learn how the store lists them, where no probe has.
 func (s *sink) learnLists(ctx context.Context, run runstate.Token) (err error) {
-	if s.lists.Load() != listsUnknown {
+	if s.client.lists.Load() != listsUnknown {
 		return nil
 	}
 	w := &writer{sink: s, checksum: s.checksum, artifact: runstate.Artifact{Run: run}, key: s.at.key(stage.Hidden + "/" + probePrefix + string(run)), ctx: ctx}

@@ -18,10 +18,12 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/clientpool"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
@@ -41,19 +43,34 @@ type Env struct {
 // Backend is object stores as a backend.
 func Backend(env Env) stage.Backend {
 	env.Random = stage.Locked(env.Random)
+	c := &connector{env: env}
 	return stage.Backend{
 		Name: scheme, Scheme: scheme, Options: options.Known(knownOptions(), defaults()), Expand: expand, Memory: memory,
 		NoSets: "S3 cannot rename a directory atomically",
 		Open: func(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
-			s, err := open(ctx, env, at, create)
+			s, err := c.open(ctx, at, create)
 			if err != nil {
 				return nil, fmt.Errorf("open destination %s: %w", at.To, err)
 			}
 			return s, nil
 		},
-		State: func(ctx context.Context, at stage.Place) (runstate.Objects, error) { return openState(ctx, env, at) },
-		Store: func(ctx context.Context, at stage.Place) (stage.Store, error) { return openStore(ctx, env, at) },
+		State: c.openState,
+		Store: c.openStore,
 	}
+}
+
+type connector struct {
+	env     Env
+	clients clientpool.Pool[*client]
+}
+
+// client returns a client for a place. It stays usable after release.
+func (c *connector) client(ctx context.Context, at stage.Place, set settings) (_ *client, release func() error, _ error) {
+	bucket, _, _ := strings.Cut(strings.TrimPrefix(at.To, scheme+"://"), "/")
+	return c.clients.Get(at, bucket, func() (*client, func() error, error) {
+		client, err := newClient(ctx, set, c.env.Around)
+		return client, nil, stage.Refuse(err) // nobody was asked yet
+	})
 }
 
 // sink is an open destination.
@@ -61,15 +78,13 @@ type sink struct {
 	*blob.Destination
 	env      Env
 	client   *client
+	release  func() error // of client
 	objects  objects
 	place    stage.Place
 	at       address // of its folder
 	id       string
-	checksum checksum      // of what is staged from now on
-	lists    atomic.Int32  // how the store lists uploads
-	sending  chan struct{} // has a place for each part that may be on its way
+	checksum checksum // of what is staged from now on
 
-	partCRC  atomic.Bool // the probe showed that the server verifies a part's CRC32
 	expiring atomic.Bool // a lifecycle rule deletes the ID object
 	renewed  atomic.Bool // this process has renewed it
 
@@ -94,24 +109,26 @@ var (
 	_ stage.Tree       = (*sink)(nil)
 )
 
-func open(ctx context.Context, env Env, at stage.Place, create bool) (*sink, error) {
-	s, err := connect(ctx, env, at)
+func (c *connector) open(ctx context.Context, at stage.Place, create bool) (*sink, error) {
+	s, err := c.connect(ctx, at)
 	if err != nil {
 		return nil, err
 	}
-	if s.id, err = s.History.OpenID(ctx, env.Random, create, at.Passive); errors.Is(err, errNoBucket) && !create {
-		return nil, errors.Join(fs.ErrNotExist, err)
-	} else if err != nil {
-		return nil, err
+	if s.id, err = s.History.OpenID(ctx, c.env.Random, create, at.Passive); errors.Is(err, errNoBucket) && !create {
+		err = errors.Join(fs.ErrNotExist, err)
+	} else if err == nil {
+		err = s.checkBackslash(ctx)
 	}
-	if err := s.checkBackslash(ctx); err != nil {
-		return nil, err
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
 
+func (s *sink) Close() error { return errors.Join(s.Destination.Close(), s.release()) }
+
 // connect makes a sink that knows of no destination yet. Nothing is sent.
-func connect(ctx context.Context, env Env, at stage.Place) (*sink, error) {
+func (c *connector) connect(ctx context.Context, at stage.Place) (*sink, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -123,14 +140,14 @@ func connect(ctx context.Context, env Env, at stage.Place) (*sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := newClient(ctx, set, env.Around)
+	client, release, err := c.client(ctx, at, set)
 	if err != nil {
-		return nil, stage.Refuse(err) // nobody was asked yet
+		return nil, err
 	}
-	if err := checkWritable(c.endpoint, address.bucket); err != nil {
-		return nil, stage.Refuse(err)
+	if err := checkWritable(client.endpoint, address.bucket); err != nil {
+		return nil, errors.Join(stage.Refuse(err), release())
 	}
-	s := &sink{env: env, client: c, objects: objects{c, address.bucket}, place: at, at: address, checksum: c.chosen(), sending: make(chan struct{}, set.parallel), touched: map[string]bool{}, versions: map[string]string{}}
+	s := &sink{env: c.env, client: client, release: release, objects: objects{client, address.bucket}, place: at, at: address, checksum: client.chosen(), touched: map[string]bool{}, versions: map[string]string{}}
 	s.Destination = s.newDestination()
 	return s, nil
 }

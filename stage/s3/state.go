@@ -18,8 +18,8 @@ type state struct {
 
 var _ runstate.RangeLister = state{}
 
-func openState(ctx context.Context, env Env, at stage.Place) (runstate.Objects, error) {
-	s, err := connect(ctx, env, at)
+func (c *connector) openState(ctx context.Context, at stage.Place) (runstate.Objects, error) {
+	s, err := c.connect(ctx, at)
 	if err != nil {
 		return nil, err
 	}

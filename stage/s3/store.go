@@ -10,16 +10,16 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
 )
 
-func openStore(ctx context.Context, env Env, at stage.Place) (stage.Store, error) {
+func (c *connector) openStore(ctx context.Context, at stage.Place) (stage.Store, error) {
 	set, err := settingsOf(at)
 	if err != nil {
 		return nil, err
 	}
-	c, err := newClient(ctx, set, env.Around)
+	client, release, err := c.client(ctx, at, set)
 	if err != nil {
-		return nil, stage.Refuse(err)
+		return nil, err
 	}
-	return newSource(env, c), nil
+	return newSource(c.env, client), release() // a source is never closed
 }
 
 // newSource returns a reader of s3://bucket/key URLs.

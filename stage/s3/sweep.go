@@ -58,17 +58,17 @@ const (
 // uploadsOf lists the open uploads of a run. Some stores list uploads only of an exact key, and say nothing of that: there
 // the keys that this process knows of are asked for one by one.
 func (s *sink) uploadsOf(ctx context.Context, run runstate.Token) ([]types.MultipartUpload, error) {
-	all, err := s.uploads(ctx, s.at.key(""))
+	all, err := s.ownUploads(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if len(all) > 0 {
-		s.lists.Store(listsByPrefix)
+		s.client.lists.Store(listsByPrefix)
 	}
 	if err := s.learnLists(ctx, run); err != nil {
 		return nil, err
 	}
-	if s.lists.Load() == listsByKey {
+	if s.client.lists.Load() == listsByKey {
 		for _, key := range s.keysOf(run) {
 			some, err := s.uploads(ctx, key)
 			if err != nil {

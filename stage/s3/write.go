@@ -177,14 +177,14 @@ func (w *writer) send() error {
 	number, data := w.sent, w.full
 	w.full = nil
 	select {
-	case w.sink.sending <- struct{}{}:
+	case w.sink.client.sending <- struct{}{}:
 	case <-w.ctx.Done():
 		w.sink.client.buffers.Put(data)
 		return context.Cause(w.ctx)
 	}
 	release := w.tail.Keep(data, w.sink.client.buffers)
 	w.group.Go(func() error {
-		defer func() { <-w.sink.sending }()
+		defer func() { <-w.sink.client.sending }()
 		defer release()
 		return w.put(number, data)
 	})

@@ -1,13 +1,14 @@
 package webhdfs
 
 import (
+	"github.com/clinkctl/clinkctl/internal/clientpool"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/namenode"
 )
 
 // openStore opens HDFS to read from it. Paths are webhdfs://host:port/path.
-func openStore(env Env, at stage.Place) (stage.Store, error) {
-	c, err := connect(env, at)
+func openStore(pool *clientpool.Pool[*client], env Env, at stage.Place) (stage.Store, error) {
+	c, err := borrow(pool, env, at)
 	if err != nil {
 		return nil, stage.Refuse(err)
 	}

@@ -70,7 +70,8 @@ type directory struct {
 	env      Env
 	settings Settings
 	naming   Naming
-	bucket   Bucket
+	*client
+	release func() error // of client
 }
 
 var _ runstate.RangeLister = (*directory)(nil)

@@ -22,6 +22,7 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 		if err != nil {
 			return fmt.Errorf("probe %s: %w", s.at, err)
 		}
+		s.renewed.Store(true)
 		s.renewID(ctx)
 		return nil
 	})

@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/clinkctl/clinkctl/internal/clientpool"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -36,12 +37,21 @@ type Service[S any] struct {
 	Check   func(s S) error      // validates combinations of options
 	// Connect creates a client. It sends nothing to the bucket.
 	Connect func(ctx context.Context, s S, bucket string) (Bucket, error)
+
+	clients *clientpool.Pool[*client]
+}
+
+// client is what the sinks of a table set share. It needs no closing.
+type client struct {
+	bucket  Bucket
+	buffers Buffers
+	sending chan struct{} // a semaphore for the parts in flight
 }
 
 // Backend returns the service as a sink, source and state store.
 func (v Service[S]) Backend(env Env) stage.Backend {
 	env.Random = stage.Locked(env.Random)
-	v.Options = append(v.Options, commonOptions(v.Common)...)
+	v.Options, v.clients = append(v.Options, commonOptions(v.Common)...), &clientpool.Pool[*client]{}
 	return stage.Backend{
 		Name: v.Name, Scheme: v.Scheme, Options: options.Known(v.Options, v.defaults()),
 		Expand: v.expand, Memory: v.memory,
@@ -53,6 +63,7 @@ func (v Service[S]) Backend(env Env) stage.Backend {
 				if err = s.open(ctx, create); err == nil {
 					return s, nil
 				}
+				err = errors.Join(err, s.Close())
 			}
 			return nil, fmt.Errorf("open destination %s: %w", at.To, err)
 		},
@@ -60,8 +71,8 @@ func (v Service[S]) Backend(env Env) stage.Backend {
 			return v.connect(ctx, env, at)
 		},
 		Store: func(_ context.Context, at stage.Place) (stage.Store, error) {
-			s, err := v.read(at.Reach)
-			return &Source{Locate: v.locator(s), Retries: v.Common(&s).Retries, Sleep: env.Sleep}, err
+			s, err := v.read(options.Join(at.Reach, at.Shape))
+			return &Source{Locate: v.locator(at, s), Retries: v.Common(&s).Retries, Sleep: env.Sleep}, err
 		},
 	}
 }
@@ -103,11 +114,18 @@ func (v Service[S]) connect(ctx context.Context, env Env, place stage.Place) (*d
 	if err := errors.Join(err, optionsErr); err != nil {
 		return nil, stage.Refuse(err)
 	}
-	bucket, err := v.Connect(ctx, s, at.Bucket)
+	c, release, err := v.client(ctx, place, s, at.Bucket)
 	if err != nil {
 		return nil, stage.Refuse(err)
 	}
-	return &directory{Directory: NewDirectory(bucket, at), env: env, settings: *v.Common(&s), naming: v.Naming, bucket: bucket}, nil
+	return &directory{Directory: NewDirectory(c.bucket, at), env: env, settings: *v.Common(&s), naming: v.Naming, client: c, release: release}, nil
+}
+
+func (v Service[S]) client(ctx context.Context, at stage.Place, s S, name string) (_ *client, release func() error, _ error) {
+	return v.clients.Get(at, name, func() (*client, func() error, error) {
+		bucket, err := v.Connect(ctx, s, name)
+		return &client{bucket: bucket, sending: make(chan struct{}, v.Common(&s).Parallel)}, nil, err
+	})
 }
 
 // Naming is a service's rules for URLs.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/clinkctl/clinkctl/stage"
@@ -27,8 +28,7 @@ type sink struct {
 	backend, id string
 
 	sequential bool
-	buffers    Buffers
-	sending    chan struct{} // a semaphore for the parts in flight
+	renewed    atomic.Bool // renewID has been called
 }
 
 var _ interface {
@@ -54,8 +54,7 @@ func newSink(d *directory, at stage.Place, backend string, sequential bool) *sin
 			return readVersion(ctx, d.bucket, d.at.Key(name), version, 0, -1)
 		}}
 	destination := &Destination{Dir: d.Directory, History: history}
-	return &sink{directory: d, Destination: destination, place: at, backend: backend, sequential: sequential,
-		sending: make(chan struct{}, d.settings.Parallel)}
+	return &sink{directory: d, Destination: destination, place: at, backend: backend, sequential: sequential}
 }
 
 func (s *sink) open(ctx context.Context, create bool) (err error) {
@@ -65,6 +64,8 @@ func (s *sink) open(ctx context.Context, create bool) (err error) {
 	}
 	return err
 }
+
+func (s *sink) Close() error { return errors.Join(s.Destination.Close(), s.release()) }
 
 func (s *sink) Identity() string    { return s.place.Identity(s.backend + ":" + s.id) }
 func (s *sink) Late() time.Duration { return lateCommit }

@@ -24,7 +24,7 @@ type Source struct {
 }
 
 // locator returns a Source.Locate that connects to each bucket once.
-func (v Service[S]) locator(s S) func(context.Context, string) (Objects, string, error) {
+func (v Service[S]) locator(at stage.Place, s S) func(context.Context, string) (Objects, string, error) {
 	var mu sync.Mutex
 	buckets := map[string]Objects{}
 	return func(ctx context.Context, url string) (Objects, string, error) {
@@ -35,7 +35,12 @@ func (v Service[S]) locator(s S) func(context.Context, string) (Objects, string,
 		mu.Lock()
 		defer mu.Unlock()
 		if err == nil && buckets[name] == nil {
-			buckets[name], err = v.Connect(ctx, s, name)
+			c, release, err := v.client(ctx, at, s, name)
+			if err != nil {
+				return nil, key, stage.Refuse(err)
+			}
+			defer release() // a source is never closed
+			buckets[name] = c.bucket
 		}
 		return buckets[name], key, stage.Refuse(err)
 	}

@@ -47,6 +47,9 @@ func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, token string)
 	if err := s.naming.checkKey(p.Key); err != nil {
 		return nil, fmt.Errorf("%w: %w", stage.ErrUnpublishable, err)
 	}
+	if s.place.Under != "" && !s.renewed.Swap(true) { // a member of a table set may not be probed
+		_ = s.do(ctx, nil, func() error { s.renewID(ctx); return nil }) // the upload reports a closed sink
+	}
 	w := &writer{sink: s, artifact: a, payload: p}
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
 	w.upload = s.bucket.Upload(w.ctx, s.describe(a, p, 0))

@@ -24,10 +24,10 @@ import (
 	"github.com/apache/iceberg-go/table"
 	_ "modernc.org/sqlite" // the database/sql driver
 
+	"github.com/clinkctl/clinkctl/internal/clientpool"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
-	"github.com/clinkctl/clinkctl/stage/options"
 )
 
 // client is a connection to one table's catalog and storage. The table need not exist.
@@ -36,6 +36,7 @@ type client struct {
 	catalog    catalog.Catalog
 	storage    *storage
 	disconnect func() error
+	catalogs   *clientpool.Pool[catalog.Catalog]
 }
 
 // missing is an fs.ErrNotExist with its own message.
@@ -45,10 +46,10 @@ func (missing) Is(target error) bool { return target == fs.ErrNotExist || target
 
 // newClient does no I/O.
 func (c connector) newClient(at stage.Place) (*client, error) {
-	s, given, err := c.readSettings(at.To, options.Join(at.Reach, at.Shape))
+	s, given, err := c.settingsOf(at)
 	files := newStorage(c.files, given)
-	files.passive = at.Passive
-	return &client{settings: s, storage: files, disconnect: func() error { return nil }}, stage.Refuse(err)
+	files.passive, files.under = at.Passive, clientpool.Root(at)
+	return &client{settings: s, storage: files, catalogs: c.catalogs, disconnect: func() error { return nil }}, stage.Refuse(err)
 }
 
 func (c connector) connect(ctx context.Context, at stage.Place, create bool) (*client, error) {
@@ -62,10 +63,25 @@ func (c connector) connect(ctx context.Context, at stage.Place, create bool) (*c
 	return client, nil
 }
 
+// dial connects to the catalog. The tables of a set share the connection, whatever their other options.
 func (c *client) dial(ctx context.Context, create bool) error {
-	if c.sqlite() {
-		return c.openSQLite(create && c.create)
+	options := fmt.Sprintf("%q", []string{c.catalogURL.String(), c.warehouse, c.catalogName, c.token, c.credential, c.oauthURL,
+		c.scope, c.sigv4, c.region, c.caFile, c.timeout.String()})
+	shared, release, err := c.catalogs.Get(stage.Place{Under: c.storage.under}, options, func() (_ catalog.Catalog, _ func() error, err error) {
+		if c.sqlite() {
+			err = c.openSQLite(create && c.create)
+		} else if err = c.openREST(ctx); c.storage.under != "" {
+			return c.catalog, nil, err // it is kept, with its token, between tables; idle connections time out
+		}
+		return c.catalog, c.disconnect, err
+	})
+	if err == nil {
+		c.catalog, c.disconnect = shared, release
 	}
+	return err
+}
+
+func (c *client) openREST(ctx context.Context) error {
 	opts, err := c.restOptions()
 	if err != nil {
 		return stage.Refuse(err)

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -29,12 +28,7 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 	}
 	// A namespace may exist already, or be beyond our privileges, so only the table's creation counts.
 	name := c.identifier()
-	var namespaceErr error
-	for n := 1; n < len(name); n++ {
-		namespaceErr = c.request(ctx, "create namespace "+strings.Join(name[:n], "."), func(ctx context.Context) error {
-			return c.catalog.CreateNamespace(ctx, name[:n], iceberg.Properties{})
-		})
-	}
+	namespaceErr := c.createNamespaces(ctx, name[:len(name)-1])
 	created := c.request(ctx, "create table "+c.table, func(ctx context.Context) error {
 		properties := iceberg.Properties{table.PropertyFormatVersion: strconv.Itoa(m.Version())}
 		maps.Copy(properties, c.properties)
@@ -52,6 +46,16 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 	return t, nil
 }
 
+// createNamespaces tries to create a namespace and its parents, and returns the error for the former.
+func (c *client) createNamespaces(ctx context.Context, name []string) (err error) {
+	for n := 1; n <= len(name); n++ {
+		err = c.request(ctx, "create namespace "+strings.Join(name[:n], "."), func(ctx context.Context) error {
+			return c.catalog.CreateNamespace(ctx, name[:n], iceberg.Properties{})
+		})
+	}
+	return err
+}
+
 // planTable returns the table that createTable would create, after checking that it can be written.
 // Its location is empty if the catalog chooses it.
 func (c *client) planTable(columns []columnar.Column) (table.Metadata, error) {
@@ -63,15 +67,14 @@ func (c *client) planTable(columns []columnar.Column) (table.Metadata, error) {
 	if err != nil {
 		return nil, err
 	}
-	schema := iceberg.NewSchema(0, fields...)
+	schema := c.constrained(fields)
 	spec, err := parseSpec(c.partitionBy, schema)
 	if err != nil {
 		return nil, err
 	}
 	location := c.location
 	if name := c.identifier(); location == "" && c.sqlite() {
-		warehouse := strings.TrimRight(cmp.Or(c.warehouse, filepath.Dir(c.catalogURL.Path)), "/")
-		location = warehouse + "/" + strings.Join(name[:len(name)-1], ".") + "/" + name[len(name)-1]
+		location = c.warehouseDir() + "/" + strings.Join(name[:len(name)-1], ".") + "/" + name[len(name)-1]
 	}
 	if strings.HasPrefix(location, "/") {
 		location = "file://" + location
@@ -117,7 +120,7 @@ func parseSpec(terms []string, schema *iceberg.Schema) (iceberg.PartitionSpec, e
 			return iceberg.PartitionSpec{}, fmt.Errorf("partition_by has %s, which does not apply to type %s; declare another type, or use another column", term, field.Type)
 		}
 		// Manifests store the partition as an Avro record, whose field names are restricted.
-		target = notAvroName.ReplaceAllStringFunc(cmp.Or(target, field.Name), func(s string) string { return fmt.Sprintf("_x%X", []rune(s)[0]) })
+		target = notAvroName.ReplaceAllStringFunc(cmp.Or(target, field.Name), escapeRune)
 		opts = append(opts, iceberg.AddPartitionFieldBySourceID(field.ID, target, transform, schema, nil))
 	}
 	spec, err := iceberg.NewPartitionSpecOpts(opts...)

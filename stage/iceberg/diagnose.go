@@ -23,6 +23,12 @@ func (c connector) diagnose(ctx context.Context, at stage.Place, schema *columna
 	if err == nil {
 		err = client.dial(ctx, false)
 	}
+	if at.Tables != "" {
+		if d.Try("catalog", ignore(err, fs.ErrNotExist), "check the catalog's URL and credentials") {
+			(&root{client: client}).diagnose(ctx, &d, c.random)
+		}
+		return d
+	}
 	var t *table.Table
 	if err == nil {
 		t, err = client.load(ctx)
@@ -69,18 +75,35 @@ func (c *client) diagnoseStorage(ctx context.Context, d *stage.Diagnosis, m tabl
 	if !d.Try("commit records", err, "correct iceberg.metadata_to or the table's location, or restore the directory") {
 		return
 	}
-	check := func(name, location string) stage.Limits {
-		var files stage.Diagnosis
-		backend, at, _ := c.storage.resolve(location) // notesDir has checked it
-		rehearse.Files(ctx, &files, backend, at, random)
-		for _, result := range files.Checks {
-			result.Name = name + ": " + result.Name
-			d.Checks = append(d.Checks, result)
-		}
-		return files.Limits
-	}
+	check := func(name, location string) stage.Limits { return c.rehearse(ctx, d, name, location, random) }
 	d.Limits = check("data", dataDir(m))
 	check("table metadata", metadataDir(m))
 	marks := check("metadata_to", notes)
 	d.Limits.Expiry, d.Limits.ExpiryBy = marks.Expiry, marks.ExpiryBy
+}
+
+func (r *root) diagnose(ctx context.Context, d *stage.Diagnosis, random io.Reader) {
+	dir, err := r.rootDir(ctx, false)
+	if errors.Is(err, fs.ErrNotExist) && r.create {
+		d.Warn("storage", "not tested, because the catalog has yet to choose the namespace's location", "run doctor again after the first run")
+	} else if d.Try("commit records", err, "correct iceberg.metadata_to or the namespace") {
+		marks := r.rehearse(ctx, d, "metadata_to", dir, random)
+		d.Limits.Expiry, d.Limits.ExpiryBy = marks.Expiry, marks.ExpiryBy
+	}
+}
+
+// rehearse tests a directory, and adds the results to d under a name.
+func (c *client) rehearse(ctx context.Context, d *stage.Diagnosis, name, location string, random io.Reader) stage.Limits {
+	var files stage.Diagnosis
+	backend, at, err := c.storage.resolve(location)
+	if err != nil {
+		d.Fail(name, err.Error(), "choose another location")
+		return stage.Limits{}
+	}
+	rehearse.Files(ctx, &files, backend, at, random)
+	for _, result := range files.Checks {
+		result.Name = name + ": " + result.Name
+		d.Checks = append(d.Checks, result)
+	}
+	return files.Limits
 }

@@ -20,9 +20,11 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/apache/iceberg-go/catalog"
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/clientpool"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -33,7 +35,7 @@ const backendName = "iceberg"
 // Backend returns the backend for Iceberg catalogs. Tables can be stored in any of the file
 // backends among backends.
 func Backend(backends []stage.Backend, random io.Reader) stage.Backend {
-	c := connector{random: stage.Locked(random)}
+	c := connector{random: stage.Locked(random), catalogs: &clientpool.Pool[catalog.Catalog]{}}
 	keys := []string{"partition_by", "max_folders", "max_file_bytes"}
 	for _, b := range backends {
 		if b.Store == nil {
@@ -55,6 +57,7 @@ func Backend(backends []stage.Backend, random io.Reader) stage.Backend {
 		Expand:       c.expand,
 		Open:         c.open,
 		Tables:       c,
+		TableSets:    c,
 		ParseURL:     parseURL,
 		Diagnose:     c.diagnose,
 		Capabilities: func(at stage.Place) stage.Capabilities {
@@ -65,17 +68,18 @@ func Backend(backends []stage.Backend, random io.Reader) stage.Backend {
 }
 
 type connector struct {
-	files  []stage.Backend
-	random io.Reader
+	files    []stage.Backend
+	random   io.Reader
+	catalogs *clientpool.Pool[catalog.Catalog]
 }
 
 type sink struct {
 	*client
+	noteStore
 	gate   stage.Gate
 	to     string
 	opened table.Metadata // the table when the sink was opened; files are staged for this version
-	notes  directory
-	dir    string // location of notes
+	member bool           // of a table set
 
 	layouts   sync.Map // memoized results of layout, by source columns
 	index     fileIndex
@@ -83,11 +87,18 @@ type sink struct {
 }
 
 func (c connector) open(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
+	if at.Tables != "" {
+		r, err := c.openRoot(ctx, at, create)
+		if err != nil {
+			return nil, err
+		}
+		return r, nil
+	}
 	client, err := c.connect(ctx, at, create)
 	if err != nil {
 		return nil, err
 	}
-	s := &sink{client: client, to: at.To}
+	s := &sink{client: client, to: at.To, member: at.Under != ""}
 	t, err := s.load(ctx)
 	if errors.Is(err, fs.ErrNotExist) && create && s.create && at.Schema != nil {
 		var schema *columnar.Schema
@@ -98,6 +109,9 @@ func (c connector) open(ctx context.Context, at stage.Place, create bool) (stage
 	if err == nil {
 		s.opened = t.Metadata()
 		err = s.openNotes(ctx, t, create)
+	}
+	if err == nil && create && s.member {
+		err = c.recordRoot(ctx, at, s)
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -131,12 +145,12 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 		return err
 	}
 	defer leave()
-	for _, location := range []string{s.dir, dataDir(s.opened), metadataDir(s.opened)} {
-		dir, err := s.storage.directory(ctx, location, true)
-		if prober, ok := dir.(stage.Prober); ok {
-			err = prober.Probe(ctx, run)
-		}
-		if err != nil {
+	locations := []string{s.dir, dataDir(s.opened), metadataDir(s.opened)}
+	if s.member && bucketOf(locations[0]) == bucketOf(locations[2]) && bucketOf(locations[1]) == bucketOf(locations[2]) {
+		locations = locations[2:] // one probe tests the server, and the others are written before the decision
+	}
+	for _, location := range locations {
+		if err := s.probe(ctx, run, location); err != nil {
 			return err
 		}
 	}
@@ -150,11 +164,8 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 func (s *sink) Limits(ctx context.Context) (stage.Limits, error) {
 	var all [2]stage.Limits
 	for i, location := range []string{dataDir(s.opened), s.dir} {
-		dir, err := s.storage.directory(ctx, location, true)
-		if limited, ok := dir.(stage.Limited); ok {
-			all[i], err = limited.Limits(ctx)
-		}
-		if err != nil {
+		var err error
+		if all[i], err = s.limits(ctx, location); err != nil {
 			return stage.Limits{}, err
 		}
 	}

@@ -34,7 +34,7 @@ func (c *client) notesDir(m table.Metadata) (string, error) {
 		return "", stage.Refuse(fmt.Errorf("table %s fills its bucket; set iceberg.metadata_to to a directory elsewhere", c.table))
 	case !isRecorded:
 		recorded = base
-	case c.metadataTo == "":
+	case c.metadataTo == "", c.storage.under != "": // a table set may include tables that other jobs have loaded
 		base = recorded
 	}
 	var resolved []string
@@ -77,17 +77,25 @@ func (s *sink) openNotes(ctx context.Context, t *table.Table, create bool) (err 
 	return err
 }
 
-func (s *sink) PutNote(ctx context.Context, name string, data []byte) error {
+// noteStore is the directory of a table's or a table set's notes.
+type noteStore struct {
+	notes directory
+	dir   string // its location
+}
+
+func (s *noteStore) PutNote(ctx context.Context, name string, data []byte) error {
 	return s.notes.PutNote(ctx, name, data)
 }
 
-func (s *sink) Note(ctx context.Context, name string) ([]byte, error) { return s.notes.Note(ctx, name) }
+func (s *noteStore) Note(ctx context.Context, name string) ([]byte, error) {
+	return s.notes.Note(ctx, name)
+}
 
-func (s *sink) Manifests(ctx context.Context) ([]string, error) { return s.notes.Manifests(ctx) }
+func (s *noteStore) Manifests(ctx context.Context) ([]string, error) { return s.notes.Manifests(ctx) }
 
-func (s *sink) Marks(ctx context.Context) ([]string, error) { return s.notes.Marks(ctx) }
+func (s *noteStore) Marks(ctx context.Context) ([]string, error) { return s.notes.Marks(ctx) }
 
-func (s *sink) MarksWithPrefix(ctx context.Context, prefix string) ([]string, error) {
+func (s *noteStore) MarksWithPrefix(ctx context.Context, prefix string) ([]string, error) {
 	if lister, ok := s.notes.(stage.MarkLister); ok {
 		return lister.MarksWithPrefix(ctx, prefix)
 	}
@@ -95,7 +103,7 @@ func (s *sink) MarksWithPrefix(ctx context.Context, prefix string) ([]string, er
 	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) }), err
 }
 
-func (s *sink) readJSON(ctx context.Context, name string, into any) error {
+func (s *noteStore) readJSON(ctx context.Context, name string, into any) error {
 	data, err := s.Note(ctx, name)
 	if err == nil {
 		err = json.Unmarshal(data, into)

@@ -3,6 +3,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -32,11 +33,12 @@ type settings struct {
 
 	replaceWhere scope.Scope
 
-	partitionBy  []string
-	maxOpen      int
-	maxFileBytes int64 // 0 selects the table's target size
-	location     string
-	properties   map[string]string
+	partitionBy   []string
+	maxOpen       int
+	maxFileBytes  int64 // 0 selects the table's target size
+	location      string
+	properties    map[string]string
+	required, key []string // columns of a new table; see Member
 
 	warehouse, catalogName string
 	metadataTo             string
@@ -253,6 +255,17 @@ func (s settings) validate(given map[string]any) error {
 		}
 	}
 	return nil
+}
+
+// warehouseDir returns the directory of the catalog's namespaces, or "" if only the catalog knows it.
+func (s settings) warehouseDir() string {
+	switch {
+	case s.sqlite():
+		return strings.TrimRight(cmp.Or(s.warehouse, filepath.Dir(s.catalogURL.Path)), "/")
+	case strings.Contains(s.warehouse, ":/"):
+		return strings.TrimRight(s.warehouse, "/")
+	}
+	return ""
 }
 
 func (s settings) sqlite() bool         { return s.catalogURL.Scheme == "sqlite" }

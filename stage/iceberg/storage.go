@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/internal/redact"
+	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
@@ -32,6 +33,7 @@ type storage struct {
 	backends []stage.Backend
 	options  map[string]any // by backend name
 	passive  bool           // see stage.Place
+	under    string         // the root of the table set whose clients it uses, if any
 
 	mu          sync.Mutex
 	directories map[string]directory
@@ -114,6 +116,7 @@ func cached[T any](s *storage, cache map[string]T, location string, open func(st
 	if err != nil {
 		return none, err
 	}
+	at.Under = s.under
 	v, err := open(b, at)
 	if err != nil {
 		return none, err
@@ -146,6 +149,27 @@ func (s *storage) close() (err error) {
 	s.closers, s.closed = nil, true
 	return err
 }
+
+func (c *client) probe(ctx context.Context, run runstate.Token, location string) error {
+	dir, err := c.storage.directory(ctx, location, true)
+	if prober, ok := dir.(stage.Prober); ok {
+		return prober.Probe(ctx, run)
+	}
+	return err
+}
+
+func (c *client) limits(ctx context.Context, location string) (stage.Limits, error) {
+	dir, err := c.storage.directory(ctx, location, true)
+	if limited, ok := dir.(stage.Limited); ok {
+		return limited.Limits(ctx)
+	}
+	return stage.Limits{}, err
+}
+
+var bucketPrefix = regexp.MustCompile(`^\w+://[^/]+`)
+
+// bucketOf returns a location's scheme and bucket or host, or "" if it is local.
+func bucketOf(location string) string { return bucketPrefix.FindString(location) }
 
 // split cuts a location at its last slash. Package path would damage the scheme.
 func split(location string) (dir, name string) {

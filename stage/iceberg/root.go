@@ -1,0 +1,115 @@
+//go:build !slim
+
+package iceberg
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/catalog"
+
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// root stores the notes of a table set, in a directory beside those of its tables. It outlives them.
+type root struct {
+	*client
+	noteStore
+}
+
+func (c connector) openRoot(ctx context.Context, at stage.Place, create bool) (*root, error) {
+	client, err := c.connect(ctx, at, create)
+	if err != nil {
+		return nil, err
+	}
+	r := &root{client: client}
+	if r.dir, err = r.rootDir(ctx, create); err == nil {
+		r.notes, err = r.storage.directory(ctx, r.dir, create)
+	}
+	if err != nil {
+		return nil, errors.Join(err, r.Close())
+	}
+	return r, nil
+}
+
+// rootDir does not depend on the catalog's address, which can change while its tables stay.
+func (r *root) rootDir(ctx context.Context, create bool) (_ string, err error) {
+	base, catalogName := strings.TrimRight(r.metadataTo, "/"), r.warehouse
+	if base == "" {
+		base, err = r.namespaceDir(ctx, create)
+		base += "/_clinkctl"
+	}
+	if r.sqlite() {
+		catalogName = r.catalogName
+	}
+	return fmt.Sprintf("%s/tables-%.8x", base, sha256.Sum256([]byte(catalogName+"\x00"+r.table))), err
+}
+
+// namespaceDir returns the directory in which new tables of the set are created by default.
+func (r *root) namespaceDir(ctx context.Context, create bool) (string, error) {
+	name := r.fixedNamespace()
+	text := strings.Join(name, ".")
+	if r.sqlite() || len(name) == 0 {
+		return strings.TrimSuffix(r.warehouseDir()+"/"+text, "/"), nil
+	}
+	var properties iceberg.Properties
+	load := func(ctx context.Context) (err error) {
+		properties, err = r.catalog.LoadNamespaceProperties(ctx, name)
+		return err
+	}
+	err := r.request(ctx, "load namespace "+text, load)
+	if errors.Is(err, catalog.ErrNoSuchNamespace) {
+		if !create || !r.create {
+			return "", missing{fmt.Errorf("namespace %s does not exist; check its name, or use --create-table", text)}
+		}
+		failed := r.createNamespaces(ctx, name)
+		if err = r.request(ctx, "load namespace "+text, load); err != nil {
+			err = cmp.Or(failed, err)
+		}
+	}
+	location := strings.TrimRight(properties["location"], "/")
+	if err == nil && location == "" {
+		err = stage.Refuse(fmt.Errorf("namespace %s has no location to hold the commit records; set iceberg.metadata_to to a directory outside the tables", text))
+	}
+	return location, err
+}
+
+// Identity changes if the directory is recreated.
+func (r *root) Identity() string {
+	return fmt.Sprintf("%s:%.12x", backendName, sha256.Sum256([]byte(r.notes.Identity())))
+}
+
+func (r *root) Close() error { return r.close() }
+
+func (r *root) Locations() []string { return []string{r.dir} }
+
+var errNoRows = errors.New("the commit records of a table set hold no rows")
+
+func (*root) Publish(context.Context, runstate.Handle) error { return errNoRows }
+func (*root) Abort(context.Context, runstate.Handle) error   { return errNoRows }
+
+func (*root) Inspect(context.Context, runstate.Handle) (stage.Evidence, error) {
+	return stage.Evidence{}, errNoRows
+}
+
+func (*root) Found(context.Context) ([]stage.Found, error) { return nil, nil }
+
+func (*root) Visible(context.Context, runstate.Token, string) ([]string, error) { return nil, nil }
+
+func (r *root) Sweep(ctx context.Context, run runstate.Token, _ []runstate.Handle) error {
+	return r.notes.Sweep(ctx, run, nil)
+}
+
+func (r *root) Probe(ctx context.Context, run runstate.Token) error { return r.probe(ctx, run, r.dir) }
+
+// Limits returns only the lifetime of the marks, since nothing is staged here.
+func (r *root) Limits(ctx context.Context) (stage.Limits, error) {
+	l, err := r.limits(ctx, r.dir)
+	return stage.Limits{Expiry: l.Expiry, ExpiryBy: l.ExpiryBy}, err
+}

@@ -1,0 +1,123 @@
+//go:build !slim
+
+package iceberg
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+
+	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/options"
+)
+
+// rootParameter takes the place of the parameter table in the URL of a root.
+const rootParameter = "tables"
+
+// Root implements stage.TableSets.
+func (c connector) Root(at stage.Place, template string) (stage.Place, error) {
+	root := at
+	root.To, root.Tables, root.Shape = withTable(at.To, rootParameter, template), template, map[string]any{"mode": modeAppend}
+	s, _, err := c.settingsOf(root)
+	switch {
+	case err != nil:
+	case !strings.Contains(template, "{table}"):
+		err = errors.New("the table's name must contain {table}, as in shop.{table}")
+	case s.location != "":
+		err = options.Errorf(backendName, "location", "would put all tables in one directory; remove it, and set warehouse or the namespace's location")
+	case s.metadataTo == "" && s.warehouseDir() == "" && len(s.fixedNamespace()) == 0:
+		err = fmt.Errorf("tables %s have no common namespace to hold their commit records; set iceberg.metadata_to to a directory outside the tables", template)
+	}
+	return root, err
+}
+
+// Member implements stage.TableSets.
+func (c connector) Member(at stage.Place, template string, source stage.SourceTable) (stage.Place, error) {
+	member := at
+	name := strings.NewReplacer("{schema}", escapeName(source.Schema), "{table}", escapeName(source.Name)).Replace(template)
+	member.To, member.Under = withTable(at.To, "table", name), withTable(at.To, rootParameter, template)
+	s, _, err := c.settingsOf(member)
+	if err != nil || !s.create || s.mode != modeReplace || len(source.NotNull) == 0 {
+		return member, err
+	}
+	member.Reach = options.Join(at.Reach, map[string]any{requiredOption: list(source.NotNull)})
+	if len(s.replaceWhere) == 0 && len(source.PrimaryKey) > 0 { // otherwise a key can be in several partitions
+		member.Reach[keyOption] = list(source.PrimaryKey)
+	}
+	return member, nil
+}
+
+// list returns names as a journaled plan has them.
+func list(names []string) (items []any) {
+	for _, name := range names {
+		items = append(items, name)
+	}
+	return items
+}
+
+// withTable returns a normalized catalog URL with another table or template.
+func withTable(to, parameter, name string) string {
+	address, rawQuery, _ := strings.Cut(to, "?")
+	query, _ := url.ParseQuery(rawQuery) // expand has encoded it
+	query.Del("table")
+	query.Del(rootParameter)
+	query.Set(parameter, name)
+	return address + "?" + query.Encode()
+}
+
+var notPlain = regexp.MustCompile(`[^\w-]`)
+
+// escapeName writes other characters than ASCII letters, digits, _ and - as Iceberg does in Avro names.
+// A dot would separate namespaces, and catalogs put the rest into locations, where they are unsupported.
+func escapeName(name string) string { return notPlain.ReplaceAllStringFunc(name, escapeRune) }
+
+func escapeRune(s string) string { return fmt.Sprintf("_x%X", []rune(s)[0]) }
+
+// fixedNamespace returns the namespaces that all tables of a root's template are in.
+func (s settings) fixedNamespace() []string {
+	name := s.identifier()
+	return name[:max(0, slices.IndexFunc(name, func(part string) bool {
+		return strings.Contains(part, "{schema}") || strings.Contains(part, "{table}")
+	}))]
+}
+
+// Options that Member adds for the table that create_table creates. Users cannot set them.
+const requiredOption, keyOption = "source_not_null", "source_primary_key"
+
+// settingsOf reads a place that Expand, Root or Member has returned.
+func (c connector) settingsOf(at stage.Place) (settings, map[string]any, error) {
+	to, given := at.To, options.Join(at.Reach, at.Shape)
+	if at.Tables != "" {
+		to = withTable(to, "table", at.Tables)
+	}
+	required, _ := decode.Strings(given[requiredOption])
+	key, _ := decode.Strings(given[keyOption])
+	delete(given, requiredOption)
+	delete(given, keyOption)
+	s, given, err := c.readSettings(to, given)
+	s.required, s.key = required, key
+	return s, given, err
+}
+
+// constrained returns the schema of a new table with the source's NOT NULL columns and primary key. The
+// key is left out unless all of its fields can be identifiers: required, primitive and not floating-point.
+func (s settings) constrained(fields []iceberg.NestedField) *iceberg.Schema {
+	for i, f := range fields {
+		fields[i].Required = f.Required || slices.Contains(s.required, f.Name)
+	}
+	var ids []int
+	for _, name := range s.key {
+		f, found := findField(fields, name)
+		if !found || !f.Required || childrenOf(f) != nil || f.Type.Equals(iceberg.Float32Type{}) || f.Type.Equals(iceberg.Float64Type{}) {
+			return iceberg.NewSchema(0, fields...)
+		}
+		ids = append(ids, f.ID)
+	}
+	return iceberg.NewSchemaWithIdentifiers(0, ids, fields...)
+}

@@ -33,6 +33,9 @@ func (s *Sink) Probe(ctx context.Context, run runstate.Token) (err error) {
 	if err := s.checkTarget(ctx, "."); err != nil {
 		return err
 	}
+	if s.Member && (s.As != "" || s.Set) { // the root's probe has tested the server
+		return nil
+	}
 	dir := path.Join(stage.Hidden, probePrefix+string(run))
 	defer func() {
 		err = errors.Join(err, s.remove(context.WithoutCancel(ctx), s.in(dir), true))

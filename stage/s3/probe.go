@@ -28,7 +28,11 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 	if _, err := runstate.ParseToken(string(run)); err != nil {
 		return err
 	}
-	for _, try := range []func(context.Context, runstate.Token) error{s.probeLook, s.probeFree, s.probeCondition, s.probeUpload} {
+	probes := []func(context.Context, runstate.Token) error{s.probeLook, s.probeFree, s.probeCondition, s.probeUpload}
+	if s.place.Under != "" && s.place.File != "" { // the root's probe has tested the server
+		probes = probes[1:2]
+	}
+	for _, try := range probes {
 		if err := try(ctx, run); err != nil {
 			return fmt.Errorf("probe %s: %w", s.at, err)
 		}

@@ -16,7 +16,7 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 	_, invalid := runstate.ParseToken(string(run))
 	return s.do(ctx, invalid, func() error {
 		err := s.History.CheckFree(ctx, s.place, run)
-		if err == nil {
+		if err == nil && (s.place.Under == "" || s.place.File == "") { // otherwise the root's probe has tested the server
 			err = s.probe(ctx, run)
 		}
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -90,6 +91,11 @@ func (r *root) Close() error { return r.close() }
 func (r *root) Locations() []string { return []string{r.dir} }
 
 var errNoRows = errors.New("the commit records of a table set hold no rows")
+
+// Open makes the root a record sink, whose replaced runs have no files to delete.
+func (*root) Open(context.Context, runstate.Artifact, *columnar.Schema) (stage.Writer, error) {
+	return nil, errNoRows
+}
 
 func (*root) Publish(context.Context, runstate.Handle) error { return errNoRows }
 func (*root) Abort(context.Context, runstate.Handle) error   { return errNoRows }

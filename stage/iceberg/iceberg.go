@@ -81,7 +81,7 @@ type sink struct {
 	opened table.Metadata // the table when the sink was opened; files are staged for this version
 	member bool           // of a table set
 
-	layouts   sync.Map // memoized results of layout, by source columns
+	layouts   layoutCache
 	index     fileIndex
 	committed sync.Map // names of the artifacts that are known to have a receipt
 }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"weak"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
@@ -36,16 +37,29 @@ func (s *sink) CheckSchema(_ context.Context, schema *columnar.Schema) error {
 	return cmp.Or(err, stage.Refuse(s.checkSpec(s.opened)))
 }
 
-// layout is cached, so that all writers share the encoder's buffers.
+// layoutCache lets all writers share an encoder's buffers. It does not keep a layout alive, because a
+// run of many tables would then hold the buffers of every one.
+type layoutCache struct {
+	mu        sync.Mutex
+	byColumns map[string]weak.Pointer[layout]
+}
+
 func (s *sink) layout(schema *columnar.Schema) (*layout, error) {
-	l, _ := s.layouts.LoadOrStore(columnar.FormatColumns(schema.Columns), sync.OnceValues(func() (*layout, error) {
-		l, err := s.newLayout(s.opened, schema.Columns)
-		if err != nil {
-			return nil, stage.Refuse(fmt.Errorf("table %s: %w", s.table, err))
-		}
+	s.layouts.mu.Lock()
+	defer s.layouts.mu.Unlock()
+	key := columnar.FormatColumns(schema.Columns)
+	if l := s.layouts.byColumns[key].Value(); l != nil {
 		return l, nil
-	}))
-	return l.(func() (*layout, error))()
+	}
+	l, err := s.newLayout(s.opened, schema.Columns)
+	if err != nil {
+		return nil, stage.Refuse(fmt.Errorf("table %s: %w", s.table, err))
+	}
+	if s.layouts.byColumns == nil {
+		s.layouts.byColumns = map[string]weak.Pointer[layout]{}
+	}
+	s.layouts.byColumns[key] = weak.Make(l)
+	return l, nil
 }
 
 // newLayout fails if anything about the table is unsupported or does not fit the source.

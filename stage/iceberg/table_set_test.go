@@ -9,9 +9,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -202,4 +204,17 @@ func TestMembersShareTheCatalog(t *testing.T) {
 	}
 	set.check(errors.Join(r.Close(), a.Close()))
 	set.commit(b, 1)
+}
+
+func TestLoadedMemberReleasesItsBuffers(t *testing.T) {
+	set := newTestSet(t)
+	s := set.open(set.member(stage.SourceTable{Name: "a"}, nil)).(*sink)
+	l, err := s.layout(&set.schema)
+	set.check(err)
+	used := weak.Make(l)
+	set.commit(s, 1)
+	runtime.KeepAlive(l)
+	if runtime.GC(); used.Value() != nil {
+		t.Error("the sink still holds the encoder")
+	}
 }

@@ -59,6 +59,7 @@ var layers = []struct {
 	{"pipeline/internal/runindex", []string{"runstate", "runstate/vfs"}},
 	{"pipeline/internal/readback", []string{"columnar", "format", "runstate"}},
 	{"internal/rehearse", []string{"runstate", "stage"}},
+	{"internal/clientpool", []string{"stage"}},
 	{"pipeline/internal/task", []string{"format/jsontext", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/job", []string{"pipeline/internal/tableset", "pipeline/internal/sourcefiles", "pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "setting", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/source/...", []string{"pipeline/internal/sourcefiles", "pipeline/internal/sqlparse", "pipeline/source/stream", "setting", "format/jsontext", "pipeline/source/files", "pipeline/source/internal/sqldb", "pipeline/internal/tableset", "columnar", "format", "runstate", "runstate/vfs", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},

@@ -69,7 +69,15 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		s.problem("to", "%s:// cannot receive many tables; use files, Iceberg, PostgreSQL or MySQL, or one job per table", backend.Scheme)
 		return out
 	}
+	if d.many && tableInURL.MatchString(to) {
+		s.problem("to", "cannot name a table or use {table} in a job of many tables; use sinks.0.table, as in shop.{table}")
+		return out
+	}
 	place, err := backend.Expand(out.URL, options, 0)
+	if err != nil && d.many && strings.Contains(template, ".") { // the backend may require a namespace
+		options["table"] = anyTable + "." + anyTable
+		place, err = backend.Expand(out.URL, options, 0)
+	}
 	if err != nil {
 		if !d.env.Loose {
 			d.optionProblems(s.at("to"), own, err)

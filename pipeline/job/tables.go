@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,6 +22,8 @@ import (
 
 // anyTable stands for the name of a table while a backend checks the other options.
 const anyTable = "clinkctl_any"
+
+var tableInURL = regexp.MustCompile(`[?&]table=|\{table\}|\{schema\}`)
 
 // tablePatterns reads a list of patterns, which may be written as one text with commas.
 func (s *section) tablePatterns(name string) (texts []string) {

@@ -14,7 +14,11 @@ mysql_suite() {
   integration -run '^TestMySQL' $databases_e2e $database_sources
 }
 
-default:mariadb() { mysql_suite mariadb; }
+default:mariadb() {
+  serve postgres # the source of one test
+  serve mariadb
+  integration -run '^TestMySQL|FromPostgresToMySQL$' $databases_e2e
+}
 
 default:sqlite() {
   need sqlite3
@@ -31,4 +35,10 @@ long:kill-databases() {
   serve postgres
   serve mariadb
   integration_long -run '^Test(Postgres|MySQL|SQLite)$/^Kills$' $databases_e2e -kills 50
+}
+
+long:kill-tables() {
+  serve postgres
+  serve mariadb
+  integration_long -run 'LedgerKills' $databases_e2e -kills 50
 }

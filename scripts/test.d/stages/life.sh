@@ -5,6 +5,7 @@ lives() { integration_long -run "^$1\$" ./cmd/clinkctl/internal/e2e/life -lives 
 
 long:life() { lives TestFiles 1000; }
 long:life-cursor() { lives TestCursor 1000; }
+long:life-tables() { lives TestTables 2000; }
 long:life-released() { lives TestReleased 50; }
 
 long:life-s3() {

@@ -33,14 +33,16 @@ var cursorEvents = map[string]event{
 
 // playCursor runs the lives of jobs that follow a cursor.
 func playCursor(t *testing.T, source func(*life) database, open func(*life, string) destination) {
-	playEvents(t, cursorEvents, (*lives+3)/4, func(l *life) {
-		l.table = &sourceTable{timed: l.Dated, rows: &file{}, items: map[int]int{}}
-		l.Keyed, l.Evolving, l.files = false, false, []*file{l.table.rows}
-		l.begin(open)
-		l.table.database = source(l)
-		l.table.exec("CREATE TABLE s (id bigint, region bigint, item bigint, pos " + map[bool]string{true: "timestamp", false: "bigint"}[l.table.timed] + ")")
-		l.insertRows(6)
-	})
+	playEvents(t, cursorEvents, (*lives+3)/4, func(l *life) { l.beginCursor(source, open) })
+}
+
+func (l *life) beginCursor(source func(*life) database, open func(*life, string) destination) {
+	l.table = &sourceTable{timed: l.Dated, rows: &file{}, items: map[int]int{}}
+	l.Keyed, l.Evolving, l.files = false, false, []*file{l.table.rows}
+	l.begin(open)
+	l.table.database = source(l)
+	l.table.exec("CREATE TABLE s (id bigint, region bigint, item bigint, pos " + map[bool]string{true: "timestamp", false: "bigint"}[l.table.timed] + ")")
+	l.insertRows(6)
 }
 
 // database holds a source table.

@@ -12,9 +12,12 @@ import (
 const idle = "idle"
 
 // event is a kind of step. It does nothing if it does not apply to the life as it stands.
-type event struct {
+type event = weighted[func(l *life, j *job, n int)]
+
+// weighted is an action and how often it is drawn, from 1 to 6.
+type weighted[F any] struct {
 	weight int
-	do     func(l *life, j *job, n int)
+	do     F
 }
 
 var events = map[string]event{
@@ -42,7 +45,7 @@ var events = map[string]event{
 	"inspect":        {2, (*life).inspect},
 }
 
-func stepNames(events map[string]event) []string {
+func stepNames[F any](events map[string]weighted[F]) []string {
 	names := []string{idle}
 	for round := range 6 { // interleaved, because the generator favours the first elements
 		for _, name := range slices.Sorted(maps.Keys(events)) {

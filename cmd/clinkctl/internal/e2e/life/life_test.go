@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,7 +16,7 @@ import (
 )
 
 var (
-	lives  = flag.Int("lives", 20, "number of lives per destination; a cursor plays a quarter as many")
+	lives  = flag.Int("lives", 20, "number of lives per destination; a cursor and many tables play a quarter as many")
 	seed   = flag.Uint64("seed", 1, "seed of the first life; 0 is random")
 	scoped = flag.Bool("scoped", false, "use replace_where in every life of a table")
 )
@@ -47,10 +48,16 @@ type step struct {
 	N    int
 }
 
+// reporter is a *rapid.T, or the *testing.T of a life with fixed steps.
+type reporter interface {
+	rapid.TB
+	Cleanup(func())
+}
+
 // life is two jobs that export different rows of one source to the same destinations.
 type life struct {
 	setup
-	t        *rapid.T
+	t        reporter
 	dir      string
 	checkout string // holds the source
 	host     int
@@ -76,40 +83,50 @@ func play(t *testing.T, open func(*life, string) destination, release string) {
 }
 
 func playEvents(t *testing.T, events map[string]event, count int, begin func(*life)) {
+	playSteps(t, stepNames(events), count, func(l *life, steps []step) {
+		begin(l)
+		for _, s := range steps {
+			l.t.Logf("== %v", s)
+			events[s.Name].do(l, l.jobs[s.Job], s.N)
+			l.check()
+		}
+		l.t.Log("== catching up")
+		l.catchUp()
+	})
+}
+
+// playSteps draws count lives with steps of the given names, and passes each to live.
+func playSteps(t *testing.T, names []string, count int, live func(*life, []step)) {
 	for name, value := range map[string]any{"checks": count, "seed": *seed, "nofailfile": true} {
 		if err := flag.Set("rapid."+name, fmt.Sprint(value)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	anyStep := rapid.Custom(func(t *rapid.T) step {
-		return step{rapid.SampledFrom(stepNames(events)).Draw(t, "name"), rapid.IntRange(0, 3).Draw(t, "job") / 3, rapid.IntRange(0, 39).Draw(t, "n")}
+		return step{rapid.SampledFrom(names).Draw(t, "name"), rapid.IntRange(0, 3).Draw(t, "job") / 3, rapid.IntRange(0, 39).Draw(t, "n")}
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		l := &life{setup: rapid.Make[setup]().Draw(t, "setup"), t: t}
 		steps := rapid.SliceOfN(anyStep, stepsPerLife, stepsPerLife).Draw(t, "steps")
-		begin(l)
-		for _, s := range steps {
-			if s.Name != idle {
-				t.Logf("== %v", s)
-				events[s.Name].do(l, l.jobs[s.Job], s.N)
-				l.check()
-			}
-		}
-		t.Log("== catching up")
-		l.catchUp()
+		live(l, slices.DeleteFunc(steps, func(s step) bool { return s.Name == idle }))
 	})
 }
 
-func (l *life) begin(open func(*life, string) destination) {
+// makeDirectories creates the directory of the life, and the checkout in it.
+func (l *life) makeDirectories() {
 	var err error
 	l.dir, err = os.MkdirTemp("", "life")
 	l.must(err)
 	l.t.Cleanup(func() { l.must(os.RemoveAll(l.dir)) })
 	l.checkout, l.values = l.path("checkout"), map[int]row{}
+	l.must(os.MkdirAll(l.checkout, 0o700))
+}
+
+func (l *life) begin(open func(*life, string) destination) {
+	l.makeDirectories()
 	if l.Evolving = l.Evolving && l.release == ""; l.Evolving {
 		l.shape.columns = []string{"kg"}
 	}
-	l.must(os.MkdirAll(l.checkout, 0o700))
 	l.sinks = []*sink{newSink(open(l, "a"))}
 	l.chooseScopes()
 	if l.TwoSinks {

@@ -118,9 +118,14 @@ func (l *life) replacing(j *job, files ...*file) {
 func (l *life) repeating(j *job) {
 	alone := len(l.sinks) == 1 || l.sinks[0].behind != l.sinks[1].behind
 	for _, s := range l.sinks {
-		if alone && (s.behind || len(l.sinks) == 1) {
-			continue
+		if !alone || !s.behind && len(l.sinks) > 1 {
+			l.repeatingAt(j, s)
 		}
+	}
+}
+
+func (l *life) repeatingAt(j *job, sinks ...*sink) {
+	for _, s := range sinks {
 		for id, n := range s.delivered() {
 			if id%2 == j.region {
 				s.most[id], s.orphans[id] = max(s.most[id], n+1), max(s.orphans[id], n)

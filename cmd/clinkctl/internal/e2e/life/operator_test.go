@@ -207,8 +207,10 @@ func (l *life) advice(j *job, r result, failed []string) []string {
 	return words(choice)
 }
 
+var shellWord = regexp.MustCompile(`'[^']*'|\S+`)
+
 func words(command string) (args []string) {
-	for _, word := range strings.Fields(strings.TrimPrefix(command, "clinkctl ")) {
+	for _, word := range shellWord.FindAllString(strings.TrimPrefix(command, "clinkctl "), -1) {
 		args = append(args, strings.Trim(word, "'"))
 	}
 	return args
@@ -225,5 +227,20 @@ func (l *life) follow(j *job, f *file, failure result, args []string) result {
 	if slices.Contains(args, "--overwrite") {
 		l.replacing(j, f)
 	}
-	return l.call(args...)
+	r := l.call(args...)
+	if moves := rewinds(failure); len(moves) > 0 && r.Code == 0 {
+		l.repeatingAt(j, l.sinks...)
+		r = l.call(moves[0]...)
+	}
+	return r
+}
+
+// rewinds returns the commands with which a message offers to export the rows that are declared lost.
+func rewinds(failure result) (commands [][]string) {
+	_, advice, _ := strings.Cut(failure.text, "later runs skip the rows that are declared lost")
+	advice, _, _ = strings.Cut(advice, "\n")
+	for _, offer := range offered.FindAllStringSubmatch(advice, -1) {
+		commands = append(commands, words(offer[2]))
+	}
+	return commands
 }

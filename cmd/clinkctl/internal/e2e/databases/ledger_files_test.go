@@ -21,7 +21,7 @@ type ledgerFiles struct {
 
 func (f *ledgerFiles) flags(key string) []string {
 	f.root, f.seen = f.Path("out/"+key), nil
-	return []string{"--to", f.Path("out/{key}/{table}") + "/", "--format", "ndjson"}
+	return []string{"--to", f.Path("out/{key}/{table}") + "/", "--format", "ndjson", "--checkpoint-rows", "200"}
 }
 
 // visible lists the files that a reader sees, except for success markers.

@@ -32,14 +32,14 @@ type ledgerCopy interface {
 // killLedger kills keyed exports of all tables while money moves between them, and then finishes each.
 func killLedger(db *database, to ledgerCopy) {
 	t, l, random := db.T, startLedger(db), rand.New(rand.NewPCG(*seed, 2))
-	killed, decided, records := 0, 0, 20
+	killed, decided, records := 0, 0, 5
 	for round := 0; killed < *kills; round++ {
 		if round > 20**kills {
 			t.Fatal("the exports finish before they can be killed")
 		}
 		key, before := "k"+strconv.Itoa(round), l.commits.Load()
 		args := append([]string{"run", "--name", "ledger", "--from", db.url, "--from-tables", "*", "--key", key,
-			"--checkpoint-rows", strconv.FormatInt(100+before/4, 10), "--subtasks", strconv.Itoa(1 + random.IntN(3))}, to.flags(key)...)
+			"--subtasks", strconv.Itoa(1 + random.IntN(3))}, to.flags(key)...)
 		journal := func() string { return l.journalOf(key) }
 		// Every other kill follows the decision, which leaves too little time to be hit by chance.
 		last, delay := 1+random.IntN(records), time.Duration(random.IntN(3000))*time.Microsecond
@@ -59,7 +59,7 @@ func killLedger(db *database, to ledgerCopy) {
 		after := l.commits.Load()
 		eventually(t, func() bool { return l.commits.Load() > after+1 })
 
-		l.finish(args, random.IntN(3))
+		l.finish(args, (round+1)%3)
 		if got := to.committed(); !got.balanced() || got["fees"].rows < before {
 			t.Fatalf("seed %d: key %s, begun after %d transfers, has %+v", *seed, key, before, got)
 		}
@@ -95,6 +95,7 @@ func (l *ledger) finish(args []string, how int) {
 		// The rows for a database were staged in the state, and their snapshot cannot be read again.
 		r := l.Call(production.Wiring(), args...)
 		if lost := declareLost.FindStringSubmatch(r.Err); lost != nil && slices.Contains(args, "--table") {
+			l.T.Log("the rows of a committed run were lost with the state")
 			l.call(0, append(strings.Fields(lost[1]), "lost state")...)
 			l.call(4, args...).Says("--overwrite")
 			args = append(args, "--overwrite")

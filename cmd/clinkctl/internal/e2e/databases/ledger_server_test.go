@@ -31,14 +31,16 @@ func TestMySQLLedgerKills(t *testing.T) {
 
 func TestPostgresLedgerKillsToPostgres(t *testing.T) {
 	t.Parallel()
-	to := newPostgres(t)
-	killLedger(newPostgres(t), newLedgerMirror(to, postgresTotals(to)))
+	from, to := newPostgres(t), newPostgres(t)
+	from.Env["MIRROR"] = to.url
+	killLedger(from, newLedgerMirror(to, postgresTotals(to)))
 }
 
 func TestLedgerKillsFromPostgresToMySQL(t *testing.T) {
 	t.Parallel()
-	to := newMySQL(t)
-	killLedger(newPostgres(t), newLedgerMirror(to, mysqlTotals(to)))
+	from, to := newPostgres(t), newMySQL(t)
+	from.Env["MIRROR"] = to.url
+	killLedger(from, newLedgerMirror(to, mysqlTotals(to)))
 }
 
 // ledgerMirror is a database with the ledger's foreign keys, whose rows each export replaces.
@@ -77,8 +79,9 @@ func (m *ledgerMirror) read() totals {
 	return got
 }
 
+// flags names the URL by a variable, from which resume takes the password.
 func (m *ledgerMirror) flags(string) []string {
-	return []string{"--to", m.url, "--table", "{table}", "--mode", "replace"}
+	return []string{"--to", "env:MIRROR", "--table", "{table}", "--mode", "replace"}
 }
 
 func (m *ledgerMirror) interrupted() { m.read() }

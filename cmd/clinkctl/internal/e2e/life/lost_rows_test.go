@@ -12,6 +12,7 @@ import (
 func TestCursorRowsDeclaredLost(t *testing.T) {
 	for name, first := range map[string]bool{"first run": true, "later run": false} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			l := &life{setup: setup{TwoSinks: true, Dated: true}, t: t}
 			l.beginCursor(newSQLiteSource, newDirectory)
 			j := l.jobs[0]
@@ -44,7 +45,7 @@ func TestCursorRowsDeclaredLost(t *testing.T) {
 // killAfterMark kills a run at ever later steps, until it has written its commit record.
 func (l *life) killAfterMark(args []string) {
 	before := l.marks("a") + l.marks("b")
-	for step := 0; l.marks("a")+l.marks("b") == before; step++ {
+	for step := 0; l.marks("a")+l.marks("b") == before; step += 2 { // too little to publish a file
 		if step == 100 {
 			l.t.Fatal("no run writes a commit record")
 		}

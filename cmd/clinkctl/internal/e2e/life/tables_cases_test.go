@@ -4,6 +4,7 @@ import "testing"
 
 // fixedTables begins a life whose steps the test chooses.
 func fixedTables(t *testing.T, s setup) (*tablesLife, *export) {
+	t.Parallel()
 	l := beginTables(&life{setup: s, t: t})
 	return l, l.exports[0]
 }
@@ -82,4 +83,18 @@ func TestTableRowsDeclaredLost(t *testing.T) {
 		t.Fatalf("got the moves %q, want one for each table", moves)
 	}
 	l.export(x)
+}
+
+// The sink with the commit records is restored, so only the other's manifests show what to replace. One
+// table returns only for a later overwrite.
+func TestOverwriteReplacesUnrecordedTables(t *testing.T) {
+	l, x := fixedTables(t, setup{Keyed: true, TwoSinks: true})
+	l.export(x)
+	l.backUp(0)
+	l.overwrite(0)
+	l.restore(1 - l.otherThanHome())
+	l.source.remove("t1", false)
+	l.overwrite(0)
+	l.source.show("t1", 1)
+	l.overwrite(0)
 }

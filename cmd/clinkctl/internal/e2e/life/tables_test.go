@@ -9,6 +9,7 @@ import (
 
 // TestTables plays the lives of a job that exports many tables of a SQLite database to files.
 func TestTables(t *testing.T) {
+	t.Parallel() // no other parallel test uses the flags of rapid
 	playSteps(t, stepNames(tablesEvents), (*lives+3)/4, func(base *life, steps []step) {
 		l := beginTables(base)
 		for _, s := range steps {

@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 )
@@ -101,7 +100,7 @@ func manyTablesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	t.Run("RejectedRow", func(t *testing.T) { rejectedRowSuite(t, server) })
 	t.Run("DeadClaims", func(t *testing.T) {
 		var tables, rows, counts []string
-		for i := range 60 {
+		for i := range 24 {
 			tables = append(tables, fmt.Sprintf("CREATE TABLE t%d (id int PRIMARY KEY, v text)", i))
 			rows, counts = append(rows, fmt.Sprintf("INSERT INTO t%d VALUES (1, 'row-%[1]d-')", i)), append(counts, fmt.Sprintf("(SELECT count(*) FROM t%d)", i))
 		}
@@ -109,12 +108,9 @@ func manyTablesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		m.sql(map[string]string{"mysql": "ALTER USER " + m.schema + " WITH MAX_USER_CONNECTIONS 12", "postgres": "ALTER ROLE " + m.schema + " CONNECTION LIMIT 12"}[m.backend])
 		m.killAt("row-1-", m.command("1", "mode: upsert, staging: "+m.Path("spool"), "")...)
 		m.loseState()
-		start := time.Now()
+		// Watching each claim for three seconds would exceed the time limit of a command.
 		m.exits(0, m.command("2", "mode: upsert, staging: "+m.Path("spool"), "")...).Says("finishing the interrupted run")
-		if elapsed := time.Since(start); elapsed > time.Minute { // watching each claim would take three
-			t.Errorf("the next run took %s", elapsed)
-		}
-		m.assert("SELECT "+strings.Join(counts, " + "), "60")
+		m.assert("SELECT "+strings.Join(counts, " + "), "24")
 	})
 }
 

@@ -29,12 +29,8 @@ func (s *Settler) publishGroups(ctx context.Context, outstanding []runstate.Hand
 
 func (s *Settler) publishGroup(ctx context.Context, sink stage.Sink, handles []runstate.Handle) error {
 	if table := features.Of(sink).Retractor; table != nil {
-		skipped, err := table.Inherit(ctx, handles, series(s.state().Begun), s.Repeat)
-		if err != nil {
+		if err := s.inherit(ctx, table, handles); err != nil {
 			return err
-		}
-		if skipped > 0 {
-			s.Log.Warn("skipping the first rows, which the earlier run of this export has written", "rows", skipped, "destination", handles[0].Place)
 		}
 	}
 	return features.Of(sink).GroupPublisher.PublishAll(ctx, handles)

@@ -40,7 +40,13 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 		}
 	}
 	t.traits = upsert.TraitsOf(t.name, values, respelled, keys)
-	t.traits.Keyed = true
+	if t.traits.Keyed = true; t.member {
+		var written []string
+		for _, c := range t.written {
+			written = append(written, dbconn.QuotePostgres(c.name))
+		}
+		t.traits.SelfReferences = upsert.SelfReferencesOf(t.name, written, keys)
+	}
 	t.traits.Version, err = t.Version(names)
 	return err
 }

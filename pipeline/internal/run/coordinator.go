@@ -91,8 +91,8 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		if err := ar.claimTables(ctx, settler); err != nil || ar.State().Ended != nil {
 			return err
 		}
-		if err := settler.Decide(ctx); err != nil {
-			return ar.abortIfPermanent(ctx, settler, err)
+		if err := ar.decide(ctx, settler); err != nil {
+			return err
 		}
 	}
 	if opts.Resolve != nil {

@@ -41,11 +41,10 @@ func (ar *Active) register(ctx context.Context) error {
 // Reconcile commits or rolls back the prepared transactions that dead runs left at the sinks of b.
 // The heartbeat only selects them; the run's slot decides. It returns the runs that it finished.
 func (runner *Runner) Reconcile(ctx context.Context, b *runstate.Begun, opened []*features.Sink) (finished []outcome.Result, err error) {
+	if finished, err = runner.clearClaims(ctx, b, opened); err != nil {
+		return finished, err
+	}
 	for i, sink := range opened {
-		_, adopted, err := runner.clearClaim(ctx, b, opened, i)
-		if finished = append(finished, adopted...); err != nil {
-			return finished, err
-		}
 		reconciler := sink.Reconciler
 		if reconciler == nil {
 			continue

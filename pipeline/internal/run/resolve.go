@@ -58,8 +58,9 @@ func (ar *Active) resolve(ctx context.Context, settler *publish.Settler, v Verdi
 			return !slices.ContainsFunc(u.Problems, func(p publish.Problem) bool {
 				fences := ar.Sinks[h.Sink].Claimer != nil
 				records := ar.Plan.Sinks[h.Sink].Records
-				replaces := records != nil && records.Replaces // a newer commit can rule it out for good
-				stuck := p.Fate == publish.Lost || (fences || replaces) && errors.Is(p.Err, stage.ErrRejected)
+				replaces := records != nil && records.Replaces               // a newer commit can rule it out for good
+				joint := records != nil && ar.Plan.Sinks[h.Sink].Under != "" // a replay can be rejected
+				stuck := p.Fate == publish.Lost || (fences || replaces || joint) && errors.Is(p.Err, stage.ErrRejected)
 				return stuck && p.Handle.ID() == h.ID() && p.Handle.Attempt == h.Attempt
 			})
 		})

@@ -1,6 +1,8 @@
 package pipeline
 
 import (
+	"cmp"
+
 	"github.com/clinkctl/clinkctl/pipeline/internal/attempts"
 	"github.com/clinkctl/clinkctl/pipeline/internal/cluster"
 	"github.com/clinkctl/clinkctl/pipeline/internal/doctor"
@@ -16,6 +18,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/verify"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // The types of Engine's arguments and results. Each is documented where it is defined.
@@ -98,6 +102,22 @@ func CodeOf(err error) Code { return outcome.CodeOf(err) }
 
 // JobArguments stands for the job's file and flags in a suggested command.
 const JobArguments = outcome.JobArguments
+
+// The types for jobs of many tables.
+type (
+	Inspection     = export.Inspection
+	InspectedTable = export.InspectedTable
+	GuessedTable   = export.GuessedTable
+	TablePreview   = export.TablePreview
+	TablePosition  = export.TablePosition
+	TableResult    = outcome.TableResult
+	TableProgress  = outcome.TableProgress
+)
+
+// TablePositions describes the positions that a commit of many tables has recorded.
+func TablePositions(b *runstate.Begun) []TablePosition {
+	return export.TablePositions(cmp.Or(plan.HistoryOf(b), &plan.History{}).Tables, "")
+}
 
 // The results of ResolveSchema.
 type (

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"io"
 
@@ -43,6 +44,28 @@ func (e *Engine) Position(ctx context.Context, spec plan.Plan, again int) (Posit
 // Preview writes the first rows of a plan's output to out, and returns the records that a run would reject.
 func (e *Engine) Preview(ctx context.Context, spec plan.Plan, key string, rows int64, f format.Writer, out io.Writer) ([]source.Rejected, error) {
 	return e.parts().exporter.Preview(ctx, spec, key, rows, f, out)
+}
+
+// InspectTables returns what a new run would export of each table of a plan with many, and the problems
+// that would stop it. It modifies nothing. The tables' sources are closed.
+func (e *Engine) InspectTables(ctx context.Context, spec plan.Plan, key string, again int) (Inspection, error) {
+	exporter := e.parts().exporter
+	req, missing, err := exporter.NewRequest(ctx, spec, key, again)
+	if err = cmp.Or(err, missing); err != nil {
+		return Inspection{}, err
+	}
+	defer source.Close(req.Source)
+	return exporter.InspectTables(ctx, req)
+}
+
+// PreviewTables is Preview for a plan with many tables.
+func (e *Engine) PreviewTables(ctx context.Context, spec plan.Plan, key string, v TablePreview) ([]source.Rejected, error) {
+	return e.parts().exporter.PreviewTables(ctx, spec, key, v)
+}
+
+// GuessTables is GuessColumns for a plan with many tables.
+func (e *Engine) GuessTables(ctx context.Context, spec plan.Plan, key string) ([]GuessedTable, error) {
+	return e.parts().exporter.GuessTables(ctx, spec, key)
 }
 
 // Inferred fills in undeclared columns and returns the plan with a source opened for them.

@@ -3,6 +3,7 @@ package plan
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -30,7 +31,39 @@ func (p Plan) CheckShared() error {
 			check("manifest_to", s.ManifestTo.To)
 		}
 	}
+	if len(errs) == 0 && p.ManyTables() {
+		return p.checkRules()
+	}
 	return errors.Join(errs...)
+}
+
+// checkRules makes sure that the tables are written only under the plan's roots. That holds for every
+// decoded job, but a worker cannot trust the plan that it receives.
+func (p Plan) checkRules() error {
+	stray := func(rule TableRule) bool { return !slices.EqualFunc(p.RowSinks(), rule.Sinks, Sink.contains) }
+	if len(p.Rules) == 0 || slices.ContainsFunc(p.Rules, stray) {
+		return errors.New("the plan's tables have other destinations than the job; submit it again with the clinkctl version of the workers")
+	}
+	return nil
+}
+
+// contains reports whether a rule's sink belongs to the root s.
+func (s Sink) contains(rule Sink) bool {
+	switch {
+	case s.Tables == "" || rule.Rejects || rule.Staging != s.Staging || (rule.Records == nil) != (s.Records == nil) || (rule.ManifestTo == nil) != (s.ManifestTo == nil):
+		return false
+	case s.ManifestTo != nil && !strings.HasPrefix(rule.ManifestTo.To+"/", s.ManifestTo.To+"/"):
+		return false
+	case s.Records != nil:
+		return serverOf(rule.To) == serverOf(s.To)
+	}
+	return strings.HasPrefix(rule.To, strings.TrimSuffix(s.To, "/")+"/")
+}
+
+// serverOf returns a URL without its path and parameters.
+func serverOf(url string) string {
+	scheme, rest, _ := strings.Cut(url, "://")
+	return scheme + "://" + rest[:strings.IndexAny(rest+"/", "/?")]
 }
 
 // IsShared reports whether a path or URL names the same thing on every host.

@@ -14,7 +14,8 @@ const lossesPrefix = "losses-"
 // recordLosses copies the known losses of a cursor job from a successful result, which has them from
 // the destination, to the state. It only logs its errors, because the next run tries again.
 func (l Log) recordLosses(req Request, r outcome.Result) {
-	if req.Plan.Source.Cursor == nil || req.Plan.Name == "" || r.Code != outcome.Done {
+	cursors := req.Plan.Source.Cursor != nil || req.Plan.ManyTables() && req.Plan.Incremental != nil
+	if !cursors || req.Plan.Name == "" || r.Code != outcome.Done {
 		return
 	}
 	if err := l.storeLosses(req, r); err != nil {

@@ -65,6 +65,8 @@ type doctor struct {
 	changes  []schema.Change
 	bytes    int64 // of the source; 0 if unknown
 	standing *export.Standing
+
+	tables []export.InspectedTable // of a job that has many
 }
 
 // Doctor checks everything that a run of the plan would need, and leaves nothing behind. It returns
@@ -79,9 +81,13 @@ func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string
 	all := []Examined{d.checkSource(ctx, missing)}
 	activity.Begin("checking "+examiner.Store.Home, 0)
 	all = append(all, d.checkState(ctx))
-	for _, s := range req.Plan.Of(req.Run).Sinks {
+	for i, s := range req.Plan.Of(req.Run).Sinks {
 		activity.Begin("checking "+s.To, 0)
-		all = append(all, d.checkSink(ctx, s))
+		if s.Tables != "" {
+			all = append(all, d.checkRoot(ctx, i, s))
+		} else {
+			all = append(all, d.checkSink(ctx, s))
+		}
 		if sinks.ServerOf(s.Staging) != "" {
 			x := Examined{Role: "staging", At: s.Staging}
 			if backend, at, err := examiner.Sinks.StagingPlace(s.Staging); x.Try("address", err, "set staging to a directory in an object store or HDFS") {
@@ -102,6 +108,10 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	examiner, p, src := d.examiner, d.Plan.Of(d.Run), d.Source
 	defer source.Close(src)
 	x := Examined{Role: "source", At: p.Source.Path}
+	if p.ManyTables() {
+		d.checkTables(ctx, &x, err)
+		return x
+	}
 	if !p.Infer {
 		d.schema, _ = p.Schema() // the columns were validated with the job
 	}

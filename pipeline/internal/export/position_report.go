@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/clinkctl/clinkctl/internal/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -38,6 +39,19 @@ type PositionSummary struct {
 	Partial []string       `json:"partial,omitempty"` // those of Files that have a remainder
 	Pending []string       `json:"pending,omitempty"` // the source's files that are not among them
 	Changed []string       `json:"changed,omitempty"` // those of Files whose content differs now
+
+	Tables []TablePosition `json:"tables,omitempty"` // of a job of many tables: those that have a cursor
+}
+
+// TablePosition is the position of one of many tables.
+type TablePosition struct {
+	Table   string             `json:"table"`
+	Text    string             `json:"text"`
+	Cursor  string             `json:"cursor"`
+	Value   string             `json:"value,omitempty"`
+	Losses  []cursorcheck.Loss `json:"losses,omitempty"`
+	Missing bool               `json:"missing,omitempty"` // the source no longer has the table
+	Moved   bool               `json:"moved,omitempty"`   // by the amendment
 }
 
 // Position reports a job's position and the effect of its plan's amendment. It modifies nothing.
@@ -70,6 +84,13 @@ func (n *positioner) report(ctx context.Context, key publish.Key, report *Positi
 	}
 	kind := incrementsOf(n.request.Plan)
 	position, _, err := n.position(ctx, own, kind)
+	if err == nil && n.request.Plan.ManyTables() && n.request.Plan.Amendment == nil {
+		if problem := n.checkTablePositions(ctx, position.Tables); outcome.CodeOf(problem) != outcome.Unavailable {
+			err = problem
+		} else if problem != nil {
+			n.exporter.Log.Warn("cannot check whether the tables can continue from their positions", "error", problem)
+		}
+	}
 	if err != nil {
 		failure := outcome.FailedResult(err)
 		if report.Problem, report.Next = failure.Error, failure.Next; failure.Code == outcome.Unavailable {
@@ -99,7 +120,29 @@ func (n *positioner) report(ctx context.Context, key publish.Key, report *Positi
 	return nil
 }
 
+// checkTablePositions returns the reason why a run could not continue from the tables' positions.
+func (n *positioner) checkTablePositions(ctx context.Context, records []plan.TableRecord) error {
+	if err := n.listTables(ctx, records); err != nil {
+		return err
+	}
+	return n.tables.each(ctx, (*tableRun).checkPosition)
+}
+
+// TablePositions describes the positions in a commit's records. amendment is the run that may have moved some.
+func TablePositions(records []plan.TableRecord, amendment runstate.Token) (all []TablePosition) {
+	for _, r := range records {
+		if at := r.Position; at != nil {
+			all = append(all, TablePosition{Table: r.Table, Text: history.Position{Cursor: at.Cursor, High: at.High}.Describe(), Cursor: at.Cursor, Value: at.High,
+				Losses: at.Losses, Missing: r.Missing != "", Moved: amendment != "" && at.Run == amendment})
+		}
+	}
+	return all
+}
+
 func (n *positioner) summary(ctx context.Context, p history.Position) *PositionSummary {
+	if p.Cursor == runstate.TableCursors {
+		return &PositionSummary{Text: p.Describe(), Tables: TablePositions(p.Tables, n.request.Run)}
+	}
 	s := &PositionSummary{Text: p.Describe(), Cursor: p.Cursor, Value: p.High, Files: slices.Sorted(maps.Keys(p.Files))}
 	for _, f := range p.Partial {
 		s.Partial = append(s.Partial, f.Path)

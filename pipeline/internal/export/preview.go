@@ -26,8 +26,13 @@ func (exporter *Exporter) Preview(ctx context.Context, spec plan.Plan, key strin
 	if spec, _, err = exporter.Schema.Resolve(ctx, req.Plan.Of(req.Run), req.Source); err != nil {
 		return nil, err
 	}
+	return exporter.previewResolved(ctx, spec, req.Source, rows, f, out)
+}
+
+// previewResolved is Preview for a plan that has its columns.
+func (exporter *Exporter) previewResolved(ctx context.Context, spec plan.Plan, src source.Source, rows int64, f format.Writer, out io.Writer) ([]source.Rejected, error) {
 	spec.Copied = false // rows must be decoded to be shown
-	src, err := exporter.Schema.Bind(ctx, spec, req.Source)
+	src, err := exporter.Schema.Bind(ctx, spec, src)
 	if err != nil {
 		return nil, err
 	}

@@ -2,10 +2,8 @@ package export
 
 import (
 	"context"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/shell"
-	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -129,83 +127,4 @@ func (exporter *Exporter) moveTable(table, value string) string {
 		return exporter.amend("--move-to", value)
 	}
 	return exporter.amend("--for-table "+shell.Quote(table)+" --move-to", value)
-}
-
-// moveTables is move for many tables. It applies to those that the amendment names, or to all.
-func (n *positioner) moveTables(ctx context.Context, own ownSequence) (position history.Position, err error) {
-	change := n.request.Plan.Amendment
-	if position.Cursor = runstate.TableCursors; own.open() {
-		if err := n.settleIfIntact(ctx, own.Key, own.Mark); err != nil {
-			return position, err
-		}
-		position.Tables = history.TablesAfter(own.Mark.State())
-	}
-	var earlier *history.Position
-	if export, invalid := runstate.ParseToken(change.MoveTo); invalid == nil {
-		then, err := n.moveToRun(ctx, own, tableCursors{}, export)
-		if earlier = &then; err != nil {
-			return position, err
-		}
-		if change.Tables == nil && !own.open() {
-			return then, nil
-		}
-	}
-	if err := n.listTables(ctx, position.Tables); err != nil {
-		return position, err
-	}
-	if err := n.chooseAmended(change.Tables); err != nil {
-		return position, err
-	}
-	err = n.tables.each(ctx, func(t *tableRun, ctx context.Context) error { return t.move(ctx, change.MoveTo, earlier) })
-	position.Tables, n.tables = n.tables.records(), nil
-	return position, err
-}
-
-// chooseAmended keeps the tables that have a cursor and match one of the patterns, if there are any.
-func (n *positioner) chooseAmended(texts []string) error {
-	n.tables.leaveOut(func(t *tableRun) bool { return t.request.Plan.Source.Cursor == nil })
-	patterns, err := tablename.ParseAll(texts)
-	if err != nil {
-		return outcome.Fail(outcome.Usage, "", err)
-	}
-	for _, p := range patterns {
-		if !slices.ContainsFunc(n.tables.all, func(t *tableRun) bool { return p.Match(t.table.Name) }) {
-			return outcome.Failf(outcome.Usage, "", "--for-table %s matches none of the job's tables that have a cursor", p)
-		}
-	}
-	n.tables.leaveOut(func(t *tableRun) bool {
-		return len(patterns) > 0 && !slices.ContainsFunc(patterns, func(p tablename.Pattern) bool { return p.Match(t.table.Name) })
-	})
-	return nil
-}
-
-// move sets a table's position to a value of --move-to or, if that is a run, to the table's in earlier.
-func (t *tableRun) move(ctx context.Context, to string, earlier *history.Position) error {
-	was, column := t.record.Position, t.request.Plan.Source.Cursor.Column
-	if earlier != nil {
-		i := slices.IndexFunc(earlier.Tables, func(r plan.TableRecord) bool { return r.Table == t.table.Ref })
-		if was, to = nil, plan.StartBeginning; i >= 0 && earlier.Tables[i].Position != nil {
-			was, to = earlier.Tables[i].Position, earlier.Tables[i].Position.High
-		}
-	}
-	current := to == currentPosition
-	switch {
-	case (current || earlier != nil) && was != nil && was.Cursor != column:
-		return outcome.Failf(outcome.Usage, "", "that position is a value of cursor %q, not of %q; move to a value instead", was.Cursor, column)
-	case current && was == nil:
-		return nil
-	case current:
-		to = was.High
-	case to == plan.StartBeginning:
-		to = ""
-	}
-	n := &positioner{newRun: t.newRun}
-	if err := n.checkCursorValue(ctx, to); err != nil {
-		return err
-	}
-	if current && n.history.Accepted != "" {
-		to, n.history.Accepted = n.history.Accepted, ""
-	}
-	t.record.Position = &plan.TablePosition{Cursor: column, Low: to, High: to, Run: t.request.Run, Accepted: n.history.Accepted}
-	return nil
 }

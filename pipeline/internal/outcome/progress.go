@@ -12,7 +12,8 @@ type Progress struct {
 	mu  sync.Mutex
 	now Snapshot // the totals are computed by Snapshot
 
-	combined bool // all units count toward subtask 0
+	combined bool          // all units count toward subtask 0
+	tables   *tableTracker // set if the run has many tables, which all count toward subtask 0
 }
 
 // Share is the progress on a portion of the source.
@@ -31,6 +32,7 @@ type Snapshot struct {
 	Artifacts int64             `json:"artifacts"`          // files to publish, known after the decision
 	Published int64             `json:"published"`          // files published
 	Subtasks  []Share           `json:"subtasks,omitempty"` // by number
+	Tables    *TableProgress    `json:"tables,omitempty"`   // if the run has many
 }
 
 // Snapshot returns the current progress.
@@ -39,8 +41,11 @@ func (p *Progress) Snapshot() Snapshot {
 	defer p.mu.Unlock()
 	now := p.now
 	now.Subtasks = slices.Clone(now.Subtasks)
+	if p.tables != nil {
+		now.Tables = p.tables.progress()
+	}
 	for _, s := range now.Subtasks {
-		now.Total, now.Bytes, now.Rows, now.Units = now.Total+s.Total, now.Bytes+s.Bytes, now.Rows+s.Rows, now.Units+s.Units
+		now.add(s)
 	}
 	return now
 }
@@ -49,7 +54,7 @@ func (p *Progress) Snapshot() Snapshot {
 func (p *Progress) Begin(s *runstate.State) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.now, p.combined = Snapshot{}, false
+	p.now, p.combined, p.tables = Snapshot{}, false, trackTables(s)
 	p.decided(s)
 }
 
@@ -70,6 +75,9 @@ func (p *Progress) Follow(s *runstate.State, r runstate.Record) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
+	case r.Prepared != nil && p.tables != nil:
+		p.share(0).Units++
+		p.tables.prepared(r.Prepared)
 	case r.Prepared != nil && p.combined:
 		p.share(0).Units++
 	case r.Prepared != nil:
@@ -100,15 +108,27 @@ func (p *Progress) Keep(bytes int64) {
 func (p *Progress) Assign(subtask int, bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.share(subtask).Total += bytes
+	p.add(subtask, Share{Total: bytes})
 }
 
 // Read adds to a subtask's counters.
 func (p *Progress) Read(subtask int, bytes, rows int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := p.share(subtask)
-	s.Bytes, s.Rows = s.Bytes+bytes, s.Rows+rows
+	p.add(subtask, Share{Bytes: bytes, Rows: rows})
+}
+
+// add counts toward a subtask, and toward its table if the run has many. The caller holds p.mu.
+func (p *Progress) add(subtask int, more Share) {
+	if p.tables != nil {
+		p.tables.add(subtask, more)
+		subtask = 0
+	}
+	p.share(subtask).add(more)
+}
+
+func (s *Share) add(more Share) {
+	s.Total, s.Bytes, s.Rows, s.Units = s.Total+more.Total, s.Bytes+more.Bytes, s.Rows+more.Rows, s.Units+more.Units
 }
 
 // Combine reports the current run as one subtask, since remote tasks are too many to list.

@@ -37,8 +37,9 @@ type backendInfo struct {
 	Name      string `json:"name"`
 	To        string `json:"to"` // example destination
 	Guarantee string `json:"guarantee"`
-	Read      bool   `json:"read"`  // usable as a source
-	State     bool   `json:"state"` // usable as a state location
+	Read      bool   `json:"read"`        // usable as a source
+	State     bool   `json:"state"`       // usable as a state location
+	Tables    bool   `json:"many_tables"` // usable as a destination of --from-tables
 
 	Modes map[string]string `json:"modes"` // the guarantee of each supported mode
 }
@@ -96,7 +97,7 @@ func runBackends(a *app, cmd *cobra.Command) error {
 		if b.Scheme == "" {
 			o.To, o.State = "/folder", true
 		}
-		o.Modes = map[string]string{}
+		o.Modes, o.Tables = map[string]string{}, b.Capabilities == nil || b.TableSets != nil
 		for _, mode := range b.Modes() {
 			o.Modes[mode] = b.InMode(mode).Guarantee.String()
 		}
@@ -135,6 +136,13 @@ func runBackends(a *app, cmd *cobra.Command) error {
 	for _, s := range all.Sources {
 		_, _ = fmt.Fprintf(w, "%s\t%s\n", s.Name, s.From)
 	}
+	var sets []string
+	for _, b := range all.Backends {
+		if b.Tables {
+			sets = append(sets, b.Name)
+		}
+	}
+	_, _ = fmt.Fprintf(w, "\nDestinations of --from-tables: %s\n", strings.Join(sets, ", "))
 	if err := w.Flush(); err != nil {
 		return err
 	}

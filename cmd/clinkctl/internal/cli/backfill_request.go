@@ -94,6 +94,9 @@ func checkBackfillJob(p plan.Plan) error {
 // readsByKey reports whether the plans of two keys can select different rows.
 func readsByKey(p, other plan.Plan) bool {
 	text := p.Source.Query + p.Where
+	for _, rule := range p.Rules {
+		text += rule.Where
+	}
 	for _, in := range p.Inputs {
 		text += in.Source.Query
 	}

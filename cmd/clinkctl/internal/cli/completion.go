@@ -26,7 +26,7 @@ func addCompletions(a *app, root *cobra.Command) {
 			}
 		}
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
-			if config.IsOptionFlag(f) {
+			if config.IsOptionFlag(f) || f.Name == forTableFlag {
 				_ = cmd.RegisterFlagCompletionFunc(f.Name, completeValue(a, f.Name)) // the flag exists
 			}
 		})
@@ -41,6 +41,8 @@ func completeValue(a *app, flag string) cobra.CompletionFunc {
 			return ui.ProgressKinds(), cobra.ShellCompDirectiveNoFileComp
 		case logFormatOption().Name():
 			return []string{"text", "json"}, cobra.ShellCompDirectiveNoFileComp
+		case "from-tables", "exclude-tables", forTableFlag:
+			return nil, cobra.ShellCompDirectiveNoFileComp
 		case "format", "from-format":
 			var names []string
 			for _, k := range a.wiring.Formats {

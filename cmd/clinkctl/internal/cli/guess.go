@@ -39,13 +39,14 @@ func newGuessCommand(a *app) *cobra.Command {
 			"stdin. If the files cannot be exported as they " +
 			"are, for example because they are not UTF-8, the error explains what to do.",
 		Example: "  clinkctl guess 'orders-*.csv' > orders.yaml\n" +
-			"  clinkctl guess 'orders-*.csv' --to lake/ --format ndjson",
+			"  clinkctl guess 'orders-*.csv' --to lake/ --format ndjson\n" +
+			"  clinkctl guess sqlite://app.db --from-tables '*' > app.yaml",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runGuess(a, cmd, args) },
 	}
 	addFlags(cmd.Flags(), guessOptions()...)
 	cmd.Flags().Lookup("format").Usage = "Output format (default: parquet, or lines for plain text)"
-	cmd.Flags().Lookup("to").Usage = "Destination path or URL (default: out/)"
+	cmd.Flags().Lookup("to").Usage = "Destination path or URL (default: out/, or out/{table}/ with --from-tables)"
 	cmd.Flags().StringArray(config.VarFlag, nil, "Define a template variable as `name=value`")
 	cmd.Flags().Lookup("key").Usage = "Value of {key} while sampling"
 	cmd.Flags().StringArray("set", nil, "Set any job file setting as `path=value`, such as source.s3.endpoint=https://host:9000")
@@ -54,7 +55,7 @@ func newGuessCommand(a *app) *cobra.Command {
 
 // guessOptions are the job settings that guess accepts as flags.
 func guessOptions() []config.Option {
-	asked := []string{"source.path", "source.table", "source.query", "source.command", "source.format", "source.sample_rows",
+	asked := []string{"source.path", "source.table", "source.tables", "source.exclude_tables", "source.query", "source.command", "source.format", "source.sample_rows",
 		"source.csv.delimiter", "source.csv.skip", "source.csv.null", "source.csv.header", "source.csv.skip_after_header", "source.csv.skip_footer",
 		"source.csv.repeated_headers", "source.csv.trailing_delimiter", "source.csv.mixed_line_ends", "source.csv.dump", "source.encoding", "source.compression", "sinks.0.to", "sinks.0.format"}
 	return append(slices.DeleteFunc(config.JobOptions(), func(o config.Option) bool { return !slices.Contains(asked, o.Path) }), keyOption())
@@ -79,7 +80,11 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 	if env.Key, err = parseKey(cmd, s); err != nil {
 		return err
 	}
-	if err := s.SetDefault("sinks.0.to", "out/"); err != nil {
+	to := "out/"
+	if section["tables"] != nil {
+		to = "out/{table}/"
+	}
+	if err := s.SetDefault("sinks.0.to", to); err != nil {
 		return err
 	}
 	ctx, cancel := samplingContext(section["command"] != nil)
@@ -102,21 +107,17 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	j.Plan.Source.Detect = cmp.Or(j.Plan.Source.Detect, new(true)) // there is no state to consult
-	run := plan.NextRun(a.wiring.Now())
-	j.Plan.Vars = j.Plan.RunVars(env.Key, run)
-	found, _, err := a.wiring.Sources().Find(ctx, j.Plan.Of(run))
-	if err != nil {
-		return sourceError(err)
+	var guess guessed
+	if j.Plan.ManyTables() {
+		guess, err = guessTables(ctx, a, s, env, j.Plan)
+	} else {
+		guess, err = guessColumns(ctx, a, j.Plan, env.Key)
 	}
-	columns, err := a.engine(stateLocation{}).GuessColumns(ctx, j.Plan, found)
-	source.Close(found)
 	if err != nil {
 		return err
 	}
-	failure := tryColumns(ctx, a, j.Plan, env.Key, columns)
-	if failure != "" {
-		a.log.Warn("the generated job would fail: " + failure)
+	if guess.failure != "" {
+		a.log.Warn("the generated job would fail: " + guess.failure)
 	}
 	from, _ := section["path"].(string)
 	if paths, ok := section["path"].([]any); ok {
@@ -126,7 +127,30 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 		from, section["path"] = src.Path, src.Path
 		a.log.Warn("the job file omits the URL's password and may omit its options; to use the full URL, put it in a variable and set path: env:NAME")
 	}
-	return ui.WriteAll(a.streams.Out, renderGuessedJob(cmp.Or(from, "a command"), s.Values, columns, failure))
+	return ui.WriteAll(a.streams.Out, renderGuessedJob(cmp.Or(from, "a command"), s.Values, guess))
+}
+
+// guessed is what a sample of the source has shown.
+type guessed struct {
+	columns []columnar.Column
+	tables  []tableEntry // instead of columns, if the job has many
+	failure string       // the error that the sample caused, if any
+}
+
+func guessColumns(ctx context.Context, a *app, p plan.Plan, key string) (guessed, error) {
+	p.Source.Detect = cmp.Or(p.Source.Detect, new(true)) // there is no state to consult
+	run := plan.NextRun(a.wiring.Now())
+	p.Vars = p.RunVars(key, run)
+	found, _, err := a.wiring.Sources().Find(ctx, p.Of(run))
+	if err != nil {
+		return guessed{}, sourceError(err)
+	}
+	columns, err := a.engine(stateLocation{}).GuessColumns(ctx, p, found)
+	source.Close(found)
+	if err != nil {
+		return guessed{}, err
+	}
+	return guessed{columns: columns, failure: tryColumns(ctx, a, p, key, columns)}, nil
 }
 
 // tryColumns parses the first rows with the inferred columns and returns the error text, if any.
@@ -154,7 +178,7 @@ var jsonStart = regexp.MustCompile(`^\s*(\[\s*)?\{`)
 // guessFormat detects the source format from the extension or content, unless it was given.
 func guessFormat(ctx context.Context, a *app, env job.Env, values, source map[string]any) error {
 	from, _ := source["path"].(string)
-	if source["table"] != nil || source["query"] != nil || env.IsDatabase(from) {
+	if source["table"] != nil || source["tables"] != nil || source["query"] != nil || env.IsDatabase(from) {
 		return nil
 	}
 	if info, err := os.Stat(from); err == nil && info.IsDir() || strings.HasSuffix(from, "/") || strings.HasSuffix(from, glob.Recursive) ||

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,45 +14,63 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 )
 
-// renderGuessedJob renders the job file. failure is the error that the sample caused, if any.
-func renderGuessedJob(from string, values map[string]any, columns []columnar.Column, failure string) string {
-	text := renderJob(from, values, columns, failure)
-	if err := config.CheckYAML([]byte(text)); err != nil && len(columns) > 0 {
-		return renderJob(from, values, nil, failure) + "# The columns do not fit in a job file, so each run infers them.\n"
+// renderGuessedJob renders the job file.
+func renderGuessedJob(from string, values map[string]any, guess guessed) string {
+	text := renderJob(from, values, guess)
+	if err := config.CheckYAML([]byte(text)); err != nil && len(guess.columns)+len(guess.tables) > 0 {
+		return renderJob(from, values, guessed{failure: guess.failure}) + "# The columns do not fit in a job file, so each run infers them.\n"
 	}
 	return text
 }
 
-func renderJob(from string, values map[string]any, columns []columnar.Column, failure string) string {
+func renderJob(from string, values map[string]any, guess guessed) string {
 	var text strings.Builder
 	text.WriteString(schemaLine)
 	fmt.Fprintf(&text, "# Inferred from %s. Review it, then check the output with `clinkctl preview`.\n", ui.EscapeLine(from))
-	if failure != "" {
-		text.WriteString("# This job would fail: " + strings.ReplaceAll(ui.EscapeLines(failure), "\n", "\n#") + "\n")
+	if guess.failure != "" {
+		text.WriteString("# This job would fail: " + strings.ReplaceAll(ui.EscapeLines(guess.failure), "\n", "\n#") + "\n")
 	}
 	if vars := values["vars"]; vars != nil {
 		fmt.Fprintf(&text, "vars: %s\n", flowYAML(vars))
 	}
 	text.WriteString("source:\n")
 	writeMapping(&text, "  ", values["source"], "path")
-	if len(columns) > 0 {
-		text.WriteString("  columns:\n")
-	}
-	for _, c := range columns {
-		column, note := map[string]any{"name": c.Name, "type": c.Type.String()}, ""
-		if c.Type.Kind == 0 {
-			column["type"], note = "string", " # no values in the sample"
-		}
-		if c.Required {
-			column["required"] = true
-		}
-		fmt.Fprintf(&text, "    - %s%s\n", flowYAML(column), note)
-	}
+	writeColumns(&text, "  ", guess.columns)
 	text.WriteString("sinks:\n")
 	for _, sink := range values["sinks"].([]any) {
 		writeMapping(&text, "  - ", sink, "to")
 	}
+	if len(guess.tables) > 0 {
+		text.WriteString("# A table without an entry is exported with all the columns that it has at the time.\ntables:\n")
+	}
+	for _, t := range guess.tables {
+		fmt.Fprintf(&text, "  - match: %s\n", flowYAML(t.match))
+		writeColumns(&text, "    ", t.columns)
+	}
 	return text.String()
+}
+
+func writeColumns(text *strings.Builder, indent string, columns []columnar.Column) {
+	if len(columns) > 0 {
+		text.WriteString(indent + "columns:\n")
+	}
+	for _, c := range columns {
+		note := ""
+		if c.Type.Kind == 0 {
+			note = " # no values in the sample"
+		}
+		fmt.Fprintf(text, "%s  - %s%s\n", indent, flowYAML(declaration(c)), note)
+	}
+}
+
+// declaration returns a guessed column as a job file has it.
+func declaration(c columnar.Column) map[string]any {
+	c.Type.Kind = cmp.Or(c.Type.Kind, columnar.String)
+	column := map[string]any{"name": c.Name, "type": c.Type.String()}
+	if c.Required {
+		column["required"] = true
+	}
+	return column
 }
 
 // writeMapping writes a YAML mapping: the key first, then format, then the rest in order.

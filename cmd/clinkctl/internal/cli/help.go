@@ -37,7 +37,7 @@ var flagTopics = []struct{ title, flags string }{
 	{"Performance", "subtasks workers checkpoint-bytes checkpoint-rows checkpoint-interval source-split-bytes"},
 	{"Temporal", "temporal detach temporal-namespace temporal-task-queue temporal-api-key " +
 		"temporal-tls temporal-tls-ca temporal-tls-cert temporal-tls-key temporal-tls-server-name"},
-	{"Output", "rows json quiet verbose progress log-format events metrics-file"},
+	{"Output", "rows for-table json quiet verbose progress log-format events metrics-file"},
 }
 
 // setHelp makes the help of every command fit the terminal, or 80 columns if there is none.

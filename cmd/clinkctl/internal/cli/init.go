@@ -69,6 +69,11 @@ sinks:
   - to: out/                     # a directory; s3://bucket/out, gs://..., az://..., hdfs://..., webhdfs://...
     format: parquet              # csv, ndjson
 
+# To export many tables of a database from one snapshot, use these instead:
+#   source: {path: "sqlite://app.db", tables: ["*"], exclude_tables: ["tmp_*"]}
+#   sinks: [{to: "out/{table}/", format: parquet}]
+#   tables: [{match: orders, where: "amount > 0"}]
+
 # Optional settings, with their defaults where they have a fixed one.
 `
 

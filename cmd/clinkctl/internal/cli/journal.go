@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -102,7 +103,7 @@ func showRawRecords(out io.Writer, r pipeline.Entry, e *pipeline.Engine) error {
 
 func showRecords(out io.Writer, r pipeline.Entry, _ *pipeline.Engine) error {
 	for i, record := range r.View.Records {
-		_, err := fmt.Fprintf(out, "%8d  %s  %s\n", r.View.Offsets[i], record.At.UTC().Format("2006-01-02T15:04:05.000Z"), ui.EscapeLines(recordText(record)))
+		_, err := fmt.Fprintf(out, "%8d  %s  %s\n", r.View.Offsets[i], record.At.UTC().Format("2006-01-02T15:04:05.000Z"), ui.EscapeLines(recordText(record)+tableText(r.Begun(), record)))
 		if err != nil {
 			return err
 		}
@@ -143,6 +144,27 @@ func recordText(r runstate.Record) string {
 		return "ended     " + string(r.Ended.Outcome)
 	}
 	return "unknown"
+}
+
+// tableText says which of a run's many tables a record is about.
+func tableText(b *runstate.Begun, r runstate.Record) string {
+	sink := 0
+	switch {
+	case b == nil || len(b.Streams) == 0:
+		return ""
+	case r.Begun != nil:
+		return ", " + ui.Plural(int64(len(b.Streams)), "table", "tables")
+	case r.Prepared != nil:
+		return ", table " + status.TableOf(b, r.Prepared.Subtask)
+	case r.Finished != nil:
+		sink = r.Finished.Sink
+	case r.Restaged != nil:
+		sink = r.Restaged.Sink
+	}
+	if stream := b.Sinks[sink].Stream; stream > 0 {
+		return ", table " + b.Streams[stream-1].Table
+	}
+	return ""
 }
 
 func keyText(b *runstate.Begun) string {

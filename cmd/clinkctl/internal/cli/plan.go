@@ -46,6 +46,7 @@ type planReport struct {
 	Guarantee   string                  `json:"guarantee"`
 	Columns     string                  `json:"columns,omitempty"` // flag that pins the inferred columns
 	Schema      []pipeline.SchemaChange `json:"schema_changes,omitempty"`
+	Tables      []plannedTable          `json:"tables,omitempty"` // of a job that has many
 	Key         string                  `json:"key,omitempty"`
 	Again       int                     `json:"again,omitempty"`
 	DefaultKey  string                  `json:"default_key,omitempty"` // digest of plan and source, if no key was given
@@ -158,7 +159,12 @@ func plannedAction(s *pipeline.Standing) string {
 // addSource fills in the fields that require reading the source.
 func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan.Plan, source source.Source, found source.Fingerprint) error {
 	e := a.engine(o.session.state)
-	err := p.addColumns(ctx, e, source)
+	var err error
+	if plan.ManyTables() {
+		err = p.addTables(ctx, e, o)
+	} else {
+		err = p.addColumns(ctx, e, source)
+	}
 	if err != nil {
 		return err
 	}

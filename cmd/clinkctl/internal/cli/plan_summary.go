@@ -41,11 +41,12 @@ func (p planReport) summary(s ui.Screen) string {
 		if format == "lines" {
 			format = p.Job.Source.Format + ", passthrough"
 		}
-		line(label, strings.TrimSuffix(fmt.Sprintf("%s (%s)", sink.To, format), " ()"))
+		line(label, strings.TrimSuffix(fmt.Sprintf("%s (%s)", sink.Written(), format), " ()"))
 		if sink.Records != nil && sink.Records.Replaces {
 			line("Replaces", replacedRows(sink.Records.Scope))
 		}
 	}
+	p.summarizeTables(&text)
 	for _, change := range p.Schema {
 		for _, difference := range change.Lines() {
 			line("Schema", difference)

@@ -24,6 +24,7 @@ import (
 type positionFlags struct {
 	moveTo, records string
 	skip, redo      []string
+	tables          []string
 	yes             bool
 }
 
@@ -37,6 +38,7 @@ func newPositionCommand(a *app) *cobra.Command {
 			"Without --yes, this is a dry run. Moving a position deletes nothing, so moving it back exports rows again.",
 		Example: "  clinkctl position orders.yaml\n" +
 			"  clinkctl position orders.yaml --move-to beginning --yes\n" +
+			"  clinkctl position shop.yaml --for-table public.orders --move-to 1200 --yes\n" +
 			"  clinkctl position orders.yaml --redo-file in/2026-11-30.csv --yes",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runPosition(a, cmd, opts, args) },
@@ -47,6 +49,7 @@ func newPositionCommand(a *app) *cobra.Command {
 	})
 	addQuiet(cmd)
 	cmd.Flags().StringVar(&opts.moveTo, "move-to", "", "Continue after this `position`: a run ID, beginning, a cursor value, current to accept the losses of a cursor or, for files, now or a time")
+	cmd.Flags().StringArrayVar(&opts.tables, forTableFlag, nil, "With --move-to and --from-tables, move only the tables that match this `pattern`; repeat it for several")
 	cmd.Flags().StringVar(&opts.records, "records", "", "With --move-to RUN, the `destination` that has the run's commit record, if the job no longer writes there")
 	cmd.Flags().StringArrayVar(&opts.skip, "skip-file", nil, "Treat this source `file` as exported; repeat it for several")
 	cmd.Flags().StringArrayVar(&opts.redo, "redo-file", nil, "Export this source `file` again and delete its earlier rows; repeat it for several")
@@ -78,7 +81,10 @@ func runPosition(a *app, cmd *cobra.Command, opts positionFlags, args []string) 
 	}
 	results := a.execute(cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result { return e.Run(ctx, p, "", o.again) })
 	if pipeline.WorstOf(results) == pipeline.Done && !wantsJSON(cmd) && !a.quiet {
-		defer fmt.Fprintf(a.streams.Out, "%s: the position is now %s\n", p.Name, ui.EscapeLine(report.Amended.Text))
+		var text strings.Builder
+		fmt.Fprintf(&text, "%s: the position is now %s\n", p.Name, ui.EscapeLine(report.Amended.Text))
+		writeMovedTables(&text, report)
+		defer fmt.Fprint(a.streams.Out, text.String())
 	}
 	return a.printResults(cmd, results, nil)
 }
@@ -92,7 +98,7 @@ func failedResult(job string, err error) pipeline.Result {
 // showNamedPosition prints the last position that the state knows. A journal has neither the secrets
 // nor the templates that reaching the job's source and destinations would need.
 func showNamedPosition(a *app, cmd *cobra.Command, opts positionFlags, name string) error {
-	if opts.moveTo != "" || len(opts.skip)+len(opts.redo) > 0 {
+	if opts.moveTo != "" || len(opts.skip)+len(opts.redo)+len(opts.tables) > 0 {
 		return config.UsageErrorf("changing a position needs the job file, or the flags that the job runs with, instead of its name")
 	}
 	groups, _, err := a.selectRuns(cmd, []string{name}, statusOptions())
@@ -103,8 +109,11 @@ func showNamedPosition(a *app, cmd *cobra.Command, opts positionFlags, name stri
 	for _, r := range slices.Backward(runs) {
 		if b := r.Begun(); b != nil && b.Position != nil && r.View.State.Decision == runstate.Commit {
 			a.log.Info("this is the position that the state knows; pass the job file to ask the destinations")
-			return printPosition(a, cmd, pipeline.PositionReport{Job: name,
-				Position: &pipeline.PositionSummary{Text: b.Position.Describe(), Run: b.Export(), Cursor: b.Position.Cursor, Value: b.Position.High}})
+			position := &pipeline.PositionSummary{Text: b.Position.Describe(), Run: b.Export(), Tables: pipeline.TablePositions(b)}
+			if b.Position.Cursor != runstate.TableCursors {
+				position.Cursor, position.Value = b.Position.Cursor, b.Position.High
+			}
+			return printPosition(a, cmd, pipeline.PositionReport{Job: name, Position: position})
 		}
 	}
 	return cmp.Or[error](err, config.UsageErrorf("job %q has no incremental run in %s; pass its job file or flags", name, groups[0].session.state.name))
@@ -118,6 +127,8 @@ func (f positionFlags) amendment(a *app, cmd *cobra.Command, p plan.Plan) (_ *pl
 		return nil, config.UsageErrorf("--%s and --%s cannot be used together", asked[0], asked[1])
 	case f.records != "" && f.moveTo == "":
 		return nil, config.UsageErrorf("--records requires --move-to")
+	case f.tables != nil && !slices.Contains(asked, "move-to"):
+		return nil, config.UsageErrorf("--%s requires --move-to", forTableFlag)
 	case len(asked) == 0 && f.yes:
 		return nil, config.UsageErrorf("--yes requires --move-to, --skip-file or --redo-file")
 	case len(asked) == 0:
@@ -127,7 +138,10 @@ func (f positionFlags) amendment(a *app, cmd *cobra.Command, p plan.Plan) (_ *pl
 	case f.moveTo == "" && !p.Source.Traits().Files:
 		return nil, config.UsageErrorf("--%s needs a file source; use --move-to with a cursor value", asked[0])
 	}
-	change := &plan.Amendment{MoveTo: f.moveTo}
+	if err := checkForTable(f.tables, p); err != nil {
+		return nil, err
+	}
+	change := &plan.Amendment{MoveTo: f.moveTo, Tables: f.tables}
 	if change.Skip, err = a.sourceFiles(f.skip); err != nil {
 		return nil, err
 	}
@@ -215,8 +229,11 @@ func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) e
 	} else {
 		fmt.Fprintf(&text, "%s: %s, committed by run %s\n", report.Job, ui.EscapeLine(p.Text), p.Run)
 	}
-	if report.Amended != nil {
+	if report.Amended == nil {
+		writeTablePositions(&text, shown.Tables)
+	} else {
 		fmt.Fprintf(&text, "  would become %s\n", ui.EscapeLine(shown.Text))
+		writeMovedTables(&text, report)
 	}
 	for _, run := range report.Replaces {
 		fmt.Fprintf(&text, "  would delete the output of run %s\n", run)

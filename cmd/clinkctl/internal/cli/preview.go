@@ -1,18 +1,23 @@
 package cli
 
 import (
+	"io"
 	"maps"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
 // previewFlags holds the flags of preview that are not settings.
 type previewFlags struct {
-	rows int64
+	rows   int64
+	tables []string
 }
 
 func newPreviewCommand(a *app) *cobra.Command {
@@ -22,7 +27,7 @@ func newPreviewCommand(a *app) *cobra.Command {
 		Short: "Print the first rows of the output without exporting",
 		Long: "Print the first rows as they would be written to the job's first sink, including partition" +
 			" columns. Binary formats are shown as NDJSON. Nothing is written to the destination or the" +
-			" state.",
+			" state.\n\nWith --from-tables, each table's rows follow a line with its name, unless there is only one.",
 		Example: "  clinkctl preview orders.yaml\n" +
 			"  clinkctl preview --from 'orders-*.csv' --to out/ --format ndjson -n 3",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
@@ -30,6 +35,7 @@ func newPreviewCommand(a *app) *cobra.Command {
 	}
 	addRunFlags(cmd)
 	cmd.Flags().Int64VarP(&opts.rows, "rows", "n", 10, "Number of rows to print")
+	cmd.Flags().StringArrayVar(&opts.tables, forTableFlag, nil, "With --from-tables, print only the tables that match this `pattern`; repeat it for several")
 	return cmd
 }
 
@@ -41,17 +47,36 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 	if err != nil {
 		return err
 	}
-	shown, err := previewFormat(a, o.job.Plan.Sinks[0])
+	if err := checkForTable(opts.tables, o.job.Plan); err != nil {
+		return err
+	}
+	shown, err := previewFormat(a, o.job.Plan.SinksUnder(0)[0])
 	if err != nil {
 		return err
 	}
 	ctx, cancel := samplingContext(o.job.Plan.Source.Command != nil)
 	defer cancel()
-	rejected, err := a.engine(o.session.state).Preview(ctx, o.job.Plan, o.key, opts.rows, shown, a.streams.Out)
+	var rejected []source.Rejected
+	if e := a.engine(o.session.state); o.job.Plan.ManyTables() {
+		rejected, err = e.PreviewTables(ctx, o.job.Plan, o.key, pipeline.TablePreview{Patterns: opts.tables, Rows: opts.rows, Format: shown, Begin: tableHeadings(a.streams.Out)})
+	} else {
+		rejected, err = e.Preview(ctx, o.job.Plan, o.key, opts.rows, shown, a.streams.Out)
+	}
 	for _, r := range rejected {
 		a.log.Warn("row would be rejected: " + r.Err.Error())
 	}
 	return err
+}
+
+// tableHeadings returns a TablePreview.Begin that separates several tables as head(1) separates files.
+func tableHeadings(out io.Writer) func(string, int) (io.Writer, error) {
+	gap := ""
+	return func(table string, tables int) (_ io.Writer, err error) {
+		if tables > 1 {
+			err, gap = ui.WriteAll(out, gap+"==> "+ui.EscapeLine(table)+" <==\n"), "\n"
+		}
+		return out, err
+	}
 }
 
 // previewFormat returns the sink's format without compression, or NDJSON for a binary format, table or topic.

@@ -146,10 +146,15 @@ func summarize(text *strings.Builder, r pipeline.Result) {
 	if r.Outcome == runstate.Aborted {
 		return
 	}
-	for _, to := range r.Sinks {
+	for i, to := range writtenSinks(r) {
 		fmt.Fprintf(text, "  to %s\n", ui.EscapeLine(to))
-		summarizeChanges(text, r, to)
+		if r.Tables == nil {
+			summarizeChanges(text, r, to)
+		} else {
+			summarizeTableChanges(text, r, i)
+		}
 	}
+	summarizeTables(text, r.Tables)
 	if n := r.Replaced(); n > 0 && !r.Already {
 		fmt.Fprintf(text, "  replaced the output of %s\n", ui.Plural(int64(n), "earlier run", "earlier runs"))
 	}

@@ -90,8 +90,12 @@ func missedRows(e *pipeline.Engine, a pipeline.Attempt) Run {
 	r := unjournaled(e, a.Job, "", a.Ended)
 	r.State, r.Code, r.Losses, r.Sinks, r.Variables = stateMissed, pipeline.NeedsIntervention, a.Losses, a.To, a.Identity.Variables
 	var texts []string
-	for _, loss := range a.Losses {
+	const shown = 3 // a table has no more
+	for _, loss := range a.Losses[:min(len(a.Losses), shown)] {
 		texts = append(texts, loss.String())
+	}
+	if more := len(a.Losses) - shown; more > 0 {
+		texts = append(texts, "and "+ui.Plural(int64(more), "more loss", "more losses"))
 	}
 	r.Reason = strings.Join(texts, "; ") + ". Each run of the job prints the commands that repair or accept this"
 	return r

@@ -70,7 +70,7 @@ func ReadHistory(e *pipeline.Engine, scope pipeline.Scope, exports []pipeline.Pa
 // within reports whether a run is at or below the scope's destination, or has the variable values that it sets.
 func (s Run) within(scope pipeline.Scope) bool {
 	if d := scope.Destination; d != nil {
-		return slices.ContainsFunc(s.Sinks, func(to string) bool { return strings.HasPrefix(to+"/", strings.TrimSuffix(d.To, "/")+"/") })
+		return slices.ContainsFunc(slices.Concat(s.Sinks, s.members), func(to string) bool { return strings.HasPrefix(to+"/", strings.TrimSuffix(d.To, "/")+"/") })
 	}
 	if scope.Plan == nil || scope.Plan.Identity == nil {
 		return true

@@ -37,6 +37,7 @@ type Run struct {
 	Ended     time.Time      `json:"ended,omitzero"`
 	Age       int64          `json:"age_seconds"`
 	Sinks     []string       `json:"sinks,omitempty"`
+	Tables    int            `json:"tables,omitempty"` // if the run has many
 	Guarantee string         `json:"guarantee,omitempty"`
 	Progress  *ui.Progress   `json:"progress,omitempty"` // last report of the latest process
 	Reason    string         `json:"reason,omitempty"`   // why the run is aborted or partial
@@ -65,6 +66,7 @@ type Run struct {
 	generatedName bool // of a recorded failure
 	awaitsWorker  bool // its coordinator is gone, and its workflow has no result
 
+	members []string        // the destinations of its tables
 	flags   string          // appended to suggested commands
 	plan    json.RawMessage // as journaled
 	yielded bool            // aborted only because another run committed its slot
@@ -222,9 +224,12 @@ func (s *Run) fill(state *runstate.State) {
 	if b.Position != nil && state.Decision == runstate.Commit {
 		s.Position = b.Position.Describe()
 	}
+	s.Tables = len(b.Streams)
 	for _, sink := range b.Sinks {
 		if sink.Rejects {
 			s.Rejects = sink.To
+		} else if sink.Stream > 0 {
+			s.members = append(s.members, sink.To)
 		} else {
 			s.Sinks = append(s.Sinks, sink.To)
 		}
@@ -251,4 +256,12 @@ func (s *Run) fill(state *runstate.State) {
 	default:
 		s.State = stateReading
 	}
+}
+
+// TableOf returns the table that a subtask reads, or "" unless the run has many.
+func TableOf(b *runstate.Begun, subtask int) string {
+	if len(b.Streams) == 0 || subtask >= len(b.Splits) {
+		return ""
+	}
+	return b.Streams[b.Splits[subtask].Stream-1].Table
 }

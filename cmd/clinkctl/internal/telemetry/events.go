@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -25,6 +26,8 @@ type event struct {
 	Key       string            `json:"key,omitempty"`
 	Guarantee string            `json:"guarantee,omitempty"`
 	Sinks     []string          `json:"sinks,omitempty"`
+	Tables    int               `json:"tables,omitempty"`
+	Table     string            `json:"table,omitempty"`
 	Attempt   int               `json:"attempt,omitempty"`
 	Host      string            `json:"host,omitempty"`
 	Process   int               `json:"process,omitempty"`
@@ -160,7 +163,8 @@ func (e *EventWriter) Record(s *runstate.State, r runstate.Record) {
 	switch {
 	case r.Begun != nil:
 		v.Event, v.Guarantee = "begun", b.Guarantee
-		for _, sink := range b.Sinks {
+		v.Tables = len(b.Streams)
+		for _, sink := range b.OwnSinks() {
 			v.Sinks = append(v.Sinks, sink.To)
 		}
 	case r.Attempt != nil:
@@ -171,6 +175,7 @@ func (e *EventWriter) Record(s *runstate.State, r runstate.Record) {
 		for _, h := range r.Prepared.Handles {
 			v.Bytes += h.Bytes
 		}
+		v.Table = status.TableOf(b, id.Subtask)
 	case r.Dropped != nil:
 		v.Event, v.Unit, v.Why = "dropped", &r.Dropped.UnitID, r.Dropped.Why
 	case r.Decided != nil:
@@ -181,6 +186,9 @@ func (e *EventWriter) Record(s *runstate.State, r runstate.Record) {
 	case r.Finished != nil && s.Decision == runstate.Commit:
 		h, _ := s.Handle(*r.Finished) // the journal rejects unknown handles
 		v.Event, v.To, v.Artifact, v.As, v.Digest, v.Rows, v.Bytes = "published", h.Place, h.Name, h.As, h.Digest, h.Rows, h.Bytes
+		if stream := b.Sinks[h.Sink].Stream; stream > 0 {
+			v.Table = b.Streams[stream-1].Table
+		}
 	case r.Ended != nil:
 		v.Event, v.Outcome, v.Rows, v.Rejected = "ended", r.Ended.Outcome, s.Rows(), s.Rejected()
 	default:

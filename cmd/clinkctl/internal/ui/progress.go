@@ -198,11 +198,12 @@ func (w *ProgressReporter) show(left *pipeline.Result) {
 		w.err.Draw(s.Bars(p.Job, &p, max(1, s.Height/2))) // leave room for the log
 	case w.kind == ProgressLines && !p.Left && now.Sub(w.lines) >= min(slowPeriod, max(LinePeriod, now.Sub(w.began)/10)):
 		w.lines = now
+		counts := append([]any{"rows", p.Rows, "units", p.Units, "published", p.Published}, tableAttributes(p.Tables)...)
 		if !p.Sized() {
-			w.log.Info("progress", "run", p.Run, "bytes", p.Bytes, "rows", p.Rows, "units", p.Units, "published", p.Published)
+			w.log.Info("progress", append([]any{"run", p.Run, "bytes", p.Bytes}, counts...)...)
 			return
 		}
-		w.log.Info("progress", "run", p.Run, "read", fmt.Sprintf("%d%%", p.Percent()), "rest", p.Remaining(), "bytes", p.Bytes, "of", p.Total, "rows", p.Rows, "units", p.Units, "published", p.Published)
+		w.log.Info("progress", append([]any{"run", p.Run, "read", fmt.Sprintf("%d%%", p.Percent()), "rest", p.Remaining(), "bytes", p.Bytes, "of", p.Total}, counts...)...)
 	}
 }
 

@@ -21,6 +21,11 @@ func (s Screen) Bars(name string, p *Progress, most int) []string {
 	case p.Decision == runstate.Commit:
 		return s.barLines([]barLine{{name, p.Published, p.Artifacts,
 			[]string{fmt.Sprintf("%d of %s published", p.Published, Plural(p.Artifacts, "file", "files"))}}})
+	case p.Tables != nil:
+		whole := *p
+		whole.Tables, whole.Subtasks = nil, nil
+		lines := s.Bars(name, &whole, 1)
+		return append(lines, s.tableLines(p.Tables, most-len(lines))...)
 	case p.Total == 0 && p.Bytes == 0 && p.Rows == 0:
 		return nil
 	case !p.Sized():

@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// plannedTable is one of many tables in the output of plan.
+type plannedTable struct {
+	Table    string                  `json:"table"`
+	Sinks    []plannedSink           `json:"sinks"`
+	Cursor   string                  `json:"cursor,omitempty"`
+	Position string                  `json:"position,omitempty"` // the cursor value after which the next run reads
+	Where    string                  `json:"where,omitempty"`
+	Select   string                  `json:"select,omitempty"`
+	Columns  []runstate.Column       `json:"columns"` // as exported
+	Schema   []pipeline.SchemaChange `json:"schema_changes,omitempty"`
+	Warnings []string                `json:"warnings,omitempty"`
+}
+
+type plannedSink struct {
+	To           string   `json:"to"`
+	Mode         string   `json:"mode,omitempty"` // of a table
+	PrimaryKey   []string `json:"primary_key,omitempty"`
+	ReplaceWhere string   `json:"replace_where,omitempty"`
+	PartitionBy  []string `json:"partition_by,omitempty"`
+}
+
+// addTables is addColumns for a job of many tables.
+func (p *planReport) addTables(ctx context.Context, e *pipeline.Engine, o request) error {
+	found, err := e.InspectTables(ctx, o.job.Plan, o.key, o.again)
+	if err != nil {
+		return err
+	}
+	for _, t := range found.Tables {
+		table := plannedTable{Table: t.Plan.Source.Table, Where: t.Plan.Where, Select: t.Plan.Select, Columns: t.Plan.OutputColumns(), Schema: t.Changes, Warnings: e.Warnings(t.Plan)}
+		if t.Position != nil {
+			table.Cursor, table.Position = t.Position.Cursor, t.Position.High
+		}
+		for _, s := range t.Plan.RowSinks() {
+			table.Sinks = append(table.Sinks, newPlannedSink(s))
+		}
+		for _, c := range t.Review {
+			table.Warnings = append(table.Warnings, c.Detail+"; "+c.Fix)
+		}
+		p.Tables = append(p.Tables, table)
+	}
+	for _, table := range found.Missing {
+		p.Warnings = append(p.Warnings, "the source no longer has table "+table+", or the role cannot see it; its exported data stays")
+	}
+	return nil
+}
+
+func newPlannedSink(s plan.Sink) plannedSink {
+	sink := plannedSink{To: s.To, PartitionBy: s.PartitionBy}
+	switch {
+	case s.Records == nil:
+	case s.Upserts():
+		sink.Mode, sink.PrimaryKey = "upsert", s.Records.PrimaryKey
+	case s.Records.Replaces:
+		sink.Mode, sink.ReplaceWhere = "replace", s.Records.Scope
+	default:
+		sink.Mode = "append"
+	}
+	return sink
+}
+
+// settings describes in a few words how a table is exported.
+func (t plannedTable) settings() string {
+	var all []string
+	add := func(what, value string) {
+		if text := what + value; value != "" && !slices.Contains(all, text) {
+			all = append(all, text)
+		}
+	}
+	for _, s := range t.Sinks {
+		add("", s.Mode)
+		add("key ", strings.Join(s.PrimaryKey, ","))
+		add("replaces where ", s.ReplaceWhere)
+		add("partitioned by ", strings.Join(s.PartitionBy, ","))
+	}
+	add("cursor ", strings.TrimSuffix(t.Cursor+" > "+t.Position, " > "))
+	add("where ", t.Where)
+	return strings.Join(all, "; ")
+}
+
+// findings returns the lines about a table that the user should read before a run.
+func (t plannedTable) findings() (lines [][]string) {
+	for _, change := range t.Schema {
+		for _, text := range slices.Concat(change.Lines(), change.DDL) {
+			lines = append(lines, []string{t.Table, text})
+		}
+	}
+	for _, w := range t.Warnings {
+		lines = append(lines, []string{t.Table, "warning: " + w})
+	}
+	return lines
+}
+
+// summarizeTables renders the tables for a terminal. In a long list, those with uncommon settings come first.
+func (p planReport) summarizeTables(text *strings.Builder) {
+	if len(p.Tables) == 0 {
+		return
+	}
+	var rows, findings [][]string
+	common := map[string]int{}
+	for _, t := range p.Tables {
+		settings := t.settings()
+		rows = append(rows, []string{t.Table, ui.Plural(int64(len(t.Columns)), "column", "columns"), t.Sinks[0].To, settings})
+		findings = append(findings, t.findings()...)
+		common[settings]++
+	}
+	if len(rows) > maxTablesListed {
+		slices.SortStableFunc(rows, func(a, b []string) int { return cmp.Compare(common[a[3]], common[b[3]]) })
+	}
+	fmt.Fprintf(text, "%-13s%d\n", "Tables:", len(rows))
+	writeTables(text, rows)
+	if len(findings) > 0 {
+		text.WriteString("Schema changes and warnings:\n")
+		writeTables(text, findings)
+	}
+}

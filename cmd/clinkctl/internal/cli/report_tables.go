@@ -1,0 +1,103 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// A list of up to maxTablesListed tables is printed whole. Of a longer one, tablesShown are.
+const (
+	maxTablesListed = 25
+	tablesShown     = 10
+)
+
+// writeTables appends one aligned and indented line for each table, and abbreviates a long list. The
+// cells with the indexes in right are right-aligned.
+func writeTables(text *strings.Builder, rows [][]string, right ...int) {
+	if len(rows) == 0 {
+		return
+	}
+	g := ui.Grid{Columns: make([]ui.Column, len(rows[0])), Rows: rows}
+	for _, i := range right {
+		g.Columns[i].Right = true
+	}
+	if len(rows) > maxTablesListed {
+		g.Rows = rows[:tablesShown]
+	}
+	for _, row := range g.Rows {
+		for i, cell := range row {
+			row[i] = ui.EscapeLine(cell)
+		}
+	}
+	g.Measure()
+	for _, row := range g.Rows {
+		fmt.Fprintf(text, "    %s\n", g.Line(row))
+	}
+	if more := len(rows) - len(g.Rows); more > 0 {
+		fmt.Fprintf(text, "    and %d more; --json lists them all\n", more)
+	}
+}
+
+// writtenSinks returns a result's destinations, with the variables of its tables if it has many.
+func writtenSinks(r pipeline.Result) []string {
+	if r.Tables == nil || r.State() == nil {
+		return r.Sinks
+	}
+	p, _ := plan.Decode(r.State().Begun.Plan) // an unreadable plan is reported as the run's error
+	var written []string
+	for _, s := range p.RowSinks() {
+		written = append(written, s.Written())
+	}
+	return written
+}
+
+// summarizeTables lists a run's tables, the largest first.
+func summarizeTables(text *strings.Builder, tables []pipeline.TableResult) {
+	if len(tables) == 0 {
+		return
+	}
+	var rows [][]string
+	for _, t := range slices.SortedStableFunc(slices.Values(tables), func(a, b pipeline.TableResult) int { return cmp.Compare(b.Rows, a.Rows) }) {
+		count, noun, _ := strings.Cut(ui.Plural(t.Rows, "row", "rows"), " ")
+		rows = append(rows, []string{t.Table, fmt.Sprintf("%s %-4s", count, noun), strings.TrimSpace(t.Position + ui.RejectedSuffix(t.Rejected))})
+	}
+	fmt.Fprintf(text, "  %s:\n", ui.Plural(int64(len(tables)), "table", "tables"))
+	writeTables(text, rows, 1)
+}
+
+// summarizeTableChanges is summarizeChanges for all tables under one of the job's sinks together.
+func summarizeTableChanges(text *strings.Builder, r pipeline.Result, sink int) {
+	rowsAt := map[string]int64{}
+	for _, t := range r.Tables {
+		rowsAt[t.Sinks[sink]] = t.Rows
+	}
+	var replaced, removed int64
+	for _, c := range r.Removed {
+		if _, ours := rowsAt[c.To]; ours {
+			replaced, removed = replaced+1, removed+c.Rows
+		}
+	}
+	if replaced > 0 {
+		fmt.Fprintf(text, "    replaced rows in %s: %s removed\n", ui.Plural(replaced, "table", "tables"), ui.Plural(removed, "row", "rows"))
+	}
+	var upserted pipeline.Result
+	for _, c := range r.Changes {
+		rows, ours := rowsAt[c.To]
+		if !ours {
+			continue
+		}
+		if upserted.Rows += rows; upserted.Changes == nil {
+			upserted.Changes = make([]pipeline.SinkChanges, 1)
+		}
+		sum := &upserted.Changes[0]
+		sum.Upserts, sum.Deletes, sum.Netted = sum.Upserts+c.Upserts, sum.Deletes+c.Deletes, sum.Netted+c.Netted
+		sum.Skipped, sum.Missing = sum.Skipped+c.Skipped, sum.Missing+c.Missing
+	}
+	summarizeChanges(text, upserted, "")
+}

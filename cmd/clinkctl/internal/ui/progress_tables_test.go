@@ -1,0 +1,43 @@
+package ui
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+func TestProgressOfManyTables(t *testing.T) {
+	b := &runstate.Begun{}
+	for i := range 1000 {
+		b.Streams = append(b.Streams, runstate.Stream{Table: fmt.Sprint("t", i)})
+		b.Splits = append(b.Splits, runstate.Split{To: runstate.Unknown, Stream: i + 1}, runstate.Split{To: runstate.Unknown, Stream: i + 1})
+	}
+	state, progress := &runstate.State{Begun: b}, &pipeline.Progress{}
+	progress.Begin(state)
+	for split := range b.Splits {
+		progress.Assign(split, 10)
+	}
+	for _, split := range []int{0, 1, 2, 1999} { // all of t0, and half of t1 and t999
+		progress.Read(split, 10, 2)
+		progress.Follow(state, runstate.Record{Prepared: &runstate.Unit{Subtask: split, Ranges: []runstate.Range{{Split: split, To: 2, End: true}}}})
+	}
+	client := &pipeline.Progress{} // of a cluster
+	client.Mirror(progress.Snapshot())
+	p := &Progress{Snapshot: client.Snapshot()}
+	if len(p.Snapshot.Subtasks) != 1 || p.Share != share(20000, 40, 8, 4) {
+		t.Errorf("%d subtasks with a total of %+v", len(p.Snapshot.Subtasks), p.Share)
+	}
+	want := []string{"  1 of 1000 tables done", "  reading t1    2 rows  10B", "  reading t999  2 rows  10B"}
+	for most := 1; most <= 4; most++ {
+		if diff := cmp.Diff(want[:most-1], Screen{Width: 80}.Bars("shop", p, most)[1:]); diff != "" {
+			t.Errorf("in %d lines: %s", most, diff)
+		}
+	}
+	if diff := cmp.Diff([]any{"tables_done", 1, "tables", 1000, "reading", "t1,t999"}, tableAttributes(p.Tables)); diff != "" {
+		t.Error(diff)
+	}
+}

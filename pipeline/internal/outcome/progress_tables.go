@@ -32,9 +32,12 @@ func trackTables(s *runstate.State) *tableTracker {
 	for _, stream := range b.Streams {
 		t.tables = append(t.tables, TableShare{Table: stream.Table})
 	}
-	for _, r := range s.Open() {
-		t.open[b.Splits[r.Split].Stream-1]++
+	for _, split := range b.Splits {
+		if split.From != split.To {
+			t.open[split.Stream-1]++
+		}
 	}
+	t.staged(s.Staged())
 	return t
 }
 
@@ -46,7 +49,11 @@ func (t *tableTracker) add(split int, more Share) {
 
 func (t *tableTracker) prepared(u *runstate.Unit) {
 	t.add(u.Subtask, Share{Units: 1})
-	for _, r := range u.Ranges {
+	t.staged(u.Ranges)
+}
+
+func (t *tableTracker) staged(ranges []runstate.Range) {
+	for _, r := range ranges {
 		if split := t.splits[r.Split]; r.End || r.To == split.To {
 			t.open[split.Stream-1]--
 		}

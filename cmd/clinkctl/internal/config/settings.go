@@ -60,7 +60,11 @@ func Load(name string, flags *pflag.FlagSet, options []Option, env job.Env) (*Se
 	if err := s.readVars(flags); err != nil {
 		return s, err
 	}
-	return s, s.readSets(flags)
+	err = s.readSets(flags)
+	if err == nil && isSQLFile(name) && ValueAt(s.Values, "source.tables") != nil {
+		err = UsageErrorf("a SQL job file exports one query, so it cannot be used with --from-tables; use flags alone, or a YAML job file")
+	}
+	return s, err
 }
 
 // VarFlag defines template variables, like vars in a job file.

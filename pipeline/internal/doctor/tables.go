@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/export"
@@ -21,14 +22,14 @@ func (d *doctor) checkTables(ctx context.Context, x *Examined, err error) {
 		found, err = d.examiner.Exporter.InspectTables(ctx, d.Request)
 	}
 	if d.tables = found.Tables; d.tables == nil {
-		x.Try("read", err, "correct the problem that the error names")
+		tryAll(x, "read", err)
 		return
 	}
 	x.Pass("read", outcome.Count(int64(len(d.tables)), "table", "tables"))
 	if len(found.Missing) > 0 {
 		x.Warn("tables", "the source no longer has "+outcome.Abbreviate(found.Missing), "ignore this if they were dropped; otherwise check the role's privileges")
 	}
-	x.Try("columns", err, "correct the problem that the error names, or leave the table out with --exclude-tables")
+	tryAll(x, "columns", err)
 	merged := merger{Diagnosis: &x.Diagnosis}
 	for _, t := range d.tables {
 		own := stage.Diagnosis{Checks: t.Review}
@@ -41,6 +42,20 @@ func (d *doctor) checkTables(ctx context.Context, x *Examined, err error) {
 		merged.add(t.Plan.Source.Table, own.Checks)
 	}
 	merged.close()
+}
+
+// tryAll is Try for a result of outcome.Combine. Each of its problems is a check of its own.
+func tryAll(x *Examined, name string, err error) {
+	const fix = "correct the problem that the error names"
+	if err == nil {
+		x.Pass(name, "")
+	} else if header, list, ok := strings.Cut(err.Error(), ":\n  "); ok && strings.HasSuffix(header, " problems") {
+		for problem := range strings.SplitSeq(list, "\n  ") {
+			x.Fail(name, problem, fix)
+		}
+	} else {
+		x.Try(name, err, fix)
+	}
 }
 
 // checkRoot checks one of the plan's sinks, and the destination of every table under it.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
@@ -71,6 +72,9 @@ func (exporter *Exporter) Position(ctx context.Context, spec plan.Plan, again in
 	if errors.Is(err, fs.ErrNotExist) && len(n.rowSinks) == 0 { // nothing has been exported
 		if a := spec.Amendment; a != nil {
 			report.Amended = &PositionSummary{Text: cmp.Or(a.MoveTo, "source files: "+strconv.Itoa(len(a.Skip)+len(a.Redo)))}
+			if a.Tables != nil {
+				report.Amended.Text += " for " + strings.Join(a.Tables, ", ")
+			}
 		}
 		return report, nil
 	}

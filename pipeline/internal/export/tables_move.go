@@ -55,10 +55,10 @@ func (n *positioner) moveTables(ctx context.Context, own ownSequence) (position 
 func (t *tableRun) move(ctx context.Context, to string, earlier map[string]*plan.TablePosition) error {
 	var from *plan.TablePosition // whose value the table takes
 	switch {
+	case t.record.Position == nil && (to == currentPosition || earlier != nil && earlier[t.table.Ref] == nil):
+		return nil // its first run checks for earlier exports
 	case earlier != nil:
 		from, to = earlier[t.table.Ref], cmp.Or(t.request.Plan.Incremental.Start, plan.StartBeginning)
-	case to == currentPosition && t.record.Position == nil:
-		return nil
 	case to == currentPosition:
 		from = t.record.Position
 	}

@@ -81,10 +81,7 @@ func runPosition(a *app, cmd *cobra.Command, opts positionFlags, args []string) 
 	}
 	results := a.execute(cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result { return e.Run(ctx, p, "", o.again) })
 	if pipeline.WorstOf(results) == pipeline.Done && !wantsJSON(cmd) && !a.quiet {
-		var text strings.Builder
-		fmt.Fprintf(&text, "%s: the position is now %s\n", p.Name, ui.EscapeLine(report.Amended.Text))
-		writeMovedTables(&text, report)
-		defer fmt.Fprint(a.streams.Out, text.String())
+		defer fmt.Fprintf(a.streams.Out, "%s: the position is now%s", p.Name, amendedText(report))
 	}
 	return a.printResults(cmd, results, nil)
 }
@@ -232,8 +229,7 @@ func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) e
 	if report.Amended == nil {
 		writeTablePositions(&text, shown.Tables)
 	} else {
-		fmt.Fprintf(&text, "  would become %s\n", ui.EscapeLine(shown.Text))
-		writeMovedTables(&text, report)
+		text.WriteString("  would become" + amendedText(report))
 	}
 	for _, run := range report.Replaces {
 		fmt.Fprintf(&text, "  would delete the output of run %s\n", run)

@@ -44,8 +44,8 @@ func writeTablePositions(text *strings.Builder, tables []pipeline.TablePosition)
 	}
 }
 
-// writeMovedTables lists the tables whose positions an amendment sets.
-func writeMovedTables(text *strings.Builder, report pipeline.PositionReport) {
+// amendedText completes a line with the position after an amendment, or lists the tables that it moves.
+func amendedText(report pipeline.PositionReport) string {
 	before := map[string]string{}
 	for _, t := range cmp.Or(report.Position, &pipeline.PositionSummary{}).Tables {
 		before[t.Table] = t.Text
@@ -56,5 +56,10 @@ func writeMovedTables(text *strings.Builder, report pipeline.PositionReport) {
 			rows = append(rows, []string{t.Table, t.Text, "(was " + cmp.Or(before[t.Table], "not set") + ")"})
 		}
 	}
-	writeTables(text, rows)
+	if len(rows) == 0 {
+		return " " + ui.EscapeLine(report.Amended.Text) + "\n"
+	}
+	var text strings.Builder
+	writeTables(&text, rows)
+	return ":\n" + text.String()
 }

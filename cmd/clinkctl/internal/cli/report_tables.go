@@ -46,10 +46,13 @@ func writeTables(text *strings.Builder, rows [][]string, right ...int) {
 
 // writtenSinks returns a result's destinations, with the variables of its tables if it has many.
 func writtenSinks(r pipeline.Result) []string {
-	if r.Tables == nil || r.State() == nil {
+	var p plan.Plan
+	if s := r.State(); s != nil {
+		p, _ = plan.Decode(s.Begun.Plan) // an unreadable plan is reported as the run's error
+	}
+	if !p.ManyTables() {
 		return r.Sinks
 	}
-	p, _ := plan.Decode(r.State().Begun.Plan) // an unreadable plan is reported as the run's error
 	var written []string
 	for _, s := range p.RowSinks() {
 		written = append(written, s.Written())

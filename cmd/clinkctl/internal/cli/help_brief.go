@@ -30,7 +30,8 @@ var commonFlags = []struct{ name, value, summary string }{
 // briefHelp returns the help for -h, which fits on a screen of 80 by 24.
 func briefHelp(cmd *cobra.Command) string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "%s\n\nUsage: %s\n%s\n\nCommon flags:\n", cmd.Short, cmd.UseLine(), cmd.Example)
+	examples := strings.Split(cmd.Example, "\n")
+	fmt.Fprintf(&text, "%s\n\nUsage: %s\n%s\n\nCommon flags:\n", cmd.Short, cmd.UseLine(), strings.Join(examples[:min(2, len(examples))], "\n"))
 	for _, f := range commonFlags {
 		if cmd.Flags().Lookup(f.name) != nil {
 			fmt.Fprintf(&text, "  %-26s %s\n", "--"+f.name+" "+f.value, f.summary)

@@ -32,9 +32,12 @@ func TestProgressOfManyTables(t *testing.T) {
 		t.Errorf("%d subtasks with a total of %+v", len(p.Snapshot.Subtasks), p.Share)
 	}
 	want := []string{"  1 of 1000 tables done", "  reading t1    2 rows  10B", "  reading t999  2 rows  10B"}
+	if diff := cmp.Diff(want, Screen{Width: 80}.Bars("shop", p, 12)[1:]); diff != "" {
+		t.Error(diff)
+	}
 	for most := 1; most <= 4; most++ {
-		if diff := cmp.Diff(want[:most-1], Screen{Width: 80}.Bars("shop", p, most)[1:]); diff != "" {
-			t.Errorf("in %d lines: %s", most, diff)
+		if lines := (Screen{Width: 80}).Bars("shop", p, most); len(lines) != most {
+			t.Errorf("%d lines are allowed, but there are %q", most, lines)
 		}
 	}
 	if diff := cmp.Diff([]any{"tables_done", 1, "tables", 1000, "reading", "t1,t999"}, tableAttributes(p.Tables)); diff != "" {

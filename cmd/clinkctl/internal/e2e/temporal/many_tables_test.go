@@ -17,19 +17,19 @@ func TestManyTablesRunAsOneActivity(t *testing.T) {
 	c.startWorker(0)
 	delete(c.Env, "CLINKCTL_ALLOW")
 	c.Env["DATABASE"] = strings.Replace(c.Env["DATABASE"], ":"+password, "", 1) // only the worker has it
-	c.WriteFile("tables.yaml", fmt.Sprintf(`
-source: {path: "env:DATABASE", tables: ["public.%s*"]}
-sinks:
-  - {to: "%s", format: csv}
-  - {to: "env:DATABASE", table: "%[1]s_copy.{table}", create_table: true}
+	c.WriteFile("tables.yaml", `
+source: {path: "env:DATABASE", tables: ["public.`+c.bucket+`*"]}
 tables: [{match: "*_b", where: id > 1}]
-`, c.bucket, c.url("out/{table}/")))
-	c.clinkctl("run", "tables.yaml", "--key=k").Exits(0, "").Prints("3 rows", "2 tables", "out/{table}")
-	if got := query(fmt.Sprintf("TABLE %s_copy.%[1]s UNION ALL TABLE %[1]s_copy.%[1]s_b ORDER BY 1", c.bucket)); strings.TrimSpace(got) != "1,a\n2,b\n2,b" {
-		t.Errorf("the copies have %q", got)
-	}
+`)
+	c.clinkctl("run", "tables.yaml", "--key=k", "--to", c.url("out/{table}/"), "--format=csv").Exits(0, "").Prints("3 rows", "2 tables", "out/{table}")
 	if files := c.list("out/"+c.bucket+"_b/", ".csv"); len(files) != 1 || c.get(files[0]) != "id,name\n2,b\n" || c.tasks() != 0 {
 		t.Errorf("%d tasks wrote %v", c.tasks(), files)
+	}
+	c.clinkctl("run", "tables.yaml", "--name=other", "--to=s3://another/{table}/").Exits(64, "").Says("does not allow s3://another")
+
+	c.clinkctl("run", "tables.yaml", "--name=copy", "--key=k", "--to=env:DATABASE", "--table", c.bucket+"_copy.{table}", "--create-table").Exits(0, "")
+	if got := query(fmt.Sprintf("TABLE %s_copy.%[1]s UNION ALL TABLE %[1]s_copy.%[1]s_b ORDER BY 1", c.bucket)); strings.TrimSpace(got) != "1,a\n2,b\n2,b" {
+		t.Errorf("the copies have %q", got)
 	}
 	c.assertNoPasswordStored()
 }

@@ -63,7 +63,7 @@ func TestGuessedJobIsWithinTheLimits(t *testing.T) {
 		for i := range columns {
 			columns[i].Name = fmt.Sprint(strings.Repeat("c", c.nameBytes), i)
 		}
-		text := renderGuessedJob("in.ndjson", values, columns, "")
+		text := renderGuessedJob("in.ndjson", values, guessed{columns: columns})
 		if err := config.CheckYAML([]byte(text)); err != nil || strings.Contains(text, "  columns:\n") != c.listed {
 			t.Errorf("%d columns: %v: %.300s", c.columns, err, text)
 		}

@@ -124,6 +124,11 @@ type merger struct {
 
 func (m *merger) add(table string, checks []stage.Check) {
 	for _, c := range checks {
+		if privilege, object, ok := strings.Cut(c.Name, " on "); ok && privilege == strings.ToUpper(privilege) {
+			if c.Name = privilege + " privilege"; c.Fix != "" { // so that the name is the same for all tables
+				c.Detail = "on " + object + ": " + c.Detail
+			}
+		}
 		if c.Fix != "" {
 			i := slices.IndexFunc(m.findings, func(all []stage.Check) bool { return all[0].Name == c.Name && all[0].Warning == c.Warning })
 			if i < 0 {

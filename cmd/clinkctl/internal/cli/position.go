@@ -38,7 +38,7 @@ func newPositionCommand(a *app) *cobra.Command {
 			"Without --yes, this is a dry run. Moving a position deletes nothing, so moving it back exports rows again.",
 		Example: "  clinkctl position orders.yaml\n" +
 			"  clinkctl position orders.yaml --move-to beginning --yes\n" +
-			"  clinkctl position shop.yaml --for-table public.orders --move-to 1200 --yes\n" +
+			"  clinkctl position shop.yaml --for-table orders --move-to 1200 --yes\n" +
 			"  clinkctl position orders.yaml --redo-file in/2026-11-30.csv --yes",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runPosition(a, cmd, opts, args) },

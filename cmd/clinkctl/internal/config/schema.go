@@ -68,6 +68,9 @@ func (s schemaBuilder) property(k setting.Key, name string) Schema {
 		}
 		p["anyOf"] = either
 	}
+	if strings.HasPrefix(k.Path, "tables.0.") && name != "match" { // null removes the job's setting
+		p = Schema{"anyOf": []Schema{p, {"type": "null"}}}
+	}
 	if k.Help != "" {
 		p["description"] = k.Help
 	}
@@ -95,6 +98,9 @@ func (s schemaBuilder) value(k setting.Key, kind setting.Kind) Schema {
 	case setting.Pairs:
 		return Schema{"type": "array", "items": Schema{"type": "string", "pattern": "^[^=]+="}}
 	case setting.List:
+		if k.Path == "tables.0.columns" {
+			k.Path = "source.columns"
+		}
 		item := s.object(k.Path + ".0")
 		if k.Path == "source.columns" { // a bare name selects a column
 			item["type"] = []string{"object", "string"}

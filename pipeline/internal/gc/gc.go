@@ -67,6 +67,10 @@ type collector struct {
 	jobs  []string
 	found []Leftover
 	errs  []error
+
+	// A run of many tables has leftovers at each, so these are looked up once.
+	journals map[runstate.Token]runstore.Entry
+	finished map[runstate.Token]bool
 }
 
 // GC lists what runs have left behind, and removes what none can need again. It continues after
@@ -78,12 +82,13 @@ func (cleaner *Cleaner) GC(ctx context.Context, scope history.Scope, opts GCOpti
 	if err != nil {
 		return nil, err
 	}
-	found, err := cleaner.Scanner.Scan(ctx, scope, activity)
+	found, err := cleaner.Scanner.ScanForLeftovers(ctx, scope, activity)
 	if err != nil {
 		return nil, err
 	}
 	defer found.Close()
-	c := &collector{Survey: found, cleaner: cleaner, GCOptions: opts, jobs: jobs, found: []Leftover{}}
+	c := &collector{Survey: found, cleaner: cleaner, GCOptions: opts, jobs: jobs, found: []Leftover{},
+		journals: map[runstate.Token]runstore.Entry{}, finished: map[runstate.Token]bool{}}
 	spools := map[string]bool{}
 	for _, s := range c.Sites {
 		activity.Begin("examining "+s.At.To, 0)
@@ -134,12 +139,14 @@ func (c *collector) collect(l Leftover, remove func() error) {
 
 // journalOf finds a run in any job of the state, since jobs may share a destination.
 func (c *collector) journalOf(run runstate.Token) (runstore.Entry, bool) {
-	for _, job := range c.jobs {
-		if r := c.cleaner.Store.Entry(job, run); !errors.Is(r.Err, runstate.ErrNoRun) {
-			return r, true
+	r, asked := c.journals[run]
+	for i := 0; !asked && i < len(c.jobs); i++ {
+		if e := c.cleaner.Store.Entry(c.jobs[i], run); !errors.Is(e.Err, runstate.ErrNoRun) {
+			r, asked = e, true
 		}
 	}
-	return runstore.Entry{}, false
+	c.journals[run] = r
+	return r, r.Run != ""
 }
 
 // needed returns why a run's staged data must stay, or "" if the run has ended or lost its slot.
@@ -163,18 +170,30 @@ func (c *collector) needed(ctx context.Context, run runstate.Token, remedy strin
 // finishedEverywhere reports whether each site that a run may have used has its manifest or its
 // done note. One is not enough, because an atomic directory at another sink may not have appeared yet.
 func (c *collector) finishedEverywhere(ctx context.Context, run runstate.Token) bool {
-	finished := false
-	for _, s := range c.Sites {
-		if mark := c.Marks[run]; mark != nil {
-			if i, _ := s.IndexIn(mark.Begun); i < 0 {
-				continue
-			}
-		}
+	finished, known := c.finished[run]
+	if known {
+		return finished
+	}
+	for _, s := range c.sitesOf(run) {
 		if finished = s.Manifests[run] != nil || s.Done(ctx, run) || s.Deleted(ctx, run); !finished {
 			break
 		}
 	}
+	c.finished[run] = finished
 	return finished
+}
+
+// sitesOf returns the sites that a run may have used. A root stands for its tables, which finish before it.
+func (c *collector) sitesOf(run runstate.Token) []*history.Site {
+	mark := c.Marks[run]
+	hasRoot := slices.ContainsFunc(c.Sites, func(s *history.Site) bool { return s.SetOf(run) != nil })
+	return slices.DeleteFunc(slices.Clone(c.Sites), func(s *history.Site) bool {
+		if mark == nil {
+			return hasRoot && !s.IsRoot() && !s.Rejects || s.Root(run) != nil
+		}
+		i, _ := s.IndexIn(mark.Begun)
+		return i < 0 || s.Root(run) != nil
+	})
 }
 
 // staged handles staged files, uploads and prepared transactions.

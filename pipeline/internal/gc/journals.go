@@ -36,7 +36,7 @@ func (c *collector) collectJournals(ctx context.Context) {
 		}
 		p, err := plan.Decode(b.Plan)
 		// forget learns a job's sources and destinations from its journals, and inference its columns.
-		settings := fmt.Sprint(b.Origin, b.Position != nil, p.Infer, r.View.State.Decision, b.Sinks)
+		settings := fmt.Sprint(b.Origin, b.Position != nil, p.Infer, r.View.State.Decision, b.OwnSinks())
 		var why string
 		switch {
 		case cleaner.Store.SharedState():
@@ -71,7 +71,7 @@ func (c *collector) journalNeeded(ctx context.Context, s *runstate.State, p plan
 	if s.Ended.Outcome == runstate.Partial || s.Decision == runstate.Abort && b.Continues() && !s.Yielded() {
 		return "it records a partial export"
 	}
-	for i := range b.Sinks {
+	for i := range b.OwnSinks() { // the manifest of a root lists its tables
 		at := slices.IndexFunc(c.Sites, func(s *history.Site) bool { index, same := s.IndexIn(b); return same && index == i })
 		switch {
 		case at < 0:

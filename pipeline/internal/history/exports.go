@@ -23,6 +23,7 @@ type Export struct {
 	Again    int            `json:"again,omitempty"`
 	State    string         `json:"state"`
 	Rows     int64          `json:"rows"`
+	Tables   int            `json:"table_count,omitempty"` // of a job that exports many
 	Began    time.Time      `json:"began"`
 	Ended    time.Time      `json:"ended,omitzero"` // unknown for some exports
 	Position string         `json:"position,omitempty"`
@@ -46,6 +47,7 @@ type part struct {
 	site     *Site
 	manifest *publish.Manifest // as committed, if the site has none
 	stored   bool
+	member   bool // the site holds some of the tables under another one
 	state    string
 	ended    time.Time
 }
@@ -70,7 +72,7 @@ func (scanner *Scanner) Exports(ctx context.Context, scope Scope, activity *Acti
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(byExport)) {
-		exports = append(exports, v.merge(id, byExport[id]))
+		exports = append(exports, v.merge(ctx, id, byExport[id]))
 	}
 	return exports, ctx.Err()
 }
@@ -83,13 +85,9 @@ func (s *Site) parts(ctx context.Context) (parts []*part, err error) {
 	for _, m := range s.Manifests {
 		parts = append(parts, &part{site: s, manifest: m, stored: true})
 	}
-	for run, state := range s.survey.Commits {
-		if i, _ := s.IndexIn(state.Begun); i >= 0 && s.Manifests[run] == nil && state.Begun.MarkKey() != "" {
-			m, err := publish.ExpectedManifest(state, i)
-			if err != nil {
-				return nil, err
-			}
-			parts = append(parts, &part{site: s, manifest: m})
+	for _, run := range s.Runs() {
+		if state := s.survey.Commits[run]; state != nil && s.Manifests[run] == nil && state.Begun.MarkKey() != "" {
+			parts = append(parts, &part{site: s, manifest: s.Expected(run)})
 		}
 	}
 	parts = slices.DeleteFunc(parts, func(p *part) bool { return p.manifest.Rejects || !s.survey.Selects(s, p.manifest) })
@@ -99,8 +97,10 @@ func (s *Site) parts(ctx context.Context) (parts []*part, err error) {
 	}
 	for _, p := range parts {
 		group.Go(func() (err error) {
-			p.state, err = p.findState(ctx)
-			p.ended = p.findEnd(ctx)
+			p.member = s.Root(p.manifest.Run) != nil
+			if p.state, err = p.findState(ctx); !p.member {
+				p.ended = p.findEnd(ctx)
+			}
 			return err
 		})
 	}
@@ -120,7 +120,11 @@ func (p *part) findState(ctx context.Context) (string, error) {
 	}
 	state := v.Commits[run]
 	_, same := s.IndexIn(state.Begun)
-	switch {
+	switch root := s.Root(run); {
+	case root != nil && !same && root.Manifests[run] != nil && !root.Deleted(ctx, run):
+		return StateLost, nil
+	case root != nil:
+		return string(runstate.Done), nil // the root's state applies
 	case s.Forgetting[run] || s.Deleted(ctx, run) || s.Replaced(state.Begun):
 		return StateDeleted, nil
 	case s.Done(ctx, run):
@@ -150,16 +154,21 @@ func (p *part) findEnd(ctx context.Context) time.Time {
 }
 
 // merge combines an export's commits at all sites.
-func (v *Survey) merge(id runstate.Token, parts []*part) Export {
+func (v *Survey) merge(ctx context.Context, id runstate.Token, parts []*part) Export {
 	x := Export{Run: id, State: string(runstate.Done), Began: id.Began()}
 	if r, ok := v.Journaled[id]; ok {
 		x.Began = r.View.Records[0].At.UTC()
 	}
-	last, rows := parts[0], map[runstate.Token]int64{}
 	for _, p := range parts {
 		if slices.Index(precedence, p.state) > slices.Index(precedence, x.State) {
 			x.State = p.state
 		}
+	}
+	if roots := slices.DeleteFunc(slices.Clone(parts), func(p *part) bool { return p.member }); len(roots) > 0 {
+		parts = roots
+	}
+	last, rows := parts[0], map[runstate.Token]int64{}
+	for _, p := range parts {
 		if !slices.Contains(x.To, p.site.At.To) {
 			x.To = append(x.To, p.site.At.To)
 		}
@@ -173,6 +182,9 @@ func (v *Survey) merge(id runstate.Token, parts []*part) Export {
 	}
 	m := last.manifest
 	x.Job, x.Key, x.Again, x.Position = m.Job, m.Key, m.Again, m.Position
+	if OfTables(m) {
+		x.Rows, x.Tables = v.totals(ctx, parts)
+	}
 	if m.Export != "" && !m.Final && x.State == string(runstate.Done) {
 		if x.State = StateIncomplete; v.abandoned(last.site, m) {
 			x.State = string(runstate.Partial)
@@ -187,6 +199,27 @@ func (v *Survey) merge(id runstate.Token, parts []*part) Export {
 	}
 	x.Variables = v.Owner.Variables(described)
 	return x
+}
+
+// totals returns the rows and tables of a whole run of many tables, even if the parts are only some.
+func (v *Survey) totals(ctx context.Context, parts []*part) (rows int64, tables int) {
+	first := parts[0]
+	if state := v.Commits[first.manifest.Run]; state != nil && first.manifest.Outcome == runstate.Done {
+		return state.Rows(), len(state.Begun.Streams)
+	}
+	if whole := v.enclosing(ctx, first.site, first.manifest); whole != nil {
+		return whole.Rows, len(whole.Tables)
+	}
+	byTable := map[string]int64{}
+	for _, p := range parts {
+		for _, t := range TablesOf(p.manifest) {
+			byTable[t.Table] = max(byTable[t.Table], t.Rows)
+		}
+	}
+	for _, n := range byTable {
+		rows += n
+	}
+	return rows, len(byTable)
 }
 
 // abandoned reports whether a per-checkpoint export will not continue after the commit of m.

@@ -55,7 +55,9 @@ func (v *Survey) SinksOf(b *runstate.Begun) (reached []plan.Sink) {
 			continue
 		}
 		if site := v.siteOf(b, i); site != nil && s.Records == nil {
-			s.To = site.At.To + fileOf(b.Sinks[i])
+			if s.To = site.At.To; s.File {
+				s.To += fileOf(b.Sinks[i])
+			}
 		}
 		if v.reaches(s.To, b) || v.reaches(p.Sinks[i].To, b) {
 			reached = append(reached, s)
@@ -80,7 +82,7 @@ func (v *Survey) reaches(to string, b *runstate.Begun) bool {
 // learnOwner tells Owner the job's earlier sources, and the other jobs with its name. Those show in
 // commit records and journals even after their exports were deleted.
 func (v *Survey) learnOwner() {
-	v.Owner = ownership.Job{Plan: v.jobPlan(), Origins: map[string]bool{}}
+	v.Owner = ownership.Job{Plan: v.job, Origins: map[string]bool{}}
 	var seen []ownership.Export
 	for _, r := range v.Journals {
 		if b := r.Begun(); b != nil && v.Job != "" && len(v.SinksOf(b)) > 0 {
@@ -97,7 +99,7 @@ func (v *Survey) learnOwner() {
 	}
 	for _, s := range v.Sites {
 		for run, m := range s.Manifests {
-			if v.Marks[run] == nil {
+			if v.Marks[run] == nil && s.Root(run) == nil {
 				seen = append(seen, Describe(m, s.To))
 			}
 		}
@@ -113,7 +115,7 @@ func Describe(m *publish.Manifest, to string) ownership.Export {
 
 // Selects reports whether the export of a site's manifest is in the scope.
 func (v *Survey) Selects(s *Site, m *publish.Manifest) bool {
-	if d := v.Destination; d != nil && d.File && (len(m.Artifacts) == 0 || m.Artifacts[0].As != d.Place().File) {
+	if d := v.Destination; d != nil && d.File && !slices.ContainsFunc(m.Artifacts, func(a publish.ManifestArtifact) bool { return a.As == d.Place().File }) {
 		return false
 	}
 	return (v.Key == "" || m.Key == v.Key) && !v.isForeign(m.Run, func() ownership.Export { return Describe(m, s.To) })

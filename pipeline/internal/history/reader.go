@@ -26,6 +26,11 @@ type ForgetNote struct {
 
 const forgetFormat = 1
 
+// NewForgetNote returns the note for a manifest that has no file.
+func NewForgetNote(to string, manifest []byte) ForgetNote {
+	return ForgetNote{Format: forgetFormat, To: to, Manifest: string(manifest)}
+}
+
 // StoredManifest is a manifest, or a forget note with the manifest that it holds.
 type StoredManifest struct {
 	Name       string
@@ -137,7 +142,13 @@ func readNotes[T any](ctx context.Context, sink *features.Sink, names []string, 
 
 // SameArtifacts reports whether two manifests have the same key and files, ignoring object versions.
 func SameArtifacts(a, b *publish.Manifest) bool {
-	return a.Key == b.Key && slices.EqualFunc(a.Artifacts, b.Artifacts, func(x, y publish.ManifestArtifact) bool {
+	return a.Key == b.Key && sameFiles(a.Artifacts, b.Artifacts) && slices.EqualFunc(a.Tables, b.Tables, func(x, y publish.ManifestTable) bool {
+		return x.Table == y.Table && x.To == y.To && sameFiles(x.Artifacts, y.Artifacts)
+	})
+}
+
+func sameFiles(a, b []publish.ManifestArtifact) bool {
+	return slices.EqualFunc(a, b, func(x, y publish.ManifestArtifact) bool {
 		x.Version = y.Version
 		return x == y
 	})

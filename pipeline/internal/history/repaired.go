@@ -25,7 +25,7 @@ func follows(o, b *runstate.Begun, marked bool) bool {
 	if o.Export() == b.Export() {
 		return false
 	}
-	return o.Run > b.Run || marked && o.Again == b.Again && o.Slot > b.Slot && slices.Equal(o.Sinks, b.Sinks)
+	return o.Run > b.Run || marked && o.Again == b.Again && o.Slot > b.Slot && slices.Equal(o.OwnSinks(), b.OwnSinks())
 }
 
 // Replaced reports whether a later export stands in for a run's, although the site has no note of
@@ -93,7 +93,7 @@ func (s *Site) WentBack(ctx context.Context, b *runstate.Begun) bool {
 	if s.records(b.Run) || s.Manifests[b.Run] != nil || s.Done(ctx, b.Run) {
 		return false
 	}
-	for i := range b.Sinks {
+	for i := range b.OwnSinks() {
 		if o := s.survey.siteOf(b, i); o != nil && o != s && o.Done(ctx, b.Run) {
 			return true
 		}

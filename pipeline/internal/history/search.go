@@ -9,17 +9,16 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// markPath matches a commit record. Its directory is the concatenation of the two groups, because
+// recordPath matches a commit record or an ID. Its directory is the concatenation of the two groups, because
 // an atomic directory keeps its records in its parent.
-var markPath = regexp.MustCompile(`^(.*/)?` + regexp.QuoteMeta(stage.Hidden) + `/(?:set-([^/]+)/)?key-[^/]+\.json$`)
+var recordPath = regexp.MustCompile(`^(.*/)?` + regexp.QuoteMeta(stage.Hidden) + `/(?:set-([^/]+)/)?(key-[^/]+\.json|id)$`)
 
 // exportDirs returns the directories below a site that have manifests, unpartitioned output or
-// commit records. After rm DIR/*, only the records remain.
+// commit records. After rm DIR/*, only the records remain. For leftovers, an ID is enough.
 func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 	if s.Data == nil || s.Data.Tree == nil {
 		return nil
@@ -28,7 +27,7 @@ func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 	visit := func(name string) {
 		dir := path.Dir(name)
 		_, notOutput := runstate.ParseName(path.Base(name))
-		if m := markPath.FindStringSubmatch(name); m != nil {
+		if m := recordPath.FindStringSubmatch(name); m != nil && (v.leftovers || m[3] != "id") {
 			dir = path.Clean(m[1] + m[2])
 		} else if !IsManifest(name) && (notOutput != nil || strings.Contains(path.Base(dir), "=")) {
 			return
@@ -44,8 +43,8 @@ func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 	})
 	slices.Sort(dirs)
 	for _, dir := range dirs { // the walk of a file system omits hidden directories
-		known := strings.Contains(dir, stage.Hidden)
-		for at := dir; at != "." && at != "/"; at = path.Dir(at) {
+		known := strings.Contains(dir, stage.Hidden) || found[dir]
+		for at := dir; at != "." && at != "/" && !v.leftovers; at = path.Dir(at) {
 			known = known || found[at]
 		}
 		if known || ctx.Err() != nil {
@@ -84,9 +83,8 @@ func (v *Survey) journaledDirs(s *Site) (addresses []string) {
 		if b == nil || b.MarkKey() == "" || r.View.State.Decision != runstate.Commit {
 			continue
 		}
-		p, _ := plan.Decode(b.Plan) // an unreadable plan has no sinks
-		for _, sink := range p.RowSinks() {
-			if to := sink.Place().To; strings.HasPrefix(to, s.At.To+"/") && !slices.Contains(addresses, to) {
+		for _, id := range b.Sinks {
+			if to := directoryOf(id); !id.Rejects && strings.HasPrefix(to, s.At.To+"/") {
 				addresses = append(addresses, to)
 			}
 		}

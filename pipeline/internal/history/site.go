@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -31,11 +32,15 @@ type Site struct {
 	Manifests  map[runstate.Token]*publish.Manifest
 	Forgetting map[runstate.Token]bool
 	Damaged    map[string]error // by note name
+	Sets       []*Set           // those that have it as their root, oldest first
 
 	survey *Survey
 	slots  []storedSlot
 	marked map[runstate.Token]bool // the runs whose commit record is here
 	copies map[string]bool         // addresses in the state that have its ID but other contents
+
+	memberOf map[runstate.Token]membership
+	notes    memo[string, bool] // which of the notes about runs exist
 }
 
 // manifestDir is an open directory of manifests.
@@ -50,7 +55,7 @@ func (v *Survey) open(ctx context.Context, sink plan.Sink, passive bool) *Site {
 	at := sink.Place()
 	at.File, at.Ours, at.Passive = "", false, passive
 	s := &Site{Sink: sink, At: at, survey: v, Manifests: map[runstate.Token]*publish.Manifest{}, Forgetting: map[runstate.Token]bool{},
-		Damaged: map[string]error{}, marked: map[runstate.Token]bool{}, copies: map[string]bool{}}
+		Damaged: map[string]error{}, marked: map[runstate.Token]bool{}, copies: map[string]bool{}, memberOf: map[runstate.Token]membership{}}
 	v.Activity.Begin("reading the manifests in "+at.To, 0)
 	s.Err = outcome.IgnoreAbsent(s.read(ctx))
 	return s
@@ -95,16 +100,15 @@ func (s *Site) read(ctx context.Context) (err error) {
 
 // manifestsIn reads a manifest_to directory, once.
 func (v *Survey) manifestsIn(ctx context.Context, location *plan.Location, passive bool) manifestDir {
-	dir, ok := v.manifestDirs[location.To]
-	if !ok {
+	read, _ := v.manifestDirs.LoadOrStore(location.To, sync.OnceValue(func() (dir manifestDir) {
 		at := location.Place()
 		at.Passive = passive
 		if dir.sink, dir.err = v.scanner.Sinks.Open(ctx, at, false); dir.err == nil {
 			dir.stored, dir.err = readManifests(ctx, dir.sink)
 		}
-		v.manifestDirs[location.To] = dir
-	}
-	return dir
+		return dir
+	}))
+	return read.(func() manifestDir)()
 }
 
 func (s *Site) close() {
@@ -139,8 +143,12 @@ func fileOf(id runstate.SinkID) string {
 // its address, but a copy has only the runs that precede it. same is false if only the address
 // matches, as when the directory was deleted.
 func (s *Site) IndexIn(b *runstate.Begun) (index int, same bool) {
+	if m := s.memberOf[b.Run]; m.set != nil && m.index >= 0 {
+		return m.index, s.Exists() && s.Data.Identity() == stage.FolderOf(b.Sinks[m.index].Identity)
+	}
 	index = -1
-	for i, id := range b.Sinks {
+	for _, i := range withName(s, s.survey.sinksByName(b)) {
+		id := b.Sinks[i]
 		holders := s.survey.byID[stage.FolderOf(id.Identity)]
 		switch dir := directoryOf(id); {
 		case !slices.Contains(holders, s):
@@ -159,14 +167,17 @@ func (s *Site) IndexIn(b *runstate.Begun) (index int, same bool) {
 // Holds reports whether there is evidence that one of the stored manifests describes this site,
 // which is in doubt only for a manifest_to directory.
 func (s *Site) Holds(ctx context.Context, m *publish.Manifest) (bool, error) {
-	if s.ManifestTo == nil {
+	if s.ManifestTo == nil || s.memberOf[m.Run].set != nil {
 		return true, nil
 	}
 	if state := s.survey.Commits[m.Run]; state != nil {
 		i, _ := s.IndexIn(state.Begun)
 		return i >= 0, nil
 	}
-	if s.Data.Remover == nil {
+	if len(m.Tables) > 0 && s.isRootFor(m) {
+		return true, nil
+	}
+	if s.Data == nil || s.Data.Remover == nil {
 		return false, nil
 	}
 	for _, a := range m.Artifacts {
@@ -196,13 +207,17 @@ func (s *Site) dropOthersManifests(ctx context.Context) {
 
 // Deleted reports whether forget or --overwrite has certainly removed a run's output.
 func (s *Site) Deleted(ctx context.Context, run runstate.Token) bool {
-	return s.Notes != nil && noted(ctx, s.Notes, stage.ForgottenNote(run))
+	name := stage.ForgottenNote(run)
+	return s.Notes != nil && s.notes.get(name, func() bool { return noted(ctx, s.Notes, name) })
 }
 
 // Done reports whether a run has certainly written all its manifests, which may be gone by now.
 func (s *Site) Done(ctx context.Context, run runstate.Token) bool {
+	if root := s.Root(run); root != nil {
+		return root.Done(ctx, run)
+	}
 	name := stage.DoneNote(run)
-	return s.Data != nil && (noted(ctx, s.Data, name) || s.Notes != s.Data && noted(ctx, s.Notes, name))
+	return s.Data != nil && s.notes.get(name, func() bool { return noted(ctx, s.Data, name) || s.Notes != s.Data && noted(ctx, s.Notes, name) })
 }
 
 func noted(ctx context.Context, at stage.Notes, name string) bool {

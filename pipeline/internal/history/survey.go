@@ -5,9 +5,9 @@ package history
 import (
 	"cmp"
 	"context"
-	"maps"
 	"path"
 	"slices"
+	"sync"
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -51,21 +52,45 @@ type Survey struct {
 
 	scanner      *Scanner
 	deleting     bool
+	leftovers    bool        // it includes the members of runs that did not commit
+	job          *plan.Plan  // see jobPlan
 	templates    []plan.Sink // the destinations of Plan, as they are searched for
 	byAddress    map[string]*Site
 	byID         map[string][]*Site
-	manifestDirs map[string]manifestDir
+	manifestDirs sync.Map // a func() manifestDir by address
 	foreign      map[runstate.Token]bool
 	moves        map[runstate.Token]bool
 	sequences    map[string][]*runstate.Begun // of Commits, by the key of their commit records
+	runsByName   map[string][]runstate.Token  // of Commits, by the IDs and addresses of their sinks
+	sets         map[rootOfRun]*Set
+	belowRoots   []plan.Sink // directories that a search has found, to be added unless they are members
+
+	sinkIndexes memo[*runstate.Begun, map[string][]int]
+	expected    memo[*runstate.State, func(sink int) *publish.Manifest]
+	views       memo[*runstate.State, []*runstate.State]
+}
+
+func (scanner *Scanner) newSurvey(scope Scope, activity *Activity) *Survey {
+	return &Survey{Scope: scope, scanner: scanner, Activity: activity, Marks: map[runstate.Token]*runstate.State{}, Fenced: map[runstate.Token]bool{},
+		foreign: map[runstate.Token]bool{}, byAddress: map[string]*Site{}, byID: map[string][]*Site{}, sets: map[rootOfRun]*Set{}}
 }
 
 // Scan reads the scope's journals, commit records and manifests, and writes nothing. The caller
 // closes the result.
 func (scanner *Scanner) Scan(ctx context.Context, scope Scope, activity *Activity) (*Survey, error) {
-	v := &Survey{Scope: scope, scanner: scanner, Activity: activity}
+	return scanner.newSurvey(scope, activity).read(ctx)
+}
+
+// ScanForLeftovers is Scan, but also finds the directories of tables in which no export is recorded.
+func (scanner *Scanner) ScanForLeftovers(ctx context.Context, scope Scope, activity *Activity) (*Survey, error) {
+	v := scanner.newSurvey(scope, activity)
+	v.leftovers = true
+	return v.read(ctx)
+}
+
+func (v *Survey) read(ctx context.Context) (*Survey, error) {
 	if err := v.readJournals(); err != nil {
-		scanner.Log.Warn("cannot read the state; using only the destinations", "error", err)
+		v.scanner.Log.Warn("cannot read the state; using only the destinations", "error", err)
 	}
 	return v.scan(ctx)
 }
@@ -74,7 +99,8 @@ func (scanner *Scanner) Scan(ctx context.Context, scope Scope, activity *Activit
 // writing, and no table or topic. It also reads the directories of other keys than the plan's,
 // since they can show that an export is another job's.
 func (scanner *Scanner) ScanForDeletion(ctx context.Context, job string, spec *plan.Plan) (*Survey, error) {
-	v := &Survey{Scope: Scope{Job: job, Plan: spec}, scanner: scanner, Activity: &Activity{}, deleting: true}
+	v := scanner.newSurvey(Scope{Job: job, Plan: spec}, &Activity{})
+	v.deleting = true
 	if err := v.readJournals(); err != nil {
 		return nil, outcome.Fail(outcome.Unavailable, "", err)
 	}
@@ -82,8 +108,7 @@ func (scanner *Scanner) ScanForDeletion(ctx context.Context, job string, spec *p
 }
 
 func (v *Survey) scan(ctx context.Context) (*Survey, error) {
-	v.Marks, v.Fenced, v.foreign = map[runstate.Token]*runstate.State{}, map[runstate.Token]bool{}, map[runstate.Token]bool{}
-	v.byAddress, v.byID, v.manifestDirs = map[string]*Site{}, map[string][]*Site{}, map[string]manifestDir{}
+	v.job = v.jobPlan()
 	switch {
 	case v.Destination != nil:
 		v.addDestination(ctx, *v.Destination)
@@ -96,20 +121,20 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 	default:
 		v.addPlanned(ctx)
 	}
-	v.Journaled, v.Commits, v.sequences = map[runstate.Token]runstore.Entry{}, maps.Clone(v.Marks), map[string][]*runstate.Begun{}
-	for _, r := range slices.Concat(v.Journals, v.Claimed) {
-		if r.Err == nil && r.View.State.Decision == runstate.Commit && !r.View.State.Undone() {
-			v.Journaled[r.Run], v.Commits[r.Run] = r, r.View.State
-		}
-	}
-	v.moves = map[runstate.Token]bool{}
-	for run, state := range v.Commits {
-		if key := state.Begun.MarkKey(); key != "" {
-			v.sequences[key] = append(v.sequences[key], state.Begun)
-		}
-		v.moves[run] = isMove(state.Begun)
-	}
+	v.indexCommits()
 	v.findCopies(ctx)
+	roots := len(v.Sites)
+	v.addSets(ctx)
+	for _, found := range v.belowRoots {
+		v.addFound(ctx, found)
+	}
+	if v.leftovers && v.Destination == nil {
+		v.searchMembers(ctx)
+	}
+	if len(v.Sites) > roots { // other jobs may have committed there
+		v.indexCommits()
+		v.findCopies(ctx)
+	}
 	for _, s := range v.Sites {
 		if s.ManifestTo != nil && s.Err == nil && !v.deleting {
 			s.dropOthersManifests(ctx)
@@ -143,18 +168,45 @@ func (v *Survey) readJournals() (err error) {
 // addDestination adds a destination or, if it has no exports, the directories below it that do.
 func (v *Survey) addDestination(ctx context.Context, to plan.Sink) {
 	v.scanner.Sinks.UseCredentials(plan.Plan{Sinks: []plan.Sink{to}})
-	if s := v.add(ctx, v.complete(ctx, to)); s.Records == nil && !s.File && s.Err == nil && len(s.Manifests) == 0 {
-		for _, to.To = range append(v.exportDirs(ctx, s), v.journaledDirs(s)...) {
-			v.add(ctx, v.complete(ctx, to))
+	s := v.add(ctx, v.complete(ctx, to))
+	if s.Records != nil || s.File || s.Err != nil || len(s.Manifests) > 0 && !(v.leftovers && s.IsRoot()) {
+		return
+	}
+	dirs := append(v.exportDirs(ctx, s), v.journaledDirs(s)...)
+	slices.Sort(dirs)
+	roots := map[string]bool{s.At.To: s.IsRoot()}
+	for _, to.To = range slices.Compact(dirs) {
+		if slices.ContainsFunc(Parents(to.To), func(dir string) bool { return roots[dir] }) {
+			v.belowRoots = append(v.belowRoots, to)
+		} else {
+			roots[to.To] = v.addFound(ctx, to).IsRoot()
 		}
 	}
+}
+
+// addFound adds a directory of which only the address is known.
+func (v *Survey) addFound(ctx context.Context, s plan.Sink) *Site {
+	if site := v.byAddress[v.addressOf(s)]; site != nil {
+		return site
+	}
+	return v.add(ctx, v.complete(ctx, s))
 }
 
 // complete adds to a destination the settings that only a job file states.
 func (v *Survey) complete(ctx context.Context, s plan.Sink) plan.Sink {
 	for _, r := range slices.Backward(v.Journals) {
-		if b := r.Begun(); b != nil && slices.ContainsFunc(b.Sinks, func(id runstate.SinkID) bool { return id.To == s.To }) {
-			if then, err := sinks.SinkOf(b, runstate.SinkID{To: s.To}); err == nil {
+		b := r.Begun()
+		if b == nil {
+			continue
+		}
+		for _, i := range v.sinksByName(b)[s.Place().To] {
+			stream := b.Sinks[i].Stream
+			if s.File && len(b.Streams) > 0 { // it may share its directory
+				if j := slices.IndexFunc(b.Sinks, func(id runstate.SinkID) bool { return id.To == s.To }); j >= 0 {
+					stream = b.Sinks[j].Stream
+				}
+			}
+			if then, err := sinks.SinkOf(b, runstate.SinkID{To: s.To, Stream: stream}); err == nil {
 				if len(s.Reach) > 0 {
 					then.Reach = s.Reach
 				}
@@ -162,17 +214,28 @@ func (v *Survey) complete(ctx context.Context, s plan.Sink) plan.Sink {
 			}
 		}
 	}
+	return v.withLayout(ctx, s)
+}
+
+// withLayout returns s with the layout of an atomic directory if it has the records of one.
+func (v *Survey) withLayout(ctx context.Context, s plan.Sink) plan.Sink {
 	if backend, err := v.scanner.Catalog.Backend(s.To); err == nil && backend.NoSets == "" && !s.File {
 		at := s.Place()
-		at.Set, at.Passive = true, true
-		if sink, err := v.scanner.Sinks.Open(ctx, at, false); err == nil {
-			defer sink.Close()
-			if stage.HasID(sink) {
-				s.Layout = plan.LayoutDir
-			}
+		if at.Set = true; v.hasID(ctx, at) {
+			s.Layout = plan.LayoutDir
 		}
 	}
 	return s
+}
+
+func (v *Survey) hasID(ctx context.Context, at stage.Place) bool {
+	at.Passive = true
+	sink, err := v.scanner.Sinks.Open(ctx, at, false)
+	if err != nil {
+		return false
+	}
+	defer sink.Close() // read-only
+	return stage.HasID(sink)
 }
 
 // addPlanned adds the destinations of the job file. For a template, those are the directories in
@@ -279,12 +342,18 @@ func (v *Survey) include(s *Site) {
 	}
 }
 
+// HasDirectory reports whether an address is that of a site other than a single file.
+func (v *Survey) HasDirectory(to string) bool {
+	s := v.byAddress[to]
+	return s != nil && !s.File
+}
+
 // Close closes the sites.
 func (v *Survey) Close() {
 	for _, s := range v.Sites {
 		s.close()
 	}
-	for _, dir := range v.manifestDirs {
-		_ = sinks.CloseAll([]*features.Sink{dir.sink}) // nothing is buffered
+	for _, dir := range v.manifestDirs.Range {
+		_ = sinks.CloseAll([]*features.Sink{dir.(func() manifestDir)().sink}) // nothing is buffered
 	}
 }

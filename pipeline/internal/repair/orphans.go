@@ -1,11 +1,13 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -45,15 +47,19 @@ func (operator *Operator) FromSink(ctx context.Context, places []stage.Place) ([
 		return nil, err
 	}
 	found := []FoundRun{}
-	for _, at := range places {
-		err := operator.withFinder(ctx, at, func(finder stage.Finder, _ *features.Sink) error {
+	located, err := operator.withMembers(ctx, places)
+	if err != nil {
+		return nil, err
+	}
+	for _, at := range located {
+		err := operator.withFinder(ctx, at.Place, func(finder stage.Finder, _ *features.Sink) error {
 			all, err := finder.Found(ctx)
 			if err != nil {
 				return err
 			}
 			for _, f := range all {
 				if !slices.ContainsFunc(known, func(r runstore.Entry) bool { return r.Run == f.Run }) {
-					found = addFound(found, at.To, f)
+					found = addFound(found, at.root, f)
 				}
 			}
 			return nil
@@ -115,11 +121,15 @@ func (operator *Operator) AbandonFromSink(ctx context.Context, lost LostRun) ([]
 	if slices.ContainsFunc(known, func(r runstore.Entry) bool { return r.Run == lost.Run }) {
 		return nil, outcome.Failf(outcome.Usage, operator.Command("abandon %s", lost.Run), "run %s is in the state directory; abandon it without --from-sink", lost.Run)
 	}
-	found, err := operator.inspectOrphan(ctx, lost) // check every destination before deleting at any
+	located, err := operator.withMembers(ctx, lost.Places)
 	if err != nil {
 		return nil, err
 	}
-	for _, at := range lost.Places {
+	found, err := operator.inspectOrphan(ctx, lost, located) // check every destination before deleting at any
+	if err != nil {
+		return nil, err
+	}
+	for _, at := range located {
 		err := operator.withFinder(ctx, at.Of(lost.Run), func(_ stage.Finder, sink *features.Sink) error {
 			sweeper := sink.Sweeper
 			if sweeper == nil {
@@ -136,25 +146,30 @@ func (operator *Operator) AbandonFromSink(ctx context.Context, lost LostRun) ([]
 }
 
 // inspectOrphan returns a run's staged data, or an error if it must not be abandoned.
-func (operator *Operator) inspectOrphan(ctx context.Context, lost LostRun) (found []FoundRun, err error) {
+func (operator *Operator) inspectOrphan(ctx context.Context, lost LostRun, located []location) (found []FoundRun, err error) {
 	staged, decided := 0, error(nil)
-	for _, at := range lost.Places {
-		err := operator.withFinder(ctx, at, func(finder stage.Finder, sink *features.Sink) error { // as readers see it
+	for _, at := range located {
+		if at.To == at.root {
+			found, decided = append(found, FoundRun{Run: lost.Run, To: at.To}), cmp.Or(decided, operator.unmarkedAbove(ctx, at.Place, lost.Run))
+		}
+		err := operator.withFinder(ctx, at.Place, func(finder stage.Finder, sink *features.Sink) error { // as readers see it
 			all, err := finder.Found(ctx)
 			if err != nil {
 				return err
 			}
-			here := FoundRun{Run: lost.Run, To: at.To}
 			for _, f := range all {
 				if f.Run == lost.Run {
-					here = addFound([]FoundRun{here}, at.To, f)[0]
+					found, staged = addFound(found, at.root, f), staged+1
 				}
 			}
-			here.Visible, err = operator.undecided(ctx, finder, sink, at.To, lost)
-			if f, ok := errors.AsType[*outcome.Failure](err); ok && f.Code == outcome.NeedsIntervention {
-				decided, err = f, nil
+			visible, err := operator.undecided(ctx, finder, sink, at.To, lost)
+			for _, name := range visible {
+				here := &found[len(found)-1]
+				here.Visible = append(here.Visible, path.Join(at.relative(), name))
 			}
-			found, staged = append(found, here), staged+here.Artifacts
+			if f, ok := errors.AsType[*outcome.Failure](err); ok && f.Code == outcome.NeedsIntervention {
+				decided, err = cmp.Or(decided, err), nil
+			}
 			return err
 		})
 		if err != nil {

@@ -21,7 +21,7 @@ import (
 
 // forget deletes an export. It copies each manifest to a forget note, deletes the manifests so that
 // the remainder never looks complete, then the files, and finally the notes. An interrupted call
-// resumes from the notes. The key stays committed.
+// resumes from the notes. The key stays committed. The tables under a root go after its manifest.
 //
 // Where a quota leaves no room for a note, the manifest serves as one and is deleted last.
 func (f *retention) forget(ctx context.Context, s *Export) error {
@@ -41,22 +41,24 @@ func (f *retention) forget(ctx context.Context, s *Export) error {
 	if err := removeManifests(ctx, noted); err != nil {
 		return err
 	}
+	complete := true
 	for _, p := range s.parts {
-		gone, left, err := f.remove(ctx, p)
-		s.Left = slices.Concat(s.Left, p.unlisted, left)
+		all, err := f.removeTables(ctx, s, p)
 		if err != nil {
 			return err
 		}
-		if gone && (s.Key != "" || p.manifest.Export != "" || p.manifest.Position != "") {
-			name := stage.ForgottenNote(p.manifest.Run)
-			if err = putOrLink(ctx, p.at.Notes, name, struct{}{}, stage.ForgetNote(p.manifest.Run)); outOfSpace(err) {
-				err = publish.PutMarker(ctx, p.at.Notes, name) // an empty file needs no block
-			}
-			if err != nil {
-				return err
-			}
+		if complete = complete && all; !all {
+			continue
+		}
+		gone, err := f.removePart(ctx, s, p)
+		if err != nil {
+			return err
 		}
 		s.Forgotten = s.Forgotten || gone
+	}
+	if !complete { // the notes lead the next call to the remaining tables
+		s.Forgotten = false
+		return nil
 	}
 	if err := removeManifests(ctx, unnoted); err != nil {
 		return err
@@ -67,6 +69,20 @@ func (f *retention) forget(ctx context.Context, s *Export) error {
 		}
 	}
 	return nil
+}
+
+// removePart deletes the files of a part, and then notes that a committed run is gone.
+func (f *retention) removePart(ctx context.Context, s *Export, p exportPart) (gone bool, err error) {
+	gone, left, err := f.remove(ctx, p)
+	s.Left = append(append(s.Left, p.unlisted...), left...)
+	if err != nil || !gone || s.Key == "" && p.manifest.Export == "" && p.manifest.Position == "" {
+		return gone, err
+	}
+	name := stage.ForgottenNote(p.manifest.Run)
+	if err = putOrLink(ctx, p.at.Notes, name, struct{}{}, stage.ForgetNote(p.manifest.Run)); outOfSpace(err) {
+		err = publish.PutMarker(ctx, p.at.Notes, name) // an empty file needs no block
+	}
+	return true, err
 }
 
 // removeManifests deletes the parts' manifests, and then the markers that no other export needs.
@@ -105,6 +121,10 @@ func outOfSpace(err error) bool {
 // atomic directory is deleted entirely or not at all.
 func (f *retention) remove(ctx context.Context, p exportPart) (gone bool, left []string, err error) {
 	whole := p.at.Layout == plan.LayoutDir
+	single, err := f.singleFilesOf(ctx, p)
+	if err != nil {
+		return false, nil, err
+	}
 	var names []string
 	for _, a := range p.manifest.Artifacts {
 		same, err := f.same(ctx, p, a)
@@ -112,12 +132,8 @@ func (f *retention) remove(ctx context.Context, p exportPart) (gone bool, left [
 		if err != nil && !missing && !errors.Is(err, stage.ErrForeign) {
 			return false, left, err
 		}
-		if a.As != "" && !missing {
-			if another, err := f.ofAnother(ctx, p, a, same); err != nil {
-				return false, left, err
-			} else if another {
-				continue
-			}
+		if a.As != "" && !missing && single.ofAnother(ctx, a, same) {
+			continue
 		}
 		if !same && !missing {
 			left = append(left, fmt.Sprintf("%s in %s was modified after it was exported", a.Final(), p.at.At.To))
@@ -191,64 +207,6 @@ func removeMarker(ctx context.Context, at *history.Site) error {
 		return err
 	}
 	return publish.PutMarker(ctx, at.Data, at.Marker)
-}
-
-// ofAnother reports whether a single-file destination may now belong to another run. same means
-// that its content matches this run's manifest.
-func (f *retention) ofAnother(ctx context.Context, p exportPart, a publish.ManifestArtifact, same bool) (bool, error) {
-	for _, r := range f.runs {
-		if !r.Open() || r.Run == p.manifest.Run || r.View == nil {
-			continue
-		}
-		for h := range r.View.State.Kept() {
-			if h.As == a.As {
-				return true, nil
-			}
-		}
-	}
-	names, err := p.at.Notes.Remover.Manifests(ctx)
-	for _, name := range names {
-		run, parseErr := runstate.ParseManifestName(name)
-		if parseErr != nil || run == p.manifest.Run {
-			continue
-		}
-		m, err := f.manifest(ctx, manifestAt{p.at.Notes, name})
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return false, err
-		}
-		if slices.ContainsFunc(m.Artifacts, func(o publish.ManifestArtifact) bool {
-			return o.As == a.As && (!same || o.Bytes == a.Bytes && o.Digest == a.Digest)
-		}) {
-			return true, nil
-		}
-	}
-	return false, err
-}
-
-// manifestAt names a manifest in a directory.
-type manifestAt struct {
-	notes *features.Sink
-	name  string
-}
-
-// manifest reads and caches a manifest.
-func (f *retention) manifest(ctx context.Context, at manifestAt) (*publish.Manifest, error) {
-	if m := f.read[at]; m != nil {
-		return m, nil
-	}
-	text, err := at.notes.Note(ctx, at.name)
-	if err != nil {
-		return nil, err
-	}
-	m, err := publish.ReadManifest(text)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", at.name, err)
-	}
-	f.read[at] = m
-	return m, nil
 }
 
 // same reports whether a file matches its manifest entry. It computes the digest only if the

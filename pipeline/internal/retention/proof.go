@@ -22,7 +22,7 @@ func (f *retention) authenticate(p *exportPart) {
 	m := *stored
 	if want := f.expected(*p); want != nil && stored.Outcome == runstate.Done {
 		m = *want
-		if !history.SameArtifacts(stored, want) {
+		if partial := p.begun && len(want.Tables) > 0; !partial && !history.SameArtifacts(stored, want) { // see remainder
 			f.pruner.Log.Warn("a manifest has been edited; using the list of files that was committed", "run", stored.Run, "destination", p.at.At.To)
 		}
 	}
@@ -48,7 +48,11 @@ func (f *retention) authenticate(p *exportPart) {
 
 // expected returns the manifest that a part's run committed at its destination, or nil.
 func (f *retention) expected(p exportPart) (found *publish.Manifest) {
-	if state := f.Commits[p.manifest.Run]; state != nil {
+	state := f.Commits[p.manifest.Run]
+	if p.at.Root(p.manifest.Run) != nil || state != nil && len(state.Begun.Streams) > 0 {
+		return p.at.Expected(p.manifest.Run)
+	}
+	if state != nil {
 		for i, id := range state.Begun.Sinks {
 			if stage.FolderOf(id.Identity) == p.at.Data.Identity() {
 				found, _ = publish.ExpectedManifest(state, i) // nil after an error
@@ -60,7 +64,11 @@ func (f *retention) expected(p exportPart) (found *publish.Manifest) {
 
 // keepIfLinked keeps an export that would be deleted through a symbolic link.
 func (s *Export) keepIfLinked(ctx context.Context, log *slog.Logger) error {
+	parts := slices.Clone(s.parts)
 	for _, p := range s.parts {
+		parts = append(parts, p.tables...)
+	}
+	for _, p := range parts {
 		if s.Kept != "" {
 			break
 		}

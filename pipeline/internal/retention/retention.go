@@ -40,6 +40,7 @@ type Export struct {
 	Run       runstate.Token `json:"run"`
 	Key       string         `json:"key,omitempty"`
 	Again     int            `json:"again,omitempty"`
+	Tables    int            `json:"table_count,omitempty"` // of a job that exports many
 	Artifacts int            `json:"artifacts"`
 	Rows      int64          `json:"rows"`
 	Bytes     int64          `json:"bytes"`
@@ -62,7 +63,7 @@ func (pruner *Pruner) Forget(ctx context.Context, job string, spec *plan.Plan, k
 	}
 	defer found.Close()
 	f := &retention{Survey: found, pruner: pruner, runs: slices.Concat(found.Journals, found.Claimed),
-		rowSinks: map[runstate.Token]int{}, read: map[manifestAt]*publish.Manifest{}}
+		rowSinks: map[runstate.Token]int{}, read: map[manifestAt]*publish.Manifest{}, successors: successorsOf(found.Commits)}
 	if err := f.findSinks(); err != nil {
 		return nil, err
 	}
@@ -102,6 +103,8 @@ type retention struct {
 	rowSinks map[runstate.Token]int // how many of them have the rows of each run in the state
 	exports  []Export
 	read     map[manifestAt]*publish.Manifest // cache of retention.manifest
+
+	successors map[runstate.Token][]map[string]bool // see successorsOf
 }
 
 // add merges one manifest into its export.
@@ -123,6 +126,12 @@ func (f *retention) add(p exportPart) {
 		s.To = append(s.To, p.address())
 	}
 	s.Artifacts, s.Bytes = s.Artifacts+len(m.Artifacts), s.Bytes+m.Bytes
+	for _, t := range m.Tables {
+		if t.To != "." {
+			s.Artifacts += len(t.Artifacts)
+		}
+	}
+	s.Tables = max(s.Tables, len(m.Tables))
 	var rows int64 // of all checkpoints at this destination
 	for _, o := range s.parts {
 		if o.at == p.at && !o.manifest.Rejects {
@@ -151,7 +160,7 @@ func (f *retention) choose(keep Retention) {
 		case begun:
 		case known >= 0 && runs[known].Open():
 			s.Kept = "the run is incomplete"
-		case known < 0 && f.mayBeOpen(s):
+		case known < 0 && !s.parts[0].superseded && f.mayBeOpen(s):
 			s.Kept = "the run may be in progress elsewhere"
 		case keep.Key != "":
 			if s.Key != keep.Key {
@@ -204,7 +213,7 @@ func (f *retention) keepLatestDates(series []*Export) {
 func (f *retention) counts(s *Export) bool {
 	sinks := 0
 	for _, p := range s.parts {
-		if p.manifest.Outcome != runstate.Done {
+		if p.manifest.Outcome != runstate.Done || p.superseded {
 			return false
 		}
 		if !p.manifest.Rejects && p.final() {
@@ -223,7 +232,7 @@ func (f *retention) mayBeOpen(s *Export) bool {
 	return slices.ContainsFunc(f.sinks, func(sink plan.Sink) bool {
 		return !slices.ContainsFunc(s.parts, func(p exportPart) bool { return p.final() && p.isAt(sink) }) &&
 			slices.ContainsFunc(f.Sites, func(at *history.Site) bool {
-				return (at.Exists() || at.Err != nil) && exportPart{at: at, manifest: s.parts[0].manifest}.isAt(sink)
+				return at.Under == "" && (at.Exists() || at.Err != nil) && exportPart{at: at, manifest: s.parts[0].manifest}.isAt(sink)
 			})
 	})
 }

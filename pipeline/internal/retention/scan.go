@@ -25,7 +25,12 @@ type exportPart struct {
 	begun    bool     // its deletion has started
 	pristine bool     // the journal shows that the manifest's time is the original one
 	unlisted []string // names that only an edited manifest has
+
+	tables     []exportPart // if it is a root
+	superseded bool         // it is only what an overwrite has left, and has no manifest
 }
+
+var errCannotDelete = stage.Refuse(errors.New("this destination does not support deletion"))
 
 // final reports whether the manifest is the last or only one of its export.
 func (p exportPart) final() bool { return p.manifest.Export == "" || p.manifest.Final }
@@ -49,7 +54,7 @@ func (f *retention) findSinks() error {
 		}
 		used := []string{}
 		for _, s := range reached {
-			used = append(used, s.Place().To)
+			used = append(used, s.Place().To, s.Tables)
 		}
 		f.tables = tablesOf(p)
 		used = append(used, f.tables...)
@@ -91,7 +96,13 @@ func countRowSinks(sinks []plan.Sink) (n int) {
 func (f *retention) collect(ctx context.Context) error {
 	reachable := slices.ContainsFunc(f.Sites, func(at *history.Site) bool { return at.Err == nil && at.Exists() })
 	for _, at := range f.Sites {
+		if at.Under != "" { // its root reads it
+			continue
+		}
 		parts, err := f.partsAt(ctx, at)
+		if err == nil {
+			parts, err = f.withTables(ctx, at, parts)
+		}
 		if err != nil && at.Searched && reachable && ctx.Err() == nil {
 			f.pruner.Log.Warn("cannot read a directory, so any exports in it are kept and not counted", "directory", at.At.To, "error", err)
 			continue
@@ -111,7 +122,7 @@ func (f *retention) partsAt(ctx context.Context, at *history.Site) (parts []expo
 		return nil, at.Err
 	}
 	if at.Data.Remover == nil || at.Notes.Remover == nil {
-		return nil, stage.Refuse(errors.New("this destination does not support deletion"))
+		return nil, errCannotDelete
 	}
 	for _, m := range at.Stored {
 		if m.Damage != nil {
@@ -146,7 +157,7 @@ func (f *retention) isHere(ctx context.Context, p exportPart) (bool, error) {
 		return false, nil
 	case p.at.ManifestTo != nil && p.note.To != "":
 		return p.note.To == p.at.At.To, nil
-	case len(p.manifest.Artifacts) == 0:
+	case len(p.manifest.Artifacts)+len(p.manifest.Tables) == 0:
 		return true, nil
 	}
 	return p.at.Holds(ctx, p.manifest)
@@ -162,7 +173,7 @@ func (p exportPart) export() runstate.Token { return cmp.Or(p.manifest.Export, p
 
 // address returns the part's directory or single file.
 func (p exportPart) address() string {
-	if a := p.manifest.Artifacts; len(a) > 0 && a[0].As != "" {
+	if a := p.manifest.Artifacts; len(a) > 0 && a[0].As != "" && len(p.manifest.Tables) == 0 {
 		return strings.TrimSuffix(p.at.At.To, "/") + "/" + a[0].As
 	}
 	return p.at.To

@@ -50,13 +50,14 @@ type listing struct {
 	sizes map[string]int64
 }
 
-func (v *verifier) list(ctx context.Context, s *history.Site) (*listing, error) {
+// list returns the files of a site, all of them only if whole is set.
+func (v *verifier) list(ctx context.Context, s *history.Site, whole bool) (*listing, error) {
 	l := &listing{dir: strings.TrimSuffix(s.At.To, "/") + "/", sizes: map[string]int64{}}
 	backend, err := v.checker.Catalog.Backend(s.At.To)
 	if err != nil || backend.Store == nil {
 		return nil, cmp.Or(err, errors.New("this destination cannot be read"))
 	}
-	if l.store, err = backend.Store(ctx, s.At); err != nil || s.File || s.Data == nil {
+	if l.store, err = backend.Store(ctx, s.At); err != nil || !whole || s.Data == nil {
 		return l, err
 	}
 	tree := s.Data.Tree
@@ -119,11 +120,6 @@ func (v *verifier) checkUnlisted(ctx context.Context, s *history.Site, l *listin
 			}
 		}
 	}
-	for _, other := range v.Sites {
-		if dir, below := strings.CutPrefix(other.At.To, l.dir); below && !other.File {
-			nested[dir] = true
-		}
-	}
 	for name := range l.sizes {
 		if history.IsManifest(name) {
 			nested[path.Dir(name)] = true
@@ -133,7 +129,7 @@ func (v *verifier) checkUnlisted(ctx context.Context, s *history.Site, l *listin
 		size := unlisted[name]
 		ignored := size == 0 // as success markers are
 		for at := name; at != "." && at != "/"; at = path.Dir(at) {
-			ignored = ignored || nested[at] || strings.ContainsAny(path.Base(at)[:1], "._")
+			ignored = ignored || nested[at] || v.HasDirectory(l.dir+at) || strings.ContainsAny(path.Base(at)[:1], "._")
 		}
 		if ignored {
 			continue
@@ -174,7 +170,7 @@ func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locate
 	} else if v.Deep && len(x.artifacts) > 0 {
 		v.note("rows in %s were not counted, because the format options are unknown; pass the job file", x.To)
 	}
-	if v.Source && !x.last().Rejects {
+	if x.bySource && !x.last().Rejects {
 		rows = multiset.New()
 	}
 	contents := make([]artifactContent, len(x.artifacts))

@@ -24,6 +24,7 @@ func (v *verifier) checkOverlap(s *history.Site) {
 	var keyed, incremental []*publish.Manifest
 	for _, run := range slices.Sorted(maps.Keys(s.Manifests)) {
 		switch m := s.Manifests[run]; {
+		case history.OfTables(m): // it has no source files
 		case m.Position != "":
 			incremental = append(incremental, m)
 		case m.Key != "" && m.Again == 0:

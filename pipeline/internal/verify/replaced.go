@@ -46,13 +46,12 @@ func (v *verifier) replacements(ctx context.Context, s *history.Site) (all []rep
 }
 
 func (v *verifier) replacesAll(s *history.Site, run runstate.Token) bool {
-	state := v.Commits[run]
+	state, i := s.Commit(run)
 	if state == nil {
 		return false
 	}
 	p, _ := outcome.PlanOf(state) // an unreadable plan has no sinks
-	i, _ := s.IndexIn(state.Begun)
-	return i >= 0 && i < len(p.Sinks) && p.Sinks[i].ReplacesAll()
+	return i < len(p.Sinks) && p.Sinks[i].ReplacesAll()
 }
 
 // skipReplaced reports whether a later replace has removed all of an export's rows. If one may have
@@ -64,7 +63,7 @@ func (v *verifier) skipReplaced(x *exportCheck, all []replacement) bool {
 		switch {
 		case r.run <= x.Run || !r.scope.Overlaps(own):
 		case r.run > m.Run && r.scope.Covers(own):
-			v.Replaced = append(v.Replaced, ReplacedExport{Run: x.Run, Key: x.Key, To: x.To, By: r.run})
+			v.Replaced = append(v.Replaced, ReplacedExport{Run: x.Run, Key: x.Key, To: x.site.At.To, By: r.run})
 			v.note("exports whose rows a later replace has removed from %s were skipped", x.To)
 			return true
 		default:

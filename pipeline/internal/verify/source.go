@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/multiset"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/readback"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
@@ -39,11 +40,17 @@ const checkedRows = "source rows"
 // site among its sinks. The index is -1 if there is no plan.
 func (v *verifier) planFor(x *exportCheck) (plan.Plan, int) {
 	m := x.last()
-	if state := v.Commits[m.Run]; state != nil {
-		p, err := outcome.PlanOf(state)
-		if i, _ := x.site.IndexIn(state.Begun); err == nil && i >= 0 && i < len(p.Sinks) {
+	if state, i := x.site.Commit(m.Run); state != nil {
+		if p, err := outcome.PlanOf(state); err == nil && i < len(p.Sinks) {
 			return p, i
 		}
+	}
+	if history.OfTables(m) { // only the format matters, since the source cannot be read again
+		sink, ok := cmp.Or(x.site.Root(m.Run), x.site).TableSink()
+		if !ok || len(x.artifacts) > 0 && !strings.HasSuffix(x.artifacts[0].Name, sink.Ext) {
+			return plan.Plan{}, -1
+		}
+		return plan.Plan{Infer: true, Sinks: []plan.Sink{sink}}, 0
 	}
 	if v.Plan == nil || len(x.artifacts) > 0 && !strings.HasSuffix(x.artifacts[0].Name, x.site.Ext) {
 		return plan.Plan{}, -1

@@ -56,6 +56,7 @@ type VerifiedExport struct {
 	Key       string         `json:"key,omitempty"`
 	Again     int            `json:"again,omitempty"`
 	To        string         `json:"to"`
+	Tables    int            `json:"table_count,omitempty"` // that were checked, in an export of many
 	Artifacts int            `json:"artifacts"`
 	Rows      int64          `json:"rows"`
 	Bytes     int64          `json:"bytes"`
@@ -70,6 +71,7 @@ type Finding struct {
 	Run    runstate.Token `json:"run,omitempty"`
 	Name   string         `json:"name,omitempty"`
 	Detail string         `json:"detail"`
+	Table  string         `json:"table,omitempty"` // in an export of many
 }
 
 // The values of Finding.Kind.
@@ -91,6 +93,11 @@ type verifier struct {
 	VerifyOptions
 	Verification
 	listed map[string][]source.File // the job's current source files, by expanded paths
+
+	lines       map[exportAt]int // of Exports
+	tableOfFile map[fileAt]string
+	substituted map[*publish.Manifest]bool // the expected manifests that stand in for missing ones
+	noted       map[string]bool
 }
 
 // exportCheck is one export at one site.
@@ -100,6 +107,7 @@ type exportCheck struct {
 	links      []*publish.Manifest // one per commit, in order
 	artifacts  []publish.ManifestArtifact
 	latest     bool // no later run has committed at the site
+	bySource   bool // its rows are to be compared with the source
 	overlapped bool // a later replace may have removed some of its rows
 }
 
@@ -123,7 +131,7 @@ func (checker *Checker) Verify(ctx context.Context, scope history.Scope, opts Ve
 	defer found.Close()
 	opts.Deep = opts.Deep || opts.Source
 	v := &verifier{Survey: found, checker: checker, VerifyOptions: opts, Verification: Verification{Exports: []VerifiedExport{}, Problems: []Finding{}, Notes: []string{}},
-		listed: map[string][]source.File{}}
+		listed: map[string][]source.File{}, lines: map[exportAt]int{}, tableOfFile: map[fileAt]string{}, substituted: map[*publish.Manifest]bool{}, noted: map[string]bool{}}
 	var places []string
 	for _, s := range v.Sites {
 		if places = append(places, s.At.To); s.Err == nil {
@@ -133,6 +141,8 @@ func (checker *Checker) Verify(ctx context.Context, scope history.Scope, opts Ve
 			v.report(foundUnverifiable, s, "", "", "%v", s.Err)
 		}
 	}
+	// Later runs may have replaced every table of an export.
+	v.Exports = slices.DeleteFunc(v.Exports, func(x VerifiedExport) bool { return x.OK && len(x.Checked) == 0 })
 	if len(v.Exports)+len(v.Problems)+len(v.Notes) == 0 {
 		v.Problems = append(v.Problems, Finding{Kind: foundMissing, To: cmp.Or(outcome.Abbreviate(places), v.Job), Detail: "no export was found; check the destination, the job name and the key"})
 	}
@@ -140,6 +150,10 @@ func (checker *Checker) Verify(ctx context.Context, scope history.Scope, opts Ve
 }
 
 func (v *verifier) report(kind string, s *history.Site, run runstate.Token, name, text string, args ...any) {
+	v.reportTable(kind, s, run, v.tableAt(s, run, name), name, text, args...)
+}
+
+func (v *verifier) reportTable(kind string, s *history.Site, run runstate.Token, table, name, text string, args ...any) {
 	if s.Rejects && kind == foundMissing { // users routinely empty the directory
 		v.note("rejected records have been removed from %s", s.At.To)
 		return
@@ -148,7 +162,7 @@ func (v *verifier) report(kind string, s *history.Site, run runstate.Token, name
 	if owner := cmp.Or(a.Run, run); kind == foundMissing && v.unfinished(owner) {
 		kind = foundIncomplete
 	}
-	v.Problems = append(v.Problems, Finding{kind, s.At.To, run, name, fmt.Sprintf(text, args...)})
+	v.Problems = append(v.Problems, Finding{kind, s.At.To, run, name, fmt.Sprintf(text, args...), table})
 }
 
 func (v *verifier) fail(kind string, x *exportCheck, name, text string, args ...any) {
@@ -156,8 +170,8 @@ func (v *verifier) fail(kind string, x *exportCheck, name, text string, args ...
 }
 
 func (v *verifier) note(text string, args ...any) {
-	if note := fmt.Sprintf(text, args...); !slices.Contains(v.Notes, note) {
-		v.Notes = append(v.Notes, note)
+	if note := fmt.Sprintf(text, args...); !v.noted[note] {
+		v.Notes, v.noted[note] = append(v.Notes, note), true
 	}
 }
 
@@ -168,6 +182,7 @@ func (v *verifier) unfinished(run runstate.Token) bool {
 }
 
 func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
+	earlier := len(v.Problems)
 	for _, name := range slices.Sorted(maps.Keys(s.Damaged)) {
 		v.report(foundAltered, s, "", name, "%v", s.Damaged[name])
 	}
@@ -181,6 +196,9 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 	}
 	writers := v.compareCommits(ctx, s, losses)
 	exports := slices.DeleteFunc(v.exportsAt(s), func(x *exportCheck) bool {
+		if history.OfTables(x.last()) {
+			return !v.takeTables(x, writers) || v.skipReplaced(x, replacements)
+		}
 		replaced := x.file() != "" && writers[x.file()] != x.Run
 		if replaced {
 			v.note("later runs have replaced %s/%s, so its earlier exports cannot be checked", s.At.To, x.file())
@@ -195,7 +213,7 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 	v.checkPopulated(ctx, s, exports, losses)
 	var files *listing
 	if s.Records == nil {
-		if files, err = v.list(ctx, s); err != nil {
+		if files, err = v.list(ctx, s, hasOwnDirectory(s, exports)); err != nil {
 			return err
 		}
 		v.checkUnlisted(ctx, s, files)
@@ -203,7 +221,13 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 	for _, x := range exports {
 		v.checkManifests(x)
 		v.checkOtherSinks(x)
+		v.checkRoot(ctx, x)
+		if x.bySource = v.Source && !history.OfTables(x.last()); v.Source && !x.bySource && s.Root(x.Run) == nil {
+			v.fail(foundUnverifiable, x, "", "cannot compare with the source: %v", source.ErrNotReplayable)
+		}
 		switch loss := losses.of(x); {
+		case x.Tables == 0 && history.OfTables(x.last()): // they are all at other sites
+			err = nil
 		case loss != "":
 			err = nil
 			v.fail(foundMissing, x, "", "the table %s; run the job, with this key if it has one, for the command that loads the rows again", loss)
@@ -215,8 +239,8 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 		if err != nil {
 			v.fail(foundUnverifiable, x, "", "%v", err)
 		}
-		x.OK = !slices.ContainsFunc(v.Problems, func(f Finding) bool { return f.Run == x.Run && f.To == x.To })
-		v.Exports = append(v.Exports, x.VerifiedExport)
+		x.OK = !slices.ContainsFunc(v.Problems[earlier:], func(f Finding) bool { return f.Run == x.Run })
+		v.record(x)
 	}
 	return nil
 }
@@ -234,48 +258,60 @@ func (v *verifier) compareCommits(ctx context.Context, s *history.Site, losses l
 		newest[m.Key] = max(newest[m.Key], m.Run)
 		wrote(m)
 	}
-	for _, run := range slices.Sorted(maps.Keys(v.Commits)) {
-		state, stored := v.Commits[run], s.Manifests[run]
-		b, name := state.Begun, runstate.ManifestName(run)
-		i, same := s.IndexIn(b)
-		if _, checked := losses[run]; i < 0 || stored == nil && checked || stored == nil && !same && newest[b.Key] > run { // exported again after a deletion
+	for _, run := range s.Runs() {
+		stored, root := s.Manifests[run], s.Root(run)
+		if _, checked := losses[run]; stored == nil && checked {
 			continue
 		}
-		want, err := publish.ExpectedManifest(state, i)
-		if err != nil {
-			v.report(foundUnverifiable, s, b.Export(), name, "%v", err)
-			continue
+		if stored == nil && root == nil {
+			b := v.Commits[run].Begun
+			if _, same := s.IndexIn(b); !same && newest[b.Key] > run { // exported again after a deletion
+				continue
+			}
 		}
+		want := s.Expected(run)
 		switch wrote(want); {
 		case !v.Selects(s, want):
 		case stored != nil && (stored.Outcome != runstate.Done || history.SameArtifacts(stored, want)):
 			continue
 		case stored != nil:
-			v.report(foundAltered, s, b.Export(), name, "it does not list the files that were committed")
-		case s.Forgetting[run]:
-			v.report(foundIncomplete, s, b.Export(), "", "its deletion was interrupted; repeat clinkctl forget")
+			v.report(foundAltered, s, cmp.Or(want.Export, run), runstate.ManifestName(run), "it does not list the files that were committed")
+		case root != nil && !v.compareMember(ctx, s, root, want), root == nil && !v.compareCommit(ctx, s, v.Commits[run]):
 			continue
-		case s.Deleted(ctx, run):
-			v.note(skippedDeleted)
-			continue
-		case s.Replaced(b):
-			v.note("run %s is gone from %s, but a later run has replaced it", b.Export(), s.At.To)
-			continue
-		case s.Moved(run) && (v.Marks[run] == nil || s.WentBack(ctx, b)):
-			v.noteMoved(s, b.Export(), history.Restored)
-			continue
-		case b.MarkKey() == "" && state.Ended != nil: // forget leaves no note of an export without a key
-			continue
-		case b.Sinks[i].Manifests != "" && s.ManifestTo == nil:
-			v.report(foundUnverifiable, s, b.Export(), name, "it is in a manifest_to directory; pass the job file")
-		case v.unfinished(run):
-			v.report(foundIncomplete, s, b.Export(), "", "the run has not finished publishing; if it has stopped, run %s", v.checker.Command("resume %s", b.Export()))
-		case s.Damaged[name] == nil:
-			v.report(foundMissing, s, b.Export(), name, "the run is committed, but its manifest was deleted or is not written yet")
 		}
-		s.Manifests[run] = want
+		s.Manifests[run], v.substituted[want] = want, stored == nil
 	}
 	return writers
+}
+
+// compareCommit explains why a site lacks the manifest of a commit, and reports whether it should
+// have the run's files.
+func (v *verifier) compareCommit(ctx context.Context, s *history.Site, state *runstate.State) bool {
+	b := state.Begun
+	run, name := b.Run, runstate.ManifestName(b.Run)
+	switch i, _ := s.IndexIn(b); {
+	case s.Forgetting[run]:
+		v.report(foundIncomplete, s, b.Export(), "", "its deletion was interrupted; repeat clinkctl forget")
+		return false
+	case s.Deleted(ctx, run):
+		v.note(skippedDeleted)
+		return false
+	case s.Replaced(b):
+		v.note("run %s is gone from %s, but a later run has replaced it", b.Export(), s.At.To)
+		return false
+	case s.Moved(run) && (v.Marks[run] == nil || s.WentBack(ctx, b)):
+		v.noteMoved(s, b.Export(), history.Restored)
+		return false
+	case b.MarkKey() == "" && state.Ended != nil: // forget leaves no note of an export without a key
+		return false
+	case b.Sinks[i].Manifests != "" && s.ManifestTo == nil:
+		v.report(foundUnverifiable, s, b.Export(), name, "it is in a manifest_to directory; pass the job file")
+	case v.unfinished(run):
+		v.report(foundIncomplete, s, b.Export(), "", "the run has not finished publishing; if it has stopped, run %s", v.checker.Command("resume %s", b.Export()))
+	case s.Damaged[name] == nil:
+		v.report(foundMissing, s, b.Export(), name, "the run is committed, but its manifest was deleted or is not written yet")
+	}
+	return true
 }
 
 // exportsAt groups the selected manifests by export, oldest first.
@@ -290,6 +326,9 @@ func (v *verifier) exportsAt(s *history.Site) (exports []*exportCheck) {
 		}
 		if byID[id] == nil {
 			byID[id] = &exportCheck{site: s, VerifiedExport: VerifiedExport{Run: id, Job: m.Job, Key: m.Key, Again: m.Again, To: s.At.To, Checked: []string{}}}
+			if root := s.Root(id); root != nil {
+				byID[id].To = root.At.To
+			}
 			exports = append(exports, byID[id])
 		}
 		x := byID[id]
@@ -304,8 +343,11 @@ func (v *verifier) checkRepeats(exports []*exportCheck) {
 	first := map[string]runstate.Token{}
 	for _, x := range exports {
 		m := x.last()
+		if len(x.artifacts) == 0 {
+			continue
+		}
 		p, _ := v.planFor(x)
-		if records, _ := p.Records(); m.Rejects || len(x.artifacts) == 0 || m.Position != "" || records.Replaces || strings.HasPrefix(m.Guarantee, "effectively_once") {
+		if records, _ := p.Records(); m.Rejects || m.Position != "" || records.Replaces || strings.HasPrefix(m.Guarantee, "effectively_once") {
 			continue
 		}
 		what, id := "key", fmt.Sprintf("%q %d %q", m.Key, m.Again, x.file())
@@ -326,7 +368,13 @@ func (v *verifier) checkManifests(x *exportCheck) {
 	next := 1
 	for _, m := range x.links {
 		rows, bytes := m.Rows, m.Bytes
-		for _, a := range m.Artifacts {
+		artifacts := slices.Clone(m.Artifacts)
+		for _, t := range m.Tables {
+			if t.To != "." {
+				artifacts = append(artifacts, t.Artifacts...)
+			}
+		}
+		for _, a := range artifacts {
 			rows, bytes = rows-a.Rows, bytes-a.Bytes
 		}
 		if rows != 0 || bytes != 0 {
@@ -335,7 +383,7 @@ func (v *verifier) checkManifests(x *exportCheck) {
 		for _, lost := range m.Lost {
 			v.fail(foundMissing, x, lost.Final(), "%s declared lost: %s", outcome.Count(lost.Rows, "row was", "rows were"), lost.Why)
 		}
-		if m.Rejects { // they may have been enabled in the middle of a chain
+		if m.Rejects || x.site.Root(m.Run) != nil { // rejects may have been enabled in the middle of a chain
 			continue
 		}
 		mark := v.Marks[m.Run]
@@ -344,7 +392,7 @@ func (v *verifier) checkManifests(x *exportCheck) {
 			v.fail(foundDuplicated, x, runstate.ManifestName(m.Run), "checkpoint %d was committed twice", m.Checkpoint)
 		case m.Checkpoint > next:
 			v.fail(foundGap, x, "", "checkpoint %d has no manifest; the next is number %d", next, m.Checkpoint)
-		case mark == nil && m.Key != "":
+		case mark == nil && m.Key != "" && (!history.OfTables(m) || x.site.SetOf(m.Run) != nil):
 			v.note("some keys have no commit record in %s; it is at another destination of the job, or was deleted", x.To)
 		case mark != nil && (mark.Begun.Continues() || m.Position != "") && mark.Begun.Follows != "" && v.Marks[mark.Begun.Follows] == nil:
 			v.fail(foundGap, x, "", "the commit record of the preceding run %s is missing", mark.Begun.Follows)
@@ -365,7 +413,7 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 	if lister == nil {
 		return fmt.Errorf("the receipts %w", stage.ErrUnverifiable)
 	}
-	v.Activity.Begin("checking the receipts in "+x.To, 0)
+	v.Activity.Begin("checking the receipts in "+x.site.At.To, 0)
 	for _, m := range x.links {
 		names, err := lister.Visible(ctx, m.Run, stage.AllFolders)
 		if err != nil {
@@ -397,7 +445,7 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 		return v.checkFiles(ctx, x, locateIn(locator))
 	}
 	var err error
-	if v.Source {
+	if x.bySource {
 		err = v.compareRecords(ctx, x)
 	}
 	if !slices.Contains(x.Checked, checkedRows) {
@@ -411,7 +459,7 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 // lost files. If a sink was merely added to the job later, the record still exists.
 func (v *verifier) checkOtherSinks(x *exportCheck) {
 	m := x.last()
-	if v.Plan == nil || m.Key == "" || m.Rejects || v.Commits[m.Run] != nil {
+	if v.Plan == nil || m.Key == "" || m.Rejects || v.Commits[m.Run] != nil || x.site.Root(m.Run) != nil {
 		return
 	}
 	expected, present := map[string]bool{}, 0
@@ -419,7 +467,7 @@ func (v *verifier) checkOtherSinks(x *exportCheck) {
 		expected[s.Place().To] = true
 	}
 	for _, s := range v.Sites {
-		if !s.Rejects && (s.Manifests[m.Run] != nil || s.Err != nil) { // errors have their own finding
+		if !s.Rejects && s.Root(m.Run) == nil && (s.Manifests[m.Run] != nil || s.Err != nil) { // errors have their own finding
 			present++
 		}
 	}

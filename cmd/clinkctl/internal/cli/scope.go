@@ -56,7 +56,9 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 	}
 	if file == "" { // a destination is decoded as the sink of a job whose source is never opened
 		s.Attribute("sinks.0.to", "the destination")
-		if err := cmp.Or(s.Set("sinks.0.to", arg), s.Set("source.path", "-"), s.Set("source.format", "csv"), s.Set("name", cmd.Name())); err != nil {
+		variables, _ := cmd.Flags().GetStringArray(config.VarFlag) // reading the settings has checked the flags
+		table, _ := cmd.Flags().GetString("table")
+		if err := cmp.Or(setDestination(s, arg, table, variables), s.Set("name", cmd.Name())); err != nil {
 			return scope, w, config.UsageErrorf("%w", err)
 		}
 	}

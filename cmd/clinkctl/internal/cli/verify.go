@@ -70,6 +70,9 @@ func verificationText(v pipeline.Verification) string {
 		if x.OK {
 			result = "ok: " + strings.Join(x.Checked, ", ")
 		}
+		if x.Tables > 0 {
+			result += " (" + ui.Plural(int64(x.Tables), "table", "tables") + ")"
+		}
 		rows = append(rows, []string{string(x.Run), ui.FormatKey(x.Key, x.Again), fmt.Sprint(x.Rows), x.To, result})
 	}
 	ui.WriteTable(&text, []ui.Column{{Header: "RUN"}, {Header: "KEY"}, {Header: "ROWS", Right: true}, {Header: "TO"}, {Header: "RESULT"}}, rows)
@@ -82,6 +85,9 @@ func verificationText(v pipeline.Verification) string {
 			where = f.Name + " in " + f.To
 		} else if f.Run != "" {
 			where = fmt.Sprintf("run %s in %s", f.Run, f.To)
+		}
+		if f.Table != "" {
+			where = "table " + f.Table + ": " + where
 		}
 		fmt.Fprintln(&text, ui.OneLine(f.Kind+": "+where+": "+f.Detail))
 	}

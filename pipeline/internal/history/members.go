@@ -106,6 +106,7 @@ func (v *Survey) listedMembers(set *Set) (members []foundMember, err error) {
 			}
 			byAddress[t.To], members = m, append(members, foundMember{membership{set, -1, m}, s})
 		} else {
+			t.To = "."
 			m.Tables, m.Table, m.Position = append(TablesOf(m), t), "", set.listed.Position
 		}
 		m.Artifacts, m.Lost, m.Rows, m.Bytes = append(m.Artifacts, t.Artifacts...), append(m.Lost, t.Lost...), m.Rows+t.Rows, m.Bytes+t.Bytes

@@ -2,6 +2,8 @@ package history
 
 import (
 	"context"
+	"maps"
+	"net/url"
 	"path"
 	"slices"
 	"strings"
@@ -38,8 +40,18 @@ func (s *Site) Produces(m *publish.Manifest) bool {
 		return false
 	}
 	first := m.Tables[0]
-	_, ok := Match(plan.Sink{To: "/" + root.Tables}, path.Join("/", first.To, singleFile(first)), m.Key, m.Run)
-	return ok && table.File == (singleFile(first) != "")
+	values, ok := Match(plan.Sink{To: "/" + root.Tables}, path.Join("/", first.To, singleFile(first)), m.Key, m.Run)
+	// {table} also matches what another template has made, as in copy_{table}.
+	name, _ := url.PathUnescape(values[plan.VarTable])
+	unquoted := strings.NewReplacer(`"`, "", "`", "").Replace
+	if !ok || table.File != (singleFile(first) != "") || !strings.HasSuffix(unquoted(first.Table), unquoted(name)) {
+		return false
+	}
+	maps.DeleteFunc(values, func(name, _ string) bool { return plan.IsTableVariable(name) })
+	if set := s.SetOf(m.Run); set != nil && set.begun != nil && len(values) == 0 { // the root's ID includes its template
+		return fileOf(set.begun.Sinks[set.index]) == "/"+root.Place().File
+	}
+	return true
 }
 
 // isRootFor reports whether the job would have made the site the root of a manifest's run.

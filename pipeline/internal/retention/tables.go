@@ -132,10 +132,10 @@ func (f *retention) unreplaced(ctx context.Context, p exportPart) (*publish.Mani
 	return &m, nil
 }
 
-// listedElsewhere reports whether any manifest at a site has a single file.
+// listedElsewhere reports whether any manifest at a site has a single file with this content.
 func listedElsewhere(at *history.Site, a publish.ManifestArtifact) bool {
 	for _, m := range at.Manifests {
-		if slices.ContainsFunc(m.Artifacts, func(o publish.ManifestArtifact) bool { return o.As == a.As }) {
+		if slices.ContainsFunc(m.Artifacts, func(o publish.ManifestArtifact) bool { return o.As == a.As && o.Digest == a.Digest }) {
 			return true
 		}
 	}

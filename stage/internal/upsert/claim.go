@@ -1,7 +1,6 @@
 package upsert
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -25,6 +24,14 @@ type claim struct {
 
 // newest returns the latest export, by its start, that has written to the table.
 func (c claim) newest() runstate.Token { return max(c.Last.Export, c.Overtaken) }
+
+// record notes that a run has written to the table. If it may follow a newer one, that is remembered.
+func (c *claim) record(last claimant, clock int64, mayFollowNewer bool) {
+	newest := c.newest()
+	if c.Last, c.Overtaken, c.Clock = last, "", max(c.Clock, clock); mayFollowNewer && newest > last.Export {
+		c.Overtaken = newest
+	}
+}
 
 // Queues reports whether a run writes after a newer one instead of being superseded.
 func (s Settings) Queues() bool { return s.Queue || s.VersionColumn != "" }
@@ -95,32 +102,42 @@ func (s *Sink) Release(ctx context.Context, run runstate.Token) error {
 		}
 		r, err := s.receipt(ctx, run)
 		if r.stored != nil && (!r.Suspended || r.rows() > 0 || r.Missing > 0 || !s.cfg.Atomic) {
-			newest := c.newest()
-			c.Last, c.Overtaken, c.Clock = claimant{Run: run, Export: c.Holder.Export}, "", max(c.Clock, r.Base+totalRows(r.files)+1)
-			if (s.cfg.Queues() || s.replaces()) && newest > c.Last.Export {
-				c.Overtaken = newest
-			}
+			c.record(claimant{Run: run, Export: c.Holder.Export}, r.Base+totalRows(r.files)+1, s.cfg.Queues() || s.replaces())
 		}
 		c.Holder = claimant{}
 		return true, err
 	})
 }
 
+// Holder implements features.Stepper.
+func (s *Sink) Holder(ctx context.Context) (run runstate.Token, progress string, err error) {
+	holder, progress, err := s.holder(ctx)
+	return holder.Run, progress, err
+}
+
+func (s *Sink) holder(ctx context.Context) (_ claimant, progress string, _ error) {
+	var c claim
+	if _, err := s.load(ctx, ClaimRecord, &c); err != nil || c.Holder.Run == "" {
+		return claimant{}, "", err
+	}
+	receipt, err := s.get(ctx, receiptRecord(c.Holder.Run))
+	return c.Holder, fmt.Sprintf("%s%d", receipt, c.Version), err
+}
+
 // Claimant implements stage.Claimer. The holder's receipt serves as its heartbeat.
 func (s *Sink) Claimant(ctx context.Context, self runstate.Token) (*stage.Transaction, error) {
 	const polls = 30
-	var first []byte
+	var first string
 	for poll := 0; ; poll++ {
-		var c claim
-		if _, err := s.load(ctx, ClaimRecord, &c); err != nil || c.Holder.Run == "" {
+		holder, progress, err := s.holder(ctx)
+		if err != nil || holder.Run == "" {
 			return nil, err
 		}
-		progress, err := s.get(ctx, receiptRecord(c.Holder.Run))
-		if progress = fmt.Append(progress, c.Version); poll == 0 {
+		if poll == 0 {
 			first = progress
 		}
-		if live := c.Holder.Run == self || !bytes.Equal(progress, first); err != nil || live || poll == polls {
-			return &stage.Transaction{ID: ClaimRecord, Run: c.Holder.Run, Owner: []byte(c.Holder.Owner), Dead: !live}, err
+		if live := holder.Run == self || progress != first; live || poll == polls {
+			return &stage.Transaction{ID: ClaimRecord, Run: holder.Run, Owner: []byte(holder.Owner), Dead: !live}, nil
 		}
 		if err := retry.Sleep(ctx, s.cfg.Watch/polls); err != nil {
 			return nil, err

@@ -96,7 +96,7 @@ func (v *Survey) listedMembers(set *Set) (members []foundMember, err error) {
 			m.Table, m.Position, m.Tables, m.Artifacts, m.Lost, m.Rows, m.Bytes = t.Table, t.Position, nil, nil, nil, 0, 0
 			s := rule
 			if set.Root.Records != nil {
-				s.To, s.Records = t.To, cmp.Or(s.Records, set.Root.Records)
+				s.To, s.Shape, s.Records = t.To, set.Root.Shape, cmp.Or(s.Records, set.Root.Records)
 				s, err = set.Root.memberTable(s, "")
 			} else {
 				s, err = set.Root.memberDirectory(s, t.To, singleFile(t))

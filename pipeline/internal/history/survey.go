@@ -245,7 +245,7 @@ func (v *Survey) addPlanned(ctx context.Context) {
 		if v.deleting && s.Records != nil {
 			continue
 		}
-		if patternOf(s).root() < 0 {
+		if !slices.ContainsFunc(patternOf(s).names, func(name string) bool { return s.Tables == "" || !plan.IsTableVariable(name) }) {
 			v.add(ctx, s)
 		}
 		if v.deleting {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -52,7 +53,8 @@ func fromSink(a *app, cmd *cobra.Command) (places []stage.Place, w session, err 
 			return nil, w, err
 		}
 		for _, sink := range j.Plan.Sinks {
-			if names := plan.VariablesOf(sink.To); len(names) > 0 {
+			names := slices.DeleteFunc(plan.VariablesOf(sink.To), func(name string) bool { return sink.Tables != "" && plan.IsTableVariable(name) })
+			if len(names) > 0 {
 				return nil, w, config.UsageErrorf("--from-sink %s: the destination %s depends on {%s}; pass the expanded path or URL instead", at, sink.To, names[0])
 			}
 			places = append(places, sink.Place())

@@ -72,7 +72,7 @@ func (s *Settler) removeRun(ctx context.Context, sink int, run runstate.Token, f
 	if err := putJSON(ctx, s.manifests(sink), stage.ForgottenNote(run), struct{}{}); err != nil {
 		return err
 	}
-	if at := features.Of(s.Sinks[sink]); at.Set != nil || at.Stager != nil {
+	if at := features.Of(s.Sinks[sink]); at.Set != nil || at.Stager != nil || at.JointLoader != nil {
 		return nil // Appear deletes the whole directory, and a table has lost, replaced or upserted the rows
 	}
 	data, notes := features.Of(s.Sinks[sink]).Remover, features.Of(s.manifests(sink)).Remover

@@ -23,7 +23,8 @@ type Verdict struct {
 // filter returns the handles that the verdict is about.
 func (v Verdict) filter(s *runstate.State, handles []runstate.Handle) []runstate.Handle {
 	return slices.DeleteFunc(handles, func(h runstate.Handle) bool {
-		return v.Artifact != "" && h.Name != v.Artifact || v.Sink != "" && s.Begun.Sinks[h.Sink].To != v.Sink
+		sink, root := s.Begun.Sinks[h.Sink], s.Begun.Sinks[s.Begun.RootOf(h.Sink)]
+		return v.Artifact != "" && h.Name != v.Artifact || v.Sink != "" && sink.To != v.Sink && root.To != v.Sink
 	})
 }
 

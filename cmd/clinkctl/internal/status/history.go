@@ -29,6 +29,7 @@ type HistoryEntry struct {
 	Variables map[string]string `json:"variables,omitempty"`
 	Outcome   string            `json:"outcome"`
 	Rows      int64             `json:"rows"`
+	Tables    int               `json:"table_count,omitempty"` // of an export of many
 	Began     time.Time         `json:"began"`
 	Duration  *float64          `json:"duration_seconds,omitempty"` // nil if unknown
 	Position  string            `json:"position,omitempty"`
@@ -47,9 +48,9 @@ func ReadHistory(e *pipeline.Engine, scope pipeline.Scope, exports []pipeline.Pa
 		}
 		runs, _, err = List(e, q)
 	}
-	known := map[runstate.Token]bool{}
+	known, tables := map[runstate.Token]bool{}, map[runstate.Token]int{}
 	for _, x := range exports {
-		known[x.Run] = true
+		known[x.Run], tables[x.Run] = true, x.Tables
 	}
 	runs = slices.DeleteFunc(runs, func(r Run) bool { return r.Run == "" || !known[r.Run] && !r.within(scope) })
 	runs = withExports(e, scope.Job, runs, exports)
@@ -57,7 +58,7 @@ func ReadHistory(e *pipeline.Engine, scope pipeline.Scope, exports []pipeline.Pa
 	h := History{Entries: []HistoryEntry{}}
 	for _, r := range runs {
 		entry := HistoryEntry{Run: r.Run, Job: cmp.Or(r.owner, r.Job), Key: r.Key, Again: r.Again, Variables: r.Variables, Outcome: r.State,
-			Rows: r.Rows, Began: r.Began, Position: r.Position, To: r.Sinks, Reason: cmp.Or(r.Reason, r.Error)}
+			Rows: r.Rows, Tables: tables[r.Run], Began: r.Began, Position: r.Position, To: r.Sinks, Reason: cmp.Or(r.Reason, r.Error)}
 		if r.took != nil {
 			entry.Duration = new(max(0, *r.took).Round(time.Millisecond).Seconds())
 		}
@@ -93,6 +94,9 @@ func (h History) Text() string {
 			took = ui.FormatAge(time.Duration(*x.Duration * float64(time.Second)))
 		}
 		note, _, _ := strings.Cut(cmp.Or(x.Reason, x.Position), "\n")
+		if x.Tables > 0 && x.Reason == "" {
+			note = ui.Plural(int64(x.Tables), "table", "tables")
+		}
 		rows = append(rows, []string{x.Job, string(x.Run), ui.FormatKey(x.Key, x.Again) + variablesSuffix(x.Variables), x.Outcome, fmt.Sprint(x.Rows), took, note})
 	}
 	var text strings.Builder

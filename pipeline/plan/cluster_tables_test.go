@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"maps"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/stage"
@@ -31,5 +32,15 @@ func TestSharedPlanKeepsTablesUnderItsRoots(t *testing.T) {
 		if change(&p); p.CheckShared() == nil {
 			t.Errorf("%s: accepted", name)
 		}
+	}
+}
+
+func TestMembersFollowChangedConnections(t *testing.T) {
+	root := Sink{To: "postgres://db/shop?table=root", Reach: map[string]any{"lock_timeout": "1s", "batch": 5.0, "sslcert": "old"}}
+	member := Sink{To: "postgres://db/shop?table=a", Under: root.To, Reach: map[string]any{"lock_timeout": "1s", "sslcert": "old", "not_null": "id"}}
+	now := Plan{Sinks: []Sink{{To: root.To, Reach: map[string]any{"lock_timeout": "9s", "batch": 5}}}}
+	got := Plan{Sinks: []Sink{root, member}}.WithConnections(now).Sinks[1].Reach
+	if want := map[string]any{"lock_timeout": "9s", "not_null": "id"}; !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -70,16 +70,29 @@ func (p Plan) WithConnections(o Plan) Plan {
 		p.Source.Reach = o.Source.Reach
 	}
 	p.Sinks = slices.Clone(p.Sinks)
-	for i := range p.Sinks {
-		for _, s := range o.Sinks {
-			if s.To == p.Sinks[i].To {
-				p.Sinks[i].Reach, p.Sinks[i].ManifestTo = s.Reach, s.ManifestTo
-			} else if s.To == p.Sinks[i].Under && s.Records == nil {
-				p.Sinks[i].Reach = s.Reach
+	for _, s := range o.Sinks {
+		var before map[string]any // a root precedes its members
+		for i := range p.Sinks {
+			if ours := &p.Sinks[i]; ours.To == s.To {
+				before, ours.Reach, ours.ManifestTo = ours.Reach, s.Reach, s.ManifestTo
+			} else if ours.Under == s.To {
+				ours.Reach = withChanges(ours.Reach, before, s.Reach)
 			}
 		}
 	}
 	return p
+}
+
+// withChanges returns a member's options after those of its root have changed. It has others of its own.
+func withChanges(member, before, after map[string]any) map[string]any {
+	changed := maps.Collect(maps.All(member))
+	maps.DeleteFunc(changed, func(name string, _ any) bool { return before[name] != nil && after[name] == nil })
+	for name, value := range after {
+		if fmt.Sprint(value) != fmt.Sprint(before[name]) { // a journal does not keep the types of numbers
+			changed[name] = value
+		}
+	}
+	return changed
 }
 
 // withoutConnections returns a copy of p without connection options and resource limits.

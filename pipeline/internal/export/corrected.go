@@ -78,6 +78,13 @@ func (exporter *Exporter) corrected(ctx context.Context, req Request, s *runstat
 // the request can replace it, as long as it is of the same job.
 func (exporter *Exporter) unlessSuspended(ctx context.Context, req Request, mark *publish.Mark, at openSinks, mismatch error) (r outcome.Result, _ error) {
 	b := mark.State().Begun
+	if len(b.Streams) > 0 {
+		members, err := exporter.openExisting(ctx, upsertedMembers(mark.State()))
+		defer members.close()
+		if at = members; err != nil {
+			return r, mismatch
+		}
+	}
 	for i, table := range at.open {
 		if table.Retractor == nil {
 			continue
@@ -95,4 +102,13 @@ func (exporter *Exporter) unlessSuspended(ctx context.Context, req Request, mark
 		}
 	}
 	return outcome.Result{}, mismatch
+}
+
+// upsertedMembers returns the tables that a commit of many upserts into.
+func upsertedMembers(commit *runstate.State) (members []plan.Sink) {
+	for _, view := range commit.ByStream() {
+		then, _ := plan.Decode(view.Begun.Plan) // an unreadable plan has no sinks
+		members = append(members, slices.DeleteFunc(then.RowSinks(), func(s plan.Sink) bool { return !s.Upserts() })...)
+	}
+	return members
 }

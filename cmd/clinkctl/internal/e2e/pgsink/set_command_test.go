@@ -59,6 +59,26 @@ func TestMirrorByUpserts(t *testing.T) {
 	d.assert(shopRows, from.sql(shopRows))
 }
 
+func TestMirrorIsOverwritten(t *testing.T) {
+	from, d := newShops(t)
+	args := d.mirrorArgs(from, "replace", "a")
+	d.exits(0, args...)
+	from.sql("UPDATE basket SET price = 1")
+	d.exits(0, append(args, "--overwrite")...)
+	d.assert(shopRows, from.sql(shopRows))
+}
+
+func TestStoppedUpsertsAreCorrectedWithoutState(t *testing.T) {
+	from, d := newShops(t)
+	d.sql("ALTER TABLE basket ADD CONSTRAINT cheap CHECK (price < 5)")
+	args := d.mirrorArgs(from, "upsert", "a")
+	d.exits(4, args...).Says("cheap")
+	d.loseState()
+	d.exits(0, append(args, "--exclude-tables", "basket")...)
+	from.sql("DELETE FROM basket")
+	d.assert(shopRows, from.sql(shopRows))
+}
+
 func TestMirrorFailsAsAWhole(t *testing.T) {
 	from, d := newShops(t)
 	d.sql("ALTER TABLE basket ADD CONSTRAINT cheap CHECK (price < 5)")

@@ -98,3 +98,15 @@ func TestOverwriteReplacesUnrecordedTables(t *testing.T) {
 	l.source.show("t1", 1)
 	l.overwrite(0)
 }
+
+// The move that follows a restore must not hide the loss of a table's directory.
+func TestTableDirectoryDeletedBeforeMove(t *testing.T) {
+	l, x := fixedTables(t, setup{TwoSinks: true})
+	l.export(x)
+	l.backUp(0)
+	l.newRows(0)
+	l.export(x)
+	l.restore(l.otherThanHome())
+	l.stores[0].deleteDirectory("t1")
+	l.export(x)
+}

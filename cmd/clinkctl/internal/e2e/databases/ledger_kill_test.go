@@ -97,8 +97,8 @@ func (l *ledger) finish(args []string, how int) {
 		if lost := declareLost.FindStringSubmatch(r.Err); lost != nil && slices.Contains(args, "--table") {
 			l.T.Log("the rows of a committed run were lost with the state")
 			l.call(0, append(strings.Fields(lost[1]), "lost state")...)
-			l.call(4, args...).Says("--overwrite")
-			args = append(args, "--overwrite")
+			l.call(4, args...).Says("use --again 1")
+			args = append(args, "--again", "1")
 		} else if r.Code != 0 {
 			l.T.Fatalf("seed %d: exit %d without the state: %s", *seed, r.Code, r.Err)
 		}

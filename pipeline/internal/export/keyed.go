@@ -151,6 +151,9 @@ func (exporter *Exporter) warnMissing(ctx context.Context, b *runstate.Begun, hi
 		}
 	}
 	if len(missing) == 0 {
+		missing = exporter.tablesWithoutManifest(ctx, b)
+	}
+	if len(missing) == 0 {
 		return nil
 	}
 	if exporter.Sinks.IsGone(ctx, b) {

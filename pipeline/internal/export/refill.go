@@ -210,16 +210,22 @@ func (n *newRun) supersedeUnrecorded(ctx context.Context) error {
 			return err
 		}
 		for _, m := range manifests {
-			if trace, err := publish.EndAt(ctx, n.rowSinks[i], m.Run); err != nil {
+			trace, err := publish.EndAt(ctx, n.rowSinks[i], m.Run)
+			if err != nil {
 				return err
-			} else if _, gone := n.rowSinks[i].Note(ctx, stage.ForgottenNote(m.Run)); gone == nil && trace != publish.Manifested {
+			}
+			_, unnoted := n.rowSinks[i].Note(ctx, stage.ForgottenNote(m.Run))
+			gone := unnoted == nil && trace != publish.Manifested
+			x := ownership.Export{Run: cmp.Or(m.Export, m.Run), Key: m.Key, Name: m.Job, Origin: m.Origin, Identity: m.Identity, Sources: m.Sources, Columns: m.Columns, To: []string{s.To}}
+			verdict := (ownership.Job{Plan: &p}).Classify(x)
+			if gone && (len(m.Tables) == 0 || !verdict.Replaceable()) { // a root is deleted before its tables
 				continue
 			}
-			x := ownership.Export{Run: cmp.Or(m.Export, m.Run), Key: m.Key, Name: m.Job, Origin: m.Origin, Identity: m.Identity, Sources: m.Sources, Columns: m.Columns, To: []string{s.To}}
-			if verdict := (ownership.Job{Plan: &p}).Classify(x); !verdict.Replaceable() {
+			if !verdict.Replaceable() {
 				return foreignExport(m.Key, verdict.Why, x.Run)
 			}
 			n.supersedeManifest(n.rowSinks[i].Identity(), m)
+			n.supersedeListedTables(n.rowSinks[i].Identity(), m)
 		}
 	}
 	return nil

@@ -71,6 +71,7 @@ func (t *tableRun) firstPosition(ctx context.Context) error {
 	p := t.request.Plan
 	start, _ := cursor{}.at(ctx, &positioner{newRun: t.newRun}, p.Incremental.Start) // it cannot fail
 	t.record.Position, t.joins = &plan.TablePosition{Cursor: start.Cursor, Low: start.High, High: start.High}, true
+	var ahead, behind tableEnd
 	for _, s := range p.RowSinks() {
 		if s.Upserts() || p.Incremental.Start != "" {
 			continue
@@ -79,18 +80,34 @@ func (t *tableRun) firstPosition(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		value, last := "VALUE", runstate.Token("")
+		end := tableEnd{to: s.To, value: "VALUE"}
 		for _, m := range manifests {
-			if m.Rows > 0 && m.Run > last {
-				value, last = history.CursorValue(m, start.Cursor, value), m.Run
+			if m.Rows > 0 && m.Run > end.run {
+				end.value, end.run = history.CursorValue(m, start.Cursor, end.value), m.Run
 			}
 		}
-		if last != "" {
-			return outcome.Failf(outcome.Usage, "", "it has no position, but %s has earlier exports, such as run %s. To continue after their last cursor value, run `%s`. "+
-				"To export everything, which duplicates the rows that are there, run `%s`", s.To, last, t.moveTo(value), t.moveTo(plan.StartBeginning))
+		if end.run > ahead.run {
+			ahead = end
+		}
+		if behind.to == "" || end.run < behind.run {
+			behind = end
 		}
 	}
-	return nil
+	if ahead.run == "" {
+		return nil
+	}
+	gap := ""
+	if behind.run != ahead.run {
+		gap = ", which may leave " + behind.to + " without the earlier rows"
+	}
+	return outcome.Failf(outcome.Usage, "", "it has no position, but %s has earlier exports, such as run %s. To continue after their last cursor value%s, run `%s`. "+
+		"To export everything, which duplicates the rows that are there, run `%s`", ahead.to, ahead.run, gap, t.moveTo(ahead.value), t.moveTo(plan.StartBeginning))
+}
+
+// tableEnd is the last export with rows that one of a table's sinks shows.
+type tableEnd struct {
+	to, value string
+	run       runstate.Token
 }
 
 // advance is cursor.advance for one table, if it has a cursor.

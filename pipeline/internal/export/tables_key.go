@@ -129,7 +129,10 @@ func (n *newRun) hasOverwritten(ctx context.Context, table *features.Sink) (bool
 // supersedeTables is supersede for many tables. It lists every commit of the key, since a table that
 // one overwrite lacked has kept its older files.
 func (n *newRun) supersedeTables(ctx context.Context, key publish.Key, tail publish.Tail) error {
+	var earlier []runstate.Superseded
+	defer func() { n.inheritUnrecorded(earlier) }()
 	return key.Marks(ctx, 0, tail.Next, func(m *publish.Mark) bool {
+		earlier = append(earlier, m.State().Begun.Supersedes...)
 		old := superseded(m.State())
 		for _, view := range m.State().ByStream() {
 			for id, files := range superseded(view).Files {

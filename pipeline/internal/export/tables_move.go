@@ -41,6 +41,9 @@ func (n *positioner) moveTables(ctx context.Context, own ownSequence) (position 
 		return position, err
 	}
 	err = n.tables.each(ctx, func(t *tableRun, ctx context.Context) error { return t.move(ctx, change.MoveTo, earlier) })
+	if change.Tables == nil && (earlier != nil || change.MoveTo == plan.StartBeginning) {
+		n.moveAbsent(earlier)
+	}
 	n.request.found.cursors = map[string]cursorFindings{}
 	for _, t := range n.tables.left { // their losses remain
 		if at := t.record.Position; at != nil && t.request.Plan.Source.Cursor != nil {
@@ -49,6 +52,16 @@ func (n *positioner) moveTables(ctx context.Context, own ownSequence) (position 
 	}
 	position.Tables, n.tables = n.tables.records(), nil
 	return position, err
+}
+
+// moveAbsent moves the tables that the source lacks to their positions in earlier, or else to the
+// beginning. One that returns would otherwise skip the rows that the move is meant to export again.
+func (n *positioner) moveAbsent(earlier map[string]*plan.TablePosition) {
+	for i, r := range n.tables.absent {
+		if r.Position != nil {
+			n.tables.absent[i].Position = cmp.Or(earlier[r.Table], &plan.TablePosition{Cursor: r.Position.Cursor, Run: n.request.Run})
+		}
+	}
 }
 
 // move sets a table's position to a value of --move-to. If that is a run, earlier has its positions.
@@ -64,7 +77,7 @@ func (t *tableRun) move(ctx context.Context, to string, earlier map[string]*plan
 	}
 	at := &plan.TablePosition{Cursor: t.request.Plan.Source.Cursor.Column, Run: t.request.Run}
 	if from != nil {
-		if err := t.inherit(ctx, at, from); err != nil {
+		if err := t.inherit(ctx, at, from, to == currentPosition); err != nil {
 			return err
 		}
 	} else if to != plan.StartBeginning {
@@ -82,8 +95,8 @@ func (t *tableRun) move(ctx context.Context, to string, earlier map[string]*plan
 }
 
 // inherit gives a new position the value of another. It still relies on that one's rows, unless a
-// destination has lost them, which the operator thereby accepts.
-func (t *tableRun) inherit(ctx context.Context, at, from *plan.TablePosition) error {
+// destination has lost them and the operator accepts that.
+func (t *tableRun) inherit(ctx context.Context, at, from *plan.TablePosition, acceptLoss bool) error {
 	if from.Cursor != at.Cursor {
 		return outcome.Failf(outcome.Usage, "", "that position is a value of cursor %q, not of %q; set a value of the new one with `%s`", from.Cursor, at.Cursor, t.moveTo("VALUE"))
 	}
@@ -91,7 +104,7 @@ func (t *tableRun) inherit(ctx context.Context, at, from *plan.TablePosition) er
 		return nil
 	}
 	_, loss, err := t.exporter.lossAt(ctx, t.request.Plan.RowSinks(), from.Sinks, from.LastRows, t.readOnly)
-	if loss == "" {
+	if loss == "" || !acceptLoss {
 		at.LastRows, at.Sinks = from.LastRows, from.Sinks
 	}
 	return err

@@ -41,6 +41,7 @@ func (n *newRun) openTables(ctx context.Context) error {
 	for i, t := range n.tables.all { // so that the run sees a sink that a table opens again
 		t.sinks = n.sinks[len(n.request.Plan.Sinks)+i*roots:][:roots:roots]
 	}
+	locateUnrecorded(&n.begun)
 	return checkApart(&n.begun)
 }
 

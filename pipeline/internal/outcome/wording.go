@@ -25,7 +25,7 @@ func RedoHint(b *runstate.Begun) string {
 	case b.Position != nil && b.Position.Cursor == "" && !records:
 		return "later runs continue after it; to export a file again, use clinkctl position --redo-file"
 	case b.Position != nil:
-		return "later runs continue after it, so export the missing rows separately"
+		return "later runs continue after it; to export the missing rows, move the position back with clinkctl position --move-to"
 	}
 	return fmt.Sprintf("to export everything again, delete its output and use --again %d", b.Again+1)
 }

@@ -99,6 +99,10 @@ func (ar *Active) openSinks(ctx context.Context) error {
 	var opened []*features.Sink
 	for i, id := range ar.State().Begun.Sinks {
 		s, err := ar.runner.Sinks.Reopen(ctx, ar.Plan.Sinks[i].Place().Of(ar.ID()), id)
+		if id.Stream > 0 && ar.Plan.Sinks[i].Records == nil && sinks.Deleted(err) { // its root has opened
+			ar.runner.Log.Warn("a table's directory was deleted or replaced, so it lacks the files of an unfinished run", "run", ar.ID(), "destination", id.To)
+			s, err = sinks.DeletedMember(id, func() bool { return ar.State().Decision == runstate.Commit }), nil
+		}
 		if err != nil {
 			sink := ar.Plan.Sinks[i]
 			if sink.Records != nil && errors.Is(err, stage.ErrElsewhere) {

@@ -3,7 +3,6 @@ package run
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -90,12 +89,21 @@ func (ar *Active) intervention(u *publish.Unfinished, err error) error {
 	if ar.State().Decision == runstate.Abort {
 		return outcome.Fail(outcome.NeedsIntervention, runner.Command("abandon --damaged %s --reason '...'", run), err)
 	}
-	if !slices.ContainsFunc(u.Problems, func(p publish.Problem) bool { return p.Fate == publish.Lost }) {
+	var lost []runstate.Handle
+	for _, p := range u.Problems {
+		if p.Fate == publish.Lost {
+			lost = append(lost, p.Handle)
+		}
+	}
+	if len(lost) == 0 {
 		return outcome.Fail(outcome.NeedsIntervention, runner.Command("resume %s", run), err)
 	}
 	if !ar.Plan.Source.Traits().Rereadable {
-		return outcome.Failf(outcome.NeedsIntervention, runner.Command("resolve %s --all --as lost --reason '...'", run),
-			"%w\nThe files cannot be rebuilt: %v. Declare them lost, or published if a consumer has taken them", err, source.ErrNotReplayable)
+		err = fmt.Errorf("%w\nThe files cannot be rebuilt: %v. Declare them lost, or published if a consumer has taken them", err, source.ErrNotReplayable)
+		if advice := runner.rewindAdvice(ar.State().Begun, lost); advice != "" {
+			err = fmt.Errorf("%w\nAfter that, %s", err, advice)
+		}
+		return outcome.Fail(outcome.NeedsIntervention, runner.Command("resolve %s --all --as lost --reason '...'", run), err)
 	}
 	return outcome.Failf(outcome.NeedsIntervention, runner.Command("resume %s --rebuild", run),
 		"%w\nIf a consumer has already taken the missing files, run `%s`. Otherwise rebuild them from the source",

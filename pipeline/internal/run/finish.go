@@ -83,6 +83,9 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 	switch {
 	case r.Outcome == runstate.Partial:
 		r.Failed(outcome.Partial(ar.State()))
+		if advice := runner.rewindAdvice(ar.State().Begun, ar.State().Lost()); advice != "" {
+			r.Warnings = append(r.Warnings, advice)
+		}
 	case r.Outcome == runstate.Aborted && opts.Abandon && ar.State().Begun.Continues():
 		r.Outcome = runstate.Partial
 	case r.Outcome == runstate.Aborted && ar.next == nil && ar.State().Begun.Continues():

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -34,7 +33,7 @@ type Opener struct {
 
 // MissingSinkHint returns advice if err means that a destination is missing or was replaced.
 func (opener *Opener) MissingSinkHint(run runstate.Token, err error) string {
-	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, stage.ErrElsewhere) {
+	if !Deleted(err) {
 		return ""
 	}
 	return fmt.Sprintf("; check that its volume is mounted. If the destination is permanently gone, run: %s", opener.Command("abandon --damaged %s --reason '...'", run))

@@ -17,7 +17,7 @@ mysql_suite() {
 default:mariadb() {
   serve postgres # the source of one test
   serve mariadb
-  integration -run '^TestMySQL|FromPostgresToMySQL$' $databases_e2e
+  integration -run '^TestMySQL|FromPostgresToMySQL$' $databases_e2e $database_sources
 }
 
 default:sqlite() {

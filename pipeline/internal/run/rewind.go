@@ -1,0 +1,42 @@
+package run
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/shell"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// mostRewoundTables is how many tables get a command of their own. Beyond that, one moves the whole job.
+const mostRewoundTables = 5
+
+// rewindAdvice says how to export the rows of lost artifacts again, which a cursor has passed although
+// the source may still have them. It returns "" if no cursor is involved.
+func (runner *Runner) rewindAdvice(b *runstate.Begun, lost []runstate.Handle) string {
+	var moves []string
+	for _, h := range lost {
+		position, table := b.Position, ""
+		if i := b.Sinks[h.Sink].Stream; i > 0 {
+			position, table = b.Streams[i-1].Position, "--for-table "+shell.Quote(b.Streams[i-1].Table)+" "
+		}
+		if position != nil && position.Cursor != "" && !b.Sinks[h.Sink].Rejects {
+			moves = append(moves, table+"--move-to "+shell.Quote(cmp.Or(position.Low, plan.StartBeginning)))
+		}
+	}
+	slices.Sort(moves)
+	if moves = slices.Compact(moves); len(moves) == 0 {
+		return ""
+	}
+	if len(moves) > mostRewoundTables {
+		moves = []string{"--move-to " + cmp.Or(string(b.Follows), plan.StartBeginning)}
+	}
+	for i, move := range moves {
+		moves[i] = "`" + runner.Command("position %s %s --yes", outcome.JobArguments, move) + "`"
+	}
+	return "later runs skip the rows that are declared lost. To export them again, move the position back, which repeats the other rows " +
+		"after that position in every destination that is not upserted: " + strings.Join(moves, " and ")
+}

@@ -6,10 +6,11 @@ const root = "https://github.com/clinkctl/clinkctl/blob/main/docs/"
 
 // Pages of the manual.
 const (
-	Index   = root + "README.md"
-	JobFile = root + "reference/job-file.md"
-	SQL     = root + "guides/sql.md"
-	Types   = root + "reference/types.md"
+	Index     = root + "README.md"
+	JobFile   = root + "reference/job-file.md"
+	SQL       = root + "guides/sql.md"
+	Functions = root + "reference/functions.md"
+	Types     = root + "reference/types.md"
 )
 
 // JobSchema is the JSON Schema of job files. Editors fetch it, so it must not move.

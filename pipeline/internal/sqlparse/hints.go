@@ -20,27 +20,6 @@ func withHint(err *Error, tokens []lexer.Token, hint func(previous, t lexer.Toke
 	return err
 }
 
-func expressionHint(previous, t lexer.Token) string {
-	const useDuckDB = " only in a .sql job file, where DuckDB runs the query; see " + manual.SQL
-	switch {
-	case previous.Value == "" && isAny(t, "where", "select"), t.Value == ";":
-		return "remove it"
-	case t.Value == "-" && is(previous, "Number") && len(previous.Value) == 4 && adjacent(previous, t):
-		return "put a date in single quotes, as in '2026-01-31'"
-	case t.Value == "(" && is(previous, "Word"):
-		return "functions work" + useDuckDB
-	case isAny(t, "+", "-", "*", "/", "%") && (is(previous, "Word") || is(previous, "Quoted") || is(previous, "Number") || previous.Value == ")"):
-		return "arithmetic works" + useDuckDB
-	case isAny(t, "ilike", "case", "distinct"):
-		return "it works" + useDuckDB
-	case t.Value == "&":
-		return "write AND"
-	case t.Value == "|":
-		return "write OR to combine conditions; concatenation works" + useDuckDB
-	}
-	return ""
-}
-
 func statementHint(_, t lexer.Token) string {
 	switch {
 	case t.Value == ".":
@@ -49,6 +28,27 @@ func statementHint(_, t lexer.Token) string {
 		return "use the option partition_by='...'"
 	case isAny(t, "overwrite"):
 		return "write INSERT INTO, and use mode='replace' for a table or --overwrite for a key's files"
+	}
+	return ""
+}
+
+// OnlyInDuckDB completes a message about something that the pipeline cannot evaluate.
+const OnlyInDuckDB = " only in a .sql job file, where DuckDB runs the query; see " + manual.SQL
+
+func expressionHint(previous, t lexer.Token) string {
+	switch {
+	case previous.Value == "" && isAny(t, "where", "select"), t.Value == ";":
+		return "remove it"
+	case IsVolatile(t.Value):
+		return VolatileHint
+	case isAny(t, "distinct", "select", "over", "group", "order", "limit"), t.Value == "*" && previous.Value == "(":
+		return "an expression sees one row; grouping, sorting and subqueries work" + OnlyInDuckDB
+	case t.Value == "&":
+		return "write AND"
+	case previous.Value == "|":
+		return "write OR to combine conditions, or || to join text"
+	case isAny(t, "=", "<", ">", "<=", ">=", "<>", "!=", "=="):
+		return "combine comparisons with AND or OR"
 	}
 	return ""
 }

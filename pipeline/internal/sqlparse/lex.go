@@ -76,7 +76,7 @@ func lex(text string) ([]lexer.Token, *Error) {
 	l, err := definition().LexString("", text)
 	var tokens []lexer.Token
 	var previous lexer.Token
-	for parens, angles := 0, 0; err == nil; {
+	for parens, angles, cases := 0, 0, 0; err == nil; {
 		var t lexer.Token
 		t, err = l.Next()
 		switch {
@@ -89,7 +89,11 @@ func lex(text string) ([]lexer.Token, *Error) {
 		case is(t, "Word") && is(previous, "Number") && adjacent(previous, t):
 			return nil, Errorf(previous.Pos, "invalid number; put a value with a unit in quotes, as in '64MiB'")
 		case is(t, "Word") && isReserved(t.Value):
-			t.Type = definition().Symbols()["Reserved"]
+			if t.Type = definition().Symbols()["Reserved"]; strings.EqualFold(t.Value, "case") {
+				cases++
+			}
+		case strings.EqualFold(t.Value, "end"):
+			cases = max(cases-1, 0)
 		case t.Value == "(" || t.Value == "[" || t.Value == "{":
 			parens++
 		case t.Value == ")" || t.Value == "]" || t.Value == "}":
@@ -99,7 +103,7 @@ func lex(text string) ([]lexer.Token, *Error) {
 		case t.Value == ">":
 			angles = max(angles-1, 0)
 		}
-		if parens+angles > maxDepth {
+		if max(parens+angles, cases) > maxDepth {
 			return nil, tooDeep(t.Pos)
 		}
 		tokens, previous = append(tokens, t), t

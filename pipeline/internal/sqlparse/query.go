@@ -113,6 +113,8 @@ type Select struct {
 	Alias  string
 	Where  *Expr
 	Errors []*Error // such as unknown types
+	// Computes is set if the query has more than columns, literals, casts and simple conditions.
+	Computes bool
 }
 
 type selectRule struct {
@@ -140,6 +142,6 @@ func (q Query) Simple() (*Select, *Error) {
 			b.ok(Errorf(item.Expr.Pos, "NOT NULL belongs in CREATE TABLE; to test for NULL, write IS NOT NULL"))
 		}
 	}
-	s.Errors = b.errs
+	s.Errors, s.Computes = b.errs, b.computes
 	return s, nil
 }

@@ -15,6 +15,8 @@ func isFloat(t columnar.Type) bool { return t.Kind == columnar.Float32 || t.Kind
 
 func isExact(t columnar.Type) bool { return t.Kind == columnar.Decimal || integerDigits[t.Kind] > 0 }
 
+func isInteger(t columnar.Type) bool { return integerDigits[t.Kind] > 0 }
+
 func isNumber(t columnar.Type) bool { return isExact(t) || isFloat(t) }
 
 func isText(t columnar.Type) bool { return t.Kind == columnar.String || t.Kind == columnar.JSON }
@@ -61,7 +63,7 @@ func commonType(a, b columnar.Type) columnar.Type {
 
 // retype parses a string literal as t or, failing that, as a related type, so that '2026-01-01' can
 // stand for a timestamp. It returns other values unchanged.
-func retype(v value, t columnar.Type) value {
+func (c *compiler) retype(e *sqlparse.Expr, v value, t columnar.Type) value {
 	if !v.untyped || v.constant == nil || v.unbound || v.isNull() {
 		return v
 	}
@@ -71,8 +73,11 @@ func retype(v value, t columnar.Type) value {
 	} else if isExact(t) {
 		candidates = append(candidates, numberType(v.text()))
 	}
-	for _, t := range candidates {
-		if typed := tryConvert(v, t); !typed.invalid() {
+	for i, candidate := range candidates {
+		if typed := new(compiler).parse(e, v, candidate); !typed.invalid() {
+			if i > 0 {
+				c.differs(e, "DuckDB cuts or rounds %.80s to %s", sqlparse.QuoteString(v.text()), sqlparse.TypeName(t))
+			}
 			return typed
 		}
 	}
@@ -86,11 +91,11 @@ func (c *compiler) adapt(e *sqlparse.Expr, v, other value) value {
 	if other.untyped || other.invalid() || isText(t) && isText(v.Type) {
 		return v
 	}
-	if v = retype(v, t); v.untyped {
+	if v = c.retype(e, v, t); v.untyped {
 		if v.constant == nil && isExact(t) { // the column may hold numbers that t does not
 			t = columnar.Type{Kind: columnar.Decimal, Precision: columnar.MaxPrecision, Scale: columnar.Narrow}
 		}
-		return c.convert(e, v, t)
+		return c.parse(e, v, t)
 	}
 	if v.constant != nil && (isExact(v.Type) && isNumber(t) || HasDate(v.Type) && HasDate(t)) {
 		if fitted := tryConvert(v, t); !fitted.invalid() {
@@ -123,26 +128,4 @@ func (c *compiler) unify(e *sqlparse.Expr, a, b value) (_, _ value, ok bool) {
 	}
 	a, b = c.convert(e, a, t), c.convert(e, b, t)
 	return a, b, !a.invalid() && !b.invalid()
-}
-
-// Assign returns e as a value for a column, with a cast if their types differ. It refuses a
-// conversion that could lose data or that turns another type into text.
-func Assign(e *sqlparse.Expr, to columnar.Column, scope Scope) (*sqlparse.Expr, []*sqlparse.Error) {
-	c := &compiler{Scope: scope, names: Names(scope.Columns), used: make([]bool, len(scope.Columns))}
-	v := retype(c.value(e), to.Type)
-	if v.invalid() || to.Type.Kind == 0 {
-		return e, c.errs
-	}
-	_, unsafe := columnar.NewCaster(v.Column, columnar.Column{Type: to.Type})
-	switch {
-	case to.Required && v.isNull() && !v.unbound:
-		c.fail(e, "column %s is NOT NULL, but the value is NULL", to.Name)
-	case v.Type.Equal(to.Type) && (e.Op != sqlparse.String || to.Type.Kind == columnar.String):
-		return e, c.errs
-	case v.untyped, v.constant != nil && commonType(v.Type, to.Type).Kind != 0:
-		c.convert(e, v, to.Type)
-	case unsafe != nil || isText(to.Type) && !isText(v.Type):
-		c.fail(e, "column %s is %s, but %.80s is %s; change the column's type or add a CAST", to.Name, sqlparse.TypeName(to.Type), e, sqlparse.TypeName(v.Type))
-	}
-	return &sqlparse.Expr{Pos: e.Pos, Op: sqlparse.Cast, Args: []*sqlparse.Expr{e}, Type: to.Type}, c.errs
 }

@@ -21,17 +21,26 @@ func (c *compiler) like(e *sqlparse.Expr) predicate {
 	v, pattern, escape := c.value(e.Args[0]), c.value(e.Args[1]), e.Text
 	for i, operand := range []value{v, pattern} {
 		if !operand.invalid() && !isText(operand.Type) {
-			c.fail(e.Args[i], "LIKE needs VARCHAR, but %.80s is %s; add a CAST", e.Args[i], sqlparse.TypeName(operand.Type))
+			c.fail(e.Args[i], "%s needs VARCHAR, but %.80s is %s; add a CAST", e.Op, e.Args[i], sqlparse.TypeName(operand.Type))
 		}
 	}
 	if len(escape) > 1 {
 		c.fail(e, "ESCAPE must be one ASCII character")
 	}
-	var compiled []byte
+	var compiled, written []byte
 	var ok bool
+	compile := func(pattern []byte, escape string) {
+		if compiled, ok = compilePattern(compiled[:0], pattern, escape); e.Op == sqlparse.ILike {
+			written = append(written[:0], compiled...)
+			compiled = appendLower(compiled[:0], written)
+		}
+	}
+	if e.Op == sqlparse.ILike {
+		v = textFunction(appendLower)(c, e, []value{v})
+	}
 	if e.Args[1].Op != sqlparse.String {
 		return testPairs(v, pattern, func(f *frame, row int, x, y cell) byte {
-			if compiled, ok = compilePattern(compiled[:0], y.bytes(), escape); !ok {
+			if compile(y.bytes(), escape); !ok {
 				f.failed = append(f.failed, &format.DataError{Offset: format.Unplaced, Row: int64(row) + 1,
 					Column: pattern.Name, Value: string(y.bytes()), Reason: danglingEscape})
 			}
@@ -39,7 +48,7 @@ func (c *compiler) like(e *sqlparse.Expr) predicate {
 		})
 	}
 	text, escape := sqlparse.ExpandPattern(e.Args[1].Text, escape, func(name string) string { return c.Vars[name] })
-	if compiled, ok = compilePattern(nil, []byte(text), escape); !ok {
+	if compile([]byte(text), escape); !ok {
 		c.fail(e.Args[1], "the pattern %s; double it to match it", danglingEscape)
 	}
 	return test(v, func(f *frame, v *columnar.Vector, out []byte) {

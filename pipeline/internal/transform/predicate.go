@@ -1,10 +1,7 @@
 package transform
 
 import (
-	"slices"
-
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 )
 
@@ -36,22 +33,53 @@ func (c *compiler) predicate(e *sqlparse.Expr) predicate {
 		return combine(e.Op, terms...)
 	case sqlparse.Not:
 		return negate(c.predicate(e.Args[0]))
+	}
+	first := len(c.reads)
+	p := c.condition(e)
+	reads := c.reads[first:]
+	return func(f *frame) []byte {
+		out := p(f)
+		for i := 0; f.partial && i < len(reads); i++ {
+			for row, valid := range f.Columns[reads[i]].Valid {
+				if valid == 0 {
+					out[row] = isUnknown
+				}
+			}
+		}
+		return out
+	}
+}
+
+// condition is predicate for anything but AND, OR and NOT.
+func (c *compiler) condition(e *sqlparse.Expr) predicate {
+	switch e.Op {
 	case sqlparse.IsNull:
 		return isNull(c.value(e.Args[0]))
+	case sqlparse.IsTrue, sqlparse.IsFalse:
+		return is(c.predicate(e.Args[0]), truthOf(e.Op == sqlparse.IsTrue))
+	case sqlparse.Distinct:
+		a, scopeA := share(c.value(e.Args[0]))
+		b, scopeB := share(c.value(e.Args[1]))
+		same := combine(sqlparse.Or, is(c.compare(e, "=", a, b), isTrue), combine(sqlparse.And, isNull(a), isNull(b)))
+		return scopeA(scopeB(negate(same)))
 	case sqlparse.Between:
 		v, scoped := share(c.value(e.Args[0]))
 		return scoped(combine(sqlparse.And, c.compare(e.Args[1], ">=", v, c.value(e.Args[1])), c.compare(e.Args[2], "<=", v, c.value(e.Args[2]))))
 	case sqlparse.In:
 		return c.in(e)
-	case sqlparse.Like:
+	case sqlparse.Like, sqlparse.ILike:
 		return c.like(e)
 	}
 	if _, ok := outcomes[e.Op]; ok {
 		return c.compare(e, e.Op, c.value(e.Args[0]), c.value(e.Args[1]))
 	}
-	v := c.value(e)
+	return c.truth(e, c.value(e))
+}
+
+// truth makes a condition of the value of e.
+func (c *compiler) truth(e *sqlparse.Expr, v value) predicate {
 	if v.untyped {
-		v = c.convert(e, v, boolType)
+		v = c.parse(e, v, boolType)
 	} else if !v.invalid() && v.Type.Kind != columnar.Bool {
 		c.fail(e, "%.80s is %s, but a condition must be BOOLEAN; compare it with a value", e, sqlparse.TypeName(v.Type))
 	}
@@ -79,7 +107,7 @@ func share(v value) (_ value, scoped func(predicate) predicate) {
 	}
 }
 
-// combine joins terms with AND or OR. A failed cast counts only in rows that the earlier terms left
+// combine joins terms with AND or OR. A failure counts only in rows that the earlier terms left
 // undecided, as if evaluation had stopped there.
 func combine(op sqlparse.Op, terms ...predicate) predicate {
 	decided := truthOf(op == sqlparse.Or)
@@ -88,7 +116,7 @@ func combine(op sqlparse.Op, terms ...predicate) predicate {
 		for _, term := range terms[1:] {
 			n := len(f.failed)
 			next := term(f)
-			f.failed = f.failed[:n+len(slices.DeleteFunc(f.failed[n:], func(e *format.DataError) bool { return out[e.Row-1] == decided }))]
+			f.excuse(n, func(row int64) bool { return out[row] == decided })
 			if decided == isTrue {
 				for i, t := range next {
 					out[i] = byte(max(int(out[i]), int(t))) // int, for a conditional move
@@ -108,6 +136,17 @@ func negate(p predicate) predicate {
 		out := p(f)
 		for i, t := range out {
 			out[i] = isTrue - t
+		}
+		return out
+	}
+}
+
+// is returns a predicate that is true where p has the given truth value, and otherwise false.
+func is(p predicate, want byte) predicate {
+	return func(f *frame) []byte {
+		out := p(f)
+		for i, t := range out {
+			out[i] = truthOf(t == want)
 		}
 		return out
 	}

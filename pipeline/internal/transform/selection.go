@@ -47,6 +47,11 @@ func (s *selection) copy(dst, src *columnar.Vector, c columnar.Column) {
 		values = s.values[:n]
 	}
 	dst.Valid, dst.Nulls = gather(dst.Valid, src.Valid, s.rows), len(s.rows)-len(values)
+	gatherValues(dst, src, values)
+}
+
+// gatherValues is gather for the values of a type that is not nested.
+func gatherValues(dst, src *columnar.Vector, values []int32) {
 	dst.Bool, dst.Str = gather(dst.Bool, src.Bool, values), gather(dst.Str, src.Str, values)
 	dst.F32, dst.F64 = gather(dst.F32, src.F32, values), gather(dst.F64, src.F64, values)
 	dst.I32, dst.I64, dst.I128 = gather(dst.I32, src.I32, values), gather(dst.I64, src.I64, values), gather(dst.I128, src.I128, values)

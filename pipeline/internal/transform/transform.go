@@ -13,6 +13,10 @@ import (
 // Program is a compiled filter and select list. It is not safe for concurrent use.
 type Program struct {
 	Output []columnar.Column
+	// Warnings describes the columns whose values may be rounded although no CAST asks for it.
+	Warnings []string
+	// Differences lists the expressions for which DuckDB has other results.
+	Differences []*sqlparse.Error
 
 	input  []columnar.Column
 	filter predicate // nil keeps every row
@@ -28,20 +32,31 @@ type Program struct {
 // frame is the batch under evaluation.
 type frame struct {
 	*columnar.Batch
-	failed []*format.DataError // of casts; Row counts from 1
+	failed  []*format.DataError // Row counts from 1
+	partial bool                // a NULL in a column may stand for any value
+}
+
+// excuse drops the failures after the first n whose rows, from 0, do not need the value.
+func (f *frame) excuse(n int, unneeded func(row int64) bool) {
+	f.failed = f.failed[:n+len(slices.DeleteFunc(f.failed[n:], func(e *format.DataError) bool { return unneeded(e.Row - 1) }))]
 }
 
 // Compile checks and compiles a filter and a select list, either of which may be nil. It also
 // corrects the case of the column names in them. The program must not be applied if there are
 // errors; the type of an invalid output column has Kind 0.
 func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program, []*sqlparse.Error) {
-	c := &compiler{Scope: scope, names: Names(scope.Columns), used: make([]bool, len(scope.Columns))}
-	p := &Program{input: scope.Columns}
+	c := newCompiler(scope)
+	p := &Program{input: scope.Columns, used: make([]bool, len(scope.Columns))}
 	seen := map[string]bool{}
 	for _, item := range ExpandStars(items, scope.Columns) {
+		warned := len(c.warnings)
 		v := c.value(item.Expr)
-		name := cmp.Or(item.Name, defaultName(item.Expr))
+		name := cmp.Or(item.Name, DefaultName(item.Expr))
+		for _, text := range c.warnings[warned:] {
+			p.Warnings = append(p.Warnings, "column "+name+" "+text)
+		}
 		switch {
+		case item.Expr.Op == sqlparse.Star:
 		case name == "":
 			c.fail(item.Expr, "%.80s has no name; add AS and a name", item.Expr)
 		case seen[name]:
@@ -53,20 +68,23 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 		p.items = append(p.items, v)
 		p.Output = append(p.Output, columnar.Column{Name: name, Type: v.Type, Required: v.Required})
 	}
-	p.used = slices.Clone(c.used)
+	for _, i := range c.reads {
+		p.used[i] = true
+	}
 	if where != nil {
 		p.filter = c.predicate(where)
 	}
+	p.Differences = c.differences
 	return p, c.errs
 }
 
-// defaultName returns the name of the column that e refers to or casts, or "".
-func defaultName(e *sqlparse.Expr) string {
-	switch e.Op {
-	case sqlparse.Column:
+// DefaultName returns the name of the column or field that e refers to or casts, or "".
+func DefaultName(e *sqlparse.Expr) string {
+	switch {
+	case e.Op == sqlparse.Column, e.Op == sqlparse.Field:
 		return e.Text
-	case sqlparse.Cast, sqlparse.TryCast:
-		return defaultName(e.Args[0])
+	case e.IsCast():
+		return DefaultName(e.Args[0])
 	}
 	return ""
 }
@@ -80,25 +98,8 @@ func Names(columns []columnar.Column) []string {
 	return names
 }
 
-// ExpandStars replaces * with the columns. No items means *. A second * is kept, for Compile to
-// report.
-func ExpandStars(items []sqlparse.Item, columns []columnar.Column) []sqlparse.Item {
-	if items == nil {
-		items = []sqlparse.Item{{Expr: &sqlparse.Expr{Op: sqlparse.Star}}}
-	}
-	i := slices.IndexFunc(items, func(item sqlparse.Item) bool { return item.Expr.Op == sqlparse.Star })
-	if i < 0 {
-		return items
-	}
-	all, star := slices.Clone(items[:i]), items[i].Expr
-	for _, c := range columns {
-		all = append(all, sqlparse.Item{Expr: &sqlparse.Expr{Pos: star.Pos, Op: sqlparse.Column, Table: star.Table, Text: c.Name}})
-	}
-	return append(all, items[i+1:]...)
-}
-
-// Apply fills out, which shares memory with in and with p. It omits the rows for which a cast
-// fails, and returns one error for each, in order. Their Row is the input row, from 1.
+// Apply fills out, which shares memory with in and with p. It omits the rows for which an
+// expression fails, and returns one error for each, in order. Their Row is the input row, from 1.
 func (p *Program) Apply(in, out *columnar.Batch) []*format.DataError {
 	f := &p.frame
 	*f = frame{Batch: in}
@@ -134,7 +135,7 @@ const (
 	False, Null, True Verdict = isFalse, isUnknown, isTrue
 )
 
-// Evaluate is Apply without removing any row: a value whose cast fails is NULL. It returns the
+// Evaluate is Apply without removing any row: a value that fails is NULL. It returns the
 // filter's verdicts, the failures of the filter, and those of the select list, each in any order.
 func (p *Program) Evaluate(in, out *columnar.Batch) (verdicts []Verdict, filterFailed, selectFailed []*format.DataError) {
 	f := &p.frame
@@ -150,6 +151,14 @@ func (p *Program) Evaluate(in, out *columnar.Batch) (verdicts []Verdict, filterF
 	}
 	out.Rows, out.Data = f.Rows, f.Data
 	return verdicts, filterFailed, f.failed
+}
+
+// PartialVerdicts is the filter's verdicts for rows that may lack values, such as a delete that has only
+// its key: a condition that reads a NULL is Null. It invalidates the verdicts of Evaluate.
+func (p *Program) PartialVerdicts(in *columnar.Batch) []Verdict {
+	scratch := *in
+	scratch.Data = slices.Clip(in.Data) // the last output may point past its end
+	return p.filter(&frame{Batch: &scratch, partial: true})
 }
 
 // keep returns the rows of in whose truth value is true. It omits the columns that no item reads.

@@ -1,13 +1,11 @@
 package transform
 
 import (
-	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 )
 
@@ -22,8 +20,15 @@ type Scope struct {
 type compiler struct {
 	Scope
 	names []string
-	used  []bool
 	errs  []*sqlparse.Error
+	reads []int // the columns in the order of their uses
+
+	differences []*sqlparse.Error // see Program.Differences
+	warnings    []string
+}
+
+func newCompiler(scope Scope) *compiler {
+	return &compiler{Scope: scope, names: Names(scope.Columns)}
 }
 
 // value is a compiled expression. The zero value stands for one whose error is already reported.
@@ -33,6 +38,7 @@ type value struct {
 	constant *columnar.Batch // its only row, if it is constant
 	untyped  bool            // a string or NULL that takes the type of what it is compared with
 	unbound  bool            // a placeholder for a constant whose variables are not known yet
+	flexible bool            // an integer literal, which takes the type of another integer if it fits
 }
 
 func (v value) invalid() bool { return v.Type.Kind == 0 }
@@ -45,6 +51,10 @@ func (v value) text() string { return string(v.constant.Bytes(v.constant.Columns
 var (
 	stringType = columnar.Type{Kind: columnar.String}
 	boolType   = columnar.Type{Kind: columnar.Bool}
+	bigintType = columnar.Type{Kind: columnar.Int64}
+	doubleType = columnar.Type{Kind: columnar.Float64}
+	dateType   = columnar.Type{Kind: columnar.Date}
+	microsType = columnar.Type{Kind: columnar.Timestamp}
 )
 
 func (c *compiler) fail(e *sqlparse.Expr, text string, args ...any) value {
@@ -52,12 +62,21 @@ func (c *compiler) fail(e *sqlparse.Expr, text string, args ...any) value {
 	return value{}
 }
 
+// differs notes that DuckDB could give another result for e.
+func (c *compiler) differs(e *sqlparse.Expr, text string, args ...any) {
+	c.differences = append(c.differences, sqlparse.Errorf(e.Pos, text, args...))
+}
+
+func anyInvalid(values ...value) bool { return slices.ContainsFunc(values, value.invalid) }
+
 func (c *compiler) value(e *sqlparse.Expr) value {
 	switch e.Op {
 	case sqlparse.Star:
-		return c.fail(e, "* can appear only once")
+		return c.invalidStar(e)
 	case sqlparse.Column:
 		return c.column(e)
+	case sqlparse.Field:
+		return c.field(e)
 	case sqlparse.Null:
 		return null(stringType)
 	case sqlparse.String:
@@ -73,8 +92,21 @@ func (c *compiler) value(e *sqlparse.Expr) value {
 	case sqlparse.Bool:
 		return c.convert(e, literal(e.Text), boolType)
 	case sqlparse.Cast, sqlparse.TryCast:
-		v := c.roundHalfAway(e, retype(c.value(e.Args[0]), e.Type), e.Type)
-		return c.cast(e, v, columnar.Column{Type: e.Type, Cast: columnar.CastLossy}, e.Op == sqlparse.TryCast)
+		return c.explicitCast(e)
+	case sqlparse.CheckedCast:
+		return c.checkedCast(e)
+	case sqlparse.Call:
+		return c.call(e)
+	case sqlparse.Case, sqlparse.SimpleCase:
+		return c.caseOf(e)
+	case sqlparse.Negate:
+		return c.negative(e, c.operand(e.Args[0]))
+	case "+", "-", "*", "/", "//", "%":
+		return c.binary(e)
+	case "||":
+		return c.join(e, []value{c.operand(e.Args[0]), c.operand(e.Args[1])})
+	case sqlparse.Interval:
+		return c.fail(e, "an INTERVAL can only be added to or subtracted from a date or timestamp")
 	}
 	return boolValue(c.predicate(e))
 }
@@ -86,25 +118,27 @@ func (c *compiler) variable(e *sqlparse.Expr, name string) string {
 	return c.Vars[name]
 }
 
-func (c *compiler) column(e *sqlparse.Expr) value {
-	i := sqlparse.Lookup(c.names, e.Text)
-	switch {
-	case e.Table != "" && c.isStruct(e.Table):
-		return c.fail(e, "%.80s.%.80s: struct fields are not supported; use a top-level column, in double quotes if its name contains a dot", e.Table, e.Text)
-	case e.Table != "":
-		return c.fail(e, "unknown table %s; put a column name that contains a dot in double quotes", e.Table)
-	case i < 0 && len(c.errs) > 100: // suggestions are slow
-		return value{}
-	case i < 0:
-		return c.fail(e, "unknown column %.80q; the columns are %.300s%s", e.Text, strings.Join(c.names, ", "), decode.DidYouMean(e.Text, c.names))
+// operand is value for the argument of an operator or function. There, the type of a numeric literal
+// follows DuckDB, because it decides the type of the result.
+func (c *compiler) operand(e *sqlparse.Expr) value {
+	v := c.value(e)
+	if e.Op != sqlparse.Number || v.invalid() {
+		return v
 	}
-	e.Text, c.used[i] = c.names[i], true
-	return value{Column: c.Columns[i], untyped: c.Untyped[e.Text], eval: func(f *frame) *columnar.Vector { return &f.Columns[i] }}
+	if t := v.Type; t.Kind == columnar.Decimal {
+		t.Precision = min(len(strings.TrimPrefix(e.Text, "-"))-strings.Count(e.Text, "."), columnar.MaxPrecision)
+		v = c.convert(e, v, t)
+	}
+	v.flexible = isExact(v.Type) && !strings.Contains(e.Text, ".")
+	return v
 }
 
-func (c *compiler) isStruct(name string) bool {
-	i := sqlparse.Lookup(c.names, name)
-	return i >= 0 && c.Columns[i].Type.Kind == columnar.Struct
+func (c *compiler) operands(args []*sqlparse.Expr) []value {
+	values := make([]value, len(args))
+	for i, arg := range args {
+		values[i] = c.operand(arg)
+	}
+	return values
 }
 
 // numberType returns the type of a numeric literal.
@@ -153,63 +187,4 @@ func constant(t columnar.Type, one columnar.Vector, data []byte) value {
 		}
 		return v
 	}}
-}
-
-// convert is an implicit cast. It rounds only to a float.
-func (c *compiler) convert(e *sqlparse.Expr, v value, t columnar.Type) value {
-	to := columnar.Column{Type: t, Cast: columnar.CastExact}
-	if isFloat(t) {
-		to.Cast = columnar.CastLossy
-	}
-	return c.cast(e, v, to, false)
-}
-
-// tryConvert converts a constant. The result is invalid if it does not fit.
-func tryConvert(v value, t columnar.Type) value { return new(compiler).convert(&sqlparse.Expr{}, v, t) }
-
-// cast converts v. A value that does not fit fails its row or, with try, becomes NULL.
-func (c *compiler) cast(e *sqlparse.Expr, v value, to columnar.Column, try bool) value {
-	if v.invalid() || to.Type.Kind == 0 {
-		return value{}
-	}
-	if v.isNull() && v.untyped {
-		v = null(to.Type)
-	}
-	if from := v.Type; HasDate(from) && HasDate(to.Type) && from.Kind.IsNanos() != to.Type.Kind.IsNanos() && (from.Kind == columnar.Date || to.Type.Kind == columnar.Date) {
-		micros := columnar.Column{Type: columnar.Type{Kind: columnar.Timestamp}, Cast: to.Cast} // there is no direct cast
-		return c.cast(e, c.cast(e, v, micros, try), to, try)
-	}
-	caster, err := columnar.NewCaster(v.Column, to)
-	if err != nil {
-		return c.fail(e, "cannot cast %s to %s", sqlparse.TypeName(v.Type), sqlparse.TypeName(to.Type))
-	}
-	if to.Name = cmp.Or(to.Name, v.Name); v.unbound || caster.Copies() {
-		if v.unbound {
-			v.constant = null(to.Type).constant
-		}
-		v.Column, v.untyped = to, false
-		return v
-	}
-	var out columnar.Vector
-	eval := func(f *frame) *columnar.Vector {
-		out.Reset(to.Type)
-		_ = caster.Cast(v.eval(f), &out, &f.Data, func(r columnar.Refused) error { // fails only if this does
-			if !try {
-				f.failed = append(f.failed, &format.DataError{Offset: format.Unplaced, Row: int64(r.Row) + 1,
-					Column: to.Name, Value: r.Value, Reason: string(r.Reason)})
-			}
-			return nil
-		})
-		return &out
-	}
-	if v.constant == nil {
-		return value{Column: to, eval: eval}
-	}
-	f := &frame{Batch: &columnar.Batch{Rows: 1}}
-	if eval(f); len(f.failed) > 0 {
-		return c.fail(e, "%v", f.failed[0])
-	}
-	folded := constant(to.Type, out, f.Data)
-	folded.Required = to.Required
-	return folded
 }

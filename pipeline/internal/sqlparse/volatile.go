@@ -1,0 +1,37 @@
+package sqlparse
+
+import (
+	"slices"
+	"strings"
+)
+
+// VolatileHint says what to use instead of a function whose result differs between runs.
+const VolatileHint = "its value would differ when a run is resumed; use {key}, or {date} for the day on which the run began, as in DATE '{date}'"
+
+// These depend on the clock, on chance or on the environment. The keywords need no parentheses.
+var (
+	volatileKeywords  = strings.Fields("current_date current_time current_timestamp localtime localtimestamp")
+	volatileFunctions = strings.Fields(`age ago current_localtime current_localtimestamp currval gen_random_uuid get_current_time
+		get_current_timestamp getenv nextval now random today transaction_timestamp txid_current uuid uuidv4 uuidv7`)
+)
+
+// IsVolatile reports whether a function or keyword can have another value each time.
+func IsVolatile(name string) bool {
+	name = strings.ToLower(name)
+	return slices.Contains(volatileKeywords, name) || slices.Contains(volatileFunctions, name)
+}
+
+// Volatile reports whether the query can yield other rows from the same tables.
+func (q Query) Volatile() bool {
+	for i, t := range q.body() {
+		name, next := strings.ToLower(unquote(t.Value)), q.tokens[i+1]
+		switch {
+		case is(t, "String"):
+		case slices.Contains(volatileKeywords, name), next.Value == "(" && IsVolatile(name):
+			return true
+		case isAny(t, "tablesample"), isAny(t, "using") && isAny(next, "sample"):
+			return true
+		}
+	}
+	return false
+}

@@ -62,6 +62,7 @@ var layers = []struct {
 	{"internal/clientpool", []string{"stage"}},
 	{"pipeline/internal/task", []string{"format/jsontext", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/job", []string{"pipeline/internal/tableset", "pipeline/internal/sourcefiles", "pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "setting", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
+	{"pipeline/source/duckdb", []string{"pipeline/internal/sqlparse", "pipeline/internal/task", "pipeline/internal/transform", "pipeline/source/stream", "columnar", "format", "runstate", "runstate/vfs", "stage", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/source/...", []string{"pipeline/internal/sourcefiles", "pipeline/internal/sqlparse", "pipeline/source/stream", "setting", "format/jsontext", "pipeline/source/files", "pipeline/source/internal/sqldb", "pipeline/internal/tableset", "columnar", "format", "runstate", "runstate/vfs", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
 	{"cmd/clinkctl/internal/ui", []string{"runstate", "runstate/vfs", "pipeline"}},
 	{"cmd/clinkctl/internal/config", []string{"format", "setting", "pipeline/job", "cmd/clinkctl/internal/wiring", "cmd/clinkctl/internal/ui"}},

@@ -131,6 +131,8 @@ type Sample struct {
 	Declare        *Type
 	DeclareOptions string
 
+	Date string // the first value, if most are dates in a notation that is read as text
+
 	Rows int64 // sampled records of a text source
 	Extent
 }

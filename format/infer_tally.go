@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/spelling"
 )
 
 // Tally is a Guess that can also explain why a column fell back to string.
@@ -18,6 +19,8 @@ type Tally struct {
 	Census Census
 
 	nullWords, spaced, notated, others outliers
+
+	dates outliers // of notated and others
 
 	letters   int   // values that are t or f
 	commas    int   // values such as 12,50 and 1.234,75
@@ -63,6 +66,9 @@ func (t *Tally) Add(text []byte) {
 	if len(trimmed) < len(text) {
 		g = guess(trimmed)
 	}
+	if g.shapes == shapeText && spelling.DateFormats(string(trimmed)) != nil {
+		t.dates.add(trimmed)
+	}
 	g.Merge(t.typed)
 	switch {
 	case g.shapes != shapeText:
@@ -95,6 +101,9 @@ func (t *Tally) AddNumber(text []byte) {
 func (t *Tally) Sample(csv bool) *columnar.Sample {
 	isDecimal := t.Type().Kind == columnar.Decimal
 	s := &columnar.Sample{Extent: t.Census.Extent(), Integral: isDecimal && t.traits&fractional == 0}
+	if t.shapes == shapeText && 2*t.dates.count > t.notated.count+t.others.count {
+		s.Date = t.dates.first
+	}
 	switch withCommas := t.asNumbers.Type(); {
 	case csv && isDecimal && t.spellings != nil && t.spellings.differ:
 		s.Warning = "is read as a decimal, so values that differ only in trailing zeros, like 3.1 and 3.10, become equal; if they are codes"
@@ -160,9 +169,9 @@ var (
 
 // notationAdvice names the column option that would make a text a date or a number, if any.
 func notationAdvice(text []byte) string {
-	switch date := dayAndMonth.FindSubmatch(text); {
-	case date != nil:
-		return fmt.Sprintf(`the order of day and month is never guessed, so declare the column with a format such as "%%d%[1]s%%m%[1]s%%Y" or "%%m%[1]s%%d%[1]s%%Y"`, date[1])
+	switch formats := spelling.DateFormats(string(text)); {
+	case formats != nil && dayAndMonth.Match(text):
+		return `the order of day and month is never guessed, so declare the column with a format such as "` + strings.Join(formats, `" or "`) + `"`
 	case commaGroups.Match(text):
 		return `if the comma groups digits, declare the column with thousands: ","`
 	case pointGroups.Match(text):

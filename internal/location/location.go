@@ -3,6 +3,7 @@
 package location
 
 import (
+	"encoding/hex"
 	"errors"
 	"regexp"
 	"strings"
@@ -42,6 +43,8 @@ func NotPath(text string) bool {
 // error does not quote text, and continues a sentence that starts with the setting's name.
 func Check(text string) error {
 	switch {
+	case strings.HasPrefix(text, "file://") && Local(text) == text:
+		return errors.New("is a file:// URL with a host name; write three slashes, as in file:///data/in, or a plain path")
 	case IsURL(text) && secretParameter.MatchString(text):
 		return errSecret
 	case !IsURL(text) && NotPath(text):
@@ -59,3 +62,22 @@ func HasCredentials(url string) bool {
 }
 
 var hostAndPort = regexp.MustCompile(`^(\[.*\]|[^:]*)(:\d+)?$`)
+
+var (
+	fileURL = regexp.MustCompile(`^(?i:file://(?:localhost)?)(/.*)$`)
+	escape  = regexp.MustCompile(`\{[^{}]*\}|%[[:xdigit:]]{2}`) // a variable may hold a date's format
+)
+
+// Local returns the path that a file:// URL of this host names, or else text.
+func Local(text string) string {
+	m := fileURL.FindStringSubmatch(text)
+	if m == nil {
+		return text
+	}
+	return escape.ReplaceAllStringFunc(m[1], func(part string) string {
+		if b, err := hex.DecodeString(part[1:]); err == nil {
+			return string(b)
+		}
+		return part
+	})
+}

@@ -245,8 +245,10 @@ func (d *decoding) namedPipe(src *plan.Source) {
 
 // identify sets the plan's origin and the stem of its default name.
 func (d *decoding) identify(p *plan.Plan, stem string, parts ...string) {
-	d.stem, p.Origin = stem, runstate.DigestOf(fmt.Appendf(nil, "%q", parts))
+	d.stem, p.Origin = stem, originOf(parts...)
 }
+
+func originOf(parts ...string) string { return runstate.DigestOf(fmt.Appendf(nil, "%q", parts)) }
 
 // databaseColumns finishes the source section of a database, which has types but no format.
 func (d *decoding) databaseColumns(s *section, p *plan.Plan, from sourceFormat) sourceFormat {

@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/glob"
+	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/internal/shell"
 	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -31,12 +32,16 @@ const listTimeout = 5 * time.Minute
 func (d *decoding) sourcePaths(s *section) []string {
 	list, ok := s.value("path", setting.Text, setting.Texts).([]any)
 	if !ok {
-		return []string{s.text("path", "")}
+		return []string{location.Local(s.text("path", ""))}
 	}
 	paths, err := decode.Strings(list)
 	if err != nil || len(paths) == 0 || slices.Contains(paths, "") {
 		s.problem("path", "must be a path or a list of paths")
 		return []string{""}
+	}
+	paths = slices.Clone(paths)
+	for i, at := range paths {
+		paths[i] = location.Local(at)
 	}
 	if len(paths) > 1 && slices.ContainsFunc(paths, func(at string) bool {
 		return at == "-" || descriptor.MatchString(at) || d.env.IsDatabase(at) || d.misspelledURL(at) || storeOf(at) != storeOf(paths[0])

@@ -131,7 +131,7 @@ func (d *decoding) localFolder(at, name string) string {
 
 // state gives the place of the state: a local folder, an address, or "sink", which is beside what is exported.
 func (d *decoding) state(at string) string {
-	if !d.wellFormed("state", at) {
+	if at = location.Local(at); !d.wellFormed("state", at) {
 		return ""
 	}
 	if names := plan.VariablesOf(at); len(names) > 0 {
@@ -161,6 +161,7 @@ type target struct {
 
 // target reads what a setting says of a destination.
 func (d *decoding) target(at, written string) target {
+	written = location.Local(written)
 	t := target{written: written}
 	switch written {
 	case "":

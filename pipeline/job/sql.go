@@ -23,11 +23,23 @@ const maxSQLProblems = 100
 // FromSQL translates a SQL job file into settings for Decode, and their places by path. It fails,
 // with *Problems, only on syntax errors. Decode reports the other problems together with its own.
 func FromSQL(text string, env Env) (map[string]any, map[string]Place, error) {
-	b := &binder{env: env, keys: Keys(env.Kinds, env.Backends), settings: map[string]any{}, labels: map[string]string{},
-		places: map[string]Place{"": {Name: env.File, Line: 1, Column: 1}}}
-	script, errs := sqlparse.ParseScript(text)
-	if b.report(errs...); script == nil {
+	b := newBinder(text, env)
+	if !b.bind() {
 		return nil, nil, &Problems{List: b.problems}
+	}
+	return b.settings, b.places, nil
+}
+
+func newBinder(text string, env Env) *binder {
+	return &binder{text: text, env: env, keys: Keys(env.Kinds, env.Backends), settings: map[string]any{}, labels: map[string]string{},
+		places: map[string]Place{"": {Name: env.File, Line: 1, Column: 1}}}
+}
+
+// bind fills in the settings, and reports whether the syntax is valid.
+func (b *binder) bind() bool {
+	script, errs := sqlparse.ParseScript(b.text)
+	if b.report(errs...); script == nil {
+		return false
 	}
 	for _, o := range b.distinct(script.Settings) {
 		b.set(o)
@@ -42,11 +54,12 @@ func FromSQL(text string, env Env) (map[string]any, map[string]Place, error) {
 		}
 	}
 	b.settings[sqlKey] = b
-	return b.settings, b.places, nil
+	return true
 }
 
 // binder resolves the names in a SQL job and produces the settings of the equivalent YAML job.
 type binder struct {
+	text string
 	env  Env
 	keys []setting.Key
 
@@ -55,6 +68,9 @@ type binder struct {
 	sinks  []*sqlTable
 	format string         // of the source, which is the default for file sinks
 	query  *externalQuery // nil if the query runs in the pipeline
+	moved  *movedQuery    // set if it does, but ran in DuckDB in earlier releases
+	// external, unless it is empty, is why even such a query must run in DuckDB.
+	external string
 
 	exactlyOnce Place // of an option that asks for it, if any
 	weaker      bool  // some sink provides less
@@ -142,6 +158,9 @@ func (t *sqlTable) option(name string) sqlparse.Name {
 	return sqlparse.Name{Pos: t.Pos}
 }
 
+// derived reports whether the table leaves its columns to the source or the query.
+func (t *sqlTable) derived() bool { return len(t.Columns) == 0 }
+
 func (t *sqlTable) upserts() bool { return t.option("mode").Text == "upsert" }
 
 func (b *binder) declare(table *sqlparse.Table) {
@@ -157,9 +176,6 @@ func (b *binder) declare(table *sqlparse.Table) {
 			b.fail(t.Positions[i], "column %s is declared twice; remove one", c.Name)
 		}
 		t.columns, seen[strings.ToLower(c.Name)] = append(t.columns, c.Name), true
-	}
-	if len(t.Columns) == 0 {
-		b.fail(t.Pos, "table %s has no columns; declare them", t.Text)
 	}
 	t.Options = b.distinct(t.Options)
 	b.primaryKey(t)
@@ -192,6 +208,8 @@ func (b *binder) primaryKey(t *sqlTable) {
 func (b *binder) columnsOf(t *sqlTable, names []sqlparse.Name) (columns []string) {
 	for _, name := range names {
 		switch i := sqlparse.Lookup(t.columns, name.Text); {
+		case t.derived():
+			columns = append(columns, name.Text)
 		case i < 0:
 			b.unknown("column", name, t.columns)
 		case slices.Contains(columns, t.columns[i]):

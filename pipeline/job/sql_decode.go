@@ -17,28 +17,51 @@ import (
 func (d *decoding) input(top *section, p *plan.Plan) sourceFormat {
 	b, _ := top.values[sqlKey].(*binder)
 	if b == nil || b.query == nil {
-		return d.source(top, p)
+		from := d.source(top, p)
+		if b != nil && b.moved != nil {
+			p.Former = b.moved.former(*p)
+		}
+		return from
 	}
 	names := slices.Sorted(maps.Keys(b.query.inputs))
 	var origins []string
+	repeatable := len(names) > 0 && !b.query.Volatile()
 	for _, name := range names {
 		var table plan.Plan
 		d.source(d.sectionOf(inputPath(name), map[string]any{"source": b.query.inputs[name]}), &table)
 		if table.Source.Connector == plan.ConnectorPipe {
 			d.problem(inputPath(name)+".source", "a DuckDB query cannot read a pipe, whose end may be a failure; use connector='command'")
 		}
-		in := plan.Input{Name: name, Source: table.Source, Columns: table.Columns, Reach: table.Source.Reach}
-		in.Source.Reach, in.Source.SampleRows = nil, 0
-		p.Inputs, origins = append(p.Inputs, in), append(origins, table.Origin)
+		p.Inputs, origins = append(p.Inputs, newInput(name, table)), append(origins, table.Origin)
+		repeatable = repeatable && table.Source.Traits().Fingerprinted
 	}
-	p.Source = plan.Source{Connector: plan.ConnectorDuckDB, Path: "duckdb:" + strings.Join(names, ","), Query: b.query.String()}
+	p.Source = plan.Source{Connector: plan.ConnectorDuckDB, Path: "duckdb:" + strings.Join(names, ","), Query: b.query.String(), Repeatable: repeatable}
 	d.identify(p, "query", origins...)
 	d.bindVariables("source", p.Source.Query, &p.Source)
 	s := top.section("source")
 	p.Columns = d.columns(s)
 	s.forbid(slices.DeleteFunc(slices.Sorted(maps.Keys(s.values)), func(name string) bool { return name == "columns" }),
 		"cannot be set for a query that runs in DuckDB; use a variable in the table's options")
-	return sourceFormat{database: true, declared: true, typed: true}
+	if top.values["incremental"] != nil || p.CommitCheckpoints {
+		d.problems = append(d.problems, b.needsDuckDB("cannot be incremental or commit per checkpoint"))
+		b.muted = append(b.muted, "incremental", "commit", "cursor", "lag")
+	}
+	return sourceFormat{database: true, declared: s.values["columns"] != nil, typed: true}
+}
+
+// newInput returns a table of a query, given its plan.
+func newInput(name string, table plan.Plan) plan.Input {
+	in := plan.Input{Name: name, Source: table.Source, Columns: slices.Clone(table.Columns), Reach: table.Source.Reach}
+	if in.Source.Reach = nil; len(in.Columns) > 0 {
+		in.Source.SampleRows = 0
+	}
+	return in
+}
+
+// needsDuckDB returns the problem that the query runs in DuckDB, which does not suit for the given reason.
+func (b *binder) needsDuckDB(reason string) Problem {
+	return Problem{Place: b.place(b.query.departure.Pos), Flag: true,
+		Text: "this query cannot run in the pipeline (" + b.query.departure.Text + "), so it needs DuckDB, which " + reason}
 }
 
 // checkSQL completes the checks of a SQL job, and words all problems in terms of its tables.
@@ -101,9 +124,12 @@ func (b *binder) relabel(p Problem) Problem {
 // checkQuery has DuckDB bind the query to the declared columns, unless those are invalid.
 func (d *decoding) checkQuery(b *binder, p plan.Plan) {
 	for _, in := range append([]plan.Input{{Columns: p.Columns}}, p.Inputs...) {
-		if _, err := (plan.Plan{Columns: in.Columns}).Schema(); err != nil || len(in.Columns) == 0 {
+		if _, err := (plan.Plan{Columns: in.Columns}).Schema(); err != nil {
 			return
 		}
+	}
+	if slices.Contains(b.muted, "select") && len(p.Columns) == 0 { // the sinks are invalid
+		return
 	}
 	p.Name = d.named
 	p.Vars = p.RunVars(d.env.Key, d.next)
@@ -112,9 +138,7 @@ func (d *decoding) checkQuery(b *binder, p plan.Plan) {
 		err = d.env.Connectors[i].Check(p)
 	}
 	if errors.Is(err, exec.ErrNotFound) {
-		d.problems = append(d.problems, Problem{Place: b.place(b.query.departure.Pos), Flag: true,
-			Text: "this query is not a plain SELECT ... WHERE (" + b.query.departure.Text + "), so it needs DuckDB, which is not on PATH; " +
-				"install it with `pip install duckdb-cli` or from https://duckdb.org/install"})
+		d.problems = append(d.problems, b.needsDuckDB("is not on PATH; install it with `pip install duckdb-cli` or from https://duckdb.org/install"))
 		return
 	}
 	for _, err := range each(err) {

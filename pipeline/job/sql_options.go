@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
@@ -103,7 +104,7 @@ func (b *binder) checkLocation(t *sqlTable, c *sqlConnector) bool {
 			return true // Decode reports it
 		}
 	}
-	given := strings.TrimSuffix(scheme.FindString(at.Text), "://")
+	given := strings.TrimSuffix(scheme.FindString(location.Local(at.Text)), "://")
 	if b.env.IsDatabase(at.Text) {
 		given, _, _ = strings.Cut(at.Text, ":")
 	}
@@ -208,6 +209,9 @@ func (b *binder) options(t *sqlTable, at string, as role) (map[string]any, sqlCo
 		return values, c
 	}
 	named, effective := b.formatOf(t, c, as)
+	if named == "" && as == asSink && effective == databaseOutput && b.query == nil { // Decode would take the source's
+		named = effective
+	}
 	if named != "" {
 		values["format"], b.places[at+".format"] = named, b.place(t.option("format").Pos)
 	}
@@ -271,18 +275,20 @@ func (b *binder) sourceSettings(t *sqlTable, at string) map[string]any {
 	if t.option("connector").Text == plan.ConnectorPipe && values["path"] == nil {
 		values["path"] = "-"
 	}
-	values["columns"] = b.columnSettings(at, t.Columns)
-	return values
+	return b.withColumns(values, at, t.Columns)
 }
 
-func (b *binder) columnSettings(at string, columns []columnar.Column) (list []any) {
+// withColumns adds the columns, if there are any, to the settings of a source.
+func (b *binder) withColumns(values map[string]any, at string, columns []columnar.Column) map[string]any {
 	if len(b.problems) > 0 {
 		b.muted = append(b.muted, at+".columns")
 	}
+	var list []any
 	for _, c := range columns {
 		list = append(list, map[string]any{"name": c.Name, "type": c.Type.String(), "required": c.Required})
+		values["columns"] = list
 	}
-	return list
+	return values
 }
 
 func (b *binder) sinkSettings(t *sqlTable, at string) map[string]any {

@@ -29,6 +29,12 @@ func (d *decoding) transform(top *section, p *plan.Plan, from *sourceFormat) {
 	if where == nil && items == nil {
 		return
 	}
+	if !from.declared { // a mistake should not wait for the source
+		d.expressionProblems("where", transform.CheckCalls(where)...)
+		for _, item := range items {
+			d.expressionProblems("select", transform.CheckCalls(item.Expr)...)
+		}
+	}
 	if from.name == copied {
 		d.problem("source.format", "lines has no columns for where or select; use one of %s", d.formatsThat(isTyped))
 		return
@@ -43,7 +49,8 @@ func (d *decoding) transform(top *section, p *plan.Plan, from *sourceFormat) {
 			for i := range items {
 				items[i].Name = program.Output[i].Name
 			}
-			items = d.simplify(p, where, items, program.Output)
+			// DuckDB received only the rows whose columns were all valid.
+			items = d.simplify(p, where, items, program.Output, p.Former != nil && top.values["rejects_to"] != nil)
 		}
 	}
 	p.Where, p.Select = where.String(), sqlparse.FormatItems(items)
@@ -75,9 +82,9 @@ func (d *decoding) bindVariables(path, text string, src *plan.Source) {
 	}
 }
 
-// simplify drops the columns that nothing uses. If the remaining ones can express the select list,
+// simplify drops the columns that nothing uses, unless keepAll is set. If the remaining ones can express the select list,
 // it merges the list into them and returns nil.
-func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse.Item, output []columnar.Column) []sqlparse.Item {
+func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse.Item, output []columnar.Column, keepAll bool) []sqlparse.Item {
 	used, columns := map[string]bool{}, map[string]runstate.Column{}
 	visit := func(e *sqlparse.Expr) {
 		if e.Op == sqlparse.String && slices.ContainsFunc(sqlparse.Variables(e.String()), func(name string) bool { return slices.Contains(rowVariables, name) }) {
@@ -101,7 +108,7 @@ func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse
 	}
 	needed := slices.DeleteFunc(slices.Clone(p.Columns), func(c runstate.Column) bool { return !used[c.Name] && !c.Required })
 	header, err := decode.Bool(p.Source.Options["header"])
-	fixed := err == nil && !header || p.Source.Options["extra"] == "fail" || p.Source.Connector == plan.ConnectorDuckDB ||
+	fixed := keepAll || err == nil && !header || p.Source.Options["extra"] == "fail" || p.Source.Connector == plan.ConnectorDuckDB ||
 		!slices.ContainsFunc(needed, func(c runstate.Column) bool { return c.Value == "" })
 	if !fixed {
 		p.Columns = needed

@@ -63,6 +63,7 @@ type Plan struct {
 	Where  string  `json:"where,omitempty"`  // filter over Columns, in canonical SQL
 	Select string  `json:"select,omitempty"` // output expressions over Columns; "" is all of them
 	Inputs []Input `json:"inputs,omitempty"` // the tables of a ConnectorDuckDB source
+	Former *Former `json:"-"`
 
 	Rules []TableRule `json:"tables,omitempty"` // set if the source has Tables
 

@@ -26,6 +26,8 @@ type Source struct {
 	// Params holds the variables for a query or command, except those that derive from the run ID.
 	Params map[string]string `json:"params,omitempty"`
 	Cursor *Cursor           `json:"cursor,omitempty"`
+	// Repeatable is set for a DuckDB query whose result depends only on files. It does not affect digests.
+	Repeatable bool `json:"repeatable,omitempty"`
 	// NullZeroDates reads 0000-00-00 as NULL. It does not affect digests.
 	NullZeroDates bool `json:"null_zero_dates,omitempty"`
 	// Reached is the result of source.Locator. It does not affect digests.
@@ -110,7 +112,7 @@ type Traits struct {
 // Traits returns the source's traits. Databases, pipes and commands have none.
 func (s Source) Traits() Traits {
 	files := s.Connector == ""
-	return Traits{Files: files, Rereadable: files, Fingerprinted: files}
+	return Traits{Files: files, Rereadable: files, Fingerprinted: files || s.Repeatable}
 }
 
 // Cursor selects the new rows of a database source in an incremental export.

@@ -158,7 +158,7 @@ func (p Plan) ExportedName(column string) string {
 	}
 	items, _ := sqlparse.ParseItems(p.Select) // decoding the job has checked it
 	for _, item := range items {
-		if item.Expr.Op == sqlparse.Star {
+		if item.Expr.Op == sqlparse.Star && item.Expr.Text == "" && !item.Expr.Changes(column) {
 			return column
 		}
 		if item.Expr.Op == sqlparse.Column && item.Expr.Text == column {

@@ -43,6 +43,11 @@ type Snapshot interface {
 	io.Closer
 }
 
+// fingerprinter is a Snapshot that derives its rows from files.
+type fingerprinter interface {
+	Fingerprint() (Fingerprint, error)
+}
+
 // Locator is a Snapshot whose URL can leave the choice of a database to the environment.
 type Locator interface {
 	// Reached names the database that the snapshot reads, without a secret and without connecting.
@@ -78,7 +83,7 @@ type Registry struct {
 	Random     io.Reader
 }
 
-// Find implements Opener. A Snapshot gets a random fingerprint, since its content is unknown. The
+// Find implements Opener. A Snapshot whose content is unknown gets a random fingerprint. The
 // caller must Close the source.
 func (r Registry) Find(ctx context.Context, p plan.Plan) (Source, Fingerprint, error) {
 	if p.Source.Traits().Files {
@@ -94,6 +99,13 @@ func (r Registry) Find(ctx context.Context, p plan.Plan) (Source, Fingerprint, e
 	}
 	digest := runstate.DigestOf(id[:])
 	snapshot, err := r.Connectors[i].Open(ctx, p)
+	if known, ok := snapshot.(fingerprinter); ok && err == nil && p.Source.Traits().Fingerprinted {
+		found, err := known.Fingerprint()
+		if err != nil {
+			return nil, found, errors.Join(err, snapshot.Close())
+		}
+		return snapshot, found, nil
+	}
 	return snapshot, Fingerprint{Digest: digest, Content: digest, Own: json.RawMessage("{}")}, err
 }
 

@@ -58,7 +58,7 @@ func (exporter *Exporter) corrected(ctx context.Context, req Request, s *runstat
 	if !req.sequence().selectsFiles && req.Found == nil {
 		return false
 	}
-	if !req.Plan.Source.Traits().Fingerprinted {
+	if !req.Plan.Source.Traits().Rereadable {
 		return resumed || !req.samePlan(b)
 	}
 	if inventory := source.InventoryOf(exporter.Catalog.Sources()); req.sequence().selectsFiles {

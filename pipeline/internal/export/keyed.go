@@ -116,11 +116,16 @@ func (keyed) compare(ctx context.Context, exporter *Exporter, req Request, r *ou
 		return
 	}
 	b := r.State().Begun
-	if kinshipOf(req.Plan, b).then.Source.Path != req.Plan.Of(b.Export()).Source.Path {
-		return // samePlan has compared the moved files
+	then := kinshipOf(req.Plan, b).then.Source
+	if !then.Traits().Fingerprinted || then.Path != req.Plan.Of(b.Export()).Source.Path {
+		return // an earlier release ran the query in DuckDB, or samePlan has compared the moved files
 	}
 	if req.Found.Digest == b.Fingerprint || req.Found.Digest == exporter.Runner.LastOf(b).Fingerprint ||
 		req.Found.Content == b.Content && !b.Continues() && exporter.sourceIntact(ctx, r.State()) {
+		return
+	}
+	if req.Found.Content == b.Content && !then.Traits().Rereadable {
+		r.Warnings = append(r.Warnings, "the source files were written again since this key was exported; if their rows have changed, the changes were not exported")
 		return
 	}
 	changed := "the source has changed since this key was exported, and the changes were not exported"

@@ -27,7 +27,8 @@ func (keyless) sequence(req Request) sequence {
 }
 
 func (keyless) is(req Request, b *runstate.Begun) bool {
-	return b.Key == "" && b.Again == req.Again && req.Found != nil && b.Fingerprint == req.Found.Digest && req.samePlan(b)
+	return b.Key == "" && b.Again == req.Again && req.Found != nil && b.Fingerprint == req.Found.Digest && req.samePlan(b) &&
+		(req.Run == "" || req.Plan.SameDay(req.Run, b.Export()))
 }
 
 // resumes accepts a run of the same plan that shares a source file, since a new run would export

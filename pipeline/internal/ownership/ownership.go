@@ -93,7 +93,7 @@ func (j Job) Classify(x Export) Verdict {
 		}
 	}
 	claimed := slices.Contains(p.Owns, x.Name)
-	name, source := x.Name == p.Name, x.Origin == p.Origin
+	name, source := x.Name == p.Name, x.Origin == p.Origin || p.Former != nil && x.Origin == p.Former.Origin
 	switch {
 	case slices.Contains(p.Owns, string(x.Run)):
 		v.Relation = Own

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -32,7 +31,7 @@ func checkChangelog(ctx context.Context, p plan.Plan, src source.Source, inferre
 		}
 	}
 	dropped := p.Select != "" || !p.ReadsRowKind()
-	if dropped && !slices.ContainsFunc(schema.Columns, isRowKind) && !strings.Contains(p.Where+p.Select, stage.RowKind) {
+	if dropped && !slices.ContainsFunc(schema.Columns, isRowKind) && !p.Mentions(stage.RowKind) {
 		if inferred == nil {
 			inferred, _ = src.Infer(ctx) // columns may be declared because inference fails
 		}

@@ -179,6 +179,10 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 		}
 	} else if r.rules.text {
 		r.keepSelectedText(now)
+		r.keepAssignedText(now)
+	}
+	if err := r.checkDateComparisons(now); err != nil {
+		return false, err
 	}
 	if !fromTable {
 		err = r.historyColumns(ctx, now)

@@ -96,6 +96,7 @@ func (opener *Opener) Warnings(p plan.Plan) (warnings []string) {
 			warnings = append(warnings, warner.Warnings(written)...)
 		}
 	}
+	warnings = append(warnings, p.Warnings()...)
 	slices.Sort(warnings)
 	return slices.Compact(warnings)
 }

@@ -1,6 +1,7 @@
 package sqlparse
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -54,6 +55,12 @@ type Expr struct {
 
 // IsCast reports whether e is any kind of cast.
 func (e *Expr) IsCast() bool { return e.Op == Cast || e.Op == TryCast || e.Op == CheckedCast }
+
+// Changes reports whether a Star excludes or replaces a column.
+func (e *Expr) Changes(column string) bool {
+	return slices.ContainsFunc(e.Exclude, func(name Name) bool { return strings.EqualFold(name.Text, column) }) ||
+		slices.ContainsFunc(e.Replace, func(item Item) bool { return strings.EqualFold(item.Name, column) })
+}
 
 // Walk calls visit for e, which may be nil, and its descendants.
 func (e *Expr) Walk(visit func(*Expr)) {

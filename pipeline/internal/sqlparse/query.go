@@ -1,6 +1,7 @@
 package sqlparse
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -68,6 +69,16 @@ func (q Query) MayRead(table string) bool {
 	return false
 }
 
+// Calls reports whether the query calls a function, given in lower case, for which wanted is true.
+func (q Query) Calls(wanted func(function string) bool) bool {
+	for i, t := range q.body() {
+		if !is(t, "String") && q.tokens[i+1].Value == "(" && wanted(strings.ToLower(unquote(t.Value))) {
+			return true
+		}
+	}
+	return false
+}
+
 // String returns the query on one line, without comments. It is part of plan digests.
 func (q Query) String() string {
 	text, _ := q.Bind(nil)
@@ -122,6 +133,25 @@ type selectRule struct {
 	From  *nameRule  `parser:"'FROM' @@"`
 	Alias string     `parser:"('AS' @(Word | Quoted) | @(Word | Quoted))?"`
 	Where *orRule    `parser:"('WHERE' @@)?"`
+}
+
+// Unqualify removes the name or alias of the table from its columns. As in DuckDB, a column of the table
+// takes precedence over a field of a struct with the table's name. columns is empty if they are unknown.
+func (s *Select) Unqualify(columns []string) {
+	table := cmp.Or(s.Alias, s.From.Text)
+	visit := func(e *Expr) {
+		switch {
+		case e.Op == Star && strings.EqualFold(e.Text, table):
+			e.Text = ""
+		case e.Op != Field || e.Args[0].Op != Column || !strings.EqualFold(e.Args[0].Text, table):
+		case Lookup(columns, e.Text) >= 0 || Lookup(columns, table) < 0:
+			e.Op, e.Args = Column, nil
+		}
+	}
+	s.Where.Walk(visit)
+	for _, item := range s.Items {
+		item.Expr.Walk(visit)
+	}
 }
 
 var parseSelect = grammar[selectRule]()

@@ -32,13 +32,13 @@ type Option struct {
 type Table struct {
 	Name
 	IfNotExists bool
-	Columns     []columnar.Column // an invalid type has Kind 0
+	Columns     []columnar.Column // none if they are derived; an invalid type has Kind 0
 	Positions   []Pos             // of the columns
 	Keys        [][]Name          // one per PRIMARY KEY clause
 	Options     []Option
 }
 
-// Insert is an INSERT INTO statement.
+// Insert is an INSERT INTO statement, or the query of CREATE TABLE ... AS.
 type Insert struct {
 	Table   Name
 	Columns []Name
@@ -59,7 +59,7 @@ type optionRule struct {
 
 type elementRule struct {
 	Key         []*nameRule       `parser:"  (?= 'PRIMARY' 'KEY' | 'CONSTRAINT' (Word | Quoted) 'PRIMARY') ('CONSTRAINT' (Word | Quoted))? 'PRIMARY' 'KEY' '(' @@ (',' @@)* ')' ('NOT' 'ENFORCED')?"`
-	Unsupported *unsupportedRule  `parser:"| (?= ('UNIQUE' | 'CHECK') '(' | 'FOREIGN' 'KEY' | 'CONSTRAINT') @@"`
+	Unsupported *unsupportedRule  `parser:"| (?= ('UNIQUE' | 'CHECK') '(' | 'FOREIGN' 'KEY' | 'CONSTRAINT' | 'WATERMARK' 'FOR') @@"`
 	Name        *nameRule         `parser:"| @@"`
 	Type        *typeRule         `parser:"  @@"`
 	Constraints []*constraintRule `parser:"  @@*"`
@@ -74,7 +74,7 @@ type constraintRule struct {
 // unsupportedRule skips a constraint, so that the rest of the file is still checked.
 type unsupportedRule struct {
 	Pos    Pos
-	Name   string       `parser:"@('UNIQUE' | 'CHECK' | 'DEFAULT' | 'REFERENCES' | 'FOREIGN' | 'CONSTRAINT')"`
+	Name   string       `parser:"@('UNIQUE' | 'CHECK' | 'DEFAULT' | 'REFERENCES' | 'FOREIGN' | 'CONSTRAINT' | 'WATERMARK' | 'METADATA')"`
 	Groups []*groupRule `parser:"(@@ | ~(',' | ')'))*"`
 }
 
@@ -85,8 +85,9 @@ type groupRule struct {
 type createRule struct {
 	IfNotExists bool           `parser:"'CREATE' 'TEMPORARY'? 'TABLE' (@'IF' 'NOT' 'EXISTS')?"`
 	Name        *nameRule      `parser:"@@"`
-	Elements    []*elementRule `parser:"'(' @@ (',' @@)* ')'"`
+	Elements    []*elementRule `parser:"('(' @@ (',' @@)* ')')?"`
 	Options     []*optionRule  `parser:"('WITH' '(' @@ (',' @@)* ')')?"`
+	Query       []string       `parser:"('AS' @('SELECT' | 'WITH' | 'VALUES' | 'FROM' | '(') @~';'*)?"`
 }
 
 type insertRule struct {
@@ -114,7 +115,7 @@ func ParseScript(text string) (*Script, []*Error) {
 	s, parsed := &Script{}, true
 	for len(tokens) > 0 {
 		end := 1 + slices.IndexFunc(tokens, func(t lexer.Token) bool { return t.EOF() || t.Value == ";" })
-		if end > 1 && !b.ok(b.statement(s, tokens[:end])) {
+		if statement := withoutStatementSet(tokens[:end]); len(statement) > 1 && !b.ok(b.statement(s, statement)) {
 			parsed = false
 		}
 		tokens = tokens[end:]
@@ -125,26 +126,42 @@ func ParseScript(text string) (*Script, []*Error) {
 	return s, b.errs
 }
 
+// withoutStatementSet removes the words that group INSERTs in Flink SQL. Those of a job commit together anyway.
+func withoutStatementSet(tokens []lexer.Token) []lexer.Token {
+	for _, phrase := range []string{"execute statement set begin", "begin statement set", "end"} {
+		if words := strings.Fields(phrase); len(tokens) > len(words) && slices.EqualFunc(tokens[:len(words)], words, func(t lexer.Token, word string) bool { return isAny(t, word) }) {
+			return tokens[len(words):]
+		}
+	}
+	return tokens
+}
+
 func (b *builder) statement(s *Script, tokens []lexer.Token) *Error {
+	if err := unsupportedStatement(tokens); err != nil {
+		return err
+	}
 	for i := 1; i+1 < len(tokens); i++ {
 		if isAny(tokens[i], "create", "insert") && isAny(tokens[i+1], "table", "into") {
 			return Errorf(tokens[i].Pos, "missing semicolon before %s", tokens[i].Value)
 		}
 	}
 	r, err := parseStatement(tokens)
+	insert := func(table *nameRule, columns []*nameRule, query []string) *Error {
+		q := Query{tokens[len(tokens)-1-len(query):]}
+		s.Inserts = append(s.Inserts, &Insert{names(table)[0], names(columns...), q})
+		return q.checkParentheses()
+	}
 	switch {
-	case err != nil && err.Pos == tokens[0].Pos:
-		return Errorf(err.Pos, "unsupported statement; a job consists of CREATE TABLE, INSERT INTO ... SELECT and SET")
 	case err != nil:
 		return withHint(err, tokens, statementHint)
 	case r.Create != nil:
-		s.Tables = append(s.Tables, b.table(r.Create))
+		if s.Tables = append(s.Tables, b.table(r.Create)); r.Create.Query != nil {
+			return insert(r.Create.Name, nil, r.Create.Query)
+		}
 	case r.Set != nil:
 		s.Settings = append(s.Settings, r.Set.option())
 	default:
-		q := Query{tokens[len(tokens)-1-len(r.Insert.Query):]}
-		s.Inserts = append(s.Inserts, &Insert{names(r.Insert.Table)[0], names(r.Insert.Columns...), q})
-		return q.checkParentheses()
+		return insert(r.Insert.Table, r.Insert.Columns, r.Insert.Query)
 	}
 	return nil
 }

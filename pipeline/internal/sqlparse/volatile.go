@@ -24,14 +24,9 @@ func IsVolatile(name string) bool {
 // Volatile reports whether the query can yield other rows from the same tables.
 func (q Query) Volatile() bool {
 	for i, t := range q.body() {
-		name, next := strings.ToLower(unquote(t.Value)), q.tokens[i+1]
-		switch {
-		case is(t, "String"):
-		case slices.Contains(volatileKeywords, name), next.Value == "(" && IsVolatile(name):
-			return true
-		case isAny(t, "tablesample"), isAny(t, "using") && isAny(next, "sample"):
+		if isAny(t, volatileKeywords...) || isAny(t, "tablesample") || isAny(t, "using") && isAny(q.tokens[i+1], "sample") {
 			return true
 		}
 	}
-	return false
+	return q.Calls(IsVolatile)
 }

@@ -134,6 +134,14 @@ func (d *Decoder) evaluate(out *columnar.Batch) {
 	note(filterFailed, func(int64) bool { return false })
 	d.checkNumbers(out)
 	d.changes.readKinds(out, d.rows)
+	if d.plan.Where != "" && slices.ContainsFunc(d.rows, func(r *record) bool { return r.kind.deletes() }) {
+		verdicts = slices.Clone(verdicts)
+		for row, verdict := range d.program.PartialVerdicts(&d.input) {
+			if d.rows[row].kind.deletes() && verdicts[row] == transform.False {
+				verdicts[row] = verdict
+			}
+		}
+	}
 	excluded := func(row int64) bool {
 		return verdicts != nil && (verdicts[row] == transform.False || verdicts[row] == transform.Null && !d.rows[row].kind.deletes())
 	}

@@ -193,18 +193,17 @@ func (c *compiler) quotientOr(e *sqlparse.Expr, t columnar.Type, try bool) (_ va
 	}), true
 }
 
-// roundedQuotientOr is quotientOr for round(a / b, digits). It reports whether e is any call that rounds.
-func (c *compiler) roundedQuotientOr(e *sqlparse.Expr, t columnar.Type) (_ value, rounded bool) {
-	rounded = e.Op == sqlparse.Call && Rounds(e.Text)
-	if rounded && e.Text == "round" && len(e.Args) == 2 && e.Args[0].Op == "/" && t.Kind == columnar.Decimal {
+// roundedQuotientOr is quotientOr for round(a / b, digits).
+func (c *compiler) roundedQuotientOr(e *sqlparse.Expr, t columnar.Type) value {
+	if e.Op == sqlparse.Call && e.Text == "round" && len(e.Args) == 2 && e.Args[0].Op == "/" && t.Kind == columnar.Decimal {
 		trial := newCompiler(c.Scope)
 		if digits, ok := trial.constantInteger(e.Args[1], trial.operand(e.Args[1])); ok && 0 <= digits && digits <= columnar.MaxPrecision {
 			v, exact := c.quotientOr(e.Args[0], decimalType(columnar.MaxPrecision, int(digits)), false)
 			if !exact && !v.invalid() {
 				v = round(c, e, []value{v, c.integer(e, e.Args[1], c.operand(e.Args[1]))})
 			}
-			return v, true
+			return v
 		}
 	}
-	return c.value(e), rounded
+	return c.value(e)
 }

@@ -36,22 +36,31 @@ func Assign(e *sqlparse.Expr, to columnar.Column, scope Scope) (*sqlparse.Expr, 
 // to each row whether the conversion loses data.
 func AssignChecked(e *sqlparse.Expr, to columnar.Column, scope Scope) (*sqlparse.Expr, []*sqlparse.Error) {
 	c := newCompiler(scope)
-	if v := c.value(e); v.invalid() || to.Type.Kind == 0 || v.Type.Equal(to.Type) {
+	switch v := c.value(e); {
+	case v.invalid() || to.Type.Kind == 0 || v.Type.Equal(to.Type):
+		return e, c.errs
+	case isFloat(v.Type) && isExact(to.Type) && (e.Op != sqlparse.Call || !Rounds(e.Text)):
+		c.fail(e, "column %s is %s, but %.80s %s", to.Name, sqlparse.TypeName(to.Type), e, ThroughFloat)
 		return e, c.errs
 	}
-	checked := &sqlparse.Expr{Pos: e.Pos, Op: sqlparse.CheckedCast, Args: []*sqlparse.Expr{e}, Type: to.Type}
+	checked := Checked(e, to.Type)
 	c.value(checked)
 	return checked, c.errs
 }
 
-// ThroughFloat explains why a float is not assigned to a decimal.
-const ThroughFloat = "would pass through a float, which may lose digits; declare the column DOUBLE, or round the value with round(x, digits) or a CAST"
+// Checked returns the CHECKED_CAST of e.
+func Checked(e *sqlparse.Expr, t columnar.Type) *sqlparse.Expr {
+	return &sqlparse.Expr{Pos: e.Pos, Op: sqlparse.CheckedCast, Args: []*sqlparse.Expr{e}, Type: t}
+}
+
+// ThroughFloat explains why a float is not assigned to an integer or decimal.
+const ThroughFloat = "is DOUBLE, so it would pass through a float and may lose digits; round it with round(x, digits) or a CAST, or declare the column DOUBLE"
 
 // checkedCast converts the values that do not change by it, and fails the rows of the others. Only the
 // digits beyond a decimal's scale or a float's precision are rounded.
 func (c *compiler) checkedCast(e *sqlparse.Expr) value {
-	arg, t := e.Args[0], e.Type
-	v, rounded := c.roundedQuotientOr(arg, t)
+	t := e.Type
+	v := c.roundedQuotientOr(e.Args[0], t)
 	if v.invalid() || t.Kind == 0 {
 		return value{}
 	}
@@ -73,9 +82,7 @@ func (c *compiler) checkedCast(e *sqlparse.Expr) value {
 		}
 	case from.Kind == columnar.String && t.Kind != columnar.Binary:
 		v = c.respell(e, v, t, false)
-	case isFloat(from) && t.Kind == columnar.Decimal && !rounded && v.constant == nil:
-		return c.fail(arg, "%.80s %s", arg, ThroughFloat)
-	case isFloat(from) && t.Kind == columnar.Decimal:
+	case isFloat(from) && isExact(t):
 		v = c.strict(e, from, []value{v}, rowwise(refuseInexact))
 	case from.Kind == columnar.Decimal && t.Kind == columnar.Decimal && from.Scale > t.Scale,
 		t.Kind == columnar.Float32 && (from.Kind == columnar.Float64 || from.Scale > 0 && from.Precision > 6):

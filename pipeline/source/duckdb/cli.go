@@ -17,7 +17,10 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-const resultFile = "result.parquet"
+const (
+	program    = "duckdb"
+	resultFile = "result.parquet"
+)
 
 func inputFile(i int) string { return fmt.Sprintf("input%d.parquet", i) }
 
@@ -34,7 +37,7 @@ func sandbox(dir string) string {
 // invoke runs a script and returns its output, which is a JSON array per query, even if it fails.
 func invoke(ctx context.Context, script string) ([]byte, error) {
 	var stdout, stderr bytes.Buffer
-	cmd := stream.CommandContext(ctx, "duckdb", "-batch", "-bail", "-init", os.DevNull, "-json")
+	cmd := stream.CommandContext(ctx, program, "-batch", "-bail", "-init", os.DevNull, "-json")
 	cmd.Stdin, cmd.Stderr, cmd.Env = strings.NewReader(script), &stderr, append(os.Environ(), "TZ=UTC")
 	cmd.Stdout = &stdout
 	err := stream.RunAttached(cmd)
@@ -68,9 +71,8 @@ func columnList(columns []runstate.Column, form string) string {
 	return strings.Join(list, ", ")
 }
 
-// execute runs the query over the input files in dir and writes the result file. Without the casts,
-// DuckDB would write the sum of integers as a float.
-func execute(ctx context.Context, p plan.Plan, dir string) error {
+// execute runs the query over the input files in dir, and writes a select list over its columns to the result file.
+func execute(ctx context.Context, p plan.Plan, columns int, written, dir string) error {
 	const cast = "CAST(%[1]s AS %[2]s) AS %[1]s"
 	q, invalid := sqlparse.ParseQuery(p.Source.Query)
 	if invalid != nil {
@@ -82,7 +84,11 @@ func execute(ctx context.Context, p plan.Plan, dir string) error {
 			sqlparse.QuoteName(in.Name), columnList(in.Columns, cast), sqlparse.QuoteString(path.Join(dir, inputFile(i))))
 	}
 	query, _ := q.Bind(p.Vars)
+	names := make([]string, columns)
+	for i := range names {
+		names[i] = positionName(i)
+	}
 	_, err := invoke(ctx, script+fmt.Sprintf("COPY (SELECT %s FROM (%s) AS result(%s)) TO %s (FORMAT parquet);\n",
-		columnList(p.Columns, cast), query, columnList(p.Columns, "%[1]s"), sqlparse.QuoteString(path.Join(dir, resultFile))))
+		written, query, strings.Join(names, ", "), sqlparse.QuoteString(path.Join(dir, resultFile))))
 	return err
 }

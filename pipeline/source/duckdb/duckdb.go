@@ -10,6 +10,8 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -17,6 +19,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Env is what the connector takes from the rest of the program.
@@ -40,24 +43,31 @@ type snapshot struct {
 	ctx      context.Context
 	plan     plan.Plan
 	inputs   []*table
+	opened   int            // how many of them have their columns and splits
+	result   []resultColumn // nil until the inputs are open
+	convert  conversion
+	warnings []stage.Check
 	rejected []source.Rejected // from the inputs
 }
 
 // Bind opens the inputs, so that a missing file or column is reported before the run starts.
-func (s *snapshot) Bind(_ context.Context, p plan.Plan) error {
+func (s *snapshot) Bind(_ context.Context, p plan.Plan) (err error) {
+	p.Inputs = s.plan.Inputs // they may have inferred columns
 	s.plan = p
-	run := runstate.Token(p.Vars[plan.VarRun])
-	for _, in := range p.Inputs[len(s.inputs):] {
-		spec := plan.Plan{Name: p.Name, Source: in.Source, Columns: in.Columns, Sinks: p.Sinks, FailBadRows: p.FailBadRows, Subtasks: 1}.Of(run)
-		spec.Source.Strict = true
-		spec.Source.Reach, spec.Vars = in.Reach, spec.RunVars(p.Vars[plan.VarKey], run)
-		t, err := openTable(s.ctx, s.Sources(), spec, func(t *table) error { return checkRowKinds(p, t) })
-		if err != nil {
-			return fmt.Errorf("table %s: %w", in.Name, err)
-		}
-		s.inputs = append(s.inputs, t)
+	if err = s.openInputs(); err == nil {
+		s.convert, err = newConversion(p, s.result)
 	}
-	return nil
+	return err
+}
+
+// Review implements features.SourceReviewer.
+func (s *snapshot) Review() []stage.Check {
+	checks := slices.Clone(s.warnings)
+	for _, w := range s.convert.read.Warnings() {
+		detail, fix, _ := strings.Cut(w, "; ")
+		checks = append(checks, stage.Check{Name: "columns", Detail: detail, Fix: fix, Warning: true})
+	}
+	return checks
 }
 
 func (s *snapshot) Open(ctx context.Context, _ runstate.Range) (_ source.Reader, err error) {
@@ -79,15 +89,19 @@ func (s *snapshot) Open(ctx context.Context, _ runstate.Range) (_ source.Reader,
 		}
 	}
 	s.closeInputs()
-	if err := execute(query, s.plan, dir.path); err != nil {
+	if err := execute(query, s.plan, len(s.result), s.convert.written, dir.path); err != nil {
 		return nil, err
 	}
-	spec := plan.Plan{Source: plan.Source{Path: path.Join(dir.path, resultFile), Literal: []string{dir.path}, Format: "parquet", Hive: new(false)}, Sinks: s.plan.Sinks, FailBadRows: s.plan.FailBadRows, Subtasks: 1}
-	for _, c := range s.plan.Columns {
-		c.Cast = columnar.CastExact.String() // DuckDB writes some types in a wider one
-		spec.Columns = append(spec.Columns, c)
+	spec := s.convert.read
+	spec.Source = plan.Source{Path: path.Join(dir.path, resultFile), Literal: []string{dir.path}, Format: "parquet", Hive: new(false)}
+	spec.Sinks = slices.DeleteFunc(slices.Clone(s.plan.Sinks), func(s plan.Sink) bool { return !s.Rejects })
+	spec.FailBadRows, spec.Subtasks = s.plan.FailBadRows, 1
+	result, err := findTable(ctx, s.Sources(), spec)
+	if err == nil {
+		if err = result.open(nil); err != nil {
+			_ = result.Close() // read-only
+		}
 	}
-	result, err := openTable(ctx, s.Sources(), spec, nil)
 	if err != nil {
 		return nil, fmt.Errorf("read DuckDB's result: %w", err)
 	}
@@ -173,9 +187,16 @@ func (s *snapshot) Split(context.Context) ([]runstate.Split, error) {
 	return []runstate.Split{{Part: s.plan.Source.Path, To: runstate.Unknown, Unit: "blocks"}}, nil
 }
 
-func (s *snapshot) Infer(context.Context) ([]columnar.Column, error) {
-	scope, err := s.plan.Scope()
-	return scope.Columns, err
+func (s *snapshot) Infer(context.Context) (columns []columnar.Column, err error) {
+	if !s.plan.Infer {
+		scope, err := s.plan.Scope()
+		return scope.Columns, err
+	}
+	err = s.openInputs()
+	for _, c := range s.result {
+		columns = append(columns, c.inferred())
+	}
+	return columns, err
 }
 
 func (s *snapshot) Size(runstate.Range) int64                                 { return 0 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline/internal/task"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -15,47 +16,65 @@ import (
 // table reads all splits of a source in order.
 type table struct {
 	ctx    context.Context // for readers
+	plan   plan.Plan
 	source source.Source
+	found  source.Fingerprint
 	schema *columnar.Schema
 	splits []runstate.Split
 	reader source.Reader    // nil between splits
 	read   []runstate.Range // one per opened split
+
+	warnings []string // about inferred columns
 }
 
-// openTable calls check, which may be nil, before it splits the source.
-func openTable(ctx context.Context, sources source.Opener, p plan.Plan, check func(*table) error) (_ *table, err error) {
-	t := &table{ctx: ctx}
-	if t.schema, err = p.Schema(); err != nil {
-		return nil, err
-	}
-	if t.source, _, err = sources.Find(ctx, p); err != nil {
-		return nil, err
-	}
-	if err = t.bind(p); err == nil && check != nil {
-		err = check(t)
-	}
-	if err == nil {
-		t.splits, err = t.source.Split(ctx)
-	}
-	if err == nil {
-		_, err = t.source.Head(ctx)
-	}
-	if err != nil {
-		source.Close(t.source)
-	}
+// findTable returns a table that the caller must open, and close.
+func findTable(ctx context.Context, sources source.Opener, p plan.Plan) (_ *table, err error) {
+	t := &table{ctx: ctx, plan: p}
+	t.source, t.found, err = sources.Find(ctx, p)
 	return t, err
 }
 
-// bind applies the plan together with what the source detects, such as partition directories.
-func (t *table) bind(p plan.Plan) (err error) {
-	if detector, ok := t.source.(source.Detector); ok {
-		found, _, err := detector.Detect(t.ctx)
-		if err != nil {
-			return err
-		}
-		found.Off = p.Source.Detected.Off
-		p.Source.Detected = found
+// open calls check, which may be nil, before it splits the source.
+func (t *table) open(check func(*table) error) error {
+	err := t.detect()
+	if err == nil && t.plan.Infer {
+		err = t.infer()
 	}
+	if err == nil {
+		err = t.bind()
+	}
+	if err == nil {
+		t.schema, err = t.plan.Schema()
+	}
+	if err == nil && check != nil {
+		err = check(t)
+	}
+	if err == nil {
+		t.splits, err = t.source.Split(t.ctx)
+	}
+	if err == nil {
+		_, err = t.source.Head(t.ctx)
+	}
+	return err
+}
+
+// detect adds to the plan what the source detects, such as partition directories.
+func (t *table) detect() error {
+	detector, ok := t.source.(source.Detector)
+	if !ok {
+		return nil
+	}
+	found, _, err := detector.Detect(t.ctx)
+	found.Off = t.plan.Source.Detected.Off
+	if t.plan.Source.Detected = found; err == nil && t.plan.Infer {
+		err = t.bind()
+	}
+	return err
+}
+
+// bind applies the plan to the source.
+func (t *table) bind() (err error) {
+	p := t.plan
 	switch s := t.source.(type) {
 	case source.Snapshot:
 		return s.Bind(t.ctx, p)
@@ -169,24 +188,29 @@ func (r *reader) Next(ctx context.Context, limit format.Limit, reuse source.Bloc
 	return b, nil
 }
 
-func (r *reader) NewDecoder() (source.Decoder, error) { return &resultDecoder{schema: r.schema}, nil }
+func (r *reader) NewDecoder() (source.Decoder, error) { return &resultDecoder{table: r.table}, nil }
 
 func (r *reader) Digest() string { return "" }
 
 func (r *reader) Close() error { return errors.Join(r.table.Close(), r.dir.Close()) }
 
+// resultDecoder decodes and converts the rows of the result.
 type resultDecoder struct {
-	decoder
-	schema *columnar.Schema
+	table   *table
+	decoder task.Decoder
 }
 
 func (d *resultDecoder) Decode(ctx context.Context, next source.Block, out *columnar.Batch) ([]source.Rejected, error) {
-	if b := next.(*block); b.reader == nil {
+	b := next.(*block)
+	if b.reader == nil {
 		*out = columnar.Batch{}
-		out.Reset(d.schema.Columns)
+		out.Reset(d.table.schema.Columns)
 		return b.rejected, nil
 	}
-	rejected, err := d.decoder.Decode(ctx, next, out)
+	if err := d.decoder.Use(&d.table.plan, b.reader); err != nil {
+		return nil, err
+	}
+	rejected, err := d.decoder.Decode(ctx, b.inner, out)
 	for _, r := range rejected {
 		r.Err.File = resultName
 	}

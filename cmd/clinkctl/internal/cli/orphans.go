@@ -65,7 +65,7 @@ func fromSink(a *app, cmd *cobra.Command) (places []stage.Place, w session, err 
 		w.state, err = a.states().forJob(j, f.NeedsStateFlag())
 		return places, w, err
 	}
-	at = aboveTables(at)
+	at = aboveTables(location.Local(at))
 	if err := location.Check(at); err != nil {
 		return nil, w, config.UsageErrorf("--from-sink %w", err)
 	}

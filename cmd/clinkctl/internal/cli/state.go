@@ -68,7 +68,7 @@ func (o stateOpener) forJob(j *job.Job, repeat bool) (stateLocation, error) {
 	if j.Lease != 0 && j.Lease < minLease {
 		return stateLocation{}, config.UsageErrorf("the lease must be at least %v, got %v", minLease, j.Lease)
 	}
-	given := j.State
+	given := location.Local(j.State)
 	if err := location.Check(given); err != nil {
 		return stateLocation{}, config.UsageErrorf("the state location %w", err)
 	}

@@ -49,7 +49,7 @@ func WantedBy(p plan.Plan) (w Wanted) {
 // usedBy returns the columns in a plan's filter and select list, and whether it selects all.
 func usedBy(p plan.Plan) (names []string, all bool) {
 	visit := func(e *sqlparse.Expr) {
-		if all = all || e.Op == sqlparse.Star; e.Op == sqlparse.Column {
+		if all = all || e.Op == sqlparse.Star && e.Text == ""; e.Op == sqlparse.Column || e.Op == sqlparse.Star && e.Text != "" {
 			names = append(names, e.Text)
 		}
 	}

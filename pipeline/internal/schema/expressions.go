@@ -1,0 +1,61 @@
+package schema
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/spelling"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+)
+
+// keepAssignedText reads as text the columns that a SQL job only assigns to VARCHAR, so that 3.10 stays 3.10.
+func (r *resolution) keepAssignedText(now []columnar.Column) {
+	if !strings.Contains(r.Plan.Select, "CHECKED_CAST") {
+		return
+	}
+	for i := range now {
+		if c := &now[i]; !c.Declared && r.Plan.OnlyAsText(c.Name) {
+			if c.Type, c.Declared, c.Sample = (columnar.Type{Kind: columnar.String}), true, nil; !r.rules.untyped {
+				r.Plan.Resolved.Lenient = append(r.Plan.Resolved.Lenient, c.Name)
+			}
+		}
+	}
+}
+
+var (
+	dateLiteral = regexp.MustCompile(`^(\d{4}[-./]\d\d?[-./]\d\d?|\d\d?[-./]\d\d?[-./]\d{4})\b`)
+	digits      = regexp.MustCompile(`\d+`)
+)
+
+// checkDateComparisons refuses to compare a date with a column whose dates are read as text, unless the
+// text gives the same answer.
+func (r *resolution) checkDateComparisons(now []columnar.Column) error {
+	for _, x := range r.Plan.Comparisons() {
+		i := slices.IndexFunc(now, func(c columnar.Column) bool { return strings.EqualFold(c.Name, x.Column) })
+		if i < 0 || now[i].Declared || now[i].Sample == nil || now[i].Sample.Date == "" || !dateLiteral.MatchString(x.Literal) {
+			continue
+		}
+		c, example := now[i], now[i].Sample.Date
+		sameForm := digits.ReplaceAllString(dateLiteral.FindString(example), "0") == digits.ReplaceAllString(dateLiteral.FindString(x.Literal), "0") &&
+			yearFirst(example) == yearFirst(x.Literal)
+		if sameForm && (!x.Ordered || yearFirst(example)) {
+			continue
+		}
+		var flags []string
+		for _, form := range spelling.DateFormats(example) {
+			kind := columnar.Date
+			if strings.Contains(form, "%M") {
+				kind = columnar.Timestamp
+			}
+			flags = append(flags, format.TypeFlag(c.Name, columnar.Type{Kind: kind}, "format="+form))
+		}
+		return outcome.Failf(outcome.Usage, "", "column %s holds dates that are read as text, so comparing it with '%s' would select the wrong rows; use %s, and write the date as in '2026-01-31'",
+			c.Name, x.Literal, strings.Join(flags, " or "))
+	}
+	return nil
+}
+
+func yearFirst(date string) bool { return len(digits.FindString(date)) == 4 }

@@ -1,0 +1,116 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/internal/transform"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// externalQuery is a query for DuckDB.
+type externalQuery struct {
+	sqlparse.Query
+	departure *sqlparse.Error           // why the pipeline cannot run it
+	inputs    map[string]map[string]any // source settings by table
+}
+
+// externalQuery makes the query's result the job's source.
+func (b *binder) externalQuery(q sqlparse.Query, departure *sqlparse.Error, targets []columnar.Column) (items []sqlparse.Item) {
+	b.query = &externalQuery{q, departure, map[string]map[string]any{}}
+	for _, t := range b.tables {
+		if !t.used && q.MayRead(t.Text) {
+			t.used, b.query.inputs[t.Text] = true, b.sourceSettings(t, inputPath(t.Text)+".source")
+		}
+	}
+	b.format, b.places["source"], b.labels["source"] = databaseOutput, b.place(q.Pos(0)), "select"
+	b.settings["source"] = b.withColumns(map[string]any{}, "source", targets)
+	for _, c := range targets {
+		items = append(items, sqlparse.Item{Expr: &sqlparse.Expr{Op: sqlparse.Column, Text: c.Name}})
+	}
+	return items
+}
+
+func inputPath(table string) string { return "inputs." + table }
+
+// departure returns why a query that computes values must run in DuckDB, or nil. It may use more of
+// DuckDB's dialect than the pipeline has. If all its columns are declared, earlier releases ran it there,
+// so its rows must not change.
+func (b *binder) departure(s *sqlparse.Select, targets []columnar.Column) *sqlparse.Error {
+	i := sqlparse.Lookup(b.names, s.From.Text)
+	switch {
+	case b.external != "":
+		return sqlparse.Errorf(s.From.Pos, "%s applies to its result", b.external)
+	case i < 0:
+		return sqlparse.Errorf(s.From.Pos, "unknown table %.80q", s.From.Text)
+	}
+	from := b.tables[i]
+	s.Unqualify(from.columns)
+	items, errs := b.assign(s, from, targets)
+	errs = slices.Concat(s.Errors, errs, checkFilter(s.Where, from))
+	if len(errs) == 0 && targets != nil && !from.derived() {
+		program, _ := transform.Compile(s.Where, items, transform.Scope{Columns: from.Columns})
+		errs = program.Differences
+	}
+	return cmp.Or(errs...)
+}
+
+// movedQuery is a query that runs in the pipeline, but ran in DuckDB in earlier releases.
+type movedQuery struct {
+	sqlparse.Query
+	table string
+	// These are the file's own settings.
+	source        map[string]any
+	where, output string
+}
+
+func newMovedQuery(q sqlparse.Query, from *sqlTable, source map[string]any, where *sqlparse.Expr, items []sqlparse.Item) *movedQuery {
+	return &movedQuery{q, from.Text, maps.Clone(source), where.String(), sqlparse.FormatItems(items)}
+}
+
+// keepInDuckDB returns the settings of a job. Those of a moved query are changed to run it in DuckDB if
+// any of them is about its result, which the pipeline does not have by itself.
+func (d *decoding) keepInDuckDB(settings map[string]any) map[string]any {
+	b, _ := settings[sqlKey].(*binder)
+	if b == nil || b.moved == nil {
+		return settings
+	}
+	where, _ := settings["where"].(string)
+	external, changed := newBinder(b.text, b.env), maps.Clone(settings)
+	switch {
+	case where != b.moved.where:
+		external.external = "--where"
+	case settings["select"] != b.moved.output:
+		external.external = "--select"
+	case settings["expect_rows"] != nil && where != "":
+		external.external = "expect_rows"
+	default:
+		return settings
+	}
+	external.bind() // the text has been parsed before
+	if where == b.moved.where {
+		delete(changed, "where")
+	}
+	if settings["select"] == b.moved.output {
+		changed["select"] = external.settings["select"]
+	}
+	source, _ := settings["source"].(map[string]any)
+	for name, value := range source {
+		if fmt.Sprint(value) != fmt.Sprint(b.moved.source[name]) { // from a flag
+			external.settings["source"].(map[string]any)[name] = value
+		}
+	}
+	changed[sqlKey], changed["source"] = external, external.settings["source"]
+	given := d.where
+	d.where = func(path string) Place { return cmp.Or(given(path), external.places[path]) }
+	return changed
+}
+
+// former returns what earlier releases planned for a moved query, given the plan of its only table.
+func (q *movedQuery) former(table plan.Plan) *plan.Former {
+	return &plan.Former{Query: q.String(), Input: newInput(q.table, table), Origin: originOf(table.Origin)}
+}

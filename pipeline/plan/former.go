@@ -1,0 +1,36 @@
+package plan
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// Former describes a SQL job's query that runs in the pipeline, as earlier releases gave it to DuckDB.
+type Former struct {
+	Query  string
+	Input  Input
+	Origin string
+}
+
+// AsMoved returns an earlier plan with the source and expressions of p if it ran the same query in DuckDB,
+// and otherwise unchanged.
+func (p Plan) AsMoved(then Plan) Plan {
+	f := p.Former
+	if f == nil || then.Source.Connector != ConnectorDuckDB || then.Source.Query != f.Query || len(then.Inputs) != 1 || then.Where != "" {
+		return then
+	}
+	for name, value := range then.Source.Params {
+		if p.Source.Params[name] != value {
+			return then
+		}
+	}
+	sameColumn := func(a, b runstate.Column) bool { return a.Name == b.Name && a.Type == b.Type }
+	was, _ := json.Marshal(then.Inputs[0]) // both are parts of plans, which can be encoded
+	is, _ := json.Marshal(f.Input)
+	if string(was) == string(is) && slices.EqualFunc(then.OutputColumns(), p.OutputColumns(), sameColumn) {
+		then.Source, then.Columns, then.Where, then.Select, then.Inputs = p.Source, p.Columns, p.Where, p.Select, nil
+	}
+	return then
+}

@@ -1,0 +1,101 @@
+package duckdb
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// findInputs finds the sources of the declared tables, once.
+func (s *snapshot) findInputs() error {
+	p := s.plan
+	run := runstate.Token(p.Vars[plan.VarRun])
+	for _, in := range p.Inputs[len(s.inputs):] {
+		spec := plan.Plan{Name: p.Name, Source: in.Source, Columns: in.Columns, Infer: len(in.Columns) == 0, Sinks: p.Sinks, FailBadRows: p.FailBadRows, Subtasks: 1}.Of(run)
+		spec.Source.Strict = true
+		spec.Source.Reach, spec.Vars = in.Reach, spec.RunVars(p.Vars[plan.VarKey], run)
+		t, err := findTable(s.ctx, s.Sources(), spec)
+		if err != nil {
+			return fmt.Errorf("table %s: %w", in.Name, err)
+		}
+		s.inputs = append(s.inputs, t)
+	}
+	return nil
+}
+
+// Fingerprint combines those of the inputs, which must be files. Own lists the files of all.
+func (s *snapshot) Fingerprint() (all source.Fingerprint, err error) {
+	if err := s.findInputs(); err != nil {
+		return all, err
+	}
+	type files struct {
+		Files []json.RawMessage `json:"files"`
+	}
+	var own files
+	for _, t := range s.inputs {
+		var more files
+		if err := json.Unmarshal(t.found.Own, &more); err != nil {
+			return all, err
+		}
+		own.Files = append(own.Files, more.Files...)
+		all.Digest, all.Content, all.Bytes = all.Digest+t.found.Digest, all.Content+t.found.Content, all.Bytes+t.found.Bytes
+	}
+	all.Digest, all.Content = runstate.DigestOf([]byte(all.Digest)), runstate.DigestOf([]byte(all.Content))
+	all.Own, err = json.Marshal(own)
+	return all, err
+}
+
+// openInputs gives the inputs their columns, and has DuckDB describe the result.
+func (s *snapshot) openInputs() (err error) {
+	if s.result != nil {
+		return nil
+	}
+	if err := s.findInputs(); err != nil {
+		return err
+	}
+	s.plan.Inputs = slices.Clone(s.plan.Inputs)
+	for ; s.opened < len(s.inputs); s.opened++ {
+		t, in := s.inputs[s.opened], &s.plan.Inputs[s.opened]
+		if err := t.open(func(t *table) error { return checkRowKinds(s.plan, t) }); err != nil {
+			return fmt.Errorf("table %s: %w", in.Name, err)
+		}
+		in.Columns = t.plan.Columns
+		for _, w := range t.warnings {
+			s.warnings = append(s.warnings, stage.Check{Name: "columns", Detail: "table " + in.Name + ": " + w, Fix: "to choose the types, declare its columns", Warning: true})
+		}
+	}
+	if s.result, err = resultOf(s.plan); err != nil {
+		s.result = nil
+	}
+	if _, invalid := errors.AsType[*sqlparse.TokenError](err); invalid {
+		return stage.Refuse(err)
+	}
+	return err
+}
+
+// infer sets the columns of a table that declares none, as a job without a history would.
+func (t *table) infer() error {
+	found, err := t.source.Infer(t.ctx)
+	if err == nil && len(found) == 0 {
+		err = stage.Refuse(errors.New("it is empty, so its columns cannot be inferred; declare them"))
+	}
+	for _, c := range found {
+		if c.Sample != nil || c.Type.Kind == 0 {
+			c.Type = format.Room(c.Type, true)
+		}
+		if t.plan.Columns = append(t.plan.Columns, runstate.Column{Name: c.Name, Type: c.Type.String()}); c.Sample != nil && c.Sample.Warning != "" {
+			warning, _, _ := strings.Cut(c.Sample.Warning, "; ")
+			t.warnings = append(t.warnings, "column "+c.Name+" "+warning)
+		}
+	}
+	return err
+}

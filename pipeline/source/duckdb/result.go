@@ -1,0 +1,97 @@
+package duckdb
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/internal/transform"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// resultColumn is a column of a query, with DuckDB's name for its type.
+type resultColumn struct {
+	Name string `json:"column_name"`
+	Type string `json:"column_type"`
+}
+
+var nearestTypes = strings.NewReplacer("UHUGEINT", "DECIMAL(38,0)", "HUGEINT", "DECIMAL(38,0)", "TIMESTAMP_MS", "TIMESTAMP", "TIMESTAMP_S", "TIMESTAMP")
+
+// columnType returns the type of the values. Its Kind is 0 if there is none like it, as for an interval.
+func (c resultColumn) columnType() columnar.Type {
+	t, _ := sqlparse.ParseType(nearestTypes.Replace(c.Type))
+	return t
+}
+
+// check returns why the values cannot fill a column, or "". rounded is set if the query rounds anything.
+func (c resultColumn) check(to columnar.Column, rounded bool) string {
+	from, name := c.columnType(), to.Type.String()
+	hasFloat := func(t columnar.Type) bool { return strings.Contains(t.String(), "float") }
+	to.Cast = columnar.CastLossy
+	switch _, err := columnar.NewCaster(columnar.Column{Type: from}, to); {
+	case hasFloat(from) && !hasFloat(to.Type) && !rounded && (strings.Contains(name, "decimal") || strings.Contains(name, "int") && !to.Type.Kind.Nested()):
+		return transform.ThroughFloat
+	case from.Kind == 0 || from.Kind.Nested() && to.Type.Kind.Nested(): // left to DuckDB
+	case err != nil:
+		return fmt.Sprintf("is %s; change the column's type or add a CAST", c.Type)
+	}
+	return ""
+}
+
+// inferred returns the column for a job that declares none. Values of other types become text.
+func (c resultColumn) inferred() columnar.Column {
+	t := c.columnType()
+	if t.Kind == 0 && c.Type != `"NULL"` {
+		t.Kind = columnar.String
+	}
+	return columnar.Column{Name: c.Name, Type: t}
+}
+
+// conversion says how a query's result becomes the plan's columns. DuckDB writes each value in its own
+// type, and the pipeline converts it, so that both engines follow the same rules.
+type conversion struct {
+	written string    // the select list over the result, whose columns are named by position
+	read    plan.Plan // the columns of the file, and the select list over them
+}
+
+func newConversion(p plan.Plan, result []resultColumn) (conversion, error) {
+	scope, err := p.Scope()
+	if err != nil {
+		return conversion{}, err
+	}
+	var c conversion
+	var written []string
+	var items []sqlparse.Item
+	for i, to := range scope.Columns {
+		if name := cmp.Or(p.Columns[i].From, to.Name); p.Infer {
+			i = slices.IndexFunc(result, func(c resultColumn) bool { return c.Name == name })
+		}
+		value, t := "NULL", columnar.Nullable([]columnar.Column{to})[0].Type
+		if i >= 0 {
+			if value = positionName(i); converts(result[i].columnType(), t) {
+				t = result[i].columnType()
+			}
+		}
+		written = append(written, fmt.Sprintf("CAST(%s AS %s) AS %s", value, sqlparse.TypeName(t), sqlparse.QuoteName(to.Name)))
+		c.read.Columns = append(c.read.Columns, runstate.Column{Name: to.Name, Type: t.String(), Cast: columnar.CastExact.String()}) // DuckDB writes some types in a wider one
+		items = append(items, sqlparse.Item{Expr: transform.Checked(&sqlparse.Expr{Op: sqlparse.Column, Text: to.Name}, to.Type), Required: to.Required})
+	}
+	c.written, c.read.Select = strings.Join(written, ", "), sqlparse.FormatItems(items)
+	return c, nil
+}
+
+// converts reports whether the pipeline converts between two types. DuckDB does where nothing can be lost,
+// or where the pipeline cannot.
+func converts(from, to columnar.Type) bool {
+	if from.Kind == 0 || from.Kind == columnar.Binary || to.Kind.Spans() {
+		return false
+	}
+	_, err := columnar.NewCaster(columnar.Column{Type: from}, columnar.Column{Type: to, Cast: columnar.CastExact})
+	return err == nil
+}
+
+func positionName(i int) string { return fmt.Sprint("c", i) }

@@ -135,8 +135,6 @@ func (e *Expr) groups(i int) bool {
 		return arg.Op != String && (arg.Op != Number || arg.Text[0] == '-')
 	case e.Op == SimpleCase: // it may begin with a column named when
 		return i == 0
-	case e.Op == Negate && arg.Op == Number:
-		return true
 	case own == primary:
 		return false
 	case own > predicate && e.Op != Negate && i == 0: // binary operators group from the left

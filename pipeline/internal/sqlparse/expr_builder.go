@@ -141,7 +141,11 @@ func (b *builder) operand(r *operandRule) *Expr {
 		e = b.cast(r.Pos, Cast, e, to)
 	}
 	for _, sign := range signs {
-		if sign == "-" {
+		switch {
+		case sign == "+":
+		case e.Op == Number:
+			e.Text = strings.TrimPrefix("-"+e.Text, "--")
+		default:
 			e = &Expr{Pos: r.Pos, Op: Negate, Args: []*Expr{e}}
 		}
 	}
@@ -209,7 +213,7 @@ func (b *builder) caseOf(at Pos, r *caseRule) *Expr {
 		e.Op, e.Args = SimpleCase, []*Expr{b.or(r.Value)}
 	}
 	for _, branch := range r.Branches {
-		e.Args = append(e.Args, b.or(branch))
+		e.Args = append(e.Args, b.or(branch.When), b.or(branch.Then))
 	}
 	if r.Else == nil {
 		e.Args = append(e.Args, &Expr{Pos: at, Op: Null})

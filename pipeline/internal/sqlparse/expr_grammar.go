@@ -68,9 +68,14 @@ type operandRule struct {
 }
 
 type caseRule struct {
-	Value    *orRule   `parser:"((?! 'WHEN') @@)?"`
-	Branches []*orRule `parser:"('WHEN' @@ 'THEN' @@)+"`
-	Else     *orRule   `parser:"('ELSE' @@)? 'END'"`
+	Value    *orRule     `parser:"((?! 'WHEN') @@)?"`
+	Branches []*whenRule `parser:"@@+"`
+	Else     *orRule     `parser:"('ELSE' @@)? 'END'"`
+}
+
+type whenRule struct {
+	When *orRule `parser:"'WHEN' @@"`
+	Then *orRule `parser:"'THEN' @@"`
 }
 
 type intervalRule struct {

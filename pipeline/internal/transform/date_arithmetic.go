@@ -44,6 +44,9 @@ func (c *compiler) addInterval(e, when, interval *sqlparse.Expr) value {
 	if e.Op == "-" {
 		u = unit{-u.months, -u.micros}
 	}
+	if u.months != 0 && u.micros != 0 && v.Type.Kind.Micros() == columnar.TimestampTZ {
+		c.differs(interval, "DuckDB adds the parts of this INTERVAL to a TIMESTAMPTZ in another order")
+	}
 	perMicro := int64(1)
 	if v.Type.Kind.IsNanos() {
 		perMicro = 1000

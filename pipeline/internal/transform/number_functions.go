@@ -57,6 +57,9 @@ func round(c *compiler, e *sqlparse.Expr, args []value) value {
 	case isFloat(t):
 		return c.mapFloat(e, v, func(x float64) float64 { return roundFloat(x, digits) })
 	case t.Kind == columnar.Decimal:
+		if t.Scale == 0 && digits < 0 && -digits <= t.Precision { // it has no room for a carry
+			t = decimalType(t.Precision+1, 0)
+		}
 		t.Scale = max(0, min(digits, t.Scale))
 	case t.Kind == columnar.Uint64:
 		t = hugeType

@@ -98,9 +98,11 @@ var invalidJobs = []struct{ sql, want string }{
 	{withFilter("TRUE") + "CREATE TABLE t (id BIGINT) WITH (connector='csv', path='t/'); INSERT INTO t ^SELECT id FROM o", "same SELECT"},
 	{withOptions(files) + "CREATE TABLE t (n BIGINT) WITH (connector='csv', path='t/'); INSERT INTO ^t select ID from o", "same column names"},
 	{withFilter("^amont > 1 AND ^name > 1 AND ^id LIKE 'a' AND ^id AND day > ^DATE '2026-02-30' AND ^x.id = 1 AND ^day::UUID IS NULL"),
-		"did you mean amount|cannot compare|LIKE needs|must be BOOLEAN|2026-02-30|unknown table x|cannot cast"},
+		"did you mean amount|cannot compare|LIKE needs|must be BOOLEAN|2026-02-30|unknown table or struct column x|cannot cast"},
 	{withFilter("name LIKE ^'a!' ESCAPE '!'"), "ends with the escape"},
 	{withFilter("^name = '{kye}'"), "unknown variable"},
+	{orders + "CREATE TABLE s WITH (" + files + "); INSERT INTO s (^a) SELECT id FROM o", "cannot be listed"},
+	{withOptions(files) + "CREATE TABLE ^t WITH (connector='csv', path='t/') AS SELECT id FROM o", "or for neither"},
 }
 
 func TestBinderErrors(t *testing.T) {
@@ -156,6 +158,11 @@ func planOf(settings map[string]any, places map[string]job.Place, err error) (pl
 }
 
 var equivalentJobs = []struct{ sql, yaml string }{
+	{script("name TEXT, y BIGINT", "connector='file', path='out/'", "SELECT Lower(o.name), year(day) FROM o WHERE amount*2 > 1"),
+		`{source: {path: in/*.csv, columns: "amount:decimal(18,2),day:date,name:string"}, select: "lower(name) AS name, year(day) AS y",
+		 where: "amount * 2 > 1", sinks: [{to: out/, format: parquet}]}`},
+	{"CREATE TABLE a WITH (connector='file', path='file:///jobs/a.csv'); CREATE TABLE b WITH (" + files + ") AS SELECT * EXCLUDE (x), a.y + 1 AS z FROM a",
+		`{source: {path: a.csv}, select: "* EXCLUDE (x), y + 1 AS z", sinks: [{to: out/, format: parquet}]}`},
 	{script("id BIGINT, amount NUMERIC(18,2)", files+", delivery_guarantee='exactly_once'", "SELECT x.ID, amount FROM o x WHERE (x.day>=date '2026-01-01') -- ;\n"),
 		`{source: {path: in/*.csv, columns: "id:int64,amount:decimal(18,2),day:date"}, select: "id, amount",
 		 where: "day >= DATE '2026-01-01'", sinks: [{to: out/, format: parquet}], guarantee: exactly_once}`},
@@ -205,6 +212,7 @@ func FuzzSQL(f *testing.F) {
 		f.Add(strings.ReplaceAll(c.sql[:min(len(c.sql), 1000)], "^", ""))
 	}
 	f.Add("id IN (1, 2.5, NULL) OR name NOT LIKE '{key}%' AND TRY_CAST(name AS DATE) BETWEEN day AND '2026-01-01'")
+	f.Add("CASE id % 2 WHEN 1 THEN round(amount / id, 1) ELSE -length(name || day) END > coalesce(year(day + INTERVAL '1 day'), {key})")
 	f.Add("TRUE GROUP BY id HAVING name LIKE '{key}' ESCAPE '!'")
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, text := range []string{text, withFilter(text)} {

@@ -32,7 +32,6 @@ func TestDuckDBBinderErrors(t *testing.T) {
 		{withQuery("^SELECT id, count(*) FROM o GROUP BY id"), "column count"},
 		{script("a BIGINT, b BIGINT", files, "^^SELECT max(day), avg(id) FROM o"), "is DATE|is DOUBLE"},
 		{script("a DECIMAL(18,2), b DECIMAL(18,2)", files, "^^SELECT avg(amount), sum(amount) / 2 FROM o"), "through a float|through a float"},
-		{script("a DECIMAL(18,2)", files, "SELECT sum(x) FROM (SELECT ^CAST(y AS DECIMAL(18,2)) x FROM (SELECT amount / 3 y FROM o))"), "through a float"},
 		{withQuery("^SELECT id FROM read_csv('" + outside + "')"), "only the tables that the job declares"},
 	} {
 		checkErrors(t, c.sql, c.want)

@@ -40,6 +40,8 @@ type ColumnChange struct {
 	Name   string
 	Type   columnar.Type // the column must hold every value of this type, and of its own
 	Length int           // likewise, for text; 0 adds a column without a limit, and keeps an existing limit
+	// Nullable instead drops the NOT NULL of an existing column, which must have no other change.
+	Nullable bool
 
 	Native columnar.Native // the type of an added column, if the table's server has it
 }

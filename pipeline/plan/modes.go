@@ -39,7 +39,9 @@ func (p Plan) Serial() bool {
 // exports or overwriting.
 func (p Plan) CheckModes(key string, again int) error {
 	atomic := p.File() || slices.ContainsFunc(p.Sinks, func(s Sink) bool { return s.Layout == LayoutDir })
-	templated := slices.ContainsFunc(p.RowSinks(), func(s Sink) bool { return len(VariablesOf(s.To)) > 0 })
+	templated := slices.ContainsFunc(p.RowSinks(), func(s Sink) bool {
+		return len(VariablesOf(s.To)) > 0 && (s.Records == nil || s.Tables == "") // the root of a database may spell out {table}
+	})
 	records, _ := p.Records()
 	incremental := p.Incremental != nil
 	for _, rule := range []struct {

@@ -118,10 +118,14 @@ func (p Plan) withoutTables() Plan {
 
 // TableRecord is what a commit hands on about a table to the job's next run.
 type TableRecord struct {
-	Table   string         `json:"table"` // as in Source.Table
-	Schema  string         `json:"schema"`
-	Name    string         `json:"name"`
-	Missing runstate.Token `json:"missing,omitempty"` // the run that first found it gone from the source
+	Table  string `json:"table"` // as in Source.Table
+	Schema string `json:"schema"`
+	Name   string `json:"name"`
+	// Missing is the run that first found it gone from the source. If it returns, that stays until its
+	// position is known to fit it.
+	Missing runstate.Token `json:"missing,omitempty"`
+	// NotNull has the source's NOT NULL columns when it was last exported to a table.
+	NotNull []string `json:"not_null,omitempty"`
 	// Unrestricted is the last run that read it without a row-level security policy, unless one was accepted since.
 	Unrestricted runstate.Token `json:"unrestricted,omitempty"`
 	Position     *TablePosition `json:"position,omitempty"`

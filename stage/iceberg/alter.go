@@ -70,7 +70,7 @@ func (c *client) alter(ctx context.Context, changes []stage.ColumnChange, dryRun
 	}
 	tx := t.NewTransaction()
 	e := evolution{t, tx.UpdateSchema(true, false, table.WithNameMapping(t.NameMapping()))}
-	statements, err := alter.Table{Name: c.table, Columns: describeSchema(t.Schema()), Stored: e.stored, Add: e.add, Widen: e.widen}.Clauses(changes)
+	statements, err := alter.Table{Name: c.table, Columns: describeSchema(t.Schema()), Stored: e.stored, Add: e.add, Widen: e.widen, Relax: e.relax}.Clauses(changes)
 	for i, clause := range statements {
 		statements[i] = "ALTER TABLE " + quoteNames(c.identifier()...) + " " + clause
 	}
@@ -131,6 +131,12 @@ func (e evolution) widen(column int, to stage.ColumnChange) (string, error) {
 	}
 	e.update.UpdateColumn([]string{to.Name}, table.ColumnUpdate{FieldType: iceberg.Optional[iceberg.Type]{Val: t, Valid: true}})
 	return "ALTER COLUMN " + quoteNames(to.Name) + " TYPE " + sparkType(t), nil
+}
+
+func (e evolution) relax(column int) (string, error) {
+	name := e.table.Schema().Field(column).Name
+	e.update.UpdateColumn([]string{name}, table.ColumnUpdate{Required: iceberg.Optional[bool]{Valid: true}})
+	return "ALTER COLUMN " + quoteNames(name) + " DROP NOT NULL", nil
 }
 
 func quoteNames(names ...string) string {

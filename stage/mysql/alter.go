@@ -115,7 +115,8 @@ func (s *store) alterSQL(ctx context.Context, changes []stage.ColumnChange) ([]s
 	}
 	t := alter.Table{Name: s.name, Stored: storedType,
 		Add:   func(to stage.ColumnChange) (string, error) { return s.addColumn(ctx, to) },
-		Widen: func(i int, to stage.ColumnChange) (string, error) { return all[i].widen(to, created[0][1]) }}
+		Widen: func(i int, to stage.ColumnChange) (string, error) { return all[i].widen(to, created[0][1]) },
+		Relax: func(i int) (string, error) { return all[i].relax(created[0][1]) }}
 	for _, c := range all {
 		t.Columns = append(t.Columns, c.capacity())
 	}
@@ -208,8 +209,7 @@ func (c *column) widen(to stage.ColumnChange, created string) (string, error) {
 		to.Type, _ = widen.Number(to.Type, c.describe().Type)
 	}
 	definition, err := changedType(to)
-	_, rest, found := strings.Cut(created, "\n  "+quoteName(c.name)+" "+c.declared)
-	attributes, _, _ := strings.Cut(rest, "\n")
+	attributes, found := c.attributes(created)
 	switch {
 	case !found:
 		err = errors.New("SHOW CREATE TABLE does not have its definition")
@@ -224,5 +224,22 @@ func (c *column) widen(to stage.ColumnChange, created string) (string, error) {
 	case integerBits[c.base] == 0 && strings.Contains(c.declared, "unsigned"):
 		definition += " unsigned"
 	}
-	return "MODIFY COLUMN " + quoteName(c.name) + " " + definition + strings.TrimSuffix(attributes, ","), err
+	return "MODIFY COLUMN " + quoteName(c.name) + " " + definition + attributes, err
+}
+
+// relax returns a MODIFY clause that keeps all of the column's definition but NOT NULL.
+func (c *column) relax(created string) (string, error) {
+	attributes, _ := c.attributes(created)
+	before, after, found := strings.Cut(attributes, " NOT NULL") // it precedes the default and the comment
+	if !found {
+		return "", errors.New("SHOW CREATE TABLE does not have its definition")
+	}
+	return "MODIFY COLUMN " + quoteName(c.name) + " " + c.declared + before + " NULL" + after, nil
+}
+
+// attributes returns what follows the column's type in the output of SHOW CREATE TABLE.
+func (c *column) attributes(created string) (_ string, found bool) {
+	_, rest, found := strings.Cut(created, "\n  "+quoteName(c.name)+" "+c.declared)
+	line, _, _ := strings.Cut(rest, "\n")
+	return strings.TrimSuffix(line, ","), found
 }

@@ -116,7 +116,8 @@ func (r relation) alterSQL(ctx context.Context, conn *pgconn.PgConn, changes []s
 func (r relation) definition(ctx context.Context, conn *pgconn.PgConn) (alter.Table, error) {
 	columns, err := r.columns(ctx, conn)
 	t := alter.Table{Name: r.name, Columns: []stage.TableColumn{}, Add: addColumn,
-		Widen: func(i int, to stage.ColumnChange) (string, error) { return columns[i].widen(to) }}
+		Widen: func(i int, to stage.ColumnChange) (string, error) { return columns[i].widen(to) },
+		Relax: func(i int) (string, error) { return columns[i].relax() }}
 	for _, c := range columns {
 		t.Columns = append(t.Columns, c.describe())
 	}
@@ -167,4 +168,8 @@ func (c column) widen(to stage.ColumnChange) (string, error) {
 		clause += " USING " + name + "::text::double precision"
 	}
 	return clause, nil
+}
+
+func (c column) relax() (string, error) {
+	return "ALTER COLUMN " + dbconn.QuotePostgres(c.name) + " DROP NOT NULL", nil
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -292,13 +291,18 @@ func (d *doctor) diagnose(ctx context.Context, x *Examined, s plan.Sink) bool {
 	case err != nil:
 		x.Fail("connection", err.Error(), "correct the URL")
 	case backend.Diagnose != nil:
-		i := slices.IndexFunc(d.changes, func(c schema.Change) bool { return c.Table == s.To && len(c.DDL) > 0 })
-		if i < 0 {
+		var statements []string
+		for _, c := range d.changes {
+			if c.Table == s.To {
+				statements = append(statements, c.DDL...)
+			}
+		}
+		if statements == nil {
 			x.Diagnosis = backend.Diagnose(ctx, at, d.schema)
 			break
 		}
 		x.Diagnosis = backend.Diagnose(ctx, at, nil) // the table does not have those columns yet
-		x.Warn("columns", "the next run alters the table: "+strings.Join(d.changes[i].DDL, "; "), "make sure that the user may do that, or run it as an administrator")
+		x.Warn("columns", "the next run alters the table: "+strings.Join(statements, "; "), "make sure that the user may do that, or run it as an administrator")
 	case s.Records != nil:
 		x.Warn("permissions", "this connector cannot test them", "try a small export")
 	default:

@@ -30,7 +30,7 @@ func (d *doctor) checkTables(ctx context.Context, x *Examined, err error) {
 		x.Warn("tables", "the source no longer has "+outcome.Abbreviate(found.Missing), "ignore this if they were dropped; otherwise check the role's privileges")
 	}
 	tryAll(x, "columns", err)
-	merged := merger{Diagnosis: &x.Diagnosis}
+	merged := newMerger(&x.Diagnosis)
 	for _, t := range d.tables {
 		own := stage.Diagnosis{Checks: t.Review}
 		for _, w := range d.examiner.Sinks.Warnings(t.Plan) {
@@ -77,7 +77,7 @@ func (d *doctor) checkRoot(ctx context.Context, sink int, root plan.Sink) Examin
 	if x.Failed() { // every table would repeat it
 		return x
 	}
-	merged, checked := merger{Diagnosis: &x.Diagnosis}, map[string]bool{root.To: true}
+	merged, checked := newMerger(&x.Diagnosis), map[string]bool{root.To: true}
 	for _, t := range d.tables {
 		s, own := t.Plan.Sinks[sink], *d
 		if own.Plan, own.changes = t.Plan, t.Changes; t.Resolved {
@@ -112,14 +112,19 @@ func (d *doctor) exists(ctx context.Context, s plan.Sink) bool {
 	return stage.HasID(sink)
 }
 
-// maxFindings is for how many tables the same check is shown if it does not pass.
+// maxFindings is how many different results of one check are shown.
 const maxFindings = 5
 
 // merger adds the checks of many tables to one diagnosis, whose size does not grow with their number.
 type merger struct {
 	*stage.Diagnosis
 	passed   []stage.Check
-	findings [][]stage.Check // grouped by Name and Warning
+	findings [][]stage.Check          // distinct, and grouped by Name and Warning
+	tables   map[stage.Check][]string // that have each finding
+}
+
+func newMerger(d *stage.Diagnosis) *merger {
+	return &merger{Diagnosis: d, tables: map[stage.Check][]string{}}
 }
 
 func (m *merger) add(table string, checks []stage.Check) {
@@ -134,8 +139,9 @@ func (m *merger) add(table string, checks []stage.Check) {
 			if i < 0 {
 				i, m.findings = len(m.findings), append(m.findings, nil)
 			}
-			c.Detail = "table " + table + ": " + c.Detail
-			m.findings[i] = append(m.findings[i], c)
+			if m.tables[c] = append(m.tables[c], table); len(m.tables[c]) == 1 {
+				m.findings[i] = append(m.findings[i], c)
+			}
 		} else if i := slices.IndexFunc(m.passed, sameName(c)); i < 0 {
 			m.passed = append(m.passed, c)
 		} else if m.passed[i].Detail != c.Detail {
@@ -157,6 +163,13 @@ func (m *merger) close() {
 		}
 	}
 	for _, all := range m.findings {
+		for i, c := range all {
+			label := "table "
+			if len(m.tables[c]) > 1 {
+				label = "tables "
+			}
+			all[i].Detail = label + outcome.Abbreviate(m.tables[c]) + ": " + c.Detail
+		}
 		if more := len(all) - maxFindings; more > 0 {
 			all = all[:maxFindings]
 			all[maxFindings-1].Detail += fmt.Sprintf(" (and %d more like it)", more)

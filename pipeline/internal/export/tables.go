@@ -133,7 +133,10 @@ func (n *newRun) listTables(ctx context.Context, records []plan.TableRecord) (er
 	for _, p := range planned.Tables {
 		t := n.newTableRun(p, views[p.Table.Ref])
 		t.record = known[p.Table.Ref]
-		t.record.Table, t.record.Schema, t.record.Name, t.record.Missing = p.Table.Ref, p.Table.Schema, p.Table.Table, ""
+		t.record.Table, t.record.Schema, t.record.Name = p.Table.Ref, p.Table.Schema, p.Table.Table
+		if at := t.record.Position; at == nil || at.High == "" || p.Plan.Source.Cursor == nil {
+			t.record.Missing = "" // otherwise see checkReturn
+		}
 		ts.all = append(ts.all, t)
 		delete(known, p.Table.Ref)
 	}
@@ -196,8 +199,12 @@ func (n *newRun) resolveTables(ctx context.Context) error {
 }
 
 func (t *tableRun) resolve(ctx context.Context) error {
+	t.exporter.Schema.Relaxed = slices.DeleteFunc(slices.Clone(t.record.NotNull), func(name string) bool { return slices.Contains(t.table.NotNull, name) })
 	if err := t.resolveStreams(ctx); err != nil {
 		return err
+	}
+	if _, toTables := t.request.Plan.Records(); toTables {
+		t.record.NotNull = t.table.NotNull
 	}
 	// An empty table writes its schema, except for an empty range of its cursor.
 	if p := &t.request.Plan; len(p.Columns) > 0 && (t.begun.Position == nil || t.begun.Position.Low+t.begun.Position.High == "") {

@@ -80,10 +80,10 @@ func (t *tableRun) firstPosition(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		end := tableEnd{to: s.To, value: "VALUE"}
+		end := tableEnd{to: s.To}
 		for _, m := range manifests {
 			if m.Rows > 0 && m.Run > end.run {
-				end.value, end.run = history.CursorValue(m, start.Cursor, end.value), m.Run
+				end.value, end.run = history.CursorValue(m, start.Cursor, "VALUE"), m.Run
 			}
 		}
 		if end.run > ahead.run {
@@ -116,6 +116,10 @@ func (t *tableRun) advance(ctx context.Context) error {
 	if at == nil {
 		return nil
 	}
+	same, err := t.checkReturn(ctx)
+	if err != nil {
+		return err
+	}
 	n := &positioner{newRun: t.newRun}
 	position := history.Position{Cursor: at.Cursor, High: at.High, Accepted: at.Accepted}
 	if !t.joins {
@@ -129,6 +133,10 @@ func (t *tableRun) advance(ctx context.Context) error {
 	n.begun.Position.High, at.Losses, at.Accepted = position.High, n.history.Losses, n.history.Accepted
 	if t.repositioned = n.repositioned; found || t.joins || n.repositioned {
 		at.Low, at.High, at.Run, at.Read = n.begun.Position.Low, position.High, t.request.Run, 0
+	}
+	if t.record.Missing != "" && (same || found) { // an empty table may yet be filled below its position
+		t.exporter.Log.Warn("the table is back in the source, and continues after its position", "cursor", at.Cursor, "position", n.begun.Position.Low)
+		t.record.Missing, t.repositioned = "", true
 	}
 	if t.idle = !found && !t.joins; t.idle {
 		t.warnAboutSource()

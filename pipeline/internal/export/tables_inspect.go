@@ -53,6 +53,9 @@ func (exporter *Exporter) InspectTables(ctx context.Context, req Request) (found
 	}
 	newKey := req.Key != "" && !req.Plan.Overwrite && exporter.committedMark(ctx, req) == nil
 	err = n.tables.each(ctx, func(t *tableRun, ctx context.Context) error {
+		if _, err := t.checkReturn(ctx); err != nil {
+			return err
+		}
 		if err := t.resolve(ctx); err != nil {
 			t.streams = nil
 			return err

@@ -90,7 +90,9 @@ func (t *tableRun) move(ctx context.Context, to string, earlier map[string]*plan
 	if at.Accepted = n.history.Accepted; to == currentPosition && at.Accepted != "" {
 		at.High, at.Accepted = at.Accepted, ""
 	}
-	at.Low, t.record.Position = at.High, at
+	if at.Low, t.record.Position = at.High, at; earlier == nil { // a run's position may be of the table that was missing
+		t.record.Missing = ""
+	}
 	return nil
 }
 

@@ -2,6 +2,7 @@ package export
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -20,18 +21,40 @@ func (n *newRun) reviewSelection(planned tableset.Planned, listing tableset.List
 			problems = append(problems, tableset.Unmatched(pattern))
 		}
 	}
-	for _, pattern := range planned.UnusedRules {
-		if len(listing.Tables) > 0 && !matchesAny(pattern, records, listing.Tables) {
-			problems = append(problems, outcome.Failf(outcome.Usage, "", "tables: the entry for %s applies to no table; correct or remove it, or move it above an entry that matches the same tables", pattern))
+	warnings, joining := slices.Clone(listing.Warnings), joiningTables(listing, records)
+	for _, rule := range planned.UnusedRules {
+		switch {
+		case len(listing.Tables) == 0:
+		case !matchesAny(rule.Pattern, records, listing.Tables):
+			problems = append(problems, fmt.Errorf("tables: the entry for %s applies to no table; correct or remove it, or move it above an entry that matches the same tables", rule.Pattern))
+		case rule.Restricts && len(joining) > 0:
+			problems = append(problems, fmt.Errorf("tables: the entry for %s selects columns or rows but no longer applies to any table, while the job has new tables: %s. "+
+				"A renamed table would be exported without that selection, so update the entry's match, or remove the entry", rule.Pattern, outcome.Abbreviate(joining)))
+		default:
+			warnings = append(warnings, "tables: the entry for "+rule.Pattern+" no longer applies to any table; update or remove it")
 		}
 	}
 	for i, err := range problems {
 		problems[i] = outcome.Fail(outcome.Usage, "", err)
 	}
 	if len(problems) == 0 {
-		n.exporter.Warn(listing.Warnings)
+		n.exporter.Warn(warnings)
 	}
 	return outcome.Combine(problems)
+}
+
+// joiningTables returns the listed tables that the previous commit did not know, or had lost.
+func joiningTables(listing tableset.Listing, records []plan.TableRecord) (joining []string) {
+	present := map[string]bool{}
+	for _, r := range records {
+		present[r.Table] = r.Missing == ""
+	}
+	for _, t := range listing.Tables {
+		if !present[t.Ref] {
+			joining = append(joining, t.Ref)
+		}
+	}
+	return joining
 }
 
 // matchesAny reports whether a pattern matches a recorded table that is not among except.

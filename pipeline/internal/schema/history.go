@@ -275,8 +275,12 @@ func (r *resolution) adopt(c *comparison) {
 	})
 	r.deferColumns(deferred)
 	p.Resolved.Added = slices.Concat(c.added, columnsOf(c.diff.Added))
+	null := slices.DeleteFunc(columnsOf(c.diff.Missing), func(name string) bool { return !slices.ContainsFunc(p.Columns, named(name)) })
 	if p.Source.Format == "" { // a database
-		p.Resolved.Optional = slices.DeleteFunc(columnsOf(c.diff.Missing), func(name string) bool { return !slices.ContainsFunc(p.Columns, named(name)) })
+		p.Resolved.Optional = null
+	}
+	if len(null) > 0 {
+		r.Log.Warn("the source lacks some of the job's columns, so they are NULL", "columns", outcome.Abbreviate(null))
 	}
 	if r.rules.follows { // the tables are compared instead
 		return
@@ -286,9 +290,6 @@ func (r *resolution) adopt(c *comparison) {
 	}
 	if len(c.diff.Added) > 0 {
 		r.Log.Warn("added nullable columns, which earlier files lack", "columns", outcome.Abbreviate(columnsOf(c.diff.Added)))
-	}
-	if len(c.diff.Missing) > 0 {
-		r.Log.Warn("the source lacks some of the job's columns, so they are NULL", "columns", outcome.Abbreviate(columnsOf(c.diff.Missing)))
 	}
 	r.warnAboutMisfits(c.diff.Incompatible)
 }

@@ -27,6 +27,8 @@ type Resolver struct {
 	Latest *runstate.State
 	// Runs, unless it is nil, replaces the job's runs in the state. A table of many has its own.
 	Runs []runstore.Entry
+	// Relaxed has the source columns of such a table that were NOT NULL, and are now nullable or gone.
+	Relaxed []string
 }
 
 // runs returns a job's working set, or all its runs.
@@ -93,6 +95,9 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 		err = r.infer(ctx)
 	} else {
 		err = r.checkDeclared(ctx)
+	}
+	if err == nil {
+		err = r.relaxTables(ctx)
 	}
 	if _, invalid := r.Plan.BindScope(); err == nil && invalid != nil {
 		err = outcome.Fail(outcome.Usage, "", invalid)

@@ -25,9 +25,15 @@ type Planner struct {
 // Planned is a job's tables.
 type Planned struct {
 	Tables      []Request // without Low
-	UnusedRules []string  // the patterns of rules that apply to no table
+	UnusedRules []UnusedRule
 	// Problems lists everything that keeps the tables from being exported.
 	Problems []error
+}
+
+// UnusedRule is a pattern of a rule that applies to no table.
+type UnusedRule struct {
+	Pattern   string
+	Restricts bool // the rule has its own choice of columns or rows
 }
 
 // PlanTables applies the job's rules to a listing.
@@ -63,7 +69,7 @@ func (p Planner) PlanTables(listing Listing) (planned Planned) {
 		}
 		planned.Tables = append(planned.Tables, Request{Table: t, Plan: own})
 	}
-	planned.UnusedRules = rules.unused()
+	planned.UnusedRules = rules.unused(p.Plan.Rules)
 	return planned
 }
 
@@ -108,15 +114,21 @@ func (r ruleSet) choose(name tablename.Name) int {
 	return len(r.patterns) - 1
 }
 
-func (r ruleSet) unused() (texts []string) {
+func (r ruleSet) unused(all []plan.TableRule) (unused []UnusedRule) {
 	for i, patterns := range r.patterns {
 		for j, pattern := range patterns {
 			if !r.used[[2]int{i, j}] {
-				texts = append(texts, pattern.String())
+				unused = append(unused, UnusedRule{pattern.String(), restricts(all[i], all[len(all)-1])})
 			}
 		}
 	}
-	return texts
+	return unused
+}
+
+// restricts reports whether a rule may leave out columns or rows that the job's last rule exports.
+func restricts(rule, rest plan.TableRule) bool {
+	own, others := slices.Concat(rule.Columns, rule.Selected), slices.Concat(rest.Columns, rest.Selected)
+	return len(own) > 0 && !slices.Equal(own, others) || rule.Where != "" && rule.Where != rest.Where || rule.Select != "" && rule.Select != rest.Select
 }
 
 // planTable returns the plan of one table. total is the size of all.

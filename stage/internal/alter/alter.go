@@ -25,6 +25,8 @@ type Table struct {
 	// Add and Widen return the clause that gives a column exactly this type, or why there is none.
 	Add   func(to stage.ColumnChange) (string, error)
 	Widen func(column int, to stage.ColumnChange) (string, error)
+	// Relax, if set, returns the clause that drops a column's NOT NULL.
+	Relax func(column int) (string, error)
 }
 
 // Clauses returns one clause for each column that does not yet satisfy its changes.
@@ -34,6 +36,14 @@ func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err erro
 	var problems []string
 	native := map[int]columnar.Native{} // of the added columns
 	for _, change := range changes {
+		if change.Nullable {
+			if clause, err := t.relax(find(t.Columns, change.Name)); err != nil {
+				problems = append(problems, fmt.Sprintf("column %q cannot be made nullable (%v)", change.Name, err))
+			} else if clause != "" {
+				clauses = append(clauses, clause)
+			}
+			continue
+		}
 		i := find(columns, change.Name)
 		if i < 0 {
 			changed, native[len(columns)] = append(changed, len(columns)), change.Native
@@ -66,6 +76,17 @@ func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err erro
 		return nil, stage.Refuse(fmt.Errorf("table %s: %s", t.Name, strings.Join(problems, "; ")))
 	}
 	return clauses, nil
+}
+
+// relax returns the clause that makes a column nullable, or "" if it is, or does not exist.
+func (t Table) relax(column int) (string, error) {
+	switch {
+	case column < 0 || t.Columns[column].Nullable:
+		return "", nil
+	case t.Columns[column].Key || t.Relax == nil:
+		return "", errors.New("it identifies the rows")
+	}
+	return t.Relax(column)
 }
 
 func describe(c stage.ColumnChange) string {

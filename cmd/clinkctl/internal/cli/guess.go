@@ -25,6 +25,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // dialectSampleLines is the number of lines used to detect a CSV dialect.
@@ -99,9 +100,10 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 	if section["format"] == "lines" {
 		written = "lines"
 	}
-	written = cmp.Or(formatByName(a, fmt.Sprint(config.ValueAt(s.Values, "sinks.0.to"))), written)
-	if err := s.SetDefault("sinks.0.format", written); err != nil {
-		return err
+	if to = fmt.Sprint(config.ValueAt(s.Values, "sinks.0.to")); !takesRecords(env, to) {
+		if err := s.SetDefault("sinks.0.format", cmp.Or(formatByName(a, to), written)); err != nil {
+			return err
+		}
 	}
 	j, err := s.Decode(env)
 	if err != nil {
@@ -128,6 +130,14 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 		a.log.Warn("the job file omits the URL's password and may omit its options; to use the full URL, put it in a variable and set path: env:NAME")
 	}
 	return ui.WriteAll(a.streams.Out, renderGuessedJob(cmp.Or(from, "a command"), s.Values, guess))
+}
+
+// takesRecords reports whether a destination is a table or topic, and not files.
+func takesRecords(env job.Env, to string) bool {
+	scheme, _, _ := strings.Cut(to, "://")
+	return env.IsDatabase(to) || slices.ContainsFunc(env.Backends, func(b stage.Backend) bool {
+		return b.Capabilities != nil && scheme != to && (b.Scheme == scheme || slices.Contains(b.Aliases, scheme))
+	})
 }
 
 // guessed is what a sample of the source has shown.
@@ -231,7 +241,9 @@ func firstLines(ctx context.Context, a *app, env job.Env, values, source map[str
 		delete(source, k.Name)
 	}
 	to := fmt.Sprint(config.ValueAt(values, "sinks.0.to"))
-	if formatByName(a, to) != "" {
+	if takesRecords(env, to) {
+		to = "out/" // never written; a table would need its other settings
+	} else if formatByName(a, to) != "" {
 		to += ".d/" // never written; a file's extension would select another format
 	}
 	sink := map[string]any{"to": to}

@@ -88,3 +88,26 @@ func TestManyTablesDropped(t *testing.T) {
 	s.run(0, "--key", "3")
 	s.holds("a_x2Eb_x20c=[7] empty=[] orders=[1]")
 }
+
+func TestManyTablesByCursor(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, "sqlite")
+	flags := []string{"--incremental=cursor", "--cursor=id", "--lag=0s"}
+	s.run(0, flags...)
+	s.ExecShop(`insert into orders values (2, 'b')`)
+	s.LoseState()
+	s.run(0, flags...)
+	s.holds("a_x2Eb_x20c=[7] empty=[] orders=[1, 2]")
+}
+
+func TestManyTablesLoseNotNull(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, "sqlite")
+	s.ExecShop(`alter table orders add v text not null default 'x'`)
+	s.run(0, "--mode=replace", "--key=1")
+	s.ExecShop(`alter table orders drop v; alter table orders add v text`)
+	s.run(64, "--mode=replace", "--key=2").Says("ALTER COLUMN `v` DROP NOT NULL", "--on-schema-change evolve")
+	s.run(0, "--mode=replace", "--key=2", "--on-schema-change=evolve")
+	s.name = s.namespace + ".orders"
+	s.expect(`[f.required for f in t.schema().fields], t.scan().to_arrow()["v"].to_pylist()`, "[True, False, False] [None]")
+}

@@ -1,0 +1,82 @@
+package schema
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// relaxTables plans to drop the NOT NULL constraints that one of many tables has lost at the source, or
+// fails if the job may not. Those that only the destination ever had are left alone.
+func (r *resolution) relaxTables(ctx context.Context) error {
+	if len(r.Relaxed) > 0 && !r.Plan.Infer && !r.Plan.AddColumns { // nothing else has needed them
+		if err := r.describeTables(ctx); err != nil {
+			return err
+		}
+	}
+	for _, t := range r.tables {
+		if t.sink.Under == "" {
+			continue
+		}
+		if err := r.relaxTable(ctx, t); err != nil {
+			return outcome.DestinationFailure(t.sink.To, err)
+		}
+	}
+	return nil
+}
+
+func (r *resolution) relaxTable(ctx context.Context, t *table) error {
+	stale := r.staleNotNull(t)
+	statements, err := r.tryAlter(ctx, t, stale)
+	if err != nil || statements == nil {
+		return err
+	}
+	creates := t.sink.Reach["create_table"] == true
+	if creates && r.Plan.Evolve {
+		r.Changes = append(r.Changes, Change{Table: t.sink.To, Diff: Diff{Widened: stale}, DDL: statements, sink: t.sink, alter: changesOf(stale)})
+		return nil
+	}
+	text := fmt.Sprintf("the table requires a value in %s, but the source no longer does; have the table's owner run: %s;", outcome.Abbreviate(columnsOf(stale)), strings.Join(statements, "; "))
+	if creates {
+		text += acceptLine + "--on-schema-change evolve"
+	}
+	return stage.Refuse(errors.New(text))
+}
+
+// staleNotNull returns a table's NOT NULL columns, other than keys, that may now receive NULL.
+func (r *resolution) staleNotNull(t *table) (stale []Difference) {
+	names := slices.Concat(r.Relaxed, r.Plan.Resolved.Optional)
+	if len(names) == 0 {
+		return nil
+	}
+	output, err := r.Plan.Schema()
+	if err != nil {
+		return nil // an invalid select list is reported elsewhere
+	}
+	written := columnar.Numbers(output.Columns)
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		unchanged := r.Plan.ExportedName(name)
+		name = cmp.Or(unchanged, name)
+		at := findColumn(t.columns, name)
+		if at < 0 {
+			continue
+		}
+		c := t.columns[at]
+		hasValue := c.Default
+		if i, ok := written[name]; ok {
+			hasValue = unchanged == "" || output.Columns[i].Required
+		}
+		if !c.Nullable && !hasValue && !c.Key && !(t.sink.Upserts() && slices.Contains(t.sink.Records.PrimaryKey, name)) {
+			stale = append(stale, Difference{Column: c.Name, From: c.Declared + " NOT NULL", To: c.Declared, change: stage.ColumnChange{Name: c.Name, Nullable: true}})
+		}
+	}
+	return stale
+}

@@ -19,6 +19,9 @@ import (
 // ErrHeldBack is the stage.ErrRejected of a table that is incomplete because another rejected the run.
 var ErrHeldBack = fmt.Errorf("the table waits for another one, which has rejected the run%.0w", stage.ErrRejected)
 
+// errAwaitsLost is the stage.ErrRestage of such a table. Its own spool may be lost too.
+var errAwaitsLost = fmt.Errorf("the table waits for another one, whose spool is lost%.0w", stage.ErrRestage)
+
 // memberTable is an upserted table of a run with many.
 type memberTable struct {
 	Table
@@ -31,18 +34,32 @@ func (s *Settler) publishMembers(ctx context.Context, outstanding []runstate.Han
 	for _, h := range outstanding {
 		pending[h.Sink] = true
 	}
-	tables := slices.DeleteFunc(s.Tables(), func(t Table) bool { return !pending[t.Sink] })
+	complete := func(t Table) bool {
+		standing, err := t.Standing(ctx, s.state().Begun.Run)
+		return err == nil && standing.Complete
+	}
+	tables := slices.DeleteFunc(s.Tables(), func(t Table) bool {
+		return !pending[t.Sink] || features.Of(s.Sinks[t.Sink]).IsDropped() && complete(t)
+	})
 	failed = map[int]error{}
 	for root := range s.state().Begun.OwnSinks() {
 		sink, err := s.publishUnder(ctx, root, tables)
 		if err == nil {
 			continue
 		}
-		if errors.Is(err, stage.ErrRejected) { // so that a verdict on the whole run covers them
-			for _, t := range tables {
-				if standing, unknown := t.Standing(ctx, s.state().Begun.Run); unknown == nil && !standing.Complete {
-					failed[t.Sink] = ErrHeldBack
-				}
+		var waiting error // so that a verdict on the whole run covers the other tables
+		if errors.Is(err, stage.ErrRejected) {
+			waiting = ErrHeldBack
+		} else if errors.Is(err, stage.ErrRestage) {
+			waiting = errAwaitsLost
+		}
+		if waiting != nil {
+			incomplete := slices.DeleteFunc(tables, complete)
+			for _, t := range incomplete {
+				failed[t.Sink] = waiting
+			}
+			if failed[sink] == nil && len(incomplete) > 0 { // the order was refused
+				sink = incomplete[0].Sink
 			}
 		}
 		failed[sink] = err
@@ -64,6 +81,11 @@ func (s *Settler) publishUnder(ctx context.Context, root int, tables []Table) (s
 		return 0, nil
 	}
 	members, sinks := s.jointLoads(root)
+	for i, at := range slices.Backward(sinks) {
+		if _, needed := own[at]; !needed && features.Of(s.Sinks[at]).IsDropped() { // it must not hold up the others
+			members, sinks = slices.Delete(members, i, i+1), slices.Delete(sinks, i, i+1)
+		}
+	}
 	order, err := s.order(ctx, root, members, own[sink].Handles[0])
 	if err != nil {
 		return sink, err

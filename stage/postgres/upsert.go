@@ -45,6 +45,9 @@ func (s upsertSink) Claim(ctx context.Context, run, export runstate.Token, owner
 	}
 	t := s.table
 	return t.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+		if found, err := dbconn.Query(ctx, conn, "SELECT FROM pg_class WHERE oid = to_regclass($1)", t.name); err != nil || len(found) == 0 {
+			return err // a missing table rejects the rows
+		}
 		if err := t.awaitReplaces(ctx, conn); err != nil {
 			return fmt.Errorf("lock %s: %w%s", t.name, err, t.blockers(ctx))
 		}

@@ -109,8 +109,9 @@ type commit struct {
 
 func commitsOf(runs []runstore.Entry, exports []history.Export) (commits []commit) {
 	for _, r := range runs {
-		if s := r.View; !r.Open() && s.State.Decision == runstate.Commit && !s.State.Undone() {
-			commits = append(commits, commit{ownership.Recorded(r.Begun()), r.Begun().Again, r.LastRecord(), s.State.Ended.Outcome == runstate.Done && s.State.Final(), true})
+		if s := r.View; r.Err == nil && s.State.Decision == runstate.Commit && !s.State.Undone() {
+			complete := !r.Open() && s.State.Ended.Outcome == runstate.Done && s.State.Final()
+			commits = append(commits, commit{ownership.Recorded(r.Begun()), r.Begun().Again, r.LastRecord(), complete, true})
 		}
 	}
 	for _, x := range exports {

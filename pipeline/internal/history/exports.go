@@ -114,7 +114,9 @@ func (p *part) findState(ctx context.Context) (string, error) {
 		if deleted {
 			return StateDeleted, nil
 		} else if loss != "" {
-			return StateLost, nil
+			if by, err := s.ReloadedBy(ctx, run); by == "" {
+				return StateLost, err
+			}
 		}
 		return string(p.manifest.Outcome), err
 	}

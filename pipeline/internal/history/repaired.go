@@ -46,9 +46,14 @@ func supersedes(b *runstate.Begun, run runstate.Token) bool {
 // Moved reports whether the position was moved after a run, which settles what to do about its loss.
 func (s *Site) Moved(run runstate.Token) bool {
 	state := s.survey.Commits[run]
-	return state != nil && state.Begun.Position != nil && s.later(state.Begun, func(o *runstate.Begun) bool {
-		return o.Again == state.Begun.Again && s.survey.moves[o.Run]
-	})
+	if state == nil || state.Begun.Position == nil {
+		return false
+	}
+	b, home, table := state.Begun, s, ""
+	if i, _ := s.IndexIn(b); i >= len(b.OwnSinks()) && s.Root(run) != nil { // only the root has the moves
+		home, table = s.Root(run), b.Streams[b.Sinks[i].Stream-1].Table
+	}
+	return home.later(b, func(o *runstate.Begun) bool { return o.Again == b.Again && s.survey.moves[o.Run][table] })
 }
 
 // Continued reports whether later runs have exported or skipped all that an abandoned incremental
@@ -60,13 +65,20 @@ func (s *Site) Continued(link runstate.Token) bool {
 		s.later(state.Begun, func(o *runstate.Begun) bool { h := plan.HistoryOf(o); return h != nil && len(h.Partial) == 0 })
 }
 
-// isMove reports whether a run is a move of a position.
-func isMove(b *runstate.Begun) bool {
+// movedBy returns the tables whose positions a run has moved, and "" if it has moved any position.
+func movedBy(b *runstate.Begun) map[string]bool {
 	if b.Position == nil {
-		return false
+		return nil
 	}
 	h := plan.HistoryOf(b)
-	return h != nil && h.Moved
+	if h == nil || !h.Moved {
+		return nil
+	}
+	moved := map[string]bool{"": true}
+	for _, t := range h.Tables {
+		moved[t.Table] = t.Position != nil && t.Position.Run == b.Run
+	}
+	return moved
 }
 
 // Loss is LossAt for a run that has rows and a manifest at the site. If --overwrite has replaced the

@@ -56,12 +56,12 @@ func (v *Survey) indexCommits() {
 			v.Journaled[r.Run], v.Commits[r.Run] = r, r.View.State
 		}
 	}
-	v.moves, v.sequences, v.runsByName = map[runstate.Token]bool{}, map[string][]*runstate.Begun{}, map[string][]runstate.Token{}
+	v.moves, v.sequences, v.runsByName = map[runstate.Token]map[string]bool{}, map[string][]*runstate.Begun{}, map[string][]runstate.Token{}
 	for run, state := range v.Commits {
 		if key := state.Begun.MarkKey(); key != "" {
 			v.sequences[key] = append(v.sequences[key], state.Begun)
 		}
-		v.moves[run] = isMove(state.Begun)
+		v.moves[run] = movedBy(state.Begun)
 		for name := range v.sinksByName(state.Begun) {
 			v.runsByName[name] = append(v.runsByName[name], run)
 		}

@@ -41,6 +41,9 @@ type Site struct {
 
 	memberOf map[runstate.Token]membership
 	notes    memo[string, bool] // which of the notes about runs exist
+
+	findReloads sync.Once
+	reloads     Reloads
 }
 
 // manifestDir is an open directory of manifests.

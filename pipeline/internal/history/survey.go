@@ -59,7 +59,7 @@ type Survey struct {
 	byID         map[string][]*Site
 	manifestDirs sync.Map // a func() manifestDir by address
 	foreign      map[runstate.Token]bool
-	moves        map[runstate.Token]bool
+	moves        map[runstate.Token]map[string]bool
 	sequences    map[string][]*runstate.Begun // of Commits, by the key of their commit records
 	runsByName   map[string][]runstate.Token  // of Commits, by the IDs and addresses of their sinks
 	sets         map[rootOfRun]*Set

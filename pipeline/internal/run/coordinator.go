@@ -102,7 +102,10 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		if err := ar.resolve(ctx, settler, *opts.Resolve); err != nil {
 			return err
 		}
-		opts.Resolve = nil
+		if opts.Resolve = nil; ar.State().Ended != nil {
+			ar.dropReserve()
+			return nil
+		}
 	}
 
 	// Commit: publish the files, then the manifests, and clean up.
@@ -113,7 +116,7 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		err = ar.publishAll(ctx, settler, opts)
 	}
 	if err != nil {
-		return ar.suspendAfter(ctx, settler, err)
+		return ar.adviseDropped(err, ar.suspendAfter(ctx, settler, err))
 	}
 	ar.dropReserve()
 	return nil

@@ -48,6 +48,15 @@ func (v Verdict) Check(s *runstate.State) error {
 // resolve journals a verdict. A verdict on all files never discards one that is intact or can be
 // rebuilt safely, nor one whose destination is merely unreachable.
 func (ar *Active) resolve(ctx context.Context, settler *publish.Settler, v Verdict) error {
+	for { // some sinks are tried only once others are settled
+		before := len(ar.State().Resolved)
+		if err := ar.resolveStuck(ctx, settler, v); err != nil || v.Artifact != "" || len(ar.State().Resolved) == before {
+			return err
+		}
+	}
+}
+
+func (ar *Active) resolveStuck(ctx context.Context, settler *publish.Settler, v Verdict) error {
 	handles := ar.State().Outstanding()
 	if v.Artifact == "" {
 		err := ar.publishAll(ctx, settler, ResumeOptions{})
@@ -61,7 +70,7 @@ func (ar *Active) resolve(ctx context.Context, settler *publish.Settler, v Verdi
 				records := ar.Plan.Sinks[h.Sink].Records
 				replaces := records != nil && records.Replaces               // a newer commit can rule it out for good
 				joint := records != nil && ar.Plan.Sinks[h.Sink].Under != "" // a replay can be rejected
-				stuck := p.Fate == publish.Lost || (fences || replaces || joint) && errors.Is(p.Err, stage.ErrRejected)
+				stuck := p.Fate == publish.Lost || (fences || replaces || joint || ar.Sinks[h.Sink].IsDropped()) && errors.Is(p.Err, stage.ErrRejected)
 				return stuck && p.Handle.ID() == h.ID() && p.Handle.Attempt == h.Attempt
 			})
 		})

@@ -41,7 +41,7 @@ func (ar *Active) prepareTables(ctx context.Context, settler *publish.Settler, o
 		}
 	}
 	for _, t := range suspended {
-		if err := ar.continueAt(ctx, t, opts); err != nil {
+		if err := ar.continueAt(ctx, settler, t, opts); err != nil {
 			return err
 		}
 	}
@@ -50,7 +50,7 @@ func (ar *Active) prepareTables(ctx context.Context, settler *publish.Settler, o
 
 // continueAt claims a table for a suspended run. Only a command that is about this run applies it over
 // the rows of a newer one.
-func (ar *Active) continueAt(ctx context.Context, t publish.Table, opts ResumeOptions) error {
+func (ar *Active) continueAt(ctx context.Context, settler *publish.Settler, t publish.Table, opts ResumeOptions) error {
 	runner, to := ar.runner, ar.Plan.Sinks[t.Sink].To
 	if !ar.Plan.Sinks[t.Sink].Appends() {
 		err := ar.claimTable(ctx, t.Sink, ar.Export())
@@ -62,8 +62,7 @@ func (ar *Active) continueAt(ctx context.Context, t publish.Table, opts ResumeOp
 			}
 		}
 		if errors.Is(err, stage.ErrSuperseded) {
-			return outcome.Failf(outcome.NeedsIntervention, "", "run %s stopped at a rejected row and is %w to %s. To apply its remaining rows over the newer ones, run `%s`; to skip them, run `%s`",
-				ar.Export(), err, to, runner.Command("resume %s", ar.Export()), runner.Command("resolve %s --all --as lost --reason '...'", ar.Export()))
+			return ar.overtakenFailure(ctx, settler, to, err)
 		}
 		if err != nil {
 			return err

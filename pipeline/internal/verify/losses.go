@@ -33,6 +33,10 @@ func (v *verifier) findLosses(ctx context.Context, s *history.Site) (losses, err
 			continue
 		}
 		loss, deleted, err := s.Loss(ctx, run)
+		var reload runstate.Token
+		if err == nil && (loss != "" || len(m.Lost) > 0) {
+			reload, err = s.ReloadedBy(ctx, run)
+		}
 		switch export := cmp.Or(m.Export, run); {
 		case err != nil:
 			return nil, err
@@ -42,6 +46,10 @@ func (v *verifier) findLosses(ctx context.Context, s *history.Site) (losses, err
 		case loss != "" && s.Moved(run):
 			repaired[export] = true
 			v.noteMoved(s, export, loss)
+		case reload != "" && !repaired[export]:
+			repaired[export] = true
+			v.Replaced = append(v.Replaced, ReplacedExport{Run: export, Key: m.Key, To: s.At.To, By: reload})
+			v.note("%s lacked rows of earlier exports, but run %s has loaded the whole table since", s.At.To, reload)
 		}
 		found[run] = loss
 	}

@@ -106,6 +106,19 @@ func (v *verifier) takeTables(x *exportCheck, writers map[string]runstate.Token)
 	return x.Tables > 0 || x.site.SetOf(x.Run) != nil
 }
 
+// conclude sets the result of an export from the findings at its site.
+func (x *exportCheck) conclude(findings []Finding) {
+	failed := map[string]bool{}
+	for _, f := range findings {
+		if f.Run == x.Run {
+			failed[f.Table] = true
+		}
+	}
+	x.OK = len(failed) == 0
+	delete(failed, "")
+	x.FailedTables = min(len(failed), x.Tables)
+}
+
 // record adds a checked export to the result. The tables under one root share a line.
 func (v *verifier) record(x *exportCheck) {
 	at := exportAt{x.Run, x.To}
@@ -120,7 +133,7 @@ func (v *verifier) record(x *exportCheck) {
 	}
 	line.Checked = slices.DeleteFunc(line.Checked, func(kind string) bool { return x.Artifacts > 0 && !slices.Contains(x.Checked, kind) })
 	line.Tables, line.Artifacts, line.Rows, line.Bytes = line.Tables+x.Tables, line.Artifacts+x.Artifacts, line.Rows+x.Rows, line.Bytes+x.Bytes
-	line.OK = line.OK && x.OK
+	line.OK, line.FailedTables = line.OK && x.OK, line.FailedTables+x.FailedTables
 }
 
 // hasOwnDirectory reports whether the files in a site's directory should all be listed. The neighbours

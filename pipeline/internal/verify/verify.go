@@ -62,6 +62,8 @@ type VerifiedExport struct {
 	Bytes     int64          `json:"bytes"`
 	Checked   []string       `json:"checked"` // the kinds of evidence
 	OK        bool           `json:"ok"`
+
+	FailedTables int `json:"-"` // how many of Tables have a finding
 }
 
 // Finding is a difference between a destination and what was committed to it.
@@ -239,7 +241,7 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 		if err != nil {
 			v.fail(foundUnverifiable, x, "", "%v", err)
 		}
-		x.OK = !slices.ContainsFunc(v.Problems[earlier:], func(f Finding) bool { return f.Run == x.Run })
+		x.conclude(v.Problems[earlier:])
 		v.record(x)
 	}
 	return nil

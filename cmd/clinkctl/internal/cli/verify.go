@@ -70,8 +70,10 @@ func verificationText(v pipeline.Verification) string {
 		if x.OK {
 			result = "ok: " + strings.Join(x.Checked, ", ")
 		}
-		if x.Tables > 0 {
-			result += " (" + ui.Plural(int64(x.Tables), "table", "tables") + ")"
+		if tables := ui.Plural(int64(x.Tables), "table", "tables"); x.FailedTables > 0 {
+			result += fmt.Sprintf(" (%d of %s)", x.FailedTables, tables)
+		} else if x.OK && x.Tables > 0 {
+			result += " (" + tables + ")"
 		}
 		rows = append(rows, []string{string(x.Run), ui.FormatKey(x.Key, x.Again), fmt.Sprint(x.Rows), x.To, result})
 	}

@@ -1,0 +1,78 @@
+package history
+
+import (
+	"context"
+
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// Reload is a table that a run has loaded in full, so that it needs no rows of earlier runs.
+type Reload struct {
+	sink   string // its identity
+	source string // the table that it has all rows of; "" if it has no other rows either
+}
+
+// Reloads holds the latest run of each Reload.
+type Reloads map[Reload]runstate.Token
+
+// sourceOf identifies the database table that a plan reads, or returns "".
+func sourceOf(p plan.Plan) string {
+	if p.Source.Table == "" {
+		return ""
+	}
+	return p.Source.Path + "\x00" + p.Source.Table
+}
+
+// Add records the tables that a completed run of one source, or a view of one, has loaded in full.
+func (r Reloads) Add(b *runstate.Begun) {
+	p, _ := plan.Decode(b.Plan) // an unreadable plan has no sinks
+	whole := p.Incremental == nil && p.Where == "" && b.Chain == nil && sourceOf(p) != ""
+	for i, s := range p.Sinks[:min(len(p.Sinks), len(b.Sinks))] {
+		reload := Reload{sink: b.Sinks[i].Identity}
+		switch {
+		case s.ReplacesAll() || s.Upserts() && s.Records.DeleteMissing:
+		case s.Upserts() && whole:
+			reload.source = sourceOf(p)
+		default:
+			continue
+		}
+		r[reload] = max(r[reload], b.Run)
+	}
+}
+
+// After returns the latest run that makes up for all rows of a run or view at one of its sinks, or "".
+func (r Reloads) After(b *runstate.Begun, sink int) runstate.Token {
+	p, _ := plan.Decode(b.Plan) // an unreadable plan has no source
+	id := b.Sinks[sink].Identity
+	if latest := max(r[Reload{id, ""}], r[Reload{id, sourceOf(p)}]); latest > b.Run {
+		return latest
+	}
+	return ""
+}
+
+// ReloadedBy returns a run that has loaded the whole table after the given one and is not lost, or "".
+func (s *Site) ReloadedBy(ctx context.Context, run runstate.Token) (runstate.Token, error) {
+	state, i := s.Commit(run)
+	if state == nil || s.Records == nil || s.Data == nil {
+		return "", nil
+	}
+	s.findReloads.Do(func() {
+		s.reloads = Reloads{}
+		for run, m := range s.Manifests {
+			if len(m.Artifacts) > 0 && len(m.Lost) == 0 {
+				if state, _ := s.Commit(run); state != nil {
+					s.reloads.Add(state.Begun)
+				}
+			}
+		}
+	})
+	by := s.reloads.After(state.Begun, i)
+	if by == "" {
+		return "", nil
+	}
+	if loss, err := LossAt(ctx, s.Data, by); loss != "" || err != nil {
+		return "", err
+	}
+	return by, nil
+}

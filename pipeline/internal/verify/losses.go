@@ -49,7 +49,7 @@ func (v *verifier) findLosses(ctx context.Context, s *history.Site) (losses, err
 		case reload != "" && !repaired[export]:
 			repaired[export] = true
 			v.Replaced = append(v.Replaced, ReplacedExport{Run: export, Key: m.Key, To: s.At.To, By: reload})
-			v.note("%s lacked rows of earlier exports, but run %s has loaded the whole table since", s.At.To, reload)
+			v.note("exports that %s has lost were skipped where a later run has loaded the whole table", cmp.Or(s.Root(run), s).At.To)
 		}
 		found[run] = loss
 	}

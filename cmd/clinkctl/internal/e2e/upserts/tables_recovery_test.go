@@ -48,8 +48,10 @@ func TestMySQLTablesRecovery(t *testing.T)    { tablesRecoverySuite(t, mysql) }
 func tablesRecoverySuite(t *testing.T, server func(*testing.T) sqlServer) {
 	t.Parallel()
 	t.Run("Overtaken", func(t *testing.T) {
-		m := stopAtB(t, server, "mode: upsert", "")
-		m.exits(4, m.command("2", "mode: upsert", "")...).Says("next: clinkctl resolve")
+		const replaced = "{match: c, mode: replace}"
+		m := stopAtB(t, server, "mode: upsert", replaced)
+		m.source.sql("UPDATE c SET v = 'newer'")
+		m.exits(4, m.command("2", "mode: upsert", replaced)...).Says("next: clinkctl resolve")
 		m.sql("ALTER TABLE b DROP CONSTRAINT good")
 		m.next(m.exits(4, "status", "--check"), "resolve")
 		m.assertLetters()

@@ -21,7 +21,7 @@ func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
 	if err != nil {
 		return stage.Place{}, err
 	}
-	at = withTable(at, joinName(parts, true))
+	at = rootOf(at, parts)
 	at.Tables = template
 	return at, nil
 }
@@ -31,7 +31,7 @@ func (tableSets) Member(at stage.Place, template string, table stage.SourceTable
 	if err != nil {
 		return stage.Place{}, err
 	}
-	root := withTable(at, joinName(parts, true)).To
+	root := rootOf(at, parts).To
 	for i := range parts {
 		parts[i] = fill(parts[i], table.Schema, table.Name)
 		if err := checkName(parts[i]); err != nil {
@@ -143,6 +143,13 @@ func joinName(parts []string, template bool) string {
 func withTable(at stage.Place, table string) stage.Place {
 	at.URL, _ = upsert.CutTable(at.URL)
 	at.To = at.To[:strings.LastIndex(at.To, "=")+1] + url.QueryEscape(table)
+	return at
+}
+
+// rootOf returns the place of a template, whose variables stay readable.
+func rootOf(at stage.Place, parts []string) stage.Place {
+	at = withTable(at, joinName(parts, true))
+	at.To = strings.NewReplacer("%7Btable%7D", "{table}", "%7Bschema%7D", "{schema}").Replace(at.To)
 	return at
 }
 

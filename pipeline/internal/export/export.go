@@ -127,6 +127,9 @@ func (exporter *Exporter) runAll(ctx context.Context, spec plan.Plan, key string
 		r.Failed(req.policy.advise(exporter, req, r.Err()))
 	}
 	others, r, err = ranges.report(others, r, err)
+	if r != nil && r.Outcome == runstate.Done && !r.Already {
+		exporter.Runner.Reassess(ctx, others)
+	}
 	for _, run := range slices.Sorted(maps.Keys(tried)) {
 		if tried[run] != nil {
 			o := outcome.Result{Run: run, Job: spec.Name}

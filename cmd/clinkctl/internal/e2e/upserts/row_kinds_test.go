@@ -55,6 +55,7 @@ func TestPostgresValidatesOnlyTheKeyOfADelete(t *testing.T) {
 		{d.rejecting(csv), "20"},
 		{d.job("t", "id", csv, columns), "20"},
 		{d.job("t", "id", csv, "--where=region = 'eu'"), "3,20"},
+		{d.job("t", "id", csv, "--where=coalesce(region, '') = 'eu'"), "3,20"},
 		{d.job("t", "id", csv, "--select=id, CAST(v AS INT) AS v, __row_kind", "--type=v:string"), "20"},
 		{d.from("in.ndjson", d.rejecting(csv, columns, "--where=region = 'eu'")), "3,20"},
 		{d.from("in.parquet", d.job("t", "id", csv, "--set=source.columns=[{name: id, type: int32}, {name: v, type: int32, cast: exact}, {name: __row_kind, type: string}]")), "20"},

@@ -273,7 +273,7 @@ func TestWorkerRefusesSubmission(t *testing.T) {
 // A setting that a plan's JSON omits would silently have no effect on a cluster.
 func TestSubmissionCoversUnencodedSettings(t *testing.T) {
 	handled := []string{
-		"Origin", "Overwrite", "FailOnSourceChange", "URL", "URLEnv", // in storedSubmission
+		"Origin", "Overwrite", "FailOnSourceChange", "Former", "URL", "URLEnv", // in storedSubmission
 		"Amendment",            // position runs locally
 		"OtherSinks", "Strict", // set on local copies of a plan
 		"Vars", "Only", // set by the coordinator

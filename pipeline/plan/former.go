@@ -9,9 +9,9 @@ import (
 
 // Former describes a SQL job's query that runs in the pipeline, as earlier releases gave it to DuckDB.
 type Former struct {
-	Query  string
-	Input  Input
-	Origin string
+	Query  string `json:"query"`
+	Input  Input  `json:"input"`
+	Origin string `json:"origin"`
 }
 
 // AsMoved returns an earlier plan with the source and expressions of p if it ran the same query in DuckDB,

@@ -48,9 +48,10 @@ type Submission struct {
 // storedSubmission adds the fields that a plan's JSON omits.
 type storedSubmission struct {
 	Submission
-	Origin             string `json:"origin,omitempty"`
-	Overwrite          bool   `json:"overwrite,omitempty"`
-	FailOnSourceChange bool   `json:"fail_on_source_change,omitempty"`
+	Origin             string       `json:"origin,omitempty"`
+	Overwrite          bool         `json:"overwrite,omitempty"`
+	FailOnSourceChange bool         `json:"fail_on_source_change,omitempty"`
+	Former             *plan.Former `json:"former,omitempty"`
 	// Servers has an entry for the source and then one for each sink.
 	Servers []server `json:"servers"`
 }
@@ -63,7 +64,7 @@ func (node *Node) CheckSubmission(s Submission) error {
 
 func (node *Node) encodeSubmission(s Submission) (storedSubmission, error) {
 	p := s.Plan
-	stored := storedSubmission{Submission: s, Origin: p.Origin, Overwrite: p.Overwrite, FailOnSourceChange: p.FailOnSourceChange}
+	stored := storedSubmission{Submission: s, Origin: p.Origin, Overwrite: p.Overwrite, FailOnSourceChange: p.FailOnSourceChange, Former: p.Former}
 	_, err := node.clusterState()
 	unshared := p.CheckShared()
 	if err = errors.Join(err, unshared); unshared == nil {
@@ -121,7 +122,7 @@ func (node *Node) loadSubmission(id runstate.Token) (s Submission, err error) {
 	if len(stored.Servers) != 1+len(p.Sinks) {
 		return s, outcome.Failf(outcome.Usage, "", "submission %s is damaged; run the command again", id)
 	}
-	p.Origin, p.Overwrite, p.FailOnSourceChange = stored.Origin, stored.Overwrite, stored.FailOnSourceChange
+	p.Origin, p.Overwrite, p.FailOnSourceChange, p.Former = stored.Origin, stored.Overwrite, stored.FailOnSourceChange, stored.Former
 	for i, c := range connectionsOf(p, node.Catalog) {
 		if err := c.decode(stored.Servers[i], node.Getenv, node.Process.Host); err != nil {
 			return s, err

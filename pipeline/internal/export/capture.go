@@ -174,7 +174,15 @@ func (c captured) reserve(ctx context.Context, n *newRun) (*publish.Mark, error)
 
 // advise says how to get past a change that cannot be exported, which stays in the log.
 func (c captured) advise(exporter *Exporter, req Request, err error) error {
-	if outcome.CodeOf(err) != outcome.BadData || c.capture.request.From == nil {
+	if outcome.CodeOf(err) != outcome.BadData {
+		return err
+	}
+	if len(c.capture.request.Resync) > 0 {
+		return outcome.Failf(outcome.BadData, outcome.FailedResult(err).Next, "%w\nA copy cannot skip a value that the source still has. "+
+			"If the destination's column cannot be altered, rename that table, and repeat this command with --create-table to get a new one. "+
+			"If the value is only in another table's log, copy that table too", err)
+	}
+	if c.capture.request.From == nil {
 		return err
 	}
 	var widen string

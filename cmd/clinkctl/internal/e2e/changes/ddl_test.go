@@ -105,3 +105,12 @@ func TestTypeAdviceIsForOneTable(t *testing.T) {
 		t.Errorf("the lake has %q", rows)
 	}
 }
+
+func TestKeylessTableNamesItsRemedy(t *testing.T) {
+	j := newJob(t, "CREATE TABLE t (id int, n int); INSERT INTO t VALUES (1, 1), (2, 2)", toFiles)
+	j.run().Exits(64, "").Says("give it REPLICA IDENTITY FULL")
+	j.source.exec("ALTER TABLE t REPLICA IDENTITY FULL")
+	j.sync()
+	j.source.exec("UPDATE t SET n = 3 WHERE id = 1; DELETE FROM t WHERE id = 2")
+	j.sync()
+}

@@ -35,15 +35,27 @@ func (j *job) nights() {
 
 func TestToIceberg(t *testing.T) {
 	dir := t.TempDir()
-	j := newJob(t, ledger+"CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (1)",
+	j := newJob(t, ledger+"CREATE TABLE u (id int PRIMARY KEY); ALTER TABLE u REPLICA IDENTITY FULL; INSERT INTO u VALUES (1)",
 		`{to: "iceberg+sqlite://`+dir+`/catalog.db?warehouse=`+dir+`/warehouse", table: "shop.{table}", create_table: true}`)
+	catalog := map[string]string{"uri": "sqlite:///" + dir + "/catalog.db"}
 	j.readChanges = func(table string) string {
-		out, err := harness.PyIceberg(map[string]string{"uri": "sqlite:///" + dir + "/catalog.db"}, "shop."+table,
-			"import json\nfor r in t.scan().to_arrow().to_pylist(): print(json.dumps(r, default=str))")
+		out, err := harness.PyIceberg(catalog, "shop."+table,
+			"import json\nfloat_or_text = lambda v: float(v) if type(v).__name__ == 'Decimal' else str(v)\nfor r in t.scan().to_arrow().to_pylist(): print(json.dumps(r, default=float_or_text))")
 		must(t, err)
 		return out
 	}
 	j.nights()
+
+	// Iceberg cannot change the scale of a decimal.
+	j.source.exec("ALTER TABLE u ADD price numeric(8, 2)", "UPDATE u SET price = 1.25")
+	j.sync("--on-schema-change", "add")
+	j.source.exec("ALTER TABLE u ALTER price TYPE numeric(9, 3)", "UPDATE u SET price = 1.234")
+	resync := j.suggestion(j.run(), 4)
+	j.shell(resync).Exits(65, "").Says("rename that table")
+	_, err := harness.PyIceberg(catalog, "shop.u", `t.catalog.rename_table("shop.u", "shop.u_old")`)
+	must(t, err)
+	j.shell(resync + " --create-table").Exits(0, "")
+	j.assertEqual()
 }
 
 func TestToKafka(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"runtime"
+	"runtime/debug"
 
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -149,7 +149,9 @@ func (s *Settler) putMark(ctx context.Context) (stored json.RawMessage, manifest
 		}
 		m.Manifests = append(m.Manifests, string(text))
 	}
-	data, err := encodeMark(m, s.Journal.LinesReader())
+	journal := s.Journal.LinesReader()
+	makeRoom(journal.Size())
+	data, err := encodeMark(m, journal)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -157,9 +159,7 @@ func (s *Settler) putMark(ctx context.Context) (stored json.RawMessage, manifest
 	if err := q.home.PutNote(ctx, q.name(b.Slot), data); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, nil, fmt.Errorf("write the commit record: %w", err)
 	}
-	if size > largeMark {
-		runtime.GC() // so that the copy that is read back reuses the memory of data
-	}
+	makeRoom(journal.Size()) // data is garbage now
 	if stored, err = q.home.Note(ctx, q.name(b.Slot)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, fmt.Errorf("read the commit record: %w", err)
 	}
@@ -167,6 +167,13 @@ func (s *Settler) putMark(ctx context.Context) (stored json.RawMessage, manifest
 		return nil, nil, nil
 	}
 	return stored, m.Manifests, nil
+}
+
+// makeRoom returns free memory to the system before a large allocation, which seldom fits into it.
+func makeRoom(size int64) {
+	if size > largeMark {
+		debug.FreeOSMemory()
+	}
 }
 
 // copyMark copies the mark to the run's other single-file destinations. A copy decides nothing. It

@@ -45,7 +45,7 @@ func (s MySQLSource) Redacted() string { return s.address.redacted() }
 
 // Connector is like MySQL. Its sessions start in UTC.
 func (s MySQLSource) Connector() (driver.Connector, error) {
-	return mysqlConnector(s.address, Paced(new(net.Dialer).DialContext))
+	return mysqlConnector(s.address, Paced(new(net.Dialer).DialContext, ResultPause))
 }
 
 // MySQLSourceServer describes the URL of a source.

@@ -15,20 +15,28 @@ const (
 	pacedBuffer = 64 << 10
 	pacedAfter  = 1 << 20 // bytes of one response, so that small ones are never delayed
 	judgedAfter = 16 << 20
-	pause       = 2 * time.Millisecond
+)
+
+// How long a paced connection waits after a read that found little.
+const (
+	ResultPause = 2 * time.Millisecond
+	LogPause    = 20 * time.Millisecond // a log comes one change at a time, and much more slowly
 )
 
 // DialFunc opens a network connection.
 type DialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
 
 // Paced returns a DialFunc whose connections read a large response in large pieces.
-func Paced(dial DialFunc) DialFunc {
+func Paced(dial DialFunc, pause time.Duration) DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		p := &pacer{Conn: conn, pauses: network != "unix"} // whose buffer is too small
+		p := &pacer{Conn: conn}
+		if network != "unix" { // whose buffer is too small
+			p.pause = pause
+		}
 		return pacedConn{p, bufio.NewReaderSize(p, pacedBuffer)}, nil
 	}
 }
@@ -55,7 +63,7 @@ func (c pacedConn) Read(data []byte) (int, error) { return c.in.Read(data) }
 // pacer lets data accumulate after a read that found little.
 type pacer struct {
 	net.Conn
-	pauses bool
+	pause time.Duration
 
 	mu       sync.Mutex
 	response response
@@ -87,10 +95,10 @@ func (p *pacer) Write(data []byte) (int, error) {
 
 func (p *pacer) Read(data []byte) (int, error) {
 	p.mu.Lock()
-	from, waits := time.Now(), p.pauses && p.response.drained && p.response.bytes > pacedAfter
+	from, waits := time.Now(), p.response.drained && p.response.bytes > pacedAfter
 	p.mu.Unlock()
 	if waits {
-		time.Sleep(pause)
+		time.Sleep(p.pause)
 	}
 	n, err := p.Conn.Read(data)
 	p.mu.Lock()

@@ -214,7 +214,7 @@ func (r *replication) read(ctx context.Context, l *changeLog, d *decoding) error
 		return &changes.Diverged{Log: "the replication slot " + from.Slot + " has another consumer"}
 	}
 	defer context.AfterFunc(ctx, func() { _ = r.conn.Conn().Close() })()
-	in, monitor, confirmed := messagesOf(r.conn), stall.From(ctx), pglogrepl.LSN(0)
+	in, monitor, safe, confirmed := messagesOf(r.conn), stall.From(ctx), slot.confirmed(), pglogrepl.LSN(0)
 	for n := 0; !d.done; n++ {
 		data, ok := in.take('d')
 		if !ok {
@@ -227,7 +227,6 @@ func (r *replication) read(ctx context.Context, l *changeLog, d *decoding) error
 		if data[0] == logData {
 			err = d.message(data[headerBytes:])
 		}
-		safe := slot.confirmed()
 		if !d.unverified && !d.exact { // the previous run is done, since only a copy follows a partial one
 			safe = max(safe, from.retained())
 		}

@@ -68,7 +68,11 @@ const messagesKey = "messages"
 func dial(ctx context.Context, shared *pgconn.Config) (*pgconn.PgConn, error) {
 	var m *messages
 	cfg := shared.Copy()
-	cfg.DialFunc = dbconn.Paced(cfg.DialFunc)
+	pause := dbconn.ResultPause
+	if cfg.RuntimeParams["replication"] != "" {
+		pause = dbconn.LogPause
+	}
+	cfg.DialFunc = dbconn.Paced(cfg.DialFunc, pause)
 	cfg.BuildFrontend = func(r io.Reader, w io.Writer) *pgproto3.Frontend {
 		m = &messages{in: bufio.NewReaderSize(r, 256<<10)}
 		return pgproto3.NewFrontend(m, w)

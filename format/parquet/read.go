@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 
 	pqformat "github.com/parquet-go/parquet-go/format"
 
@@ -27,7 +28,8 @@ func (f *Format) OpenTable(r io.ReaderAt, size int64) (format.TableFile, error) 
 
 // source reads a file, and marks its errors, so that they are not taken for damage.
 type source struct {
-	r io.ReaderAt
+	r  io.ReaderAt
+	mu sync.Mutex // a store's reader may keep a position
 }
 
 // readError is an error of the file.
@@ -36,6 +38,8 @@ type readError struct{ error }
 func (e *readError) Unwrap() error { return e.error }
 
 func (s *source) ReadAt(p []byte, at int64) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	n, err := s.r.ReadAt(p, at)
 	if err != nil && err != io.EOF {
 		err = &readError{err}

@@ -71,8 +71,8 @@ func TestLargePagesOfMany(t *testing.T) {
 			if !strings.HasSuffix(fmt.Sprint(err), want) {
 				t.Errorf("%s of %d columns: %v, want %s", name, columns, err, want)
 			}
-			if r.room.held > 15*size {
-				t.Errorf("%s of %d columns take %d MiB", name, columns, r.room.held>>20)
+			if r.room.held.Load() > 15*size {
+				t.Errorf("%s of %d columns take %d MiB", name, columns, r.room.held.Load()>>20)
 			}
 			if err := r.Close(); err != nil {
 				t.Fatal(err)

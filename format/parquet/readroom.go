@@ -1,16 +1,20 @@
 package parquet
 
-import "fmt"
+import (
+	"fmt"
+	"sync/atomic"
+)
 
 // What a leaf holds is bounded: a page, a dictionary, and the values of a batch. A file of a few MiB can have many leaves, each with a
 // page of a GiB of zeros. So what all leaves hold together is bounded too.
 
-// maxHeld is how many bytes all leaves of a reader hold at most, but for a page and a dictionary.
+// maxHeld is how many bytes all leaves of a reader hold at most, but for a page and a dictionary per loader.
 const maxHeld = 8 << 30
 
 // room is what the leaves of a reader hold together.
 type room struct {
-	held, most int64 // bytes
+	held atomic.Int64 // bytes
+	most int64
 }
 
 // hold tells how much the stream holds now, and refuses what is too much for all.
@@ -19,9 +23,9 @@ func (s *stream) hold() error {
 	if s.dict != nil {
 		held += s.dict.held() + s.dict.refused.held()
 	}
-	s.room.held += held - s.held
+	all := s.room.held.Add(held - s.held)
 	s.held = held
-	if s.room.held > s.room.most {
+	if all > s.room.most {
 		return s.refuse(fmt.Sprintf("the pages and dictionaries of all columns need more than %d MiB", s.room.most>>20),
 			"rewrite the file with smaller pages and dictionaries, or declare fewer columns")
 	}

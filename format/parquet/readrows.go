@@ -27,9 +27,9 @@ type tableReader struct {
 	reject  func(format.Rejected) error
 	flawed  func(format.Rejected)
 	digest  func([]byte) string
-	columns []columnar.Column // as declared
-	sources []columnSource    // of each of them
-	codecs  codecs
+	columns []columnar.Column  // as declared
+	sources []columnSource     // of each of them
+	codecs  [maxLoaders]codecs // all but the first are only for loadFirstPages
 	room    room
 	row, to int64 // of the file: to be read next, and not to be reached
 	group   int   // that row is in
@@ -116,7 +116,7 @@ func (r *tableReader) makeStreams() {
 	window := min(windowBytes, max(minWindow, allWindows/max(1, count)))
 	for i, leaves := range nodes {
 		for _, n := range leaves {
-			s := newStream(n, r.file.r, &r.codecs, &r.room, window, r.columns[i].Cast == columnar.CastLossy, r.digest)
+			s := newStream(n, r.file.r, &r.codecs[0], &r.room, window, r.columns[i].Cast == columnar.CastLossy, r.digest)
 			r.sources[i].leaves = append(r.sources[i].leaves, s)
 		}
 	}
@@ -211,6 +211,11 @@ func (r *tableReader) Next(max int64, out *columnar.Batch) (passed int64, err er
 func (r *tableReader) next(most int64, out *columnar.Batch) (int64, error) {
 	if r.left == 0 {
 		if err := r.nextGroup(); err != nil {
+			return 0, err
+		}
+	}
+	if r.left == r.file.meta.RowGroups[r.group].NumRows {
+		if err := r.loadFirstPages(); err != nil {
 			return 0, err
 		}
 	}
@@ -337,6 +342,8 @@ func (r *tableReader) takeRefusals(c int, l *stream, rows int) {
 
 // Close ends the reading.
 func (r *tableReader) Close() error {
-	r.codecs.close()
+	for i := range r.codecs {
+		r.codecs[i].close()
+	}
 	return nil
 }

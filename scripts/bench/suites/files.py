@@ -41,7 +41,7 @@ def convert(
 
     for n in threads:
         tools: dict[str, Command] = {packages.label(peer): [packages.python, PEERS / "convert.py", peer, *arguments, str(n)] for peer in peers}
-        samples = b.compare({OURS: [*ours, f"--workers={n}"], **tools}, correct, rounds, warm_up=True)
+        samples = b.compare({OURS: ["env", f"GOMAXPROCS={n}", *ours, f"--workers={n}"], **tools}, correct, rounds, warm_up=True)
         peak = max(sample.peak for sample in samples[OURS])
         if table == "mixed" and peak > MEMORY_BOUND:
             raise Failure(f"clinkctl peaked at {peak / MIB:.0f} MiB; the bound is {MEMORY_BOUND // MIB} MiB")

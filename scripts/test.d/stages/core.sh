@@ -19,6 +19,7 @@ default:race() {
   gotest -race -short -skip 'EveryByte|PlainEncoding' ./publish ./runstate ./runstate/objects
   # The other tests repeat these code paths at each fault point; --long race runs them all.
   gotest -race -short -run 'Workers|EveryFormat|Two|Concurrent|Stalled|TakenOver|Stop|Progress|Wait' ./pipeline
+  gotest -race -run InParallel ./format/parquet
 }
 
 default:unit() { gotest ./pipeline/... ./publish ./runstate ./format/... ./columnar; }

@@ -54,7 +54,7 @@ func TestToIceberg(t *testing.T) {
 	j.shell(resync).Exits(65, "").Says("rename that table")
 	_, err := harness.PyIceberg(catalog, "shop.u", `t.catalog.rename_table("shop.u", "shop.u_old")`)
 	must(t, err)
-	j.shell(resync + " --create-table").Exits(0, "")
+	j.shell(resync+" --create-table").Exits(0, "")
 	j.assertEqual()
 }
 

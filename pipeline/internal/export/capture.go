@@ -177,17 +177,17 @@ func (c captured) advise(exporter *Exporter, req Request, err error) error {
 	if outcome.CodeOf(err) != outcome.BadData {
 		return err
 	}
-	if len(c.capture.request.Resync) > 0 {
-		return outcome.Failf(outcome.BadData, outcome.FailedResult(err).Next, "%w\nA copy cannot skip a value that the source still has. "+
-			"If the destination's column cannot be altered, rename that table, and repeat this command with --create-table to get a new one. "+
-			"If the value is only in another table's log, copy that table too", err)
-	}
-	if c.capture.request.From == nil {
-		return err
-	}
 	var widen string
 	if !req.Plan.Evolve {
 		widen = "If a column was widened at the source, add --on-schema-change evolve. "
+	}
+	if len(c.capture.request.Resync) > 0 {
+		return outcome.Failf(outcome.BadData, outcome.FailedResult(err).Next, "%w\nA copy cannot skip a value that the source still has. %s"+
+			"If the destination's column cannot be altered, rename that table, and repeat this command with --create-table to get a new one. "+
+			"If the value is only in another table's log, copy that table too", err, widen)
+	}
+	if c.capture.request.From == nil {
+		return err
 	}
 	return outcome.Failf(outcome.BadData, outcome.FailedResult(err).Next, "%w\nThe log keeps this change. %sIf the source or a destination cannot be made to fit it, "+
 		"pass it by copying its table again, along with those that refer to it, or all tables: `%s`", err, widen, exporter.resync())

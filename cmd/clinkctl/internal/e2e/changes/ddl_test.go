@@ -94,6 +94,10 @@ func TestWidenedColumnNamesItsRemedy(t *testing.T) {
 		t.Errorf("exit %d", r.Code)
 	}
 	j.sync("--on-schema-change", "evolve")
+
+	j.source.exec("ALTER TABLE t ALTER code TYPE varchar(20)", "INSERT INTO t VALUES (3, 'longer than nine')")
+	j.run("--resync", "t").Exits(65, "").Says("add --on-schema-change evolve")
+	j.sync("--resync", "t", "--on-schema-change", "evolve")
 }
 
 func TestTypeAdviceIsForOneTable(t *testing.T) {

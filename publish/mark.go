@@ -150,7 +150,6 @@ func (s *Settler) putMark(ctx context.Context) (stored json.RawMessage, manifest
 		m.Manifests = append(m.Manifests, string(text))
 	}
 	journal := s.Journal.LinesReader()
-	makeRoom(journal.Size())
 	data, err := encodeMark(m, journal)
 	if err != nil {
 		return nil, nil, err

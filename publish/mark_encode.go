@@ -23,16 +23,27 @@ func encodeMark(m Mark, journal *io.SectionReader) ([]byte, error) {
 	if err := escape(journal, func(piece []byte) { size += len(piece) }); err != nil {
 		return nil, err
 	}
+	makeRoom(int64(size))
 	data := append(make([]byte, 0, size), text[:at]...)
 	err = escape(journal, func(piece []byte) { data = append(data, piece...) })
 	return append(append(data, text[at:]...), '\n'), err
 }
 
-// escape passes all of text to emit, in pieces, as the content of a JSON string.
+// rawText is encoded as a JSON string, without being copied to a Go string first.
+type rawText []byte
+
+func (t *rawText) MarshalText() ([]byte, error) { return *t, nil }
+
+// escape passes all of text to emit, in pieces, as the content of a JSON string. It reuses its
+// buffers, because garbage at this point would raise the peak memory of a run with many files.
 func escape(text *io.SectionReader, emit func([]byte)) error {
 	r := bufio.NewReaderSize(io.NewSectionReader(text, 0, text.Size()), 64<<10)
+	var quoted bytes.Buffer
+	var piece rawText
+	encoder := json.NewEncoder(&quoted)
 	for {
-		piece, err := r.Peek(r.Size())
+		var err error
+		piece, err = r.Peek(r.Size())
 		last := errors.Is(err, io.EOF)
 		if err != nil && !last {
 			return fmt.Errorf("read the journal: %w", err)
@@ -43,8 +54,9 @@ func escape(text *io.SectionReader, emit func([]byte)) error {
 				break
 			}
 		}
-		quoted, _ := json.Marshal(string(piece)) // cannot fail
-		if emit(quoted[1 : len(quoted)-1]); last {
+		quoted.Reset()
+		_ = encoder.Encode(&piece) // cannot fail
+		if emit(quoted.Bytes()[1 : quoted.Len()-len("\"\n")]); last {
 			return nil
 		}
 		_, _ = r.Discard(len(piece)) // they are buffered

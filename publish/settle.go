@@ -376,6 +376,7 @@ func (s *Settler) decideAs(ctx context.Context, mark any, manifests []string) er
 	if err := s.copyMark(ctx, mark); err != nil { // matters only after a crash that also loses the state
 		s.Log.Warn("could not copy the commit record; after a crash, replace: ours may not recognize this run's file", "error", err)
 	}
+	makeRoom(s.Journal.LinesReader().Size()) // mark is garbage now
 	return s.decide(manifests)
 }
 

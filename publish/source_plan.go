@@ -14,6 +14,7 @@ type Reading struct {
 	SourceColumns   []runstate.Column `json:"source_columns,omitempty"`   // the input of a select list
 	AddedColumns    []string          `json:"added_columns,omitempty"`    // the job's first exports lacked them
 	DeferredColumns []string          `json:"deferred_columns,omitempty"` // had no values, and were left out
+	QueryResult     bool              `json:"query_result,omitempty"`     // the columns were inferred from a DuckDB query's result
 }
 
 // ReadingOf extracts the Reading from a run's plan. The plans of the first release, which had no
@@ -21,13 +22,18 @@ type Reading struct {
 func ReadingOf(b *runstate.Begun) (r Reading) {
 	var plan struct {
 		Revision int
+		Infer    bool
 		Select   string
 		Columns  []runstate.Column
 		Resolved struct{ Added, Deferred []string }
-		Source   struct{ Detected struct{ Off bool } }
+		Source   struct {
+			Connector string
+			Detected  struct{ Off bool }
+		}
 	}
 	r.Detect = json.Unmarshal(b.Plan, &plan) == nil && plan.Revision > 0 && !plan.Source.Detected.Off
 	r.AddedColumns, r.DeferredColumns = plan.Resolved.Added, plan.Resolved.Deferred
+	r.QueryResult = plan.Infer && plan.Source.Connector == "duckdb"
 	if plan.Select != "" {
 		r.SourceColumns = plan.Columns
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -15,10 +16,13 @@ type Former struct {
 }
 
 // AsMoved returns an earlier plan with the source and expressions of p if it ran the same query in DuckDB,
-// and otherwise unchanged.
+// however that was spelled, and otherwise unchanged.
 func (p Plan) AsMoved(then Plan) Plan {
+	if p.InDuckDB() && then.InDuckDB() && sameQuery(p.Source.Query, then.Source.Query) {
+		then.Source.Query = p.Source.Query
+	}
 	f := p.Former
-	if f == nil || then.Source.Connector != ConnectorDuckDB || then.Source.Query != f.Query || len(then.Inputs) != 1 || then.Where != "" {
+	if f == nil || !then.InDuckDB() || !sameQuery(then.Source.Query, f.Query) || len(then.Inputs) != 1 || then.Where != "" {
 		return then
 	}
 	for name, value := range then.Source.Params {
@@ -33,4 +37,10 @@ func (p Plan) AsMoved(then Plan) Plan {
 		then.Source, then.Columns, then.Where, then.Select, then.Inputs = p.Source, p.Columns, p.Where, p.Select, nil
 	}
 	return then
+}
+
+func sameQuery(a, b string) bool {
+	x, errX := sqlparse.ParseQuery(a)
+	y, errY := sqlparse.ParseQuery(b)
+	return a == b || errX == nil && errY == nil && x.Equal(y)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/widen"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -43,7 +42,7 @@ func (r *resolution) refuse(c *comparison) error {
 	for _, d := range d.Incompatible {
 		types = append(types, format.TypeFlag(d.Column, r.holdingBoth(d)))
 	}
-	if len(types) > 0 && r.Plan.Source.Connector == plan.ConnectorDuckDB {
+	if len(types) > 0 && r.Plan.InDuckDB() {
 		return outcome.Failf(outcome.Usage, "", "%s\n  declare the columns of the query's tables, or CAST its values to the earlier types", text)
 	}
 	if len(types) > 0 && !r.Plan.RejectsBadRows() && r.canSetAsideAll(d.Incompatible) {

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
@@ -62,7 +63,7 @@ func (r *resolution) checkDateComparisons(now []columnar.Column) error {
 
 func yearFirst(date string) bool { return len(digits.FindString(date)) == 4 }
 
-// findTraits records the traits of the inferred columns.
+// findTraits records the traits of the source's columns.
 func (r *resolution) findTraits(ctx context.Context) (err error) {
 	p := &r.Plan
 	var native map[string]columnar.Native
@@ -73,9 +74,16 @@ func (r *resolution) findTraits(ctx context.Context) (err error) {
 	}
 	p.Resolved.Traits = map[string]string{}
 	for _, c := range p.Columns {
-		switch trait := transform.TraitOf(native[c.Name]); {
-		case !p.Infers(c.Name) || slices.ContainsFunc(p.Types, named(c.Name)):
-		case trait != "" && c.Type == columnar.String.String():
+		trait := transform.TraitOf(native[cmp.Or(c.From, c.Name)])
+		if c.Type != columnar.String.String() || c.Value != "" {
+			trait = ""
+		}
+		switch {
+		case !p.Infer || !p.Infers(c.Name) || slices.ContainsFunc(p.Types, named(c.Name)):
+			if trait == transform.Padded {
+				p.Resolved.Traits[c.Name] = transform.DeclaredPadded
+			}
+		case trait != "":
 			p.Resolved.Traits[c.Name] = trait
 		case r.rules.text && strings.HasPrefix(c.Type, "decimal"):
 			p.Resolved.Traits[c.Name] = transform.SampledScale

@@ -113,6 +113,12 @@ func (r *resolution) comparablePlan(e runstore.Entry) (*plan.Plan, error) {
 	if was, err := r.evolution(then); err != nil || was.fixedSchema != r.rules.fixedSchema || len(then.Columns) == 0 {
 		return nil, nil
 	}
+	switch was, now := then.InDuckDB(), r.Plan.InDuckDB(); {
+	case was && !now && r.Plan.Select != "": // it does not describe the query's input
+		return nil, nil
+	case now && !was:
+		then.Columns, then.Types, then.Select = then.OutputColumns(), nil, ""
+	}
 	return &then, nil
 }
 
@@ -164,7 +170,9 @@ func (r *resolution) compareWithManifest(now []columnar.Column, x *history.Previ
 	}
 	m := x.Manifest
 	recorded := m.Columns
-	if m.SourceColumns != nil {
+	if m.QueryResult && !r.Plan.InDuckDB() && r.Plan.Select != "" {
+		return nil, nil
+	} else if m.SourceColumns != nil && (m.QueryResult || !r.Plan.InDuckDB()) {
 		recorded = m.SourceColumns
 	}
 	b := baseline{run: m.Run, added: m.AddedColumns, beyond: m.Rows+m.Rejected > r.Plan.SampleLimit()}

@@ -128,6 +128,9 @@ func (r *resolution) checkDeclared(ctx context.Context) (err error) {
 	if !p.Source.Traits().Files || p.Resolved.Optional != nil {
 		r.Source, err = r.Bind(ctx, *p, r.Source)
 	}
+	if err == nil && p.Transforms() {
+		err = r.findTraits(ctx)
+	}
 	return err
 }
 

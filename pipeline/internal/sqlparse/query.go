@@ -64,6 +64,32 @@ func (q Query) Names(name string) bool {
 	return slices.ContainsFunc(q.body(), func(t lexer.Token) bool { return !is(t, "String") && strings.EqualFold(unquote(t.Value), name) })
 }
 
+// Compares reports whether a column, which may be qualified, is an operand of a comparison.
+func (q Query) Compares(column string) bool {
+	operators := []string{"=", "==", "<>", "!=", "<", "<=", ">", ">=", "between"}
+	for i, t := range q.body() {
+		if is(t, "String") || !strings.EqualFold(unquote(t.Value), column) {
+			continue
+		}
+		before := max(i-1, 0)
+		if q.tokens[before].Value == "." {
+			before = max(i-3, 0)
+		}
+		if isAny(q.tokens[before], operators...) || isAny(q.tokens[i+1], append(operators, "in", "not")...) {
+			return true
+		}
+	}
+	return false
+}
+
+// MakesText reports whether the query may convert a value to text.
+func (q Query) MakesText() bool {
+	return slices.ContainsFunc(q.body(), func(t lexer.Token) bool { return isAny(t, "|", "varchar", "text", "string") }) ||
+		q.Calls(func(name string) bool {
+			return slices.Contains([]string{"concat", "concat_ws", "format", "string_agg"}, name)
+		})
+}
+
 // MayRead reports whether a name appears where a table can.
 func (q Query) MayRead(table string) bool {
 	for i, t := range q.body()[1:] {

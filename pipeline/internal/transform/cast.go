@@ -39,6 +39,8 @@ func castDiffers(from, to columnar.Type) bool {
 	switch {
 	case from.Kind.Nested(), from.Kind == columnar.Binary, to.Kind == columnar.Binary:
 		return true
+	case isFloat(from) && to.Kind == columnar.Decimal: // 1.005 is a tie only as text
+		return true
 	case to.Kind == columnar.String:
 		return !hasPlainText(from)
 	}

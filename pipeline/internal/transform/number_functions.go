@@ -52,6 +52,10 @@ func round(c *compiler, e *sqlparse.Expr, args []value) value {
 			return value{}
 		}
 	}
+	if t := v.Type; t.Kind == columnar.Decimal && digits > t.Scale && c.sampledScale(e.Args[0]) != "" { // the result must not depend on other rows
+		precision := min(t.Precision+digits-t.Scale, columnar.MaxPrecision)
+		v = c.convert(e, v, decimalType(precision, t.Scale+precision-t.Precision))
+	}
 	t := v.Type
 	switch {
 	case isFloat(t):

@@ -12,7 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 )
 
-// Trait is what the type of an inferred column does not say about its values.
+// Trait is what the type of a column does not say about its values.
 type Trait = string
 
 // The traits. They are stored in journals.
@@ -20,6 +20,9 @@ const (
 	Numeral      Trait = "numeral"       // text of a database's numbers, which no decimal type holds
 	Padded       Trait = "padded"        // text whose trailing spaces mean nothing
 	SampledScale Trait = "sampled_scale" // a decimal whose scale depends on the other rows of its text source
+	// DeclaredPadded is Padded, except that functions in a select list see the spaces, as they did in
+	// earlier releases. Their results may be keys.
+	DeclaredPadded Trait = "declared_padded"
 )
 
 var nativeTraits = regexp.MustCompile(`^(?:(numeric|decimal)|character\(|bpchar)`)
@@ -41,7 +44,7 @@ func textOrder(ordered bool, values ...value) func(x, y cell) int {
 	switch {
 	case has(Numeral), ordered && typeUnknown(values):
 		return compareNumerals
-	case has(Padded):
+	case has(Padded), has(DeclaredPadded):
 		return func(x, y cell) int {
 			return bytes.Compare(bytes.TrimRight(x.bytes(), " "), bytes.TrimRight(y.bytes(), " "))
 		}
@@ -91,7 +94,7 @@ func (c *compiler) asNumeral(e *sqlparse.Expr, v, other value) value {
 
 // unpadded removes the spaces that a Padded value has, as its database does for a function.
 func (c *compiler) unpadded(e *sqlparse.Expr, v value) value {
-	if v.trait != Padded {
+	if v.trait != Padded && (v.trait != DeclaredPadded || !c.inFilter) {
 		return v
 	}
 	return c.strict(e, v.Type, []value{v}, rowwise(func(r *row) { r.putPart(bytes.TrimRight(r.text(0), " ")) }))

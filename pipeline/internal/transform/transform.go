@@ -72,6 +72,7 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 		p.used[i] = true
 	}
 	if where != nil {
+		c.inFilter = true
 		p.filter = c.predicate(where)
 	}
 	p.Differences = c.differences

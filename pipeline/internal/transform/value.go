@@ -24,6 +24,7 @@ type compiler struct {
 	errs  []*sqlparse.Error
 	reads []int // the columns in the order of their uses
 
+	inFilter    bool
 	differences []*sqlparse.Error // see Program.Differences
 	warnings    []string
 }

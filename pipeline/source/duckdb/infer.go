@@ -27,17 +27,14 @@ func (t *table) infer() error {
 	} else if len(found) == 0 {
 		return stage.Refuse(errors.New("it is empty, so its columns cannot be inferred; declare them"))
 	}
-	var native map[string]columnar.Native
-	if db, ok := t.source.(interface {
-		NativeTypes(context.Context) (map[string]columnar.Native, error)
-	}); ok {
-		native, err = db.NativeTypes(t.ctx)
-	}
+	native, err := t.nativeTypes()
 	for i, c := range found {
 		switch trait := transform.TraitOf(native[c.Name]); {
 		case c.Sample != nil || c.Type.Kind == 0:
 			t.reviewSample(c)
-			c.Type = format.Room(c.Type, true)
+			if c.Type = format.Room(c.Type, true); c.Type.Kind == columnar.Decimal {
+				t.sampledScales = append(t.sampledScales, c.Name)
+			}
 		case c.Type.Kind != columnar.String:
 		case trait == transform.Padded:
 			t.padded = append(t.padded, i)
@@ -47,6 +44,43 @@ func (t *table) infer() error {
 		t.plan.Columns = append(t.plan.Columns, runstate.Column{Name: c.Name, Type: c.Type.String()})
 	}
 	return err
+}
+
+// nativeTypes returns the types that the columns have in their database, if the table is in one.
+func (t *table) nativeTypes() (map[string]columnar.Native, error) {
+	db, ok := t.source.(interface {
+		NativeTypes(context.Context) (map[string]columnar.Native, error)
+	})
+	if !ok {
+		return nil, nil
+	}
+	return db.NativeTypes(t.ctx)
+}
+
+// review returns warnings about the table's columns, and about how a query uses them.
+func (t *table) review(name, query string) (checks []stage.Check, err error) {
+	warn := func(detail, fix string) {
+		checks = append(checks, stage.Check{Name: "columns", Detail: "table " + name + ": " + detail, Fix: fix, Warning: true})
+	}
+	for _, w := range t.warnings {
+		warn(w, "to choose the types, declare its columns")
+	}
+	q, _ := sqlparse.ParseQuery(query) // it was validated with the job
+	for _, column := range t.sampledScales {
+		if q.MakesText() && q.Names(column) {
+			warn("column "+column+" has as many decimal places as were inferred, so its text can change between runs", "to fix them, declare the table's columns")
+		}
+	}
+	if t.plan.Infer {
+		return checks, nil
+	}
+	native, err := t.nativeTypes()
+	for _, c := range t.plan.Columns {
+		if transform.TraitOf(native[c.Name]) == transform.Padded && c.Type == columnar.String.String() && q.Compares(c.Name) {
+			warn("column "+c.Name+" is padded with spaces, which DuckDB compares", "write rtrim("+c.Name+")")
+		}
+	}
+	return checks, err
 }
 
 func (t *table) reviewSample(c columnar.Column) {

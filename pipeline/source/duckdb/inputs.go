@@ -68,9 +68,11 @@ func (s *snapshot) openInputs() (err error) {
 			return fmt.Errorf("table %s: %w", in.Name, err)
 		}
 		in.Columns = t.plan.Columns
-		for _, w := range t.warnings {
-			s.warnings = append(s.warnings, stage.Check{Name: "columns", Detail: "table " + in.Name + ": " + w, Fix: "to choose the types, declare its columns", Warning: true})
+		warnings, err := t.review(in.Name, s.plan.Source.Query)
+		if err != nil {
+			return fmt.Errorf("table %s: %w", in.Name, err)
 		}
+		s.warnings = append(s.warnings, warnings...)
 	}
 	if s.result, err = resultOf(s.plan); err != nil {
 		s.result = nil

@@ -28,6 +28,8 @@ type table struct {
 	warnings []string
 	guesses  []guess
 	padded   []int
+
+	sampledScales []string // the decimals among them, if the source is text
 }
 
 // findTable returns a table that the caller must open, and close.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -198,8 +199,12 @@ func (s *sink) Visible(ctx context.Context, run runstate.Token, folders string) 
 	if s.singleFile() {
 		return nil, nil
 	}
-	return s.dir.Visible(ctx, run, folders)
+	names, err := s.dir.Visible(ctx, run, folders)
+	return slices.DeleteFunc(names, temporary.MatchString), err
 }
+
+// temporary matches a namenode.StagedName without a prefix, which would pass for a published file.
+var temporary = regexp.MustCompile(`^[^./]+\.a\d+-[0-9a-f]+`)
 
 // singleFile is false for the root of many tables, whose File only gives it an identity.
 func (s *sink) singleFile() bool { return s.place.File != "" && s.place.Tables == "" }

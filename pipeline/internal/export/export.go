@@ -211,6 +211,9 @@ func (exporter *Exporter) finishExisting(ctx context.Context, req Request, tried
 			if o.Code != outcome.Done || o.Outcome == runstate.Done && !o.Already {
 				others = append(others, o)
 			}
+			if err := req.checkDoubt(o); err != nil {
+				return others, nil, err
+			}
 			if repeats {
 				return others, nil, outcome.Failf(outcome.Usage, "", "interrupted run %s exported the same source files to the same destination with a different job configuration; "+
 					"no new export was started, because it would duplicate their rows. To export them anyway, use --again %d", o.Run, req.Again+1)

@@ -54,23 +54,10 @@ func (n *positioner) firstPosition(ctx context.Context, own ownSequence, kind in
 	if len(earlier.sequences)+len(earlier.unknown) > 0 || earlier.startUsed || own.taken != nil || !kind.absorb(n, &position, earlier.complete) {
 		return position, n.refuseToStart(ctx, own, earlier)
 	}
-	if n.exportedBefore {
+	if len(n.lastInState) > 0 {
 		return position, n.startOver(ctx)
 	}
 	return position, nil
-}
-
-// startOver decides about a job whose commits only the state knows. A directory has lost its files
-// along with its records, but a receiver still has those that it has collected.
-func (n *positioner) startOver(ctx context.Context) error {
-	for _, s := range n.request.Plan.RowSinks() {
-		if b, err := n.exporter.Catalog.Backend(s.To); err == nil && b.Delivers {
-			return outcome.Failf(outcome.NeedsIntervention, "", "this job has exported before, but the commit records of %s hold no position for it. Nothing was delivered. "+
-				"Restore the job's settings and its records, or choose a position:%s", s.To, n.offers(ctx, nil))
-		}
-	}
-	n.exporter.Log.Warn("this job has exported before, but these destinations hold no position for it, so it starts over")
-	return nil
 }
 
 // continueEarlier takes over the position of the one sequence that is provably the job's, if any.

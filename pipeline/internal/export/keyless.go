@@ -54,17 +54,23 @@ func (keyless) plan(context.Context, *newRun) (*publish.Mark, error) { return ni
 
 func (keyless) reserve(context.Context, *newRun) (*publish.Mark, error) { return nil, nil }
 
-// confirm counts a run only while some destination still has its output.
+// confirm counts a run only while some destination, or its receiver, may still have its output.
 func (keyless) confirm(ctx context.Context, exporter *Exporter, req Request, r *outcome.Result, readOnly bool) (bool, error) {
 	b := r.State().Begun
 	published, missing, err := exporter.Sinks.StillPublished(ctx, b, !readOnly)
-	if errors.Is(err, stage.ErrElsewhere) && !readOnly {
+	delivers := exporter.receiver(req.Plan) >= 0
+	if errors.Is(err, stage.ErrElsewhere) && delivers {
+		err = nil
+	} else if errors.Is(err, stage.ErrElsewhere) && !readOnly {
 		return false, outcome.Failf(outcome.Unavailable, "", "cannot determine whether the output of run %s still exists: %w; if the destination was replaced on purpose, use --again %d", b.Run, err, req.Again+1)
 	}
 	if err != nil {
 		return false, outcome.Fail(outcome.Unavailable, "", err)
 	}
-	if published && len(missing) > 0 {
+	if !published && delivers {
+		published = true
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the manifest of this export is gone, but the receiver may have its files, so it was not repeated; --again %d delivers it again", req.Again+1))
+	} else if published && len(missing) > 0 {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("this export is no longer in %s but is still in the other destinations, so it was not repeated; --again %d exports it to all of them again",
 			outcome.Abbreviate(missing), req.Again+1))
 	}

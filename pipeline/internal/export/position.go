@@ -21,10 +21,10 @@ import (
 type positioner struct {
 	*newRun
 	listing
-	exportedBefore bool // the state has a commit in one of the job's sequences
-	repositioned   bool // the position must be committed even without new data
-	partial        bool // the previous commit has lost staged data
-	inherits       bool // a destination has commits of the source from before the job starts again
+	lastInState  map[string]*runstate.Begun // the state's latest commit in each of the job's sequences
+	repositioned bool                       // the position must be committed even without new data
+	partial      bool                       // the previous commit has lost staged data
+	inherits     bool                       // a destination has commits of the source from before the job starts again
 }
 
 // ownSequence is the sequence in which an incremental request commits.
@@ -69,9 +69,12 @@ func (n *positioner) readSequence(ctx context.Context, key publish.Key) (q ownSe
 	if err != nil {
 		return q, err
 	}
+	if n.lastInState == nil {
+		n.lastInState = map[string]*runstate.Begun{}
+	}
 	for _, r := range runs {
 		if b := r.Begun(); b != nil && b.Sequence == key.Name && r.View.State.Decision == runstate.Commit && !r.View.State.Retracted() {
-			key.Hint, n.exportedBefore = b.Slot, true
+			key.Hint, n.lastInState[key.Name] = b.Slot, b
 		}
 	}
 	if q.Key = key; n.readOnly {
@@ -102,7 +105,7 @@ func (n *positioner) position(ctx context.Context, own ownSequence, kind increme
 		return position, nil, err
 	}
 	last := own.Mark.State()
-	if err := n.compareSettings(last.Begun); err != nil {
+	if err := cmp.Or(n.checkDeliveries(last.Begun), n.compareSettings(last.Begun)); err != nil {
 		return history.Position{}, nil, err
 	}
 	unfinished, err := n.finishLast(ctx, own.Key, own.Mark)

@@ -2,6 +2,7 @@ package outcome
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -22,6 +23,8 @@ func RedoHint(b *runstate.Begun) string {
 	case records && b.Position == nil && (b.Key == "" || !p.OnlyScopedTables()):
 	case b.Key != "" && b.Chain != nil:
 		return "to replace it with a complete export, use --overwrite without per-checkpoint commits"
+	case b.Key != "" && slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool { return s.Place().File != "" && s.Tables == "" }):
+		return fmt.Sprintf("use --overwrite to replace it with a complete export, or --again %d where a file cannot be replaced, as on SFTP", b.Again+1)
 	case b.Key != "":
 		return "use --overwrite to replace it with a complete export"
 	case b.Position != nil && b.Position.Cursor == "" && !records:

@@ -38,7 +38,7 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 	case !hasMode(*backend, mode):
 		advice := strings.Join(backend.Modes(), " or ")
 		if hasMode(*backend, "replace") {
-			advice += ", or reload the partitions that have changed with --mode replace --replace-where"
+			advice += ", or reload the partitions that have changed with --mode replace --replace-where and a condition on their columns"
 		}
 		s.problem("mode", "the %s backend does not support upsert; use %s", backend.Name, advice)
 		maps.DeleteFunc(options, func(name string, _ any) bool { return name == "mode" || slices.Contains(upsertKeys, name) })

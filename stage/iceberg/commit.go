@@ -195,7 +195,7 @@ func (c *commit) addSnapshot(ctx context.Context, t *table.Table, tx *table.Tran
 		properties[receipt], properties[lastReplaceProperty] = replaceReceipt{Removed: new(r.rows())}.String(), string(c.run)
 	}
 	if rows > 0 {
-		properties[lastCommitProperty] = lastCommit(c.run, t.Metadata())
+		properties[lastCommitProperty] = withCommit(c.run, t.Metadata())
 	}
 	// With nothing to remove this is an append. The receipt makes a scan for duplicates unnecessary.
 	if err := tx.ReplaceFiles(ctx, r.data, added, r.deletes, summary, table.WithoutDuplicateCheck(), table.WithoutAutoNameMapping()); err != nil {

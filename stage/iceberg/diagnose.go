@@ -76,7 +76,7 @@ func (c *client) diagnoseStorage(ctx context.Context, d *stage.Diagnosis, m tabl
 	if err == nil && m.Properties()[notesProperty] == notes {
 		_, err = c.storage.directory(ctx, notes, false)
 	}
-	if !d.Try("commit records", err, "correct iceberg.metadata_to or the table's location, or restore the directory") {
+	if !d.Try("commit records", err, "check the storage's credentials, iceberg.metadata_to and the table's location; restore the directory if it is missing") {
 		return
 	}
 	check := func(name, location string) stage.Limits { return c.rehearse(ctx, d, name, location, random) }
@@ -109,7 +109,7 @@ func (c *client) rehearse(ctx context.Context, d *stage.Diagnosis, name, locatio
 		if err == nil {
 			err = c.probe(ctx, run, location)
 		}
-		d.Try(name+": vended credentials", err, "let the catalog's credentials read, write, list and delete in the table's location")
+		d.Try(name+": vended credentials", err, "let the catalog's credentials read, write and list the table's location and, on GCS and Azure, delete there")
 		return stage.Limits{}
 	}
 	rehearse.Files(ctx, &files, backend, at, random)

@@ -50,7 +50,7 @@ func (c *client) notesDir(m table.Metadata) (string, error) {
 		return "", stage.Refuse(fmt.Errorf("location %s has spaces or special characters, which are not supported; for a new table, set iceberg.location to a plain ASCII path", location))
 	}
 	if resolved[0] != resolved[1] {
-		return "", stage.Refuse(fmt.Errorf("table %s already keeps its commit records in %s; remove iceberg.metadata_to", c.table, recorded))
+		return "", stage.Refuse(fmt.Errorf("table %s already keeps its commit records in %s; set iceberg.metadata_to to that or, without vended credentials, remove it", c.table, recorded))
 	}
 	if strings.HasPrefix(resolved[0], resolved[2]) {
 		return "", stage.Refuse(fmt.Errorf("%s is inside table %s, where orphan cleanup would delete the commit records; set iceberg.metadata_to to a directory outside it", base, c.table))

@@ -15,6 +15,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -202,8 +203,8 @@ func (c *commit) snapshotsSince(ctx context.Context, t *table.Table, b base, fil
 }
 
 func (c *commit) tooLate(reason string) error {
-	return fmt.Errorf("%w: replacing table %s could undo a newer commit: %s; close this run with `clinkctl resolve %s --all --as lost --reason ...` and start a new one",
-		stage.ErrRejected, c.table, reason, c.run)
+	return fmt.Errorf("%w: replacing table %s could undo a newer commit: %s; resolve this run as lost, and start a new one",
+		features.ErrTooLate, c.table, reason)
 }
 
 // eachEntry visits the live files of the table's current snapshot.

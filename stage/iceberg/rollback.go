@@ -13,12 +13,21 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// lastCommitProperty holds the ID of the last run that added rows, and the table's sequence number
-// just before. A rollback does not restore properties, so it outlives the run's snapshot.
-const lastCommitProperty = "clinkctl.last-commit"
+// lastCommitProperty lists the last runs that added rows, newest first, each with the table's sequence
+// number just before. A rollback does not restore properties, so it outlives the runs' snapshots.
+const (
+	lastCommitProperty = "clinkctl.last-commit"
+	listedCommits      = 20
+)
 
-func lastCommit(run runstate.Token, before table.Metadata) string {
-	return fmt.Sprint(run, " ", before.LastSequenceNumber())
+func lastCommits(m table.Metadata) []string {
+	return strings.FieldsFunc(m.Properties()[lastCommitProperty], func(r rune) bool { return r == ',' })
+}
+
+// withCommit returns the property's value once a run has committed.
+func withCommit(run runstate.Token, before table.Metadata) string {
+	all := append([]string{fmt.Sprint(run, " ", before.LastSequenceNumber())}, lastCommits(before)...)
+	return strings.Join(all[:min(len(all), listedCommits)], ",")
 }
 
 // RolledBack implements stage.Revertible for the table as it was opened.
@@ -28,8 +37,9 @@ func lastCommit(run runstate.Token, before table.Metadata) string {
 func (s *sink) RolledBack(_ context.Context, run runstate.Token) (bool, error) {
 	m := s.opened
 	sequence := int64(-1) // no snapshot up to this number descends from the run's
-	if number, ok := strings.CutPrefix(m.Properties()[lastCommitProperty], string(run)+" "); ok {
-		if n, err := strconv.ParseInt(number, 10, 64); err == nil {
+	for _, commit := range lastCommits(m) {
+		number, ok := strings.CutPrefix(commit, string(run)+" ")
+		if n, err := strconv.ParseInt(number, 10, 64); ok && err == nil {
 			sequence = n
 		}
 	}

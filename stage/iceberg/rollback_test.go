@@ -31,7 +31,8 @@ func TestRolledBack(t *testing.T) {
 		{"append append back:1 foreign pick:2 expire:2", "[]"},
 		{"append replace back:1", "[2]"},
 		{"append append back:1 expire:2", "[2]"},
-		{"append append append back:1 foreign expire:2 expire:3", "[3]"},
+		{"append append append back:1 foreign expire:2 expire:3", "[2 3]"},
+		{"append append append back:1 expire:2 expire:3 append", "[2 3]"},
 		{"append append empty back:1 expire:2", "[2]"},
 	} {
 		t.Run(c.steps, func(t *testing.T) {

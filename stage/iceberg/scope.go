@@ -147,7 +147,7 @@ func (s settings) checkScope(m table.Metadata) error {
 		if actual == "" {
 			actual = "none"
 		}
-		return fmt.Errorf("replace_where must cover whole partitions, but the partitioning (%s) lacks %s; add it to the table's partitioning, or for a new table to partition_by", actual, term)
+		return fmt.Errorf("replace_where must cover whole partitions, but the partitioning (%s) lacks %s; add it to the table's partitioning and rewrite the existing files, or for a new table to partition_by", actual, term)
 	}
 	return err
 }

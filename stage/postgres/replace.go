@@ -13,6 +13,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -113,10 +114,10 @@ func (l *load) checkLaterCommits(ctx context.Context) error {
 			return nil
 		case replaces && l.filter.overlaps(other):
 			err = fmt.Errorf("%w: run %s has replaced the rows of %s where %s since this replace was interrupted, and that would be undone; resolve this run as lost",
-				stage.ErrRejected, row[0], l.name, other)
+				features.ErrTooLate, row[0], l.name, other)
 		case !replaces && l.payload.Scope == "":
 			err = fmt.Errorf("%w: run %s has appended to %s since this replace was interrupted, and its rows would be deleted; resolve this run as lost",
-				stage.ErrRejected, row[0], l.name)
+				features.ErrTooLate, row[0], l.name)
 		}
 	}
 	return err

@@ -116,7 +116,7 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		err = ar.publishAll(ctx, settler, opts)
 	}
 	if err != nil {
-		return ar.adviseDropped(err, ar.suspendAfter(ctx, settler, err))
+		return ar.adviseSkipping(err, ar.suspendAfter(ctx, settler, err))
 	}
 	ar.dropReserve()
 	return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/publish"
@@ -75,8 +76,8 @@ func viewsOf(s *runstate.State) []*runstate.State {
 	return s.ByStream()
 }
 
-// adviseDropped returns the failure that err has led to, with other advice if a missing table is the cause.
-func (ar *Active) adviseDropped(err, failure error) error {
+// adviseSkipping returns the failure that err has led to, with other advice if resuming cannot succeed.
+func (ar *Active) adviseSkipping(err, failure error) error {
 	u, ok := errors.AsType[*publish.Unfinished](err)
 	if !ok || ar.State().Ended != nil {
 		return failure
@@ -89,6 +90,9 @@ func (ar *Active) adviseDropped(err, failure error) error {
 			}
 			return outcome.Failf(outcome.NeedsIntervention, ar.skipCommand(), "%s %s, so run %s cannot finish. Skip %s with `%s`, or restore the table and run `%s`%.0w",
 				ar.Plan.Sinks[sink].To, history.Dropped, ar.Export(), rest, ar.skipCommand(), ar.runner.Command("resume %s", ar.Export()), failure)
+		}
+		if errors.Is(p.Err, features.ErrTooLate) {
+			return outcome.Failf(outcome.NeedsIntervention, ar.skipCommand(), "%w", failure)
 		}
 	}
 	return failure

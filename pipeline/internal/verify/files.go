@@ -218,6 +218,7 @@ func (v *verifier) readArtifact(ctx context.Context, locate locateFunc, name str
 func (v *verifier) judge(x *exportCheck, a publish.ManifestArtifact, c artifactContent, counted bool) {
 	switch {
 	case errors.Is(c.err, stage.ErrUnverifiable) && !v.Deep:
+		x.Checked = slices.DeleteFunc(x.Checked, func(check string) bool { return check == "sizes" })
 		v.note("%s no longer refers to some exported files, so only their commit was checked", x.To)
 	case errors.Is(c.err, fs.ErrNotExist):
 		v.fail(foundMissing, x, a.Final(), "the file with %s does not exist", outcome.Count(a.Rows, "row", "rows"))

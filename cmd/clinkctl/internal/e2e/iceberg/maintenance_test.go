@@ -5,6 +5,7 @@ package iceberg
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -36,6 +37,9 @@ func TestDoctorVerifyAndGC(t *testing.T) {
 		f.python("t.delete()")
 		f.call(0, "verify", job)
 		f.call(4, "verify", job, "--deep").Prints("unverifiable")
+		if out := f.call(0, "verify", job).Out; strings.Contains(out, "sizes") {
+			t.Errorf("verify claims to have checked the sizes of files that are gone:\n%s", out)
+		}
 		f.run(0, f.other(7, "--mode", "replace")...)
 		f.call(0, "verify", job, "--deep").Prints("a later replace has removed")
 	})

@@ -133,7 +133,7 @@ func TestOldReplace(t *testing.T) {
 			f.interrupt("--mode", "replace")
 			c.meanwhile(f)
 			if r := f.call(c.code, "resume", f.Token()); c.code != 0 {
-				r.Says("newer commit")
+				r.Says("newer commit", "next: clinkctl resolve "+f.Token()+" --all --as lost --reason")
 				f.call(0, "resolve", f.Token(), "--all", "--as", "lost", "--reason", "outdated")
 			}
 			f.expect(ids, c.want)

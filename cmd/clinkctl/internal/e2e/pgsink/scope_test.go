@@ -193,6 +193,7 @@ func TestReleaseAndScopes(t *testing.T) {
 				d.exits(4, "resume", "--state", d.Path("whole")).Says("its rows would be deleted")
 				d.exits(0, d.dayArgs("b", "30,2026-01-03")...)
 			})
+			d.exits(4, "resume", "--state", d.Path("whole")).Says("next: clinkctl resolve ", "--all --as lost")
 			d.assertIDs("2 3 10 30")
 		})
 	})

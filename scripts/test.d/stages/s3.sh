@@ -12,7 +12,7 @@ s3_conformance() {
   integration -run '^TestServer' "${@:2}" ./stage/s3 $s3_e2e
 }
 
-conda:minio() { s3_conformance minio; }
+long:minio() { s3_conformance minio; }
 long:seaweedfs() { s3_conformance seaweedfs; }
 
 # Ceph ignores If-Match on a completion, so replace: ours is rejected there.

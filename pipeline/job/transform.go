@@ -108,7 +108,7 @@ func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse
 	}
 	needed := slices.DeleteFunc(slices.Clone(p.Columns), func(c runstate.Column) bool { return !used[c.Name] && !c.Required })
 	header, err := decode.Bool(p.Source.Options["header"])
-	fixed := keepAll || err == nil && !header || p.Source.Options["extra"] == "fail" || p.Source.Connector == plan.ConnectorDuckDB ||
+	fixed := keepAll || err == nil && !header || p.Source.Options["extra"] == "fail" || p.InDuckDB() ||
 		!slices.ContainsFunc(needed, func(c runstate.Column) bool { return c.Value == "" })
 	if !fixed {
 		p.Columns = needed

@@ -89,7 +89,7 @@ func (p Plan) Warnings() []string {
 // SameDay reports whether two runs have the same values of the {date} variables that choose the plan's rows.
 func (p Plan) SameDay(a, b runstate.Token) bool {
 	text := p.Where
-	if p.Source.Connector == ConnectorDuckDB {
+	if p.InDuckDB() {
 		text += " " + p.Source.Query
 	}
 	return !slices.ContainsFunc(sqlparse.Variables(text), func(name string) bool { return name != VarRun && RunVariable(name, a) != RunVariable(name, b) })

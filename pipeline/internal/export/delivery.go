@@ -46,11 +46,21 @@ func (n *positioner) checkDeliveries(last *runstate.Begun) error {
 		p.RowSinks()[i].To, known.Export(), n.offerToSkip(), last.Export(), n.exporter.amend("--move-to", string(last.Export())))
 }
 
+// offerToSkip suggests a move past the deliveries that only the state knows, if one value describes them.
 func (n *positioner) offerToSkip() string {
-	if n.request.Plan.CapturesChanges() {
+	if cursorOf(n.request.Plan) == "" {
+		return fmt.Sprintf("\n  to skip all files that the source has now, delivered or not: `%s`", n.exporter.amend("--move-to", plan.StartNow))
+	}
+	var last *runstate.Begun
+	for _, b := range n.lastInState {
+		if last == nil || b.Run > last.Run {
+			last = b
+		}
+	}
+	if c := n.request.Plan.Source.Cursor; c == nil || last.Position.Cursor != c.Column || last.Position.High == "" {
 		return ""
 	}
-	return fmt.Sprintf("\n  to skip all that the source has now, delivered or not: `%s`", n.exporter.amend("--move-to", plan.StartNow))
+	return fmt.Sprintf("\n  to continue after the last delivery that the state knows: `%s`", n.exporter.amend("--move-to", last.Position.High))
 }
 
 // checkDoubt fails if the request would repeat another run, whose delivery is in doubt.

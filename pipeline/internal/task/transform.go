@@ -53,7 +53,7 @@ func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 			d.changes, err = newChangelog(p)
 		}
 		if d.checks && p.Pairs() {
-			d.pairs = &pairs{unordered: p.Source.Connector == plan.ConnectorDuckDB}
+			d.pairs = &pairs{unordered: p.InDuckDB()}
 		}
 	}
 	if err == nil && d.reader != reader {

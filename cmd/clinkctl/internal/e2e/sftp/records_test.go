@@ -3,6 +3,8 @@
 package sftp_test
 
 import (
+	"database/sql"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -56,6 +58,26 @@ func TestLostRecordsCanBeSkipped(t *testing.T) {
 	p.call("position", p.job, "--move-to", "now", "--yes").Exits(0, "")
 	p.call("run", p.job).Exits(0, "")
 	p.assertRows(1)
+}
+
+func TestCursorContinuesFromTheState(t *testing.T) {
+	t.Parallel()
+	p := newPartner(t, "INBOX", "", true)
+	db, err := sql.Open("sqlite", p.Path("shop.db"))
+	must(t, err)
+	defer db.Close()
+	p.WriteFile("job.yaml", fmt.Sprintf("name: orders\nsource: {path: %q, table: t}\nincremental: cursor\ncursor: id\nlag: 0s\nsinks: [{to: %q, format: csv, %s}]\n",
+		"sqlite://"+p.Path("shop.db"), p.URL+"/", p.options()))
+	runAfter := func(statement string) harness.Result {
+		_, err := db.Exec(statement)
+		must(t, err)
+		return p.call("run", p.job)
+	}
+	runAfter("CREATE TABLE t (id INTEGER PRIMARY KEY); INSERT INTO t VALUES (1), (2)").Exits(0, "")
+	must(t, os.RemoveAll(p.Path("records")))
+	runAfter("INSERT INTO t VALUES (3)").Exits(4, "").Says("position " + p.job + " --move-to 2 --yes")
+	p.call("position", p.job, "--move-to", "2", "--yes").Exits(0, "")
+	p.call("run", p.job).Exits(0, "").Prints(": 1 row")
 }
 
 func TestKeylessExportOutlastsItsRecords(t *testing.T) {

@@ -72,14 +72,4 @@ func MatchSegment(segment, name string) bool {
 }
 
 // Match reports whether a slash-separated path matches a pattern.
-func Match(pattern, name string) bool { return match(Segments(pattern), strings.Split(name, "/")) }
-
-func match(segments, names []string) bool {
-	switch {
-	case len(segments) == 0 || len(names) == 0:
-		return len(segments) == len(names)
-	case segments[0] == Recursive:
-		return match(segments[1:], names) || MatchSegment(Recursive, names[0]) && match(segments, names[1:])
-	}
-	return MatchSegment(segments[0], names[0]) && match(segments[1:], names[1:])
-}
+func Match(pattern, name string) bool { return (*Search)(nil).Match(pattern, name) }

@@ -167,8 +167,9 @@ func (s Store) match(ctx context.Context, dir, element string) ([]string, error)
 		return nil, err
 	}
 	var matched []string
+	search := glob.From(ctx)
 	for _, name := range names {
-		if glob.MatchSegment(element, name) {
+		if search.MatchSegment(element, name) {
 			matched = append(matched, name)
 		}
 	}

@@ -99,7 +99,7 @@ func (s *Store) match(ctx context.Context, dir string, patterns []string, recurs
 	}
 	for _, is := range all {
 		uploading := strings.HasSuffix(is.Name, copyingSuffix) && glob.HasWildcard(first)
-		if !glob.MatchSegment(first, is.Name) || uploading || !is.Dir && len(rest) > 0 {
+		if !glob.From(ctx).MatchSegment(first, is.Name) || uploading || !is.Dir && len(rest) > 0 {
 			continue
 		}
 		if is.Dir && len(rest) == 0 {

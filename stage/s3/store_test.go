@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/clinkctl/clinkctl/internal/glob"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/s3"
 	"github.com/clinkctl/clinkctl/stage/s3/s3test"
@@ -83,6 +84,10 @@ func testList(t *testing.T, st *store) {
 		if !slices.Equal(got, want) || want == nil && !errors.Is(err, fs.ErrNotExist) || want != nil && err != nil {
 			t.Errorf("%s lists %q, %v", pattern, got, err)
 		}
+	}
+	underscores := glob.WithSearch(t.Context(), &glob.Search{Underscores: true})
+	if got, err := st.open(t).List(underscores, st.address("in/*part.csv")); !slices.Equal(got, []string{st.address("in/_part.csv")}) {
+		t.Errorf("a search with underscores lists %q, %v", got, err)
 	}
 	if got, err := st.open(t).List(t.Context(), st.address("spark/*.csv")); err == nil || !strings.Contains(err.Error(), "spark/day.csv/*") {
 		t.Errorf("a folder that matches: %q, %v", got, err)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clinkctl/clinkctl/internal/glob"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/stagetest"
@@ -318,6 +319,10 @@ func TestSourcePatterns(t *testing.T) {
 		if !slices.Equal(got, want) || (err == nil) != (len(want) > 0) {
 			t.Errorf("%s: %q and not %q, %v", pattern, got, want, err)
 		}
+	}
+	underscores := glob.WithSearch(t.Context(), &glob.Search{Underscores: true})
+	if got, err := s.List(underscores, c.address("*f/a.csv")); !slices.Equal(got, []string{c.address("_f/a.csv")}) {
+		t.Errorf("a search with underscores lists %q, %v", got, err)
 	}
 	for _, bad := range []string{"d", "[a", "spark/*.csv"} {
 		if got, err := s.List(t.Context(), c.address(bad)); err == nil {

@@ -7,8 +7,10 @@ import (
 	"io/fs"
 	"path"
 
+	"github.com/clinkctl/clinkctl/internal/glob"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -35,9 +37,12 @@ func (n *positioner) list(ctx context.Context) (_ []source.File, err error) {
 	if n.complete || !p.Source.Traits().Files {
 		return n.listed, nil
 	}
-	if n.listed, err = n.inventory().List(ctx, p); err != nil && !errors.Is(err, stage.ErrNoMatch) {
+	var search glob.Search
+	n.listed, err = n.inventory().List(glob.WithSearch(ctx, &search), p)
+	if err != nil && !errors.Is(err, stage.ErrNoMatch) {
 		return nil, outcome.SourceFailure(err)
 	}
+	n.exporter.Warn(sourcefiles.UnderscoreWarnings(search.Skipped))
 	n.complete = true
 	return n.listed, nil
 }

@@ -85,7 +85,7 @@ func (a *Archives) Entries(ctx context.Context, name string) ([]string, error) {
 			return nil, invalid(name, "the archive holds "+table.kind.name+" table", "extract it, and export the table with a query engine")
 		}
 		switch f := x.entries[entry]; {
-		case !glob.Match(glob.Recursive, entry):
+		case !glob.From(ctx).Match(glob.Recursive, entry):
 		case f.Flags&1 != 0:
 			return nil, invalid(name, "the archive is encrypted", "extract it with its password first")
 		case f.Method != zip.Store && f.Method != zip.Deflate:

@@ -220,6 +220,7 @@ func (s *fileSource) Detect(ctx context.Context) (found plan.Detected, warnings 
 		}
 		warnings = append(warnings, warning)
 	}
+	warnings = append(warnings, sourcefiles.UnderscoreWarnings(s.hidden)...)
 	warnings = append(warnings, s.tableWarnings(ctx)...)
 	dialect, seen := map[string]string{}, map[string]bool{}
 	for _, f := range s.print.Files {
@@ -251,6 +252,7 @@ func (s *fileSource) Rebind(ctx context.Context, p plan.Plan) (source.Source, er
 		return nil, err
 	}
 	next.print.Files, next.own, next.changed, next.skipped = s.print.Files, s.own, s.changed, s.skipped
+	next.hidden = s.hidden
 	measure := p.Source.Detected.Off != s.plan.Source.Detected.Off
 	if measure {
 		next.print.Files, next.own = slices.Clone(s.print.Files), nil

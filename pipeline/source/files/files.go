@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/glob"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sourcefiles"
@@ -50,6 +51,7 @@ type fileSource struct {
 	piped      Stream // set for text that can be read only once
 	formats    func(name string, options map[string]any) (format.Format, error)
 	skipped    []string // files of other formats in the source's directories
+	hidden     []string // data files whose name or directory starts with "_"
 	projection *projection
 	plan       plan.Plan
 	print      print                // as journaled
@@ -95,9 +97,12 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 	}
 	names := p.Source.Only
 	if names == nil {
-		if names, src.skipped, err = list(ctx, src.store, p, true); err != nil {
+		var search glob.Search
+		names, src.skipped, err = list(glob.WithSearch(ctx, &search), src.store, p, true)
+		if err != nil {
 			return nil, found, err
 		}
+		src.hidden = search.Skipped
 	}
 	src.print.Files = slices.Grow(src.print.Files, len(names))
 	for i, name := range names {

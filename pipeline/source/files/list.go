@@ -18,10 +18,37 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// list returns the files of a plan's paths, and the files in its directories and archives that have
+// list is listPaths. If ctx has a glob.Search, it also sets that search's Skipped.
+func list(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, refuseTables bool) (names, skipped []string, err error) {
+	names, skipped, err = listPaths(ctx, store, p, refuseTables)
+	if search := glob.From(ctx); search.Noticed() {
+		search.Skipped = underscoreFiles(ctx, store, p, names)
+	}
+	return names, skipped, err
+}
+
+// underscoreFiles returns the data files that are missing from listed only because their name or
+// directory starts with "_".
+func underscoreFiles(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, listed []string) []string {
+	ctx = glob.WithSearch(ctx, &glob.Search{Underscores: true})
+	all, _, _ := listPaths(ctx, store, p, false) // the result is only a warning, and such a directory may be unreadable
+	isListed, extensions := map[string]bool{}, map[string]bool{}
+	for _, name := range listed {
+		isListed[name] = true
+		extensions[format.Extension(name)] = true
+	}
+	return slices.DeleteFunc(all, func(name string) bool {
+		extension := format.Extension(name)
+		likeListed := extension != "" && extensions[extension]
+		isData := likeListed || textinput.FormatOf(extension) == p.Source.Format
+		return isListed[name] || !isData
+	})
+}
+
+// listPaths returns the files of a plan's paths, and the files in its directories and archives that have
 // another format. Every path must match, except in an incremental job, where one may have nothing
 // new. With refuseTables, it fails for a directory of a table format.
-func list(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, refuseTables bool) (names, skipped []string, err error) {
+func listPaths(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, refuseTables bool) (names, skipped []string, err error) {
 	var unmatched error
 	for _, pattern := range p.Source.Paths() {
 		found, below, err := expand(ctx, store, pattern)

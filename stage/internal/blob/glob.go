@@ -26,8 +26,9 @@ func matchGlob(ctx context.Context, store stage.Store, url, pattern string, list
 	var found []string
 	if wildcard := strings.IndexAny(pattern, `*?[\`); wildcard >= 0 && errors.Is(err, fs.ErrNotExist) {
 		root, recursive := strings.TrimSuffix(url, pattern), glob.IsRecursive(pattern)
+		search := glob.From(ctx)
 		err = list(pattern[:wildcard], func(key string) error {
-			if !strings.HasSuffix(key, "/") && glob.Match(pattern, key) {
+			if !strings.HasSuffix(key, "/") && search.Match(pattern, key) {
 				found = append(found, root+key)
 			} else if dir := matchingDirectory(pattern, key); dir != "" && !recursive {
 				return stage.PassFolder(pattern, root+dir)

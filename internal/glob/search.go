@@ -1,0 +1,81 @@
+package glob
+
+import (
+	"context"
+	"path"
+	"strings"
+	"sync/atomic"
+)
+
+// Search is the state of one listing, which reaches the stores through its context. It notices
+// when a wildcard skips a name only because it starts with "_". A nil Search notices nothing.
+type Search struct {
+	// Underscores makes wildcards match such names, except for the markers of known tools.
+	Underscores bool
+	// Skipped is for whoever lists the source to report the data files that were left out.
+	Skipped []string
+
+	noticed atomic.Bool
+}
+
+type searchKey struct{}
+
+// WithSearch returns a context in which stores match names with s.
+func WithSearch(ctx context.Context, s *Search) context.Context {
+	return context.WithValue(ctx, searchKey{}, s)
+}
+
+// From returns the Search of a context, or nil.
+func From(ctx context.Context) *Search {
+	s, _ := ctx.Value(searchKey{}).(*Search)
+	return s
+}
+
+// Noticed reports whether a search with Underscores could find more.
+func (s *Search) Noticed() bool { return s != nil && s.noticed.Load() }
+
+// MatchSegment is like the function of that name.
+func (s *Search) MatchSegment(segment, name string) bool {
+	if MatchSegment(segment, name) {
+		return true
+	}
+	if s == nil || !strings.HasPrefix(name, "_") || isMarker(name) {
+		return false
+	}
+	if ok, _ := path.Match(segment, name); !ok { // a malformed pattern matches nothing
+		return false
+	}
+	s.noticed.Store(true)
+	return s.Underscores
+}
+
+// Match is like the function of that name.
+func (s *Search) Match(pattern, name string) bool {
+	return s.match(Segments(pattern), strings.Split(name, "/"))
+}
+
+func (s *Search) match(segments, names []string) bool {
+	switch {
+	case len(segments) == 0 || len(names) == 0:
+		return len(segments) == len(names)
+	case segments[0] == Recursive:
+		return s.match(segments[1:], names) || s.MatchSegment(Recursive, names[0]) && s.match(segments, names[1:])
+	}
+	return s.MatchSegment(segments[0], names[0]) && s.match(segments[1:], names[1:])
+}
+
+// isMarker reports whether a name is metadata or unfinished output of clinkctl, Hadoop, Spark,
+// Hive, Impala, Delta Lake or macOS.
+func isMarker(name string) bool {
+	switch name {
+	case "_clinkctl", "_SUCCESS", "_temporary", "_metadata", "_common_metadata", "_spark_metadata",
+		"_impala_insert_staging", "_delta_log", "__MACOSX":
+		return true
+	}
+	for _, prefix := range []string{"_manifest-", "_started_", "_committed_", "_tmp.", "__magic"} {
+		if strings.HasPrefix(name, prefix) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"io"
 	"maps"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -27,7 +29,7 @@ func newPreviewCommand(a *app) *cobra.Command {
 		Short: "Print the first rows of the output without exporting",
 		Long: "Print the first rows as they would be written to the job's first sink, including partition" +
 			" columns. Binary formats are shown as NDJSON. Nothing is written to the destination or the" +
-			" state.\n\nWith --from-tables, each table's rows follow a line with its name, unless there is only one.",
+			" state. On a terminal, control characters are escaped.\n\nWith --from-tables, each table's rows follow a line with its name, unless there is only one.",
 		Example: "  clinkctl preview orders.yaml\n" +
 			"  clinkctl preview --from 'orders-*.csv' --to out/ --format ndjson -n 3",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
@@ -56,11 +58,19 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 	}
 	ctx, cancel := samplingContext(o.job.Plan.Source.Command != nil)
 	defer cancel()
+	out := a.streams.Out
+	var forTerminal strings.Builder // escaped as a whole, since a write may end within a character
+	if ui.IsTerminal(out) {
+		out = &forTerminal
+	}
 	var rejected []source.Rejected
 	if e := a.engine(o.session.state); o.job.Plan.ManyTables() {
-		rejected, err = e.PreviewTables(ctx, o.job.Plan, o.key, pipeline.TablePreview{Patterns: opts.tables, Rows: opts.rows, Format: shown, Begin: tableHeadings(a.streams.Out)})
+		rejected, err = e.PreviewTables(ctx, o.job.Plan, o.key, pipeline.TablePreview{Patterns: opts.tables, Rows: opts.rows, Format: shown, Begin: tableHeadings(out)})
 	} else {
-		rejected, err = e.Preview(ctx, o.job.Plan, o.key, opts.rows, shown, a.streams.Out)
+		rejected, err = e.Preview(ctx, o.job.Plan, o.key, opts.rows, shown, out)
+	}
+	if forTerminal.Len() > 0 {
+		err = cmp.Or(err, ui.WriteAll(a.streams.Out, ui.EscapeData(forTerminal.String())))
 	}
 	for _, r := range rejected {
 		a.log.Warn("row would be rejected: " + r.Err.Error())

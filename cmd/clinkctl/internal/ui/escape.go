@@ -1,10 +1,15 @@
 package ui
 
 import (
+	"io"
+	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/term"
 )
 
 // EscapeLine writes control characters, line separators and invalid bytes as Go escapes. Text that
@@ -31,4 +36,17 @@ func EscapeLines(text string) string {
 		lines[i] = EscapeLine(strings.TrimPrefix(line, "\t"))
 	}
 	return strings.Join(lines, "\n  ")
+}
+
+// EscapeData is EscapeLine for rows of data, whose tabs and line ends it keeps.
+func EscapeData(text string) string {
+	return withinField.ReplaceAllStringFunc(strings.ReplaceAll(text, "\r\n", "\n"), EscapeLine)
+}
+
+var withinField = regexp.MustCompile(`[^\t\n]+`)
+
+// IsTerminal reports whether w is a terminal of any kind.
+func IsTerminal(w io.Writer) bool {
+	f, isFile := w.(*os.File)
+	return isFile && term.IsTerminal(int(f.Fd()))
 }

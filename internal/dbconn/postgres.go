@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/secret"
 )
 
 var postgresParams = []string{
@@ -34,6 +36,7 @@ func Postgres(url string) (*pgconn.Config, error) {
 	}
 	cfg, err := pgconn.ParseConfigWithOptions(a.redacted(), options) // its errors quote the URL
 	if err != nil {
+		err = cmp.Or(secret.CheckPathVariables("PGSSLKEY", "PGSSLCERT", "PGSSLROOTCERT", "PGSERVICEFILE"), err)
 		return nil, configError(err.Error())
 	}
 	verifyHost(cfg.TLSConfig, cfg.Host)

@@ -14,6 +14,8 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/secret"
 )
 
 const connectTimeout = 30 * time.Second
@@ -99,6 +101,9 @@ func parse(raw string, known []string) (a address, err error) {
 		case name == "password":
 			a.password = unescape(value)
 		case slices.Contains(known, name):
+			if err := secret.CheckPath(unescape(value)); err != nil && slices.Contains(fileParams, name) {
+				return a, configError(fmt.Sprintf("the URL parameter %s %v", name, err))
+			}
 			a.params.Set(name, unescape(value))
 		default:
 			return a, invalidURL(fmt.Sprintf("parameter %d is not one of user, password, %s", i+1, strings.Join(known, ", ")))

@@ -17,6 +17,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
+	"github.com/clinkctl/clinkctl/internal/secret"
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
 	"github.com/clinkctl/clinkctl/stage/internal/vended"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -34,16 +35,19 @@ func (l login) hasSecret() bool { return l.key+l.sas+l.connection != "" }
 // that belong to another account than the job's.
 func (l login) resolve(anonymous bool, getenv func(string) string) (login, error) {
 	explicit := anonymous || l.hasSecret()
-	for _, secret := range []*string{&l.key, &l.sas, &l.connection} {
-		if reference := *secret; reference != "" {
-			value, err := options.Secret(reference)
-			if err != nil {
-				// Not wrapped: a missing file must not look like a missing destination.
-				return l, fmt.Errorf("read the Azure credentials: %v", err)
-			}
-			if *secret = strings.TrimSpace(string(value)); *secret == "" {
-				return l, fmt.Errorf("read the Azure credentials: %s is empty", reference)
-			}
+	for name, field := range map[string]*string{"account_key": &l.key, "sas_token": &l.sas, "connection_string": &l.connection} {
+		reference := *field
+		if reference == "" {
+			continue
+		}
+		value, err := options.Secret(reference)
+		if err != nil {
+			// Not wrapped: a missing file must not look like a missing destination.
+			return l, fmt.Errorf("azure option %s: %v", name, err)
+		}
+		*field = strings.TrimSpace(string(value))
+		if *field == "" {
+			return l, fmt.Errorf("azure option %s: %s is empty", name, reference)
 		}
 	}
 	connection := strings.TrimSpace(getenv("AZURE_STORAGE_CONNECTION_STRING"))
@@ -143,6 +147,9 @@ func (l login) newClient(containerName string, anonymous bool, o *container.Clie
 		return container.NewClientWithNoCredential(address+"?"+strings.TrimPrefix(l.sas, "?"), o)
 	case anonymous:
 		return container.NewClientWithNoCredential(address, o)
+	}
+	if err := secret.CheckPathVariables("AZURE_CLIENT_CERTIFICATE_PATH", "AZURE_FEDERATED_TOKEN_FILE"); err != nil {
+		return nil, err
 	}
 	// The chain keeps its own transport, because a proxy cannot reach the managed identity endpoint.
 	chain, err := azidentity.NewDefaultAzureCredential(&azidentity.DefaultAzureCredentialOptions{

@@ -36,7 +36,7 @@ func TestResolve(t *testing.T) {
 		"nothing":           {problem: "no storage account"},
 		"bad account":       {env: env{"ACCOUNT": "a/b"}, problem: "lowercase letters"},
 		"plain HTTP":        {given: login{endpoint: "http://localhost"}, problem: "only over HTTPS"},
-		"missing file":      {given: login{key: "file:" + t.TempDir() + "/none"}, problem: "read the Azure credentials"},
+		"missing file":      {given: login{key: "file:" + t.TempDir() + "/none"}, problem: "azure option account_key"},
 	} {
 		got, err := c.given.resolve(c.anonymous, func(name string) string { return c.env[strings.TrimPrefix(name, "AZURE_STORAGE_")] })
 		if c.problem == "" && (err != nil || got != c.want) {

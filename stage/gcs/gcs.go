@@ -21,6 +21,7 @@ import (
 	"github.com/googleapis/gax-go/v2"
 	"google.golang.org/api/option"
 
+	"github.com/clinkctl/clinkctl/internal/secret"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
@@ -133,6 +134,9 @@ func (s settings) authorize(client *http.Client) error {
 	case !strings.HasPrefix(s.endpoint, "https://"):
 		return errors.New("default credentials are sent only over HTTPS; use an https:// endpoint, or set anonymous: true for an emulator")
 	}
+	if err := secret.CheckPathVariables("GOOGLE_APPLICATION_CREDENTIALS"); err != nil {
+		return err
+	}
 	creds, err := credentials.DetectDefault(&credentials.DetectOptions{
 		Scopes: []string{"https://www.googleapis.com/auth/cloud-platform"}, Client: &http.Client{Transport: client.Transport}})
 	if err != nil {
@@ -148,12 +152,12 @@ type tokenTransport struct {
 }
 
 func (t tokenTransport) token() (string, error) {
-	secret, err := options.Secret(t.reference)
+	token, err := options.Secret(t.reference)
 	if err != nil {
 		// Not wrapped: a missing token file must not look like a missing object.
 		return "", fmt.Errorf("gcs option token: %v", err)
 	}
-	return strings.TrimSpace(string(secret)), nil
+	return strings.TrimSpace(string(token)), nil
 }
 
 func (t tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {

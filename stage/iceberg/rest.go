@@ -84,13 +84,13 @@ func resolveHeaders(given map[string]string) (headers map[string]string, secrets
 }
 
 func (s settings) authentication() (rest.Option, error) {
-	reference, with := s.token, rest.WithOAuthToken
+	option, reference, with := "token", s.token, rest.WithOAuthToken
 	switch {
 	case s.sigv4 != "":
 		return rest.WithSigV4RegionSvc(s.region, s.sigv4), nil
 	case s.token != "":
 	case s.credential != "":
-		reference, with = s.credential, rest.WithCredential
+		option, reference, with = "credential", s.credential, rest.WithCredential
 	case os.Getenv("ICEBERG_TOKEN") != "":
 		reference = "env:ICEBERG_TOKEN"
 	default:
@@ -98,7 +98,7 @@ func (s settings) authentication() (rest.Option, error) {
 	}
 	secret, err := options.Secret(reference)
 	if err != nil { // not wrapped: a missing file must not look like a missing table
-		return nil, fmt.Errorf("read the catalog credentials: %v", err)
+		return nil, fmt.Errorf("iceberg option %s: %v", option, err)
 	}
 	return with(strings.TrimSpace(string(secret))), nil
 }

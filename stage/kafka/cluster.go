@@ -90,8 +90,11 @@ func (c *cluster) mechanisms() ([]sasl.Mechanism, error) {
 	user, password := c.address.user, c.address.password
 	if password == "" {
 		secret, err := options.Secret(cmp.Or(c.passwordFrom, "env:KAFKA_PASSWORD"))
+		if err != nil && c.passwordFrom == "" {
+			return nil, fmt.Errorf("no password for Kafka user %s; set KAFKA_PASSWORD or the kafka option password", user)
+		}
 		if err != nil {
-			return nil, fmt.Errorf("read the password of Kafka user %s: %w", user, err)
+			return nil, fmt.Errorf("kafka option password: %w", err)
 		}
 		password = strings.TrimRight(string(secret), "\r\n")
 	}

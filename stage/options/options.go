@@ -3,6 +3,7 @@ package options
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/secret"
 	"github.com/clinkctl/clinkctl/setting"
 )
 
@@ -57,7 +59,11 @@ func Read[S any](backend string, all []Option[S], given map[string]any, into *S)
 	decoder := decode.NewOptions(backend, given)
 	for _, o := range all {
 		if v, set := decoder.Lookup(setting.Key{Path: o.Name}); set {
-			if err := o.Read.read(into, v); err != nil {
+			err := o.Read.read(into, v)
+			if text, ok := v.(string); ok && o.Resource == setting.File {
+				err = cmp.Or(secret.CheckPath(text), err)
+			}
+			if err != nil {
 				decoder.Report(o.Name, err)
 			}
 		}
@@ -267,7 +273,7 @@ func Secret(reference string) ([]byte, error) {
 		if v := os.Getenv(name); v != "" {
 			return []byte(v), nil
 		}
-		return nil, fmt.Errorf("environment variable %s is not set", name)
+		return nil, secret.ErrUnset
 	}
 	data, err := os.ReadFile(strings.TrimPrefix(reference, "file:"))
 	if err == nil && len(bytes.TrimSpace(data)) == 0 {

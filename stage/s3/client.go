@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -20,6 +21,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -80,6 +82,9 @@ func newClient(ctx context.Context, s settings, wrap func(http.RoundTripper) htt
 		load = append(load, config.WithSharedConfigProfile(s.profile))
 	}
 	cfg, err := config.LoadDefaultConfig(ctx, load...)
+	if err != nil || !aws.IsCredentialsProvider(cfg.Credentials, credentials.StaticCredentialsProvider{}) {
+		err = cmp.Or(checkCredentialFiles(), err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("load the AWS configuration: %w", err)
 	}

@@ -8,6 +8,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
+
+	"github.com/clinkctl/clinkctl/internal/secret"
 )
 
 // fileCredentials are the keys of a profile in the shared credentials or config file. The SDK reads
@@ -53,4 +55,10 @@ func (f *fileCredentials) Invalidate() {
 			f.current = keys
 		}
 	}
+}
+
+// checkCredentialFiles checks the variables whose values the SDK would quote as paths in its errors.
+func checkCredentialFiles() error {
+	return secret.CheckPathVariables("AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE",
+		"AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE")
 }

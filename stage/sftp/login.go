@@ -216,7 +216,7 @@ func (l login) readKey(file string) (ssh.Signer, error) {
 	}
 	passphrase, err := readSecret(l.passphrase)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("sftp.key_passphrase: %w", err)
 	}
 	return ssh.ParsePrivateKeyWithPassphrase(data, []byte(passphrase))
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// secret is numeric, because a password of digits is the hardest to tell from a port.
-const secret = "48151623"
+// password is numeric, because a password of digits is the hardest to tell from a port.
+const password = "48151623"
 
 // inEmptyDir changes to a new directory that holds only in.csv, and keeps the state elsewhere.
 func inEmptyDir(t *testing.T) {
@@ -37,16 +37,16 @@ func TestMistypedURLIsNeitherCreatedNorQuoted(t *testing.T) {
 		"verify URL", "gc URL", "resume --from-sink URL", "resume --state URL", "status --state URL",
 	}
 	for _, url := range []string{
-		"SASL_SSL://etl:" + secret + "@127.0.0.1:1/orders",
-		"SASL_SSL://etl:" + secret + "@127.0.0.1:1/orders.csv",
-		"jdbc:postgresql://127.0.0.1:1/db?password=" + secret,
-		"host=127.0.0.1 password=" + secret,
-		" postgres://etl:" + secret + "@127.0.0.1:1/db",
-		"etl:" + secret + "@tcp(127.0.0.1:1)/db",
-		"redis:/:" + secret + "@127.0.0.1:1",
-		"s3://ID:a" + secret + "/def@bucket/",
-		"hdfs://u:a" + secret + "/def@127.0.0.1:1/x",
-		"webhdfs://127.0.0.1:1/x?delegation=" + secret,
+		"SASL_SSL://etl:" + password + "@127.0.0.1:1/orders",
+		"SASL_SSL://etl:" + password + "@127.0.0.1:1/orders.csv",
+		"jdbc:postgresql://127.0.0.1:1/db?password=" + password,
+		"host=127.0.0.1 password=" + password,
+		" postgres://etl:" + password + "@127.0.0.1:1/db",
+		"etl:" + password + "@tcp(127.0.0.1:1)/db",
+		"redis:/:" + password + "@127.0.0.1:1",
+		"s3://ID:a" + password + "/def@bucket/",
+		"hdfs://u:a" + password + "/def@127.0.0.1:1/x",
+		"webhdfs://127.0.0.1:1/x?delegation=" + password,
 	} {
 		for _, command := range commands {
 			args := strings.Fields(command)
@@ -54,7 +54,7 @@ func TestMistypedURLIsNeitherCreatedNorQuoted(t *testing.T) {
 				args[i] = strings.Replace(args[i], "URL", url, 1)
 			}
 			code, stdout, stderr := call(args...)
-			if code != 64 || strings.Contains(stdout+stderr, secret) {
+			if code != 64 || strings.Contains(stdout+stderr, password) {
 				t.Errorf("%q: exit %d: %s%s", args, code, stdout, stderr)
 			}
 			if files, err := os.ReadDir("."); err != nil || len(files) != 1 {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/secret"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -85,6 +86,7 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 		return err
 	}
 	p.Execution = o.execution()
+	p.Job = displayedPlan(p.Job)
 	if wantsJSON(cmd) {
 		return a.printJSON(p)
 	}
@@ -100,6 +102,21 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 	}
 	_, err = a.streams.Out.Write(text)
 	return err
+}
+
+// displayedPlan returns a copy of p without the names of unset variables, which may be secrets.
+func displayedPlan(p plan.Plan) plan.Plan {
+	p.Source.Reach = secret.DisplayOptions(p.Source.Reach)
+	p.Sinks = slices.Clone(p.Sinks)
+	for i := range p.Sinks {
+		s := &p.Sinks[i]
+		s.Reach = secret.DisplayOptions(s.Reach)
+		s.Shape = secret.DisplayOptions(s.Shape)
+		if m := s.ManifestTo; m != nil {
+			s.ManifestTo = &plan.Location{To: m.To, Reach: secret.DisplayOptions(m.Reach), Shape: secret.DisplayOptions(m.Shape)}
+		}
+	}
+	return p
 }
 
 // buildPlanReport builds the report. If the run already exists, a missing or invalid source is only a

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/secret"
 )
 
 // temporalOptions are the connection settings of run and worker.
@@ -59,8 +60,13 @@ func parseTemporal(a *app, s *config.Settings) (_ *wiring.SchedulerOptions, err 
 func temporalAPIKey(a *app, given string) (string, error) {
 	key := given
 	if name, ok := strings.CutPrefix(given, "env:"); ok {
-		key = a.wiring.Getenv(name)
+		if key = a.wiring.Getenv(name); key == "" {
+			return "", config.UsageErrorf("--temporal-api-key: %w", secret.ErrUnset)
+		}
 	} else if name, ok := strings.CutPrefix(given, "file:"); ok {
+		if err := secret.CheckPath(name); err != nil {
+			return "", config.UsageErrorf("--temporal-api-key: what follows file: %w", err)
+		}
 		data, err := os.ReadFile(name)
 		if err != nil {
 			return "", config.UsageErrorf("--temporal-api-key: %w", err)
@@ -86,6 +92,11 @@ func temporalTLS(s *config.Settings) (*tls.Config, error) {
 		return nil, nil
 	case (cert == "") != (key == ""):
 		return nil, config.UsageErrorf("--temporal-tls-cert and --temporal-tls-key must be given together")
+	}
+	for _, suffix := range []string{"-tls-ca", "-tls-cert", "-tls-key"} {
+		if err := secret.CheckPath(temporalSetting(s, suffix)); err != nil {
+			return nil, config.UsageErrorf("--temporal%s %w", suffix, err)
+		}
 	}
 	if ca != "" {
 		pem, err := os.ReadFile(ca)

@@ -15,6 +15,7 @@ builds:
     env: [CGO_ENABLED=0]
     flags: [-trimpath, -buildvcs=true]
     ldflags: [-s -w]
+    tags: [disable_grpc_modules] # drops xDS from the GCS client, which clinkctl uses only over HTTP
     # scripts/test compiles the same platforms. `scripts/release host` replaces these two lines.
     goos: [linux, darwin, windows]
     goarch: [amd64, arm64]

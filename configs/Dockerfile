@@ -3,7 +3,7 @@
 #   docker build -t clinkctl .
 #   docker build -t clinkctl --build-arg TAGS=slim .
 FROM golang:1.26 AS build
-ARG TAGS=""
+ARG TAGS=disable_grpc_modules
 WORKDIR /src
 COPY . .
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \

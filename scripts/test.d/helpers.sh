@@ -5,33 +5,48 @@
 gotest() { GOGC=400 go test -json -timeout 20m "$@" | go run ./scripts/gotest "$@"; }
 
 # The slim build starts several times faster, and tests start it thousands of times.
-slim=,slim
+build_tag=slim
 
-# full_build makes the rest of a stage test the build with every connector.
-full_build() { slim=; }
+# full_build makes the rest of a stage test the build with every connector, as it is released.
+full_build() { build_tag=disable_grpc_modules; }
 
 # integration ARG... runs tests that use a server or tool, which the test cache cannot track.
-integration() { gotest -count=1 -tags "integration$slim" "$@"; }
+integration() { gotest -count=1 -tags "integration,$build_tag" "$@"; }
 
 # integration_long ARG... adds the tests tagged long, and prints the results that they log.
-integration_long() { gotest -count=1 -tags "integration,long$slim" -timeout 3h -v "$@"; }
+integration_long() { gotest -count=1 -tags "integration,long,$build_tag" -timeout 3h -v "$@"; }
 
-# serve NAME starts scripts/services/NAME until the stage ends, and exports its variables.
-serve() {
-  local dir variables
-  dir=$(mktemp -d "${work:?}/server-XXXXXX")
-  echo "$1" >"$dir.name"
-  need curl
-  need python3
-  variables=$("scripts/services/$1" start "$dir")
-  eval "$variables"
+# start_server NAME DIR starts scripts/services/NAME in DIR, unless it has been started there, and
+# exports its variables.
+start_server() {
+  local variables
+  if [ ! -e "$2.env" ]; then
+    mkdir -p "$2"
+    echo "$1" >"$2.name"
+    need curl
+    need python3
+    variables=$("scripts/services/$1" start "$2")
+    echo "$variables" >"$2.env"
+  fi
+  # shellcheck source=/dev/null
+  . "$2.env"
 }
 
-clean_up() {
+# stop_servers DIR stops the servers that were started directly below DIR.
+stop_servers() {
   local file
-  for file in "${work:?}"/server-*.name; do
+  for file in "$1"/server-*.name; do
     [ ! -e "$file" ] || "scripts/services/$(cat "$file")" stop "${file%.name}" || true
   done
+}
+
+# serve NAME starts a server for this stage alone.
+serve() { start_server "$1" "$(mktemp -d "${work:?}/server-XXXXXX")"; }
+
+# share NAME uses the server that all stages of this run have in common, with one for each version.
+# A stage that leaves a server stopped or reconfigured, or that reads its files, uses serve instead.
+share() {
+  POSTGRES_WAL_LEVEL=logical start_server "$1" "${temp:?}/server-$1${POSTGRES_VERSION:-}${KAFKA_TRANSACTION_VERSION:-}"
 }
 
 # with_binary SCRIPT ARG... runs a script that checks clinkctl with independent Python readers.

@@ -3,8 +3,8 @@
 changes_e2e=./cmd/clinkctl/internal/e2e/changes
 
 default:changes() {
-  POSTGRES_WAL_LEVEL=logical serve postgres
-  serve mariadb
+  share postgres
+  share mariadb
   integration -parallel 4 $changes_e2e
 }
 

@@ -22,6 +22,23 @@ default:race() {
   gotest -race -run InParallel ./format/parquet
 }
 
+# Tests kill most of the processes that they start, so an exit code cannot report a race. Files do.
+default:race-postgres() {
+  local status=0 e2e=./cmd/clinkctl/internal/e2e
+  need gcc build-essential
+  export CGO_ENABLED=1 GORACE="log_path=${work:?}/race atexit_sleep_ms=0"
+  share postgres
+  share mariadb # the second mirror of change capture
+  integration -race -parallel 4 $e2e/changes || status=1
+  serve pgbouncer
+  integration -race -run '^TestPostgres' $e2e/databases || status=1
+  share postgres-sink
+  serve pgbouncer
+  integration -race -skip '^TestUpgrade' $e2e/pgsink || status=1
+  if cat "$work"/race.* 2>/dev/null; then status=1; fi
+  return $status
+}
+
 default:unit() { gotest ./pipeline/... ./publish ./runstate ./format/... ./columnar; }
 
 default:model() { go test -C docs/model -json ./... | go run ./scripts/gotest; }

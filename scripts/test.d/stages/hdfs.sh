@@ -4,12 +4,12 @@ hdfs_e2e=./cmd/clinkctl/internal/e2e/hdfs
 webhdfs_e2e=./cmd/clinkctl/internal/e2e/webhdfs
 
 default:hdfs() {
-  [ -n "${CLINKCTL_TEST_HDFS:-}" ] || serve hdfs
+  [ -n "${CLINKCTL_TEST_HDFS:-}" ] || share hdfs
   integration -parallel 8 ./stage/hdfs $hdfs_e2e
 }
 
 default:webhdfs() {
-  [ -n "${CLINKCTL_TEST_WEBHDFS:-}" ] || serve hdfs
+  [ -n "${CLINKCTL_TEST_WEBHDFS:-}" ] || share hdfs
   integration -parallel 8 ./stage/webhdfs/... $webhdfs_e2e
 }
 
@@ -37,5 +37,5 @@ long:router() {
   integration_long -run Router $hdfs_e2e
 }
 
-long:kill-hdfs() { with_binary scripts/kill-loop --hdfs hdfs --long; }
-long:kill-webhdfs() { with_binary scripts/kill-loop --hdfs webhdfs --long; }
+long:kill-hdfs() { kill_loop --hdfs hdfs; }
+long:kill-webhdfs() { kill_loop --hdfs webhdfs; }

@@ -6,7 +6,7 @@ serve_iceberg() {
   full_build
   use_python scripts/judges/iceberg-requirements.txt
   serve iceberg
-  serve versitygw
+  share versitygw
 }
 
 default:iceberg() {

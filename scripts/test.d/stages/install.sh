@@ -9,6 +9,7 @@ long:install() {
   git push --quiet "$work/origin" HEAD:refs/heads/main
   export GIT_CONFIG_GLOBAL=$work/gitconfig GIT_CONFIG_NOSYSTEM=1 GIT_ALLOW_PROTOCOL=file
   git config --global "url.file://$work/origin.insteadOf" "https://$module"
+  export GOFLAGS=-trimpath # a user passes no build tag
   export GOPRIVATE=$module GOPROXY=${proxy%,direct} GOBIN=$work/bin CLINKCTL_STATE=$work/state
   cd "$work" || return
   printf 'id,name\n1,a\n2,b\n' >in.csv

@@ -24,4 +24,4 @@ long:life-iceberg() {
   lives TestIceberg 50
 }
 
-long:run-cost() { integration_long -run '^TestCostOfRun$' ./cmd/clinkctl/internal/e2e/s3 -runs 1000; }
+long:run-cost() { integration_long -run '^TestCostOfRun$' ./cmd/clinkctl/internal/e2e/s3 -runs "${runs:-1000}"; }

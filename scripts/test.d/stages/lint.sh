@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 
 default:lint() {
-  local staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2 tags=integration,long,corpus,generate_fixtures module os
+  local staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2 tags=integration,long,corpus,generate_fixtures,disable_grpc_modules module os
   export GOGC=300 GOMEMLIMIT=4GiB # the analyzers otherwise spend much of their time collecting garbage
   for module in . docs/model scripts/apidiff; do
     go vet -C $module -tags $tags ./...
@@ -40,9 +40,11 @@ default:licenses() { scripts/release licenses >/dev/null; }
 # TestReleasedPlatforms keeps this list equal to that of .goreleaser.yaml.
 platforms=(linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64)
 
+# long:cross [PLATFORM...]
 long:cross() {
   local platform
-  for platform in "${platforms[@]}"; do
+  [ $# != 0 ] || set -- "${platforms[@]}"
+  for platform in "$@"; do
     GOOS=${platform%/*} GOARCH=${platform#*/} go build -gcflags='all=-N -l' -o /dev/null ./cmd/clinkctl
   done
 }

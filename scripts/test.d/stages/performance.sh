@@ -4,7 +4,7 @@ long:memory() { scripts/bench/run --results "${work:?}" memory; }
 
 # Fails on wrong data or excessive memory, never on time.
 long:bench() {
-  scripts/bench/run --scale 0.2 --repetitions 1 \
+  scripts/bench/run --scale "${scale:-0.2}" --repetitions 1 \
     csv-parquet ndjson-parquet ndjson-shuffled csv-csv csv-ndjson ndjson-csv parquet-csv
 }
 

@@ -1,10 +1,10 @@
 # shellcheck shell=bash
 # The qualification of a release: the long kill loops and job lives, with counts that together fit in an hour on two cores.
 
-qualify:files() { with_binary scripts/kill-loop --rounds 40 --term 10; }
-qualify:s3() { with_binary scripts/kill-loop --s3 --rounds 12; }
-qualify:hdfs() { with_binary scripts/kill-loop --hdfs hdfs --rounds 4; }
-qualify:webhdfs() { with_binary scripts/kill-loop --hdfs webhdfs --rounds 4; }
+qualify:files() { rounds=40 terms=10 long:kill; }
+qualify:s3() { rounds=12 long:kill-s3; }
+qualify:hdfs() { rounds=4 long:kill-hdfs; }
+qualify:webhdfs() { rounds=4 long:kill-webhdfs; }
 qualify:cloud() { kills=20 long:kill-cloud; }
 qualify:sftp() { kills=20 long:kill-sftp; }
 qualify:iceberg() { kills=10 long:kill-iceberg; }

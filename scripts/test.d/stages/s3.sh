@@ -3,7 +3,7 @@
 s3_e2e=./cmd/clinkctl/internal/e2e/s3
 
 default:s3() {
-  [ -n "${CLINKCTL_TEST_S3:-}" ] || serve versitygw
+  [ -n "${CLINKCTL_TEST_S3:-}" ] || share versitygw
   integration ./stage/s3/... ./runstate/objects/... $s3_e2e
 }
 
@@ -20,13 +20,13 @@ long:radosgw() { s3_conformance radosgw -skip '^TestServerReplace$'; }
 
 s3_commit_kills() {
   serve "$1"
-  integration_long -run '^TestServerKillDuringCommit$' $s3_e2e -kills "${2:-100}"
+  integration_long -run '^TestServerKillDuringCommit$' $s3_e2e -kills "${kills:-${2:-100}}"
 }
 
 long:kill-minio() { s3_commit_kills minio; }
 long:kill-seaweedfs() { s3_commit_kills seaweedfs; }
 long:kill-radosgw() { s3_commit_kills radosgw 50; }
-long:kill-s3() { with_binary scripts/kill-loop --s3 --long; }
+long:kill-s3() { kill_loop --s3; }
 
 long:s3() {
   serve versitygw

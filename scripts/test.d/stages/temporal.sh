@@ -5,9 +5,9 @@ temporal_e2e=./cmd/clinkctl/internal/e2e/temporal
 conda:temporal() {
   full_build
   serve temporal
-  serve versitygw
-  serve postgres-sink
-  serve kafka
+  share versitygw
+  share postgres-sink
+  share kafka
   use_python scripts/judges/iceberg-requirements.txt
   ICEBERG_S3=1 serve iceberg
   integration -parallel 4 ./cmd/clinkctl/internal/temporal $temporal_e2e

@@ -2,7 +2,8 @@
 
 default:redis() { upsert_suite redis TestRedis; }
 default:cassandra() {
-  upsert_suite cassandra TestCassandra
+  serve cassandra # no other stage needs it, and it is never idle
+  integration -parallel 6 -run ^TestCassandra ./cmd/clinkctl/internal/e2e/upserts
   integration ./stage/cassandra
 }
 

@@ -2,7 +2,7 @@
 
 # upsert_suite SERVICE TEST runs a connector's tests. They mostly wait, so many run at once.
 upsert_suite() {
-  serve "$1"
+  share "$1"
   integration -parallel 6 -run "^$2" ./cmd/clinkctl/internal/e2e/upserts
 }
 
@@ -29,5 +29,5 @@ long:kill-retraction() {
 long:twins() {
   serve postgres
   serve mariadb
-  integration_long -parallel 4 -run '^Test(Postgres|MySQL)Twin$' ./cmd/clinkctl/internal/e2e/upserts
+  integration_long -parallel 4 -run '^Test(Postgres|MySQL)Twin$' ./cmd/clinkctl/internal/e2e/upserts -twins "${schemas:-300}"
 }

@@ -35,7 +35,7 @@ func RunScripts(t *testing.T, p testscript.Params) {
 	p.Setup = func(env *testscript.Env) error {
 		env.Setenv("CLINKCTL_STATE", filepath.Join(env.WorkDir, "state"))
 		env.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-		env.Setenv("GORACE", "atexit_sleep_ms=0") // or the race detector delays every exit by a second
+		env.Setenv("GORACE", os.Getenv("GORACE")+" atexit_sleep_ms=0") // or the race detector delays every exit by a second
 		env.Values[processKey{}] = map[string]*Process{}
 		if setup == nil {
 			return nil

@@ -1,0 +1,19 @@
+# shellcheck shell=bash
+# The long stages that no qualification stage calls, at their smallest useful size. A new long stage
+# joins them by itself, with ten kills if it reads $kills.
+
+release:bench() { scale=0.02 long:bench; }
+release:cross() { long:cross darwin/arm64 windows/amd64; } # every system and architecture once
+release:fuzz() { FUZZTIME=5s long:fuzz; }
+release:kill-retraction() { RETRACTION_STEP=17 long:kill-retraction; }
+release:sql() { kills=10 cases=2000 FUZZTIME=10s long:sql; }
+release:twins() { schemas=40 long:twins; }
+release:two() { times=30 long:two; }
+
+define_release_stages() {
+  local qualifying stage
+  qualifying=$(for stage in $(compgen -A function qualify:); do declare -f "$stage"; done | grep -o 'long:[a-z0-9-]*')
+  for stage in $(compgen -A function long: | grep -vxF "$qualifying"); do
+    declare -F "release:${stage#long:}" >/dev/null || eval "release:${stage#long:}() { kills=10 $stage; }"
+  done
+}

@@ -76,7 +76,7 @@ func TestRevision1MatchesRelease(t *testing.T) {
 }
 
 // The digest of revision 2 is that of the file that the binary of commit 641c604 wrote from goldenRows.
-// A change to that of the current revision needs a new revision, once this one is released.
+// Revision 3 is released too, so a change to its digest needs a new revision.
 func TestLaterRevisionsKeepTheirBytes(t *testing.T) {
 	const run = "20261227t000408z991e49dc"
 	schema, batch := goldenRows()
@@ -89,6 +89,39 @@ func TestLaterRevisionsKeepTheirBytes(t *testing.T) {
 		file, err := formattest.Encode(newFormat(t, nil).Revision(revision), format.Target{Schema: schema, Meta: meta}, batch)
 		if got := fmt.Sprintf("%x", sha256.Sum256(file)); err != nil || got != want {
 			t.Errorf("revision %d: got %s, %v", revision, got, err)
+		}
+	}
+}
+
+// The digests are those of files that the binary of commit b5b4660e wrote from goldenRows as CSV.
+// For passthrough, its input was the file of the first case.
+func TestRevision3MatchesRelease(t *testing.T) {
+	schema, batch := goldenRows()
+	var first []byte
+	for _, c := range []struct {
+		options     map[string]any
+		passthrough bool
+		run, sha256 string
+	}{
+		{nil, false, "20261227t201820z06b90171", "a088c00f53d8ca1d332a1aa5dd280328e3b370cd8f49853b4f6d3e57c4fae934"},
+		{map[string]any{"encodings": "compact"}, false, "20261227t201824z71fbe2a7", "7584ce76da6c03c555aded33afc1ae68a37a6a5faa9e03cca77fc1c4e0b5af1a"},
+		{map[string]any{"compat": true}, false, "20261227t201828z288311e3", "f86debee9073110e2e16e84996f2dda6e1bbcbeb7788ca55af45c50607569be8"},
+		{nil, true, "20261227t201833z7de54aaf", "37115c81743710f2fb143758af735ca7f806d55b76ca6ad3d0ea372caa333223"},
+	} {
+		f := newFormat(t, c.options).Revision(3).(*Format)
+		meta := [][2]string{{"clinkctl.run", c.run}, {"clinkctl.artifact", "sub0-" + c.run + "-000001.parquet"}}
+		var file []byte
+		var err error
+		if c.passthrough {
+			file, err = joinedWithMeta(f, meta, math.MaxInt32, first)
+		} else {
+			file, err = formattest.Encode(f, format.Target{Schema: schema, Meta: meta}, batch)
+		}
+		if got := fmt.Sprintf("%x", sha256.Sum256(file)); err != nil || got != c.sha256 {
+			t.Errorf("%+v: got %s, %v", c, got, err)
+		}
+		if first == nil {
+			first = file
 		}
 	}
 }

@@ -32,6 +32,11 @@ func recorders() map[string]recorder {
 		maps.Copy(all, historyRecorders())
 		maps.Copy(all, icebergRecorders())
 	}
+	if offers(third) {
+		maps.Copy(all, tablesRecorders())
+		maps.Copy(all, positionRecorders())
+		all["parquet-half-published"] = recordLargePages
+	}
 	return all
 }
 

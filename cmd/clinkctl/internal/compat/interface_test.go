@@ -190,6 +190,17 @@ func TestInterfaceSettings(t *testing.T) {
 		// Neither do these, or they need a table.
 		invalid = append(invalid, "lease", "table", "mode", "primary-key", "delete-missing", "create-table", "staging", "temporal")
 	}
+	if offers(third) {
+		w.write("dump.tsv", "1\t\\N\n")
+		cases = append(cases,
+			"type=city:binary", "output-compression=gzip", "format=parquet output-compression=snappy",
+			"on-schema-change=evolve", "no-header=true skip-footer=1",
+			"skip-after-header=1", "repeated-headers=skip",
+			"from=dump.tsv dump=postgres no-header=true columns=id,note",
+			"from=sqlite://shop.db from-table=orders zero-dates=null",
+			"from=sqlite://shop.db from-tables=* exclude-tables=tmp_* to=out/{table}/ key=k")
+		invalid = append(invalid, "timeout", "on-constraint", "replace-where", "version-column", "queue", "step-bytes", "create-slot")
+	}
 	for _, settings := range cases {
 		args, env := "", []string{}
 		for setting := range strings.FieldsSeq(settings) {
@@ -248,6 +259,14 @@ func TestInterfacePlanDigests(t *testing.T) {
 			"source: {path: 'sqlite://shop.db', query: 'SELECT id FROM orders WHERE at > {key}'}, sinks: [{to: out/}]",
 			"CREATE TABLE a (id BIGINT, day DATE) WITH (connector='file', path='in.csv'); CREATE TABLE b (id BIGINT) WITH (connector='parquet', path='out/'); INSERT INTO b SELECT id FROM a WHERE day > DATE '2026-01-01';")
 	}
+	if offers(third) {
+		jobs = append(jobs,
+			"source: {path: in.csv, types: ['id:string'], csv: {skip_footer: 1, repeated_headers: skip}}, sinks: [{to: out/}]",
+			"source: {path: in.csv}, select: \"* EXCLUDE (city), CASE WHEN amount * 2 > 5 THEN upper(city) END AS large\", sinks: [{to: out/}]",
+			"source: {path: 'sqlite://shop.db', tables: ['*'], exclude_tables: ['tmp_*']}, sinks: [{to: 'out/{table}/dt={key}/'}]",
+			"source: {path: 'sqlite://shop.db', tables: [orders]}, tables: [{match: orders, columns: id, where: id > 1}], sinks: [{to: 'out/{schema}/{table}.csv'}]",
+			"CREATE TABLE a WITH (connector='file', path='in.csv'); CREATE TABLE b WITH (connector='parquet', path='out/') AS SELECT id + 1 AS next FROM a;")
+	}
 	for _, job := range jobs {
 		w.write("orders.yaml", "{"+job+"}")
 		file := "orders.yaml"
@@ -282,10 +301,22 @@ func TestInterfaceMarkNames(t *testing.T) {
 			"--to a/ --incremental files --start-from beginning",
 			"--to a/ --from sqlite://shop.db --from-table orders --incremental cursor --cursor id --lag 0s --start-from beginning")
 	}
+	if offers(third) {
+		for i, dir := range []string{"c", "d", "d/orders", "e", "e/orders"} {
+			w.write(dir+"/.clinkctl/id", strings.Repeat(fmt.Sprint(i+1), 32)+"\n")
+		}
+		const tables = " --from sqlite://shop.db --from-tables orders"
+		runs = append(runs,
+			"--to c/ --name filtered --where id>1 --incremental files --start-from beginning",
+			"--to d/{table}/ --key tables"+tables,
+			"--to e/{table}/ --incremental cursor --cursor id --lag 0s --start-from beginning"+tables)
+	}
 	for _, args := range runs {
 		w.ok("run "+args, "CLINKCTL_FROM=in.csv")
 		for name := range w.contents("") {
-			if strings.Contains(name, "/key-") && !seen[name] {
+			startsIndex := strings.Contains(name, "/index-") && strings.HasSuffix(name, "-000001")
+			isPinned := strings.Contains(name, "/key-") || startsIndex
+			if isPinned && !seen[name] {
 				seen[name] = true
 				f.add("%s: %s", args, name)
 			}

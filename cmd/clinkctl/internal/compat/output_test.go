@@ -170,6 +170,53 @@ func TestInterfaceOutput(t *testing.T) {
 			observe(0, "status")
 		})
 	}
+	if offers(third) {
+		t.Run("many tables", func(t *testing.T) {
+			w = restore(t, third, "tables-committed")
+			w.execShop("DROP TABLE unused")
+			observe(0, "plan orders.yaml --key next")
+			observe(0, "run orders.yaml --key next")
+			observe(0, "status")
+			observe(0, "history orders.yaml")
+			observe(0, "journal show "+strings.Split(w.glob("state/orders/*/journal")[0], "/")[2])
+			for _, file := range append(w.glob("out/_manifest-*"), w.glob("out/*/*/_manifest-*")...) {
+				f.addFields("manifest", decode(t, w.read(file)))
+			}
+			observe(0, "forget orders.yaml --key k")
+			w.remove("out/orders/dt=k/sub*")
+			observe(4, "verify orders.yaml")
+		})
+		t.Run("cursors of many tables", func(t *testing.T) {
+			w = restore(t, third, "tables-cursor-committed")
+			w.insertIntoTables(9, 10)
+			observe(0, "plan orders.yaml")
+			observe(0, "run orders.yaml")
+			observe(0, "position orders.yaml --move-to 2 --for-table orders")
+			observe(0, "history orders.yaml")
+		})
+		t.Run("position of files", func(t *testing.T) {
+			w = restore(t, third, "position-skipped")
+			w.write("in/2.csv", ids(3, 4))
+			observe(0, "position orders.yaml")
+			observe(0, "position orders.yaml --redo-file in/1.csv")
+			w.write("in/1.csv", ids(0, 0))
+			observe(0, "position orders.yaml")
+		})
+		t.Run("known losses", func(t *testing.T) {
+			w = restore(t, third, "cursor-losses")
+			observe(0, "run orders.yaml")
+			observe(0, "position orders.yaml")
+			observe(4, "status --check")
+		})
+		t.Run("failed and missing keys", func(t *testing.T) {
+			w = restore(t, third, "failed-attempt")
+			observe(1, "status --check --failed-keys")
+			w.write("in.csv", ids(1, 2))
+			observe(0, "run orders.yaml --keys 2026-01-01..2026-01-02,2026-01-04 --var region=eu --where id>1")
+			observe(0, "history orders.yaml --var region=eu")
+			f.addFields("manifest", decode(t, w.read(w.glob("out/_manifest-*")[0])))
+		})
+	}
 	if !t.Failed() {
 		f.require(t, "output")
 	}

@@ -28,6 +28,7 @@ var (
 const (
 	first  = "a6e695e"
 	second = "641c604"
+	third  = "b5b4660e"
 )
 
 // offers reports whether the binary under test has the features of a release.

@@ -1,0 +1,74 @@
+//go:build linux && generate_fixtures && !slim
+
+package compat
+
+import (
+	"path"
+	"strings"
+)
+
+// tablesRecorders builds the fixtures of tables_test.go.
+func tablesRecorders() map[string]recorder {
+	return map[string]recorder{
+		"tables-committed":             recordKeyedTables(keyedTables, keyedArgs, committed),
+		"tables-undecided":             recordKeyedTables(keyedTables, keyedArgs, undecided),
+		"tables-half-published":        recordKeyedTables(keyedTables, keyedArgs, halfPublished),
+		"s3-tables-half-published":     recordKeyedTables(s3Tables, keyedArgs+" --state "+s3State, halfPublished),
+		"tables-cursor-committed":      recordCursorTables(committed),
+		"tables-cursor-undecided":      recordCursorTables(undecided),
+		"tables-cursor-half-published": recordCursorTables(halfPublished),
+	}
+}
+
+func recordKeyedTables(job, args string, until phase) recorder {
+	return func(w *workspace) bool {
+		w.write("orders.yaml", job)
+		w.insertIntoTables(1, 8)
+		return w.runUntil(args, until)
+	}
+}
+
+func recordCursorTables(until phase) recorder {
+	return func(w *workspace) bool {
+		w.write("orders.yaml", cursorTables)
+		w.insertIntoTables(1, 2)
+		w.ok("run orders.yaml")
+		w.insertIntoTables(3, 8)
+		return w.runUntil("run orders.yaml", until)
+	}
+}
+
+// runUntil takes a run of at least four files to a phase, and reports whether the kill hit it.
+func (w *workspace) runUntil(args string, until phase) bool {
+	prepared := w.journaled("prepared")
+	files := w.countDataFiles()
+	switch until {
+	case undecided:
+		return w.killWhen(args, func() bool {
+			added := w.journaled("prepared") - prepared
+			return 0 < added && added < checkpoints
+		})
+	case halfPublished:
+		return w.killWhen(args, func() bool {
+			added := w.countDataFiles() - files
+			return 0 < added && added < checkpoints
+		})
+	}
+	w.ok(args)
+	return true
+}
+
+// countDataFiles counts the visible data files up to two directories below out/.
+func (w *workspace) countDataFiles() (n int) {
+	names := w.store.Keys(bucket)
+	for _, pattern := range []string{"out/sub*", "out/[^.]*/sub*", "out/[^.]*/[^.]*/sub*"} {
+		names = append(names, w.glob(pattern)...)
+	}
+	for _, name := range names {
+		isVisible := strings.HasPrefix(name, "out/") && !strings.Contains(name, "/.clinkctl/")
+		if isVisible && strings.HasPrefix(path.Base(name), "sub") {
+			n++
+		}
+	}
+	return n
+}

@@ -24,10 +24,30 @@ const (
 // building keeps parallel tests from compiling the same release twice.
 var building sync.Mutex
 
+// The commits of the releases that can export to servers.
+const (
+	Version020 = "641c604"
+	Version030 = "b5b4660e"
+)
+
 // EachRelease runs a test for each release that can export to servers. The binaries are built from
 // the Git history on first use, and cached.
 func EachRelease(t *testing.T, build Build, test func(*testing.T, Release)) {
-	for _, commit := range compat.Since("641c604") {
+	EachReleaseSince(t, Version020, build, test)
+}
+
+// EachReleaseSince is EachRelease for a feature that the given release introduced.
+func EachReleaseSince(t *testing.T, commit string, build Build, test func(*testing.T, Release)) {
+	runReleases(t, compat.Since(commit), build, test)
+}
+
+// OnlyRelease is EachRelease for behaviour that only the given release has.
+func OnlyRelease(t *testing.T, commit string, build Build, test func(*testing.T, Release)) {
+	runReleases(t, []string{commit}, build, test)
+}
+
+func runReleases(t *testing.T, commits []string, build Build, test func(*testing.T, Release)) {
+	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
 			var stderr strings.Builder
 			cmd := exec.Command("../../../../../scripts/compat-binary", commit, string(build))

@@ -85,3 +85,46 @@ func upgradeChain(d *database, release harness.Release, _ bool) {
 	d.assertRows(2)
 	d.exits(0, args...)
 }
+
+// TestUpgradeManyTables finishes a release's load of related tables, which is one transaction.
+func TestUpgradeManyTables(t *testing.T) {
+	t.Parallel()
+	const commit = "Q\x00\x00\x00\x0bCOMMIT"
+	harness.EachReleaseSince(t, harness.Version030, harness.Slim, func(t *testing.T, release harness.Release) {
+		// interrupt kills a load, and changes the source, so that only the release's run has its rows.
+		interrupt := func(from, d *database, mode string, requests ...string) (rows string) {
+			d.Using(release, func() { d.killAt(after(requests...), d.mirrorArgs(from, mode, "old")...) })
+			rows = from.sql(shopRows)
+			from.sql("UPDATE basket SET price = 1")
+			return rows
+		}
+		const empty = "{}|{}|{}"
+		t.Run("undecided", func(t *testing.T) {
+			from, d := newShops(t)
+			interrupt(from, d, "append", lastStatement)
+			d.assert(shopRows, empty)
+			d.exits(0, d.mirrorArgs(from, "append", "old", "--on-pending", "abort")...)
+			d.assert(shopRows, from.sql(shopRows))
+			d.assertNothingOpen()
+		})
+		t.Run("spool", func(t *testing.T) {
+			from, d := newShops(t)
+			rows := interrupt(from, d, "replace", lastStatement, markContent, commit, commit)
+			d.assert(shopRows, empty)
+			d.exits(0, "resume")
+			d.assert(shopRows, rows)
+			d.exits(0, d.mirrorArgs(from, "replace", "new")...)
+			d.assert(shopRows, from.sql(shopRows))
+			d.assertNothingOpen()
+		})
+		t.Run("receipts", func(t *testing.T) { // without the state, only they prove the commit
+			from, d := newShops(t)
+			rows := interrupt(from, d, "append", lastStatement, "pg_sequence")
+			d.assert(shopRows, rows)
+			d.loseState()
+			d.exits(0, d.mirrorArgs(from, "append", "old")...)
+			d.assert(shopRows, rows)
+			d.assertNothingOpen()
+		})
+	})
+}

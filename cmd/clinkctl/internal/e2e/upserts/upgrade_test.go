@@ -4,6 +4,7 @@ package upserts
 
 import (
 	"bytes"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"testing"
@@ -78,4 +79,22 @@ func upgradeWithoutKey(f *fixture, release harness.Release, random *rand.Rand) {
 		export()
 	}
 	f.Verify(job...)
+}
+
+// The release is killed after its decision. Without the state, the spool has the only copy of its rows.
+func TestMySQLUpgradeManyTables(t *testing.T) {
+	t.Parallel()
+	harness.EachReleaseSince(t, harness.Version030, harness.Slim, func(t *testing.T, release harness.Release) {
+		m := newMirror(t, mysql, fmt.Sprintf(shop, "RESTRICT"), shopRows)
+		sink := "mode: replace, staging: " + m.Path("spool")
+		job := m.command("old", sink, "")
+		m.Using(release, func() { m.killAt("COMMIT", job...) })
+		m.assert("SELECT count(*) FROM orders", "0")
+		m.source.sql("UPDATE orders SET total = 6")
+		m.loseState()
+		m.exits(0, job...)
+		m.assert("SELECT count(*) FROM orders WHERE total = 5", "3")
+		m.exits(0, m.command("new", sink, "")...)
+		m.assertMirrored()
+	})
 }

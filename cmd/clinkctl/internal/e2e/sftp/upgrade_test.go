@@ -1,0 +1,112 @@
+//go:build integration
+
+package sftp_test
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+	"github.com/clinkctl/clinkctl/internal/tcpproxy"
+)
+
+// TestUpgrade continues deliveries of the released binaries to a partner who collects each file.
+func TestUpgrade(t *testing.T) {
+	t.Parallel()
+	harness.EachReleaseSince(t, harness.Version030, harness.Slim, func(t *testing.T, release harness.Release) {
+		t.Run("committed", func(t *testing.T) {
+			t.Parallel()
+			p := newPartner(t, "OPENSSH", "", false)
+			p.Wait(p.startRelease(release, "--key", "k")).Exits(0, "")
+			p.collect()
+			p.LoseState()
+			p.run("k").Exits(0, "")
+			p.assertRows(1)
+		})
+		t.Run("position", func(t *testing.T) {
+			t.Parallel()
+			p := newIncrementalPartner(t)
+			p.WriteFile("in/1.csv", p.ReadFile("orders.csv"))
+			p.Wait(p.startRelease(release)).Exits(0, "")
+			p.collect()
+			p.LoseState()
+			p.WriteFile("in/2.csv", p.ReadFile("orders.csv"))
+			p.call("run", p.job).Exits(0, "")
+			p.assertRows(2)
+		})
+		t.Run("staged", func(t *testing.T) { // without the source, only the temporary files have the rows
+			t.Parallel()
+			p := newPartner(t, "INBOX", "", true)
+			p.killReleaseAfterDecision(release)
+			if p.collect(); len(p.collected) > 0 {
+				t.Fatal("a file was delivered before the kill")
+			}
+			must(t, os.Remove(p.Path("orders.csv")))
+			p.call("resume").Exits(0, "")
+			p.assertRows(1)
+		})
+		t.Run("receipt", func(t *testing.T) { // without the state and the file, only the receipt proves the delivery
+			t.Parallel()
+			p := newPartner(t, "INBOX", "orders.csv", true)
+			p.Wait(p.startRelease(release, "--key", "k")).Exits(0, "")
+			p.collect()
+			// No request lies between the receipt and these records, so a kill cannot be aimed there.
+			for _, prefix := range []string{"_manifest-", "done-"} {
+				names := p.findRecords(prefix)
+				if len(names) != 1 {
+					t.Fatalf("got the records %q, want one that starts with %s", names, prefix)
+				}
+				must(t, os.Remove(names[0]))
+			}
+			p.LoseState()
+			p.run("k").Exits(0, "")
+			p.assertRows(1)
+		})
+	})
+}
+
+func (p *partner) startRelease(release harness.Release, flags ...string) (process *harness.Process) {
+	p.Using(release, func() { process = p.Start("clinkctl", append([]string{"run", p.job}, flags...)...) })
+	return process
+}
+
+// killReleaseAfterDecision exports the key k, and kills the release at its first request after it
+// has stored the commit record. The requests are encrypted, so their content cannot be matched.
+func (p *partner) killReleaseAfterDecision(release harness.Release) {
+	p.T.Helper()
+	_, location, _ := strings.Cut(p.URL, "@")
+	server, _, _ := strings.Cut(location, "/")
+	proxy := tcpproxy.Start(p.T, "127.0.0.1:0", server)
+	p.URL = strings.Replace(p.URL, server, proxy.Addr, 1)
+	p.writeJob("")
+
+	victim := make(chan *harness.Process, 1)
+	proxy.Intercept(func([]byte) tcpproxy.Action {
+		if len(p.findRecords("key-")) == 0 {
+			return tcpproxy.Forward
+		}
+		process := <-victim
+		_ = process.Cmd.Process.Kill() // the exit code shows a failure
+		victim <- process
+		return tcpproxy.DropRequest
+	})
+	process := p.startRelease(release, "--key", "k")
+	victim <- process
+	p.Wait(process).Exits(-1, "")
+	proxy.Intercept(nil)
+}
+
+// findRecords returns the files below metadata_to whose names start with prefix.
+func (p *partner) findRecords(prefix string) (names []string) {
+	// Errors are skipped, because a running process renames files.
+	_ = filepath.WalkDir(p.Path("records"), func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && strings.HasPrefix(entry.Name(), prefix) {
+			names = append(names, name)
+		}
+		return nil
+	})
+	return names
+}

@@ -29,6 +29,8 @@ type tableState struct {
 type leafState struct {
 	File   string `json:"file"`   // relfilenode
 	Member string `json:"member"` // OID in pg_publication_rel; "" if it is not published
+	// Attached has the xmin of the rows in pg_inherits that lead to it. Older positions lack it.
+	Attached string `json:"attached,omitempty"`
 }
 
 type columnState struct {
@@ -57,16 +59,23 @@ type relationInfo struct {
 
 type columnInfo struct {
 	columnState
-	Generated string // attgenerated
-	Large     bool   // it can be stored out of line
-	// Vacuumed means that the catalog row was last changed after the table's files, by the same transaction.
-	// That is how VACUUM FULL clears Default, whereas ALTER COLUMN TYPE changes the row first.
-	Vacuumed bool
+	Generated      string // attgenerated
+	Large          bool   // it can be stored out of line
+	DefaultVersion string // xmin of its row in pg_attrdef, or ""
+}
+
+// keptValues reports whether the catalog proves that no statement has converted the column since it had a
+// version. ALTER COLUMN TYPE changes the column's row and replaces its default, whereas VACUUM FULL
+// changes at most the former.
+func (c columnInfo) keptValues(version string) bool {
+	return c.Version == version || c.DefaultVersion == version
 }
 
 // relationsQuery uses to_jsonb for catalog columns that some versions lack.
 const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relnamespace::regnamespace || '.' || quote_ident(relname), 'kind', relkind,
 		'file', relfilenode, 'member', m.oid, 'highest', relnatts, 'unlogged', relpersistence = 'u', 'full', relreplident = 'f', 'toasts', reltoastrelid <> 0,
+		'attached', (SELECT string_agg(i.xmin::text, ' ' ORDER BY inhrelid, inhseqno) FROM pg_catalog.pg_inherits i
+			WHERE inhrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_catalog.pg_partition_ancestors(c.oid)))),
 		'filtered', coalesce(to_jsonb(m) ->> 'prqual', to_jsonb(m) ->> 'prattrs') IS NOT NULL,
 		'deferrable', EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisprimary AND NOT indimmediate),
 		'identity', (SELECT json_agg(attname) FROM pg_catalog.pg_index JOIN pg_catalog.pg_attribute ON attrelid = indrelid AND attnum = ANY (indkey[0:indnkeyatts - 1])
@@ -75,7 +84,8 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 			WHERE pubname <> $2 AND (pubupdate OR pubdelete) AND (to_jsonb(r) ->> 'prattrs' IS NOT NULL OR (puballtables OR r.oid IS NOT NULL) AND to_jsonb(p) ->> 'pubgencols' = 'n'
 				AND EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = c.oid AND attgenerated <> ''))),
 		'columns', (SELECT json_agg(json_build_object('number', attnum, 'name', attname, 'type', atttypid::int8, 'version', a.xmin, 'default', atthasmissing,
-				'generated', attgenerated, 'large', attlen = -1 AND attstorage <> 'p', 'vacuumed', a.xmin = c.xmin AND a.cmin::text::int8 >= c.cmin::text::int8,
+				'generated', attgenerated, 'large', attlen = -1 AND attstorage <> 'p',
+				'defaultversion', (SELECT d.xmin FROM pg_catalog.pg_attrdef d WHERE adrelid = c.oid AND adnum = attnum),
 				'labels', (SELECT json_agg(e.oid || ' ' || enumlabel ORDER BY e.oid) FROM pg_catalog.pg_enum e WHERE enumtypid IN (t.oid, t.typelem, t.typbasetype))) ORDER BY attnum)
 			FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = atttypid WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped))
 	FROM pg_catalog.pg_class c LEFT JOIN pg_catalog.pg_publication_rel m ON prrelid = c.oid AND prpubid = (SELECT oid FROM pg_catalog.pg_publication WHERE pubname = $2)
@@ -201,7 +211,9 @@ func (t *followed) compare(old tableState) string {
 	}
 	for _, oid := range slices.Sorted(maps.Keys(old.Leaves)) {
 		leaf, kept := now.Leaves[oid]
-		if !kept {
+		attached := old.Leaves[oid].Attached
+		reattached := oid != now.OID && attached != "" && attached != leaf.Attached // it could be altered on its own meanwhile
+		if !kept || reattached {
 			return "a partition was dropped or detached, which the log does not show"
 		} else if leaf.Member != old.Leaves[oid].Member {
 			return "it was removed from the publication"
@@ -215,6 +227,7 @@ func (t *followed) compare(old tableState) string {
 		if at >= 0 {
 			was = old.Columns[at]
 		}
+		mayBeConverted := rewritten && !t.root.Columns[i].keptValues(was.Version)
 		switch {
 		case !t.needs.Reads(c.Name):
 		case at < 0 && (c.Default || rewritten):
@@ -224,8 +237,10 @@ func (t *followed) compare(old tableState) string {
 		case at < 0:
 		case was.Name != c.Name:
 			return fmt.Sprintf("column %s was renamed to %s", was.Name, c.Name)
-		case was.Type != c.Type, rewritten && was.Version != c.Version && !(was.Default && t.root.Columns[i].Vacuumed):
+		case was.Type != c.Type, mayBeConverted && !was.Default:
 			return fmt.Sprintf("column %s was altered, which can change its values without an entry in the log", c.Name)
+		case mayBeConverted:
+			return fmt.Sprintf("it was rewritten, and the catalog does not show whether column %s was altered or only copied, as by VACUUM FULL", c.Name)
 		case slices.ContainsFunc(was.Labels, func(label string) bool { return !slices.Contains(c.Labels, label) }):
 			return fmt.Sprintf("a value of the enum of column %s was renamed", c.Name)
 		}

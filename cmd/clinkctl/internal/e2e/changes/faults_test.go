@@ -24,7 +24,8 @@ const bank = `CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL, n
 	INSERT INTO accounts SELECT i, 0, CASE WHEN i < 5 THEN ` + large + ` END FROM generate_series(1, 200) i;
 	CREATE TABLE transfers (id bigserial PRIMARY KEY, amount int) PARTITION BY RANGE (id); CREATE TABLE transfers_all PARTITION OF transfers DEFAULT;
 	CREATE TABLE total (id int PRIMARY KEY, amount int); INSERT INTO total VALUES (1, 0);
-	CREATE TABLE scratch (id bigserial PRIMARY KEY, n int)`
+	CREATE TABLE scratch (id bigserial PRIMARY KEY, n int); CREATE TABLE prices (id int PRIMARY KEY); INSERT INTO prices VALUES (1);
+	ALTER TABLE prices ADD price int DEFAULT 5`
 
 // workload keeps the sum of the balances equal to the total.
 const workload = `\set id random(1, 200)
@@ -50,8 +51,7 @@ func TestFaults(t *testing.T) {
 		load := s.command(fmt.Sprintf("exec pgbench -n -c 2 -R 100 -t 60 -f workload.sql '%s'", j.source.url("clink")))
 		must(t, load.Start())
 		time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
-		ddl := []string{"SELECT 1", "TRUNCATE scratch", "VACUUM FULL accounts", "ALTER TABLE scratch ALTER n TYPE int USING n + 1", fmt.Sprintf("ALTER TABLE scratch ADD c%d int", round),
-			fmt.Sprintf("ALTER TABLE total ADD d%d int DEFAULT 1", round), fmt.Sprintf("CREATE TABLE n%d (id int PRIMARY KEY); INSERT INTO n%[1]d VALUES (1)", round)}[random.IntN(7)]
+		ddl := randomDDL(random, round)
 		fault := []string{"kill", "kill and lose the state", "crash the source", "end the mirror's sessions", "second process"}[(round+int(*seed))%5]
 		during := random.IntN(2) == 0
 		if !during {
@@ -72,6 +72,9 @@ func TestFaults(t *testing.T) {
 		began := time.Now()
 		j.recover(counts)
 		j.assertConsistent()
+		if got, want := j.mirror.value("TABLE prices"), j.source.value("TABLE prices"); got != want { // a later copy would hide it
+			t.Fatalf("after %s, the mirror has %s, want %s", ddl, got, want)
+		}
 		_ = load.Process.Kill()
 		_ = load.Wait()
 		j.source.exec("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE application_name = 'pgbench'")
@@ -83,6 +86,29 @@ func TestFaults(t *testing.T) {
 		}
 	}
 	t.Logf("%d faults: %v", *faults, counts)
+}
+
+// randomDDL returns one transaction.
+func randomDDL(random *rand.Rand, round int) string {
+	if random.IntN(2) == 0 {
+		return randomMigration(random)
+	}
+	statements := []string{"SELECT 1", "TRUNCATE scratch", "VACUUM FULL accounts, prices", "ALTER TABLE scratch ALTER n TYPE int USING n + 1",
+		"ALTER TABLE scratch ADD c# int", "ALTER TABLE total ADD d# int DEFAULT 1", "CREATE TABLE n# (id int PRIMARY KEY); INSERT INTO n# VALUES (1)"}
+	return strings.ReplaceAll(statements[random.IntN(len(statements))], "#", fmt.Sprint(round))
+}
+
+// randomMigration returns several statements about one column. Some end by replacing it with a column
+// that is added with a default, for the next migration.
+func randomMigration(random *rand.Rand) string {
+	steps := []string{"ALTER TABLE prices ALTER price TYPE int USING price + 1", "ALTER TABLE prices ALTER price DROP DEFAULT",
+		"ALTER TABLE prices ALTER price SET DEFAULT 7", "ALTER TABLE prices ALTER price SET STATISTICS 10", "CLUSTER prices USING prices_pkey"}
+	random.Shuffle(len(steps), func(a, b int) { steps[a], steps[b] = steps[b], steps[a] })
+	steps = steps[:2+random.IntN(3)]
+	if random.IntN(3) == 0 {
+		steps = append(steps, "ALTER TABLE prices DROP price, ADD price int DEFAULT 5")
+	}
+	return strings.Join(steps, "; ")
 }
 
 func (j *job) inject(fault string, victim *harness.Process, s *server) {

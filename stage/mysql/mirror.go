@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -17,9 +18,10 @@ type mirrorSink struct {
 var _ upsert.MirrorStore = (*store)(nil)
 
 // checkMirror refuses what would make the table differ from its source.
-func (t *table) checkMirror(ctx context.Context) error {
-	for _, c := range t.key {
-		if c.collation != "" && !c.exact() {
+func (t *table) checkMirror(ctx context.Context, source upsert.Source) error {
+	for i, c := range t.key {
+		isUUID := source.Columns[source.Key[i]].Type.Kind == columnar.UUID // two of them differ under any collation
+		if c.collation != "" && !c.exact() && !isUUID {
 			return stage.Refuse(fmt.Errorf("the key column %s of %s is a %s with the collation %s, which can merge rows that differ at the source; make it a VARCHAR with %s or, on MariaDB, %s",
 				quoteName(c.name), t.name, c.declared, c.collation, exactMySQL, exactMariaDB))
 		}

@@ -201,7 +201,7 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 		t.values = append(t.values, matched[f.Source])
 	}
 	if l.Check, err = t.rowCheck(ctx, omitted); err == nil && s.Changes {
-		err = t.checkMirror(ctx)
+		err = t.checkMirror(ctx, source)
 	}
 	return l, err
 }

@@ -197,6 +197,7 @@ const (
 	errUnknownTimeZone = 1298
 	errViewNoExplain   = 1345
 	errTableChanged    = 1412
+	errQueryTimeout    = 3024
 )
 
 func errorNumber(err error) uint16 {

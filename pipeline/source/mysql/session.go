@@ -4,18 +4,19 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
 // sessionSettings override the server's defaults that would change or truncate a result:
 //
-//   - A slow sink can exceed the default write timeout.
+//   - A slow sink can exceed the default write timeout, and counts toward a statement's time limit.
 //   - Notes and divisions by zero, which are NULL either way, would fill the list of warnings.
 //     TRADITIONAL would add that mode again; the others that it stands for are also listed.
 //
 // The rest of sql_mode stays, because it decides what the user's query means.
 const sessionSettings = `SET SESSION sql_select_limit = 18446744073709551615, net_write_timeout = 86400, sql_notes = 0,
-	sql_mode = REPLACE(REPLACE(REPLACE(@@sql_mode, 'PAD_CHAR_TO_FULL_LENGTH', ''), 'ERROR_FOR_DIVISION_BY_ZERO', ''), 'TRADITIONAL', '')`
+	sql_mode = REPLACE(REPLACE(REPLACE(@@sql_mode, 'PAD_CHAR_TO_FULL_LENGTH', ''), 'ERROR_FOR_DIVISION_BY_ZERO', ''), 'TRADITIONAL', '')` + dbconn.MySQLNoTimeLimit
 
 // configure connects and sets up the session.
 func (db *database) configure(ctx context.Context) error {
@@ -32,6 +33,14 @@ func (db *database) configure(ctx context.Context) error {
 	err := db.Exec(ctx, "SET SESSION time_zone = '"+db.zone+"'") // dbconn has validated it
 	if errorNumber(err) == errUnknownTimeZone {
 		return sqldb.Refusef("%w; check the URL's time_zone, and load the server's time zone tables or use an offset such as +09:00", err)
+	}
+	return err
+}
+
+// Advise implements sqldb.Adviser.
+func (db *database) Advise(err error) error {
+	if errorNumber(err) == errQueryTimeout { // only a hint overrides the session's setting
+		return fmt.Errorf("%w; remove the MAX_EXECUTION_TIME hint from the query", err)
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -140,12 +141,28 @@ func withHint(err error) error {
 	return err
 }
 
+// withTimeoutHint says how to lift the server's time limit, if that has ended a read.
+func withTimeoutHint(err error) error {
+	var setting string
+	switch code := errorCode(err); {
+	case code == queryCanceled && strings.Contains(err.Error(), "statement timeout"):
+		setting = "statement_timeout"
+	case code == transactionTimeout:
+		setting = "transaction_timeout"
+	default:
+		return err
+	}
+	return fmt.Errorf("%w; to lift the limit, add options=-c%%20%s=0 to the parameters of the source's URL", err, setting)
+}
+
 // SQLSTATE codes.
 const (
+	transactionTimeout    = "25P04"
 	undefinedSchema       = "3F000"
 	deadlockDetected      = "40P01"
 	insufficientPrivilege = "42501"
 	undefinedTable        = "42P01"
+	queryCanceled         = "57014"
 )
 
 func errorCode(err error) string {

@@ -42,10 +42,18 @@ func (p *Progress) Snapshot() Snapshot {
 	now := p.now
 	now.Subtasks = slices.Clone(now.Subtasks)
 	if p.tables != nil {
-		now.Tables = p.tables.progress()
+		var overestimate int64
+		now.Tables, overestimate = p.tables.progress()
+		if overestimate > 0 {
+			now.Subtasks[0].Bytes += overestimate
+		}
 	}
-	for _, s := range now.Subtasks {
-		now.add(s)
+	for i := range now.Subtasks {
+		s := &now.Subtasks[i]
+		if now.Decision == runstate.Commit { // the source has been read, whatever its estimated size
+			s.Bytes = max(s.Bytes, s.Total)
+		}
+		now.add(*s)
 	}
 	return now
 }

@@ -60,14 +60,16 @@ func (t *tableTracker) staged(ranges []runstate.Range) {
 	}
 }
 
-func (t *tableTracker) progress() *TableProgress {
-	p := &TableProgress{Total: len(t.tables)}
+// progress also returns by how many bytes the sizes of the finished tables were overestimated.
+func (t *tableTracker) progress() (p *TableProgress, overestimate int64) {
+	p = &TableProgress{Total: len(t.tables)}
 	for i, table := range t.tables {
 		if t.open[i] <= 0 {
 			p.Done++
+			overestimate += max(0, table.Total-table.Bytes)
 		} else if table.Bytes+table.Rows > 0 {
 			p.Reading = append(p.Reading, table)
 		}
 	}
-	return p
+	return p, overestimate
 }

@@ -44,3 +44,24 @@ func TestProgressOfManyTables(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestFinishedTablesCountAsRead(t *testing.T) {
+	b := &runstate.Begun{}
+	for i := range 4 {
+		b.Streams = append(b.Streams, runstate.Stream{Table: fmt.Sprint("t", i)})
+		b.Splits = append(b.Splits, runstate.Split{To: runstate.Unknown, Stream: i + 1})
+	}
+	state, progress := &runstate.State{Begun: b}, &pipeline.Progress{}
+	progress.Begin(state)
+	for split := range b.Splits {
+		progress.Assign(split, 100_000)
+	}
+	for split := range b.Splits {
+		progress.Read(split, 10, 1)
+		progress.Follow(state, runstate.Record{Prepared: &runstate.Unit{Subtask: split, Ranges: []runstate.Range{{Split: split, To: 1, End: true}}}})
+		p := &Progress{Snapshot: progress.Snapshot()}
+		if want := int64(25 * (split + 1)); !p.Sized() || p.Percent() != want {
+			t.Errorf("%d%% of %+v is read, want %d%%", p.Percent(), p.Share, want)
+		}
+	}
+}

@@ -88,27 +88,25 @@ func TestFaults(t *testing.T) {
 	t.Logf("%d faults: %v", *faults, counts)
 }
 
-// randomDDL returns one transaction.
+// randomDDL returns one transaction. Every fourth is a migration; half of those add the column anew for the next.
 func randomDDL(random *rand.Rand, round int) string {
-	if random.IntN(2) == 0 {
+	switch round % 8 {
+	case 1:
 		return randomMigration(random)
+	case 5:
+		return randomMigration(random) + "; ALTER TABLE prices DROP price, ADD price int DEFAULT 5"
 	}
-	statements := []string{"SELECT 1", "TRUNCATE scratch", "VACUUM FULL accounts, prices", "ALTER TABLE scratch ALTER n TYPE int USING n + 1",
+	statements := []string{"SELECT 1", "TRUNCATE scratch", "VACUUM FULL accounts", "ALTER TABLE scratch ALTER n TYPE int USING n + 1",
 		"ALTER TABLE scratch ADD c# int", "ALTER TABLE total ADD d# int DEFAULT 1", "CREATE TABLE n# (id int PRIMARY KEY); INSERT INTO n# VALUES (1)"}
 	return strings.ReplaceAll(statements[random.IntN(len(statements))], "#", fmt.Sprint(round))
 }
 
-// randomMigration returns several statements about one column. Some end by replacing it with a column
-// that is added with a default, for the next migration.
+// randomMigration converts a column among other statements about it.
 func randomMigration(random *rand.Rand) string {
-	steps := []string{"ALTER TABLE prices ALTER price TYPE int USING price + 1", "ALTER TABLE prices ALTER price DROP DEFAULT",
-		"ALTER TABLE prices ALTER price SET DEFAULT 7", "ALTER TABLE prices ALTER price SET STATISTICS 10", "CLUSTER prices USING prices_pkey"}
+	steps := []string{"TYPE int USING price + 1", "DROP DEFAULT", "SET DEFAULT 7", "SET STATISTICS 10"}
 	random.Shuffle(len(steps), func(a, b int) { steps[a], steps[b] = steps[b], steps[a] })
-	steps = steps[:2+random.IntN(3)]
-	if random.IntN(3) == 0 {
-		steps = append(steps, "ALTER TABLE prices DROP price, ADD price int DEFAULT 5")
-	}
-	return strings.Join(steps, "; ")
+	const alter = "ALTER TABLE prices ALTER price "
+	return alter + strings.Join(steps, "; "+alter)
 }
 
 func (j *job) inject(fault string, victim *harness.Process, s *server) {

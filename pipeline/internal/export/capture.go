@@ -223,7 +223,7 @@ func (c *capture) report(ctx context.Context, exporter *Exporter, others []outco
 	failed := err != nil || r.Code != outcome.Done
 	if created := c.log.Created(); failed && created != "" && (c.kept || c.log.Undo(ctx) != nil) {
 		exporter.Log.Warn("the source keeps its log for this job from now on; finish the job's first run, or remove what it has created with `"+
-			exporter.Command("position %s --drop-slot --yes", outcome.JobArguments)+"`", "created", created)
+			exporter.Command("position %s --drop-slot", outcome.JobArguments)+"`", "created", created)
 	}
 	status, _ := c.log.Status(ctx, c.request) // it is only reported
 	if r == nil && status != nil {

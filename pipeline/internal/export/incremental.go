@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/shell"
@@ -144,11 +145,14 @@ func (n *positioner) readNothing(ctx context.Context) error {
 	return n.readOnlyFiles(ctx, nil)
 }
 
-// amend formats a command that changes the job's position.
+// amend formats a command that changes the job's position. One that deletes rows is a dry run.
 func (exporter *Exporter) amend(flag string, values ...string) string {
 	var text string
 	for _, v := range values {
 		text += " " + flag + " " + shell.Quote(v)
 	}
-	return exporter.Command("position %s%s --yes", outcome.JobArguments, text)
+	if deletes := strings.HasSuffix(flag, "--redo-file"); !deletes {
+		text += " --yes"
+	}
+	return exporter.Command("position %s%s", outcome.JobArguments, text)
 }

@@ -157,13 +157,19 @@ func (n *positioner) selectFiles(candidates []runstate.SourceFile, exported map[
 	return paths, nil
 }
 
+// changedFiles offers a command for each cause. None is the next command, because only a person can
+// tell a new delivery from a correction.
 func (n *positioner) changedFiles(changed []string) error {
-	text := fmt.Sprintf("source files changed after they were exported: %s. Nothing was exported. "+
-		"Set on_changed_file to skip to ignore the changes, or to export to write all their rows again, which duplicates appended rows and overwrites later upserts", outcome.Abbreviate(changed))
+	deliver := n.exporter.Command("run %s --on-changed-file export", outcome.JobArguments)
+	correct := "delete the files' earlier rows from the destinations yourself, and then run the command above once"
 	if _, tables := n.request.Plan.Records(); !tables {
-		text += fmt.Sprintf(". To delete their earlier rows and export them again, run `%s`", n.exporter.amend("--redo-file", changed[:min(len(changed), 5)]...))
+		correct = fmt.Sprintf("delete every row that was exported under these names, including earlier deliveries, and export the files again (starts with a dry run): `%s`",
+			n.exporter.amend("--redo-file", changed[:min(len(changed), 5)]...))
 	}
-	return outcome.Failf(outcome.NeedsIntervention, "", "%s", text)
+	return outcome.Failf(outcome.NeedsIntervention, "", "source files changed after they were exported: %s. Nothing was exported. Choose by the cause:"+
+		"\n  for a new delivery under the same name, keep the earlier rows and append or upsert every row of the files: `%s`"+
+		"\n  for a correction, %s"+
+		"\n  to ignore the changes, set on_changed_file: skip", outcome.Abbreviate(changed), deliver, correct)
 }
 
 // warnRenamed warns about new files with the content of exported ones that are no longer there.

@@ -42,8 +42,7 @@ func newForgetCommand(a *app) *cobra.Command {
 			"A key stays committed after its files are deleted. Use `clinkctl run --overwrite` to export " +
 			"it again. If the job also writes tables or topics, they keep their rows.",
 		Example: "  clinkctl forget orders.yaml --key 2026-11-30\n" +
-			"  clinkctl forget orders.yaml --keep-last 7 --keep-within 30d\n" +
-			"  clinkctl forget orders.yaml --keep-last 7 --keep-within 30d --yes",
+			"  clinkctl forget orders.yaml --keep-last 7 --keep-within 30d",
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runForget(a, cmd, opts, args) },
 	}

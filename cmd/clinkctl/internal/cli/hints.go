@@ -65,10 +65,13 @@ func usageHint(cmd *cobra.Command, err error) string {
 func (c *console) forUser(message string) string { return c.withJob(c.withSettingNames(message)) }
 
 // jobMention matches pipeline.JobArguments in a suggested command.
-var jobMention = regexp.MustCompile(`\bclinkctl (run|position|history) ` + regexp.QuoteMeta(pipeline.JobArguments) + `( --key .* --commit run)?`)
+var jobMention = regexp.MustCompile(`\bclinkctl (run|position|history) ` + regexp.QuoteMeta(pipeline.JobArguments) + `( --key .* --commit run| --on-changed-file export)?`)
 
-// commitFlag would conflict with the one that a suggested command adds.
-var commitFlag = regexp.MustCompile(`(^| )--commit checkpoint\b`)
+// These flags would conflict with those that a suggested command adds.
+var (
+	commitFlag      = regexp.MustCompile(`(^| )--commit checkpoint\b`)
+	changedFileFlag = regexp.MustCompile(`(^| )--(on-changed-file |set on_changed_file=)fail\b`)
+)
 
 // withJob fills the command line's job file and flags into the commands that a message suggests.
 func (c *console) withJob(message string) string {
@@ -76,6 +79,9 @@ func (c *console) withJob(message string) string {
 		job := cmp.Or(c.jobText, pipeline.JobArguments)
 		if strings.HasSuffix(match, " --commit run") {
 			job = commitFlag.ReplaceAllString(job, "")
+		}
+		if strings.HasSuffix(match, " --on-changed-file export") {
+			job = changedFileFlag.ReplaceAllString(job, "")
 		}
 		return strings.Replace(match, pipeline.JobArguments, job, 1)
 	})

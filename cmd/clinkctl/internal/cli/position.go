@@ -39,7 +39,7 @@ func newPositionCommand(a *app) *cobra.Command {
 		Example: "  clinkctl position orders.yaml\n" +
 			"  clinkctl position orders.yaml --move-to beginning --yes\n" +
 			"  clinkctl position shop.yaml --for-table orders --move-to 1200 --yes\n" +
-			"  clinkctl position orders.yaml --redo-file in/2026-11-30.csv --yes",
+			"  clinkctl position orders.yaml --redo-file in/2026-11-30.csv",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runPosition(a, cmd, opts, args) },
 	}
@@ -250,7 +250,10 @@ func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) e
 		a.printError("the next run would fail: "+report.Problem, pipeline.Result{Job: report.Job})
 		a.next = report.Next
 	}
-	if report.Amended != nil {
+	if n := len(report.Replaces); n > 0 {
+		_, _ = fmt.Fprintf(a.err, "Dry run: would delete the output of %s, including any rows that the source files no longer have. "+
+			"Use --yes to delete it and export the files again.\n", ui.Plural(int64(n), "run", "runs"))
+	} else if report.Amended != nil {
 		_, _ = fmt.Fprintln(a.err, "Dry run: the position was not changed. Use --yes to change it.")
 	}
 	return err

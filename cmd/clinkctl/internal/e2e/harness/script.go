@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -27,7 +28,7 @@ func RunScripts(t *testing.T, p testscript.Params) {
 	cmds := map[string]func(*testscript.TestScript, bool, []string){
 		"exits": cmdExits, "start": cmdStart, "signal": cmdSignal, "await": cmdAwait, "says": cmdSays, "ended": cmdEnded,
 		"run-token": cmdRunToken, "flip": cmdFlip, "truncate": cmdTruncate, "no-escapes": cmdNoEscapes, "last-line": cmdLastLine,
-		"tree": cmdTree, "rows": cmdRows, "sqlite": cmdSQLite,
+		"tree": cmdTree, "rows": cmdRows, "sqlite": cmdSQLite, "offer": cmdOffer,
 	}
 	maps.Copy(cmds, p.Cmds)
 	setup := p.Setup
@@ -56,12 +57,23 @@ func cmdExits(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	CheckExit(ts, ts.Exec(args[1], args[2:]...), args[0])
 	told := ts.ReadFile("stderr")
+	ts.Check(CheckSuggestions(ts.ReadFile("stdout") + told))
 	if (args[0] == "3" || args[0] == "4") && !strings.Contains(told, "next: clinkctl ") && !strings.Contains(told, "see: clinkctl ") && !strings.Contains(told, `"command":"clinkctl `) {
 		ts.Fatalf("exit code %s without a suggested command", args[0])
 	}
 	if args[0] != "0" && args[0] != "kill" && told == "" {
 		ts.Fatalf("exit code %s without an error message", args[0])
 	}
+}
+
+// cmdOffer stores the command that follows a text on a line of stderr in a variable, for sh -c:
+// offer COMMAND 'for a correction'.
+func cmdOffer(ts *testscript.TestScript, _ bool, args []string) {
+	m := regexp.MustCompile(regexp.QuoteMeta(args[1]) + "[^`\n]*`(clinkctl [^`]*)`").FindStringSubmatch(ts.ReadFile("stderr"))
+	if m == nil {
+		ts.Fatalf("no command follows %q", args[1])
+	}
+	ts.Setenv(args[0], m[1])
 }
 
 // CheckExit fails the script unless err stands for the exit code want, or for SIGKILL ("kill").

@@ -61,7 +61,15 @@ func (w *Workspace) Call(with wiring.Wiring, args ...string) Result {
 	var out, err bytes.Buffer
 	with.Environ = w.Environ
 	code := cli.Main(args, with, cli.Streams{Out: &out, Err: &err})
-	return Result{w.T, args, code, out.String(), err.String()}
+	return w.result(args, code, out.String(), err.String())
+}
+
+// result checks the commands that a finished command has suggested, unless a release ran it.
+func (w *Workspace) result(args []string, code int, stdout, stderr string) Result {
+	if err := CheckSuggestions(stdout + stderr); err != nil && w.release == "" {
+		w.T.Error(err)
+	}
+	return Result{w.T, args, code, stdout, stderr}
 }
 
 // Start runs a program that was registered with Main as a child process.
@@ -91,7 +99,7 @@ func (w *Workspace) Wait(p *Process) Result {
 		} else if err != nil {
 			w.T.Fatal(err)
 		}
-		return Result{w.T, p.Cmd.Args[1:], code, p.Out.String(), p.Err.String()}
+		return w.result(p.Cmd.Args[1:], code, p.Out.String(), p.Err.String())
 	case <-time.After(Timeout):
 		w.T.Fatalf("the process does not end: %s", p.Err.String())
 		return Result{}

@@ -66,6 +66,7 @@ func (l *life) call(args ...string) (r result) {
 	}
 	r.text = out.String() + errs.String()
 	l.log(args, r.Code, r.text)
+	l.must(harness.CheckSuggestions(r.text))
 	return r
 }
 
@@ -191,7 +192,8 @@ func (l *life) advice(j *job, r result, failed []string) []string {
 		reason, command := offer[1], offer[2]
 		switch {
 		case strings.Contains(reason, "without the earlier rows"):
-		case strings.Contains(reason, "consumer") && slices.ContainsFunc(l.sinks, func(s *sink) bool { return s.tookFrom(command) }),
+		case strings.Contains(reason, "for a correction"), // no name is used for a second delivery
+			strings.Contains(reason, "consumer") && slices.ContainsFunc(l.sinks, func(s *sink) bool { return s.tookFrom(command) }),
 			slices.ContainsFunc(j.names, func(name string) bool { return strings.Contains(reason, "job "+name+" ") }):
 			return words(command)
 		case choice == "" && !strings.Contains(reason, "job even") && !strings.Contains(reason, "job odd"):
@@ -222,6 +224,15 @@ func (l *life) follow(j *job, f *file, failure result, args []string) result {
 		l.repeating(j)
 	}
 	if slices.Contains(args, "--redo-file") {
+		dryRun := l.call(args...)
+		l.check()
+		if dryRun.Code != 0 {
+			return dryRun
+		}
+		if !strings.Contains(dryRun.text, "Use --yes") {
+			l.t.Fatalf("the dry run does not say how to confirm it")
+		}
+		args = append(args, "--yes")
 		l.replacing(j, l.files...)
 	}
 	if slices.Contains(args, "--overwrite") {

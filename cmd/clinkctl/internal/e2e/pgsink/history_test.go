@@ -55,6 +55,23 @@ func TestDroppedTableOfCursor(t *testing.T) {
 	})
 }
 
+func TestChangedFileInTable(t *testing.T) {
+	bothServers(t, "", func(_ *testing.T, d *database, _ bool) {
+		job := d.jobFile("source: {path: " + d.Path("orders.csv") + "}\nincremental: files")
+		d.exits(0, "run", job)
+		export := "run " + job + " --on-changed-file export"
+		for _, correction := range []bool{true, false} {
+			d.WriteFile("orders.csv", d.ReadFile("orders.csv")+"6,late\n")
+			d.exits(4, "run", job).Exits(4, "").Says("`clinkctl "+export+"`", "for a correction, delete the files' earlier rows")
+			if correction {
+				d.sql("DELETE FROM orders")
+			}
+			d.exits(0, strings.Fields(export)...)
+		}
+		d.assert("SELECT count(*) FROM orders", "15") // 7 corrected rows and a delivery of 8
+	})
+}
+
 func TestRestoredDump(t *testing.T) {
 	bothServers(t, "", func(_ *testing.T, d *database, _ bool) {
 		job := d.jobFile("source: {path: '" + d.Path("{key}.csv") + "'}")

@@ -11,7 +11,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -124,11 +123,15 @@ func (n *positioner) mayOwn(b *runstate.Begun) bool {
 	return b.Job == p.Name || b.Origin == p.Origin && p.Origin != "" || k.source || cursor
 }
 
-// mayOwnManifest is mayOwn for an export whose commit record is not at these destinations.
+// mayOwnManifest is mayOwn for an export whose commit record is not at these destinations. A manifest
+// has no digests of its source files, so a base name is all that shows a moved one.
 func (n *positioner) mayOwnManifest(m *publish.Manifest) bool {
 	p := n.request.Plan
-	if slices.ContainsFunc(n.listed, func(f source.File) bool { return slices.Contains(m.Sources, f.Path) }) {
-		return true
+	for _, name := range m.Sources {
+		mayHaveMoved := m.Position != "" && len(n.listedByName()[path.Base(name)]) > 0
+		if mayHaveMoved || n.isListed(name) {
+			return true
+		}
 	}
 	cursor := cursorOf(p) != "" && p.Incremental.Start == "" && strings.HasPrefix(m.Position, cursorOf(p)+" ")
 	return m.Job == p.Name || m.Origin == p.Origin || cursor

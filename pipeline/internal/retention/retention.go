@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
@@ -33,6 +34,14 @@ type Retention struct {
 	Last   int           // keep this many of the newest
 	Within time.Duration // keep those started within this time of the newest
 	Key    string        // keep all except those of this key
+}
+
+// since returns the start of the period that Within keeps.
+func (keep Retention) since(newest *Export, now time.Time) time.Time {
+	if newest.Run.Began().After(now) {
+		return now.Add(-keep.Within)
+	}
+	return newest.Run.Began().Add(-keep.Within)
 }
 
 // Export is a run's published output, as its manifests describe it.
@@ -143,7 +152,7 @@ func (f *retention) add(p exportPart) {
 
 // choose sorts the exports and marks those to keep.
 func (f *retention) choose(keep Retention) {
-	runs := f.runs
+	runs, now := f.runs, f.pruner.Retry.Now()
 	slices.SortFunc(f.exports, func(a, b Export) int { return cmp.Compare(b.Run, a.Run) })
 	complete := map[string][]*Export{} // by series, newest first
 	for i := range f.exports {
@@ -153,6 +162,7 @@ func (f *retention) choose(keep Retention) {
 		kept := complete[series]
 		known := runstore.CurrentRun(runs, s.Run)
 		begun := slices.ContainsFunc(s.parts, func(p exportPart) bool { return p.begun })
+		future := clockskew.InFuture(s.Run.Began(), now)
 		switch {
 		case s.verdict.Relation != ownership.Own:
 			s.Kept = s.verdict.Why
@@ -166,15 +176,17 @@ func (f *retention) choose(keep Retention) {
 			if s.Key != keep.Key {
 				s.Kept = "different key"
 			}
+		case future:
+			s.Kept = "dated in the future, so it is not counted"
 		case len(kept) < keep.Last:
 			s.Kept = fmt.Sprintf("number %d of the last %d", len(kept)+1, keep.Last)
 			if len(s.verdict.Unset) > 0 {
 				s.Kept += " with " + strings.Join(s.verdict.Unset, ", ")
 			}
-		case keep.Within > 0 && (len(kept) == 0 || !s.Run.Began().Before(kept[0].Run.Began().Add(-keep.Within))):
+		case keep.Within > 0 && (len(kept) == 0 || !s.Run.Began().Before(keep.since(kept[0], now))):
 			s.Kept = "within the retention period"
 		}
-		if !begun && f.counts(s) && (known < 0 || !runs[known].Open()) {
+		if !begun && !future && f.counts(s) && (known < 0 || !runs[known].Open()) {
 			complete[series] = append(kept, s)
 		}
 	}

@@ -25,6 +25,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -119,11 +120,15 @@ func (d *directory) add(e entry, failed *Attempt) error {
 	return err
 }
 
-// addCommitted records an export unless a newer one is recorded.
+// addCommitted records an export unless it or a newer one is recorded.
 func (d *directory) addCommitted(a *Attempt) error {
 	name := committedPrefix + string(a.ID)
-	if n := len(d.committed); n > 0 && d.committed[n-1] >= name {
-		return nil
+	for _, old := range d.committed {
+		began := runstate.Token(strings.TrimPrefix(old, committedPrefix)).Began()
+		newer := old > name && !clockskew.InFuture(began, a.Ended)
+		if old == name || newer {
+			return nil
+		}
 	}
 	err := d.write(name, a)
 	for _, old := range d.committed {

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
@@ -86,7 +87,12 @@ func (l Log) unresolved(q Query, failures []Attempt) (remaining []Attempt, _ err
 	if err != nil {
 		return nil, err
 	}
-	commits := commitsOf(runs, q.Exports)
+	commits, now := commitsOf(runs, q.Exports), l.Store.Retry.Now()
+	for i, c := range commits {
+		if clockskew.InFuture(c.ended, now) { // it is not known to follow any failure
+			commits[i].ended = time.Time{}
+		}
+	}
 	for _, a := range failures {
 		if !slices.ContainsFunc(commits, a.resolvedBy) {
 			for _, c := range commits {

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runindex"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -27,7 +29,7 @@ func (store *Store) index(job string) runindex.Index {
 func (store *Store) RecentRuns(job string) ([]Entry, error) {
 	runs, err := store.WorkingSet(job)
 	for _, r := range slices.Backward(runs) {
-		if r.Err != nil {
+		if r.Err != nil || store.inFuture(r) {
 			continue
 		}
 		if s := r.View.State; s.Decision == runstate.Abort && s.Begun.Key != "" {
@@ -111,8 +113,22 @@ func (store *Store) prune(job string, names []string) ([]string, error) {
 	return slices.DeleteFunc(names, func(name string) bool { return dropped[name] }), store.index(job).Record(exports)
 }
 
-// NeededRuns selects the ended runs that stay in the working set.
+// NeededRuns selects the ended runs that stay in the working set. A run that is dated in the future
+// displaces no other.
 func (store *Store) NeededRuns(ended []Entry) map[runstate.Token]bool {
+	needed := store.latestRuns(ended)
+	maps.Copy(needed, store.latestRuns(slices.DeleteFunc(slices.Clone(ended), store.inFuture)))
+	return needed
+}
+
+// inFuture reports whether a readable run was started or ended by a clock that was ahead.
+func (store *Store) inFuture(r Entry) bool {
+	now := store.Retry.Now()
+	return clockskew.InFuture(r.Run.Began(), now) || clockskew.InFuture(r.LastRecord(), now)
+}
+
+// latestRuns selects the latest of some ended runs in each role and sequence, and the latest success.
+func (store *Store) latestRuns(ended []Entry) map[runstate.Token]bool {
 	if len(ended) == 0 {
 		return nil
 	}

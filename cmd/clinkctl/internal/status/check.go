@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
@@ -165,7 +166,7 @@ func neverRan(scopes []Scope, runs []Run) (problems []Problem) {
 }
 
 // overdueJobs reports the jobs whose last success is older than most. A job that has never succeeded
-// is measured from its first run.
+// is measured from its first run. Times in the future prove nothing, so a job with no others is overdue.
 func overdueJobs(runs []Run, most time.Duration, now time.Time, flags string) (problems []Problem) {
 	last, text := map[string]time.Time{}, map[string]string{}
 	var jobs []string
@@ -174,12 +175,16 @@ func overdueJobs(runs []Run, most time.Duration, now time.Time, flags string) (p
 			jobs = append(jobs, r.Job)
 			last[r.Job], text[r.Job] = r.Began, "no success since its first run"
 		}
-		if !r.LastSuccess().Before(last[r.Job]) {
-			last[r.Job], text[r.Job] = r.LastSuccess(), "last success was"
+		success := r.LastSuccess()
+		supersedes := !success.Before(last[r.Job]) || clockskew.InFuture(last[r.Job], now)
+		if !success.IsZero() && supersedes {
+			last[r.Job], text[r.Job] = success, "last success was"
 		}
 	}
 	for _, job := range jobs {
-		if age := now.Sub(last[job]); age > most {
+		if clockskew.InFuture(last[job], now) {
+			problems = append(problems, Problem{pipeline.Unavailable, job + ": its runs are dated in the future; correct the clock, and run the job again", "clinkctl status " + job + flags})
+		} else if age := now.Sub(last[job]); age > most {
 			problems = append(problems, Problem{pipeline.Unavailable,
 				fmt.Sprintf("%s: %s %s ago, which exceeds --max-age %s", job, text[job], ui.FormatAge(age), ui.FormatAge(most)), "clinkctl status " + job + flags})
 		}

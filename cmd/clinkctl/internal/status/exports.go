@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/atomicfile"
+	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -77,16 +78,21 @@ func NoteUpToDate(e *pipeline.Engine, results []pipeline.Result, log *slog.Logge
 	}
 }
 
-// lastUpToDate returns the time in a job's upToDateFile, or zero if it is missing or unreadable.
+// lastUpToDate returns the time in a job's upToDateFile, or zero if it is missing, unreadable or in
+// the future.
 func lastUpToDate(e *pipeline.Engine, job string) time.Time {
 	data, _ := vfs.ReadFile(e.FS, path.Join(e.State, job, upToDateFile))
 	at, _ := time.Parse(time.RFC3339Nano, string(data))
+	if clockskew.InFuture(at, e.Patience.Now()) {
+		return time.Time{}
+	}
 	return at
 }
 
-// LastSuccess returns the latest success that the run stands for, or zero.
+// LastSuccess returns the latest success that the run stands for, or zero. It is never in the future.
 func (s Run) LastSuccess() time.Time {
-	if (s.State == string(runstate.Done) || s.State == stateDeleted || s.yielded) && s.Ended.After(s.UpToDate) {
+	succeeded := s.State == string(runstate.Done) || s.State == stateDeleted || s.yielded
+	if succeeded && !s.inFuture && s.Ended.After(s.UpToDate) {
 		return s.Ended
 	}
 	return s.UpToDate

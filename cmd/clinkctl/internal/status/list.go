@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
+	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -52,7 +54,11 @@ func List(e *pipeline.Engine, q Query) (runs []Run, unknown []string, err error)
 			return nil, nil, err
 		}
 		all := withExports(e, job, statusesOf(e, job, entries, q.Exports[job]), q.Exports[job])
-		all = withUpToDate(e, job, withAttempts(e, all, attempts))
+		all = withAttempts(e, all, attempts)
+		for i, r := range all {
+			all[i].inFuture = clockskew.InFuture(r.Ended, e.Patience.Now())
+		}
+		all = withUpToDate(e, job, all)
 		slices.SortStableFunc(all, Run.compare)
 		runs = append(runs, q.requested(job, all, entries, found)...)
 	}
@@ -92,17 +98,18 @@ func (q Query) requested(job string, all []Run, entries []pipeline.Entry, found 
 func statusesOf(e *pipeline.Engine, job string, entries []pipeline.Entry, exports []pipeline.PastExport) (runs []Run) {
 	replaced := replacedRuns(entries)
 	entries = onePerExport(entries)
-	failed := latestFailure(entries)
-	for i, r := range entries {
+	latest := latestRun(entries, e.Patience.Now())
+	for _, r := range entries {
 		s := statusOf(r, e)
-		if i == len(entries)-1 && s.Finished() && r.View.State.Begun.Position != nil {
+		if r.Run == latest.Run && s.Finished() && r.View.State.Begun.Position != nil {
 			if at := lastUpToDate(e, job); at.After(s.Ended) {
 				s.UpToDate = at
 			}
 		}
+		cleared := !s.UpToDate.IsZero() && s.State != string(runstate.Partial)
 		if by := cmp.Or(replaced[s.Run], replaced[r.Run]); by != "" && s.Finished() {
 			s.State, s.Reason = stateReplaced, "replaced by run "+string(by)
-		} else if r.Run == failed && (s.UpToDate.IsZero() || s.State == string(runstate.Partial)) && !s.committedElsewhere(exports) {
+		} else if r.Run == latest.Run && hasFailed(r.View.State, entries) && !cleared && !s.committedElsewhere(exports) {
 			s.Code = s.failureCode()
 		}
 		runs = append(runs, s)
@@ -110,28 +117,34 @@ func statusesOf(e *pipeline.Engine, job string, entries []pipeline.Entry, export
 	return runs
 }
 
-// latestFailure returns the job's latest run if it is aborted or partial, or "". An abort does not
-// count if another run committed the same key or slot, as happens when two hosts race for it.
-func latestFailure(entries []pipeline.Entry) runstate.Token {
-	entries = slices.DeleteFunc(slices.Clone(entries), func(r pipeline.Entry) bool {
-		return r.Err != nil || r.View == nil || r.View.State.Begun == nil
-	})
+// latestRun returns the readable run that began last, or the zero value. A run that is dated in the
+// future is the latest only if all are.
+func latestRun(entries []pipeline.Entry, now time.Time) pipeline.Entry {
+	entries = slices.DeleteFunc(slices.Clone(entries), unreadable)
 	if len(entries) == 0 {
-		return ""
+		return pipeline.Entry{}
 	}
-	latest := slices.MaxFunc(entries, func(a, b pipeline.Entry) int {
+	past := slices.DeleteFunc(slices.Clone(entries), func(r pipeline.Entry) bool { return clockskew.InFuture(r.Run.Began(), now) })
+	if len(past) > 0 {
+		entries = past
+	}
+	return slices.MaxFunc(entries, func(a, b pipeline.Entry) int {
 		// A run ID has the start time in whole seconds only.
 		return cmp.Or(a.Run.Began().Compare(b.Run.Began()), a.View.Records[0].At.Compare(b.View.Records[0].At))
-	}).View.State
+	})
+}
+
+func unreadable(r pipeline.Entry) bool { return r.Err != nil || r.Begun() == nil }
+
+// hasFailed reports whether a run is aborted or partial. An abort does not count if another run
+// committed the same key or slot, as happens when two hosts race for it.
+func hasFailed(run *runstate.State, entries []pipeline.Entry) bool {
 	endedAs := func(s *runstate.State, outcome runstate.Outcome) bool {
 		return s.Ended != nil && s.Ended.Outcome == outcome
 	}
-	keyCommitted := latest.Begun.Key != "" && len(latest.Begun.Supersedes) == 0 && slices.ContainsFunc(entries, func(r pipeline.Entry) bool {
-		s := r.View.State
-		return endedAs(s, runstate.Done) && s.Begun.Key == latest.Begun.Key && s.Begun.Again == latest.Begun.Again
+	b := run.Begun
+	keyCommitted := b.Key != "" && len(b.Supersedes) == 0 && slices.ContainsFunc(entries, func(r pipeline.Entry) bool {
+		return !unreadable(r) && endedAs(r.View.State, runstate.Done) && r.Begun().Key == b.Key && r.Begun().Again == b.Again
 	})
-	if endedAs(latest, runstate.Partial) || endedAs(latest, runstate.Aborted) && !keyCommitted && !latest.Yielded() {
-		return latest.Begun.Run
-	}
-	return ""
+	return endedAs(run, runstate.Partial) || endedAs(run, runstate.Aborted) && !keyCommitted && !run.Yielded()
 }

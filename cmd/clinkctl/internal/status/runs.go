@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/internal/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/logstatus"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -65,6 +66,7 @@ type Run struct {
 	took          *time.Duration // nil if unknown
 	owner         string         // the job name that a destination records
 	overwrites    bool
+	inFuture      bool // it was ended by a clock that was ahead
 	generatedName bool // of a recorded failure
 	awaitsWorker  bool // its coordinator is gone, and its workflow has no result
 
@@ -149,7 +151,11 @@ func processExited(p *ui.Progress, e *pipeline.Engine) bool {
 
 // isLive reports whether the process that wrote p, which may be nil, is still at work.
 func isLive(p *ui.Progress, e *pipeline.Engine) bool {
-	return p != nil && !p.Left && e.Patience.Now().Sub(p.At) <= maxProgressAge(e) && !processExited(p, e)
+	if p == nil || p.Left {
+		return false
+	}
+	now := e.Patience.Now()
+	return now.Sub(p.At) <= maxProgressAge(e) && !clockskew.InFuture(p.At, now) && !processExited(p, e)
 }
 
 func statusOf(r pipeline.Entry, e *pipeline.Engine) Run {
@@ -203,7 +209,9 @@ func (s *Run) awaitWorker(active, now time.Time) {
 	if s.Progress != nil && s.Progress.At.After(active) {
 		active = s.Progress.At
 	}
-	if s.awaitsWorker = true; now.Sub(active) <= replacementTime && !s.expired() {
+	s.awaitsWorker = true
+	recent := now.Sub(active) <= replacementTime && !clockskew.InFuture(active, now)
+	if recent && !s.expired() {
 		s.Code, s.Next = pipeline.Done, ""
 	}
 }

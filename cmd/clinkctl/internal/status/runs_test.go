@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -14,9 +13,9 @@ func TestYieldedRunCountsAsSuccess(t *testing.T) {
 		state := &runstate.State{Begun: &runstate.Begun{Run: run}, Decision: runstate.Abort, Why: why, Ended: &runstate.Ended{Outcome: runstate.Aborted}}
 		s := Run{Ended: time.Unix(1, 0)}
 		s.fill(state)
-		failed := latestFailure([]pipeline.Entry{{Run: run, View: &runstate.View{State: state}}})
-		if (failed == "") != want || s.LastSuccess().IsZero() == want {
-			t.Errorf("%s: latest failure %q, success at %v", why, failed, s.LastSuccess())
+		failed := hasFailed(state, nil)
+		if failed == want || s.LastSuccess().IsZero() == want {
+			t.Errorf("%s: failed %v, success at %v", why, failed, s.LastSuccess())
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
 	"github.com/clinkctl/clinkctl/internal/atomicfile"
+	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
@@ -146,7 +147,8 @@ func (m *jobMetrics) addState(e *pipeline.Engine, before string) error {
 		// Match on job alone: files written by older versions have no other label.
 		if strings.HasPrefix(line, fmt.Sprintf("%s{job=%q", lastSuccess, m.job)) {
 			_, value, _ := strings.Cut(line, "} ")
-			if at, err := strconv.ParseFloat(strings.TrimSpace(value), 64); err == nil {
+			at, err := strconv.ParseFloat(strings.TrimSpace(value), 64)
+			if err == nil && !clockskew.InFuture(time.Unix(int64(at), 0), e.Patience.Now()) {
 				m.success = time.Unix(int64(at), 0)
 			}
 		}

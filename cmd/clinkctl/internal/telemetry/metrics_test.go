@@ -76,6 +76,7 @@ func TestMetricsOutliveTheState(t *testing.T) {
 	}
 	var log bytes.Buffer
 	e := &pipeline.Engine{FS: vfs.OS(), State: filepath.Join(dir, "state"), Log: slog.New(slog.NewTextHandler(&log, nil))}
+	e.Patience.Now = func() time.Time { return time.Unix(1796002200, 0) }
 	WriteMetrics(e, filepath.Join(dir, "{job}.prom"), []pipeline.Result{{Job: "orders", Code: pipeline.Unavailable}}, time.Second)
 	text, err := os.ReadFile(name)
 	if err != nil || !strings.Contains(string(text), line) || !strings.Contains(string(text), `clinkctl_exit_code{job="orders",clinkctl_job="orders"} 1`) || log.Len() > 0 {

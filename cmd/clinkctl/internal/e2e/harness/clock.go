@@ -15,7 +15,7 @@ func mainClock() {
 	w := production.Wiring()
 	w.Now = func() time.Time {
 		text, _ := os.ReadFile(os.Getenv("CLOCK"))
-		ahead, _ := time.ParseDuration(string(text)) // 0 until the test advances the clock
+		ahead, _ := time.ParseDuration(strings.TrimSpace(string(text))) // 0 until the test advances the clock
 		return time.Now().Add(ahead)
 	}
 	Exec(w)

@@ -125,6 +125,7 @@ type Sample struct {
 	EvenIfCopied bool   // the warning also applies to Parquet passthrough
 	Rare         bool   // hardly any record has the column
 	Integral     bool   // every value is an integer, although some are written like 3.0
+	Codes        bool   // more values mix letters with digits, like A17, than have a type
 
 	// Declare, if not nil, is the type that Warning is about to suggest. DeclareOptions follow it in
 	// the declaration.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/spelling"
@@ -22,6 +23,7 @@ type Tally struct {
 
 	dates outliers // of notated and others
 
+	codes     int   // values such as A17
 	letters   int   // values that are t or f
 	commas    int   // values such as 12,50 and 1.234,75
 	asNumbers Guess // of those
@@ -68,6 +70,8 @@ func (t *Tally) Add(text []byte) {
 	}
 	if g.shapes == shapeText && spelling.DateFormats(string(trimmed)) != nil {
 		t.dates.add(trimmed)
+	} else if g.shapes == shapeText && bytes.ContainsAny(trimmed, "0123456789") && bytes.ContainsFunc(trimmed, unicode.IsLetter) {
+		t.codes++
 	}
 	g.Merge(t.typed)
 	switch {
@@ -100,7 +104,7 @@ func (t *Tally) AddNumber(text []byte) {
 // Sample returns what is known besides the type. csv allows advice to name CSV options.
 func (t *Tally) Sample(csv bool) *columnar.Sample {
 	isDecimal := t.Type().Kind == columnar.Decimal
-	s := &columnar.Sample{Extent: t.Census.Extent(), Integral: isDecimal && t.traits&fractional == 0}
+	s := &columnar.Sample{Extent: t.Census.Extent(), Integral: isDecimal && t.traits&fractional == 0, Codes: t.codes > t.fits}
 	if t.shapes == shapeText && 2*t.dates.count > t.notated.count+t.others.count {
 		s.Date = t.dates.first
 	}

@@ -3,6 +3,7 @@ package schema
 import (
 	"cmp"
 	"context"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -62,6 +63,32 @@ func (r *resolution) checkDateComparisons(now []columnar.Column) error {
 }
 
 func yearFirst(date string) bool { return len(digits.FindString(date)) == 4 }
+
+// findFallbacks gives the trait Fallback to the inferred columns that an expression orders as text, and
+// warns about them. It does not matter whether the sample, the history or a table has made them text.
+func (r *resolution) findFallbacks(now []columnar.Column) {
+	p := &r.Plan
+	traits, sampled := p.Resolved.Traits, map[string]bool{}
+	for _, c := range p.Columns {
+		at := indexOf(now, cmp.Or(c.From, c.Name))
+		fromText := r.rules.text || slices.Contains(p.Source.Detected.Partitions, c.Name)
+		inferred := at >= 0 && p.Infers(c.Name) && !slices.ContainsFunc(p.Types, named(c.Name))
+		if fromText && inferred && traits[c.Name] == "" && transform.MayBeFallback(now[at]) {
+			traits[c.Name], sampled[c.Name] = transform.Fallback, transform.SampledScalars(now[at])
+		}
+	}
+	compared, warned := map[string]bool{}, map[string]bool{}
+	if program, _ := p.Program(); program != nil { // validation reports the error
+		for _, x := range program.TextComparisons {
+			compared[x.Column] = true
+			if (x.Literal || sampled[x.Column]) && !warned[x.Column] {
+				warned[x.Column] = true
+				r.Log.Warn(x.Warning)
+			}
+		}
+	}
+	maps.DeleteFunc(traits, func(name, trait string) bool { return trait == transform.Fallback && !compared[name] })
+}
 
 // findTraits records the traits of the source's columns.
 func (r *resolution) findTraits(ctx context.Context) (err error) {

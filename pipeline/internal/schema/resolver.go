@@ -204,6 +204,9 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 	if err == nil && r.Plan.Transforms() {
 		err = r.findTraits(ctx)
 	}
+	if err == nil && r.Plan.Transforms() {
+		r.findFallbacks(now)
+	}
 	if r.Plan.AddRowKind(); err == nil && !fromTable {
 		err = r.fitNative(ctx)
 	}

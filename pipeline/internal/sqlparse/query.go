@@ -82,6 +82,41 @@ func (q Query) Compares(column string) bool {
 	return false
 }
 
+// OrderedComparisons returns the conditions in which a column, which may be qualified, is ordered against
+// string literals. other reports whether it is also ordered against anything else.
+func (q Query) OrderedComparisons(column string) (conditions []string, other bool) {
+	at := func(i int) lexer.Token { return q.tokens[max(0, min(i, len(q.tokens)-1))] }
+	ordered := func(i int) bool { return isAny(at(i), "<", "<=", ">", ">=") }
+	literal := func(i int) bool {
+		return (is(at(i), "String") || is(at(i), "Variable")) && !isAny(at(i-1), "|", "date", "timestamp", "timestamptz", "time") && !isAny(at(i+1), "|", "::")
+	}
+	name := QuoteName(column)
+	for i, t := range q.body() {
+		if is(t, "String") || !strings.EqualFold(unquote(t.Value), column) {
+			continue
+		}
+		before, after := i-1, i+1
+		if at(before).Value == "." {
+			before -= 2
+		}
+		if isAny(at(after), "not") {
+			after++
+		}
+		between := isAny(at(after), "between")
+		switch {
+		case ordered(after) && literal(after+1):
+			conditions = append(conditions, name+" "+at(after).Value+" "+at(after+1).Value)
+		case ordered(before) && literal(before-1) && !isAny(at(after), "::", "|"):
+			conditions = append(conditions, at(before-1).Value+" "+at(before).Value+" "+name)
+		case between && literal(after+1) && literal(after+3):
+			conditions = append(conditions, name+" BETWEEN "+at(after+1).Value+" AND "+at(after+3).Value)
+		case between, ordered(after), ordered(before):
+			other = true
+		}
+	}
+	return conditions, other
+}
+
 // MakesText reports whether the query may convert a value to text.
 func (q Query) MakesText() bool {
 	return slices.ContainsFunc(q.body(), func(t lexer.Token) bool { return isAny(t, "|", "varchar", "text", "string") }) ||

@@ -53,6 +53,9 @@ type rowCheck func(ctx context.Context, b *columnar.Batch) ([]*format.DataError,
 func (d *Decoder) check(ctx context.Context, decoded []source.Rejected, out *columnar.Batch, last bool) ([]source.Rejected, error) {
 	d.list(decoded)
 	d.evaluate(out)
+	if d.program != nil && d.program.Halted() != nil {
+		return nil, d.decoder.Place(ctx, d.program.Halted())
+	}
 	d.checkScope(out)
 	if i := slices.IndexFunc(d.records, (*record).bad); i >= 0 && !d.plan.RejectsBadRows() {
 		return nil, d.place(ctx, d.records[i], d.records[i].err)

@@ -83,6 +83,9 @@ func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.
 		return d.check(ctx, rejected, out, false)
 	}
 	failed := d.program.Apply(&d.input, out)
+	if err := d.program.Halted(); err != nil {
+		return nil, d.decoder.Place(ctx, err)
+	}
 	if d.Filtered = d.input.Rows - out.Rows - len(failed); len(failed) == 0 {
 		return rejected, nil
 	}

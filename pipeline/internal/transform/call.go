@@ -152,7 +152,12 @@ func (c *compiler) call(e *sqlparse.Expr) value {
 	if anyInvalid(args...) {
 		return value{}
 	}
-	return f.compile(c, e, args)
+	from := args[0].fallback
+	v := f.compile(c, e, args)
+	if strings.HasSuffix(e.Text, "trim") {
+		v.fallback = from
+	}
+	return v
 }
 
 // perRow returns the implementation of a function of type t that is NULL if any argument is.

@@ -79,7 +79,7 @@ func (c *compiler) cast(e *sqlparse.Expr, v value, to columnar.Column, try bool)
 		if v.unbound {
 			v.constant = null(to.Type).constant
 		}
-		v.Column, v.untyped, v.flexible, v.trait = to, false, false, ""
+		v.Column, v.untyped, v.flexible, v.trait, v.fallback = to, false, false, "", nil
 		return v
 	}
 	var out columnar.Vector

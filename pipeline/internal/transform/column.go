@@ -23,7 +23,11 @@ func (c *compiler) column(e *sqlparse.Expr) value {
 	}
 	e.Text, c.reads = c.names[i], append(c.reads, i)
 	trait := c.Traits[e.Text]
-	return value{Column: c.Columns[i], untyped: c.Untyped[e.Text] || trait == Numeral, trait: trait, eval: func(f *frame) *columnar.Vector { return &f.Columns[i] }}
+	v := value{Column: c.Columns[i], untyped: c.Untyped[e.Text] || trait == Numeral, trait: trait, eval: func(f *frame) *columnar.Vector { return &f.Columns[i] }}
+	if trait == Fallback {
+		v.fallback = fallbackOf(e.Text, e, v.Type)
+	}
+	return v
 }
 
 func (c *compiler) field(e *sqlparse.Expr) value {
@@ -48,7 +52,11 @@ func (c *compiler) field(e *sqlparse.Expr) value {
 	e.Text = names[i]
 	var out columnar.Vector
 	var valid []byte
-	return value{Column: columnar.Column{Name: e.String(), Type: parent.Type.Fields[i].Type}, eval: func(f *frame) *columnar.Vector {
+	var from *fallback
+	if parent.fallback != nil {
+		from = fallbackOf(parent.fallback.column, e, parent.Type.Fields[i].Type)
+	}
+	return value{Column: columnar.Column{Name: e.String(), Type: parent.Type.Fields[i].Type}, fallback: from, eval: func(f *frame) *columnar.Vector {
 		structs := parent.eval(f)
 		if f.Rows == 0 {
 			out = columnar.Vector{}

@@ -57,11 +57,20 @@ func ordering(t columnar.Type) func(x, y cell) int {
 
 func (c *compiler) compare(e *sqlparse.Expr, op sqlparse.Op, a, b value) predicate {
 	given := []value{c.asNumeral(e, a, b), c.asNumeral(e, b, a)}
+	ordered, outcome := op != "=" && op != "<>", outcomes[op]
+	if ordered && (c.refuseTextOrder(e, given[0], given[1]) || c.refuseTextOrder(e, given[1], given[0])) {
+		return nil
+	}
 	a, b, ok := c.unify(e, given[0], given[1])
 	if !ok {
 		return nil
 	}
-	order, outcome := orderOf(a.Type, op != "=" && op != "<>", given...), outcomes[op]
+	if ordered {
+		if order, checked := c.checkedOrder(a.Type, given...); checked {
+			return testPairs(a, b, func(f *frame, row int, x, y cell) byte { return outcome[order(f, row, x, y)+1] })
+		}
+	}
+	order := orderOf(a.Type, ordered, given...)
 	if b.constant == nil || b.isNull() {
 		return testPairs(a, b, func(_ *frame, _ int, x, y cell) byte { return outcome[order(x, y)+1] })
 	}
@@ -78,6 +87,23 @@ func (c *compiler) compare(e *sqlparse.Expr, op sqlparse.Op, a, b value) predica
 			}
 		}
 	})
+}
+
+// refuseTextOrder reports an error if v is text and other is a number or time. Quoting the latter would
+// compile, but select the wrong rows.
+func (c *compiler) refuseTextOrder(e *sqlparse.Expr, v, other value) bool {
+	isScalar := isNumber(other.Type) || other.Type.Kind.Temporal()
+	if !isText(v.Type) || v.untyped || !isScalar {
+		return false
+	}
+	t := other.Type
+	if isExact(t) {
+		t = unknownNumber
+	} else if HasDate(t) {
+		t = columnar.Type{Kind: columnar.TimestampTZ}
+	}
+	c.fail(e, "cannot compare %s with %s; %s", sqlparse.TypeName(v.Type), sqlparse.TypeName(other.Type), castAdvice(asVarchar(v.expr, v.Type), t))
+	return true
 }
 
 // compareIntegers is the branch-free path for integers, decimals, dates and timestamps.

@@ -1,6 +1,7 @@
 package transform
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -25,6 +26,7 @@ func (c *compiler) choose(e *sqlparse.Expr, branches, order []value, decide choo
 	}
 	result := value{Column: columnar.Column{Type: t}, untyped: typeUnknown(branches)}
 	for i, v := range branches {
+		result.fallback = cmp.Or(result.fallback, v.fallback)
 		if result.untyped && v.trait == Numeral {
 			result.trait = Numeral
 		}
@@ -185,19 +187,21 @@ func extreme(sign int) implementation {
 	return func(c *compiler, e *sqlparse.Expr, args []value) value {
 		var best []cell
 		given := slices.Clone(args)
-		return c.choose(e, args, args, func(f *frame, branches []value, vectors []*columnar.Vector, chosen []int) {
-			order := orderOf(branches[0].Type, true, given...)
+		var order rowOrder
+		result := c.choose(e, args, args, func(f *frame, branches []value, vectors []*columnar.Vector, chosen []int) {
 			best = resize(best, f.Rows)
 			for i, branch := range branches {
 				vectors[i] = branch.eval(f)
 				x := cell{vectors[i], f.Batch, 0}
 				for row, valid := range x.Valid {
-					if valid != 0 && (chosen[row] == undecided || order(x, best[row])*sign > 0) {
+					if valid != 0 && (chosen[row] == undecided || order(f, row, x, best[row])*sign > 0) {
 						chosen[row], best[row] = i, x
 					}
 					x.at += int(valid)
 				}
 			}
 		})
+		order, _ = c.checkedOrder(result.Type, given...)
+		return result
 	}
 }

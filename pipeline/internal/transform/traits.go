@@ -23,13 +23,27 @@ const (
 	// DeclaredPadded is Padded, except that functions in a select list see the spaces, as they did in
 	// earlier releases. Their results may be keys.
 	DeclaredPadded Trait = "declared_padded"
+	Fallback       Trait = "fallback" // text by inference, which may hold numbers or times
 )
+
+// DynamicType is the native type of a database column whose values decide its type.
+const DynamicType = "any"
+
+// MayBeFallback reports whether a column that inference found in text can have the trait Fallback.
+func MayBeFallback(c columnar.Column) bool { return c.Sample == nil || !c.Sample.Codes }
+
+// SampledScalars reports whether a column's sample has numbers or times.
+func SampledScalars(c columnar.Column) bool {
+	return c.Sample != nil && (c.Sample.Numbers != nil || c.Sample.Others > 0 || c.Sample.Date != "")
+}
 
 var nativeTraits = regexp.MustCompile(`^(?:(numeric|decimal)|character\(|bpchar)`)
 
 // TraitOf returns the trait of a string column that has the given type in its database, or "".
 func TraitOf(native columnar.Native) Trait {
 	switch m := nativeTraits.FindStringSubmatch(native.Type); {
+	case native.Type == DynamicType:
+		return Fallback
 	case m == nil:
 		return ""
 	case m[1] != "":
@@ -67,8 +81,9 @@ func typeUnknown(values []value) bool {
 }
 
 // compareNumerals compares two numbers of any size exactly, and other texts by their bytes.
-func compareNumerals(x, y cell) int {
-	s, t := string(x.bytes()), string(y.bytes())
+func compareNumerals(x, y cell) int { return compareNumberTexts(string(x.bytes()), string(y.bytes())) }
+
+func compareNumberTexts(s, t string) int {
 	a, errA := strconv.ParseFloat(s, 64)
 	b, errB := strconv.ParseFloat(t, 64)
 	if order := cmp.Compare(-b, -a); errA == nil && errB == nil && (order != 0 || s == t) {
@@ -97,7 +112,9 @@ func (c *compiler) unpadded(e *sqlparse.Expr, v value) value {
 	if v.trait != Padded && (v.trait != DeclaredPadded || !c.inFilter) {
 		return v
 	}
-	return c.strict(e, v.Type, []value{v}, rowwise(func(r *row) { r.putPart(bytes.TrimRight(r.text(0), " ")) }))
+	v = c.strict(e, v.Type, []value{v}, rowwise(func(r *row) { r.putPart(bytes.TrimRight(r.text(0), " ")) }))
+	v.expr = e
+	return v
 }
 
 // sampledScale returns a column with the trait SampledScale that decides the scale of e, or "".

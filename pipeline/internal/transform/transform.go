@@ -17,6 +17,8 @@ type Program struct {
 	Warnings []string
 	// Differences lists the expressions for which DuckDB has other results.
 	Differences []*sqlparse.Error
+	// TextComparisons lists the comparisons that can halt the program.
+	TextComparisons []TextComparison
 
 	input  []columnar.Column
 	filter predicate // nil keeps every row
@@ -34,6 +36,12 @@ type frame struct {
 	*columnar.Batch
 	failed  []*format.DataError // Row counts from 1
 	partial bool                // a NULL in a column may stand for any value
+
+	halt   *format.DataError // see Program.Halted
+	doubts []doubt           // of the filter or item under evaluation
+	typed  bool              // texts are ordered as the numbers or times that they stand for
+
+	verdicts []Verdict // of the filter, if the rows that it drops are still there
 }
 
 // excuse drops the failures after the first n whose rows, from 0, do not need the value.
@@ -49,8 +57,11 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 	p := &Program{input: scope.Columns, used: make([]bool, len(scope.Columns))}
 	seen := map[string]bool{}
 	for _, item := range ExpandStars(items, scope.Columns) {
-		warned := len(c.warnings)
+		warned, compared := len(c.warnings), len(c.comparisons)
 		v := c.value(item.Expr)
+		if len(c.comparisons) > compared {
+			v = checkedItem(v)
+		}
 		name := cmp.Or(item.Name, DefaultName(item.Expr))
 		for _, text := range c.warnings[warned:] {
 			p.Warnings = append(p.Warnings, "column "+name+" "+text)
@@ -73,9 +84,9 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 	}
 	if where != nil {
 		c.inFilter = true
-		p.filter = c.predicate(where)
+		p.filter = checkedFilter(c.predicate(where))
 	}
-	p.Differences = c.differences
+	p.Differences, p.TextComparisons = c.differences, c.comparisons
 	return p, c.errs
 }
 
@@ -109,7 +120,7 @@ func (p *Program) Apply(in, out *columnar.Batch) []*format.DataError {
 		truth = p.filter(f)
 	}
 	// Failures in the select list are rare, so it is simply evaluated again without their rows.
-	for handled := -1; handled < len(f.failed); {
+	for handled := -1; handled < len(f.failed) && f.halt == nil; {
 		for _, e := range f.failed {
 			truth[e.Row-1] = isFalse
 		}
@@ -122,10 +133,22 @@ func (p *Program) Apply(in, out *columnar.Batch) []*format.DataError {
 		for _, e := range f.failed[handled:] {
 			e.Row = p.InputRow(e.Row)
 		}
+		if f.halt != nil {
+			f.halt.Row = p.InputRow(f.halt.Row)
+		}
 	}
 	out.Rows, out.Data = f.Rows, f.Data
 	slices.SortStableFunc(f.failed, func(a, b *format.DataError) int { return cmp.Compare(a.Row, b.Row) })
 	return slices.CompactFunc(f.failed, func(a, b *format.DataError) bool { return a.Row == b.Row })
+}
+
+// Halted returns an error if the last batch has shown that the job is wrong, rather than a row. The
+// batch's output must not be used then. The error's Row is the input row, from 1.
+func (p *Program) Halted() error {
+	if p.frame.halt == nil {
+		return nil
+	}
+	return p.frame.halt
 }
 
 // Verdict is the filter's result for a row.
@@ -145,7 +168,7 @@ func (p *Program) Evaluate(in, out *columnar.Batch) (verdicts []Verdict, filterF
 	if p.filter != nil {
 		verdicts = p.filter(f)
 	}
-	filterFailed, f.failed = f.failed, nil
+	filterFailed, f.failed, f.verdicts = f.failed, nil, verdicts
 	out.Columns = out.Columns[:0]
 	for _, item := range p.items {
 		out.Columns = append(out.Columns, *item.eval(f))

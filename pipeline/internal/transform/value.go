@@ -27,6 +27,7 @@ type compiler struct {
 	inFilter    bool
 	differences []*sqlparse.Error // see Program.Differences
 	warnings    []string
+	comparisons []TextComparison
 }
 
 func newCompiler(scope Scope) *compiler {
@@ -36,12 +37,14 @@ func newCompiler(scope Scope) *compiler {
 // value is a compiled expression. The zero value stands for one whose error is already reported.
 type value struct {
 	columnar.Column
+	expr     *sqlparse.Expr // that it was compiled from
 	eval     func(*frame) *columnar.Vector
 	constant *columnar.Batch // its only row, if it is constant
 	untyped  bool            // a string or NULL that takes the type of what it is compared with
 	unbound  bool            // a placeholder for a constant whose variables are not known yet
 	flexible bool            // an integer literal, which takes the type of another integer if it fits
 	trait    Trait
+	fallback *fallback // set if it has the values of a column with the trait Fallback
 }
 
 func (v value) invalid() bool { return v.Type.Kind == 0 }
@@ -73,6 +76,12 @@ func (c *compiler) differs(e *sqlparse.Expr, text string, args ...any) {
 func anyInvalid(values ...value) bool { return slices.ContainsFunc(values, value.invalid) }
 
 func (c *compiler) value(e *sqlparse.Expr) value {
+	v := c.compileValue(e)
+	v.expr = e
+	return v
+}
+
+func (c *compiler) compileValue(e *sqlparse.Expr) value {
 	switch e.Op {
 	case sqlparse.Star:
 		return c.invalidStar(e)

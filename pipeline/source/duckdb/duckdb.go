@@ -155,6 +155,9 @@ func (s *snapshot) copyRowGroup(ctx context.Context, t *table, encoder format.En
 			continue
 		}
 		t.unpad(&batch)
+		if err := t.checkComparisons(&batch); err != nil {
+			return d.Place(ctx, err)
+		}
 		if err := part.Encode(&batch); err != nil {
 			return d.Place(ctx, err)
 		}

@@ -41,6 +41,10 @@ func (t *table) infer() error {
 		case trait == transform.Numeral:
 			t.guesses = append(t.guesses, guess{c.Name, "has numbers that no DECIMAL is sure to hold, so it is read as text"})
 		}
+		fromValues := c.Sample != nil || transform.TraitOf(native[c.Name]) == transform.Fallback
+		if fromValues && c.Type.Kind == columnar.String && transform.MayBeFallback(c) {
+			t.fallbacks = append(t.fallbacks, c)
+		}
 		t.plan.Columns = append(t.plan.Columns, runstate.Column{Name: c.Name, Type: c.Type.String()})
 	}
 	return err

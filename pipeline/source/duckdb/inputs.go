@@ -64,7 +64,9 @@ func (s *snapshot) openInputs() (err error) {
 	s.plan.Inputs = slices.Clone(s.plan.Inputs)
 	for ; s.opened < len(s.inputs); s.opened++ {
 		t, in := s.inputs[s.opened], &s.plan.Inputs[s.opened]
-		if err := t.open(func(t *table) error { return cmp.Or(checkGuesses(s.plan, t), checkRowKinds(s.plan, t)) }); err != nil {
+		if err := t.open(func(t *table) error {
+			return cmp.Or(checkGuesses(s.plan, t), checkRowKinds(s.plan, t), t.watchComparisons(s.plan))
+		}); err != nil {
 			return fmt.Errorf("table %s: %w", in.Name, err)
 		}
 		in.Columns = t.plan.Columns

@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
+	"github.com/clinkctl/clinkctl/pipeline/internal/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -30,6 +31,9 @@ type table struct {
 	padded   []int
 
 	sampledScales []string // the decimals among them, if the source is text
+
+	fallbacks   []columnar.Column  // that are text, but may hold numbers or times
+	comparisons *transform.Program // of the query with those; it may be nil
 }
 
 // findTable returns a table that the caller must open, and close.

@@ -7,7 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 )
 
-// NativeTyper is a Database whose kind of server also has tables that can be loaded.
+// NativeTyper is a Database that knows more about its fields than their types say.
 type NativeTyper interface {
 	// NativeTypes returns the Type and Family of each of the fields that Begin returned.
 	NativeTypes(ctx context.Context, r Relation, fields []Field) ([]columnar.Native, error)

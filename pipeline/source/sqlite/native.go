@@ -1,0 +1,20 @@
+package sqlite
+
+import (
+	"context"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/internal/transform"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// NativeTypes implements sqldb.NativeTyper. It only marks the columns that are not declared as text.
+func (db *database) NativeTypes(_ context.Context, _ sqldb.Relation, fields []sqldb.Field) ([]columnar.Native, error) {
+	types := make([]columnar.Native, len(fields))
+	for i, f := range fields {
+		if suggested := preferred(f.Own.(string)); len(suggested) == 0 || suggested[0].Kind != columnar.String {
+			types[i].Type = transform.DynamicType
+		}
+	}
+	return types, nil
+}

@@ -24,6 +24,8 @@ type Resolved struct {
 	Native map[string]string `json:"native,omitempty"`
 	// Traits has what expressions must know about source columns besides their types.
 	Traits map[string]string `json:"traits,omitempty"`
+	// Covered has the columns that a name in * EXCLUDE or * REPLACE stands for, unless that is just its own.
+	Covered map[string][]string `json:"covered,omitempty"`
 }
 
 // SampleLimit returns the most records that inference reads. To widen a column for any value,

@@ -55,7 +55,7 @@ func (p Plan) Program() (*transform.Program, error) {
 		return nil, err
 	}
 	where, whereErr := sqlparse.ParseExpr(p.Where)
-	items, itemsErr := sqlparse.ParseItems(p.Select)
+	items, itemsErr := p.items()
 	if err := cmp.Or(whereErr, itemsErr); err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (p Plan) Program() (*transform.Program, error) {
 func (p Plan) Forwarded(columns []columnar.Column) [][]string {
 	outputs, names := make([][]string, len(columns)), transform.Names(columns)
 	where, _ := sqlparse.ParseExpr(p.Where) // Program reports errors
-	items, _ := sqlparse.ParseItems(p.Select)
+	items, _ := p.items()
 	expressions := []*sqlparse.Expr{where}
 	for _, item := range transform.ExpandStars(items, columns) {
 		if at := sqlparse.Lookup(names, item.Expr.Text); item.Expr.Op == sqlparse.Column && at >= 0 {
@@ -119,7 +119,7 @@ func (p Plan) constantColumn(name string) (Plan, bool) {
 	one := Plan{Vars: p.Vars, Columns: slices.DeleteFunc(slices.Clone(p.Columns), func(c runstate.Column) bool { return !constantInRun(c) })}
 	one.Columns = append(one.Columns, runstate.Column{Type: "string", Value: "-"}) // a plan without columns has no program
 	scope, _ := p.Scope()                                                          // an invalid plan has no output columns
-	items, _ := sqlparse.ParseItems(p.Select)
+	items, _ := p.items()
 	i := slices.IndexFunc(p.OutputColumns(), func(c runstate.Column) bool { return c.Name == name })
 	if i < 0 {
 		return one, false

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -209,8 +210,13 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 			now[i].Type = columnar.Type{Kind: columnar.String} // month=10 after month=09
 		}
 	}
+	spellings := r.respell(now, then.columns)
+	then.columns = withoutSpellings(then.columns)
 	if c.next, c.diff, err = r.rules.compare(now, then); err != nil {
 		return nil, err
+	}
+	for i, column := range c.next {
+		c.next[i].From = cmp.Or(spellings[column.Name], column.From)
 	}
 	if !p.AddColumns && !r.rules.follows {
 		c.refused.Added = c.diff.Added
@@ -282,6 +288,7 @@ func (r *resolution) adopt(c *comparison) {
 		return false
 	})
 	r.deferColumns(deferred)
+	r.added = columnsOf(c.diff.Added)
 	p.Resolved.Added = slices.Concat(c.added, columnsOf(c.diff.Added))
 	null := slices.DeleteFunc(columnsOf(c.diff.Missing), func(name string) bool { return !slices.ContainsFunc(p.Columns, named(name)) })
 	if p.Source.Format == "" { // a database

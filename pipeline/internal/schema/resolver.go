@@ -58,6 +58,7 @@ type resolution struct {
 	tables   []*table // that exist
 	rows     int64    // sampled from a text source
 	first    bool     // the job has no earlier columns
+	added    []string // the columns that its previous export lacked
 }
 
 // ResolveStreams replaces the plan and source of each stream with the resolved ones.
@@ -205,6 +206,7 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 		err = r.findTraits(ctx)
 	}
 	if err == nil && r.Plan.Transforms() {
+		r.extendMasks(now)
 		r.findFallbacks(now)
 	}
 	if r.Plan.AddRowKind(); err == nil && !fromTable {

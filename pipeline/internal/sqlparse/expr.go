@@ -58,9 +58,12 @@ func (e *Expr) IsCast() bool { return e.Op == Cast || e.Op == TryCast || e.Op ==
 
 // Changes reports whether a Star excludes or replaces a column.
 func (e *Expr) Changes(column string) bool {
-	return slices.ContainsFunc(e.Exclude, func(name Name) bool { return strings.EqualFold(name.Text, column) }) ||
-		slices.ContainsFunc(e.Replace, func(item Item) bool { return strings.EqualFold(item.Name, column) })
+	return slices.ContainsFunc(e.Exclude, func(name Name) bool { return Loose(name.Text) == Loose(column) }) ||
+		slices.ContainsFunc(e.Replace, func(item Item) bool { return Loose(item.Name) == Loose(column) })
 }
+
+// Loose returns the same text for names that differ only in case or surrounding spaces.
+func Loose(name string) string { return strings.ToLower(strings.ToUpper(strings.TrimSpace(name))) }
 
 // Walk calls visit for e, which may be nil, and its descendants.
 func (e *Expr) Walk(visit func(*Expr)) {

@@ -1,0 +1,128 @@
+package schema
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// A mask is a name in * EXCLUDE or * REPLACE. A spelling of a name differs from it at most in case and
+// surrounding spaces.
+
+func namesOf(columns []runstate.Column) (names []string) {
+	for _, c := range columns {
+		names = append(names, c.Name)
+	}
+	return names
+}
+
+// respell gives the columns of now that are only spelled differently their earlier names, in place. It
+// does that for masks, and under evolve for files. It returns the source's names by the earlier ones.
+func (r *resolution) respell(now []columnar.Column, earlier []runstate.Column) map[string]string {
+	p, masks := r.Plan, r.Plan.Masks()
+	all := p.Evolve && p.Source.Traits().Files
+	if !all && masks == nil || len(p.Selected) > 0 {
+		return nil
+	}
+	present, known := map[string]int{}, map[string][]string{}
+	for _, c := range now {
+		present[sqlparse.Loose(c.Name)]++
+	}
+	for _, c := range earlier {
+		known[sqlparse.Loose(c.Name)] = append(known[sqlparse.Loose(c.Name)], c.Name)
+	}
+	from := map[string]string{}
+	for i, c := range now {
+		loose := sqlparse.Loose(c.Name)
+		names := known[loose]
+		masked := slices.ContainsFunc(masks, func(mask string) bool { return sqlparse.Loose(mask) == loose })
+		unambiguous := present[loose] == 1 && len(names) == 1 && names[0] != c.Name
+		if (all || masked) && unambiguous && !c.Declared && !slices.ContainsFunc(p.Types, named(names[0])) {
+			now[i].Name, from[names[0]] = names[0], c.Name
+		}
+	}
+	return from
+}
+
+// withoutSpellings returns columns without the source names that respell has found for their run.
+func withoutSpellings(columns []runstate.Column) []runstate.Column {
+	columns = slices.Clone(columns)
+	for i, c := range columns {
+		if sqlparse.Loose(c.From) == sqlparse.Loose(c.Name) {
+			columns[i].From = ""
+		}
+	}
+	return columns
+}
+
+// extendMasks makes each mask cover the other spellings of its name, except those that are evidently
+// other columns. It warns if a masked column may have been renamed.
+func (r *resolution) extendMasks(now []columnar.Column) {
+	p, masks := &r.Plan, r.Plan.Masks()
+	names := namesOf(p.Columns)
+	p.Resolved.Covered = nil
+	var covered, gone []string
+	for _, mask := range masks {
+		own := sqlparse.Lookup(names, mask)
+		var spellings []string
+		for i, c := range p.Columns {
+			maskedItself := i != own && slices.ContainsFunc(masks, func(other string) bool { return sqlparse.Lookup(names, other) == i })
+			if sqlparse.Loose(c.Name) != sqlparse.Loose(mask) || maskedItself || slices.Contains(covered, c.Name) {
+				continue
+			}
+			if i == own || own < 0 || !r.sideBySide(now, p.Columns[own], c) {
+				spellings = append(spellings, c.Name)
+			}
+		}
+		covered = append(covered, spellings...)
+		if len(spellings) > 1 || len(spellings) == 1 && own < 0 {
+			if p.Resolved.Covered == nil {
+				p.Resolved.Covered = map[string][]string{}
+			}
+			p.Resolved.Covered[mask] = spellings
+			r.Log.Warn("a name in EXCLUDE or REPLACE also applies to its other spellings", "name", mask, "columns", outcome.Abbreviate(spellings))
+		}
+	}
+	added := slices.DeleteFunc(slices.Clone(r.added), func(name string) bool { return slices.Contains(covered, name) || !slices.Contains(names, name) })
+	for _, name := range covered {
+		masked := p.Columns[slices.Index(names, name)]
+		if slices.ContainsFunc(added, func(other string) bool { return !r.sideBySide(now, masked, p.Columns[slices.Index(names, other)]) }) {
+			gone = append(gone, name)
+		}
+	}
+	if _, invalid := p.Program(); gone != nil && invalid == nil {
+		r.Log.Warn("a column that EXCLUDE or REPLACE names is missing where a new one appears, so it may have been renamed and is now published; if so, add the new name there",
+			"missing", outcome.Abbreviate(gone), "new", outcome.Abbreviate(added))
+	}
+}
+
+// sideBySide reports whether some record of the source is known to have both columns. Inference merges
+// the columns of all files, and the keys of all JSON records.
+func (r *resolution) sideBySide(now []columnar.Column, a, b runstate.Column) bool {
+	i, j := indexOf(now, cmp.Or(a.From, a.Name)), indexOf(now, cmp.Or(b.From, b.Name))
+	if i < 0 || j < 0 {
+		return false
+	}
+	if now[i].Sample != nil && now[j].Sample != nil && r.rules.text && int64(now[i].Sample.Values+now[j].Sample.Values) > r.rows {
+		return true
+	}
+	if r.rules.text && !r.rules.untyped { // each record has its own keys
+		return false
+	}
+	return !r.Plan.AddColumns || r.oneHeader()
+}
+
+// oneHeader reports whether the source is a table or a single file.
+func (r *resolution) oneHeader() bool {
+	files, ok := r.Source.(source.Rebinder)
+	if !ok {
+		return true
+	}
+	own, err := files.Own()
+	return err == nil && len(source.InventoryOf(r.Catalog.Sources()).Files(own)) == 1
+}

@@ -1,0 +1,65 @@
+package plan
+
+import (
+	"strings"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
+)
+
+// Masks returns the column names in the EXCLUDE and REPLACE lists of the select list's *.
+func (p Plan) Masks() (names []string) {
+	items, _ := sqlparse.ParseItems(p.Select) // Program reports errors
+	if star := starOf(items); star != nil {
+		for _, name := range star.Exclude {
+			names = append(names, name.Text)
+		}
+		for _, item := range star.Replace {
+			names = append(names, item.Name)
+		}
+	}
+	return names
+}
+
+func starOf(items []sqlparse.Item) *sqlparse.Expr {
+	for _, item := range items {
+		if item.Expr.Op == sqlparse.Star && item.Expr.Text == "" {
+			return item.Expr
+		}
+	}
+	return nil
+}
+
+// items parses the select list, and repeats each mask for the columns that it covers.
+func (p Plan) items() ([]sqlparse.Item, *sqlparse.Error) {
+	items, err := sqlparse.ParseItems(p.Select)
+	star := starOf(items)
+	if star == nil || p.Resolved.Covered == nil {
+		return items, err
+	}
+	excluded, replaced := star.Exclude, star.Replace
+	star.Exclude, star.Replace = nil, nil
+	for _, mask := range excluded {
+		for _, name := range p.covered(mask.Text) {
+			star.Exclude = append(star.Exclude, sqlparse.Name{Pos: mask.Pos, Text: name})
+		}
+	}
+	for _, mask := range replaced {
+		for _, name := range p.covered(mask.Name) {
+			e, _ := sqlparse.ParseExpr(mask.Expr.String()) // a copy
+			e.Walk(func(e *sqlparse.Expr) {
+				if e.Op == sqlparse.Column && strings.EqualFold(e.Text, mask.Name) {
+					e.Text = name
+				}
+			})
+			star.Replace = append(star.Replace, sqlparse.Item{Expr: e, Name: name})
+		}
+	}
+	return items, err
+}
+
+func (p Plan) covered(mask string) []string {
+	if names := p.Resolved.Covered[mask]; names != nil {
+		return names
+	}
+	return []string{mask}
+}

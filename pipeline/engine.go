@@ -41,7 +41,8 @@ type Engine struct {
 	OnLeft   func(Result)                           // optional; called when it ends, before the lock is released
 	OnRecord func(*runstate.State, runstate.Record) // optional; called after each journal record
 	Flags    string                                 // flags to repeat in suggested commands, such as " --state /x"
-	Getenv   func(string) string                    // optional; resolves env: references in journaled plans
+	Getenv   func(string) string                    // optional; resolves env: references and getenv in journaled plans
+	AllowEnv func(name string) error                // optional; an error forbids getenv to read the variable
 	Spool    string                                 // local directory for spool files; required if the state is not local
 
 	connections sync.Map // stage.Place with its password, by plan.Sink.To
@@ -63,7 +64,7 @@ type parts struct {
 func (e *Engine) parts() (p parts) {
 	p.stop = &e.Stop
 	p.env = &process.Env{Catalog: e.Catalog, Retry: e.Patience, Random: e.Random, Log: e.Log, Stop: e.Stop, Workers: e.Workers,
-		Wait: e.Wait, Process: e.Process, Progress: e.Progress, Flags: e.Flags, Getenv: e.Getenv}
+		Wait: e.Wait, Process: e.Process, Progress: e.Progress, Flags: e.Flags, Getenv: e.Getenv, AllowEnv: e.AllowEnv}
 	p.store = &runstore.Store{Env: p.env, FS: e.FS, Dir: e.State, Home: e.Home, OnRecord: e.OnRecord, Ended: &e.ended}
 	p.sinks = &sinks.Opener{Env: p.env, Store: p.store, Spool: e.Spool, Connections: &e.connections}
 	p.schema = &schema.Resolver{Env: p.env, Store: p.store, Sinks: p.sinks}

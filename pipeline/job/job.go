@@ -39,7 +39,7 @@ type Env struct {
 	Backends []stage.Backend                     // of the destinations there are
 
 	Connectors []source.Connector       // selected by the scheme of source.path
-	Getenv     func(name string) string // resolves env:NAME; may be nil
+	Getenv     func(name string) string // resolves env:NAME and getenv; may be nil
 	Warn       func(message string)     // receives warnings about valid settings; may be nil
 }
 
@@ -80,6 +80,7 @@ func Decode(settings map[string]any, where func(path string) Place, env Env) (*J
 		return nil, fmt.Errorf("find the working directory: %w", err)
 	}
 	job := d.anyJob(d.withAzureURLs(d.keepInDuckDB(settings)))
+	d.readEnv(&job.Plan)
 	if err := d.err(); err != nil {
 		return nil, err
 	}

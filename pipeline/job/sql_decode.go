@@ -36,6 +36,9 @@ func (d *decoding) input(top *section, p *plan.Plan) sourceFormat {
 		repeatable = repeatable && table.Source.Traits().Fingerprinted
 	}
 	p.Source = plan.Source{Connector: plan.ConnectorDuckDB, Path: "duckdb:" + strings.Join(names, ","), Query: b.query.String(), Repeatable: repeatable}
+	if _, ok := sqlparse.EnvNames(p.Source.Query); !ok {
+		d.problems = append(d.problems, Problem{Place: b.place(b.query.Pos(0)), Text: sqlparse.GetenvUsage})
+	}
 	d.identify(p, "query", origins...)
 	d.bindVariables("source", p.Source.Query, &p.Source)
 	s := top.section("source")

@@ -33,7 +33,7 @@ func (p Plan) Digest() (string, error) {
 // SameExport reports whether two plans deliver the same rows in the same format to the same
 // destinations, that is, whether they differ at most in tuning options.
 func (p Plan) SameExport(o Plan) bool {
-	o = p.AsMoved(o)
+	o = p.withEnvDigests(p.AsMoved(o))
 	if p.CommitCheckpoints || o.CommitCheckpoints { // rejects can be enabled to get past a bad row
 		p.Sinks, o.Sinks = p.RowSinks(), o.RowSinks()
 	}
@@ -113,6 +113,10 @@ func (p Plan) withoutConnections() Plan {
 // Differences describes how p differs from the earlier plan o, apart from tuning options.
 func (p Plan) Differences(o Plan) []string {
 	var diff []string
+	for _, name := range p.ChangedEnv(o) {
+		diff = append(diff, fmt.Sprintf("getenv('%s') has another value", name))
+	}
+	p.EnvDigests, o.EnvDigests = nil, nil
 	p, o = p.withoutTables().withoutDetection().withoutOwnership(), p.AsMoved(o).withoutTables().withoutDetection().withoutOwnership()
 	p.Revision, p.ExpectRows, p.MinRows = o.Revision, o.ExpectRows, o.MinRows
 	p.OnPending, p.CommitWait, p.ExactlyOnce, p.MaxRejects, p.MaxRun, p.MaxDowntime = o.OnPending, o.CommitWait, o.ExactlyOnce, o.MaxRejects, o.MaxRun, o.MaxDowntime

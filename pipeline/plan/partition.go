@@ -80,7 +80,8 @@ func partitionField(text string, columns []string) PartitionField {
 // CheckPartitions validates the filter, the select list and every sink's partition columns, if the
 // plan has columns.
 func (p Plan) CheckPartitions() error {
-	if _, err := p.Program(); err != nil {
+	program, err := p.Program()
+	if err != nil {
 		return err
 	}
 	schema, err := p.Schema()
@@ -90,6 +91,11 @@ func (p Plan) CheckPartitions() error {
 	for _, s := range p.Sinks {
 		if _, err := s.Partition(schema); err != nil {
 			return fmt.Errorf("partition_by of %s %w", s.To, err)
+		}
+		for _, text := range s.PartitionBy {
+			if column := partitionField(text, transform.Names(schema.Columns)).Column; program.Exposes(column) {
+				return fmt.Errorf("partition_by of %s cannot use %s, because directory names would record a value of getenv; hash it with sha256", s.To, column)
+			}
 		}
 	}
 	return nil

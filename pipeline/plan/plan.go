@@ -65,6 +65,10 @@ type Plan struct {
 	Inputs []Input `json:"inputs,omitempty"` // the tables of a ConnectorDuckDB source
 	Former *Former `json:"-"`
 
+	// EnvDigests identifies the value of each variable that getenv reads. Env has the values themselves.
+	EnvDigests map[string]string `json:"getenv,omitempty"`
+	Env        map[string]string `json:"-"`
+
 	Rules []TableRule `json:"tables,omitempty"` // set if the source has Tables
 
 	// These decide which exports the job may delete. They do not affect digests.

@@ -31,7 +31,7 @@ func (p Plan) Transforms() bool { return p.Where != "" || p.Select != "" }
 
 // Scope returns what the filter and the select list can refer to.
 func (p Plan) Scope() (transform.Scope, error) {
-	scope := transform.Scope{Vars: p.Vars, Untyped: map[string]bool{}, Traits: p.Resolved.Traits}
+	scope := transform.Scope{Vars: p.Vars, Env: p.Env, Untyped: map[string]bool{}, Traits: p.Resolved.Traits}
 	for _, c := range p.Columns {
 		column, err := p.parseColumn(c)
 		if err != nil {
@@ -127,6 +127,9 @@ func (p Plan) constantColumn(name string) (Plan, bool) {
 	items = transform.ExpandStars(items, scope.Columns)[i : i+1]
 	constant := true
 	items[0].Expr.Walk(func(e *sqlparse.Expr) {
+		if e.Op == sqlparse.Call && e.Text == sqlparse.Getenv {
+			constant = false
+		}
 		if e.Op == sqlparse.Column {
 			constant = constant && constantInRun(p.Columns[sqlparse.Lookup(transform.Names(scope.Columns), e.Text)])
 		}

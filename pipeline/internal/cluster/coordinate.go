@@ -133,6 +133,9 @@ func (c *coordination) runSubmission(ctx context.Context, s Submission) ([]outco
 			return []outcome.Result{r}, nil
 		}
 	}
+	if s.Plan, err = node.WithEnv(s.Plan); err != nil {
+		return []outcome.Result{s.failure(outcome.Fail(outcome.Usage, "", err))}, nil
+	}
 	return node.Exporter.Run(ctx, s.Plan, s.Key, s.Again), nil
 }
 

@@ -166,6 +166,9 @@ func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, war
 	if cfg.Plan, err = decodeSharedPlan(spec.Plan); err != nil {
 		return err
 	}
+	if cfg.Plan, err = node.WithEnv(cfg.Plan); err != nil {
+		return err
+	}
 	cfg.Plan.Vars = cfg.Plan.RunVars(spec.Key, ref.Run)
 	if _, records := cfg.Plan.Records(); records {
 		if _, err := node.loadSubmission(spec.Submission); err != nil { // for the credentials

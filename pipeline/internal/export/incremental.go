@@ -65,7 +65,7 @@ func (incremental) takeOver(req Request, s *runstate.State) (run.ResumeOptions, 
 // editedExpressions reports whether an incremental run of the plan's job had another filter or select list.
 func editedExpressions(p plan.Plan, b *runstate.Begun) bool {
 	k := kinshipOf(p, b)
-	return b.Position != nil && k.job && (k.then.Where != p.Where || k.then.Select != p.Select)
+	return b.Position != nil && k.job && (k.then.Where != p.Where || k.then.Select != p.Select || p.ChangedEnv(k.then) != nil)
 }
 
 // satisfiedBy asks for another run while a file has a remainder.

@@ -136,6 +136,10 @@ func (n *positioner) compareSettings(last *runstate.Begun) error {
 		return outcome.Failf(outcome.Usage, "", "%s, so its position does not apply. Name each database in its URL or, if it has only moved, run `%s`",
 			differs, n.exporter.amend("--move-to", string(last.Export())))
 	}
+	if changed := p.ChangedEnv(kinshipOf(p, last).then); changed != nil {
+		return outcome.Failf(outcome.Usage, "", "getenv('%s') has another value than in run %s, so new rows would not match the earlier ones; restore it or, to continue with the new value, run `%s`",
+			changed[0], last.Export(), n.exporter.amend("--move-to", string(last.Export())))
+	}
 	if start := p.Incremental.Start; start != "" && start != last.Position.Start {
 		log.Warn("ignoring --start-from, which applies only to a job's first run; use clinkctl position to move it", "position", last.Position.Describe())
 	}

@@ -30,6 +30,7 @@ type Env struct {
 	Progress *outcome.Progress
 	Flags    string
 	Getenv   func(string) string
+	AllowEnv func(name string) error
 }
 
 // LockPoll is the interval between attempts to take a lock.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -60,7 +61,11 @@ func (ar *Active) baseConfig() task.Config {
 
 func (ar *Active) streamConfig(ctx context.Context, cfg task.Config, s *streams.Stream, open []*features.Sink) (task.Config, error) {
 	runner := ar.runner
-	cfg.Plan, cfg.Source, cfg.Splits = s.Plan, s.Source, s.Splits
+	p, err := runner.WithEnv(s.Plan)
+	if err != nil {
+		return cfg, outcome.Fail(outcome.Incomplete, runner.Command("resume %s", ar.Export()), err)
+	}
+	cfg.Plan, cfg.Source, cfg.Splits = p, s.Source, s.Splits
 	cfg.Emit = func(u runstate.Unit) error {
 		defer stall.Wait(ctx, "write the journal in", runner.Store.Home)()
 		return ar.Journal.Append(runstate.Record{Prepared: new(s.ForJournal(u))})

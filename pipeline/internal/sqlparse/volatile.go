@@ -8,11 +8,11 @@ import (
 // VolatileHint says what to use instead of a function whose result differs between runs.
 const VolatileHint = "its value would differ when a run is resumed; use {key}, or {date} for the day on which the run began, as in DATE '{date}'"
 
-// These depend on the clock, on chance or on the environment. The keywords need no parentheses.
+// These depend on the clock or on chance. The keywords need no parentheses.
 var (
 	volatileKeywords  = strings.Fields("current_date current_time current_timestamp localtime localtimestamp")
 	volatileFunctions = strings.Fields(`age ago current_localtime current_localtimestamp currval gen_random_uuid get_current_time
-		get_current_timestamp getenv nextval now random today transaction_timestamp txid_current uuid uuidv4 uuidv7`)
+		get_current_timestamp nextval now random today transaction_timestamp txid_current uuid uuidv4 uuidv7`)
 )
 
 // IsVolatile reports whether a function or keyword can have another value each time.

@@ -135,6 +135,9 @@ func (d *Decoder) originals(ctx context.Context, failed []*format.DataError) (re
 // Place implements source.Decoder.
 func (d *Decoder) Place(ctx context.Context, err error) error {
 	if e, ok := errors.AsType[*format.DataError](err); ok && e.Offset == format.Unplaced {
+		if d.program.Exposes(e.Column) {
+			transform.HideValue(e)
+		}
 		switch {
 		case d.checks && 0 < e.Row && e.Row <= int64(len(d.rows)):
 			return d.place(ctx, d.rows[e.Row-1], e)

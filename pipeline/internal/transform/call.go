@@ -115,6 +115,8 @@ func functionsByName() map[string]*function {
 func (c *compiler) lookup(e *sqlparse.Expr) *function {
 	f := functionsByName()[e.Text]
 	switch {
+	case e.Text == sqlparse.Getenv && !namesVariable(e):
+		c.fail(e, sqlparse.GetenvUsage)
 	case f != nil && f.takes(len(e.Args)):
 		return f
 	case f != nil:

@@ -50,6 +50,7 @@ func functionTable() []functionGroup {
 			{"regexp_extract", parameters{s, text("pattern"), integer("[group]")}, regexpExtract, "The first match or one of its groups, or an empty text", `regexp_extract('id=42', '=(\d+)', 1)`},
 			{"md5", parameters{anything("text")}, digest(md5.New), "The MD5 digest of a text or blob, in hexadecimal", "left(md5('a'), 8)"},
 			{"sha256", parameters{anything("text")}, digest(sha256.New), "The same with SHA-256", "left(sha256('a'), 8)"},
+			{"getenv", parameters{text("name")}, getenv, "An environment variable, for a [salt](../guides/expressions.md#salts-and-other-secrets). `name` is a literal", "getenv('SALT')"},
 		}},
 		{"Numbers", []function{
 			{"abs", parameters{x}, absolute, "The absolute value", "abs(-2.50)"},

@@ -49,7 +49,7 @@ func TestReferencePage(t *testing.T) {
 	for _, group := range functionTable() {
 		page += "\n## " + group.title + "\n\n| Function | Result | Example |\n|---|---|---|\n"
 		for _, f := range group.functions {
-			typ, values, err := evaluate(f.example, Scope{}, columnar.Batch{Rows: 1})
+			typ, values, err := evaluate(f.example, Scope{Env: map[string]string{"SALT": "x7Qp"}}, columnar.Batch{Rows: 1})
 			if err != nil {
 				t.Fatal(f.example, err)
 			}

@@ -25,6 +25,8 @@ type Program struct {
 	items  []value
 	used   []bool // input columns that the items read
 
+	exposed []string // see Exposes
+
 	frame    frame
 	selected selection
 	kept     columnar.Batch
@@ -76,6 +78,10 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 		if seen[name] = true; item.Required && !v.Required {
 			v = c.cast(item.Expr, v, columnar.Column{Name: name, Type: v.Type, Required: true}, false)
 		}
+		v.eval = discreetly(item.Expr, v.eval)
+		if exposesEnv(item.Expr) {
+			p.exposed = append(p.exposed, name)
+		}
 		p.items = append(p.items, v)
 		p.Output = append(p.Output, columnar.Column{Name: name, Type: v.Type, Required: v.Required})
 	}
@@ -84,7 +90,7 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 	}
 	if where != nil {
 		c.inFilter = true
-		p.filter = checkedFilter(c.predicate(where))
+		p.filter = discreetly(where, checkedFilter(c.predicate(where)))
 	}
 	p.Differences, p.TextComparisons = c.differences, c.comparisons
 	return p, c.errs
@@ -141,6 +147,9 @@ func (p *Program) Apply(in, out *columnar.Batch) []*format.DataError {
 	slices.SortStableFunc(f.failed, func(a, b *format.DataError) int { return cmp.Compare(a.Row, b.Row) })
 	return slices.CompactFunc(f.failed, func(a, b *format.DataError) bool { return a.Row == b.Row })
 }
+
+// Exposes reports whether an output column can show a value of getenv. p may be nil.
+func (p *Program) Exposes(column string) bool { return p != nil && slices.Contains(p.exposed, column) }
 
 // Halted returns an error if the last batch has shown that the job is wrong, rather than a row. The
 // batch's output must not be used then. The error's Row is the input row, from 1.

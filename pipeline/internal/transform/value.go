@@ -16,6 +16,8 @@ type Scope struct {
 	Traits  map[string]Trait
 	// Vars holds the template variables. If it is nil, expressions can be checked but not evaluated.
 	Vars map[string]string
+	// Env holds the values for getenv. They are needed only to evaluate it.
+	Env map[string]string
 }
 
 type compiler struct {

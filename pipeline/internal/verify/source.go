@@ -99,9 +99,12 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 	p.Sinks = append([]plan.Sink{sink}, slices.DeleteFunc(p.Sinks, func(s plan.Sink) bool { return !s.Rejects })...)
 	p.CommitCheckpoints, p.Checkpoint, p.MaxRejects = false, plan.Checkpoint{Bytes: replayBytes}, math.MaxInt64
 	p.Vars = p.RunVars(m.Key, x.Run)
+	p, err := checker.WithEnv(p)
+	if err != nil {
+		return nil, err
+	}
 	r := &replay{Config: task.Config{Plan: p, Verifying: true, Attempt: 1, Workers: checker.Workers, Now: checker.Retry.Now, Warn: func([]string) {},
 		Progress: func(_ int, bytes, _ int64) { v.Activity.Advance(bytes) }}}
-	var err error
 	if r.Run, err = runstate.NewToken(checker.Retry.Now(), checker.Random); err != nil {
 		return nil, err
 	}

@@ -74,7 +74,7 @@ type description struct {
 }
 
 func describe(inputs []plan.Input, query string) (d description, err error) {
-	script := sandbox("")
+	script := sandbox("") + defineGetenv(query, func(string) string { return "0" }) // errors may quote the value
 	for _, in := range inputs {
 		script += fmt.Sprintf("CREATE TABLE %s (%s);\n", sqlparse.QuoteName(in.Name), columnList(in.Columns, "%s %s"))
 	}

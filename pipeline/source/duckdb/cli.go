@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -78,7 +79,7 @@ func execute(ctx context.Context, p plan.Plan, columns int, written, dir string)
 	if invalid != nil {
 		return invalid
 	}
-	script := sandbox(dir)
+	script := sandbox(dir) + defineGetenv(p.Source.Query, func(name string) string { return p.Env[name] })
 	for i, in := range p.Inputs {
 		script += fmt.Sprintf("CREATE VIEW %s AS SELECT %s FROM read_parquet(%s, hive_partitioning = false);\n",
 			sqlparse.QuoteName(in.Name), columnList(in.Columns, cast), sqlparse.QuoteString(path.Join(dir, inputFile(i))))
@@ -90,5 +91,32 @@ func execute(ctx context.Context, p plan.Plan, columns int, written, dir string)
 	}
 	_, err := invoke(ctx, script+fmt.Sprintf("COPY (SELECT %s FROM (%s) AS result(%s)) TO %s (FORMAT parquet);\n",
 		written, query, strings.Join(names, ", "), sqlparse.QuoteString(path.Join(dir, resultFile))))
-	return err
+	if err == nil || ctx.Err() != nil || !callsGetenv(p) {
+		return err
+	}
+	const hidden = "the query failed, and DuckDB's message is not shown because of getenv"
+	const advice = "to see it, preview the job with a literal in place of getenv"
+	if _, data := errors.AsType[*format.DataError](err); data {
+		return &format.DataError{File: "DuckDB", Offset: format.Unplaced, Reason: hidden, Advice: advice}
+	}
+	return errors.New(hidden + "; " + advice)
+}
+
+func callsGetenv(p plan.Plan) bool {
+	names, _ := sqlparse.EnvNames(p.Source.Query)
+	return names != nil
+}
+
+// defineGetenv returns the statements that replace DuckDB's getenv, which the sandbox disables, with one
+// that has only the variables that the query names.
+func defineGetenv(query string, value func(name string) string) string {
+	names, _ := sqlparse.EnvNames(query) // it was validated with the job
+	if names == nil {
+		return ""
+	}
+	var cases string
+	for _, name := range names {
+		cases += fmt.Sprintf(" WHEN %s THEN decode(unhex('%x'))", sqlparse.QuoteString(name), value(name))
+	}
+	return "CREATE TEMP MACRO getenv(name) AS CASE name" + cases + " END;\n"
 }

@@ -98,6 +98,7 @@ func (s *snapshot) Open(ctx context.Context, _ runstate.Range) (_ source.Reader,
 	spec.FailBadRows, spec.Subtasks = s.plan.FailBadRows, 1
 	result, err := findTable(ctx, s.Sources(), spec)
 	if err == nil {
+		result.secret = callsGetenv(s.plan)
 		if err = result.open(nil); err != nil {
 			_ = result.Close() // read-only
 		}

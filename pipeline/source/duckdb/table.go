@@ -24,6 +24,7 @@ type table struct {
 	splits []runstate.Split
 	reader source.Reader    // nil between splits
 	read   []runstate.Range // one per opened split
+	secret bool             // its values may derive from getenv
 
 	// These describe inferred columns.
 	warnings []string
@@ -188,7 +189,7 @@ func (r *reader) Next(ctx context.Context, limit format.Limit, reuse source.Bloc
 	if r.rejected = nil; b.rejected == nil {
 		next, err := r.next(ctx, limit, reuse)
 		if err != nil {
-			return nil, inResult(err)
+			return nil, r.inResult(err)
 		}
 		b = next.(*block)
 	}
@@ -221,21 +222,24 @@ func (d *resultDecoder) Decode(ctx context.Context, next source.Block, out *colu
 	}
 	rejected, err := d.decoder.Decode(ctx, b.inner, out)
 	for _, r := range rejected {
-		r.Err.File = resultName
+		_ = d.table.inResult(r.Err) // it changes its argument
 	}
-	return rejected, inResult(err)
+	return rejected, d.table.inResult(err)
 }
 
 func (d *resultDecoder) Place(ctx context.Context, err error) error {
-	return inResult(d.decoder.Place(ctx, err))
+	return d.table.inResult(d.decoder.Place(ctx, err))
 }
 
 const resultName = "query result"
 
-// inResult removes the temporary file's name from a data error.
-func inResult(err error) error {
+// inResult removes the temporary file's name, and a secret value, from a data error.
+func (t *table) inResult(err error) error {
 	if e, ok := errors.AsType[*format.DataError](err); ok {
 		e.File = resultName
+		if t.secret {
+			transform.HideValue(e)
+		}
 	}
 	return err
 }

@@ -46,6 +46,9 @@ func (l List) check(entries []string) error {
 	return stage.Refuse(fmt.Errorf("this worker does not allow %s; correct the job, or extend the worker's --allow", strings.Join(slices.Compact(missing), ",")))
 }
 
+// CheckEnv returns a stage.ErrRefused error unless an environment variable is listed.
+func (l List) CheckEnv(name string) error { return l.check([]string{"env:" + name}) }
+
 // locationEntry returns the entry for a URL or a local path.
 func locationEntry(text string) string {
 	if location.IsURL(text) {

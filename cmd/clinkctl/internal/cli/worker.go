@@ -100,7 +100,7 @@ func runWorker(a *app, cmd *cobra.Command) error {
 type worker struct {
 	*app
 	taskThreads int
-	allowed     allowlist.List // empty allows everything
+	allowed     allowlist.List // empty allows everything but getenv
 }
 
 func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c pipeline.Coordination) (string, error) {
@@ -155,7 +155,7 @@ func (w worker) newEngine(stop context.Context, export wiring.Export) (_ *pipeli
 		return nil, release, err
 	}
 	e := a.engine(state)
-	e.Stop = stop.Done()
+	e.Stop, e.AllowEnv = stop.Done(), w.allowed.CheckEnv
 	return e, release, nil
 }
 

@@ -1,0 +1,38 @@
+package job
+
+import (
+	"fmt"
+
+	"github.com/clinkctl/clinkctl/internal/slowdigest"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// readEnv gives a valid plan the variables that its expressions read with getenv.
+func (d *decoding) readEnv(p *plan.Plan) {
+	if d.env.Loose || len(d.problems) > 0 {
+		return
+	}
+	texts := []string{p.Where, p.Select}
+	for _, rule := range p.Rules {
+		texts = append(texts, rule.Where, rule.Select)
+	}
+	if p.InDuckDB() {
+		texts = append(texts, p.Source.Query)
+	}
+	for _, text := range texts {
+		names, _ := sqlparse.EnvNames(text) // the calls have been checked
+		for _, name := range names {
+			var value string
+			if d.env.Getenv != nil {
+				value = d.env.Getenv(name)
+			}
+			if value == "" {
+				d.problems = append(d.problems, Problem{Text: fmt.Sprintf("the job calls getenv('%s'), but that variable is unset or empty; set it", name)})
+				return
+			}
+			p.Env = merged(p.Env, map[string]string{name: value})
+			p.EnvDigests = merged(p.EnvDigests, map[string]string{name: slowdigest.Of(value, fmt.Sprintf("%q %q %q", name, p.Name, p.Origin))})
+		}
+	}
+}

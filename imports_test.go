@@ -83,7 +83,7 @@ var (
 	commands        = []string{"retention", "verify", "gc", "doctor"}
 	coordinatorBase = []string{"columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source",
 		"pipeline/internal/changes", "pipeline/internal/ownership", "pipeline/internal/readback", "pipeline/internal/runindex", "pipeline/internal/sourcefiles", "pipeline/internal/streams", "pipeline/internal/tableset", "pipeline/internal/task",
-		"pipeline/internal/transform"}
+		"pipeline/internal/sqlparse", "pipeline/internal/transform"}
 )
 
 // only says who may import a module that is kept in one place.

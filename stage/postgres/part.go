@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/spelling"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
@@ -31,6 +32,14 @@ func newFields(source []columnar.Column, matched []column) (fields []field) {
 		}
 	}
 	return fields
+}
+
+// trimInteger turns 4.0, which the server would refuse for an integer column, into 4.
+func (f *field) trimInteger(text []byte) []byte {
+	if spelling.IsInteger(f.kind) && !f.array {
+		return spelling.TrimZeroFraction(text)
+	}
+	return text
 }
 
 // part holds rows in both COPY formats. The text is hashed and spooled, because it does not depend
@@ -113,6 +122,7 @@ func (p *part) value(f *field, b *columnar.Batch, cursor *columnar.Cursor) *form
 		}
 		p.scratch = text
 	}
+	text = f.trimInteger(text)
 	if f.exact != nil && !f.exact(text) {
 		return &format.DataError{Value: string(text), Reason: "cannot be stored exactly as " + f.declared, Advice: "correct the value or change the column's type"}
 	}

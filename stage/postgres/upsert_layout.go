@@ -88,7 +88,7 @@ func (f *field) appendChecked(dst []byte, b *columnar.Batch, cursor *columnar.Cu
 		dst = append(dst[:start], f.localize(text)...)
 	case f.array:
 	case f.kind == columnar.Int16 || f.kind == columnar.Int32 || f.kind == columnar.Int64:
-		n, err := columnar.ParseInt(bytes.TrimSpace(text), f.kind)
+		n, err := columnar.ParseInt(f.trimInteger(bytes.TrimSpace(text)), f.kind)
 		if err != nil {
 			return nil, upsert.BadValue(text, "is not a valid %s", f.declared)
 		}

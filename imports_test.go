@@ -50,7 +50,8 @@ var layers = []struct {
 	{"pipeline", []string{"columnar", "format", "runstate", "runstate/vfs", "stage", "publish"}},
 	{"pipeline/internal/sqlparse", []string{"columnar"}},
 	{"pipeline/internal/transform", []string{"columnar", "format", "pipeline/internal/sqlparse"}},
-	{"pipeline/plan", []string{"pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "stage"}},
+	{"pipeline/internal/lineage", []string{"columnar", "pipeline/internal/sqlparse", "pipeline/internal/transform"}},
+	{"pipeline/plan", []string{"pipeline/internal/lineage", "pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "stage"}},
 	{"pipeline/source", []string{"columnar", "format", "runstate", "stage", "pipeline/plan"}},
 	{"pipeline/internal/sourcefiles", []string{"format", "runstate", "stage"}},
 	{"pipeline/internal/ownership", []string{"runstate", "pipeline/plan"}},
@@ -83,7 +84,7 @@ var (
 	commands        = []string{"retention", "verify", "gc", "doctor"}
 	coordinatorBase = []string{"columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source",
 		"pipeline/internal/changes", "pipeline/internal/ownership", "pipeline/internal/readback", "pipeline/internal/runindex", "pipeline/internal/sourcefiles", "pipeline/internal/streams", "pipeline/internal/tableset", "pipeline/internal/task",
-		"pipeline/internal/sqlparse", "pipeline/internal/transform"}
+		"pipeline/internal/lineage", "pipeline/internal/sqlparse", "pipeline/internal/transform"}
 )
 
 // only says who may import a module that is kept in one place.

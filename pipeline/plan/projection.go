@@ -20,6 +20,7 @@ func (p Plan) Schema() (*columnar.Schema, error) {
 	if p.Select == "" || len(p.Columns) == 0 {
 		scope, err := p.Scope()
 		s.Columns = p.withNative(scope.Columns)
+		p.markInferred(s.Columns)
 		return s, err
 	}
 	p.Where, p.Vars = "", nil // neither affects the types
@@ -28,6 +29,7 @@ func (p Plan) Schema() (*columnar.Schema, error) {
 		return nil, err
 	}
 	s.Columns = p.withNative(program.Output)
+	p.markInferred(s.Columns)
 	return s, nil
 }
 

@@ -42,10 +42,15 @@ func describe(ctx context.Context, at stage.Place) (s *store, described []stage.
 		return nil, nil, err
 	}
 	defer s.Close()
+	described, err = s.describe(ctx)
+	return s, described, err
+}
+
+func (s *store) describe(ctx context.Context) (described []stage.TableColumn, err error) {
 	all, err := s.columns(ctx, s.bareName)
 	for _, c := range all {
 		described = append(described, stage.TableColumn{Name: c.name, Declared: c.declared, Type: columnar.Type{Kind: sourceKinds[c.declared]},
 			Nullable: !c.inKey(), Key: c.inKey()})
 	}
-	return s, described, err
+	return described, err
 }

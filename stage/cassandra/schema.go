@@ -143,7 +143,7 @@ func (s *store) createTable(source upsert.Source) string {
 	})
 	partition := upsert.Join(s.PrimaryKey[:s.partitionColumns], ", ", func(_ int, name string) string { return quoteName(name) })
 	clustering := upsert.Join(s.PrimaryKey[s.partitionColumns:], "", func(_ int, name string) string { return ", " + quoteName(name) })
-	return fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (%s, PRIMARY KEY ((%s)%s))", s.name, definitions, partition, clustering)
+	return fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (%s, PRIMARY KEY ((%s)%s))", s.name, definitions, partition, clustering) + inferredOption(source.Columns)
 }
 
 func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (l upsert.Layout, err error) {

@@ -14,17 +14,29 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
 )
 
 // Describe implements stage.Tables.
 func (c connector) Describe(ctx context.Context, at stage.Place) ([]stage.TableColumn, error) {
+	columns, _, err := c.DescribeInferred(ctx, at)
+	return columns, err
+}
+
+// DescribeInferred implements features.InferredTables.
+func (c connector) DescribeInferred(ctx context.Context, at stage.Place) (described []stage.TableColumn, inferred []string, err error) {
 	t, err := c.existing(ctx, at)
 	if t == nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return describeSchema(t.Schema()), nil
+	for _, f := range t.Schema().Fields() {
+		if strings.Contains(f.Doc, features.InferredComment) {
+			inferred = append(inferred, f.Name)
+		}
+	}
+	return describeSchema(t.Schema()), inferred, nil
 }
 
 func describeSchema(schema *iceberg.Schema) []stage.TableColumn {
@@ -117,8 +129,13 @@ func (e evolution) add(to stage.ColumnChange) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	e.update.AddColumn([]string{to.Name}, t, "", false, nil)
-	return "ADD COLUMN " + quoteNames(to.Name) + " " + sparkType(t), nil
+	clause, doc := "ADD COLUMN "+quoteNames(to.Name)+" "+sparkType(t), ""
+	if to.Native == features.InferredOrigin {
+		doc = features.InferredComment
+		clause += " COMMENT '" + doc + "'"
+	}
+	e.update.AddColumn([]string{to.Name}, t, doc, false, nil)
+	return clause, nil
 }
 
 func (e evolution) widen(column int, to stage.ColumnChange) (string, error) {

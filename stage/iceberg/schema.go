@@ -9,6 +9,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/features"
 )
 
 // primitives pairs the types that have the same values and the same Parquet encoding.
@@ -42,6 +43,9 @@ func (b *schemaBuilder) fields(columns []columnar.Column) (fields []iceberg.Nest
 		fields = append(fields, iceberg.NestedField{ID: b.lastID, Name: c.Name, Required: c.Required})
 	}
 	for i, c := range columns {
+		if c.Inferred {
+			fields[i].Doc = features.InferredComment
+		}
 		if fields[i].Type, err = b.tableType(c.Type); err != nil {
 			return nil, fmt.Errorf("column %s: %w", c.Name, err)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/widen"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
@@ -31,17 +32,34 @@ var foreignKeyErrors = []uint16{1025, 1832, 1833, 3780}
 // tables implements stage.Tables.
 type tables struct{ shared *pools }
 
-func (t tables) Describe(ctx context.Context, at stage.Place) (described []stage.TableColumn, err error) {
+func (t tables) Describe(ctx context.Context, at stage.Place) ([]stage.TableColumn, error) {
+	columns, _, err := t.DescribeInferred(ctx, at)
+	return columns, err
+}
+
+func (t tables) DescribeInferred(ctx context.Context, at stage.Place) (described []stage.TableColumn, inferred []string, err error) {
 	s, err := connect(ctx, t.shared, at)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer s.Close()
 	all, err := s.columns(ctx)
 	for _, c := range all {
 		described = append(described, c.describe())
 	}
-	return alter.Public(described), err
+	return alter.Public(described), inferredNames(all), err
+}
+
+// inferredClause ends the definition of a column whose type was inferred.
+const inferredClause = " COMMENT '" + features.InferredComment + "'"
+
+func inferredNames(columns []*column) (names []string) {
+	for _, c := range columns {
+		if c.inferred {
+			names = append(names, c.name)
+		}
+	}
+	return names
 }
 
 func (t tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
@@ -113,9 +131,9 @@ func (s *store) alterSQL(ctx context.Context, changes []stage.ColumnChange) ([]s
 	if err != nil {
 		return nil, refuse(err)
 	}
-	t := alter.Table{Name: s.name, Stored: storedType,
+	t := alter.Table{Name: s.name, Stored: storedType, Inferred: inferredNames(all),
 		Add:   func(to stage.ColumnChange) (string, error) { return s.addColumn(ctx, to) },
-		Widen: func(i int, to stage.ColumnChange) (string, error) { return all[i].widen(to, created[0][1]) },
+		Widen: func(i int, to stage.ColumnChange) (string, error) { return s.widen(all, all[i], to, created[0][1]) },
 		Relax: func(i int) (string, error) { return all[i].relax(created[0][1]) }}
 	for _, c := range all {
 		t.Columns = append(t.Columns, c.capacity())
@@ -199,7 +217,24 @@ func (s *store) addColumn(ctx context.Context, to stage.ColumnChange) (string, e
 	if to.Type.Kind == columnar.String { // the table's default may not have every character
 		definition += " CHARACTER SET utf8mb4"
 	}
+	if to.Native == features.InferredOrigin {
+		definition += inferredClause
+	}
 	return "ADD COLUMN " + quoteName(to.Name) + " " + definition, err
+}
+
+// widen is column.widen, except that a column that becomes text gets the type of a new one.
+func (s *store) widen(all []*column, c *column, to stage.ColumnChange, created string) (string, error) {
+	attributes, found := c.attributes(created)
+	if !found || to.Type.Kind != columnar.String || c.kind == columnar.String {
+		return c.widen(to, created)
+	}
+	definition := sqlType(to.Type) + " CHARACTER SET utf8mb4"
+	if c.primary {
+		key := slices.DeleteFunc(slices.Clone(all), func(c *column) bool { return !c.primary })
+		definition = s.keyType(to.Type, len(key))
+	}
+	return "MODIFY COLUMN " + quoteName(c.name) + " " + definition + attributes, nil
 }
 
 // widen returns a MODIFY clause. That replaces the whole definition, so everything but the type is

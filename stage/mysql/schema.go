@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -35,6 +36,8 @@ type column struct {
 
 	notNull, hasDefault, automatic, generated, primary bool
 
+	inferred bool // see features.InferredComment
+
 	fromMySQL  bool // the values come from another MySQL or MariaDB server,
 	ownType    bool // and from a column of this very type
 	signedZero bool // a float keeps -0
@@ -54,7 +57,7 @@ var (
 func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 	rows, err := s.query(ctx, `SELECT column_name, data_type, column_type, character_set_name, collation_name, character_maximum_length,
 			numeric_precision, coalesce(numeric_scale, datetime_precision), is_nullable, column_default IS NOT NULL AND NOT (is_nullable = 'YES' AND column_default = 'NULL'),
-			extra, generation_expression, column_key
+			extra, generation_expression, column_key, column_comment
 		FROM information_schema.columns WHERE table_schema = ? AND table_name = ? ORDER BY ordinal_position`, s.database, s.bareName)
 	var checks [][]string
 	if err == nil && s.mariaDB { // its JSON type is LONGTEXT with a constraint
@@ -64,7 +67,7 @@ func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 		c := &column{name: row[0], base: row[1], declared: row[2], charset: row[3], collation: row[4], kind: cmp.Or(kinds[row[1]], columnar.String),
 			length: integer(row[5]), precision: cmp.Or(integerBits[row[1]], integer(row[6])), scale: integer(row[7]),
 			notNull: row[8] == "NO", hasDefault: row[9] == "1", automatic: strings.Contains(row[10], "auto_increment"), generated: row[11] != "",
-			primary: row[12] == "PRI", zone: s.zone}
+			primary: row[12] == "PRI", zone: s.zone, inferred: strings.Contains(row[13], features.InferredComment)}
 		switch {
 		case integerBits[c.base] > 0 && strings.Contains(c.declared, "unsigned"):
 			c.kind = columnar.Uint64
@@ -136,6 +139,9 @@ func (s *store) createTable(ctx context.Context, source upsert.Source, run func(
 		}
 		if c.Required || slices.Contains(s.notNull, c.Name) {
 			definition += " NOT NULL"
+		}
+		if c.Inferred {
+			definition += inferredClause
 		}
 		definitions = append(definitions, quoteName(c.Name)+" "+definition)
 	}

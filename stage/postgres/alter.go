@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
 )
@@ -20,10 +21,15 @@ const maxVarchar = 10 << 20
 // tables implements stage.Tables.
 type tables struct{ *backend }
 
-func (b tables) Describe(ctx context.Context, at stage.Place) (described []stage.TableColumn, err error) {
+func (b tables) Describe(ctx context.Context, at stage.Place) ([]stage.TableColumn, error) {
+	columns, _, err := b.DescribeInferred(ctx, at)
+	return columns, err
+}
+
+func (b tables) DescribeInferred(ctx context.Context, at stage.Place) (described []stage.TableColumn, inferred []string, err error) {
 	c, err := b.newClient(at)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		r, err := c.resolve(ctx, conn)
@@ -31,10 +37,10 @@ func (b tables) Describe(ctx context.Context, at stage.Place) (described []stage
 			return err
 		}
 		t, err := r.definition(ctx, conn)
-		described = alter.Public(t.Columns)
+		described, inferred = alter.Public(t.Columns), t.Inferred
 		return err
 	})
-	return described, errors.Join(refuse(err), c.close())
+	return described, inferred, errors.Join(refuse(err), c.close())
 }
 
 func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
@@ -93,7 +99,7 @@ func (c *client) alter(ctx context.Context, r relation, changes []stage.ColumnCh
 	}
 	statements, err := r.alterSQL(ctx, conn, changes)
 	if err == nil && statements != nil {
-		err = conn.Exec(ctx, statements[0]).Close()
+		err = conn.Exec(ctx, strings.Join(statements, "; ")).Close()
 	}
 	if err != nil {
 		return nil, err
@@ -109,17 +115,35 @@ func (r relation) alterSQL(ctx context.Context, conn *pgconn.PgConn, changes []s
 	if err != nil {
 		return nil, err
 	}
+	var comments []string
+	t.Add = func(to stage.ColumnChange) (string, error) {
+		if to.Native == features.InferredOrigin {
+			comments = append(comments, r.markInferred(to.Name))
+		}
+		return addColumn(to)
+	}
 	clauses, err := t.Clauses(changes)
-	return alter.Statement(r.name, clauses), err
+	if err != nil {
+		return nil, err
+	}
+	return append(alter.Statement(r.name, clauses), comments...), nil
+}
+
+// markInferred returns the statement that records that a column's type was inferred.
+func (r relation) markInferred(column string) string {
+	return "COMMENT ON COLUMN " + r.name + "." + dbconn.QuotePostgres(column) + " IS '" + features.InferredComment + "'"
 }
 
 func (r relation) definition(ctx context.Context, conn *pgconn.PgConn) (alter.Table, error) {
 	columns, err := r.columns(ctx, conn)
-	t := alter.Table{Name: r.name, Columns: []stage.TableColumn{}, Add: addColumn,
+	t := alter.Table{Name: r.name, Columns: []stage.TableColumn{},
 		Widen: func(i int, to stage.ColumnChange) (string, error) { return columns[i].widen(to) },
 		Relax: func(i int) (string, error) { return columns[i].relax() }}
 	for _, c := range columns {
 		t.Columns = append(t.Columns, c.describe())
+		if c.inferred {
+			t.Inferred = append(t.Inferred, c.name)
+		}
 	}
 	return t, err
 }

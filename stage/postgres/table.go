@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -74,6 +75,7 @@ type column struct {
 	family              string // see dbconn.PostgresFamily
 	delimiter           byte   // of an array's elements
 	money               moneyNotation
+	inferred            bool // see features.InferredComment
 }
 
 // typeOfColumn is a join that always uses the index. pg_type grows with the number of tables.
@@ -95,12 +97,13 @@ func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []c
 			atthasdef OR attidentity <> '' OR (SELECT typdefault IS NOT NULL FROM pg_type WHERE oid = atttypid),
 			EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'p' AND a.attnum = ANY (conkey)),
 			(SELECT ' COLLATE ' || collnamespace::regnamespace || '.' || quote_ident(collname) FROM pg_collation WHERE oid = attcollation AND oid <> typcollation),
-			`+dbconn.PostgresFamily+`, typdelim, CASE typname WHEN 'money' THEN 1234.5::money::text END
+			`+dbconn.PostgresFamily+`, typdelim, CASE typname WHEN 'money' THEN 1234.5::money::text END, col_description(attrelid, a.attnum)
 		FROM c CROSS JOIN `+typeOfColumn+` JOIN pg_attribute a ON attrelid = to_regclass($1) AND a.attnum = c.attnum
 		ORDER BY c.attnum, depth DESC`, r.name)
 	for _, row := range rows {
 		columns = append(columns, column{row[0], row[1], row[2], int(dbconn.Integer(row[3])), row[4] == "t", row[5] == "t",
-			row[6], row[7] == "t", row[8] == "t", row[9] == "t", row[10] == "t", row[11] == "t", row[12], row[13], row[14][0], moneyNotationOf(row[15])})
+			row[6], row[7] == "t", row[8] == "t", row[9] == "t", row[10] == "t", row[11] == "t", row[12], row[13], row[14][0], moneyNotationOf(row[15]),
+			strings.Contains(row[16], features.InferredComment)})
 	}
 	return columns, err
 }
@@ -172,7 +175,7 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 	if !s.CreateTable {
 		return s.missing()
 	}
-	var definitions []string
+	var definitions, comments []string
 	for _, c := range schema.Columns {
 		if len(c.Name) > maxName || strings.ContainsRune(c.Name, 0) {
 			return stage.Refuse(fmt.Errorf("the column name %q is longer than %d bytes or contains NUL; rename it with source.columns", c.Name, maxName))
@@ -182,6 +185,9 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 			definition += " NOT NULL"
 		}
 		definitions = append(definitions, definition)
+		if c.Inferred {
+			comments = append(comments, s.markInferred(c.Name))
+		}
 	}
 	if key := s.CreatedKey(); len(key) > 0 {
 		definitions = append(definitions, "PRIMARY KEY ("+upsert.Join(key, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) })+")")
@@ -189,7 +195,15 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 	if err := conn.Exec(ctx, lockDDL+"CREATE TABLE IF NOT EXISTS "+s.name+" ("+strings.Join(definitions, ", ")+")").Close(); err != nil {
 		return fmt.Errorf("create table %s: %w", s.name, err)
 	}
-	return nil
+	if comments == nil {
+		return nil
+	}
+	// Another session may have created the table, with other types.
+	ours, err := dbconn.Query(ctx, conn, "SELECT 1 FROM pg_class WHERE oid = to_regclass($1) AND age(xmin) = 0", s.name)
+	if err != nil || len(ours) == 0 {
+		return err
+	}
+	return conn.Exec(ctx, strings.Join(comments, "; ")).Close()
 }
 
 func (s *sink) setWarnings(columns []column, t traits) {

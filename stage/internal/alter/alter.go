@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/internal/spelling"
 	"github.com/clinkctl/clinkctl/internal/widen"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -27,6 +28,8 @@ type Table struct {
 	Widen func(column int, to stage.ColumnChange) (string, error)
 	// Relax, if set, returns the clause that drops a column's NOT NULL.
 	Relax func(column int) (string, error)
+	// Inferred names the columns that Widen may convert to text; see features.InferredTables.
+	Inferred []string
 }
 
 // Clauses returns one clause for each column that does not yet satisfy its changes.
@@ -124,6 +127,10 @@ func (t Table) widened(c stage.TableColumn, change stage.ColumnChange) (to stage
 	case own == other && own != columnar.Decimal && !own.Nested():
 	case own == columnar.Timestamp && other == columnar.Date:
 	case own == columnar.TimestampTZ && (other == columnar.Date || other == columnar.Timestamp):
+	case other == columnar.String && slices.Contains(t.Inferred, c.Name):
+		// Only an integer comes back as it was written. Any other key would no longer find its row.
+		isInteger := spelling.IsInteger(own) || own == columnar.Decimal && c.Type.Scale == 0
+		return stage.ColumnChange{Type: stored}, isInteger || !c.Key
 	default:
 		to.Type, ok = widen.Number(c.Type, stored)
 		return to, ok

@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -176,6 +177,10 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 	}
 	if errors.Is(err, runstate.ErrReplaced) && ar.State().Decision == runstate.Undecided {
 		return ar.withdraw(ctx, err)
+	}
+	if bad, ok := errors.AsType[*format.DataError](err); ok {
+		resolver := schema.Resolver{Env: ar.runner.Env, Sinks: ar.runner.Sinks}
+		resolver.AdviseText(ctx, ar.Plan, bad)
 	}
 	if err != nil {
 		return ar.classify(err)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/widen"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -149,7 +150,11 @@ func (k evolution) compareTable(now []columnar.Column, table []stage.TableColumn
 	for _, c := range now {
 		at := findColumn(table, c.Name)
 		if at < 0 {
-			if t := k.typeOf(c); !isRowKind(c) { // the sink says what to do with a changelog
+			t := k.typeOf(c)
+			if sampled := k.text && !c.Declared; c.Inferred || sampled && features.HasSpellings(t) {
+				c.Native = features.InferredOrigin
+			}
+			if !isRowKind(c) { // the sink says what to do with a changelog
 				d.Added = append(d.Added, Difference{Column: c.Name, To: t.String(), source: c, change: stage.ColumnChange{Name: c.Name, Type: t, Native: c.Native}})
 			}
 			continue

@@ -98,6 +98,9 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 		err = r.checkDeclared(ctx)
 	}
 	if err == nil {
+		err = r.convertInferred(ctx)
+	}
+	if err == nil {
 		err = r.relaxTables(ctx)
 	}
 	if _, invalid := r.Plan.BindScope(); err == nil && invalid != nil {
@@ -152,6 +155,9 @@ func (r *resolution) infer(ctx context.Context) error {
 		return err
 	}
 	if err := r.describeTables(ctx); err != nil {
+		return err
+	}
+	if err := r.keepInferredTypes(ctx, now); err != nil {
 		return err
 	}
 	fromTable, err := r.chooseColumns(ctx, now, found)

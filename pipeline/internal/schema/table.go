@@ -19,6 +19,8 @@ type table struct {
 	tables  stage.Tables
 	columns []stage.TableColumn
 	changes []stage.ColumnChange // that the run will make
+
+	inferred []string // the columns that were created with an inferred type
 }
 
 // describeTables reads the columns of the plan's tables.
@@ -30,14 +32,15 @@ func (r *resolution) describeTables(ctx context.Context) error {
 			continue // opening the sink reports the error
 		}
 		done := stall.Wait(ctx, "read the columns of destination", s.To)
-		columns, err := backend.Tables.Describe(ctx, r.Sinks.Localize(s.Place()))
+		t := &table{sink: s, tables: backend.Tables}
+		err = t.describe(ctx, r.Sinks.Localize(s.Place()))
 		done()
 		// A plan that can do without the table is still shown. Its run reports the error.
-		if err != nil && (p.AddColumns || r.rules.text && p.Select == "") {
+		if err != nil && (p.AddColumns || p.Infer && r.rules.text && p.Select == "") {
 			return outcome.DestinationFailure(s.To, err)
 		}
-		if err == nil && columns != nil {
-			r.tables = append(r.tables, &table{sink: s, tables: backend.Tables, columns: columns})
+		if err == nil && t.columns != nil {
+			r.tables = append(r.tables, t)
 		}
 	}
 	r.rules.follows = !r.rules.text && len(r.tables) > 0 && len(r.tables) == len(p.RowSinks())
@@ -195,8 +198,23 @@ func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.
 	p := r.Plan
 	byServer := len(p.Sinks) == 1 && p.Where == "" && p.Source.EffectiveOptions()["decimal"] != "," && !backend.TypedColumns
 	for i, c := range columns {
+		var sampled columnar.Column
+		if len(now) > 0 {
+			sampled = now[i]
+		}
+		own, _ := t.inferredColumn(c.Name)
+		inferred := !backend.TypedColumns && t.infers(c.Name)
+		byServer := byServer && !inferred
+		if byServer {
+			r.warnAboutCodes(t, sampled)
+		}
 		switch change := t.change(c.Name); {
 		case s.Upserts() && isRowKind(c):
+		case inferred && change == nil:
+			columns[i].Type = inferredType(sampled, own)
+			if columns[i].Type.Kind.Micros() == columnar.Timestamp { // a date is its midnight, as for the server
+				r.Plan.Resolved.Lenient = append(r.Plan.Resolved.Lenient, c.Name)
+			}
 		case byServer && change == nil && slices.ContainsFunc(s.ReplaceWhere(), func(on scope.Condition) bool { return on.Find(columns) == i }):
 			// The data path compares its values.
 		case byServer && r.rules.untyped:

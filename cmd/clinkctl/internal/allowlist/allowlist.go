@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/location"
+	"github.com/clinkctl/clinkctl/internal/secret"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -42,12 +43,24 @@ func (l List) check(entries []string) error {
 	if len(missing) == 0 {
 		return nil
 	}
+	for i, entry := range missing {
+		missing[i] = secret.Display(entry)
+	}
 	slices.Sort(missing)
-	return stage.Refuse(fmt.Errorf("this worker does not allow %s; correct the job, or extend the worker's --allow", strings.Join(slices.Compact(missing), ",")))
+	return refuse(strings.Join(slices.Compact(missing), ","))
+}
+
+func refuse(entries string) error {
+	return stage.Refuse(fmt.Errorf("this worker does not allow %s; correct the job, or extend the worker's --allow", entries))
 }
 
 // CheckEnv returns a stage.ErrRefused error unless an environment variable is listed.
-func (l List) CheckEnv(name string) error { return l.check([]string{"env:" + name}) }
+func (l List) CheckEnv(name string) error {
+	if l["env:"+name] {
+		return nil
+	}
+	return refuse("env:" + name)
+}
 
 // locationEntry returns the entry for a URL or a local path.
 func locationEntry(text string) string {

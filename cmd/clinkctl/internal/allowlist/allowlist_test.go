@@ -69,6 +69,9 @@ func checkNeeds(t *testing.T, needs string, open func(wiring.Wiring) []error) {
 		}
 	}
 	for i, entry := range entries {
+		if name, ok := strings.CutPrefix(entry, "env:"); ok {
+			t.Setenv(name, "value")
+		}
 		for _, err := range open(restricted(t, slices.Delete(slices.Clone(entries), i, i+1)...)) {
 			if !errors.Is(err, stage.ErrRefused) || !strings.Contains(err.Error(), "allow "+entry+";") {
 				t.Errorf("without %s: %v", entry, err)
@@ -112,6 +115,13 @@ func TestPlaces(t *testing.T) {
 		"env:DATABASE postgres://stored":             {To: "postgres://stored/shop?table=t", URL: workerURL, URLEnv: "DATABASE"},
 		"env:DATABASE postgres://other":              {To: "postgres://other/shop?table=t", URL: "postgres://other/shop", URLEnv: "DATABASE"},
 	})
+}
+
+func TestUnsetVariableIsNotNamed(t *testing.T) {
+	err := List{}.check([]string{"env:hunter2"})
+	if !errors.Is(err, stage.ErrRefused) || strings.Contains(err.Error(), "hunter2") {
+		t.Error(err)
+	}
 }
 
 func TestSources(t *testing.T) {

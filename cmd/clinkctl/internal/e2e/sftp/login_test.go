@@ -98,7 +98,7 @@ func TestPasswords(t *testing.T) {
 	p.WriteFile("password", secret+"\n")
 	results := []harness.Result{
 		p.login("1", "password=env:WRONG").Exits(1, "").Says("rejected the login"),
-		p.login("1", "password=env:UNSET").Exits(64, "").Says("UNSET"),
+		p.login("1", "password=env:"+secret).Exits(64, "").Says("sftp.password: the environment variable is not set"),
 		p.login("1", "password="+secret).Exits(64, ""),
 		p.call("run", "--from", p.Path("orders.csv"), "--to", strings.Replace(p.URL, "@", ":"+secret+"@", 1)).Exits(64, "").Says("without a password"),
 		p.login("1", "password=env:RIGHT").Exits(0, ""),

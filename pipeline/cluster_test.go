@@ -277,6 +277,7 @@ func TestSubmissionCoversUnencodedSettings(t *testing.T) {
 		"Amendment",            // position runs locally
 		"OtherSinks", "Strict", // set on local copies of a plan
 		"Vars", "Only", // set by the coordinator
+		"Env",                           // each worker reads its own
 		"Command", "WorkDir", "Literal", // only in plans that a cluster rejects
 	}
 	for _, v := range []any{plan.Plan{}, plan.Source{}, plan.Sink{}} {

@@ -12,6 +12,7 @@ type Progress struct {
 	mu  sync.Mutex
 	now Snapshot // the totals are computed by Snapshot
 
+	read     bool          // the whole source has been read, whatever its estimated size
 	combined bool          // all units count toward subtask 0
 	tables   *tableTracker // set if the run has many tables, which all count toward subtask 0
 }
@@ -50,7 +51,7 @@ func (p *Progress) Snapshot() Snapshot {
 	}
 	for i := range now.Subtasks {
 		s := &now.Subtasks[i]
-		if now.Decision == runstate.Commit { // the source has been read, whatever its estimated size
+		if p.read {
 			s.Bytes = max(s.Bytes, s.Total)
 		}
 		now.add(*s)
@@ -69,6 +70,7 @@ func (p *Progress) Begin(s *runstate.State) {
 // decided records the decision and the number of files to publish.
 func (p *Progress) decided(s *runstate.State) {
 	p.now.Decision = s.Decision
+	p.read = s.Decision == runstate.Commit && s.Begun.Chain == nil
 	if s.Decision != runstate.Commit {
 		return
 	}

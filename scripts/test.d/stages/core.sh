@@ -22,21 +22,27 @@ default:race() {
   gotest -race -run InParallel ./format/parquet
 }
 
-# Tests kill most of the processes that they start, so an exit code cannot report a race. Files do.
-default:race-postgres() {
+# race_postgres PATTERN runs the matching tests of PostgreSQL. They kill most of the processes that they
+# start, so an exit code cannot report a race. Files do.
+race_postgres() {
   local status=0 e2e=./cmd/clinkctl/internal/e2e
   need gcc build-essential
   export CGO_ENABLED=1 GORACE="log_path=${work:?}/race atexit_sleep_ms=0"
   share postgres
   share mariadb # the second mirror of change capture
-  integration -race -parallel 4 $e2e/changes || status=1
+  integration -race -parallel 4 -run "$1" -skip '^TestUpgrade' $e2e/changes || status=1
   serve pgbouncer
-  integration -race -run '^TestPostgres' $e2e/databases || status=1
+  integration -race -run "^TestPostgres.*($1)" $e2e/databases || status=1
   share postgres-sink
   serve pgbouncer
-  integration -race -skip '^TestUpgrade' $e2e/pgsink || status=1
+  integration -race -run "$1" -skip '^TestUpgrade' $e2e/pgsink || status=1
   if cat "$work"/race.* 2>/dev/null; then status=1; fi
   return $status
+}
+
+# The tests of connection pools, joint loads, parallel reads and the log's reader.
+default:race-postgres() {
+  race_postgres 'Connections|Ranges|Dump|DoesNotDeadlock|TestSet|TestMirrorByUpserts|TestFromDatabase|EveryKindOfChange|Backlog|OpenTransaction'
 }
 
 default:unit() { gotest ./pipeline/... ./publish ./runstate ./format/... ./columnar; }
@@ -49,6 +55,8 @@ long:race() {
   need gcc build-essential
   CGO_ENABLED=1 gotest -race -short -timeout 1h ./format ./runstate/... ./stage/... ./publish/... ./pipeline/... ./cmd/...
 }
+
+long:race-postgres() { race_postgres '.*'; }
 
 long:sweep() { integration_long ./pipeline -long; }
 

@@ -6,6 +6,8 @@ default:formats() {
   else
     echo "The Parquet corpus is not tested: CLINKCTL_TEST_PARQUET_CORPUS is not set."
   fi
+  need zstd
+  gotest -count=1 -tags integration -run Libzstd ./format/parquet/page
   with_binary scripts/judges/readers
   with_binary scripts/judges/values
 }

@@ -46,7 +46,9 @@ func TestReleaseAlternates(t *testing.T) {
 		}
 		run(false, 0, "new.yaml", "--from", w.Path("in*.csv*"), "--from-format", "csv")
 		w.WriteFile("in-late.csv", "id\nlate\n")
-		run(true, 4, "new.yaml") // the position has moved
+		if release.Commit == harness.Version020 { // later releases follow a position that has moved
+			run(true, 4, "new.yaml")
+		}
 
 		for _, dir := range []string{"new/a", "new/b", "keyed/a", "keyed/b"} {
 			names, _ := filepath.Glob(w.Path(dir + "/*.csv")) // the pattern is valid

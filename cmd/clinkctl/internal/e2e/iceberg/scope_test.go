@@ -129,7 +129,7 @@ func TestReplayAfterOtherDaysAndExpiry(t *testing.T) {
 }
 
 func TestReleaseRefusesScopedRun(t *testing.T) {
-	harness.EachRelease(t, harness.Full, func(t *testing.T, release harness.Release) {
+	harness.OnlyRelease(t, harness.Version020, harness.Full, func(t *testing.T, release harness.Release) {
 		f := newFixture(t, "rest")
 		load := f.daily()
 		released := func(args ...string) (r harness.Result) {

@@ -175,10 +175,7 @@ func TestUpsertYieldsToNewerScopedReplace(t *testing.T) {
 
 func TestReleaseAndScopes(t *testing.T) {
 	t.Parallel()
-	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) {
-		if release.Commit != "641c604" {
-			return // later releases know scopes
-		}
+	harness.OnlyRelease(t, harness.Version020, harness.Slim, func(t *testing.T, release harness.Release) {
 		bothServers(t, days, func(t *testing.T, d *database, _ bool) {
 			d.Using(release, func() { d.loseTransaction(afterDecision(), d.dayArgs("whole", "20,2026-01-02", "--mode=replace")) })
 			d.killAt(afterDecision(), d.dayArgs("a", "10,2026-01-01", "--replace-where", monday)...)

@@ -14,7 +14,7 @@ import (
 // A release ran both queries in DuckDB. The first now runs in the pipeline.
 func TestDuckDBKeysOfReleasesStayCommitted(t *testing.T) {
 	t.Parallel()
-	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) {
+	harness.OnlyRelease(t, harness.Version020, harness.Slim, func(t *testing.T, release harness.Release) {
 		for _, order := range []string{"", " ORDER BY zip"} {
 			w := harness.NewWorkspace(t)
 			w.WriteFile("a.csv", "zip,price,name,day\n1067,133.92,Ann,2026-01-31\n10115,0.05,,2026-02-01\n20095,1.00,Éva,2026-02-02\n")

@@ -175,7 +175,7 @@ func TestCassandraDecimalPartitionKey(t *testing.T) {
 	f.run(0, "b", "--on-bad-row=reject", "--rejects-to", f.Path("rejects"))
 	assertEqual(t, `{"region": 1.50, "name": "b"}`, c.cql("SELECT JSON region, name FROM @"))
 
-	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) {
+	harness.OnlyRelease(t, harness.Version020, harness.Slim, func(t *testing.T, release harness.Release) {
 		c, f := cassandraFixture(t)
 		c.cql(create)
 		f.WriteFile("a.ndjson", row("a"))

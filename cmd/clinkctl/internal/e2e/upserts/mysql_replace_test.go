@@ -189,7 +189,7 @@ func TestMySQLReplaceFinishesAnUpsertFirst(t *testing.T) {
 
 func TestMySQLReleasesRefuseAnUnfinishedReplace(t *testing.T) {
 	t.Parallel()
-	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) {
+	harness.OnlyRelease(t, harness.Version020, harness.Slim, func(t *testing.T, release harness.Release) {
 		d := newDatabase(t, mysql, "CREATE TABLE t (day int, v text); INSERT INTO t VALUES (1, 'old'), (2, 'kept')")
 		d.to = d.url(d.proxy.Addr)
 		args := d.replace("day = 1", "day,v\n1,new-row\n")

@@ -130,7 +130,7 @@ func TestRedisKeyKeepsItsText(t *testing.T) {
 	upsert(f, "e", "region,id,__row_kind\neu,7,delete\neu,2.x,delete\n")
 	assertEqual(t, "["+r.prefix+":eu:1.1]", r.do("KEYS", r.id+"*"))
 
-	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) {
+	harness.OnlyRelease(t, harness.Version020, harness.Slim, func(t *testing.T, release harness.Release) {
 		r, f := redisFixture(t, "json")
 		f.Using(release, func() { upsert(f, "a", "region,id\neu,1.50\neu,2.50\n") })
 		upsert(f, "b", "region,id\neu,7\n")

@@ -133,7 +133,8 @@ func (c *coordination) runSubmission(ctx context.Context, s Submission) ([]outco
 			return []outcome.Result{r}, nil
 		}
 	}
-	if s.Plan, err = node.WithEnv(s.Plan); err != nil {
+	s.Plan, err = node.WithEnv(s.Plan)
+	if err != nil {
 		return []outcome.Result{s.failure(outcome.Fail(outcome.Usage, "", err))}, nil
 	}
 	return node.Exporter.Run(ctx, s.Plan, s.Key, s.Again), nil

@@ -166,7 +166,8 @@ func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, war
 	if cfg.Plan, err = decodeSharedPlan(spec.Plan); err != nil {
 		return err
 	}
-	if cfg.Plan, err = node.WithEnv(cfg.Plan); err != nil {
+	cfg.Plan, err = node.WithEnv(cfg.Plan)
+	if err != nil {
 		return err
 	}
 	cfg.Plan.Vars = cfg.Plan.RunVars(spec.Key, ref.Run)

@@ -157,7 +157,7 @@ func (n *positioner) selectFiles(candidates []runstate.SourceFile, exported map[
 	return paths, nil
 }
 
-// changedFiles offers a command for each cause. None is the next command, because only a person can
+// changedFiles offers a command for each cause. None is the next command, because only the user can
 // tell a new delivery from a correction.
 func (n *positioner) changedFiles(changed []string) error {
 	deliver := n.exporter.Command("run %s --on-changed-file export", outcome.JobArguments)

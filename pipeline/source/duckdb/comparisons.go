@@ -28,7 +28,8 @@ func (t *table) watchComparisons(p plan.Plan) (err error) {
 		}
 	}
 	watched.Select = strings.Join(items, ", ")
-	if t.comparisons, err = watched.Program(); t.comparisons == nil {
+	t.comparisons, err = watched.Program()
+	if t.comparisons == nil {
 		return err
 	}
 	for _, x := range t.comparisons.TextComparisons {

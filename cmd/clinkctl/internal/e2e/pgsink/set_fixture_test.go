@@ -52,7 +52,7 @@ func (d *database) tryOpenSet(template string, tables ...string) (*tableSet, err
 	places := make([]stage.Place, len(tables))
 	for i, table := range tables {
 		words := strings.Fields(table)
-		options := map[string]any{"table": "x", "mode": words[1], "create_table": true, "lock_timeout": "300ms"}
+		options := map[string]any{"table": "x", "mode": words[1], "create_table": true}
 		for _, option := range words[2:] {
 			name, value, _ := strings.Cut(option, "=")
 			options[name] = value

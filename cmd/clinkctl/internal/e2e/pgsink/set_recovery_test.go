@@ -128,7 +128,8 @@ func TestStalledSetReleasesItsLocks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := newSetDatabase(t, family)
-			stalled, other := d.openSet(familyAndLog...), *d
+			const brief = " lock_timeout=300ms" // half of which is the limit for a stall
+			stalled, other := d.openSet("child replace"+brief, "parent replace"+brief, "log append"+brief), *d
 			other.proxy = tcpproxy.Start(t, "127.0.0.1:0", d.server)
 			reached, wake, loaded := make(chan struct{}), make(chan struct{}), make(chan error, 1)
 			match := after(texts...)
@@ -149,7 +150,7 @@ func TestStalledSetReleasesItsLocks(t *testing.T) {
 			run := stalled.stage(rows{}, large, rows{1: 0})
 			go func() { loaded <- stalled.load(run) }()
 			<-reached
-			s := other.openSet("parent replace", "child replace")
+			s := other.openSet("parent replace"+brief, "child replace"+brief)
 			newer := s.stage(rows{2: 0}, rows{2: 2})
 			harness.Eventually(t, func() (bool, string) {
 				err := s.load(newer)

@@ -28,7 +28,8 @@ func (d *decoding) readEnv(p *plan.Plan) {
 				value = d.env.Getenv(name)
 			}
 			if value == "" {
-				d.problems = append(d.problems, Problem{Text: fmt.Sprintf("the job calls getenv('%s'), but that variable is unset or empty; set it", name)})
+				// The name is not shown: the shell may have put the secret in its place.
+				d.problem("getenv", "a variable is unset or empty; set it, and write its name without a $, as in getenv('SALT')")
 				return
 			}
 			p.Env = merged(p.Env, map[string]string{name: value})

@@ -39,8 +39,13 @@ func (r *resolution) refuse(c *comparison) error {
 	} else if len(d.Added) > 0 {
 		policy = []string{"--on-schema-change add"}
 	}
+	caveats := r.maskCaveat(d)
 	for _, d := range d.Incompatible {
-		types = append(types, format.TypeFlag(d.Column, r.holdingBoth(d)))
+		to := r.holdingBoth(d)
+		types = append(types, format.TypeFlag(d.Column, to))
+		if to.Kind == columnar.String {
+			caveats += r.orderCaveat(c.next, d.Column)
+		}
 	}
 	if len(types) > 0 && r.Plan.InDuckDB() {
 		return outcome.Failf(outcome.Usage, "", "%s\n  declare the columns of the query's tables, or CAST its values to the earlier types", text)
@@ -48,7 +53,7 @@ func (r *resolution) refuse(c *comparison) error {
 	if len(types) > 0 && !r.Plan.RejectsBadRows() && r.canSetAsideAll(d.Incompatible) {
 		text += setAsideLine + strings.Join(append(policy, rejectFlags), " ")
 	}
-	text += acceptLine + strings.Join(slices.Concat(policy, types), " ")
+	text += acceptLine + strings.Join(slices.Concat(policy, types), " ") + caveats
 	if len(types) > 0 && r.Plan.Sinks[0].Under != "" {
 		text += "\n  with many tables, list the values of --type under types, in this table's entry of the job file"
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/spelling"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/transform"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // keepAssignedText reads as text the columns that a SQL job only assigns to VARCHAR, so that 3.10 stays 3.10.
@@ -88,6 +89,23 @@ func (r *resolution) findFallbacks(now []columnar.Column) {
 		}
 	}
 	maps.DeleteFunc(traits, func(name, trait string) bool { return trait == transform.Fallback && !compared[name] })
+}
+
+// orderCaveat returns a line to follow the advice to declare a column as text, if an expression orders that
+// column. The order of a declared column is not checked.
+func (r *resolution) orderCaveat(columns []runstate.Column, name string) string {
+	p, at := r.Plan, slices.IndexFunc(columns, named(name))
+	if at < 0 {
+		return ""
+	}
+	p.Columns = slices.Clone(columns)
+	p.Columns[at] = runstate.Column{Name: name, Type: columnar.String.String()}
+	p.Resolved.Traits = map[string]string{name: transform.Fallback}
+	program, _ := p.Program() // if text is invalid there, the next run says so
+	if program == nil || len(program.TextComparisons) == 0 {
+		return ""
+	}
+	return "\n  the job orders " + name + ", and as text '9' is greater than '50', so also " + program.TextComparisons[0].Advice
 }
 
 // findTraits records the traits of the source's columns.

@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/widen"
 	"github.com/clinkctl/clinkctl/pipeline/internal/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -165,7 +166,7 @@ func (r *resolution) refuseText(ctx context.Context, x inferredTarget) error {
 
 // textAdvice says how to store a column's values as text.
 func (r *resolution) textAdvice(ctx context.Context, x inferredTarget) (string, error) {
-	flag := r.Plan.TypeAdvice(r.redeclare(x.source.Name, columnar.Type{Kind: columnar.String}))
+	flag := r.Plan.TypeAdvice(r.redeclare(x.source.Name, columnar.Type{Kind: columnar.String})) + r.orderCaveat(r.Plan.Columns, x.source.Name)
 	_, err := r.tryAlter(ctx, x.table, x.toText())
 	if errors.Is(err, stage.ErrRefused) {
 		return "the column cannot be converted to text, so load all keys into a new table, and add: " + flag, nil
@@ -194,11 +195,25 @@ func (resolver *Resolver) AdviseText(ctx context.Context, p plan.Plan, bad *form
 
 // warnAboutCodes logs a number column to which the server will convert text. Earlier releases did not
 // record what they inferred, so a table that the job may have created can have such a column by accident.
-func (r *resolution) warnAboutCodes(t *table, c columnar.Column) {
+// fix says how to make the text a number of the column's type.
+func (r *resolution) warnAboutCodes(t *table, c columnar.Column, fix func(columnar.Type) string) {
 	at := findColumn(t.columns, c.Name)
 	mayBeInferred := at >= 0 && t.sink.Reach["create_table"] == true && spelling.IsNumber(t.columns[at].Type.Kind)
-	if mayBeInferred && isText(c.Type) && !c.Declared {
-		r.Log.Warn(fmt.Sprintf("column %s has values that are not plain numbers, and the table stores a code such as 007 as 7; "+
-			"if they are codes, change the table's column to text, and if not, use %s", c.Name, r.Plan.TypeAdvice(format.TypeFlag(c.Name, t.columns[at].Type))), "destination", t.sink.To)
+	if mayBeInferred && isText(c.Type) && !t.infers(c.Name) {
+		r.Log.Warn(fmt.Sprintf("column %s is read as text, but the table has numbers there, and stores a code such as 007 as 7; "+
+			"if the values are codes, change the table's column to text, and if not, %s", c.Name, fix(t.columns[at].Type)), "destination", t.sink.To)
+	}
+}
+
+// warnAboutSelectedCodes applies warnAboutCodes to the result of a select list.
+func (r *resolution) warnAboutSelectedCodes() {
+	if !r.rules.text || r.Plan.Select == "" {
+		return
+	}
+	output, _ := r.Plan.Schema() // validation reports the error
+	for _, t := range r.tables {
+		for _, c := range output.Columns {
+			r.warnAboutCodes(t, c, func(to columnar.Type) string { return "cast them to " + sqlparse.TypeName(to) + " in select" })
+		}
 	}
 }

@@ -66,7 +66,7 @@ func (r *resolution) extendMasks(now []columnar.Column) {
 	p, masks := &r.Plan, r.Plan.Masks()
 	names := namesOf(p.Columns)
 	p.Resolved.Covered = nil
-	var covered, gone []string
+	var covered []string
 	for _, mask := range masks {
 		own := sqlparse.Lookup(names, mask)
 		var spellings []string
@@ -88,17 +88,47 @@ func (r *resolution) extendMasks(now []columnar.Column) {
 			r.Log.Warn("a name in EXCLUDE or REPLACE also applies to its other spellings", "name", mask, "columns", outcome.Abbreviate(spellings))
 		}
 	}
-	added := slices.DeleteFunc(slices.Clone(r.added), func(name string) bool { return slices.Contains(covered, name) || !slices.Contains(names, name) })
-	for _, name := range covered {
-		masked := p.Columns[slices.Index(names, name)]
-		if slices.ContainsFunc(added, func(other string) bool { return !r.sideBySide(now, masked, p.Columns[slices.Index(names, other)]) }) {
-			gone = append(gone, name)
+	r.warnAboutRenames(now, covered)
+}
+
+// warnAboutRenames logs the masked columns in whose place a new column may stand.
+func (r *resolution) warnAboutRenames(now []columnar.Column, covered []string) {
+	p := r.Plan
+	var gone, added []string
+	for _, masked := range p.Columns {
+		for _, other := range p.Columns {
+			isCandidate := slices.Contains(covered, masked.Name) && !slices.Contains(covered, other.Name) && r.isNew(now, masked, other)
+			if isCandidate && !r.sideBySide(now, masked, other) {
+				gone, added = append(gone, masked.Name), append(added, other.Name)
+			}
 		}
 	}
+	slices.Sort(added)
 	if _, invalid := p.Program(); gone != nil && invalid == nil {
 		r.Log.Warn("a column that EXCLUDE or REPLACE names is missing where a new one appears, so it may have been renamed and is now published; if so, add the new name there",
-			"missing", outcome.Abbreviate(gone), "new", outcome.Abbreviate(added))
+			"missing", outcome.Abbreviate(slices.Compact(gone)), "new", outcome.Abbreviate(slices.Compact(added)))
 	}
+}
+
+// isNew reports whether other has appeared later than masked. In a job's first run, the columns of later
+// files follow those of the first, and the sample shows whether some records lack masked.
+func (r *resolution) isNew(now []columnar.Column, masked, other runstate.Column) bool {
+	if !r.first {
+		return slices.Contains(r.added, other.Name)
+	}
+	i, j := indexOf(now, masked.Name), indexOf(now, other.Name)
+	sampled := r.rules.text && i >= 0 && j > i && now[i].Sample != nil && now[j].Sample != nil
+	return sampled && r.Plan.AddColumns && !r.oneHeader() && int64(now[i].Sample.Values) < r.rows && now[j].Sample.Values > 0
+}
+
+// maskCaveat returns a line to follow the advice to accept a change, if that may publish a masked column.
+func (r *resolution) maskCaveat(d Diff) string {
+	masks := r.Plan.Masks()
+	masked := slices.DeleteFunc(columnsOf(d.Missing), func(name string) bool { return sqlparse.Lookup(masks, name) < 0 })
+	if len(masked) == 0 {
+		return ""
+	}
+	return "\n  the job masks " + outcome.Abbreviate(masked) + "; if that was renamed, first add the new name to EXCLUDE or REPLACE, or it will be published"
 }
 
 // sideBySide reports whether some record of the source is known to have both columns. Inference merges

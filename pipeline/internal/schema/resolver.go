@@ -107,6 +107,7 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 		err = outcome.Fail(outcome.Usage, "", invalid)
 	}
 	if err == nil {
+		r.warnAboutSelectedCodes()
 		r.warnAboutReaders(ctx)
 	}
 	return r.Resolution, err

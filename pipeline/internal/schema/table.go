@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -206,7 +207,7 @@ func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.
 		inferred := !backend.TypedColumns && t.infers(c.Name)
 		byServer := byServer && !inferred
 		if byServer {
-			r.warnAboutCodes(t, sampled)
+			r.warnAboutCodes(t, sampled, func(to columnar.Type) string { return "use " + p.TypeAdvice(format.TypeFlag(c.Name, to)) })
 		}
 		switch change := t.change(c.Name); {
 		case s.Upserts() && isRowKind(c):

@@ -19,8 +19,8 @@ type TextComparison struct {
 	Column string
 	// Literal means that it is compared with a constant number or time.
 	Literal bool
-	// Warning states the problem and the fix.
-	Warning string
+	// Warning states the problem and the fix, and Advice only the fix.
+	Warning, Advice string
 }
 
 // fallback is the origin of a text that may stand for a number or time.
@@ -86,7 +86,7 @@ func (c *compiler) checkedOrder(t columnar.Type, values ...value) (_ rowOrder, c
 			return unchecked, false
 		}
 	}
-	comparison := TextComparison{Column: from.column, Literal: example != nil && !values[at].untyped,
+	comparison := TextComparison{Column: from.column, Literal: example != nil && !values[at].untyped, Advice: from.advice(example),
 		Warning: fmt.Sprintf("column %s is read as text, so an expression orders it as text, and the run fails if a number or time gets the wrong result; %s", from.name, from.advice(example))}
 	c.comparisons = append(c.comparisons, comparison)
 	var left, right scalarCache

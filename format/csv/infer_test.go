@@ -4,6 +4,7 @@ import (
 	stdcsv "encoding/csv"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -258,7 +259,9 @@ func cells(t *rapid.T, file string) []map[string]string {
 func FuzzInfer(f *testing.F) {
 	dialects := []options{nil, {"header": false}, {"trim": true, "quote": "'"}, {"escape": `\`, "null": `\N`, "comment": "#"}, {"bare_quotes": "keep"},
 		{"decimal": ",", "delimiter": ";"}, {"case": "ignore", "short_rows": "null", "long_rows": "ignore"}, {"skip": 1, "header": []any{"a", "b"}}}
+	otherErrors := regexp.MustCompile("NUL|UTF-8|a blank line is ambiguous")
 	for i := range dialects {
+		f.Add(uint8(i), []byte("\ufeff\nA"))
 		f.Add(uint8(i), []byte("a,b\n1,\"x\"\"\"\n0.5,\n"))
 		f.Add(uint8(i), []byte("\xef\xbb\xbfA;' b';c\n1,5;\\N ;2026-11-30\n#x\r\n\n-0;;'\n"))
 	}
@@ -276,7 +279,7 @@ func FuzzInfer(f *testing.F) {
 			t.Fatal(err)
 		}
 		_, err = formattest.Decode(f, &columnar.Schema{Columns: columns, Closed: true}, file)
-		if err != nil && !strings.Contains(err.Error(), "NUL") && !strings.Contains(err.Error(), "UTF-8") {
+		if err != nil && !otherErrors.MatchString(err.Error()) {
 			t.Fatalf("%q by %s: %v", file, line, err)
 		}
 	})

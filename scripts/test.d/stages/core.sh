@@ -60,4 +60,4 @@ long:race-postgres() { race_postgres '.*'; }
 
 long:sweep() { integration_long ./pipeline -long; }
 
-long:model() { go test -C docs/model -json -tags long -run Long -timeout 2h ./... | go run ./scripts/gotest -v; }
+long:model() { go test -C docs/model -json -tags long -run "Long/${sizes:-}" -timeout 2h ./... | go run ./scripts/gotest -v; }

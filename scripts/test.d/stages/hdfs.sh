@@ -15,7 +15,8 @@ default:webhdfs() {
 
 long:hdfs() {
   serve hdfs
-  integration -timeout 90m $hdfs_e2e $webhdfs_e2e -long
+  integration -timeout 90m $hdfs_e2e -long -step "${step:-1}"
+  integration $webhdfs_e2e -long
 }
 
 long:kerberos() {

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 
-long:memory() { scripts/bench/run --results "${work:?}" memory; }
+long:memory() { scripts/bench/run --results "${work:?}" --scale "${scale:-1}" --repetitions "${repetitions:-3}" memory; }
 
 # Fails on wrong data or excessive memory, never on time.
 long:bench() {

@@ -5,7 +5,10 @@
 release:bench() { scale=0.02 long:bench; }
 release:cross() { long:cross darwin/arm64 windows/amd64; } # every system and architecture once
 release:fuzz() { FUZZTIME=5s long:fuzz; }
+release:hdfs() { step=11 long:hdfs; }
 release:kill-retraction() { RETRACTION_STEP=17 long:kill-retraction; }
+release:memory() { scale=0.25 repetitions=1 long:memory; }
+release:model() { sizes=run_alone long:model; }
 release:sql() { kills=10 cases=2000 FUZZTIME=10s long:sql; }
 release:twins() { schemas=40 long:twins; }
 release:two() { times=30 long:two; }

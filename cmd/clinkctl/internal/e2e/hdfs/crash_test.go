@@ -4,6 +4,7 @@ package hdfs_test
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"testing"
 
@@ -14,12 +15,14 @@ import (
 // request is passed on, or when it is done and not answered. In the end every row is published once. What may be left is what
 // noteFoldersOnly says.
 
+var longStep = flag.Int("step", 1, "with -long, the distance between the requests that get a fault")
+
 // step is the step of a sweep: a point takes a quarter of a second, and there are 3,000. -long takes all of them, and -short
 // a few, where they are to show races.
 func step() int {
 	switch {
 	case *harness.Long:
-		return 1
+		return *longStep
 	case testing.Short():
 		return 101
 	}
@@ -187,8 +190,11 @@ func TestLostConnectionInResume(t *testing.T) {
 func TestDyingInRun(t *testing.T) {
 	t.Parallel()
 	h := newRealHDFS(t)
-	clean := h.world(t)
-	n := clean.proxy.requests(func() { clean.run("--key", "k").Exits(0, "") })
+	count := func() int {
+		clean := h.world(t)
+		return clean.proxy.requests(func() { clean.run("--key", "k").Exits(0, "") })
+	}
+	n := min(count(), count(), count()) // the number varies, and every run must reach the last point
 	t.Logf("%d requests", n)
 	for _, l := range points(n, loss{}, loss{done: true}) {
 		t.Run(l.String(), func(t *testing.T) {

@@ -141,6 +141,13 @@ func inferredSQLSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		assertEqual(t, false, strings.Contains(cast.Err, warning))
 		n.assertRows("id", "1", "2", "3", "4")
 	})
+	t.Run("Times", func(t *testing.T) {
+		n := sqlNightly(t, server(t), nil)
+		n.load(0, "id,d,l,z\n-1,1969-12-31,1969-12-31 23:59:59.5,2026-03-04 01:00:00+01\n")
+		n.load(0, "id,d,l,z\n2,4 Mar 2026,2026-03-05,2026-03-03 23:00:00-01\n")
+		n.assertRows("id, d, CAST(l AS char(19)), CAST(z AS char(19))",
+			"-1|1969-12-31|1969-12-31 23:59:59|2026-03-04 00:00:00", "2|2026-03-04|2026-03-05 00:00:00|2026-03-04 00:00:00")
+	})
 	t.Run("NoValues", func(t *testing.T) {
 		n := sqlNightly(t, server(t), []string{"--mode=replace", "--on-empty=write"})
 		n.load(0, "id,n\n1,1\n")

@@ -44,7 +44,14 @@ type tableColumns struct {
 }
 
 func (db *database) listColumns(ctx context.Context, table string) (c tableColumns, err error) {
-	header, rows, err := db.Table(ctx, "SHOW FULL COLUMNS FROM "+table)
+	show := "SHOW FULL COLUMNS FROM " + table
+	header, rows, err := db.Table(ctx, show)
+	if errorNumber(err) == errConcurrentDDL { // while other tables are locked, SHOW does not wait, but SELECT does
+		if _, err := db.Unprepared(ctx, "SELECT 1 FROM "+table+" LIMIT 0"); err != nil {
+			return c, err
+		}
+		header, rows, err = db.Table(ctx, show)
+	}
 	if err != nil {
 		return c, err
 	}

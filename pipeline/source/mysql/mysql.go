@@ -197,6 +197,7 @@ const (
 	errUnknownTimeZone = 1298
 	errViewNoExplain   = 1345
 	errTableChanged    = 1412
+	errConcurrentDDL   = 1684
 	errQueryTimeout    = 3024
 )
 

@@ -24,4 +24,5 @@ long:life-iceberg() {
   lives TestIceberg 50
 }
 
-long:run-cost() { integration_long -run '^TestCostOfRun$' ./cmd/clinkctl/internal/e2e/s3 -runs "${runs:-1000}"; }
+# The test holds every object and request in memory.
+long:run-cost() { GOMEMLIMIT=8GiB integration_long -run '^TestCostOfRun$' ./cmd/clinkctl/internal/e2e/s3 -runs "${runs:-1000}"; }

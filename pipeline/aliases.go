@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/gc"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/repair"
 	"github.com/clinkctl/clinkctl/pipeline/internal/retention"
@@ -43,8 +44,8 @@ type (
 	ResumeOptions   = run.ResumeOptions
 	FoundRun        = repair.FoundRun
 	LostRun         = repair.LostRun
-	PositionReport  = export.PositionReport
-	PositionSummary = export.PositionSummary
+	PositionReport  = position.Report
+	PositionSummary = position.Summary
 	Standing        = export.Standing
 	LookupError     = export.LookupError
 
@@ -109,14 +110,14 @@ type (
 	InspectedTable = export.InspectedTable
 	GuessedTable   = export.GuessedTable
 	TablePreview   = export.TablePreview
-	TablePosition  = export.TablePosition
+	TablePosition  = position.TablePosition
 	TableResult    = outcome.TableResult
 	TableProgress  = outcome.TableProgress
 )
 
 // TablePositions describes the positions that a commit of many tables has recorded.
 func TablePositions(b *runstate.Begun) []TablePosition {
-	return export.TablePositions(cmp.Or(plan.HistoryOf(b), &plan.History{}).Tables, "")
+	return position.TablePositions(cmp.Or(plan.HistoryOf(b), &plan.History{}).Tables, "")
 }
 
 // The results of ResolveSchema.

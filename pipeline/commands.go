@@ -38,7 +38,7 @@ func (e *Engine) CheckSets(ctx context.Context, p plan.Plan, key string, again i
 // Position reports the position of an incremental job, and what its plan's Amendment would change.
 // Run commits that change.
 func (e *Engine) Position(ctx context.Context, spec plan.Plan, again int) (PositionReport, error) {
-	return e.parts().exporter.Position(ctx, spec, again)
+	return e.parts().exporter.ReportPosition(ctx, spec, again)
 }
 
 // DropLog removes a change capture job's slot from its source if confirmed is set, and describes what that removes.

@@ -70,7 +70,7 @@ func (e *Engine) parts() (p parts) {
 	p.schema = &schema.Resolver{Env: p.env, Store: p.store, Sinks: p.sinks}
 	p.store.SchemaRole = p.schema.Role
 	p.runner = &run.Runner{Env: p.env, Store: p.store, Sinks: p.sinks, Executor: run.Local{}, OnRun: e.OnRun, OnLeft: e.OnLeft}
-	p.exporter = &export.Exporter{Env: p.env, Store: p.store, Sinks: p.sinks, Schema: p.schema, Runner: p.runner}
+	p.exporter = &export.Exporter{Scanner: p.scanner(), Schema: p.schema, Runner: p.runner}
 	return p
 }
 

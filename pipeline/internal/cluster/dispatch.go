@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -23,7 +25,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
-	"golang.org/x/sync/errgroup"
 )
 
 // The size and number of remote tasks.
@@ -107,10 +108,20 @@ type dispatcher struct {
 }
 
 // Stage implements run.Executor.
-func (c *coordination) Stage(ctx context.Context, ar *run.Active, s *streams.Stream, open []runstate.Range) error {
-	if len(open) == 0 || divisible(s) == nil {
-		return run.Local{}.Stage(ctx, ar, s, open)
+func (c *coordination) Stage(ctx context.Context, ar *run.Active, all []*streams.Stream, open []runstate.Range) error {
+	if len(open) == 0 || slices.ContainsFunc(all, func(s *streams.Stream) bool { return divisible(s) == nil }) {
+		return run.Local{}.Stage(ctx, ar, all, open)
 	}
+	for _, s := range all {
+		if err := c.dispatch(ctx, ar, s, s.Ranges(open)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dispatch has the workers stage ranges of one stream.
+func (c *coordination) dispatch(ctx context.Context, ar *run.Active, s *streams.Stream, open []runstate.Range) error {
 	defer stall.Wait(ctx, "hear from the workers that read source", s.Plan.Source.Path)()
 	d, err := c.newDispatcher(ctx, ar, s)
 	if err != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
@@ -61,7 +62,7 @@ const minFree = 4 << 20
 // doctor is the state of one Doctor call.
 type doctor struct {
 	examiner *Examiner
-	export.Request
+	request.Request
 	schema   *columnar.Schema // nil if unknown
 	changes  []schema.Change
 	bytes    int64 // of the source; 0 if unknown
@@ -78,7 +79,7 @@ func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string
 	if err != nil {
 		return nil, err
 	}
-	d := &doctor{examiner: examiner, Request: req}
+	d := &doctor{examiner: examiner, Request: *req}
 	all := []Examined{d.checkSource(ctx, missing)}
 	if spec.CapturesChanges() && missing == nil {
 		d.checkLog(ctx, &all[0], spec, again)

@@ -3,9 +3,10 @@ package export
 import (
 	"context"
 	"errors"
-	"io/fs"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -15,63 +16,80 @@ import (
 // CheckSets fails if the target of `layout: dir` exists and is not the requested export's own. It
 // modifies nothing.
 func (exporter *Exporter) CheckSets(ctx context.Context, p plan.Plan, key string, again int, found *source.Fingerprint) error {
-	req, err := exporter.describedRequest(p, key, again, found)
+	req, err := request.Described(exporter.Env, p, key, again, found)
 	if err != nil {
 		return err
 	}
 	return exporter.checkSets(ctx, req)
 }
 
-func (exporter *Exporter) checkSets(ctx context.Context, req Request) error {
+func (exporter *Exporter) checkSets(ctx context.Context, req *request.Request) error {
 	for _, s := range req.Plan.Sinks {
-		if s.Layout != plan.LayoutDir || !req.sequence().once {
+		if s.Layout != plan.LayoutDir || !policyOf(req).commits().once {
 			continue
 		}
-		err := exporter.withSet(ctx, s.Place(), stage.Set.Free)
+		sink, err := exporter.Sinks.Open(ctx, s.Place(), false)
+		if err == nil {
+			if sink.Set != nil {
+				err = sink.Set.Free(ctx)
+			}
+			err = errors.Join(err, sink.Close())
+		}
 		if errors.Is(err, stage.ErrForeign) {
 			if exporter.exported(ctx, req) {
 				return nil
 			}
 			return outcome.Failf(outcome.Usage, "", "destination %s already exists, but layout: dir needs a new directory; choose another name or move it away", s.To)
 		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if outcome.IgnoreAbsent(err) != nil {
 			return outcome.DestinationFailure(s.To, err)
 		}
 	}
 	return nil
 }
 
-func (exporter *Exporter) withSet(ctx context.Context, at stage.Place, do func(stage.Set, context.Context) error) (err error) {
-	sink, err := exporter.Sinks.Open(ctx, at, false)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, sink.Close()) }()
-	if set := sink.Set; set != nil {
-		return do(set, ctx)
-	}
-	return nil
-}
-
 // exported reports whether the request already has a run. After an error it returns true, and the
 // later lookup reports the error.
-func (exporter *Exporter) exported(ctx context.Context, req Request) bool {
+func (exporter *Exporter) exported(ctx context.Context, req *request.Request) bool {
 	runs, err := exporter.runsFor(req)
 	if err != nil {
 		return true
 	}
+	mode := policyOf(req)
 	for _, r := range runs {
 		b := r.Begun()
-		if b == nil || !req.policy.is(req, b) || r.View.State.Decision == runstate.Abort {
+		if b == nil || !mode.is(b) || r.View.State.Decision == runstate.Abort {
 			continue
 		}
-		if outcome, err := exporter.Sinks.ManifestOutcome(ctx, b); req.sequence().recorded || outcome != "" || err != nil {
+		if ended, err := exporter.Sinks.ManifestOutcome(ctx, b); mode.commits().recorded || ended != "" || err != nil {
 			return true
 		}
 	}
-	if !req.sequence().recorded {
+	if !mode.commits().recorded {
 		return false
 	}
 	mark, err := exporter.findMark(ctx, req)
 	return mark != nil || err != nil
+}
+
+// checkSwaps fails if an atomic directory holds anything that the run does not replace.
+func (d *draft) checkSwaps(ctx context.Context) error {
+	b, open := d.outline(), d.openSinks()
+	sinks.PrepareSwaps(b, open)
+	for i, sink := range open {
+		if sink.Set == nil {
+			continue
+		}
+		to, err := b.Sinks[i].To, sink.Set.Free(ctx)
+		if errors.Is(err, stage.ErrForeign) || errors.Is(err, stage.ErrUnlisted) {
+			if latest, _ := d.root.ledger().Lookup(ctx, d.req.Key, 0); latest != nil && latest.Run != d.Follows { // a rival has replaced it meanwhile
+				return outcome.Fail(outcome.Locked, "", stage.Overtaken(to, latest.Run))
+			}
+			return outcome.Failf(outcome.Usage, "", "cannot overwrite %s: %w; move away what this key did not export", to, err)
+		}
+		if err != nil {
+			return outcome.DestinationFailure(to, err)
+		}
+	}
+	return nil
 }

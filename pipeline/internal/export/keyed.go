@@ -3,113 +3,114 @@ package export
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
 // keyed is the mode of an export with an idempotency key, which commits once at its destinations.
-type keyed struct{}
+type keyed struct{ *request.Request }
 
-func (keyed) sequence(req Request) sequence {
-	return sequence{recorded: true, once: true, indexed: []string{runstore.ExportName(req.Key, "")}}
+func (req keyed) commits() commits {
+	return commits{recorded: true, once: true, indexed: []string{runstore.ExportName(req.Key, "")}}
 }
 
-func (keyed) is(req Request, b *runstate.Begun) bool { return b.Key == req.Key && b.Again == req.Again }
+func (req keyed) is(b *runstate.Begun) bool      { return b.Key == req.Key && b.Again == req.Again }
+func (req keyed) resumes(b *runstate.Begun) bool { return req.is(b) }
 
-func (k keyed) resumes(req Request, b *runstate.Begun) bool { return k.is(req, b) }
-
-func (keyed) takeOver(req Request, s *runstate.State) (run.ResumeOptions, error) {
-	if err := req.checkDatabase(s.Begun); err != nil {
+func (req keyed) takeOver(s *runstate.State) (run.ResumeOptions, error) {
+	b := s.Begun
+	if err := checkDatabase(req.Request, b); err != nil {
 		return run.ResumeOptions{}, err
 	}
-	opts, err := takeOverSamePlan(req, s)
-	then := kinshipOf(req.Plan, s.Begun).then
-	if err == nil && s.Decision == runstate.Undecided && !s.Begun.Continues() && then.Source.Path != req.Plan.Of(s.Begun.Export()).Source.Path {
+	opts, err := takeOverSamePlan(req.Request, s)
+	moved := req.Compare(b).Plan.Source.Path != req.Plan.Of(b.Export()).Source.Path
+	if err == nil && s.Decision == runstate.Undecided && !b.Continues() && moved {
 		opts = run.ResumeOptions{Abandon: true, Why: "its source has moved"}
 	}
 	return opts, err
 }
 
 // satisfiedBy rejects a run that another host has finished and overwritten, so that the latest commit is reported.
-func (keyed) satisfiedBy(_ Request, s *runstate.State) bool {
+func (keyed) satisfiedBy(s *runstate.State) bool {
 	return s.Ended == nil || !s.Ended.Superseded || s.Undone() || s.Retracted()
 }
 
 // plan checks the key early if inference would run a query or command. Errors recur in reserve.
-func (keyed) plan(ctx context.Context, n *newRun) (mark *publish.Mark, _ error) {
-	if !n.request.Plan.Source.Traits().Rereadable {
-		mark = n.exporter.committedMark(ctx, n.request)
+func (req keyed) plan(ctx context.Context, d *draft) (mark *publish.Mark, _ error) {
+	if !req.Plan.Source.Traits().Rereadable {
+		mark = d.committedMark(ctx, req.Request)
 	}
 	if mark == nil {
-		n.reviewIndex(ctx)
+		d.reviewIndex(ctx)
 	}
 	return mark, nil
 }
 
-func (keyed) reserve(ctx context.Context, n *newRun) (*publish.Mark, error) {
-	rows := n.request.Plan.RowSinks()
-	at := openSinks{plans: rows, open: n.sinks[:len(rows)]} // the rejects sink is last
-	tail, err := at.key(n.request).Begin(ctx)
+func (req keyed) reserve(ctx context.Context, d *draft) (*publish.Mark, error) {
+	ledger := d.root.ledger()
+	key := ledger.Key(req.Key, req.Again)
+	tail, err := key.Begin(ctx)
 	if err != nil || tail.Mark != nil {
 		return tail.Mark, cmp.Or(outcome.KeyFailure(err), err)
 	}
-	n.aimAt(tail)
-	return nil, n.exporter.checkKeyHome(ctx, n.request, at, nil)
+	d.After(tail)
+	losses, err := ledger.LostAfter(ctx, key, nil)
+	return nil, cmp.Or(err, refuseKey(req.Request, losses))
 }
 
 // confirm lets the destinations decide. Only if they have no commit record does the state's run count.
-func (keyed) confirm(ctx context.Context, exporter *Exporter, req Request, r *outcome.Result, readOnly bool) (bool, error) {
-	s := r.State()
-	at, err := exporter.openExisting(ctx, req.Plan.RowSinks())
-	defer at.close()
-	var mark *publish.Mark
-	if err == nil {
-		mark, err = at.lookup(ctx, req)
-	}
+func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bool, error) {
+	ledger, mark, err := c.lookUpKey(ctx, req.Request, c.readOnly)
+	defer ledger.Close()
 	switch {
 	case err != nil && outcome.KeyFailure(err) == nil:
 		return false, outcome.Fail(outcome.CodeOf(err), "", err)
-	case mark != nil && readOnly:
-		return false, nil
+	case mark != nil && c.readOnly:
+		return false, nil // the caller looks at the commit record
 	case mark != nil:
-		*r, err = exporter.followKeyAt(ctx, req, mark, at)
-		return err == nil, err
+		*r, err = c.followKeyAt(ctx, ledger, mark)
+		return true, err
 	}
-	here := exporter.locate(ctx, req, s.Begun, at)
-	if !req.samePlan(s.Begun) {
-		if kinshipOf(req.Plan, s.Begun).otherValue && !req.sharesSink(here.Begun) {
+	s := r.State()
+	here := c.locate(ctx, req.Request, s.Begun, ledger)
+	if !req.SamePlan(s.Begun) {
+		if req.Compare(s.Begun).OtherValue && !req.SharesSink(here.Begun) {
 			return false, nil // a key belongs to its destinations
 		}
-		return false, req.unlessRefilled(s.Begun, run.PlanMismatch(req.Plan, here.Begun, run.CommittedKey, run.ExportedWays))
+		return false, planMismatch(req.Request, s.Begun, run.PlanMismatch(req.Plan, here.Begun, run.CommittedKey, run.ExportedWays))
 	}
-	if again, err := exporter.reloads(ctx, req, s, at, readOnly); again || err != nil {
-		if err == nil && !readOnly && !req.found.reloading {
-			req.found.reloading = true // the state may have several runs of the key
-			exporter.Log.Warn("this key was exported before, but the destination has lost its commit record, so it is exported again", "run", s.Begun.Export())
-		}
+	losses, err := ledger.WithoutRecord(ctx, ledger.Key(req.Key, req.Again), s)
+	if err != nil {
 		return false, err
 	}
-	if r.Outcome == runstate.Partial {
+	switch action, cause := losses.Decide(history.Keyed); {
+	case action == history.Refuse:
+		return false, lostKey(req.Request, cause)
+	case action == history.Reload:
+		if !c.readOnly && !c.reloading {
+			c.reloading = true // the state may have several runs of the key
+			c.Log.Warn("this key was exported before, but the destination has lost its commit record, so it is exported again", "run", s.Begun.Export())
+		}
+		return false, nil
+	case !s.Final():
+		return false, outcome.Failf(outcome.NeedsIntervention, overwriteCommand(req.Request), "key %q was exported in part, and its commit records are gone. Export it again", req.Key)
+	case r.Outcome == runstate.Partial:
 		r.Failed(outcome.Partial(s))
-	} else if !readOnly {
-		exporter.warnAboutKey(ctx, req, r, here.Begun, at)
+	case !c.readOnly:
+		c.warnAboutKey(ctx, ledger, here.Begun, r)
 	}
 	return true, nil
 }
 
-func (keyed) advise(_ *Exporter, _ Request, err error) error { return err }
-
-func (keyed) compare(ctx context.Context, exporter *Exporter, req Request, r *outcome.Result) {
+func (req keyed) compare(ctx context.Context, exporter *Exporter, r *outcome.Result) {
 	if !req.Plan.Source.Traits().Fingerprinted {
 		if drainer, piped := req.Source.(source.Drainer); piped {
 			if err := drainer.Drain(ctx); err != nil {
@@ -119,20 +120,22 @@ func (keyed) compare(ctx context.Context, exporter *Exporter, req Request, r *ou
 		return
 	}
 	b := r.State().Begun
-	then := kinshipOf(req.Plan, b).then.Source
-	if !then.Traits().Fingerprinted || then.Path != req.Plan.Of(b.Export()).Source.Path {
-		return // an earlier release ran the query in DuckDB, or samePlan has compared the moved files
-	}
-	if req.Found.Digest == b.Fingerprint || req.Found.Digest == exporter.Runner.LastOf(b).Fingerprint ||
-		req.Found.Content == b.Content && !b.Continues() && exporter.sourceIntact(ctx, r.State()) {
+	then, sameContent := req.Compare(b).Plan.Source, req.Found.Content == b.Content
+	switch {
+	case !then.Traits().Fingerprinted: // an earlier release ran the query in DuckDB
 		return
-	}
-	if req.Found.Content == b.Content && !then.Traits().Rereadable {
+	case then.Path != req.Plan.Of(b.Export()).Source.Path: // SamePlan has compared the moved files
+		return
+	case req.Found.Digest == b.Fingerprint || req.Found.Digest == exporter.Runner.LastOf(b).Fingerprint:
+		return
+	case sameContent && !b.Continues() && exporter.sourceIntact(ctx, r.State()):
+		return
+	case sameContent && !then.Traits().Rereadable:
 		r.Warnings = append(r.Warnings, "the source files were written again since this key was exported; if their rows have changed, the changes were not exported")
 		return
 	}
 	changed := "the source has changed since this key was exported, and the changes were not exported"
-	if _, files := req.compareFiles(b, byContent); len(files) > 0 {
+	if _, files := req.CompareFiles(b, request.ByContent); len(files) > 0 {
 		changed += " (" + outcome.Abbreviate(files) + ")"
 	}
 	if req.Plan.OnlyScopedTables() {
@@ -143,30 +146,4 @@ func (keyed) compare(ctx context.Context, exporter *Exporter, req Request, r *ou
 		return
 	}
 	r.Warnings = append(r.Warnings, changed)
-}
-
-// warnMissing warns if a committed key's manifest is gone. An unreachable destination proves nothing.
-func (exporter *Exporter) warnMissing(ctx context.Context, b *runstate.Begun, hint string) []string {
-	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)
-	defer cancel()
-	var missing []string
-	for _, id := range b.OwnSinks() {
-		if id.Rejects {
-			continue
-		}
-		if _, err := exporter.Sinks.ManifestAt(ctx, b, id, false); errors.Is(err, fs.ErrNotExist) || errors.Is(err, stage.ErrElsewhere) {
-			missing = append(missing, id.To)
-		}
-	}
-	if len(missing) == 0 {
-		missing = exporter.tablesWithoutManifest(ctx, b)
-	}
-	if len(missing) == 0 {
-		return nil
-	}
-	if exporter.Sinks.IsGone(ctx, b) {
-		return exporter.Runner.WarnGone(ctx, b)
-	}
-	return []string{fmt.Sprintf("this key was already exported, but its manifest is gone from %s, and the data may be too. Check with `%s`; %s",
-		outcome.Abbreviate(missing), exporter.Command("verify %s", b.Job), hint)}
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
@@ -21,70 +20,85 @@ import (
 // overwrite is the mode that commits a key again and deletes its earlier output.
 type overwrite struct{ keyed }
 
-func (overwrite) sequence(Request) sequence { return sequence{recorded: true} }
+func (overwrite) commits() commits { return commits{recorded: true} }
 
 // takeOver abandons an unfinished export that the request would replace anyway.
-func (o overwrite) takeOver(req Request, s *runstate.State) (run.ResumeOptions, error) {
+func (req overwrite) takeOver(s *runstate.State) (run.ResumeOptions, error) {
 	switch {
 	case s.Decision != runstate.Undecided && s.Final():
 		return run.OptionsFor(req.Plan), nil
 	case !run.Ownership(req.Plan, s.Begun).Replaceable():
 		return run.ResumeOptions{}, nil // another job's run is finished, never abandoned
-	case !o.satisfiedBy(req, s):
+	case !req.satisfiedBy(s):
 		return run.ResumeOptions{Abandon: true, Why: "replaced by --overwrite"}, nil
 	}
 	return resumeOrAbort(req.Plan, s), nil
 }
 
 // satisfiedBy also accepts an interrupted overwrite of the same data, unless that was replaced.
-func (overwrite) satisfiedBy(req Request, s *runstate.State) bool {
+func (req overwrite) satisfiedBy(s *runstate.State) bool {
 	b := s.Begun
-	repeats := len(b.Supersedes) > 0 && req.Found != nil && b.Fingerprint == req.Found.Digest && b.PlanDigest == req.digest && req.Plan.TypesApplyTo(b)
-	return b.Export() == req.Run || repeats && (s.Ended == nil || !s.Ended.Superseded)
+	if b.Export() == req.Run {
+		return true
+	}
+	sameData := req.Found != nil && b.Fingerprint == req.Found.Digest && b.PlanDigest == req.Digest && req.Plan.TypesApplyTo(b)
+	replaced := s.Ended != nil && s.Ended.Superseded
+	return len(b.Supersedes) > 0 && sameData && !replaced
 }
 
-func (overwrite) plan(ctx context.Context, n *newRun) (*publish.Mark, error) {
-	if err := n.chooseTables(ctx); err != nil {
+func (req overwrite) plan(ctx context.Context, d *draft) (*publish.Mark, error) {
+	if err := d.leaveOutFullSinks(ctx); err != nil {
 		return nil, err
 	}
-	n.reviewIndex(ctx)
-	err := n.withKey(ctx, func(key publish.Key) error { return n.planOverwrite(ctx, key) })
-	if len(n.begun.Supersedes) > 0 {
-		n.request.Plan = replacingFiles(n.request.Plan)
+	d.reviewIndex(ctx)
+	err := d.withLedger(ctx, func() error { return d.planOverwrite(ctx) })
+	if len(d.Supersedes) > 0 {
+		req.Plan = replacingFiles(req.Plan)
 	}
 	return nil, err
 }
 
-func (overwrite) reserve(ctx context.Context, n *newRun) (*publish.Mark, error) {
-	if err := n.checkLinks(ctx); err != nil {
+func (overwrite) reserve(ctx context.Context, d *draft) (*publish.Mark, error) {
+	if err := d.checkLinks(ctx); err != nil {
 		return nil, err
 	}
-	return nil, n.checkSwaps(ctx)
+	return nil, d.checkSwaps(ctx)
 }
 
 // planOverwrite lists the runs that the new one replaces: every export of the key, including
 // --again copies. Interrupted ones are finished first, so that none publishes afterwards.
-func (n *newRun) planOverwrite(ctx context.Context, key publish.Key) error {
-	copies, err := n.copiesOf(ctx, key)
+func (d *draft) planOverwrite(ctx context.Context) error {
+	req := d.req
+	copies := []int{0, 1}
+	manifests, err := d.ledger.Manifests(ctx, req.Plan.Sinks[0])
 	if err != nil {
 		return err
 	}
-	var foreign []*runstate.Begun
+	for _, m := range manifests {
+		if m.Key == req.Key && !slices.Contains(copies, m.Again) {
+			copies = append(copies, m.Again)
+		}
+	}
+	var foreign []runstate.Token
+	var whyForeign string
 	var taken *publish.KeyTakenError
 	unrecorded := false // a sink may have runs that the marks do not show
 	for i := 0; i < len(copies); i++ {
-		key.Again = copies[i]
+		key := d.ledger.Key(req.Key, copies[i])
 		tail, err := key.Begin(ctx)
-		if err != nil && (!errors.As(err, &taken) || taken.Member) {
+		if errors.As(err, &taken) && !taken.Member {
+			unrecorded = true
+		} else if err != nil {
 			return err
 		}
-		restored, err := history.HomeRestored(ctx, key, n.rowSinks, tail.Mark)
+		lost, err := d.ledger.LostAfter(ctx, key, tail.Mark)
 		if err != nil {
 			return err
 		}
-		unrecorded = unrecorded || taken != nil || restored || tail.Mark == nil && key.Again == 0 && len(key.Sinks) > 1
+		homeMayBeRestored := tail.Mark == nil && key.Again == 0 && len(key.Sinks) > 1
+		unrecorded = unrecorded || len(lost) > 0 || homeMayBeRestored
 		if key.Again == 0 {
-			n.aimAt(tail)
+			d.After(tail)
 		}
 		if tail.Mark == nil {
 			continue
@@ -92,62 +106,66 @@ func (n *newRun) planOverwrite(ctx context.Context, key publish.Key) error {
 		if !slices.Contains(copies, key.Again+1) { // it may have no manifest yet
 			copies = append(copies, key.Again+1)
 		}
-		here, err := n.locate(ctx, tail.Mark)
+		here, err := d.locateMark(ctx, tail.Mark)
 		if err != nil {
 			return err
 		}
-		if verdict := run.Ownership(n.request.Plan, here.Begun); verdict.Relation != ownership.Own && !n.exporter.Sinks.IsGone(ctx, here.Begun) {
-			if !verdict.Replaceable() {
-				foreign = append(foreign, here.Begun)
-				continue
-			}
-			n.exporter.Log.Warn("--overwrite replaces an export that "+verdict.Why, "run", here.Begun.Export())
-		} else if verdict.Relation == ownership.Own && verdict.OtherFilter {
-			n.exporter.Log.Warn("--overwrite replaces an export that has a different filter", "run", here.Begun.Export())
+		if why := d.forbidsOverwrite(ctx, here.Begun); why != "" {
+			foreign, whyForeign = append(foreign, here.Begun.Export()), cmp.Or(whyForeign, why)
+			continue
 		}
-		if last := tail.Mark.State(); key.Again > 0 && !last.Final() && !tail.Closed {
+		last := tail.Mark.State()
+		if key.Again > 0 && !last.Final() && !tail.Closed {
 			if err := key.Close(ctx, last.Begun.Export()); err != nil {
 				return err
 			}
 			i-- // another link may have committed before it was closed
 			continue
 		}
-		output, err := n.outputOf(ctx, tail.Mark.State())
-		if here.Interrupted = output.Interrupted; err == nil && output.Loss == "" {
-			err = n.settled(n.exporter.Runner.SettleAt(ctx, tail.Mark, here))
+		presence, err := d.ledger.Presence(ctx, last)
+		if err == nil && len(presence.Losses) == 0 {
+			here.Interrupted = presence.Interrupted
+			err = d.noteFinished(d.Runner.SettleAt(ctx, tail.Mark, here))
 		}
 		if err != nil {
 			return err
 		}
-		unrecorded = unrecorded || output.Loss != ""
-		if err := n.supersede(ctx, key, tail); err != nil {
+		unrecorded = unrecorded || len(presence.Losses) > 0
+		if err := d.supersede(ctx, key, tail); err != nil {
 			return err
 		}
 	}
-	if err := refuseOverwrite(n.request.Plan, foreign); err != nil || !unrecorded {
+	if len(foreign) > 0 {
+		return foreignExport(req.Key, whyForeign, foreign...)
+	}
+	if !unrecorded {
+		return nil
+	}
+	if err := d.supersedeUnrecorded(ctx); err != nil || taken == nil {
 		return err
 	}
-	if err := n.supersedeUnrecorded(ctx); err != nil || taken == nil {
-		return err
-	}
-	if len(n.begun.Supersedes) == 0 && !slices.Contains(n.request.Plan.Owns, string(taken.Run)) {
+	if len(d.Supersedes) == 0 && !slices.Contains(req.Plan.Owns, string(taken.Run)) {
 		return outcome.Failf(outcome.Usage, "", "key %q belongs to run %s, which may still commit at a destination that has been removed or recreated since. "+
-			"Restore that destination or, if it is gone for good, run `%s --owns %s`", key.Name, taken.Run, n.exporter.exportAgain(n.request), taken.Run)
+			"Restore that destination or, if it is gone for good, run `%s --owns %s`", req.Key, taken.Run, overwriteCommand(req), taken.Run)
 	}
-	n.begun.Follows = cmp.Or(n.begun.Follows, taken.Run) // whose claims the run inherits
+	d.Follows = cmp.Or(d.Follows, taken.Run) // whose claims the run inherits
 	return nil
 }
 
-// refuseOverwrite returns the failure for exports that p must not replace, or nil if there are none.
-func refuseOverwrite(p plan.Plan, foreign []*runstate.Begun) error {
-	if len(foreign) == 0 {
-		return nil
+// forbidsOverwrite returns why an export is not the job's to replace, or "". It warns in doubtful cases.
+func (d *draft) forbidsOverwrite(ctx context.Context, b *runstate.Begun) string {
+	switch verdict := run.Ownership(d.req.Plan, b); {
+	case verdict.Relation == ownership.Own:
+		if verdict.OtherFilter {
+			d.Log.Warn("--overwrite replaces an export that has a different filter", "run", b.Export())
+		}
+	case d.Sinks.IsGone(ctx, b):
+	case !verdict.Replaceable():
+		return verdict.Why
+	default:
+		d.Log.Warn("--overwrite replaces an export that "+verdict.Why, "run", b.Export())
 	}
-	var runs []runstate.Token
-	for _, b := range foreign {
-		runs = append(runs, b.Export())
-	}
-	return foreignExport(foreign[0].Key, run.Ownership(p, foreign[0]).Why, runs...)
+	return ""
 }
 
 func foreignExport(key, why string, runs ...runstate.Token) error {
@@ -158,79 +176,62 @@ func foreignExport(key, why string, runs ...runstate.Token) error {
 	return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: its export, run %s, %s. Use a different key to keep both; to delete and replace that export, add%s", key, runs[0], why, flags)
 }
 
-// copiesOf returns 0, 1 and the --again numbers in the key's manifests at the first sink.
-func (n *newRun) copiesOf(ctx context.Context, key publish.Key) ([]int, error) {
-	copies := []int{0, 1}
-	manifests, err := n.exporter.manifestsAt(ctx, n.request.Plan.Sinks[0])
-	for _, m := range manifests {
-		if m.Key == key.Name && !slices.Contains(copies, m.Again) {
-			copies = append(copies, m.Again)
-		}
-	}
-	return copies, err
-}
-
 // supersede adds the runs of one sequence whose output has not been deleted yet.
-func (n *newRun) supersede(ctx context.Context, key publish.Key, tail publish.Tail) error {
-	if n.request.Plan.ManyTables() {
-		return n.supersedeTables(ctx, key, tail)
-	}
-	var uncovered error
+func (d *draft) supersede(ctx context.Context, key publish.Key, tail publish.Tail) error {
+	var earlier []runstate.Superseded
 	err := key.Marks(ctx, 0, tail.Next, func(m *publish.Mark) bool {
 		s := m.State()
-		if uncovered = n.checkScopes(ctx, s); uncovered != nil {
-			return false
-		}
-		n.begun.Supersedes = append(n.begun.Supersedes, superseded(s))
-		if len(s.Begun.Supersedes) > 0 {
+		d.Supersedes = append(d.Supersedes, history.FilesOf(s))
+		d.overwritten = append(d.overwritten, history.Views(s))
+		if len(s.Begun.Streams) > 0 { // a table that this overwrite lacked has kept its older files
+			earlier = append(earlier, s.Begun.Supersedes...)
+		} else if len(s.Begun.Supersedes) > 0 {
 			// If in doubt, its predecessors are listed again: deleting is idempotent.
-			if outcome, _ := n.exporter.Sinks.ManifestOutcome(ctx, relocate(s.Begun, n.request.Plan.RowSinks(), n.rowSinks)); outcome == runstate.Done {
+			if ended, _ := d.Sinks.ManifestOutcome(ctx, relocate(s.Begun, d.ledger)); ended == runstate.Done {
 				return false
 			}
 		}
 		return s.Begun.Follows != ""
 	})
-	return cmp.Or(err, uncovered)
+	d.inheritUnrecorded(earlier)
+	return err
 }
 
-// superseded lists the files of a commit.
-func superseded(s *runstate.State) runstate.Superseded {
-	old := runstate.Superseded{Run: s.Begun.Run, Files: map[string][]string{}}
-	for h := range s.Kept() {
-		id := s.Begun.Sinks[h.Sink].Identity
-		old.Files[id] = append(old.Files[id], h.Final())
-	}
-	for _, id := range s.Begun.OwnSinks() {
-		if sink, err := sinks.SinkOf(s.Begun, id); err == nil && sink.Layout == plan.LayoutDir && sink.Marker != "" {
-			old.Files[id.Identity] = append(old.Files[id.Identity], sink.Marker)
+// checkScopes fails if an overwrite would leave rows of a replace that it supersedes in a table. An
+// export without replace_where does not say where its rows are, so its count is compared afterwards.
+func (t *table) checkScopes(ctx context.Context, old *runstate.State) error {
+	then, _ := plan.Decode(old.Begun.Plan) // reading the mark has checked it
+	ledger := t.ledger()
+	for i, now := range ledger.Plans {
+		at := history.SinkIndex(old.Begun, ledger.Open[i])
+		if !now.Scoped() || at < 0 || old.Rows() == 0 {
+			continue
 		}
-	}
-	return old
-}
-
-// checkSwaps fails if an atomic directory holds anything that the run does not replace.
-func (n *newRun) checkSwaps(ctx context.Context) error {
-	sinks.PrepareSwaps(&n.begun, n.sinks)
-	for i, sink := range n.sinks {
-		if set := sink.Set; set != nil {
-			if err := set.Free(ctx); errors.Is(err, stage.ErrForeign) || errors.Is(err, stage.ErrUnlisted) {
-				key := publish.Key{Name: n.request.Key, Sinks: publish.RowSinks(features.Sinks(n.sinks), n.begun.Sinks)}
-				if latest, _ := key.Lookup(ctx); latest != nil && latest.Run != n.begun.Follows { // a rival has replaced it meanwhile
-					return outcome.Fail(outcome.Locked, "", stage.Overtaken(n.begun.Sinks[i].To, latest.Run))
-				}
-				return outcome.Failf(outcome.Usage, "", "cannot overwrite %s: %w; move away what this key did not export", n.begun.Sinks[i].To, err)
-			} else if err != nil {
-				return outcome.DestinationFailure(n.begun.Sinks[i].To, err)
-			}
+		was := then.Sinks[at]
+		if was.Records == nil || !was.Records.Replaces || now.ReplaceWhere().Covers(was.ReplaceWhere()) {
+			continue
+		}
+		has, err := ledger.Has(ctx, i, old.Begun.Run)
+		switch {
+		case err != nil:
+			return outcome.DestinationFailure(now.To, err)
+		case has && was.Scoped():
+			return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: run %s wrote the rows of %s where %s, and replace_where (%s) would leave some of them. "+
+				"Use the earlier condition or, to move the key, first overwrite it with that condition, a source without rows and --on-empty write",
+				old.Begun.Key, old.Begun.Export(), now.To, was.Records.Scope, now.Records.Scope)
+		case has:
+			return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: run %s replaced all of %s, and replace_where (%s) would leave some of its rows. To replace only that part, use a new key",
+				old.Begun.Key, old.Begun.Export(), now.To, now.Records.Scope)
 		}
 	}
 	return nil
 }
 
 // checkLinks fails if the run would delete files behind a symbolic link.
-func (n *newRun) checkLinks(ctx context.Context) error {
-	for _, old := range n.begun.Supersedes {
-		for _, sink := range n.sinks {
+func (d *draft) checkLinks(ctx context.Context) error {
+	open := d.openSinks()
+	for _, old := range d.Supersedes {
+		for _, sink := range open {
 			if err := sinks.CheckLinks(ctx, sink, old.Files[sink.Identity()]); errors.Is(err, stage.ErrLinked) {
 				return outcome.Failf(outcome.Usage, "", "cannot overwrite run %s: %w", old.Run, err)
 			} else if err != nil {

@@ -1,7 +1,6 @@
 package export
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -15,24 +14,11 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Preview writes the first rows of a plan's output to out and modifies nothing. It returns the
-// records that a run would reject.
-func (exporter *Exporter) Preview(ctx context.Context, spec plan.Plan, key string, rows int64, f format.Writer, out io.Writer) ([]source.Rejected, error) {
-	req, missing, err := exporter.NewRequest(ctx, spec, key, 0)
-	if err = cmp.Or(err, missing); err != nil {
-		return nil, err
-	}
-	defer source.Close(req.Source)
-	if spec, _, err = exporter.Schema.Resolve(ctx, req.Plan.Of(req.Run), req.Source); err != nil {
-		return nil, err
-	}
-	return exporter.previewResolved(ctx, spec, req.Source, rows, f, out)
-}
-
-// previewResolved is Preview for a plan that has its columns.
-func (exporter *Exporter) previewResolved(ctx context.Context, spec plan.Plan, src source.Source, rows int64, f format.Writer, out io.Writer) ([]source.Rejected, error) {
+// preview writes the first rows of a table whose columns are resolved.
+func (t *table) preview(ctx context.Context, rows int64, f format.Writer, out io.Writer) ([]source.Rejected, error) {
+	spec := t.Plan
 	spec.Copied = false // rows must be decoded to be shown
-	src, err := exporter.Schema.Bind(ctx, spec, src)
+	src, err := t.resolver.Bind(ctx, spec, t.Source)
 	if err != nil {
 		return nil, err
 	}

@@ -13,27 +13,26 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// reviewSource records whether a row-level security policy applies to the run, and stops it if
-// that would lose rows. Otherwise it logs the source's warnings. The sinks must be open.
-func (n *newRun) reviewSource(ctx context.Context) error {
-	p := &n.request.Plan
-	p.Source.RowSecurity = rowSecurityOf(*p, n.request.Source)
-	if p.Source.RowSecurity == plan.RowSecurityActive && (losesHiddenRows(*p) || len(n.begun.Supersedes) > 0) {
-		if err := n.exporter.refuseNewPolicy(ctx, *p, n.sinks); err != nil {
-			return err
+// checkRowSecurity records whether a row-level security policy applies to the table, and stops the run
+// if a new one would lose rows.
+func (t *table) checkRowSecurity(ctx context.Context) error {
+	p := &t.Plan
+	p.Source.RowSecurity = rowSecurityOf(*p, t.Source)
+	switch p.Source.RowSecurity {
+	case plan.RowSecurityNone:
+		t.Record.Unrestricted = t.Run
+	case plan.RowSecurityAccepted:
+		t.Record.Unrestricted = ""
+	case plan.RowSecurityActive:
+		if !losesHiddenRows(*p) && len(t.draft.Supersedes) == 0 {
+			return nil
 		}
+		if t.Name == "" { // only members have a stored record
+			return checkEarlierPolicy(ctx, *p, t.ledger())
+		}
+		return newPolicy(*p, t.Record.Unrestricted)
 	}
-	n.warnAboutSource()
 	return nil
-}
-
-// warnAboutSource logs what the source may have left out.
-func (n *newRun) warnAboutSource() {
-	if reviewer, ok := n.request.Source.(features.SourceReviewer); ok && !n.continues {
-		for _, w := range reviewer.Review() {
-			n.exporter.Log.Warn(w.Detail + "; " + w.Fix)
-		}
-	}
 }
 
 // CheckRowSecurity returns the error with which a new row-level security policy would stop a run
@@ -42,9 +41,9 @@ func (exporter *Exporter) CheckRowSecurity(ctx context.Context, p plan.Plan, src
 	if rowSecurityOf(p, src) != plan.RowSecurityActive || !losesHiddenRows(p) {
 		return nil
 	}
-	at, _ := exporter.openExisting(ctx, p.RowSinks()) // the checks of the sinks report the error
-	defer at.close()
-	return exporter.refuseNewPolicy(ctx, p, at.open)
+	ledger, _ := exporter.OpenLedger(ctx, p.RowSinks(), true) // the checks of the sinks report the error
+	defer ledger.Close()
+	return checkEarlierPolicy(ctx, p, ledger)
 }
 
 // losesHiddenRows reports whether a run deletes the rows that it cannot see, or moves a cursor past them.
@@ -66,24 +65,24 @@ func rowSecurityOf(p plan.Plan, src source.Source) plan.RowSecurity {
 	return plan.RowSecurityActive
 }
 
-// refuseNewPolicy fails if the job has committed an export without a policy, and has not accepted
+// checkEarlierPolicy fails if the job has committed an export without a policy, and has not accepted
 // one since. A commit that only warned decides nothing, because the rows of the earlier ones are
 // still there. Neither does one that recorded nothing: its policy may be as old as the job.
-func (exporter *Exporter) refuseNewPolicy(ctx context.Context, p plan.Plan, open []*features.Sink) error {
-	commits, err := history.ReadCommits(ctx, open)
+func checkEarlierPolicy(ctx context.Context, p plan.Plan, ledger *history.Ledger) error {
+	all, err := ledger.Commits(ctx)
 	if err != nil {
 		return outcome.Fail(outcome.Unavailable, "", err)
 	}
-	runs, err := exporter.Store.Runs(p.Name) // a file without a key has no commit record
+	runs, err := ledger.Store.Runs(p.Name) // a file without a key has no commit record
 	if err != nil {
 		return err
 	}
 	for _, r := range runs {
 		if r.Err == nil && r.View.State.Decision == runstate.Commit {
-			commits[r.Run] = r.View.State
+			all[r.Run] = r.View.State
 		}
 	}
-	for _, s := range commits.NewestFirst() {
+	for _, s := range all.NewestFirst() {
 		switch then, _ := plan.Decode(s.Begun.Plan); { // an unreadable plan has recorded nothing
 		case !mayBeSameJob(p, then, s.Begun):
 		case then.Source.RowSecurity == plan.RowSecurityAccepted:
@@ -95,8 +94,11 @@ func (exporter *Exporter) refuseNewPolicy(ctx context.Context, p plan.Plan, open
 	return nil
 }
 
-// newPolicy returns the failure for a policy that did not apply in an earlier run.
+// newPolicy returns the failure for a policy that did not apply in an earlier run, if there is one.
 func newPolicy(p plan.Plan, before runstate.Token) error {
+	if before == "" {
+		return nil
+	}
 	verb := "delete"
 	if p.Source.Cursor != nil {
 		verb = "permanently skip"
@@ -109,6 +111,9 @@ func newPolicy(p plan.Plan, before runstate.Token) error {
 // if this run deletes rows whichever job wrote them, with its query.
 func mayBeSameJob(p, then plan.Plan, b *runstate.Begun) bool {
 	v := run.Ownership(p, b)
-	sameRows := then.Source.Table == p.Source.Table && then.Source.Query == p.Source.Query || p.DeletesAbsentRows()
-	return !v.OtherValue && (v.Relation != ownership.Foreign || v.Unnamed && sameRows)
+	sameQuery := then.Source.Table == p.Source.Table && then.Source.Query == p.Source.Query
+	sameRows := sameQuery || p.DeletesAbsentRows()
+	renamed := v.Unnamed && sameRows
+	related := v.Relation != ownership.Foreign || renamed
+	return related && !v.OtherValue
 }

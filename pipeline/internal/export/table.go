@@ -4,78 +4,146 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
-// checkSchemas lets tables and topics validate the columns.
-func (n *newRun) checkSchemas(ctx context.Context) error {
-	p := n.request.Plan
-	schema, err := p.Schema()
-	if err != nil || n.empty || p.ManyTables() || p.Infer && len(p.Columns) == 0 {
+// table is one table of a draft, or the root of many, with its sinks.
+type table struct {
+	*request.Table
+	draft    *draft
+	resolver *schema.Resolver // nil unless the run reads it
+	changes  []schema.Change  // of its columns
+	splits   []runstate.Split
+
+	// These have one element for each of Open.
+	plans     []plan.Sink
+	ids       []runstate.SinkID
+	manifests []*features.Sink // the manifest_to location, or nil
+
+	guarantee string    // the root's label, or a member's conditions
+	deadline  time.Time // by which its sinks need the run to finish; zero if there is none
+}
+
+// ledger returns the ledger of the table's open row sinks, which stay the table's to close.
+func (t *table) ledger() *history.Ledger {
+	l := &history.Ledger{Scanner: t.draft.Scanner}
+	for i, s := range t.plans {
+		if !s.Rejects {
+			l.Add(s, t.Open[i])
+		}
+	}
+	return l
+}
+
+// resolveColumns runs detection and inference.
+func (t *table) resolveColumns(ctx context.Context) error {
+	r, err := t.resolver.Explain(ctx, t.Expanded(), t.Source)
+	t.Plan, t.Source = r.Plan, r.Source
+	if err != nil {
 		return err
 	}
-	for i, sink := range n.sinks {
-		if checker := sink.SchemaChecker; checker != nil {
-			if err := checker.CheckSchema(ctx, schema); err != nil {
-				return outcome.DestinationFailure(p.Sinks[i].To, err)
-			}
-		}
+	t.Input, t.changes = r.Source, r.Changes
+	if rebound, ok := t.Source.(source.Rebinder); ok {
+		t.Found = new(*t.Found)
+		t.Found.Own, err = rebound.Own()
+	}
+	return err
+}
+
+// resolve is resolveColumns for a run, which also compares a member's constraints with its record.
+func (t *table) resolve(ctx context.Context) error {
+	t.resolver.Relaxed = slices.DeleteFunc(slices.Clone(t.Record.NotNull), func(name string) bool { return slices.Contains(t.Listed.NotNull, name) })
+	if err := t.resolveColumns(ctx); err != nil {
+		return err
+	}
+	if _, toTables := t.Plan.Records(); toTables {
+		t.Record.NotNull = t.Listed.NotNull
+	}
+	// An empty member writes its schema, except for an empty range of its cursor.
+	whole := t.Range == nil || t.Range.Low+t.Range.High == ""
+	if t.Name != "" && len(t.Plan.Columns) > 0 && whole {
+		t.Plan.OnEmpty = plan.EmptyWrite
 	}
 	return nil
 }
 
-// recordDrops notes the exports that were in a missing table, before the run creates it again.
-func (n *newRun) recordDrops(ctx context.Context) error {
-	for i, s := range n.request.Plan.Sinks {
-		if s.Records == nil || s.ReplacesAll() || s.Tables != "" {
-			continue
-		}
-		lost, err := history.RecordDrop(ctx, n.sinks[i], func() (*features.Sink, error) { return n.exporter.Sinks.Open(ctx, s.Place(), false) })
+// open opens or creates the table's destinations and records their identities.
+func (t *table) open(ctx context.Context) (err error) {
+	p := t.Plan
+	if t.Name != "" {
+		p.Sinks = p.RowSinks() // the root has the one for rejects
+	}
+	for _, s := range p.Sinks {
+		sink, err := t.openSink(ctx, s)
 		if err != nil {
 			return outcome.DestinationFailure(s.To, err)
 		}
-		if lost > len(n.begun.Supersedes) && n.begun.Position == nil {
-			n.exporter.Log.Warn("the table is missing, so the rows of its earlier exports are gone; run their keys again to see how to reload them", "destination", s.To, "exports", lost)
+		t.plans, t.Open = append(t.plans, s), append(t.Open, sink)
+		folders, err := p.PartitionPattern(s)
+		if err != nil {
+			return outcome.Fail(outcome.Usage, "", err)
+		}
+		t.ids = append(t.ids, runstate.SinkID{To: s.To, Identity: sink.Identity(), Rejects: s.Rejects, Folders: folders})
+	}
+	t.manifests, err = t.draft.Sinks.OpenManifestSinks(ctx, p, true)
+	if err != nil {
+		return err
+	}
+	addresses := map[string]string{} // by directory
+	for i, sink := range t.manifests {
+		id := &t.ids[i]
+		if sink != nil {
+			id.Manifests = sink.Identity()
+		}
+		for _, identity := range []string{id.Identity, id.Manifests} {
+			if other, twice := addresses[stage.FolderOf(identity)]; twice && identity != "" {
+				return outcome.Failf(outcome.Usage, "", "two sinks resolve to the same directory: %s, %s", id.To, other)
+			}
+			addresses[stage.FolderOf(identity)] = id.To
 		}
 	}
 	return nil
 }
 
-// createSink opens or creates a destination of the new run.
-func (n *newRun) createSink(ctx context.Context, s plan.Sink) (*features.Sink, error) {
-	at := s.Place().Of(n.request.Run)
-	if n.readOnly {
-		return n.exporter.Sinks.Open(ctx, at, false)
+// openSink opens a destination, which it creates unless the draft is read-only.
+func (t *table) openSink(ctx context.Context, s plan.Sink) (*features.Sink, error) {
+	at, create := s.Place().Of(t.Run), !t.draft.ledger.ReadOnly
+	if create && s.Records != nil && s.Tables == "" {
+		at.Schema = t.schema
 	}
-	if s.Records != nil && s.Tables == "" {
-		at.Schema = n.schema
-	}
-	return n.exporter.Sinks.Open(ctx, at, true)
+	return t.draft.Sinks.Open(ctx, at, create)
 }
 
-// schema returns the run's columns. An incremental run opens its sinks before it knows what to
+// schema returns the table's columns. An incremental run opens its sinks before it knows what to
 // read, so its columns are inferred from a separate view of the source.
-func (n *newRun) schema(ctx context.Context) (*columnar.Schema, error) {
-	p := n.request.Plan
+func (t *table) schema(ctx context.Context) (*columnar.Schema, error) {
+	p := t.Plan
 	if !p.Infer || len(p.Columns) > 0 || p.Incremental == nil {
 		return p.Schema()
 	}
 	for {
-		schema, err := n.inferSchema(ctx, p)
+		columns, err := t.inferSchema(ctx, p)
 		bad, ok := errors.AsType[*format.DataError](err)
 		if !ok || !p.Source.Traits().Files {
-			return schema, err
+			return columns, err
 		}
 		// The table must exist before a bad file can be skipped. The run that reads the file reports it.
 		if p.Source.Only == nil {
-			listed, _ := source.InventoryOf(n.exporter.Catalog.Sources()).List(ctx, p.Of(n.request.Run)) // without them, err stands
+			listed, _ := t.Inventory().List(ctx, p.Of(t.Run)) // without them, err stands
 			for _, f := range listed {
 				p.Source.Only = append(p.Source.Only, f.Path)
 			}
@@ -88,14 +156,57 @@ func (n *newRun) schema(ctx context.Context) (*columnar.Schema, error) {
 	}
 }
 
-func (n *newRun) inferSchema(ctx context.Context, p plan.Plan) (*columnar.Schema, error) {
-	src, _, err := n.exporter.Catalog.Sources().Find(ctx, p)
+func (t *table) inferSchema(ctx context.Context, p plan.Plan) (*columnar.Schema, error) {
+	src, _, err := t.Catalog.Sources().Find(ctx, p)
 	if err != nil {
 		return nil, err
 	}
 	defer source.Close(src)
-	if p, _, err = n.exporter.Schema.Resolve(ctx, p.Of(n.request.Run), src); err != nil {
+	p, _, err = t.draft.Schema.Resolve(ctx, p.Of(t.Run), src)
+	if err != nil {
 		return nil, err
 	}
 	return p.Schema()
+}
+
+// split divides the table's input and checks that its sinks can take the columns.
+func (t *table) split(ctx context.Context) (err error) {
+	d := t.draft
+	defer stall.Wait(ctx, "split source", t.Plan.Source.Path)()
+	t.splits, err = d.Runner.Executor.Split(ctx, &streams.Stream{Table: t.Name, Plan: t.Plan, Source: t.Input}, t.Found.Bytes, t.Open)
+	if err != nil {
+		return outcome.SourceFailure(err)
+	}
+	if d.Narrow != nil {
+		t.splits, err = d.Narrow(ctx, t.Input, t.splits)
+		if err != nil {
+			return err
+		}
+	}
+	head, err := t.Input.Head(ctx) // report missing columns before the run starts
+	if err != nil {
+		return outcome.SourceFailure(err)
+	}
+	if err := d.Sinks.CheckWritable(t.Plan, head); err != nil {
+		return outcome.Fail(outcome.Usage, "", err)
+	}
+	return nil
+}
+
+// review makes the checks of the table's source and earlier exports, which change nothing.
+func (t *table) review(ctx context.Context) error {
+	if err := t.checkRowSecurity(ctx); err != nil {
+		return err
+	}
+	if !t.draft.Continues {
+		t.WarnAboutSource()
+	}
+	for _, views := range t.draft.overwritten {
+		if old := views[t.Name]; old != nil {
+			if err := t.checkScopes(ctx, old); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

@@ -4,7 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -12,67 +15,101 @@ import (
 )
 
 // warn logs the likely mistakes in a run that is about to start.
-func (n *newRun) warn(ctx context.Context) error {
-	exporter := n.exporter
-	exporter.Warn(exporter.Sinks.Warnings(n.request.Plan))
-	var warnings []string
-	own := len(n.request.Plan.Sinks)
-	for _, sink := range slices.Concat(n.sinks[:own], n.manifestSinks[:own]) {
-		if sink != nil && sink.Warner != nil {
-			warnings = append(warnings, sink.Warner.Warnings()...)
+func (d *draft) warn(ctx context.Context) error {
+	req := d.req
+	d.Warn(d.Sinks.Warnings(req.Plan))
+	own := sinkWarnings(slices.Concat(d.root.Open, d.root.manifests))
+	d.Warn(own)
+	var ofMembers []string
+	for _, t := range d.members {
+		for _, w := range d.Sinks.Warnings(t.Plan) {
+			ofMembers = append(ofMembers, "table "+t.Name+": "+w)
 		}
+		ofMembers = append(ofMembers, sinkWarnings(t.Open)...)
 	}
-	if exporter.Warn(warnings); n.tables != nil {
-		exporter.Warn(slices.DeleteFunc(n.tableWarnings(), func(w string) bool { return slices.Contains(warnings, w) }))
-		_ = n.tables.each(ctx, func(t *tableRun, ctx context.Context) error { // it cannot fail
-			t.resolver().CompareLayouts(ctx, t.request.Plan, t.request.Source)
-			return nil
-		})
-	} else if !n.request.Plan.ManyTables() {
-		n.resolver().CompareLayouts(ctx, n.request.Plan, n.request.Source)
-	}
+	slices.Sort(ofMembers)
+	d.Warn(slices.DeleteFunc(slices.Compact(ofMembers), func(w string) bool { return slices.Contains(own, w) }))
+	_ = request.Each(ctx, d.tables, func(t *table, ctx context.Context) error { // it cannot fail
+		t.resolver.CompareLayouts(ctx, t.Plan, t.Source)
+		return nil
+	})
 	var empty []string
-	for _, f := range n.request.files() {
+	for _, f := range req.Files() {
 		if f.Bytes == 0 {
 			empty = append(empty, f.Path)
 		}
 	}
-	if len(empty) > 0 && n.request.Plan.OnEmpty != plan.EmptyFail {
-		exporter.Log.Warn("the source has zero-byte files; if that means its producer failed, use --on-empty fail so that an empty export is not committed", "files", outcome.Abbreviate(empty))
+	if len(empty) > 0 && req.Plan.OnEmpty != plan.EmptyFail {
+		d.Log.Warn("the source has zero-byte files; if that means its producer failed, use --on-empty fail so that an empty export is not committed", "files", outcome.Abbreviate(empty))
 	}
-	runs, err := exporter.Store.WorkingSet(n.request.Plan.Name)
-	n.compareIdentities(runs)
-	n.warnCopy(ctx, runs)
-	if n.request.sequence().once && slices.ContainsFunc(n.request.Plan.Sinks, func(s plan.Sink) bool {
-		return !s.Rejects && !s.Upserts() && s.Replace == plan.ReplaceNever && (s.Records == nil || !s.Records.Replaces)
-	}) {
-		n.warnOverlap(ctx, n.exporter.Store.WithCommit(runs, n.previous))
-		n.warnIncremental(ctx)
+	runs, err := d.Store.WorkingSet(req.Plan.Name)
+	d.warnNewIdentity(runs)
+	d.warnIfCopy(ctx, runs)
+	if policyOf(req).commits().once && slices.ContainsFunc(req.Plan.RowSinks(), accumulates) {
+		d.warnOverlap(ctx, d.Store.WithCommit(runs, d.Previous))
+		d.warnIncremental(ctx)
 	}
 	return err
 }
 
+func sinkWarnings(open []*features.Sink) (warnings []string) {
+	for _, sink := range open {
+		if sink != nil && sink.Warner != nil {
+			warnings = append(warnings, sink.Warner.Warnings()...)
+		}
+	}
+	return warnings
+}
+
+// accumulates reports whether each export adds its rows to those of the earlier ones.
+func accumulates(s plan.Sink) bool {
+	adds := s.Records == nil || s.Appends()
+	return adds && s.Replace == plan.ReplaceNever
+}
+
 // warnOverlap warns if the job's previous export, still published, read some of the same files.
-func (n *newRun) warnOverlap(ctx context.Context, runs []runstore.Entry) {
+func (d *draft) warnOverlap(ctx context.Context, runs []runstore.Entry) {
 	for _, r := range slices.Backward(runs) {
 		if r.Err != nil || r.View.State.Decision != runstate.Commit || r.View.State.Totals().Rows == 0 {
 			continue
 		}
-		repeated, _ := n.request.compareFiles(r.Begun(), byContent)
+		repeated, _ := d.req.CompareFiles(r.Begun(), request.ByContent)
 		if len(repeated) == 0 {
 			return
 		}
-		if recorded, err := n.exporter.Sinks.ManifestOutcome(ctx, r.Begun()); recorded != "" || err != nil || r.Open() {
-			n.exporter.Log.Warn("the previous export already included some of these source files, so their rows will be duplicated; use --incremental files, or put {key} in the source path",
+		if recorded, err := d.Sinks.ManifestOutcome(ctx, r.Begun()); recorded != "" || err != nil || r.Open() {
+			d.Log.Warn("the previous export already included some of these source files, so their rows will be duplicated; use --incremental files, or put {key} in the source path",
 				"previous_run", r.Run, "files", outcome.Abbreviate(repeated))
 		}
 		return
 	}
 }
 
-// compareIdentities warns if a destination's identity changed since the previous run, which
+// warnIncremental warns if an incremental run of the job has exported some of a key's files.
+func (d *draft) warnIncremental(ctx context.Context) {
+	for _, name := range d.index.Last.Positions {
+		key := d.root.ledger().Key(name, 0)
+		tail, _ := key.Tail(ctx) // only a warning depends on it
+		if tail.Mark == nil || tail.Successor != nil || !d.req.Compare(tail.Mark.State().Begun).SameFilter {
+			continue
+		}
+		at, _ := history.PositionAt(ctx, key, tail.Mark.State())
+		var repeated []string
+		for _, f := range d.req.Files() {
+			if _, exported := at.Files[f.Path]; exported {
+				repeated = append(repeated, f.Path)
+			}
+		}
+		if len(repeated) > 0 {
+			d.Log.Warn("an incremental run of this job has already exported some of these source files, so their rows will be duplicated; use clinkctl position --redo-file to replace them instead",
+				"files", outcome.Abbreviate(repeated))
+		}
+	}
+}
+
+// warnNewIdentity warns if a destination's identity changed since the previous run, which
 // suggests an unmounted volume.
-func (n *newRun) compareIdentities(runs []runstore.Entry) {
+func (d *draft) warnNewIdentity(runs []runstore.Entry) {
 	last := map[string]runstate.SinkID{}
 	for _, r := range runs {
 		if b := r.Begun(); b != nil {
@@ -81,9 +118,9 @@ func (n *newRun) compareIdentities(runs []runstore.Entry) {
 			}
 		}
 	}
-	for _, id := range n.begun.OwnSinks() {
+	for _, id := range d.root.ids {
 		if was, ok := last[id.To]; ok && stage.FolderOf(was.Identity) != stage.FolderOf(id.Identity) {
-			n.exporter.Log.Warn("the destination's ID has changed since the previous run; check that its volume is mounted",
+			d.Log.Warn("the destination's ID has changed since the previous run; check that its volume is mounted",
 				"destination", id.To, "identity", id.Identity, "was", was.Identity)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -19,11 +20,15 @@ import (
 // run needs it only when its job has no position or has lost output.
 type Commits map[runstate.Token]*runstate.State
 
-// ReadCommits reads the commit records of open sinks. It skips damaged ones, which verify reports.
-func ReadCommits(ctx context.Context, open []*features.Sink) (Commits, error) {
+// Commits reads all commit records. It skips damaged ones, which verify reports.
+func (l *Ledger) Commits(ctx context.Context) (Commits, error) {
+	return readCommits(ctx, slices.Concat(l.Open, l.former))
+}
+
+func readCommits(ctx context.Context, open []*features.Sink) (Commits, error) {
 	all := Commits{}
 	for _, sink := range open {
-		slots, err := ReadSlots(ctx, sink)
+		slots, err := readSlots(ctx, sink)
 		if outcome.IgnoreAbsent(err) != nil && !errors.Is(err, errors.ErrUnsupported) {
 			return nil, fmt.Errorf("read the commit records: %w", err)
 		}
@@ -73,8 +78,8 @@ type Sequence struct {
 }
 
 // Sequences returns the incremental sequences among the commits, the most recently used first.
-func (c Commits) Sequences(ctx context.Context, open []*features.Sink) (all []Sequence, err error) {
-	seen, at := map[string]bool{}, features.Sinks(open)
+func (l *Ledger) Sequences(ctx context.Context, c Commits) (all []Sequence, err error) {
+	seen, at := map[string]bool{}, features.Sinks(l.Open)
 	for _, s := range c.NewestFirst() {
 		key, here := publish.KeyAt(s.Begun, at)
 		if s.Begun.Position == nil || !here || seen[key.ID()] {
@@ -103,4 +108,53 @@ func (c Commits) continues(run runstate.Token) bool {
 		}
 	}
 	return false
+}
+
+// AddUnrecorded adds to commits the exports in a job's state that had no commit record, or still have
+// a manifest; any other export whose record is gone was lost with it. It returns the manifests of the
+// runs that are then still not among commits. It fails if one of the job's runs may yet commit.
+func (l *Ledger) AddUnrecorded(ctx context.Context, job string, commits Commits) (map[runstate.Token]*publish.Manifest, error) {
+	manifests := map[runstate.Token]*publish.Manifest{}
+	for _, s := range l.Plans {
+		stored, err := l.Manifests(ctx, s)
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range stored {
+			if !m.Rejects {
+				manifests[m.Run] = m
+			}
+		}
+	}
+	runs, err := l.Store.Runs(job)
+	for _, r := range runs {
+		b := r.Begun()
+		wrote := func(sink *features.Sink) bool { return Wrote(b, sink) }
+		if b == nil || b.Position != nil || r.View.State.Decision == runstate.Abort || !slices.ContainsFunc(l.Open, wrote) {
+			continue
+		}
+		if r.Open() {
+			return nil, outcome.Failf(outcome.Incomplete, l.Command("resume %s", b.Export()), "run %s must be finished or abandoned before the job can become incremental", b.Export())
+		}
+		if b.MarkKey() == "" || manifests[b.Run] != nil || commits[b.Run] != nil {
+			commits[b.Run] = r.View.State
+		}
+	}
+	maps.DeleteFunc(manifests, func(run runstate.Token, _ *publish.Manifest) bool { return commits[run] != nil })
+	return manifests, err
+}
+
+// FilesOf lists the files of a commit, for a run that replaces it.
+func FilesOf(s *runstate.State) runstate.Superseded {
+	old := runstate.Superseded{Run: s.Begun.Run, Files: map[string][]string{}}
+	for h := range s.Kept() {
+		id := s.Begun.Sinks[h.Sink].Identity
+		old.Files[id] = append(old.Files[id], h.Final())
+	}
+	for _, id := range s.Begun.Sinks {
+		if sink, err := sinks.SinkOf(s.Begun, id); err == nil && sink.Layout == plan.LayoutDir && sink.Marker != "" {
+			old.Files[id.Identity] = append(old.Files[id.Identity], sink.Marker)
+		}
+	}
+	return old
 }

@@ -7,12 +7,13 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
-	"golang.org/x/sync/errgroup"
 )
 
 // Export is a committed export, as its destinations record it.
@@ -36,7 +37,7 @@ type Export struct {
 const (
 	StateIncomplete = "incomplete" // committed, but not fully published
 	StateDeleted    = "deleted"    // by forget or --overwrite
-	StateLost       = "lost"       // see Loss; or only the state still knows it
+	StateLost       = "lost"       // see State; or only the state still knows it
 )
 
 // precedence orders the states. An export has the last one that applies to any of its parts.
@@ -113,7 +114,7 @@ func (p *part) findState(ctx context.Context) (string, error) {
 		loss, deleted, err := s.Loss(ctx, run)
 		if deleted {
 			return StateDeleted, nil
-		} else if loss != "" {
+		} else if loss != Present {
 			if by, err := s.ReloadedBy(ctx, run); by == "" {
 				return StateLost, err
 			}

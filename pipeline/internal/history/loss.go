@@ -7,24 +7,16 @@ import (
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Loss is the reason why a destination no longer has a committed run's rows. It completes a sentence
-// that starts with the destination.
-type Loss string
-
-// The kinds of loss. The zero value means that there is no evidence of any.
-const (
-	Dropped    Loss = "was dropped or renamed"
-	RolledBack Loss = "was rolled back"
-	Restored   Loss = "was restored from an older backup"
-)
-
-// LossAt reports whether an open table has lost a run's rows although it has the run's records.
-func LossAt(ctx context.Context, table *features.Sink, run runstate.Token) (Loss, error) {
+// tableState reports whether an open table has lost a run's rows although it has the run's records.
+// Without a run, there is nothing to lose.
+func tableState(ctx context.Context, table *features.Sink, run runstate.Token) (State, error) {
+	if run == "" {
+		return Present, nil
+	}
 	if table.Droppable != nil {
 		if table.Droppable.Dropped() {
 			return Dropped, nil
@@ -41,7 +33,7 @@ func LossAt(ctx context.Context, table *features.Sink, run runstate.Token) (Loss
 			return RolledBack, err
 		}
 	}
-	return "", nil
+	return Present, nil
 }
 
 func hasNote(ctx context.Context, at stage.Notes, name string) (bool, error) {
@@ -65,10 +57,10 @@ func emptySinceMissing(ctx context.Context, table *features.Sink, run runstate.T
 	return !populated && err == nil, err
 }
 
-// KeepEvidence makes sure that a dropped table's loss of a run is still noticed after an operator has
+// keepEvidence makes sure that a dropped table's loss of a run is still noticed after an operator has
 // created the table again, and after it has received other rows.
-func KeepEvidence(ctx context.Context, table *features.Sink, run runstate.Token) error {
-	if table.Droppable == nil {
+func (l *Ledger) keepEvidence(ctx context.Context, table *features.Sink, run runstate.Token, lost bool) error {
+	if !lost || l.ReadOnly || run == "" || table.Droppable == nil {
 		return nil
 	}
 	if table.Droppable.Dropped() {
@@ -82,17 +74,17 @@ func KeepEvidence(ctx context.Context, table *features.Sink, run runstate.Token)
 }
 
 // RecordDrop notes that the rows of every export to a missing table are gone, before a run creates it
-// again. It returns the number of those that had any. reopen must open the table anew: a concurrent run may have created it.
-func RecordDrop(ctx context.Context, table *features.Sink, reopen func() (*features.Sink, error)) (exports int, err error) {
-	if table.Droppable == nil || !table.Droppable.Dropped() {
+// again. It returns the number of those that had any.
+func (l *Ledger) RecordDrop(ctx context.Context, sink int) (exports int, _ error) {
+	if !l.Open[sink].IsDropped() {
 		return 0, nil
 	}
-	return noteDropped(ctx, table, func() (bool, error) {
-		now, err := reopen()
+	return noteDropped(ctx, l.Open[sink], func() (bool, error) {
+		now, err := l.Sinks.Open(ctx, l.Plans[sink].Place(), false) // a concurrent run may have created it
 		if err != nil {
 			return false, err
 		}
-		dropped := now.Droppable.Dropped()
+		dropped := now.IsDropped()
 		return dropped, now.Close()
 	})
 }
@@ -114,7 +106,7 @@ func noteDropped(ctx context.Context, table *features.Sink, gone func() (bool, e
 			if err := sinks.PutNote(ctx, table, stage.DroppedNote(run), struct{}{}); err != nil {
 				return exports, err
 			}
-			if m, _ := ReadManifest(ctx, table, name); m == nil || m.Rows > 0 { // only a warning depends on it
+			if m, _ := readManifest(ctx, table, name); m == nil || m.Rows > 0 { // only a warning depends on it
 				exports++
 			}
 		}
@@ -122,18 +114,26 @@ func noteDropped(ctx context.Context, table *features.Sink, gone func() (bool, e
 	return exports, nil
 }
 
-// PredecessorLoss reports whether a table has lost the rows that a run adds to. It is for a run that
-// has not finished, whose own rows would hide that.
-func PredecessorLoss(ctx context.Context, table *features.Sink, b *runstate.Begun) (Loss, error) {
-	if !Builds(b) {
-		return "", nil
+// OverwrittenRows returns the rows that the exports which a run overwrites had added to a table
+// without a scope. Only a warning depends on it, so it skips those that it cannot read.
+func OverwrittenRows(ctx context.Context, table *features.Sink, b *runstate.Begun) (total int64) {
+	rows, earlier := map[runstate.Token]int64{}, map[runstate.Token]bool{}
+	for _, old := range b.Supersedes {
+		m, _ := readManifest(ctx, table, runstate.ManifestName(old.Run))
+		if m == nil {
+			continue
+		}
+		for _, run := range m.Supersedes {
+			earlier[run] = true
+		}
+		if state, _ := tableState(ctx, table, old.Run); state == Present && m.ReplaceWhere == "" {
+			rows[old.Run] = m.Rows
+		}
 	}
-	run := plan.HistoryOf(b).LastRows
-	if b.Continues() {
-		run = b.Follows
+	for run, n := range rows {
+		if !earlier[run] {
+			total += n
+		}
 	}
-	if run == "" {
-		return "", nil
-	}
-	return LossAt(ctx, table, run)
+	return total
 }

@@ -28,8 +28,7 @@ type Position struct {
 	Accepted string
 	Log      json.RawMessage
 
-	Tables []plan.TableRecord  // of a job of many tables
-	Table  *plan.TablePosition // set instead of Last for one of those tables
+	Tables []plan.TableRecord // of a job of many tables
 }
 
 // Describe returns the position as shown to users.

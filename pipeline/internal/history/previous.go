@@ -97,7 +97,7 @@ func (scanner *Scanner) latestIn(ctx context.Context, p plan.Plan, s plan.Sink, 
 	}
 	names, err := latestManifests(ctx, sink.Remover)
 	for _, name := range names {
-		m, err := ReadManifest(ctx, sink, name)
+		m, err := readManifest(ctx, sink, name)
 		if err != nil {
 			return best, err
 		}

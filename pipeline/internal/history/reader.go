@@ -8,12 +8,13 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
-	"golang.org/x/sync/errgroup"
 )
 
 // ForgetNote is the content of a stage.ForgetNote.
@@ -53,19 +54,8 @@ func readManifests(ctx context.Context, sink *features.Sink) ([]StoredManifest, 
 	return readNotes(ctx, sink, names, decodeManifest)
 }
 
-// ReadIntactManifests is readManifests for callers that cannot do without a damaged one.
-func ReadIntactManifests(ctx context.Context, sink *features.Sink) ([]StoredManifest, error) {
-	all, err := readManifests(ctx, sink)
-	for _, m := range all {
-		if m.Damage != nil {
-			return nil, fmt.Errorf("%s: %w", m.Name, m.Damage)
-		}
-	}
-	return all, err
-}
-
-// ReadManifest reads one manifest. It returns nil if that is absent or damaged.
-func ReadManifest(ctx context.Context, sink *features.Sink, name string) (*publish.Manifest, error) {
+// readManifest reads one manifest. It returns nil if that is absent or damaged.
+func readManifest(ctx context.Context, sink *features.Sink, name string) (*publish.Manifest, error) {
 	stored, err := readNotes(ctx, sink, []string{name}, decodeManifest)
 	if len(stored) == 0 {
 		return nil, err
@@ -95,8 +85,8 @@ type storedSlot struct {
 	Damage error
 }
 
-// ReadSlots reads all slots of a sink, or none if it cannot list them.
-func ReadSlots(ctx context.Context, sink *features.Sink) (_ []storedSlot, err error) {
+// readSlots reads all slots of a sink, or none if it cannot list them.
+func readSlots(ctx context.Context, sink *features.Sink) (_ []storedSlot, err error) {
 	var names []string
 	if sink.MarkLister != nil {
 		names, err = sink.MarkLister.MarksWithPrefix(ctx, strings.TrimSuffix(stage.MarkNote(""), ".json"))

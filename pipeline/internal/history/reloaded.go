@@ -7,14 +7,14 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Reload is a table that a run has loaded in full, so that it needs no rows of earlier runs.
-type Reload struct {
+// fullLoad is a table that a run has loaded in full, so that it needs no rows of earlier runs.
+type fullLoad struct {
 	sink   string // its identity
 	source string // the table that it has all rows of; "" if it has no other rows either
 }
 
-// Reloads holds the latest run of each Reload.
-type Reloads map[Reload]runstate.Token
+// Reloads holds the latest run of each fullLoad.
+type Reloads map[fullLoad]runstate.Token
 
 // sourceOf identifies the database table that a plan reads, or returns "".
 func sourceOf(p plan.Plan) string {
@@ -29,7 +29,7 @@ func (r Reloads) Add(b *runstate.Begun) {
 	p, _ := plan.Decode(b.Plan) // an unreadable plan has no sinks
 	whole := p.Incremental == nil && p.Where == "" && b.Chain == nil && sourceOf(p) != ""
 	for i, s := range p.Sinks[:min(len(p.Sinks), len(b.Sinks))] {
-		reload := Reload{sink: b.Sinks[i].Identity}
+		reload := fullLoad{sink: b.Sinks[i].Identity}
 		switch {
 		case s.ReplacesAll() || s.Upserts() && s.Records.DeleteMissing:
 		case s.Upserts() && whole:
@@ -45,7 +45,7 @@ func (r Reloads) Add(b *runstate.Begun) {
 func (r Reloads) After(b *runstate.Begun, sink int) runstate.Token {
 	p, _ := plan.Decode(b.Plan) // an unreadable plan has no source
 	id := b.Sinks[sink].Identity
-	if latest := max(r[Reload{id, ""}], r[Reload{id, sourceOf(p)}]); latest > b.Run {
+	if latest := max(r[fullLoad{id, ""}], r[fullLoad{id, sourceOf(p)}]); latest > b.Run {
 		return latest
 	}
 	return ""
@@ -71,7 +71,7 @@ func (s *Site) ReloadedBy(ctx context.Context, run runstate.Token) (runstate.Tok
 	if by == "" {
 		return "", nil
 	}
-	if loss, err := LossAt(ctx, s.Data, by); loss != "" || err != nil {
+	if loss, err := tableState(ctx, s.Data, by); loss != Present || err != nil {
 		return "", err
 	}
 	return by, nil

@@ -81,20 +81,25 @@ func movedBy(b *runstate.Begun) map[string]bool {
 	return moved
 }
 
-// Loss is LossAt for a run that has rows and a manifest at the site. If --overwrite has replaced the
+// State returns what an open table still has of a run whose records it has.
+func (s *Site) State(ctx context.Context, run runstate.Token) (State, error) {
+	return tableState(ctx, s.Data, run)
+}
+
+// Loss is State for a run that has rows and a manifest at the site. If --overwrite has replaced the
 // run, it returns deleted instead, because a table may keep the manifest.
-func (s *Site) Loss(ctx context.Context, run runstate.Token) (loss Loss, deleted bool, err error) {
+func (s *Site) Loss(ctx context.Context, run runstate.Token) (loss State, deleted bool, err error) {
 	if s.Data == nil || s.Records == nil && s.Data.Revertible == nil && s.Data.Droppable == nil {
-		return "", false, nil
+		return Present, false, nil
 	}
 	if m := s.Manifests[run]; m != nil && m.Rows > 0 {
-		if loss, err = LossAt(ctx, s.Data, run); err != nil {
-			return "", false, err
+		if loss, err = tableState(ctx, s.Data, run); err != nil {
+			return Present, false, err
 		}
 	}
 	state := s.survey.Commits[run]
-	if (loss != "" || state != nil && s.Replaced(state.Begun)) && s.Deleted(ctx, run) {
-		return "", true, nil
+	if (loss != Present || state != nil && s.Replaced(state.Begun)) && s.Deleted(ctx, run) {
+		return Present, true, nil
 	}
 	return loss, false, nil
 }

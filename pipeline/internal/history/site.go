@@ -69,7 +69,7 @@ func (s *Site) read(ctx context.Context) (err error) {
 		return err
 	}
 	s.Notes = s.Data
-	s.slots, err = ReadSlots(ctx, s.Data) // first, so that a run that ends meanwhile has its manifest
+	s.slots, err = readSlots(ctx, s.Data) // first, so that a run that ends meanwhile has its manifest
 	if outcome.IgnoreAbsent(err) != nil && !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}

@@ -91,7 +91,7 @@ func (v *Survey) enclosing(ctx context.Context, s *Site, m *publish.Manifest) *p
 		if err != nil {
 			continue
 		}
-		whole, _ := ReadManifest(ctx, sink, runstate.ManifestName(m.Run))
+		whole, _ := readManifest(ctx, sink, runstate.ManifestName(m.Run))
 		_ = sink.Close() // read-only
 		if whole != nil && slices.ContainsFunc(whole.Tables, func(t publish.ManifestTable) bool { return below(dir, t.To) == at.To }) {
 			return whole

@@ -1,7 +1,6 @@
 package history
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -21,18 +20,19 @@ func TablesAfter(commit *runstate.State) []plan.TableRecord {
 		if view == nil || position == nil {
 			continue
 		}
-		if position.Read = view.Rows() + view.Rejected() + view.Filtered(); view.Rows() > 0 {
-			position.LastRows, position.Sinks = commit.Begun.Run, nil
-			for _, id := range slices.DeleteFunc(slices.Clone(view.Begun.Sinks), func(id runstate.SinkID) bool { return id.Rejects }) {
-				position.Sinks = append(position.Sinks, id.Identity)
-			}
+		position.Read = view.Rows() + view.Rejected() + view.Filtered()
+		if view.Rows() > 0 {
+			position.LastRows, position.Sinks = commit.Begun.Run, rowIdentities(view.Begun)
 		}
 	}
 	return h.Tables
 }
 
-// Views returns runstate.State.ByStream by the names of the tables.
+// Views returns runstate.State.ByStream by the names of the tables. A run of one table has the name "".
 func Views(s *runstate.State) map[string]*runstate.State {
+	if len(s.Begun.Streams) == 0 {
+		return map[string]*runstate.State{"": s}
+	}
 	views := map[string]*runstate.State{}
 	for i, view := range s.ByStream() {
 		views[s.Begun.Streams[i].Table] = view

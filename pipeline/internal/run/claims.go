@@ -24,7 +24,7 @@ func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) err
 	for h := range ar.State().Kept() {
 		rows[h.Sink], changed[h.Sink] = rows[h.Sink]+h.Rows, true
 	}
-	mayBeEmpty := ar.Plan.ManyTables() && !ar.whollyEmpty()
+	mayBeEmpty := ar.Plan.ManyTables() && !whollyEmpty(ar.Plan, ar.State())
 	var order []int
 	for i, s := range ar.Plan.Sinks {
 		if s.Upserts() && s.Records.DeleteMissing && rows[i] == 0 && !mayBeEmpty {

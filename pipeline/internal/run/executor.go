@@ -1,13 +1,19 @@
 package run
 
 import (
+	"cmp"
 	"context"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
+	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -16,9 +22,9 @@ type Executor interface {
 	// Split divides the source of a stream before its run begins. bytes is the source's size, and
 	// sinks are the stream's.
 	Split(ctx context.Context, s *streams.Stream, bytes int64, sinks []*features.Sink) ([]runstate.Split, error)
-	// Stage stages ranges of a stream under the run's current attempt, and journals their units. It
-	// is not called concurrently. Without ranges it stages the empty file of `on_empty: write`.
-	Stage(ctx context.Context, ar *Active, s *streams.Stream, ranges []runstate.Range) error
+	// Stage stages the run's open ranges under its current attempt, and journals their units. It is not
+	// called concurrently. Without ranges it stages the empty file of `on_empty: write` for each stream.
+	Stage(ctx context.Context, ar *Active, all []*streams.Stream, open []runstate.Range) error
 }
 
 // Local is the executor that stages in this process.
@@ -29,22 +35,74 @@ func (Local) Split(ctx context.Context, s *streams.Stream, _ int64, _ []*feature
 	return s.Source.Split(ctx)
 }
 
-// Stage implements Executor. It divides the ranges among the attempt's subtasks.
-func (Local) Stage(ctx context.Context, ar *Active, s *streams.Stream, ranges []runstate.Range) error {
-	cfg, err := ar.taskConfig(ctx, s, streams.Select(s, ar.Sinks))
-	if err != nil {
+// Stage implements Executor. It reads the streams in parallel, the largest first, with at most
+// Plan.Subtasks subtasks at a time.
+func (Local) Stage(ctx context.Context, ar *Active, all []*streams.Stream, open []runstate.Range) error {
+	var work []streamWork
+	for _, s := range all {
+		w := assign(ar.State(), s, open)
+		for _, a := range w.assignments {
+			ar.runner.Progress.Assign(a.Subtask, s.Size(a.Ranges))
+		}
+		work = append(work, w)
+	}
+	slices.SortStableFunc(work, func(a, b streamWork) int { return cmp.Compare(b.bytes, a.bytes) })
+	base, most := ar.baseConfig(), max(1, ar.Plan.Subtasks)
+	free := semaphore.NewWeighted(int64(most))
+	group, within := errgroup.WithContext(ctx)
+	for _, w := range work {
+		subtasks := int64(min(max(len(w.assignments), 1), most))
+		if err := free.Acquire(within, subtasks); err != nil {
+			return cmp.Or(group.Wait(), err)
+		}
+		if ar.runner.Stopped() {
+			return cmp.Or(group.Wait(), publish.ErrStopped)
+		}
+		group.Go(func() error {
+			defer free.Release(subtasks)
+			return streams.Named(w.stream.Table, ar.stageStream(within, base, w))
+		})
+	}
+	return group.Wait()
+}
+
+// streamWork is what one stream has to stage. Without assignments, that is its empty file.
+type streamWork struct {
+	stream      *streams.Stream
+	checkpoint  int // of an empty file
+	assignments []task.Assignment
+	bytes       int64
+}
+
+// assign divides a stream's share of the open ranges among subtasks.
+func assign(state *runstate.State, s *streams.Stream, open []runstate.Range) streamWork {
+	w := streamWork{stream: s}
+	var shares [][]runstate.Range
+	switch {
+	case len(open) == 0:
+		w.checkpoint = state.NextCheckpoint(s.FirstSplit)
+	case s.Table == "":
+		shares = task.Assign(open, state.Attempts[len(state.Attempts)-1].Subtasks, s.Source.Size)
+	default: // a snapshot is read in one attempt, so each split is open, and is the subtask with its number
+		shares = slices.Collect(slices.Chunk(s.Ranges(open[s.FirstSplit:][:len(s.Splits)]), 1))
+	}
+	for i, share := range shares {
+		subtask := s.FirstSplit + i
+		w.assignments = append(w.assignments, task.Assignment{Subtask: subtask, Checkpoint: state.NextCheckpoint(subtask), Ranges: share})
+		w.bytes += s.Size(share)
+	}
+	return w
+}
+
+func (ar *Active) stageStream(ctx context.Context, base task.Config, w streamWork) error {
+	cfg, err := ar.streamConfig(ctx, base, w.stream, streams.Select(w.stream, ar.Sinks))
+	switch {
+	case err != nil:
 		return err
+	case len(w.assignments) == 0:
+		return task.WriteEmpty(ctx, cfg, w.stream.FirstSplit, w.checkpoint)
 	}
-	state := ar.State()
-	if len(ranges) == 0 {
-		return task.WriteEmpty(ctx, cfg, 0, state.NextCheckpoint(0))
-	}
-	var work []task.Assignment
-	for n, share := range task.Assign(ranges, state.Attempts[len(state.Attempts)-1].Subtasks, s.Source.Size) {
-		ar.runner.Progress.Assign(n, s.Size(share))
-		work = append(work, task.Assignment{Subtask: n, Checkpoint: state.NextCheckpoint(n), Ranges: share})
-	}
-	return task.Run(ctx, cfg, work)
+	return task.Run(ctx, cfg, w.assignments)
 }
 
 // taskConfig connects the data path to a stream's sinks and to the run's journal and progress.

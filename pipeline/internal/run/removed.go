@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -28,33 +27,9 @@ func (ar *Active) reportRemoved(ctx context.Context, r *outcome.Result) {
 			continue
 		}
 		r.Removed = append(r.Removed, outcome.SinkRemoved{To: s.To, Rows: rows, Scope: s.Records.Scope})
-		if old := ar.overwrittenRows(ctx, sink); s.Scoped() && rows < old {
+		if old := history.OverwrittenRows(ctx, sink, ar.State().Begun); s.Scoped() && rows < old {
 			r.Warnings = append(r.Warnings, fmt.Sprintf("this key had added %s to %s, but only %d matched replace_where; if any are outside it, they are still in the table, so delete them yourself",
 				outcome.Count(old, "row", "rows"), s.To, rows))
 		}
 	}
-}
-
-// overwrittenRows returns the rows that the exports which the run overwrites had added to a table
-// without a scope. Only a warning depends on it, so it skips those that it cannot read.
-func (ar *Active) overwrittenRows(ctx context.Context, table *features.Sink) (total int64) {
-	rows, earlier := map[runstate.Token]int64{}, map[runstate.Token]bool{}
-	for _, old := range ar.State().Begun.Supersedes {
-		m, _ := history.ReadManifest(ctx, table, runstate.ManifestName(old.Run))
-		if m == nil {
-			continue
-		}
-		for _, run := range m.Supersedes {
-			earlier[run] = true
-		}
-		if loss, _ := history.LossAt(ctx, table, old.Run); loss == "" && m.ReplaceWhere == "" {
-			rows[old.Run] = m.Rows
-		}
-	}
-	for run, n := range rows {
-		if !earlier[run] {
-			total += n
-		}
-	}
-	return total
 }

@@ -12,13 +12,10 @@ func (ar *Active) checkRestored(ctx context.Context, settler *publish.Settler) e
 	if ar.Fresh || ar.Plan.History == nil {
 		return nil
 	}
-	b, lost := ar.State().Begun, false
-	for _, sink := range ar.Sinks {
-		loss, err := history.PredecessorLoss(ctx, sink, b)
-		if err != nil {
-			return err
-		}
-		lost = lost || loss != ""
+	b := ar.State().Begun
+	lost, err := history.LostPredecessor(ctx, ar.Sinks, b)
+	if err != nil {
+		return err
 	}
 	return settler.CheckRestored(ctx, history.Builds(b), lost)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -15,15 +16,9 @@ import (
 func (ar *Active) stageSnapshot(ctx context.Context, settler *publish.Settler, opts ResumeOptions) error {
 	var failed error
 	all := ar.streams()
-	read, lacksEmpty := ar.readSnapshot, ar.emptyToWrite
-	if ar.Plan.ManyTables() {
-		read, lacksEmpty = ar.stageTables, func() bool { return len(ar.emptyTables(all)) > 0 }
-	}
 	if ar.Sources != nil {
 		ar.Sources = nil
-		if failed = ar.startAttempt(ctx, all, opts); failed == nil {
-			failed = read(ctx, all)
-		}
+		failed = ar.readSnapshot(ctx, all, opts)
 	}
 	if failed == nil {
 		if err := settler.Survey(ctx); err != nil || ar.State().Decision != runstate.Undecided {
@@ -32,7 +27,7 @@ func (ar *Active) stageSnapshot(ctx context.Context, settler *publish.Settler, o
 		if opts.CommitOnly {
 			return errCommitOnly
 		}
-		if ar.State().Tiled() == nil && !lacksEmpty() {
+		if ar.State().Tiled() == nil && len(lackingEmptyFile(ar.Plan, ar.State(), all)) == 0 {
 			return cmp.Or(ar.Plan.CheckRejects(ar.State().Rejected(), nil), ar.checkRowCount())
 		}
 		failed = fmt.Errorf("run %s was interrupted before all rows were staged", ar.ID())
@@ -41,9 +36,14 @@ func (ar *Active) stageSnapshot(ctx context.Context, settler *publish.Settler, o
 	return fmt.Errorf("%w; %w", failed, outcome.ErrPartialRead)
 }
 
-func (ar *Active) readSnapshot(ctx context.Context, all []*streams.Stream) error {
-	if err := ar.stageRanges(ctx, all, ar.State().Open()); err != nil || !ar.emptyToWrite() {
+func (ar *Active) readSnapshot(ctx context.Context, all []*streams.Stream, opts ResumeOptions) error {
+	if err := ar.startAttempt(ctx, all, opts); err != nil {
 		return err
 	}
-	return ar.stageRanges(ctx, all, nil)
+	err := ar.runner.Executor.Stage(ctx, ar, all, ar.State().Open())
+	source.Close(ar.Snapshot) // its locks would last through the commit
+	if err != nil {
+		return err
+	}
+	return ar.runner.Executor.Stage(ctx, ar, lackingEmptyFile(ar.Plan, ar.State(), all), nil)
 }

@@ -53,8 +53,11 @@ func (ar *Active) stageAll(ctx context.Context, settler *publish.Settler, opts R
 				return err
 			}
 		}
-		open := ar.State().Open()
-		if len(open) == 0 && !ar.emptyToWrite() {
+		open, pending := ar.State().Open(), all
+		if len(open) == 0 {
+			pending = lackingEmptyFile(ar.Plan, ar.State(), all)
+		}
+		if len(pending) == 0 {
 			return ar.checkComplete(ctx, all)
 		}
 		if len(open) > 0 && ar.State().Committable() == nil {
@@ -68,7 +71,7 @@ func (ar *Active) stageAll(ctx context.Context, settler *publish.Settler, opts R
 				return err
 			}
 		}
-		if err := ar.stageRanges(ctx, all, open); err != nil {
+		if err := ar.runner.Executor.Stage(ctx, ar, pending, open); err != nil {
 			return err
 		}
 	}
@@ -84,7 +87,7 @@ func (ar *Active) startAttempt(ctx context.Context, all []*streams.Stream, opts 
 		subtasks = 1
 	}
 	if ar.Plan.ManyTables() {
-		subtasks = max(1, len(ar.State().Begun.Splits)) // see stageTables
+		subtasks = max(1, len(ar.State().Begun.Splits)) // see assign
 	}
 	if err := ar.newAttempt(subtasks); err != nil {
 		return err
@@ -100,19 +103,6 @@ func (ar *Active) startAttempt(ctx context.Context, all []*streams.Stream, opts 
 	}
 	ar.runner.Progress.Keep(kept)
 	return ar.register(ctx)
-}
-
-// stageRanges stages ranges of the run, stream by stream. Without ranges it stages the empty files
-// of `on_empty: write`.
-func (ar *Active) stageRanges(ctx context.Context, all []*streams.Stream, open []runstate.Range) error {
-	for _, s := range all {
-		if own := s.Ranges(open); len(own) > 0 || len(open) == 0 {
-			if err := ar.runner.Executor.Stage(ctx, ar, s, own); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // checkComplete is the last check of a fully staged run before the decision.
@@ -222,18 +212,6 @@ func (ar *Active) reopenStream(ctx context.Context, s *streams.Stream, kept []ru
 		}
 	}
 	return nil
-}
-
-func (ar *Active) emptyToWrite() bool {
-	if r := ar.Plan.History.CursorRange(); ar.Plan.OnEmpty != plan.EmptyWrite || r.More || r.Rows+ar.State().Totals().Rows > 0 {
-		return false
-	}
-	for kept := range ar.State().Kept() {
-		if !ar.State().Begun.Sinks[kept.Sink].Rejects {
-			return false
-		}
-	}
-	return true
 }
 
 // newAttempt journals that this process starts staging.

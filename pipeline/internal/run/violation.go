@@ -163,10 +163,10 @@ func (ar *Active) wroteNothing(ctx context.Context, settler *publish.Settler) bo
 
 // locate turns a violation into a data error, with its line if the source is still as it was read.
 func (ar *Active) locate(ctx context.Context, t publish.Table, rejection error) (_ error, intact bool) {
-	if b := ar.State().Begun; ar.Plan.ManyTables() {
-		return rejectedInTable(b.Streams[b.Sinks[t.Sink].Stream-1].Table, ar.Plan.Sinks[t.Sink].To, rejection), false
+	s := ar.streams()[max(ar.State().Begun.Sinks[t.Sink].Stream-1, 0)]
+	if s.Table != "" {
+		return rejectedInTable(s.Table, ar.Plan.Sinks[t.Sink].To, rejection), false
 	}
-	s := ar.streams()[0]
 	var cfg task.Config
 	var err error
 	if intact = ar.Plan.Source.Traits().Rereadable; intact {

@@ -12,7 +12,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
-	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -59,18 +58,6 @@ type resolution struct {
 	rows     int64    // sampled from a text source
 	first    bool     // the job has no earlier columns
 	added    []string // the columns that its previous export lacked
-}
-
-// ResolveStreams replaces the plan and source of each stream with the resolved ones.
-func (resolver *Resolver) ResolveStreams(ctx context.Context, all []*streams.Stream) (changes []Change, _ error) {
-	for _, s := range all {
-		r, err := resolver.Explain(ctx, s.Plan, s.Source)
-		if s.Plan, s.Source = r.Plan, r.Source; err != nil {
-			return nil, err
-		}
-		changes = append(changes, r.Changes...)
-	}
-	return changes, nil
 }
 
 // Resolve is Explain without the changes.

@@ -6,6 +6,7 @@ package streams
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -15,6 +16,7 @@ import (
 
 // Stream is one table of a run.
 type Stream struct {
+	Table  string // its name, or "" for a job's only table
 	Plan   plan.Plan
 	Source source.Source // nil until it is opened
 	Sinks  []int         // the run's number for each of Plan.Sinks
@@ -25,26 +27,19 @@ type Stream struct {
 	Splits      []runstate.Split
 }
 
-// Of returns the streams of a plan.
-func Of(p plan.Plan) []*Stream {
-	s := &Stream{Plan: p}
-	for i := range p.Sinks {
-		s.Sinks = append(s.Sinks, i)
-	}
-	return []*Stream{s}
-}
-
 // OfRun returns the streams of a run that has begun, with its template variables.
 // p has the sinks of all streams.
 func OfRun(p plan.Plan, b *runstate.Begun) (all []*Stream) {
 	if !p.ManyTables() {
 		p.Vars = p.RunVars(b.Key, b.Export())
-		all = Of(p)
-		all[0].Fingerprint, all[0].Splits = b.Source, b.Splits
-		return all
+		s := &Stream{Plan: p, Fingerprint: b.Source, Splits: b.Splits}
+		for i := range p.Sinks {
+			s.Sinks = append(s.Sinks, i)
+		}
+		return []*Stream{s}
 	}
 	for i, stream := range b.Streams {
-		s := &Stream{Sinks: b.SinksOf(i + 1), Fingerprint: b.Source}
+		s := &Stream{Table: stream.Table, Sinks: b.SinksOf(i + 1), Fingerprint: b.Source}
 		s.Plan, _ = plan.Decode(stream.Plan) // decoding p has checked it
 		s.Plan.Sinks, s.Plan.Vars = Select(s, p.Sinks), s.Plan.RunVars(b.Key, b.Export())
 		all = append(all, s)
@@ -54,6 +49,14 @@ func OfRun(p plan.Plan, b *runstate.Begun) (all []*Stream) {
 		s.FirstSplit, s.Splits = i-len(s.Splits), append(s.Splits, split)
 	}
 	return all
+}
+
+// Named adds the name of one of many tables to an error, which may be nil.
+func Named(table string, err error) error {
+	if err == nil || table == "" {
+		return err
+	}
+	return fmt.Errorf("table %s: %w", table, err)
 }
 
 // Only returns a copy of the stream with some of its sinks.

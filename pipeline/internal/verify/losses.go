@@ -12,11 +12,11 @@ import (
 
 const skippedDeleted = "exports that forget or --overwrite has deleted were skipped"
 
-// losses has an entry for each selected run that had a manifest at a site: why the table has lost
-// its rows, or "".
-type losses map[runstate.Token]history.Loss
+// losses has an entry for each selected run that had a manifest at a site: what the table still
+// has of it.
+type losses map[runstate.Token]history.State
 
-func (l losses) of(x *exportCheck) (loss history.Loss) {
+func (l losses) of(x *exportCheck) (loss history.State) {
 	for _, m := range x.links {
 		loss = cmp.Or(loss, l[m.Run])
 	}
@@ -34,7 +34,7 @@ func (v *verifier) findLosses(ctx context.Context, s *history.Site) (losses, err
 		}
 		loss, deleted, err := s.Loss(ctx, run)
 		var reload runstate.Token
-		if err == nil && (loss != "" || len(m.Lost) > 0) {
+		if err == nil && (loss != history.Present || len(m.Lost) > 0) {
 			reload, err = s.ReloadedBy(ctx, run)
 		}
 		switch export := cmp.Or(m.Export, run); {
@@ -43,9 +43,9 @@ func (v *verifier) findLosses(ctx context.Context, s *history.Site) (losses, err
 		case deleted:
 			repaired[export] = true
 			v.note(skippedDeleted)
-		case loss != "" && s.Moved(run):
+		case loss != history.Present && s.Moved(run):
 			repaired[export] = true
-			v.noteMoved(s, export, loss)
+			v.noteMoved(s, export, loss.String())
 		case reload != "" && !repaired[export]:
 			repaired[export] = true
 			v.Replaced = append(v.Replaced, ReplacedExport{Run: export, Key: m.Key, To: s.At.To, By: reload})
@@ -61,14 +61,14 @@ func (v *verifier) findLosses(ctx context.Context, s *history.Site) (losses, err
 	return found, nil
 }
 
-func (v *verifier) noteMoved(s *history.Site, export runstate.Token, loss history.Loss) {
+func (v *verifier) noteMoved(s *history.Site, export runstate.Token, loss string) {
 	v.note("%s %s after run %s, but the position has been moved since", s.At.To, loss, export)
 }
 
 // checkPopulated notes a table that is empty although it has exports with rows. That is not a
 // finding, because a consumer may have taken them.
 func (v *verifier) checkPopulated(ctx context.Context, s *history.Site, exports []*exportCheck, losses losses) {
-	if s.Data == nil || s.Data.Populated == nil || !slices.ContainsFunc(exports, func(x *exportCheck) bool { return x.Rows > 0 && losses.of(x) == "" }) {
+	if s.Data == nil || s.Data.Populated == nil || !slices.ContainsFunc(exports, func(x *exportCheck) bool { return x.Rows > 0 && losses.of(x) == history.Present }) {
 		return
 	}
 	if populated, err := s.Data.Populated.HasRows(ctx); err == nil && !populated { // otherwise the note on receipts applies

@@ -36,9 +36,9 @@ func (v *verifier) replacements(ctx context.Context, s *history.Site) (all []rep
 		if len(m.Artifacts) == 0 || m.ReplaceWhere == "" && !v.replacesAll(s, run) {
 			continue
 		}
-		if loss, err := history.LossAt(ctx, s.Data, run); err != nil {
+		if loss, err := s.State(ctx, run); err != nil {
 			return nil, err
-		} else if loss == "" {
+		} else if loss == history.Present {
 			all = append(all, replacement{run, scopeOf(m)})
 		}
 	}

@@ -230,7 +230,7 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 		switch loss := losses.of(x); {
 		case x.Tables == 0 && history.OfTables(x.last()): // they are all at other sites
 			err = nil
-		case loss != "":
+		case loss != history.Present:
 			err = nil
 			v.fail(foundMissing, x, "", "the table %s; run the job, with this key if it has one, for the command that loads the rows again", loss)
 		case files != nil:
@@ -302,7 +302,7 @@ func (v *verifier) compareCommit(ctx context.Context, s *history.Site, state *ru
 		v.note("run %s is gone from %s, but a later run has replaced it", b.Export(), s.At.To)
 		return false
 	case s.Moved(run) && (v.Marks[run] == nil || s.WentBack(ctx, b)):
-		v.noteMoved(s, b.Export(), history.Restored)
+		v.noteMoved(s, b.Export(), history.Restored.String())
 		return false
 	case b.MarkKey() == "" && state.Ended != nil: // forget leaves no note of an export without a key
 		return false

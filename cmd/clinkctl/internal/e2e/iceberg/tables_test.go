@@ -90,6 +90,19 @@ func TestManyTablesDropped(t *testing.T) {
 	s.holds("a_x2Eb_x20c=[7] empty=[] orders=[1]")
 }
 
+func TestManyTablesRolledBack(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, "sqlite")
+	s.run(0, "--key", "1")
+	s.run(0, "--key", "2")
+	s.name = s.namespace + ".orders"
+	s.python(rollBack)
+	s.run(0, "--key", "2").Says("stays committed", "orders was rolled back", "--overwrite")
+	s.holds("a_x2Eb_x20c=[7, 7] empty=[] orders=[1]")
+	s.run(0, "--key", "2", "--overwrite")
+	s.holds("a_x2Eb_x20c=[7, 7] empty=[] orders=[1, 1]")
+}
+
 func TestManyTablesByCursor(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, "sqlite")

@@ -1,0 +1,234 @@
+// Package capture tracks a position in a source's log of changes.
+//
+// A command commits one window after another until it has reached the moment at which it began, and
+// acknowledges each once every sink has it. docs/model has the rules.
+package capture
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/clinkctl/clinkctl/internal/logstatus"
+	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/position"
+	"github.com/clinkctl/clinkctl/pipeline/internal/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/request"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// An idle run commits its position only to let the source free this much log.
+const (
+	idleBytes = 64 << 20
+	idleAge   = time.Hour
+)
+
+// Tracker is the position.Tracker of a change capture job.
+type Tracker struct {
+	log     changes.Log // nil until it is needed
+	request changes.Request
+	batch   changes.Batch // of the current run
+	window  changes.Window
+	present uint64 // where the command began
+	rows    int64  // in the windows that another has followed
+	kept    bool   // a commit relies on what the log has created
+}
+
+// Advance reads the next window, and leaves out the tables without changes.
+func (c *Tracker) Advance(ctx context.Context, j *position.Job, at *history.Position) (bool, error) {
+	if err := c.begin(ctx, j, *at); err != nil {
+		return false, err
+	}
+	w := c.window
+	c.present = cmp.Or(c.present, w.Present)
+	j.Position.Low = at.High
+	at.High, at.Log = w.Text, w.Position
+	j.Changed = j.Changed || w.Noteworthy || w.Skipped > idleBytes || w.Age > idleAge
+	c.recordTables(j)
+	j.Tables.LeaveOut(func(t *request.Table) bool { return !w.Changed[t.Listed.Ref] })
+	at.Tables = j.Tables.Records()
+	return len(j.Tables.All) > 0, nil
+}
+
+// begin reads a window, with copies of the tables that need one.
+func (c *Tracker) begin(ctx context.Context, j *position.Job, from history.Position) error {
+	const retries = 5
+	start, recopy := j.Retry.Now(), map[string]bool{}
+	for attempt := 0; ; {
+		err := c.try(ctx, j, from, recopy)
+		diverged, _ := errors.AsType[*changes.Diverged](err)
+		switch {
+		case err == nil || errors.Is(err, changes.ErrDryRun):
+			return err
+		case errors.Is(err, changes.ErrRetry) && attempt < retries:
+			attempt++
+		case errors.Is(err, stage.ErrBusy) && j.WaitFor(ctx, start, j.Wait, process.LockPoll):
+		case diverged == nil:
+			return logFailure(err)
+		default:
+			if err := j.CheckOvertaken(ctx); err != nil {
+				return err
+			}
+			if !mayRecopy(j.Tables, diverged, recopy) {
+				return divergence(j, diverged)
+			}
+			for _, table := range slices.Sorted(maps.Keys(diverged.Tables)) {
+				j.Log.Warn("copying a table again, because "+diverged.Tables[table], "table", table)
+				recopy[table] = true
+			}
+		}
+	}
+}
+
+func (c *Tracker) try(ctx context.Context, j *position.Job, from history.Position, recopy map[string]bool) error {
+	c.closeBatch()
+	if err := c.open(j, from); err != nil {
+		return err
+	}
+	c.request.Copy = maps.Clone(recopy)
+	batch, err := c.log.Next(j.Expanded(), c.request)
+	if err != nil {
+		return err
+	}
+	c.batch, j.Source = batch, batch
+	if err := c.listTables(ctx, j, from); err != nil {
+		return err
+	}
+	if err := c.chooseCopies(ctx, j); err != nil {
+		return err
+	}
+	defer stall.Wait(ctx, "read the changes of source", j.Plan.Source.Path)()
+	err = j.Tables.Begin(ctx, batch)
+	c.window = batch.Window()
+	return err
+}
+
+// open prepares the log and the request for a position.
+func (c *Tracker) open(j *position.Job, from history.Position) error {
+	p := j.Plan
+	if c.log == nil {
+		src, ok := j.Source.(changes.Source)
+		if !ok {
+			return outcome.Failf(outcome.Usage, "", "the %s source has no log of changes; use incremental: cursor", p.Source.Connector)
+		}
+		c.log = src.Log()
+	}
+	source.Close(j.Source) // its snapshot would hold locks
+	var addresses []string
+	for _, s := range p.RowSinks() {
+		addresses = append(addresses, s.To)
+	}
+	slices.Sort(addresses)
+	c.request = changes.Request{Changes: *p.Incremental.Changes, Job: p.Name, Owner: runstate.DigestOf(fmt.Appendf(nil, "%q", addresses)),
+		From: from.Log, Restart: p.ResyncsAll(), Inherits: j.Inherits, TempDir: j.Ledger.Sinks.LocalSpool(), DryRun: j.Ledger.ReadOnly}
+	return nil
+}
+
+// Committed acknowledges a run's window, and reports whether there is more of the log to export.
+func (c *Tracker) Committed(ctx context.Context, req *request.Request, r *outcome.Result) bool {
+	if c.log == nil {
+		return false
+	}
+	c.kept = c.kept || r.Outcome != runstate.Aborted
+	if r.Outcome != runstate.Done || r.State().Begun.Run != req.Run {
+		return false
+	}
+	c.closeBatch()
+	if err := c.log.Acknowledge(ctx, c.window.Position); err != nil {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the source keeps the exported part of its log until the next run: %v", err))
+	}
+	if c.window.End >= c.present || r.Code != outcome.Done {
+		return false
+	}
+	c.rows += r.Rows
+	req.Log.Info("committed a step", "run", r.Run, "position", c.window.Text, "rows", c.rows)
+	return true
+}
+
+// Close undoes the setup of a first run that has failed, and adds the state of the log to the result.
+func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Result) {
+	defer c.Release()
+	if c.log == nil {
+		return
+	}
+	c.closeBatch()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+	defer cancel()
+	if created := c.log.Created(); r.Code != outcome.Done && created != "" {
+		if c.kept || c.log.Undo(ctx) != nil {
+			req.Log.Warn("the source keeps its log for this job from now on; finish the job's first run, or remove what it has created with `"+
+				req.Command("position %s --drop-slot", outcome.JobArguments)+"`", "created", created)
+		}
+	}
+	r.Log, _ = c.log.Status(ctx, c.request) // it is only reported
+	// Warn once the slot has used up more than half of what the server allows it.
+	if s := r.Log; s != nil && !s.Lost && s.Margin != nil && *s.Margin < s.Retained {
+		r.Warnings = append(r.Warnings, s.String()+"; run the job more often, or raise the server's limit")
+	}
+}
+
+func (c *Tracker) closeBatch() {
+	source.Close(c.batch)
+	c.batch = nil
+}
+
+// Release closes the connections to the source, which releases everything that they hold.
+func (c *Tracker) Release() {
+	c.closeBatch()
+	if c.log != nil {
+		_ = c.log.Close() // nothing is buffered
+	}
+}
+
+// Report describes a change capture job at its source.
+type Report struct {
+	Status  *logstatus.Status // nil if it has no slot
+	Setup   []string          // the statements that the server still needs
+	Problem error             // why a run would fail
+}
+
+// Inspect makes the checks of a run from a position, unless problem already stops it. The job's ledger
+// must be read-only.
+func (c *Tracker) Inspect(ctx context.Context, j *position.Job, from history.Position, problem error) (Report, error) {
+	if err := c.open(j, from); err != nil {
+		return Report{}, err
+	}
+	if problem == nil {
+		problem = c.begin(ctx, j, from)
+	}
+	if errors.Is(problem, changes.ErrDryRun) {
+		problem = nil
+	}
+	status, err := c.log.Status(ctx, c.request)
+	return Report{Status: status, Setup: c.window.Setup, Problem: problem}, logFailure(err)
+}
+
+// Drop describes what the job has on its source, and removes that if confirmed is set.
+func (c *Tracker) Drop(ctx context.Context, j *position.Job, from history.Position, confirmed bool) ([]string, error) {
+	if err := c.open(j, from); err != nil {
+		return nil, err
+	}
+	c.request.DryRun = !confirmed
+	dropped, err := c.log.Drop(ctx, c.request)
+	return dropped, logFailure(err)
+}
+
+// logFailure assigns an exit code to an error of the log, which may be nil.
+func logFailure(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, stage.ErrBusy):
+		return outcome.Failf(outcome.Locked, "", "%v; run the command again later, or use --wait", err)
+	}
+	return outcome.SourceFailure(err)
+}

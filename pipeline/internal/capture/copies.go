@@ -1,0 +1,185 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/position"
+	"github.com/clinkctl/clinkctl/pipeline/internal/request"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// The log cannot be read twice, so whatever a destination lacks is repaired by a new copy of the table.
+// The High of a member's position is where it was first copied, or "" once a commit has passed it over.
+
+// listTables finds the tables of the current batch.
+func (c *Tracker) listTables(ctx context.Context, j *position.Job, from history.Position) error {
+	if err := j.Tables.List(ctx, from.Tables, j.Previous); err != nil || len(j.Tables.Members()) > 0 {
+		return err
+	}
+	listing, err := c.batch.List(ctx)
+	if err != nil {
+		return err
+	}
+	if len(listing.Tables) != 1 {
+		return outcome.Failf(outcome.Usage, "", "cannot find the table %s; check its name, and add its schema", j.Plan.Source.Table)
+	}
+	if unreadable := listing.Tables[0].Unreadable; unreadable != nil {
+		return outcome.Fail(outcome.Usage, "", unreadable)
+	}
+	only := j.Tables.All[0]
+	only.Listed = listing.Tables[0]
+	only.Joins = c.request.From == nil && !c.request.Restart
+	return nil
+}
+
+// recordTables updates the members' positions for the current window.
+func (c *Tracker) recordTables(j *position.Job) {
+	for _, t := range j.Tables.Members() {
+		t.Joins = t.Record.Position == nil
+		if t.Joins || t.Record.Position.High == "" {
+			t.Record.Position = &plan.TablePosition{Cursor: runstate.LogCursor, High: c.window.Text, Run: j.Run}
+			t.Plan.OnEmpty = plan.EmptyWrite // its schema
+		}
+		t.Range = &runstate.Position{Cursor: runstate.LogCursor, Low: j.Position.Low, High: c.window.Text}
+	}
+	for i, r := range j.Tables.Absent {
+		if r.Position != nil {
+			j.Tables.Absent[i].Position = &plan.TablePosition{Cursor: runstate.LogCursor}
+		}
+	}
+}
+
+// chooseCopies adds the tables of --resync to the request, and checks that the destinations of the
+// others have all earlier changes.
+func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job) error {
+	patterns, err := tablename.ParseAll(c.request.Resync)
+	if err != nil {
+		return outcome.Fail(outcome.Usage, "", err)
+	}
+	for _, pattern := range patterns {
+		matched := false
+		for _, t := range j.Tables.All {
+			if pattern.Match(t.Listed.Name) {
+				c.request.Copy[t.Listed.Ref], matched = true, true
+			}
+		}
+		if !matched {
+			return outcome.Failf(outcome.Usage, "", "--resync %s matches none of the job's tables", pattern)
+		}
+	}
+	var partial map[string]*runstate.State
+	if j.Partial {
+		partial = history.Views(j.Previous)
+	}
+	var mu sync.Mutex
+	gaps := map[string]string{}
+	err = request.Each(ctx, j.Tables.All, func(t *request.Table, ctx context.Context) error {
+		var gap string
+		switch at := t.Record.Position; {
+		case c.request.Copy[t.Listed.Ref]:
+			return nil
+		case at != nil && at.High == "":
+			gap = "it was missing or excluded in an earlier run"
+		case partial[t.Name] != nil:
+			gap = "run " + string(j.Previous.Begun.Run) + " has lost staged changes"
+		default:
+			loss, lost, err := j.TableLost(ctx, t, at)
+			if !lost {
+				return err
+			}
+			gap = loss.String()
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		gaps[t.Listed.Ref] = gap
+		return nil
+	})
+	if err == nil && len(gaps) > 0 {
+		return &changes.Diverged{Tables: gaps}
+	}
+	return err
+}
+
+// mayRecopy reports whether the run may copy diverged tables by itself, which it has not tried yet.
+// A copy replaces a mirror's rows, but adds them all to other sinks again.
+func mayRecopy(tables *request.Tables, d *changes.Diverged, tried map[string]bool) bool {
+	return d.Log == "" && !slices.ContainsFunc(tables.All, func(t *request.Table) bool {
+		needsOperator := tried[t.Listed.Ref] || !t.Plan.OnlyMirrors()
+		return d.Tables[t.Listed.Ref] != "" && needsOperator
+	})
+}
+
+// divergence returns the failure for tables that need a new copy.
+func divergence(j *position.Job, d *changes.Diverged) error {
+	next := position.ResyncCommand(j.Env)
+	if d.Log == "" && len(j.Tables.Members()) > 0 {
+		next = position.ResyncCommand(j.Env, slices.Sorted(maps.Keys(d.Tables))...)
+	} else if d.Log != "" && !j.Plan.Incremental.Changes.Create {
+		next += " --create-slot"
+	}
+	return outcome.Failf(outcome.NeedsIntervention, next, "%w\nNothing was exported, because the log no longer leads to the source's rows. %s", d, position.ResyncEffect)
+}
+
+// Reserve fails if the destination of a table's first copy has rows that the copy would not replace.
+func (c *Tracker) Reserve(ctx context.Context, j *position.Job) error {
+	return request.Each(ctx, j.Tables.All, func(t *request.Table, ctx context.Context) error {
+		if !t.Joins || c.request.Copy[t.Listed.Ref] {
+			return nil
+		}
+		resync := position.ResyncCommand(j.Env, t.Listed.Ref)
+		if c.request.From == nil { // the other tables are likely to need it too
+			resync = position.ResyncCommand(j.Env)
+		}
+		for i, s := range t.Plan.RowSinks() {
+			var populated bool
+			var err error
+			if s.Mirrors() {
+				populated, err = t.Open[i].Populated.HasRows(ctx)
+			} else if t.Name != "" { // the job's own sinks were checked when it had no position
+				var manifests []*publish.Manifest
+				manifests, err = j.Ledger.Manifests(ctx, s)
+				populated = slices.ContainsFunc(manifests, func(m *publish.Manifest) bool { return m.Rows > 0 })
+			}
+			if populated || errors.Is(err, stage.ErrUnverifiable) {
+				return outcome.Failf(outcome.Usage, "", "%s already has rows, which the log cannot bring up to date. Choose another destination, or start with `%s`. %s",
+					s.To, resync, position.ResyncEffect)
+			}
+			if err != nil {
+				return outcome.DestinationFailure(s.To, err)
+			}
+		}
+		return nil
+	})
+}
+
+// Advise says how to get past a change that cannot be exported, which stays in the log.
+func (c *Tracker) Advise(req *request.Request, err error) error {
+	if outcome.CodeOf(err) != outcome.BadData {
+		return err
+	}
+	var widen string
+	if !req.Plan.Evolve {
+		widen = "If a column was widened at the source, add --on-schema-change evolve. "
+	}
+	if len(c.request.Resync) > 0 {
+		return outcome.Failf(outcome.BadData, outcome.FailedResult(err).Next, "%w\nA copy cannot skip a value that the source still has. %s"+
+			"If the destination's column cannot be altered, rename that table, and repeat this command with --create-table to get a new one. "+
+			"If the value is only in another table's log, copy that table too", err, widen)
+	}
+	if c.request.From == nil {
+		return err
+	}
+	return outcome.Failf(outcome.BadData, outcome.FailedResult(err).Next, "%w\nThe log keeps this change. %sIf the source or a destination cannot be made to fit it, "+
+		"pass it by copying its table again, along with those that refer to it, or all tables: `%s`", err, widen, position.ResyncCommand(req.Env))
+}

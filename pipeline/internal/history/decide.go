@@ -1,0 +1,136 @@
+package history
+
+import "github.com/clinkctl/clinkctl/pipeline/plan"
+
+// State is what a destination still has of a committed run.
+type State int
+
+// The states. Without evidence of another, a run counts as Present.
+const (
+	Present State = iota
+	// Consumed means that the run's manifest is gone, although its commit record is not.
+	Consumed
+	// Unrecorded means that no destination has the commit record, so only the state knows the run.
+	Unrecorded
+	// UnrecordedWithRows is Unrecorded for an appended table that has a new ID but is not empty.
+	UnrecordedWithRows
+	// Restored means that the destination lacks a run that another one shows as ended.
+	Restored
+	// Recreated is Restored for a run whose commit record is gone too.
+	Recreated
+	// Replaced means that the destination of one of many tables no longer has its ID.
+	Replaced
+	Dropped
+	RolledBack
+	// RolledBackInPart means that some of the export's rows may remain.
+	RolledBackInPart
+)
+
+// String completes a sentence that starts with the destination.
+func (s State) String() string {
+	return [...]string{
+		Present:            "has the run",
+		Consumed:           "has lost the run's manifest",
+		Unrecorded:         "has lost its commit records",
+		UnrecordedWithRows: "has lost its commit records but may still have the rows",
+		Restored:           "was restored from an older backup",
+		Recreated:          "was restored or recreated",
+		Replaced:           "was deleted or replaced",
+		Dropped:            "was dropped or renamed",
+		RolledBack:         "was rolled back",
+		RolledBackInPart:   "was rolled back",
+	}[s]
+}
+
+// Kind is what becomes of a destination's rows when its commit records are lost.
+type Kind int
+
+// The kinds of destination.
+const (
+	Table     Kind = iota // or topic: the rows are lost with the records
+	Directory             // a consumer may have taken the files
+	Receiver              // a partner collects the files and keeps them, as on SFTP
+)
+
+// Mode is how a request relies on an earlier commit.
+type Mode int
+
+// The modes.
+const (
+	Keyless     Mode = iota // the commit may be the requested export
+	Keyed                   // the commit has the requested key
+	Incremental             // the request continues from the commit's position
+)
+
+// Action is what a request does about an earlier commit.
+type Action int
+
+// The actions. Of those for several destinations, the last in this order applies.
+const (
+	Proceed Action = iota // the commit counts
+	Warn                  // the commit counts, with a warning
+	Reload                // the commit does not count, so its rows are exported again
+	Refuse                // an operator must choose
+)
+
+// Decide is the rule for an earlier commit, given what one of its destinations still has.
+func Decide(mode Mode, kind Kind, state State) Action {
+	switch state {
+	case Present:
+		return Proceed
+	case Consumed:
+		if mode == Incremental {
+			return Proceed
+		}
+		return Warn
+	case Unrecorded:
+		return decideUnrecorded(mode, kind)
+	case RolledBack: // an operator has removed the whole export on purpose
+		if mode == Keyed {
+			return Warn
+		}
+	case Replaced:
+		if mode == Keyed && kind != Table {
+			return Warn
+		}
+	}
+	return Refuse
+}
+
+func decideUnrecorded(mode Mode, kind Kind) Action {
+	switch {
+	case kind == Receiver && mode == Incremental:
+		return Refuse
+	case kind == Receiver:
+		return Warn
+	case kind == Directory && mode == Keyed:
+		return Warn
+	}
+	return Reload
+}
+
+// Loss is a destination at which a run is not simply Present.
+type Loss struct {
+	Sink  plan.Sink
+	Kind  Kind
+	State State
+}
+
+// Action is Decide for the destination.
+func (l Loss) Action(mode Mode) Action { return Decide(mode, l.Kind, l.State) }
+
+// String returns a clause that says what has happened to the destination.
+func (l Loss) String() string { return "destination " + l.Sink.To + " " + l.State.String() }
+
+// Losses is what has become of one run at some destinations. It is empty if they all have the run.
+type Losses []Loss
+
+// Decide returns the action for all destinations, and the first one that calls for it.
+func (all Losses) Decide(mode Mode) (action Action, cause Loss) {
+	for _, loss := range all {
+		if own := loss.Action(mode); own > action {
+			action, cause = own, loss
+		}
+	}
+	return action, cause
+}

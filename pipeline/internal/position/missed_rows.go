@@ -1,0 +1,152 @@
+package position
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/cursorcheck"
+	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/request"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// The evidence for missed rows disappears as the source and the position move on. So the run that finds
+// some commits that, even without new rows, and each commit copies it until an operator moves the position.
+
+// committedRange is the range low < cursor <= high of a commit. Its snapshot had read records after from.
+type committedRange struct {
+	run             runstate.Token
+	low, high, from string
+	read            int64
+}
+
+// rangeOf returns the range of a commit of one table, which may be nil.
+func rangeOf(commit *runstate.State) *committedRange {
+	if commit == nil {
+		return nil
+	}
+	b := commit.Begun
+	r := &committedRange{run: b.Run, low: b.Position.Low, high: b.Position.High, from: b.Position.Low}
+	r.read = commit.Rows() + commit.Rejected() + commit.Filtered()
+	if earlier := plan.HistoryOf(b).CursorRange(); earlier.SharedRecords > 0 {
+		r.from = earlier.SharedLow
+		r.read += earlier.SharedRecords
+	}
+	return r
+}
+
+// window returns the end of the rows after the position, and looks for rows that it has missed.
+func (c *cursor) window(ctx context.Context, windowed source.Windowed) (high string, err error) {
+	defer stall.Wait(ctx, "find the new rows of source", c.Plan.Source.Path)()
+	checker, checks := windowed.(cursorcheck.Checker)
+	if checks {
+		checker.LogWaits(c.Log)
+		if err := c.checkRegression(ctx, checker); err != nil {
+			return "", err
+		}
+	}
+	high, err = windowed.Window(ctx, c.Record.Position.High)
+	if err != nil {
+		return "", err
+	}
+	if last := c.last; last != nil && last.low != last.high {
+		rows, err := windowed.Count(ctx, last.from, last.high)
+		if err != nil {
+			return "", err
+		}
+		if late := rows - last.read; late > 0 {
+			c.addLoss(cursorcheck.Loss{Kind: cursorcheck.LateRows, Rows: late, After: last.from, Through: last.high})
+		}
+	}
+	if checks {
+		c.held = checker.Held()
+	}
+	switch {
+	case c.held == nil:
+	case c.held.Overdue:
+		c.Log.Warn("the position cannot advance further: "+c.held.Reason+"; end that transaction, or increase --lag if such transactions are normal", "held_back_rows", c.held.Rows)
+	default:
+		c.Log.Info("rows are held back for a later run: "+c.held.Reason, "held_back_rows", c.held.Rows)
+	}
+	return high, nil
+}
+
+func (c *cursor) addLoss(loss cursorcheck.Loss) {
+	losses, added := cursorcheck.Add(c.Record.Position.Losses, loss)
+	c.Record.Position.Losses = losses
+	c.changed = c.changed || added
+}
+
+// checkRegression records a loss if the source has fallen behind the position.
+func (c *cursor) checkRegression(ctx context.Context, checker cursorcheck.Checker) error {
+	at := c.Record.Position
+	last := cursorcheck.Position{Low: at.High, High: at.High, Accepted: at.Accepted}
+	if c.last != nil {
+		last.Low, last.Age = c.last.low, c.Retry.Now().Sub(c.last.run.Began())
+	}
+	behind, err := checker.CheckPosition(ctx, last)
+	if err != nil || behind == nil {
+		return err
+	}
+	if c.chosen {
+		c.Log.Warn("the starting position is above the source's highest cursor value or its clock, so new rows up to it will not be exported", "highest", behind.Highest, "position", at.High)
+		at.Accepted = behind.Highest
+		return nil
+	}
+	loss := cursorcheck.Loss{Kind: behind.Kind, Through: at.High, Highest: behind.Highest}
+	if behind.Kind == cursorcheck.AheadOfClock {
+		loss.After = last.Low
+	} else if !behind.Reused {
+		loss.After = behind.Highest
+	}
+	c.addLoss(loss)
+	return nil
+}
+
+// AddFindings adds to a request's result the tables that have disappeared, and the rows that their
+// cursors have missed or hold back.
+func AddFindings(req *request.Request, r *outcome.Result) {
+	if r.Code != outcome.Done {
+		return
+	}
+	r.Missing = req.Missing
+	if len(r.Missing) > 0 {
+		r.Warnings = append(r.Warnings, "the source no longer has these tables, or the role cannot see them; their exported data stays: "+outcome.Abbreviate(r.Missing))
+	}
+	if req.Plan.Source.Cursor != nil && r.State() != nil { // the run may have been begun by another command
+		if h := plan.HistoryOf(r.State().Begun); h != nil {
+			req.Cursors[""] = request.CursorFindings{Losses: h.Losses, Held: req.Cursors[""].Held}
+		}
+	}
+	for _, member := range slices.Sorted(maps.Keys(req.Cursors)) {
+		found := req.Cursors[member]
+		for _, loss := range found.Losses {
+			loss.Table = member
+			r.Losses = append(r.Losses, loss)
+			r.Warnings = append(r.Warnings, fmt.Sprintf("%s. To export the range again, which duplicates the rows that a destination has unless they are upserted, run `%s`. "+
+				"To accept this and continue with the rows written from now on, run `%s`",
+				loss, moveCommand(req.Env, member, repairFrom(found.Losses)), moveCommand(req.Env, member, currentPosition)))
+		}
+		moreSevere := found.Held != nil && found.Held.Overdue && !r.Blocked()
+		if r.Held == nil || moreSevere {
+			r.Held = found.Held
+		}
+	}
+}
+
+// repairFrom returns a position before all losses, since a move clears them all.
+func repairFrom(losses []cursorcheck.Loss) string {
+	// The position has only advanced since the first was found, but a source can go back further.
+	for _, loss := range losses[1:] {
+		if loss.Kind == cursorcheck.Regressed {
+			return plan.StartBeginning
+		}
+	}
+	return cmp.Or(losses[0].After, plan.StartBeginning)
+}

@@ -5,13 +5,16 @@ import (
 	"context"
 	"errors"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/capture"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -174,4 +177,43 @@ func (t *table) checkKeyFree(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// withTables calls use with a snapshot of the tables that match one of the patterns, or of all. It
+// ignores their positions.
+func (exporter *Exporter) withTables(ctx context.Context, spec plan.Plan, key string, patterns []string, use func([]*table) error) error {
+	return exporter.withDraft(ctx, spec, key, 0, func(d *draft) error {
+		if err := d.listTables(ctx); err != nil {
+			return err
+		}
+		if err := d.job.Tables.Choose(patterns, "the job's tables"); err != nil {
+			return err
+		}
+		if err := d.job.Tables.TakeSnapshotNow(ctx); err != nil {
+			return err
+		}
+		d.addTables()
+		return use(d.tables)
+	})
+}
+
+// GuessedTable is the column declarations for one table.
+type GuessedTable struct {
+	Name    tablename.Name
+	Table   string // as in plan.Source
+	Columns []columnar.Column
+}
+
+// GuessTables is schema.Resolver.GuessColumns for each table of a job.
+func (exporter *Exporter) GuessTables(ctx context.Context, spec plan.Plan, key string) (all []GuessedTable, _ error) {
+	err := exporter.withTables(ctx, spec, key, nil, func(tables []*table) error {
+		var errs []error
+		for _, t := range tables {
+			columns, err := t.resolver.GuessColumns(ctx, t.Plan, t.Source)
+			all = append(all, GuessedTable{t.Listed.Name, t.Name, columns})
+			errs = append(errs, streams.Named(t.Name, err))
+		}
+		return outcome.Combine(errs)
+	})
+	return all, err
 }

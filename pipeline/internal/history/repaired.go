@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -51,7 +52,7 @@ func (s *Site) Moved(run runstate.Token) bool {
 	}
 	b, home, table := state.Begun, s, ""
 	if i, _ := s.IndexIn(b); i >= len(b.OwnSinks()) && s.Root(run) != nil { // only the root has the moves
-		home, table = s.Root(run), b.Streams[b.Sinks[i].Stream-1].Table
+		home, table = s.Root(run), streams.TableOf(b, i)
 	}
 	return home.later(b, func(o *runstate.Begun) bool { return o.Again == b.Again && s.survey.moves[o.Run][table] })
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -50,30 +51,19 @@ func (ar *Active) reloaded(ctx context.Context, settler *publish.Settler) bool {
 	runs, _ := ar.runner.Store.WorkingSet(b.Job) // only advice depends on it
 	for _, r := range runs {
 		if r.Run > b.Run && !r.Open() && r.View.State.Ended.Outcome == runstate.Done && !r.View.State.Undone() && r.View.State.Totals().Files > 0 {
-			for _, view := range viewsOf(r.View.State) {
+			for _, view := range history.Views(r.View.State) {
 				reloads.Add(view.Begun)
 			}
 		}
 	}
-	views := viewsOf(ar.State())
+	views := history.Views(ar.State())
 	return !slices.ContainsFunc(settler.Tables(), func(t publish.Table) bool {
-		view, sink := views[0], t.Sink
-		if stream := b.Sinks[t.Sink].Stream; stream > 0 {
-			view, sink = views[stream-1], b.RootOf(t.Sink)
-		}
-		if reloads.After(view.Begun, sink) != "" || ar.Sinks[t.Sink].IsDropped() {
+		if view := views[streams.TableOf(b, t.Sink)]; reloads.After(view.Begun, b.RootOf(t.Sink)) != "" || ar.Sinks[t.Sink].IsDropped() {
 			return false
 		}
 		standing, err := t.Standing(ctx, ar.ID())
 		return err != nil || !standing.Complete
 	})
-}
-
-func viewsOf(s *runstate.State) []*runstate.State {
-	if len(s.Begun.Streams) == 0 {
-		return []*runstate.State{s}
-	}
-	return s.ByStream()
 }
 
 // adviseSkipping returns the failure that err has led to, with other advice if resuming cannot succeed.

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -163,10 +164,10 @@ func (ar *Active) wroteNothing(ctx context.Context, settler *publish.Settler) bo
 
 // locate turns a violation into a data error, with its line if the source is still as it was read.
 func (ar *Active) locate(ctx context.Context, t publish.Table, rejection error) (_ error, intact bool) {
-	s := ar.streams()[max(ar.State().Begun.Sinks[t.Sink].Stream-1, 0)]
-	if s.Table != "" {
-		return rejectedInTable(s.Table, ar.Plan.Sinks[t.Sink].To, rejection), false
+	if table := streams.TableOf(ar.State().Begun, t.Sink); table != "" {
+		return rejectedInTable(table, ar.Plan.Sinks[t.Sink].To, rejection), false
 	}
+	s := ar.streams()[0]
 	var cfg task.Config
 	var err error
 	if intact = ar.Plan.Source.Traits().Rereadable; intact {

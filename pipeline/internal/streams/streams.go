@@ -51,6 +51,14 @@ func OfRun(p plan.Plan, b *runstate.Begun) (all []*Stream) {
 	return all
 }
 
+// TableOf returns the Table of the stream that a run's sink belongs to, or "" for one of the plan's own.
+func TableOf(b *runstate.Begun, sink int) string {
+	if stream := b.Sinks[sink].Stream; stream > 0 {
+		return b.Streams[stream-1].Table
+	}
+	return ""
+}
+
 // Named adds the name of one of many tables to an error, which may be nil.
 func Named(table string, err error) error {
 	if err == nil || table == "" {

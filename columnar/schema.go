@@ -4,6 +4,8 @@ package columnar
 import (
 	"fmt"
 	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // Kind is the kind of a column's values.
@@ -136,7 +138,12 @@ type Sample struct {
 
 	Rows int64 // sampled records of a text source
 	Extent
+
+	carrier
 }
+
+// carrier holds the settings in a sample's warning as data, for the command line.
+type carrier = advice.Carrier
 
 // Extent measures the sampled values of a column that are not NULL.
 type Extent struct {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // DataError says what is wrong with a piece of the source's data, and where. It is a refusal of the data: reading the
@@ -26,7 +28,12 @@ type DataError struct {
 
 	// Unterminated is set when the end of the record is unknown, so a reader cannot skip past it.
 	Unterminated bool
+
+	carrier
 }
+
+// carrier holds the settings in an error's message as data, for the command line.
+type carrier = advice.Carrier
 
 // Unplaced is the Offset of an error that is about a value and not about a place, such as one that an encoder cannot write.
 const Unplaced = -1

@@ -2,12 +2,12 @@ package format
 
 import (
 	"bytes"
-	"fmt"
 	"regexp"
 	"strings"
 	"unicode"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/spelling"
 )
 
@@ -118,37 +118,37 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 		s.Warning, s.Declare = "is read as string; if its commas are decimal separators", new(Spacious(withCommas))
 		s.DeclareOptions = "decimal=, thousands=."
 	default:
-		s.Warning = t.warning(csv)
+		s.Warning = advice.Attach(s, t.warning(csv))
 	}
 	return s
 }
 
-func (t *Tally) warning(csv bool) string {
+func (t *Tally) warning(csv bool) advice.Text {
 	kind := t.typed.Type().Kind
 	if t.commas > 0 && !Few(t.commas+t.others.count, t.fits) {
-		return ""
+		return advice.Text{}
 	}
-	cause, advice := t.others, "fix the source, or declare the column's type"
+	cause, fix := t.others, advice.Plain("fix the source, or declare the column's type")
 	switch {
 	case t.shapes != shapeText, t.others.count > 0 && !Few(t.others.count, t.fits):
-		return ""
+		return advice.Text{}
 	case t.notated.count > 0:
-		return fmt.Sprintf("is read as string because of values such as %q; %s", t.notated.first, notationAdvice([]byte(t.notated.first)))
+		return advice.Textf("is read as string because of values such as %q; %s", t.notated.first, advice.Verbatim(notationAdvice([]byte(t.notated.first))))
 	case kind == 0, kind == columnar.String, !csv && !kind.Temporal():
-		return ""
+		return advice.Text{}
 	case t.others.count > 0:
 	case t.spaced.count+t.nullWords.count == 0:
-		return ""
+		return advice.Text{}
 	case t.spaced.count > 0:
 		if cause = t.spaced; csv {
-			advice = "to ignore the spaces, set csv: {trim: true}"
+			fix = advice.Textf("to ignore the spaces, %s", advice.Option("csv", "trim: true").Set())
 		}
 	default:
 		if cause = t.nullWords; csv {
-			advice = fmt.Sprintf(`if it means NULL, set csv: {null: ["", %q]}`, cause.first)
+			fix = advice.Textf("if it means NULL, %s", advice.Option("csv", `null: ["", %q]`, cause.first).Set())
 		}
 	}
-	return fmt.Sprintf("is read as string instead of %s because of %d of its sampled values, such as %q; %s", kind, cause.count, cause.first, advice)
+	return advice.Textf("is read as string instead of %s because of %d of its sampled values, such as %q; %s", kind, cause.count, cause.first, fix)
 }
 
 // Few reports whether outliers are rare enough among the rest to suggest a mistake.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -38,8 +39,8 @@ func CheckFinal(as string) error {
 
 // Taken returns the error for a single-file destination that already exists.
 func Taken(where string) error {
-	return fmt.Errorf("%w: %s already exists. Move it away, put {key} in the name, "+
-		"or set replace: ours to replace a file that clinkctl wrote", ErrRefused, where)
+	return advice.Errorf("%w: %s already exists. Move it away, put {key} in the name, "+
+		"or set %s to replace a file that clinkctl wrote", ErrRefused, where, advice.Value("replace", "ours"))
 }
 
 // ErrOvertaken reports that a later run has already published the single-file destination.

@@ -16,6 +16,7 @@ import (
 	"bytes"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // Kind is the format's entry in the list of formats.
@@ -119,9 +120,9 @@ func isBlank(b []byte, i int) bool {
 
 // refuseBlank makes the error of a blank line that may be a record.
 func refuseBlank(start int, column string) *format.DataError {
-	return &format.DataError{Offset: int64(start), Start: int64(start), Column: column,
-		Reason: "a blank line is ambiguous in a single-column file",
-		Advice: "set csv: {blank_lines: keep} to read it as a record, or {blank_lines: skip} to ignore it"}
+	return advise(&format.DataError{Offset: int64(start), Start: int64(start), Column: column,
+		Reason: "a blank line is ambiguous in a single-column file"},
+		advice.Textf("%s to read it as a record, or %s to ignore it", set("blank_lines: keep"), option("blank_lines: skip")))
 }
 
 // skipBlank gives the beginning of the first record of b from i on, where a line begins.

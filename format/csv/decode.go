@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // NewDecoder makes a decoder for records below a head. Without columns it checks that records end where they seem to, and
@@ -178,7 +179,7 @@ func (d *decoder) absentFrom(k, start int, out *columnar.Batch) *format.DataErro
 			continue
 		}
 		if d.columns[c].Required {
-			err := refuse(start, &d.columns[c], nil, "is missing from this record, but the column is required", adviceRequired)
+			err := refuse(start, &d.columns[c], nil, "is missing from this record, but the column is required", advice.Plain(adviceRequired))
 			if err.Start = int64(start); !d.tolerate(err, c, out) {
 				return err
 			}
@@ -225,27 +226,27 @@ func (d *decoder) ragged(b []byte, start, n, next int, how outcome) *format.Data
 		whose = "the schema has"
 	}
 	e := &format.DataError{Offset: int64(start), Start: int64(start),
-		Reason: fmt.Sprintf("the record has %s, but %s %d", count(n, "field"), whose, len(d.fields)),
-		Advice: "quote fields that contain a delimiter or a line break, " + advise(`short_rows: "null"`)}
+		Reason: fmt.Sprintf("the record has %s, but %s %d", count(n, "field"), whose, len(d.fields))}
+	fix := orSet("quote fields that contain a delimiter or a line break", `short_rows: "null"`)
 	if end := d.endIn(b, start); n < len(d.fields) && end == len(b) {
-		e.Advice += "; if this is the file's footer, " + d.adviseFooter(1)
+		fix = advice.Textf("%s; if this is the file's footer, %s", fix, d.adviseFooter(1))
 	}
 	if n == 1 && d.emptyRow(b, start) > 0 {
-		e.Advice = "the line has only spaces; remove it, " + advise("empty_rows: skip")
+		fix = orSet("the line has only spaces; remove it", "empty_rows: skip")
 	}
 	if n > len(d.fields) {
-		e.Advice = "quote fields that contain a delimiter or a line break; to discard the extra fields instead, set csv: {long_rows: ignore}"
+		fix = advice.Textf("quote fields that contain a delimiter or a line break; to discard the extra fields instead, %s", set("long_rows: ignore"))
 		if n == len(d.fields)+1 && bytes.HasSuffix(bytes.TrimRight(b[start:d.endIn(b, start)], "\r\n"), d.delimiter) && !d.trailing {
-			e.Advice = "quote fields that contain a delimiter or a line break, or set csv: {trailing_delimiter: true} if lines may end with a delimiter"
+			fix = advice.Textf("quote fields that contain a delimiter or a line break, or %s if lines may end with a delimiter", set("trailing_delimiter: true"))
 		} else if d.inOrder {
-			e.Advice = "name all fields with csv: {header: [...]}; " + e.Advice
+			fix = advice.Textf("name all fields with %s; %s", option("header: [...]"), fix)
 		} else if other := otherDelimiter(d.names); other != "" {
-			e.Advice = fmt.Sprintf("if the delimiter is wrong, set csv: {delimiter: %q}", other)
+			fix = advice.Textf("if the delimiter is wrong, %s", set("delimiter: %q", other))
 		} else if len(d.names) == 1 || len(d.names) > 1 && strings.HasPrefix(d.names[0], "#") {
-			e.Advice = fmt.Sprintf("if %q is a title or comment, set csv: {skip: %d}; otherwise quote fields that contain a delimiter", d.names[0], d.skip+1)
+			fix = advice.Textf("if %q is a title or comment, %s; otherwise quote fields that contain a delimiter", d.names[0], set("skip: %d", d.skip+1))
 		}
 	}
-	return e
+	return advise(e, fix)
 }
 
 func count(n int, what string) string {

@@ -3,13 +3,13 @@ package csv
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/textinput"
 )
 
@@ -83,7 +83,7 @@ func (s *sampler) Use(text format.Text) {
 var sepLine = regexp.MustCompile(`^"?(?i:sep)=([^\r\n"\x00\x{fffd}])"?[,;\t]*\r?\n`)
 
 func (d *detection) warn(text string, args ...any) {
-	d.Warnings = append(d.Warnings, fmt.Sprintf(text, args...))
+	d.Warnings = append(d.Warnings, advice.Textf(text, args...))
 }
 
 // chooseGrid picks the delimiter that fits best. The first one wins a tie.
@@ -106,7 +106,7 @@ func (d *detection) chooseGrid(text []byte, delimiters []string) {
 			continue // its title is a header and a record
 		}
 		if other.splitsColumn(d.grid, d.Columns) {
-			d.warn("the file is read as a single column; if it is a table below a title, set csv: {delimiter: %q}", delimiter)
+			d.warn("the file is read as a single column; if it is a table below a title, %s", set("delimiter: %q", delimiter))
 			continue
 		}
 		if slices.Compare(other.score(d.Columns), d.grid.score(d.Columns)) > 0 && (f.hasHeader || other.regular()) {
@@ -194,10 +194,10 @@ func (d *detection) detectDecimal() {
 	if certain {
 		d.Options["decimal"] = ","
 		if string(d.grid.delimiter) != ";" { // only a semicolon suggests such a locale
-			d.warn(`values such as 1,2 are read as decimal numbers; set csv: {decimal: "."} if they are lists, or "," to confirm`)
+			d.warn(`values such as 1,2 are read as decimal numbers; %s if they are lists, or "," to confirm`, set(`decimal: "."`))
 		}
 	} else if ambiguous != "" && len(d.Columns) == 0 {
-		d.warn(`the comma in %q could separate decimals or thousands, so it is read as text; set csv: {decimal: ","} if it is a decimal comma`, ambiguous)
+		d.warn(`the comma in %q could separate decimals or thousands, so it is read as text; %s if it is a decimal comma`, ambiguous, set(`decimal: ","`))
 	}
 }
 
@@ -223,9 +223,9 @@ func (d *detection) detectEmptyRows(titled bool) {
 	case trailing == 0 && len(empty) == 0:
 	case titled || onlySpaces || trailing > 1 && g.width() > 2 && g.hasKey():
 		d.Options["empty_rows"] = skipBlanks
-		d.warn("lines that have only delimiters or spaces are skipped as blank rows; set csv: {empty_rows: keep} if they are rows of NULLs")
+		d.warn("lines that have only delimiters or spaces are skipped as blank rows; %s if they are rows of NULLs", set("empty_rows: keep"))
 	case !d.Passthrough:
-		d.warn("lines that have only delimiters are read as rows of NULLs; set csv: {empty_rows: skip} if they are blank rows, or keep to confirm")
+		d.warn("lines that have only delimiters are read as rows of NULLs; %s if they are blank rows, or keep to confirm", set("empty_rows: skip"))
 	}
 }
 
@@ -234,8 +234,8 @@ func (d *detection) checkShape() {
 	g, f := d.grid, d.format
 	if d.Passthrough && !f.looks {
 		if i := slices.IndexFunc(g.body(), func(r gridRow) bool { return !r.malformed && !r.empty && len(r.cells) != g.width() }); i >= 0 {
-			d.warn("a record has %s instead of %d, but passthrough copies records unchecked; set csv: {short_rows: fail} to check them all",
-				count(len(g.body()[i].cells), "field"), g.width())
+			d.warn("a record has %s instead of %d, but passthrough copies records unchecked; %s to check them all",
+				count(len(g.body()[i].cells), "field"), g.width(), set("short_rows: fail"))
 		}
 	}
 	names := g.header().cells
@@ -243,14 +243,14 @@ func (d *detection) checkShape() {
 		return
 	}
 	if i := strings.IndexAny(names[0], ",;\t|"); len(names) == 1 && i >= 0 && string(g.delimiter) != "," {
-		d.warn("the header has no %q, so the file is read as the single column %q; if the delimiter is wrong, set csv: {delimiter: %q}", g.delimiter, names[0], names[0][i:i+1])
+		d.warn("the header has no %q, so the file is read as the single column %q; if the delimiter is wrong, %s", g.delimiter, names[0], set("delimiter: %q", names[0][i:i+1]))
 	}
 	if len(names) > 2 && g.header().filled() == 1 && !f.given("skip") && !f.given("header") {
-		d.warn("the header has only one name and may be a title; if so, set csv: {skip: 1}")
+		d.warn("the header has only one name and may be a title; if so, %s", set("skip: 1"))
 	}
 	padded := func(name string) bool { return strings.Trim(name, " ") != name }
 	if i := slices.IndexFunc(names, padded); i >= 0 && !d.Passthrough && !f.given("trim") {
-		d.warn("the header name %q has surrounding spaces; set csv: {trim: true} to remove them from names and values", names[i])
+		d.warn("the header name %q has surrounding spaces; %s to remove them from names and values", names[i], set("trim: true"))
 	}
 }
 

@@ -253,9 +253,6 @@ func (d *dialect) isNull(text []byte) bool {
 	return false
 }
 
-// advise makes the advice to set an option.
-func advise(option string) string { return "or set csv: {" + option + "}" }
-
 // fraction tells whether values of a type have a fraction that the option decimal is about.
 func fraction(k columnar.Kind) bool {
 	return k == columnar.Decimal || k == columnar.Float32 || k == columnar.Float64

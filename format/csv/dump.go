@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // The values of the option dump. Both formats have one row per line, tabs between fields, backslash
@@ -117,7 +118,7 @@ var (
 	windowsPath = regexp.MustCompile(`\b[A-Za-z]:\\[^\\]`)
 )
 
-const adviceDump = "set csv: {dump: postgres} if it is the output of COPY, or set csv: {dump: mysql} if it is that of mysql --batch"
+var adviceDump = advice.Textf("%s if it is the output of COPY, or %s if it is that of mysql --batch", set("dump: postgres"), set("dump: mysql"))
 
 // checkDump warns about tab-separated text that looks like a dump but is not read as one.
 func (d *detection) checkDump() {
@@ -133,7 +134,7 @@ func (d *detection) checkDump() {
 		d.warn(`the option escape reads \n as n and \t as t; %s`, adviceDump)
 	case g.escape != 0:
 	case marked && (escaped || !f.isNull([]byte(`\N`))), escaped && g.width() > 1:
-		d.warn(`the file has \N or escapes such as \n, which are read as text; %s; set csv: {dump: none} to confirm`, adviceDump)
+		d.warn(`the file has \N or escapes such as \n, which are read as text; %s; %s to confirm`, adviceDump, set("dump: none"))
 	}
 }
 
@@ -144,7 +145,7 @@ func (d *detection) detectInDump(text []byte) {
 		return
 	}
 	if f.dump == postgresDump && f.usualHeader && d.grid.header().matches(d.Columns) == 0 {
-		d.warn("the first line is read as the header, but COPY writes none by default; set csv: {header: false} if it is a row, or set csv: {header: true} to confirm")
+		d.warn("the first line is read as the header, but COPY writes none by default; %s if it is a row, or %s to confirm", set("header: false"), set("header: true"))
 	}
 	d.checkRepeatedHeader()
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // distinct returns names with a suffix such as _2 on each repetition, and the original of each
@@ -47,7 +48,7 @@ func (d *dialect) checkAmbiguous(h header, schema *columnar.Schema, fields []int
 	}
 	for _, name := range h.names {
 		if original, ok := h.originals[name]; ok && used[d.folded(original)] && !known[d.folded(original)] {
-			return h.refuse(original, "appears twice in the header", fmt.Sprintf("declare the second one too, as %s", name))
+			return h.refuse(original, "appears twice in the header", advice.Textf("declare the second one too, as %s", name))
 		}
 	}
 	return nil

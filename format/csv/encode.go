@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
 	"github.com/clinkctl/clinkctl/format/rowtext"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // NewEncoder begins a file: with a header of the schema's names, or for copied records with the source's head.
@@ -120,7 +121,7 @@ func (e *rows) scalar(v *columnar.Vector, c, i int) error {
 	from := len(e.buf)
 	var err error
 	if e.buf, err = v.Append(e.buf, e.columns[c].Type, i); err != nil {
-		return e.refuse(c, nil, "a value "+err.Error(), "")
+		return e.refuse(c, nil, "a value "+err.Error(), advice.Text{})
 	}
 	if e.comma && fraction(e.columns[c].Type.Kind) {
 		if i := bytes.IndexByte(e.buf[from:], '.'); i >= 0 {
@@ -154,7 +155,7 @@ func (e *rows) notFinite(c int, f float64) error {
 		e.nulled++
 		return e.null(c)
 	}
-	return e.refuse(c, columnar.AppendFloat64(nil, f), "is not finite", `set the sink's csv: {nonfinite: string}, or {nonfinite: "null"} if the column is not required`)
+	return e.refuse(c, columnar.AppendFloat64(nil, f), "is not finite", advice.Textf("%s, or %s if the column is not required", option("nonfinite: string").OfSink().Set(), option(`nonfinite: "null"`).OfSink()))
 }
 
 // blankNull tells whether a row of NULL would be a blank line that readers may not take for one.
@@ -164,7 +165,7 @@ func (e *rows) blankNull() bool {
 
 func (e *rows) null(c int) error {
 	if e.blankNull() {
-		return e.refuse(c, nil, "is NULL, which would be a blank line in a single-column file", `set a NULL marker with the sink's csv: {null: "\\N"}, or allow blank lines with the sink's csv: {blank_lines: keep}`)
+		return e.refuse(c, nil, "is NULL, which would be a blank line in a single-column file", advice.Textf(`set a NULL marker with %s, or allow blank lines with %s`, option(`null: "\\N"`).OfSink(), option("blank_lines: keep").OfSink()))
 	}
 	e.buf = append(e.buf, e.nulls[0]...)
 	return nil
@@ -172,12 +173,14 @@ func (e *rows) null(c int) error {
 
 func (e *rows) text(c int, text []byte) (err error) {
 	if e.buf, err = e.field(e.buf, text, c == 0); err != nil {
-		return e.refuse(c, text, err.Error(), "")
+		refusal := &format.DataError{Offset: format.Unplaced, Column: e.columns[c].Name, Value: string(text)}
+		refusal.Reason = advice.Attach(refusal, advice.Textf("%v", err))
+		return refusal
 	}
 	return nil
 }
 
-func (e *rows) refuse(c int, value []byte, reason, advice string) error {
-	return &format.DataError{Offset: format.Unplaced, Column: e.columns[c].Name, Value: string(value),
-		Reason: reason, Advice: advice}
+func (e *rows) refuse(c int, value []byte, reason string, fix advice.Text) error {
+	return advise(&format.DataError{Offset: format.Unplaced, Column: e.columns[c].Name, Value: string(value),
+		Reason: reason}, fix)
 }

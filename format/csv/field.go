@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // fields writes the texts of fields, in quotes where they have to be.
@@ -42,7 +43,7 @@ func (e *fields) field(dst, text []byte, first bool) ([]byte, error) {
 	}
 	plain := i == len(text) || !e.needsQuotes(text[i:])
 	if i < len(text) && !e.nul && bytes.IndexByte(text[i:], 0) >= 0 {
-		return dst, columnar.Refusal("has a NUL byte, which some readers reject; set the sink's csv: {nul: keep} to write it")
+		return dst, errNUL
 	}
 	if first && len(text) > 0 {
 		plain = plain && (e.comment == 0 || text[0] != e.comment) && !bytes.HasPrefix(text, []byte(format.BOM))
@@ -112,3 +113,5 @@ func (e *fields) escaped(dst, text []byte) ([]byte, error) {
 	}
 	return dst, nil
 }
+
+var errNUL = advice.Errorf("has a NUL byte, which some readers reject; %s to write it", option("nul: keep").OfSink().Set())

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // maxHead is how many bytes a header line, and what stands before it, can have.
@@ -36,8 +37,8 @@ func (f *Format) Head(start []byte, whole bool) (int, error) {
 		end = len(start)
 	}
 	if i := bytes.IndexByte(start[:end], 0); i >= 0 && !f.nul {
-		return 0, &format.DataError{Offset: int64(i), Start: int64(from), Reason: "the header has a NUL byte",
-			Advice: format.AdviceNUL(start) + ", " + advise("nul: keep")}
+		return 0, advise(&format.DataError{Offset: int64(i), Start: int64(from), Reason: "the header has a NUL byte"},
+			orSet(format.AdviceNUL(start), "nul: keep"))
 	}
 	if whole && from == len(start) {
 		return from, nil
@@ -183,9 +184,9 @@ func (d *dialect) match(h header, schema *columnar.Schema) (layout, error) {
 		i := same[0]
 		switch {
 		case len(same) > 1:
-			return l, h.refuse(column.Name, "matches several unnamed fields", "declare them by position, as column1, column2 and so on")
+			return l, h.refuse(column.Name, "matches several unnamed fields", advice.Plain("declare them by position, as column1, column2 and so on"))
 		case l.fields[i] >= 0:
-			return l, h.refuse(column.Name, "matches the same field as column "+schema.Columns[l.fields[i]].Name+" because of case: ignore", "declare only one of them")
+			return l, h.refuse(column.Name, "matches the same field as column "+schema.Columns[l.fields[i]].Name+" because of case: ignore", advice.Plain("declare only one of them"))
 		default:
 			l.fields[i] = c
 		}
@@ -221,7 +222,7 @@ func (l *layout) matchLoosely(h header, schema *columnar.Schema) error {
 		name := schema.Columns[c].Name
 		switch same := unused[looseName(name)]; {
 		case len(same) > 1:
-			return h.refuse(name, fmt.Sprintf("matches both %q and %q in the header", h.names[same[0]], h.names[same[1]]), "declare it with the exact name")
+			return h.refuse(name, fmt.Sprintf("matches both %q and %q in the header", h.names[same[0]], h.names[same[1]]), advice.Plain("declare it with the exact name"))
 		case len(same) == 1 && wanted[looseName(name)] == 1:
 			l.fields[same[0]] = c
 		default:
@@ -254,7 +255,7 @@ func inOrder(h header, schema *columnar.Schema) (layout, error) {
 		k, byNumber := numberOf(column.Name)
 		if byNumber != numbers && c > 0 {
 			return l, h.refuse(column.Name, "numbered and positional columns cannot be mixed in a file without a header",
-				"use names like column1 for all columns or for none, or name the fields with csv: {header: [...]}")
+				advice.Textf("use names like column1 for all columns or for none, or name the fields with %s", option("header: [...]")))
 		}
 		if numbers = byNumber; !byNumber {
 			k = c
@@ -288,7 +289,7 @@ func (d *dialect) checkAbsent(h header, schema *columnar.Schema, absent []int) e
 	case len(missing) == 0 || h.nothing:
 		return nil
 	case len(h.names) == 0:
-		return h.refuse("", "the file has no header line", "check the csv option skip")
+		return h.refuse("", "the file has no header line", advice.Plain("check the csv option skip"))
 	}
 	reason := "is not in the header"
 	if len(missing) > 1 {
@@ -302,45 +303,45 @@ func (d *dialect) checkExtra(h header, schema *columnar.Schema, fields []int) er
 		return nil
 	}
 	if i := slices.Index(fields, -1); i >= 0 {
-		return h.refuse(h.names[i], "is in the header, but is not declared", "declare it, "+advise("extra: ignore"))
+		return h.refuse(h.names[i], "is in the header, but is not declared", orSet("declare it", "extra: ignore"))
 	}
 	return nil
 }
 
 // adviseOn says what may stand in a column's place. missing is for where nothing does.
-func (d *dialect) adviseOn(h header, name, missing string) string {
+func (d *dialect) adviseOn(h header, name string, missing advice.Text) advice.Text {
 	if i := strings.IndexAny(h.names[0], ";\t|,"); i >= 0 && len(h.names) == 1 {
-		return fmt.Sprintf("the header has only one field, %q; if the delimiter is wrong, set csv: {delimiter: %q}", h.names[0], h.names[0][i:i+1])
+		return advice.Textf("the header has only one field, %q; if the delimiter is wrong, %s", h.names[0], set("delimiter: %q", h.names[0][i:i+1]))
 	}
 	if i := slices.IndexFunc(h.names, func(n string) bool { return n != name && strings.Trim(n, " \t") == name }); i >= 0 {
-		return fmt.Sprintf("found %q; set csv: {trim: true} to match it", h.names[i])
+		return advice.Textf("found %q; %s to match it", h.names[i], set("trim: true"))
 	}
 	if near := format.Nearest(name, h.names); near != "" {
 		if strings.EqualFold(near, name) {
-			return fmt.Sprintf("found %s; set csv: {case: ignore} to match it", near)
+			return advice.Textf("found %s; %s to match it", near, set("case: ignore"))
 		}
-		return fmt.Sprintf("check the name (did you mean %s?)", near) + missing
+		return advice.Textf("check the name (did you mean %s?)%s", near, missing)
 	}
 	all := strings.Join(h.names, ", ")
 	if len(all) > 200 {
-		return fmt.Sprintf("use one of the %d names in the header", len(h.names)) + missing
+		return advice.Textf("use one of the %d names in the header%s", len(h.names), missing)
 	}
-	return "use a name from the header: " + all + missing
+	return advice.Textf("use a name from the header: %s%s", all, missing)
 }
 
 // adviseMissing names the option that would accept that columns are missing.
-func (d *dialect) adviseMissing(schema *columnar.Schema, absent []int) string {
+func (d *dialect) adviseMissing(schema *columnar.Schema, absent []int) advice.Text {
 	for _, c := range absent {
 		if schema.Columns[c].Required {
-			return "; required columns must be present"
+			return advice.Plain("; required columns must be present")
 		}
 	}
 	if len(absent) == len(schema.Columns) { // missing: "null" would export only NULLs
-		return "; or, if the header is further down, skip the lines above it with --skip (the csv option skip)"
+		return advice.Plain("; or, if the header is further down, skip the lines above it with --skip (the csv option skip)")
 	}
-	return "; " + advise(`missing: "null"`)
+	return advice.Textf("; or %s", set(`missing: "null"`))
 }
 
-func (h header) refuse(column, reason, advice string) *format.DataError {
-	return &format.DataError{Offset: int64(h.from), Start: int64(h.from), Column: column, Reason: reason, Advice: advice}
+func (h header) refuse(column, reason string, fix advice.Text) *format.DataError {
+	return advise(&format.DataError{Offset: int64(h.from), Start: int64(h.from), Column: column, Reason: reason}, fix)
 }

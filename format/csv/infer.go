@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // NewSampler makes a sampler. The columns are the names of all headers, in the order in which they come first. In files that have
@@ -51,7 +52,7 @@ func (s *sampler) AddHead(head []byte) error {
 	}
 	if other := otherDelimiter(h.names); s.usualDelimiter && other != "" {
 		return h.refuse(h.names[0], fmt.Sprintf("is the only header field, but contains %q", other),
-			fmt.Sprintf(`set csv: {delimiter: %q}, or "," if the file has a single column`, other))
+			advice.Textf(`%s, or "," if the file has a single column`, set("delimiter: %q", other)))
 	}
 	if err := s.doubtful(h); err != nil {
 		return err
@@ -64,7 +65,7 @@ func (s *sampler) AddHead(head []byte) error {
 func (d *dialect) doubtful(h header) error {
 	for i, name := range h.names {
 		if d.usualHeader && isValue(name) && (i == 0 || len(name) > 4 || strings.Trim(name, "0123456789") != "") {
-			return h.refuse(name, "is in the header, but looks like a value", "set csv: {header: false} if the file has no header, or {header: true} if it does")
+			return h.refuse(name, "is in the header, but looks like a value", advice.Textf("%s if the file has no header, or %s if it does", set("header: false"), option("header: true")))
 		}
 	}
 	return nil
@@ -91,7 +92,6 @@ func otherDelimiter(names []string) string {
 
 // name finds, or makes, the column of each name.
 func (s *sampler) name(h header) error {
-	const advice = "replace the header with csv: {skip: 1, header: [...]}"
 	s.file++
 	s.layout = layout{names: h.names, fields: s.fields[:0]}
 	for i, name := range h.names {
@@ -99,7 +99,7 @@ func (s *sampler) name(h header) error {
 			name = fmt.Sprint(numbered, i+1)
 		}
 		if !utf8.ValidString(name) {
-			e := h.refuse("", "the name is not valid UTF-8", format.AdviceUTF8+", "+advise("invalid_utf8: replace"))
+			e := h.refuse("", "the name is not valid UTF-8", orSet(format.AdviceUTF8, "invalid_utf8: replace"))
 			e.Field, e.Value = i+1, name
 			return e
 		}
@@ -108,7 +108,7 @@ func (s *sampler) name(h header) error {
 			return format.TooMany(int64(h.from), name)
 		}
 		if s.columns[c].file == s.file {
-			return h.refuse(name, "appears twice in the header", "rename one of them in the source, or "+advice)
+			return h.refuse(name, "appears twice in the header", advice.Textf("rename one of them in the source, or replace the header with %s", option("skip: 1, header: [...]")))
 		}
 		s.columns[c].file = s.file
 		s.fields = append(s.fields, c)

@@ -79,7 +79,7 @@ func (d *detection) detectLineEnds(text []byte, delimiters []string) bool {
 	case !inHeader && !g.regular():
 		return false
 	case !inHeader && d.Passthrough:
-		d.warn("some lines end with only a carriage return, and passthrough counts them as part of the next line; set csv: {mixed_line_ends: true} to convert them")
+		d.warn("some lines end with only a carriage return, and passthrough counts them as part of the next line; %s to convert them", set("mixed_line_ends: true"))
 		return false
 	}
 	*d = trial

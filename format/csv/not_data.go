@@ -2,12 +2,12 @@ package csv
 
 import (
 	"bytes"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/textinput"
 )
 
@@ -24,7 +24,7 @@ var (
 	underline = regexp.MustCompile(`^[-=+ ]+$`)
 )
 
-const adviceRepeated = "set csv: {repeated_headers: skip} to drop repeated headers"
+var adviceRepeated = advice.Textf("%s to drop repeated headers", set("repeated_headers: skip"))
 
 // footer returns how many of the last lines of text look like a row count or a total.
 func footer(text []byte) (lines int) {
@@ -42,8 +42,8 @@ func footer(text []byte) (lines int) {
 	return lines
 }
 
-func (d *dialect) adviseFooter(lines int) string {
-	return fmt.Sprintf("set csv: {skip_footer: %d} to drop it", d.skipFooter+lines)
+func (d *dialect) adviseFooter(lines int) advice.Text {
+	return advice.Textf("%s to drop it", set("skip_footer: %d", d.skipFooter+lines))
 }
 
 // checkFooter warns about a row count or total at the end of the file.
@@ -54,7 +54,7 @@ func (d *detection) checkFooter() {
 	case f.skipFooter > 0:
 		d.warn("the footer seems to be longer than the lines that are skipped; %s", f.adviseFooter(lines))
 	case !f.given("skip_footer"):
-		d.warn("the file seems to end with a footer, such as a row count or a total; %s, or set csv: {skip_footer: 0} if it is data", f.adviseFooter(lines))
+		d.warn("the file seems to end with a footer, such as a row count or a total; %s, or %s if it is data", f.adviseFooter(lines), set("skip_footer: 0"))
 	}
 }
 
@@ -77,8 +77,8 @@ func (d *detection) checkBelowHeader() {
 	}
 	units := labels > 1 || labels == 1 && first.filled() < g.width()
 	if units || every(first.cells, underline.MatchString) && strings.Contains(strings.Join(first.cells, " "), "--") {
-		d.warn("the line below the header looks like an underline or units; set csv: {skip_after_header: %d} to drop it, or set csv: {skip_after_header: 0} if it is data",
-			bytes.Count(g.text[g.header().end:first.end], lineFeed))
+		d.warn("the line below the header looks like an underline or units; %s to drop it, or %s if it is data", set("skip_after_header: %d",
+			bytes.Count(g.text[g.header().end:first.end], lineFeed)), set("skip_after_header: 0"))
 	}
 }
 
@@ -91,7 +91,7 @@ func (d *detection) checkRepeatedHeader() {
 	in := *g.dialect
 	in.head.rows = [][]string{g.header().cells}
 	if slices.ContainsFunc(g.body(), func(r gridRow) bool { return in.repeatedHeader(g.text, r.start) > 0 }) {
-		d.warn("a record equals the header; %s, or set csv: {repeated_headers: keep} if it is data", adviceRepeated)
+		d.warn("a record equals the header; %s, or %s if it is data", adviceRepeated, set("repeated_headers: keep"))
 	}
 }
 
@@ -111,8 +111,8 @@ func (g grid) preamble(rows []gridRow, width int) int {
 	return -1
 }
 
-func advisePreamble(lines int) string {
-	return fmt.Sprintf("if the header is on line %d, set csv: {skip: %d}", lines+1, lines)
+func advisePreamble(lines int) advice.Text {
+	return advice.Textf("if the header is on line %d, %s", lines+1, set("skip: %d", lines))
 }
 
 // checkPreamble warns if the line that is read as the header may be above the real one. skipped is
@@ -126,7 +126,7 @@ func (d *detection) checkPreamble(skipped int) {
 	if lines := g.preamble(g.body(), g.width()); lines >= 0 {
 		d.warn("most records have more fields than the header; %s", advisePreamble(skipped+lines))
 	} else if strings.HasPrefix(g.header().cells[0], "# ") && !f.given("header") && !slices.ContainsFunc(next.cells, isValue) {
-		d.warn("the header looks like a comment; %s, or set csv: {skip: %d} to confirm", advisePreamble(skipped+bytes.Count(g.text[:next.start], lineFeed)), skipped+g.titleLines())
+		d.warn("the header looks like a comment; %s, or %s to confirm", advisePreamble(skipped+bytes.Count(g.text[:next.start], lineFeed)), set("skip: %d", skipped+g.titleLines()))
 	}
 }
 
@@ -149,13 +149,13 @@ func (d *detection) detectTrailingDelimiter() {
 	case f.given("trailing_delimiter") || f.longRows || width == 0 || len(g.body()) == 0 || !every(g.body(), trailing):
 	case inHeader && (d.Passthrough || len(d.Columns) > 0):
 	case inHeader:
-		d.warn("every line ends with a delimiter, which adds an empty column; set csv: {trailing_delimiter: true} to drop it, or set csv: {trailing_delimiter: false} to confirm")
+		d.warn("every line ends with a delimiter, which adds an empty column; %s to drop it, or %s to confirm", set("trailing_delimiter: true"), set("trailing_delimiter: false"))
 	case d.Passthrough:
-		d.warn("records end with a delimiter that the header lacks, and passthrough copies it; set csv: {trailing_delimiter: true} to remove it")
+		d.warn("records end with a delimiter that the header lacks, and passthrough copies it; %s to remove it", set("trailing_delimiter: true"))
 	default:
 		d.Options["trailing_delimiter"] = "true"
 		if len(g.body()) == 1 {
-			d.warn("the only record has an empty field beyond the header's, which is ignored; set csv: {trailing_delimiter: true} to confirm")
+			d.warn("the only record has an empty field beyond the header's, which is ignored; %s to confirm", set("trailing_delimiter: true"))
 		}
 	}
 }
@@ -169,9 +169,9 @@ func (d *dialect) explain(e *format.DataError, chunk []byte, at int64, width int
 	switch {
 	case e.Unterminated:
 	case !d.given("repeated_headers") && d.repeatedHeader(chunk, start) > 0:
-		e.Advice = "the record equals the header; " + adviceRepeated
+		advise(e, advice.Textf("the record equals the header; %s", adviceRepeated))
 	case (!more || end == len(chunk)) && footer(chunk[start:]) == lines && lines > 0:
-		e.Advice = "if this is the file's footer, " + d.adviseFooter(lines)
+		advise(e, advice.Textf("if this is the file's footer, %s", d.adviseFooter(lines)))
 	case len(d.head.rows) > 0 && at == int64(d.head.size) && start < maxHead && e.Column == "" && e.Value == "":
 		d.explainWidth(e, chunk, width)
 	}
@@ -186,6 +186,6 @@ func (d *dialect) explainWidth(e *format.DataError, chunk []byte, width int) {
 	end, _ := skipLines(chunk, int(e.Start), maxTitleRows)
 	g := parseGrid(*d, chunk[e.Start:end])
 	if lines := g.preamble(g.rows, width); lines >= 0 {
-		e.Advice = advisePreamble(d.head.lines+above+lines) + "; otherwise quote fields that contain a delimiter"
+		advise(e, advice.Textf("%s; otherwise quote fields that contain a delimiter", advisePreamble(d.head.lines+above+lines)))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/formattest"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 var (
@@ -40,7 +41,7 @@ func decodeBoth(t fataler, chunk string, dialect, schema int, closed, reject boo
 		reading := format.Reading{Schema: s, Head: []byte(head)}
 		if reject {
 			reading.Reject = func(r format.Rejected) error {
-				fmt.Fprintf(&log, "%d %d %d %+v\n", r.Record, r.From, r.To, *r.Err)
+				fmt.Fprintf(&log, "%d %d %d %s\n", r.Record, r.From, r.To, fieldsOf(*r.Err))
 				return nil
 			}
 		}
@@ -55,7 +56,7 @@ func decodeBoth(t fataler, chunk string, dialect, schema int, closed, reject boo
 		err = d.Decode(append(make([]byte, 0, len(chunk)+format.Slack), chunk...), 1000, &b)
 		fmt.Fprintf(&log, "%d rows", b.Rows)
 		if e, ok := err.(*format.DataError); ok {
-			fmt.Fprintf(&log, ", %+v", *e)
+			fmt.Fprintf(&log, ", %s", fieldsOf(*e))
 		} else {
 			rows[i] = formattest.Rows(s, &b)
 		}
@@ -85,4 +86,10 @@ func TestQuickAgreesWithCareful(t *testing.T) {
 		chunk := strings.Join(rapid.SliceOfN(piece, 0, 40).Draw(t, "chunk"), "") + "\n"
 		decodeBoth(t, chunk, rapid.IntRange(0, 15).Draw(t, "dialect"), rapid.IntRange(0, 15).Draw(t, "schema"), rapid.Bool().Draw(t, "closed"), rapid.Bool().Draw(t, "reject"))
 	})
+}
+
+// fieldsOf prints an error's public fields.
+func fieldsOf(e format.DataError) string {
+	advice.Copy(&e, &format.DataError{})
+	return fmt.Sprintf("%+v", e)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // sampleHints are signs of lines that are not data. Inference reads further than detection does.
@@ -36,18 +37,22 @@ func (s *sampler) withHints(columns []columnar.Column) []columnar.Column {
 		if c.Sample == nil || !strings.Contains(c.Sample.Warning, "is read as string instead of") {
 			continue
 		}
+		warning := advice.Of(c.Sample, c.Sample.Warning)
 		switch told = true; {
 		case s.hints.repeated:
-			c.Sample.Warning += "; a record equals the header, so " + adviceRepeated
+			warning = advice.Textf("%s; a record equals the header, so %s", warning, adviceRepeated)
 		case s.hints.footer > 0:
-			c.Sample.Warning += "; if the last line is a footer, " + s.adviseFooter(s.hints.footer)
+			warning = advice.Textf("%s; if the last line is a footer, %s", warning, s.adviseFooter(s.hints.footer))
 		case strings.Contains(c.Sample.Warning, `"\\N"`) && string(s.delimiter) == "\t" && !s.given("dump"):
-			c.Sample.Warning += "; or " + adviceDump
+			warning = advice.Textf("%s; or %s", warning, adviceDump)
 		}
+		c.Sample.Warning = advice.Attach(c.Sample, warning)
 	}
 	if s.hints.late && !told && len(columns) > 0 {
 		columns[0].Sample = cmp.Or(columns[0].Sample, &columnar.Sample{})
-		columns[0].Sample.Warning = cmp.Or(columns[0].Sample.Warning, "has its own name as a value, in a record that equals the header; "+adviceRepeated)
+		if sample := columns[0].Sample; sample.Warning == "" {
+			sample.Warning = advice.Attach(sample, advice.Textf("has its own name as a value, in a record that equals the header; %s", adviceRepeated))
+		}
 		columns[0].Sample.EvenIfCopied = true
 	}
 	return columns

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // field is where a field's text lies: b[from:to], without its quotes.
@@ -247,17 +248,20 @@ func (d *dialect) fault(b []byte, f field, how outcome, start, at int) *format.D
 	whole := fmt.Sprintf("enclose the field in %c and double each %c inside it", d.quote, d.quote)
 	switch how {
 	case bareQuote:
-		e.Reason, e.Advice = "has a quote in an unquoted field", whole+", "+advise("bare_quotes: keep")
+		e.Reason = "has a quote in an unquoted field"
+		advise(e, orSet(whole, "bare_quotes: keep"))
 		e.Value = string(b[f.from:min(at+1, len(b))])
 	case bareReturn:
-		e.Reason, e.Advice = "unexpected carriage return", "quote the field, or set csv: {mixed_line_ends: true} if it ends a line"
+		e.Reason = "unexpected carriage return"
+		advise(e, advice.Textf("quote the field, or %s if it ends a line", set("mixed_line_ends: true")))
 	case afterQuote:
-		e.Reason, e.Advice = "has text after its closing quote", whole+", check for an earlier unmatched quote, "+d.adviseQuotes(b, f)
+		e.Reason = "has text after its closing quote"
+		advise(e, orSet(whole+", check for an earlier unmatched quote", d.adviseQuotes(b, f)))
 		if bytes.IndexByte(b[f.open:min(at, len(b))], '\n') >= 0 { // most likely it was never meant to be closed there
 			return d.unmatched(b, f, start)
 		}
 		if at = min(at, len(b)); at < len(b) && b[at] == '\r' && !d.mixedEnds {
-			e.Advice = "set csv: {mixed_line_ends: true} if the carriage return ends a line"
+			advise(e, advice.Textf("%s if the carriage return ends a line", set("mixed_line_ends: true")))
 		}
 		rest, _, _ := bytes.Cut(b[at:min(at+16, len(b))], lineFeed) // what follows is another record, or not read yet
 		e.Value = string(b[f.open:at]) + string(bytes.TrimSuffix(rest, []byte("\r")))
@@ -273,7 +277,7 @@ func (d *dialect) fault(b []byte, f field, how outcome, start, at int) *format.D
 // adviseEscape advises to name the escape character of a text that seems to have one.
 func (d *dialect) adviseEscape(e *format.DataError, text []byte) {
 	if d.escape == 0 && bytes.Contains(text, []byte{'\\', d.quote}) {
-		e.Advice = fmt.Sprintf(`if \%c is an escaped quote, set csv: {escape: '\'}`, d.quote)
+		advise(e, advice.Textf(`if \%c is an escaped quote, %s`, d.quote, set(`escape: '\'`)))
 	}
 }
 
@@ -283,17 +287,17 @@ func (d *dialect) adviseQuotes(b []byte, f field) string {
 	keep.bareQuotes = true
 	kept, _, how := keep.scanQuotedSlow(b, f.open)
 	if how < cutOff && bytes.IndexByte(b[f.open:kept.to], '\n') < 0 {
-		return advise("bare_quotes: keep")
+		return "bare_quotes: keep"
 	}
-	return advise("quote: none")
+	return "quote: none"
 }
 
 // unmatched makes the error of a quote that is not closed, or only by one that a later field begins or ends with.
 func (d *dialect) unmatched(b []byte, f field, start int) *format.DataError {
 	line, _, _ := bytes.Cut(b[f.open:min(f.open+200, len(b))], lineFeed)
 	e := &format.DataError{Offset: int64(f.open), Start: int64(start), Value: string(line), Unterminated: true,
-		Reason: "has no closing quote",
-		Advice: "close the quote and double any quotes inside the field, or set csv: {quote: none} if the file does not use quoting"}
+		Reason: "has no closing quote"}
+	advise(e, advice.Textf("close the quote and double any quotes inside the field, or %s if the file does not use quoting", set("quote: none")))
 	d.adviseEscape(e, line)
 	return e
 }
@@ -307,7 +311,7 @@ func (d *dialect) tooLong(b []byte, f field, start int) *format.DataError {
 		e.Advice = "check for an unmatched quote"
 	}
 	if d.maxField < format.MaxRecord {
-		e.Advice += ", " + advise("max_field: 256MiB")
+		advise(e, orSet(e.Advice, "max_field: 256MiB"))
 	}
 	return e
 }

@@ -17,8 +17,8 @@ func (d *detection) checkPoints() {
 	for c, name := range d.grid.header().cells {
 		values := d.grid.column(c, d.grid.body())
 		if slices.ContainsFunc(values, func(v string) bool { return strings.Contains(v, ".") }) && every(values, pointThousands.MatchString) {
-			d.warn(`the point in column %q could separate thousands, but is a decimal point by default; set csv: {decimal: "."} to confirm, `+
-				`or set csv: {decimal: ","} and declare the column with thousands: "."`, name)
+			d.warn(`the point in column %q could separate thousands, but is a decimal point by default; %s to confirm, `+
+				`or %s and declare the column with thousands: "."`, name, set(`decimal: "."`), set(`decimal: ","`))
 			return
 		}
 	}

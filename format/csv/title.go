@@ -26,7 +26,7 @@ func (g grid) splitsColumn(plain grid, declared []string) bool {
 func (d *detection) checkTitle() {
 	g := d.grid
 	if header := g.header(); g.titleMayBeData() && header.matches(d.Columns) == 0 {
-		d.warn("skipping %s as a title above the header %.60q; set csv: {skip: 0} if that is data, or declare the columns to confirm",
-			count(g.titleLines(), "line"), bytes.TrimSpace(g.text[header.start:header.end]))
+		d.warn("skipping %s as a title above the header %.60q; %s if that is data, or declare the columns to confirm",
+			count(g.titleLines(), "line"), bytes.TrimSpace(g.text[header.start:header.end]), set("skip: 0"))
 	}
 }

@@ -72,12 +72,12 @@ func (d *detection) detectUnquoted() {
 	switch {
 	case broken > 0 && broken >= quoted:
 		d.grid, d.LooseQuotes = plain, false
-		d.warn(`quotes are read as text, because they do not enclose fields; set csv: {quote: none} to confirm`)
+		d.warn(`quotes are read as text, because they do not enclose fields; %s to confirm`, set("quote: none"))
 	case !g.startsQuoted(gridRow{end: len(g.text)}) && !bytes.Contains(g.text, []byte{'\n', g.quote}):
 		// The sample's only quotes are inside fields, so a later one does not enclose any.
 		d.grid, d.LooseQuotes = plain, false
 	case slices.ContainsFunc(g.rows, func(r gridRow) bool { return bytes.Count(g.text[r.start:r.end], lineFeed) > 1 }):
-		d.warn(`quotes join several lines into one record, although each line has %d fields; set csv: {quote: none} if the file does not use quoting, or set csv: {quote: '"'} to confirm`, g.width())
+		d.warn(`quotes join several lines into one record, although each line has %d fields; %s if the file does not use quoting, or %s to confirm`, g.width(), set("quote: none"), set(`quote: '"'`))
 	}
 }
 

@@ -2,11 +2,11 @@ package csv
 
 import (
 	"bytes"
-	"fmt"
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/spelling"
 )
 
@@ -16,7 +16,7 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 	text := out.Data[f.from:f.to]
 	if !f.quoted && d.isNull(text) || f.quoted && len(text) == 0 && !hasEmptyValue(column.Type.Kind) {
 		if column.Required {
-			return refuse(f.from, column, text, "is NULL, but the column is required", adviceRequired)
+			return refuse(f.from, column, text, "is NULL, but the column is required", advice.Plain(adviceRequired))
 		}
 		v.Null()
 		return nil
@@ -47,11 +47,11 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 		}
 		var err error
 		if text, err = spelling.Apply(column.Notation, kind, text, decimal); err != nil {
-			return refuse(f.from, column, d.shown, err.Error(), "fix the source, or change the column's options")
+			return refuse(f.from, column, d.shown, err.Error(), advice.Plain("fix the source, or change the column's options"))
 		}
 	case d.comma && spelling.IsNumber(kind):
 		if i := bytes.IndexByte(text, '.'); i >= 0 {
-			return refuse(f.from, column, text, "has a point, but the decimal separator is a comma", "set thousands: \".\" on the column, or change the csv option decimal")
+			return refuse(f.from, column, text, "has a point, but the decimal separator is a comma", advice.Plain("set thousands: \".\" on the column, or change the csv option decimal"))
 		}
 		if i := bytes.IndexByte(text, ','); i >= 0 {
 			text[i] = '.'
@@ -61,7 +61,7 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 		return d.refuseValue(f, column, d.shown, err)
 	}
 	if d.isInferred(column) && !format.Keeps(column.Type, text) {
-		return refuse(f.from, column, d.shown, string(format.RefuseKept(column.Type)), format.AdviceKept)
+		return refuse(f.from, column, d.shown, string(format.RefuseKept(column.Type)), advice.Sampling(format.AdviceKept))
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (d *decoder) string(f field, column *columnar.Column, v *columnar.Vector, o
 	text := out.Data[f.from:f.to]
 	if !d.nul {
 		if i := bytes.IndexByte(text, 0); i >= 0 {
-			return refuse(f.from+i, column, text, "has a NUL byte", "check whether the file is UTF-16, binary or corrupt, "+advise("nul: keep"))
+			return refuse(f.from+i, column, text, "has a NUL byte", orSet("check whether the file is UTF-16, binary or corrupt", "nul: keep"))
 		}
 	}
 	if d.dump != "" && f.escaped { // an escape can stand for any byte
@@ -89,10 +89,10 @@ func (d *decoder) string(f field, column *columnar.Column, v *columnar.Vector, o
 	valid := utf8.Valid(text)
 	if !valid && !d.replaceBad && d.dump == mysqlDump {
 		return refuse(f.from+format.NotUTF8(text), column, text, "is not valid UTF-8",
-			"if the column is binary, use "+format.TypeFlag(column.Name, columnar.Type{Kind: columnar.Binary})+"; otherwise run the client with --default-character-set=utf8mb4")
+			advice.Plain("if the column is binary, use "+format.TypeFlag(column.Name, columnar.Type{Kind: columnar.Binary})+"; otherwise run the client with --default-character-set=utf8mb4"))
 	}
 	if !valid && !d.replaceBad {
-		return refuse(f.from+format.NotUTF8(text), column, text, "is not valid UTF-8", format.AdviceUTF8+", "+advise("invalid_utf8: replace"))
+		return refuse(f.from+format.NotUTF8(text), column, text, "is not valid UTF-8", orSet(format.AdviceUTF8, "invalid_utf8: replace"))
 	}
 	text = d.text(out.Data, f)
 	if valid {
@@ -125,34 +125,34 @@ func (d *decoder) nested(f field, text []byte, c int, out *columnar.Batch) *form
 }
 
 func (d *decoder) refuseValue(f field, column *columnar.Column, text []byte, cause error) *format.DataError {
-	advice := format.AdviceNumber(column.Type, text, "fix the source, or declare the column as string")
+	fix := advice.Plain(format.AdviceNumber(column.Type, text, "fix the source, or declare the column as string"))
 	if d.isInferred(column) {
-		advice = format.AdviceSampled(column, text, advice)
+		fix = advice.Sampling(format.AdviceSampled(column, text, fix.String()))
 	}
 	reason := cause.Error()
 	if len(text) == 0 {
 		reason = "an empty field " + reason
-		advice = `if it means NULL, set csv: {null: ""}`
+		fix = advice.Textf("if it means NULL, %s", set(`null: ""`))
 	} else if !f.quoted {
-		advice += d.adviseValue(column.Type, text)
+		fix = advice.Textf("%s%s", fix, d.adviseValue(column.Type, text))
 	}
-	return refuse(f.from, column, text, reason, advice)
+	return refuse(f.from, column, text, reason, fix)
 }
 
 // adviseValue names the option by which a text that is refused may be a value, if one may.
-func (d *decoder) adviseValue(t columnar.Type, text []byte) string {
+func (d *decoder) adviseValue(t columnar.Type, text []byte) advice.Text {
 	if string(text) == `\N` && string(d.delimiter) == "\t" && d.dump == "" {
-		return "; " + adviceDump
+		return advice.Textf("; %s", adviceDump)
 	}
 	if format.IsNullWord(text) {
-		return fmt.Sprintf("; if it means NULL, set csv: {null: %q}", text)
+		return advice.Textf("; if it means NULL, %s", set("null: %q", text))
 	}
 	if i := bytes.IndexByte(text, ','); i >= 0 && !d.comma && fraction(t.Kind) && bytes.IndexByte(text[i+1:], ',') < 0 {
-		return `; if the comma is a decimal separator, set csv: {decimal: ","}`
+		return advice.Textf(`; if the comma is a decimal separator, %s`, set(`decimal: ","`))
 	}
-	return ""
+	return advice.Text{}
 }
 
-func refuse(at int, column *columnar.Column, value []byte, reason, advice string) *format.DataError {
-	return &format.DataError{Offset: int64(at), Column: column.Name, Value: string(value), Reason: reason, Advice: advice}
+func refuse(at int, column *columnar.Column, value []byte, reason string, fix advice.Text) *format.DataError {
+	return advise(&format.DataError{Offset: int64(at), Column: column.Name, Value: string(value), Reason: reason}, fix)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // Decoder reads values into the columns of a batch. It is used by one goroutine at a time.
@@ -199,9 +200,9 @@ func (d *Decoder) rest(m *members, into []columnar.Vector, row, start int) fault
 
 func (d *Decoder) missing(start int, column *columnar.Column) fault {
 	if column.Required {
-		return refuse(start, column, nil, "is missing from this object, but is required", "fix the source, or make the column optional")
+		return refuse(start, column, nil, "is missing from this object, but is required", advice.Plain("fix the source, or make the column optional"))
 	}
-	return refuse(start, column, nil, "is missing from this object", d.policy.advise("", "make it NULL", `missing: "null"`))
+	return refuse(start, column, nil, "is missing from this object", d.policy.advise(advice.Text{}, "make it NULL", `missing: "null"`))
 }
 
 // member reads a member of an object. One that is in the object already has more than row rows.
@@ -229,7 +230,7 @@ func (d *Decoder) member(m *members, into []columnar.Vector, row, depth int) fau
 	case d.policy.Duplicates == DuplicatesLast:
 		into[i].Pop(m.members[i].column.Type, 1)
 	default:
-		return refuse(at, m.members[i].column, nil, "appears twice in this object", d.policy.advise("", "keep the last value", "duplicates: last"))
+		return refuse(at, m.members[i].column, nil, "appears twice in this object", d.policy.advise(advice.Text{}, "keep the last value", "duplicates: last"))
 	}
 	from := d.At
 	if err := d.value(&m.members[i], &into[i], depth+1); err == nil || !d.salvaging(m) {
@@ -265,12 +266,12 @@ func (d *Decoder) extra(at int, key text) fault {
 	if err != nil {
 		return err
 	}
-	advice := "declare it"
+	fix := advice.Plain("declare it")
 	if d.policy.Closed {
-		advice = "if it first appears after the sample, increase sample_rows or use on_schema_change: evolve; otherwise declare it"
+		fix = advice.Textf("if it first appears after the sample, increase %s or use %s; otherwise declare it", advice.Key("sample_rows"), advice.Value("on_schema_change", "evolve"))
 	}
-	return &format.DataError{Offset: int64(at), Value: string(name), Reason: "is an undeclared key",
-		Advice: d.policy.advise(advice, "skip undeclared keys", "extra: ignore")}
+	return advise(&format.DataError{Offset: int64(at), Value: string(name), Reason: "is an undeclared key"},
+		d.policy.advise(fix, "skip undeclared keys", "extra: ignore"))
 }
 
 // keyText gives a key's characters. They are valid until the next key.
@@ -293,18 +294,24 @@ func (d *Decoder) checkText(t text, raw []byte) fault {
 	}
 	if t.escaped && d.policy.Surrogates != TextReplace {
 		if half := firstHalf(raw); half >= 0 {
-			return &format.DataError{Offset: int64(t.from + half), Value: string(raw[half : half+6]),
-				Reason: "is an unpaired surrogate", Advice: d.policy.advise("", "substitute U+FFFD", "surrogates: replace")}
+			return advise(&format.DataError{Offset: int64(t.from + half), Value: string(raw[half : half+6]),
+				Reason: "is an unpaired surrogate"}, d.policy.advise(advice.Text{}, "substitute U+FFFD", "surrogates: replace"))
 		}
 	}
 	return nil
 }
 
 func (d *Decoder) notUTF8(at int, raw []byte) fault {
-	return &format.DataError{Offset: int64(at + format.NotUTF8(raw)), Value: string(raw), Reason: "is not valid UTF-8",
-		Advice: d.policy.advise(format.AdviceUTF8, "substitute U+FFFD", "invalid_utf8: replace")}
+	return advise(&format.DataError{Offset: int64(at + format.NotUTF8(raw)), Value: string(raw), Reason: "is not valid UTF-8"},
+		d.policy.advise(advice.Plain(format.AdviceUTF8), "substitute U+FFFD", "invalid_utf8: replace"))
 }
 
-func refuse(at int, column *columnar.Column, value []byte, reason, advice string) fault {
-	return &format.DataError{Offset: int64(at), Column: column.Name, Value: string(value), Reason: reason, Advice: advice}
+func refuse(at int, column *columnar.Column, value []byte, reason string, fix advice.Text) fault {
+	return advise(&format.DataError{Offset: int64(at), Column: column.Name, Value: string(value), Reason: reason}, fix)
+}
+
+// advise sets an error's advice, and returns the error.
+func advise(e fault, fix advice.Text) fault {
+	e.Advice = advice.Attach(e, fix)
+	return e
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // Encoder writes values as JSON. It is used by one goroutine at a time.
@@ -138,11 +139,11 @@ func (e *Encoder) nonFinite(dst, name []byte) ([]byte, fault) {
 		e.Nulled++
 		return append(dst, "null"...), nil
 	}
-	advice := ""
+	err := unplaced(string(name), "is not finite, so JSON cannot represent it", "")
 	if e.Format != "" {
-		advice = fmt.Sprintf("set the sink's %s: {nonfinite: string} or {nonfinite: \"null\"}", e.Format)
+		advise(err, advice.Textf("%s or %s", advice.Option(e.Format, "nonfinite: string").OfSink().Set(), advice.Option(e.Format, `nonfinite: "null"`).OfSink()))
 	}
-	return dst, unplaced(string(name), "is not finite, so JSON cannot represent it", advice)
+	return dst, err
 }
 
 func appendText(dst, text []byte) ([]byte, fault) {

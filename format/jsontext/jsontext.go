@@ -21,11 +21,11 @@
 package jsontext
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // The values of the option extra.
@@ -105,13 +105,13 @@ func (p *Policy) refusesExtra() bool {
 
 // advise gives the advice to set an option, where there is one: what that does, and "name: value"; after other, which is what else can
 // be done.
-func (p *Policy) advise(other, what, setting string) string {
+func (p *Policy) advise(other advice.Text, what, setting string) advice.Text {
 	if name, _, _ := strings.Cut(setting, ":"); !slices.Contains(p.Options, name) {
 		return other
 	}
-	advice := fmt.Sprintf("%s with %s: {%s}", what, p.Format, setting)
-	if other != "" {
-		advice = other + ", or " + advice
+	fix := advice.Textf("%s with %s", what, advice.Option(p.Format, "%s", setting))
+	if other.String() != "" {
+		fix = advice.Textf("%s, or %s", other, fix)
 	}
-	return advice
+	return fix
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/spelling"
 )
 
@@ -20,7 +21,7 @@ func (d *Decoder) value(m *member, v *columnar.Vector, depth int) fault {
 			break
 		}
 		if column.Required {
-			return refuse(from, column, nil, "is null, but the column is required", "fix the source, or make the column optional")
+			return refuse(from, column, nil, "is null, but the column is required", advice.Plain("fix the source, or make the column optional"))
 		}
 		v.Null()
 		return nil
@@ -36,7 +37,7 @@ func (d *Decoder) value(m *member, v *columnar.Vector, depth int) fault {
 		_, err = d.number() // whose fault says what is wrong
 	case d.inferred(column) && kind == String && takes(column.Type.Kind, Number):
 		err := d.wrongKind(column, kind, depth)
-		err.Reason, err.Advice = "is a string, but "+column.Type.String()+" was inferred from numbers", format.AdviceKept
+		err.Reason, err.Advice = "is a string, but "+column.Type.String()+" was inferred from numbers", advice.Attach(err, advice.Sampling(format.AdviceKept))
 		return err
 	case kind == Object && column.Type.Map:
 		err = d.mapObject(m.fields.members[0].fields.members, column.Type, v, depth)
@@ -218,7 +219,7 @@ func (d *Decoder) stringValue(column *columnar.Column, v *columnar.Vector) fault
 	if column.Notation != nil {
 		canonical, err := spelling.Apply(column.Notation, column.Type.Kind, value, ".")
 		if err != nil {
-			return refuse(t.from, column, value, err.Error(), "fix the source, or change the column's options")
+			return refuse(t.from, column, value, err.Error(), advice.Plain("fix the source, or change the column's options"))
 		}
 		return d.parse(t.from, column, v, canonical)
 	}
@@ -242,7 +243,7 @@ func (d *Decoder) binary(at int, column *columnar.Column, v *columnar.Vector, va
 		if d.policy.Binary == format.Hex {
 			other = "binary: base64"
 		}
-		return refuse(at, column, d.scratch, err.Error(), d.policy.advise("fix the source", "change the encoding", other))
+		return refuse(at, column, d.scratch, err.Error(), d.policy.advise(advice.Plain("fix the source"), "change the encoding", other))
 	}
 	v.AddSpan(span(at, len(data)))
 	return nil
@@ -252,7 +253,7 @@ func (d *Decoder) binary(at int, column *columnar.Column, v *columnar.Vector, va
 func (d *Decoder) nonFinite(at int, column *columnar.Column, v *columnar.Vector, value []byte) fault {
 	if f, err := columnar.ParseFloat64(value); err != nil || format.IsFinite(f) {
 		return refuse(at, column, value, "is a string, but the only strings that "+column.Type.String()+" accepts are NaN, Infinity and -Infinity",
-			"remove the quotes, or declare the column as decimal, which accepts strings")
+			advice.Plain("remove the quotes, or declare the column as decimal, which accepts strings"))
 	}
 	return d.parse(at, column, v, value)
 }
@@ -263,14 +264,14 @@ func (d *Decoder) parse(at int, column *columnar.Column, v *columnar.Vector, val
 		if len(value) == 0 {
 			reason = "an empty string " + reason
 		}
-		advice := format.AdviceNumber(column.Type, value, "fix the source, or declare another type (json accepts any value)")
+		fix := format.AdviceNumber(column.Type, value, "fix the source, or declare another type (json accepts any value)")
 		if d.inferred(column) && d.isTopLevel(column) {
-			advice = format.AdviceSampled(column, value, advice)
+			fix = format.AdviceSampled(column, value, fix)
 		}
-		return refuse(at, column, value, reason, advice)
+		return refuse(at, column, value, reason, advice.Sampling(fix))
 	}
 	if d.inferred(column) && !format.Keeps(column.Type, value) {
-		return refuse(at, column, value, string(format.RefuseKept(column.Type)), format.AdviceKept)
+		return refuse(at, column, value, string(format.RefuseKept(column.Type)), advice.Sampling(format.AdviceKept))
 	}
 	return nil
 }
@@ -320,12 +321,12 @@ func (d *Decoder) wrongKind(column *columnar.Column, kind Kind, depth int) fault
 	if err := d.Scanner.Value(depth); err != nil {
 		return d.inColumn(err, column, false)
 	}
-	advice := "fix the source, or declare another type (json accepts any value)"
+	fix := "fix the source, or declare another type (json accepts any value)"
 	switch kind {
 	case Number:
-		advice = "declare a numeric type such as int64 or decimal(18,2), or json, which accepts any value"
+		fix = "declare a numeric type such as int64 or decimal(18,2), or json, which accepts any value"
 	case Array, Object:
-		advice = "declare the column as json, list or struct"
+		fix = "declare the column as json, list or struct"
 	}
-	return refuse(from, column, d.B[from:d.At], "does not match type "+column.Type.String()+": expected "+kindNames(column.Type.Kind), advice)
+	return refuse(from, column, d.B[from:d.At], "does not match type "+column.Type.String()+": expected "+kindNames(column.Type.Kind), advice.Plain(fix))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // decoder reads objects into columns.
@@ -99,8 +100,9 @@ func isUTF8(record []byte, start int) fault {
 	if utf8.Valid(record) {
 		return nil
 	}
-	return &format.DataError{Offset: int64(start + format.NotUTF8(record)), Reason: "the record is not valid UTF-8",
-		Advice: format.AdviceUTF8 + ", or set ndjson: {invalid_utf8: replace}"}
+	err := &format.DataError{Offset: int64(start + format.NotUTF8(record)), Reason: "the record is not valid UTF-8"}
+	err.Advice = advice.Attach(err, advice.Textf("%s, or %s", format.AdviceUTF8, advice.Option("ndjson", "invalid_utf8: replace").Set()))
+	return err
 }
 
 // eachObject calls object for each record of a chunk that begins at offset at of its file, with a scanner that stands at it, whose

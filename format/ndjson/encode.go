@@ -7,6 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
 	"github.com/clinkctl/clinkctl/format/rowtext"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // rows writes rows as objects.
@@ -55,8 +56,9 @@ func (e *rows) row(dst []byte, b *columnar.Batch, cursors []columnar.Cursor) ([]
 
 // errRequired is of a float that is not finite, in a column that has no null.
 func errRequired() error {
-	return &format.DataError{Offset: format.Unplaced, Reason: "is not finite and cannot be written as null, because the column is required",
-		Advice: "set the sink's ndjson: {nonfinite: string}"}
+	err := &format.DataError{Offset: format.Unplaced, Reason: "is not finite and cannot be written as null, because the column is required"}
+	err.Advice = advice.Attach(err, advice.Textf("%s", advice.Option("ndjson", "nonfinite: string").OfSink().Set()))
+	return err
 }
 
 // Nulled is how many floats are null because they are not finite.

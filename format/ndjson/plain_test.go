@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/formattest"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // What is written plainly is read by methods of its own, if the chunk has format.Slack beyond its length. Without, all is read by those
@@ -73,7 +74,7 @@ func toldOf(f Format, schema *columnar.Schema, file, beyond []byte, rejects bool
 	r := format.Reading{Schema: schema}
 	if rejects {
 		r.Reject = func(x format.Rejected) error {
-			told = append(told, fmt.Sprintf("%+v %d %d %d", *x.Err, x.Record, x.From, x.To))
+			told = append(told, fmt.Sprintf("%s %d %d %d", fieldsOf(*x.Err), x.Record, x.From, x.To))
 			return nil
 		}
 	}
@@ -86,7 +87,7 @@ func toldOf(f Format, schema *columnar.Schema, file, beyond []byte, rejects bool
 		chunk := slices.Clip(append(bytes.Clone(file), beyond...))[:len(file)]
 		err := d.Decode(chunk, 7, &b)
 		if e, ok := errors.AsType[*format.DataError](err); ok {
-			told = append(told, fmt.Sprintf("%+v", *e))
+			told = append(told, fieldsOf(*e))
 		}
 		told = append(told, fmt.Sprint(err, b.Rows))
 		if schema == nil {
@@ -163,4 +164,10 @@ func FuzzPlain(f *testing.F) {
 		options, choice := int(choice)%len(plainOptions), choice/uint8(len(plainOptions))
 		samePlain(t, with(t, plainOptions[options]), plainSchema(t, int(choice/4), choice&1 > 0), file, choice&2 > 0)
 	})
+}
+
+// fieldsOf prints an error's public fields.
+func fieldsOf(e format.DataError) string {
+	advice.Copy(&e, &format.DataError{})
+	return fmt.Sprintf("%+v", e)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // fault is what is wrong at a spot. It is nil, almost always.
@@ -116,7 +117,7 @@ func tooLong(limit int) fault {
 	if limit == format.MaxRecord {
 		err.Advice += "; this limit cannot be raised"
 	} else {
-		err.Advice += ", or set ndjson: {max_record: 256MiB}"
+		err.Advice = advice.Attach(err, advice.Textf("%s, or %s", err.Advice, advice.Option("ndjson", "max_record: 256MiB").Set()))
 	}
 	return err
 }

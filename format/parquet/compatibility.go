@@ -73,7 +73,7 @@ func (f *Format) Warnings(schema *columnar.Schema) []string {
 	}{{columnar.Time, "strings"}, {columnar.TimeNS, "strings"}, {columnar.UUID, "16-byte binary"}} {
 		if paths := pathsOfKind("", schema.Columns, rejected.kind); len(paths) > 0 {
 			warnings = append(warnings, fmt.Sprintf(
-				"Spark 3.5 cannot read Parquet files with %s columns (%s); if you use Spark, set the sink's parquet: {compat: true} to write them as %s",
+				"Spark 3.5 cannot read Parquet files with %s columns (%s); if you use Spark, set the sink's parquet: {compat: true} (--set sinks.0.parquet.compat=true) to write them as %s",
 				rejected.kind, strings.Join(paths, ", "), rejected.withCompat))
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 var _ format.Table = (*Format)(nil)
@@ -89,6 +90,13 @@ func refuseFile(reason, advice string) error { return refuseColumn("", reason, a
 
 func refuseColumn(column, reason, advice string) error {
 	return &format.DataError{Offset: format.Unplaced, Column: column, Reason: reason, Advice: advice}
+}
+
+// adviseColumn is refuseColumn with advice that names settings.
+func adviseColumn(column, reason string, fix advice.Text) error {
+	e := &format.DataError{Offset: format.Unplaced, Column: column, Reason: reason}
+	e.Advice = advice.Attach(e, fix)
+	return e
 }
 
 const (
@@ -208,21 +216,21 @@ func (t *tableFile) lacks(c columnar.Column) error {
 	for _, n := range t.nodes {
 		names = append(names, n.name)
 	}
-	advice := ""
+	var fix advice.Text
 	switch near := format.Nearest(c.Name, names); {
 	case near != "" && strings.EqualFold(near, c.Name):
-		advice = fmt.Sprintf("found %s; set parquet: {case: ignore} to match it", near)
+		fix = advice.Textf("found %s; %s to match it", near, advice.Option("parquet", "case: ignore").Set())
 	case near != "":
-		advice = fmt.Sprintf("check the name (did you mean %s?)", near)
+		fix = advice.Textf("check the name (did you mean %s?)", near)
 	default:
-		if advice = "use a name from the file: " + strings.Join(names, ", "); len(advice) > 200 {
-			advice = fmt.Sprintf("use one of the %d names in the file", len(names))
+		if fix = advice.Plain("use a name from the file: " + strings.Join(names, ", ")); len(fix.String()) > 200 {
+			fix = advice.Textf("use one of the %d names in the file", len(names))
 		}
 	}
 	if !c.Required {
-		advice += `; or set parquet: {missing: "null"}`
+		fix = advice.Textf("%s; or %s", fix, advice.Option("parquet", `missing: "null"`).Set())
 	}
-	return refuseColumn(c.Name, "is not in the file", advice)
+	return adviseColumn(c.Name, "is not in the file", fix)
 }
 
 // checkExtra refuses columns that nobody has declared, where that is asked for.
@@ -236,11 +244,11 @@ func (t *tableFile) checkExtra(schema *columnar.Schema) error {
 	}
 	for _, n := range t.nodes {
 		if !declared[t.key(n.name)] {
-			advice := "declare it, or set parquet: {extra: ignore}"
+			fix := advice.Textf("declare it, or %s", advice.Option("parquet", "extra: ignore").Set())
 			if schema.Closed && !t.missingNull {
-				advice = `to read the columns of all files, set parquet: {missing: "null"}; to drop this one, set parquet: {extra: ignore}`
+				fix = advice.Textf(`to read the columns of all files, %s; to drop this one, %s`, advice.Option("parquet", `missing: "null"`).Set(), advice.Option("parquet", "extra: ignore").Set())
 			}
-			return refuseColumn(n.name, "is in the file, but is not declared", advice)
+			return adviseColumn(n.name, "is in the file, but is not declared", fix)
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 const (
@@ -94,7 +95,7 @@ func (r *tableReader) source(c columnar.Column) (s columnSource, err error) {
 		return s, refuseColumn(c.Name, "has field names that differ only in case", "rename one of them in the source")
 	}
 	if path := s.node.lacks(c.Type, ""); path != "" && !r.file.missingNull {
-		return s, refuseColumn(c.Name, "has no field "+path+" in the file", `remove the field, or set parquet: {missing: "null"}`)
+		return s, adviseColumn(c.Name, "has no field "+path+" in the file", advice.Textf("remove the field, or %s", advice.Option("parquet", `missing: "null"`).Set()))
 	}
 	if s.caster, err = columnar.NewCaster(s.node.column(), c); err != nil {
 		return s, refuseColumn(c.Name, fmt.Sprintf("cannot be read as %s: %v", c.Type, err), "")

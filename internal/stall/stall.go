@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // Threshold is the time without progress after which a command counts as stalled.
@@ -137,7 +139,7 @@ func (m *Monitor) Check() {
 	m.mu.Unlock() // a blocked log must not block the export
 
 	if overdue && !wasOverdue {
-		m.log.Warn("the run is taking longer than max_run; raise max_run, or set --timeout to end such runs", "job", job, "max_run", maxRun)
+		advice.Warn(m.log, advice.Textf("the run is taking longer than %s; raise %s, or set --timeout to end such runs", advice.Key("max_run"), advice.Key("max_run")), "job", job, "max_run", maxRun)
 	}
 	if warn {
 		m.log.Warn("no progress: waiting to "+waitingTo, "for", idle.Truncate(time.Second))

@@ -2,6 +2,8 @@
 // programs save them: the detection contract, and readers that normalize text to UTF-8 lines.
 package textinput
 
+import "github.com/clinkctl/clinkctl/internal/advice"
+
 // Sample is the input of dialect detection.
 type Sample struct {
 	Ext         string   // lower case, without dot or compression
@@ -15,7 +17,7 @@ type Sample struct {
 // Dialect is the result of detection.
 type Dialect struct {
 	Options  map[string]string // format options to add to the job's
-	Warnings []string          // ambiguities, each with the option that resolves it
+	Warnings []advice.Text     // ambiguities, each with the option that resolves it
 	// LooseQuotes means that a quote inside an unquoted field is text. It is not an option, so that
 	// earlier releases can resume the run.
 	LooseQuotes bool

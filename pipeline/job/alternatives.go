@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -35,13 +36,13 @@ func (s *section) forbidFileKeys(backend stage.Backend) {
 		if s.values[name] == nil || slices.Contains(backend.SinkKeys, name) {
 			continue
 		}
-		advice := "remove it, or export to files"
+		fix := advice.Plain("remove it, or export to files")
 		if others := s.d.schemesThat(func(b stage.Backend) bool { return slices.Contains(b.SinkKeys, name) }); others != "" {
-			advice += " or " + others
-		} else if how := replacingRows(backend); name == "replace" && how != "" {
-			advice = how
+			fix = advice.Textf("%s or %s", fix, others)
+		} else if how := replacingRows(backend); name == "replace" && how.String() != "" {
+			fix = how
 		}
-		s.forbid([]string{name}, "applies only to files, not to "+backend.Scheme+"://; "+advice)
+		s.forbid([]string{name}, advice.Textf("applies only to files, not to %s://; %s", backend.Scheme, fix))
 	}
 }
 
@@ -61,15 +62,15 @@ func (d *decoding) warnIgnored(p *plan.Plan) {
 	}
 }
 
-// replacingRows says how an export can become a table's entire contents, or returns "".
-func replacingRows(b stage.Backend) string {
+// replacingRows says how an export can become a table's entire contents, if it can.
+func replacingRows(b stage.Backend) advice.Text {
 	switch {
 	case hasMode(b, "replace"):
-		return "to replace every row of the table, use mode: replace"
+		return advice.Textf("to replace every row of the table, use %s", advice.Value("mode", "replace"))
 	case hasMode(b, "upsert"):
-		return "to delete every row that the export lacks, use mode: upsert with delete_missing"
+		return advice.Textf("to delete every row that the export lacks, use %s with %s", advice.Value("mode", "upsert"), advice.Key("delete_missing"))
 	}
-	return ""
+	return advice.Text{}
 }
 
 // schemesThat lists the backends that have a feature, as in "postgres:// or mysql://".

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -15,9 +16,9 @@ var slotName = regexp.MustCompile(`^[a-z0-9_]{0,63}$`)
 
 func (d *decoding) checkCapturedSource(top *section, p *plan.Plan) {
 	if c := p.Source.Connector; c != "postgres" && (c != "" || p.Source.Path != "" && !d.env.Loose) {
-		top.problem("incremental", "changes needs a PostgreSQL source; use incremental: cursor for another database, or incremental: files")
+		top.problem("incremental", "changes needs a PostgreSQL source; use %s for another database, or %s", advice.Value("incremental", "cursor"), advice.Value("incremental", "files"))
 	} else if p.Source.Query != "" {
-		top.problem("incremental", "changes cannot follow a query; use source.table or source.tables, with where and select")
+		top.problem("incremental", "changes cannot follow a query; use %s or %s, with where and select", advice.Key("source.table"), advice.Key("source.tables"))
 	}
 	if !slotName.MatchString(p.Incremental.Changes.Slot) {
 		top.problem("slot", "must have at most 63 lowercase letters, digits and underscores")
@@ -31,7 +32,7 @@ func (s *section) mirror(backend *stage.Backend, options map[string]any) {
 		return
 	}
 	options["changes"] = true
-	s.forbid([]string{"version_column", "queue"}, "has no use with incremental: changes, which applies the source's order; remove it")
+	s.forbid([]string{"version_column", "queue"}, advice.Textf("has no use with %s, which applies the source's order; remove it", advice.Value("incremental", "changes")))
 }
 
 // checkCapture rejects the settings that would lose changes, and adds the columns that describe them.
@@ -41,14 +42,14 @@ func (d *decoding) checkCapture(top *section, p *plan.Plan) {
 	}
 	for i, s := range p.RowSinks() {
 		if s.Mirrors() && p.Rejects() {
-			d.problem(sinkPath(i), "is a mirror, which a rejected change would leave wrong; remove on_bad_row and on_constraint")
+			d.problem(sinkPath(i), "is a mirror, which a rejected change would leave wrong; remove %s and %s", advice.Key("on_bad_row"), advice.Key("on_constraint"))
 		}
 		if s.Records != nil && s.Records.TombstoneKey != "" {
-			d.problem(fmt.Sprintf("sinks.%d.kafka.tombstones", i), "cannot express a truncate, so it cannot be used with incremental: changes; remove it, and read %s", stage.RowKind)
+			d.problem(fmt.Sprintf("sinks.%d.kafka.tombstones", i), "cannot express a truncate, so it cannot be used with %s; remove it, and read %s", advice.Value("incremental", "changes"), stage.RowKind)
 		}
 	}
 	if p.OnEmpty == plan.EmptyFail {
-		top.problem("on_empty", "cannot be fail with incremental: changes; monitor the job with status --check --max-age")
+		top.problem("on_empty", "cannot be fail with %s; monitor the job with status --check --max-age", advice.Value("incremental", "changes"))
 	}
 	changes.KeepColumns(p)
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -35,13 +36,13 @@ func (d *decoding) connector(s *section, p *plan.Plan, at string) (handled, data
 	p.Source.Table, p.Source.Query = s.text("table", ""), s.text("query", "")
 	p.Source.Tables, p.Source.ExcludeTables = s.tablePatterns("tables"), s.tablePatterns("exclude_tables")
 	if !d.many {
-		s.forbid([]string{"exclude_tables"}, "requires source.tables")
+		s.forbid([]string{"exclude_tables"}, advice.Textf("requires %s", advice.Key("source.tables")))
 	}
 	selects := s.values["table"] != nil || s.values["query"] != nil || d.many
 	switch {
 	case s.value("command", setting.Text, setting.Texts) != nil:
 		if at != "" || selects {
-			s.problem("command", "cannot be combined with source.path, source.table or source.query; choose one source")
+			s.problem("command", "cannot be combined with %s, %s or %s; choose one source", advice.Key("source.path"), advice.Key("source.table"), advice.Key("source.query"))
 		}
 		d.command(s, p)
 		return true, false
@@ -114,12 +115,12 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 	}
 	switch table, query := s.values["table"] != nil, s.values["query"] != nil; {
 	case d.many && (table || query):
-		s.problem("tables", "cannot be combined with source.table or source.query; choose one")
+		s.problem("tables", "cannot be combined with %s or %s; choose one", advice.Key("source.table"), advice.Key("source.query"))
 	case d.many:
 	case table && query:
-		s.problem("query", "cannot be combined with source.table; choose one")
+		s.problem("query", "cannot be combined with %s; choose one", advice.Key("source.table"))
 	case !table && !query:
-		s.problem("path", "is a database; select the rows with source.table, source.tables or source.query")
+		s.problem("path", "is a database; select the rows with %s, %s or %s", advice.Key("source.table"), advice.Key("source.tables"), advice.Key("source.query"))
 	}
 	src.Connector, src.URL = c.Name, d.fillName(s.at("path"), at)
 	var err error
@@ -254,7 +255,7 @@ func originOf(parts ...string) string { return runstate.DigestOf(fmt.Appendf(nil
 func (d *decoding) databaseColumns(s *section, p *plan.Plan, from sourceFormat) sourceFormat {
 	for _, name := range append(d.kindNames(), "format") {
 		if s.value(name) != nil && p.Source.Connector != "" {
-			s.problem(name, "does not apply to a database; to choose the output format, set sinks.0.format")
+			s.problem(name, "does not apply to a database; to choose the output format, set %s", advice.Key("sinks.0.format"))
 		}
 	}
 	if s.value("encoding") != nil {
@@ -277,6 +278,6 @@ func (d *decoding) rowCounts(top *section, p *plan.Plan) {
 		return
 	}
 	if p.ExpectRows = &expected; p.MinRows > expected {
-		top.problem("min_rows", "is greater than expect_rows, so no export can succeed")
+		top.problem("min_rows", "is greater than %s, so no export can succeed", advice.Key("expect_rows"))
 	}
 }

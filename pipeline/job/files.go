@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/glob"
 	"github.com/clinkctl/clinkctl/internal/location"
@@ -219,7 +220,7 @@ func (d *decoding) formatWithoutFiles(top, s *section) string {
 		}
 	}
 	if top.values["on_empty"] == "write" && len(configured) > 1 && !d.env.Loose {
-		s.problem("format", "is missing, and on_empty: write needs it because the source is an empty export; use one of %s", d.formatsThat(isRead))
+		s.problem("format", "is missing, and %s needs it because the source is an empty export; use one of %s", advice.Value("on_empty", "write"), d.formatsThat(isRead))
 	}
 	return "csv"
 }

@@ -3,6 +3,7 @@ package job
 import (
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
@@ -33,7 +34,7 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 	onlyFor := func(wanted string, names ...string) {
 		for _, name := range names {
 			if mode != wanted && top.values[name] != nil {
-				top.problem(name, "requires incremental: %s", wanted)
+				top.problem(name, "requires %s", advice.Value("incremental", wanted))
 			}
 		}
 	}
@@ -57,7 +58,7 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 
 func checkCursor(top *section, cursor *plan.Cursor, database bool) {
 	if !database {
-		top.problem("incremental", "cursor needs a database source; for files, use incremental: files")
+		top.problem("incremental", "cursor needs a database source; for files, use %s", advice.Value("incremental", "files"))
 		return
 	}
 	if top.values["cursor"] == nil {

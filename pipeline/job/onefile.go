@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -81,7 +82,7 @@ func (d *decoding) oneFile(s *sink, name string, out *plan.Sink) {
 		return
 	}
 	if s.manifestTo != "" {
-		s.problem("manifest_to", "cannot be used with replace: ours, which needs the manifests beside the file; remove one of them")
+		s.problem("manifest_to", "cannot be used with %s, which needs the manifests beside the file; remove one of them", advice.Value("replace", "ours"))
 	}
 	out.Replace = plan.ReplaceOurs
 	i := slices.IndexFunc(d.env.Backends, func(b stage.Backend) bool { return b.Scheme != "" && strings.HasPrefix(out.To, b.Scheme+"://") })

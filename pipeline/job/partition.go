@@ -3,6 +3,7 @@ package job
 import (
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
@@ -30,7 +31,7 @@ func (d *decoding) partition(s *sink, p *plan.Plan, from sourceFormat, out plan.
 	out.MaxFileBytes, out.PartitionBy = s.partition.maxFileBytes, s.partition.by
 	if len(out.PartitionBy) == 0 {
 		if s.values["max_folders"] != nil {
-			s.problem("max_folders", "requires partition_by")
+			s.problem("max_folders", "requires %s", advice.Key("partition_by"))
 		}
 		return out
 	}
@@ -39,7 +40,7 @@ func (d *decoding) partition(s *sink, p *plan.Plan, from sourceFormat, out plan.
 		s.problem("partition_by", "requires a format with columns, not lines; use one of %s", d.writers())
 	}
 	if p.OnEmpty == plan.EmptyWrite {
-		s.problem("partition_by", "cannot be used with on_empty: write, because an empty file belongs to no partition")
+		s.problem("partition_by", "cannot be used with %s, because an empty file belongs to no partition", advice.Value("on_empty", "write"))
 	}
 	if schema, err := p.Schema(); err == nil && from.declared {
 		if _, err := out.Partition(schema); err != nil {

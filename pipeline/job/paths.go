@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/glob"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -321,7 +322,7 @@ func (d *decoding) apart(written *plan.Plan) {
 		}
 		for _, name := range d.namesOf(p.Source) {
 			if what := matches(name, s, p.Subtasks); what != "" {
-				d.problem("source.path", "can match %s of %s, which this job writes; use separate source and destination directories", what, at)
+				d.problem("source.path", "can match %s of %s, which this job writes; use separate source and destination directories", what, advice.Key(at))
 				break
 			}
 		}

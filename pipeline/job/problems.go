@@ -2,10 +2,10 @@ package job
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/redact"
 )
 
@@ -15,7 +15,12 @@ type Problem struct {
 	Path  string // of the setting: "checkpoint.bytes"
 	Text  string // what is wrong, and what is allowed
 	Flag  bool   // it is not the file that is to be mended, but the command line
+
+	carrier
 }
+
+// carrier holds the settings in a problem's text as data, for the command line.
+type carrier = advice.Carrier
 
 func (p Problem) String() string {
 	at := p.Path
@@ -38,7 +43,9 @@ func (p *Problems) Error() string {
 
 // problem notes something that is wrong with the setting of a path.
 func (d *decoding) problem(path, text string, args ...any) {
-	d.problems = append(d.problems, Problem{Place: d.where(path), Path: path, Text: fmt.Sprintf(text, args...)})
+	p := Problem{Place: d.where(path), Path: path}
+	p.Text = advice.Attach(&p, advice.Textf(text, args...))
+	d.problems = append(d.problems, p)
 }
 
 // fail notes an error of the machine. The first one counts.

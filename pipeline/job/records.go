@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/redact"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -70,7 +71,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		return out
 	}
 	if d.many && tableInURL.MatchString(to) {
-		s.problem("to", "cannot name a table or use {table} in a job of many tables; use sinks.0.table, as in shop.{table}")
+		s.problem("to", "cannot name a table or use {table} in a job of many tables; use %s, as in shop.{table}", advice.Key("sinks.0.table"))
 		return out
 	}
 	place, err := backend.Expand(out.URL, options, 0)
@@ -109,7 +110,7 @@ func (d *decoding) recordBackend(url string) *stage.Backend {
 }
 
 // forbid reports each of the keys that is set.
-func (s *section) forbid(names []string, why string) {
+func (s *section) forbid(names []string, why any) {
 	for _, name := range names {
 		if s.values[name] != nil {
 			s.value(name) // so that it is not also reported as unknown
@@ -140,7 +141,7 @@ func (d *decoding) serialSinks(p *plan.Plan, checkpoint *section, explicitCommit
 	}
 	if p.SingleUnit() {
 		if !explicitCommit {
-			checkpoint.forbid([]string{"bytes", "rows", "interval"}, "has no effect, because the table is loaded in one transaction; remove it, or set commit: checkpoint")
+			checkpoint.forbid([]string{"bytes", "rows", "interval"}, advice.Textf("has no effect, because the table is loaded in one transaction; remove it, or set %s", advice.Value("commit", "checkpoint")))
 		}
 		p.Checkpoint = plan.Checkpoint{}
 	}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -17,7 +18,7 @@ func (d *decoding) rejects(top *section, p *plan.Plan, violations bool) {
 		said := top.values["on_bad_row"]
 		for _, name := range []string{"rejects_to", "max_rejects"} {
 			if top.values[name] != nil && (said == nil || said == what) {
-				top.problem(name, "requires on_bad_row: reject or on_constraint: reject")
+				top.problem(name, "requires %s or %s", advice.Value("on_bad_row", "reject"), advice.Value("on_constraint", "reject"))
 			}
 		}
 		return

@@ -1,8 +1,10 @@
 package job
 
 import (
+	"fmt"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -22,7 +24,7 @@ func (d *decoding) checkScope(s *section, backend *stage.Backend, options map[st
 	case backend.Capabilities(stage.Place{Shape: map[string]any{"mode": "replace", "replace_where": text}}).Scope == "":
 		s.problem("replace_where", "the %s backend cannot replace rows; remove it, or write to PostgreSQL, MySQL or Iceberg", backend.Name)
 	case mode != nil && mode != "replace":
-		s.problem("replace_where", "cannot be combined with mode: %s; remove the mode", mode)
+		s.problem("replace_where", "cannot be combined with %s; remove the mode", advice.Value("mode", fmt.Sprint(mode)))
 	default:
 		for i, c := range parsed {
 			parsed[i].Value = d.scopeValue(s.at("replace_where"), c.Value)

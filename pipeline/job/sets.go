@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -51,7 +52,7 @@ func (d *decoding) manifestPlaces(top *section, p *plan.Plan, wanted []*sink) {
 			continue
 		}
 		if p.Sinks[i].Layout == plan.LayoutDir {
-			s.problem("manifest_to", "cannot be used with layout: dir, which publishes the manifest inside the directory")
+			s.problem("manifest_to", "cannot be used with %s, which publishes the manifest inside the directory", advice.Value("layout", "dir"))
 			continue
 		}
 		like := d.optionsOf(top, p, s.manifestTo)

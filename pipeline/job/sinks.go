@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
@@ -181,7 +182,7 @@ func (d *decoding) typedSink(s *section, name string, made format.Format, from s
 	case !isWriter(made):
 		s.problem("format", "%s is read-only; output formats: %s", name, d.writers())
 	case from.name == copied && !from.declared:
-		s.problem("format", "lines has no columns and cannot be converted to %s; set source.format", name)
+		s.problem("format", "lines has no columns and cannot be converted to %s; set %s", name, advice.Key("source.format"))
 	}
 }
 

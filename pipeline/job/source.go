@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
@@ -77,7 +78,7 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 		from.made = nil
 	}
 	if from.declared && from.name == copied {
-		s.problem("columns", "cannot be used with the lines format; set source.format to one of %s", d.formatsThat(isTyped))
+		s.problem("columns", "cannot be used with the lines format; set %s to one of %s", advice.Key("source.format"), d.formatsThat(isTyped))
 	} else if declared {
 		d.projection(s.at("columns"), p, from)
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
@@ -202,7 +203,7 @@ func (d *decoding) tableEntries(top *section) (entries []*section, matches [][]s
 	list, ok := v.([]any)
 	switch {
 	case v != nil && !d.many:
-		top.problem("tables", "holds the settings of single tables, and requires source.tables")
+		top.problem("tables", "holds the settings of single tables, and requires %s", advice.Key("source.tables"))
 	case v != nil && !ok:
 		top.problem("tables", "%v; for example:\n  tables:\n    - {match: public.orders, partition_by: region}", decode.Mismatch("a list", v))
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -81,7 +82,7 @@ func (d *decoding) checkTypes(s *section, p *plan.Plan, from sourceFormat) {
 	_, table := from.made.(format.Table)
 	for _, c := range p.Types {
 		if from.name == copied {
-			s.problem("types", "cannot be used with the lines format; set source.format to one of %s", d.formatsThat(isTyped))
+			s.problem("types", "cannot be used with the lines format; set %s to one of %s", advice.Key("source.format"), d.formatsThat(isTyped))
 			return
 		}
 		if (table || from.database) && cmp.Or(c.Format, c.Decimal, c.Thousands) != "" {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
@@ -26,25 +27,25 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 		options["mode"] = backend.Modes()[0]
 		return stage.Capabilities{}
 	case mode != "upsert" && isSQL && options["create_table"] == true:
-		s.forbid(upsertKeys[1:], "requires mode: upsert")
+		s.forbid(upsertKeys[1:], advice.Textf("requires %s", advice.Value("mode", "upsert")))
 		keyOption = "new_primary_key"
 	case mode == "replace" && !isSQL && hasMode(*backend, "upsert"):
 		s.problem("mode", "the %s backend does not support replace; %s", backend.Name, replacingRows(*backend))
 		options["mode"] = backend.Modes()[0] // so that the backend does not report it again
 		return stage.Capabilities{}
 	case mode != "upsert":
-		s.forbid(upsertKeys, "requires mode: upsert")
+		s.forbid(upsertKeys, advice.Textf("requires %s", advice.Value("mode", "upsert")))
 		return backend.InMode(mode)
 	case !hasMode(*backend, mode):
-		advice := strings.Join(backend.Modes(), " or ")
+		modes := strings.Join(backend.Modes(), " or ")
 		if hasMode(*backend, "replace") {
-			advice += ", or reload the partitions that have changed with --mode replace --replace-where and a condition on their columns"
+			modes += ", or reload the partitions that have changed with --mode replace --replace-where and a condition on their columns"
 		}
-		s.problem("mode", "the %s backend does not support upsert; use %s", backend.Name, advice)
+		s.problem("mode", "the %s backend does not support upsert; use %s", backend.Name, modes)
 		maps.DeleteFunc(options, func(name string, _ any) bool { return name == "mode" || slices.Contains(upsertKeys, name) })
 		return stage.Capabilities{}
 	case s.values["primary_key"] == nil && !s.d.many: // each source table's is the default
-		s.problem("mode", "upsert needs a primary key; set primary_key")
+		s.problem("mode", "upsert needs a primary key; set %s", advice.Key("primary_key"))
 	}
 	var list []any
 	for i, name := range key {
@@ -99,9 +100,9 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 			continue
 		}
 		if !c.Guarantee.Meets(required) {
-			what := "appending to this destination"
+			var what any = "appending to this destination"
 			if c.Guarantee == stage.EffectivelyOnce {
-				what = "mode: upsert"
+				what = advice.Value("mode", "upsert")
 			}
 			top.problem("guarantee", "%s cannot be met, because %s (%s) is %s; ask for that instead", required, what, path, c.Guarantee)
 		}
@@ -111,7 +112,7 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 			}
 		}
 		if c.TombstoneKey != "" && (p.Rejects() || p.Where != "") {
-			d.problem(path+".kafka.tombstones", "cannot be used with on_bad_row: reject or where, which could drop a delete or half of an update; remove one of the two")
+			d.problem(path+".kafka.tombstones", "cannot be used with %s or where, which could drop a delete or half of an update; remove one of the two", advice.Value("on_bad_row", "reject"))
 		}
 		if c.DeleteMissing {
 			d.checkDeleteMissing(path+".delete_missing", p)
@@ -121,14 +122,14 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 
 // checkDeleteMissing rejects the settings under which a commit may lack rows that still exist.
 func (d *decoding) checkDeleteMissing(path string, p *plan.Plan) {
-	conflict := func(set bool, name, rows string) {
+	conflict := func(set bool, name any, rows string) {
 		if set {
 			d.problem(path, "cannot be used with %s, because it would delete %s; remove one of the two", name, rows)
 		}
 	}
-	conflict(p.RejectsBadRows(), "on_bad_row: reject", "the keys of rejected rows")
-	conflict(p.RejectsViolations(), "on_constraint: reject", "the keys of rejected rows")
+	conflict(p.RejectsBadRows(), advice.Value("on_bad_row", "reject"), "the keys of rejected rows")
+	conflict(p.RejectsViolations(), advice.Value("on_constraint", "reject"), "the keys of rejected rows")
 	conflict(p.Incremental != nil, "an incremental export", "the rows of earlier runs")
-	conflict(p.CommitCheckpoints, "commit: checkpoint", "the rows of earlier checkpoints")
-	conflict(p.OnEmpty == plan.EmptyWrite, "on_empty: write", "every row if the source is empty")
+	conflict(p.CommitCheckpoints, advice.Value("commit", "checkpoint"), "the rows of earlier checkpoints")
+	conflict(p.OnEmpty == plan.EmptyWrite, advice.Value("on_empty", "write"), "every row if the source is empty")
 }

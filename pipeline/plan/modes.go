@@ -1,9 +1,9 @@
 package plan
 
 import (
-	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -46,26 +46,26 @@ func (p Plan) CheckModes(key string, again int) error {
 	incremental := p.Incremental != nil
 	for _, rule := range []struct {
 		broken bool
-		text   string
+		text   advice.Text
 	}{
-		{p.CommitCheckpoints && p.CapturesChanges(), "change capture commits in steps of whole transactions; remove commit: checkpoint, and set step_bytes"},
-		{p.CommitCheckpoints && p.ManyTables(), "commit: checkpoint cannot be used with many tables, which commit together; use commit: run"},
-		{p.CommitCheckpoints && atomic, "commit: checkpoint publishes in several steps, so it cannot write a single file or layout: dir; use an ordinary directory"},
-		{p.CommitCheckpoints && !p.Source.Traits().Rereadable && !p.CommitsRanges(), "commit: checkpoint needs a file source or incremental: cursor, because a database snapshot or pipe cannot be continued after a crash"},
-		{p.Checkpoint.Interval > 0 && p.CommitsRanges(), "checkpoint.interval cannot end a range of a cursor, which is chosen before it is read; use checkpoint.rows or checkpoint.bytes"},
-		{p.Checkpoint.Interval > 0 && p.File(), "checkpoint.interval cannot be used with a single-file destination"},
-		{slices.ContainsFunc(p.Sinks, Sink.Scoped) && (p.CommitCheckpoints || incremental), "replace_where deletes the matching rows at every commit, so it cannot be incremental or commit per checkpoint; use --key and commit: run"},
-		{records.Replaces && (p.CommitCheckpoints || incremental), "mode: replace deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint"},
-		{p.Overwrite && !p.OnlyScopedTables() && !p.ManyTables() && (key == "" || again > 0), p.OverwriteRefusal()},
-		{p.Overwrite && key == "", "--overwrite needs --key to identify the export to replace"},
-		{p.Overwrite && again > 0, "--overwrite replaces every copy of the key; remove --again"},
-		{p.Overwrite && p.CommitCheckpoints, "--overwrite must commit all at once, so that a failure leaves the old data; change it to commit: run"},
-		{incremental && key != "", "an incremental job tracks its own position; remove --key"},
-		{incremental && (atomic || templated), "an incremental job adds files to one fixed directory, so it cannot use a single file, layout: dir, {run} or {date}; use partition_by instead"},
-		{incremental && p.Source.Cursor == nil && !p.Source.Traits().Files && !p.ManyTables() && !p.CapturesChanges(), "incremental: files needs a file source; for a database, use incremental: cursor"},
+		{p.CommitCheckpoints && p.CapturesChanges(), advice.Textf("change capture commits in steps of whole transactions; remove %s, and set %s", advice.Value("commit", "checkpoint"), advice.Key("step_bytes"))},
+		{p.CommitCheckpoints && p.ManyTables(), advice.Textf("%s cannot be used with many tables, which commit together; use %s", advice.Value("commit", "checkpoint"), advice.Value("commit", "run"))},
+		{p.CommitCheckpoints && atomic, advice.Textf("%s publishes in several steps, so it cannot write a single file or %s; use an ordinary directory", advice.Value("commit", "checkpoint"), advice.Value("layout", "dir"))},
+		{p.CommitCheckpoints && !p.Source.Traits().Rereadable && !p.CommitsRanges(), advice.Textf("%s needs a file source or %s, because a database snapshot or pipe cannot be continued after a crash", advice.Value("commit", "checkpoint"), advice.Value("incremental", "cursor"))},
+		{p.Checkpoint.Interval > 0 && p.CommitsRanges(), advice.Textf("%s cannot end a range of a cursor, which is chosen before it is read; use %s or %s", advice.Key("checkpoint.interval"), advice.Key("checkpoint.rows"), advice.Key("checkpoint.bytes"))},
+		{p.Checkpoint.Interval > 0 && p.File(), advice.Textf("%s cannot be used with a single-file destination", advice.Key("checkpoint.interval"))},
+		{slices.ContainsFunc(p.Sinks, Sink.Scoped) && (p.CommitCheckpoints || incremental), advice.Textf("%s deletes the matching rows at every commit, so it cannot be incremental or commit per checkpoint; use --key and %s", advice.Key("replace_where"), advice.Value("commit", "run"))},
+		{records.Replaces && (p.CommitCheckpoints || incremental), advice.Textf("%s deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint", advice.Value("mode", "replace"))},
+		{p.Overwrite && !p.OnlyScopedTables() && !p.ManyTables() && (key == "" || again > 0), advice.Plain(p.OverwriteRefusal())},
+		{p.Overwrite && key == "", advice.Plain("--overwrite needs --key to identify the export to replace")},
+		{p.Overwrite && again > 0, advice.Plain("--overwrite replaces every copy of the key; remove --again")},
+		{p.Overwrite && p.CommitCheckpoints, advice.Plain("--overwrite must commit all at once, so that a failure leaves the old data; change it to commit: run")},
+		{incremental && key != "", advice.Plain("an incremental job tracks its own position; remove --key")},
+		{incremental && (atomic || templated), advice.Textf("an incremental job adds files to one fixed directory, so it cannot use a single file, %s, {run} or {date}; use %s instead", advice.Value("layout", "dir"), advice.Key("partition_by"))},
+		{incremental && p.Source.Cursor == nil && !p.Source.Traits().Files && !p.ManyTables() && !p.CapturesChanges(), advice.Textf("%s needs a file source; for a database, use %s", advice.Value("incremental", "files"), advice.Value("incremental", "cursor"))},
 	} {
 		if rule.broken {
-			return errors.New(rule.text)
+			return advice.Errorf("%s", rule.text)
 		}
 	}
 	return nil
@@ -93,5 +93,5 @@ func (p Plan) correctionHint() string {
 		how = "To correct one key, add a condition that matches exactly its rows, such as --replace-where 'day = {key}'. If there is none, delete"
 	}
 	return how + " its rows from each destination, then " + again + ". " +
-		"Do not switch to mode: replace, which deletes the rows of every other key too"
+		"Do not switch to --mode replace, which deletes the rows of every other key too"
 }

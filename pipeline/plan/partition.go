@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/transform"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -90,7 +91,7 @@ func (p Plan) CheckPartitions() error {
 	}
 	for _, s := range p.Sinks {
 		if _, err := s.Partition(schema); err != nil {
-			return fmt.Errorf("partition_by of %s %w", s.To, err)
+			return advice.Errorf("%s of %s %w", advice.Key("partition_by"), s.To, err)
 		}
 		for _, text := range s.PartitionBy {
 			if column := partitionField(text, transform.Names(schema.Columns)).Column; program.Exposes(column) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // DefaultMaxRejects is the default limit on rejected records.
@@ -33,12 +34,16 @@ func (p Plan) CheckRejects(rejected int64, example *format.DataError) error {
 	if rejected += p.History.CursorRange().Rejected; rejected <= p.MaxRejects {
 		return nil
 	}
-	e := &format.DataError{Offset: format.Unplaced, Reason: fmt.Sprintf("%d records were rejected, but max_rejects is %d", rejected, p.MaxRejects)}
+	count := fmt.Sprintf("%d records were", rejected)
 	if rejected == 1 {
-		e.Reason = "1 record was rejected, but max_rejects is 0"
+		count = "1 record was"
 	}
+	text := advice.Textf("%s rejected, but %s is %d", count, advice.Key("max_rejects"), p.MaxRejects)
+	e := &format.DataError{Offset: format.Unplaced}
 	if example != nil {
-		e.Reason += fmt.Sprintf("; for example, %v", example)
+		advice.Summarize(e, text.String())
+		text = advice.Textf("%s; for example, %v", text, example)
 	}
+	e.Reason = advice.Attach(e, text)
 	return e
 }

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -115,7 +116,7 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 	s := defaults
 	e, _, err := parseURL(to)
 	if given["mode"] == nil {
-		err = errors.Join(err, errors.New("cassandra:// only upserts; use --mode upsert with --primary-key"))
+		err = errors.Join(err, advice.Errorf("cassandra:// only upserts; use %s with %s", advice.Flags("--mode upsert"), advice.Flags("--primary-key")))
 	}
 	if err = errors.Join(err, options.Read(backendName, allOptions, given, &s)); err != nil {
 		return stage.Place{}, err

@@ -11,6 +11,7 @@ import (
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -66,7 +67,7 @@ func noRowsOf(table string, columns []*column) string {
 }
 
 func (s *store) missing() error {
-	return stage.Refuse(fmt.Errorf("table %s does not exist; create it, or use --create-table", s.name))
+	return stage.Refuse(advice.Errorf("table %s does not exist; create it, or use %s", s.name, advice.Flags("--create-table")))
 }
 
 // match returns the table's column for each source column.

@@ -7,7 +7,6 @@ package gcs
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -21,6 +20,7 @@ import (
 	"github.com/googleapis/gax-go/v2"
 	"google.golang.org/api/option"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/secret"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
@@ -132,7 +132,7 @@ func (s settings) authorize(client *http.Client) error {
 	case s.Anonymous:
 		return nil
 	case !strings.HasPrefix(s.endpoint, "https://"):
-		return errors.New("default credentials are sent only over HTTPS; use an https:// endpoint, or set anonymous: true for an emulator")
+		return advice.Errorf("default credentials are sent only over HTTPS; use an https:// endpoint, or %s for an emulator", advice.Value("anonymous", "true").Set())
 	}
 	if err := secret.CheckPathVariables("GOOGLE_APPLICATION_CREDENTIALS"); err != nil {
 		return err

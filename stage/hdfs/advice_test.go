@@ -25,7 +25,7 @@ func TestAdviceFollowsErrorType(t *testing.T) {
 		"misleading path":    {&fs.PathError{Path: "/EOF/no such host", Err: fs.ErrNotExist}, nil, ""},
 	} {
 		g := &guard{dialErr: test.dialErr}
-		got := c.advice(g.explain(sort(t.Context(), test.err)))
+		got := c.advice(g.explain(sort(t.Context(), test.err))).String()
 		if !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
 			t.Errorf("%s: advice is %q, want %q", name, got, test.want)
 		}

@@ -15,6 +15,7 @@ import (
 
 	colinmarc "github.com/colinmarc/hdfs/v2"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/kerberos"
@@ -149,7 +150,7 @@ func (c *client) again(ctx context.Context, method, name string, passes func(err
 		Sleep:     c.env.Sleep,
 	}.Do(ctx, do)
 	if err != nil {
-		return fmt.Errorf("%s %s: %w%s", method, name, err, c.advice(err))
+		return advice.Errorf("%s %s: %w%s", method, name, err, c.advice(err))
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	colinmarc "github.com/colinmarc/hdfs/v2"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage/namenode"
 )
 
@@ -60,7 +61,7 @@ func (e *dialError) Unwrap() []error { return []error{e.err, e.cause} }
 type standbyError struct{ error }
 
 // advice returns the likely fix for err, to be appended to its text, or "" if there is none.
-func (c *client) advice(err error) string {
+func (c *client) advice(err error) advice.Text {
 	_, broken := errors.AsType[*brokenError](err)
 	_, undialled := errors.AsType[*dialError](err)
 	_, standby := errors.AsType[standbyError](err)
@@ -69,15 +70,15 @@ func (c *client) advice(err error) string {
 		!errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, os.ErrDeadlineExceeded)
 	switch {
 	case errors.Is(err, fs.ErrPermission) && c.login == nil:
-		return fmt.Sprintf(" (connected as user %s, from %s)", c.user, c.whose)
+		return advice.Textf(" (connected as user %s, from %s)", c.user, c.whose)
 	case standby && len(c.nodes) == 1:
-		return "; this NameNode is on standby, so list all NameNodes in the namenodes option"
+		return advice.Plain("; this NameNode is on standby, so list all NameNodes in the namenodes option")
 	case dns && lookup.IsNotFound:
-		return "; if this is a nameservice, set HADOOP_CONF_DIR or the conf option to the Hadoop configuration directory, or set the namenodes option"
+		return advice.Plain("; if this is a nameservice, set HADOOP_CONF_DIR or the conf option to the Hadoop configuration directory, or set the namenodes option")
 	case c.login == nil && !c.heard.Load() && hungUp:
-		return "; check that this is the NameNode's RPC port (usually 8020), and set kerberos: true if the cluster requires it"
+		return advice.Textf("; check that this is the NameNode's RPC port (usually 8020), and %s if the cluster requires it", advice.Value("kerberos", "true").Set())
 	}
-	return ""
+	return advice.Plain("")
 }
 
 // passing tells whether a failure may be over when it is tried again.

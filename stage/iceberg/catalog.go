@@ -24,6 +24,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 	_ "modernc.org/sqlite" // the database/sql driver
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/clientpool"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -110,7 +111,7 @@ func (c *client) openSQLite(create bool) error {
 			return stage.Refuse(err)
 		}
 	} else if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
-		return missing{fmt.Errorf("catalog %s does not exist; check the path, or use --create-table", file)}
+		return missing{advice.Errorf("catalog %s does not exist; check the path, or use %s", file, advice.Flags("--create-table"))}
 	}
 	// EXTRA also syncs the deletion of the rollback journal, which is SQLite's commit point.
 	dsn := url.URL{Scheme: "file", Path: file,
@@ -123,7 +124,7 @@ func (c *client) openSQLite(create bool) error {
 	var tables int
 	err = db.QueryRow("SELECT count(*) FROM sqlite_master WHERE name IN ('iceberg_tables', 'iceberg_namespace_properties')").Scan(&tables)
 	if err == nil && tables < 2 && !create {
-		return missing{fmt.Errorf("%s holds no Iceberg catalog; check the path, or use --create-table", file)}
+		return missing{advice.Errorf("%s holds no Iceberg catalog; check the path, or use %s", file, advice.Flags("--create-table"))}
 	}
 	if err == nil {
 		c.catalog, err = sqlcatalog.NewCatalog(c.catalogName, db, sqlcatalog.SQLite, iceberg.Properties{"init_catalog_tables": strconv.FormatBool(tables < 2)})
@@ -154,7 +155,7 @@ func (c *client) load(ctx context.Context) (t *table.Table, err error) {
 	})
 	switch {
 	case errors.Is(err, catalog.ErrNoSuchTable) || errors.Is(err, catalog.ErrNoSuchNamespace):
-		return nil, missing{fmt.Errorf("table %s does not exist; check its name, or use --create-table", c.table)}
+		return nil, missing{advice.Errorf("table %s does not exist; check its name, or use %s", c.table, advice.Flags("--create-table"))}
 	case errors.Is(err, fs.ErrNotExist): // must not look like a missing table
 		return nil, fmt.Errorf("%v; restore the table's metadata file", err)
 	case err != nil:

@@ -13,6 +13,7 @@ import (
 	"github.com/apache/iceberg-go/catalog"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -61,7 +62,7 @@ func (r *root) namespaceDir(ctx context.Context, create bool) (string, error) {
 	location, err := r.namespaceLocation(ctx, name)
 	if errors.Is(err, catalog.ErrNoSuchNamespace) {
 		if !create || !r.create {
-			return "", missing{fmt.Errorf("namespace %s does not exist; check its name, or use --create-table", text)}
+			return "", missing{advice.Errorf("namespace %s does not exist; check its name, or use %s", text, advice.Flags("--create-table"))}
 		}
 		failed := r.createNamespaces(ctx, name)
 		if location, err = r.namespaceLocation(ctx, name); err != nil {

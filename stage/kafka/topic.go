@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -41,7 +42,7 @@ func (missingTopic) Is(target error) bool { return target == fs.ErrNotExist }
 func (c *cluster) openTopics(ctx context.Context, create bool) (data, metadata topic, err error) {
 	data, err = c.openTopic(ctx, c.address.topic, create && c.create, cmp.Or(c.partitions, -1), nil)
 	if create && errors.Is(err, fs.ErrNotExist) {
-		err = stage.Refuse(fmt.Errorf("%v; create it, or use --create-table", missingTopic(c.address.topic)))
+		err = stage.Refuse(advice.Errorf("%v; create it, or use %s", missingTopic(c.address.topic), advice.Flags("--create-table")))
 	}
 	if err != nil {
 		return data, metadata, err

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // Checksum is the checksum that HDFS has of a file.
@@ -43,7 +45,7 @@ func newHasher(algorithm string, block int64) (hasher, error) {
 	}
 	m := md5md5.FindStringSubmatch(algorithm)
 	if m == nil {
-		return nil, fmt.Errorf("unsupported checksum algorithm %q; set checksum: false", algorithm)
+		return nil, advice.Errorf("unsupported checksum algorithm %q; %s", algorithm, advice.Value("checksum", "false").Set())
 	}
 	chunk, err := strconv.Atoi(m[1])
 	if err != nil || chunk <= 0 || block%int64(chunk) != 0 {

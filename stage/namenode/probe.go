@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -174,7 +175,7 @@ func (s *Sink) probeChecksum(ctx context.Context, name string) error {
 	sum.write(s.probeData())
 	got, err := s.Client.Checksum(ctx, name)
 	if err == nil && got.Bytes != sum.sum() {
-		err = fmt.Errorf("%w: checksum mismatch on a test file; if the directory is in an encryption zone or uses erasure coding, set checksum: false", stage.ErrRefused)
+		err = advice.Errorf("%w: checksum mismatch on a test file; if the directory is in an encryption zone or uses erasure coding, %s", stage.ErrRefused, advice.Value("checksum", "false").Set())
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"path"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -111,10 +112,10 @@ func (w *hdfsStaging) compare(ctx context.Context, size int64) (payload, error) 
 		return p, nil
 	}
 	if size > 0 && kind(sum.Algorithm) != kind(s.algorithm) {
-		return p, fmt.Errorf("the DataNodes use different checksum algorithms (%s and %s); configure them alike or set checksum: false", sum.Algorithm, s.algorithm)
+		return p, advice.Errorf("the DataNodes use different checksum algorithms (%s and %s); configure them alike or %s", sum.Algorithm, s.algorithm, advice.Value("checksum", "false").Set())
 	}
 	if want := w.sum.sum(); sum.Bytes != want {
-		return p, fmt.Errorf("checksum mismatch: the server reports %s, expected %s; if the directory is in an encryption zone or uses erasure coding, set checksum: false", sum, want)
+		return p, advice.Errorf("checksum mismatch: the server reports %s, expected %s; if the directory is in an encryption zone or uses erasure coding, %s", sum, want, advice.Value("checksum", "false").Set())
 	}
 	p.Checksum = sum
 	return p, nil

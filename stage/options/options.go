@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/secret"
 	"github.com/clinkctl/clinkctl/setting"
@@ -74,7 +75,7 @@ func Read[S any](backend string, all []Option[S], given map[string]any, into *S)
 // Errorf returns a *setting.OptionError that reads "BACKEND option NAME ...". Use it for checks
 // that span several options, so that the error is reported at the option's line in the job file.
 func Errorf(backend, name, format string, args ...any) error {
-	return &setting.OptionError{Owner: backend, Name: name, Err: fmt.Errorf(format, args...)}
+	return &setting.OptionError{Owner: backend, Name: name, Err: advice.Errorf(format, args...)}
 }
 
 // Split parts options into those that say how a destination is reached and those that shape what is written.

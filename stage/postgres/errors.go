@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -79,9 +80,13 @@ func aboutRow(e *pgconn.PgError) bool {
 	return hasClass(e, "22", "23", "54", "P0") || badHstore(e) || e.Routine == "ExecWithCheckOptions"
 }
 
+// rejectedByServer precedes a message of the server, which may quote a row and so is never stored.
+const rejectedByServer = "rejected by PostgreSQL"
+
 // rowError leaves Row at 0 unless the server names a line of the COPY.
 func (s *sink) rowError(e *pgconn.PgError, before int64) *stage.RowError {
-	rejected := &stage.RowError{Err: &format.DataError{Offset: format.Unplaced, Column: e.ColumnName, Reason: "rejected by PostgreSQL: " + printable(e.Message)}}
+	rejected := &stage.RowError{Err: &format.DataError{Offset: format.Unplaced, Column: e.ColumnName, Reason: rejectedByServer + ": " + printable(e.Message)}}
+	advice.Summarize(rejected.Err, rejectedByServer)
 	if e.Detail != "" {
 		rejected.Err.Reason += " (" + printable(strings.TrimSuffix(e.Detail, ".")) + ")"
 	}

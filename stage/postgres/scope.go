@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/stage"
@@ -41,7 +42,7 @@ func (r relation) bindScope(ctx context.Context, conn *pgconn.PgConn, text strin
 	for i, given := range f.Scope {
 		matched, err := upsert.Match(r.name, columns, func(c column) string { return c.name }, []columnar.Column{{Name: given.Column}})
 		if err != nil {
-			return f, permanent{fmt.Errorf("table %s has no column %q; correct replace_where", r.name, given.Column)}
+			return f, permanent{advice.Errorf("table %s has no column %q; correct %s", r.name, given.Column, advice.Key("replace_where"))}
 		}
 		c := matched[0]
 		if f.Scope[i], err = r.normalize(ctx, conn, c, given); err != nil {
@@ -53,7 +54,7 @@ func (r relation) bindScope(ctx context.Context, conn *pgconn.PgConn, text strin
 		}
 		day, err := time.Parse(time.DateOnly, f.Scope[i].Value)
 		if err != nil {
-			return f, permanent{fmt.Errorf("%q is not a day; write it as YYYY-MM-DD in replace_where", given.Value)}
+			return f, permanent{advice.Errorf("%q is not a day; write it as YYYY-MM-DD in %s", given.Value, advice.Key("replace_where"))}
 		}
 		const midnight = "2006-01-02 15:04:05+00" // a column without a time zone ignores the offset
 		term(c, ">=", day.Format(midnight))
@@ -71,12 +72,12 @@ func (r relation) normalize(ctx context.Context, conn *pgconn.PgConn, c column, 
 	normal := scope.Condition{Column: c.name, Day: given.Day && instant, Value: given.Value}
 	if given.Day {
 		if c.array || !instant && kind != columnar.Date {
-			return normal, permanent{fmt.Errorf("day() needs a date or timestamp, but column %q is %s; compare the column itself in replace_where", c.name, c.declared)}
+			return normal, permanent{advice.Errorf("day() needs a date or timestamp, but column %q is %s; compare the column itself in %s", c.name, c.declared, advice.Key("replace_where"))}
 		}
 		c, value = column{base: "date", declared: "date"}, "$1::date"
 	}
 	if exact := exactness(c, columnar.Type{Kind: columnar.String}); exact != nil && !exact([]byte(given.Value)) {
-		return normal, permanent{fmt.Errorf("%q is not exactly a value of type %s; correct replace_where", given.Value, c.declared)}
+		return normal, permanent{advice.Errorf("%q is not exactly a value of type %s; correct %s", given.Value, c.declared, advice.Key("replace_where"))}
 	}
 	if c.array || kind == 0 || kind.Spans() || kind == columnar.Float32 || kind == columnar.Float64 {
 		return normal, nil
@@ -95,7 +96,7 @@ func (r relation) valueOf(c column) string {
 
 func invalidScope(err error) error {
 	if dbconn.Permanent(err) { // %v, so that it is not taken for a bad row
-		return permanent{fmt.Errorf("replace_where does not fit the table: %v; correct it", err)}
+		return permanent{advice.Errorf("%s does not fit the table: %v; correct it", advice.Key("replace_where"), err)}
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -107,7 +108,7 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 	case hasMetadata != hasCommits:
 		return stage.Refuse(fmt.Errorf("only one of %s and %s exists; restore the other, or drop both to forget all committed keys", s.metadata, s.commits))
 	case create && s.twoPhase == "on" && !s.prepares:
-		return stage.Refuse(errors.New("two_phase is on, but the server has prepared transactions disabled; set max_prepared_transactions above 0 and restart it, or use two_phase: auto"))
+		return stage.Refuse(advice.Errorf("two_phase is on, but the server has prepared transactions disabled; set max_prepared_transactions above 0 and restart it, or use %s", advice.Value("two_phase", "auto")))
 	case hasMetadata:
 		if s.id, err = s.readID(ctx, conn); err != nil || s.id != "" {
 			return err

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -66,7 +67,7 @@ func (s settings) checkForSet() error {
 	case s.twoPhase == "on":
 		return errors.New("two_phase: on cannot be used with many tables, which are staged in spool files; remove it")
 	case s.OnConstraint == "reject":
-		return errors.New("on_constraint: reject cannot be used with many tables, whose rows may refer to each other; remove it")
+		return advice.Errorf("%s cannot be used with many tables, whose rows may refer to each other; remove it", advice.Value("on_constraint", "reject"))
 	}
 	return nil
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -130,7 +132,9 @@ func (s store) verify(ctx context.Context, c column, values [][]byte) error {
 		return conn.ExecParams(ctx, sql, [][]byte{texts.data}, nil, []int16{1}, nil).Read().Err
 	})
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && rejects(e) {
-		return upsert.BadValue(nil, "rejected by PostgreSQL: %s", printable(e.Message))
+		rejected := &format.DataError{Offset: format.Unplaced, Reason: rejectedByServer + ": " + printable(e.Message)}
+		advice.Summarize(rejected, rejectedByServer)
+		return rejected
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -100,7 +101,7 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 		err = fmt.Errorf("table %q ends with a colon, which is added anyway; remove it", s.Table)
 	}
 	if s.ttl != 0 && (s.appends() || s.ttl < time.Millisecond) {
-		err = errors.Join(err, options.Errorf(backendName, "ttl", "needs mode: upsert and must be at least 1ms"))
+		err = errors.Join(err, options.Errorf(backendName, "ttl", "needs %s and must be at least 1ms", advice.Value("mode", "upsert")))
 	}
 	return at, err
 }

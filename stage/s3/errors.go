@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 	"github.com/aws/smithy-go"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
 )
 
@@ -91,50 +92,50 @@ func wrap(err error, text string, args ...any) error {
 	if isCode(err, "NoSuchBucket") {
 		return fmt.Errorf("%s: %w: %w", what, errNoBucket, short(err))
 	}
-	if advice := advise(err); advice != "" {
-		what += ": " + advice
+	if fix := advise(err); fix.String() != "" {
+		return advice.Errorf("%s: %s: %w", what, fix, short(err))
 	}
 	return fmt.Errorf("%s: %w", what, short(err))
 }
 
-const virtualHosted = "s3: {path_style: false}"
+var virtualHosted = advice.Option("s3", "path_style: false").Set()
 
 // advise gives the problem and its fix for common failures, and "" for others.
-func advise(err error) string {
+func advise(err error) advice.Text {
 	_, noCredentials := errors.AsType[*credentialsError](err)
 	denied, _ := errors.AsType[*deniedError](err)
 	switch {
 	case isUntrusted(err):
-		return "the server's certificate cannot be verified; for a private CA, set the ca option"
+		return advice.Plain("the server's certificate cannot be verified; for a private CA, set the ca option")
 	case noCredentials:
-		return "no usable credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, select a profile with AWS_PROFILE or the profile option, or attach an IAM role"
+		return advice.Plain("no usable credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, select a profile with AWS_PROFILE or the profile option, or attach an IAM role")
 	case isCode(err, "SecondLevelDomainForbidden", "PathStyleDomainForbidden"):
-		return "the server requires virtual-hosted addressing; set " + virtualHosted
+		return advice.Textf("the server requires virtual-hosted addressing; %s", virtualHosted)
 	case denied != nil:
-		advice := "access denied; check the credentials, and that the IAM and bucket policies allow " + strings.Join(denied.actions, ", ")
+		fix := "access denied; check the credentials, and that the IAM and bucket policies allow " + strings.Join(denied.actions, ", ")
 		if denied.maybePathStyle {
-			advice += "; if the server requires virtual-hosted addressing, set " + virtualHosted
+			return advice.Textf("%s; if the server requires virtual-hosted addressing, %s", fix, virtualHosted)
 		}
-		return advice
+		return advice.Plain(fix)
 	case isCode(err, expired...):
-		return "the credentials have expired; renew them and retry"
+		return advice.Plain("the credentials have expired; renew them and retry")
 	case isLate(err):
-		return "the request timed out; check the endpoint or increase the timeout option"
+		return advice.Plain("the request timed out; check the endpoint or increase the timeout option")
 	case isCode(err, "RequestTimeTooSkewed"):
-		return "the local clock differs from the server's; synchronize the clocks"
+		return advice.Plain("the local clock differs from the server's; synchronize the clocks")
 	case isArchived(err):
-		return "the object is archived; restore it first"
+		return advice.Plain("the object is archived; restore it first")
 	case status(err) == http.StatusMovedPermanently || isCode(err, "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException"):
 		if region := bucketRegion(err); region != "" {
-			return fmt.Sprintf("the bucket is in another region; set the region option or AWS_REGION to %q", region)
+			return advice.Textf("the bucket is in another region; set the region option or AWS_REGION to %q", region)
 		}
-		return "the bucket is in another region; set the region option or AWS_REGION"
+		return advice.Plain("the bucket is in another region; set the region option or AWS_REGION")
 	case isUnexplained(err) && bucketRegion(err) != "":
-		return fmt.Sprintf("the server gave no reason; check that the region is set to %q and whether the credentials have expired", bucketRegion(err))
+		return advice.Textf("the server gave no reason; check that the region is set to %q and whether the credentials have expired", bucketRegion(err))
 	case isUnexplained(err):
-		return "the server gave no reason; check the region and whether the credentials have expired"
+		return advice.Plain("the server gave no reason; check the region and whether the credentials have expired")
 	}
-	return ""
+	return advice.Plain("")
 }
 
 // bucketRegion reads the bucket's region from a reply's headers, which even a HEAD reply has.

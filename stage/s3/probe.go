@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -201,5 +202,5 @@ func (s *sink) refuseChecksum(err error) error {
 	if !isRejected(err) || s.checksum == noChecksum && !isUnsupported(err) {
 		return err
 	}
-	return fmt.Errorf("%w: the server rejected a test upload; if the cause is its checksum, set checksum: md5 or checksum: none: %w", stage.ErrRefused, err)
+	return advice.Errorf("%w: the server rejected a test upload; if the cause is its checksum, %s or %s: %w", stage.ErrRefused, advice.Value("checksum", "md5").Set(), advice.Value("checksum", "none"), err)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/kerberos"
@@ -118,7 +119,7 @@ func (s settings) check() error {
 		errs = append(errs, options.Errorf(scheme, "ca", "requires tls: true"))
 	}
 	if s.basic != "" && !s.tls {
-		errs = append(errs, options.Errorf(scheme, "basic", "would send the password unencrypted; set tls: true"))
+		errs = append(errs, options.Errorf(scheme, "basic", "would send the password unencrypted; %s", advice.Value("tls", "true").Set()))
 	}
 	if s.user != "" && s.delegationToken != "" {
 		errs = append(errs, options.Errorf(scheme, "user", "cannot be combined with delegation_token; remove one of them"))

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/logstatus"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
@@ -118,7 +119,7 @@ func (c *Tracker) open(j *position.Job, from history.Position) error {
 	if c.log == nil {
 		src, ok := j.Source.(changes.Source)
 		if !ok {
-			return outcome.Failf(outcome.Usage, "", "the %s source has no log of changes; use incremental: cursor", p.Source.Connector)
+			return outcome.Failf(outcome.Usage, "", "the %s source has no log of changes; use %s", p.Source.Connector, advice.Value("incremental", "cursor"))
 		}
 		c.log = src.Log()
 	}
@@ -166,7 +167,7 @@ func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Re
 	if created := c.log.Created(); r.Code != outcome.Done && created != "" {
 		if c.kept || c.log.Undo(ctx) != nil {
 			req.Log.Warn("the source keeps its log for this job from now on; finish the job's first run, or remove what it has created with `"+
-				req.Command("position %s --drop-slot", outcome.JobArguments)+"`", "created", created)
+				req.Command("position %s --drop-slot", req.Job())+"`", "created", created)
 		}
 	}
 	r.Log, _ = c.log.Status(ctx, c.request) // it is only reported

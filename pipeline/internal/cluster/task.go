@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
@@ -95,6 +96,7 @@ func (r taskResult) err() error {
 	switch {
 	case r.Data != nil:
 		r.Data.Value = string(r.Value)
+		advice.Summarize(r.Data, outcome.InvalidData) // its own summary stays with the worker
 		return r.Data
 	case r.Error != "":
 		return &taskError{r.Error, r.Causes}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clinkctl/clinkctl/internal/shell"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
@@ -145,11 +145,7 @@ func lostKey(req *request.Request, loss history.Loss) error {
 
 // overwriteCommand formats the command that replaces the request's key.
 func overwriteCommand(req *request.Request) string {
-	flags := " --overwrite"
-	if req.Plan.CommitCheckpoints {
-		flags += " --commit run"
-	}
-	return req.Command("run %s --key %s%s", outcome.JobArguments, shell.Quote(req.Key), flags)
+	return req.Command("%s", advice.Job(req.Job).Overwrite(req.Key, req.Plan.CommitCheckpoints))
 }
 
 // warnAboutKey reports what has become of the source and the manifests of a committed key.

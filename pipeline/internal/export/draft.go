@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/guarantee"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/position"
@@ -61,7 +62,7 @@ func (exporter *Exporter) newDraft(req *request.Request, readOnly bool) *draft {
 func (d *draft) prepare(ctx context.Context) (*publish.Mark, error) {
 	defer process.WaitOnSinks(ctx, "prepare the run at", d.req.Plan)()
 	mode := policyOf(d.req)
-	guarantee, err := d.Sinks.Guarantee(d.req.Plan, d.req.Key)
+	label, err := d.Sinks.Guarantee(d.req.Plan, d.req.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +75,7 @@ func (d *draft) prepare(ctx context.Context) (*publish.Mark, error) {
 		}
 		return nil, err
 	}
-	d.root.guarantee, d.root.Range = guarantee, d.Position
+	d.root.guarantee, d.root.Range = label, d.Position
 	if err := d.open(ctx); err != nil {
 		return nil, err
 	}
@@ -257,14 +258,14 @@ func (d *draft) begun(ctx context.Context) (_ *runstate.Begun, err error) {
 	b.Run, b.Job, b.Origin, b.Key, b.Again = req.Run, p.Name, p.Origin, req.Key, req.Again
 	b.Source, b.Fingerprint, b.Content = req.Found.Own, req.Found.Digest, req.Found.Content
 	b.PlanDigest, b.Columns, b.Made = req.Digest, p.OutputColumns(), d.Process.Versions
-	guarantee, deadline := d.root.guarantee, d.root.deadline
+	label, deadline := d.root.guarantee, d.root.deadline
 	for i, t := range d.members {
-		guarantee, deadline = withCondition(guarantee, t.guarantee), earliest(deadline, t.deadline)
+		label, deadline = withCondition(label, t.guarantee), earliest(deadline, t.deadline)
 		if b.Streams[i].Plan, err = encodePlan(t.Plan); err != nil {
 			return nil, err
 		}
 	}
-	b.Guarantee = sinks.Until(guarantee, deadline)
+	b.Guarantee = guarantee.Until(label, deadline)
 	_, toTables := p.Records()
 	needsSlots := toTables || p.CommitCheckpoints
 	if b.MarkKey() == "" && needsSlots {

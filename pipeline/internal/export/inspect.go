@@ -39,7 +39,7 @@ func (exporter *Exporter) withDraft(ctx context.Context, spec plan.Plan, key str
 func (exporter *Exporter) ReportPosition(ctx context.Context, spec plan.Plan, again int) (position.Report, error) {
 	report := position.Report{Job: spec.Name}
 	if spec.Incremental == nil {
-		return report, outcome.Failf(outcome.Usage, exporter.Command("history %s", outcome.JobArguments), "job %s is not incremental, so it has no position", spec.Name)
+		return report, outcome.Failf(outcome.Usage, exporter.Command("history %s", exporter.Job()), "job %s is not incremental, so it has no position", spec.Name)
 	}
 	err := exporter.withDraft(ctx, spec, "", again, func(d *draft) error {
 		return d.withLedger(ctx, func() error { return d.job.Describe(ctx, &report) })

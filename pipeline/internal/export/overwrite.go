@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
@@ -216,12 +217,12 @@ func (t *table) checkScopes(ctx context.Context, old *runstate.State) error {
 		case err != nil:
 			return outcome.DestinationFailure(now.To, err)
 		case has && was.Scoped():
-			return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: run %s wrote the rows of %s where %s, and replace_where (%s) would leave some of them. "+
+			return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: run %s wrote the rows of %s where %s, and %s (%s) would leave some of them. "+
 				"Use the earlier condition or, to move the key, first overwrite it with that condition, a source without rows and --on-empty write",
-				old.Begun.Key, old.Begun.Export(), now.To, was.Records.Scope, now.Records.Scope)
+				old.Begun.Key, old.Begun.Export(), now.To, was.Records.Scope, advice.Key("replace_where"), now.Records.Scope)
 		case has:
-			return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: run %s replaced all of %s, and replace_where (%s) would leave some of its rows. To replace only that part, use a new key",
-				old.Begun.Key, old.Begun.Export(), now.To, now.Records.Scope)
+			return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: run %s replaced all of %s, and %s (%s) would leave some of its rows. To replace only that part, use a new key",
+				old.Begun.Key, old.Begun.Export(), now.To, advice.Key("replace_where"), now.Records.Scope)
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -40,7 +41,8 @@ func (d *draft) warn(ctx context.Context) error {
 		}
 	}
 	if len(empty) > 0 && req.Plan.OnEmpty != plan.EmptyFail {
-		d.Log.Warn("the source has zero-byte files; if that means its producer failed, use --on-empty fail so that an empty export is not committed", "files", outcome.Abbreviate(empty))
+		advice.Warn(d.Log, advice.Textf("the source has zero-byte files; if that means its producer failed, use %s so that an empty export is not committed", advice.Flags("--on-empty fail")),
+			"files", outcome.Abbreviate(empty))
 	}
 	runs, err := d.Store.WorkingSet(req.Plan.Name)
 	d.warnNewIdentity(runs)
@@ -78,7 +80,7 @@ func (d *draft) warnOverlap(ctx context.Context, runs []runstore.Entry) {
 			return
 		}
 		if recorded, err := d.Sinks.ManifestOutcome(ctx, r.Begun()); recorded != "" || err != nil || r.Open() {
-			d.Log.Warn("the previous export already included some of these source files, so their rows will be duplicated; use --incremental files, or put {key} in the source path",
+			advice.Warn(d.Log, advice.Textf("the previous export already included some of these source files, so their rows will be duplicated; use %s, or put {key} in the source path", advice.Flags("--incremental files")),
 				"previous_run", r.Run, "files", outcome.Abbreviate(repeated))
 		}
 		return

@@ -3,11 +3,11 @@ package outcome
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -99,7 +99,7 @@ func Fail(code Code, next string, err error) *Failure {
 
 // Failf is Fail with a formatted message.
 func Failf(code Code, next, text string, args ...any) *Failure {
-	return Fail(code, next, fmt.Errorf(text, args...))
+	return Fail(code, next, advice.Errorf(text, args...))
 }
 
 // CodeOf returns an error's exit code, which defaults to Unavailable.

@@ -1,11 +1,13 @@
 package outcome
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -13,9 +15,11 @@ import (
 // More people can read a journal, a progress file or an event log than the source, so these never
 // quote a row. The error that the command prints does.
 
-const invalidData = "invalid data"
+// InvalidData is stored in place of a reason that may quote a row.
+const InvalidData = "invalid data"
 
-// serverRejection matches stage.ErrRejected and the server's message, which may quote a row.
+// serverRejection matches stage.ErrRejected and the server's message, which may quote a row. It reads
+// text because that is all that a cluster's results, or a wrapper that formats its cause with %v, keep.
 var serverRejection = regexp.MustCompile(`(` + regexp.QuoteMeta(stage.ErrRejected.Error()) + `): .*`)
 
 // WithoutValues returns the text of err without the values of rows. It keeps the texts that
@@ -51,6 +55,10 @@ func dataErrors(err error) (found []*format.DataError) {
 	switch err := err.(type) {
 	case *format.DataError:
 		return []*format.DataError{err}
+	case *stage.RowError: // any sink may quote its server
+		row := *err.Err
+		advice.Summarize(&row, cmp.Or(advice.SummaryOf(&row), InvalidData))
+		return []*format.DataError{&row}
 	case interface{ Unwrap() error }:
 		return dataErrors(err.Unwrap())
 	case interface{ Unwrap() []error }:
@@ -61,16 +69,13 @@ func dataErrors(err error) (found []*format.DataError) {
 	return found
 }
 
-// details matches a server's message, or an example of a rejected row.
-var details = regexp.MustCompile(`(?s)(^rejected by \w+): .*|; for example, .*`)
-
 // summaryOf returns the location of a data error. A reason can quote a row or a server's message too,
-// so it is kept only if it concerns the whole export, and only up to its details.
+// so it is kept only if it concerns the whole export, and only as its summary, if it has one.
 func summaryOf(e *format.DataError) string {
 	summary := *e
-	summary.Value, summary.Reason, summary.Advice = "", invalidData, ""
+	summary.Value, summary.Reason, summary.Advice = "", InvalidData, ""
 	if e.File == "" && e.Column == "" && e.Value == "" && e.Offset == format.Unplaced {
-		summary.Reason = details.ReplaceAllString(e.Reason, "$1")
+		summary.Reason = cmp.Or(advice.SummaryOf(e), e.Reason)
 	}
 	return summary.Error()
 }
@@ -81,7 +86,7 @@ func (r Result) WithoutValues() Result {
 	case r.err != nil:
 		r.Error = WithoutValues(r.err)
 	case r.Code == BadData: // a cluster's result has only the text
-		r.Error = invalidData
+		r.Error = InvalidData
 	default:
 		r.Error = serverRejection.ReplaceAllString(r.Error, "$1")
 	}

@@ -2,9 +2,8 @@ package outcome
 
 import (
 	"errors"
-	"fmt"
-	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -42,16 +41,16 @@ const maxListed = 50
 
 // Combine returns one failure for the errors that are not nil, with the worst of their codes, or nil.
 func Combine(errs []error) error {
-	var lines []string
+	var lines []advice.Text
 	var found []error
 	combined := &Failure{}
 	for _, err := range errs {
 		if err == nil {
 			continue
 		}
-		line := err.Error()
+		line := advice.Textf("%v", err)
 		if f, ok := errors.AsType[*Failure](err); ok && f.Next != "" {
-			combined.Next, line = f.Next, line+": `"+f.Next+"`"
+			combined.Next, line = f.Next, advice.Textf("%s: `%s`", line, f.Next)
 		}
 		found, lines, combined.Code = append(found, err), append(lines, line), Worst(combined.Code, CodeOf(err))
 	}
@@ -62,7 +61,11 @@ func Combine(errs []error) error {
 		return Fail(combined.Code, combined.Next, found[0])
 	}
 	if len(lines) > maxListed {
-		lines = append(lines[:maxListed], fmt.Sprintf("and %d more", len(lines)-maxListed))
+		lines = append(lines[:maxListed], advice.Textf("and %d more", len(lines)-maxListed))
 	}
-	return Failf(combined.Code, "", "%d problems:\n  %s%.0w", len(found), strings.Join(lines, "\n  "), errors.Join(found...))
+	var list advice.Text
+	for _, line := range lines {
+		list = advice.Textf("%s\n  %s", list, line)
+	}
+	return Failf(combined.Code, "", "%d problems:%s%.0w", len(found), list, errors.Join(found...))
 }

@@ -80,6 +80,6 @@ func Abbreviate(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// JobArguments stands for the job in a suggested command. The command line replaces it with its own
-// job file and flags.
+// JobArguments stands for the job in a suggested command, in a process that does not know the job's
+// file and flags.
 const JobArguments = "JOB.yaml"

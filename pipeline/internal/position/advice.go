@@ -27,7 +27,7 @@ func ResyncCommand(env *process.Env, tables ...string) string {
 	for _, table := range tables {
 		flags += " --resync " + shell.Quote(tablename.Exact(table))
 	}
-	return env.Command("run %s%s", outcome.JobArguments, cmp.Or(flags, " --resync "+shell.Quote(plan.AllTables)))
+	return env.Command("run %s%s", env.Job(), cmp.Or(flags, " --resync "+shell.Quote(plan.AllTables)))
 }
 
 // amendCommand formats a command that changes the job's position. One that deletes rows is a dry run.
@@ -39,7 +39,7 @@ func amendCommand(env *process.Env, flag string, values ...string) string {
 	if deletes := strings.HasSuffix(flag, "--redo-file"); !deletes {
 		text += " --yes"
 	}
-	return env.Command("position %s%s", outcome.JobArguments, text)
+	return env.Command("position %s%s", env.Job(), text)
 }
 
 func (j *Job) moveCommand(value string) string { return moveCommand(j.Env, "", value) }
@@ -76,7 +76,7 @@ func (j *Job) refuseToStart(ctx context.Context, own sequence, earlier earlierEx
 	later := func(q history.Sequence) bool { return !q.Moved && q.Mark.Run > earlier.elsewhere }
 	if earlier.elsewhere != "" && !slices.ContainsFunc(earlier.sequences, later) {
 		text += fmt.Sprintf("\n  to continue, if a former destination still has the commit records: clinkctl position %s --move-to %s --records URL --yes",
-			outcome.JobArguments, earlier.elsewhere)
+			j.Job(), earlier.elsewhere)
 	}
 	return outcome.Failf(outcome.Usage, "", "%s%s", text, j.offers(ctx, earlier.sequences))
 }

@@ -146,7 +146,7 @@ func (j *Job) moveToRun(ctx context.Context, own sequence, export runstate.Token
 	}
 	b := mark.State().Begun
 	if b.Position == nil || b.Position.Cursor != cursorOf(j.Plan) {
-		return at, outcome.Failf(outcome.Usage, "", "run %s has no position of this kind; choose another run from `%s`, or a value", export, j.Command("history %s", outcome.JobArguments))
+		return at, outcome.Failf(outcome.Usage, "", "run %s has no position of this kind; choose another run from `%s`, or a value", export, j.Command("history %s", j.Job()))
 	}
 	if err := j.finishIfPresent(ctx, key, mark); err != nil {
 		return at, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
@@ -93,7 +94,7 @@ func (c *cursor) advance(ctx context.Context) error {
 	}
 	windowed, ok := c.Source.(source.Windowed)
 	if !ok {
-		return outcome.Failf(outcome.Usage, "", "incremental: cursor needs a database source")
+		return outcome.Failf(outcome.Usage, "", "%s needs a database source", advice.Value("incremental", "cursor"))
 	}
 	low := at.High
 	high, err := c.window(ctx, windowed)

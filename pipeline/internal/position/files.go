@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
@@ -108,7 +109,7 @@ func (j *Job) selectFiles(candidates []runstate.SourceFile, exported map[string]
 // changedFiles offers a command for each cause. None is the next command, because only the user can
 // tell a new delivery from a correction.
 func (j *Job) changedFiles(changed []string) error {
-	deliver := j.Command("run %s --on-changed-file export", outcome.JobArguments)
+	deliver := j.Command("run %s --on-changed-file export", j.Job("on_changed_file"))
 	correct := "delete the files' earlier rows from the destinations yourself, and then run the command above once"
 	if _, tables := j.Plan.Records(); !tables {
 		correct = fmt.Sprintf("delete every row that was exported under these names, including earlier deliveries, and export the files again (starts with a dry run): `%s`",
@@ -117,7 +118,7 @@ func (j *Job) changedFiles(changed []string) error {
 	return outcome.Failf(outcome.NeedsIntervention, "", "source files changed after they were exported: %s. Nothing was exported. Choose by the cause:"+
 		"\n  for a new delivery under the same name, keep the earlier rows and append or upsert every row of the files: `%s`"+
 		"\n  for a correction, %s"+
-		"\n  to ignore the changes, set on_changed_file: skip", outcome.Abbreviate(changed), deliver, correct)
+		"\n  to ignore the changes, set %s", outcome.Abbreviate(changed), deliver, correct, advice.Value("on_changed_file", "skip"))
 }
 
 // warnRenamed warns about new files with the content of exported ones that are no longer there.

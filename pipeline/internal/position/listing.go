@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/glob"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -93,7 +94,7 @@ func (j *Job) readFiles(ctx context.Context, paths []string, at history.Position
 	}
 	for _, f := range j.Files() {
 		if !sameMetadata(f.SourceFile, at.Files[f.Path]) {
-			return outcome.Failf(outcome.Unavailable, "", "%s is still being written; retry later, or set min_age to skip such files", f.Path)
+			return outcome.Failf(outcome.Unavailable, "", "%s is still being written; retry later, or set %s to skip such files", f.Path, advice.Key("min_age"))
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -70,7 +71,8 @@ func (c *cursor) window(ctx context.Context, windowed source.Windowed) (high str
 	switch {
 	case c.held == nil:
 	case c.held.Overdue:
-		c.Log.Warn("the position cannot advance further: "+c.held.Reason+"; end that transaction, or increase --lag if such transactions are normal", "held_back_rows", c.held.Rows)
+		advice.Warn(c.Log, advice.Textf("the position cannot advance further: %s; end that transaction, or increase %s if such transactions are normal", c.held.Reason, advice.Flags("--lag")),
+			"held_back_rows", c.held.Rows)
 	default:
 		c.Log.Info("rows are held back for a later run: "+c.held.Reason, "held_back_rows", c.held.Rows)
 	}

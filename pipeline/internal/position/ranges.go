@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -78,7 +79,7 @@ func (l *load) open(ctx context.Context, j *Job, at *history.Position) (bool, er
 	ranged, ok := src.(rangeSource)
 	if !ok {
 		source.Close(src)
-		return false, outcome.Failf(outcome.Usage, "", "the %s source cannot be read in ranges; use commit: run", p.Source.Connector)
+		return false, outcome.Failf(outcome.Usage, "", "the %s source cannot be read in ranges; use %s", p.Source.Connector, advice.Value("commit", "run"))
 	}
 	j.Source, l.source, l.findings = src, ranged, j.Findings
 	if found, err := l.cursors.Advance(ctx, j, at); !found || err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -66,6 +67,15 @@ func (env *Env) Stopped() bool {
 // Command formats a clinkctl command to suggest, with the flags that it must repeat.
 func (env *Env) Command(text string, args ...any) string {
 	return "clinkctl " + fmt.Sprintf(text, args...) + env.Flags
+}
+
+// Job implements advice.Job. Unless the catalog comes from a command line that gave the job, it returns
+// the placeholder outcome.JobArguments.
+func (env *Env) Job(without ...string) string {
+	if c, ok := env.Catalog.(interface{ CommandJob() advice.Job }); ok && c.CommandJob() != nil {
+		return c.CommandJob()(without...)
+	}
+	return outcome.JobArguments
 }
 
 // Warn logs warnings.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -28,9 +29,9 @@ func (ar *Active) classify(err error) error {
 		return outcome.Failf(outcome.Unavailable, "", "run %s was discarded, because %w; run the export again", run, err)
 	}
 	if data, ok := errors.AsType[*format.DataError](err); ok && ar.State().Begun.Continues() {
-		fix := "correct the source or set on_bad_row: reject and rejects_to"
+		fix := advice.Textf("correct the source or set %s and %s", advice.Value("on_bad_row", "reject"), advice.Key("rejects_to"))
 		if _, records := ar.Plan.Records(); records || ar.Plan.Rejects() { // rejects do not cover rows that a server refuses
-			fix = "fix the cause"
+			fix = advice.Plain("fix the cause")
 		}
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nEarlier checkpoints have already published %s. To continue from there, %s "+
 			"and run the same command again. To leave the export partial, run `%s`", data, outcome.Count(ar.State().Begun.Chain.Rows, "row", "rows"), fix, runner.Command("abandon %s", run))

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/shell"
-	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -35,7 +34,7 @@ func (runner *Runner) rewindAdvice(b *runstate.Begun, lost []runstate.Handle) st
 		moves = []string{"--move-to " + cmp.Or(string(b.Follows), plan.StartBeginning)}
 	}
 	for i, move := range moves {
-		moves[i] = "`" + runner.Command("position %s %s --yes", outcome.JobArguments, move) + "`"
+		moves[i] = "`" + runner.Command("position %s %s --yes", runner.Job(), move) + "`"
 	}
 	return "later runs skip the rows that are declared lost. To export them again, move the position back, which repeats the other rows " +
 		"after that position in every destination that is not upserted: " + strings.Join(moves, " and ")

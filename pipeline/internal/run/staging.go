@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
@@ -134,28 +135,30 @@ func (ar *Active) checkRowCount() error {
 func CheckRowCount(p plan.Plan, totals runstate.Chain, replaces bool) error {
 	earlier := p.History.CursorRange()
 	rows, rejected, filtered := earlier.Rows+totals.Rows, earlier.Rejected+totals.Rejected, earlier.Filtered+totals.Filtered
-	var reason string
+	var reason advice.Text
 	switch {
 	case earlier.More:
 		return nil
 	case replaces && rows == 0 && p.OnEmpty != plan.EmptyWrite:
-		reason = "the source has no rows, so the previous export was kept; set on_empty: write to replace it with an empty one"
+		reason = advice.Textf("the source has no rows, so the previous export was kept; set %s to replace it with an empty one", advice.Value("on_empty", "write"))
 	case p.OnEmpty == plan.EmptyFail && rows == 0:
-		reason = "the source has no rows, and on_empty is fail"
+		reason = advice.Textf("the source has no rows, and %s is fail", advice.Key("on_empty"))
 	case p.ExpectRows != nil && rows+rejected+filtered != *p.ExpectRows:
-		reason = fmt.Sprintf("the source has %s, but expect_rows is %d", outcome.Count(rows+rejected+filtered, "record", "records"), *p.ExpectRows)
+		reason = advice.Textf("the source has %s, but %s is %d", outcome.Count(rows+rejected+filtered, "record", "records"), advice.Key("expect_rows"), *p.ExpectRows)
 	case rows < p.MinRows:
-		reason = fmt.Sprintf("the export has %s, but min_rows is %d", outcome.Count(rows, "row", "rows"), p.MinRows)
+		reason = advice.Textf("the export has %s, but %s is %d", outcome.Count(rows, "row", "rows"), advice.Key("min_rows"), p.MinRows)
 	default:
 		return nil
 	}
 	if filtered > 0 {
-		reason += "; the filter removed " + outcome.Count(filtered, "row", "rows")
+		reason = advice.Textf("%s; the filter removed %s", reason, outcome.Count(filtered, "row", "rows"))
 	}
 	if rejected > 0 {
-		reason += "; " + outcome.Count(rejected, "record was rejected", "records were rejected")
+		reason = advice.Textf("%s; %s", reason, outcome.Count(rejected, "record was rejected", "records were rejected"))
 	}
-	return &format.DataError{Offset: format.Unplaced, Reason: reason}
+	e := &format.DataError{Offset: format.Unplaced}
+	e.Reason = advice.Attach(e, reason)
+	return e
 }
 
 // reopener is a source.Opener, or a source that reopens itself to avoid a second copy of its file list.

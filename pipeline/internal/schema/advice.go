@@ -2,13 +2,13 @@ package schema
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/widen"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -23,13 +23,14 @@ const mixedTypes = "earlier Parquet files keep their types, so readers that appl
 const (
 	acceptLine   = "\n  to accept the change, add: "
 	setAsideLine = "\n  to set aside the rows that do not fit, add: "
-	rejectFlags  = "--on-bad-row reject --rejects-to rejects"
 )
+
+var rejectFlags = []string{"--on-bad-row reject", "--rejects-to rejects"}
 
 // refuse returns the failure for columns that the job may not change, with the flags that allow it.
 func (r *resolution) refuse(c *comparison) error {
 	d := c.refused
-	text := fmt.Sprintf("the source's columns differ from those of the previous run %s: %s", c.run, strings.Join(d.Lines(), "; "))
+	text := advice.Textf("the source's columns differ from those of the previous run %s: %s", c.run, strings.Join(d.Lines(), "; "))
 	if slices.ContainsFunc(d.Missing, func(d Difference) bool { return d.known.Required }) {
 		return outcome.Failf(outcome.Usage, "", "%s\n  check that this is the right source; if it is, declare its columns as source.columns in the job file", text)
 	}
@@ -51,16 +52,19 @@ func (r *resolution) refuse(c *comparison) error {
 		return outcome.Failf(outcome.Usage, "", "%s\n  declare the columns of the query's tables, or CAST its values to the earlier types", text)
 	}
 	if len(types) > 0 && !r.Plan.RejectsBadRows() && r.canSetAsideAll(d.Incompatible) {
-		text += setAsideLine + strings.Join(append(policy, rejectFlags), " ")
+		text = advice.Textf("%s%s%s", text, setAsideLine, advice.Flags(slices.Concat(policy, rejectFlags)...))
 	}
-	text += acceptLine + strings.Join(slices.Concat(policy, types), " ") + caveats
+	accept := advice.Flags(policy...)
+	if len(types) > 0 { // a type is always given as a flag, and a mixture could not be pasted
+		accept = advice.Verbatim(strings.Join(slices.Concat(policy, types), " "))
+	}
 	if len(types) > 0 && r.Plan.Sinks[0].Under != "" {
-		text += "\n  with many tables, list the values of --type under types, in this table's entry of the job file"
+		caveats += "\n  with many tables, list the values of --type under types, in this table's entry of the job file"
 	}
 	if len(types) > 0 && r.rules.frozen {
-		text += "\n  if a type changes, " + mixedTypes
+		caveats += "\n  if a type changes, " + mixedTypes
 	}
-	return outcome.Fail(outcome.Usage, "", errors.New(text))
+	return outcome.Failf(outcome.Usage, "", "%s%s%s%s", text, acceptLine, accept, caveats)
 }
 
 func (r *resolution) canSetAsideAll(all []Difference) bool {
@@ -129,9 +133,10 @@ func lacksColumns(t *table, added []Difference, related bool) error {
 	}
 	text := fmt.Sprintf("the table has no column %s (it has %s); ", strings.Join(lacked, " or "), outcome.Abbreviate(own))
 	if !related {
-		return stage.Refuse(errors.New(text + "check the source and its header, or rename its columns with source.columns"))
+		return stage.Refuse(advice.Errorf("%scheck the source and its header, or rename its columns with %s", text, advice.Key("source.columns")))
 	}
-	return stage.Refuse(errors.New(text + "select and rename columns with source.columns, or let the run alter the table" + acceptLine + "--on-schema-change add"))
+	return stage.Refuse(advice.Errorf("%sselect and rename columns with %s, or let the run alter the table%s%s",
+		text, advice.Key("source.columns"), acceptLine, advice.Flags("--on-schema-change add")))
 }
 
 // cannotWiden returns the error for columns whose new values need a type that the table, or the job's
@@ -148,22 +153,24 @@ func (r *resolution) cannotWiden(ctx context.Context, t *table, refused []Differ
 		inPlace = append(inPlace, r.redeclare(d.Column, to))
 		beside = append(beside, format.TypeFlag(successor(t, d.Column, to), to, "from="+r.sourceName(d.Column)))
 	}
+	text := advice.Plain(why)
 	if !r.Plan.RejectsBadRows() && r.canSetAsideAll(refused) && !slices.ContainsFunc(refused, func(d Difference) bool { return d.change.Length > 0 }) {
-		why += setAsideLine + rejectFlags
+		text = advice.Textf("%s%s%s", why, setAsideLine, advice.Flags(rejectFlags...))
 	}
 	needsValue := func(d Difference) bool {
 		return r.nullWouldReplace(d.Column) || !t.columns[findColumn(t.columns, d.Column)].Nullable
 	}
+	var fix string
 	switch {
 	case err == nil: // only the files are in the way
-		why += acceptLine + strings.Join(inPlace, " ") + "\n  if a type changes, " + mixedTypes
+		fix = acceptLine + strings.Join(inPlace, " ") + "\n  if a type changes, " + mixedTypes
 	case slices.ContainsFunc(refused, needsValue):
-		why += "\n  change the table by hand, or load a new one"
+		fix = "\n  change the table by hand, or load a new one"
 	default:
-		why += fmt.Sprintf("%s%s\n  that loads the values into new columns, and leaves %s NULL in new rows; keep it for later runs, or load a new table instead",
+		fix = fmt.Sprintf("%s%s\n  that loads the values into new columns, and leaves %s NULL in new rows; keep it for later runs, or load a new table instead",
 			acceptLine, strings.Join(beside, " "), strings.Join(columnsOf(refused), ", "))
 	}
-	return stage.Refuse(errors.New(why))
+	return stage.Refuse(advice.Errorf("%s%s", text, fix))
 }
 
 // redeclare returns the flag that gives a column another type.
@@ -208,12 +215,12 @@ func (r *resolution) warnAboutFirstValues(c *comparison, now []columnar.Column) 
 			continue
 		}
 		if t := now[at].Type; t.Kind != 0 && t.Kind != columnar.String {
-			text := fmt.Sprintf("column %s had no values when it was first exported, so it stays a string and sorts as text; to change that, use %s",
-				then.Name, format.TypeFlag(then.Name, format.Spacious(r.rules.room(t))))
+			text := advice.Textf("column %s had no values when it was first exported, so it stays a string and sorts as text; to change that, use %s",
+				then.Name, advice.Verbatim(format.TypeFlag(then.Name, format.Spacious(r.rules.room(t)))))
 			if r.rules.frozen {
-				text += ", but " + mixedTypes
+				text = advice.Textf("%s, but %s", text, mixedTypes)
 			}
-			r.Log.Warn(text)
+			advice.Warn(r.Log, text)
 		}
 	}
 }
@@ -228,9 +235,9 @@ func (r *resolution) warnAboutPolicy() {
 		switch backend, err := r.Catalog.Backend(s.To); {
 		case err != nil, backend.Tables != nil:
 		case s.Records != nil:
-			r.Log.Warn("on_schema_change has no effect on a destination without a table to alter, except that the job's inferred columns may change", "destination", s.To)
+			advice.Warn(r.Log, advice.Textf("%s has no effect on a destination without a table to alter, except that the job's inferred columns may change", advice.Key("on_schema_change")), "destination", s.To)
 		case !p.Infer && len(p.Columns) == 0:
-			r.Log.Warn("on_schema_change has no effect, because records are copied without parsing; set sample_rows to have them parsed", "destination", s.To)
+			advice.Warn(r.Log, advice.Textf("%s has no effect, because records are copied without parsing; set %s to have them parsed", advice.Key("on_schema_change"), advice.Key("sample_rows")), "destination", s.To)
 		}
 	}
 }

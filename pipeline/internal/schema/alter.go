@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/changecolumn"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -135,7 +136,7 @@ func (r *resolution) sortWidenings(ctx context.Context, t *table, d *Diff) error
 		return r.cannotWiden(ctx, t, refused, strings.Join(reasons, "; "))
 	}
 	if len(possible) > 0 {
-		r.Log.Warn("some values do not fit the table; --on-schema-change evolve widens its columns", "columns", outcome.Abbreviate(columnsOf(possible)), "destination", t.sink.To)
+		advice.Warn(r.Log, advice.Textf("some values do not fit the table; %s widens its columns", advice.Flags("--on-schema-change evolve")), "columns", outcome.Abbreviate(columnsOf(possible)), "destination", t.sink.To)
 	}
 	r.warnAboutMisfits(setAside)
 	return nil

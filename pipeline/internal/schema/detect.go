@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -18,7 +19,8 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 	if !ok {
 		return spec, src, nil
 	}
-	found, warnings, err := detector.Detect(ctx)
+	offers := advice.Collect(ctx)
+	found, warnings, err := detector.Detect(offers)
 	if err != nil {
 		return spec, src, outcome.SourceFailure(err)
 	}
@@ -45,7 +47,9 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 	if len(found.Partitions) > 0 {
 		resolver.Log.Info("detected partition columns: " + strings.Join(found.Partitions, ", "))
 	}
-	resolver.Warn(warnings)
+	for _, warning := range warnings {
+		advice.Warn(resolver.Log, advice.Lookup(offers, warning))
+	}
 	changed := found.Off != s.Detected.Off || len(found.Partitions) > 0
 	if s.Detected = found; changed {
 		src, err = resolver.Bind(ctx, spec, src)

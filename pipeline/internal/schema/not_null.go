@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -45,7 +46,7 @@ func (r *resolution) relaxTable(ctx context.Context, t *table) error {
 	}
 	text := fmt.Sprintf("the table requires a value in %s, but the source no longer does; have the table's owner run: %s;", outcome.Abbreviate(columnsOf(stale)), strings.Join(statements, "; "))
 	if creates {
-		text += acceptLine + "--on-schema-change evolve"
+		return stage.Refuse(advice.Errorf("%s%s%s", text, acceptLine, advice.Flags("--on-schema-change evolve")))
 	}
 	return stage.Refuse(errors.New(text))
 }

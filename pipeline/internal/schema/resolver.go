@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
@@ -159,7 +160,7 @@ func (r *resolution) infer(ctx context.Context) error {
 		return err
 	}
 	if len(p.Columns) == 0 && p.OnEmpty == plan.EmptyWrite {
-		return outcome.Failf(outcome.Usage, "", "cannot infer columns from an empty source, and on_empty: write needs them; declare the columns")
+		return outcome.Failf(outcome.Usage, "", "cannot infer columns from an empty source, and %s needs them; declare the columns", advice.Value("on_empty", "write"))
 	}
 	if err := p.CheckPartitions(); err != nil {
 		return outcome.Fail(outcome.Usage, "", err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -62,11 +63,11 @@ func (resolver *Resolver) warnAboutType(c columnar.Column) {
 	if c.Sample == nil || c.Sample.Warning == "" {
 		return
 	}
-	text := fmt.Sprintf("column %s %s", c.Name, c.Sample.Warning)
+	text := advice.Textf("column %s %s", c.Name, advice.Of(c.Sample, c.Sample.Warning))
 	if c.Sample.Declare != nil {
-		text += ", use " + format.TypeFlag(c.Name, *c.Sample.Declare, strings.Fields(c.Sample.DeclareOptions)...)
+		text = advice.Textf("%s, use %s", text, advice.Verbatim(format.TypeFlag(c.Name, *c.Sample.Declare, strings.Fields(c.Sample.DeclareOptions)...)))
 	}
-	resolver.Log.Warn(text)
+	advice.Warn(resolver.Log, text)
 }
 
 // restated restates a newly inferred type in the terms of the previous run's type, where the

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -33,7 +34,7 @@ func (opener *Opener) CheckWritable(p plan.Plan, head []byte) error {
 		}
 		written, err := s.Partition(schema)
 		if err != nil {
-			return fmt.Errorf("partition_by of %s %w", s.To, err)
+			return advice.Errorf("%s of %s %w", advice.Key("partition_by"), s.To, err)
 		}
 		if _, err := w.NewEncoder(io.Discard, format.Target{Schema: written, Head: head}); err != nil {
 			return fmt.Errorf("%s cannot be written to %s: %w", s.Format, s.To, err)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -20,8 +21,8 @@ func CheckHold(p plan.Plan, l stage.Limits, to string) error {
 	if l.Hold == 0 || l.Hold > need {
 		return nil
 	}
-	return outcome.Failf(outcome.Usage, "", "destination %s deletes staged files after %s (%s), but a run may need %s: %s to run (max_run), %s of downtime (max_downtime) and %s to commit. Extend that limit, or lower max_run and max_downtime",
-		to, l.Hold, l.HoldBy, need, time.Duration(p.MaxRun), time.Duration(p.MaxDowntime), Recovery)
+	return outcome.Failf(outcome.Usage, "", "destination %s deletes staged files after %s (%s), but a run may need %s: %s to run (%s), %s of downtime (%s) and %s to commit. Extend that limit, or lower %s and %s",
+		to, l.Hold, l.HoldBy, need, time.Duration(p.MaxRun), advice.Key("max_run"), time.Duration(p.MaxDowntime), advice.Key("max_downtime"), Recovery, advice.Key("max_run"), advice.Key("max_downtime"))
 }
 
 // Guarantee returns the delivery guarantee of a plan. It fails if the job requires a guarantee that
@@ -43,7 +44,7 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 	}
 	if p.Source.Connector == plan.ConnectorPipe && p.ExpectRows == nil {
 		if p.ExactlyOnce {
-			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because a failed producer looks like the end of a pipe; use --from-command, or set expect_rows")
+			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because a failed producer looks like the end of a pipe; use --from-command, or set %s", advice.Key("expect_rows"))
 		}
 		text += " of the bytes received"
 	}
@@ -106,14 +107,6 @@ func qualify(label string, p plan.Plan, s plan.Sink) (string, error) {
 		}
 	}
 	return label, nil
-}
-
-// Until appends a non-zero deadline to a guarantee.
-func Until(label string, deadline time.Time) string {
-	if deadline.IsZero() {
-		return label
-	}
-	return label + " until " + deadline.UTC().Format(time.RFC3339)
 }
 
 // The delivery guarantees of runs with and without an idempotency key.

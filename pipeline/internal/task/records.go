@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/transform"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
@@ -42,6 +43,7 @@ func (r *record) detached() *record {
 func (r *record) at(e *format.DataError) *format.DataError {
 	placed := *r.origin.Err
 	placed.Column, placed.Field, placed.Value, placed.Reason, placed.Advice = e.Column, e.Field, e.Value, e.Reason, e.Advice
+	advice.Copy(&placed, e)
 	return &placed
 }
 

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sourcefiles"
@@ -43,7 +44,7 @@ type detected struct {
 	// Compression is set if only the content shows it.
 	Compression format.Compression `json:"compression,omitempty"`
 
-	warnings []string
+	warnings []advice.Text
 }
 
 // headDigest covers Compression, so that a release that ignores this field refuses to resume
@@ -230,8 +231,9 @@ func (s *fileSource) Detect(ctx context.Context) (found plan.Detected, warnings 
 		}
 		found.Framing = cmp.Or(found.Framing, string(f.Framing))
 		for _, w := range f.warnings {
-			if !seen[w] && len(warnings) < maxWarnings {
-				seen[w], warnings = true, append(warnings, f.Path+": "+w)
+			if !seen[w.String()] && len(warnings) < maxWarnings {
+				seen[w.String()] = true
+				warnings = append(warnings, advice.Offer(ctx, advice.Textf("%s: %s", f.Path, w)))
 			}
 		}
 	}

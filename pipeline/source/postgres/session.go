@@ -95,9 +95,9 @@ func (db *database) checkEncoding(fields []sqldb.Field) error {
 // validating returns a field that refuses invalid UTF-8 in a string or in the elements of a list.
 func validating(f sqldb.Field) sqldb.Field {
 	decode, t, list := f.Decode, f.Type, f.Type.Kind == columnar.List
-	advice := "declare the column as binary, convert it in a query, or set on_bad_row: reject"
+	advice := "declare the column as binary, convert it in a query, or use --on-bad-row reject"
 	if list {
-		t, advice = t.Fields[0].Type, "convert it in a query, or set on_bad_row: reject"
+		t, advice = t.Fields[0].Type, "convert it in a query, or use --on-bad-row reject"
 	}
 	if t.Kind != columnar.String && t.Kind != columnar.JSON {
 		return f

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -26,13 +27,13 @@ func Match[C any](table string, columns []C, name func(C) string, source []colum
 		if i < 0 {
 			similar := func(name string) bool { return strings.EqualFold(name, from.Name) }
 			if i = slices.IndexFunc(names, similar); i < 0 && isRowKind(from) {
-				return nil, stage.Refuse(fmt.Errorf("the source is a changelog, since it has %s; use --mode upsert with --primary-key", from.Name))
+				return nil, stage.Refuse(advice.Errorf("the source is a changelog, since it has %s; use %s with %s", from.Name, advice.Flags("--mode upsert"), advice.Flags("--primary-key")))
 			} else if i < 0 || slices.ContainsFunc(names[i+1:], similar) {
-				return nil, stage.Refuse(fmt.Errorf("table %s has no column %q (it has %s); add it, or select and rename columns with source.columns", table, from.Name, strings.Join(names, ", ")))
+				return nil, stage.Refuse(advice.Errorf("table %s has no column %q (it has %s); add it, or select and rename columns with %s", table, from.Name, strings.Join(names, ", "), advice.Key("source.columns")))
 			}
 		}
 		if used[i] {
-			return nil, stage.Refuse(fmt.Errorf("two source columns match column %q of %s; select one with source.columns", names[i], table))
+			return nil, stage.Refuse(advice.Errorf("two source columns match column %q of %s; select one with %s", names[i], table, advice.Key("source.columns")))
 		}
 		matched, used[i] = append(matched, columns[i]), true
 	}

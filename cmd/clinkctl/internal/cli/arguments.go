@@ -23,6 +23,11 @@ import (
 // driver can also take from its environment. Any other value that may be secret becomes a reference
 // to a shell variable, such as "${CLINKCTL_FROM_COMMAND:?}", which stops the command if it is unset.
 func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, more ...string) string {
+	return a.jobArgumentsWithout(cmd, p, nil, more...)
+}
+
+// jobArgumentsWithout is jobArguments without the flags for some top-level keys.
+func (a *app) jobArgumentsWithout(cmd *cobra.Command, p plan.Plan, without []string, more ...string) string {
 	var words []string
 	for _, file := range cmd.Flags().Args() {
 		if strings.HasPrefix(file, "-") {
@@ -32,13 +37,16 @@ func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, more ...string) stri
 	}
 	names := []string{config.VarFlag, "set"}
 	for _, o := range config.JobOptions() {
-		if o != config.StateOption() {
+		if o != config.StateOption() && !slices.Contains(without, o.Path) {
 			names = append(names, o.Name())
 		}
 	}
 	for _, name := range append(names, more...) {
 		f := cmd.Flags().Lookup(name)
 		for _, value := range config.GivenValues(f, a.wiring.Getenv) {
+			if path, _, _ := strings.Cut(value, "="); name == "set" && slices.Contains(without, path) {
+				continue
+			}
 			switch word := publicWord(name, value, p); {
 			case f.NoOptDefVal == value && value != "":
 				words = append(words, "--"+name)

@@ -62,7 +62,6 @@ func (b *backfill) runKeys() {
 		if len(results) == 0 {
 			return
 		}
-		b.app.nameJob(results)
 		b.add(o.key, results)
 		b.printKey(results)
 		r := results[len(results)-1]

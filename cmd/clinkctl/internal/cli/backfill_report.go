@@ -3,11 +3,11 @@ package cli
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -45,28 +45,31 @@ func (b *backfill) code() pipeline.Code {
 	return pipeline.WorstOf(b.results)
 }
 
-var overwriteFlags = regexp.MustCompile(` --overwrite( --commit run)?`)
-
 // retryCommand returns the command for the keys that have not succeeded, or "" if there are none.
 func (b *backfill) retryCommand() string {
 	var left, lost []string
-	var overwrite string // the flags that the lost keys' own commands end in
+	p := b.first.job.Plan
 	for _, o := range b.keys {
 		r, started := b.own[o.key]
 		if !started || r.Code != pipeline.Done {
 			left = append(left, o.key)
 		}
-		if flags := overwriteFlags.FindString(r.Next); flags != "" && r.Code == pipeline.NeedsIntervention && !b.first.job.Plan.Overwrite {
-			lost, overwrite = append(lost, o.key), flags
+		// The command ends with the state flags of the process that ran the key.
+		needsOverwrite := strings.HasPrefix(r.Next, "clinkctl "+b.app.wiring.Job.Overwrite(o.key, p.CommitCheckpoints))
+		if needsOverwrite && r.Code == pipeline.NeedsIntervention && !p.Overwrite {
+			lost = append(lost, o.key)
 		}
 	}
+	var without []string
+	var overwrite string
 	if len(lost) > 0 { // no retry would load them
 		left = lost
+		without, overwrite = advice.Overwriting(p.CommitCheckpoints)
 	}
 	if len(left) == 0 {
 		return ""
 	}
-	arguments := b.app.jobArguments(b.cmd, b.first.job.Plan, flagsExcept(b.cmd.Flags(), keysFlag, "key")...)
+	arguments := b.app.jobArgumentsWithout(b.cmd, p, without, flagsExcept(b.cmd.Flags(), keysFlag, "key")...)
 	return fmt.Sprintf("clinkctl run %s --keys=%s%s%s", arguments, quoteLine(formatKeys(left)), overwrite, b.first.session.state.flags)
 }
 

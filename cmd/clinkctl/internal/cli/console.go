@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -39,6 +41,8 @@ type console struct {
 	backends   []stage.Backend
 	connectors []string // the sections of the job's connectors, such as sinks.0.s3
 
+	workerJob *strings.Replacer // set if a worker runs the job
+
 	collect func([]pipeline.Result) // if set, takes the place of printResults
 }
 
@@ -61,7 +65,7 @@ func (c *console) fail(cmd *cobra.Command, err error) {
 		}
 		return
 	}
-	c.printError(err.Error(), pipeline.Result{Code: code})
+	c.printError(advice.Render(err, c.spell), pipeline.Result{Code: code})
 }
 
 // exitCode returns the exit code for an error.
@@ -100,7 +104,7 @@ func (c *console) printError(text string, r pipeline.Result) {
 		c.log.Error(text, "job", r.Job, "run", r.Run, "code", int(r.Code))
 		return
 	}
-	text = c.forUser(text)
+	text = advice.RenderCause(text, r.Err(), c.spell)
 	if r.Job != "" {
 		text = displayName(r) + ": " + text
 	}

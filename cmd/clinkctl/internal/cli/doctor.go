@@ -103,7 +103,7 @@ func newDoctorSection(a *app, x pipeline.Examined) doctorSection {
 		} else if c.Fix != "" {
 			status = "fail"
 		}
-		s.Checks = append(s.Checks, doctorCheck{c.Name, status, redact.Passwords(c.Detail), a.forUser(c.Fix)})
+		s.Checks = append(s.Checks, doctorCheck{c.Name, status, redact.Passwords(c.Detail), c.Fix})
 	}
 	if t := x.Timing; t != nil {
 		s.Timeouts = map[string]any{"hold_seconds": nil, "margin_seconds": nil,

@@ -1,11 +1,10 @@
 package cli
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,8 +12,10 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
 // printHint ends the output with the next command or a hint for the exit code. Errors with codes 5
@@ -61,38 +62,45 @@ func usageHint(cmd *cobra.Command, err error) string {
 	return ""
 }
 
-// forUser rewrites the hints in an error or warning in the terms of the command line.
-func (c *console) forUser(message string) string { return c.withJob(c.withSettingNames(message)) }
-
-// jobMention matches pipeline.JobArguments in a suggested command.
-var jobMention = regexp.MustCompile(`\bclinkctl (run|position|history) ` + regexp.QuoteMeta(pipeline.JobArguments) + `( --key .* --commit run| --on-changed-file export)?`)
-
-// These flags would conflict with those that a suggested command adds.
-var (
-	commitFlag      = regexp.MustCompile(`(^| )--commit checkpoint\b`)
-	changedFileFlag = regexp.MustCompile(`(^| )--(on-changed-file |set on_changed_file=)fail\b`)
-)
-
-// withJob fills the command line's job file and flags into the commands that a message suggests.
-func (c *console) withJob(message string) string {
-	return jobMention.ReplaceAllStringFunc(message, func(match string) string {
-		job := cmp.Or(c.jobText, pipeline.JobArguments)
-		if strings.HasSuffix(match, " --commit run") {
-			job = commitFlag.ReplaceAllString(job, "")
-		}
-		if strings.HasSuffix(match, " --on-changed-file export") {
-			job = changedFileFlag.ReplaceAllString(job, "")
-		}
-		return strings.Replace(match, pipeline.JobArguments, job, 1)
+// warningText returns a warning in the terms of the command line, and the parts of it to paste.
+func (c *console) warningText(ctx context.Context, message string) (text string, toPaste []string) {
+	text = advice.Lookup(ctx, message).In(func(s advice.Setting) string {
+		words := c.spell(s)
+		toPaste = append(toPaste, words)
+		return words
 	})
+	if c.workerJob != nil {
+		text = c.workerJob.Replace(text)
+	}
+	if c.jobText != "" {
+		toPaste = append(toPaste, c.jobText)
+	}
+	return text, toPaste
 }
 
-// nameJob applies withJob to results.
+// workerJob completes the commands in the text that a worker has stored. A worker never sees the
+// command line, so it writes a placeholder for the job.
+func workerJob(job advice.Job, p plan.Plan) *strings.Replacer {
+	var pairs []string
+	add := func(command, next string, without ...string) {
+		pairs = append(pairs, command+pipeline.JobArguments+next, command+job(without...)+next)
+	}
+	without, _ := advice.Overwriting(p.CommitCheckpoints)
+	add("clinkctl run ", " --key ", without...)
+	add("clinkctl run ", " --on-changed-file ", "on_changed_file")
+	for _, command := range []string{"clinkctl run ", "clinkctl position ", "clinkctl history "} {
+		add(command, "")
+	}
+	return strings.NewReplacer(pairs...)
+}
+
+// nameJob applies workerJob to a worker's results.
 func (c *console) nameJob(results []pipeline.Result) {
 	for i, r := range results {
-		results[i].Error, results[i].Next = c.withJob(r.Error), c.withJob(r.Next)
+		results[i].Error = c.workerJob.Replace(r.Error)
+		results[i].Next = c.workerJob.Replace(r.Next)
 		for j, w := range r.Warnings {
-			r.Warnings[j] = c.withJob(w)
+			r.Warnings[j] = c.workerJob.Replace(w)
 		}
 	}
 }
@@ -101,7 +109,7 @@ func (c *console) nameJob(results []pipeline.Result) {
 func (c *console) problemText(p job.Problem) string {
 	local := *c // an invalid job has no plan, but the problem's path may lead to a connector
 	local.connectors = []string{p.Path[:max(0, strings.LastIndexByte(p.Path, '.'))]}
-	p.Text = local.forUser(p.Text)
+	p.Text = advice.Of(&p, p.Text).In(local.spell)
 	if slices.ContainsFunc(config.JobOptions(), func(o config.Option) bool { return o.Path == p.Path && p.Place.Name == "--"+o.Name() }) {
 		p.Path = ""
 	}

@@ -2,7 +2,7 @@ package cli
 
 import (
 	"bytes"
-	"cmp"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -33,64 +34,76 @@ func hintConsole(t *testing.T, flagsOnly bool, args ...string) *app {
 }
 
 func TestHintsForFlags(t *testing.T) {
-	for message, want := range map[string]string{
-		"increase max_folders":                     "increase --max-folders",
-		"lower max_run and max_downtime.":          "lower --max-run and --max-downtime.",
-		"set on_bad_row: reject (rejects_to)":      "set --on-bad-row reject (--rejects-to)",
-		"see checkpoint.rows, or manifest_to":      "see --checkpoint-rows, or manifest_to",
-		"needs commit: checkpoint":                 "needs --commit checkpoint",
-		"or set replace: ours to":                  "or set --replace ours to",
-		"set create_table: true":                   "set --create-table",
-		"set source.detect: false":                 "use --set source.detect=false",
-		`set csv: {null: ["", "\\N", "-"]}`:        `use --null '' --null '\N' --null=-`,
-		`set csv: {null: ""}`:                      `use --set 'source.csv.null=""'`,
-		`Set csv: {delimiter: "\t"}`:               "Use --delimiter tab",
-		`set csv: {delimiter: "}"}`:                "use --delimiter '}'",
-		`with csv: {skip: 1, header: [...]}`:       "with --skip 1 --set 'source.csv.header=[...]'",
-		`set csv: {trim: true}, or {case: x}`:      "use --set source.csv.trim=true, or --set source.csv.case=x",
-		`set parquet: {missing: "null"}`:           "use --set source.parquet.missing=null",
-		"set the sink's csv: {nul: keep}":          "use --set sinks.0.csv.nul=keep",
-		"set checksum: md5 or checksum: none":      "use --set sinks.0.s3.checksum=md5 or --set sinks.0.s3.checksum=none",
-		"set anonymous: true":                      "use --set source.gcs.anonymous=true",
-		"use s3: {retries: 2}":                     "use --set sinks.0.s3.retries=2",
-		`if \" is a quote, set csv: {escape: "x"}`: `if \" is a quote, use --set source.csv.escape=x`,
-		"set retries: 2":                           "",
-		`column max_run has "a max_run b"`:         "",
-		`"set csv: {skip: 1}" is not a date`:       "",
-		"max_run.csv a/max_run --set max_run=1":    "",
-		"run `clinkctl run --where max_run`":       "",
-		"a.csv:1: column skip: 1 is too small":     "",
+	csv := func(mapping string) advice.Setting { return advice.Option("csv", "%s", mapping) }
+	for want, s := range map[string]advice.Setting{
+		"--max-folders":                            advice.Key("max_folders"),
+		"--checkpoint-rows":                        advice.Key("checkpoint.rows"),
+		"manifest_to":                              advice.Key("manifest_to"),
+		"--on-bad-row reject":                      advice.Value("on_bad_row", "reject"),
+		"--commit checkpoint":                      advice.Value("commit", "checkpoint"),
+		"--replace ours":                           advice.Value("replace", "ours"),
+		"--create-table":                           advice.Value("create_table", "true"),
+		"use --set source.detect=false":            advice.Value("source.detect", "false").Set(),
+		`use --null '' --null '\N' --null=-`:       csv(`null: ["", "\\N", "-"]`).Set(),
+		`use --set 'source.csv.null=""'`:           csv(`null: ""`).Set(),
+		"use --delimiter tab":                      csv(`delimiter: "\t"`).Set(),
+		"use --delimiter '}'":                      csv(`delimiter: "}"`).Set(),
+		"--skip 1 --set 'source.csv.header=[...]'": csv("skip: 1, header: [...]"),
+		"use --set source.csv.trim=true":           csv("trim: true").Set(),
+		"use --set source.parquet.missing=null":    advice.Option("parquet", `missing: "null"`).Set(),
+		"use --set sinks.0.csv.nul=keep":           csv("nul: keep").OfSink().Set(),
+		"use --set sinks.0.s3.checksum=md5":        advice.Value("checksum", "md5").Set(),
+		"use --set source.gcs.anonymous=true":      advice.Value("anonymous", "true").Set(),
+		"--set sinks.0.s3.retries=2":               advice.Option("s3", "retries: 2"),
+		"set retries: 2":                           advice.Value("retries", "2").Set(), // two connectors have it
 	} {
-		if got, want := hintConsole(t, true).forUser(message), cmp.Or(want, message); got != want {
+		if got := hintConsole(t, true).spell(s); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if got := hintConsole(t, false).forUser(message); got != message {
-			t.Errorf("with a job file: got %q, want %q", got, message)
+		if got := hintConsole(t, false).spell(s); got != s.String() {
+			t.Errorf("with a job file: got %q, want %q", got, s)
 		}
 	}
 }
 
 func TestHintsForJobFiles(t *testing.T) {
-	for message, want := range map[string]string{
-		"a is new; --on-schema-change add accepts it":  "a is new; on_schema_change: add accepts it",
-		"increase --lag and retry":                     "increase lag and retry",
-		"use --sample-rows 30000.":                     "use source.sample_rows: 30000.",
-		"or use --create-table to create it":           "or use create_table: true to create it",
-		"use --hive-partitioning true --on-empty fail": "use source.hive_partitioning: true and on_empty: fail",
-		"use --on-bad-row reject --rejects-to dir":     "",
-		"use --overwrite to replace it":                "",
-		"use --subtasks 2":                             "", // given on the command line
+	for want, s := range map[string]advice.Setting{
+		"on_schema_change: add":     advice.Flags("--on-schema-change add"),
+		"lag":                       advice.Flags("--lag"),
+		"source.sample_rows: 30000": advice.Flags("--sample-rows 30000"),
+		"create_table: true":        advice.Flags("--create-table"),
+		"source.hive_partitioning: true and on_empty: fail": advice.Flags("--hive-partitioning true", "--on-empty fail"),
+		"--on-empty fail --overwrite":                       advice.Flags("--on-empty fail", "--overwrite"),
+		"--subtasks 2":                                      advice.Flags("--subtasks 2"), // given on the command line
 	} {
-		if got, want := hintConsole(t, false, "--subtasks=1").forUser(message), cmp.Or(want, message); got != want {
+		if got := hintConsole(t, false, "--subtasks=1").spell(s); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		if got := hintConsole(t, true).spell(s); got != s.String() {
+			t.Errorf("with flags: got %q, want %q", got, s)
+		}
+	}
+}
+
+func TestWorkerCommandsReplaceConflictingFlags(t *testing.T) {
+	job := func(without ...string) string { return "job.yaml" + fmt.Sprint(without) }
+	replacer := workerJob(job, plan.Plan{CommitCheckpoints: true})
+	for stored, want := range map[string]string{
+		"clinkctl run JOB.yaml --key k --overwrite --commit run": "clinkctl run job.yaml[commit] --key k --overwrite --commit run",
+		"clinkctl run JOB.yaml --on-changed-file export":         "clinkctl run job.yaml[on_changed_file] --on-changed-file export",
+		"clinkctl history JOB.yaml":                              "clinkctl history job.yaml[]",
+	} {
+		if got := replacer.Replace(stored); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
 
-func TestWarningsNameTheJob(t *testing.T) {
+func TestWorkerWarningsNameTheJob(t *testing.T) {
 	for _, kind := range []string{"text", "json"} {
 		var out bytes.Buffer
-		c := &console{err: ui.NewTerminal(&out, func(string) string { return "" }), jobText: "--from in/ --to out/"}
+		c := &console{err: ui.NewTerminal(&out, func(string) string { return "" })}
+		c.workerJob = workerJob(func(...string) string { return "--from in/ --to out/" }, plan.Plan{})
 		if err := c.setLog(kind); err != nil {
 			t.Fatal(err)
 		}

@@ -31,7 +31,9 @@ func (c *console) setLog(kind string) error {
 	return nil
 }
 
-func (c *console) logger(h slog.Handler) *slog.Logger { return slog.New(ui.Rewriting(h, c.forUser)) }
+func (c *console) logger(h slog.Handler) *slog.Logger {
+	return slog.New(ui.Rewriting(h, c.warningText))
+}
 
 const verboseFlag = "verbose"
 

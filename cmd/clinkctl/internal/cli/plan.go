@@ -91,9 +91,6 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 		return a.printJSON(p)
 	}
 	if s, ok := ui.ScreenOf(a.streams.Out, a.wiring.Getenv); ok {
-		for i, w := range p.Warnings {
-			p.Warnings[i] = a.forUser(w)
-		}
 		return ui.WriteAll(a.streams.Out, p.summary(s))
 	}
 	text, err := asYAML(p)

@@ -207,7 +207,6 @@ func (a *app) sourceFiles(names []string) (resolved []string, err error) {
 
 // printPosition prints a position and the effect of a change to it.
 func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) error {
-	report.Problem, report.Next = a.withJob(report.Problem), a.withJob(report.Next)
 	if wantsJSON(cmd) {
 		return a.printJSON(report)
 	}

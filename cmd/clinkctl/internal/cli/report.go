@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/guarantee"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -52,7 +52,6 @@ func (c *console) printResults(cmd *cobra.Command, results []pipeline.Result, as
 		return nil
 	}
 	c.code = pipeline.Worst(c.code, pipeline.WorstOf(results))
-	c.nameJob(results)
 	c.printErrors(results)
 	if wantsJSON(cmd) {
 		if results == nil {
@@ -109,9 +108,6 @@ func (c *console) printErrors(results []pipeline.Result) {
 // displayName identifies a run by its job and key.
 func displayName(r pipeline.Result) string { return strings.TrimSuffix(r.Job+" "+r.Key, " ") }
 
-// stagingDeadline matches the part of a guarantee that says when staged files expire.
-var stagingDeadline = regexp.MustCompile(` until \d[\dT:-]+Z`)
-
 // summarize writes the summary of one run.
 func summarize(text *strings.Builder, r pipeline.Result) {
 	name := displayName(r)
@@ -160,8 +156,8 @@ func summarize(text *strings.Builder, r pipeline.Result) {
 	}
 	if r.Label != "" && r.Outcome == runstate.Done {
 		// The deadline applied to the staged files. A committed export does not expire.
-		guarantee := stagingDeadline.ReplaceAllString(r.Label, "")
-		fmt.Fprintf(text, "  guarantee: %s\n", guarantee)
+		label, _ := guarantee.CutDeadline(r.Label)
+		fmt.Fprintf(text, "  guarantee: %s\n", label)
 	}
 	if r.Filtered > 0 {
 		fmt.Fprintf(text, "  %s filtered out\n", ui.Plural(r.Filtered, "row", "rows"))

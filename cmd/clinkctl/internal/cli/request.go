@@ -109,10 +109,13 @@ func (a *app) applyModes(cmd *cobra.Command, s *config.Settings, o *request) (er
 // locateRequest opens a request's state and reads its Temporal settings.
 func (a *app) locateRequest(cmd *cobra.Command, s *config.Settings, o request) (_ request, err error) {
 	a.locateConnectors(o.job.Plan)
-	a.jobText = a.jobArguments(cmd, o.job.Plan, ownsFlag)
+	again := ""
 	if o.again > 0 && o.job.Plan.Incremental != nil { // it selects the position
-		a.jobText += fmt.Sprint(" --again ", o.again)
+		again = fmt.Sprint(" --again ", o.again)
 	}
+	p := o.job.Plan
+	a.wiring.Job = func(without ...string) string { return a.jobArgumentsWithout(cmd, p, without, ownsFlag) + again }
+	a.jobText = a.wiring.Job()
 	o.session.grace, o.session.workers = o.job.Grace, o.job.Workers
 	if o.session.state, err = a.states().forJob(o.job, s.NeedsStateFlag()); err != nil {
 		return o, err

@@ -69,6 +69,7 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 		return err
 	}
 	defer scheduler.Close()
+	a.workerJob = workerJob(a.wiring.Job, o.job.Plan)
 	e, start := a.engine(o.session.state), a.wiring.Now()
 	id, err := e.WorkflowID(o.submission())
 	if err != nil {
@@ -104,6 +105,7 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	a.events.Results(a.wiring.Now(), results)
 	a.writeMetrics(o.session, results, a.wiring.Now().Sub(start))
 	a.exported = slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Outcome == runstate.Done })
+	a.nameJob(results)
 	return a.printResults(cmd, results, nil)
 }
 

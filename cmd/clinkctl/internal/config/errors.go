@@ -1,10 +1,10 @@
 package config
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/redact"
 )
 
@@ -18,7 +18,7 @@ func (e UsageError) Error() string { return redact.Passwords(e.error.Error()) }
 func (e UsageError) Unwrap() error { return e.error }
 
 // UsageErrorf formats a UsageError, as fmt.Errorf does.
-func UsageErrorf(text string, args ...any) error { return UsageError{fmt.Errorf(text, args...)} }
+func UsageErrorf(text string, args ...any) error { return UsageError{advice.Errorf(text, args...)} }
 
 // InvalidChoice returns the error for an option whose value is not one of values.
 func InvalidChoice(o Option, value string, values ...string) error {

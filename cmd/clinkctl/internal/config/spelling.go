@@ -17,17 +17,17 @@ const ellipsis = "..."
 
 // Arguments returns the shell words that have the effect of a YAML flow mapping in a section of the
 // job file, such as {skip: 1} in source.csv. They use the flags that a command has, and otherwise
-// --set. ok is false if the mapping is invalid.
-func Arguments(flags *pflag.FlagSet, section, mapping string) (_ string, ok bool) {
+// --set. It returns "" if the mapping is invalid.
+func Arguments(flags *pflag.FlagSet, section, mapping string) string {
 	var doc yaml.Node
 	if yaml.Unmarshal([]byte(mapping), &doc) != nil || len(doc.Content) == 0 || doc.Content[0].Kind != yaml.MappingNode {
-		return "", false
+		return ""
 	}
 	var words []string
 	for pair := range slices.Chunk(doc.Content[0].Content, 2) {
 		var value any
 		if pair[1].Decode(&value) != nil || value == nil {
-			return "", false
+			return ""
 		}
 		path := strings.TrimPrefix(section+"."+pair[0].Value, ".")
 		own := flagWords(flags, path, value)
@@ -36,7 +36,7 @@ func Arguments(flags *pflag.FlagSet, section, mapping string) (_ string, ok bool
 		}
 		words = append(words, own...)
 	}
-	return strings.Join(words, " "), len(words) > 0
+	return strings.Join(words, " ")
 }
 
 // flagWords returns a setting as its own flag, or nil if there is none that takes the value.

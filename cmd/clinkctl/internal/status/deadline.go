@@ -1,26 +1,22 @@
 package status
 
 import (
-	"regexp"
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/guarantee"
 	"github.com/clinkctl/clinkctl/runstate"
 )
-
-var guaranteeDeadline = regexp.MustCompile(` until (\S+Z)`)
 
 // setDeadline records when a destination may start to delete an incomplete run's staged data. Every
 // release journals that time in the guarantee, and a chain's later links inherit the first one's.
 func (s *Run) setDeadline(b *runstate.Begun, now time.Time) {
-	m := guaranteeDeadline.FindStringSubmatch(b.Guarantee)
-	if m == nil || s.Pending == 0 || s.State == stateAborting {
+	_, at := guarantee.CutDeadline(b.Guarantee)
+	if at.IsZero() || s.Pending == 0 || s.State == stateAborting {
 		return
 	}
-	if at, err := time.Parse(time.RFC3339, m[1]); err == nil {
-		s.Expires = at.Add(b.Run.Began().Sub(b.Export().Began()))
-		s.TimeLeft = new(int64(s.Expires.Sub(now).Seconds()))
-	}
+	s.Expires = at.Add(b.Run.Began().Sub(b.Export().Began()))
+	s.TimeLeft = new(int64(s.Expires.Sub(now).Seconds()))
 }
 
 func (s Run) expired() bool { return s.TimeLeft != nil && *s.TimeLeft <= 0 }

@@ -4,26 +4,33 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 )
 
+// Rewriter returns the message to log, and the parts of it that the user may paste.
+type Rewriter func(ctx context.Context, message string) (text string, toPaste []string)
+
 // Rewriting returns a handler that passes the message of each warning and error through rewrite.
-func Rewriting(h slog.Handler, rewrite func(string) string) slog.Handler {
+func Rewriting(h slog.Handler, rewrite Rewriter) slog.Handler {
 	return rewritingHandler{h, rewrite}
 }
 
 type rewritingHandler struct {
 	slog.Handler
-	rewrite func(string) string
+	rewrite Rewriter
 }
+
+// toPasteKey is the context key for the second result of a Rewriter.
+type toPasteKey struct{}
 
 // Handle implements slog.Handler.
 func (h rewritingHandler) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level >= slog.LevelWarn {
-		r.Message = h.rewrite(r.Message)
+		var toPaste []string
+		r.Message, toPaste = h.rewrite(ctx, r.Message)
+		ctx = context.WithValue(ctx, toPasteKey{}, toPaste)
 	}
 	return h.Handler.Handle(ctx, r)
 }
@@ -55,8 +62,8 @@ func newKeyValueHandler(t *Terminal, level slog.Level) slog.Handler {
 // Handle implements slog.Handler.
 func (h keyValueHandler) Handle(ctx context.Context, r slog.Record) error {
 	hint := ""
-	if r.Level >= slog.LevelWarn {
-		r.Message, hint = cutHint(r.Message)
+	if toPaste, ok := ctx.Value(toPasteKey{}).([]string); ok {
+		r.Message, hint = cutHint(r.Message, toPaste)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -82,23 +89,21 @@ func (h keyValueHandler) WithGroup(name string) slog.Handler {
 	return h
 }
 
-// adviceToken matches a quoted value, which is skipped, the end of a clause, or the start of
-// something to paste: a flag, a command or a setting with its value.
-var adviceToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|(; |\n\s*)|(--[a-z]|` + "`" + `|\bclinkctl [a-z]+ |\b\w+: [{\[]|\bset [\w.]+: )`)
-
 // cutHint splits a message before the first clause that has something to paste, if quoting would
 // alter that. If it is the first clause, the message stays whole.
-func cutHint(message string) (_, hint string) {
-	end, start := len(message), 0
-	for _, at := range adviceToken.FindAllStringSubmatchIndex(message, -1) {
-		if at[2] >= 0 {
-			end, start = at[2], at[3]
-		} else if at[4] >= 0 {
-			if advice := message[at[4]:]; strconv.Quote(advice) == `"`+advice+`"` {
-				break
-			}
-			return message[:end], strings.TrimSpace(message[start:])
+func cutHint(message string, toPaste []string) (_, hint string) {
+	first := len(message)
+	for _, part := range toPaste {
+		if at := strings.Index(message, part); at >= 0 {
+			first = min(first, at)
 		}
 	}
-	return message, ""
+	if rest := message[first:]; strconv.Quote(rest) == `"`+rest+`"` {
+		return message, ""
+	}
+	end := strings.LastIndex(message[:first], "; ")
+	if end < 0 {
+		return message, message
+	}
+	return message[:end], message[end+len("; "):]
 }

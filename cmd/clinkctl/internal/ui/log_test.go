@@ -22,13 +22,13 @@ func TestTerminalHandler(t *testing.T) {
 }
 
 func TestCutHint(t *testing.T) {
-	for _, c := range []struct{ message, record, hint string }{
-		{`"a; --b" is odd; use --null NA`, `"a; --b" is odd; use --null NA`, ""},
-		{`"a; b" is odd; use --null '\N'; or not`, `"a; b" is odd`, `use --null '\N'; or not`},
-		{`set csv: {decimal: ","}`, `set csv: {decimal: ","}`, `set csv: {decimal: ","}`},
-		{"gone; run `clinkctl run --from \"${A:?}\"`", "gone", "run `clinkctl run --from \"${A:?}\"`"},
+	for _, c := range []struct{ message, toPaste, record, hint string }{
+		{`"a; --b" is odd; use --null NA`, "--null NA", `"a; --b" is odd; use --null NA`, ""},
+		{`"a; b" is odd; use --null '\N'; or not`, `--null '\N'`, `"a; b" is odd`, `use --null '\N'; or not`},
+		{`set csv: {decimal: ","}`, `csv: {decimal: ","}`, `set csv: {decimal: ","}`, `set csv: {decimal: ","}`},
+		{"gone; run `clinkctl run --from \"${A:?}\"`", `--from "${A:?}"`, "gone", "run `clinkctl run --from \"${A:?}\"`"},
 	} {
-		if record, hint := cutHint(c.message); record != c.record || hint != c.hint {
+		if record, hint := cutHint(c.message, []string{c.toPaste}); record != c.record || hint != c.hint {
 			t.Errorf("%q: got %q and %q", c.message, record, hint)
 		}
 	}

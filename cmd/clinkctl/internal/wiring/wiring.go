@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -37,6 +38,8 @@ type Wiring struct {
 	Temporal func(context.Context, SchedulerOptions) (Scheduler, error)
 	// RelaxGC trades memory for fewer garbage collections. It may be nil.
 	RelaxGC func()
+	// Job is set once a command has read its job.
+	Job advice.Job
 
 	omitted map[string]error // by backend name; see Omit
 }
@@ -127,3 +130,6 @@ func (w Wiring) store(ctx context.Context, at stage.Place) (stage.Store, error) 
 	}
 	return b.Store(ctx, at)
 }
+
+// CommandJob returns Job, for the commands that the coordinator suggests.
+func (w Wiring) CommandJob() advice.Job { return w.Job }

@@ -48,7 +48,7 @@ func (d *decoder) handleUnfit(row, column int, bad BadValue) {
 	case u.verbatim && bad.Value != "":
 		u.kept = append(u.kept, keptValue{row, bad.Value})
 	default:
-		advice := "use " + u.typeFlag + " to export it as text, convert it in a query, or set on_bad_row: reject"
+		advice := "use " + u.typeFlag + " to export it as text, convert it in a query, or use --on-bad-row reject"
 		if zero {
 			advice = "use --zero-dates null to export it as NULL, or " + u.typeFlag + " to export it as text"
 		}

@@ -54,7 +54,7 @@ func TestHarmlessDDL(t *testing.T) {
 	j.call("run").Exits(64, "").Says("add --create-slot", "ALTER PUBLICATION")
 	j.sync()
 	j.source.exec("UPDATE p SET n = 5; INSERT INTO v VALUES (2)", "UPDATE t SET n = 3", "ALTER TABLE t ADD c int", "UPDATE t SET c = 1 WHERE id = 1")
-	if r := j.run().Says("on-schema-change"); r.Code == 0 {
+	if r := j.run().Says("to accept the change"); r.Code == 0 {
 		t.Error("a new column was accepted")
 	}
 	j.sync("--on-schema-change", "add")

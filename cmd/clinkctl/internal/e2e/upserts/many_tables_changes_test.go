@@ -82,7 +82,7 @@ func changesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 
 		m.source.sql("ALTER TABLE a DROP v; ALTER TABLE b DROP v")
 		next := job("3", ", create_table: true")
-		next = append(next, strings.Fields(m.quoted(m.exits(64, next...), "to accept the change, add: (.*)"))...)
+		next = append(next, "--on-schema-change="+m.quoted(m.exits(64, next...), "to accept the change, add: on_schema_change: (.*)"))
 		m.exits(0, append([]string{"plan"}, next[1:]...)...).Prints("ALTER TABLE")
 		m.exits(0, next...).Says("altered the table", "so they are NULL")
 		m.assert("SELECT count(*) FROM a WHERE v IS NULL; SELECT count(*) FROM b WHERE v IS NULL", "1\n1")

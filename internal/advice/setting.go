@@ -1,0 +1,60 @@
+// Package advice keeps the settings that a message names as data, so that the command line can spell
+// them as its user would: as flags, or as keys of a job file. Everyone else sees plain text.
+package advice
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Setting is an argument of Textf or Errorf that names settings. Format it with %s.
+type Setting struct {
+	Name  string   // a job key or a connector's option; a nested key may omit its section
+	Value string   // YAML: the value of Name, or a flow mapping of Owner's options
+	Owner string   // a format or connector
+	Sink  bool     // Owner is the format of the sink, not of the source
+	Flags []string // each a flag that has a job key, with its value if any
+	Verb  bool     // it starts with "set", or whichever verb suits the style
+
+	text string
+}
+
+// Style spells a setting.
+type Style func(Setting) string
+
+// String returns the default spelling.
+func (s Setting) String() string { return s.text }
+
+// Key names a setting: max_rejects.
+func Key(name string) Setting { return Setting{Name: name, text: name} }
+
+// Value names a setting with a value: on_empty: write.
+func Value(name, value string) Setting {
+	return Setting{Name: name, Value: value, text: name + ": " + value}
+}
+
+// Option names options of a connector, or of the source's format: csv: {skip: 1}.
+func Option(owner, format string, args ...any) Setting {
+	mapping := "{" + fmt.Sprintf(format, args...) + "}"
+	return Setting{Owner: owner, Value: mapping, text: owner + ": " + mapping}
+}
+
+// Flags names settings whose default spelling is flags: --mode upsert --delete-missing.
+func Flags(flags ...string) Setting { return Setting{Flags: flags, text: strings.Join(flags, " ")} }
+
+// Verbatim is text to paste that is the same in every style.
+func Verbatim(text string) Setting { return Setting{text: text} }
+
+// OfSink makes an Option refer to the sink's format: the sink's csv: {nul: keep}.
+func (s Setting) OfSink() Setting {
+	s.Sink = true
+	s.text = "the sink's " + s.text
+	return s
+}
+
+// Set adds the verb: set csv: {skip: 1}, but use --skip 1.
+func (s Setting) Set() Setting {
+	s.Verb = true
+	s.text = "set " + s.text
+	return s
+}

@@ -1,0 +1,125 @@
+package advice
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Text is a message with its arguments. A style changes only the settings among them, including those
+// of nested texts and errors, and so never the user's data.
+type Text struct {
+	plain  string
+	format string
+	args   []any
+}
+
+// Plain returns a text that names no setting.
+func Plain(text string) Text { return Text{plain: text} }
+
+// Textf is fmt.Sprintf for a message that names settings.
+func Textf(format string, args ...any) Text {
+	return newText(fmt.Sprintf(format, args...), format, args)
+}
+
+func newText(plain, format string, args []any) Text {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if buffer, ok := arg.([]byte); ok { // decoders reuse their buffers
+			args[i] = bytes.Clone(buffer)
+		}
+	}
+	return Text{plain, format, args}
+}
+
+// Sampling returns the text of format.AdviceKept or format.AdviceSampled. They are public strings, which
+// end in the key for the size of the sample if they name it.
+func Sampling(text string) Text {
+	key := Key("sample_rows")
+	if start, ok := strings.CutSuffix(text, " "+key.text); ok {
+		return Textf("%s %s", start, key)
+	}
+	return Plain(text)
+}
+
+// String returns the message in the default spelling.
+func (t Text) String() string { return t.plain }
+
+// In returns the message in a style.
+func (t Text) In(style Style) string {
+	args := slices.Clone(t.args)
+	changed := false
+	for i, arg := range args {
+		var plain, styled string
+		switch arg := arg.(type) {
+		case Setting:
+			plain, styled = arg.text, style(arg)
+		case Text:
+			plain, styled = arg.plain, arg.In(style)
+		case error:
+			plain, styled = arg.Error(), Render(arg, style)
+		}
+		if styled != plain {
+			args[i] = errors.New(styled) // an error suits %w as well as %s
+			changed = true
+		}
+	}
+	if !changed {
+		return t.plain
+	}
+	return fmt.Errorf(t.format, args...).Error()
+}
+
+// Errorf is fmt.Errorf for a message that names settings.
+func Errorf(format string, args ...any) error {
+	err := fmt.Errorf(format, args...)
+	return &textError{err, newText(err.Error(), format, args)}
+}
+
+type textError struct {
+	error
+	text Text
+}
+
+func (e *textError) Unwrap() error { return e.error }
+
+// Render returns an error's message in a style.
+func Render(err error, style Style) string {
+	message := err.Error()
+	var causes []error
+	switch err := err.(type) {
+	case *textError:
+		return err.text.In(style)
+	case Holder:
+		text := TextOf(err)
+		return replaceLast(message, text.plain, text.In(style))
+	case interface{ Unwrap() error }:
+		causes = []error{err.Unwrap()}
+	case interface{ Unwrap() []error }:
+		causes = err.Unwrap()
+	}
+	for _, cause := range slices.Backward(causes) {
+		message = RenderCause(message, cause, style)
+	}
+	return message
+}
+
+// RenderCause applies a style to a message that quotes an error, which may be nil. Only the error's
+// whole text is replaced.
+func RenderCause(message string, cause error, style Style) string {
+	if cause == nil {
+		return message
+	}
+	return replaceLast(message, cause.Error(), Render(cause, style))
+}
+
+// replaceLast replaces the last occurrence of old, because a cause or advice follows any data.
+func replaceLast(message, old, with string) string {
+	at := strings.LastIndex(message, old)
+	if at < 0 {
+		return message
+	}
+	return message[:at] + with + message[at+len(old):]
+}

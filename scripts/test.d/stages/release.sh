@@ -9,7 +9,12 @@ release:hdfs() { step=11 long:hdfs; }
 release:kill-retraction() { RETRACTION_STEP=17 long:kill-retraction; }
 release:memory() { scale=0.25 repetitions=1 long:memory; }
 release:model() { sizes=run_alone long:model; }
+release:run-cost() { runs=250 long:run-cost; }
 release:sql() { kills=10 cases=2000 FUZZTIME=10s long:sql; }
+release:sweep() { # every single fault, but only a second sample of the pairs of crashes
+  integration_long ./pipeline -skip '^TestCrashAtEveryOperation$' -long
+  integration_long ./pipeline -run '^TestCrashAtEveryOperation$' -seed 2
+}
 release:twins() { schemas=40 long:twins; }
 release:two() { times=30 long:two; }
 

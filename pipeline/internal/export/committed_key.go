@@ -43,14 +43,6 @@ func (exporter *Exporter) committedMark(ctx context.Context, req *request.Reques
 	return nil
 }
 
-// followCommitted is followKey for a request whose source is missing.
-func (c *command) followCommitted(ctx context.Context) (*outcome.Result, error) {
-	if mark := c.committedMark(ctx, c.req); mark != nil {
-		return c.followKey(ctx, mark), nil
-	}
-	return nil, c.missing
-}
-
 // followKey returns the result for a key that has a mark, and finishes its export if necessary.
 func (c *command) followKey(ctx context.Context, mark *publish.Mark) *outcome.Result {
 	var r outcome.Result

@@ -36,7 +36,8 @@ func relocate(b *runstate.Begun, ours *history.Ledger) *runstate.Begun {
 			continue
 		}
 		p.Sinks[i].To, p.Sinks[i].Reach, moved.Sinks[i].To = now.To, now.Reach, now.To
-		if moved.Plan, err = json.Marshal(p); err != nil {
+		moved.Plan, err = json.Marshal(p)
+		if err != nil {
 			return b
 		}
 	}

@@ -107,7 +107,11 @@ func (c *command) run(ctx context.Context) {
 		case finishRuns:
 			c.result, c.err = c.finishInterrupted(ctx)
 		case followKey:
-			c.result, c.err = c.followCommitted(ctx)
+			if mark := c.committedMark(ctx, c.req); mark != nil {
+				c.result = c.followKey(ctx, mark)
+			} else {
+				c.err = c.missing
+			}
 		case beginRun:
 			c.result, c.err = c.beginNew(ctx)
 		case retract:

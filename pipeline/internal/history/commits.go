@@ -87,13 +87,15 @@ func (l *Ledger) Sequences(ctx context.Context, c Commits) (all []Sequence, err 
 		}
 		seen[key.ID()] = true
 		q := Sequence{Key: key}
-		if q.Tail, err = key.Tail(ctx); err != nil {
+		q.Tail, err = key.Tail(ctx)
+		if err != nil {
 			return nil, err
 		}
 		if _, _, err = key.Holder(ctx, q.Tail, at); err != nil && !errors.Is(err, publish.ErrMoved) {
 			return nil, err
 		}
-		if q.Moved = err != nil; q.Mark != nil {
+		q.Moved = err != nil
+		if q.Mark != nil {
 			q.Displaced = q.Moved && !c.continues(q.Mark.Run)
 			all = append(all, q)
 		}

@@ -45,7 +45,8 @@ func PositionAt(ctx context.Context, key publish.Key, last *runstate.State) (Pos
 	if h := plan.HistoryOf(b); h != nil {
 		p.Partial, p.Losses, p.Accepted, p.Log = h.Partial, h.Losses, h.Accepted, h.Log
 	}
-	if p.Tables = TablesAfter(last); p.Cursor == runstate.TableCursors || p.Tables != nil {
+	p.Tables = TablesAfter(last)
+	if p.Cursor == runstate.TableCursors || p.Tables != nil {
 		p.LastRows = ""
 	}
 	add := func(s *runstate.State) {

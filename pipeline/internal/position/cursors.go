@@ -48,7 +48,7 @@ func (cursors) Advance(ctx context.Context, j *Job, at *history.Position) (bool,
 		j.storeCursor(c, at)
 	}
 	j.Tables.LeaveOut(func(t *request.Table) bool { return t.Range != nil && t.Range.Low == t.Range.High && !t.Joins })
-	for _, t := range j.Tables.LeftMembers() {
+	for _, t := range j.Tables.Left {
 		t.WarnAboutSource()
 	}
 	at.Tables = j.Tables.Records()

@@ -69,7 +69,7 @@ func Each[T interface{ Member() string }](ctx context.Context, tables []T, do fu
 type Tables struct {
 	Root   *Request
 	All    []*Table           // nil until they are listed
-	Left   []*Table           // those that the run does not export after all
+	Left   []*Table           // the members that the run does not export after all
 	Absent []plan.TableRecord // of earlier tables that the job no longer selects
 }
 
@@ -124,30 +124,25 @@ func (req Request) member(p tableset.Request, record plan.TableRecord, previous 
 }
 
 // Members returns All, unless that is a job's only table.
-func (ts *Tables) Members() []*Table { return members(ts.All) }
-
-// LeftMembers is Members for Left.
-func (ts *Tables) LeftMembers() []*Table { return members(ts.Left) }
-
-func members(tables []*Table) []*Table {
-	return slices.DeleteFunc(slices.Clone(tables), func(t *Table) bool { return t.Name == "" })
+func (ts *Tables) Members() []*Table {
+	return slices.DeleteFunc(slices.Clone(ts.All), func(t *Table) bool { return t.Name == "" })
 }
 
 // LeaveOut removes tables from the run. Their records are still handed on.
 func (ts *Tables) LeaveOut(unwanted func(*Table) bool) {
 	ts.All = slices.DeleteFunc(ts.All, func(t *Table) bool {
-		if unwanted(t) {
+		left := unwanted(t)
+		if left && t.Name != "" {
 			ts.Left = append(ts.Left, t)
-			return true
 		}
-		return false
+		return left
 	})
 }
 
 // Records returns what the run hands on about every member that the job has had.
 func (ts *Tables) Records() []plan.TableRecord {
 	records := slices.Clone(ts.Absent)
-	for _, t := range slices.Concat(ts.Members(), ts.LeftMembers()) {
+	for _, t := range slices.Concat(ts.Members(), ts.Left) {
 		records = append(records, t.Record)
 	}
 	slices.SortFunc(records, byTable)

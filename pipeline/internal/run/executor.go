@@ -95,7 +95,7 @@ func assign(state *runstate.State, s *streams.Stream, open []runstate.Range) str
 }
 
 func (ar *Active) stageStream(ctx context.Context, base task.Config, w streamWork) error {
-	cfg, err := ar.streamConfig(ctx, base, w.stream, streams.Select(w.stream, ar.Sinks))
+	cfg, err := ar.taskConfig(ctx, base, w.stream, streams.Select(w.stream, ar.Sinks))
 	switch {
 	case err != nil:
 		return err
@@ -105,11 +105,6 @@ func (ar *Active) stageStream(ctx context.Context, base task.Config, w streamWor
 	return task.Run(ctx, cfg, w.assignments)
 }
 
-// taskConfig connects the data path to a stream's sinks and to the run's journal and progress.
-func (ar *Active) taskConfig(ctx context.Context, s *streams.Stream, open []*features.Sink) (task.Config, error) {
-	return ar.streamConfig(ctx, ar.baseConfig(), s, open)
-}
-
 // baseConfig returns what all streams share. It reads the run's state, so none may be staging.
 func (ar *Active) baseConfig() task.Config {
 	runner, state := ar.runner, ar.State()
@@ -117,7 +112,8 @@ func (ar *Active) baseConfig() task.Config {
 		Stop: runner.Stop, Now: runner.Retry.Now, Progress: runner.Progress.Read, Warn: runner.Warn}
 }
 
-func (ar *Active) streamConfig(ctx context.Context, cfg task.Config, s *streams.Stream, open []*features.Sink) (task.Config, error) {
+// taskConfig connects the data path to a stream's sinks and to the run's journal. cfg is from baseConfig.
+func (ar *Active) taskConfig(ctx context.Context, cfg task.Config, s *streams.Stream, open []*features.Sink) (task.Config, error) {
 	runner := ar.runner
 	p, err := runner.WithEnv(s.Plan)
 	if err != nil {
@@ -137,7 +133,8 @@ func (ar *Active) streamConfig(ctx context.Context, cfg task.Config, s *streams.
 	if err != nil {
 		return cfg, err
 	}
-	if cfg.Sinks, err = runner.Sinks.WithStagers(cfg.Plan, cfg.Run, open, head); chained {
+	cfg.Sinks, err = runner.Sinks.WithStagers(cfg.Plan, cfg.Run, open, head)
+	if chained {
 		input.sinks = cfg.Sinks
 	}
 	return cfg, err

@@ -94,7 +94,7 @@ func (ar *Active) replayUnits(ctx context.Context, settler *publish.Settler, s *
 	for _, i := range s.Sinks {
 		replaying = append(replaying, lostOnly(ar.Sinks[i], i, lost))
 	}
-	cfg, err := ar.taskConfig(ctx, s, replaying)
+	cfg, err := ar.taskConfig(ctx, ar.baseConfig(), s, replaying)
 	if err != nil {
 		return err
 	}

@@ -209,7 +209,8 @@ func (ar *Active) reopenStream(ctx context.Context, s *streams.Stream, kept []ru
 	if ar.runner.Warn(warnings); err != nil {
 		return err
 	}
-	if s.Source = src; ar.State().Begun.Position == nil {
+	s.Source = src
+	if ar.State().Begun.Position == nil {
 		for _, name := range src.Unmatched(ctx) {
 			ar.runner.Log.Warn("a file was added to the source after the run started and will not be exported by it", "file", name)
 		}

@@ -172,7 +172,7 @@ func (ar *Active) locate(ctx context.Context, t publish.Table, rejection error) 
 	var err error
 	if intact = ar.Plan.Source.Traits().Rereadable; intact {
 		if s.Source, _, err = ar.runner.Catalog.Sources().Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, ar.State().Staged()); err == nil {
-			cfg, err = ar.taskConfig(ctx, s, ar.Sinks)
+			cfg, err = ar.taskConfig(ctx, ar.baseConfig(), s, ar.Sinks)
 		}
 		intact = err == nil
 	}

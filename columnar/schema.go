@@ -139,11 +139,11 @@ type Sample struct {
 	Rows int64 // sampled records of a text source
 	Extent
 
-	carrier
+	carrier //lint:ignore U1000 package advice reaches it through a promoted method
 }
 
 // carrier holds the settings in a sample's warning as data, for the command line.
-type carrier = advice.Carrier
+type carrier = advice.Carrier //lint:ignore U1000 it is only embedded
 
 // Extent measures the sampled values of a column that are not NULL.
 type Extent struct {

@@ -29,11 +29,11 @@ type DataError struct {
 	// Unterminated is set when the end of the record is unknown, so a reader cannot skip past it.
 	Unterminated bool
 
-	carrier
+	carrier //lint:ignore U1000 package advice reaches it through a promoted method
 }
 
 // carrier holds the settings in an error's message as data, for the command line.
-type carrier = advice.Carrier
+type carrier = advice.Carrier //lint:ignore U1000 it is only embedded
 
 // Unplaced is the Offset of an error that is about a value and not about a place, such as one that an encoder cannot write.
 const Unplaced = -1

@@ -83,7 +83,9 @@ func (s *sampler) Use(text format.Text) {
 var sepLine = regexp.MustCompile(`^"?(?i:sep)=([^\r\n"\x00\x{fffd}])"?[,;\t]*\r?\n`)
 
 func (d *detection) warn(text string, args ...any) {
-	d.Warnings = append(d.Warnings, advice.Textf(text, args...))
+	warning := advice.Textf(text, args...)
+	d.Warnings = append(d.Warnings, warning.String())
+	d.Advice = append(d.Advice, warning)
 }
 
 // chooseGrid picks the delimiter that fits best. The first one wins a tie.

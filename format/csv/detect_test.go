@@ -58,8 +58,8 @@ func TestDetect(t *testing.T) {
 		"blank rows":        {text: "n,city,km\r\n1,Oslo,\r\n,,\r\n,,\r\n", want: "empty_rows:skip", warning: "empty_rows: keep"},
 	} {
 		got := detect(t, c.given, c.text, strings.Fields(c.columns)...)
-		warnings := fmt.Sprint(got.Warnings)
-		if fmt.Sprint(got.Options) != "map["+c.want+"]" || !strings.Contains(warnings, c.warning) || c.warning == "" && len(got.Warnings) > 0 {
+		warnings := strings.Join(got.Warnings, "\n")
+		if fmt.Sprint(got.Options) != "map["+c.want+"]" || !strings.Contains(warnings, c.warning) || c.warning == "" && warnings != "" {
 			t.Errorf("%s: got %v, want %q and warning %q", name, got, c.want, c.warning)
 		}
 	}

@@ -17,7 +17,8 @@ type Sample struct {
 // Dialect is the result of detection.
 type Dialect struct {
 	Options  map[string]string // format options to add to the job's
-	Warnings []advice.Text     // ambiguities, each with the option that resolves it
+	Warnings []string          // ambiguities, each with the option that resolves it
+	Advice   []advice.Text     // the same, with those options as data
 	// LooseQuotes means that a quote inside an unquoted field is text. It is not an option, so that
 	// earlier releases can resume the run.
 	LooseQuotes bool

@@ -16,11 +16,11 @@ type Problem struct {
 	Text  string // what is wrong, and what is allowed
 	Flag  bool   // it is not the file that is to be mended, but the command line
 
-	carrier
+	carrier //lint:ignore U1000 package advice reaches it through a promoted method
 }
 
 // carrier holds the settings in a problem's text as data, for the command line.
-type carrier = advice.Carrier
+type carrier = advice.Carrier //lint:ignore U1000 it is only embedded
 
 func (p Problem) String() string {
 	at := p.Path

@@ -15,7 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// lookUpKey opens a request's ledger and returns its key's commit record, or nil. The caller closes the
+// lookUpKey opens a request's ledger and returns its key's commit record, or nil. The caller releases the
 // ledger even after an error.
 func (exporter *Exporter) lookUpKey(ctx context.Context, req *request.Request, readOnly bool) (*history.Ledger, *publish.Mark, error) {
 	ledger, err := exporter.OpenLedger(ctx, req.Plan.RowSinks(), readOnly)
@@ -29,7 +29,7 @@ func (exporter *Exporter) lookUpKey(ctx context.Context, req *request.Request, r
 // findMark is lookUpKey without the ledger.
 func (exporter *Exporter) findMark(ctx context.Context, req *request.Request) (*publish.Mark, error) {
 	ledger, mark, err := exporter.lookUpKey(ctx, req, true)
-	defer ledger.Close()
+	defer ledger.Release()
 	return mark, err
 }
 
@@ -47,7 +47,7 @@ func (exporter *Exporter) committedMark(ctx context.Context, req *request.Reques
 func (c *command) followKey(ctx context.Context, mark *publish.Mark) *outcome.Result {
 	var r outcome.Result
 	ledger, err := c.OpenLedger(ctx, c.req.Plan.RowSinks(), false)
-	defer ledger.Close()
+	defer ledger.Release()
 	if err == nil {
 		r, err = c.followKeyAt(ctx, ledger, mark)
 	}

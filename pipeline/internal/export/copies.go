@@ -82,7 +82,7 @@ func (exporter *Exporter) locateOpen(ctx context.Context, req *request.Request, 
 			if here := exporter.locate(ctx, req, b, ledger); here.Original != "" {
 				delete(req.Relocated, b.Run)
 			}
-			_ = ledger.Close()
+			ledger.Release()
 		}
 	}
 }

@@ -90,7 +90,7 @@ func (c *command) unlessSuspended(ctx context.Context, root *history.Ledger, mar
 			upserted = append(upserted, slices.DeleteFunc(then.RowSinks(), func(s plan.Sink) bool { return !s.Upserts() })...)
 		}
 		members, err := c.OpenLedger(ctx, upserted, false)
-		defer members.Close()
+		defer members.Release()
 		if err != nil {
 			return outcome.Result{}, mismatch
 		}

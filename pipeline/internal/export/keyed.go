@@ -69,7 +69,7 @@ func (req keyed) reserve(ctx context.Context, d *draft) (*publish.Mark, error) {
 // confirm lets the destinations decide. Only if they have no commit record does the state's run count.
 func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bool, error) {
 	ledger, mark, err := c.lookUpKey(ctx, req.Request, c.readOnly)
-	defer ledger.Close()
+	defer ledger.Release()
 	switch {
 	case err != nil && outcome.KeyFailure(err) == nil:
 		return false, outcome.Fail(outcome.CodeOf(err), "", err)

@@ -71,7 +71,7 @@ func (d *draft) reviewIndexed(ctx context.Context, r history.IndexedRun) (finish
 	other := d.req.WithSinks(d.req.Plan.ForKey(r.Key).Of(r.Run).Sinks)
 	other.Key, other.Again = r.Key, r.Again
 	ledger, mark, err := d.lookUpKey(ctx, other, false)
-	defer ledger.Close()
+	defer ledger.Release()
 	if mark == nil || mark.State().Begun.Slot < r.Slot {
 		return nil, outcome.KeyFailure(err) == nil && d.Retry.Now().Sub(r.Run.Began()) < history.IndexedFor
 	}

@@ -45,7 +45,7 @@ func (d *draft) leaveOutFullSinks(ctx context.Context) error {
 		return nil
 	}
 	ledger, err := d.OpenLedger(ctx, p.RowSinks(), false)
-	defer ledger.Close()
+	defer ledger.Release()
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (d *draft) leaveOutFullMembers(ctx context.Context) error {
 	err := request.Each(ctx, tables.Members(), func(t *request.Table, ctx context.Context) error {
 		t.Plan = replacingFiles(t.Plan)
 		ledger, err := d.OpenLedger(ctx, history.TableSinks(t.Plan), false)
-		defer ledger.Close()
+		defer ledger.Release()
 		if err != nil {
 			return err
 		}
@@ -136,7 +136,7 @@ func (exporter *Exporter) presentEverywhere(ctx context.Context, req *request.Re
 		return nil
 	}
 	ledger, err := exporter.OpenLedger(ctx, rows, true)
-	defer ledger.Close()
+	defer ledger.Release()
 	if err != nil || len(ledger.Absent) > 0 {
 		return nil
 	}

@@ -42,7 +42,7 @@ func (exporter *Exporter) CheckRowSecurity(ctx context.Context, p plan.Plan, src
 		return nil
 	}
 	ledger, _ := exporter.OpenLedger(ctx, p.RowSinks(), true) // the checks of the sinks report the error
-	defer ledger.Close()
+	defer ledger.Release()
 	return checkEarlierPolicy(ctx, p, ledger)
 }
 

@@ -91,7 +91,7 @@ func (c *command) standing(ctx context.Context, runs []runstore.Entry) (*Standin
 // standingOfKey describes the run that the destinations have recorded for the key, if any.
 func (c *command) standingOfKey(ctx context.Context) (*Standing, error) {
 	ledger, mark, err := c.lookUpKey(ctx, c.req, true)
-	defer ledger.Close()
+	defer ledger.Release()
 	if err != nil {
 		return nil, cmp.Or[error](outcome.KeyFailure(err), outcome.Fail(outcome.Unavailable, "", err))
 	}

@@ -30,7 +30,7 @@ type Ledger struct {
 	former []*features.Sink // destinations that the job no longer has
 }
 
-// OpenLedger opens row sinks without creating any. The caller closes the result even after an error.
+// OpenLedger opens row sinks without creating any. The caller releases the result even after an error.
 func (scanner *Scanner) OpenLedger(ctx context.Context, rows []plan.Sink, readOnly bool) (*Ledger, error) {
 	l := &Ledger{Scanner: scanner, ReadOnly: readOnly}
 	for _, s := range rows {
@@ -67,7 +67,10 @@ func (l *Ledger) AddFormer(ctx context.Context, s plan.Sink) error {
 // Reachable returns the row sinks and the former ones.
 func (l *Ledger) Reachable() []stage.Sink { return features.Sinks(slices.Concat(l.Open, l.former)) }
 
-// Close closes the sinks. Nothing is staged through a ledger, so an error loses nothing.
+// Release is Close without the error, which loses nothing: no data is staged through a ledger.
+func (l *Ledger) Release() { _ = l.Close() }
+
+// Close closes the sinks.
 func (l *Ledger) Close() error { return sinks.CloseAll(slices.Concat(l.Open, l.former)) }
 
 // Key returns the sequence of commits with a name.

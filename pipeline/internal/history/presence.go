@@ -192,7 +192,7 @@ func (l *Ledger) LostAfter(ctx context.Context, key publish.Key, last *publish.M
 // those that the run wrote to.
 func (l *Ledger) TableLosses(ctx context.Context, rows []plan.Sink, written []string, run runstate.Token) (losses Losses, _ error) {
 	table, err := l.OpenLedger(ctx, rows, l.ReadOnly)
-	defer table.Close()
+	defer table.Release()
 	if err != nil {
 		return nil, err
 	}

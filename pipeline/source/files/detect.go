@@ -111,7 +111,7 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 		sample.End, err = t.bytes(ctx, f.Path, max(0, f.Size-glanceBytes), f.Size)
 	}
 	dialect := detector.Detect(sample)
-	f.Dialect, f.LooseQuotes, f.warnings = dialect.Options, dialect.LooseQuotes, dialect.Warnings
+	f.Dialect, f.LooseQuotes, f.warnings = dialect.Options, dialect.LooseQuotes, dialect.Advice
 	if err == nil && f.Dialect[textinput.MixedLineEnds] != "" {
 		return t.start(ctx, *f, size)
 	}

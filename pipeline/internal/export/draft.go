@@ -261,7 +261,8 @@ func (d *draft) begun(ctx context.Context) (_ *runstate.Begun, err error) {
 	label, deadline := d.root.guarantee, d.root.deadline
 	for i, t := range d.members {
 		label, deadline = withCondition(label, t.guarantee), earliest(deadline, t.deadline)
-		if b.Streams[i].Plan, err = encodePlan(t.Plan); err != nil {
+		b.Streams[i].Plan, err = encodePlan(t.Plan)
+		if err != nil {
 			return nil, err
 		}
 	}

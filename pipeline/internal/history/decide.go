@@ -42,7 +42,7 @@ func (s State) String() string {
 	}[s]
 }
 
-// Kind is what becomes of a destination's rows when its commit records are lost.
+// Kind classifies a destination by whether its rows can outlive its commit records.
 type Kind int
 
 // The kinds of destination.

@@ -34,7 +34,7 @@ var situations = []struct {
 	{"Someone took or deleted the files and their manifest", anyKind, []State{Consumed},
 		cell{Warn, ""}, cell{Proceed, ""}},
 	{"The only table or topic was restored with its metadata, or has a new ID (a recreated topic or Iceberg table, `FLUSHALL`)", []Kind{Table}, []State{Unrecorded},
-		cell{Reload, ""}, cell{Reload, "it continues from the restored position, or from the beginning"}},
+		cell{Reload, "it warns if the state knows the key"}, cell{Reload, "it continues from the restored position, or from the beginning"}},
 	{"The only directory was restored", []Kind{Directory}, []State{Unrecorded},
 		cell{Warn, "a consumer may have taken the files, so use `--overwrite`. Without the state, exports it"}, cell{Reload, "it continues from the restored position"}},
 	{"The commit records of an [SFTP](../connectors/sftp.md#delivering-to-a-partner) destination were restored", []Kind{Receiver}, []State{Unrecorded},
@@ -70,7 +70,7 @@ func describe(t *testing.T, mode Mode, kinds []Kind, states []State, c cell) str
 			}
 		}
 	}
-	text := [...]string{Proceed: "Continues", Warn: "Exit 0 and a warning", Reload: "Exports the rows again", Refuse: "Exit 4"}[action]
+	text := [...]string{Proceed: "Continues", Warn: "Exit 0 and a warning", Reload: "Exports the lost rows again", Refuse: "Exit 4"}[action]
 	if c.remark != "" {
 		text += "; " + c.remark
 	}

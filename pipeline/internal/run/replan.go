@@ -146,7 +146,8 @@ func Remainder(ctx context.Context, src source.Source, splits []runstate.Split, 
 		for n < len(ranges) && ranges[n].To <= span.To {
 			n++
 		}
-		if span.End = span.To == split.To; span.From < split.From || !sameRanges(ctx, src, span, ranges[:n]) {
+		span.End = span.To == split.To
+		if span.From < split.From || !sameRanges(ctx, src, span, ranges[:n]) {
 			return nil, fmt.Errorf("%w: %s %d to %d of %s are already published and now differ or have moved", source.ErrChanged, split.Units(), span.From, span.To, split.Part)
 		}
 		if before := split; span.From > split.From {

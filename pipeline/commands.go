@@ -21,40 +21,39 @@ import (
 // Run exports a plan under an idempotency key, which may be empty. The job's interrupted runs are
 // finished first. The last result is that of the requested export.
 func (e *Engine) Run(ctx context.Context, spec plan.Plan, key string, again int) []Result {
-	p := e.parts()
-	return p.attempts().Run(attempts.Request{Plan: spec, Key: key, Again: again}, func() []Result { return p.exporter.Run(ctx, spec, key, again) })
+	return e.attempts().Run(attempts.Request{Plan: spec, Key: key, Again: again}, func() []Result { return e.parts().Run(ctx, spec, key, again) })
 }
 
 // Standing returns the run that Run would resume or find committed, or nil. It modifies nothing.
 func (e *Engine) Standing(ctx context.Context, p plan.Plan, key string, again int, found *source.Fingerprint) (*Standing, error) {
-	return e.parts().exporter.Standing(ctx, p, key, again, found)
+	return e.parts().Standing(ctx, p, key, again, found)
 }
 
 // CheckSets fails if the target of `layout: dir` exists and is not the requested export's own.
 func (e *Engine) CheckSets(ctx context.Context, p plan.Plan, key string, again int, found *source.Fingerprint) error {
-	return e.parts().exporter.CheckSets(ctx, p, key, again, found)
+	return e.parts().CheckSets(ctx, p, key, again, found)
 }
 
 // Position reports the position of an incremental job, and what its plan's Amendment would change.
 // Run commits that change.
 func (e *Engine) Position(ctx context.Context, spec plan.Plan, again int) (PositionReport, error) {
-	return e.parts().exporter.ReportPosition(ctx, spec, again)
+	return e.parts().ReportPosition(ctx, spec, again)
 }
 
 // DropLog removes a change capture job's slot from its source if confirmed is set, and describes what that removes.
 func (e *Engine) DropLog(ctx context.Context, spec plan.Plan, again int, confirmed bool) ([]string, error) {
-	return e.parts().exporter.DropLog(ctx, spec, again, confirmed)
+	return e.parts().DropLog(ctx, spec, again, confirmed)
 }
 
 // Preview writes the first rows of a plan's output to out, and returns the records that a run would reject.
 func (e *Engine) Preview(ctx context.Context, spec plan.Plan, key string, rows int64, f format.Writer, out io.Writer) ([]source.Rejected, error) {
-	return e.parts().exporter.Preview(ctx, spec, key, rows, f, out)
+	return e.PreviewTables(ctx, spec, key, TablePreview{Rows: rows, Format: f, Begin: func(string, int) (io.Writer, error) { return out, nil }})
 }
 
 // InspectTables returns what a new run would export of each table of a plan with many, and the problems
 // that would stop it. It modifies nothing. The tables' sources are closed.
 func (e *Engine) InspectTables(ctx context.Context, spec plan.Plan, key string, again int) (Inspection, error) {
-	exporter := e.parts().exporter
+	exporter := e.parts()
 	req, missing, err := exporter.NewRequest(ctx, spec, key, again)
 	if err = cmp.Or(err, missing); err != nil {
 		return Inspection{}, err
@@ -65,158 +64,152 @@ func (e *Engine) InspectTables(ctx context.Context, spec plan.Plan, key string, 
 
 // PreviewTables is Preview for a plan with many tables.
 func (e *Engine) PreviewTables(ctx context.Context, spec plan.Plan, key string, v TablePreview) ([]source.Rejected, error) {
-	return e.parts().exporter.PreviewTables(ctx, spec, key, v)
+	return e.parts().PreviewTables(ctx, spec, key, v)
 }
 
 // GuessTables is GuessColumns for a plan with many tables.
 func (e *Engine) GuessTables(ctx context.Context, spec plan.Plan, key string) ([]GuessedTable, error) {
-	return e.parts().exporter.GuessTables(ctx, spec, key)
+	return e.parts().GuessTables(ctx, spec, key)
 }
 
 // Inferred fills in undeclared columns and returns the plan with a source opened for them.
 func (e *Engine) Inferred(ctx context.Context, spec plan.Plan, src source.Source) (plan.Plan, source.Source, error) {
-	return e.parts().schema.Resolve(ctx, spec, src)
+	return e.parts().Schema.Resolve(ctx, spec, src)
 }
 
 // ResolveSchema is like Inferred, and also says how the columns differ from the plan's tables and its
 // previous export. It modifies nothing.
 func (e *Engine) ResolveSchema(ctx context.Context, spec plan.Plan, src source.Source) (SchemaResolution, error) {
-	return e.parts().schema.Explain(ctx, spec, src)
+	return e.parts().Schema.Explain(ctx, spec, src)
 }
 
 // GuessColumns returns column declarations for a source. Columns without values have Kind 0.
 func (e *Engine) GuessColumns(ctx context.Context, spec plan.Plan, src source.Source) ([]columnar.Column, error) {
-	return e.parts().schema.GuessColumns(ctx, spec, src)
+	return e.parts().Schema.GuessColumns(ctx, spec, src)
 }
 
 // Guarantee returns the delivery guarantee of a plan, or fails if the job requires a stronger one.
 func (e *Engine) Guarantee(p plan.Plan, key string) (string, error) {
-	return e.parts().sinks.Guarantee(p, key)
+	return e.parts().Sinks.Guarantee(p, key)
 }
 
 // Warnings describes the columns of a plan that common readers of its output formats reject.
-func (e *Engine) Warnings(p plan.Plan) []string { return e.parts().sinks.Warnings(p) }
+func (e *Engine) Warnings(p plan.Plan) []string { return e.parts().Sinks.Warnings(p) }
 
 // UseCredentials makes later calls use a plan's passwords and connection options for its tables and topics.
-func (e *Engine) UseCredentials(p plan.Plan) { e.parts().sinks.UseCredentials(p) }
+func (e *Engine) UseCredentials(p plan.Plan) { e.parts().Sinks.UseCredentials(p) }
 
 // Transactions lists the prepared transactions at a destination. It modifies nothing.
 func (e *Engine) Transactions(ctx context.Context, at stage.Place) ([]stage.Transaction, error) {
-	return e.parts().sinks.Transactions(ctx, at)
+	return e.parts().Sinks.Transactions(ctx, at)
 }
 
 // Jobs lists the jobs in the state directory.
-func (e *Engine) Jobs() ([]string, error) { return e.parts().store.Jobs() }
+func (e *Engine) Jobs() ([]string, error) { return e.parts().Store.Jobs() }
 
 // Runs lists all of a job's runs, oldest first.
-func (e *Engine) Runs(job string) ([]Entry, error) { return e.parts().store.Runs(job) }
+func (e *Engine) Runs(job string) ([]Entry, error) { return e.parts().Store.Runs(job) }
 
 // RecentRuns returns the runs that determine a job's health, at a cost independent of its history.
-func (e *Engine) RecentRuns(job string) ([]Entry, error) { return e.parts().store.RecentRuns(job) }
+func (e *Engine) RecentRuns(job string) ([]Entry, error) { return e.parts().Store.RecentRuns(job) }
 
 // Attempts returns a job's unresolved failures, and the newest export that a retry found committed elsewhere.
-func (e *Engine) Attempts(q AttemptQuery) ([]Attempt, error) { return e.parts().attempts().Read(q) }
+func (e *Engine) Attempts(q AttemptQuery) ([]Attempt, error) { return e.attempts().Read(q) }
 
 // Find returns the run with the given ID.
-func (e *Engine) Find(id runstate.Token) (Entry, error) { return e.parts().store.Find(id) }
+func (e *Engine) Find(id runstate.Token) (Entry, error) { return e.parts().Store.Find(id) }
 
 // Resume finishes the named jobs and runs, or all incomplete runs if names is empty.
 func (e *Engine) Resume(ctx context.Context, names []string, opts ResumeOptions) []Result {
-	p := e.parts()
-	return p.attempts().Resumed(p.operator().Resume(ctx, names, opts))
+	return e.attempts().Resumed(e.operator().Resume(ctx, names, opts))
 }
 
 // Abandon aborts an undecided run. If the run turns out to have a commit record, it is finished instead.
 // It also dismisses the failed attempt with that ID.
 func (e *Engine) Abandon(ctx context.Context, id runstate.Token, why string) Result {
-	p := e.parts()
-	return p.attempts().Abandon(id, func() Result { return p.operator().Abandon(ctx, id, why) })
+	return e.attempts().Abandon(id, func() Result { return e.operator().Abandon(ctx, id, why) })
 }
 
 // AbandonDamaged quarantines a run whose journal is unusable or whose destination is gone.
 func (e *Engine) AbandonDamaged(ctx context.Context, id runstate.Token, why string) (Result, *Aside) {
-	return e.parts().operator().AbandonDamaged(ctx, id, why)
+	return e.operator().AbandonDamaged(ctx, id, why)
 }
 
 // Resolve records an operator's verdict on an artifact of a committed run and resumes the run.
 func (e *Engine) Resolve(ctx context.Context, id runstate.Token, artifact, sink string, as runstate.Verdict, why string) Result {
-	return e.parts().operator().Resolve(ctx, id, artifact, sink, as, why)
+	return e.operator().Resolve(ctx, id, artifact, sink, as, why)
 }
 
 // ResolveAll is Resolve for every file that cannot be published, at one sink or, if sink is empty, at all.
 func (e *Engine) ResolveAll(ctx context.Context, id runstate.Token, sink string, as runstate.Verdict, why string) Result {
-	return e.parts().operator().ResolveAll(ctx, id, sink, as, why)
+	return e.operator().ResolveAll(ctx, id, sink, as, why)
 }
 
 // FromSink lists the staged data of runs that are not in this state directory.
 func (e *Engine) FromSink(ctx context.Context, places []stage.Place) ([]FoundRun, error) {
-	return e.parts().operator().FromSink(ctx, places)
+	return e.operator().FromSink(ctx, places)
 }
 
 // AbandonFromSink deletes and returns the staged data of a run whose state is lost.
 func (e *Engine) AbandonFromSink(ctx context.Context, lost LostRun) ([]FoundRun, error) {
-	return e.parts().operator().AbandonFromSink(ctx, lost)
+	return e.operator().AbandonFromSink(ctx, lost)
 }
 
 // CheckSubmission rejects an export that the workers of a cluster could not run. It does no I/O.
-func (e *Engine) CheckSubmission(s Submission) error { return e.parts().node().CheckSubmission(s) }
+func (e *Engine) CheckSubmission(s Submission) error { return e.node().CheckSubmission(s) }
 
 // WorkflowID returns a name that is the same for all submissions of one export.
-func (e *Engine) WorkflowID(s Submission) (string, error) { return e.parts().node().WorkflowID(s) }
+func (e *Engine) WorkflowID(s Submission) (string, error) { return e.node().WorkflowID(s) }
 
 // Submit stores a request for Coordinate and returns its ID.
-func (e *Engine) Submit(s Submission) (runstate.Token, error) { return e.parts().node().Submit(s) }
+func (e *Engine) Submit(s Submission) (runstate.Token, error) { return e.node().Submit(s) }
 
 // SubmissionDir returns a submission's directory in the state.
-func (e *Engine) SubmissionDir(id runstate.Token) string { return e.parts().node().SubmissionDir(id) }
+func (e *Engine) SubmissionDir(id runstate.Token) string { return e.node().SubmissionDir(id) }
 
 // SubmissionPending reports whether a submission still awaits a coordinator's result.
 func (e *Engine) SubmissionPending(id runstate.Token) bool {
-	return e.parts().node().SubmissionPending(id)
+	return e.node().SubmissionPending(id)
 }
 
 // SubmissionResults reads the results that Coordinate stored under name.
 func (e *Engine) SubmissionResults(id runstate.Token, name string) ([]Result, error) {
-	return e.parts().node().SubmissionResults(id, name)
+	return e.node().SubmissionResults(id, name)
 }
 
 // Coordinate runs a submission and returns the name to pass to SubmissionResults. A failed export
 // is a result; after an error, Coordinate can be repeated. It needs an engine of its own.
 func (e *Engine) Coordinate(ctx context.Context, c Coordination) (string, error) {
-	return e.parts().node().Coordinate(ctx, c)
+	return e.node().Coordinate(ctx, c)
 }
 
 // RunTask executes a task of Coordination.Dispatch, at most once. It needs an engine of its own.
 func (e *Engine) RunTask(ctx context.Context, ref TaskRef) error {
-	return e.parts().node().RunTask(ctx, ref)
+	return e.node().RunTask(ctx, ref)
 }
 
 // Forget returns a job's exports, newest first, and if do is set deletes those that keep does not
 // select. If spec is nil, the destinations come from the job's runs.
 func (e *Engine) Forget(ctx context.Context, job string, spec *plan.Plan, keep Retention, do bool) ([]Export, error) {
-	p := e.parts()
-	return (&retention.Pruner{Env: p.env, Scanner: p.scanner()}).Forget(ctx, job, spec, keep, do)
+	return retention.Forget(ctx, e.parts().Scanner, job, spec, keep, do)
 }
 
 // Verify compares destinations with their manifests and commit records. e.FS may be nil.
 func (e *Engine) Verify(ctx context.Context, scope Scope, opts VerifyOptions, activity *Activity) (Verification, error) {
-	p := e.parts()
-	return (&verify.Checker{Env: p.env, Sinks: p.sinks, Scanner: p.scanner()}).Verify(ctx, scope, opts, activity)
+	return verify.Verify(ctx, e.parts().Scanner, scope, opts, activity)
 }
 
 // History returns the exports of a job or destination, oldest first, according to the destinations.
 func (e *Engine) History(ctx context.Context, scope Scope, activity *Activity) ([]PastExport, error) {
-	return e.parts().scanner().Exports(ctx, scope, activity)
+	return e.parts().Exports(ctx, scope, activity)
 }
 
 // GC lists what runs have left behind, and can remove what none needs again.
 func (e *Engine) GC(ctx context.Context, scope Scope, opts GCOptions, activity *Activity) ([]Leftover, error) {
-	p := e.parts()
-	return (&gc.Cleaner{Env: p.env, Store: p.store, Sinks: p.sinks, Scanner: p.scanner()}).GC(ctx, scope, opts, activity)
+	return gc.GC(ctx, e.parts().Scanner, scope, opts, activity)
 }
 
 // Doctor checks everything that a run of the plan would need, and leaves nothing behind.
 func (e *Engine) Doctor(ctx context.Context, spec plan.Plan, key string, again int, activity *Activity) ([]Examined, error) {
-	p := e.parts()
-	return (&doctor.Examiner{Env: p.env, Store: p.store, Sinks: p.sinks, Schema: p.schema, Exporter: p.exporter}).Doctor(ctx, spec, key, again, activity)
+	return (&doctor.Examiner{Exporter: e.parts()}).Doctor(ctx, spec, key, again, activity)
 }

@@ -49,42 +49,27 @@ type Engine struct {
 	ended       sync.Map // cache of ended runs: directory to Entry
 }
 
-// parts are the services that one call of an Engine method uses. They share only its caches, so a
+// parts returns the services for one call of a method. They share only the engine's caches, so a
 // cluster's coordinator can reconfigure its own.
-type parts struct {
-	env      *process.Env
-	store    *runstore.Store
-	sinks    *sinks.Opener
-	schema   *schema.Resolver
-	runner   *run.Runner
-	exporter *export.Exporter
-	stop     *<-chan struct{} // Engine.Stop, which Coordinate and RunTask replace
-}
-
-func (e *Engine) parts() (p parts) {
-	p.stop = &e.Stop
-	p.env = &process.Env{Catalog: e.Catalog, Retry: e.Patience, Random: e.Random, Log: e.Log, Stop: e.Stop, Workers: e.Workers,
+func (e *Engine) parts() *export.Exporter {
+	env := &process.Env{Catalog: e.Catalog, Retry: e.Patience, Random: e.Random, Log: e.Log, Stop: e.Stop, Workers: e.Workers,
 		Wait: e.Wait, Process: e.Process, Progress: e.Progress, Flags: e.Flags, Getenv: e.Getenv, AllowEnv: e.AllowEnv}
-	p.store = &runstore.Store{Env: p.env, FS: e.FS, Dir: e.State, Home: e.Home, OnRecord: e.OnRecord, Ended: &e.ended}
-	p.sinks = &sinks.Opener{Env: p.env, Store: p.store, Spool: e.Spool, Connections: &e.connections}
-	p.schema = &schema.Resolver{Env: p.env, Store: p.store, Sinks: p.sinks}
-	p.store.SchemaRole = p.schema.Role
-	p.runner = &run.Runner{Env: p.env, Store: p.store, Sinks: p.sinks, Executor: run.Local{}, OnRun: e.OnRun, OnLeft: e.OnLeft}
-	p.exporter = &export.Exporter{Scanner: p.scanner(), Schema: p.schema, Runner: p.runner}
-	return p
+	store := &runstore.Store{Env: env, FS: e.FS, Dir: e.State, Home: e.Home, OnRecord: e.OnRecord, Ended: &e.ended}
+	opener := &sinks.Opener{Env: env, Store: store, Spool: e.Spool, Connections: &e.connections}
+	scanner := &history.Scanner{Env: env, Store: store, Sinks: opener}
+	resolver := &schema.Resolver{Scanner: scanner}
+	store.SchemaRole = resolver.Role
+	runner := &run.Runner{Scanner: scanner, Executor: run.Local{}, OnRun: e.OnRun, OnLeft: e.OnLeft}
+	return &export.Exporter{Scanner: scanner, Schema: resolver, Runner: runner}
 }
 
-func (p parts) scanner() *history.Scanner {
-	return &history.Scanner{Env: p.env, Store: p.store, Sinks: p.sinks}
+func (e *Engine) attempts() attempts.Log { return attempts.Log{Store: e.parts().Store} }
+
+func (e *Engine) node() *cluster.Node {
+	return &cluster.Node{Exporter: e.parts(), OnStopReplaced: func(stop <-chan struct{}) { e.Stop = stop }}
 }
 
-func (p parts) attempts() attempts.Log { return attempts.Log{Store: p.store} }
-
-func (p parts) node() *cluster.Node {
-	return &cluster.Node{Env: p.env, Store: p.store, Sinks: p.sinks, Runner: p.runner, Exporter: p.exporter,
-		OnStopReplaced: func(stop <-chan struct{}) { *p.stop = stop }}
-}
-
-func (p parts) operator() *repair.Operator {
-	return &repair.Operator{Env: p.env, Store: p.store, Sinks: p.sinks, Runner: p.runner, StopWorkflow: p.node().StopCoordinator}
+func (e *Engine) operator() *repair.Operator {
+	node := e.node()
+	return &repair.Operator{Scanner: node.Scanner, Runner: node.Runner, StopWorkflow: node.StopCoordinator}
 }

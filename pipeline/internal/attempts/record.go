@@ -56,16 +56,15 @@ func (l Log) Run(req Request, export func() []outcome.Result) []outcome.Result {
 	return results
 }
 
-// Requested records the results of a request, and may add a warning to the last, which is its own.
+// Requested records the results of a request, of which the last is its own.
 func (l Log) Requested(req Request, began time.Time, results []outcome.Result) {
 	if len(results) == 0 || runstate.CheckHome(l.Store.FS, l.Store.Dir) != nil {
 		return
 	}
-	own := &results[len(results)-1]
+	own := results[len(results)-1]
 	l.Resumed(results[:len(results)-1])
-	l.record(req, began, *own)
-	l.recordLosses(req, *own)
-	l.warnOutOfOrder(req, own)
+	l.record(req, began, own)
+	l.recordLosses(req, own)
 }
 
 // Resumed records the results of runs that an earlier command began, and returns them.

@@ -16,18 +16,13 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
 // Node is a client or a worker. Coordinate and RunTask modify its parts, so each call needs its own.
 type Node struct {
-	*process.Env
-	Store    *runstore.Store
-	Sinks    *sinks.Opener
-	Runner   *run.Runner
-	Exporter *export.Exporter
+	*export.Exporter
 	// OnStopReplaced receives the channel that takes the place of Stop.
 	OnStopReplaced func(<-chan struct{})
 }
@@ -112,9 +107,7 @@ func (node *Node) Coordinate(ctx context.Context, c Coordination) (string, error
 }
 
 func (s Submission) failure(err error) outcome.Result {
-	r := outcome.FailedResult(err)
-	r.Job, r.Key = s.Plan.Name, s.Key
-	return r
+	return outcome.FailedExport(s.Plan.Name, s.Key, err)
 }
 
 // runSubmission finishes the run that an earlier execution bound, or else calls Run.
@@ -137,7 +130,7 @@ func (c *coordination) runSubmission(ctx context.Context, s Submission) ([]outco
 	if err != nil {
 		return []outcome.Result{s.failure(outcome.Fail(outcome.Usage, "", err))}, nil
 	}
-	return node.Exporter.Run(ctx, s.Plan, s.Key, s.Again), nil
+	return node.Run(ctx, s.Plan, s.Key, s.Again), nil
 }
 
 func (c *coordination) nextBinding() string {

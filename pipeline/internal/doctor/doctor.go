@@ -20,9 +20,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/export"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
-	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -33,13 +31,7 @@ import (
 )
 
 // Examiner checks jobs.
-type Examiner struct {
-	*process.Env
-	Store    *runstore.Store
-	Sinks    *sinks.Opener
-	Schema   *schema.Resolver
-	Exporter *export.Exporter
-}
+type Examiner struct{ *export.Exporter }
 
 // Examined is Doctor's result for the source, the state or one destination.
 type Examined struct {
@@ -75,7 +67,7 @@ type doctor struct {
 // the source, the state and the destinations, in that order. The caller probes shared state.
 func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string, again int, activity *history.Activity) ([]Examined, error) {
 	activity.Begin("checking the source", 0)
-	req, missing, err := examiner.Exporter.NewRequest(ctx, spec, key, again)
+	req, missing, err := examiner.NewRequest(ctx, spec, key, again)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +158,7 @@ func (d *doctor) reviewSource(ctx context.Context, x *Examined, p plan.Plan, src
 	if diagnoser, ok := src.(features.SourceDiagnoser); ok {
 		diagnoser.Diagnose(ctx, &x.Diagnosis)
 	}
-	if err := d.examiner.Exporter.CheckRowSecurity(ctx, p, src); err != nil {
+	if err := d.examiner.CheckRowSecurity(ctx, p, src); err != nil {
 		x.Fail("deletes", err.Error(), "correct the problem that the error names")
 	}
 }
@@ -205,7 +197,7 @@ func (d *doctor) checkState(ctx context.Context) Examined {
 	} else if len(runs) > 0 {
 		x.Pass("run time", fmt.Sprintf("the longest of %s took %s", outcome.Count(int64(len(runs)), "run", "runs"), longest))
 	}
-	d.standing, err = examiner.Exporter.Standing(ctx, d.Plan, d.Key, d.Again, d.Found)
+	d.standing, err = examiner.Standing(ctx, d.Plan, d.Key, d.Again, d.Found)
 	if _, unreachable := errors.AsType[*export.LookupError](err); !unreachable && outcome.CodeOf(err) == outcome.Usage { // other errors show at the sinks
 		x.Fail("key", err.Error(), "use a new key, or the settings that this one was exported with")
 	}

@@ -11,7 +11,7 @@ import (
 
 // checkLog checks the source of a change capture job.
 func (d *doctor) checkLog(ctx context.Context, x *Examined, p plan.Plan, again int) {
-	report, err := d.examiner.Exporter.InspectLog(ctx, p, again)
+	report, err := d.examiner.InspectLog(ctx, p, again)
 	if err = cmp.Or(report.Problem, err); err != nil && outcome.FailedResult(err).Next != "" {
 		x.Fail("log", err.Error(), "run "+outcome.FailedResult(err).Next)
 	} else {

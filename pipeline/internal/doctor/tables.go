@@ -19,7 +19,7 @@ import (
 func (d *doctor) checkTables(ctx context.Context, x *Examined, err error) {
 	var found export.Inspection
 	if err == nil {
-		found, err = d.examiner.Exporter.InspectTables(ctx, &d.Request)
+		found, err = d.examiner.InspectTables(ctx, &d.Request)
 	}
 	if d.tables = found.Tables; d.tables == nil {
 		tryAll(x, "read", err)

@@ -1,15 +1,16 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
-	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -28,16 +29,16 @@ func (exporter *Exporter) checkSets(ctx context.Context, req *request.Request) e
 		if s.Layout != plan.LayoutDir || !policyOf(req).commits().once {
 			continue
 		}
-		sink, err := exporter.Sinks.Open(ctx, s.Place(), false)
-		if err == nil {
-			if sink.Set != nil {
-				err = sink.Set.Free(ctx)
-			}
-			err = errors.Join(err, sink.Close())
-		}
-		if errors.Is(err, stage.ErrForeign) {
-			if exporter.exported(ctx, req) {
+		err := exporter.Sinks.Visit(ctx, s.Place(), func(sink *features.Sink) error {
+			if sink.Set == nil {
 				return nil
+			}
+			return sink.Set.Free(ctx)
+		})
+		if errors.Is(err, stage.ErrForeign) {
+			runs, unreadable := exporter.runsFor(req)
+			if own, err := exporter.standing(ctx, req, runs); own != nil || cmp.Or(unreadable, err) != nil {
+				return nil // looking up the request reports the error
 			}
 			return outcome.Failf(outcome.Usage, "", "destination %s already exists, but layout: dir needs a new directory; choose another name or move it away", s.To)
 		}
@@ -46,30 +47,6 @@ func (exporter *Exporter) checkSets(ctx context.Context, req *request.Request) e
 		}
 	}
 	return nil
-}
-
-// exported reports whether the request already has a run. After an error it returns true, and the
-// later lookup reports the error.
-func (exporter *Exporter) exported(ctx context.Context, req *request.Request) bool {
-	runs, err := exporter.runsFor(req)
-	if err != nil {
-		return true
-	}
-	mode := policyOf(req)
-	for _, r := range runs {
-		b := r.Begun()
-		if b == nil || !mode.is(b) || r.View.State.Decision == runstate.Abort {
-			continue
-		}
-		if ended, err := exporter.Sinks.ManifestOutcome(ctx, b); mode.commits().recorded || ended != "" || err != nil {
-			return true
-		}
-	}
-	if !mode.commits().recorded {
-		return false
-	}
-	mark, err := exporter.findMark(ctx, req)
-	return mark != nil || err != nil
 }
 
 // checkSwaps fails if an atomic directory holds anything that the run does not replace.

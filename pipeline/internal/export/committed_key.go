@@ -44,17 +44,16 @@ func (exporter *Exporter) committedMark(ctx context.Context, req *request.Reques
 }
 
 // followKey returns the result for a key that has a mark, and finishes its export if necessary.
-func (c *command) followKey(ctx context.Context, mark *publish.Mark) *outcome.Result {
-	var r outcome.Result
+func (c *command) followKey(ctx context.Context, mark *publish.Mark) (r outcome.Result) {
 	ledger, err := c.OpenLedger(ctx, c.req.Plan.RowSinks(), false)
 	defer ledger.Release()
 	if err == nil {
 		r, err = c.followKeyAt(ctx, ledger, mark)
 	}
 	if err != nil {
-		r = failure(c.spec.Name, c.req.Key, err)
+		return outcome.FailedExport(c.spec.Name, c.req.Key, err)
 	}
-	return &r
+	return r
 }
 
 func (c *command) followKeyAt(ctx context.Context, ledger *history.Ledger, mark *publish.Mark) (r outcome.Result, _ error) {
@@ -162,7 +161,7 @@ func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *r
 	}
 	warnings := []string{fmt.Sprintf("this key was already exported, but its manifest is gone from %s, and the data may be too. Check with `%s`; %s",
 		outcome.Abbreviate(missing), c.Command("verify %s", b.Job), hint)}
-	if c.Sinks.IsGone(ctx, b) {
+	if c.Forgotten(ctx, b) {
 		warnings = c.Runner.WarnGone(ctx, b)
 	}
 	if len(warnings) > 0 && !slices.Contains(r.Warnings, warnings[0]) {

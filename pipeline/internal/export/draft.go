@@ -157,7 +157,7 @@ func (d *draft) listTables(ctx context.Context) error {
 func (d *draft) lastCommit() *runstate.State {
 	runs, _ := d.Store.WorkingSet(d.req.Plan.Name) // beginning the run reports the error
 	for _, r := range slices.Backward(d.Store.WithCommit(runs, d.Previous)) {
-		if r.Err == nil && r.View.State.Decision == runstate.Commit && !r.View.State.Undone() && !d.req.Compare(r.Begun()).OtherValue {
+		if r.Committed() && !r.View.State.Undone() && !d.req.Compare(r.Begun()).OtherValue {
 			return r.View.State
 		}
 	}
@@ -172,7 +172,8 @@ func (d *draft) addTables() {
 			t.Table, resolver.Latest = listed, d.Previous
 		} else { // its history is its view of the last commit
 			t = &table{Table: listed, draft: d}
-			resolver.Env, resolver.Runs = t.Env, d.Store.WithCommit([]runstore.Entry{}, t.Previous)
+			resolver.Scanner = &history.Scanner{Env: t.Env, Store: d.Store, Sinks: d.Sinks} // for its log
+			resolver.Runs = d.Store.WithCommit([]runstore.Entry{}, t.Previous)
 			d.members = append(d.members, t)
 		}
 		t.resolver = &resolver

@@ -47,17 +47,11 @@ func (exporter *Exporter) Run(ctx context.Context, spec plan.Plan, key string, a
 	}
 	c.req, c.missing, c.err = exporter.NewRequest(ctx, spec, key, again)
 	if c.err != nil {
-		return []outcome.Result{failure(spec.Name, key, c.err)}
+		return []outcome.Result{outcome.FailedExport(spec.Name, key, c.err)}
 	}
 	defer func() { source.Close(c.req.Source) }()
 	c.run(ctx)
 	return c.results(ctx)
-}
-
-func failure(job, key string, err error) outcome.Result {
-	r := outcome.FailedResult(err)
-	r.Job, r.Key = job, key
-	return r
 }
 
 // command is one call of Run.
@@ -108,7 +102,7 @@ func (c *command) run(ctx context.Context) {
 			c.result, c.err = c.finishInterrupted(ctx)
 		case followKey:
 			if mark := c.committedMark(ctx, c.req); mark != nil {
-				c.result = c.followKey(ctx, mark)
+				c.result = new(c.followKey(ctx, mark))
 			} else {
 				c.err = c.missing
 			}
@@ -223,7 +217,7 @@ func (c *command) beginNew(ctx context.Context) (*outcome.Result, error) {
 	case err != nil:
 		return nil, err
 	case mark != nil && c.req.Key != "":
-		return c.followKey(ctx, mark), nil
+		return new(c.followKey(ctx, mark)), nil
 	case mark != nil:
 		r := c.Runner.Follow(ctx, mark, c.req.Digest, c.req.Plan)
 		return new(c.Runner.ContinueExport(ctx, r, run.OptionsFor(c.req.Plan))), nil

@@ -60,7 +60,7 @@ func (keyless) reserve(context.Context, *draft) (*publish.Mark, error) { return 
 // confirm counts a run only while some destination, or its receiver, may still have its output.
 func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (bool, error) {
 	b := r.State().Begun
-	published, missing, err := c.Sinks.StillPublished(ctx, b, !c.readOnly)
+	published, missing, err := c.StillPublished(ctx, b, !c.readOnly)
 	reloads := c.Unrecorded(req.Plan).Action(history.Keyless) == history.Reload
 	switch replaced := errors.Is(err, stage.ErrElsewhere); {
 	case replaced && !reloads:

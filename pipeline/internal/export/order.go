@@ -2,12 +2,14 @@ package export
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -55,13 +57,16 @@ func (d *draft) warnBackfill() {
 	runs, _ := d.Store.WorkingSet(p.Name) // only a warning depends on them
 	committed := []*runstate.State{d.Previous}
 	for _, r := range runs {
-		if r.Err == nil && r.View.State.Decision == runstate.Commit {
+		if r.Committed() {
 			committed = append(committed, r.View.State)
 		}
 	}
-	newest := own
+	newest, replaces := own, slices.ContainsFunc(p.SinksUnder(i), plan.Sink.ReplacesAll)
 	for _, s := range committed {
 		if s == nil || s.Undone() || !history.Wrote(s.Begun, d.root.Open[i]) {
+			continue
+		}
+		if !replaces && d.req.Compare(s.Begun).OtherValue { // it has upserted other rows
 			continue
 		}
 		for _, text := range []string{s.Begun.Key, cmp.Or(plan.HistoryOf(s.Begun), &plan.History{}).LaterKey} {
@@ -75,8 +80,20 @@ func (d *draft) warnBackfill() {
 	}
 	d.History.LaterKey = newest.String()
 	effect := "so these older rows overwrite newer ones with the same primary key; afterwards, apply the later keys again in order with --again"
-	if slices.ContainsFunc(p.SinksUnder(i), plan.Sink.ReplacesAll) {
+	if replaces {
 		effect = "so this older export replaces its rows; afterwards, export the later key again with --again"
 	}
 	d.Log.Warn("the job has already committed a later key to this table, "+effect, "key", d.req.Key, "later_key", d.History.LaterKey, "destination", p.Sinks[i].To)
+}
+
+// reportBackfill repeats the warning of warnBackfill in the result of an upsert that has just completed.
+func reportBackfill(p plan.Plan, r *outcome.Result) {
+	table := slices.IndexFunc(p.Sinks, lastRowWins)
+	if table < 0 || r.Outcome != runstate.Done || r.Already || r.Rows == 0 {
+		return
+	}
+	if h := plan.HistoryOf(r.State().Begun); h != nil && h.LaterKey != "" {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("key %s was upserted after the later key %s, so it may have reverted newer values in %s; "+
+			"to restore them, run the later keys again, in order, with --again", r.Key, h.LaterKey, p.Sinks[table].To))
+	}
 }

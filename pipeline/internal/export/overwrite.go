@@ -160,7 +160,7 @@ func (d *draft) forbidsOverwrite(ctx context.Context, b *runstate.Begun) string 
 		if verdict.OtherFilter {
 			d.Log.Warn("--overwrite replaces an export that has a different filter", "run", b.Export())
 		}
-	case d.Sinks.IsGone(ctx, b):
+	case d.Forgotten(ctx, b):
 	case !verdict.Replaceable():
 		return verdict.Why
 	default:
@@ -188,7 +188,7 @@ func (d *draft) supersede(ctx context.Context, key publish.Key, tail publish.Tai
 			earlier = append(earlier, s.Begun.Supersedes...)
 		} else if len(s.Begun.Supersedes) > 0 {
 			// If in doubt, its predecessors are listed again: deleting is idempotent.
-			if ended, _ := d.Sinks.ManifestOutcome(ctx, relocate(s.Begun, d.ledger)); ended == runstate.Done {
+			if ended, _ := d.Outcome(ctx, relocate(s.Begun, d.ledger)); ended == runstate.Done {
 				return false
 			}
 		}

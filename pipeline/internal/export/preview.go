@@ -13,12 +13,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
-// Preview writes the first rows of a plan's output to out and modifies nothing. It returns the
-// records that a run would reject.
-func (exporter *Exporter) Preview(ctx context.Context, spec plan.Plan, key string, rows int64, f format.Writer, out io.Writer) ([]source.Rejected, error) {
-	return exporter.PreviewTables(ctx, spec, key, TablePreview{Rows: rows, Format: f, Begin: func(string, int) (io.Writer, error) { return out, nil }})
-}
-
 // TablePreview says what PreviewTables writes, and where.
 type TablePreview struct {
 	Patterns []string // of the tables; nil means all
@@ -28,7 +22,8 @@ type TablePreview struct {
 	Begin func(table string, tables int) (io.Writer, error)
 }
 
-// PreviewTables is Preview for each table of a job. It continues after a table that fails.
+// PreviewTables writes the first rows of each table's output, and modifies nothing. It returns the records
+// that a run would reject, and continues after a table that fails.
 func (exporter *Exporter) PreviewTables(ctx context.Context, spec plan.Plan, key string, v TablePreview) (rejected []source.Rejected, _ error) {
 	err := exporter.withTables(ctx, spec, key, v.Patterns, func(tables []*table) error {
 		if err := request.Each(ctx, tables, (*table).resolveColumns); err != nil {

@@ -16,13 +16,13 @@ import (
 func (c *command) results(ctx context.Context) []outcome.Result {
 	req, r := c.req, c.result
 	if r == nil {
-		r = new(failure(c.spec.Name, req.Key, c.err))
+		r = new(outcome.FailedExport(c.spec.Name, req.Key, c.err))
 	}
 	if r.Code == outcome.Done && r.Outcome == runstate.Done && r.Run != req.Run {
 		c.compareWithCommitted(ctx, r)
 	}
-	if refilled := c.presentEverywhere(ctx, req, r.Err()); refilled != nil {
-		r = refilled
+	if reloaded := c.presentEverywhere(ctx, req, r.Err()); reloaded != nil {
+		r = reloaded
 	}
 	if r.Err() != nil {
 		r.Failed(c.tracker.Advise(req, r.Err()))
@@ -34,12 +34,13 @@ func (c *command) results(ctx context.Context) []outcome.Result {
 	}
 	for _, id := range slices.Sorted(maps.Keys(c.tried)) {
 		if err := c.tried[id]; err != nil {
-			unreadable := failure(c.spec.Name, "", err)
+			unreadable := outcome.FailedExport(c.spec.Name, "", err)
 			unreadable.Run = id
 			c.others = append(c.others, unreadable)
 		}
 	}
 	position.AddFindings(req, r)
+	reportBackfill(req.Plan, r)
 	return append(c.others, *r)
 }
 

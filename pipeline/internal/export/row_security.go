@@ -78,7 +78,7 @@ func checkEarlierPolicy(ctx context.Context, p plan.Plan, ledger *history.Ledger
 		return err
 	}
 	for _, r := range runs {
-		if r.Err == nil && r.View.State.Decision == runstate.Commit {
+		if r.Committed() {
 			all[r.Run] = r.View.State
 		}
 	}

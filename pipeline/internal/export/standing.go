@@ -52,9 +52,8 @@ func (exporter *Exporter) Standing(ctx context.Context, p plan.Plan, key string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)
 	defer cancel()
-	c := &command{Exporter: exporter, req: req, readOnly: true, tried: map[runstate.Token]error{}}
-	standing, err := c.standing(ctx, runs)
-	if r := c.presentEverywhere(ctx, req, err); r != nil {
+	standing, err := exporter.standing(ctx, req, runs)
+	if r := exporter.presentEverywhere(ctx, req, err); r != nil {
 		return &Standing{Run: r.Run, Began: r.Run.Began(), Done: true, Rows: r.Rows}, nil
 	}
 	if outcome.CodeOf(err) == outcome.Unavailable {
@@ -63,7 +62,9 @@ func (exporter *Exporter) Standing(ctx context.Context, p plan.Plan, key string,
 	return standing, err
 }
 
-func (c *command) standing(ctx context.Context, runs []runstore.Entry) (*Standing, error) {
+// standing is Standing for a request that commits once. runs are from runsFor.
+func (exporter *Exporter) standing(ctx context.Context, req *request.Request, runs []runstore.Entry) (*Standing, error) {
+	c := &command{Exporter: exporter, req: req, readOnly: true, tried: map[runstate.Token]error{}}
 	for {
 		own, err := c.ownRun(runs)
 		switch {
@@ -107,7 +108,7 @@ func (c *command) standingOfKey(ctx context.Context) (*Standing, error) {
 	if _, err := c.checkKey(ctx, ledger, mark); err != nil {
 		return nil, err
 	}
-	recorded, gone, err := c.Sinks.OutputOf(ctx, here)
+	recorded, gone, err := c.Ending(ctx, here)
 	if err != nil {
 		return nil, outcome.Fail(outcome.Unavailable, "", err)
 	}

@@ -72,14 +72,14 @@ func accumulates(s plan.Sink) bool {
 // warnOverlap warns if the job's previous export, still published, read some of the same files.
 func (d *draft) warnOverlap(ctx context.Context, runs []runstore.Entry) {
 	for _, r := range slices.Backward(runs) {
-		if r.Err != nil || r.View.State.Decision != runstate.Commit || r.View.State.Totals().Rows == 0 {
+		if !r.Committed() || r.View.State.Totals().Rows == 0 {
 			continue
 		}
 		repeated, _ := d.req.CompareFiles(r.Begun(), request.ByContent)
 		if len(repeated) == 0 {
 			return
 		}
-		if recorded, err := d.Sinks.ManifestOutcome(ctx, r.Begun()); recorded != "" || err != nil || r.Open() {
+		if recorded, err := d.Outcome(ctx, r.Begun()); recorded != "" || err != nil || r.Open() {
 			advice.Warn(d.Log, advice.Textf("the previous export already included some of these source files, so their rows will be duplicated; use %s, or put {key} in the source path", advice.Flags("--incremental files")),
 				"previous_run", r.Run, "files", outcome.Abbreviate(repeated))
 		}

@@ -27,12 +27,11 @@ type objectDeleter interface {
 // clusterRecords handles what the job's distributed runs keep in the state beside their journals:
 // the claims and results of tasks, and submissions.
 func (c *collector) clusterRecords(ctx context.Context) error {
-	cleaner := c.cleaner
-	store, ok := cleaner.Store.FS.(objectDeleter)
+	store, ok := c.Store.FS.(objectDeleter)
 	if !ok {
 		return nil
 	}
-	cutoff := cleaner.Retry.Now().Add(-c.KeepJournals)
+	cutoff := c.Retry.Now().Add(-c.KeepJournals)
 	for _, r := range c.Journals {
 		if !r.Open() && r.LastRecord().Before(cutoff) {
 			if err := c.stateObjects(ctx, store, path.Join(r.Dir, cluster.TasksDir), Leftover{Run: r.Run, Since: r.LastRecord()}); err != nil {
@@ -40,15 +39,15 @@ func (c *collector) clusterRecords(ctx context.Context) error {
 			}
 		}
 	}
-	ids, err := cleaner.Store.List(path.Join(cleaner.Store.Dir, cluster.SubmissionsDir))
+	ids, err := c.Store.List(path.Join(c.Store.Dir, cluster.SubmissionsDir))
 	for _, id := range ids {
 		// A client may still be waiting for the result of a recent submission.
 		began := runstate.Token(id).Began()
-		if err != nil || began.IsZero() || !began.Before(cutoff) || cleaner.Retry.Now().Sub(began) < submissionAge {
+		if err != nil || began.IsZero() || !began.Before(cutoff) || c.Retry.Now().Sub(began) < submissionAge {
 			continue
 		}
 		var done bool
-		dir := path.Join(cleaner.Store.Dir, cluster.SubmissionsDir, id)
+		dir := path.Join(c.Store.Dir, cluster.SubmissionsDir, id)
 		if done, err = c.answered(dir); done {
 			err = c.stateObjects(ctx, store, dir, Leftover{Since: began})
 		}
@@ -58,12 +57,12 @@ func (c *collector) clusterRecords(ctx context.Context) error {
 
 // answered reports whether a submission is the job's and has a result, and no run can be its own.
 func (c *collector) answered(dir string) (bool, error) {
-	names, err := c.cleaner.Store.List(dir)
+	names, err := c.Store.List(dir)
 	if err != nil || !slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "result-") }) {
 		return false, err
 	}
 	var request cluster.Submission
-	text, err := vfs.ReadFile(c.cleaner.Store.FS, path.Join(dir, "request"))
+	text, err := vfs.ReadFile(c.Store.FS, path.Join(dir, "request"))
 	if err != nil || json.Unmarshal(text, &request) != nil {
 		return false, outcome.IgnoreAbsent(err)
 	}
@@ -74,7 +73,7 @@ func (c *collector) answered(dir string) (bool, error) {
 func (c *collector) stateObjects(ctx context.Context, store objectDeleter, dir string, l Leftover) error {
 	var objects []string
 	for queue := []string{dir}; len(queue) > 0; queue = queue[1:] {
-		names, err := c.cleaner.Store.List(queue[0])
+		names, err := c.Store.List(queue[0])
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
@@ -84,14 +83,14 @@ func (c *collector) stateObjects(ctx context.Context, store objectDeleter, dir s
 		if len(names) > 0 || queue[0] == dir {
 			continue
 		}
-		info, err := c.cleaner.Store.FS.Stat(queue[0])
+		info, err := c.Store.FS.Stat(queue[0])
 		if err == nil {
 			objects, l = append(objects, queue[0]), l.include(info.Size, l.Since)
 		} else if outcome.IgnoreAbsent(err) != nil {
 			return err
 		}
 	}
-	if l.Kind, l.In, l.Name = "bookkeeping", c.cleaner.Store.Home, strings.TrimPrefix(dir, "/"); len(objects) > 0 {
+	if l.Kind, l.In, l.Name = "bookkeeping", c.Store.Home, strings.TrimPrefix(dir, "/"); len(objects) > 0 {
 		c.collect(l, func() (err error) {
 			for _, name := range slices.Backward(objects) {
 				err = cmp.Or(err, store.Delete(ctx, name))

@@ -17,20 +17,11 @@ import (
 	"github.com/clinkctl/clinkctl/internal/rehearse"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
-
-// Cleaner collects leftovers.
-type Cleaner struct {
-	*process.Env
-	Store   *runstore.Store
-	Sinks   *sinks.Opener
-	Scanner *history.Scanner
-}
 
 // GCOptions configures GC.
 type GCOptions struct {
@@ -63,7 +54,6 @@ func (l Leftover) include(bytes int64, modified time.Time) Leftover {
 // collector is the state of one GC call.
 type collector struct {
 	*history.Survey
-	cleaner *Cleaner
 	GCOptions
 	jobs  []string
 	found []Leftover
@@ -78,17 +68,17 @@ type collector struct {
 // errors and returns them with the list.
 //
 // Every reason for a removal is permanent, such as the end of a run, so GC is safe beside live runs.
-func (cleaner *Cleaner) GC(ctx context.Context, scope history.Scope, opts GCOptions, activity *history.Activity) ([]Leftover, error) {
-	jobs, err := cleaner.Store.Jobs()
+func GC(ctx context.Context, scanner *history.Scanner, scope history.Scope, opts GCOptions, activity *history.Activity) ([]Leftover, error) {
+	jobs, err := scanner.Store.Jobs()
 	if err != nil {
 		return nil, err
 	}
-	found, err := cleaner.Scanner.ScanForLeftovers(ctx, scope, activity)
+	found, err := scanner.ScanForLeftovers(ctx, scope, activity)
 	if err != nil {
 		return nil, err
 	}
 	defer found.Close()
-	c := &collector{Survey: found, cleaner: cleaner, GCOptions: opts, jobs: jobs, found: []Leftover{},
+	c := &collector{Survey: found, GCOptions: opts, jobs: jobs, found: []Leftover{},
 		journals: map[runstate.Token]runstore.Entry{}, finished: map[runstate.Token]bool{}}
 	spools := map[string]bool{}
 	for _, s := range c.Sites {
@@ -99,7 +89,7 @@ func (cleaner *Cleaner) GC(ctx context.Context, scope history.Scope, opts GCOpti
 		if s.Err == nil && s.Notes != s.Data {
 			s.Err = c.scratch(ctx, s.ManifestTo.To, s.Notes)
 		}
-		switch dir := cleaner.Sinks.Localize(s.At).Spool; {
+		switch dir := c.Sinks.Localize(s.At).Spool; {
 		case s.Records == nil || spools[dir]:
 		case location.Server(dir) != "":
 			spools[dir], s.Err = true, errors.Join(s.Err, c.sharedSpool(ctx, dir))
@@ -111,10 +101,10 @@ func (cleaner *Cleaner) GC(ctx context.Context, scope history.Scope, opts GCOpti
 		}
 	}
 	if d := scope.Destination; d != nil && len(c.errs)+len(c.found) == 0 && !slices.ContainsFunc(c.Sites, (*history.Site).Exists) {
-		cleaner.Log.Warn("nothing has been exported to this destination; check its address, or --state if you meant a job", "destination", d.To)
+		c.Log.Warn("nothing has been exported to this destination; check its address, or --state if you meant a job", "destination", d.To)
 	}
 	if scope.Job != "" && len(c.errs) == 0 { // a journal may be the only proof that a leftover is garbage
-		activity.Begin("examining "+cleaner.Store.Home, 0)
+		activity.Begin("examining "+c.Store.Home, 0)
 		c.collectJournals(ctx)
 		err = c.clusterRecords(ctx)
 	}
@@ -126,7 +116,7 @@ func (c *collector) collect(l Leftover, remove func() error) {
 	if l.Since.IsZero() {
 		l.Since = l.Run.Began()
 	}
-	l.Since, l.Age = l.Since.UTC(), int64(c.cleaner.Retry.Now().Sub(l.Since).Seconds())
+	l.Since, l.Age = l.Since.UTC(), int64(c.Retry.Now().Sub(l.Since).Seconds())
 	if l.Name = cmp.Or(l.Name, string(l.Run)); c.Remove && l.Kept == "" {
 		err := outcome.IgnoreAbsent(remove())
 		if l.Removed = err == nil; errors.Is(err, runstore.ErrInUse) {
@@ -142,7 +132,7 @@ func (c *collector) collect(l Leftover, remove func() error) {
 func (c *collector) journalOf(run runstate.Token) (runstore.Entry, bool) {
 	r, asked := c.journals[run]
 	for i := 0; !asked && i < len(c.jobs); i++ {
-		if e := c.cleaner.Store.Entry(c.jobs[i], run); !errors.Is(e.Err, runstate.ErrNoRun) {
+		if e := c.Store.Entry(c.jobs[i], run); !errors.Is(e.Err, runstate.ErrNoRun) {
 			r, asked = e, true
 		}
 	}
@@ -222,7 +212,7 @@ func (c *collector) staged(ctx context.Context, s *history.Site) error {
 func (c *collector) sweep(ctx context.Context, s *history.Site, run runstate.Token) (err error) {
 	sink := s.Data
 	if s.At.Set && s.Manifests[run] == nil { // after a swap, the run's hidden directory is not its own
-		if sink, err = c.cleaner.Sinks.Open(ctx, s.At.Of(run), false); err != nil {
+		if sink, err = c.Sinks.Open(ctx, s.At.Of(run), false); err != nil {
 			return err
 		}
 		defer sink.Close()
@@ -259,7 +249,7 @@ func (c *collector) scratch(ctx context.Context, to string, sink *features.Sink)
 	}
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		l := groups[name]
-		if l.In, l.Name = to, name; c.cleaner.Retry.Now().Sub(l.Since) < stage.ScratchAge {
+		if l.In, l.Name = to, name; c.Retry.Now().Sub(l.Since) < stage.ScratchAge {
 			l.Kept = "less than a day old"
 		}
 		c.collect(l, func() error { return rehearse.RemoveAll(ctx, tree, name) })

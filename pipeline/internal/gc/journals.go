@@ -25,10 +25,9 @@ func journalGroup(b *runstate.Begun) string {
 
 // collectJournals handles the job's old journals, oldest first.
 func (c *collector) collectJournals(ctx context.Context) {
-	cleaner := c.cleaner
 	ended := slices.DeleteFunc(slices.Clone(c.Journals), runstore.Entry.Open)
-	needed, seen, kept := cleaner.Store.NeededRuns(ended), map[string]bool{}, map[string]string{}
-	recent := func(r runstore.Entry) bool { return cleaner.Retry.Now().Sub(r.LastRecord()) < c.KeepJournals }
+	needed, seen, kept := c.Store.NeededRuns(ended), map[string]bool{}, map[string]string{}
+	recent := func(r runstore.Entry) bool { return c.Retry.Now().Sub(r.LastRecord()) < c.KeepJournals }
 	for _, r := range slices.Backward(c.Journals) {
 		b := r.Begun()
 		if b == nil {
@@ -39,7 +38,7 @@ func (c *collector) collectJournals(ctx context.Context) {
 		settings := fmt.Sprint(b.Origin, b.Position != nil, p.Infer, r.View.State.Decision, b.OwnSinks())
 		var why string
 		switch {
-		case cleaner.Store.SharedState():
+		case c.Store.SharedState():
 			why = "a journal in an object store fences stalled processes"
 		case err != nil || r.Open() || recent(r):
 			why = "the same export has a recent or incomplete run"
@@ -54,9 +53,9 @@ func (c *collector) collectJournals(ctx context.Context) {
 	}
 	for _, r := range slices.DeleteFunc(ended, recent) {
 		group := journalGroup(r.Begun())
-		l := Leftover{Kind: "journal", In: strings.TrimSuffix(cleaner.Store.Home, "/") + "/" + r.Job, Run: r.Run, Kept: kept[group]}
+		l := Leftover{Kind: "journal", In: strings.TrimSuffix(c.Store.Home, "/") + "/" + r.Job, Run: r.Run, Kept: kept[group]}
 		c.collect(l.include(r.View.Size, r.LastRecord()), func() error {
-			err := cleaner.Store.RemoveJournal(ctx, r)
+			err := c.Store.RemoveJournal(ctx, r)
 			if outcome.IgnoreAbsent(err) != nil {
 				kept[group] = "an earlier run of the same export was not removed"
 			}

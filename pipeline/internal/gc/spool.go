@@ -71,7 +71,7 @@ func (c *collector) sharedSpool(ctx context.Context, url string) error {
 }
 
 func (c *collector) withStaging(ctx context.Context, url string, f func(*history.Site) error) error {
-	backend, at, err := c.cleaner.Sinks.StagingPlace(url)
+	backend, at, err := c.Sinks.StagingPlace(url)
 	if err != nil {
 		return err
 	}

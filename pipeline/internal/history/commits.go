@@ -29,7 +29,7 @@ func readCommits(ctx context.Context, open []*features.Sink) (Commits, error) {
 	all := Commits{}
 	for _, sink := range open {
 		slots, err := readSlots(ctx, sink)
-		if outcome.IgnoreAbsent(err) != nil && !errors.Is(err, errors.ErrUnsupported) {
+		if err != nil {
 			return nil, fmt.Errorf("read the commit records: %w", err)
 		}
 		for _, slot := range slots {

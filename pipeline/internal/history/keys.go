@@ -7,12 +7,9 @@ import (
 	"io/fs"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -126,35 +123,6 @@ func (l *Ledger) firstPopulated(ctx context.Context, renewed []plan.Sink) (Losse
 		}
 	}
 	return nil, nil
-}
-
-// MissingManifests returns the destinations that no longer have a run's manifest: its own or, if those
-// all have it, the directories of its tables. An unreachable destination proves nothing.
-func (l *Ledger) MissingManifests(ctx context.Context, b *runstate.Begun) Losses {
-	missing := func(ids []runstate.SinkID, state State) Losses {
-		losses := make(Losses, len(ids))
-		var group errgroup.Group
-		group.SetLimit(memberWidth)
-		for i, id := range ids {
-			group.Go(func() error {
-				s, err := sinks.SinkOf(b, id)
-				checkedByOfKey := state == Replaced && s.Records != nil
-				if err != nil || id.Rejects || checkedByOfKey {
-					return nil
-				}
-				if _, err := l.Sinks.ManifestAt(ctx, b, id, false); sinks.Deleted(err) {
-					losses[i] = l.lossAt(s, state)
-				}
-				return nil
-			})
-		}
-		_ = group.Wait() // always nil
-		return slices.DeleteFunc(losses, func(loss Loss) bool { return loss.State == Present })
-	}
-	if losses := missing(b.OwnSinks(), Consumed); len(losses) > 0 {
-		return losses
-	}
-	return missing(b.Sinks[len(b.OwnSinks()):], Replaced)
 }
 
 // KeyRun is a run that has committed rows under a key.

@@ -92,10 +92,7 @@ func (l *Ledger) Lookup(ctx context.Context, name string, again int) (*publish.M
 
 // Manifests reads all manifests of a destination, which need not be one of the ledger's.
 func (l *Ledger) Manifests(ctx context.Context, s plan.Sink) (manifests []*publish.Manifest, err error) {
-	at := s.Place()
-	if s.ManifestTo != nil {
-		at = s.ManifestTo.Place()
-	}
+	at := manifestPlace(s)
 	notes, err := l.Sinks.Open(ctx, at, false)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

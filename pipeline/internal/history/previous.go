@@ -21,22 +21,22 @@ const (
 	siblingsSearched  = 8  // directories of other keys or dates, and listings to find them
 )
 
-// Kinship is how much an earlier export says about a job's next one.
-type Kinship int
+// Relevance is how much an earlier export says about a job's next one.
+type Relevance int
 
-// The kinships, from the weakest.
+// The degrees of relevance, from the lowest.
 const (
-	Unrelated  Kinship = iota // another job's, in the same directory or partitioned table
-	Unnamed                   // both names were generated, so it may be the job's with another file
-	SameSource                // a related export under another name
-	Own                       // with the job's name, as in its state, or claimed
+	Unrelated  Relevance = iota // another job's, in the same directory or partitioned table
+	Unnamed                     // both names were generated, so it may be the job's with another file
+	SameSource                  // a related export under another name
+	Own                         // with the job's name, as in its state, or claimed
 )
 
 // Previous is an earlier export with files.
 type Previous struct {
-	Manifest *publish.Manifest
-	At       stage.Place // the directory of its files, if that is known
-	Kinship  Kinship
+	Manifest  *publish.Manifest
+	At        stage.Place // the directory of its files, if that is known
+	Relevance Relevance
 }
 
 // PreviousOf relates the manifest of the files in a directory to the job of p.
@@ -44,11 +44,11 @@ func PreviousOf(p plan.Plan, m *publish.Manifest, at stage.Place) *Previous {
 	x := &Previous{Manifest: m, At: at}
 	switch verdict := (ownership.Job{Plan: &p}).Classify(Describe(m, at.To)); {
 	case verdict.Relation == ownership.Own || m.Job == p.Name:
-		x.Kinship = Own
+		x.Relevance = Own
 	case verdict.Relation == ownership.Related:
-		x.Kinship = SameSource
+		x.Relevance = SameSource
 	case verdict.BothUnnamed:
-		x.Kinship = Unnamed
+		x.Relevance = Unnamed
 	}
 	return x
 }
@@ -59,7 +59,7 @@ func PreviousOf(p plan.Plan, m *publish.Manifest, at stage.Place) *Previous {
 // names first. After an error it returns the best that it has found.
 func (scanner *Scanner) Previous(ctx context.Context, p plan.Plan, s plan.Sink) (best *Previous, err error) {
 	best, err = scanner.latestIn(ctx, p, s, nil, true)
-	enough := func() bool { return best != nil && best.Kinship == Own }
+	enough := func() bool { return best != nil && best.Relevance == Own }
 	if err != nil || enough() || s.Template == "" || s.ManifestTo != nil {
 		return best, err
 	}
@@ -82,10 +82,7 @@ func (scanner *Scanner) Previous(ctx context.Context, p plan.Plan, s plan.Sink) 
 // latestIn returns the latest export in a directory that is closer to the job than best, or else
 // best. It considers other jobs' exports only if others is set.
 func (scanner *Scanner) latestIn(ctx context.Context, p plan.Plan, s plan.Sink, best *Previous, others bool) (*Previous, error) {
-	at := s.Place()
-	if s.ManifestTo != nil {
-		at = s.ManifestTo.Place()
-	}
+	at := manifestPlace(s)
 	at.Passive = true
 	sink, err := scanner.Sinks.Open(ctx, at, false)
 	if err != nil {
@@ -106,10 +103,10 @@ func (scanner *Scanner) latestIn(ctx context.Context, p plan.Plan, s plan.Sink, 
 		}
 		x := PreviousOf(p, m, s.Place())
 		mixed := others && !s.File && m.Artifacts[0].As == "" && s.ManifestTo == nil // with the new files
-		if (mixed || x.Kinship >= SameSource) && (best == nil || x.Kinship > best.Kinship) {
+		if (mixed || x.Relevance >= SameSource) && (best == nil || x.Relevance > best.Relevance) {
 			best = x
 		}
-		if x.Kinship == Own {
+		if x.Relevance == Own {
 			break
 		}
 	}

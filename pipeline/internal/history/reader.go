@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -39,6 +40,14 @@ type StoredManifest struct {
 	Note       ForgetNote        // has only the format and text unless it was read from a forget note
 	Manifest   *publish.Manifest // nil if Damage is set
 	Damage     error
+}
+
+// manifestPlace returns where a sink keeps its manifests.
+func manifestPlace(s plan.Sink) stage.Place {
+	if s.ManifestTo != nil {
+		return s.ManifestTo.Place()
+	}
+	return s.Place()
 }
 
 // readManifests reads all manifests and forget notes of a sink, the notes first.
@@ -93,8 +102,11 @@ func readSlots(ctx context.Context, sink *features.Sink) (_ []storedSlot, err er
 	} else if sink.Finder != nil {
 		names, err = sink.Finder.Marks(ctx)
 	}
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil, nil
+	}
 	if err != nil {
-		return nil, err
+		return nil, outcome.IgnoreAbsent(err)
 	}
 	return readNotes(ctx, sink, names, func(name string, text []byte) storedSlot {
 		mark, fenced, err := publish.ReadSlot(name, text)

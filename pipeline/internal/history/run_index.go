@@ -52,7 +52,7 @@ func withName[T int | runstate.Token](s *Site, byName map[string][]T) []T {
 func (v *Survey) indexCommits() {
 	v.Journaled, v.Commits = map[runstate.Token]runstore.Entry{}, maps.Clone(v.Marks)
 	for _, r := range slices.Concat(v.Journals, v.Claimed) {
-		if r.Err == nil && r.View.State.Decision == runstate.Commit && !r.View.State.Undone() {
+		if r.Committed() && !r.View.State.Undone() {
 			v.Journaled[r.Run], v.Commits[r.Run] = r, r.View.State
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -52,7 +53,12 @@ func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 		}
 		at := s.At
 		at.To, at.Set = strings.TrimSuffix(at.To+"/"+dir, "/"), false
-		err := v.walkHidden(ctx, at, func(e stage.Entry) { visit(path.Join(dir, e.Name)) })
+		err := v.Sinks.Visit(ctx, at, func(sink *features.Sink) error {
+			if sink.Tree == nil {
+				return nil
+			}
+			return sink.Tree.Walk(ctx, stage.Hidden, func(e stage.Entry) { visit(path.Join(dir, e.Name)) })
+		})
 		if outcome.IgnoreAbsent(err) != nil && dir != "" {
 			found[dir] = true // the caller reports the error if the directory is in its scope
 		}
@@ -61,18 +67,6 @@ func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 		addresses = append(addresses, s.At.To+"/"+dir)
 	}
 	return addresses
-}
-
-func (v *Survey) walkHidden(ctx context.Context, at stage.Place, visit func(stage.Entry)) error {
-	sink, err := v.scanner.Sinks.Open(ctx, at, false)
-	if err != nil {
-		return err
-	}
-	defer sink.Close()
-	if tree := sink.Tree; tree != nil {
-		return tree.Walk(ctx, stage.Hidden, visit)
-	}
-	return nil
 }
 
 // journaledDirs returns the directories below a site to which the state has committed a key. They

@@ -40,10 +40,15 @@ type Site struct {
 	copies map[string]bool         // addresses in the state that have its ID but other contents
 
 	memberOf map[runstate.Token]membership
-	notes    memo[string, bool] // which of the notes about runs exist
+	notes    memo[noteIn, bool] // which of the notes about runs exist
 
 	findReloads sync.Once
 	reloads     Reloads
+}
+
+type noteIn struct {
+	sink *features.Sink
+	name string
 }
 
 // manifestDir is an open directory of manifests.
@@ -65,12 +70,12 @@ func (v *Survey) open(ctx context.Context, sink plan.Sink, passive bool) *Site {
 }
 
 func (s *Site) read(ctx context.Context) (err error) {
-	if s.Data, err = s.survey.scanner.Sinks.Open(ctx, s.At, false); err != nil {
+	if s.Data, err = s.survey.Sinks.Open(ctx, s.At, false); err != nil {
 		return err
 	}
 	s.Notes = s.Data
 	s.slots, err = readSlots(ctx, s.Data) // first, so that a run that ends meanwhile has its manifest
-	if outcome.IgnoreAbsent(err) != nil && !errors.Is(err, errors.ErrUnsupported) {
+	if err != nil {
 		return err
 	}
 	for _, slot := range s.slots {
@@ -106,7 +111,7 @@ func (v *Survey) manifestsIn(ctx context.Context, location *plan.Location, passi
 	read, _ := v.manifestDirs.LoadOrStore(location.To, sync.OnceValue(func() (dir manifestDir) {
 		at := location.Place()
 		at.Passive = passive
-		if dir.sink, dir.err = v.scanner.Sinks.Open(ctx, at, false); dir.err == nil {
+		if dir.sink, dir.err = v.Sinks.Open(ctx, at, false); dir.err == nil {
 			dir.stored, dir.err = readManifests(ctx, dir.sink)
 		}
 		return dir
@@ -210,8 +215,15 @@ func (s *Site) dropOthersManifests(ctx context.Context) {
 
 // Deleted reports whether forget or --overwrite has certainly removed a run's output.
 func (s *Site) Deleted(ctx context.Context, run runstate.Token) bool {
-	name := stage.ForgottenNote(run)
-	return s.Notes != nil && s.notes.get(name, func() bool { return noted(ctx, s.Notes, name) })
+	return s.hasNote(ctx, s.Notes, stage.ForgottenNote(run))
+}
+
+// hasNote reports whether Data or Notes, which may be nil, certainly has a note.
+func (s *Site) hasNote(ctx context.Context, at *features.Sink, name string) bool {
+	return at != nil && s.notes.get(noteIn{at, name}, func() bool {
+		found, _ := hasNote(ctx, at, name)
+		return found
+	})
 }
 
 // Done reports whether a run has certainly written all its manifests, which may be gone by now.
@@ -219,11 +231,5 @@ func (s *Site) Done(ctx context.Context, run runstate.Token) bool {
 	if root := s.Root(run); root != nil {
 		return root.Done(ctx, run)
 	}
-	name := stage.DoneNote(run)
-	return s.Data != nil && s.notes.get(name, func() bool { return noted(ctx, s.Data, name) || s.Notes != s.Data && noted(ctx, s.Notes, name) })
-}
-
-func noted(ctx context.Context, at stage.Notes, name string) bool {
-	_, err := at.Note(ctx, name)
-	return err == nil
+	return s.hasNote(ctx, s.Data, stage.DoneNote(run)) || s.hasNote(ctx, s.Notes, stage.DoneNote(run))
 }

@@ -38,6 +38,7 @@ type Scope struct {
 
 // Survey is what the destinations of a Scope, and the state if there is any, say about their runs.
 type Survey struct {
+	*Scanner
 	Scope
 	Activity *Activity
 	Owner    ownership.Job
@@ -50,7 +51,6 @@ type Survey struct {
 	Journaled map[runstate.Token]runstore.Entry  // the committed runs among Journals and Claimed
 	Commits   map[runstate.Token]*runstate.State // of Journaled, or else Marks
 
-	scanner      *Scanner
 	deleting     bool
 	leftovers    bool        // it includes the members of runs that did not commit
 	job          *plan.Plan  // see jobPlan
@@ -71,7 +71,7 @@ type Survey struct {
 }
 
 func (scanner *Scanner) newSurvey(scope Scope, activity *Activity) *Survey {
-	return &Survey{Scope: scope, scanner: scanner, Activity: activity, Marks: map[runstate.Token]*runstate.State{}, Fenced: map[runstate.Token]bool{},
+	return &Survey{Scanner: scanner, Scope: scope, Activity: activity, Marks: map[runstate.Token]*runstate.State{}, Fenced: map[runstate.Token]bool{},
 		foreign: map[runstate.Token]bool{}, byAddress: map[string]*Site{}, byID: map[string][]*Site{}, sets: map[rootOfRun]*Set{}}
 }
 
@@ -90,7 +90,7 @@ func (scanner *Scanner) ScanForLeftovers(ctx context.Context, scope Scope, activ
 
 func (v *Survey) read(ctx context.Context) (*Survey, error) {
 	if err := v.readJournals(); err != nil {
-		v.scanner.Log.Warn("cannot read the state; using only the destinations", "error", err)
+		v.Log.Warn("cannot read the state; using only the destinations", "error", err)
 	}
 	return v.scan(ctx)
 }
@@ -113,7 +113,7 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 	case v.Destination != nil:
 		v.addDestination(ctx, *v.Destination)
 	case v.Plan == nil && len(v.Journals) == 0:
-		return nil, outcome.Failf(outcome.Usage, v.scanner.Command("status"), "job %s has no runs in %s; pass the job file instead of the name", v.Job, v.scanner.Store.Home)
+		return nil, outcome.Failf(outcome.Usage, v.Command("status"), "job %s has no runs in %s; pass the job file instead of the name", v.Job, v.Store.Home)
 	case v.Plan == nil:
 		v.addJournaled(ctx)
 	case slices.ContainsFunc(v.Plan.Sinks, func(s plan.Sink) bool { return s.To == "" }):
@@ -145,7 +145,7 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 }
 
 func (v *Survey) readJournals() (err error) {
-	store := v.scanner.Store
+	store := v.Store
 	if store.FS == nil {
 		return nil
 	}
@@ -167,7 +167,7 @@ func (v *Survey) readJournals() (err error) {
 
 // addDestination adds a destination or, if it has no exports, the directories below it that do.
 func (v *Survey) addDestination(ctx context.Context, to plan.Sink) {
-	v.scanner.Sinks.UseCredentials(plan.Plan{Sinks: []plan.Sink{to}})
+	v.Sinks.UseCredentials(plan.Plan{Sinks: []plan.Sink{to}})
 	s := v.add(ctx, v.complete(ctx, to))
 	if s.Records != nil || s.File || s.Err != nil || len(s.Manifests) > 0 && !(v.leftovers && s.IsRoot()) {
 		return
@@ -219,23 +219,23 @@ func (v *Survey) complete(ctx context.Context, s plan.Sink) plan.Sink {
 
 // withLayout returns s with the layout of an atomic directory if it has the records of one.
 func (v *Survey) withLayout(ctx context.Context, s plan.Sink) plan.Sink {
-	if backend, err := v.scanner.Catalog.Backend(s.To); err == nil && backend.NoSets == "" && !s.File {
+	if backend, err := v.Catalog.Backend(s.To); err == nil && backend.NoSets == "" && !s.File {
 		at := s.Place()
-		if at.Set = true; v.hasID(ctx, at) {
+		at.Set = true
+		if atomic, _ := v.HasID(ctx, at); atomic { // opening the site reports the error
 			s.Layout = plan.LayoutDir
 		}
 	}
 	return s
 }
 
-func (v *Survey) hasID(ctx context.Context, at stage.Place) bool {
-	at.Passive = true
-	sink, err := v.scanner.Sinks.Open(ctx, at, false)
-	if err != nil {
-		return false
-	}
-	defer sink.Close() // read-only
-	return stage.HasID(sink)
+// HasID reports whether anything has been exported to a destination.
+func (scanner *Scanner) HasID(ctx context.Context, at stage.Place) (has bool, _ error) {
+	err := scanner.Sinks.Peek(ctx, at, func(sink *features.Sink) error {
+		has = stage.HasID(sink)
+		return nil
+	})
+	return has, outcome.IgnoreAbsent(err)
 }
 
 // addPlanned adds the destinations of the job file. For a template, those are the directories in
@@ -289,7 +289,7 @@ func (v *Survey) addJournaled(ctx context.Context) {
 func (v *Survey) addMatching(ctx context.Context, template plan.Sink) {
 	root := rootOf(template)
 	v.Activity.Begin("searching "+root.To, 0)
-	err := v.scanner.eachDirectory(ctx, template, -1, func(found plan.Sink) error {
+	err := v.eachDirectory(ctx, template, -1, func(found plan.Sink) error {
 		if v.byAddress[v.addressOf(found)] != nil {
 			return nil
 		}

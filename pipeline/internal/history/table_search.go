@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -79,20 +80,16 @@ func Parents(to string) (dirs []string) {
 // enclosing returns the manifest above a site that lists the tables of m among others, or nil. A
 // directory that cannot be read counts as having none.
 func (v *Survey) enclosing(ctx context.Context, s *Site, m *publish.Manifest) *publish.Manifest {
-	tables, at := TablesOf(m), s.At
+	tables, at := TablesOf(m), manifestPlace(s.Sink)
 	if s.Records != nil || len(tables) == 0 || tables[0].To != "." {
 		return nil
 	}
-	if s.ManifestTo != nil {
-		at = s.ManifestTo.Place()
-	}
 	for _, dir := range Parents(at.To) {
-		sink, err := v.scanner.Sinks.Open(ctx, stage.Place{To: dir, Reach: at.Reach, Shape: at.Shape, Passive: true}, false)
-		if err != nil {
-			continue
-		}
-		whole, _ := readManifest(ctx, sink, runstate.ManifestName(m.Run))
-		_ = sink.Close() // read-only
+		var whole *publish.Manifest
+		_ = v.Sinks.Peek(ctx, stage.Place{To: dir, Reach: at.Reach, Shape: at.Shape}, func(sink *features.Sink) (err error) {
+			whole, err = readManifest(ctx, sink, runstate.ManifestName(m.Run))
+			return err
+		})
 		if whole != nil && slices.ContainsFunc(whole.Tables, func(t publish.ManifestTable) bool { return below(dir, t.To) == at.To }) {
 			return whole
 		}
@@ -153,7 +150,7 @@ func (scanner *Scanner) Members(ctx context.Context, at stage.Place) (members []
 	slices.Sort(dirs)
 	for _, dir := range slices.Compact(dirs) {
 		member := v.withLayout(ctx, plan.Sink{To: dir, Reach: at.Reach, Shape: at.Shape}).Place()
-		if member.Set || v.hasID(ctx, member) {
+		if used, _ := scanner.HasID(ctx, member); used { // an unreadable directory may not be a member
 			members = append(members, member)
 		}
 	}

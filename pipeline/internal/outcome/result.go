@@ -151,8 +151,11 @@ func (r Result) Replaced() int {
 func (r Result) Blocked() bool { return r.Held != nil && r.Held.Overdue && r.Held.Rows > 0 }
 
 // FailedResult returns the result of a command that failed before it had a run.
-func FailedResult(err error) Result {
-	var r Result
+func FailedResult(err error) Result { return FailedExport("", "", err) }
+
+// FailedExport is FailedResult for a command that knows its job and key.
+func FailedExport(job, key string, err error) Result {
+	r := Result{Job: job, Key: key}
 	r.Failed(err)
 	return r
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -23,9 +24,8 @@ func (l location) relative() string {
 
 // withMembers returns each place, followed by the directories of its tables.
 func (operator *Operator) withMembers(ctx context.Context, places []stage.Place) (all []location, _ error) {
-	scanner := history.Scanner{Env: operator.Env, Store: operator.Store, Sinks: operator.Sinks}
 	for _, at := range places {
-		members, err := scanner.Members(ctx, at)
+		members, err := operator.Members(ctx, at)
 		if err != nil {
 			return nil, outcome.DestinationFailure(at.To, err)
 		}
@@ -44,14 +44,12 @@ func (operator *Operator) unmarkedAbove(ctx context.Context, at stage.Place, run
 		return nil
 	}
 	for _, dir := range history.Parents(at.To) {
-		sink, err := operator.Sinks.Open(ctx, stage.Place{To: dir, Reach: at.Reach, Shape: at.Shape, Passive: true}, false)
-		if err != nil {
-			continue
-		}
-		if sink.Finder != nil {
-			err = unmarked(ctx, sink.Finder, sink, dir, run)
-		}
-		_ = sink.Close() // read-only
+		err := operator.Sinks.Peek(ctx, stage.Place{To: dir, Reach: at.Reach, Shape: at.Shape}, func(sink *features.Sink) error {
+			if sink.Finder == nil {
+				return nil
+			}
+			return unmarked(ctx, sink.Finder, sink, dir, run)
+		})
 		if marked, ok := errors.AsType[*outcome.Failure](err); ok {
 			return marked
 		}

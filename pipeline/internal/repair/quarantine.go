@@ -15,7 +15,6 @@ import (
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
 // AbandonDamaged quarantines a run whose journal is unreadable or outdated, or whose destination is
@@ -60,10 +59,10 @@ func (operator *Operator) quarantine(ctx context.Context, r runstore.Entry, lock
 		aside.Begun = &runstore.AsideKey{Key: begun.Key, Again: begun.Again, PlanDigest: begun.PlanDigest, Fingerprint: begun.Fingerprint, Sinks: begun.Sinks}
 	}
 	mark, visible, err := operator.inspectRun(ctx, r, begun)
-	if unreachable := errors.Is(err, fs.ErrNotExist) || errors.Is(err, stage.ErrElsewhere); err != nil && !unreachable {
-		return res, nil, outcome.Fail(outcome.Incomplete, "", err)
-	} else if unreachable {
+	if sinks.Deleted(err) {
 		aside.Unseen = err.Error()
+	} else if err != nil {
+		return res, nil, outcome.Fail(outcome.Incomplete, "", err)
 	}
 	if mark != nil {
 		err := lock.Release()
@@ -141,11 +140,7 @@ func (operator *Operator) adoptOwn(ctx context.Context, r runstore.Entry, mark *
 // inspectRun returns a run's mark if it has one, and otherwise its published files.
 func (operator *Operator) inspectRun(ctx context.Context, r runstore.Entry, begun *runstate.Begun) (*publish.Mark, []runstore.AsideNames, error) {
 	opened, ids, err := operator.Sinks.OpenAll(ctx, r, begun)
-	defer func() {
-		for _, s := range opened {
-			_ = s.Close() // nothing was staged
-		}
-	}()
+	defer func() { _ = sinks.CloseAll(opened) }() // nothing was staged
 	if err != nil {
 		return nil, nil, err
 	}

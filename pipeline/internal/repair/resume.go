@@ -5,19 +5,16 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // Operator resumes, abandons and resolves runs.
 type Operator struct {
-	*process.Env
-	Store  *runstore.Store
-	Sinks  *sinks.Opener
+	*history.Scanner
 	Runner *run.Runner
 	// StopWorkflow stops whatever drives a run on a cluster, and returns the export's current run.
 	StopWorkflow func(context.Context, runstore.Entry) (runstore.Entry, error)

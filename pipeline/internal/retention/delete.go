@@ -245,14 +245,7 @@ func (f *retention) digest(ctx context.Context, at plan.Sink, a publish.Manifest
 	if err != nil {
 		return "", err
 	}
-	backend, err := f.pruner.Catalog.Backend(at.To)
-	if err != nil {
-		return "", err
-	}
-	if backend.Store == nil {
-		return "", fmt.Errorf("%s does not support reading", at.To)
-	}
-	store, err := backend.Store(ctx, at.Place())
+	store, err := f.Sinks.Files(ctx, at.Place())
 	if err != nil {
 		return "", err
 	}

@@ -81,7 +81,7 @@ func (f *retention) warnUnclaimed() {
 		return
 	}
 	s := unclaimed[0]
-	f.pruner.Log.Warn(fmt.Sprintf("an older export is never deleted, because it %s; %s", s.verdict.Why, f.remedy(s)), "run", s.Run, "exports", len(unclaimed))
+	f.Log.Warn(fmt.Sprintf("an older export is never deleted, because it %s; %s", s.verdict.Why, f.remedy(s)), "run", s.Run, "exports", len(unclaimed))
 }
 
 // checkKey warns if the job has no export of a key. It fails if a related export has the key, which
@@ -103,7 +103,7 @@ func (f *retention) checkKey(key string) error {
 	if related != nil {
 		return outcome.Failf(outcome.Usage, "", "cannot delete key %q: its export, run %s, %s; %s", key, related.Run, related.verdict.Why, f.remedy(related))
 	}
-	f.pruner.Log.Warn("the job has no published export with this key, so there is nothing to delete", "key", key)
+	f.Log.Warn("the job has no published export with this key, so there is nothing to delete", "key", key)
 	return nil
 }
 
@@ -129,7 +129,7 @@ func (f *retention) warnSingletons(complete map[string][]*Export, keep Retention
 		}
 	}
 	if len(complete) > max(keep.Last, 1) && len(unset) > 0 {
-		f.pruner.Log.Warn("every export has its own variable values, and each is counted separately, so none is deleted; use {key} for a value that changes with every run",
+		f.Log.Warn("every export has its own variable values, and each is counted separately, so none is deleted; use {key} for a value that changes with every run",
 			"example", strings.Join(unset, ", "))
 	}
 }

@@ -23,7 +23,7 @@ func (f *retention) authenticate(p *exportPart) {
 	if want := f.expected(*p); want != nil && stored.Outcome == runstate.Done {
 		m = *want
 		if partial := p.begun && len(want.Tables) > 0; !partial && !history.SameArtifacts(stored, want) { // see remainder
-			f.pruner.Log.Warn("a manifest has been edited; using the list of files that was committed", "run", stored.Run, "destination", p.at.At.To)
+			f.Log.Warn("a manifest has been edited; using the list of files that was committed", "run", stored.Run, "destination", p.at.At.To)
 		}
 	}
 	m.Artifacts = slices.DeleteFunc(slices.Clone(m.Artifacts), func(a publish.ManifestArtifact) bool {

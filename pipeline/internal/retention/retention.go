@@ -14,19 +14,12 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
-	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
-
-// Pruner deletes exports.
-type Pruner struct {
-	*process.Env
-	Scanner *history.Scanner
-}
 
 // Retention selects the exports to keep. An export is kept if any rule keeps it. A zero field
 // disables its rule.
@@ -65,13 +58,13 @@ type Export struct {
 // Forget returns a job's exports, newest first, and if do is set deletes those that keep does not
 // select. If spec is nil, the destinations come from the job's runs. After an error it returns the
 // progress so far, and can be called again.
-func (pruner *Pruner) Forget(ctx context.Context, job string, spec *plan.Plan, keep Retention, do bool) ([]Export, error) {
-	found, err := pruner.Scanner.ScanForDeletion(ctx, job, spec)
+func Forget(ctx context.Context, scanner *history.Scanner, job string, spec *plan.Plan, keep Retention, do bool) ([]Export, error) {
+	found, err := scanner.ScanForDeletion(ctx, job, spec)
 	if err != nil {
 		return nil, err
 	}
 	defer found.Close()
-	f := &retention{Survey: found, pruner: pruner, runs: slices.Concat(found.Journals, found.Claimed),
+	f := &retention{Survey: found, runs: slices.Concat(found.Journals, found.Claimed),
 		rowSinks: map[runstate.Token]int{}, read: map[manifestAt]*publish.Manifest{}, successors: successorsOf(found.Commits)}
 	if err := f.findSinks(); err != nil {
 		return nil, err
@@ -85,12 +78,12 @@ func (pruner *Pruner) Forget(ctx context.Context, job string, spec *plan.Plan, k
 	}
 	f.warnUnclaimed()
 	for i := range f.exports {
-		if err := f.exports[i].keepIfLinked(ctx, pruner.Log); err != nil {
+		if err := f.exports[i].keepIfLinked(ctx, f.Log); err != nil {
 			return nil, outcome.Fail(outcome.Unavailable, "", err)
 		}
 	}
 	if len(f.tables) > 0 && slices.ContainsFunc(f.exports, func(s Export) bool { return s.Kept == "" }) {
-		pruner.Log.Warn("only files are deleted; the job's tables and topics keep their rows", "destinations", outcome.Abbreviate(f.tables))
+		f.Log.Warn("only files are deleted; the job's tables and topics keep their rows", "destinations", outcome.Abbreviate(f.tables))
 	}
 	for i := range f.exports {
 		if s := &f.exports[i]; do && s.Kept == "" {
@@ -105,7 +98,6 @@ func (pruner *Pruner) Forget(ctx context.Context, job string, spec *plan.Plan, k
 // retention is the state of one Forget call.
 type retention struct {
 	*history.Survey
-	pruner   *Pruner
 	runs     []runstore.Entry       // of the job, and those that it claims
 	sinks    []plan.Sink            // the job's directories and single files, possibly as templates
 	tables   []string               // its tables and topics
@@ -152,7 +144,7 @@ func (f *retention) add(p exportPart) {
 
 // choose sorts the exports and marks those to keep.
 func (f *retention) choose(keep Retention) {
-	runs, now := f.runs, f.pruner.Retry.Now()
+	runs, now := f.runs, f.Retry.Now()
 	slices.SortFunc(f.exports, func(a, b Export) int { return cmp.Compare(b.Run, a.Run) })
 	complete := map[string][]*Export{} // by series, newest first
 	for i := range f.exports {
@@ -216,7 +208,7 @@ func (f *retention) keepLatestDates(series []*Export) {
 	for _, s := range series[:n] {
 		if s.Kept == "" {
 			s.Kept = "among the latest by key"
-			f.pruner.Log.Warn("exports ran out of key order, so the latest keys are kept as well as the latest runs", "key", s.Key)
+			f.Log.Warn("exports ran out of key order, so the latest keys are kept as well as the latest runs", "key", s.Key)
 		}
 	}
 }
@@ -238,7 +230,7 @@ func (f *retention) counts(s *Export) bool {
 // mayBeOpen reports whether an unknown run may still be publishing: it is recent, and a destination
 // lacks its manifest.
 func (f *retention) mayBeOpen(s *Export) bool {
-	if f.pruner.Retry.Now().Sub(s.Run.Began()) >= plan.DefaultMaxRun+plan.DefaultMaxDowntime+sinks.Recovery {
+	if f.Retry.Now().Sub(s.Run.Began()) >= plan.DefaultMaxRun+plan.DefaultMaxDowntime+sinks.Recovery {
 		return false
 	}
 	return slices.ContainsFunc(f.sinks, func(sink plan.Sink) bool {

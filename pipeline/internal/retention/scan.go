@@ -105,7 +105,7 @@ func (f *retention) collect(ctx context.Context) error {
 			parts, err = f.withTables(ctx, at, parts)
 		}
 		if err != nil && at.Searched && reachable && ctx.Err() == nil {
-			f.pruner.Log.Warn("cannot read a directory, so any exports in it are kept and not counted", "directory", at.At.To, "error", err)
+			f.Log.Warn("cannot read a directory, so any exports in it are kept and not counted", "directory", at.At.To, "error", err)
 			continue
 		} else if err != nil {
 			return outcome.DestinationFailure(at.At.To, err)

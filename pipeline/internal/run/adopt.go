@@ -18,9 +18,7 @@ import (
 // Follow returns the result for a key that another run committed, provided that the plans match.
 func (runner *Runner) Follow(ctx context.Context, mark *publish.Mark, digest string, spec plan.Plan) outcome.Result {
 	if !SamePlan(spec, digest, mark.State().Begun) {
-		r := outcome.Result{Job: spec.Name, Key: mark.Key}
-		r.Failed(runner.MarkMismatch(ctx, mark.State().Begun, spec))
-		return r
+		return outcome.FailedExport(spec.Name, mark.Key, runner.MarkMismatch(ctx, mark.State().Begun, spec))
 	}
 	return runner.settle(ctx, mark)
 }
@@ -39,7 +37,7 @@ func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Locat
 	forgotten := false
 	switch here := runner.Store.Entry(b.Job, b.Run); {
 	case errors.Is(here.Err, runstate.ErrNoRun) || !here.Open() && (at.Interrupted || here.View.State.Undone()):
-		if recorded, forgotten, err = runner.Sinks.OutputOf(ctx, b); err == nil && recorded == runstate.Done && mark.State().Final() {
+		if recorded, forgotten, err = runner.Ending(ctx, b); err == nil && recorded == runstate.Done && mark.State().Final() {
 			err = runner.Sinks.PutMarkers(ctx, b)
 		}
 	case here.Open():

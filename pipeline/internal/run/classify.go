@@ -25,60 +25,47 @@ func (ar *Active) classify(err error) error {
 	}
 	runner, run := ar.runner, ar.Export()
 	resume := runner.Command("resume %s", run)
-	if errors.Is(err, publish.ErrUndone) || errors.Is(err, publish.ErrRetracted) {
+	data, badData := errors.AsType[*format.DataError](err)
+	switch ended := ar.State().Ended != nil; {
+	case errors.Is(err, publish.ErrUndone) || errors.Is(err, publish.ErrRetracted):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was discarded, because %w; run the export again", run, err)
-	}
-	if data, ok := errors.AsType[*format.DataError](err); ok && ar.State().Begun.Continues() {
+	case badData && ar.State().Begun.Continues():
 		fix := advice.Textf("correct the source or set %s and %s", advice.Value("on_bad_row", "reject"), advice.Key("rejects_to"))
 		if _, records := ar.Plan.Records(); records || ar.Plan.Rejects() { // rejects do not cover rows that a server refuses
 			fix = advice.Plain("fix the cause")
 		}
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nEarlier checkpoints have already published %s. To continue from there, %s "+
 			"and run the same command again. To leave the export partial, run `%s`", data, outcome.Count(ar.State().Begun.Chain.Rows, "row", "rows"), fix, runner.Command("abandon %s", run))
-	}
-	if data, ok := errors.AsType[*format.DataError](err); ok && ar.State().Ended != nil {
+	case ended && badData:
 		return outcome.Fail(outcome.BadData, "", data)
-	}
-	if errors.Is(err, stage.ErrBusy) && ar.State().Ended != nil {
+	case ended && errors.Is(err, stage.ErrBusy):
 		return outcome.Fail(outcome.Locked, "", err)
-	}
-	if outcome.Misconfigured(err) && ar.State().Ended != nil {
+	case ended && outcome.Misconfigured(err):
 		return outcome.Fail(outcome.Usage, "", err)
-	}
-	if errors.Is(err, publish.ErrSlotLost) && ar.State().Ended != nil {
+	case ended && errors.Is(err, publish.ErrSlotLost):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err)
-	}
-	if errors.Is(err, outcome.ErrPartialRead) && ar.State().Ended != nil {
-		if !ar.Fresh && ar.Plan.Rerun != "" {
-			return outcome.Failf(outcome.Unavailable, ar.Plan.Rerun+runner.Flags, "%w\nThe suggested command leaves out passwords and other secrets", err)
-		}
+	case !errors.Is(err, outcome.ErrPartialRead):
+	case !ended:
+		err = fmt.Errorf("%w\nThe abort has not finished; repeating the command finishes it first", err)
+	case !ar.Fresh && ar.Plan.Rerun != "":
+		return outcome.Failf(outcome.Unavailable, ar.Plan.Rerun+runner.Flags, "%w\nThe suggested command leaves out passwords and other secrets", err)
+	default:
 		return outcome.SourceFailure(err)
 	}
-	if errors.Is(err, outcome.ErrPartialRead) {
-		err = fmt.Errorf("%w\nThe abort has not finished; repeating the command finishes it first", err)
-	}
-	if u, ok := errors.AsType[*publish.Unfinished](err); ok && u.NeedsIntervention() {
+	switch u, unfinished := errors.AsType[*publish.Unfinished](err); {
+	case unfinished && u.NeedsIntervention():
 		return ar.intervention(u, err)
-	}
-	if _, ok := errors.AsType[*publish.OlderError](err); ok {
+	case errors.As(err, new(*publish.OlderError)):
 		return outcome.Fail(outcome.NeedsIntervention, runner.Command("abandon --damaged %s --reason '...'", run), err)
-	}
-	if _, ok := errors.AsType[*publish.BadMarkError](err); ok {
+	case errors.As(err, new(*publish.BadMarkError)) || errors.As(err, new(*publish.ManifestConflict)):
 		return outcome.Fail(outcome.NeedsIntervention, resume, err)
-	}
-	if _, ok := errors.AsType[*publish.ManifestConflict](err); ok {
-		return outcome.Fail(outcome.NeedsIntervention, resume, err)
-	}
-	if errors.Is(err, stage.ErrForeign) { // the name of an atomic directory is taken
-		return outcome.Fail(outcome.NeedsIntervention, resume, fmt.Errorf("%w; move the existing directory away and resume", err))
-	}
-	if errors.Is(err, stage.ErrUnlisted) { // in the directory that an overwrite replaces
-		return outcome.Fail(outcome.NeedsIntervention, resume, fmt.Errorf("%w; move those files away and resume", err))
-	}
-	if errors.Is(err, source.ErrChanged) {
-		return outcome.Fail(outcome.NeedsIntervention, runner.Command("abandon %s", run), fmt.Errorf("%w; restore the source and resume, or abandon the run", err))
-	}
-	if errors.Is(err, runstate.ErrReplaced) {
+	case errors.Is(err, stage.ErrForeign): // the name of an atomic directory is taken
+		return outcome.Failf(outcome.NeedsIntervention, resume, "%w; move the existing directory away and resume", err)
+	case errors.Is(err, stage.ErrUnlisted): // in the directory that an overwrite replaces
+		return outcome.Failf(outcome.NeedsIntervention, resume, "%w; move those files away and resume", err)
+	case errors.Is(err, source.ErrChanged):
+		return outcome.Failf(outcome.NeedsIntervention, runner.Command("abandon %s", run), "%w; restore the source and resume, or abandon the run", err)
+	case errors.Is(err, runstate.ErrReplaced):
 		return outcome.Fail(outcome.Incomplete, "", err)
 	}
 	return outcome.Fail(outcome.Incomplete, resume, err)

@@ -10,11 +10,10 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
-	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -24,9 +23,7 @@ import (
 
 // Runner drives runs.
 type Runner struct {
-	*process.Env
-	Store    *runstore.Store
-	Sinks    *sinks.Opener
+	*history.Scanner
 	Executor Executor
 	OnRun    func(dir string)     // optional; called when work on a run starts
 	OnLeft   func(outcome.Result) // optional; called when it ends, before the lock is released
@@ -179,7 +176,7 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 		return ar.withdraw(ctx, err)
 	}
 	if bad, ok := errors.AsType[*format.DataError](err); ok {
-		resolver := schema.Resolver{Env: ar.runner.Env, Sinks: ar.runner.Sinks}
+		resolver := schema.Resolver{Scanner: ar.runner.Scanner}
 		resolver.AdviseText(ctx, ar.Plan, bad)
 	}
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 // MarkMismatch returns the failure for a key that was committed with a different plan.
 func (runner *Runner) MarkMismatch(ctx context.Context, b *runstate.Begun, spec plan.Plan) error {
 	has := "is committing this key"
-	if outcome, err := runner.Sinks.ManifestOutcome(ctx, b); err == nil && outcome == runstate.Done {
+	if outcome, err := runner.Outcome(ctx, b); err == nil && outcome == runstate.Done {
 		has = CommittedKey
 	}
 	return PlanMismatch(spec, b, has, ExportedWays)

@@ -142,6 +142,9 @@ type Entry struct {
 // Open reports whether the run is incomplete or unreadable.
 func (r Entry) Open() bool { return r.Err != nil || r.View.State.Ended == nil }
 
+// Committed reports whether the run's journal is readable and has the decision to commit.
+func (r Entry) Committed() bool { return r.Err == nil && r.View.State.Decision == runstate.Commit }
+
 // List returns a directory's entries, or none if it does not exist.
 func (store *Store) List(dir string) ([]string, error) {
 	names, err := store.FS.List(dir)
@@ -242,9 +245,7 @@ func CurrentRun(runs []Entry, export runstate.Token) int {
 // WithCommit returns runs, which are oldest first, with a commit that a destination has recorded, if
 // that is not nil and is later than all of them.
 func (store *Store) WithCommit(runs []Entry, commit *runstate.State) []Entry {
-	if commit == nil || slices.ContainsFunc(runs, func(r Entry) bool {
-		return r.Run >= commit.Begun.Run && r.Err == nil && r.View.State.Decision == runstate.Commit
-	}) {
+	if commit == nil || slices.ContainsFunc(runs, func(r Entry) bool { return r.Run >= commit.Begun.Run && r.Committed() }) {
 		return runs
 	}
 	ended := *commit

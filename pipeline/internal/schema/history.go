@@ -166,7 +166,7 @@ func (r *resolution) baselineOf(e runstore.Entry, then plan.Plan) baseline {
 // is binding. Another job's matters only in a format with a schema. It is an error if it evidently
 // describes the same table, and is adopted only if that job may be this one.
 func (r *resolution) compareWithManifest(now []columnar.Column, x *history.Previous) (*comparison, error) {
-	if x == nil || len(x.Manifest.Columns) == 0 || x.Kinship != history.Own && (!r.rules.fixedSchema || len(now) == 0 || r.Plan.Select != "") {
+	if x == nil || len(x.Manifest.Columns) == 0 || x.Relevance != history.Own && (!r.rules.fixedSchema || len(now) == 0 || r.Plan.Select != "") {
 		return nil, nil
 	}
 	m := x.Manifest
@@ -181,15 +181,15 @@ func (r *resolution) compareWithManifest(now []columnar.Column, x *history.Previ
 		b.columns = append(b.columns, runstate.Column{Name: c.Name, Type: c.Type, Unseen: c.Unseen})
 	}
 	c, err := r.compareWith(now, b)
-	if err != nil || x.Kinship == history.Own {
+	if err != nil || x.Relevance == history.Own {
 		return c, err
 	}
-	if x.Kinship == history.Unrelated {
+	if x.Relevance == history.Unrelated {
 		c.refused.Incompatible = c.diff.Incompatible // its types are not adopted, so no row would be rejected
 	}
 	sameTable := len(c.diff.Added) == 0 || len(c.diff.Missing) == 0
-	switch fits := c.refused.isEmpty() && (sameTable || x.Kinship == history.SameSource); {
-	case fits && x.Kinship > history.Unrelated, !fits && sameTable:
+	switch fits := c.refused.isEmpty() && (sameTable || x.Relevance == history.SameSource); {
+	case fits && x.Relevance > history.Unrelated, !fits && sameTable:
 		return c, nil
 	case !fits:
 		r.Log.Warn("the destination has another job's files with different columns; use one directory per table", "job", m.Job, "difference", c.diff.Lines()[0])

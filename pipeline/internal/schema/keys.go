@@ -106,7 +106,7 @@ func (r *resolution) recordedColumns(ctx context.Context) (columns []runstate.Co
 			return then.Columns, nil
 		}
 	}
-	if x := r.previous.closest(ctx); x != nil && (x.Kinship == history.Own || r.rules.frozen) {
+	if x := r.previous.closest(ctx); x != nil && (x.Relevance == history.Own || r.rules.frozen) {
 		for _, c := range x.Manifest.Columns {
 			columns = append(columns, runstate.Column{Name: c.Name, Type: c.Type, Unseen: c.Unseen})
 		}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -29,7 +28,7 @@ func (resolver *Resolver) CompareLayouts(ctx context.Context, spec plan.Plan, sr
 			continue
 		}
 		x := previous.at(ctx, s)
-		if x == nil || x.Kinship == history.Unrelated || spec.Overwrite && x.Manifest.Key == spec.Vars[plan.VarKey] {
+		if x == nil || x.Relevance == history.Unrelated || spec.Overwrite && x.Manifest.Key == spec.Vars[plan.VarKey] {
 			continue
 		}
 		resolver.comparePartitions(ctx, spec, s, x)
@@ -147,11 +146,10 @@ func headerNames(f format.Format, head []byte) (names []string) {
 // firstFile locates a file of an export.
 func (resolver *Resolver) firstFile(ctx context.Context, x *history.Previous) (stage.Store, string, error) {
 	name := x.Manifest.Artifacts[0].Final()
-	backend, err := resolver.Catalog.Backend(x.At.To)
-	if err != nil || backend.Store == nil || stage.CheckRemovable(name) != nil {
-		return nil, "", errors.ErrUnsupported
+	if err := stage.CheckRemovable(name); err != nil {
+		return nil, "", err
 	}
-	store, err := backend.Store(ctx, x.At)
+	store, err := resolver.Sinks.Files(ctx, x.At)
 	return store, strings.TrimSuffix(x.At.To, "/") + "/" + name, err
 }
 

@@ -31,16 +31,16 @@ func (p *previousExport) withoutDetection(ctx context.Context) (bool, error) {
 		}
 	}
 	x := p.closest(ctx)
-	return x != nil && x.Kinship == history.Own && !x.Manifest.Detect, nil
+	return x != nil && x.Relevance == history.Own && !x.Manifest.Detect, nil
 }
 
 // closest returns the export that is closest to the job at any of its directories, or nil.
 func (p *previousExport) closest(ctx context.Context) (best *history.Previous) {
 	for _, s := range p.plan.RowSinks() {
-		if best != nil && best.Kinship == history.Own {
+		if best != nil && best.Relevance == history.Own {
 			break
 		}
-		if x := p.published(ctx, s); x != nil && (best == nil || x.Kinship > best.Kinship) {
+		if x := p.published(ctx, s); x != nil && (best == nil || x.Relevance > best.Relevance) {
 			best = x
 		}
 	}
@@ -53,8 +53,7 @@ func (p *previousExport) published(ctx context.Context, s plan.Sink) *history.Pr
 	if searched || s.Records != nil { // a table checks columns itself
 		return x
 	}
-	scanner := history.Scanner{Env: p.resolver.Env, Store: p.resolver.Store, Sinks: p.resolver.Sinks}
-	x, err := scanner.Previous(ctx, p.plan, s)
+	x, err := p.resolver.Previous(ctx, p.plan, s)
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) && ctx.Err() == nil {
 		p.resolver.Log.Warn("cannot read the destination's manifests, so the columns were not compared with earlier exports", "destination", s.To, "error", err)
 	}
@@ -69,7 +68,7 @@ func (p *previousExport) published(ctx context.Context, s plan.Sink) *history.Pr
 func (p *previousExport) at(ctx context.Context, s plan.Sink) *history.Previous {
 	runs, _ := p.resolver.runs(p.plan.Name, false) // the run reports an unreadable state
 	for _, r := range slices.Backward(p.resolver.Store.WithCommit(runs, p.resolver.Latest)) {
-		if r.Err != nil || r.View.State.Decision != runstate.Commit {
+		if !r.Committed() {
 			continue
 		}
 		then, _ := plan.Decode(r.Begun().Plan) // an unreadable plan has no sinks

@@ -9,10 +9,9 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -20,9 +19,7 @@ import (
 
 // Resolver resolves columns. Only Alter modifies anything.
 type Resolver struct {
-	*process.Env
-	Store *runstore.Store
-	Sinks *sinks.Opener
+	*history.Scanner
 	// Latest is the job's latest commit according to its destinations, or nil if that is not known.
 	Latest *runstate.State
 	// Runs, unless it is nil, replaces the job's runs in the state. A table of many has its own.

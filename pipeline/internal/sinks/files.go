@@ -2,10 +2,17 @@ package sinks
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // PrepareSwaps tells each atomic directory which runs' output it may replace.
@@ -42,6 +49,44 @@ func VisibleIn(ctx context.Context, run runstate.Token, sinks []*features.Sink, 
 func CheckLinks(ctx context.Context, sink *features.Sink, names []string) error {
 	if checker := sink.LinkChecker; checker != nil {
 		return checker.CheckLinks(ctx, names)
+	}
+	return nil
+}
+
+// PutNote creates a note unless it exists.
+func PutNote(ctx context.Context, at stage.Notes, name string, v any) error {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	if err := at.PutNote(ctx, name, append(text, '\n')); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil
+}
+
+// PutMarkers writes a run's success markers, in case it died right after its manifests.
+func (opener *Opener) PutMarkers(ctx context.Context, b *runstate.Begun) error {
+	spec, err := plan.Decode(b.Plan)
+	if err != nil {
+		return err
+	}
+	for i, s := range spec.Sinks {
+		if s.Marker == "" || s.Layout == plan.LayoutDir { // published atomically with the manifest
+			continue
+		}
+		err := opener.Visit(ctx, s.Place(), func(sink *features.Sink) error {
+			if sink.Identity() != b.Sinks[i].Identity {
+				return stage.ErrElsewhere
+			}
+			if done, err := publish.DoneOutcome(ctx, sink, b.Run); done != "" || err != nil {
+				return err // it was written, and a consumer may have taken it
+			}
+			return publish.PutMarker(ctx, sink, s.Marker)
+		})
+		if err != nil {
+			return fmt.Errorf("%w in %s", err, s.To)
+		}
 	}
 	return nil
 }

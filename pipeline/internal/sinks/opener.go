@@ -1,5 +1,4 @@
-// Package sinks opens a job's destinations with this process's credentials, and reads what a
-// run has left in them.
+// Package sinks opens a job's destinations with this process's credentials.
 package sinks
 
 import (
@@ -45,8 +44,7 @@ func (opener *Opener) Reopen(ctx context.Context, at stage.Place, id runstate.Si
 	if err != nil {
 		return nil, err
 	}
-	if s.Identity() != id.Identity {
-		err := fmt.Errorf("%w: its ID is %s, expected %s", stage.ErrElsewhere, s.Identity(), id.Identity)
+	if err := CheckIdentity(s, id.Identity); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
@@ -89,10 +87,27 @@ func (opener *Opener) Open(ctx context.Context, at stage.Place, create bool) (*f
 	return sink, err
 }
 
-// placeOf is SinkOf in the form that backends take.
-func placeOf(b *runstate.Begun, id runstate.SinkID) (stage.Place, error) {
-	s, err := SinkOf(b, id)
-	return s.Place(), err
+// Visit calls use with an existing destination, and closes it.
+func (opener *Opener) Visit(ctx context.Context, at stage.Place, use func(*features.Sink) error) error {
+	sink, err := opener.Open(ctx, at, false)
+	if err != nil {
+		return err
+	}
+	return errors.Join(use(sink), sink.Close())
+}
+
+// Peek is Visit without any write. A directory then opens even if it is absent.
+func (opener *Opener) Peek(ctx context.Context, at stage.Place, read func(*features.Sink) error) error {
+	at.Passive = true
+	return opener.Visit(ctx, at, read)
+}
+
+// CheckIdentity fails with stage.ErrElsewhere unless a sink has the ID that a run has recorded.
+func CheckIdentity(sink *features.Sink, recorded string) error {
+	if sink.Identity() != recorded {
+		return fmt.Errorf("%w: its ID is %s, expected %s", stage.ErrElsewhere, sink.Identity(), recorded)
+	}
+	return nil
 }
 
 // SinkOf returns a destination as the run's journaled plan describes it.
@@ -111,6 +126,15 @@ func SinkOf(b *runstate.Begun, id runstate.SinkID) (plan.Sink, error) {
 		}
 	}
 	return plan.Sink{}, fmt.Errorf("the plan of run %s has no destination %s", b.Run, id.To)
+}
+
+// Files returns the store from which the files of a directory are read.
+func (opener *Opener) Files(ctx context.Context, at stage.Place) (stage.Store, error) {
+	backend, err := opener.Catalog.Backend(at.To)
+	if err != nil || backend.Store == nil {
+		return nil, cmp.Or(err, fmt.Errorf("%s does not support reading", at.To))
+	}
+	return backend.Store(ctx, at)
 }
 
 // StagingPlace returns the backend and place of a shared staging directory.
@@ -153,40 +177,10 @@ func CloseAll(sinks []*features.Sink) error {
 	return errors.Join(errs...)
 }
 
-// OpenAll opens a run's destinations. The caller closes the returned sinks even after an error.
-func (opener *Opener) OpenAll(ctx context.Context, r runstore.Entry, begun *runstate.Begun) (sinks []*features.Sink, ids []runstate.SinkID, err error) {
-	ids, places, err := opener.destinationsOf(r, begun)
-	for i, id := range ids {
-		if err != nil {
-			break
-		}
-		var s *features.Sink
-		if s, err = opener.Open(ctx, places[i], false); err != nil {
-			break
-		}
-		sinks = append(sinks, s)
-		if s.Identity() != id.Identity {
-			err = fmt.Errorf("destination %s: %w", id.To, stage.ErrElsewhere)
-		}
-	}
-	return sinks, ids, err
-}
-
-// destinationsOf returns a run's destinations, or those of all the job's runs if begun is nil.
-func (opener *Opener) destinationsOf(r runstore.Entry, begun *runstate.Begun) (ids []runstate.SinkID, places []stage.Place, err error) {
-	all := []*runstate.Begun{begun}
-	if begun == nil {
-		runs, err := opener.Store.Runs(r.Job)
-		if err != nil {
-			return nil, nil, err
-		}
-		all = nil
-		for _, o := range runs {
-			if b := o.Begun(); b != nil {
-				all = append(all, b)
-			}
-		}
-	}
+// OpenAll opens a run's destinations or, if begun is nil, those of all the job's runs. The caller closes
+// the returned sinks even after an error.
+func (opener *Opener) OpenAll(ctx context.Context, r runstore.Entry, begun *runstate.Begun) (open []*features.Sink, ids []runstate.SinkID, _ error) {
+	all, err := opener.begunOf(r.Job, begun)
 	for _, b := range all {
 		for _, id := range b.Sinks {
 			if begun == nil && id.Folders != "" {
@@ -195,14 +189,35 @@ func (opener *Opener) destinationsOf(r runstore.Entry, begun *runstate.Begun) (i
 			if slices.Contains(ids, id) {
 				continue
 			}
-			at, err := placeOf(b, id)
+			s, err := SinkOf(b, id)
 			if err != nil {
-				return nil, nil, err
+				return open, ids, err
 			}
-			ids, places = append(ids, id), append(places, at.Of(r.Run))
+			sink, err := opener.Open(ctx, s.Place().Of(r.Run), false)
+			if err != nil {
+				return open, ids, err
+			}
+			open, ids = append(open, sink), append(ids, id)
+			if sink.Identity() != id.Identity {
+				return open, ids, fmt.Errorf("destination %s: %w", id.To, stage.ErrElsewhere)
+			}
 		}
 	}
-	return ids, places, nil
+	return open, ids, err
+}
+
+// begunOf returns begun or, if that is nil, the readable first records of a job's runs.
+func (opener *Opener) begunOf(job string, begun *runstate.Begun) (all []*runstate.Begun, _ error) {
+	if begun != nil {
+		return []*runstate.Begun{begun}, nil
+	}
+	runs, err := opener.Store.Runs(job)
+	for _, r := range runs {
+		if b := r.Begun(); b != nil {
+			all = append(all, b)
+		}
+	}
+	return all, err
 }
 
 // UseCredentials makes runs use a plan's passwords and connection options for its tables and
@@ -251,18 +266,16 @@ func WithinSinks(theirs, ours *runstate.Begun) bool {
 }
 
 // Transactions lists the prepared transactions at a destination. It modifies nothing.
-func (opener *Opener) Transactions(ctx context.Context, at stage.Place) ([]stage.Transaction, error) {
+func (opener *Opener) Transactions(ctx context.Context, at stage.Place) (all []stage.Transaction, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, LookupTimeout)
 	defer cancel()
-	sink, err := opener.Open(ctx, at, false)
-	if err != nil {
-		return nil, err
-	}
-	defer sink.Close()
-	if reconciler := sink.Reconciler; reconciler != nil {
-		return reconciler.Transactions(ctx, false)
-	}
-	return nil, nil
+	err := opener.Visit(ctx, at, func(sink *features.Sink) (err error) {
+		if sink.Reconciler != nil {
+			all, err = sink.Reconciler.Transactions(ctx, false)
+		}
+		return err
+	})
+	return all, err
 }
 
 // LocalSpool returns a local directory for temporary files.

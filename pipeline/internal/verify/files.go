@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/multiset"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
@@ -20,7 +22,6 @@ import (
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
-	"golang.org/x/sync/errgroup"
 )
 
 // storedFile is a file that exists.
@@ -52,12 +53,9 @@ type listing struct {
 
 // list returns the files of a site, all of them only if whole is set.
 func (v *verifier) list(ctx context.Context, s *history.Site, whole bool) (*listing, error) {
-	l := &listing{dir: strings.TrimSuffix(s.At.To, "/") + "/", sizes: map[string]int64{}}
-	backend, err := v.checker.Catalog.Backend(s.At.To)
-	if err != nil || backend.Store == nil {
-		return nil, cmp.Or(err, errors.New("this destination cannot be read"))
-	}
-	if l.store, err = backend.Store(ctx, s.At); err != nil || !whole || s.Data == nil {
+	store, err := v.Sinks.Files(ctx, s.At)
+	l := &listing{store: store, dir: strings.TrimSuffix(s.At.To, "/") + "/", sizes: map[string]int64{}}
+	if err != nil || !whole || s.Data == nil {
 		return l, err
 	}
 	tree := s.Data.Tree
@@ -175,7 +173,7 @@ func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locate
 	}
 	contents := make([]artifactContent, len(x.artifacts))
 	var group errgroup.Group
-	group.SetLimit(max(v.checker.Workers, 1))
+	group.SetLimit(max(v.Workers, 1))
 	for i, a := range x.artifacts {
 		group.Go(func() error {
 			how := readback.File{Name: a.Name, Format: as, Progress: v.Activity.Advance, Row: rowsInto(rows, multiset.Actual, a.Name)}
@@ -248,13 +246,13 @@ func (v *verifier) formatOf(x *exportCheck) format.Format {
 	} else if x.site.Records == nil && (len(x.artifacts) == 0 || path.Ext(x.artifacts[0].Name) != "."+name) {
 		return nil
 	}
-	f, _ := v.checker.Catalog.Format(name, options) // the caller notes an unknown format
+	f, _ := v.Catalog.Format(name, options) // the caller notes an unknown format
 	return f
 }
 
 // copiedDialect returns the source's options that still apply to records copied without parsing.
 func (v *verifier) copiedDialect(s plan.Source) (options map[string]any) {
-	f, _ := v.checker.Catalog.Format(s.Format, s.Options) // see formatOf
+	f, _ := v.Catalog.Format(s.Format, s.Options) // see formatOf
 	if dialect, ok := f.(format.Imitated); ok {
 		if options = dialect.Likewise(s.EffectiveOptions()); s.Options["blank_lines"] != nil {
 			options["blank_lines"] = s.Options["blank_lines"]

@@ -13,7 +13,7 @@ import (
 // followMove points a replay at the job file's source, if that has all the export's files below
 // another directory. It reports whether it did.
 func (v *verifier) followMove(ctx context.Context, x *exportCheck, r *replay) bool {
-	m, inventory := x.last(), source.InventoryOf(v.checker.Catalog.Sources())
+	m, inventory := x.last(), source.InventoryOf(v.Catalog.Sources())
 	if v.Plan == nil || inventory == nil || !v.Plan.Source.Traits().Files {
 		return false
 	}

@@ -57,7 +57,7 @@ func (v *verifier) checkOverlap(s *history.Site) {
 // appendedFiles returns the source files whose rows an export has added to a site. Only its commit
 // record tells their versions apart.
 func (v *verifier) appendedFiles(s *history.Site, m *publish.Manifest) (files []exportedFile) {
-	state, inventory := v.Commits[m.Run], source.InventoryOf(v.checker.Catalog.Sources())
+	state, inventory := v.Commits[m.Run], source.InventoryOf(v.Catalog.Sources())
 	if state == nil || inventory == nil || m.Rejects || m.Sources == nil || state.Totals().Rows == 0 || s.File || strings.HasPrefix(m.Guarantee, "effectively_once") {
 		return nil
 	}

@@ -77,7 +77,7 @@ type replay struct {
 }
 
 func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, error) {
-	checker, m := v.checker, x.last()
+	m := x.last()
 	p, i := v.planFor(x)
 	switch {
 	case i >= 0 && !p.Source.Traits().Rereadable:
@@ -99,19 +99,19 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 	p.Sinks = append([]plan.Sink{sink}, slices.DeleteFunc(p.Sinks, func(s plan.Sink) bool { return !s.Rejects })...)
 	p.CommitCheckpoints, p.Checkpoint, p.MaxRejects = false, plan.Checkpoint{Bytes: replayBytes}, math.MaxInt64
 	p.Vars = p.RunVars(m.Key, x.Run)
-	p, err := checker.WithEnv(p)
+	p, err := v.WithEnv(p)
 	if err != nil {
 		return nil, err
 	}
-	r := &replay{Config: task.Config{Plan: p, Verifying: true, Attempt: 1, Workers: checker.Workers, Now: checker.Retry.Now, Warn: func([]string) {},
+	r := &replay{Config: task.Config{Plan: p, Verifying: true, Attempt: 1, Workers: v.Workers, Now: v.Retry.Now, Warn: func([]string) {},
 		Progress: func(_ int, bytes, _ int64) { v.Activity.Advance(bytes) }}}
-	if r.Run, err = runstate.NewToken(checker.Retry.Now(), checker.Random); err != nil {
+	if r.Run, err = runstate.NewToken(v.Retry.Now(), v.Random); err != nil {
 		return nil, err
 	}
 	if state := v.Commits[m.Run]; state != nil {
 		r.Splits = state.Begun.Splits
 		var grown []string
-		if r.Source, grown, err = checker.Catalog.Sources().Reopen(ctx, p, state.Begun.Source, r.Splits, state.Staged()); len(grown) > 0 && err == nil {
+		if r.Source, grown, err = v.Catalog.Sources().Reopen(ctx, p, state.Begun.Source, r.Splits, state.Staged()); len(grown) > 0 && err == nil {
 			v.note("the source of run %s has grown since; only the part that it read was compared", x.Run)
 		}
 	}
@@ -121,14 +121,14 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 			r.Plan.Source.Only = []string{}
 		}
 		changed := err
-		r.Source, _, err = checker.Catalog.Sources().Find(ctx, r.Plan)
+		r.Source, _, err = v.Catalog.Sources().Find(ctx, r.Plan)
 		if (changed != nil || errors.Is(err, fs.ErrNotExist)) && v.followMove(ctx, x, r) {
-			r.Source, _, err = checker.Catalog.Sources().Find(ctx, r.Plan)
+			r.Source, _, err = v.Catalog.Sources().Find(ctx, r.Plan)
 		} else if changed != nil {
 			v.note("%v", changed)
 		}
 		if err == nil && p.Infer && len(p.Columns) == 0 {
-			fresh := &schema.Resolver{Env: checker.Env, Store: &runstore.Store{}, Sinks: checker.Sinks} // later runs must not affect the columns
+			fresh := &schema.Resolver{Scanner: v.Scanner, Runs: []runstore.Entry{}} // later runs must not affect the columns
 			r.Plan, r.Source, err = fresh.Resolve(ctx, r.Plan, r.Source)
 		}
 		if err == nil {
@@ -198,7 +198,7 @@ func (v *verifier) compareFiles(ctx context.Context, x *exportCheck, how readbac
 	return v.restage(ctx, x, func(r *replay, dir string) (*features.Sink, error) {
 		w, _ := how.Format.(format.Writer)
 		if x.site.Records == nil {
-			w, _ = v.checker.Sinks.Writer(r.Plan.Sinks[0]) // nil is reported below
+			w, _ = v.Sinks.Writer(r.Plan.Sinks[0]) // nil is reported below
 		}
 		if revisioned, ok := w.(format.Revisioned); ok && v.Commits[x.last().Run] != nil {
 			w = revisioned.Revision(max(r.Plan.Revision, 1))
@@ -257,7 +257,7 @@ func (v *verifier) compareRecords(ctx context.Context, x *exportCheck) error {
 	return v.restage(ctx, x, func(r *replay, dir string) (*features.Sink, error) {
 		at := x.site.At
 		at.Spool, at.Shape = dir, r.Plan.Sinks[0].Shape // the mode decides whether the sink can compare
-		opened, err := v.checker.Sinks.Open(ctx, at, false)
+		opened, err := v.Sinks.Open(ctx, at, false)
 		if err != nil {
 			return nil, err
 		}

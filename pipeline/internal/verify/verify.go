@@ -12,20 +12,11 @@ import (
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/internal/process"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
-
-// Checker verifies exports.
-type Checker struct {
-	*process.Env
-	Sinks   *sinks.Opener
-	Scanner *history.Scanner
-}
 
 // VerifyOptions selects the checks beyond existence, sizes and receipts.
 type VerifyOptions struct {
@@ -91,7 +82,6 @@ const (
 // verifier is the state of one Verify call.
 type verifier struct {
 	*history.Survey
-	checker *Checker
 	VerifyOptions
 	Verification
 	listed map[string][]source.File // the job's current source files, by expanded paths
@@ -125,14 +115,14 @@ func (x *exportCheck) file() string {
 
 // Verify compares destinations with their manifests and commit records. It writes only temporary
 // files, and needs no state.
-func (checker *Checker) Verify(ctx context.Context, scope history.Scope, opts VerifyOptions, activity *history.Activity) (Verification, error) {
-	found, err := checker.Scanner.Scan(ctx, scope, activity)
+func Verify(ctx context.Context, scanner *history.Scanner, scope history.Scope, opts VerifyOptions, activity *history.Activity) (Verification, error) {
+	found, err := scanner.Scan(ctx, scope, activity)
 	if err != nil {
 		return Verification{}, err
 	}
 	defer found.Close()
 	opts.Deep = opts.Deep || opts.Source
-	v := &verifier{Survey: found, checker: checker, VerifyOptions: opts, Verification: Verification{Exports: []VerifiedExport{}, Problems: []Finding{}, Notes: []string{}},
+	v := &verifier{Survey: found, VerifyOptions: opts, Verification: Verification{Exports: []VerifiedExport{}, Problems: []Finding{}, Notes: []string{}},
 		listed: map[string][]source.File{}, lines: map[exportAt]int{}, tableOfFile: map[fileAt]string{}, substituted: map[*publish.Manifest]bool{}, noted: map[string]bool{}}
 	var places []string
 	for _, s := range v.Sites {
@@ -309,7 +299,7 @@ func (v *verifier) compareCommit(ctx context.Context, s *history.Site, state *ru
 	case b.Sinks[i].Manifests != "" && s.ManifestTo == nil:
 		v.report(foundUnverifiable, s, b.Export(), name, "it is in a manifest_to directory; pass the job file")
 	case v.unfinished(run):
-		v.report(foundIncomplete, s, b.Export(), "", "the run has not finished publishing; if it has stopped, run %s", v.checker.Command("resume %s", b.Export()))
+		v.report(foundIncomplete, s, b.Export(), "", "the run has not finished publishing; if it has stopped, run %s", v.Command("resume %s", b.Export()))
 	case s.Damaged[name] == nil:
 		v.report(foundMissing, s, b.Export(), name, "the run is committed, but its manifest was deleted or is not written yet")
 	}

@@ -1,9 +1,9 @@
 package plan
 
 import (
-	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/scope"
 )
 
@@ -43,7 +43,7 @@ func (p Plan) BindScope() ([]scope.Bound, error) {
 	}
 	bound, err := conditions.Bind(schema.Columns)
 	if err != nil {
-		return nil, fmt.Errorf("replace_where is invalid: %w", err)
+		return nil, advice.Errorf("%s is invalid: %w", advice.Key("replace_where"), err)
 	}
 	return bound, nil
 }

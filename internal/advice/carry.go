@@ -3,6 +3,7 @@ package advice
 import (
 	"context"
 	"log/slog"
+	"sync"
 )
 
 // The public API passes messages as strings. This file carries their texts beside them.
@@ -52,24 +53,25 @@ func SummaryOf(h Holder) string { return h.carrier().summary }
 
 type textsKey struct{}
 
-// Collect returns a context that keeps what Offer is given, for Lookup. It is for one goroutine.
+// Collect returns a context that keeps what Offer is given, for Lookup.
 func Collect(ctx context.Context) context.Context {
-	return context.WithValue(ctx, textsKey{}, map[string]Text{})
+	return context.WithValue(ctx, textsKey{}, new(sync.Map))
 }
 
 // Offer hands a text to a caller that collects them, and returns its string.
 func Offer(ctx context.Context, text Text) string {
-	if texts, ok := ctx.Value(textsKey{}).(map[string]Text); ok {
-		texts[text.plain] = text
+	if texts, ok := ctx.Value(textsKey{}).(*sync.Map); ok {
+		texts.Store(text.plain, text)
 	}
 	return text.plain
 }
 
 // Lookup returns the text that was offered in ctx for a message, or a plain one.
 func Lookup(ctx context.Context, message string) Text {
-	texts, _ := ctx.Value(textsKey{}).(map[string]Text)
-	if text, ok := texts[message]; ok {
-		return text
+	if texts, ok := ctx.Value(textsKey{}).(*sync.Map); ok {
+		if text, ok := texts.Load(message); ok {
+			return text.(Text)
+		}
 	}
 	return Plain(message)
 }

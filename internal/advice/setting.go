@@ -39,6 +39,13 @@ func Option(owner, format string, args ...any) Setting {
 	return Setting{Owner: owner, Value: mapping, text: owner + ": " + mapping}
 }
 
+// SetOption is the advice to set one option of a connector: set the redis option value: json.
+func SetOption(owner, name, value string) Setting {
+	s := Option(owner, "%s: %s", name, value).Set()
+	s.text = fmt.Sprintf("set the %s option %s: %s", owner, name, value)
+	return s
+}
+
 // Flags names settings whose default spelling is flags: --mode upsert --delete-missing.
 func Flags(flags ...string) Setting { return Setting{Flags: flags, text: strings.Join(flags, " ")} }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/rehearse"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -44,7 +45,7 @@ func (c connector) diagnose(ctx context.Context, at stage.Place, schema *columna
 		m = t.Metadata()
 		client.diagnoseTable(ctx, &d, m, schema)
 	case !client.create:
-		d.Fail("table", err.Error(), "create the table, or set create_table")
+		d.Fail("table", err.Error(), advice.Offer(ctx, advice.Textf("create the table, or set %s", advice.Key("create_table"))))
 	case schema != nil:
 		m, err = client.planTable(schema.Columns)
 		d.Try("new table", err, "correct the columns or the options")

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -62,7 +63,7 @@ func (c *cluster) diagnoseTopic(ctx context.Context, d *stage.Diagnosis, name st
 			return cmp.Or(err, created.Error())
 		}), "create the topic, or grant the Create ACL on it")
 	case errors.Is(err, fs.ErrNotExist):
-		d.Fail(check, "it does not exist", "create it, or use --create-table")
+		d.Fail(check, "it does not exist", advice.Offer(ctx, advice.Textf("create it, or use %s", advice.Flags("--create-table"))))
 	case err != nil:
 		d.Fail(check, err.Error(), "check the topic and its ACLs")
 	case t.readOnly:

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -69,9 +70,9 @@ func (s *sink) diagnoseServer(ctx context.Context, conn *pgconn.PgConn, d *stage
 	switch slots, used := dbconn.Integer(row[2]), dbconn.Integer(row[3]); {
 	case s.twoPhase == "off" || s.Mode == "upsert":
 	case slots == 0 && s.twoPhase == "on":
-		d.Fail(name, "0, but two_phase is on", raise+", or use two_phase: auto")
+		d.Fail(name, "0, but two_phase is on", advice.Offer(ctx, advice.Textf("%s, or use %s", raise, advice.Value("two_phase", "auto"))))
 	case slots == 0:
-		d.Warn(name, "0, so loads use an ordinary transaction and a spool file", raise+", or set two_phase: off")
+		d.Warn(name, "0, so loads use an ordinary transaction and a spool file", advice.Offer(ctx, advice.Textf("%s, or %s", raise, advice.Value("two_phase", "off").Set())))
 	case used >= slots:
 		d.Fail(name, fmt.Sprintf("all %d are in use", slots), "finish the stale transactions, or "+raise)
 	default:
@@ -131,7 +132,7 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 		byMode["replace"] = append(byMode["replace"], "SELECT")
 	}
 	if !s.root && !table(s.name, append(byMode[s.Mode], "INSERT")...) && !s.CreateTable {
-		d.Fail("table", s.name+" does not exist", "create it, or use --create-table")
+		d.Fail("table", s.name+" does not exist", advice.Offer(ctx, advice.Textf("create it, or use %s", advice.Flags("--create-table"))))
 	}
 	metadata := table(s.schema+".clinkctl_metadata", "SELECT", "INSERT", "UPDATE")
 	if table(s.schema+".clinkctl_commits", "SELECT", "INSERT", "UPDATE") != metadata {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/diskspace"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/location"
@@ -138,7 +139,8 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	if err == nil {
 		head, err = src.Head(ctx)
 	}
-	if x.Try("columns", cmp.Or(err, examiner.Sinks.CheckWritable(p, head)), "make the source, source.columns and the destinations agree") && !(p.Infer && len(p.Columns) == 0) {
+	fix := advice.Offer(ctx, advice.Textf("make the source, %s and the destinations agree", advice.Key("source.columns")))
+	if x.Try("columns", cmp.Or(err, examiner.Sinks.CheckWritable(p, head)), fix) && !(p.Infer && len(p.Columns) == 0) {
 		d.schema, _ = p.Schema()
 	}
 	for _, w := range examiner.Sinks.Warnings(p) {
@@ -192,8 +194,9 @@ func (d *doctor) checkState(ctx context.Context) Examined {
 		}
 	}
 	if longest = longest.Round(time.Millisecond); slow > 0 {
-		x.Warn("run time", fmt.Sprintf("%s longer than max_run (%s); the longest took %s", outcome.Count(slow, "past run took", "past runs took"), time.Duration(d.Plan.MaxRun), longest),
-			"raise max_run, so that the hold time is checked against the real duration")
+		detail := advice.Textf("%s longer than %s (%s); the longest took %s", outcome.Count(slow, "past run took", "past runs took"), advice.Key("max_run"), time.Duration(d.Plan.MaxRun), longest)
+		fix := advice.Textf("raise %s, so that the hold time is checked against the real duration", advice.Key("max_run"))
+		x.Warn("run time", advice.Offer(ctx, detail), advice.Offer(ctx, fix))
 	} else if len(runs) > 0 {
 		x.Pass("run time", fmt.Sprintf("the longest of %s took %s", outcome.Count(int64(len(runs)), "run", "runs"), longest))
 	}
@@ -271,7 +274,7 @@ func (d *doctor) checkSink(ctx context.Context, s plan.Sink) Examined {
 		x.Fail("open", err.Error(), "correct the problem that the error names")
 	}
 	if x.Limits.Hold > 0 || !x.Failed() { // a failure may have hidden a limit
-		d.checkTiming(&x, s)
+		d.checkTiming(ctx, &x, s)
 	}
 	return x
 }
@@ -336,7 +339,8 @@ func (d *doctor) checkContents(ctx context.Context, x *Examined, s plan.Sink) er
 			x.Try("name", set.Free(ctx), "move the directory away, or put {key} in its name")
 		} else if files := sink.Remover; files != nil && s.File && !at.Ours {
 			if _, err := files.File(ctx, at.File); err == nil {
-				x.Fail("name", s.To+" already exists", "move it away, put {key} in the name, or set replace: ours")
+				fix := advice.Textf("move it away, put {key} in the name, or %s", advice.Value("replace", "ours").Set())
+				x.Fail("name", s.To+" already exists", advice.Offer(ctx, fix))
 			}
 		}
 	}
@@ -354,7 +358,7 @@ func (d *doctor) checkContents(ctx context.Context, x *Examined, s plan.Sink) er
 	return err
 }
 
-func (d *doctor) checkTiming(x *Examined, s plan.Sink) {
+func (d *doctor) checkTiming(ctx context.Context, x *Examined, s plan.Sink) {
 	l := x.Limits
 	t := Timing{l.Hold, time.Duration(d.Plan.MaxRun), time.Duration(d.Plan.MaxDowntime), sinks.Recovery}
 	x.Timing = &t
@@ -365,7 +369,8 @@ func (d *doctor) checkTiming(x *Examined, s plan.Sink) {
 	case t.Margin() > 0:
 		x.Pass("timeouts", fmt.Sprintf("hold %s > %s, margin %s (%s)", brief(t.Hold), need, brief(t.Margin()), l.HoldBy))
 	default:
-		x.Fail("timeouts", fmt.Sprintf("hold %s <= %s, margin %s (%s)", brief(t.Hold), need, brief(t.Margin()), l.HoldBy), "extend the hold time, or lower max_run and max_downtime")
+		fix := advice.Textf("extend the hold time, or lower %s and %s", advice.Key("max_run"), advice.Key("max_downtime"))
+		x.Fail("timeouts", fmt.Sprintf("hold %s <= %s, margin %s (%s)", brief(t.Hold), need, brief(t.Margin()), l.HoldBy), advice.Offer(ctx, fix))
 	}
 	if report := x.Warn; l.Expiry > 0 && !s.Rejects {
 		if d.Plan.Incremental != nil {
@@ -375,7 +380,8 @@ func (d *doctor) checkTiming(x *Examined, s plan.Sink) {
 		report("commit records", fmt.Sprintf("they are deleted after %s (%s)", brief(l.Expiry), l.ExpiryBy), "restrict that rule to the data files")
 	}
 	if !l.Access.IsZero() && l.Access.Before(d.examiner.Retry.Now().Add(t.Run)) {
-		x.Warn("credentials", "they expire at "+l.Access.UTC().Format(time.RFC3339)+", within max_run", "use credentials that renew themselves")
+		detail := advice.Textf("they expire at %s, within %s", l.Access.UTC().Format(time.RFC3339), advice.Key("max_run"))
+		x.Warn("credentials", advice.Offer(ctx, detail), "use credentials that renew themselves")
 	}
 }
 

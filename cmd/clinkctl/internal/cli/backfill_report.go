@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -140,8 +141,9 @@ func (b *backfill) printPlans() error {
 	var warned []string
 	for _, o := range b.keys {
 		var p planReport
+		ctx := advice.Collect(context.Background())
 		if o.err == nil {
-			p, o.err = buildPlanReport(a, o.request)
+			p, o.err = buildPlanReport(ctx, a, o.request)
 		}
 		if o.err != nil {
 			r := b.failure(o.key, o.err)
@@ -152,7 +154,7 @@ func (b *backfill) printPlans() error {
 		plans = append(plans, keyPlan{Key: o.key, Does: p.Does, Warnings: p.Warnings})
 		for _, w := range p.Warnings {
 			if !slices.Contains(warned, w) {
-				a.log.Warn(w, "key", o.key)
+				a.log.WarnContext(ctx, w, "key", o.key)
 				warned = append(warned, w)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/redact"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -56,14 +57,17 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 		return err
 	}
 	var all []pipeline.Examined
+	var offers context.Context
 	a.examine(o.session, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
-		if all, err = e.Doctor(ctx, o.job.Plan, o.key, o.again, activity); err == nil {
+		offers = advice.Collect(ctx)
+		if all, err = e.Doctor(offers, o.job.Plan, o.key, o.again, activity); err == nil {
 			diagnoseState(ctx, a, o, &all[1].Diagnosis)
 		}
 	})
 	if err != nil {
 		return err
 	}
+	spelled := func(message string) string { return ui.OneLine(advice.Lookup(offers, message).In(a.spell)) }
 	var sections []doctorSection
 	var text strings.Builder
 	counts := map[string]int{}
@@ -75,9 +79,9 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 			fmt.Fprintln(&text, "  guarantee:", s.Guarantee)
 		}
 		for _, c := range s.Checks {
-			fmt.Fprintf(&text, "  %-4s  %s\n", c.Status, strings.TrimSuffix(c.Name+": "+ui.OneLine(c.Detail), ": "))
+			fmt.Fprintf(&text, "  %-4s  %s\n", c.Status, strings.TrimSuffix(c.Name+": "+spelled(c.Detail), ": "))
 			if counts[c.Status]++; c.Fix != "" {
-				fmt.Fprintln(&text, "        fix:", ui.OneLine(c.Fix))
+				fmt.Fprintln(&text, "        fix:", spelled(c.Fix))
 			}
 		}
 	}

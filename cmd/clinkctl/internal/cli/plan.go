@@ -14,6 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/secret"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -81,7 +82,8 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 	if err := runstate.CheckHome(o.session.state.fsys, o.session.state.dir); err != nil {
 		return &pipeline.Failure{Code: pipeline.Usage, Err: err}
 	}
-	p, err := buildPlanReport(a, o)
+	ctx := advice.Collect(context.Background())
+	p, err := buildPlanReport(ctx, a, o)
 	if err != nil {
 		return err
 	}
@@ -91,6 +93,9 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 		return a.printJSON(p)
 	}
 	if s, ok := ui.ScreenOf(a.streams.Out, a.wiring.Getenv); ok {
+		for i, w := range p.Warnings {
+			p.Warnings[i] = advice.Lookup(ctx, w).In(a.spell)
+		}
 		return ui.WriteAll(a.streams.Out, p.summary(s))
 	}
 	text, err := asYAML(p)
@@ -117,9 +122,9 @@ func displayedPlan(p plan.Plan) plan.Plan {
 }
 
 // buildPlanReport builds the report. If the run already exists, a missing or invalid source is only a
-// warning.
-func buildPlanReport(a *app, o request) (planReport, error) {
-	e, ctx := a.engine(o.session.state), context.Background()
+// warning. The texts of warnings are offered to ctx.
+func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error) {
+	e := a.engine(o.session.state)
 	run := plan.NextRun(a.wiring.Now())
 	plan := o.job.Plan.Of(run)
 	plan.Vars = plan.RunVars(o.key, run)
@@ -152,7 +157,7 @@ func buildPlanReport(a *app, o request) (planReport, error) {
 		err = p.addSource(ctx, a, o, plan, src, found)
 	}
 	if err != nil && p.Standing != nil {
-		p.Warnings = append(p.Warnings, "a new run would fail: "+err.Error())
+		p.Warnings = append(p.Warnings, advice.Offer(ctx, advice.Textf("a new run would fail: %v", err)))
 		return p, nil
 	}
 	return p, sourceError(err)
@@ -203,7 +208,7 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 	if p.Memory, err = sinkMemories(a, plan); err != nil {
 		return err
 	}
-	p.Warnings = slices.Concat(p.Warnings, planWarnings(o, found), e.Warnings(p.Job))
+	p.Warnings = slices.Concat(p.Warnings, planWarnings(ctx, o, found), e.Warnings(p.Job))
 	return nil
 }
 
@@ -248,10 +253,10 @@ func sinkMemories(a *app, plan plan.Plan) (all []sinkMemory, err error) {
 func singleQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 // planWarnings lists risks that do not prevent the run.
-func planWarnings(o request, found source.Fingerprint) []string {
+func planWarnings(ctx context.Context, o request, found source.Fingerprint) []string {
 	var warnings []string
 	if found.Bytes == 0 && o.job.Plan.Source.Traits().Files {
-		warnings = append(warnings, fmt.Sprintf("the source is empty; on_empty is %s", o.job.Plan.OnEmpty))
+		warnings = append(warnings, advice.Offer(ctx, advice.Textf("the source is empty; %s is %s", advice.Key("on_empty"), o.job.Plan.OnEmpty)))
 	}
 	if o.job.Plan.File() && o.job.Plan.Source.Traits().Files {
 		warnings = append(warnings, "a single-file destination has no checkpoints: an interrupted run reads the source again from the start")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -131,7 +132,7 @@ func (s *Settler) order(ctx context.Context, root int, members []features.TableL
 	}
 	err := s.retryGroup(ctx, root, example, func() (err error) {
 		if order, err = features.Of(s.Sinks[root]).JointLoader.Order(ctx, sinks); errors.Is(err, stage.ErrRefused) {
-			err = fmt.Errorf("%w: %v", stage.ErrRejected, err)
+			err = advice.Errorf("%w: %v", stage.ErrRejected, err)
 		}
 		return err
 	})

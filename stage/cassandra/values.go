@@ -18,6 +18,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -240,7 +241,7 @@ func (e encoder) parseTimestamp(text []byte) (int64, error) {
 		zone := bytes.TrimLeft(fraction, "0123456789")
 		if digits := fraction[:len(fraction)-len(zone)]; len(digits) > 3 {
 			if !e.truncate && len(bytes.TrimRight(digits, "0")) > 3 {
-				return 0, errors.New("is finer than a millisecond; set the cassandra option truncate_timestamps: true")
+				return 0, advice.Errorf("is finer than a millisecond; %s", advice.SetOption(backendName, "truncate_timestamps", "true"))
 			}
 			text = append(bytes.Clone(text[:len(text)-len(fraction)+3]), zone...)
 		}

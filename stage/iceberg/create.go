@@ -18,6 +18,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -136,12 +137,12 @@ func parseSpec(terms []string, schema *iceberg.Schema) (iceberg.PartitionSpec, e
 			}
 		}
 		if !found {
-			return iceberg.PartitionSpec{}, fmt.Errorf("partition_by has %q; use a column, its year, month, day or hour, as in day(created), bucket(16, id) or truncate(2, name). The columns are %s",
-				term, strings.Join(fieldNames(schema.Fields()), ", "))
+			return iceberg.PartitionSpec{}, advice.Errorf("%s has %q; use a column, its year, month, day or hour, as in day(created), bucket(16, id) or truncate(2, name). The columns are %s",
+				advice.Key("partition_by"), term, strings.Join(fieldNames(schema.Fields()), ", "))
 		}
 		transform, err := iceberg.ParseTransform(name)
 		if err != nil || !transform.CanTransform(field.Type) {
-			return iceberg.PartitionSpec{}, fmt.Errorf("partition_by has %s, which does not apply to type %s; declare another type, or use another column", term, field.Type)
+			return iceberg.PartitionSpec{}, advice.Errorf("%s has %s, which does not apply to type %s; declare another type, or use another column", advice.Key("partition_by"), term, field.Type)
 		}
 		// Manifests store the partition as an Avro record, whose field names are restricted.
 		target = notAvroName.ReplaceAllStringFunc(cmp.Or(target, field.Name), escapeRune)
@@ -149,7 +150,7 @@ func parseSpec(terms []string, schema *iceberg.Schema) (iceberg.PartitionSpec, e
 	}
 	spec, err := iceberg.NewPartitionSpecOpts(opts...)
 	if err != nil {
-		return spec, fmt.Errorf("partition_by: %w", err)
+		return spec, advice.Errorf("%s: %w", advice.Key("partition_by"), err)
 	}
 	return spec, nil
 }
@@ -161,7 +162,7 @@ func (s settings) checkSpec(m table.Metadata) error {
 	}
 	spec, err := parseSpec(s.partitionBy, m.CurrentSchema())
 	if actual := describeSpec(m.PartitionSpec(), m.CurrentSchema()); err == nil && actual != describeSpec(spec, m.CurrentSchema()) {
-		return fmt.Errorf("partition_by differs from the partitioning of table %s (%s); remove it, or alter the table", s.table, cmp.Or(actual, "none"))
+		return advice.Errorf("%s differs from the partitioning of table %s (%s); remove it, or alter the table", advice.Key("partition_by"), s.table, cmp.Or(actual, "none"))
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/internal/scope"
@@ -256,13 +257,13 @@ func (s settings) validate(given map[string]any) error {
 	for _, rule := range []struct {
 		options string
 		invalid bool
-		reason  string
+		reason  any // a string or an advice.Text
 	}{
 		{"token credential oauth_url scope sigv4 region ca_file headers vended_credentials", s.sqlite(), "applies only to a REST catalog; remove it"},
 		{"vended_credentials", s.vended && s.metadataTo == "", "covers only the table's own files; set iceberg.metadata_to to a directory for the commit records, which the job's own credentials can write"},
-		{"replace_where", s.mode != modeReplace, "requires mode: replace"},
+		{"replace_where", s.mode != modeReplace, advice.Textf("requires %s", advice.Value("mode", "replace"))},
 		{"catalog_name", !s.sqlite(), "applies only to a SQLite catalog; use warehouse"},
-		{"location properties", !s.create, "applies only to a new table; remove it, or set create_table"},
+		{"location properties", !s.create, advice.Textf("applies only to a new table; remove it, or set %s", advice.Key("create_table"))},
 		{"credential sigv4", s.token != "", "cannot be combined with token; remove one of them"},
 		{"credential", s.sigv4 != "", "cannot be combined with sigv4; remove one of them"},
 		{"region", s.sigv4 == "", "requires sigv4; for the region of a bucket, set s3.region"},

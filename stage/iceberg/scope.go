@@ -4,7 +4,6 @@ package iceberg
 
 import (
 	"encoding/binary"
-	"fmt"
 	"reflect"
 	"slices"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/scope"
 )
 
@@ -41,7 +41,7 @@ func newRegion(m table.Metadata, s scope.Scope) (r region, _ error) {
 	for _, c := range s {
 		field, found := findField(m.CurrentSchema().Fields(), c.Column)
 		if !found {
-			return r, fmt.Errorf("replace_where: there is no column %q; use a partition column", c.Column)
+			return r, advice.Errorf("%s: there is no column %q; use a partition column", advice.Key("replace_where"), c.Column)
 		}
 		column, err := columnOf(field)
 		if err != nil {
@@ -49,12 +49,12 @@ func newRegion(m table.Metadata, s scope.Scope) (r region, _ error) {
 		}
 		bound, err := scope.Scope{c}.Bind([]columnar.Column{column})
 		if err != nil {
-			return r, fmt.Errorf("replace_where: %w", err)
+			return r, advice.Errorf("%s: %w", advice.Key("replace_where"), err)
 		}
 		var value any
 		switch b := bound[0]; {
 		case b.Type.Kind == columnar.String && c.Day:
-			return r, fmt.Errorf("replace_where: day() needs a date or timestamp, but column %q is a string; compare the column itself", field.Name)
+			return r, advice.Errorf("%s: day() needs a date or timestamp, but column %q is a string; compare the column itself", advice.Key("replace_where"), field.Name)
 		case b.Type.Kind == columnar.String:
 			value = c.Value
 		case c.Day:
@@ -147,13 +147,14 @@ func (s settings) checkScope(m table.Metadata) error {
 		if actual == "" {
 			actual = "none"
 		}
-		return fmt.Errorf("replace_where must cover whole partitions, but the partitioning (%s) lacks %s; add it to the table's partitioning and rewrite the existing files, or for a new table to partition_by", actual, term)
+		return advice.Errorf("%s must cover whole partitions, but the partitioning (%s) lacks %s; add it to the table's partitioning and rewrite the existing files, or for a new table to %s",
+			advice.Key("replace_where"), actual, term, advice.Key("partition_by"))
 	}
 	return err
 }
 
 // mixedFile describes a data file that may have rows both inside and outside a scope.
 func mixedFile(file iceberg.DataFile, s scope.Scope) error {
-	return fmt.Errorf("replace_where (%s) must cover whole partitions, but %s has partition spec %d, which does not separate those rows; "+
-		"rewrite the table's older files with its current partitioning, as Spark's rewrite_data_files does with rewrite-all", s, file.FilePath(), file.SpecID())
+	return advice.Errorf("%s (%s) must cover whole partitions, but %s has partition spec %d, which does not separate those rows; "+
+		"rewrite the table's older files with its current partitioning, as Spark's rewrite_data_files does with rewrite-all", advice.Key("replace_where"), s, file.FilePath(), file.SpecID())
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
 	"github.com/clinkctl/clinkctl/format/rowtext"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
@@ -159,7 +160,14 @@ func (p *part) rewind(b *columnar.Batch) {
 }
 
 func notOneLine() error {
-	return &format.DataError{Offset: format.Unplaced, Reason: "a record is not exactly one line, so it cannot be sent raw", Advice: "use kafka: {value: json}"}
+	return needsJSON("a record is not exactly one line, so it cannot be sent raw")
+}
+
+// needsJSON returns the error for a record that cannot be sent raw.
+func needsJSON(reason string) error {
+	e := &format.DataError{Offset: format.Unplaced, Reason: reason}
+	e.Advice = advice.Attach(e, advice.Textf("use %s", advice.Option(backendName, "value: json")))
+	return e
 }
 
 // addRecord advances every cursor, even past a row that lacks a key or is too large.

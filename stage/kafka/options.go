@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
@@ -130,12 +131,12 @@ func readSettings(a address, given map[string]any) (settings, error) {
 	for _, rule := range []struct {
 		option  string
 		invalid bool
-		reason  string
+		reason  any // a string or an advice.Text
 	}{
 		{"tombstones", s.tombstones && s.key == "", "needs a key to delete; set the kafka option key"},
-		{"transaction_bytes", s.transaction == "run", "has no effect with transaction: run; remove it"},
+		{"transaction_bytes", s.transaction == "run", advice.Textf("has no effect with %s; remove it", advice.Value("transaction", "run"))},
 		{"transaction_timeout", s.transactionTimeout < time.Second || s.transactionTimeout > 24*time.Hour, "must be from 1s to 24h"},
-		{"partitions", !s.create, "applies only to a new topic; remove it, or set create_table"},
+		{"partitions", !s.create, advice.Textf("applies only to a new topic; remove it, or set %s", advice.Key("create_table"))},
 		{"tls", !s.tls && certificates, "is false, but a certificate file is set; remove one of them"},
 		{"key_file", s.certFile == "", "requires cert_file"},
 		{"sasl", a.user == "", "requires a user; use kafka://USER@host:9092/topic"},

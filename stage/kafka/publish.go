@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -237,7 +238,7 @@ func (p *publisher) cleanUp(ctx context.Context, run runstate.Token, handles []r
 	case isAny(cause, kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp):
 		return fmt.Errorf("%w: %w (correct the configuration of topic %s, then resume)", stage.ErrRejected, cause, p.sink.data.name)
 	case expired && p.sink.transaction == "run":
-		return fmt.Errorf("the run's transaction took longer than %s; if that recurs, raise transaction_timeout or use transaction: batch: %w", p.limit, cause)
+		return advice.Errorf("the run's transaction took longer than %s; if that recurs, raise transaction_timeout or use %s: %w", p.limit, advice.Value("transaction", "batch"), cause)
 	}
 	return fmt.Errorf("produce to topic %s: %w", p.sink.data.name, cause)
 }

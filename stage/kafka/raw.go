@@ -17,7 +17,7 @@ func (p *part) addLine(line []byte) (err error) {
 	}
 	p.found = append(p.found[:0], make([][]byte, len(p.names))...)
 	if s.B[s.At] != '{' || s.Each(p.noteMember) != nil {
-		return &format.DataError{Offset: format.Unplaced, Reason: "the line is not a JSON object, so it has no key or headers", Advice: "use kafka: {value: json}"}
+		return needsJSON("the line is not a JSON object, so it has no key or headers")
 	}
 	p.scratch = p.scratch[:0]
 	for i, text := range p.found {

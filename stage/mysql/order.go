@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/loadorder"
@@ -97,11 +98,11 @@ func checkDeletes(ctx context.Context, cleared []*store) error {
 			case err != nil:
 				return err
 			case rule != "RESTRICT":
-				problems = append(problems, fmt.Errorf("replacing %s would modify rows that are not replaced, through ON DELETE %s of the foreign key %s; replace all of that table too, or use --mode upsert",
-					fk.Parent, rule, fk))
+				problems = append(problems, advice.Errorf("replacing %s would modify rows that are not replaced, through ON DELETE %s of the foreign key %s; replace all of that table too, or use %s",
+					fk.Parent, rule, fk, advice.Flags("--mode upsert")))
 			case child == nil && parent.ReplaceWhere == "": // the rows of a scope may be unreferenced
-				problems = append(problems, fmt.Errorf("%s cannot be replaced, because the foreign key %s refers to it and MySQL cannot defer it; replace that table too, or use --mode upsert --delete-missing",
-					fk.Parent, fk))
+				problems = append(problems, advice.Errorf("%s cannot be replaced, because the foreign key %s refers to it and MySQL cannot defer it; replace that table too, or use %s",
+					fk.Parent, fk, advice.Flags("--mode upsert", "--delete-missing")))
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -33,7 +34,7 @@ func (s *store) removal(ctx context.Context, all []*column) (r removal, err erro
 		}
 		text, args, err := s.predicate(matched[0], condition)
 		if err != nil {
-			return r, stage.Refuse(fmt.Errorf("replace_where: column %q of %s %w", matched[0].name, s.name, err))
+			return r, stage.Refuse(advice.Errorf("%s: column %q of %s %w", advice.Key("replace_where"), matched[0].name, s.name, err))
 		}
 		where, r.args = append(where, text), append(r.args, args...)
 	}
@@ -88,8 +89,8 @@ func (s *store) checkReferences(ctx context.Context) (selfReferencing bool, err 
 			selfReferencing, modified = true, "rows outside the scope"
 		}
 		if row[3] != "RESTRICT" && row[3] != "NO ACTION" && (!self || s.ReplaceWhere != "") {
-			return false, stage.Refuse(fmt.Errorf("replacing rows of %s would modify %s through the foreign key %s of %s.%s; use --mode upsert, or remove its ON DELETE %s",
-				s.name, modified, quoteName(row[0]), quoteName(row[1]), quoteName(row[2]), row[3]))
+			return false, stage.Refuse(advice.Errorf("replacing rows of %s would modify %s through the foreign key %s of %s.%s; use %s, or remove its ON DELETE %s",
+				s.name, modified, quoteName(row[0]), quoteName(row[1]), quoteName(row[2]), advice.Flags("--mode upsert"), row[3]))
 		}
 	}
 	return selfReferencing, err
@@ -135,11 +136,11 @@ func (x transaction) Clear(ctx context.Context) (int64, error) {
 	if errorNumber(err) != hasChildren || x.Changes {
 		return removed, classify(err)
 	}
-	instead := "--mode upsert"
+	instead := advice.Flags("--mode upsert")
 	if x.ReplaceWhere == "" {
-		instead += " --delete-missing"
+		instead = advice.Flags("--mode upsert", "--delete-missing")
 	}
-	return 0, fmt.Errorf("%v; MySQL cannot defer a foreign key, so use %s for rows that others refer to%.0w", classify(err), instead, stage.ErrRejected)
+	return 0, advice.Errorf("%v; MySQL cannot defer a foreign key, so use %s for rows that others refer to%.0w", classify(err), instead, stage.ErrRejected)
 }
 
 // delete has no deadline, because its duration depends on the size of the table.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -64,7 +65,7 @@ func (r *root) CommitAll(ctx context.Context, loads []features.TableLoad) error 
 	}
 	err := r.load(ctx, loads, true)
 	if errors.Is(err, stage.ErrRefused) {
-		return fmt.Errorf("%w: %v", stage.ErrRejected, err)
+		return advice.Errorf("%w: %v", stage.ErrRejected, err)
 	} else if err != nil {
 		return err
 	}

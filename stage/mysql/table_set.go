@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -38,7 +39,7 @@ func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
 	return root, nil
 }
 
-var errOnConstraint = errors.New("on_constraint: reject cannot be used with many tables, because a row may refer to a table that is not loaded yet; remove it")
+var errOnConstraint = advice.Errorf("%s cannot be used with many tables, because a row may refer to a table that is not loaded yet; remove it", advice.Value("on_constraint", "reject"))
 
 func (sets tableSets) Member(at stage.Place, template string, source stage.SourceTable) (stage.Place, error) {
 	root, err := sets.Root(at, template)

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -121,7 +122,7 @@ func (s *sink) replay(ctx context.Context, h runstate.Handle, a runstate.Artifac
 // afterDecision marks an error of a replay that only an operator can remove.
 func afterDecision(err error) error {
 	if _, bad := errors.AsType[*format.DataError](err); bad || errors.Is(err, stage.ErrRefused) {
-		return fmt.Errorf("%w: %v; fix the table and resume", stage.ErrRejected, err)
+		return advice.Errorf("%w: %v; fix the table and resume", stage.ErrRejected, err)
 	}
 	return err
 }

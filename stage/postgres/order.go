@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/loadorder"
@@ -70,11 +71,11 @@ func (g graph) sort() ([]int, error) {
 	}
 	order, cycle := loadorder.Sort(len(g.tables), references)
 	if cycle != nil {
-		fix := "choose one and " + makeDeferrable
+		fix := advice.Plain("choose one and " + makeDeferrable)
 		if g.tables[cycle[0].Child].Mode == "upsert" {
-			fix = "upserts change one table at a time, so drop one of the keys, or make it DEFERRABLE and use mode: replace"
+			fix = advice.Textf("upserts change one table at a time, so drop one of the keys, or make it DEFERRABLE and use %s", advice.Value("mode", "replace"))
 		}
-		problems = append(problems, fmt.Errorf("no table can be loaded first, because the foreign keys %s form a cycle; %s",
+		problems = append(problems, advice.Errorf("no table can be loaded first, because the foreign keys %s form a cycle; %s",
 			upsert.Join(cycle, ", ", func(_ int, r loadorder.Reference) string { return r.Name }), fix))
 	}
 	return order, errors.Join(problems...)

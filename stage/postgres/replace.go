@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/scope"
@@ -153,12 +154,12 @@ func (l *load) explainReferenced(err error) error {
 	if !ok || e.Code != foreignKeyViolation && e.Code != restrictViolation {
 		return err
 	}
-	upsert := "--mode upsert --delete-missing"
+	upsert := advice.Flags("--mode upsert", "--delete-missing")
 	if l.payload.Scope != "" {
-		upsert = "--mode upsert"
+		upsert = advice.Flags("--mode upsert")
 	}
-	return permanent{fmt.Errorf("cannot replace the rows of %s, because the foreign key %s of %s refers to them; "+
-		"make it ON DELETE NO ACTION DEFERRABLE, or update the rows in place with %s and --primary-key", l.name, e.ConstraintName, e.TableName, upsert)}
+	return permanent{advice.Errorf("cannot replace the rows of %s, because the foreign key %s of %s refers to them; "+
+		"make it ON DELETE NO ACTION DEFERRABLE, or update the rows in place with %s and %s", l.name, e.ConstraintName, e.TableName, upsert, advice.Flags("--primary-key"))}
 }
 
 // checkScope fails if a stored row is outside the scope, where no later replace would find it.
@@ -192,7 +193,7 @@ func (s *sink) checkReach(ctx context.Context, conn *pgconn.PgConn) error {
 	case rows[0][0] != "":
 		return stage.Refuse(fmt.Errorf("replacing the rows of %s would modify other rows through the foreign key %s; make it ON DELETE NO ACTION DEFERRABLE", s.name, rows[0][0]))
 	case rows[0][1] != "": // with a BEFORE INSERT trigger, the children are presumably partitions
-		return stage.Refuse(fmt.Errorf("replacing the rows of %[1]s would also delete those of %[2]s, which inherits from it; use --mode upsert, or detach it: ALTER TABLE %[2]s NO INHERIT %[1]s", s.name, rows[0][1]))
+		return stage.Refuse(advice.Errorf("replacing the rows of %[1]s would also delete those of %[2]s, which inherits from it; use %[3]s, or detach it: ALTER TABLE %[2]s NO INHERIT %[1]s", s.name, rows[0][1], advice.Flags("--mode upsert")))
 	}
 	_, err = s.bindScope(ctx, conn, s.ReplaceWhere)
 	return err

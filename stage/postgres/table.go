@@ -179,7 +179,7 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 	var definitions, comments []string
 	for _, c := range schema.Columns {
 		if len(c.Name) > maxName || strings.ContainsRune(c.Name, 0) {
-			return stage.Refuse(fmt.Errorf("the column name %q is longer than %d bytes or contains NUL; rename it with source.columns", c.Name, maxName))
+			return stage.Refuse(advice.Errorf("the column name %q is longer than %d bytes or contains NUL; rename it with %s", c.Name, maxName, advice.Key("source.columns")))
 		}
 		definition := dbconn.QuotePostgres(c.Name) + " " + cmp.Or(nativeType(c.Native), sqlType(c.Type))
 		if c.Required || slices.Contains(s.notNull, c.Name) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -63,7 +64,7 @@ func (s *store) evicts() bool { return strings.HasPrefix(s.server[evictionPolicy
 // checkEviction allows upserts, because repeating them adds no duplicates.
 func (s *store) checkEviction() error {
 	if s.evicts() && s.appends() {
-		return fmt.Errorf("maxmemory-policy is %s, which can evict the stream and the record of which runs have committed; use noeviction, a volatile-* policy or --mode upsert", s.server[evictionPolicy])
+		return advice.Errorf("maxmemory-policy is %s, which can evict the stream and the record of which runs have committed; use noeviction, a volatile-* policy or %s", s.server[evictionPolicy], advice.Flags("--mode upsert"))
 	}
 	return nil
 }
@@ -87,7 +88,7 @@ func (s *store) checkStream(ctx context.Context) error {
 	}
 	kind, err := s.client.Type(ctx, s.settings.Table).Result()
 	if err == nil && kind != "none" && kind != "stream" {
-		return stage.Refuse(fmt.Errorf("key %q is a %s, not a stream; choose another table, or use --mode upsert", s.settings.Table, kind))
+		return stage.Refuse(advice.Errorf("key %q is a %s, not a stream; choose another table, or use %s", s.settings.Table, kind, advice.Flags("--mode upsert")))
 	}
 	return refuse(err)
 }

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -35,7 +35,7 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, _ bool) (l ups
 
 func (s *store) checkColumns(source upsert.Source) error {
 	if !s.asJSON() && len(source.Columns) > maxFields {
-		return fmt.Errorf("a row is limited to %d fields; set the redis option value: json", maxFields)
+		return advice.Errorf("a row is limited to %d fields; %s", maxFields, advice.SetOption(backendName, "value", "json"))
 	}
 	return jsontext.CheckNames(source.Columns)
 }
@@ -45,7 +45,7 @@ func (s *store) checkRow(op upsert.Op) error {
 		return errors.New("the row exceeds 500 MiB, which Redis cannot store")
 	}
 	if s.appends() && !s.asJSON() && len(bytes.TrimLeft(op.Values, "\x00")) == 0 {
-		return errors.New("all columns are NULL, but a stream entry needs a field; set the redis option value: json")
+		return advice.Errorf("all columns are NULL, but a stream entry needs a field; %s", advice.SetOption(backendName, "value", "json"))
 	}
 	return nil
 }

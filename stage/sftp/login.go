@@ -15,6 +15,7 @@ import (
 	"golang.org/x/crypto/ssh/agent"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/namenode"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -31,7 +32,7 @@ type login struct {
 // misconfigured returns a permanent refusal. Callers do not wrap a cause, since a missing key file must
 // not pass for a missing remote file.
 func misconfigured(format string, args ...any) error {
-	return permanent(stage.Refuse(fmt.Errorf(format, args...)))
+	return permanent(stage.Refuse(advice.Errorf(format, args...)))
 }
 
 func permanent(err error) error { return fmt.Errorf("%w%.0w", err, namenode.ErrPermanent) }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -89,7 +90,7 @@ func (s *sink) probeDirectories(ctx context.Context) error {
 		err = s.Mkdirs(ctx, dir)
 	}
 	if isReply(err) {
-		return misconfigured("the server forbids directories; remove partition_by, or ask its owner to allow them: %v", err)
+		return misconfigured("the server forbids directories; remove %s, or ask its owner to allow them: %v", advice.Key("partition_by"), err)
 	}
 	_, _ = s.session.Remove(context.WithoutCancel(ctx), dir, false) // it has a temporary name
 	return err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -85,7 +86,7 @@ func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error 
 	case isViolation(err):
 		return &format.DataError{Offset: format.Unplaced, Reason: err.Error()}
 	case errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrRefused): // no row is at fault
-		return fmt.Errorf("%v%.0w", err, stage.ErrUnpublishable)
+		return advice.Errorf("%v%.0w", err, stage.ErrUnpublishable)
 	case m.sink.store.(MirrorStore).IsBusy(err):
 		return fmt.Errorf("%w: %w; retry when the other transaction has ended, or raise %s.lock_timeout", stage.ErrBusy, err, m.sink.cfg.Backend)
 	default:
@@ -102,7 +103,7 @@ func (m *Mirror) CommitAll(ctx context.Context, loads []features.TableLoad) erro
 		return nil
 	}
 	if err := m.load(ctx, loads); errors.Is(err, stage.ErrRefused) {
-		return fmt.Errorf("%w: %v", stage.ErrRejected, err)
+		return advice.Errorf("%w: %v", stage.ErrRejected, err)
 	} else if err != nil {
 		return err
 	}

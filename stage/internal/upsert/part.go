@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
@@ -21,7 +22,8 @@ func BadValue(value []byte, reason string, args ...any) error {
 func badRow(err error, column string) error {
 	e, ok := errors.AsType[*format.DataError](err)
 	if !ok {
-		e = &format.DataError{Reason: err.Error()}
+		e = new(format.DataError)
+		e.Reason = advice.Attach(e, advice.Textf("%v", err))
 	}
 	e.Offset, e.Column = format.Unplaced, column
 	return e

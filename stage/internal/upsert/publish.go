@@ -5,13 +5,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"reflect"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -52,7 +52,7 @@ func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, unti
 		})
 	})
 	if errors.Is(err, stage.ErrRefused) {
-		err = fmt.Errorf("%w: %v", stage.ErrRejected, err)
+		err = advice.Errorf("%w: %v", stage.ErrRejected, err)
 	}
 	if err != nil || !complete {
 		return err

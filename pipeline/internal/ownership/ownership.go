@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -61,7 +62,7 @@ func Recorded(b *runstate.Begun) Export {
 // Verdict is the result of Classify.
 type Verdict struct {
 	Relation Relation
-	// Why completes "the export ..." unless it is Own.
+	// Why completes "the export ..." unless it is Own. advice.Of returns its text.
 	Why string
 	// Series is equal for exports with the same variable values.
 	Series string
@@ -75,6 +76,8 @@ type Verdict struct {
 	Unnamed bool
 	// BothUnnamed is set if both were, as when a script passes each day's file to --from.
 	BothUnnamed bool
+
+	advice.Carrier
 }
 
 // Classify compares an export with the job.
@@ -108,7 +111,8 @@ func (j Job) Classify(x Export) Verdict {
 	case claimed, name && (source || j.Origins[x.Origin]):
 		v.Relation = Own
 	case name:
-		v.Relation, v.Why = Related, "belongs to another job with this name and a different source.path"
+		v.Relation = Related
+		v.Why = advice.Attach(&v, advice.Textf("belongs to another job with this name and a different %s", advice.Key("source.path")))
 	default:
 		v.Relation, v.Why = Related, "belongs to job "+x.Name+", which has the same source"
 	}

@@ -9,6 +9,7 @@ import (
 	pqformat "github.com/parquet-go/parquet-go/format"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // pageWatch looks at the pages of column chunks that pass it to be copied: that they follow each other, have the values that the footer
@@ -32,7 +33,7 @@ type watched struct {
 }
 
 // adviceCopy is for files whose pages are damaged. Those that only look so can be read.
-const adviceCopy = adviceAgain + `, or disable passthrough with an option such as the sink's parquet: {compression: zstd}`
+var adviceCopy = advice.Textf("%s, or disable passthrough with an option such as %s", adviceAgain, advice.Option("parquet", "compression: zstd").OfSink())
 
 // Write takes what comes next of the extents.
 func (w *pageWatch) Write(b []byte) (int, error) {
@@ -53,7 +54,9 @@ func (w *pageWatch) Write(b []byte) (int, error) {
 			return 0, refused
 		}
 		if err != nil {
-			return 0, &format.DataError{Offset: w.at, Column: e.column, Reason: damage + err.Error(), Advice: adviceCopy}
+			damaged := &format.DataError{Offset: w.at, Column: e.column, Reason: damage + err.Error()}
+			damaged.Advice = advice.Attach(damaged, adviceCopy)
+			return 0, damaged
 		}
 		rest = rest[n:]
 	}

@@ -56,7 +56,7 @@ func (p Plan) CheckModes(key string, again int) error {
 		{p.Checkpoint.Interval > 0 && p.File(), advice.Textf("%s cannot be used with a single-file destination", advice.Key("checkpoint.interval"))},
 		{slices.ContainsFunc(p.Sinks, Sink.Scoped) && (p.CommitCheckpoints || incremental), advice.Textf("%s deletes the matching rows at every commit, so it cannot be incremental or commit per checkpoint; use --key and %s", advice.Key("replace_where"), advice.Value("commit", "run"))},
 		{records.Replaces && (p.CommitCheckpoints || incremental), advice.Textf("%s deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint", advice.Value("mode", "replace"))},
-		{p.Overwrite && !p.OnlyScopedTables() && !p.ManyTables() && (key == "" || again > 0), advice.Plain(p.OverwriteRefusal())},
+		{p.Overwrite && !p.OnlyScopedTables() && !p.ManyTables() && (key == "" || again > 0), p.overwriteRefusal()},
 		{p.Overwrite && key == "", advice.Plain("--overwrite needs --key to identify the export to replace")},
 		{p.Overwrite && again > 0, advice.Plain("--overwrite replaces every copy of the key; remove --again")},
 		{p.Overwrite && p.CommitCheckpoints, advice.Plain("--overwrite must commit all at once, so that a failure leaves the old data; change it to commit: run")},
@@ -72,8 +72,10 @@ func (p Plan) CheckModes(key string, again int) error {
 }
 
 // OverwriteRefusal explains why a key that is still in a table or topic cannot be overwritten.
-func (p Plan) OverwriteRefusal() string {
-	return "--overwrite works only for files, and for a table that has replace_where or has lost the key's rows. " + p.correctionHint()
+func (p Plan) OverwriteRefusal() string { return p.overwriteRefusal().String() }
+
+func (p Plan) overwriteRefusal() advice.Text {
+	return advice.Textf("--overwrite works only for files, and for a table that has %s or has lost the key's rows. %s", advice.Key("replace_where"), p.correctionHint())
 }
 
 // correctionHint says how to export a committed key to tables and topics again.

@@ -95,7 +95,7 @@ func (p Plan) CheckPartitions() error {
 		}
 		for _, text := range s.PartitionBy {
 			if column := partitionField(text, transform.Names(schema.Columns)).Column; program.Exposes(column) {
-				return fmt.Errorf("partition_by of %s cannot use %s, because directory names would record a value of getenv; hash it with sha256", s.To, column)
+				return advice.Errorf("%s of %s cannot use %s, because directory names would record a value of getenv; hash it with sha256", advice.Key("partition_by"), s.To, column)
 			}
 		}
 	}

@@ -37,8 +37,10 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 	}
 	// A declared column that is not in the files can only mean the directory.
 	if found.Off && s.Hive == nil && len(found.Partitions) > 0 && len(spec.Columns)+len(spec.Selected) == 0 {
-		warnings = append(warnings, fmt.Sprintf("the job keeps its columns, so these partition columns are dropped: %s; "+
-			"use --hive-partitioning true --on-schema-change add to export them, or --hive-partitioning false to confirm", strings.Join(found.Partitions, ", ")))
+		text := advice.Textf("the job keeps its columns, so these partition columns are dropped: %s; "+
+			"use %s to export them, or %s to confirm", strings.Join(found.Partitions, ", "),
+			advice.Flags("--hive-partitioning true", "--on-schema-change add"), advice.Flags("--hive-partitioning false"))
+		warnings = append(warnings, advice.Offer(offers, text))
 		found.Partitions = nil
 	}
 	if dialect := describeDialect(found); dialect != "" {

@@ -3,6 +3,7 @@ package task
 import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/scope"
 )
 
@@ -17,8 +18,8 @@ func (d *Decoder) checkScope(b *columnar.Batch) {
 				continue
 			}
 			e := &format.DataError{Offset: format.Unplaced, Column: c.Column,
-				Reason: "is outside replace_where (" + scope.Scope{c.Condition}.String() + ")",
 				Advice: "correct the row or the condition, or leave such rows out with --where"}
+			e.Reason = advice.Attach(e, advice.Textf("is outside %s (%s)", advice.Key("replace_where"), scope.Scope{c.Condition}.String()))
 			switch {
 			case valid == 0:
 				e.Reason = "NULL " + e.Reason

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -76,8 +77,9 @@ type bodyReader struct {
 func (r *bodyReader) Read(p []byte) (int, error) {
 	n, err := r.text.Read(p)
 	if r.at += int64(n); errors.Is(err, textinput.ErrLongFooter) {
-		err = &format.DataError{Offset: r.at, Start: r.at, Reason: "the lines that could be the footer exceed the size limit of a record",
-			Advice: "check for a missing line break, or reduce skip_footer"}
+		e := &format.DataError{Offset: r.at, Start: r.at, Reason: "the lines that could be the footer exceed the size limit of a record"}
+		e.Advice = advice.Attach(e, advice.Textf("check for a missing line break, or reduce %s", advice.Key("skip_footer")))
+		return n, e
 	}
 	return n, err
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
@@ -86,7 +87,7 @@ func (l *changeLog) publish(p *publicationInfo, name, owner string, tables []*fo
 // checkServer returns what keeps the server or the role from change capture.
 func (l *changeLog) checkServer(ctx context.Context) error {
 	if l.version < 140000 {
-		return sqldb.Refusef("change capture needs PostgreSQL 14 or later; use incremental: cursor")
+		return sqldb.Refusef("change capture needs PostgreSQL 14 or later; use %s", advice.Value("incremental", "cursor"))
 	}
 	rows, err := l.control.Query(ctx, `SELECT pg_is_in_recovery(), current_setting('wal_level'), quote_ident(current_user),
 		rolsuper OR rolreplication OR EXISTS (SELECT FROM pg_catalog.pg_roles r WHERE r.rolname = 'rds_replication' AND pg_has_role(r.oid, 'MEMBER'))

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
@@ -95,9 +96,11 @@ func (db *database) checkEncoding(fields []sqldb.Field) error {
 // validating returns a field that refuses invalid UTF-8 in a string or in the elements of a list.
 func validating(f sqldb.Field) sqldb.Field {
 	decode, t, list := f.Decode, f.Type, f.Type.Kind == columnar.List
-	advice := "declare the column as binary, convert it in a query, or use --on-bad-row reject"
+	fix := advice.Textf("convert it in a query, or use %s", advice.Flags("--on-bad-row reject"))
 	if list {
-		t, advice = t.Fields[0].Type, "convert it in a query, or use --on-bad-row reject"
+		t = t.Fields[0].Type
+	} else {
+		fix = advice.Textf("declare the column as binary, %s", fix)
 	}
 	if t.Kind != columnar.String && t.Kind != columnar.JSON {
 		return f
@@ -112,7 +115,7 @@ func validating(f sqldb.Field) sqldb.Field {
 		}
 		for _, span := range texts {
 			if text := cell[span.Off:][:span.Len]; !utf8.Valid(text) {
-				return &sqldb.BadValue{Value: string(text), Reason: "is not valid UTF-8, which a SQL_ASCII database does not enforce", Advice: advice}
+				return &sqldb.BadValue{Value: string(text), Reason: "is not valid UTF-8, which a SQL_ASCII database does not enforce", Advice: fix}
 			}
 		}
 		return decode(v, cell, at)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
@@ -61,7 +62,7 @@ func decoderFor(t columnar.Type, inferred bool) sqldb.DecodeFunc {
 		class, text := cell[0], cell[1:]
 		switch {
 		case inferred && class == classBlob && k != columnar.Binary:
-			return &sqldb.BadValue{Value: string(text), Reason: "is a BLOB in a column inferred as " + t.String(), Advice: "declare the column as binary"}
+			return &sqldb.BadValue{Value: string(text), Reason: "is a BLOB in a column inferred as " + t.String(), Advice: advice.Plain("declare the column as binary")}
 		case inferred && (class == classText && k <= columnar.Decimal || class == classReal && k == columnar.Int64):
 			return sqldb.Unfit(string(text), "is "+classNames[class]+" in a column inferred as "+t.String())
 		case class == classInteger && k == columnar.Bool && len(text) == 1 && text[0] <= '1':

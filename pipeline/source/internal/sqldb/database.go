@@ -5,13 +5,13 @@ package sqldb
 import (
 	"context"
 	"encoding/binary"
-	"fmt"
 	"io"
 	"math"
 	"time"
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -72,7 +72,10 @@ type Field struct {
 type DecodeFunc func(v *columnar.Vector, cell []byte, at uint32) *BadValue
 
 // BadValue is a value that does not fit its column's type.
-type BadValue struct{ Value, Reason, Advice string }
+type BadValue struct {
+	Value, Reason string
+	Advice        advice.Text
+}
 
 // Unfit returns a BadValue that a string column would accept. The decoder adds the advice.
 func Unfit(value, reason string) *BadValue {
@@ -113,7 +116,7 @@ func DecodeText(t columnar.Type) DecodeFunc {
 	case columnar.String, columnar.JSON:
 		return func(v *columnar.Vector, cell []byte, at uint32) *BadValue {
 			if !utf8.Valid(cell) {
-				return &BadValue{string(cell), "is not valid UTF-8", "declare the column as binary"}
+				return &BadValue{string(cell), "is not valid UTF-8", advice.Plain("declare the column as binary")}
 			}
 			return DecodeBytes(v, cell, at)
 		}
@@ -127,4 +130,4 @@ func DecodeText(t columnar.Type) DecodeFunc {
 }
 
 // Refusef returns a configuration error.
-func Refusef(format string, args ...any) error { return stage.Refuse(fmt.Errorf(format, args...)) }
+func Refusef(format string, args ...any) error { return stage.Refuse(advice.Errorf(format, args...)) }

@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
@@ -117,7 +118,7 @@ func (d *decoder) castColumns() error {
 			v = &d.cast[i]
 			v.Reset(d.projection.Read.Columns[i].Type)
 			err := caster.Cast(&d.decoded[i], v, &d.batch.Data, func(r columnar.Refused) error {
-				d.reject(r.Row, i, BadValue{r.Value, string(r.Reason), r.Advice})
+				d.reject(r.Row, i, BadValue{r.Value, string(r.Reason), advice.Plain(r.Advice)})
 				return nil
 			})
 			if err != nil {
@@ -134,7 +135,8 @@ func (d *decoder) castColumns() error {
 func (d *decoder) reject(row, column int, bad BadValue) {
 	if d.bad[row] == nil {
 		d.bad[row] = &format.DataError{File: d.part, Offset: format.Unplaced, Row: d.first + int64(row),
-			Column: d.fields[column].Name, Value: bad.Value, Reason: bad.Reason, Advice: bad.Advice}
+			Column: d.fields[column].Name, Value: bad.Value, Reason: bad.Reason}
+		d.bad[row].Advice = advice.Attach(d.bad[row], bad.Advice)
 	}
 }
 

@@ -1,12 +1,12 @@
 package sqldb
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // unfitValues configures the handling of values that are invalid for a field's type.
@@ -48,11 +48,13 @@ func (d *decoder) handleUnfit(row, column int, bad BadValue) {
 	case u.verbatim && bad.Value != "":
 		u.kept = append(u.kept, keptValue{row, bad.Value})
 	default:
-		advice := "use " + u.typeFlag + " to export it as text, convert it in a query, or use --on-bad-row reject"
-		if zero {
-			advice = "use --zero-dates null to export it as NULL, or " + u.typeFlag + " to export it as text"
+		switch {
+		case bad.Advice.String() != "":
+		case zero:
+			bad.Advice = advice.Textf("use --zero-dates null to export it as NULL, or %s to export it as text", u.typeFlag)
+		default:
+			bad.Advice = advice.Textf("use %s to export it as text, convert it in a query, or use %s", u.typeFlag, advice.Flags("--on-bad-row reject"))
 		}
-		bad.Advice = cmp.Or(bad.Advice, advice)
 		d.reject(row, column, bad)
 	}
 }

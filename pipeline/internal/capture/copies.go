@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
@@ -174,8 +175,8 @@ func (c *Tracker) Advise(req *request.Request, err error) error {
 	}
 	if len(c.request.Resync) > 0 {
 		return outcome.Failf(outcome.BadData, outcome.FailedResult(err).Next, "%w\nA copy cannot skip a value that the source still has. %s"+
-			"If the destination's column cannot be altered, rename that table, and repeat this command with --create-table to get a new one. "+
-			"If the value is only in another table's log, copy that table too", err, widen)
+			"If the destination's column cannot be altered, rename that table, and repeat this command with %s to get a new one. "+
+			"If the value is only in another table's log, copy that table too", err, widen, advice.Flags("--create-table"))
 	}
 	if c.request.From == nil {
 		return err

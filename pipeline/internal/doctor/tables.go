@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 
@@ -47,14 +46,12 @@ func (d *doctor) checkTables(ctx context.Context, x *Examined, err error) {
 // tryAll is Try for a result of outcome.Combine. Each of its problems is a check of its own.
 func tryAll(x *Examined, name string, err error) {
 	const fix = "correct the problem that the error names"
-	if err == nil {
-		x.Pass(name, "")
-	} else if header, list, ok := strings.Cut(err.Error(), ":\n  "); ok && strings.HasSuffix(header, " problems") {
-		for problem := range strings.SplitSeq(list, "\n  ") {
-			x.Fail(name, problem, fix)
-		}
-	} else {
+	problems, several := errors.AsType[outcome.Problems](err)
+	if !several {
 		x.Try(name, err, fix)
+	}
+	for _, line := range problems.Lines {
+		x.Fail(name, line.String(), fix)
 	}
 }
 
@@ -83,8 +80,13 @@ func (d *doctor) checkRoot(ctx context.Context, sink int, root plan.Sink) Examin
 		if own.Plan, own.changes = t.Plan, t.Changes; t.Resolved {
 			own.schema, _ = t.Plan.Schema() // resolving has checked it
 		}
+		dir, separate := s.Place().To, !files
+		if files && !checked[dir] { // a directory that is in use can have other permissions than its root
+			used, err := d.examiner.HasID(ctx, s.Place())
+			separate = used || err != nil
+		}
 		var member Examined
-		if dir := s.Place().To; !files || !checked[dir] && d.exists(ctx, s) {
+		if separate {
 			member, checked[dir] = own.checkSink(ctx, s), true
 		} else if err := outcome.IgnoreAbsent(own.checkContents(ctx, &member, s)); err != nil {
 			member.Fail("open", err.Error(), "correct the problem that the error names")
@@ -98,18 +100,6 @@ func (d *doctor) checkRoot(ctx context.Context, sink int, root plan.Sink) Examin
 	}
 	merged.close()
 	return x
-}
-
-// exists reports whether a table's directory is in use. If so, it can have other permissions than its root.
-func (d *doctor) exists(ctx context.Context, s plan.Sink) bool {
-	at := s.Place()
-	at.Passive = true
-	sink, err := d.examiner.Sinks.Open(ctx, at, false)
-	if err != nil {
-		return !errors.Is(err, fs.ErrNotExist)
-	}
-	defer sink.Close()
-	return stage.HasID(sink)
 }
 
 // maxFindings is how many different results of one check are shown.

@@ -81,7 +81,7 @@ func (d *draft) planOverwrite(ctx context.Context) error {
 		}
 	}
 	var foreign []runstate.Token
-	var whyForeign string
+	var whyForeign advice.Text // of the first
 	var taken *publish.KeyTakenError
 	unrecorded := false // a sink may have runs that the marks do not show
 	for i := 0; i < len(copies); i++ {
@@ -111,8 +111,11 @@ func (d *draft) planOverwrite(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if why := d.forbidsOverwrite(ctx, here.Begun); why != "" {
-			foreign, whyForeign = append(foreign, here.Begun.Export()), cmp.Or(whyForeign, why)
+		if verdict := run.Ownership(req.Plan, here.Begun); !d.mayOverwrite(ctx, here.Begun, verdict) {
+			if foreign == nil {
+				whyForeign = verdict.Why
+			}
+			foreign = append(foreign, here.Begun.Export())
 			continue
 		}
 		last := tail.Mark.State()
@@ -153,23 +156,23 @@ func (d *draft) planOverwrite(ctx context.Context) error {
 	return nil
 }
 
-// forbidsOverwrite returns why an export is not the job's to replace, or "". It warns in doubtful cases.
-func (d *draft) forbidsOverwrite(ctx context.Context, b *runstate.Begun) string {
-	switch verdict := run.Ownership(d.req.Plan, b); {
+// mayOverwrite reports whether an export is the job's to replace. It warns in doubtful cases.
+func (d *draft) mayOverwrite(ctx context.Context, b *runstate.Begun, verdict ownership.Verdict) bool {
+	switch {
 	case verdict.Relation == ownership.Own:
 		if verdict.OtherFilter {
 			d.Log.Warn("--overwrite replaces an export that has a different filter", "run", b.Export())
 		}
 	case d.Forgotten(ctx, b):
 	case !verdict.Replaceable():
-		return verdict.Why
+		return false
 	default:
-		d.Log.Warn("--overwrite replaces an export that "+verdict.Why, "run", b.Export())
+		advice.Warn(d.Log, advice.Textf("--overwrite replaces an export that %s", verdict.Why), "run", b.Export())
 	}
-	return ""
+	return true
 }
 
-func foreignExport(key, why string, runs ...runstate.Token) error {
+func foreignExport(key string, why advice.Text, runs ...runstate.Token) error {
 	var flags string
 	for _, run := range runs {
 		flags += " --owns " + string(run)

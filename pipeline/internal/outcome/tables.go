@@ -67,5 +67,13 @@ func Combine(errs []error) error {
 	for _, line := range lines {
 		list = advice.Textf("%s\n  %s", list, line)
 	}
-	return Failf(combined.Code, "", "%d problems:%s%.0w", len(found), list, errors.Join(found...))
+	return Failf(combined.Code, "", "%d problems:%s%.0w", len(found), list, Problems{errors.Join(found...), lines})
 }
+
+// Problems is the cause of a failure that combines several.
+type Problems struct {
+	error
+	Lines []advice.Text // as the failure lists them
+}
+
+func (p Problems) Unwrap() error { return p.error }

@@ -4,7 +4,6 @@ package ownership
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -62,8 +61,8 @@ func Recorded(b *runstate.Begun) Export {
 // Verdict is the result of Classify.
 type Verdict struct {
 	Relation Relation
-	// Why completes "the export ..." unless it is Own. advice.Of returns its text.
-	Why string
+	// Why completes "the export ..." unless it is Own.
+	Why advice.Text
 	// Series is equal for exports with the same variable values.
 	Series string
 	// Unset lists the export's values of the variables that the job does not set, as name=value.
@@ -76,8 +75,6 @@ type Verdict struct {
 	Unnamed bool
 	// BothUnnamed is set if both were, as when a script passes each day's file to --from.
 	BothUnnamed bool
-
-	advice.Carrier
 }
 
 // Classify compares an export with the job.
@@ -101,20 +98,19 @@ func (j Job) Classify(x Export) Verdict {
 	case slices.Contains(p.Owns, string(x.Run)):
 		v.Relation = Own
 	case other != "":
-		v.Why, v.OtherValue = fmt.Sprintf("has another value of {%s}", other), true
+		v.Why, v.OtherValue = advice.Textf("has another value of {%s}", other), true
 	case !claimed && !name && (!source || v.OtherFilter):
-		v.Why = "belongs to job " + x.Name
+		v.Why = advice.Plain("belongs to job " + x.Name)
 	case unknown != "":
-		v.Relation, v.Why = Related, fmt.Sprintf("has no recorded value of {%s}", unknown)
+		v.Relation, v.Why = Related, advice.Textf("has no recorded value of {%s}", unknown)
 	case !claimed && name && j.rivals[j.selectionOf(x)]:
-		v.Relation, v.Why = Related, "belongs to another job with this name, whose runs alternate with this job's"
+		v.Relation, v.Why = Related, advice.Plain("belongs to another job with this name, whose runs alternate with this job's")
 	case claimed, name && (source || j.Origins[x.Origin]):
 		v.Relation = Own
 	case name:
-		v.Relation = Related
-		v.Why = advice.Attach(&v, advice.Textf("belongs to another job with this name and a different %s", advice.Key("source.path")))
+		v.Relation, v.Why = Related, advice.Textf("belongs to another job with this name and a different %s", advice.Key("source.path"))
 	default:
-		v.Relation, v.Why = Related, "belongs to job "+x.Name+", which has the same source"
+		v.Relation, v.Why = Related, advice.Textf("belongs to job %s, which has the same source", x.Name)
 	}
 	return v
 }

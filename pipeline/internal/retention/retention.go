@@ -157,7 +157,7 @@ func (f *retention) choose(keep Retention) {
 		future := clockskew.InFuture(s.Run.Began(), now)
 		switch {
 		case s.verdict.Relation != ownership.Own:
-			s.Kept = s.verdict.Why
+			s.Kept = s.verdict.Why.String()
 			continue
 		case begun:
 		case known >= 0 && runs[known].Open():

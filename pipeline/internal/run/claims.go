@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
@@ -32,8 +33,9 @@ func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) err
 			if ar.Plan.ManyTables() {
 				tables = "every table"
 			}
-			return ar.abortIfPermanent(ctx, settler, &format.DataError{Offset: format.Unplaced,
-				Reason: "the source has no rows, so delete_missing would empty " + tables, Advice: "if that is intended, empty it directly"})
+			e := &format.DataError{Offset: format.Unplaced, Advice: "if that is intended, empty it directly"}
+			e.Reason = advice.Attach(e, advice.Textf("the source has no rows, so %s would empty %s", advice.Key("delete_missing"), tables))
+			return ar.abortIfPermanent(ctx, settler, e)
 		}
 		if changed[i] && s.Records != nil && !s.Appends() && ar.Sinks[i].Claimer != nil {
 			order = append(order, i)
@@ -116,11 +118,11 @@ func (ar *Active) superseded(ctx context.Context, settler *publish.Settler, sink
 	if err := ar.abort(ctx, settler, cause.Error()); err != nil {
 		return err
 	}
-	advice := "run it again only if its rows should overwrite the newer ones"
+	remedy := "run it again only if its rows should overwrite the newer ones"
 	if ar.Plan.Sinks[sink].Upserts() {
-		advice += ". If several jobs share the table, add --queue"
+		remedy += ". If several jobs share the table, add --queue"
 	}
-	return outcome.Failf(outcome.NeedsIntervention, "", "%w, so nothing was applied; %s", cause, advice)
+	return outcome.Failf(outcome.NeedsIntervention, "", "%w, so nothing was applied; %s", cause, remedy)
 }
 
 // changes returns the counts of a run that this process has just completed.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -33,21 +34,22 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 	}
 	diff := now.Of(b.Export()).Differences(then)
 	verdict := Ownership(now, b)
+	remedy := advice.Plain(ways)
 	switch _, records := then.Records(); {
 	case ways != ExportedWays:
 	case !verdict.Replaceable():
-		ways = "That export " + verdict.Why + ", so use a different key"
+		remedy = advice.Textf("That export %s, so use a different key", verdict.Why)
 	case records && now.OnlyScopedTables():
-		ways = "Restore the previous configuration, use --overwrite to replace the rows that match replace_where, or use a new key"
+		remedy = advice.Textf("Restore the previous configuration, use --overwrite to replace the rows that match %s, or use a new key", advice.Key("replace_where"))
 	case records:
-		ways = "Restore the previous configuration, or use a new key"
+		remedy = advice.Plain("Restore the previous configuration, or use a new key")
 	case verdict.Relation == ownership.Foreign:
-		ways = "That export " + verdict.Why + ". Use a new key to keep it, or use --overwrite to delete it and export this source instead"
+		remedy = advice.Textf("That export %s. Use a new key to keep it, or use --overwrite to delete it and export this source instead", verdict.Why)
 	}
 	if len(diff) == 0 {
 		diff = []string{"defaults differ between clinkctl versions"}
 	}
-	return outcome.Failf(outcome.Usage, "", "run %s %s with a different job configuration (%s). %s", b.Export(), has, strings.Join(diff, "; "), ways)
+	return outcome.Failf(outcome.Usage, "", "run %s %s with a different job configuration (%s). %s", b.Export(), has, strings.Join(diff, "; "), remedy)
 }
 
 // Message fragments for planMismatch.

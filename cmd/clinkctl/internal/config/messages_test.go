@@ -14,9 +14,6 @@ import (
 // messageBuilder matches the functions and fields that take the text of an error or a warning.
 var messageBuilder = regexp.MustCompile(`^(\w*Errorf|New|Textf|Plain|Failf?|Refusef?|Try|[Ww]arn|problem|Reason|Advice)$`)
 
-// stillPlain matches the files that have a message whose key is still plain text.
-var stillPlain = regexp.MustCompile(`(postgres.alter|run.claims)\.go$`)
-
 // TestMessagesPassKeysAsSettings finds errors and warnings that would show a job key to a user of
 // flags. It looks only for compound keys, because the others are also ordinary words.
 func TestMessagesPassKeysAsSettings(t *testing.T) {
@@ -44,7 +41,7 @@ func TestMessagesPassKeysAsSettings(t *testing.T) {
 	}
 	for _, root := range []string{"cmd", "format", "internal", "pipeline", "publish", "stage"} {
 		err := filepath.WalkDir(filepath.Join("../../../..", root), func(name string, _ fs.DirEntry, err error) error {
-			if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || stillPlain.MatchString(name) {
+			if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
 				return err
 			}
 			file, err := parser.ParseFile(files, name, nil, parser.SkipObjectResolution)

@@ -53,7 +53,8 @@ long:unit() { gotest -tags long -timeout 1h ./...; }
 
 long:race() {
   need gcc build-essential
-  CGO_ENABLED=1 gotest -race -short -timeout 1h ./format ./runstate/... ./stage/... ./publish/... ./pipeline/... ./cmd/...
+  export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 # each process that a test starts would sleep for a second
+  gotest -race -short -timeout 1h ./format ./runstate/... ./stage/... ./publish/... ./pipeline/... ./cmd/...
 }
 
 long:race-postgres() { race_postgres '.*'; }

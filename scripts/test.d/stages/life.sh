@@ -24,5 +24,10 @@ long:life-iceberg() {
   lives TestIceberg 50
 }
 
-# The test holds every object and request in memory.
-long:run-cost() { GOMEMLIMIT=8GiB integration_long -run '^TestCostOfRun$' ./cmd/clinkctl/internal/e2e/s3 -runs "${runs:-1000}"; }
+# The test holds every object and request in memory, so each mode has its own process.
+long:run-cost() {
+  local mode
+  for mode in keyed dated incremental; do
+    GOMEMLIMIT=8GiB integration_long -run "^TestCostOfRun\$/^$mode\$" ./cmd/clinkctl/internal/e2e/s3 -runs "${runs:-1000}"
+  done
+}

@@ -3,7 +3,9 @@ package s3_test
 import (
 	"flag"
 	"fmt"
+	"net/http"
 	"os"
+	"sync/atomic"
 	"testing"
 )
 
@@ -18,7 +20,12 @@ func TestCostOfRun(t *testing.T) {
 			t.Run(mode+"/"+state, func(t *testing.T) {
 				t.Parallel()
 				w := newS3World(t)
-				var first, most int
+				var requests atomic.Int64 // the store's log would be copied for each run
+				w.handle.Store(new(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+					requests.Add(1)
+					w.store.ServeHTTP(rw, r)
+				})))
+				var first, most int64
 				for i := range *runs + window {
 					name := fmt.Sprint("day", i)
 					w.WriteFile(name+".csv", fmt.Sprintf("id\n%d\n", i))
@@ -32,9 +39,9 @@ func TestCostOfRun(t *testing.T) {
 							t.Fatal(err)
 						}
 					}
-					before := len(w.store.Requests())
+					before := requests.Load()
 					w.run(append(args, "--format", "parquet")...).Exits(0, "")
-					if cost := len(w.store.Requests()) - before; i == early {
+					if cost := requests.Load() - before; i == early {
 						first = cost
 					} else if i >= *runs {
 						most = max(most, cost)

@@ -5,12 +5,12 @@ default:quick() {
     echo "Run gofmt -w on these files." >&2
     return 1
   fi
-  # The stages compat, s3 and webhdfs run these slower suites in full, and lint runs vet.
+  # The stages compat, s3 and webhdfs run these slower suites in full.
   local packages others='/(compat|(e2e|stage)/(s3|webhdfs)(/.*)?)$'
   # In a full run, the stage unit runs these without -short.
   [ -z "${background:-}" ] || others+='|/clinkctl/((pipeline|format)(/.*)?|publish|runstate|columnar)$'
   mapfile -t packages < <(go list -e -tags slim ./... | grep -vE "$others")
-  gotest -short -vet=off -tags slim "${packages[@]}"
+  gotest -short -tags slim "${packages[@]}"
 }
 
 default:race() {

@@ -143,8 +143,9 @@ func (d *decoding) job(top *section) *Job {
 	job.Grace = top.duration("grace", defaultGrace)
 	job.Lease = top.duration("lease", 0)
 	p.FailOnSourceChange = top.choice("on_source_change", "warn", "fail") == "fail"
-	onSchemaChange := top.choice("on_schema_change", "fail", "add", "evolve")
-	p.Evolve = onSchemaChange == "evolve"
+	onSchemaChange := top.choice("on_schema_change", "fail", "add", "evolve", "follow")
+	p.Follow = onSchemaChange == "follow"
+	p.Evolve = onSchemaChange == "evolve" || p.Follow
 	p.AddColumns = onSchemaChange == "add" || p.Evolve
 	job.Workers = int(top.whole("workers", 0, 1, maxWorkers))
 	if state := top.text("state", ""); state != "" {

@@ -47,8 +47,9 @@ type Plan struct {
 
 	CommitCheckpoints bool         `json:"commit_checkpoints,omitempty"` // publish each checkpoint as it completes
 	Incremental       *Incremental `json:"incremental,omitempty"`
-	AddColumns        bool         `json:"add_columns,omitempty"` // on_schema_change: add or evolve
-	Evolve            bool         `json:"evolve,omitempty"`      // on_schema_change: evolve
+	AddColumns        bool         `json:"add_columns,omitempty"` // on_schema_change: add, evolve or follow
+	Evolve            bool         `json:"evolve,omitempty"`      // on_schema_change: evolve or follow
+	Follow            bool         `json:"follow,omitempty"`      // on_schema_change: follow
 
 	// FailBadRows means that the rejects sink takes only constraint violations; see RejectsViolations.
 	FailBadRows bool `json:"fail_bad_rows,omitempty"`

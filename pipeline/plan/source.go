@@ -76,6 +76,7 @@ type Detected struct {
 // that following a warning's advice never turns a committed export into a different one.
 func (p Plan) withoutDetection() Plan {
 	p.Source.Detected, p.Source.Detect, p.Source.Hive, p.AddColumns = Detected{}, nil, nil, false
+	p.Follow = false
 	p.Evolve, p.Types, p.Resolved, p.Source.NullZeroDates = false, nil, Resolved{}, false
 	return p
 }

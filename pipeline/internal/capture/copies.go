@@ -113,10 +113,11 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job) error {
 }
 
 // mayRecopy reports whether the run may copy diverged tables by itself, which it has not tried yet.
-// A copy replaces a mirror's rows, but adds them all to other sinks again.
+// A copy replaces a mirror's rows, but adds them all to other sinks again, which the job must allow.
 func mayRecopy(tables *request.Tables, d *changes.Diverged, tried map[string]bool) bool {
 	return d.Log == "" && !slices.ContainsFunc(tables.All, func(t *request.Table) bool {
-		needsOperator := tried[t.Listed.Ref] || !t.Plan.OnlyMirrors()
+		allowed := t.Plan.OnlyMirrors() || t.Plan.Follow
+		needsOperator := tried[t.Listed.Ref] || !allowed
 		return d.Tables[t.Listed.Ref] != "" && needsOperator
 	})
 }

@@ -33,7 +33,7 @@ func JobKeys() []Option {
 		{"source.compression", "compression", "Compression of a text source, if its extension does not show it; the output has its own setting"},
 		{"source.detect", FileOnly, "Detect dialects and partition columns (default: true, unless the job's previous export did not)"},
 		{"source.hive_partitioning", "hive-partitioning", "Read name=value directories as columns (default: true for a new job)"},
-		{"on_schema_change", "", "Action if the source's columns differ from the table or the previous export; add appends new ones as nullable, and evolve also widens types and writes NULL for absent ones"},
+		{"on_schema_change", "", "Action if the source's columns differ from the table or the previous export; add appends new ones as nullable, evolve also widens types and writes NULL for absent ones, and follow also copies a table again with its new definition"},
 		{"source.columns", "columns", "Column names with optional types, such as id,amount:decimal(18,2)! where ! means NOT NULL"},
 		{"source.types", "type", "Type of one column, such as zip:string or 'day:date format=%d.%m.%Y'; repeat it for several, and the others are still inferred"},
 		{"source.columns.0.name", FileOnly, "Column name"},

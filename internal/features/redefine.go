@@ -1,0 +1,76 @@
+package features
+
+import (
+	"context"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Redefiner is a stage.Tables that can give an existing table the definition of a new one.
+//
+// A run does that in two steps, so that readers always see whole rows. Before the load it loosens the table,
+// which then holds both its old rows and the new ones. Once the old rows are replaced, it tightens it.
+type Redefiner interface {
+	// Definition is Describe with what is needed to compare the table. It makes no further request.
+	Definition(ctx context.Context, at stage.Place) (Definition, error)
+	// Redefine edits tables of one database, and returns the statements that do so. With dryRun it only
+	// returns them. An edit that a table already satisfies has no statement. Indexes, grants, comments,
+	// other columns and the foreign keys between these tables survive. It can be repeated after an
+	// interruption at any point. Its errors are those of Alter.
+	Redefine(ctx context.Context, tables []Redefinition, dryRun bool) ([]string, error)
+}
+
+// CommitRedefiner is a Redefiner that cannot convert stored values, and so cannot loosen every column.
+// Instead, a replace of all rows changes the definition in its own commit.
+type CommitRedefiner interface {
+	// InCommit returns a place whose loads write the edited table, and whose commit makes the edits. Only
+	// its Reach differs. It does no I/O.
+	InCommit(at stage.Place, edits Edits) stage.Place
+}
+
+// Definition describes a table, and the one that create_table would make in its place.
+type Definition struct {
+	Columns  []stage.TableColumn // nil if the table does not exist
+	Inferred []string            // see InferredTables
+	// Key and NotNull are the constraints of a new table, apart from the columns that are Required.
+	Key, NotNull []string
+	// Fit compares the type of Columns[i] with that of a new column for c.
+	Fit func(i int, c columnar.Column) Fit
+}
+
+// Fit says how a column's type relates to the wanted one. It is zero if they are the same.
+type Fit struct {
+	Wanted string // as the server spells it
+	Holds  bool   // the present type holds all its values, and changes none
+	Longer bool   // it is the present type with a higher limit of length, or without one
+	Fixed  bool   // it does not hold, and Edits.Widen is impossible
+}
+
+// Redefinition is the edits of one table.
+type Redefinition struct {
+	At      stage.Place
+	Columns []columnar.Column // that the run writes
+	Edits
+}
+
+// Edits has the names of the columns to change. It is journaled.
+type Edits struct {
+	// These loosen a table, and keep every value.
+	Widen   []string `json:"widen,omitempty"` // to a type that holds both the present and the wanted one
+	Relax   []string `json:"relax,omitempty"` // they lose NOT NULL
+	DropKey bool     `json:"drop_key,omitempty"`
+	// SetAside gives a Fixed column an unused name, such as NAME_1, and adds a new one in its place.
+	SetAside []string `json:"set_aside,omitempty"`
+
+	// These tighten it.
+	Convert []string `json:"convert,omitempty"` // to the wanted type
+	Require []string `json:"require,omitempty"` // they become NOT NULL
+	Drop    []string `json:"drop,omitempty"`
+	AddKey  []string `json:"add_key,omitempty"`
+}
+
+// IsEmpty reports whether there are no edits.
+func (e Edits) IsEmpty() bool {
+	return !e.DropKey && len(e.Widen)+len(e.Relax)+len(e.SetAside)+len(e.Convert)+len(e.Require)+len(e.Drop)+len(e.AddKey) == 0
+}

@@ -109,6 +109,11 @@ func (s *Settler) publishRun(ctx context.Context) error {
 	if err := s.removeSuperseded(ctx); err != nil {
 		return err
 	}
+	if s.BeforeManifests != nil {
+		if err := s.BeforeManifests(ctx); err != nil {
+			return err
+		}
+	}
 	if err := s.endMembers(ctx, done); err != nil {
 		return err
 	}

@@ -28,6 +28,8 @@ type Settler struct {
 	Fresh    bool            // this process began the run, so no other has published any of it
 	Shared   bool            // ownership is a lease, so an earlier owner may still be running
 	Repeat   bool            // apply the rows of a retracted run again instead of skipping them
+	// BeforeManifests, if set, is called once the rows are published, by every process that finishes the run.
+	BeforeManifests func(context.Context) error
 	// BeforeEnd, if set, is called when the run is fully published or aborted, before its last record.
 	BeforeEnd func(context.Context) error
 

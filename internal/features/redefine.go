@@ -25,7 +25,7 @@ type Redefiner interface {
 // Instead, a replace of all rows changes the definition in its own commit.
 type CommitRedefiner interface {
 	// InCommit returns a place whose loads write the edited table, and whose commit makes the edits. Only
-	// its Reach differs. It does no I/O.
+	// its Shape differs. It does no I/O.
 	InCommit(at stage.Place, edits Edits) stage.Place
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -26,6 +27,12 @@ type Resolved struct {
 	Traits map[string]string `json:"traits,omitempty"`
 	// Covered has the columns that a name in * EXCLUDE or * REPLACE stands for, unless that is just its own.
 	Covered map[string][]string `json:"covered,omitempty"`
+
+	// Exact has the text columns that a table stores as another kind, which must keep their values.
+	Exact map[string]columnar.Kind `json:"exact,omitempty"`
+	// Tighten has the edits to make once the rows of a table are replaced, by its Sink.To.
+	Tighten map[string]features.Edits `json:"tighten,omitempty"`
+	Written *Written                  `json:"written,omitempty"` // a member's is in its TableRecord
 }
 
 // SampleLimit returns the most records that inference reads. To widen a column for any value,

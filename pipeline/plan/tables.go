@@ -127,6 +127,7 @@ type TableRecord struct {
 	Missing runstate.Token `json:"missing,omitempty"`
 	// NotNull has the source's NOT NULL columns when it was last exported to a table.
 	NotNull []string `json:"not_null,omitempty"`
+	Written *Written `json:"written,omitempty"`
 	// Unrestricted is the last run that read it without a row-level security policy, unless one was accepted since.
 	Unrestricted runstate.Token `json:"unrestricted,omitempty"`
 	Position     *TablePosition `json:"position,omitempty"`

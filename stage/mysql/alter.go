@@ -27,27 +27,30 @@ const (
 )
 
 // foreignKeyErrors say that a foreign key prevents a change.
-var foreignKeyErrors = []uint16{1025, 1832, 1833, 3780}
+var foreignKeyErrors = []uint16{1005, 1025, 1553, 1829, 1832, 1833, 3780}
 
 // tables implements stage.Tables.
 type tables struct{ shared *pools }
 
 func (t tables) Describe(ctx context.Context, at stage.Place) ([]stage.TableColumn, error) {
-	columns, _, err := t.DescribeInferred(ctx, at)
-	return columns, err
+	d, err := t.Definition(ctx, at)
+	return d.Columns, err
 }
 
-func (t tables) DescribeInferred(ctx context.Context, at stage.Place) (described []stage.TableColumn, inferred []string, err error) {
+// Definition implements features.Redefiner.
+func (t tables) Definition(ctx context.Context, at stage.Place) (d features.Definition, err error) {
 	s, err := connect(ctx, t.shared, at)
 	if err != nil {
-		return nil, nil, err
+		return d, err
 	}
 	defer s.Close()
 	all, err := s.columns(ctx)
 	for _, c := range all {
-		described = append(described, c.describe())
+		d.Columns = append(d.Columns, c.describe())
 	}
-	return alter.Public(described), inferredNames(all), err
+	d.Columns, d.Inferred, d.Key, d.NotNull = alter.Public(d.Columns), inferredNames(all), s.CreatedKey(), s.notNull
+	d.Fit = func(i int, c columnar.Column) features.Fit { return all[i].fit(s.columnType(c, d.Key)) }
+	return d, err
 }
 
 // inferredClause ends the definition of a column whose type was inferred.
@@ -71,24 +74,30 @@ func (t tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 	if statements, err = s.alterSQL(ctx, changes); err != nil || dryRun || statements == nil {
 		return statements, err
 	}
+	err = s.whileAltering(ctx, func(conn *sql.Conn) (err error) {
+		statements, err = s.alter(ctx, conn, changes)
+		return err
+	})
+	return statements, err
+}
+
+// whileAltering calls attempt, on a connection that waits only briefly for locks, until the table is not busy.
+func (s *store) whileAltering(ctx context.Context, attempt func(*sql.Conn) error) error {
 	s.altering.Lock()
 	defer s.altering.Unlock()
 	conn, err := s.db.Conn(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer discard(conn) // with its settings and the named lock
 	if _, err := conn.ExecContext(ctx, "SET lock_wait_timeout = 1, wait_timeout = 60"); err != nil {
-		return nil, err
-	}
-	err = alter.LockPolicy(s.lockTimeout).Do(ctx, func() (err error) {
-		statements, err = s.alter(ctx, conn, changes)
 		return err
-	})
+	}
+	err = alter.LockPolicy(s.lockTimeout).Do(ctx, func() error { return attempt(conn) })
 	if errors.Is(err, stage.ErrBusy) {
 		err = fmt.Errorf("alter table %s: %w; retry when the other transaction has ended, or raise mysql.lock_timeout", s.name, err)
 	}
-	return statements, err
+	return err
 }
 
 // alter makes the changes that the table still needs. It has no deadline, because the server may have
@@ -106,18 +115,26 @@ func (s *store) alter(ctx context.Context, conn *sql.Conn, changes []stage.Colum
 	if !locked.Bool {
 		return nil, stage.ErrBusy
 	}
-	_, err = conn.ExecContext(ctx, statements[0])
-	switch number := errorNumber(err); {
-	case number == lockWaitTimeout || number == deadlock:
-		return nil, stage.ErrBusy
-	case slices.Contains(foreignKeyErrors, number):
-		return nil, alter.InUse(s.name, err, statements)
-	case dbconn.Permanent(err):
-		return nil, alter.Denied(s.name, err, statements)
-	case err != nil:
-		return nil, fmt.Errorf("alter table %s: %w", s.name, err)
+	if err := s.execAlter(ctx, conn, statements); err != nil {
+		return nil, err
 	}
 	return statements, nil
+}
+
+// execAlter runs the result of alter.Statement.
+func (s *store) execAlter(ctx context.Context, conn *sql.Conn, statements []string) error {
+	_, err := conn.ExecContext(ctx, statements[0])
+	switch number := errorNumber(err); {
+	case number == lockWaitTimeout || number == deadlock:
+		return stage.ErrBusy
+	case slices.Contains(foreignKeyErrors, number):
+		return alter.InUse(s.name, err, statements)
+	case dbconn.Permanent(err):
+		return alter.Denied(s.name, err, statements)
+	case err != nil:
+		return fmt.Errorf("alter table %s: %w", s.name, err)
+	}
+	return nil
 }
 
 func (s *store) alterSQL(ctx context.Context, changes []stage.ColumnChange) ([]string, error) {
@@ -210,8 +227,9 @@ func changedType(to stage.ColumnChange) (string, error) {
 }
 
 func (s *store) addColumn(ctx context.Context, to stage.ColumnChange) (string, error) {
-	if native, err := s.nativeDefinition(ctx, to.Native); native != "" || err != nil {
-		return "ADD COLUMN " + quoteName(to.Name) + " " + native, err
+	if native := s.nativeType(to.Native); native.base != "" {
+		definition, err := s.definitionOf(ctx, native)
+		return "ADD COLUMN " + quoteName(to.Name) + " " + definition, err
 	}
 	definition, err := changedType(to)
 	if to.Type.Kind == columnar.String { // the table's default may not have every character

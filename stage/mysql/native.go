@@ -25,8 +25,15 @@ type nativeType struct {
 }
 
 func parseNative(n columnar.Native) nativeType {
-	m := definition.FindStringSubmatch(n.Type)
-	if n.Server != backendName || m == nil {
+	if n.Server != backendName {
+		return nativeType{}
+	}
+	return parseType(n.Type)
+}
+
+func parseType(text string) nativeType {
+	m := definition.FindStringSubmatch(text)
+	if m == nil {
 		return nativeType{}
 	}
 	return nativeType{strings.Replace(m[1], "geomcollection", "geometrycollection", 1), m[2], m[3], m[4], m[5] != ""}
@@ -47,28 +54,40 @@ func (s *store) canCreate(n nativeType) bool {
 	return true
 }
 
-// nativeDefinition returns the definition of a new column like the source's, or "" if there is none.
-func (s *store) nativeDefinition(ctx context.Context, source columnar.Native) (string, error) {
-	switch n := parseNative(source); {
-	case !s.canCreate(n):
-		return "", nil
-	case n.base == "timestamp": // or the server may make it NOT NULL and update it by itself
-		return n.String() + " NULL", nil
-	case n.base == "float" || n.base == "double": // (M,D) would round the values of a view
-		return n.base + n.attributes, nil
-	case n.collation == "":
-		return n.String(), nil
-	default:
-		// The character set keeps the row as short as the source's. Collations differ between servers.
-		charset, _, _ := strings.Cut(n.collation, "_")
-		_, err := s.query(ctx, "SELECT CONVERT('' USING "+quoteName(charset)+") COLLATE "+quoteName(n.collation))
-		if errorNumber(err) == unknownCollation {
-			n.collation, err = charset+"_bin", nil
-		} else if dbconn.Permanent(err) {
-			return "", nil
-		}
-		return n.String() + " CHARACTER SET " + quoteName(charset) + " COLLATE " + quoteName(n.collation), err
+// nativeType returns the type of a new column like the source's, or zero if there is none.
+func (s *store) nativeType(source columnar.Native) nativeType {
+	n := parseNative(source)
+	if !s.canCreate(n) {
+		return nativeType{}
 	}
+	if n.base == "float" || n.base == "double" { // (M,D) would round the values of a view
+		n.arguments = ""
+	}
+	return n
+}
+
+// definitionOf returns the SQL for a nullable column of a type.
+func (s *store) definitionOf(ctx context.Context, n nativeType) (string, error) {
+	if n.base == "timestamp" { // or the server may make it NOT NULL and update it by itself
+		return n.String() + " NULL", nil
+	}
+	if n.collation == "" {
+		return n.String(), nil
+	}
+	// The character set keeps the row as short as the source's. Collations differ between servers.
+	charset := n.charset()
+	_, err := s.query(ctx, "SELECT CONVERT('' USING "+quoteName(charset)+") COLLATE "+quoteName(n.collation))
+	if errorNumber(err) == unknownCollation {
+		n.collation, err = charset+"_bin", nil
+	} else if dbconn.Permanent(err) { // it lacks the character set
+		charset, n.collation, err = "utf8mb4", s.exactCollation(), nil
+	}
+	return n.String() + " CHARACTER SET " + quoteName(charset) + " COLLATE " + quoteName(n.collation), err
+}
+
+func (n nativeType) charset() string {
+	charset, _, _ := strings.Cut(n.collation, "_")
+	return charset
 }
 
 // tooWide are the errors of a column and of a row that exceed the server's limits.
@@ -86,26 +105,29 @@ func withoutLengths(source upsert.Source) upsert.Source {
 	return source
 }
 
-// keyDefinition is nativeDefinition for one of so many key columns, which share the 3072 bytes of an
+// nativeKeyType is nativeType for one of so many key columns, which share the 3072 bytes of an
 // index entry. A key of the source keeps its collation, so that it is still the same row if its case
 // changes. In any other column, only identical strings are the same key.
-func (s *store) keyDefinition(ctx context.Context, c columnar.Column, columns int) (string, error) {
+func (s *store) nativeKeyType(c columnar.Column, columns int) nativeType {
 	n := parseNative(c.Native)
-	length := integer(strings.Trim(n.arguments, "()"))
+	length := n.size()
 	switch {
 	case n.base == "timestamp": // it can be neither declared NULL nor left to the server's default
-		return "datetime" + n.arguments, nil
+		return nativeType{base: "datetime", arguments: n.arguments}
 	case strings.HasSuffix(n.base, "char") && 0 < length && length <= 768/columns:
 		if n.key {
-			return s.nativeDefinition(ctx, c.Native)
+			return s.nativeType(c.Native)
 		}
-		return "varchar" + n.arguments + " COLLATE " + s.exactCollation(), nil
+		return nativeType{base: "varchar", arguments: n.arguments, collation: s.exactCollation()}
 	case strings.HasSuffix(n.base, "binary") && 0 < length && length <= 3072/columns,
 		!c.Type.Kind.Spans(), slices.Contains([]string{"date", "time", "datetime", "decimal", "enum", "set", "uuid", "inet4", "inet6"}, n.base):
-		return s.nativeDefinition(ctx, c.Native)
+		return s.nativeType(c.Native)
 	}
-	return "", nil
+	return nativeType{}
 }
+
+// size returns the type's only argument, or 0.
+func (n nativeType) size() int { return integer(strings.Trim(n.arguments, "()")) }
 
 // unusualDate matches the dates that MySQL stores but no calendar has, such as 0000-00-00 and 2026-02-31.
 var unusualDate = regexp.MustCompile(`^(\d{4}-(?:0\d|1[0-2])-(?:[0-2]\d|3[01]))(?: ((?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d)(?:\.(\d{1,6}))?)?$`)

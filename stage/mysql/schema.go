@@ -120,13 +120,11 @@ func (shared *pools) sourceColumns(ctx context.Context, at stage.Place, inferred
 }
 
 // columnType returns the type of a column of a new table.
-func (s *store) columnType(ctx context.Context, c columnar.Column, key []string) (string, error) {
+func (s *store) columnType(c columnar.Column, key []string) nativeType {
 	if slices.Contains(key, c.Name) {
-		native, err := s.keyDefinition(ctx, c, len(key))
-		return cmp.Or(native, s.keyType(c.Type, len(key))), err
+		return cmp.Or(s.nativeKeyType(c, len(key)), parseType(s.keyType(c.Type, len(key))))
 	}
-	native, err := s.nativeDefinition(ctx, c.Native)
-	return cmp.Or(native, sqlType(c.Type)), err
+	return cmp.Or(s.nativeType(c.Native), parseType(sqlType(c.Type)))
 }
 
 // createTable passes the statement that creates the table to run.
@@ -134,7 +132,7 @@ func (s *store) createTable(ctx context.Context, source upsert.Source, run func(
 	key := s.CreatedKey()
 	var definitions []string
 	for _, c := range source.Columns {
-		definition, err := s.columnType(ctx, c, key)
+		definition, err := s.definitionOf(ctx, s.columnType(c, key))
 		if err != nil {
 			return err
 		}

@@ -22,25 +22,28 @@ const maxVarchar = 10 << 20
 type tables struct{ *backend }
 
 func (b tables) Describe(ctx context.Context, at stage.Place) ([]stage.TableColumn, error) {
-	columns, _, err := b.DescribeInferred(ctx, at)
-	return columns, err
+	d, err := b.Definition(ctx, at)
+	return d.Columns, err
 }
 
-func (b tables) DescribeInferred(ctx context.Context, at stage.Place) (described []stage.TableColumn, inferred []string, err error) {
+// Definition implements features.Redefiner.
+func (b tables) Definition(ctx context.Context, at stage.Place) (d features.Definition, err error) {
 	c, err := b.newClient(at)
 	if err != nil {
-		return nil, nil, err
+		return d, err
 	}
 	err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		r, err := c.resolve(ctx, conn)
 		if err != nil || !r.exists {
 			return err
 		}
-		t, err := r.definition(ctx, conn)
-		described, inferred = alter.Public(t.Columns), t.Inferred
+		columns, err := r.columns(ctx, conn)
+		t := r.alterable(columns)
+		d = features.Definition{Columns: alter.Public(t.Columns), Inferred: t.Inferred, Key: c.CreatedKey(), NotNull: c.notNull,
+			Fit: func(i int, wanted columnar.Column) features.Fit { return columns[i].fit(wanted) }}
 		return err
 	})
-	return described, inferred, errors.Join(refuse(err), c.close())
+	return d, errors.Join(refuse(err), c.close())
 }
 
 func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
@@ -60,18 +63,12 @@ func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 		if err != nil || dryRun || statements == nil {
 			return err
 		}
-		made, err := c.alter(ctx, r, changes)
-		switch state := sqlState(err); {
-		case state == lockNotAvailable || state == deadlock:
-			return stage.ErrBusy
-		case state == notSupported:
-			e, _ := errors.AsType[*pgconn.PgError](err) // its detail names the view, rule or trigger
-			return alter.InUse(r.name, fmt.Errorf("%w: %s", err, e.Detail), statements)
-		case dbconn.Permanent(err):
-			return alter.Denied(r.name, err, statements)
+		made, err := c.alterTables(ctx, []string{r.name}, func(conn *pgconn.PgConn) ([]string, error) { return r.alterSQL(ctx, conn, changes) })
+		if err != nil {
+			return explainAlter(r.name, err, statements)
 		}
 		statements = made
-		return err
+		return nil
 	})
 	if errors.Is(err, stage.ErrBusy) {
 		err = fmt.Errorf("alter table %s: %w%s; retry when the other transaction has ended, or raise postgres.lock_timeout", r.name, err, c.lockHolders(ctx, r, ""))
@@ -82,9 +79,25 @@ func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 	return statements, nil
 }
 
-// alter locks the table and makes the changes that it still needs. It has no deadline, because the
-// server may have to rewrite the table.
-func (c *client) alter(ctx context.Context, r relation, changes []stage.ColumnChange) ([]string, error) {
+// explainAlter translates the error of the statements that alter a table.
+func explainAlter(table string, err error, statements []string) error {
+	switch state := sqlState(err); {
+	case state == lockNotAvailable || state == deadlock:
+		return stage.ErrBusy
+	case state == notSupported || state == dependentObjects || state == datatypeMismatch:
+		e, _ := errors.AsType[*pgconn.PgError](err) // its detail names the view, rule, trigger or key
+		return alter.InUse(table, fmt.Errorf("%w: %s", err, e.Detail), statements)
+	case strings.HasPrefix(state, "22") || strings.HasPrefix(state, "23"): // the message may quote a value
+		return alter.Denied(table, fmt.Errorf("its rows do not allow that (SQLSTATE %s)", state), statements)
+	case dbconn.Permanent(err):
+		return alter.Denied(table, err, statements)
+	}
+	return err
+}
+
+// alterTables locks tables and runs the statements that they still need. It has no deadline, because the
+// server may have to rewrite them.
+func (c *client) alterTables(ctx context.Context, names []string, needed func(*pgconn.PgConn) ([]string, error)) ([]string, error) {
 	defer c.pool.awaitTurn(ctx)()
 	conn, err := c.acquire(ctx)
 	if err != nil {
@@ -94,10 +107,10 @@ func (c *client) alter(ctx context.Context, r relation, changes []stage.ColumnCh
 	if err := c.begin(ctx, conn); err != nil {
 		return nil, err
 	}
-	if err := conn.Exec(ctx, "SET LOCAL lock_timeout = 100; SET LOCAL extra_float_digits = 3; LOCK TABLE "+r.name).Close(); err != nil {
+	if err := conn.Exec(ctx, "SET LOCAL lock_timeout = 100; SET LOCAL extra_float_digits = 3; LOCK TABLE "+strings.Join(names, ", ")).Close(); err != nil {
 		return nil, err
 	}
-	statements, err := r.alterSQL(ctx, conn, changes)
+	statements, err := needed(conn)
 	if err == nil && statements != nil {
 		err = conn.Exec(ctx, strings.Join(statements, "; ")).Close()
 	}
@@ -111,10 +124,11 @@ func (r relation) alterSQL(ctx context.Context, conn *pgconn.PgConn, changes []s
 	if !r.exists {
 		return nil, r.missing()
 	}
-	t, err := r.definition(ctx, conn)
+	columns, err := r.columns(ctx, conn)
 	if err != nil {
 		return nil, err
 	}
+	t := r.alterable(columns)
 	var comments []string
 	t.Add = func(to stage.ColumnChange) (string, error) {
 		if to.Native == features.InferredOrigin {
@@ -134,8 +148,7 @@ func (r relation) markInferred(column string) string {
 	return "COMMENT ON COLUMN " + r.name + "." + dbconn.QuotePostgres(column) + " IS '" + features.InferredComment + "'"
 }
 
-func (r relation) definition(ctx context.Context, conn *pgconn.PgConn) (alter.Table, error) {
-	columns, err := r.columns(ctx, conn)
+func (r relation) alterable(columns []column) alter.Table {
 	t := alter.Table{Name: r.name, Columns: []stage.TableColumn{},
 		Widen: func(i int, to stage.ColumnChange) (string, error) { return columns[i].widen(to) },
 		Relax: func(i int) (string, error) { return columns[i].relax() }}
@@ -145,7 +158,7 @@ func (r relation) definition(ctx context.Context, conn *pgconn.PgConn) (alter.Ta
 			t.Inferred = append(t.Inferred, c.name)
 		}
 	}
-	return t, err
+	return t
 }
 
 func (c column) describe() stage.TableColumn {

@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -181,7 +180,7 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 		if len(c.Name) > maxName || strings.ContainsRune(c.Name, 0) {
 			return stage.Refuse(advice.Errorf("the column name %q is longer than %d bytes or contains NUL; rename it with %s", c.Name, maxName, advice.Key("source.columns")))
 		}
-		definition := dbconn.QuotePostgres(c.Name) + " " + cmp.Or(nativeType(c.Native), sqlType(c.Type))
+		definition := dbconn.QuotePostgres(c.Name) + " " + createdType(c)
 		if c.Required || slices.Contains(s.notNull, c.Name) {
 			definition += " NOT NULL"
 		}

@@ -29,6 +29,9 @@ func sqlType(t columnar.Type) string {
 	return sqlTypes[t.Kind.Micros()]
 }
 
+// createdType returns the type of a column of a new table.
+func createdType(c columnar.Column) string { return cmp.Or(nativeType(c.Native), sqlType(c.Type)) }
+
 // typeName matches what format_type writes for a built-in type.
 var typeName = regexp.MustCompile(`^("char"|"bit"|[a-z][a-z0-9_ ]*)(\(\d+(,-?\d+)?\)[a-z ]*)?(\[\])*$`)
 

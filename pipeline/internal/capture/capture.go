@@ -55,6 +55,9 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, at *history.Posi
 	at.High, at.Log = w.Text, w.Position
 	j.Changed = j.Changed || w.Noteworthy || w.Skipped > idleBytes || w.Age > idleAge
 	c.recordTables(j)
+	for _, t := range j.Tables.All {
+		t.Copied = c.request.Copy[t.Listed.Ref]
+	}
 	j.Tables.LeaveOut(func(t *request.Table) bool { return !w.Changed[t.Listed.Ref] })
 	at.Tables = j.Tables.Records()
 	return len(j.Tables.All) > 0, nil

@@ -79,6 +79,11 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job) error {
 			return outcome.Failf(outcome.Usage, "", "--resync %s matches none of the job's tables", pattern)
 		}
 	}
+	for _, t := range j.Tables.All {
+		if j.Copy[t.Name] {
+			c.request.Copy[t.Listed.Ref] = true
+		}
+	}
 	var partial map[string]*runstate.State
 	if j.Partial {
 		partial = history.Views(j.Previous)

@@ -75,6 +75,9 @@ func (d *draft) prepare(ctx context.Context) (*publish.Mark, error) {
 		}
 		return nil, err
 	}
+	if err := d.copyStaleTables(); err != nil {
+		return nil, err
+	}
 	d.root.guarantee, d.root.Range = label, d.Position
 	if err := d.open(ctx); err != nil {
 		return nil, err
@@ -218,6 +221,9 @@ func (d *draft) check(ctx context.Context) error {
 		return err
 	}
 	if err := d.each(ctx, (*table).review); err != nil {
+		return err
+	}
+	if err := d.Schema.Loosen(ctx, d.compared()); err != nil {
 		return err
 	}
 	if err := d.each(ctx, (*table).prepareSinks); err != nil {

@@ -41,7 +41,7 @@ func (exporter *Exporter) NewRequest(ctx context.Context, spec plan.Plan, key st
 // identify the export. The job's interrupted runs are finished first. The last result is that of
 // the requested export.
 func (exporter *Exporter) Run(ctx context.Context, spec plan.Plan, key string, again int) []outcome.Result {
-	c := &command{Exporter: exporter, spec: spec, tracker: position.TrackerOf(spec), tried: map[runstate.Token]error{}}
+	c := &command{Exporter: exporter, spec: spec, tracker: position.TrackerOf(spec), tried: map[runstate.Token]error{}, copies: map[string]bool{}}
 	if spec.CapturesChanges() && spec.Amendment == nil {
 		c.tracker = &capture.Tracker{}
 	}
@@ -71,6 +71,8 @@ type command struct {
 	total      *outcome.Result          // of the parts that another has followed
 	tried      map[runstate.Token]error // the runs not to work on again, and why any were unreadable
 	readSource bool                     // a new run has been prepared, which a pipe allows only once
+	copies     map[string]bool          // the tables whose earlier rows the next run reads again
+	compared   []schema.Change          // the tables of the last draft
 	mayRetract bool
 	restarts   int  // in a row
 	reloading  bool // a warning has said that a committed key is exported again
@@ -115,6 +117,7 @@ func (c *command) run(ctx context.Context) {
 			}
 		case nextPart:
 			c.total = c.withEarlierParts(*c.result)
+			clear(c.copies)
 			c.result, c.err, c.restarts = nil, errStoppedLoad, 0
 			if !c.Stopped() {
 				c.err = c.renew(ctx)
@@ -164,7 +167,7 @@ func (c *command) failure() error {
 func (c *command) mustRestart() bool {
 	switch r := c.result; {
 	case r == nil || r.Outcome == "":
-		return errors.Is(c.err, stage.ErrOvertaken) || errors.Is(c.err, publish.ErrRetracted)
+		return errors.Is(c.err, stage.ErrOvertaken) || errors.Is(c.err, publish.ErrRetracted) || errors.Is(c.err, errStale)
 	case r.Outcome == runstate.Aborted:
 		return errors.Is(r.Err(), publish.ErrSlotLost) || errors.Is(r.Err(), publish.ErrRetracted)
 	default:
@@ -207,9 +210,9 @@ func (c *command) beginNew(ctx context.Context) (*outcome.Result, error) {
 	c.readSource = true
 	d := c.newDraft(c.req, false)
 	defer d.close()
-	d.tracker = c.tracker
+	d.tracker, d.job.Copy = c.tracker, c.copies
 	mark, err := d.prepare(ctx)
-	c.others = append(c.others, d.finished...)
+	c.others, c.compared = append(c.others, d.finished...), d.compared()
 	switch {
 	case errors.Is(err, position.ErrUpToDate):
 		d.root.WarnAboutSource()

@@ -25,7 +25,7 @@ func (c *command) results(ctx context.Context) []outcome.Result {
 		r = reloaded
 	}
 	if r.Err() != nil {
-		r.Failed(c.tracker.Advise(req, r.Err()))
+		r.Failed(c.Schema.ExplainDrift(ctx, c.compared, c.tracker.Advise(req, r.Err())))
 	}
 	r = c.includeEarlierParts(r)
 	c.tracker.Close(ctx, req, r)

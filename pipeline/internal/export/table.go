@@ -27,6 +27,8 @@ type table struct {
 	draft    *draft
 	resolver *schema.Resolver // nil unless the run reads it
 	changes  []schema.Change  // of its columns
+	compared []schema.Change  // see schema.Resolution
+	stale    string           // likewise
 	splits   []runstate.Split
 
 	// These have one element for each of Open.
@@ -52,7 +54,7 @@ func (t *table) ledger() *history.Ledger {
 // resolveColumns runs detection and inference.
 func (t *table) resolveColumns(ctx context.Context) error {
 	r, err := t.resolver.Explain(ctx, t.Expanded(), t.Source)
-	t.Plan, t.Source = r.Plan, r.Source
+	t.Plan, t.Source, t.compared, t.stale = r.Plan, r.Source, r.Compared, r.Stale
 	if err != nil {
 		return err
 	}
@@ -67,8 +69,12 @@ func (t *table) resolveColumns(ctx context.Context) error {
 // resolve is resolveColumns for a run, which also compares a member's constraints with its record.
 func (t *table) resolve(ctx context.Context) error {
 	t.resolver.Relaxed = slices.DeleteFunc(slices.Clone(t.Record.NotNull), func(name string) bool { return slices.Contains(t.Listed.NotNull, name) })
+	t.resolver.Written, t.resolver.Copies = t.lastWritten(), t.Joins || t.Copied
 	if err := t.resolveColumns(ctx); err != nil {
 		return err
+	}
+	if t.Name != "" {
+		t.Record.Written, t.Plan.Resolved.Written = t.Plan.Resolved.Written, nil
 	}
 	if _, toTables := t.Plan.Records(); toTables {
 		t.Record.NotNull = t.Listed.NotNull
@@ -79,6 +85,20 @@ func (t *table) resolve(ctx context.Context) error {
 		t.Plan.OnEmpty = plan.EmptyWrite
 	}
 	return nil
+}
+
+// lastWritten returns what the table's last commit has written to tables, or nil.
+func (t *table) lastWritten() *plan.Written {
+	_, toTables := t.Plan.Records()
+	switch {
+	case !toTables, t.Record.Written != nil:
+		return t.Record.Written
+	case t.Name != "":
+		return plan.WrittenBy(t.Previous)
+	case t.Plan.Incremental != nil:
+		return plan.WrittenBy(t.draft.Previous)
+	}
+	return plan.WrittenBy(t.draft.lastCommit())
 }
 
 // open opens or creates the table's destinations and records their identities.

@@ -47,7 +47,19 @@ func (cursors) Advance(ctx context.Context, j *Job, at *history.Position) (bool,
 	for _, c := range all {
 		j.storeCursor(c, at)
 	}
-	j.Tables.LeaveOut(func(t *request.Table) bool { return t.Range != nil && t.Range.Low == t.Range.High && !t.Joins })
+	idle := map[*request.Table]bool{}
+	for _, t := range j.Tables.All {
+		t.Copied = j.Copy[t.Name] || t.Range != nil && t.Range.Low == ""
+		if t.Range == nil || t.Range.Low != t.Range.High || t.Joins {
+			continue
+		}
+		changed, err := j.hasNewColumns(ctx, t)
+		if err != nil {
+			return false, err
+		}
+		idle[t] = !changed
+	}
+	j.Tables.LeaveOut(func(t *request.Table) bool { return idle[t] })
 	for _, t := range j.Tables.Left {
 		t.WarnAboutSource()
 	}
@@ -60,7 +72,7 @@ func (cursors) Advance(ctx context.Context, j *Job, at *history.Position) (bool,
 func (j *Job) loadCursor(t *request.Table, at history.Position) *cursor {
 	if t.Name == "" {
 		t.Record.Position = &plan.TablePosition{Cursor: at.Cursor, High: at.High, Accepted: at.Accepted, Losses: at.Losses}
-		return &cursor{Table: t, last: rangeOf(at.Last), chosen: j.Previous == nil}
+		return &cursor{Table: t, last: rangeOf(at.Last), chosen: j.Previous == nil || j.Copy[""]}
 	}
 	c := &cursor{Table: t, chosen: t.Joins}
 	if p := t.Record.Position; p != nil && !t.Joins {
@@ -133,6 +145,9 @@ func (j *Job) ListTables(ctx context.Context, records []plan.TableRecord) error 
 		case at.Cursor != column.Column:
 			return outcome.Failf(outcome.Usage, "", "it is exported by cursor %q, which cannot change to %q; restore it, or set a value of the new one with `%s`",
 				at.Cursor, column.Column, moveCommand(t.Env, t.Name, "VALUE"))
+		}
+		if j.Copy[t.Name] {
+			rewindMember(t)
 		}
 		loss, lost, err := j.TableLost(ctx, t, t.Record.Position)
 		if !lost {

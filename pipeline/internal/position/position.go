@@ -94,6 +94,7 @@ type Job struct {
 	Index  *history.JobIndex
 	// Finish makes sure that the run of an earlier commit has ended.
 	Finish func(context.Context, *publish.Mark, history.Presence) (outcome.Result, error)
+	Copy   map[string]bool // the tables, by Name, whose earlier rows must be read again
 
 	Changed  bool // the position must be committed even without new data
 	Partial  bool // the previous commit has lost staged data
@@ -114,6 +115,7 @@ func (j *Job) Next(ctx context.Context, tracker Tracker) (*publish.Mark, error) 
 	if mark != nil || err != nil {
 		return mark, err
 	}
+	j.rewind(&at)
 	found, err := tracker.Advance(ctx, j, &at)
 	if err != nil {
 		return nil, err

@@ -27,10 +27,11 @@ type Table struct {
 	Record   plan.TableRecord // from the previous commit, and then as this run hands it on
 	Previous *runstate.State  // a member's view of that commit, or nil
 
-	Range *runstate.Position // what the run reads of its cursor or log; nil if it has neither
-	Joins bool               // it had no position
-	Input source.Source      // what the run reads of Source, once the columns are resolved
-	Open  []*features.Sink   // its sinks, once they are opened
+	Range  *runstate.Position // what the run reads of its cursor or log; nil if it has neither
+	Joins  bool               // it had no position
+	Copied bool               // the run reads the rows before its position again
+	Input  source.Source      // what the run reads of Source, once the columns are resolved
+	Open   []*features.Sink   // its sinks, once they are opened
 }
 
 // Member returns the name of one of many tables, or "".

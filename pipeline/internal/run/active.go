@@ -131,7 +131,7 @@ func (ar *Active) settler() *publish.Settler {
 	p := runner.Retry
 	p.Wait = time.Duration(ar.Plan.CommitWait)
 	return &publish.Settler{Journal: ar.Journal, Sinks: features.Sinks(ar.Sinks), Endings: ar.endings(), Here: ar.CheckOwner, Patience: p, Log: runner.Log, Stop: runner.Stop,
-		Fresh: ar.Fresh, Shared: runner.Store.SharedState(), BeforeEnd: ar.beginSuccessor}
+		Fresh: ar.Fresh, Shared: runner.Store.SharedState(), BeforeManifests: ar.tighten, BeforeEnd: ar.beginSuccessor}
 }
 
 // endings returns each sink's manifest location and success marker.

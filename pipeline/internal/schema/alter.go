@@ -19,7 +19,10 @@ import (
 // A sink that is open must then be opened again. Like a new table, they survive an aborted run.
 func (resolver *Resolver) Alter(ctx context.Context, changes []Change, to string) (altered bool, _ error) {
 	for _, c := range changes {
-		if c.Table != to || len(c.alter) == 0 {
+		if c.Table != to {
+			continue
+		}
+		if altered = altered || c.DDL != nil; len(c.alter) == 0 { // Loosen has made the rest
 			continue
 		}
 		backend, err := resolver.Catalog.Backend(to)
@@ -36,7 +39,6 @@ func (resolver *Resolver) Alter(ctx context.Context, changes []Change, to string
 		for _, statement := range statements {
 			resolver.Log.Warn("altered the table: "+statement, "destination", to)
 		}
-		altered = true
 	}
 	return altered, nil
 }
@@ -72,6 +74,10 @@ func (r *resolution) fitTable(ctx context.Context, t *table, columns []columnar.
 		columns = slices.DeleteFunc(slices.Clone(columns), func(c columnar.Column) bool { return changecolumn.Is(c.Name) })
 	}
 	c := Change{Table: t.sink.To, Diff: r.rules.compareTable(columns, t.columns), sink: t.sink}
+	if err := r.handleDrift(ctx, t, columns, &c); err != nil {
+		return err
+	}
+	defer func() { r.Compared = append(r.Compared, c) }()
 	if len(c.Added) > 0 {
 		// A source that shares no column with the table is the wrong one, or has lost its header.
 		related := slices.ContainsFunc(columns, func(c columnar.Column) bool { return findColumn(t.columns, c.Name) >= 0 })
@@ -84,14 +90,14 @@ func (r *resolution) fitTable(ctx context.Context, t *table, columns []columnar.
 	if err := r.sortWidenings(ctx, t, &c.Diff); err != nil {
 		return err
 	}
-	var err error
-	if c.DDL, err = r.tryAlter(ctx, t, slices.Concat(c.Added, c.Widened)); err != nil {
+	statements, err := r.tryAlter(ctx, t, slices.Concat(c.Added, c.Widened))
+	if err != nil {
 		return err
 	}
-	if t.changes = changesOf(slices.Concat(c.Added, c.Widened)); c.DDL != nil {
+	if t.changes = changesOf(slices.Concat(c.Added, c.Widened)); statements != nil {
 		c.alter = t.changes
 	}
-	if !c.isEmpty() {
+	if c.DDL = append(c.DDL, statements...); !c.isEmpty() || c.DDL != nil {
 		r.Changes = append(r.Changes, c)
 	}
 	return nil

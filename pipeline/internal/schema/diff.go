@@ -20,6 +20,7 @@ type Diff struct {
 	Missing      []Difference `json:"missing,omitempty"`
 	Incompatible []Difference `json:"incompatible,omitempty"` // the known type cannot hold some values
 	Declared     []Difference `json:"declared,omitempty"`     // the job declares another type
+	Redefined    []Difference `json:"redefined,omitempty"`    // the table's column takes the source's type
 }
 
 // Difference is one column of a Diff.
@@ -43,6 +44,14 @@ type Change struct {
 
 	sink  plan.Sink
 	alter []stage.ColumnChange
+
+	// These are set if the table was compared with the one that the run would create.
+	redefiner       features.Redefiner
+	columns         []columnar.Column
+	loosen, tighten features.Edits
+	pending         features.Edits // what it needs, but the job may not do
+	follows         bool
+	optional        bool // the run goes on if loosen is refused
 }
 
 // Lines describes each column's difference.
@@ -60,6 +69,9 @@ func (d Diff) Lines() (lines []string) {
 	for _, c := range d.Widened {
 		lines = append(lines, fmt.Sprintf("%s is widened from %s to %s", c.Column, c.From, c.To))
 	}
+	for _, c := range d.Redefined {
+		lines = append(lines, fmt.Sprintf("%s changes from %s to %s", c.Column, c.From, c.To))
+	}
 	for _, c := range d.Added {
 		lines = append(lines, c.Column+" is new")
 	}
@@ -70,7 +82,7 @@ func (d Diff) Lines() (lines []string) {
 }
 
 func (d Diff) isEmpty() bool {
-	return len(d.Added)+len(d.Widened)+len(d.Missing)+len(d.Incompatible)+len(d.Declared) == 0
+	return len(d.Added)+len(d.Widened)+len(d.Missing)+len(d.Incompatible)+len(d.Declared)+len(d.Redefined) == 0
 }
 
 func columnsOf(differences []Difference) (names []string) {

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -44,6 +45,9 @@ func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) 
 		return err
 	case c == nil:
 		r.firstColumns(now)
+	case !c.refused.isEmpty() && r.Plan.Follow && r.Plan.CapturesChanges() && !r.Copies:
+		r.needCopy(c.refused.Lines()[0])
+		r.adopt(c)
 	case !c.refused.isEmpty():
 		return r.refuse(c)
 	default:
@@ -212,7 +216,9 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 	}
 	spellings := r.respell(now, then.columns)
 	then.columns = withoutSpellings(then.columns)
-	if c.next, c.diff, err = r.rules.compare(now, then); err != nil {
+	rules, afresh := r.rules, r.startsAfresh()
+	rules.follows = rules.follows || afresh
+	if c.next, c.diff, err = rules.compare(now, then); err != nil {
 		return nil, err
 	}
 	for i, column := range c.next {
@@ -227,7 +233,9 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 	mayBeAbsent, unrelated := r.mayBeAbsent(c.added), len(c.diff.Missing) == len(then.columns)
 	for _, d := range c.diff.Missing {
 		at := slices.IndexFunc(c.next, named(d.Column))
-		if r.rules.follows && !r.inTable(d.Column) { // it was dropped on both sides
+		masked := sqlparse.Lookup(p.Masks(), d.Column) >= 0
+		droppedOnBothSides := r.rules.follows && !r.inTable(d.Column)
+		if afresh && !unrelated && !masked || droppedOnBothSides && !(p.Follow && masked) {
 			c.next = slices.Delete(c.next, at, at+1)
 		} else if d.known.Required = unrelated || c.next[at].Required; d.known.Required || !mayBeAbsent(d.Column) {
 			c.refused.Missing = append(c.refused.Missing, d)

@@ -23,7 +23,10 @@ import (
 
 // describe reads the table's columns, and which of them were inferred.
 func (t *table) describe(ctx context.Context, at stage.Place) (err error) {
-	if tables, ok := t.tables.(features.InferredTables); ok {
+	if redefiner, ok := t.tables.(features.Redefiner); ok {
+		t.definition, err = redefiner.Definition(ctx, at)
+		t.redefiner, t.columns, t.inferred = redefiner, t.definition.Columns, t.definition.Inferred
+	} else if tables, ok := t.tables.(features.InferredTables); ok {
 		t.columns, t.inferred, err = tables.DescribeInferred(ctx, at)
 	} else {
 		t.columns, err = t.tables.Describe(ctx, at)
@@ -198,7 +201,7 @@ func (resolver *Resolver) AdviseText(ctx context.Context, p plan.Plan, bad *form
 // fix says how to make the text a number of the column's type.
 func (r *resolution) warnAboutCodes(t *table, c columnar.Column, fix func(columnar.Type) string) {
 	at := findColumn(t.columns, c.Name)
-	mayBeInferred := at >= 0 && t.sink.Reach["create_table"] == true && spelling.IsNumber(t.columns[at].Type.Kind)
+	mayBeInferred := at >= 0 && t.created() && spelling.IsNumber(t.columns[at].Type.Kind)
 	if mayBeInferred && isText(c.Type) && !t.infers(c.Name) {
 		r.Log.Warn(fmt.Sprintf("column %s is read as text, but the table has numbers there, and stores a code such as 007 as 7; "+
 			"if the values are codes, change the table's column to text, and if not, %s", c.Name, fix(t.columns[at].Type)), "destination", t.sink.To)

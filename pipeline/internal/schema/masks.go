@@ -61,8 +61,8 @@ func withoutSpellings(columns []runstate.Column) []runstate.Column {
 }
 
 // extendMasks makes each mask cover the other spellings of its name, except those that are evidently
-// other columns. It warns if a masked column may have been renamed.
-func (r *resolution) extendMasks(now []columnar.Column) {
+// other columns. It reports a masked column that may have been renamed.
+func (r *resolution) extendMasks(now []columnar.Column) error {
 	p, masks := &r.Plan, r.Plan.Masks()
 	names := namesOf(p.Columns)
 	p.Resolved.Covered = nil
@@ -88,11 +88,12 @@ func (r *resolution) extendMasks(now []columnar.Column) {
 			r.Log.Warn("a name in EXCLUDE or REPLACE also applies to its other spellings", "name", mask, "columns", outcome.Abbreviate(spellings))
 		}
 	}
-	r.warnAboutRenames(now, covered)
+	return r.checkMaskedRenames(now, covered)
 }
 
-// warnAboutRenames logs the masked columns in whose place a new column may stand.
-func (r *resolution) warnAboutRenames(now []columnar.Column, covered []string) {
+// checkMaskedRenames logs the masked columns in whose place a new column may stand. A job that follows
+// its source has nobody to read that, and stops.
+func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string) error {
 	p := r.Plan
 	var gone, added []string
 	for _, masked := range p.Columns {
@@ -104,10 +105,17 @@ func (r *resolution) warnAboutRenames(now []columnar.Column, covered []string) {
 		}
 	}
 	slices.Sort(added)
-	if _, invalid := p.Program(); gone != nil && invalid == nil {
-		r.Log.Warn("a column that EXCLUDE or REPLACE names is missing where a new one appears, so it may have been renamed and is now published; if so, add the new name there",
-			"missing", outcome.Abbreviate(slices.Compact(gone)), "new", outcome.Abbreviate(slices.Compact(added)))
+	if _, invalid := p.Program(); gone == nil || invalid != nil {
+		return nil
 	}
+	missing, appeared := outcome.Abbreviate(slices.Compact(gone)), outcome.Abbreviate(slices.Compact(added))
+	if p.Follow {
+		return outcome.Failf(outcome.Usage, "", "the masked column %s is missing where %s appears, so it may have been renamed. "+
+			"If so, put the new name in its place in EXCLUDE or REPLACE; if not, remove it there", missing, appeared)
+	}
+	r.Log.Warn("a column that EXCLUDE or REPLACE names is missing where a new one appears, so it may have been renamed and is now published; if so, add the new name there",
+		"missing", missing, "new", appeared)
+	return nil
 }
 
 // isNew reports whether other has appeared later than masked. In a job's first run, the columns of later

@@ -120,6 +120,8 @@ func (r *resolution) tablesHold(c nativeColumn) bool {
 		for _, name := range c.outputs {
 			if at := findColumn(t.columns, name); at < 0 {
 				created = true
+			} else if slices.Contains(t.edited, name) {
+				created = true
 			} else if t.columns[at].Family != c.Native.Family {
 				return false
 			}

@@ -23,7 +23,8 @@ func (r *resolution) relaxTables(ctx context.Context) error {
 		}
 	}
 	for _, t := range r.tables {
-		if t.sink.Under == "" {
+		followed := r.Plan.Follow && t.redefiner != nil && t.created() && !t.sink.Appends()
+		if t.sink.Under == "" || followed {
 			continue
 		}
 		if err := r.relaxTable(ctx, t); err != nil {
@@ -39,7 +40,7 @@ func (r *resolution) relaxTable(ctx context.Context, t *table) error {
 	if err != nil || statements == nil {
 		return err
 	}
-	creates := t.sink.Reach["create_table"] == true
+	creates := t.created()
 	if creates && r.Plan.Evolve {
 		r.Changes = append(r.Changes, Change{Table: t.sink.To, Diff: Diff{Widened: stale}, DDL: statements, sink: t.sink, alter: changesOf(stale)})
 		return nil

@@ -26,6 +26,10 @@ type Resolver struct {
 	Runs []runstore.Entry
 	// Relaxed has the source columns of such a table that were NOT NULL, and are now nullable or gone.
 	Relaxed []string
+	// Written is what the table's previous commit has written, or nil.
+	Written *plan.Written
+	// Copies means that an incremental run reads the whole table, or all that follows its start.
+	Copies bool
 }
 
 // runs returns a job's working set, or all its runs.
@@ -44,6 +48,10 @@ type Resolution struct {
 	Plan    plan.Plan
 	Source  source.Source
 	Changes []Change
+	// Compared has an entry for each table, whether it differs or not.
+	Compared []Change
+	// Stale says why the rows that an incremental job has passed no longer match their source, or is "".
+	Stale string
 }
 
 // resolution is the state of one call of Explain.
@@ -56,6 +64,9 @@ type resolution struct {
 	rows     int64    // sampled from a text source
 	first    bool     // the job has no earlier columns
 	added    []string // the columns that its previous export lacked
+
+	written      plan.Written // Written, or zero
+	sourceDigest string
 }
 
 // Resolve is Explain without the changes.
@@ -76,6 +87,9 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 	if r.rules, err = resolver.evolution(r.Plan); err != nil {
 		return r.Resolution, err
 	}
+	if resolver.Written != nil {
+		r.written = *resolver.Written
+	}
 	r.warnAboutPolicy()
 	if spec.Infer {
 		err = r.infer(ctx)
@@ -92,6 +106,7 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 		err = outcome.Fail(outcome.Usage, "", invalid)
 	}
 	if err == nil {
+		r.recordWritten()
 		r.warnAboutSelectedCodes()
 		r.warnAboutReaders(ctx)
 	}
@@ -131,6 +146,7 @@ func (r *resolution) infer(ctx context.Context) error {
 	if err != nil {
 		return outcome.SourceFailure(err)
 	}
+	r.sourceDigest = plan.DigestOfColumns(found)
 	for _, c := range found {
 		if c.Sample != nil {
 			r.rows = max(r.rows, c.Sample.Rows)
@@ -198,7 +214,7 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 		err = r.findTraits(ctx)
 	}
 	if err == nil && r.Plan.Transforms() {
-		r.extendMasks(now)
+		err = r.extendMasks(now)
 		r.findFallbacks(now)
 	}
 	if r.Plan.AddRowKind(); err == nil && !fromTable {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -22,6 +23,11 @@ type table struct {
 	changes []stage.ColumnChange // that the run will make
 
 	inferred []string // the columns that were created with an inferred type
+
+	redefiner  features.Redefiner // nil if tables is not one
+	definition features.Definition
+	drift      drift
+	edited     []string // the columns whose type the run changes
 }
 
 // describeTables reads the columns of the plan's tables.

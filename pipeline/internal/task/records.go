@@ -138,6 +138,7 @@ func (d *Decoder) evaluate(out *columnar.Batch) {
 	}
 	note(filterFailed, func(int64) bool { return false })
 	d.checkNumbers(out)
+	d.checkExact(out)
 	d.changes.readKinds(out, d.rows)
 	if d.plan.Where != "" && slices.ContainsFunc(d.rows, func(r *record) bool { return r.kind.deletes() }) {
 		verdicts = slices.Clone(verdicts)

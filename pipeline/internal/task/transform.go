@@ -48,7 +48,7 @@ func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 		if d.program, err = d.plan.Program(); err == nil {
 			d.scope, err = p.BindScope()
 		}
-		d.checks = len(p.Columns) > 0 && (p.Changelog() || d.scope != nil || d.screen != nil || d.sift != nil || len(p.Resolved.Numeric) > 0 || p.Rejects() && len(p.UpsertKeys()) > 0)
+		d.checks = len(p.Columns) > 0 && (p.Changelog() || d.scope != nil || d.screen != nil || d.sift != nil || len(p.Resolved.Numeric)+len(p.Resolved.Exact) > 0 || p.Rejects() && len(p.UpsertKeys()) > 0)
 		if err == nil && d.checks {
 			d.changes, err = newChangelog(p)
 		}

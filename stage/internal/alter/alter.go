@@ -138,6 +138,21 @@ func (t Table) widened(c stage.TableColumn, change stage.ColumnChange) (to stage
 	return to, true
 }
 
+// Column returns the index of the column with a name, as in a load, or -1.
+func (t Table) Column(name string) int { return find(t.Columns, name) }
+
+// Named returns the source column that is loaded into a table's column.
+func Named(columns []columnar.Column, name string) (_ columnar.Column, found bool) {
+	at := slices.IndexFunc(columns, func(c columnar.Column) bool { return c.Name == name })
+	if at < 0 {
+		at = slices.IndexFunc(columns, func(c columnar.Column) bool { return strings.EqualFold(c.Name, name) })
+	}
+	if at < 0 {
+		return columnar.Column{}, false
+	}
+	return columns[at], true
+}
+
 // Public returns columns as stage.Tables describes them.
 func Public(columns []stage.TableColumn) []stage.TableColumn {
 	for i, c := range columns {

@@ -1,0 +1,51 @@
+package position
+
+import (
+	"context"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/request"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// CanCopy reports whether a run may read a table's earlier rows again by itself. For a cursor, that must
+// neither duplicate any nor add those that the job was told to skip.
+func CanCopy(p plan.Plan) bool {
+	if p.CapturesChanges() {
+		return p.Follow
+	}
+	return p.Source.Cursor != nil && p.OnlyUpserts() && p.Incremental.Start != plan.StartNow
+}
+
+// rewind moves the cursor of a job's only table back to its start, if it is to be copied.
+func (j *Job) rewind(at *history.Position) {
+	if j.Copy[""] && j.Plan.Source.Cursor != nil {
+		at.High, at.Last, at.Losses, at.Accepted = cursorValue(j.Plan.Incremental.Start), nil, nil, ""
+		j.History.Losses = nil
+	}
+}
+
+// rewindMember is rewind for one of many tables.
+func rewindMember(t *request.Table) {
+	at, start := t.Record.Position, cursorValue(t.Plan.Incremental.Start)
+	at.Low, at.High, at.Losses, at.Accepted = start, start, nil, ""
+	t.Joins = true
+}
+
+// hasNewColumns reports whether an upserted table's source has other columns than at its last commit. Its
+// rows may then have changed although its cursor has not.
+func (j *Job) hasNewColumns(ctx context.Context, t *request.Table) (bool, error) {
+	written := t.Record.Written
+	if t.Name == "" {
+		written = plan.WrittenBy(j.Previous)
+	}
+	if written == nil || written.Source == "" || !CanCopy(t.Plan) {
+		return false, nil
+	}
+	columns, err := t.Source.Infer(ctx)
+	if err != nil {
+		return false, outcome.SourceFailure(err)
+	}
+	return plan.DigestOfColumns(columns) != written.Source, nil
+}

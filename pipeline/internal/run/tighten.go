@@ -1,0 +1,25 @@
+package run
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// tighten gives the tables whose rows the run has replaced the definitions of their sources.
+func (ar *Active) tighten(ctx context.Context) error {
+	if !ar.Plan.Follow || len(ar.State().Lost()) > 0 {
+		return nil
+	}
+	var plans []plan.Plan
+	for _, s := range ar.streams() {
+		plans = append(plans, s.Plan)
+	}
+	resolver := schema.Resolver{Scanner: ar.runner.Scanner}
+	return resolver.Tighten(ctx, ar.ID(), plans, func(s plan.Sink) bool {
+		sink := slices.IndexFunc(ar.Plan.Sinks, func(own plan.Sink) bool { return own.To == s.To })
+		return len(ar.keptAt(sink)) > 0
+	})
+}

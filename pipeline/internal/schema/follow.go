@@ -1,0 +1,268 @@
+package schema
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/spelling"
+	"github.com/clinkctl/clinkctl/internal/widen"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// This file has what a job does about a table's drift:
+//
+//	follow, and the run replaces every row   loosen the table before the load, and tighten it afterwards
+//	follow, and the table keeps its rows     only loosen it; a mirror or cursor may then need a copy
+//	any other policy                         load what fits, and explain the drift if the run fails
+
+// replacesRows reports whether none of a sink's rows outlasts the run.
+func (r *resolution) replacesRows(s plan.Sink) bool {
+	deletesMissing := s.Upserts() && s.Records.DeleteMissing
+	return s.ReplacesAll() || deletesMissing || s.Mirrors() && r.Copies
+}
+
+// startsAfresh reports whether the job's earlier columns no longer bind it, because every destination
+// gets all rows again.
+func (r *resolution) startsAfresh() bool {
+	p := r.Plan
+	if !p.Follow || r.rules.text {
+		return false
+	}
+	if p.CapturesChanges() {
+		return r.Copies
+	}
+	return !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool {
+		isSnapshot := s.Records == nil && p.Source.Format == "" && p.Incremental == nil
+		return !isSnapshot && !r.replacesRows(s)
+	})
+}
+
+// absent returns the columns that the plan keeps although its database has lost them.
+func (r *resolution) absent() []string {
+	if r.Plan.Source.Format != "" {
+		return nil
+	}
+	return r.Plan.Resolved.Optional
+}
+
+// handleDrift plans the edits of a table, and removes from c.Widened what they cover.
+func (r *resolution) handleDrift(ctx context.Context, t *table, columns []columnar.Column, c *Change) error {
+	if t.redefiner == nil || r.rules.text {
+		return nil
+	}
+	t.drift = t.findDrift(columns, r.absent(), r.written, r.Plan.Source.Table != "")
+	c.redefiner, c.columns, c.follows = t.redefiner, columns, r.Plan.Follow
+	if r.Plan.Follow {
+		if err := r.follow(t, c); err != nil {
+			return err
+		}
+	} else {
+		r.tolerate(t, c)
+	}
+	t.edited = slices.Concat(c.loosen.Widen, c.loosen.SetAside, c.tighten.Convert)
+	c.Widened = slices.DeleteFunc(c.Widened, func(d Difference) bool { return slices.Contains(t.edited, d.Column) })
+	var err error
+	c.DDL, err = r.tryRedefine(ctx, *c, c.loosen)
+	return err
+}
+
+// follow plans the edits under on_schema_change: follow.
+func (r *resolution) follow(t *table, c *Change) error {
+	d := t.drift
+	c.loosen = d.loosening()
+	for _, w := range c.Widened { // numbers, also in a table of the user's
+		if w.change.Length == 0 && !slices.Contains(d.other, w.Column) {
+			c.loosen.Widen = append(c.loosen.Widen, w.Column)
+			d.lines[w.Column] = w
+		}
+	}
+	if r.replacesRows(t.sink) {
+		c.tighten = d.tightening()
+		c.Redefined = d.differences(d.other)
+		if t.created() {
+			c.tighten.Drop = d.former
+		}
+		return r.adoptDefinition(t, c)
+	}
+	c.Redefined = d.differences(c.loosen.Widen)
+	for _, changed := range d.differences(without(d.unfit, d.longer)) {
+		if !isWidening(changed.known.Type, changed.source.Type) {
+			r.needCopy(fmt.Sprintf("column %s is now %s, but its destination has %s", changed.Column, changed.To, changed.From))
+		}
+	}
+	if d.changesKey() {
+		c.loosen.DropKey, c.pending = false, features.Edits{DropKey: d.dropKey, AddKey: d.addKey}
+		c.loosen.Relax = slices.DeleteFunc(c.loosen.Relax, func(name string) bool { return t.columns[findColumn(t.columns, name)].Key })
+		if t.sink.Mirrors() {
+			r.needCopy("its key differs from its destination's")
+		}
+	}
+	if r.Plan.CapturesChanges() { // the copy's truncate ends the history of these columns
+		c.loosen.Widen, c.loosen.SetAside = without(c.loosen.Widen, d.fixed), d.fixed
+	}
+	return nil
+}
+
+// adoptDefinition prepares the plan's sink for a load after which its table has the wanted definition.
+func (r *resolution) adoptDefinition(t *table, c *Change) error {
+	p := &r.Plan
+	p.Sinks = slices.Clone(p.Sinks)
+	s := &p.Sinks[slices.IndexFunc(p.Sinks, func(s plan.Sink) bool { return s.To == t.sink.To })]
+	if atomic, ok := t.redefiner.(features.CommitRedefiner); ok {
+		edits := c.tighten
+		edits.Relax, edits.DropKey = c.loosen.Relax, c.loosen.DropKey
+		edits.Convert = append(edits.Convert, without(c.loosen.Widen, edits.Convert)...)
+		if !edits.IsEmpty() {
+			s.Shape = atomic.InCommit(s.Place(), edits).Shape
+		}
+		c.loosen, c.tighten = features.Edits{}, features.Edits{Convert: edits.Convert}
+		return nil
+	}
+	if !c.tighten.IsEmpty() {
+		if p.Resolved.Tighten == nil {
+			p.Resolved.Tighten = map[string]features.Edits{}
+		}
+		p.Resolved.Tighten[s.To] = c.tighten
+	}
+	if t.drift.addKey == nil || !s.Upserts() {
+		return nil
+	}
+	// Until the old rows are gone, the table may not be able to have the key that an upsert needs.
+	backend, err := r.Catalog.Backend(s.To)
+	if err != nil {
+		return err
+	}
+	s.Shape = maps.Clone(s.Shape)
+	delete(s.Shape, "primary_key")
+	if !s.Mirrors() {
+		s.Shape = map[string]any{"mode": "replace"}
+	}
+	s.Records = new(backend.Capabilities(s.Place()))
+	return nil
+}
+
+// tolerate plans what the other policies do. They go on loading the values that fit.
+func (r *resolution) tolerate(t *table, c *Change) {
+	d, p := t.drift, &r.Plan
+	if p.Evolve {
+		c.loosen.Widen, c.optional = d.longer, true
+		c.Redefined = d.differences(d.longer)
+	}
+	c.pending = features.Edits{Widen: without(d.unfit, c.loosen.Widen)}
+	if d.changesKey() {
+		c.pending.DropKey, c.pending.AddKey = d.dropKey, d.addKey
+	}
+	for _, changed := range d.differences(d.unfit) {
+		// The server would parse any text that it can, and lose its spelling.
+		own, retyped := changed.known.Type.Kind, isRetyped(r.written, changed.source)
+		if changed.From == "numeric" {
+			own = columnar.Decimal
+		}
+		if changed.source.Type.Kind == columnar.String && (spelling.IsNumber(own) || retyped && own != 0) {
+			if p.Resolved.Exact == nil {
+				p.Resolved.Exact = map[string]columnar.Kind{}
+			}
+			p.Resolved.Exact[changed.Column] = own
+		}
+	}
+}
+
+// isWidening reports whether a change between two types leaves every value as it is.
+func isWidening(was, now columnar.Type) bool {
+	wider, ok := widen.Number(was, now)
+	return ok && wider.Equal(now)
+}
+
+// needCopy notes that the rows which an incremental job has passed no longer match their source.
+func (r *resolution) needCopy(reason string) {
+	if r.Stale == "" && r.Plan.Incremental != nil && !r.Copies {
+		r.Stale = reason
+	}
+}
+
+// recordWritten sets what the run hands on to the next, and compares it with what the previous one has.
+func (r *resolution) recordWritten() {
+	p := &r.Plan
+	if _, toTables := p.Records(); !toTables || r.rules.text || len(p.Columns) == 0 {
+		return
+	}
+	now := &plan.Written{Source: r.sourceDigest, Types: map[string]string{}}
+	for _, c := range p.OutputColumns() {
+		if slices.Contains(r.absent(), c.Name) {
+			continue
+		}
+		now.Types[c.Name] = c.Type
+		if reason := r.staleValues(c.Name, c.Type); reason != "" && p.Source.Cursor != nil {
+			r.needCopy(reason)
+		}
+	}
+	for _, t := range r.tables {
+		now.Key, now.Former = t.definition.Key, append(now.Former, t.drift.former...)
+		for _, d := range t.drift.differences(t.drift.unfit) {
+			if !p.Follow && isRetyped(r.written, d.source) {
+				now.Retyped = append(now.Retyped, d.Column)
+			}
+		}
+	}
+	p.Resolved.Written = now
+}
+
+// staleValues returns why the rows behind a cursor's position may lack a column's values, or "".
+func (r *resolution) staleValues(column, now string) string {
+	was, known := r.written.Types[column]
+	switch {
+	case r.written.Types == nil, was == now, !slices.ContainsFunc(r.Plan.Sinks, plan.Sink.Upserts):
+		return ""
+	case !known:
+		return "column " + column + " is new"
+	}
+	before, _ := columnar.ParseType(was) // an invalid type is no number
+	after, _ := columnar.ParseType(now)
+	if isWidening(before, after) {
+		return ""
+	}
+	return fmt.Sprintf("column %s is now %s, but was %s", column, now, was)
+}
+
+// tryRedefine returns the statements that would make some edits.
+func (resolver *Resolver) tryRedefine(ctx context.Context, c Change, edits features.Edits) ([]string, error) {
+	if edits.IsEmpty() {
+		return nil, nil
+	}
+	statements, err := c.redefiner.Redefine(ctx, []features.Redefinition{resolver.redefinition(c, edits)}, true)
+	if c.optional && errors.Is(err, stage.ErrRefused) { // loosen reports it
+		return nil, nil
+	}
+	return statements, err
+}
+
+// ExplainDrift adds to the failure of a run the statements for the tables that differ from their sources.
+func (resolver *Resolver) ExplainDrift(ctx context.Context, changes []Change, failure error) error {
+	code := outcome.CodeOf(failure)
+	if code != outcome.BadData && code != outcome.Usage {
+		return failure
+	}
+	var lines []string
+	canFollow := false
+	for _, c := range changes {
+		statements, err := resolver.tryRedefine(ctx, c, c.pending)
+		if errors.Is(err, stage.ErrRefused) {
+			lines = append(lines, err.Error())
+		} else if len(statements) > 0 {
+			lines = append(lines, strings.Join(statements, "; ")+";")
+		}
+		canFollow = canFollow || !c.follows
+	}
+	if lines == nil {
+		return failure
+	}
+	return driftFailure(failure, lines, canFollow)
+}

@@ -1,0 +1,175 @@
+package schema
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// The tables under one root are edited together, because foreign keys may join them.
+
+func (resolver *Resolver) redefinition(c Change, edits features.Edits) features.Redefinition {
+	return features.Redefinition{At: resolver.Sinks.Localize(c.sink.Place()), Columns: c.columns, Edits: edits}
+}
+
+// byRoot groups the changes of tables that can be redefined.
+func byRoot(changes []Change) (groups [][]Change) {
+	found := map[string][]Change{}
+	for _, c := range changes {
+		if c.redefiner != nil {
+			root := c.sink.Under
+			if root == "" {
+				root = c.sink.To
+			}
+			found[root] = append(found[root], c)
+		}
+	}
+	for _, root := range slices.Sorted(maps.Keys(found)) {
+		groups = append(groups, found[root])
+	}
+	return groups
+}
+
+// redefine makes the edits that choose returns for each table of a group.
+func (resolver *Resolver) redefine(ctx context.Context, group []Change, choose func(Change) features.Edits) error {
+	var tables []features.Redefinition
+	for _, c := range group {
+		tables = append(tables, resolver.redefinition(c, choose(c)))
+	}
+	first := slices.IndexFunc(tables, func(t features.Redefinition) bool { return !t.IsEmpty() })
+	if first < 0 {
+		return nil
+	}
+	to := group[first].sink.To
+	defer stall.Wait(ctx, "alter the table of destination", to)()
+	statements, err := group[0].redefiner.Redefine(ctx, tables, false)
+	if errors.Is(err, stage.ErrBusy) {
+		return outcome.Failf(outcome.Locked, "", "destination %s: %w", to, err)
+	} else if err != nil {
+		return outcome.DestinationFailure(to, err)
+	}
+	for _, statement := range statements {
+		resolver.Log.Warn("altered the table: " + statement)
+	}
+	return nil
+}
+
+// redefineIfPossible is redefine for edits that the rows do not depend on. If the server refuses them,
+// it makes those that it can, table by table, and warns about the others.
+func (resolver *Resolver) redefineIfPossible(ctx context.Context, group []Change, consequence string, choose func(Change) features.Edits) error {
+	if err := resolver.redefine(ctx, group, choose); !errors.Is(err, stage.ErrRefused) {
+		return err
+	}
+	for _, only := range group {
+		err := resolver.redefine(ctx, group, func(c Change) features.Edits {
+			if c.sink.To != only.sink.To {
+				return features.Edits{}
+			}
+			return choose(c)
+		})
+		if errors.Is(err, stage.ErrRefused) {
+			resolver.Log.Warn(consequence + ": " + err.Error())
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Loosen makes the edits that the tables of a run need before its load. They keep every row, and survive
+// an aborted run.
+func (resolver *Resolver) Loosen(ctx context.Context, changes []Change) (err error) {
+	loosening := func(c Change) features.Edits { return c.loosen }
+	for _, group := range byRoot(changes) {
+		if group[0].optional {
+			err = resolver.redefineIfPossible(ctx, group, "a value that does not fit will fail the run", loosening)
+		} else {
+			err = resolver.redefine(ctx, group, loosening)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Tighten gives the tables whose rows a run has replaced their new definitions. It can be repeated.
+// replaced reports whether the run has loaded a sink of one of its plans.
+func (resolver *Resolver) Tighten(ctx context.Context, run runstate.Token, plans []plan.Plan, replaced func(plan.Sink) bool) error {
+	if !slices.ContainsFunc(plans, func(p plan.Plan) bool { return p.Resolved.Tighten != nil }) {
+		return nil
+	}
+	var changes []Change
+	for _, p := range plans {
+		own, err := resolver.tightenings(ctx, run, p, replaced)
+		if err != nil {
+			return err
+		}
+		changes = append(changes, own...)
+	}
+	for _, group := range byRoot(changes) {
+		err := resolver.redefineIfPossible(ctx, group, "the rows are loaded, but the table lacks its new definition", func(c Change) features.Edits {
+			c.tighten.Drop = nil // a view of such a column must not keep the table from its key
+			return c.tighten
+		})
+		if err != nil {
+			return err
+		}
+		err = resolver.redefineIfPossible(ctx, group, "the table keeps a column that its source has lost", func(c Change) features.Edits {
+			return features.Edits{Drop: c.tighten.Drop}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tightenings returns a change for each table of a journaled plan.
+func (resolver *Resolver) tightenings(ctx context.Context, run runstate.Token, p plan.Plan, replaced func(plan.Sink) bool) (changes []Change, _ error) {
+	p.Resolved.Verbatim = nil
+	schema, err := p.Schema()
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range p.RowSinks() {
+		backend, err := resolver.Catalog.Backend(s.To)
+		if err != nil {
+			return nil, err
+		}
+		c := Change{sink: s, columns: schema.Columns}
+		c.redefiner, _ = backend.Tables.(features.Redefiner)
+		if edits, wanted := p.Resolved.Tighten[s.To]; wanted && replaced(s) {
+			manifests, err := (&history.Ledger{Scanner: resolver.Scanner}).Manifests(ctx, s)
+			if err != nil {
+				return nil, err
+			}
+			// The rows of a later run may have other types again.
+			if !slices.ContainsFunc(manifests, func(m *publish.Manifest) bool { return m.Run > run }) {
+				c.tighten = edits
+			}
+		}
+		changes = append(changes, c)
+	}
+	return changes, nil
+}
+
+func driftFailure(failure error, statements []string, canFollow bool) error {
+	text := advice.Textf("Some tables differ from their sources. To alter them yourself, run:\n  %s", strings.Join(statements, "\n  "))
+	if canFollow {
+		text = advice.Textf("%s\nTo let the job follow such changes, use %s", text, advice.Flags("--on-schema-change follow"))
+	}
+	return outcome.Failf(outcome.CodeOf(failure), outcome.FailedResult(failure).Next, "%w\n%s", failure, text)
+}

@@ -1,0 +1,200 @@
+package mysql
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/widen"
+)
+
+// largeTypes has the bytes that the types for long strings hold, by the prefix of their name.
+var largeTypes = map[string]int{"tiny": 1<<8 - 1, "": 1<<16 - 1, "medium": 1<<24 - 1, "long": 1<<31 - 1}
+
+// declaredType returns the column's type.
+func (c *column) declaredType() nativeType {
+	if c.kind == columnar.JSON && c.base == "json" {
+		return nativeType{base: "json"}
+	}
+	n := parseType(c.declared)
+	n.collation = c.collation
+	return n
+}
+
+// canonical returns the type without what does not affect its values.
+func (n nativeType) canonical() nativeType {
+	n.key = false
+	switch {
+	case n.base == "boolean":
+		return nativeType{base: "tinyint"}
+	case integerBits[n.base] > 0 && !strings.Contains(n.attributes, "zerofill"), n.arguments == "(0)" && strings.Contains(n.base, "time"):
+		n.arguments = ""
+	}
+	return n
+}
+
+func (n nativeType) isText() bool {
+	return strings.HasSuffix(n.base, "char") || strings.HasSuffix(n.base, "text")
+}
+
+func (n nativeType) hasLabels() bool { return n.base == "enum" || n.base == "set" }
+
+func (n nativeType) isBinary() bool {
+	return strings.HasSuffix(n.base, "binary") || strings.HasSuffix(n.base, "blob")
+}
+
+func (n nativeType) isPadded() bool { return n.base == "char" || n.base == "binary" }
+
+// limits returns the length of the longest string that the type holds, and of one that it always holds.
+func (n nativeType) limits() (most, least int) {
+	if prefix, isText := strings.CutSuffix(n.base, "text"); isText {
+		return largeTypes[prefix], largeTypes[prefix] / 4
+	}
+	if prefix, isBlob := strings.CutSuffix(n.base, "blob"); isBlob {
+		return largeTypes[prefix], largeTypes[prefix]
+	}
+	return n.size(), n.size()
+}
+
+// holdsStrings reports whether the type has room for those of another of its kind.
+func (n nativeType) holdsStrings(other nativeType) bool {
+	most, least := n.limits()
+	needed, _ := other.limits()
+	if strings.HasSuffix(n.base, "text") && strings.HasSuffix(other.base, "text") {
+		return most >= needed
+	}
+	if n.isPadded() {
+		return n.base == other.base && (most == needed || most > needed && n.isText())
+	}
+	return least >= needed
+}
+
+func (n nativeType) number() (t columnar.Type, ok bool) {
+	switch bits := integerBits[n.base]; {
+	case n.base == "year" || n.base == "bit":
+		return t, false
+	case bits > 0 && strings.Contains(n.attributes, "unsigned"):
+		t.Kind = integerKinds[bits][1]
+	case bits > 0:
+		t.Kind = integerKinds[bits][0]
+	case n.base == "decimal":
+		precision, scale, _ := strings.Cut(strings.Trim(n.arguments, "()"), ",")
+		t = columnar.Type{Kind: columnar.Decimal, Precision: integer(precision), Scale: integer(scale)}
+	case n.base == "float" || n.base == "double":
+		t.Kind = kinds[n.base]
+	}
+	return t, t.Kind != 0
+}
+
+// holding returns a type that holds every value of n and of wanted, which is n if that does. longer
+// reports whether it only has a higher limit, more labels or more characters. Both are canonical.
+func (n nativeType) holding(wanted nativeType) (both nativeType, longer bool) {
+	both, longer = n.holdingValues(wanted)
+	if !both.isText() && !both.hasLabels() {
+		both.collation = ""
+		return both, longer
+	}
+	switch charset := cmp.Or(wanted.charset(), "utf8mb4"); {
+	case n.collation == "":
+		both.collation = cmp.Or(wanted.collation, "utf8mb4_bin")
+	case n.charset() == charset || n.charset() == "utf8mb4":
+		both.collation = n.collation
+	default:
+		longer = longer || both == n
+		if both.collation = "utf8mb4_bin"; charset == "utf8mb4" {
+			both.collation = cmp.Or(wanted.collation, both.collation)
+		}
+	}
+	return both, longer
+}
+
+// textWidth is the length of the longest text of a number, time or UUID.
+const textWidth = maxPrecision + 2
+
+func (n nativeType) holdingValues(wanted nativeType) (both nativeType, longer bool) {
+	own, isNumber := n.number()
+	other, wantsNumber := wanted.number()
+	sameStrings := n.isText() && wanted.isText() || n.isBinary() && wanted.isBinary()
+	dates := []string{"date", "timestamp", "datetime"}
+	switch {
+	case n.String() == wanted.String(), sameStrings && n.holdsStrings(wanted):
+		return n, false
+	case sameStrings && wanted.holdsStrings(n):
+		return wanted, true
+	case isNumber && wantsNumber:
+		if t, ok := widen.Number(own, other); ok && t.Precision <= maxPrecision && t.Scale <= maxScale {
+			if t.Equal(own) && (n.base != "mediumint" || other.Kind != own.Kind) {
+				return n, false
+			}
+			return parseType(sqlType(t)), false
+		}
+	case n.base == wanted.base && n.hasLabels():
+		if hasAll(n, wanted) {
+			return n, false
+		} else if hasAll(wanted, n) {
+			return wanted, true
+		}
+	case n.base == wanted.base && (strings.Contains(n.base, "time") || n.base == "bit"):
+		if wanted.size() > n.size() {
+			return wanted, true
+		}
+		return n, false
+	case slices.Contains(dates, n.base) && slices.Contains(dates, wanted.base):
+		return parseType(fmt.Sprintf("datetime(%d)", max(n.size(), wanted.size()))).canonical(), false
+	}
+	switch {
+	case n.base == "longblob", n.base == "longtext" && !wanted.isBinary():
+		return n, false
+	case n.isBinary() || wanted.isBinary():
+		return nativeType{base: "longblob"}, false
+	case n.base == "json" || n.base == "set" || strings.HasSuffix(n.base, "text") || wanted.base == "json" || wanted.base == "set" || strings.HasSuffix(wanted.base, "text"):
+		return nativeType{base: "longtext"}, false
+	}
+	// Unlike longtext, this can stay in an index.
+	length := textWidth
+	for _, t := range []nativeType{n, wanted} {
+		if t.isText() {
+			length = max(length, t.size())
+		} else if t.hasLabels() {
+			length = max(length, maxChar)
+		}
+	}
+	return parseType(fmt.Sprintf("varchar(%d)", length)), false
+}
+
+// hasAll reports whether an ENUM or SET has every label of another.
+func hasAll(n, other nativeType) bool {
+	own := member.FindAllString(n.arguments, -1)
+	return !slices.ContainsFunc(member.FindAllString(other.arguments, -1), func(label string) bool { return !slices.Contains(own, label) })
+}
+
+// is reports whether the column has a type. Collations differ between servers, so they do not count.
+func (c *column) is(n nativeType) bool {
+	own := c.declaredType().canonical()
+	n = n.canonical()
+	if n.base == "json" || c.kind == columnar.JSON && n.base == "longtext" && n.collation != "" { // MariaDB spells it so
+		return c.kind == columnar.JSON
+	}
+	return c.kind != columnar.JSON && own.String() == n.String() && (n.collation == "" || own.charset() == n.charset())
+}
+
+// holding returns a type that holds the column's values and those of another.
+func (c *column) holding(wanted nativeType) (both nativeType, longer bool) {
+	own := c.declaredType().canonical()
+	if c.kind == columnar.JSON {
+		own = nativeType{base: "json"}
+	}
+	return own.holding(wanted.canonical())
+}
+
+// fit compares the column with a new one.
+func (c *column) fit(wanted nativeType) features.Fit {
+	if c.is(wanted) || c.generated || c.declaredType().base == "" {
+		return features.Fit{}
+	}
+	both, longer := c.holding(wanted)
+	return features.Fit{Wanted: wanted.String(), Holds: c.is(both), Longer: longer}
+}

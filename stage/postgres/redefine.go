@@ -1,0 +1,214 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/alter"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+// More SQLSTATE codes.
+const (
+	dependentObjects = "2BP01"
+	datatypeMismatch = "42804"
+)
+
+// Redefine implements features.Redefiner, in one transaction.
+func (b tables) Redefine(ctx context.Context, all []features.Redefinition, dryRun bool) (statements []string, err error) {
+	c, err := b.newClient(all[0].At)
+	if err != nil {
+		return nil, err
+	}
+	var edited []string
+	err = alter.LockPolicy(c.lockTimeout).Do(ctx, func() error {
+		err := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
+			edited, statements, err = redefinitionSQL(ctx, conn, all)
+			return err
+		})
+		if err != nil || dryRun || statements == nil {
+			return err
+		}
+		made, err := c.alterTables(ctx, edited, func(conn *pgconn.PgConn) ([]string, error) {
+			_, statements, err := redefinitionSQL(ctx, conn, all)
+			return statements, err
+		})
+		if err != nil {
+			return explainAlter(strings.Join(edited, ", "), err, statements)
+		}
+		statements = made
+		return nil
+	})
+	if errors.Is(err, stage.ErrBusy) {
+		err = fmt.Errorf("alter table %s: %w; retry when the other transaction has ended, or raise postgres.lock_timeout", strings.Join(edited, ", "), err)
+	}
+	return statements, errors.Join(refuse(err), c.close())
+}
+
+// editedTable is one table of a call of Redefine.
+type editedTable struct {
+	relation
+	clauses  []string
+	changed  []string // columns that a foreign key cannot keep using meanwhile
+	dropped  []string
+	dropsKey bool
+}
+
+// redefinitionSQL returns the tables that still need edits, and the statements.
+func redefinitionSQL(ctx context.Context, conn *pgconn.PgConn, all []features.Redefinition) (edited, statements []string, _ error) {
+	tables := map[string]*editedTable{}
+	var names []string
+	for _, wanted := range all {
+		s, err := settingsOf(wanted.At)
+		if err != nil {
+			return nil, nil, err
+		}
+		t := &editedTable{}
+		if t.relation, err = s.resolve(ctx, conn); err != nil {
+			return nil, nil, err
+		}
+		if err := t.plan(ctx, conn, wanted); err != nil {
+			return nil, nil, err
+		}
+		tables[t.name], names = t, append(names, t.name)
+		if t.clauses != nil {
+			edited, statements = append(edited, t.name), append(statements, alter.Statement(t.name, t.clauses)...)
+		}
+	}
+	if edited == nil {
+		return nil, nil, nil
+	}
+	before, after, err := aroundForeignKeys(ctx, conn, names, tables)
+	return edited, slices.Concat(before, statements, after), err
+}
+
+func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted features.Redefinition) error {
+	if wanted.IsEmpty() {
+		return nil
+	}
+	columns, err := t.columns(ctx, conn)
+	if err != nil {
+		return err
+	}
+	table := t.alterable(columns)
+	each := func(names []string, clause func(c column, name string) string) {
+		for _, name := range names {
+			if at := table.Column(name); at >= 0 {
+				if text := clause(columns[at], name); text != "" {
+					t.clauses = append(t.clauses, text)
+				}
+			}
+		}
+	}
+	hasKey := slices.ContainsFunc(columns, func(c column) bool { return c.primary })
+	if t.dropsKey = wanted.DropKey && hasKey; t.dropsKey {
+		key, err := dbconn.Query(ctx, conn, "SELECT quote_ident(conname) FROM pg_constraint WHERE conrelid = $1::regclass AND contype = 'p'", t.name)
+		if err != nil || len(key) == 0 {
+			return err
+		}
+		t.clauses = append(t.clauses, "DROP CONSTRAINT "+key[0][0])
+	}
+	each(slices.Concat(wanted.Widen, wanted.Convert), func(c column, name string) string {
+		source, _ := alter.Named(wanted.Columns, name)
+		own, _ := c.builtInType()
+		to := parseBuiltIn(createdType(source))
+		if slices.Contains(wanted.Widen, name) {
+			to, _ = own.holding(to)
+		}
+		if to == own || c.fit(source).Wanted == "" {
+			return ""
+		}
+		t.changed = append(t.changed, c.name)
+		return c.retype(to)
+	})
+	each(slices.Concat(wanted.Relax, wanted.Require), func(c column, name string) string {
+		switch required := slices.Contains(wanted.Require, name); {
+		case required == c.notNull:
+			return ""
+		case required:
+			return "ALTER COLUMN " + dbconn.QuotePostgres(c.name) + " SET NOT NULL"
+		}
+		return "ALTER COLUMN " + dbconn.QuotePostgres(c.name) + " DROP NOT NULL"
+	})
+	each(wanted.Drop, func(c column, _ string) string {
+		t.dropped = append(t.dropped, c.name)
+		return "DROP COLUMN " + dbconn.QuotePostgres(c.name)
+	})
+	if wanted.AddKey != nil && (!hasKey || t.dropsKey) {
+		t.clauses = append(t.clauses, "ADD PRIMARY KEY ("+upsert.Join(wanted.AddKey, ", ", func(_ int, name string) string {
+			if at := table.Column(name); at >= 0 {
+				name = columns[at].name
+			}
+			return dbconn.QuotePostgres(name)
+		})+")")
+	}
+	return nil
+}
+
+// joiningKeys has a row for each pair of columns of the foreign keys between some tables.
+const joiningKeys = `WITH t AS (SELECT name, name::regclass AS id FROM unnest(string_to_array($1, chr(1))) name)
+	SELECT child.name, quote_ident(conname), parent.name, pg_get_constraintdef(k.oid), quote_literal(obj_description(k.oid, 'pg_constraint')),
+		(SELECT indisprimary FROM pg_index WHERE indexrelid = conindid), c.attname, p.attname
+	FROM pg_constraint k JOIN t child ON child.id = conrelid JOIN t parent ON parent.id = confrelid
+		CROSS JOIN unnest(conkey, confkey) WITH ORDINALITY pair(own, referenced, n)
+		JOIN pg_attribute c ON c.attrelid = conrelid AND c.attnum = own
+		JOIN pg_attribute p ON p.attrelid = confrelid AND p.attnum = referenced
+	WHERE contype = 'f' AND conparentid = 0 ORDER BY 1, 2, n`
+
+// joiningKey is a foreign key between two of the tables.
+type joiningKey struct {
+	child, parent             *editedTable
+	name, definition, comment string
+	usesPrimaryKey            bool
+	columns, referenced       []string
+}
+
+// uses reports whether the key has one of the columns that choose returns for its tables.
+func (k joiningKey) uses(choose func(*editedTable) []string) bool {
+	overlap := func(a, b []string) bool {
+		return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
+	}
+	return overlap(k.columns, choose(k.child)) || overlap(k.referenced, choose(k.parent))
+}
+
+// aroundForeignKeys returns the statements that drop the foreign keys which are in the way of the edits,
+// and those that add them again. The columns that they refer to stay unique.
+func aroundForeignKeys(ctx context.Context, conn *pgconn.PgConn, names []string, tables map[string]*editedTable) (before, after []string, _ error) {
+	rows, err := dbconn.Query(ctx, conn, joiningKeys, strings.Join(names, "\x01"))
+	var keys []*joiningKey
+	for i, row := range rows {
+		if i == 0 || row[0] != rows[i-1][0] || row[1] != rows[i-1][1] {
+			keys = append(keys, &joiningKey{child: tables[row[0]], name: row[1], parent: tables[row[2]], definition: row[3], comment: row[4], usesPrimaryKey: row[5] == "t"})
+		}
+		k := keys[len(keys)-1]
+		k.columns, k.referenced = append(k.columns, row[6]), append(k.referenced, row[7])
+	}
+	for _, k := range keys {
+		losesIndex := k.usesPrimaryKey && k.parent.dropsKey
+		losesColumn := k.uses(func(t *editedTable) []string { return t.dropped })
+		if !losesIndex && !losesColumn && !k.uses(func(t *editedTable) []string { return t.changed }) {
+			continue
+		}
+		before = append(before, "ALTER TABLE "+k.child.name+" DROP CONSTRAINT "+k.name)
+		if losesColumn {
+			continue
+		}
+		unique := "ALTER TABLE " + k.parent.name + " ADD UNIQUE (" + upsert.Join(k.referenced, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) }) + ")"
+		if losesIndex && !slices.Contains(after, unique) {
+			after = append(after, unique)
+		}
+		after = append(after, "ALTER TABLE "+k.child.name+" ADD CONSTRAINT "+k.name+" "+k.definition)
+		if k.comment != "" {
+			after = append(after, "COMMENT ON CONSTRAINT "+k.name+" ON "+k.child.name+" IS "+k.comment)
+		}
+	}
+	return before, after, err
+}

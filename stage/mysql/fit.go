@@ -171,14 +171,20 @@ func hasAll(n, other nativeType) bool {
 	return !slices.ContainsFunc(member.FindAllString(other.arguments, -1), func(label string) bool { return !slices.Contains(own, label) })
 }
 
-// is reports whether the column has a type. Collations differ between servers, so they do not count.
+// is reports whether the column has a type. Collations differ between servers, so only a key's counts.
 func (c *column) is(n nativeType) bool {
 	own := c.declaredType().canonical()
 	n = n.canonical()
 	if n.base == "json" || c.kind == columnar.JSON && n.base == "longtext" && n.collation != "" { // MariaDB spells it so
 		return c.kind == columnar.JSON
 	}
-	return c.kind != columnar.JSON && own.String() == n.String() && (n.collation == "" || own.charset() == n.charset())
+	sameCharacters := n.collation == "" || own.charset() == n.charset()
+	return c.kind != columnar.JSON && own.String() == n.String() && sameCharacters && !c.mayMerge(n)
+}
+
+// mayMerge reports whether the column is a key that may take for equal two different values of a type.
+func (c *column) mayMerge(n nativeType) bool {
+	return c.primary && n.collation != "" && c.collation != "" && c.collation != n.collation && !strings.HasSuffix(c.collation, "_bin")
 }
 
 // holding returns a type that holds the column's values and those of another.
@@ -187,7 +193,11 @@ func (c *column) holding(wanted nativeType) (both nativeType, longer bool) {
 	if c.kind == columnar.JSON {
 		own = nativeType{base: "json"}
 	}
-	return own.holding(wanted.canonical())
+	both, longer = own.holding(wanted.canonical())
+	if c.mayMerge(wanted) && both.collation != "" {
+		both.collation, longer = both.charset()+"_bin", false
+	}
+	return both, longer
 }
 
 // fit compares the column with a new one.

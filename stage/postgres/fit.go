@@ -19,7 +19,11 @@ type builtIn struct {
 	array       bool
 }
 
-const unlimited = 1 << 30
+const (
+	unlimited        = 1 << 30
+	maxTimePrecision = 6
+	maxNumeric       = 1000 // digits that a numeric can declare
+)
 
 var (
 	modifiers = regexp.MustCompile(`\((\d+)(?:,(-?\d+))?\)`)
@@ -41,9 +45,6 @@ func parseBuiltIn(text string) builtIn {
 	t.base = strings.TrimRight(modifiers.ReplaceAllString(text, ""), "[]")
 	if name, ok := baseNames[t.base]; ok {
 		t.base = name
-	}
-	if strings.HasPrefix(t.base, "time") && t.size == 6 { // the default precision
-		t.size = unlimited
 	}
 	return t
 }
@@ -81,6 +82,8 @@ func (t builtIn) holding(wanted builtIn) (both builtIn, longer bool) {
 	other, wantsNumber := wanted.number()
 	ownDate, wantedDate := slices.Index(dateTypes, t.base), slices.Index(dateTypes, wanted.base)
 	switch {
+	case wanted.base == "bytea" && !wanted.array: // no text holds every byte
+		return wanted, false
 	case t == wanted, t.isText() && t.size == unlimited && t.array == text.array:
 		return t, false
 	case t.array != wanted.array:
@@ -91,6 +94,8 @@ func (t builtIn) holding(wanted builtIn) (both builtIn, longer bool) {
 		return t, false
 	case t.base == "varchar" && wanted.isText() && wanted.base != "bpchar":
 		return wanted, true
+	case t.base == wanted.base && strings.HasPrefix(t.base, "time") && t.size == maxTimePrecision:
+		return t, false
 	case t.base == wanted.base && t.base != "bpchar" && t.base != "bit": // those are padded
 		both = t
 		both.size = max(t.size, wanted.size)
@@ -105,9 +110,6 @@ func (t builtIn) holding(wanted builtIn) (both builtIn, longer bool) {
 	}
 	return text, false
 }
-
-// maxNumeric is the greatest precision that a numeric can declare.
-const maxNumeric = 1000
 
 func (t builtIn) holdingNumber(own, other columnar.Type) builtIn {
 	n, ok := widen.Number(own, other)
@@ -153,6 +155,8 @@ func (c column) retype(to builtIn) string {
 	switch {
 	case to.isText() && own.array == to.array: // without a cast, a longer value is an error
 		return clause + c.collation
+	case to.base == "bytea" && !to.array:
+		return clause + " USING convert_to(" + name + "::text, 'UTF8')"
 	case own.base == "float4" || own.base == "float8" && to.base == "numeric": // a plain cast would change the digits
 		return clause + " USING " + name + "::text::" + to.String()
 	case to.base == "timestamptz" && !own.isText() && !own.array && own.base != to.base:

@@ -81,9 +81,14 @@ func (r *resolution) fitTable(ctx context.Context, t *table, columns []columnar.
 	if len(c.Added) > 0 {
 		// A source that shares no column with the table is the wrong one, or has lost its header.
 		related := slices.ContainsFunc(columns, func(c columnar.Column) bool { return findColumn(t.columns, c.Name) >= 0 })
-		if _, err := r.tryAlter(ctx, t, c.Added); err != nil {
+		statements, err := r.tryAlter(ctx, t, c.Added)
+		if err != nil {
 			return err
-		} else if !p.AddColumns || !related {
+		}
+		if !p.AddColumns || !related {
+			if related && c.redefiner != nil {
+				c.unadded = statements
+			}
 			return lacksColumns(t, c.Added, related)
 		}
 	}

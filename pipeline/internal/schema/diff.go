@@ -50,6 +50,7 @@ type Change struct {
 	columns         []columnar.Column
 	loosen, tighten features.Edits
 	pending         features.Edits // what it needs, but the job may not do
+	unadded         []string       // the statements for new columns that it may not add
 	follows         bool
 	optional        bool // the run goes on if loosen is refused
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/spelling"
 	"github.com/clinkctl/clinkctl/internal/widen"
@@ -94,7 +95,8 @@ func (r *resolution) follow(t *table, c *Change) error {
 	}
 	c.Redefined = d.differences(c.loosen.Widen)
 	for _, changed := range d.differences(without(d.unfit, d.longer)) {
-		if !isWidening(changed.known.Type, changed.source.Type) {
+		keepsValues := isWidening(changed.known.Type, changed.source.Type) && !slices.Contains(d.fixed, changed.Column)
+		if !keepsValues && (t.sink.Upserts() || r.Plan.CapturesChanges()) {
 			r.needCopy(fmt.Sprintf("column %s is now %s, but its destination has %s", changed.Column, changed.To, changed.From))
 		}
 	}
@@ -160,7 +162,11 @@ func (r *resolution) tolerate(t *table, c *Change) {
 	if d.changesKey() {
 		c.pending.DropKey, c.pending.AddKey = d.dropKey, d.addKey
 	}
-	for _, changed := range d.differences(d.unfit) {
+	for _, changed := range d.differences(c.pending.Widen) {
+		if was, known := r.written.Types[changed.Column]; known && was != changed.source.Type.String() && !isWidening(changed.known.Type, changed.source.Type) {
+			advice.Warn(r.Log, advice.Textf("column %s is now %s, but its table keeps %s, so a value that does not fit will fail the run; alter the table, or use %s",
+				changed.Column, changed.To, changed.From, advice.Flags("--on-schema-change follow")), "destination", t.sink.To)
+		}
 		// The server would parse any text that it can, and lose its spelling.
 		own, retyped := changed.known.Type.Kind, isRetyped(r.written, changed.source)
 		if changed.From == "numeric" {
@@ -183,7 +189,8 @@ func isWidening(was, now columnar.Type) bool {
 
 // needCopy notes that the rows which an incremental job has passed no longer match their source.
 func (r *resolution) needCopy(reason string) {
-	if r.Stale == "" && r.Plan.Incremental != nil && !r.Copies {
+	hasPosition := r.Plan.CapturesChanges() || r.Plan.Source.Cursor != nil
+	if r.Stale == "" && hasPosition && !r.Copies {
 		r.Stale = reason
 	}
 }
@@ -254,7 +261,7 @@ func (resolver *Resolver) ExplainDrift(ctx context.Context, changes []Change, fa
 	canFollow := false
 	for _, c := range changes {
 		statements, err := resolver.tryRedefine(ctx, c, c.pending)
-		if errors.Is(err, stage.ErrRefused) {
+		if statements = slices.Concat(c.unadded, statements); errors.Is(err, stage.ErrRefused) {
 			lines = append(lines, err.Error())
 		} else if len(statements) > 0 {
 			lines = append(lines, strings.Join(statements, "; ")+";")

@@ -47,7 +47,7 @@ func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) 
 		r.firstColumns(now)
 	case !c.refused.isEmpty() && r.Plan.Follow && r.Plan.CapturesChanges() && !r.Copies:
 		r.needCopy(c.refused.Lines()[0])
-		r.adopt(c)
+		r.firstColumns(now)
 	case !c.refused.isEmpty():
 		return r.refuse(c)
 	default:

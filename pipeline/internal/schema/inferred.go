@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -112,9 +113,15 @@ func (r *resolution) keepInferredTypes(ctx context.Context, now []columnar.Colum
 		if c.Declared || c.Sample == nil {
 			continue
 		}
+		d := Difference{Column: c.Name, From: x.own.Declared, source: *c, known: columnar.Column{Type: kept}}
+		setsAside := r.Plan.RejectsBadRows() && r.canSetAside(d)
+		if isText(c.Type) && !setsAside && r.Plan.Follow && r.replacesRows(x.table.sink) { // convertInferred does the rest
+			c.Type, c.Declared = columnar.Type{Kind: columnar.String}, true
+			r.Plan.Types = append(slices.Clip(r.Plan.Types), runstate.Column{Name: c.Name, Type: c.Type.String()})
+			continue
+		}
 		if isText(c.Type) && r.Plan.RejectsBadRows() {
-			d := Difference{Column: c.Name, From: x.own.Declared, source: *c, known: columnar.Column{Type: kept}}
-			if !r.canSetAside(d) {
+			if !setsAside {
 				return r.refuseText(ctx, x)
 			}
 			r.warnAboutMisfits([]Difference{d})

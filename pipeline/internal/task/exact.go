@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	respelledNumber = regexp.MustCompile(`^(\s|\+|-?0\d|-0$)|\s$`)
+	respelledNumber = regexp.MustCompile(`^(\s|\+|-?0\d|-0$)`)
 	plainUUID       = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 )
 

@@ -8,8 +8,10 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Upserts reports whether the sink applies its rows by key.
-func (s Sink) Upserts() bool { return s.Records != nil && len(s.Records.PrimaryKey) > 0 }
+// Upserts reports whether the sink applies its rows as changes: by key, unless it is a mirror without one.
+func (s Sink) Upserts() bool {
+	return s.Records != nil && (len(s.Records.PrimaryKey) > 0 || s.Records.Mirrors)
+}
 
 // OnlyUpserts reports whether every row sink does.
 func (p Plan) OnlyUpserts() bool {

@@ -37,7 +37,7 @@ func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, 
 		return nil, err
 	}
 	t := &table{store: s, key: matched[:len(names.Key)], values: matched[len(names.Key):], preparer: s.db, prepared: map[[2]int]*sql.Stmt{}}
-	if len(t.key) > 0 {
+	if len(t.key) > 0 || s.Changes {
 		keys, err := t.foreignKeys(ctx)
 		if err != nil {
 			return nil, err

@@ -58,7 +58,8 @@ func (sets tableSets) Member(at stage.Place, template string, source stage.Sourc
 		return stage.Place{}, err
 	}
 	mode := at.Shape["mode"]
-	if mode == "upsert" && !setDefault(at.Shape, "primary_key", source.PrimaryKey) {
+	lacksKey := mode == "upsert" && !setDefault(at.Shape, "primary_key", source.PrimaryKey)
+	if lacksKey && at.Shape["changes"] == nil {
 		return stage.Place{}, fmt.Errorf("table %s cannot be upserted, because the source table has no primary key or not all of it is exported; set primary_key or another mode for it in the job file, or exclude it", name)
 	}
 	if at.Reach["create_table"] != nil && (mode == "upsert" || mode == "replace") {

@@ -47,7 +47,7 @@ func (tableSets) Member(at stage.Place, template string, table stage.SourceTable
 	at.Tables, at.Under = "", root
 	switch {
 	case len(s.CreatedKey()) > 0:
-	case s.Mode == "upsert" && len(table.PrimaryKey) == 0:
+	case s.Mode == "upsert" && len(table.PrimaryKey) == 0 && !s.Changes:
 		return stage.Place{}, fmt.Errorf("cannot upsert into %s, because the source table has no primary key, or not all of it is exported; "+
 			"set primary_key or another mode for this table in a job file, or exclude it", name)
 	case s.Mode == "upsert":

@@ -127,6 +127,9 @@ type keyColumn struct {
 
 // uniqueKey finds an index on exactly these columns that ON CONFLICT can use.
 func (r relation) uniqueKey(ctx context.Context, conn *pgconn.PgConn, columns []column) ([]keyColumn, error) {
+	if len(columns) == 0 { // a mirror without a key
+		return nil, nil
+	}
 	rows, err := dbconn.Query(ctx, conn, `SELECT attname, ' COLLATE ' || collnamespace::regnamespace || '.' || quote_ident(collname), collisdeterministic
 		FROM pg_index CROSS JOIN generate_series(0, indnkeyatts - 1) n JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[n]
 			LEFT JOIN pg_collation c ON c.oid = indcollation[n]

@@ -112,6 +112,9 @@ func (t *keyedTable) sameKey() string {
 }
 
 func (t *keyedTable) deleteSQL() string {
+	if len(t.key) == 0 {
+		return "DELETE FROM " + t.name
+	}
 	return "DELETE FROM " + t.name + " t USING " + t.batch(len(t.key), false) + " WHERE " + t.sameKey()
 }
 
@@ -145,13 +148,17 @@ func (t *keyedTable) versionGuard(keyword string, value func(int, column) string
 }
 
 func (t *keyedTable) upsertSQL() string {
+	insert := fmt.Sprintf("INSERT INTO %s AS t (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s", t.name, columnList(t.written),
+		upsert.Join(t.written, ", ", typed), t.batch(len(t.written), false))
+	if len(t.key) == 0 {
+		return insert
+	}
 	excluded := func(_ int, c column) string { return "excluded." + dbconn.QuotePostgres(c.name) }
 	action := "NOTHING"
 	if updated := t.updated(); len(updated) > 0 {
 		action = "UPDATE SET " + t.assignments(updated, excluded) + t.versionGuard(" WHERE ", excluded)
 	}
-	return fmt.Sprintf("INSERT INTO %s AS t (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s ON CONFLICT (%s) DO %s", t.name, columnList(t.written),
-		upsert.Join(t.written, ", ", typed), t.batch(len(t.written), false), columnList(t.written[:len(t.key)]), action)
+	return fmt.Sprintf("%s ON CONFLICT (%s) DO %s", insert, columnList(t.written[:len(t.key)]), action)
 }
 
 // updateSQL returns the positions of the keys that exist.

@@ -40,7 +40,8 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 		}
 	}
 	t.traits = upsert.TraitsOf(t.name, values, respelled, keys)
-	if t.traits.Keyed = true; t.member || t.Changes {
+	t.traits.Keyed = len(t.key) > 0
+	if t.member || t.Changes {
 		var written []string
 		for _, c := range t.written {
 			written = append(written, dbconn.QuotePostgres(c.name))

@@ -113,7 +113,8 @@ func (x keyedTx) Swap(ctx context.Context, swap upsert.Swap) error {
 
 // Upsert inserts with a conflict clause in every form, in case another writer has just added the key.
 func (x keyedTx) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) (err error) {
-	if form == upsert.Separately || form == upsert.Fastest && x.separate {
+	updatesFirst := form == upsert.Separately || form == upsert.Fastest && x.separate
+	if updatesFirst && len(x.key) > 0 {
 		if ops, err = x.update(ctx, x.updateSQL(), ops, len(x.written)); err != nil || len(ops) == 0 {
 			return err
 		}

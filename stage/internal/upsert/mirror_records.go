@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -89,6 +90,8 @@ func (p *part) encodeChanges(b *columnar.Batch, inputs []input, kinds *columnar.
 			for i := range inputs {
 				inputs[i].Skip()
 			}
+		} else if len(p.Key) == 0 && string(kind) != "insert" {
+			return fmt.Errorf("a mirror without a key cannot apply a change of the kind %s%.0w", kind, stage.ErrUnpublishable)
 		} else if change, bad := stage.ParseChange(kind); bad != nil {
 			return format.AtRow(bad, row)
 		} else if err := p.appendRow(b, inputs, row, change); err != nil {

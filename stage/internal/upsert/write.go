@@ -18,7 +18,7 @@ import (
 // Source validates a schema against the primary key.
 func (s Settings) Source(schema *columnar.Schema) (Source, error) {
 	source := Source{Columns: slices.Clone(schema.Columns)}
-	if len(s.PrimaryKey) == 0 {
+	if !s.readsRowKind() {
 		return source, nil
 	}
 	source.Columns = slices.DeleteFunc(source.Columns, s.interprets)
@@ -31,9 +31,12 @@ func (s Settings) Source(schema *columnar.Schema) (Source, error) {
 
 func isRowKind(c columnar.Column) bool { return c.Name == stage.RowKind }
 
+// readsRowKind reports whether the rows are changes, as opposed to rows to append.
+func (s Settings) readsRowKind() bool { return len(s.PrimaryKey) > 0 || s.Changes }
+
 // interprets reports whether a column describes a change, and so is not stored.
 func (s Settings) interprets(c columnar.Column) bool {
-	return len(s.PrimaryKey) > 0 && isRowKind(c) || s.Changes && changecolumn.Is(c.Name)
+	return s.readsRowKind() && isRowKind(c) || s.Changes && changecolumn.Is(c.Name)
 }
 
 // encoding is a Layout bound to a schema.
@@ -63,7 +66,7 @@ func (s *Sink) encodingOf(ctx context.Context, schema *columnar.Schema, create b
 		return nil, err
 	}
 	e := &encoding{schema: schema.Columns, fields: slices.Concat(l.Key, l.Values), rowKind: -1, check: l.Check, changes: s.cfg.Changes}
-	if s.keyed() {
+	if s.cfg.readsRowKind() {
 		e.rowKind = slices.IndexFunc(e.schema, isRowKind)
 	}
 	var names []string

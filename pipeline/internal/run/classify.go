@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -37,7 +38,7 @@ func (ar *Active) classify(err error) error {
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nEarlier checkpoints have already published %s. To continue from there, %s "+
 			"and run the same command again. To leave the export partial, run `%s`", data, outcome.Count(ar.State().Begun.Chain.Rows, "row", "rows"), fix, runner.Command("abandon %s", run))
 	case ended && badData:
-		return outcome.Fail(outcome.BadData, "", data)
+		return outcome.Fail(outcome.BadData, "", tablename.Attribute(data, err))
 	case ended && errors.Is(err, stage.ErrBusy):
 		return outcome.Fail(outcome.Locked, "", err)
 	case ended && outcome.Misconfigured(err):

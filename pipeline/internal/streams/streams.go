@@ -6,9 +6,9 @@ package streams
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -64,7 +64,7 @@ func Named(table string, err error) error {
 	if err == nil || table == "" {
 		return err
 	}
-	return fmt.Errorf("table %s: %w", table, err)
+	return tablename.Wrap(table, err)
 }
 
 // Only returns a copy of the stream with some of its sinks.

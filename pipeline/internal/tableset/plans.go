@@ -64,7 +64,7 @@ func (p Planner) PlanTables(listing Listing) (planned Planned) {
 		}
 		for _, err := range []error{t.Unreadable, err} {
 			if err != nil {
-				planned.Problems = append(planned.Problems, fmt.Errorf("table %s: %w", t.Ref, err))
+				planned.Problems = append(planned.Problems, tablename.Wrap(t.Ref, err))
 			}
 		}
 		planned.Tables = append(planned.Tables, Request{Table: t, Plan: own})

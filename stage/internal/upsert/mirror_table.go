@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/changecolumn"
+	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
@@ -76,7 +77,7 @@ func (t *mirrorTable) blame(err error) error {
 	if _, named := errors.AsType[*TableError](err); err == nil || named {
 		return err
 	}
-	return &TableError{t.sink.cfg.Table, err}
+	return &TableError{t.sink.cfg.Table, &tablename.Error{Table: t.sink.cfg.Place.To, Err: err}}
 }
 
 // advance reads the next change, and joins an update's two rows.

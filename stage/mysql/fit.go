@@ -16,9 +16,6 @@ var largeTypes = map[string]int{"tiny": 1<<8 - 1, "": 1<<16 - 1, "medium": 1<<24
 
 // declaredType returns the column's type.
 func (c *column) declaredType() nativeType {
-	if c.kind == columnar.JSON && c.base == "json" {
-		return nativeType{base: "json"}
-	}
 	n := parseType(c.declared)
 	n.collation = c.collation
 	return n
@@ -175,7 +172,7 @@ func hasAll(n, other nativeType) bool {
 func (c *column) is(n nativeType) bool {
 	own := c.declaredType().canonical()
 	n = n.canonical()
-	if n.base == "json" || c.kind == columnar.JSON && n.base == "longtext" && n.collation != "" { // MariaDB spells it so
+	if n.base == "json" { // on MariaDB, that is a longtext with a constraint
 		return c.kind == columnar.JSON
 	}
 	sameCharacters := n.collation == "" || own.charset() == n.charset()

@@ -17,6 +17,12 @@ long:kill-changes() {
 
 long:kill-changes-18() { POSTGRES_VERSION=18 long:kill-changes; }
 
+long:migrations() {
+  use_python $changes_e2e/testdata/requirements.txt
+  POSTGRES_WAL_LEVEL=logical serve postgres
+  integration_long -run '^TestApplicationHistory$' $changes_e2e -nights "${nights:-1000}"
+}
+
 long:changes-sinks() {
   full_build
   use_python scripts/judges/iceberg-requirements.txt

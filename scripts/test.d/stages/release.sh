@@ -8,6 +8,7 @@ release:fuzz() { FUZZTIME=5s long:fuzz; }
 release:hdfs() { step=11 long:hdfs; }
 release:kill-retraction() { RETRACTION_STEP=17 long:kill-retraction; }
 release:memory() { scale=0.25 repetitions=1 long:memory; }
+release:migrations() { nights=60 long:migrations; }
 release:model() { sizes=run_alone long:model; }
 release:run-cost() { runs=250 long:run-cost; }
 release:sql() { kills=10 cases=2000 FUZZTIME=10s long:sql; }

@@ -42,16 +42,22 @@ COMMIT;
 
 // TestFaults is the life of a job under load, with random DDL and a fault in every round.
 func TestFaults(t *testing.T) {
+	t.Run("add", func(t *testing.T) { liveWithFaults(t, "add", randomDDL) })
+	t.Run("follow", func(t *testing.T) { liveWithFaults(t, "follow", randomRedefinition) })
+}
+
+func liveWithFaults(t *testing.T, policy string, nextDDL func(*rand.Rand, int) string) {
+	t.Parallel()
 	s, random := newServer(t), rand.New(rand.NewPCG(*seed, 0))
 	j := newJobOn(t, s.host, bank, toMirror, toFiles)
-	j.write(`tables: "public.*"`, "on_schema_change: add", "step_bytes: 32KiB", "commit_wait: 2s")
+	j.write(`tables: "public.*"`, "on_schema_change: "+policy, "step_bytes: 32KiB", "commit_wait: 2s")
 	must(t, os.WriteFile(s.dir+"/workload.sql", []byte(workload), 0o644))
 	counts, took := map[string]int{}, 300*time.Millisecond
 	for round := range *faults {
 		load := s.command(fmt.Sprintf("exec pgbench -n -c 2 -R 100 -t 60 -f workload.sql '%s'", j.source.url("clink")))
 		must(t, load.Start())
 		time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
-		ddl := randomDDL(random, round)
+		ddl := nextDDL(random, round)
 		fault := []string{"kill", "kill and lose the state", "crash the source", "end the mirror's sessions", "second process"}[(round+int(*seed))%5]
 		during := random.IntN(2) == 0
 		if !during {
@@ -72,7 +78,8 @@ func TestFaults(t *testing.T) {
 		began := time.Now()
 		j.recover(counts)
 		j.assertConsistent()
-		if got, want := j.mirror.value("TABLE prices"), j.source.value("TABLE prices"); got != want { // a later copy would hide it
+		const prices = "SELECT to_jsonb(p) FROM prices p"
+		if got, want := j.mirror.value(prices), j.source.value(prices); got != want { // a later copy would hide it
 			t.Fatalf("after %s, the mirror has %s, want %s", ddl, got, want)
 		}
 		_ = load.Process.Kill()
@@ -84,6 +91,9 @@ func TestFaults(t *testing.T) {
 		} else {
 			took = min(time.Since(began), 500*time.Millisecond)
 		}
+	}
+	if policy == "follow" && counts["resyncs"] > 0 {
+		t.Error("the job has asked for a copy")
 	}
 	t.Logf("%d faults: %v", *faults, counts)
 }
@@ -99,6 +109,23 @@ func randomDDL(random *rand.Rand, round int) string {
 	statements := []string{"SELECT 1", "TRUNCATE scratch", "VACUUM FULL accounts", "ALTER TABLE scratch ALTER n TYPE int USING n + 1",
 		"ALTER TABLE scratch ADD c# int", "ALTER TABLE total ADD d# int DEFAULT 1", "CREATE TABLE n# (id int PRIMARY KEY); INSERT INTO n# VALUES (1)"}
 	return strings.ReplaceAll(statements[random.IntN(len(statements))], "#", fmt.Sprint(round))
+}
+
+// randomRedefinition returns a transaction of several statements that change a table's type, names, key and
+// nullability, in any order.
+func randomRedefinition(random *rand.Rand, round int) string {
+	conversions := []string{"text USING '0' || #", "uuid USING md5('#')::uuid", "numeric(9,3) USING # / 8.0", "int USING #", "jsonb USING '[#]'"}
+	steps := []string{
+		"ALTER price DROP DEFAULT, ALTER price TYPE " + conversions[random.IntN(len(conversions))],
+		"ADD r# int NOT NULL DEFAULT #; ALTER TABLE prices RENAME r# TO s#",
+		"DROP CONSTRAINT prices_pkey, ADD k# int DEFAULT #, ADD PRIMARY KEY (id, k#)",
+		"ALTER price " + []string{"SET", "DROP"}[random.IntN(2)] + " NOT NULL",
+		fmt.Sprintf("DROP IF EXISTS s%d", round-1),
+	}
+	random.Shuffle(len(steps), func(a, b int) { steps[a], steps[b] = steps[b], steps[a] })
+	steps = append(steps[:2+random.IntN(3)], "ADD n# int DEFAULT 1") // which makes each of them a copy
+	const alter = "ALTER TABLE prices "
+	return strings.ReplaceAll(alter+"REPLICA IDENTITY FULL; "+alter+strings.Join(steps, "; "+alter), "#", fmt.Sprint(round))
 }
 
 // randomMigration converts a column among other statements about it.

@@ -128,6 +128,8 @@ type TableRecord struct {
 	// NotNull has the source's NOT NULL columns when it was last exported to a table.
 	NotNull []string `json:"not_null,omitempty"`
 	Written *Written `json:"written,omitempty"`
+	// Replaced means that it lacked a key or the cursor column, so its last export replaced its rows.
+	Replaced bool `json:"replaced,omitempty"`
 	// Unrestricted is the last run that read it without a row-level security policy, unless one was accepted since.
 	Unrestricted runstate.Token `json:"unrestricted,omitempty"`
 	Position     *TablePosition `json:"position,omitempty"`

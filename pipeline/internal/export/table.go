@@ -79,6 +79,7 @@ func (t *table) resolve(ctx context.Context) error {
 	if _, toTables := t.Plan.Records(); toTables {
 		t.Record.NotNull = t.Listed.NotNull
 	}
+	t.Record.Replaced = t.Replaced
 	// An empty member writes its schema, except for an empty range of its cursor.
 	whole := t.Range == nil || t.Range.Low+t.Range.High == ""
 	if t.Name != "" && len(t.Plan.Columns) > 0 && whole {

@@ -27,6 +27,9 @@ func (req *Request) reviewSelection(planned tableset.Planned, listing tableset.L
 		}
 	}
 	warnings, joining := slices.Clone(listing.Warnings), joiningTables(listing, records)
+	if planned.Notice != "" {
+		warnings = append(warnings, planned.Notice)
+	}
 	for _, rule := range planned.UnusedRules {
 		switch {
 		case len(listing.Tables) == 0:

@@ -26,6 +26,7 @@ type Table struct {
 	Listed   tableset.Table
 	Record   plan.TableRecord // from the previous commit, and then as this run hands it on
 	Previous *runstate.State  // a member's view of that commit, or nil
+	Replaced bool             // as in tableset.Request
 
 	Range  *runstate.Position // what the run reads of its cursor or log; nil if it has neither
 	Joins  bool               // it had no position
@@ -92,10 +93,6 @@ func (ts *Tables) List(ctx context.Context, records []plan.TableRecord, last *ru
 	if err != nil {
 		return outcome.SourceFailure(err)
 	}
-	planned := tableset.Planner{Plan: req.Plan, Key: req.Key, Run: req.Run, Backend: req.Catalog.Backend}.PlanTables(listing)
-	if err := req.reviewSelection(planned, listing, records); err != nil {
-		return err
-	}
 	known := map[string]plan.TableRecord{}
 	for _, r := range records {
 		known[r.Table] = r
@@ -103,6 +100,10 @@ func (ts *Tables) List(ctx context.Context, records []plan.TableRecord, last *ru
 	var views map[string]*runstate.State
 	if last != nil {
 		views = history.Views(last)
+	}
+	planned := tableset.Planner{Plan: req.Plan, Key: req.Key, Run: req.Run, Backend: req.Catalog.Backend, Records: known, Previous: views}.PlanTables(listing)
+	if err := req.reviewSelection(planned, listing, records); err != nil {
+		return err
 	}
 	for _, p := range planned.Tables {
 		ts.All = append(ts.All, req.member(p, known[p.Table.Ref], views[p.Table.Ref]))
@@ -121,7 +122,7 @@ func (req Request) member(p tableset.Request, record plan.TableRecord, previous 
 	if at := record.Position; at == nil || at.High == "" || p.Plan.Source.Cursor == nil {
 		record.Missing = "" // otherwise its position must be checked first
 	}
-	return &Table{Request: &req, Name: p.Table.Ref, Listed: p.Table, Record: record, Previous: previous}
+	return &Table{Request: &req, Name: p.Table.Ref, Listed: p.Table, Record: record, Previous: previous, Replaced: p.Replaced}
 }
 
 // Members returns All, unless that is a job's only table.

@@ -20,12 +20,16 @@ type Planner struct {
 	Key     string
 	Run     runstate.Token
 	Backend func(to string) (stage.Backend, error)
+	// These are of the previous commit, by Table.Ref: what it handed on, and each table's view of it.
+	Records  map[string]plan.TableRecord
+	Previous map[string]*runstate.State
 }
 
 // Planned is a job's tables.
 type Planned struct {
 	Tables      []Request // without Low
 	UnusedRules []UnusedRule
+	Notice      string // names the tables that begin to use a Fallback, if any
 	// Problems lists everything that keeps the tables from being exported.
 	Problems []error
 }
@@ -54,8 +58,18 @@ func (p Planner) PlanTables(listing Listing) (planned Planned) {
 		total += t.Bytes
 	}
 	targets := map[string]string{}
+	var refused, announced []misfit
 	for _, t := range listing.Tables {
-		own, err := p.planTable(t, rules.choose(t.Name), total)
+		rule := p.Plan.Rules[rules.choose(t.Name)]
+		m, record := p.findMisfit(t, rule), p.Records[t.Ref]
+		switch {
+		case m.lacks == "" || t.Unreadable != nil:
+		case !p.Plan.Follow || m.deletesKept:
+			refused = append(refused, m)
+		case m.fallback == Replace && !record.Replaced, m.fallback == UpsertAll && record.Position != nil:
+			announced = append(announced, m)
+		}
+		own, err := p.planTable(t, m.fallback.apply(rule), total)
 		for _, s := range own.RowSinks() {
 			if other, taken := targets[s.To]; taken && err == nil {
 				err = fmt.Errorf("it has the same destination as %s, %s; put {schema} in the destination, or exclude one of them", other, s.To)
@@ -67,8 +81,12 @@ func (p Planner) PlanTables(listing Listing) (planned Planned) {
 				planned.Problems = append(planned.Problems, tablename.Wrap(t.Ref, err))
 			}
 		}
-		planned.Tables = append(planned.Tables, Request{Table: t, Plan: own})
+		planned.Tables = append(planned.Tables, Request{Table: t, Plan: own, Replaced: m.fallback == Replace && m.lacks != ""})
 	}
+	if refused != nil { // first, because a long list of problems is cut short
+		planned.Problems = slices.Insert(planned.Problems, 0, refusal(refused, len(p.Plan.Rules) > 1))
+	}
+	planned.Notice = notice(announced)
 	planned.UnusedRules = rules.unused(p.Plan.Rules)
 	return planned
 }
@@ -132,8 +150,8 @@ func restricts(rule, rest plan.TableRule) bool {
 }
 
 // planTable returns the plan of one table. total is the size of all.
-func (p Planner) planTable(t Table, rule int, total int64) (_ plan.Plan, err error) {
-	own := p.Plan.WithRule(p.Plan.Rules[rule])
+func (p Planner) planTable(t Table, rule plan.TableRule, total int64) (_ plan.Plan, err error) {
+	own := p.Plan.WithRule(rule)
 	own.Source.Table, own.Source.Params = t.Ref, maps.Collect(maps.All(own.Source.Params))
 	own.Source.Params[plan.VarSchema], own.Source.Params[plan.VarTable] = t.Schema, t.Table
 	own.Vars, own.Rerun, own.MinRows, own.ExpectRows, own.OnEmpty = own.RunVars(p.Key, p.Run), "", 0, nil, plan.EmptySkip

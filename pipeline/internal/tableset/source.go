@@ -19,6 +19,7 @@ type Table struct {
 	Bytes      int64    // an estimate of its size, for comparison with the others; 0 if unknown
 	PrimaryKey []string // in key order
 	NotNull    []string
+	Columns    []string
 	Unreadable error // why the role cannot read it, and the fix; nil if it can
 }
 
@@ -50,5 +51,7 @@ type Source interface {
 type Request struct {
 	Table Table
 	Plan  plan.Plan // with Source.Table
-	Low   string    // the position of Plan.Source.Cursor, as in source.Windowed
+	// Replaced is the next value of plan.TableRecord.Replaced, once the table has been exported.
+	Replaced bool
+	Low      string // the position of Plan.Source.Cursor, as in source.Windowed
 }

@@ -115,7 +115,12 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 	}
 	readable := map[string]bool{}
 	for _, row := range columns {
-		if t := tables[row[0]]; t != nil && row[2] == "NO" {
+		t := tables[row[0]]
+		if t == nil {
+			continue
+		}
+		t.Columns = append(t.Columns, row[1])
+		if row[2] == "NO" {
 			t.NotNull = append(t.NotNull, row[1])
 		}
 		readable[row[0]] = readable[row[0]] || strings.Contains(row[3], "select")

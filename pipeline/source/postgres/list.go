@@ -78,13 +78,13 @@ const obstacles = `SELECT NOT has_schema_privilege(relnamespace, 'USAGE'), NOT h
 		relnamespace::regnamespace, quote_ident(relname), quote_ident(current_user)
 	FROM unnest($1::oid[]) WITH ORDINALITY t(oid, n) JOIN pg_catalog.pg_class USING (oid) ORDER BY n`
 
-// requiredColumns lists the NOT NULL columns of each table, the primary key first. Since version 18, a
-// constraint that is not validated also sets attnotnull.
-const requiredColumns = `SELECT n, attname, attnum = ANY (k.conkey)
+// tableColumns lists the columns of each table, the primary key first, and whether they are NOT NULL.
+// Since version 18, a constraint that is not validated also sets attnotnull.
+const tableColumns = `SELECT n, attname, attnum = ANY (k.conkey), attnotnull AND NOT EXISTS (
+		SELECT FROM pg_catalog.pg_constraint v WHERE v.conrelid = id AND v.contype = 'n' AND NOT v.convalidated AND v.conkey[1] = attnum)
 	FROM unnest($1::oid[]) WITH ORDINALITY t(id, n)
-		JOIN pg_catalog.pg_attribute ON attrelid = id AND attnum > 0 AND attnotnull AND NOT attisdropped
+		JOIN pg_catalog.pg_attribute ON attrelid = id AND attnum > 0 AND NOT attisdropped
 		LEFT JOIN pg_catalog.pg_constraint k ON k.conrelid = id AND k.contype = 'p'
-	WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_constraint v WHERE v.conrelid = id AND v.contype = 'n' AND NOT v.convalidated AND v.conkey[1] = attnum)
 	ORDER BY n, array_position(k.conkey, attnum), attnum`
 
 func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listing, err error) {
@@ -114,12 +114,16 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 		}
 		l.Tables, l.Warnings = append(l.Tables, t), append(l.Warnings, r.warnings()...)
 	}
-	if rows, err = c.Query(ctx, requiredColumns, arrayOf(oids)); err != nil {
+	if rows, err = c.Query(ctx, tableColumns, arrayOf(oids)); err != nil {
 		return l, err
 	}
 	for _, row := range rows {
 		t := &l.Tables[dbconn.Integer(row[0])-1]
-		if t.NotNull = append(t.NotNull, row[1]); row[2] == "t" {
+		t.Columns = append(t.Columns, row[1])
+		if row[3] == "t" {
+			t.NotNull = append(t.NotNull, row[1])
+		}
+		if row[2] == "t" {
 			t.PrimaryKey = append(t.PrimaryKey, row[1])
 		}
 	}

@@ -69,6 +69,7 @@ func (c catalog) inspect(ctx context.Context, name tablename.Name, kind string) 
 		return t
 	}
 	for _, row := range rows {
+		t.Columns = append(t.Columns, row[0])
 		if row[1] == "1" {
 			t.PrimaryKey = append(t.PrimaryKey, row[0])
 		}

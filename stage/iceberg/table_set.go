@@ -42,15 +42,20 @@ func (c connector) Member(at stage.Place, template string, source stage.SourceTa
 	member := at
 	name := strings.NewReplacer("{schema}", escapeName(source.Schema), "{table}", escapeName(source.Name)).Replace(template)
 	member.To, member.Under = withTable(at.To, "table", name), withTable(at.To, rootParameter, template)
-	s, _, err := c.settingsOf(member)
+	return c.Constrain(member, source)
+}
+
+// Constrain gives a new table the source's primary key and NOT NULL columns, if it is replaced.
+func (c connector) Constrain(at stage.Place, source stage.SourceTable) (stage.Place, error) {
+	s, _, err := c.settingsOf(at)
 	if err != nil || !s.create || s.mode != modeReplace || len(source.NotNull) == 0 {
-		return member, err
+		return at, err
 	}
-	member.Reach = options.Join(at.Reach, map[string]any{requiredOption: list(source.NotNull)})
+	at.Reach = options.Join(at.Reach, map[string]any{requiredOption: list(source.NotNull)})
 	if len(s.replaceWhere) == 0 && len(source.PrimaryKey) > 0 { // otherwise a key can be in several partitions
-		member.Reach[keyOption] = list(source.PrimaryKey)
+		at.Reach[keyOption] = list(source.PrimaryKey)
 	}
-	return member, nil
+	return at, nil
 }
 
 // list returns names as a journaled plan has them.
@@ -87,7 +92,7 @@ func (s settings) fixedNamespace() []string {
 	}))]
 }
 
-// Options that Member adds for the table that create_table creates. Users cannot set them.
+// Options that Constrain adds for the table that create_table creates. Users cannot set them.
 const requiredOption, keyOption = "source_not_null", "source_primary_key"
 
 // settingsOf reads a place that Expand, Root or Member has returned.

@@ -62,6 +62,13 @@ func (sets tableSets) Member(at stage.Place, template string, source stage.Sourc
 	if lacksKey && at.Shape["changes"] == nil {
 		return stage.Place{}, fmt.Errorf("table %s cannot be upserted, because the source table has no primary key or not all of it is exported; set primary_key or another mode for it in the job file, or exclude it", name)
 	}
+	return sets.Constrain(at, source)
+}
+
+// Constrain gives a new table the source's primary key and NOT NULL columns, unless it is appended to.
+func (tableSets) Constrain(at stage.Place, source stage.SourceTable) (stage.Place, error) {
+	mode := at.Shape["mode"]
+	at.Reach = maps.Collect(maps.All(at.Reach))
 	if at.Reach["create_table"] != nil && (mode == "upsert" || mode == "replace") {
 		setDefault(at.Reach, notNullOption, source.NotNull)
 		if mode == "replace" {

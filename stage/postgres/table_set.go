@@ -27,7 +27,7 @@ func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
 	return at, nil
 }
 
-func (tableSets) Member(at stage.Place, template string, table stage.SourceTable) (stage.Place, error) {
+func (sets tableSets) Member(at stage.Place, template string, table stage.SourceTable) (stage.Place, error) {
 	parts, s, err := parseSet(at, template)
 	if err != nil {
 		return stage.Place{}, err
@@ -52,7 +52,17 @@ func (tableSets) Member(at stage.Place, template string, table stage.SourceTable
 			"set primary_key or another mode for this table in a job file, or exclude it", name)
 	case s.Mode == "upsert":
 		at.Shape = withList(at.Shape, "primary_key", table.PrimaryKey)
-	case s.Mode == "replace" && s.CreateTable:
+	}
+	return sets.Constrain(at, table)
+}
+
+// Constrain gives a new table the source's primary key and NOT NULL columns, unless it is appended to.
+func (tableSets) Constrain(at stage.Place, table stage.SourceTable) (stage.Place, error) {
+	s, err := settingsOf(at)
+	if err != nil {
+		return at, err
+	}
+	if s.Mode == "replace" && s.CreateTable && len(s.CreatedKey()) == 0 {
 		at.Reach = withList(at.Reach, "new_primary_key", table.PrimaryKey)
 	}
 	if s.Mode != "append" && s.CreateTable {

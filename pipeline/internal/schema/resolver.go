@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -83,6 +84,9 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 	var err error
 	if r.Plan, r.Source, err = resolver.detect(ctx, spec, src, r.previous); err != nil {
 		return r.Resolution, err
+	}
+	if r.Plan, err = tableset.Constrain(ctx, r.Plan, resolver.Catalog.Sources(), resolver.Catalog.Backend); err != nil {
+		return r.Resolution, outcome.SourceFailure(err)
 	}
 	if r.rules, err = resolver.evolution(r.Plan); err != nil {
 		return r.Resolution, err

@@ -244,7 +244,11 @@ func (opener *Opener) Localize(at stage.Place) stage.Place {
 		}
 	} else if given, ok := opener.Connections.Load(at.To); ok {
 		ours := given.(stage.Place)
-		if at.URL, at.Reach = ours.URL, ours.Reach; ours.URL == "" {
+		journaled := at.URL == "" || at.URL != ours.URL // otherwise it may have options that the run has added
+		if journaled {
+			at.URL, at.Reach = ours.URL, ours.Reach
+		}
+		if ours.URL == "" {
 			at.To = ours.To
 		}
 	} else if at.URL == "" && at.URLEnv != "" && opener.Getenv != nil {

@@ -24,6 +24,7 @@ type node struct {
 	found, rowSecurity bool
 	lacks              string // the privileges that the role needs for an append or replace
 	role               string
+	keptChild          string // a table that inherits from it, and is not wholly replaced
 }
 
 // foreignKey is a constraint of Child, which may be outside. Partitions count as their table.
@@ -57,17 +58,19 @@ func readGraph(ctx context.Context, conn *pgconn.PgConn, tables []*sink) (g grap
 			modes[len(modes)-1] = "scoped"
 		}
 	}
-	rows, err := dbconn.Query(ctx, conn, `SELECT id IS NOT NULL, row_security_active(id), concat_ws(', ',
+	rows, err := dbconn.Query(ctx, conn, `WITH t AS (SELECT *, to_regclass(name) id
+			FROM ROWS FROM (json_array_elements_text($1), json_array_elements_text($2)) WITH ORDINALITY t (name, mode, n))
+		SELECT id IS NOT NULL, row_security_active(id), concat_ws(', ',
 			CASE WHEN mode = 'scoped' AND NOT has_any_column_privilege(id, 'SELECT') THEN 'SELECT' END,
 			CASE WHEN mode <> 'upsert' AND NOT has_any_column_privilege(id, 'INSERT') THEN 'INSERT' END,
-			CASE WHEN mode IN ('replace', 'scoped') AND NOT has_table_privilege(id, 'DELETE') THEN 'DELETE' END), quote_ident(current_user)
-		FROM ROWS FROM (json_array_elements_text($1), json_array_elements_text($2)) WITH ORDINALITY t (name, mode, n), to_regclass(name) id
-		ORDER BY n`, jsonList(names), jsonList(modes))
+			CASE WHEN mode IN ('replace', 'scoped') AND NOT has_table_privilege(id, 'DELETE') THEN 'DELETE' END), quote_ident(current_user),
+			(`+firstChild+` AND inhparent = t.id AND inhrelid NOT IN (SELECT id FROM t WHERE mode = 'replace' AND NOT row_security_active(id)))
+		FROM t ORDER BY n`, jsonList(names), jsonList(modes))
 	if err != nil {
 		return g, err
 	}
 	for i, row := range rows {
-		g.tables = append(g.tables, node{tables[i], row[0] == "t", row[1] == "t", row[2], row[3]})
+		g.tables = append(g.tables, node{tables[i], row[0] == "t", row[1] == "t", row[2], row[3], row[4]})
 	}
 	// A constraint has a copy for each partition, which matters only if that is itself one of the tables.
 	rows, err = dbconn.Query(ctx, conn, `WITH RECURSIVE tree (id, n, is_partition) AS (

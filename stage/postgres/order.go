@@ -57,6 +57,9 @@ func (g graph) sort() ([]int, error) {
 		} else if t.lacks != "" {
 			problems = append(problems, fmt.Errorf("the role may not %s the rows of %s; have its owner run: GRANT %s ON %[2]s TO %[4]s", t.Mode, t.name, t.lacks, t.role))
 		}
+		if t.Mode == "replace" && t.keptChild != "" {
+			problems = append(problems, t.inheritedBy(t.keptChild))
+		}
 	}
 	var references []loadorder.Reference
 	for _, k := range g.keys {

@@ -179,21 +179,33 @@ func (l *load) checkScope(ctx context.Context) error {
 	return nil
 }
 
+// firstChild starts a query for a table that inherits from another. With a BEFORE INSERT trigger, the
+// children are presumably partitions.
+const firstChild = `SELECT min(inhrelid::regclass::text) FROM pg_inherits JOIN pg_class c ON c.oid = inhparent
+	WHERE relkind = 'r' AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = inhparent AND tgtype & 7 = 7)`
+
+func (s *sink) inheritedBy(child string) error {
+	fix := advice.Textf("use %s", advice.Flags("--mode upsert"))
+	if s.member {
+		fix = advice.Textf("replace all of that table too, %s", fix)
+	}
+	return advice.Errorf("replacing the rows of %[1]s would also delete those of %[2]s, which inherits from it; %[3]s, or detach it: ALTER TABLE %[2]s NO INHERIT %[1]s", s.name, child, fix)
+}
+
 // checkReach refuses a replace whose DELETE would remove rows that the load does not replace. The
-// foreign keys of a member are left to its root, which knows the other tables.
+// foreign keys and children of a member are left to its root, which knows the other tables.
 func (s *sink) checkReach(ctx context.Context, conn *pgconn.PgConn) error {
 	rows, err := dbconn.Query(ctx, conn, withTree+`SELECT
 		(SELECT min(conname || ' of ' || conrelid::regclass) FROM pg_constraint
 			WHERE NOT $3::bool AND confrelid IN (TABLE tree) AND ($2 OR conrelid NOT IN (TABLE tree)) AND confdeltype IN ('c', 'n', 'd')),
-		(SELECT min(inhrelid::regclass::text) FROM pg_inherits JOIN pg_class c ON c.oid = inhparent WHERE inhparent = $1::regclass AND relkind = 'r'
-			AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = inhparent AND tgtype & 7 = 7))`, s.name, s.ReplaceWhere != "", s.member)
+		(`+firstChild+` AND NOT $3 AND inhparent = $1::regclass)`, s.name, s.ReplaceWhere != "", s.member)
 	switch {
 	case err != nil:
 		return err
 	case rows[0][0] != "":
 		return stage.Refuse(fmt.Errorf("replacing the rows of %s would modify other rows through the foreign key %s; make it ON DELETE NO ACTION DEFERRABLE", s.name, rows[0][0]))
-	case rows[0][1] != "": // with a BEFORE INSERT trigger, the children are presumably partitions
-		return stage.Refuse(advice.Errorf("replacing the rows of %[1]s would also delete those of %[2]s, which inherits from it; use %[3]s, or detach it: ALTER TABLE %[2]s NO INHERIT %[1]s", s.name, rows[0][1], advice.Flags("--mode upsert")))
+	case rows[0][1] != "":
+		return stage.Refuse(s.inheritedBy(rows[0][1]))
 	}
 	_, err = s.bindScope(ctx, conn, s.ReplaceWhere)
 	return err

@@ -188,7 +188,7 @@ func changedType(to stage.ColumnChange) string {
 
 func addColumn(to stage.ColumnChange) (string, error) {
 	if len(to.Name) > maxName || to.Name == "" || strings.ContainsRune(to.Name, 0) {
-		return "", fmt.Errorf("a name has 1 to %d bytes and no NUL; rename it with --columns or source.columns", maxName)
+		return "", fmt.Errorf("a name has 1 to %d bytes and no NUL; %s", maxName, renameAdvice(to.Name, to.Type))
 	}
 	return "ADD COLUMN " + dbconn.QuotePostgres(to.Name) + " " + cmp.Or(nativeType(to.Native), changedType(to)), nil
 }

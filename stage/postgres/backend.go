@@ -40,13 +40,14 @@ type settings struct {
 	upsert.Settings
 	twoPhase    string
 	timeZone    string
+	nul         string
 	lockTimeout time.Duration
 
 	root, member bool     // of a table set; a root's Table is its template
-	notNull      []string // of a member that is created
+	notNull      []string // of a table that is created
 }
 
-var defaults = settings{Settings: upsert.Settings{Mode: "append", BatchRows: 20_000}, twoPhase: "auto", lockTimeout: 30 * time.Second}
+var defaults = settings{Settings: upsert.Settings{Mode: "append", BatchRows: 20_000}, twoPhase: "auto", nul: "fail", lockTimeout: 30 * time.Second}
 
 var ownOptions = []options.Option[settings]{
 	{Name: "two_phase", Help: "use prepared transactions; auto falls back to an ordinary transaction and a spool file if the server has them disabled",
@@ -54,6 +55,7 @@ var ownOptions = []options.Option[settings]{
 	{Name: "lock_timeout", Help: "maximum time to wait for a lock that another transaction holds",
 		Read: options.Duration(func(s *settings) *time.Duration { return &s.lockTimeout })},
 	zoneOption,
+	nulOption,
 	upsert.BatchOption(common),
 }
 
@@ -61,7 +63,7 @@ var modes = []string{"append", "replace", "upsert"}
 
 var allOptions = append(upsert.SQLOptions(common, modes...), ownOptions...)
 
-// storedOptions are those of a Place. Only Member sets not_null.
+// storedOptions are those of a Place. Only Constrain sets not_null.
 var storedOptions = append(slices.Clip(allOptions),
 	options.Option[settings]{Name: "not_null", Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)})
 

@@ -138,6 +138,9 @@ func (tx *jointTx) fail(ctx context.Context, err error) error {
 	default:
 		err = tx.root.explain(ctx, err, 0)
 	}
+	if rejected, ok := errors.AsType[*stage.RowError](err); ok && rejected.Row > 0 && tx.current != nil {
+		rejected.Err.Reason += tx.current.identify(ctx, rejected.Row)
+	}
 	if bad, ok := errors.AsType[*format.DataError](err); ok {
 		bad.File = table
 		return bad

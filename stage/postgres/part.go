@@ -16,12 +16,14 @@ import (
 type field struct {
 	column
 	index    int            // in the source
-	zone     *time.Location // see inZone; usually nil
+	zone     *time.Location // see withOptions; usually nil
 	from     columnar.Type
 	kind     columnar.Kind // of the column's base type; 0 if only the server can parse it
 	verbatim bool          // the source's bytes are the value's text
 	exact    func(text []byte) bool
 	localize func(text []byte) []byte // may be nil
+
+	replacesNUL bool
 }
 
 func newFields(source []columnar.Column, matched []column) (fields []field) {
@@ -121,6 +123,12 @@ func (p *part) value(f *field, b *columnar.Batch, cursor *columnar.Cursor) *form
 			return &format.DataError{Reason: err.Error()}
 		}
 		p.scratch = text
+	}
+	if f.from.Kind.Spans() || f.array {
+		var bad *format.DataError
+		if text, bad = f.withoutNUL(text); bad != nil {
+			return bad
+		}
 	}
 	text = f.trimInteger(text)
 	if f.exact != nil && !f.exact(text) {

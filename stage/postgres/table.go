@@ -177,6 +177,9 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 	}
 	var definitions, comments []string
 	for _, c := range schema.Columns {
+		if len(c.Name) > maxName && s.member {
+			return stage.Refuse(fmt.Errorf("the column name %q is longer than %d bytes; %s", c.Name, maxName, renameAdvice(c.Name, c.Type)))
+		}
 		if len(c.Name) > maxName || strings.ContainsRune(c.Name, 0) {
 			return stage.Refuse(advice.Errorf("the column name %q is longer than %d bytes or contains NUL; rename it with %s", c.Name, maxName, advice.Key("source.columns")))
 		}

@@ -47,7 +47,7 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 	}
 	mayDelete, fillsIn := facts[0][0] == "t", facts[0][1] == "t" // a BEFORE INSERT trigger may replace NULLs
 	fields := make([]upsert.Field, len(matched))
-	for _, f := range s.inZone(newFields(source.Columns, matched)) {
+	for _, f := range s.withOptions(newFields(source.Columns, matched)) {
 		fields[f.index] = upsert.Field{Name: f.name, NotNull: f.notNull && !fillsIn, Encode: f.appendChecked,
 			Verify: func(ctx context.Context, values [][]byte) error { return s.verify(ctx, f.column, values) }}
 	}
@@ -82,7 +82,14 @@ func (f *field) appendChecked(dst []byte, b *columnar.Batch, cursor *columnar.Cu
 	if err != nil {
 		return nil, err
 	}
-	text, valid := dst[start:], false
+	text, bad := f.withoutNUL(dst[start:])
+	if bad != nil {
+		return nil, bad
+	}
+	if len(text) != len(dst)-start {
+		dst = append(dst[:start], text...)
+	}
+	valid := false
 	switch {
 	case f.exact != nil && !f.exact(text):
 		return nil, upsert.BadValue(text, "cannot be stored exactly as %s; correct the value or change the column's type", f.declared)
@@ -100,7 +107,7 @@ func (f *field) appendChecked(dst []byte, b *columnar.Batch, cursor *columnar.Cu
 			return nil, upsert.BadValue(text, "is too long for %s", f.declared)
 		}
 		enum := f.base == "text" && f.declared != "text"
-		valid = !enum && bytes.IndexByte(text, 0) < 0 && utf8.Valid(text)
+		valid = !enum && utf8.Valid(text)
 	case f.kind == columnar.JSON:
 		valid = !bytes.Contains(text, []byte(`\u`)) && json.Valid(text)
 	case f.kind == columnar.Decimal && f.modifier >= 0:

@@ -74,7 +74,7 @@ func (s *sink) writableFields(ctx context.Context, conn *pgconn.PgConn, schema *
 	if err != nil {
 		return nil, err
 	}
-	fields := s.inZone(newFields(schema.Columns, matched))
+	fields := s.withOptions(newFields(schema.Columns, matched))
 	if len(fields) == 0 {
 		return nil, permanent{fmt.Errorf("the source has none of the writable columns of %s", s.name)}
 	}

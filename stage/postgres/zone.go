@@ -35,10 +35,11 @@ func (f *field) dropsZone() bool {
 	return f.kind == columnar.Timestamp && from.Kind.Micros() == columnar.TimestampTZ
 }
 
-// inZone makes the fields write such instants in the zone of the option time_zone.
-func (s settings) inZone(fields []field) []field {
+// withOptions makes the fields write such instants in the zone of the option time_zone, and applies nul.
+func (s settings) withOptions(fields []field) []field {
 	zone, _ := time.LoadLocation(s.timeZone) // the option has been validated
 	for i := range fields {
+		fields[i].replacesNUL = s.nul == "replace"
 		if zone != time.UTC && fields[i].dropsZone() {
 			fields[i].zone = zone
 		}

@@ -61,7 +61,7 @@ func (f *Format) Warnings(schema *columnar.Schema) []string {
 		if paths := pathsOfKind("", schema.Columns, kind); len(paths) > 0 {
 			warnings = append(warnings, fmt.Sprintf(
 				"Spark 3.5 cannot read Parquet files with %s columns (%s); if you use Spark, declare them as %s",
-				kind, strings.Join(paths, ", "), kind.Micros()))
+				kind, listPaths(paths), kind.Micros()))
 		}
 	}
 	if f.compat {
@@ -74,10 +74,19 @@ func (f *Format) Warnings(schema *columnar.Schema) []string {
 		if paths := pathsOfKind("", schema.Columns, rejected.kind); len(paths) > 0 {
 			warnings = append(warnings, fmt.Sprintf(
 				"Spark 3.5 cannot read Parquet files with %s columns (%s); if you use Spark, set the sink's parquet: {compat: true} (--set sinks.0.parquet.compat=true) to write them as %s",
-				rejected.kind, strings.Join(paths, ", "), rejected.withCompat))
+				rejected.kind, listPaths(paths), rejected.withCompat))
 		}
 	}
 	return warnings
+}
+
+// listPaths joins the first few paths, and counts the others.
+func listPaths(paths []string) string {
+	const shown = 10
+	if len(paths) > shown {
+		return fmt.Sprintf("%s and %d more", strings.Join(paths[:shown], ", "), len(paths)-shown)
+	}
+	return strings.Join(paths, ", ")
 }
 
 // pathsOfKind returns the quoted, dotted paths of all columns and nested fields of one kind.

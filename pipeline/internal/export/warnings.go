@@ -22,12 +22,15 @@ func (d *draft) warn(ctx context.Context) error {
 	own := sinkWarnings(slices.Concat(d.root.Open, d.root.manifests))
 	d.Warn(own)
 	var ofMembers []string
+	var plans []plan.Plan
 	for _, t := range d.members {
-		for _, w := range d.Sinks.Warnings(t.Plan) {
+		plans = append(plans, t.Plan)
+		for _, w := range t.Plan.Warnings() {
 			ofMembers = append(ofMembers, "table "+t.Name+": "+w)
 		}
 		ofMembers = append(ofMembers, sinkWarnings(t.Open)...)
 	}
+	ofMembers = append(ofMembers, d.Sinks.FormatWarnings(plans...)...)
 	slices.Sort(ofMembers)
 	d.Warn(slices.DeleteFunc(slices.Compact(ofMembers), func(w string) bool { return slices.Contains(own, w) }))
 	_ = request.Each(ctx, d.tables, func(t *table, ctx context.Context) error { // it cannot fail

@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
@@ -84,20 +85,43 @@ func (opener *Opener) Writer(p plan.Sink) (format.Writer, error) {
 }
 
 // Warnings describes the columns of a plan that common readers of its output formats reject.
-func (opener *Opener) Warnings(p plan.Plan) (warnings []string) {
-	p.Copied = false
-	schema, err := p.Schema()
-	if err != nil {
-		return nil // validation reports invalid plans, here and below
-	}
-	for _, s := range p.Sinks {
-		w, _ := opener.Writer(s)
-		if warner, ok := w.(format.Warner); ok {
-			written, _ := s.Partition(schema)
-			warnings = append(warnings, warner.Warnings(written)...)
-		}
-	}
-	warnings = append(warnings, p.Warnings()...)
+func (opener *Opener) Warnings(p plan.Plan) []string {
+	warnings := append(opener.FormatWarnings(p), p.Warnings()...)
 	slices.Sort(warnings)
 	return slices.Compact(warnings)
+}
+
+// FormatWarnings returns the formats' share of Warnings for the tables of one job, as if all their
+// columns were in one table. Those of several tables are named TABLE.COLUMN.
+func (opener *Opener) FormatWarnings(tables ...plan.Plan) (warnings []string) {
+	if len(tables) == 0 {
+		return nil
+	}
+	all := make([]columnar.Schema, len(tables[0].Sinks))
+	for _, p := range tables {
+		p.Copied = false
+		schema, err := p.Schema()
+		if err != nil {
+			continue // validation reports invalid plans, here and below
+		}
+		for i, s := range p.Sinks {
+			written, _ := s.Partition(schema)
+			if written == nil {
+				continue
+			}
+			for _, c := range written.Columns {
+				if len(tables) > 1 {
+					c.Name = p.Source.Table + "." + c.Name
+				}
+				all[i].Columns = append(all[i].Columns, c)
+			}
+		}
+	}
+	for i, s := range tables[0].Sinks {
+		w, _ := opener.Writer(s)
+		if warner, ok := w.(format.Warner); ok {
+			warnings = append(warnings, warner.Warnings(&all[i])...)
+		}
+	}
+	return warnings
 }

@@ -95,6 +95,7 @@ type Column struct {
 	Cast     Cast // how a value of a source that has types of its own becomes one of Type
 
 	Inferred bool      // the type was inferred, even if the schema is not Closed
+	Unseen   bool      // the column has no values, and the first may need another type; set only by inference
 	Notation *Notation // how a text source writes the values; nil for the default
 	Sample   *Sample   // set only by inference; may be nil
 

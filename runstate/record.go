@@ -109,6 +109,10 @@ type Column struct {
 	Thousands string `json:"thousands,omitempty"`
 }
 
+// Guessed reports whether the column has had no value, and has the type that its source's declaration
+// suggests. Without such a hint, it is a string.
+func (c Column) Guessed() bool { return c.Unseen && c.Type != "string" }
+
 // SinkID is a destination.
 type SinkID struct {
 	To       string `json:"to"`

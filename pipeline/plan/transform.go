@@ -37,7 +37,7 @@ func (p Plan) Scope() (transform.Scope, error) {
 		if err != nil {
 			return scope, err
 		}
-		if scope.Columns = append(scope.Columns, column); c.Unseen {
+		if scope.Columns = append(scope.Columns, column); c.Unseen && !c.Guessed() {
 			scope.Untyped[c.Name] = true
 		}
 	}

@@ -211,7 +211,7 @@ func (r *resolution) warnAboutMisfits(misfits []Difference) {
 func (r *resolution) warnAboutFirstValues(c *comparison, now []columnar.Column) {
 	for _, then := range c.columns {
 		at := indexOf(now, then.Name)
-		if !then.Unseen || at < 0 || now[at].Declared || !slices.ContainsFunc(c.next, func(c runstate.Column) bool { return c.Name == then.Name && c.Type == then.Type }) {
+		if !then.Unseen || then.Guessed() || at < 0 || now[at].Declared || !slices.ContainsFunc(c.next, func(c runstate.Column) bool { return c.Name == then.Name && c.Type == then.Type }) {
 			continue
 		}
 		if t := now[at].Type; t.Kind != 0 && t.Kind != columnar.String {

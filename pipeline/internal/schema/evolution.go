@@ -72,7 +72,7 @@ func (k evolution) typeOf(c columnar.Column) columnar.Type {
 func (k evolution) fresh(now ...columnar.Column) []runstate.Column {
 	columns := []runstate.Column{}
 	for _, c := range now {
-		columns = append(columns, runstate.Column{Name: c.Name, Type: k.typeOf(c).String(), Required: c.Required, Unseen: c.Type.Kind == 0})
+		columns = append(columns, runstate.Column{Name: c.Name, Type: k.typeOf(c).String(), Required: c.Required, Unseen: c.Type.Kind == 0 || c.Unseen})
 	}
 	return columns
 }

@@ -153,10 +153,14 @@ func (db *database) Sample(ctx context.Context, r sqldb.Relation, fields []sqldb
 			fields[i].Type = types[0]
 		}
 	}
+	seen := make([]bool, len(fields))
 	var row []byte
 	var scratch columnar.Vector
 	for range n {
 		if row, err = rows.Append(row[:0]); err == io.EOF {
+			for i, f := range fields {
+				fields[i].Unseen = !seen[i] && f.Type.Kind != columnar.String
+			}
 			break
 		} else if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
@@ -168,6 +172,7 @@ func (db *database) Sample(ctx context.Context, r sqldb.Relation, fields []sqldb
 			if cell, _, offset = sqldb.NextCell(row, offset); cell != nil {
 				left[i] = slices.DeleteFunc(left[i], func(c candidate) bool { return c.decode(&scratch, cell, 0) != nil })
 				fields[i].Type = left[i][0].Type // binary holds everything
+				seen[i] = true
 			}
 		}
 	}

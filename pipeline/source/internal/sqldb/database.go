@@ -61,6 +61,7 @@ type Field struct {
 	Name   string
 	Type   columnar.Type
 	Decode DecodeFunc
+	Unseen bool // as in columnar.Column
 	// As returns the field to read for a wanted column, which is then cast if its type still
 	// differs. It may be nil.
 	As  func(want columnar.Column) Field

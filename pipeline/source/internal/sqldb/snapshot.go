@@ -131,7 +131,7 @@ func (s *snapshot) Infer(ctx context.Context) (columns []columnar.Column, err er
 	}
 	fields, err := s.typed(ctx, s.fields)
 	for _, f := range fields {
-		columns = append(columns, columnar.Column{Name: f.Name, Type: f.Type})
+		columns = append(columns, columnar.Column{Name: f.Name, Type: f.Type, Unseen: f.Unseen})
 	}
 	return columns, s.failed(err)
 }

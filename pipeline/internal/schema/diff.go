@@ -136,7 +136,7 @@ func (k evolution) continued(now columnar.Column, c runstate.Column, known colum
 			d.Declared = append(d.Declared, difference)
 		}
 		return next
-	case now.Type.Kind == 0, now.Unseen, slices.ContainsFunc(then.types, named(c.Name)):
+	case now.Type.Kind == 0, now.Unseen && !c.Guessed(), slices.ContainsFunc(then.types, named(c.Name)):
 		return c
 	case k.follows, c.Unseen && !then.beyond && !k.frozen:
 		return next

@@ -155,8 +155,8 @@ func (r *resolution) adoptDefinition(t *table, c *Change) error {
 func (r *resolution) tolerate(t *table, c *Change) {
 	d, p := t.drift, &r.Plan
 	if p.Evolve {
-		c.loosen.Widen, c.optional = d.longer, true
-		c.Redefined = d.differences(d.longer)
+		c.loosen.Widen, c.optional = slices.Concat(d.longer, r.misguessed(t)), true
+		c.Redefined = d.differences(c.loosen.Widen)
 	}
 	c.pending = features.Edits{Widen: without(d.unfit, c.loosen.Widen)}
 	if d.changesKey() {

@@ -296,7 +296,7 @@ func (r *resolution) adopt(c *comparison) {
 		return false
 	})
 	r.deferColumns(deferred)
-	r.added = columnsOf(c.diff.Added)
+	r.added, r.earlier = columnsOf(c.diff.Added), c.columns
 	p.Resolved.Added = slices.Concat(c.added, columnsOf(c.diff.Added))
 	null := slices.DeleteFunc(columnsOf(c.diff.Missing), func(name string) bool { return !slices.ContainsFunc(p.Columns, named(name)) })
 	if p.Source.Format == "" { // a database

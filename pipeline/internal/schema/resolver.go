@@ -61,10 +61,11 @@ type resolution struct {
 	Resolution
 	rules    evolution
 	previous *previousExport
-	tables   []*table // that exist
-	rows     int64    // sampled from a text source
-	first    bool     // the job has no earlier columns
-	added    []string // the columns that its previous export lacked
+	tables   []*table          // that exist
+	rows     int64             // sampled from a text source
+	first    bool              // the job has no earlier columns
+	added    []string          // the columns that its previous export lacked
+	earlier  []runstate.Column // those that it had
 
 	written      plan.Written // Written, or zero
 	sourceDigest string

@@ -74,9 +74,16 @@ func TestMySQLFirstValues(t *testing.T)    { firstValuesSuite(t, mysql) }
 
 func firstValuesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	d := newDatabase(t, server, "SELECT 1")
-	d.ExecShop("CREATE TABLE other (id int); INSERT INTO other VALUES (1); CREATE TABLE events (id integer PRIMARY KEY, at datetime NOT NULL)")
+	d.ExecShop("CREATE TABLE other (id int); INSERT INTO other VALUES (1); CREATE TABLE events (id integer PRIMARY KEY, at datetime NOT NULL, day date, n int)")
 	d.exits(0, d.shopJob("1", "--mode=replace")...)
-	d.ExecShop("INSERT INTO events VALUES (1, '2024-01-01 12:00:00+02:00')")
+	d.ExecShop("INSERT INTO events VALUES (1, '2024-01-01 12:00:00+02:00', NULL, NULL)")
 	d.exits(0, d.shopJob("2", "--mode=replace")...)
 	d.assert("SELECT id FROM events WHERE at = '2024-01-01 10:00:00'", "1")
+	d.ExecShop("UPDATE events SET day = 'soon', n = 1.5")
+	d.exits(0, d.shopJob("3", "--mode=replace", "--on-schema-change=evolve")...)
+	d.assert("SELECT day, n FROM events", "soon|1.5")
+	d.ExecShop("DELETE FROM events")
+	if r := d.exits(0, d.shopJob("4", "--mode=replace", follow)...); strings.Contains(r.Err, " date") {
+		t.Errorf("the empty table has returned to its guessed types:\n%s", r.Err)
+	}
 }

@@ -63,7 +63,6 @@ func wholeTablesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 			INSERT INTO keyless VALUES (3, 3); INSERT INTO plain VALUES (3, 3)`)
 		m.exits(0, job...)
 		m.assertSame(whole)
-		m.sql("CREATE UNIQUE INDEX upsert_key ON keyless (k)")
 		m.exits(0, job...)
 		m.source.sql("INSERT INTO keyless VALUES (4, 4); INSERT INTO plain VALUES (4, 4)")
 		m.exits(0, job...).Prints("2 rows")
@@ -94,7 +93,7 @@ func wholeTablesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		m := newOwnedCopy(t, server, tables)
 		job := func(key string) []string { return append(m.command(key, upserts+", delete_missing: true", ""), follow) }
 		m.exits(0, job("1")...)
-		m.source.sql("DELETE FROM keyless WHERE k = 2; DROP TABLE plain; CREATE TABLE plain (k int); INSERT INTO plain VALUES (7)")
+		m.source.sql("DELETE FROM keyless WHERE k = 2; DROP TABLE plain; CREATE TABLE plain (k int); INSERT INTO plain VALUES (7), (7)")
 		m.exits(0, job("2")...).Says("every run replaces", "plain")
 		m.assertSame(whole)
 	})
@@ -146,6 +145,10 @@ func oneTableSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	m.assert(definition("replaced"), "id\nv\nid")
 	m.exits(0, run("upserted", "--mode=upsert", "--primary-key=id", "--incremental=cursor", "--cursor=id", "--lag=1ms", follow)...)
 	m.assert(definition("upserted"), "id\nv\nid")
+	if r := m.exits(0, run("replaced", "--mode=replace", "--key=2", follow)...); strings.Contains(r.Err, "altered") {
+		t.Errorf("the table was altered without a change:\n%s", r.Err)
+	}
+	m.assert(definition("replaced"), "id\nv\nid")
 	m.exits(0, run("evolved", "--mode=replace", "--key=1", "--on-schema-change=evolve")...)
 	m.assert(definition("evolved"), "")
 	m.exits(0, run("evolved", "--mode=replace", "--key=1", follow)...).Prints("already")

@@ -12,6 +12,9 @@ type Mirror interface {
 	// LoadAll and CommitAll are as in JointLoader, and receive all those mirrors.
 	LoadAll(ctx context.Context, loads []TableLoad) error
 	CommitAll(ctx context.Context, loads []TableLoad) error
+	// Referrers returns the table's name in its database, and those of the tables whose foreign keys
+	// forbid deleting and inserting its rows again in one transaction, or would act on that.
+	Referrers(ctx context.Context) (table string, referrers []string, err error)
 	Fencer // it stops the artifact's whole run, at all of them
 }
 

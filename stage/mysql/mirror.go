@@ -33,6 +33,14 @@ func (t *table) checkMirror(ctx context.Context, source upsert.Source) error {
 	return stage.Refuse(fmt.Errorf("%s has the trigger %s, which could make a mirror differ from its source; drop it", t.name, quoteName(triggers[0][0])))
 }
 
+func (s *store) Referrers(ctx context.Context) (table string, referrers []string, err error) {
+	keys, err := s.referencesTo(ctx, s.database, s.catalogName())
+	for _, fk := range keys {
+		referrers = append(referrers, fk.Child)
+	}
+	return s.catalogName(), referrers, err
+}
+
 func (s *store) IsBusy(err error) bool {
 	return errorNumber(err) == lockWaitTimeout || errorNumber(err) == deadlock
 }

@@ -39,6 +39,14 @@ func (s store) checkTriggers(ctx context.Context, conn *pgconn.PgConn) error {
 		s.name, strings.Join(slices.Concat(rows...), " ")))
 }
 
+// Referrers omits the keys that are checked only when the transaction ends.
+func (s store) Referrers(ctx context.Context) (string, []string, error) {
+	referrers, err := s.list(ctx, `SELECT DISTINCT format('%I.%I', nspname, relname)
+		FROM pg_constraint JOIN pg_class c ON c.oid = coalesce(pg_partition_root(conrelid), conrelid) JOIN pg_namespace n ON n.oid = relnamespace
+		WHERE confrelid = to_regclass($1) AND NOT (condeferrable AND confdeltype = 'a')`, s.name)
+	return s.name, referrers, err
+}
+
 func (s store) IsBusy(err error) bool {
 	return sqlState(err) == lockNotAvailable || sqlState(err) == deadlock
 }

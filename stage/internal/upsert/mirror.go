@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -28,6 +29,8 @@ type MirrorStore interface {
 	BeginShared(ctx context.Context) (SharedTx, error)
 	// IsBusy reports whether an error is about another transaction's lock.
 	IsBusy(err error) bool
+	// Referrers is that of features.Mirror.
+	Referrers(ctx context.Context) (table string, referrers []string, err error)
 }
 
 // SharedTx is a transaction on several tables.
@@ -59,7 +62,8 @@ type mirrorBase interface {
 	features.NoteReplacer
 }
 
-// Mirror implements features.Mirror for a Sink with Settings.Changes and a MirrorStore.
+// Mirror implements features.Mirror for a Sink with Settings.Changes and a MirrorStore. Without a
+// primary key, it takes only inserts and truncates.
 type Mirror struct {
 	mirrorBase
 	sink *Sink
@@ -84,7 +88,7 @@ func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error 
 	defer m.mu.Unlock()
 	switch err := m.load(ctx, loads); {
 	case isViolation(err):
-		return &format.DataError{Offset: format.Unplaced, Reason: err.Error()}
+		return tablename.Attribute(&format.DataError{Offset: format.Unplaced, Reason: err.Error()}, err)
 	case errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrRefused): // no row is at fault
 		return advice.Errorf("%v%.0w", err, stage.ErrUnpublishable)
 	case m.sink.store.(MirrorStore).IsBusy(err):
@@ -166,6 +170,11 @@ func unapplied(ctx context.Context, loads []features.TableLoad) (tables []*mirro
 		}
 	}
 	return tables, nil
+}
+
+// Referrers implements features.Mirror.
+func (m *Mirror) Referrers(ctx context.Context) (table string, referrers []string, err error) {
+	return m.sink.store.(MirrorStore).Referrers(ctx)
 }
 
 // Fence implements features.Mirror. It takes the place of the receipt that the transaction must insert.

@@ -44,6 +44,9 @@ func (d *decoding) checkCapture(top *section, p *plan.Plan) {
 		if s.Mirrors() && p.Rejects() {
 			d.problem(sinkPath(i), "is a mirror, which a rejected change would leave wrong; remove %s and %s", advice.Key("on_bad_row"), advice.Key("on_constraint"))
 		}
+		if s.Mirrors() && p.Incremental.Changes.KeepDroppedPartitions {
+			d.problem(sinkPath(i), "is a mirror, which holds only the source's present rows; remove %s, or give the mirror its own job", advice.Key("keep_dropped_partitions"))
+		}
 		if s.Records != nil && s.Records.TombstoneKey != "" {
 			d.problem(fmt.Sprintf("sinks.%d.kafka.tombstones", i), "cannot express a truncate, so it cannot be used with %s; remove it, and read %s", advice.Value("incremental", "changes"), stage.RowKind)
 		}

@@ -27,7 +27,8 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 		MinAge:    plan.Duration(top.duration("min_age", 0)),
 		OnChanged: plan.OnChanged(top.choice("on_changed_file", string(plan.ChangedFail), string(plan.ChangedSkip), string(plan.ChangedExport))),
 	}
-	changes := &plan.Changes{Slot: top.text("slot", ""), Create: top.truth("create_slot"), StepBytes: top.size("step_bytes", defaultStep, 1)}
+	changes := &plan.Changes{Slot: top.text("slot", ""), Create: top.truth("create_slot"), StepBytes: top.size("step_bytes", defaultStep, 1),
+		SetReplicaIdentity: top.truth("set_replica_identity"), KeepDroppedPartitions: top.truth("keep_dropped_partitions")}
 	if mode == "" && top.values["incremental"] != nil {
 		return // already reported
 	}
@@ -40,7 +41,7 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 	}
 	onlyFor(byCursor, "cursor", "lag", "cursor_zone")
 	onlyFor(byFiles, "min_age", "on_changed_file")
-	onlyFor(byChanges, "slot", "create_slot", "step_bytes")
+	onlyFor(byChanges, "slot", "create_slot", "step_bytes", "set_replica_identity", "keep_dropped_partitions")
 	if mode != byFiles && mode != byCursor {
 		onlyFor("files or cursor", "start_from")
 	}

@@ -44,7 +44,7 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 		s.problem("mode", "the %s backend does not support upsert; use %s", backend.Name, modes)
 		maps.DeleteFunc(options, func(name string, _ any) bool { return name == "mode" || slices.Contains(upsertKeys, name) })
 		return stage.Capabilities{}
-	case s.values["primary_key"] == nil && !s.d.many: // each source table's is the default
+	case s.values["primary_key"] == nil && !s.d.many && !s.d.captures: // each source table's is the default, and a mirror may have none
 		s.problem("mode", "upsert needs a primary key; set %s", advice.Key("primary_key"))
 	}
 	var list []any

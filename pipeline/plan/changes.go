@@ -8,6 +8,21 @@ type Changes struct {
 	Create    bool     `json:"create,omitempty"` // the job may create and alter its slot and publication
 	Resync    []string `json:"resync,omitempty"` // patterns of the tables to copy again
 	StepBytes int64    `json:"step_bytes"`       // of changes, after which a run commits
+
+	// These do not affect digests.
+	SetReplicaIdentity    bool `json:"set_replica_identity,omitempty"`    // the job may set it to FULL where it needs that
+	KeepDroppedPartitions bool `json:"keep_dropped_partitions,omitempty"` // their rows stay at the destinations
+}
+
+// withoutChangePolicies returns p without the settings of change capture that digests ignore.
+func (p Plan) withoutChangePolicies() Plan {
+	if p.CapturesChanges() {
+		p.Incremental = new(*p.Incremental)
+		c := *p.Incremental.Changes
+		c.SetReplicaIdentity, c.KeepDroppedPartitions = false, false
+		p.Incremental.Changes = &c
+	}
+	return p
 }
 
 // CapturesChanges reports whether the plan's rows come from a log of changes.

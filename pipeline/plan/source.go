@@ -78,7 +78,7 @@ func (p Plan) withoutDetection() Plan {
 	p.Source.Detected, p.Source.Detect, p.Source.Hive, p.AddColumns = Detected{}, nil, nil, false
 	p.Follow = false
 	p.Evolve, p.Types, p.Resolved, p.Source.NullZeroDates = false, nil, Resolved{}, false
-	return p
+	return p.withoutChangePolicies()
 }
 
 // EffectiveOptions returns the format options with the detected dialect added.

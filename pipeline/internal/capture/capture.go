@@ -5,7 +5,6 @@
 package capture
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,7 +49,10 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, at *history.Posi
 		return false, err
 	}
 	w := c.window
-	c.present = cmp.Or(c.present, w.Present)
+	if c.present == 0 { // the command's first window
+		c.present = w.Present
+		j.Warn(w.Warnings)
+	}
 	j.Position.Low = at.High
 	at.High, at.Log = w.Text, w.Position
 	j.Changed = j.Changed || w.Noteworthy || w.Skipped > idleBytes || w.Age > idleAge
@@ -130,7 +132,7 @@ func (c *Tracker) open(j *position.Job, from history.Position) error {
 	}
 	slices.Sort(addresses)
 	c.request = changes.Request{Changes: *p.Incremental.Changes, Job: p.Name, Owner: runstate.DigestOf(fmt.Appendf(nil, "%q", addresses)),
-		From: from.Log, Restart: p.ResyncsAll(), Inherits: j.Inherits, TempDir: j.Ledger.Sinks.LocalSpool(), DryRun: j.Ledger.ReadOnly}
+		From: from.Log, Restart: p.ResyncsAll(), Inherits: j.Inherits, TempDir: j.Ledger.Sinks.LocalSpool(), DryRun: j.Ledger.ReadOnly, Logger: j.Log}
 	return nil
 }
 
@@ -192,9 +194,10 @@ func (c *Tracker) Release() {
 
 // Report describes a change capture job at its source.
 type Report struct {
-	Status  *logstatus.Status // nil if it has no slot
-	Setup   []string          // the statements that the server still needs
-	Problem error             // why a run would fail
+	Status   *logstatus.Status // nil if it has no slot
+	Setup    []string          // the statements that the server still needs
+	Warnings []string
+	Problem  error // why a run would fail
 }
 
 // Inspect makes the checks of a run from a position, unless problem already stops it. The job's ledger
@@ -210,7 +213,7 @@ func (c *Tracker) Inspect(ctx context.Context, j *position.Job, from history.Pos
 		problem = nil
 	}
 	status, err := c.log.Status(ctx, c.request)
-	return Report{Status: status, Setup: c.window.Setup, Problem: problem}, logFailure(err)
+	return Report{Status: status, Setup: c.window.Setup, Warnings: c.window.Warnings, Problem: problem}, logFailure(err)
 }
 
 // Drop describes what the job has on its source, and removes that if confirmed is set.
@@ -228,6 +231,8 @@ func logFailure(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, changes.ErrInUse):
+		return outcome.Failf(outcome.Locked, "", "%w; run the command again later", err)
 	case errors.Is(err, stage.ErrBusy):
 		return outcome.Failf(outcome.Locked, "", "%v; run the command again later, or use --wait", err)
 	}

@@ -10,12 +10,14 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/logstatus"
+	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -36,6 +38,8 @@ type Log interface {
 	Acknowledge(ctx context.Context, position json.RawMessage) error
 	// Status returns nil if the server has no subscription for the request.
 	Status(ctx context.Context, r Request) (*logstatus.Status, error)
+	// Holds reports whether a table now has a row with a value, given as text. It may scan the table.
+	Holds(ctx context.Context, table tablename.Name, column, value string) (bool, error)
 	// Drop removes the subscription, and returns what it has removed, or would remove in a dry run.
 	Drop(ctx context.Context, r Request) ([]string, error)
 	// Created describes what this Log has created on the server, or is "".
@@ -58,6 +62,7 @@ type Request struct {
 	// Inherits means that the subscription is the job's even if it was made for another Owner.
 	Inherits bool
 	TempDir  string
+	Logger   *slog.Logger // for what Begin changes on the server
 	// DryRun makes Begin only check. It then returns ErrDryRun, or the error that a run would have.
 	DryRun bool
 }
@@ -82,12 +87,15 @@ type Window struct {
 	// Noteworthy means that Position holds more news than an offset.
 	Noteworthy bool
 	Setup      []string // in a dry run: the statements with which an administrator can prepare the server
+	Warnings   []string
 }
 
 // The errors of Begin, beside *Diverged.
 var (
 	ErrDryRun = errors.New("dry run")
 	ErrRetry  = errors.New("a table was altered while the run started")
+	// ErrInUse is not stage.ErrBusy, because each further attempt would hold up the application.
+	ErrInUse = errors.New("another transaction is using it")
 )
 
 // Diverged reports that the log does not lead from the position to the source's present rows.

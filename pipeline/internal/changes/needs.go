@@ -53,6 +53,7 @@ type Needs struct {
 	items    []sqlparse.Item
 	computed []string // source columns that an expression uses
 	previous []string
+	omitted  []string
 }
 
 // NeedsOf examines a table's plan, whose columns need not be resolved.
@@ -131,9 +132,29 @@ func has(names []string, column string) bool {
 
 // Reads reports whether the plan may use a column.
 func (n Needs) Reads(column string) bool {
+	if slices.Contains(n.omitted, column) {
+		return false
+	}
 	return n.plan.ExportedName(column) != "" || has(n.computed, column) || slices.ContainsFunc(n.items, func(item sqlparse.Item) bool {
 		return item.Expr.Op == sqlparse.Column && strings.EqualFold(item.Expr.Text, column)
 	})
+}
+
+// Names reports whether the job's settings refer to a column, instead of only taking it with all others.
+func (n Needs) Names(column string) bool {
+	declared := slices.ContainsFunc(slices.Concat(n.plan.Columns, n.plan.Selected, n.plan.Types), func(c runstate.Column) bool { return c.Name == column })
+	return declared || has(n.computed, column) || n.Previous(column) || n.plan.Mentions(column)
+}
+
+// MayOmit reports whether the job exports a column, but lets the source leave it out.
+func (n Needs) MayOmit(column string) bool {
+	return n.plan.Follow && n.Reads(column) && !n.Names(column)
+}
+
+// Without returns the needs of the plan if the source leaves out some columns.
+func (n Needs) Without(columns []string) Needs {
+	n.omitted = columns
+	return n
 }
 
 // Value reports whether every update must carry the column's value. Only a mirror can keep its own.
@@ -151,6 +172,11 @@ func (n Needs) Before() bool {
 
 // Mirrored reports whether a sink applies the changes by key.
 func (n Needs) Mirrored() bool { return slices.ContainsFunc(n.plan.Sinks, plan.Sink.Mirrors) }
+
+// InsertsOnly reports whether a sink is a mirror without a key, which cannot apply an update or delete.
+func (n Needs) InsertsOnly() bool {
+	return slices.ContainsFunc(n.plan.Sinks, func(s plan.Sink) bool { return s.Mirrors() && len(s.Records.PrimaryKey) == 0 })
+}
 
 // Shape is a digest of the settings that decide a mirror's rows, or "" without a mirror.
 func (n Needs) Shape() string {

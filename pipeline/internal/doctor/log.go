@@ -17,6 +17,9 @@ func (d *doctor) checkLog(ctx context.Context, x *Examined, p plan.Plan, again i
 	} else {
 		tryAll(x, "log", err)
 	}
+	for _, warning := range report.Warnings {
+		x.Warn("log", warning, "")
+	}
 	switch setup := "have an administrator run, one by one: " + strings.Join(report.Setup, " "); {
 	case len(report.Setup) == 0:
 	case p.Incremental.Changes.Create:

@@ -20,12 +20,6 @@ func (req *Request) reviewSelection(planned tableset.Planned, listing tableset.L
 			problems = append(problems, tableset.Unmatched(pattern))
 		}
 	}
-	for _, t := range listing.Tables {
-		published := func(r plan.TableRecord) bool { return r.Table == t.Ref && r.Position != nil && r.Position.High != "" }
-		if len(planned.Problems) > 0 && req.Plan.CapturesChanges() && t.PrimaryKey == nil && slices.ContainsFunc(records, published) {
-			problems = append(problems, fmt.Errorf("table %s is published without a primary key, so its updates and deletes may now fail at the source; restore the key, or exclude the table and run with --create-slot", t.Ref))
-		}
-	}
 	warnings, joining := slices.Clone(listing.Warnings), joiningTables(listing, records)
 	for _, rule := range planned.UnusedRules {
 		switch {
@@ -83,7 +77,8 @@ func (req *Request) reportAbsent(records map[string]plan.TableRecord) []plan.Tab
 	req.Missing = nil
 	for i, r := range absent {
 		matches := func(p tablename.Pattern) bool { return p.Match(nameOf(r)) }
-		if r.Missing == "" && slices.ContainsFunc(included, matches) && !slices.ContainsFunc(excluded, matches) {
+		selected := slices.ContainsFunc(included, matches) && !slices.ContainsFunc(excluded, matches)
+		if r.Missing == "" && selected {
 			absent[i].Missing = req.Run
 			req.Missing = append(req.Missing, r.Table)
 		}

@@ -21,7 +21,8 @@ type catalog struct {
 	selector *sqldb.Selector
 	listed   map[tablename.Name]*relation
 	pool     *pool
-	queries  int // that the leader may still run before it returns to the savepoint
+	captures bool // the job reads the log, in which a replica identity index stands for a primary key
+	queries  int  // that the leader may still run before it returns to the savepoint
 
 	fields  []sqldb.Field     // of all tables
 	natives []columnar.Native // of those fields, once a table has asked

@@ -78,14 +78,20 @@ const obstacles = `SELECT NOT has_schema_privilege(relnamespace, 'USAGE'), NOT h
 		relnamespace::regnamespace, quote_ident(relname), quote_ident(current_user)
 	FROM unnest($1::oid[]) WITH ORDINALITY t(oid, n) JOIN pg_catalog.pg_class USING (oid) ORDER BY n`
 
-// requiredColumns lists the NOT NULL columns of each table, the primary key first. Since version 18, a
+// The expressions for a table's key in requiredColumns.
+const (
+	primaryKey  = `k.conkey`
+	capturedKey = `coalesce(k.conkey, (SELECT (indkey::int2[])[0:indnkeyatts - 1] FROM pg_catalog.pg_index WHERE indrelid = id AND indisreplident AND indisvalid))`
+)
+
+// requiredColumns lists the NOT NULL columns of each table, the key first. Since version 18, a
 // constraint that is not validated also sets attnotnull.
-const requiredColumns = `SELECT n, attname, attnum = ANY (k.conkey)
+const requiredColumns = `SELECT n, attname, attnum = ANY (%s)
 	FROM unnest($1::oid[]) WITH ORDINALITY t(id, n)
 		JOIN pg_catalog.pg_attribute ON attrelid = id AND attnum > 0 AND attnotnull AND NOT attisdropped
 		LEFT JOIN pg_catalog.pg_constraint k ON k.conrelid = id AND k.contype = 'p'
 	WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_constraint v WHERE v.conrelid = id AND v.contype = 'n' AND NOT v.convalidated AND v.conkey[1] = attnum)
-	ORDER BY n, array_position(k.conkey, attnum), attnum`
+	ORDER BY n, array_position(%[1]s, attnum), attnum`
 
 func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listing, err error) {
 	if err := c.connect(ctx); err != nil {
@@ -114,7 +120,11 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 		}
 		l.Tables, l.Warnings = append(l.Tables, t), append(l.Warnings, r.warnings()...)
 	}
-	if rows, err = c.Query(ctx, requiredColumns, arrayOf(oids)); err != nil {
+	key := primaryKey
+	if c.captures {
+		key = capturedKey
+	}
+	if rows, err = c.Query(ctx, fmt.Sprintf(requiredColumns, key), arrayOf(oids)); err != nil {
 		return l, err
 	}
 	for _, row := range rows {

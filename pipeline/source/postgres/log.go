@@ -14,6 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/internal/logstatus"
+	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -58,6 +59,9 @@ type changeLog struct {
 	settings string  // statements for a replication connection
 	seen     witness // the latest in this session, which a restore would have ended
 	created  struct{ slot, publication string }
+
+	absentStandbys string // the slots in synchronized_standby_slots that are missing or inactive
+	anyStandby     bool   // synchronous_standby_names accepts every replication connection
 }
 
 func (l *changeLog) connect(ctx context.Context) error {
@@ -168,6 +172,15 @@ func (l *changeLog) Status(ctx context.Context, r changes.Request) (*logstatus.S
 		return nil, err
 	}
 	return &slot.Status, nil
+}
+
+func (l *changeLog) Holds(ctx context.Context, table tablename.Name, column, value string) (bool, error) {
+	if err := l.connect(ctx); err != nil {
+		return false, err
+	}
+	quote := sqldb.Postgres.Quote
+	rows, err := l.control.Query(ctx, fmt.Sprintf("SELECT 1 FROM %s.%s WHERE %s = $1 LIMIT 1", quote(table.Schema), quote(table.Table), quote(column)), value)
+	return len(rows) > 0, err
 }
 
 func (l *changeLog) Drop(ctx context.Context, r changes.Request) (dropped []string, err error) {

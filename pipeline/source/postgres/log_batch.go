@@ -51,6 +51,7 @@ func (l *changeLog) Next(p plan.Plan, r changes.Request) (changes.Batch, error) 
 	}
 	readers := max(1, p.Subtasks)
 	b := &batch{catalog: newCatalog(l.url, readers), log: l, request: r, spool: &changeSpool{dir: r.TempDir}}
+	b.captures = true
 	tables, err := sqldb.OpenTables(l.ctx, p, sqldb.Postgres, b, readers)
 	if err != nil {
 		return nil, err
@@ -62,7 +63,7 @@ func (b *batch) Close() error { return errors.Join(b.catalog.Close(), b.spool.cl
 
 func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) {
 	for _, m := range members {
-		b.tables = append(b.tables, &followed{Member: m, needs: changes.NeedsOf(m.Plan), truncates: b.request.Copy[m.Table.Ref]})
+		b.tables = append(b.tables, &followed{Member: m, truncates: b.request.Copy[m.Table.Ref]})
 	}
 	if b.from, err = b.log.open(ctx, b.request); err != nil {
 		return err
@@ -111,7 +112,7 @@ func (b *batch) check(ctx context.Context) (stream *replication, slot *slotInfo,
 	}
 	var problems []error
 	for _, t := range b.tables {
-		problems = append(problems, t.check(b.listed[t.Table.Name].secured, name, b.log.version))
+		problems = append(problems, t.check(b.listed[t.Table.Name].secured, name))
 	}
 	return stream, slot, stage.Refuse(errors.Join(problems...))
 }
@@ -133,19 +134,25 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 	if err := b.compareTables(); err != nil {
 		return "", err
 	}
-	required, optional := l.publish(p, name, r.Owner, b.tables)
-	if b.window.Setup = slices.Clone(required); slot == nil || slot.Lost {
-		if slot != nil {
-			b.window.Setup = append(b.window.Setup, fmt.Sprintf("SELECT pg_drop_replication_slot('%s');", name))
+	if p != nil && r.From != nil {
+		if err := b.checkNewTables(p); err != nil {
+			return "", err
 		}
-		b.window.Setup = append(b.window.Setup, fmt.Sprintf("SELECT pg_create_logical_replication_slot('%s', 'pgoutput');", name))
 	}
+	var identities []string
+	for _, t := range b.tables {
+		identities = append(identities, t.identityStatements()...)
+	}
+	required, optional := l.publish(p, name, r.Owner, b.tables)
+	b.describeSetup(identities, required, slot)
 	setup := strings.Join(b.window.Setup, " ")
 	switch {
 	case r.DryRun:
 		return "", changes.ErrDryRun
 	case setup != "" && !r.Create:
 		return "", sqldb.Refusef("the server is not set up for these tables; add --create-slot, or have an administrator run, one by one: %s", setup)
+	case len(identities) > 0: // before the tables are published
+		return "", b.setIdentities(ctx)
 	case !r.Create || len(required)+len(optional) == 0:
 		return p.Version, nil
 	}
@@ -164,6 +171,41 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 		return "", cmp.Or(err, changes.ErrRetry)
 	}
 	return p.Version, nil
+}
+
+// describeSetup sets the window's Setup and Warnings, given the statements that the tables and the publication need.
+func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) {
+	l, w, name := b.log, &b.window, b.from.Slot
+	warn := func(format string, args ...any) { w.Warnings = append(w.Warnings, fmt.Sprintf(format, args...)) }
+	w.Setup = slices.Clone(publish)
+	if slot != nil && slot.Lost {
+		w.Setup = append(w.Setup, fmt.Sprintf("SELECT pg_drop_replication_slot('%s');", name))
+	}
+	if slot == nil || slot.Lost {
+		w.Setup = append(w.Setup, l.slotStatement(name))
+		if l.absentStandbys != "" {
+			warn("the new slot will not survive a failover, because no standby is connected to %s, which synchronized_standby_slots names", l.absentStandbys)
+		}
+	}
+	if len(w.Setup) > 0 {
+		w.Setup = slices.Concat(identities, w.Setup)
+	}
+	for _, t := range b.tables {
+		if len(t.omitted) > 0 {
+			warn("table %s: the generated column %s is left out, because the log lacks it", t.Table.Ref, strings.Join(t.omitted, ", "))
+		}
+		for _, leaf := range t.leaves {
+			if conflict := leaf.virtualConflict(name); conflict != "" {
+				warn("%s", conflict)
+			}
+		}
+	}
+	if len(identities) > 0 {
+		warn("the next run executes: %s", strings.Join(identities, " "))
+	}
+	if l.anyStandby && b.request.DryRun {
+		warn("synchronous_standby_names has *, so the server may take this job for a synchronous standby, and make commits wait while it runs; list the standbys by name")
+	}
 }
 
 // compareTables sets what each table copies, or returns the tables that cannot be followed.
@@ -191,6 +233,9 @@ func (b *batch) copies() bool {
 func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *slotInfo, to *position) error {
 	copies := b.copies()
 	if copies {
+		if err := b.leader.Exec(ctx, noIdleTimeout).Close(); err != nil {
+			return err
+		}
 		exporter, err := b.log.replicate(ctx)
 		if err != nil {
 			return err
@@ -246,7 +291,13 @@ func (b *batch) read(ctx context.Context, stream *replication, to *position) err
 	if !b.continues() { // it only needs a witness
 		d.from = position{Slot: to.Slot, LSN: to.LSN}
 	}
-	return stream.read(ctx, b.log, d)
+	if err := stream.read(ctx, b.log, d); err != nil {
+		return err
+	}
+	if len(d.stale) > 0 {
+		return &changes.Diverged{Tables: d.stale}
+	}
+	return nil
 }
 
 // describeWindow gives the tables their rows.
@@ -262,7 +313,7 @@ func (b *batch) describeWindow(ctx context.Context, to position) (err error) {
 		to.Tables[t.Table.Ref], w.Noteworthy = t.state, w.Noteworthy || !reflect.DeepEqual(old, t.state)
 		w.Changed[t.Table.Ref] = !known || t.truncates || len(t.copied) > 0 || t.rows.count > 0 || t.state.Highest != old.Highest
 		rows := &changeTable{Database: t.DB, table: t, spool: b.spool, moneyScale: int(dbconn.Integer(money[0][0])), copyAt: to}
-		t.DB, t.Fields, t.Granted = rows, withChangeFields(t.Fields, t.Plan), true
+		t.DB, t.Fields, t.Granted = rows, rows.fieldsFor(t.Fields), true
 	}
 	w.Text, w.End, w.Skipped, w.Age = to.LSN.String(), uint64(to.LSN), int64(to.LSN-b.from.LSN), to.Time.Sub(b.from.Time)
 	w.Position, err = json.Marshal(to)

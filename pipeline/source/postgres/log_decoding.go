@@ -23,6 +23,8 @@ type decoding struct {
 
 	tables    map[uint32]*followed // by the OID of a leaf that is followed
 	relations map[uint32]*layout
+	dropped   map[uint32]bool   // the leaves among them that no longer belong to their table
+	stale     map[string]string // why a table needs a copy, by Ref; one pass finds them all
 
 	unverified bool // the position's witness has yet to appear
 	done       bool
@@ -41,6 +43,8 @@ type layout struct {
 	key     []int  // of the columns whose previous values the job needs
 	before  bool   // see changes.Needs
 	partial []bool // for each present column, whether an update may omit its value
+
+	insertsOnly bool // see changes.Needs
 }
 
 // cell is a value of a tuple. Its kind is 'n' for NULL, 'u' for an unchanged large value or 't' for text.
@@ -50,8 +54,13 @@ type cell struct {
 }
 
 func newDecoding(b *batch, to *position, marker pglogrepl.LSN) *decoding {
-	d := &decoding{batch: b, from: b.from, to: to, marker: marker, exact: to.LSN != 0, tables: map[uint32]*followed{}, relations: map[uint32]*layout{}}
+	d := &decoding{batch: b, from: b.from, to: to, marker: marker, exact: to.LSN != 0, tables: map[uint32]*followed{}, relations: map[uint32]*layout{},
+		dropped: map[uint32]bool{}, stale: map[string]string{}}
 	for _, t := range b.tables {
+		for _, leaf := range t.dropped { // the log still has their last changes
+			oid, _ := strconv.ParseUint(leaf, 10, 32)
+			d.tables[uint32(oid)], d.dropped[uint32(oid)] = t, true
+		}
 		for _, leaf := range t.leaves {
 			if oid, _ := strconv.ParseUint(leaf.OID, 10, 32); !slices.Contains(t.copied, leaf.OID) {
 				d.tables[uint32(oid)] = t
@@ -77,12 +86,14 @@ func (d *decoding) message(data []byte) error {
 	case *pglogrepl.BeginMessage:
 		return d.begin(witness{m.FinalLSN, m.CommitTime.UnixMicro()})
 	case *pglogrepl.CommitMessage:
-		if !d.exact && !d.skipping && !d.unverified && (m.TransactionEndLSN > d.marker || d.batch.spool.bytes >= d.batch.request.StepBytes) {
+		// A later window would not know the dropped leaves.
+		endsStep := d.batch.spool.bytes >= d.batch.request.StepBytes && len(d.dropped) == 0
+		if !d.exact && !d.skipping && !d.unverified && (m.TransactionEndLSN > d.marker || endsStep) {
 			d.to.LSN, d.done = m.TransactionEndLSN, true
 		}
 	case *pglogrepl.RelationMessage:
 		if t := d.tables[m.RelationID]; t != nil {
-			d.relations[m.RelationID] = &layout{RelationMessage: m, table: t}
+			d.relations[m.RelationID] = &layout{RelationMessage: m, table: t, insertsOnly: t.needs.InsertsOnly()}
 		}
 	case *pglogrepl.TruncateMessage:
 		return d.truncate(m.RelationIDs)
@@ -108,7 +119,9 @@ func (d *decoding) begin(commit witness) error {
 func (d *decoding) truncate(leaves []uint32) error {
 	counts := map[*followed]int{}
 	for _, oid := range leaves {
-		counts[d.tables[oid]]++
+		if !d.dropped[oid] {
+			counts[d.tables[oid]]++
+		}
 	}
 	for _, t := range d.batch.tables {
 		switch n := counts[t]; {
@@ -135,7 +148,7 @@ func (l *layout) bind() error {
 		case at < 0 && !t.state.knows(c.Name) && l.isRoot():
 			return diverged(t, "its column %s was added and then renamed or dropped", c.Name)
 		case at < 0 || !t.needs.Reads(c.Name):
-		case c.DataType != t.state.Columns[at].Type:
+		case !sameValues(c.DataType, t.state.Columns[at].Type):
 			return diverged(t, "column %s had another type for a while", c.Name)
 		case c.Flags&1 == 0 && t.needs.Previous(c.Name):
 			return diverged(t, "the log lacks the previous values of column %s, because the replica identity did not include it", c.Name)
@@ -167,6 +180,10 @@ func parseTuple(cells []cell, data []byte) (_ []cell, rest []byte) {
 
 // change takes an insert, update or delete. Its old tuple, if any, has the key ('K') or all columns ('O').
 func (d *decoding) change(l *layout, kind byte, data []byte) error {
+	if l.insertsOnly && kind != 'I' {
+		d.stale[l.table.Table.Ref] = "it has no key by which a mirror could apply its updates and deletes"
+		return nil
+	}
 	if l.sources == nil {
 		if err := l.bind(); err != nil {
 			return err

@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -15,19 +17,45 @@ import (
 
 // asCopy returns a database whose rows have the form of a copy, outside any window.
 func asCopy(db sqldb.Database, m *sqldb.Member) *changeTable {
-	whole := &followed{Member: m, leaves: make([]relationInfo, 1), copied: make([]string, 1)}
+	whole := &followed{Member: m, needs: changes.NeedsOf(m.Plan), leaves: make([]relationInfo, 1), copied: make([]string, 1)}
 	return &changeTable{Database: db, table: whole, copyAt: position{Time: time.Now()}}
+}
+
+// Begin is called only outside a window.
+func (t *changeTable) Begin(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
+	own, err := t.Database.Begin(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return t.previewFields(ctx, own)
+}
+
+// previewFields is fieldsFor outside a window, where the omitted columns are not known yet.
+func (t *changeTable) previewFields(ctx context.Context, own []sqldb.Field) ([]sqldb.Field, error) {
+	if !t.table.Plan.Follow || len(own) == 0 {
+		return t.fieldsFor(own), nil
+	}
+	rows, err := t.Query(ctx, "SELECT attname FROM pg_catalog.pg_attribute WHERE attrelid = $1 AND "+unloggedColumn, fmt.Sprint(own[0].Own.(wire).described.TableOID))
+	t.table.omitted = slices.DeleteFunc(slices.Concat(rows...), func(name string) bool { return !t.table.mayOmit(name) })
+	return t.fieldsFor(own), err
 }
 
 // previewCatalog reads all tables with asCopy.
 type previewCatalog struct{ *catalog }
 
 func (c previewCatalog) Share(ctx context.Context, members []*sqldb.Member) error {
-	err := c.catalog.Share(ctx, members)
-	for _, m := range members {
-		m.DB, m.Fields, m.Granted = asCopy(m.DB, m), withChangeFields(m.Fields, m.Plan), true
+	if err := c.catalog.Share(ctx, members); err != nil {
+		return err
 	}
-	return err
+	for _, m := range members {
+		rows := asCopy(m.DB, m)
+		fields, err := rows.previewFields(ctx, m.Fields)
+		if err != nil {
+			return err
+		}
+		m.DB, m.Fields, m.Granted = rows, fields, true
+	}
+	return nil
 }
 
 // logSource adds changes.Source to a snapshot.
@@ -42,7 +70,9 @@ func openChanges(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 	log := logSource{ctx, p.Source.URL}
 	if p.ManyTables() {
 		readers := max(1, p.Subtasks)
-		tables, err := sqldb.OpenTables(ctx, p, sqldb.Postgres, previewCatalog{newCatalog(p.Source.URL, readers)}, readers)
+		c := newCatalog(p.Source.URL, readers)
+		c.captures = true
+		tables, err := sqldb.OpenTables(ctx, p, sqldb.Postgres, previewCatalog{c}, readers)
 		if err != nil {
 			return nil, err
 		}

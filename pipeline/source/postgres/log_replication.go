@@ -25,13 +25,18 @@ const (
 	prerequisiteState = "55000"
 	objectInUse       = "55006"
 	lockNotAvailable  = "55P03"
+
+	invalidColumnReference = "42P10"
 )
+
+// noIdleTimeout is for a connection that waits while another creates a slot.
+const noIdleTimeout = "SET idle_session_timeout = 0"
 
 // replication is a connection to a walsender.
 type replication struct {
 	conn    *pgconn.PgConn
 	system  pglogrepl.IdentifySystemResult
-	warning error // with which the server skips changes
+	warning error // with which the server skips changes, or holds them back
 }
 
 // replicate opens a connection that writes values as a snapshot's does.
@@ -45,13 +50,15 @@ func (l *changeLog) replicate(ctx context.Context) (r *replication, err error) {
 			settings += plainMoney
 		}
 		// The lock timeout limits the wait of a new slot for open transactions.
-		l.settings = strings.ReplaceAll(settings, "SET LOCAL", "SET") + "; SET lock_timeout = '2min'; SET statement_timeout = 0"
+		l.settings = strings.ReplaceAll(settings, "SET LOCAL", "SET") + "; SET lock_timeout = '2min'; SET statement_timeout = 0; SET client_min_messages = warning; " + noIdleTimeout
 	}
 	r = &replication{}
 	cfg := db.cfg.Copy()
 	cfg.RuntimeParams["replication"] = "database"
 	cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
-		if n.Code == prerequisiteState {
+		if strings.Contains(n.Message, "synchronized_standby_slots") { // the server would wait without a limit
+			r.warning = fmt.Errorf("the server holds back changes for a standby that is not connected (%s); start that standby, or remove its slot from the setting", n.Message)
+		} else if n.Code == prerequisiteState {
 			r.warning = &changes.Diverged{Log: "the server has skipped changes: " + n.Message}
 		}
 	}
@@ -113,6 +120,19 @@ func (s *slotInfo) confirmed() pglogrepl.LSN {
 	return lsn
 }
 
+// createsFailoverSlot reports whether a new slot is one that standbys can synchronize. The server sends such
+// a slot only what the standbys in synchronized_standby_slots have received, so those must be connected.
+func (l *changeLog) createsFailoverSlot() bool { return l.version >= 170000 && l.absentStandbys == "" }
+
+// slotStatement is what createSlot does, for an administrator.
+func (l *changeLog) slotStatement(name string) string {
+	var options string
+	if l.createsFailoverSlot() {
+		options = ", failover => true"
+	}
+	return fmt.Sprintf("SELECT pg_create_logical_replication_slot('%s', 'pgoutput'%s);", name, options)
+}
+
 // createSlot creates the job's slot if existing is nil or lost, and otherwise a temporary one. It returns
 // the name of its snapshot, and where in the log that is.
 func (l *changeLog) createSlot(ctx context.Context, r *replication, name string, existing *slotInfo) (snapshot string, at pglogrepl.LSN, err error) {
@@ -125,7 +145,11 @@ func (l *changeLog) createSlot(ctx context.Context, r *replication, name string,
 	} else {
 		l.created.slot = name // it may exist even after an error
 	}
-	created, err := pglogrepl.CreateReplicationSlot(ctx, r.conn, sqldb.Postgres.Quote(name), "pgoutput", pglogrepl.CreateReplicationSlotOptions{Temporary: temporary, SnapshotAction: "EXPORT_SNAPSHOT"})
+	options := pglogrepl.CreateReplicationSlotOptions{Temporary: temporary, SnapshotAction: "EXPORT_SNAPSHOT"}
+	if !temporary && l.createsFailoverSlot() {
+		options.SnapshotAction = "(SNAPSHOT 'export', FAILOVER)"
+	}
+	created, err := pglogrepl.CreateReplicationSlot(ctx, r.conn, sqldb.Postgres.Quote(name), "pgoutput", options)
 	if errorCode(err) == lockNotAvailable {
 		return "", 0, fmt.Errorf("create the replication slot %s: a transaction has been open for minutes; find it in pg_stat_activity or pg_prepared_xacts, and end it", name)
 	} else if err != nil {
@@ -249,6 +273,10 @@ func (r *replication) receive() ([]byte, error) {
 			return nil, fmt.Errorf("read the log: %w", err)
 		case *pgproto3.CopyData:
 			return m.Data, nil
+		case *pgproto3.NoticeResponse:
+			if r.warning != nil {
+				return nil, r.warning
+			}
 		case *pgproto3.ErrorResponse:
 			return nil, fmt.Errorf("read the log: %v", pgconn.ErrorResponseToPgError(m))
 		case *pgproto3.CopyDone, *pgproto3.CommandComplete:

@@ -10,17 +10,17 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/changecolumn"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
 var kindNames = [...][]byte{[]byte("insert"), []byte("delete"), []byte("update_before"), []byte("update_after"), []byte(changecolumn.Truncate)}
 
-// withChangeFields adds changes.Columns to a table's fields.
-func withChangeFields(fields []sqldb.Field, p plan.Plan) []sqldb.Field {
-	fields = slices.Clip(fields)
-	for _, c := range changes.Columns(p) {
+// fieldsFor returns the fields of the rows: the table's own that are not omitted, and then changes.Columns.
+func (t *changeTable) fieldsFor(own []sqldb.Field) []sqldb.Field {
+	t.own = own
+	fields := slices.DeleteFunc(slices.Clone(own), t.omits)
+	for _, c := range changes.Columns(t.table.Plan) {
 		f, _ := scalar(c.Name, map[string]uint32{"string": textOID, "int64": int8OID, "timestamptz": timestampTZOID}[c.Type], -1)
 		fields = append(fields, f)
 	}
@@ -32,18 +32,22 @@ func withChangeFields(fields []sqldb.Field, p plan.Plan) []sqldb.Field {
 type changeTable struct {
 	sqldb.Database
 	table      *followed
+	own        []sqldb.Field
 	spool      *changeSpool
 	moneyScale int
 	copyAt     position
 }
 
-func (t *changeTable) Begin(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
-	fields, err := t.Database.Begin(ctx, r)
-	return withChangeFields(fields, t.table.Plan), err
-}
+func (t *changeTable) omits(f sqldb.Field) bool { return slices.Contains(t.table.omitted, f.Name) }
 
-func (t *changeTable) NativeTypes(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) ([]columnar.Native, error) {
-	return t.Database.(sqldb.NativeTyper).NativeTypes(ctx, r, fields[:len(fields)-len(changes.Columns(t.table.Plan))])
+func (t *changeTable) NativeTypes(ctx context.Context, r sqldb.Relation, _ []sqldb.Field) (types []columnar.Native, _ error) {
+	all, err := t.Database.(sqldb.NativeTyper).NativeTypes(ctx, r, t.own)
+	for i, native := range all {
+		if !t.omits(t.own[i]) {
+			types = append(types, native)
+		}
+	}
+	return types, err
 }
 
 // Partition divides only a plain copy, since changes must stay in order.

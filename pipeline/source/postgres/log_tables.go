@@ -1,13 +1,10 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -40,6 +37,7 @@ type columnState struct {
 	Version string   `json:"version"`           // xmin of its catalog row
 	Default bool     `json:"default,omitempty"` // older rows have a value that only the catalog stores
 	Labels  []string `json:"labels,omitempty"`  // of an enum, each after its OID
+	Omitted bool     `json:"omitted,omitempty"` // the log lacks it, so it is not exported
 }
 
 // relationInfo is the catalog's entry for a table or one of its partitions.
@@ -48,6 +46,7 @@ type relationInfo struct {
 	OID, Name, Kind string
 	Highest         int
 	Unlogged        bool
+	Owned           bool     // the role has its owner's privileges
 	Full            bool     // REPLICA IDENTITY FULL
 	Identity        []string // otherwise its columns; none if updates could not be published
 	Deferrable      bool     // its primary key is
@@ -59,7 +58,8 @@ type relationInfo struct {
 
 type columnInfo struct {
 	columnState
-	Generated      string // attgenerated
+	Virtual        bool   // it is generated when it is read
+	Unlogged       bool   // the log lacks its values
 	Large          bool   // it can be stored out of line
 	DefaultVersion string // xmin of its row in pg_attrdef, or ""
 }
@@ -71,8 +71,12 @@ func (c columnInfo) keptValues(version string) bool {
 	return c.Version == version || c.DefaultVersion == version
 }
 
+// unloggedColumn is true for a row of pg_attribute whose values the log lacks.
+const unloggedColumn = `(attgenerated = 'v' OR attgenerated = 's' AND current_setting('server_version_num')::int < 180000)`
+
 // relationsQuery uses to_jsonb for catalog columns that some versions lack.
 const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relnamespace::regnamespace || '.' || quote_ident(relname), 'kind', relkind,
+		'owned', pg_has_role(relowner, 'USAGE'),
 		'file', relfilenode, 'member', m.oid, 'highest', relnatts, 'unlogged', relpersistence = 'u', 'full', relreplident = 'f', 'toasts', reltoastrelid <> 0,
 		'attached', (SELECT string_agg(i.xmin::text, ' ' ORDER BY inhrelid, inhseqno) FROM pg_catalog.pg_inherits i
 			WHERE inhrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_catalog.pg_partition_ancestors(c.oid)))),
@@ -84,7 +88,7 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 			WHERE pubname <> $2 AND (pubupdate OR pubdelete) AND (to_jsonb(r) ->> 'prattrs' IS NOT NULL OR (puballtables OR r.oid IS NOT NULL) AND to_jsonb(p) ->> 'pubgencols' = 'n'
 				AND EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = c.oid AND attgenerated <> ''))),
 		'columns', (SELECT json_agg(json_build_object('number', attnum, 'name', attname, 'type', atttypid::int8, 'version', a.xmin, 'default', atthasmissing,
-				'generated', attgenerated, 'large', attlen = -1 AND attstorage <> 'p',
+				'virtual', attgenerated = 'v', 'unlogged', ` + unloggedColumn + `, 'large', attlen = -1 AND attstorage <> 'p',
 				'defaultversion', (SELECT d.xmin FROM pg_catalog.pg_attrdef d WHERE adrelid = c.oid AND adnum = attnum),
 				'labels', (SELECT json_agg(e.oid || ' ' || enumlabel ORDER BY e.oid) FROM pg_catalog.pg_enum e WHERE enumtypid IN (t.oid, t.typelem, t.typbasetype))) ORDER BY attnum)
 			FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = atttypid WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped))
@@ -99,12 +103,21 @@ type followed struct {
 	leaves []relationInfo
 	state  tableState
 
+	omitted []string // generated columns that are left out
+	dropped []string // the OIDs of former leaves whose rows the destinations keep
+
 	truncates bool     // its copy replaces earlier rows
 	copied    []string // the OIDs of the leaves to copy instead of following them
 	rows      spooled
 }
 
 func (t *followed) copiesAll() bool { return len(t.copied) == len(t.leaves) }
+
+func (t *followed) mayOmit(column string) bool {
+	return t.needs.MayOmit(column) && !slices.Contains(t.Table.PrimaryKey, column)
+}
+
+func (t *followed) keepsDropped() bool { return t.Plan.Incremental.Changes.KeepDroppedPartitions }
 
 // inspectTables reads the catalog, as db sees it, into the tables.
 func inspectTables(ctx context.Context, db *database, c *catalog, tables []*followed, publication string) error {
@@ -124,7 +137,8 @@ func inspectTables(ctx context.Context, db *database, c *catalog, tables []*foll
 	}
 	for _, t := range tables {
 		listed := c.listed[t.Table.Name]
-		t.root, t.leaves = byOID[listed.oid], nil
+		t.root, t.leaves, t.omitted = byOID[listed.oid], nil, nil
+		t.needs = changes.NeedsOf(t.Plan)
 		t.state = tableState{OID: listed.oid, Shape: t.needs.Shape(), Leaves: map[string]leafState{}, Highest: t.root.Highest}
 		for _, s := range listed.stores {
 			if s.kind != partitionedTable {
@@ -135,69 +149,15 @@ func inspectTables(ctx context.Context, db *database, c *catalog, tables []*foll
 			column.Default = slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool {
 				return slices.ContainsFunc(leaf.Columns, func(c columnInfo) bool { return c.Name == column.Name && c.Default })
 			})
+			column.Omitted = column.Unlogged && t.mayOmit(column.Name)
+			if column.Omitted {
+				t.omitted = append(t.omitted, column.Name)
+			}
 			t.state.Columns = append(t.state.Columns, column.columnState)
 		}
+		t.needs = t.needs.Without(t.omitted)
 	}
 	return err
-}
-
-// check returns why the table cannot be followed without harming the source or losing values.
-func (t *followed) check(secured bool, publication string, version int) error {
-	var problems, statements []string
-	problem := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
-	if secured {
-		problem("row-level security would hide rows from its copy but not from the log; use a role with BYPASSRLS, or exclude it")
-	}
-	for _, c := range t.root.Columns {
-		if changes.IsAdded(c.Name) {
-			problem("its column %s has a name that change capture needs; rename the column, or exclude the table", c.Name)
-		} else if c.Generated != "" && (c.Generated != "s" || version < 180000) && t.needs.Reads(c.Name) {
-			problem(`the log lacks its generated column %s; leave that out, as with --select '* EXCLUDE (%s)' or the table's entry in a job file`, c.Name, sqldb.Postgres.Quote(c.Name))
-		}
-	}
-	var why string
-	for _, leaf := range t.leaves {
-		switch reason := t.needsFull(leaf); {
-		case leaf.Kind != ordinaryTable || leaf.Unlogged:
-			problem("the log has no changes of %s, which is unlogged, foreign or a view; exclude it", leaf.Name)
-		case leaf.Filtered:
-			problem("the publication filters the rows or columns of %s; publish all of it, and filter in the job", leaf.Name)
-		case leaf.Deferrable && t.needs.Mirrored():
-			problem("the primary key of %s is deferrable, so its changes cannot be applied by key; exclude it", leaf.Name)
-		case !leaf.Full && leaf.Identity == nil && leaf.Member != "":
-			problem("%s has lost its key, so the publication now makes its updates and deletes fail; add a primary key, or exclude it and run: ALTER PUBLICATION %s DROP TABLE ONLY %[1]s;", leaf.Name, publication)
-		case !leaf.Full && leaf.Identity == nil:
-			problem("%s has no usable primary key, so publishing it would make the application's updates and deletes fail; add one, give it REPLICA IDENTITY FULL, or leave it out with --exclude-tables", leaf.Name)
-		case reason == "":
-		case leaf.AgainstFull != "" || version >= 180000 && slices.ContainsFunc(leaf.Columns, func(c columnInfo) bool { return c.Generated == "v" }):
-			problem("%s, but REPLICA IDENTITY FULL would make updates of %s fail, because the publication %s omits some of its columns; change the job, or exclude the table",
-				reason, leaf.Name, cmp.Or(leaf.AgainstFull, publication))
-		default:
-			why, statements = reason, append(statements, "ALTER TABLE "+leaf.Name+" REPLICA IDENTITY FULL;")
-		}
-	}
-	if why != "" {
-		problem("%s; have its owner run: %s", why, strings.Join(statements, " "))
-	}
-	var errs []error
-	for _, text := range slices.Compact(problems) {
-		errs = append(errs, fmt.Errorf("table %s: %s", t.Table.Ref, text))
-	}
-	return errors.Join(errs...)
-}
-
-// needsFull returns why a leaf's replica identity is not enough, or "".
-func (t *followed) needsFull(leaf relationInfo) string {
-	for _, c := range t.root.Columns {
-		switch {
-		case leaf.Full || slices.Contains(leaf.Identity, c.Name):
-		case t.needs.Previous(c.Name):
-			return fmt.Sprintf("the job's key, filter or partitioning needs the previous value of column %s, which the log omits", c.Name)
-		case c.Large && leaf.Toasts && t.needs.Value(c.Name):
-			return fmt.Sprintf("the job needs whole rows, but the log omits large values of column %s from updates that keep them", c.Name)
-		}
-	}
-	return ""
 }
 
 // compare returns why the log does not lead from an earlier state to the table's rows, or "".
@@ -211,6 +171,9 @@ func (t *followed) compare(old tableState) string {
 	}
 	for _, oid := range slices.Sorted(maps.Keys(old.Leaves)) {
 		leaf, kept := now.Leaves[oid]
+		if !kept && t.keepsDropped() {
+			continue
+		}
 		attached := old.Leaves[oid].Attached
 		reattached := oid != now.OID && attached != "" && attached != leaf.Attached // it could be altered on its own meanwhile
 		if !kept || reattached {
@@ -221,6 +184,7 @@ func (t *followed) compare(old tableState) string {
 		rewritten = rewritten || leaf.File != old.Leaves[oid].File
 	}
 	added := slices.DeleteFunc(slices.Clone(now.Columns), func(c columnState) bool { return c.Number <= old.Highest })
+	var doubt string // it is reported only if no column is known to have changed
 	for i, c := range now.Columns {
 		at := slices.IndexFunc(old.Columns, func(o columnState) bool { return o.Number == c.Number })
 		var was columnState
@@ -237,15 +201,23 @@ func (t *followed) compare(old tableState) string {
 		case at < 0:
 		case was.Name != c.Name:
 			return fmt.Sprintf("column %s was renamed to %s", was.Name, c.Name)
-		case was.Type != c.Type, mayBeConverted && !was.Default:
+		case was.Omitted:
+			return fmt.Sprintf("column %s is no longer generated, and the destinations lack its values", c.Name)
+		case !sameValues(was.Type, c.Type), mayBeConverted && !was.Default:
 			return fmt.Sprintf("column %s was altered, which can change its values without an entry in the log", c.Name)
 		case mayBeConverted:
-			return fmt.Sprintf("it was rewritten, and the catalog does not show whether column %s was altered or only copied, as by VACUUM FULL", c.Name)
+			doubt = fmt.Sprintf("it was rewritten, and the catalog does not show whether column %s was altered or only copied, as by VACUUM FULL", c.Name)
 		case slices.ContainsFunc(was.Labels, func(label string) bool { return !slices.Contains(c.Labels, label) }):
 			return fmt.Sprintf("a value of the enum of column %s was renamed", c.Name)
 		}
 	}
-	return ""
+	return doubt
+}
+
+// sameValues reports whether a column that changes its type without a rewrite keeps its values and their text.
+func sameValues(a, b uint32) bool {
+	isText := func(oid uint32) bool { return oid == textOID || oid == varcharOID }
+	return a == b || isText(a) && isText(b)
 }
 
 func (s tableState) column(name string) int {
@@ -264,7 +236,12 @@ func (t *followed) follow(old tableState) {
 			t.state.Former = append(t.state.Former, c.Name)
 		}
 	}
-	t.copied = nil
+	t.copied, t.dropped = nil, nil
+	for oid := range old.Leaves {
+		if _, kept := t.state.Leaves[oid]; !kept && !t.truncates {
+			t.dropped = append(t.dropped, oid)
+		}
+	}
 	for _, leaf := range t.leaves {
 		if _, known := old.Leaves[leaf.OID]; !known || t.truncates {
 			t.copied = append(t.copied, leaf.OID)

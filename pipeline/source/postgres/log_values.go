@@ -25,6 +25,7 @@ type convertFunc func(dst, text []byte) ([]byte, error)
 
 const (
 	textOID        = pgtype.TextOID
+	varcharOID     = pgtype.VarcharOID
 	int8OID        = pgtype.Int8OID
 	timestampTZOID = pgtype.TimestamptzOID
 )

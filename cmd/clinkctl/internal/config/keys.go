@@ -94,6 +94,8 @@ func JobKeys() []Option {
 		{"create_slot", "", "Let a change capture job create its replication slot and publication, and publish new tables"},
 		{"slot", "", "Name of that slot and publication (default: clinkctl_DATABASE_JOB)"},
 		{"step_bytes", "", "Size of the changes after which a change capture job commits and continues"},
+		{"set_replica_identity", FileOnly, "Let a change capture job set REPLICA IDENTITY FULL on the tables that need it, which locks each for a moment"},
+		{"keep_dropped_partitions", FileOnly, "Keep the rows of a dropped or detached partition in change files, instead of copying its table again"},
 		{"cursor", "", "Column that increases with every new row, such as id or created_at"},
 		{"lag", "", "Longest time from assigning a cursor value to committing its row; required with a cursor"},
 		{"cursor_zone", "", "Time zone of a cursor column that has none, such as Europe/Berlin"},

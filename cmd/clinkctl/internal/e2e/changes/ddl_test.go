@@ -75,8 +75,7 @@ func TestTablesThatCannotBeFollowed(t *testing.T) {
 	j := newJob(t, plain+`CREATE TABLE skip_keyless (n int); INSERT INTO skip_keyless VALUES (1); CREATE UNLOGGED TABLE skip_unlogged (id int PRIMARY KEY);
 		CREATE TABLE skip_deferred (id int PRIMARY KEY DEFERRABLE); ALTER TABLE skip_deferred REPLICA IDENTITY FULL;
 		CREATE TABLE skip_index (id int PRIMARY KEY, n int NOT NULL UNIQUE); ALTER TABLE skip_index REPLICA IDENTITY USING INDEX skip_index_n_key;`, toMirror)
-	j.run().Exits(64, "").Says("skip_keyless", "no primary key")
-	j.run("--exclude-tables", "skip_keyless").Exits(64, "").Says("skip_unlogged, which is unlogged", "skip_deferred is deferrable", "previous value of column id")
+	j.run().Exits(64, "").Says("skip_keyless has no primary key", "skip_unlogged, which is unlogged", "skip_deferred is deferrable", "previous value of column id")
 	j.Call(production.Wiring(), "run", "--from", "env:SOURCE", "--from-table", "skip_keyless", "--incremental", "changes", "--create-slot", "--to", j.Path("out/")).
 		Exits(64, "").Says("would make the application's updates and deletes fail")
 	j.source.exec("UPDATE skip_keyless SET n = 2")

@@ -1,0 +1,135 @@
+package postgres
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/shell"
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// check returns why the table cannot be followed without harming the source or losing values.
+func (t *followed) check(secured bool, publication string) error {
+	var problems []error
+	problem := func(format string, args ...any) {
+		problems = append(problems, tablename.Wrap(t.Table.Ref, advice.Errorf(format, args...)))
+	}
+	if secured {
+		problem("row-level security would hide rows from its copy but not from the log; use a role with BYPASSRLS, or exclude it")
+	}
+	if key := t.Table.PrimaryKey; len(key) > 0 && t.needs.InsertsOnly() {
+		problem("its mirror needs a primary key; export the columns %s and name them in %s", strings.Join(key, ", "), advice.Key("primary_key"))
+	}
+	var unlogged []string
+	for _, c := range t.root.Columns {
+		if changes.IsAdded(c.Name) {
+			problem("its column %s has a name that change capture needs; rename the column, or exclude the table", c.Name)
+		} else if c.Unlogged && t.needs.Reads(c.Name) {
+			unlogged = append(unlogged, c.Name)
+		}
+	}
+	if len(unlogged) > 0 {
+		problem("the log lacks its generated column %s; %s", strings.Join(unlogged, ", "), t.leaveOut(unlogged))
+	}
+	refused := len(problems)
+	for _, leaf := range t.leaves {
+		switch reason := t.needsFull(leaf); {
+		case leaf.Kind != ordinaryTable || leaf.Unlogged:
+			problem("the log has no changes of %s, which is unlogged, foreign or a view; exclude it", leaf.Name)
+		case leaf.Filtered:
+			problem("the publication filters the rows or columns of %s; publish all of it, and filter in the job", leaf.Name)
+		case leaf.Deferrable && t.needs.Mirrored():
+			problem("the primary key of %s is deferrable, so its changes cannot be applied by key; exclude it", leaf.Name)
+		case leaf.Member == "" && leaf.virtualConflict(publication) != "":
+			problem("%s", leaf.virtualConflict(publication))
+		case reason != "" && (leaf.AgainstFull != "" || leaf.hasVirtual()):
+			problem("%s, but REPLICA IDENTITY FULL would make updates of %s fail, because the publication %s omits some of its columns; change the job or the table, or %s",
+				reason, leaf.Name, cmp.Or(leaf.AgainstFull, publication), leaf.exclude(publication))
+		}
+	}
+	if lacking := t.lackingFull(); len(lacking) > 0 && len(problems) == refused {
+		first, statements := lacking[0], strings.Join(t.identityStatements(), " ")
+		if !t.Plan.Incremental.Changes.SetReplicaIdentity {
+			problem("%s; %s. Otherwise give it REPLICA IDENTITY FULL with %s, or have its owner run: %s",
+				t.needsFull(first), first.exclude(publication), advice.Value("set_replica_identity", "true"), statements)
+		} else if !allOwned(lacking) {
+			problem("%s, and %s applies only to tables that the role owns; have its owner run: %s", t.needsFull(first), advice.Key("set_replica_identity"), statements)
+		}
+	}
+	return errors.Join(problems...)
+}
+
+func allOwned(relations []relationInfo) bool {
+	return !slices.ContainsFunc(relations, func(r relationInfo) bool { return !r.Owned })
+}
+
+func (r relationInfo) hasVirtual() bool {
+	return slices.ContainsFunc(r.Columns, func(c columnInfo) bool { return c.Virtual })
+}
+
+// virtualConflict describes why a leaf cannot be updated while it is published, or is "".
+func (r relationInfo) virtualConflict(publication string) string {
+	if !r.Full || !r.hasVirtual() {
+		return ""
+	}
+	return r.Name + " has REPLICA IDENTITY FULL and a virtual generated column, so its updates and deletes fail while it is published; " +
+		"replace the column with a stored one, or " + r.exclude(publication)
+}
+
+// exclude says how to remove a leaf's table from the job.
+func (r relationInfo) exclude(publication string) string {
+	if r.Member == "" {
+		return "leave the table out with --exclude-tables"
+	}
+	return fmt.Sprintf("leave the table out with --exclude-tables and run `ALTER PUBLICATION %s DROP TABLE ONLY %s;`", publication, r.Name)
+}
+
+// leaveOut says how to export the table without some columns. It offers no select list in place of the
+// job's own, which may hide other columns.
+func (t *followed) leaveOut(columns []string) advice.Text {
+	var quoted []string
+	for _, name := range columns {
+		if slices.Contains(t.Table.PrimaryKey, name) {
+			return advice.Plain("it is part of the key, so exclude the table")
+		} else if t.needs.Names(name) {
+			return advice.Plain("remove it from the job's settings for this table")
+		}
+		quoted = append(quoted, sqldb.Postgres.Quote(name))
+	}
+	follow, list := advice.Flags("--on-schema-change follow"), "* EXCLUDE ("+strings.Join(quoted, ", ")+")"
+	switch {
+	case t.Plan.Select != "":
+		return advice.Textf("leave it out with %s, or in this table's select list", follow)
+	case t.Plan.Sinks[0].Under == "":
+		return advice.Textf("leave it out with %s, or with `--select %s`", follow, shell.Quote(list))
+	}
+	return advice.Textf("leave it out with %s, or in the table's entry of the job file: `tables: [{match: [%q], select: %q}]`", follow, tablename.Exact(t.Table.Ref), list)
+}
+
+// needsFull returns why a leaf's replica identity is not enough, or "".
+func (t *followed) needsFull(leaf relationInfo) string {
+	switch {
+	case leaf.Full:
+		return ""
+	case leaf.Identity == nil && leaf.Member != "":
+		return leaf.Name + " has lost its key, so the publication now makes its updates and deletes fail"
+	case leaf.Identity == nil:
+		return leaf.Name + " has no primary key that the log can use, so publishing it would make the application's updates and deletes fail"
+	}
+	for _, c := range t.root.Columns {
+		switch {
+		case slices.Contains(leaf.Identity, c.Name):
+		case t.needs.Previous(c.Name):
+			return fmt.Sprintf("the job's key, filter or partitioning needs the previous value of column %s, which the log omits", c.Name)
+		case c.Large && leaf.Toasts && t.needs.Value(c.Name):
+			return fmt.Sprintf("the job needs whole rows, but the log omits large values of column %s from updates that keep them", c.Name)
+		}
+	}
+	return ""
+}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -134,7 +135,26 @@ func (s store) verify(ctx context.Context, c column, values [][]byte) error {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && rejects(e) {
 		rejected := &format.DataError{Offset: format.Unplaced, Reason: rejectedByServer + ": " + printable(e.Message)}
 		advice.Summarize(rejected, rejectedByServer)
+		if e.Routine == "enum_in" && len(values) == 1 {
+			rejected.Value, rejected.Advice = string(values[0]), s.addLabels(ctx, c, string(values[0]))
+		}
 		return rejected
 	}
 	return err
+}
+
+// addLabels returns the advice that lets a column's enum hold a value, or "".
+func (s store) addLabels(ctx context.Context, c column, value string) string {
+	labels := "ARRAY[$2::text]"
+	if c.array {
+		labels = "$2::text[]"
+	}
+	statements, err := s.list(ctx, `SELECT DISTINCT format('ALTER TYPE %s.%I ADD VALUE %L;', e.typnamespace::regnamespace, e.typname, label)
+		FROM pg_type t JOIN pg_type e ON e.oid IN (t.oid, t.typelem, t.typbasetype) AND e.typtype = 'e', unnest(`+labels+`) label
+		WHERE t.oid = $1::regtype AND octet_length(label) < 64 AND label !~ '[[:cntrl:]]'
+			AND NOT EXISTS (SELECT FROM pg_enum WHERE enumtypid = e.oid AND enumlabel = label)`, c.declared, value)
+	if err != nil || len(statements) == 0 { // the rejection is reported in any case
+		return ""
+	}
+	return "have the type's owner run: " + strings.Join(statements, " ")
 }

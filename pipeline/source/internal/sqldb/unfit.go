@@ -7,10 +7,13 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
 // unfitValues configures the handling of values that are invalid for a field's type.
 type unfitValues struct {
+	captured, mirrored bool // the job has no query; it cannot reject rows either
+
 	typeFlag string // declares the column as string
 	isDate   bool
 	nullZero bool // a zero date is NULL
@@ -35,6 +38,7 @@ func (s *snapshot) unfitValues(f Field) unfitValues {
 		}
 	}
 	u.typeFlag = s.plan.TypeAdvice(u.typeFlag)
+	u.captured, u.mirrored = s.plan.CapturesChanges(), slices.ContainsFunc(s.plan.Sinks, plan.Sink.Mirrors)
 	return u
 }
 
@@ -52,6 +56,10 @@ func (d *decoder) handleUnfit(row, column int, bad BadValue) {
 		case bad.Advice.String() != "":
 		case zero:
 			bad.Advice = advice.Textf("use --zero-dates null to export it as NULL, or %s to export it as text", u.typeFlag)
+		case u.mirrored:
+			bad.Advice = advice.Textf("to export it as text, give the mirror's column a text type and use %s", u.typeFlag)
+		case u.captured:
+			bad.Advice = advice.Textf("use %s to export it as text, or use %s", u.typeFlag, advice.Flags("--on-bad-row reject", "--rejects-to rejects"))
 		default:
 			bad.Advice = advice.Textf("use %s to export it as text, convert it in a query, or use %s", u.typeFlag, advice.Flags("--on-bad-row reject"))
 		}

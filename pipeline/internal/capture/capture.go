@@ -41,6 +41,10 @@ type Tracker struct {
 	present uint64 // where the command began
 	rows    int64  // in the windows that another has followed
 	kept    bool   // a commit relies on what the log has created
+
+	tables   *request.Tables  // of the current run
+	followed map[string]bool  // the members, by Ref, whose changes the position covers; nil unless new ones may wait
+	waiting  map[string]error // why each of the others cannot join
 }
 
 // Advance reads the next window, and leaves out the tables without changes.
@@ -81,8 +85,11 @@ func (c *Tracker) begin(ctx context.Context, j *position.Job, from history.Posit
 			if err := j.CheckOvertaken(ctx); err != nil {
 				return err
 			}
+			if err := c.addReferrers(ctx, j, diverged.Tables); err != nil {
+				return err
+			}
 			if !mayRecopy(j.Tables, diverged, recopy) {
-				return divergence(j, diverged)
+				return c.divergence(j, diverged)
 			}
 			for _, table := range slices.Sorted(maps.Keys(diverged.Tables)) {
 				j.Log.Warn("copying a table again, because "+diverged.Tables[table], "table", table)
@@ -160,6 +167,7 @@ func (c *Tracker) Committed(ctx context.Context, req *request.Request, r *outcom
 // Close undoes the setup of a first run that has failed, and adds the state of the log to the result.
 func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Result) {
 	defer c.Release()
+	defer c.reportWaiting(r)
 	if c.log == nil {
 		return
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
@@ -23,8 +22,17 @@ import (
 // The log cannot be read twice, so whatever a destination lacks is repaired by a new copy of the table.
 // The High of a member's position is where it was first copied, or "" once a commit has passed it over.
 
+func isFollowed(r plan.TableRecord) bool { return r.Position != nil && r.Position.High != "" }
+
 // listTables finds the tables of the current batch.
 func (c *Tracker) listTables(ctx context.Context, j *position.Job, from history.Position) error {
+	c.tables, j.Tables.Waiting = j.Tables, c.waiting
+	if j.Plan.Follow && j.Plan.ManyTables() && from.Log != nil {
+		c.followed = map[string]bool{}
+		for _, r := range from.Tables {
+			c.followed[r.Table] = isFollowed(r)
+		}
+	}
 	if err := j.Tables.List(ctx, from.Tables, j.Previous); err != nil || len(j.Tables.Members()) > 0 {
 		return err
 	}
@@ -75,7 +83,7 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job) error {
 				c.request.Copy[t.Listed.Ref], matched = true, true
 			}
 		}
-		if !matched {
+		if !matched && len(c.waiting) == 0 { // otherwise it may match a table that is left out
 			return outcome.Failf(outcome.Usage, "", "--resync %s matches none of the job's tables", pattern)
 		}
 	}
@@ -106,6 +114,9 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job) error {
 		gaps[t.Listed.Ref] = gap
 		return nil
 	})
+	if err == nil && len(patterns) > 0 {
+		err = c.addReferrers(ctx, j, gaps)
+	}
 	if err == nil && len(gaps) > 0 {
 		return &changes.Diverged{Tables: gaps}
 	}
@@ -122,12 +133,22 @@ func mayRecopy(tables *request.Tables, d *changes.Diverged, tried map[string]boo
 	})
 }
 
+// resyncCommand returns the command that copies some tables, along with those that this run copies.
+func (c *Tracker) resyncCommand(req *request.Request, tables ...string) string {
+	if !req.Plan.ManyTables() {
+		return position.ResyncCommand(req.Env)
+	}
+	tables = slices.AppendSeq(tables, maps.Keys(c.request.Copy))
+	slices.Sort(tables)
+	return position.ResyncCommand(req.Env, slices.Compact(tables)...)
+}
+
 // divergence returns the failure for tables that need a new copy.
-func divergence(j *position.Job, d *changes.Diverged) error {
+func (c *Tracker) divergence(j *position.Job, d *changes.Diverged) error {
 	next := position.ResyncCommand(j.Env)
-	if d.Log == "" && len(j.Tables.Members()) > 0 {
-		next = position.ResyncCommand(j.Env, slices.Sorted(maps.Keys(d.Tables))...)
-	} else if d.Log != "" && !j.Plan.Incremental.Changes.Create {
+	if d.Log == "" {
+		next = c.resyncCommand(j.Request, slices.Collect(maps.Keys(d.Tables))...)
+	} else if !j.Plan.Incremental.Changes.Create {
 		next += " --create-slot"
 	}
 	return outcome.Failf(outcome.NeedsIntervention, next, "%w\nNothing was exported, because the log no longer leads to the source's rows. %s", d, position.ResyncEffect)
@@ -163,25 +184,4 @@ func (c *Tracker) Reserve(ctx context.Context, j *position.Job) error {
 		}
 		return nil
 	})
-}
-
-// Advise says how to get past a change that cannot be exported, which stays in the log.
-func (c *Tracker) Advise(req *request.Request, err error) error {
-	if outcome.CodeOf(err) != outcome.BadData {
-		return err
-	}
-	var widen string
-	if !req.Plan.Evolve {
-		widen = "If a column was widened at the source, add --on-schema-change evolve. "
-	}
-	if len(c.request.Resync) > 0 {
-		return outcome.Failf(outcome.BadData, outcome.FailedResult(err).Next, "%w\nA copy cannot skip a value that the source still has. %s"+
-			"If the destination's column cannot be altered, rename that table, and repeat this command with %s to get a new one. "+
-			"If the value is only in another table's log, copy that table too", err, widen, advice.Flags("--create-table"))
-	}
-	if c.request.From == nil {
-		return err
-	}
-	return outcome.Failf(outcome.BadData, outcome.FailedResult(err).Next, "%w\nThe log keeps this change. %sIf the source or a destination cannot be made to fit it, "+
-		"pass it by copying its table again, along with those that refer to it, or all tables: `%s`", err, widen, position.ResyncCommand(req.Env))
 }

@@ -85,6 +85,7 @@ const (
 	beginRun               // begin a run and finish it
 	retract                // a table has rejected a run: take it back, if a new one can succeed
 	nextPart               // a part of a load or log is committed, and more follows
+	postpone               // some tables have failed, and a new run leaves them out
 	restart                // the run has lost a race, or the result is a predecessor's
 	done
 )
@@ -119,6 +120,8 @@ func (c *command) run(ctx context.Context) {
 			if !c.Stopped() {
 				c.err = c.renew(ctx)
 			}
+		case postpone:
+			c.result, c.err = nil, c.renew(ctx)
 		case restart:
 			if r := c.result; r != nil && r.Outcome == runstate.Done && !r.Already && !r.State().Ended.Superseded {
 				c.others = append(c.others, *r)
@@ -147,6 +150,8 @@ func (c *command) decide(ctx context.Context) step {
 		return retract
 	case r != nil && r.Run == c.req.Run && c.tracker.Committed(ctx, c.req, r):
 		return nextPart
+	case (r == nil || r.Outcome == runstate.Aborted) && c.tracker.Postpone(c.failure()):
+		return postpone
 	case c.mustRestart():
 		return restart
 	}

@@ -28,6 +28,7 @@ func (c *command) results(ctx context.Context) []outcome.Result {
 		r.Failed(c.tracker.Advise(req, r.Err()))
 	}
 	r = c.includeEarlierParts(r)
+	position.AddFindings(req, r)
 	c.tracker.Close(ctx, req, r)
 	if r.Outcome == runstate.Done && !r.Already {
 		c.Runner.Reassess(ctx, c.others)
@@ -39,7 +40,6 @@ func (c *command) results(ctx context.Context) []outcome.Result {
 			c.others = append(c.others, unreadable)
 		}
 	}
-	position.AddFindings(req, r)
 	reportBackfill(req.Plan, r)
 	return append(c.others, *r)
 }

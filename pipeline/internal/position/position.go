@@ -34,6 +34,9 @@ type Tracker interface {
 	// Committed is called with the result of each run that the command has begun. It reports whether
 	// another must follow.
 	Committed(ctx context.Context, req *request.Request, r *outcome.Result) (more bool)
+	// Postpone is called with a failure that has left nothing behind. It reports whether another run can
+	// do without the tables at fault.
+	Postpone(err error) bool
 	// Advise adds remedies to the command's failure.
 	Advise(req *request.Request, err error) error
 	// Close is called once, with the command's result, to which it may add.
@@ -56,6 +59,7 @@ type singleRun struct{}
 
 func (singleRun) Reserve(context.Context, *Job) error                               { return nil }
 func (singleRun) Committed(context.Context, *request.Request, *outcome.Result) bool { return false }
+func (singleRun) Postpone(error) bool                                               { return false }
 func (singleRun) Advise(_ *request.Request, err error) error                        { return err }
 func (singleRun) Close(context.Context, *request.Request, *outcome.Result)          {}
 

@@ -69,8 +69,8 @@ func nameOf(r plan.TableRecord) tablename.Name {
 }
 
 // reportAbsent returns the records of the tables that the run lacks, and notes those that have just
-// disappeared from the source. The others were excluded, or belong to a job with other patterns.
-func (req *Request) reportAbsent(records map[string]plan.TableRecord) []plan.TableRecord {
+// disappeared from the source. The others are waiting, were excluded, or belong to a job with other patterns.
+func (req *Request) reportAbsent(records map[string]plan.TableRecord, waiting map[string]error) []plan.TableRecord {
 	included, _ := tablename.ParseAll(req.Plan.Source.Tables) // listing the tables has checked them
 	excluded, _ := tablename.ParseAll(req.Plan.Source.ExcludeTables)
 	absent := slices.SortedFunc(maps.Values(records), byTable)
@@ -78,7 +78,7 @@ func (req *Request) reportAbsent(records map[string]plan.TableRecord) []plan.Tab
 	for i, r := range absent {
 		matches := func(p tablename.Pattern) bool { return p.Match(nameOf(r)) }
 		selected := slices.ContainsFunc(included, matches) && !slices.ContainsFunc(excluded, matches)
-		if r.Missing == "" && selected {
+		if r.Missing == "" && selected && waiting[r.Table] == nil {
 			absent[i].Missing = req.Run
 			req.Missing = append(req.Missing, r.Table)
 		}

@@ -3,12 +3,15 @@ package request
 import (
 	"cmp"
 	"context"
+	"errors"
+	"maps"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
@@ -71,12 +74,14 @@ type Tables struct {
 	All    []*Table           // nil until they are listed
 	Left   []*Table           // the members that the run does not export after all
 	Absent []plan.TableRecord // of earlier tables that the job no longer selects
+	// Waiting has the members, by Ref, that List leaves out along with their problems.
+	Waiting map[string]error
 }
 
 // List finds the job's tables and plans each. records and last, which may be nil, are of the previous commit.
 func (ts *Tables) List(ctx context.Context, records []plan.TableRecord, last *runstate.State) error {
 	req := ts.Root
-	*ts = Tables{Root: req}
+	*ts = Tables{Root: req, Waiting: ts.Waiting}
 	if !req.Plan.ManyTables() {
 		ts.All = []*Table{{Request: req}}
 		return nil
@@ -92,6 +97,9 @@ func (ts *Tables) List(ctx context.Context, records []plan.TableRecord, last *ru
 		return outcome.SourceFailure(err)
 	}
 	planned := tableset.Planner{Plan: req.Plan, Key: req.Key, Run: req.Run, Backend: req.Catalog.Backend}.PlanTables(listing)
+	if err := ts.leaveOutWaiting(&planned); err != nil {
+		return err
+	}
 	if err := req.reviewSelection(planned, listing, records); err != nil {
 		return err
 	}
@@ -107,7 +115,20 @@ func (ts *Tables) List(ctx context.Context, records []plan.TableRecord, last *ru
 		ts.All = append(ts.All, req.member(p, known[p.Table.Ref], views[p.Table.Ref]))
 		delete(known, p.Table.Ref)
 	}
-	ts.Absent = req.reportAbsent(known)
+	ts.Absent = req.reportAbsent(known, ts.Waiting)
+	return nil
+}
+
+// leaveOutWaiting fails if no other table remains.
+func (ts *Tables) leaveOutWaiting(planned *tableset.Planned) error {
+	planned.Tables = slices.DeleteFunc(planned.Tables, func(r tableset.Request) bool { return ts.Waiting[r.Table.Ref] != nil })
+	planned.Problems = slices.DeleteFunc(planned.Problems, func(err error) bool {
+		e, ok := errors.AsType[*tablename.Error](err)
+		return ok && ts.Waiting[e.Table] != nil
+	})
+	if len(planned.Tables) == 0 && len(ts.Waiting) > 0 {
+		return outcome.Fail(outcome.Usage, "", errors.Join(slices.Collect(maps.Values(ts.Waiting))...))
+	}
 	return nil
 }
 

@@ -149,7 +149,7 @@ func TestForeignKeysAtTheMirrors(t *testing.T) {
 
 	j.source.exec("ALTER TABLE customers ADD note int DEFAULT 1")
 	j.write(`tables: "public.*"`, "on_schema_change: add")
-	j.repair(65, "would change")
+	j.sync().Says("has a foreign key to that of public.customers")
 	j.source.exec("TRUNCATE customers CASCADE")
 	j.sync()
 }
@@ -197,7 +197,7 @@ func TestMirrorsThatWouldDiverge(t *testing.T) {
 	j.execMySQL("DROP TRIGGER bump")
 	j.sync()
 	j.source.exec("ALTER TABLE t DROP CONSTRAINT t_pkey")
-	j.run().Exits(64, "").Says("may now fail at the source")
+	j.run().Exits(64, "").Says("has lost its key")
 	j.source.exec("CREATE TABLE u (id int PRIMARY KEY)")
 	j.run("--exclude-tables", "t").Exits(0, "")
 	j.source.exec("UPDATE t SET n = 0")

@@ -5,7 +5,6 @@
 package capture
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,6 +41,10 @@ type Tracker struct {
 	present uint64 // where the command began
 	rows    int64  // in the windows that another has followed
 	kept    bool   // a commit relies on what the log has created
+
+	tables   *request.Tables  // of the current run
+	followed map[string]bool  // the members, by Ref, whose changes the position covers; nil unless new ones may wait
+	waiting  map[string]error // why each of the others cannot join
 }
 
 // Advance reads the next window, and leaves out the tables without changes.
@@ -50,7 +53,10 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, at *history.Posi
 		return false, err
 	}
 	w := c.window
-	c.present = cmp.Or(c.present, w.Present)
+	if c.present == 0 { // the command's first window
+		c.present = w.Present
+		j.Warn(w.Warnings)
+	}
 	j.Position.Low = at.High
 	at.High, at.Log = w.Text, w.Position
 	j.Changed = j.Changed || w.Noteworthy || w.Skipped > idleBytes || w.Age > idleAge
@@ -82,8 +88,11 @@ func (c *Tracker) begin(ctx context.Context, j *position.Job, from history.Posit
 			if err := j.CheckOvertaken(ctx); err != nil {
 				return err
 			}
+			if err := c.addReferrers(ctx, j, diverged.Tables); err != nil {
+				return err
+			}
 			if !mayRecopy(j.Tables, diverged, recopy) {
-				return divergence(j, diverged)
+				return c.divergence(j, diverged)
 			}
 			for _, table := range slices.Sorted(maps.Keys(diverged.Tables)) {
 				j.Log.Warn("copying a table again, because "+diverged.Tables[table], "table", table)
@@ -133,7 +142,7 @@ func (c *Tracker) open(j *position.Job, from history.Position) error {
 	}
 	slices.Sort(addresses)
 	c.request = changes.Request{Changes: *p.Incremental.Changes, Job: p.Name, Owner: runstate.DigestOf(fmt.Appendf(nil, "%q", addresses)),
-		From: from.Log, Restart: p.ResyncsAll(), Inherits: j.Inherits, TempDir: j.Ledger.Sinks.LocalSpool(), DryRun: j.Ledger.ReadOnly}
+		From: from.Log, Restart: p.ResyncsAll(), Inherits: j.Inherits, TempDir: j.Ledger.Sinks.LocalSpool(), DryRun: j.Ledger.ReadOnly, Logger: j.Log}
 	return nil
 }
 
@@ -161,6 +170,7 @@ func (c *Tracker) Committed(ctx context.Context, req *request.Request, r *outcom
 // Close undoes the setup of a first run that has failed, and adds the state of the log to the result.
 func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Result) {
 	defer c.Release()
+	defer c.reportWaiting(r)
 	if c.log == nil {
 		return
 	}
@@ -195,9 +205,10 @@ func (c *Tracker) Release() {
 
 // Report describes a change capture job at its source.
 type Report struct {
-	Status  *logstatus.Status // nil if it has no slot
-	Setup   []string          // the statements that the server still needs
-	Problem error             // why a run would fail
+	Status   *logstatus.Status // nil if it has no slot
+	Setup    []string          // the statements that the server still needs
+	Warnings []string
+	Problem  error // why a run would fail
 }
 
 // Inspect makes the checks of a run from a position, unless problem already stops it. The job's ledger
@@ -213,7 +224,7 @@ func (c *Tracker) Inspect(ctx context.Context, j *position.Job, from history.Pos
 		problem = nil
 	}
 	status, err := c.log.Status(ctx, c.request)
-	return Report{Status: status, Setup: c.window.Setup, Problem: problem}, logFailure(err)
+	return Report{Status: status, Setup: c.window.Setup, Warnings: c.window.Warnings, Problem: problem}, logFailure(err)
 }
 
 // Drop describes what the job has on its source, and removes that if confirmed is set.
@@ -231,6 +242,8 @@ func logFailure(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, changes.ErrInUse):
+		return outcome.Failf(outcome.Locked, "", "%w; run the command again later", err)
 	case errors.Is(err, stage.ErrBusy):
 		return outcome.Failf(outcome.Locked, "", "%v; run the command again later, or use --wait", err)
 	}

@@ -20,12 +20,6 @@ func (req *Request) reviewSelection(planned tableset.Planned, listing tableset.L
 			problems = append(problems, tableset.Unmatched(pattern))
 		}
 	}
-	for _, t := range listing.Tables {
-		published := func(r plan.TableRecord) bool { return r.Table == t.Ref && r.Position != nil && r.Position.High != "" }
-		if len(planned.Problems) > 0 && req.Plan.CapturesChanges() && t.PrimaryKey == nil && slices.ContainsFunc(records, published) {
-			problems = append(problems, fmt.Errorf("table %s is published without a primary key, so its updates and deletes may now fail at the source; restore the key, or exclude the table and run with --create-slot", t.Ref))
-		}
-	}
 	warnings, joining := slices.Clone(listing.Warnings), joiningTables(listing, records)
 	if planned.Notice != "" {
 		warnings = append(warnings, planned.Notice)
@@ -78,15 +72,16 @@ func nameOf(r plan.TableRecord) tablename.Name {
 }
 
 // reportAbsent returns the records of the tables that the run lacks, and notes those that have just
-// disappeared from the source. The others were excluded, or belong to a job with other patterns.
-func (req *Request) reportAbsent(records map[string]plan.TableRecord) []plan.TableRecord {
+// disappeared from the source. The others are waiting, were excluded, or belong to a job with other patterns.
+func (req *Request) reportAbsent(records map[string]plan.TableRecord, waiting map[string]error) []plan.TableRecord {
 	included, _ := tablename.ParseAll(req.Plan.Source.Tables) // listing the tables has checked them
 	excluded, _ := tablename.ParseAll(req.Plan.Source.ExcludeTables)
 	absent := slices.SortedFunc(maps.Values(records), byTable)
 	req.Missing = nil
 	for i, r := range absent {
 		matches := func(p tablename.Pattern) bool { return p.Match(nameOf(r)) }
-		if r.Missing == "" && slices.ContainsFunc(included, matches) && !slices.ContainsFunc(excluded, matches) {
+		selected := slices.ContainsFunc(included, matches) && !slices.ContainsFunc(excluded, matches)
+		if r.Missing == "" && selected && waiting[r.Table] == nil {
 			absent[i].Missing = req.Run
 			req.Missing = append(req.Missing, r.Table)
 		}

@@ -138,7 +138,7 @@ func (k evolution) continued(now columnar.Column, c runstate.Column, known colum
 		return next
 	case now.Type.Kind == 0, now.Unseen && !c.Guessed(), slices.ContainsFunc(then.types, named(c.Name)):
 		return c
-	case k.follows, c.Unseen && !then.beyond && !k.frozen:
+	case k.follows, c.Guessed(), c.Unseen && !then.beyond && !k.frozen:
 		return next
 	case c.From != "" || c.Value != "" || c.Cast != "":
 		difference.reason = "was renamed, cast or generated"
@@ -146,9 +146,6 @@ func (k evolution) continued(now columnar.Column, c runstate.Column, known colum
 		return c
 	}
 	kept, ok := k.column(now, known.Type)
-	if !ok && c.Guessed() {
-		return next
-	}
 	if !ok {
 		d.Incompatible = append(d.Incompatible, difference)
 	}
@@ -156,7 +153,7 @@ func (k evolution) continued(now columnar.Column, c runstate.Column, known colum
 		d.Widened = append(d.Widened, difference)
 	}
 	// A filter has compared a column without values with any type, and must go on doing so.
-	return runstate.Column{Name: c.Name, Type: kept.String(), Required: c.Required && now.Required, Unseen: c.Unseen && !c.Guessed() && k.transforms}
+	return runstate.Column{Name: c.Name, Type: kept.String(), Required: c.Required && now.Required, Unseen: c.Unseen && k.transforms}
 }
 
 // compareTable returns how the columns to write differ from a table's. Those with a Sample are judged

@@ -32,6 +32,7 @@ func (b tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 	if err != nil {
 		return d, err
 	}
+	d.Key = c.CreatedKey()
 	err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		r, err := c.resolve(ctx, conn)
 		if err != nil || !r.exists {

@@ -201,7 +201,7 @@ func (r *resolution) recordWritten() {
 	if _, toTables := p.Records(); !toTables || r.rules.text || len(p.Columns) == 0 {
 		return
 	}
-	now := &plan.Written{Source: r.sourceDigest, Types: map[string]string{}}
+	now := &plan.Written{Source: r.sourceDigest, Key: r.createdKey, Types: map[string]string{}}
 	for _, c := range p.OutputColumns() {
 		if slices.Contains(r.absent(), c.Name) {
 			continue
@@ -212,7 +212,7 @@ func (r *resolution) recordWritten() {
 		}
 	}
 	for _, t := range r.tables {
-		now.Key, now.Former = t.definition.Key, append(now.Former, t.drift.former...)
+		now.Former = append(now.Former, t.drift.former...)
 		for _, d := range t.drift.differences(t.drift.unfit) {
 			if !p.Follow && isRetyped(r.written, d.source) {
 				now.Retyped = append(now.Retyped, d.Column)

@@ -67,6 +67,8 @@ type resolution struct {
 	added    []string          // the columns that its previous export lacked
 	earlier  []runstate.Column // those that it had
 
+	createdKey []string // of a new table, whether or not one exists
+
 	written      plan.Written // Written, or zero
 	sourceDigest string
 }

@@ -46,6 +46,9 @@ func (r *resolution) describeTables(ctx context.Context) error {
 		if err != nil && (p.AddColumns || p.Infer && r.rules.text && p.Select == "") {
 			return outcome.DestinationFailure(s.To, err)
 		}
+		if t.definition.Key != nil {
+			r.createdKey = t.definition.Key
+		}
 		if err == nil && t.columns != nil {
 			r.tables = append(r.tables, t)
 		}

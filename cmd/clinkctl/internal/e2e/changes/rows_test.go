@@ -188,6 +188,7 @@ func TestMirrorsThatWouldDiverge(t *testing.T) {
 		CREATE TRIGGER bump BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION bump()`)
 	j.execMySQL("CREATE TABLE t (id varchar(9) PRIMARY KEY, n int); CREATE TRIGGER bump BEFORE INSERT ON t FOR EACH ROW SET NEW.n = 0")
 	_, statement, _ := strings.Cut(j.run().Exits(64, "").Err, "have its owner run: ")
+	statement, _, _ = strings.Cut(statement, "\n")
 	j.mirror.exec(statement)
 	j.run().Exits(64, "").Says("can merge rows")
 	j.execMySQL("ALTER TABLE t MODIFY id varchar(9) COLLATE utf8mb4_bin") // ignores trailing spaces

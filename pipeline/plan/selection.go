@@ -30,6 +30,8 @@ type Resolved struct {
 
 	// Exact has the text columns that a table stores as another kind, which must keep their values.
 	Exact map[string]columnar.Kind `json:"exact,omitempty"`
+	// Shapes has the job's own Shape of each sink that the run has given another, by its Sink.To.
+	Shapes map[string]map[string]any `json:"shapes,omitempty"`
 	// Tighten has the edits to make once the rows of a table are replaced, by its Sink.To.
 	Tighten map[string]features.Edits `json:"tighten,omitempty"`
 	Written *Written                  `json:"written,omitempty"` // a member's is in its TableRecord

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -77,6 +78,12 @@ type Detected struct {
 func (p Plan) withoutDetection() Plan {
 	p.Source.Detected, p.Source.Detect, p.Source.Hive, p.AddColumns = Detected{}, nil, nil, false
 	p.Follow = false
+	p.Sinks = slices.Clone(p.Sinks)
+	for i, s := range p.Sinks {
+		if shape, changed := p.Resolved.Shapes[s.To]; changed {
+			p.Sinks[i].Shape = shape
+		}
+	}
 	p.Evolve, p.Types, p.Resolved, p.Source.NullZeroDates = false, nil, Resolved{}, false
 	return p.withoutChangePolicies()
 }

@@ -123,6 +123,7 @@ func (r *resolution) adoptDefinition(t *table, c *Change) error {
 		edits.Relax, edits.DropKey = c.loosen.Relax, c.loosen.DropKey
 		edits.Convert = append(edits.Convert, without(c.loosen.Widen, edits.Convert)...)
 		if !edits.IsEmpty() {
+			r.recordShape(*s)
 			s.Shape = atomic.InCommit(s.Place(), edits).Shape
 		}
 		c.loosen, c.tighten = features.Edits{}, features.Edits{Convert: edits.Convert}
@@ -142,6 +143,7 @@ func (r *resolution) adoptDefinition(t *table, c *Change) error {
 	if err != nil {
 		return err
 	}
+	r.recordShape(*s)
 	s.Shape = maps.Clone(s.Shape)
 	delete(s.Shape, "primary_key")
 	if !s.Mirrors() {
@@ -149,6 +151,14 @@ func (r *resolution) adoptDefinition(t *table, c *Change) error {
 	}
 	s.Records = new(backend.Capabilities(s.Place()))
 	return nil
+}
+
+// recordShape keeps a sink's Shape before the run changes it, so that the run still matches its job.
+func (r *resolution) recordShape(s plan.Sink) {
+	if r.Plan.Resolved.Shapes == nil {
+		r.Plan.Resolved.Shapes = map[string]map[string]any{}
+	}
+	r.Plan.Resolved.Shapes[s.To] = s.Shape
 }
 
 // tolerate plans what the other policies do. They go on loading the values that fit.

@@ -151,7 +151,7 @@ func (r *resolution) cannotWiden(ctx context.Context, t *table, refused []Differ
 		}
 		to = format.Spacious(to)
 		inPlace = append(inPlace, r.redeclare(d.Column, to))
-		beside = append(beside, format.TypeFlag(successor(t, d.Column, to), to, "from="+r.sourceName(d.Column)))
+		beside = append(beside, r.Plan.TypeAdvice(format.TypeFlag(successor(t, d.Column, to), to, "from="+r.sourceName(d.Column))))
 	}
 	text := advice.Plain(why)
 	if !r.Plan.RejectsBadRows() && r.canSetAsideAll(refused) && !slices.ContainsFunc(refused, func(d Difference) bool { return d.change.Length > 0 }) {
@@ -162,7 +162,7 @@ func (r *resolution) cannotWiden(ctx context.Context, t *table, refused []Differ
 	}
 	var fix string
 	switch {
-	case err == nil: // only the files are in the way
+	case err == nil && r.rules.text: // only the files are in the way
 		fix = acceptLine + strings.Join(inPlace, " ") + "\n  if a type changes, " + mixedTypes
 	case slices.ContainsFunc(refused, needsValue):
 		fix = "\n  change the table by hand, or load a new one"

@@ -70,7 +70,8 @@ func (f *driftFinder) compareType(at int, c columnar.Column) {
 	}
 	own := f.columns[at]
 	f.other = append(f.other, c.Name)
-	f.lines[c.Name] = Difference{Column: c.Name, From: own.Declared, To: fit.Wanted, source: c, known: columnar.Column{Type: own.Type}}
+	f.lines[c.Name] = Difference{Column: c.Name, From: own.Declared, To: fit.Wanted, source: c, known: columnar.Column{Type: own.Type},
+		change: stage.ColumnChange{Name: c.Name, Type: c.Type}}
 	if !fit.Holds {
 		f.unfit = append(f.unfit, c.Name)
 	}

@@ -72,6 +72,10 @@ func (r *resolution) handleDrift(ctx context.Context, t *table, columns []column
 	c.Widened = slices.DeleteFunc(c.Widened, func(d Difference) bool { return slices.Contains(t.edited, d.Column) })
 	var err error
 	c.DDL, err = r.tryRedefine(ctx, *c, c.loosen)
+	keepsColumns := c.follows && !r.Plan.CapturesChanges()
+	if keepsColumns && len(t.drift.fixed) > 0 && errors.Is(err, stage.ErrRefused) {
+		return r.cannotWiden(ctx, t, t.drift.differences(t.drift.fixed), err.Error())
+	}
 	return err
 }
 

@@ -72,6 +72,9 @@ func (r *resolution) handleDrift(ctx context.Context, t *table, columns []column
 	c.Widened = slices.DeleteFunc(c.Widened, func(d Difference) bool { return slices.Contains(t.edited, d.Column) })
 	var err error
 	c.DDL, err = r.tryRedefine(ctx, *c, c.loosen)
+	if c.optional && errors.Is(err, stage.ErrRefused) { // loosen reports it
+		return nil
+	}
 	keepsColumns := c.follows && !r.Plan.CapturesChanges()
 	if keepsColumns && len(t.drift.fixed) > 0 && errors.Is(err, stage.ErrRefused) {
 		return r.cannotWiden(ctx, t, t.drift.differences(t.drift.fixed), err.Error())
@@ -258,11 +261,7 @@ func (resolver *Resolver) tryRedefine(ctx context.Context, c Change, edits featu
 	if edits.IsEmpty() {
 		return nil, nil
 	}
-	statements, err := c.redefiner.Redefine(ctx, []features.Redefinition{resolver.redefinition(c, edits)}, true)
-	if c.optional && errors.Is(err, stage.ErrRefused) { // loosen reports it
-		return nil, nil
-	}
-	return statements, err
+	return c.redefiner.Redefine(ctx, []features.Redefinition{resolver.redefinition(c, edits)}, true)
 }
 
 // ExplainDrift adds to the failure of a run the statements for the tables that differ from their sources.

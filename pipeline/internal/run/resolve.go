@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -71,7 +72,8 @@ func (ar *Active) resolveStuck(ctx context.Context, settler *publish.Settler, v 
 				replaces := records != nil && records.Replaces               // a newer commit can rule it out for good
 				joint := records != nil && ar.Plan.Sinks[h.Sink].Under != "" // a replay can be rejected
 				stuck := p.Fate == publish.Lost || (fences || replaces || joint || ar.Sinks[h.Sink].IsDropped()) && errors.Is(p.Err, stage.ErrRejected)
-				return stuck && p.Handle.ID() == h.ID() && p.Handle.Attempt == h.Attempt
+				tooLate := errors.Is(p.Err, features.ErrTooLate)
+				return (stuck || tooLate) && p.Handle.ID() == h.ID() && p.Handle.Attempt == h.Attempt
 			})
 		})
 	}

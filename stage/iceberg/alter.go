@@ -21,22 +21,8 @@ import (
 
 // Describe implements stage.Tables.
 func (c connector) Describe(ctx context.Context, at stage.Place) ([]stage.TableColumn, error) {
-	columns, _, err := c.DescribeInferred(ctx, at)
-	return columns, err
-}
-
-// DescribeInferred implements features.InferredTables.
-func (c connector) DescribeInferred(ctx context.Context, at stage.Place) (described []stage.TableColumn, inferred []string, err error) {
-	t, err := c.existing(ctx, at)
-	if t == nil {
-		return nil, nil, err
-	}
-	for _, f := range t.Schema().Fields() {
-		if strings.Contains(f.Doc, features.InferredComment) {
-			inferred = append(inferred, f.Name)
-		}
-	}
-	return describeSchema(t.Schema()), inferred, nil
+	d, err := c.Definition(ctx, at)
+	return d.Columns, err
 }
 
 func describeSchema(schema *iceberg.Schema) []stage.TableColumn {
@@ -62,14 +48,19 @@ func (c connector) existing(ctx context.Context, at stage.Place) (t *table.Table
 }
 
 // Alter implements stage.Tables. The statements are the Spark SQL for its one catalog commit.
-func (c connector) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
+func (c connector) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) ([]string, error) {
+	return c.alterWith(ctx, at, func(client *client) ([]string, error) { return client.alter(ctx, changes, dryRun) })
+}
+
+// alterWith connects to a table, and repeats an attempt to alter it after a conflict.
+func (c connector) alterWith(ctx context.Context, at stage.Place, attempt func(*client) ([]string, error)) (statements []string, err error) {
 	client, err := c.connect(ctx, at, false)
 	if err != nil {
 		return nil, err
 	}
 	defer client.close()
 	err = conflictPolicy().Do(ctx, func() (err error) {
-		statements, err = client.alter(ctx, changes, dryRun)
+		statements, err = attempt(client)
 		return err
 	})
 	return statements, err
@@ -82,27 +73,40 @@ func (c *client) alter(ctx context.Context, changes []stage.ColumnChange, dryRun
 	}
 	tx := t.NewTransaction()
 	e := evolution{t, tx.UpdateSchema(true, false, table.WithNameMapping(t.NameMapping()))}
-	statements, err := alter.Table{Name: c.table, Columns: describeSchema(t.Schema()), Stored: e.stored, Add: e.add, Widen: e.widen, Relax: e.relax}.Clauses(changes)
-	for i, clause := range statements {
-		statements[i] = "ALTER TABLE " + quoteNames(c.identifier()...) + " " + clause
-	}
+	clauses, err := alter.Table{Name: c.table, Columns: describeSchema(t.Schema()), Stored: e.stored, Add: e.add, Widen: e.widen, Relax: e.relax}.Clauses(changes)
+	statements := c.statements(clauses)
 	if err != nil || dryRun || statements == nil {
 		return statements, err
 	}
 	if err := e.update.Commit(); err != nil {
 		return nil, stage.Refuse(fmt.Errorf("alter table %s: %w", c.table, err))
 	}
-	if _, err = tx.Commit(ctx); err == nil {
-		return statements, nil
+	_, err = tx.Commit(ctx)
+	return statements, c.explainAlter(ctx, t, err, statements)
+}
+
+// statements returns an ALTER TABLE statement for each clause.
+func (s settings) statements(clauses []string) (all []string) {
+	for _, clause := range clauses {
+		all = append(all, "ALTER TABLE "+quoteNames(s.identifier()...)+" "+clause)
+	}
+	return all
+}
+
+// explainAlter classifies the error, if any, of a commit that changes the schema of t.
+func (c *client) explainAlter(ctx context.Context, t *table.Table, err error, statements []string) error {
+	if err == nil {
+		return nil
 	}
 	// The reply may have been lost, or another writer may have been faster. The next attempt finds out.
 	if after, _ := c.load(ctx); transient(err) || after != nil && after.MetadataLocation() != t.MetadataLocation() {
-		return nil, fmt.Errorf("alter table %s: %w: %w", c.table, errConflict, err)
+		return fmt.Errorf("alter table %s: %w: %w", c.table, errConflict, err)
 	}
-	if errors.Is(explain("", err), stage.ErrRefused) || errors.Is(err, fs.ErrPermission) {
-		return nil, alter.Denied(c.table, err, statements)
+	denied := errors.Is(explain("", err), stage.ErrRefused) || errors.Is(err, fs.ErrPermission)
+	if denied && statements != nil {
+		return alter.Denied(c.table, err, statements)
 	}
-	return nil, explain("alter table "+c.table, err)
+	return explain("alter table "+c.table, err)
 }
 
 // evolution collects the changes to one version of a table.

@@ -165,13 +165,13 @@ func (c *client) load(ctx context.Context) (t *table.Table, err error) {
 	if c.storage.tableDirs.Store(&[]string{strings.TrimRight(m.Location(), "/"), dataDir(m), metadataDir(m)}); c.vended {
 		c.storage.vending.set(g)
 	}
-	return c.tableOf(m, t.MetadataLocation()), nil
+	return c.tableOf(m, t.MetadataLocation(), c), nil
 }
 
-// tableOf returns a table that uses this client's storage and requests.
-func (c *client) tableOf(m table.Metadata, metadataFile string) *table.Table {
+// tableOf returns a table that uses this client's storage.
+func (c *client) tableOf(m table.Metadata, metadataFile string, requests table.CatalogIO) *table.Table {
 	open := func(ctx context.Context) (icebergio.IO, error) { return tableIO{fileIO{ctx, c.storage}, m}, nil }
-	return table.New(c.identifier(), m, metadataFile, open, c)
+	return table.New(c.identifier(), m, metadataFile, open, requests)
 }
 
 // LoadTable implements table.CatalogIO.

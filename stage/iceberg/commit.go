@@ -48,7 +48,11 @@ func (s *sink) PublishAll(ctx context.Context, handles []runstate.Handle) error 
 	if err != nil {
 		return err
 	}
-	c := commit{sink: s, run: a.Run, files: files}
+	artifacts, err := s.payloads(handles)
+	if err != nil {
+		return err
+	}
+	c := commit{sink: s, run: a.Run, artifacts: artifacts, files: files}
 	return conflictPolicy().Do(ctx, func() error {
 		t, done, err := s.receipt(ctx, a.Run, handles...)
 		if err != nil || done {
@@ -125,9 +129,10 @@ func (s *sink) isCommitted(ctx context.Context, h runstate.Handle) (bool, error)
 // commit adds a run's files to the table.
 type commit struct {
 	*sink
-	run     runstate.Token
-	files   []dataFile
-	entries []*iceberg.DataFileBuilder // set once the files are in the data directory
+	run       runstate.Token
+	artifacts []payload
+	files     []dataFile
+	entries   []*iceberg.DataFileBuilder // set once the files are in the data directory
 }
 
 // attempt commits on top of t, which has no receipt for the run.
@@ -138,7 +143,9 @@ func (c *commit) attempt(ctx context.Context, t *table.Table) error {
 	}
 	if errors.Is(err, errSuperseded) {
 		properties = iceberg.Properties{receiptPrefix + string(c.run): superseded}
-	} else if err != nil {
+		tx, err = c.transaction(ctx, t, t.Metadata(), false)
+	}
+	if err != nil {
 		return err
 	}
 	if err := errors.Join(tx.SetProperties(properties), tx.RemoveProperties(c.retire(ctx, oldReceipts(t)))); err != nil {
@@ -152,24 +159,30 @@ func (c *commit) attempt(ctx context.Context, t *table.Table) error {
 }
 
 func (c *commit) change(ctx context.Context, t *table.Table, merge bool) (*table.Transaction, iceberg.Properties, error) {
-	tx, err := c.transaction(ctx, t, merge)
+	r, err := c.replaced(ctx, t)
 	if err != nil {
 		return nil, nil, err
 	}
-	properties, err := c.addSnapshot(ctx, t, tx)
+	schema, err := c.committedSchema(t, r)
+	if err != nil {
+		return nil, nil, err
+	}
+	m, err := c.withSchema(ctx, t, schema)
+	if err != nil {
+		return nil, nil, err
+	}
+	tx, err := c.transaction(ctx, t, m, merge)
+	if err != nil {
+		return nil, nil, err
+	}
+	properties, err := c.addSnapshot(ctx, t, m, tx, r)
 	return tx, properties, err
 }
 
-// addSnapshot returns the table properties to set with the snapshot.
-func (c *commit) addSnapshot(ctx context.Context, t *table.Table, tx *table.Transaction) (_ iceberg.Properties, err error) {
-	var r replacement
-	if c.mode == modeReplace {
-		if r, err = c.replaced(ctx, t); err != nil {
-			return nil, err
-		}
-	}
+// addSnapshot returns the table properties to set with the snapshot, which has the schema of m.
+func (c *commit) addSnapshot(ctx context.Context, t *table.Table, m table.Metadata, tx *table.Transaction, r replacement) (iceberg.Properties, error) {
 	if c.entries == nil {
-		if err := c.publishFiles(ctx, t.Metadata()); err != nil {
+		if err := c.publishFiles(ctx, m); err != nil {
 			return nil, err
 		}
 	}

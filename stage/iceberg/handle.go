@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -23,6 +24,8 @@ type payload struct {
 	Spec     int        `json:"spec_id"`
 	Files    []dataFile `json:"files"`
 	Revision int        `json:"revision,omitempty"` // of the Parquet writer; absent for revision 1
+
+	Edits features.Edits `json:"edits,omitzero"` // that the commit makes; Schema has them already
 }
 
 // dataFile is a Parquet file that a file backend has staged.
@@ -35,14 +38,11 @@ type dataFile struct {
 
 // enter starts a call that concerns the given handles, and returns their files.
 func (s *sink) enter(ctx context.Context, handles ...runstate.Handle) (files []dataFile, leave func(), err error) {
-	for _, h := range handles {
-		var p payload
-		if err := json.Unmarshal(h.Payload, &p); err != nil {
-			return nil, nil, fmt.Errorf("read the handle of %s: %w", h.Name, err)
-		}
-		if p.Identity != s.Identity() {
-			return nil, nil, fmt.Errorf("%s: %w", s.to, stage.ErrElsewhere)
-		}
+	artifacts, err := s.payloads(handles)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, p := range artifacts {
 		for _, f := range p.Files {
 			f.artifact = &p
 			files = append(files, f)
@@ -50,6 +50,19 @@ func (s *sink) enter(ctx context.Context, handles ...runstate.Handle) (files []d
 	}
 	leave, err = s.gate.Enter(ctx)
 	return files, leave, err
+}
+
+func (s *sink) payloads(handles []runstate.Handle) ([]payload, error) {
+	all := make([]payload, len(handles))
+	for i, h := range handles {
+		if err := json.Unmarshal(h.Payload, &all[i]); err != nil {
+			return nil, fmt.Errorf("read the handle of %s: %w", h.Name, err)
+		}
+		if all[i].Identity != s.Identity() {
+			return nil, fmt.Errorf("%s: %w", s.to, stage.ErrElsewhere)
+		}
+	}
+	return all, nil
 }
 
 // eachFile calls do concurrently. It returns ErrRestage if a file's directory has been cleaned out.

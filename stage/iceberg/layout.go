@@ -33,10 +33,12 @@ type layout struct {
 	revision     int // of format
 	newPart      func() format.Part
 	maxFileBytes int64
+
+	schemaID, specID int
 }
 
-func (s *sink) CheckSchema(_ context.Context, schema *columnar.Schema) error {
-	_, err := s.layout(schema)
+func (s *sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
+	_, err := s.layout(ctx, schema)
 	return cmp.Or(err, stage.Refuse(s.checkSpec(s.opened)))
 }
 
@@ -47,14 +49,18 @@ type layoutCache struct {
 	byColumns map[string]weak.Pointer[layout]
 }
 
-func (s *sink) layout(schema *columnar.Schema) (*layout, error) {
+func (s *sink) layout(ctx context.Context, schema *columnar.Schema) (*layout, error) {
 	s.layouts.mu.Lock()
 	defer s.layouts.mu.Unlock()
 	key := columnar.FormatColumns(schema.Columns)
 	if l := s.layouts.byColumns[key].Value(); l != nil {
 		return l, nil
 	}
-	l, err := s.newLayout(s.opened, schema.Columns)
+	m, err := s.stagingTable(ctx, schema.Columns)
+	if err != nil {
+		return nil, err
+	}
+	l, err := s.newLayout(m, schema.Columns)
 	if err != nil {
 		return nil, stage.Refuse(fmt.Errorf("table %s: %w", s.table, err))
 	}
@@ -68,6 +74,7 @@ func (s *sink) layout(schema *columnar.Schema) (*layout, error) {
 // newLayout fails if anything about the table is unsupported or does not fit the source.
 func (s settings) newLayout(m table.Metadata, source []columnar.Column) (*layout, error) {
 	l := &layout{source: source, maxFileBytes: cmp.Or(s.maxFileBytes, int64(m.Properties().GetInt("write.target-file-size-bytes", 512<<20)))}
+	l.schemaID, l.specID = m.CurrentSchema().ID, m.DefaultPartitionSpec()
 	fields, err := l.match(m.CurrentSchema().Fields())
 	if err != nil {
 		return nil, err

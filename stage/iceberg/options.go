@@ -15,6 +15,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/internal/scope"
 	"github.com/clinkctl/clinkctl/setting"
@@ -40,7 +41,8 @@ type settings struct {
 	maxFileBytes  int64 // 0 selects the table's target size
 	location      string
 	properties    map[string]string
-	required, key []string // columns of a new table; see Member
+	required, key []string       // columns of a new table; see Member
+	edits         features.Edits // see InCommit
 
 	warehouse, catalogName string
 	metadataTo             string

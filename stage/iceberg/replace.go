@@ -99,10 +99,14 @@ func scopesAfter(t *table.Table, run runstate.Token) map[runstate.Token]scope.Sc
 type replacement struct {
 	data, deletes []iceberg.DataFile // to remove
 	newer         map[runstate.Token]scope.Scope
+	keepsRows     bool // that were added after the run started
 }
 
 // replaced returns what the run removes from t, or errSuperseded.
 func (c *commit) replaced(ctx context.Context, t *table.Table) (r replacement, err error) {
+	if c.mode != modeReplace {
+		return r, nil
+	}
 	var b base
 	if err := c.readJSON(ctx, baseNote(c.run), &b); errors.Is(err, fs.ErrNotExist) {
 		return r, c.tooLate(err.Error())
@@ -132,7 +136,9 @@ func (c *commit) replaced(ctx context.Context, t *table.Table) (r replacement, e
 		f := e.DataFile()
 		covered, isData := files.covers(f), f.ContentType() == iceberg.EntryContentData
 		switch keep, known := since[e.SnapshotID()]; {
-		case covered == outside || keep:
+		case covered == outside:
+		case keep:
+			r.keepsRows = true
 		case covered == undecided && isData:
 			return fmt.Errorf("%w: table %s: %w", stage.ErrRejected, c.table, mixedFile(f, c.replaceWhere))
 		case covered == undecided: // it may apply to other partitions, and cannot apply to the new files

@@ -3,6 +3,7 @@
 package iceberg
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
@@ -103,10 +104,15 @@ func (c connector) settingsOf(at stage.Place) (settings, map[string]any, error) 
 	}
 	required, _ := decode.Strings(given[requiredOption])
 	key, _ := decode.Strings(given[keyOption])
+	edits, edited := given[editsOption].(string)
+	delete(given, editsOption)
 	delete(given, requiredOption)
 	delete(given, keyOption)
 	s, given, err := c.readSettings(to, given)
 	s.required, s.key = required, key
+	if err == nil && edited {
+		err = json.Unmarshal([]byte(edits), &s.edits)
+	}
 	return s, given, err
 }
 
@@ -119,10 +125,15 @@ func (s settings) constrained(fields []iceberg.NestedField) *iceberg.Schema {
 	var ids []int
 	for _, name := range s.key {
 		f, found := findField(fields, name)
-		if !found || !f.Required || childrenOf(f) != nil || f.Type.Equals(iceberg.Float32Type{}) || f.Type.Equals(iceberg.Float64Type{}) {
+		if !found || !canIdentify(f) {
 			return iceberg.NewSchema(0, fields...)
 		}
 		ids = append(ids, f.ID)
 	}
 	return iceberg.NewSchemaWithIdentifiers(0, ids, fields...)
+}
+
+func canIdentify(f iceberg.NestedField) bool {
+	isFloat := f.Type.Equals(iceberg.Float32Type{}) || f.Type.Equals(iceberg.Float64Type{})
+	return f.Required && childrenOf(f) == nil && !isFloat
 }

@@ -209,7 +209,7 @@ func TestMembersShareTheCatalog(t *testing.T) {
 func TestLoadedMemberReleasesItsBuffers(t *testing.T) {
 	set := newTestSet(t)
 	s := set.open(set.member(stage.SourceTable{Name: "a"}, nil)).(*sink)
-	l, err := s.layout(&set.schema)
+	l, err := s.layout(t.Context(), &set.schema)
 	set.check(err)
 	used := weak.Make(l)
 	set.commit(s, 1)

@@ -45,9 +45,9 @@ func avroSpec(spec iceberg.PartitionSpec) iceberg.PartitionSpec {
 	return iceberg.NewPartitionSpecID(spec.ID(), fields...)
 }
 
-// transaction begins a change of t. With merge, an append merges manifests if that is safe.
-func (c *client) transaction(ctx context.Context, t *table.Table, merge bool) (*table.Transaction, error) {
-	m := t.Metadata()
+// transaction begins a change of t that leaves it with the schema of m. With merge, an append merges
+// manifests if that is safe.
+func (c *client) transaction(ctx context.Context, t *table.Table, m table.Metadata, merge bool) (*table.Transaction, error) {
 	merge = merge && !slices.ContainsFunc(m.PartitionSpecs(), func(spec iceberg.PartitionSpec) bool {
 		_, err := partitionFields(m, spec, nil)
 		return err != nil
@@ -62,7 +62,8 @@ func (c *client) transaction(ctx context.Context, t *table.Table, merge bool) (*
 			return m.ManifestContent() == iceberg.ManifestContentData && m.FirstRowID() == nil
 		})
 	}
-	tx := c.tableOf(writable{m, merge}, t.MetadataLocation()).NewTransaction()
+	requests := schemaSwitch{client: c, from: t.Metadata(), to: m.CurrentSchema().ID}
+	tx := c.tableOf(writable{m, merge}, t.MetadataLocation(), requests).NewTransaction()
 	// Without the assertion, the library would retry on a newer snapshot, which may have the same files.
 	return tx, tx.AssertRefSnapshotID(table.MainBranch)
 }

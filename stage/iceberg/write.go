@@ -25,7 +25,7 @@ func (s *sink) Open(ctx context.Context, a runstate.Artifact, schema *columnar.S
 }
 
 func (s *sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, lost runstate.Handle) (stage.Writer, error) {
-	l, err := s.layout(schema)
+	l, err := s.layout(ctx, schema)
 	if err == nil && lost.Digest != "" {
 		l, err = l.reproducing(lost)
 	}
@@ -170,7 +170,8 @@ func (w *writer) Prepare(ctx context.Context) (runstate.Handle, error) {
 		return runstate.Handle{}, stage.ErrNotReproduced
 	}
 	var err error
-	h.Payload, err = json.Marshal(payload{Identity: w.sink.Identity(), Dir: dataDir(m), Schema: m.CurrentSchema().ID, Spec: m.DefaultPartitionSpec(), Files: w.files, Revision: w.revision})
+	h.Payload, err = json.Marshal(payload{Identity: w.sink.Identity(), Dir: dataDir(m), Schema: w.schemaID, Spec: w.specID, Files: w.files,
+		Revision: w.revision, Edits: w.sink.editsFor(w.source)})
 	return h, err
 }
 

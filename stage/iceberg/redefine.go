@@ -1,0 +1,133 @@
+//go:build !slim
+
+package iceberg
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/alter"
+)
+
+// Redefine implements features.Redefiner for the edits that loosen a table; InCommit makes the others.
+// The statements are the Spark SQL for each table's one catalog commit.
+func (c connector) Redefine(ctx context.Context, tables []features.Redefinition, dryRun bool) (all []string, _ error) {
+	for _, r := range tables {
+		if r.IsEmpty() {
+			continue
+		}
+		statements, err := c.alterWith(ctx, r.At, func(client *client) ([]string, error) { return client.loosen(ctx, r, dryRun) })
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, statements...)
+	}
+	return all, nil
+}
+
+func (c *client) loosen(ctx context.Context, r features.Redefinition, dryRun bool) ([]string, error) {
+	t, err := c.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	e := newSchemaEditor(t.Metadata())
+	var refused []string
+	for _, name := range slices.Concat(r.Widen, r.SetAside) {
+		f := e.field(name)
+		column, written := alter.Named(r.Columns, name)
+		if f == nil || !written {
+			continue
+		}
+		fit, promoted := e.builder.fit(*f, column)
+		if promoted != nil {
+			f.Type = promoted
+		}
+		if !fit.Fixed {
+			continue
+		}
+		added, err := e.builder.fields([]columnar.Column{{Name: f.Name, Type: column.Type}})
+		if err != nil {
+			return nil, err
+		}
+		if e.partitionsBy(f.ID) {
+			return nil, c.refusePartitioned(*f, added[0].Type)
+		}
+		if !slices.Contains(r.SetAside, name) { // the refusal prints the statements
+			refused = append(refused, c.cannotChange(*f, added[0].Type))
+		}
+		f.Name, f.Required = unusedName(f.Name, e.fields, r.Columns), false
+		e.fields = append(e.fields, added...)
+	}
+	schema := e.finish(features.Edits{Relax: r.Relax, DropKey: r.DropKey})
+	statements := c.statements(looseningClauses(t.Schema(), schema))
+	if refused != nil {
+		return nil, stage.Refuse(fmt.Errorf("%s; load a new table, or keep the earlier values under another name: %s;",
+			strings.Join(refused, "; "), strings.Join(statements, "; ")))
+	}
+	if dryRun || statements == nil {
+		return statements, nil
+	}
+	_, err = c.addSchema(ctx, t, schema, table.NewSetCurrentSchemaUpdate(-1)) // -1 is the added one
+	return statements, c.explainAlter(ctx, t, err, statements)
+}
+
+// unusedName returns the first of name_1, name_2 and so on that neither the table nor the source has.
+func unusedName(name string, fields []iceberg.NestedField, columns []columnar.Column) string {
+	for n := 1; ; n++ {
+		next := fmt.Sprintf("%s_%d", name, n)
+		_, inSource := alter.Named(columns, next)
+		inTable := slices.ContainsFunc(fields, func(f iceberg.NestedField) bool { return strings.EqualFold(f.Name, next) })
+		if !inSource && !inTable {
+			return next
+		}
+	}
+}
+
+// looseningClauses returns the Spark SQL that turns one schema into a looser one.
+func looseningClauses(from, to *iceberg.Schema) (clauses []string) {
+	if len(to.IdentifierFieldIDs) < len(from.IdentifierFieldIDs) {
+		var names []string
+		for _, id := range from.IdentifierFieldIDs {
+			name, _ := from.FindColumnName(id)
+			names = append(names, quoteNames(name))
+		}
+		clauses = append(clauses, "DROP IDENTIFIER FIELDS "+strings.Join(names, ", "))
+	}
+	for _, f := range to.Fields() {
+		name := quoteNames(f.Name)
+		old, existed := from.FindFieldByID(f.ID)
+		switch {
+		case !existed:
+			clauses = append(clauses, "ADD COLUMN "+name+" "+sparkType(f.Type))
+		case old.Name != f.Name:
+			clauses = append(clauses, "RENAME COLUMN "+quoteNames(old.Name)+" TO "+name)
+		case !old.Type.Equals(f.Type):
+			clauses = append(clauses, "ALTER COLUMN "+name+" TYPE "+sparkType(f.Type))
+		}
+		if old.Required && !f.Required {
+			clauses = append(clauses, "ALTER COLUMN "+name+" DROP NOT NULL")
+		}
+	}
+	return clauses
+}
+
+// addSchema commits a schema that was derived from t, which reserves its field IDs.
+func (c *client) addSchema(ctx context.Context, t *table.Table, schema *iceberg.Schema, then ...table.Update) (table.Metadata, error) {
+	m := t.Metadata()
+	for _, s := range m.Schemas() {
+		schema.ID = max(schema.ID, s.ID+1)
+	}
+	requirements := []table.Requirement{
+		table.AssertTableUUID(m.TableUUID()), table.AssertCurrentSchemaID(t.Schema().ID), table.AssertLastAssignedFieldID(m.LastColumnID()),
+	}
+	after, _, err := c.CommitTable(ctx, c.identifier(), requirements, append([]table.Update{table.NewAddSchemaUpdate(schema)}, then...))
+	return after, err
+}

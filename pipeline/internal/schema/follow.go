@@ -130,7 +130,7 @@ func (r *resolution) adoptDefinition(t *table, c *Change) error {
 		edits.Relax, edits.DropKey = c.loosen.Relax, c.loosen.DropKey
 		edits.Convert = append(edits.Convert, without(c.loosen.Widen, edits.Convert)...)
 		if !edits.IsEmpty() {
-			r.recordShape(*s)
+			r.recordShape(t.sink)
 			s.Shape = atomic.InCommit(s.Place(), edits).Shape
 		}
 		c.loosen, c.tighten = features.Edits{}, features.Edits{Convert: edits.Convert}
@@ -150,7 +150,7 @@ func (r *resolution) adoptDefinition(t *table, c *Change) error {
 	if err != nil {
 		return err
 	}
-	r.recordShape(*s)
+	r.recordShape(t.sink)
 	s.Shape = maps.Clone(s.Shape)
 	delete(s.Shape, "primary_key")
 	if !s.Mirrors() {

@@ -152,6 +152,16 @@ func (r *resolution) convertInferred(ctx context.Context) error {
 			continue
 		}
 		change := x.toText()
+		_, inCommit := x.table.redefiner.(features.CommitRedefiner)
+		followsInCommit := inCommit && r.Plan.Follow && r.replacesRows(x.table.sink)
+		if followsInCommit && r.declares(x.source.Name) {
+			x.table.edited = append(x.table.edited, x.own.Name)
+			r.Changes = append(r.Changes, Change{Table: x.table.sink.To, Diff: Diff{Redefined: change}, sink: x.table.sink})
+			if err := r.adoptDefinition(x.table, &Change{tighten: features.Edits{Convert: x.table.edited}}); err != nil {
+				return err
+			}
+			continue
+		}
 		statements, err := r.tryAlter(ctx, x.table, change)
 		if err != nil || !r.Plan.Evolve || !r.declares(x.source.Name) {
 			return r.refuseText(ctx, x)

@@ -33,10 +33,10 @@ func (j *job) nights() {
 	j.sync()
 }
 
-func TestToIceberg(t *testing.T) {
+// newIcebergJob also returns the properties of its catalog.
+func newIcebergJob(t *testing.T, schema string) (*job, map[string]string) {
 	dir := t.TempDir()
-	j := newJob(t, ledger+"CREATE TABLE u (id int PRIMARY KEY); ALTER TABLE u REPLICA IDENTITY FULL; INSERT INTO u VALUES (1)",
-		`{to: "iceberg+sqlite://`+dir+`/catalog.db?warehouse=`+dir+`/warehouse", table: "shop.{table}", create_table: true}`)
+	j := newJob(t, schema, `{to: "iceberg+sqlite://`+dir+`/catalog.db?warehouse=`+dir+`/warehouse", table: "shop.{table}", create_table: true}`)
 	catalog := map[string]string{"uri": "sqlite:///" + dir + "/catalog.db"}
 	j.readChanges = func(table string) string {
 		out, err := harness.PyIceberg(catalog, "shop."+table,
@@ -44,6 +44,11 @@ func TestToIceberg(t *testing.T) {
 		must(t, err)
 		return out
 	}
+	return j, catalog
+}
+
+func TestToIceberg(t *testing.T) {
+	j, catalog := newIcebergJob(t, ledger+"CREATE TABLE u (id int PRIMARY KEY); ALTER TABLE u REPLICA IDENTITY FULL; INSERT INTO u VALUES (1)")
 	j.nights()
 
 	// Iceberg cannot change the scale of a decimal.
@@ -56,6 +61,45 @@ func TestToIceberg(t *testing.T) {
 	must(t, err)
 	j.shell(resync+" --create-table").Exits(0, "")
 	j.assertEqual()
+}
+
+func TestToIcebergFollows(t *testing.T) {
+	j, catalog := newIcebergJob(t, `CREATE TABLE u (id int PRIMARY KEY, zip int NOT NULL, price numeric(8, 2), fee numeric(8, 2), qty text, n int, old text, gone int);
+		ALTER TABLE u REPLICA IDENTITY FULL; INSERT INTO u VALUES (1, 10115, 1.25, 2.25, '7', 1, 'x', 1)`)
+	python := func(code string) string {
+		out, err := harness.PyIceberg(catalog, "shop.u", code)
+		must(t, err)
+		return out
+	}
+	follow := []string{"--on-schema-change", "follow"}
+	j.sync(follow...)
+	for _, migration := range []string{
+		"ALTER TABLE u ALTER zip TYPE text; UPDATE u SET zip = '01067'",
+		"ALTER TABLE u ALTER price TYPE numeric(12, 4), ALTER n TYPE bigint; UPDATE u SET price = 1.2345, n = 5000000000",
+		"ALTER TABLE u ALTER fee TYPE text; UPDATE u SET fee = 'n/a'",
+		"ALTER TABLE u RENAME old TO new; ALTER TABLE u DROP gone",
+		"ALTER TABLE u ALTER zip DROP NOT NULL, ALTER n SET NOT NULL; INSERT INTO u (id, n) VALUES (2, 2)",
+		"ALTER TABLE u DROP CONSTRAINT u_pkey, ADD PRIMARY KEY (id, n); UPDATE u SET new = 'y'",
+	} {
+		t.Log(migration)
+		j.source.exec(migration)
+		j.sync(follow...)
+	}
+	if got := python(`print(*[t.scan().to_arrow()[c].drop_null().unique()[0] for c in ("zip_1", "price_1", "fee_1")])`); got != "10115 1.25 2.25" {
+		t.Errorf("the columns that were set aside have %s", got)
+	}
+
+	// A run has set the column aside, and was killed before its copy.
+	j.source.exec("ALTER TABLE u ALTER n TYPE text")
+	python(`t.update_schema().rename_column("n", "n_1").commit(); t.update_schema().add_column("n", types.StringType()).commit()`)
+	j.sync(follow...)
+
+	// A string column holds integers, so it keeps its type.
+	j.source.exec("ALTER TABLE u ALTER qty TYPE int USING qty::int", "UPDATE u SET qty = 8")
+	j.run(follow...).Exits(0, "")
+	if got := python(`print(t.scan().to_arrow().sort_by("__commit_position")["qty"].drop_null().to_pylist()[-2:])`); got != "['8', '8']" {
+		t.Errorf("qty has %s", got)
+	}
 }
 
 func TestToKafka(t *testing.T) {

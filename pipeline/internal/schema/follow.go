@@ -72,6 +72,13 @@ func (r *resolution) handleDrift(ctx context.Context, t *table, columns []column
 	c.Widened = slices.DeleteFunc(c.Widened, func(d Difference) bool { return slices.Contains(t.edited, d.Column) })
 	var err error
 	c.DDL, err = r.tryRedefine(ctx, *c, c.loosen)
+	if c.optional && errors.Is(err, stage.ErrRefused) { // loosen reports it
+		return nil
+	}
+	keepsColumns := c.follows && !r.Plan.CapturesChanges()
+	if keepsColumns && len(t.drift.fixed) > 0 && errors.Is(err, stage.ErrRefused) {
+		return r.cannotWiden(ctx, t, t.drift.differences(t.drift.fixed), err.Error())
+	}
 	return err
 }
 
@@ -123,6 +130,7 @@ func (r *resolution) adoptDefinition(t *table, c *Change) error {
 		edits.Relax, edits.DropKey = c.loosen.Relax, c.loosen.DropKey
 		edits.Convert = append(edits.Convert, without(c.loosen.Widen, edits.Convert)...)
 		if !edits.IsEmpty() {
+			r.recordShape(t.sink)
 			s.Shape = atomic.InCommit(s.Place(), edits).Shape
 		}
 		c.loosen, c.tighten = features.Edits{}, features.Edits{Convert: edits.Convert}
@@ -142,6 +150,7 @@ func (r *resolution) adoptDefinition(t *table, c *Change) error {
 	if err != nil {
 		return err
 	}
+	r.recordShape(t.sink)
 	s.Shape = maps.Clone(s.Shape)
 	delete(s.Shape, "primary_key")
 	if !s.Mirrors() {
@@ -149,6 +158,14 @@ func (r *resolution) adoptDefinition(t *table, c *Change) error {
 	}
 	s.Records = new(backend.Capabilities(s.Place()))
 	return nil
+}
+
+// recordShape keeps a sink's Shape before the run changes it, so that the run still matches its job.
+func (r *resolution) recordShape(s plan.Sink) {
+	if r.Plan.Resolved.Shapes == nil {
+		r.Plan.Resolved.Shapes = map[string]map[string]any{}
+	}
+	r.Plan.Resolved.Shapes[s.To] = s.Shape
 }
 
 // tolerate plans what the other policies do. They go on loading the values that fit.
@@ -244,11 +261,7 @@ func (resolver *Resolver) tryRedefine(ctx context.Context, c Change, edits featu
 	if edits.IsEmpty() {
 		return nil, nil
 	}
-	statements, err := c.redefiner.Redefine(ctx, []features.Redefinition{resolver.redefinition(c, edits)}, true)
-	if c.optional && errors.Is(err, stage.ErrRefused) { // loosen reports it
-		return nil, nil
-	}
-	return statements, err
+	return c.redefiner.Redefine(ctx, []features.Redefinition{resolver.redefinition(c, edits)}, true)
 }
 
 // ExplainDrift adds to the failure of a run the statements for the tables that differ from their sources.

@@ -18,16 +18,19 @@ import (
 
 // Definition implements features.Redefiner.
 func (c connector) Definition(ctx context.Context, at stage.Place) (d features.Definition, err error) {
-	t, err := c.existing(ctx, at)
-	if t == nil {
+	s, _, err := c.settingsOf(at)
+	if err != nil {
 		return d, err
 	}
-	s, _, err := c.settingsOf(at)
-	d.Columns, d.NotNull = describeSchema(t.Schema()), s.required
 	isNullable := func(name string) bool { return !slices.Contains(s.required, name) }
 	if !slices.ContainsFunc(s.key, isNullable) {
 		d.Key = s.key
 	}
+	t, err := c.existing(ctx, at)
+	if t == nil {
+		return d, err
+	}
+	d.Columns, d.NotNull = describeSchema(t.Schema()), s.required
 	fields, b := t.Schema().Fields(), builderFor(t.Metadata())
 	for _, f := range fields {
 		if strings.Contains(f.Doc, features.InferredComment) {

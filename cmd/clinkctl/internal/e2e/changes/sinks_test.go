@@ -94,6 +94,13 @@ func TestToIcebergFollows(t *testing.T) {
 	python(`t.update_schema().rename_column("n", "n_1").commit(); t.update_schema().add_column("n", types.StringType()).commit()`)
 	j.sync(follow...)
 
+	// The source of a partition field cannot be set aside.
+	python(`t.update_spec().add_identity("price").commit()`)
+	j.source.exec("ALTER TABLE u ALTER price TYPE numeric(12, 5)", "UPDATE u SET price = 1.23456")
+	j.run(follow...).Exits(64, "").Says("rename the table")
+	python(`catalog.rename_table(name, "shop.u_old")`)
+	j.sync(follow...)
+
 	// A string column holds integers, so it keeps its type.
 	j.source.exec("ALTER TABLE u ALTER qty TYPE int USING qty::int", "UPDATE u SET qty = 8")
 	j.run(follow...).Exits(0, "")

@@ -104,7 +104,8 @@ func TestFollowConstraints(t *testing.T) {
 		{"id int not null primary key, a text not null, b text", "(1, 'a', null)", "id:long!* a:string! b:string 1|a|None"},
 		{"id text not null primary key, a text, b text not null", "('01', null, 'b')", "id:string!* a:string b:string! 01|None|b"},
 		{"id text not null, a text, c int not null, primary key (c, id)", "('01', 'a', 1), ('01', 'a', 2)", "id:string!* a:string c:long!* 01|a|1 01|a|2"},
-		{"id real not null primary key, a int", "", "id:double! a:long"},
+		{"id text not null primary key, a text", "", "id:string!* a:string"},
+		{"id real not null primary key, a int", "(0.5, 1)", "id:double! a:long 0.5|1"},
 	} {
 		m.migrate(night[0], night[1]).run(0)
 		m.expect(contents, night[2])

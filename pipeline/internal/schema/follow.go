@@ -6,14 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
-	"github.com/clinkctl/clinkctl/internal/spelling"
-	"github.com/clinkctl/clinkctl/internal/widen"
-	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -166,123 +161,4 @@ func (r *resolution) recordShape(s plan.Sink) {
 		r.Plan.Resolved.Shapes = map[string]map[string]any{}
 	}
 	r.Plan.Resolved.Shapes[s.To] = s.Shape
-}
-
-// tolerate plans what the other policies do. They go on loading the values that fit.
-func (r *resolution) tolerate(t *table, c *Change) {
-	d, p := t.drift, &r.Plan
-	if p.Evolve {
-		c.loosen.Widen, c.optional = slices.Concat(d.longer, r.misguessed(t)), true
-		c.Redefined = d.differences(c.loosen.Widen)
-	}
-	c.pending = features.Edits{Widen: without(d.unfit, c.loosen.Widen)}
-	if d.changesKey() {
-		c.pending.DropKey, c.pending.AddKey = d.dropKey, d.addKey
-	}
-	for _, changed := range d.differences(c.pending.Widen) {
-		if was, known := r.written.Types[changed.Column]; known && was != changed.source.Type.String() && !isWidening(changed.known.Type, changed.source.Type) {
-			advice.Warn(r.Log, advice.Textf("column %s is now %s, but its table keeps %s, so a value that does not fit will fail the run; alter the table, or use %s",
-				changed.Column, changed.To, changed.From, advice.Flags("--on-schema-change follow")), "destination", t.sink.To)
-		}
-		// The server would parse any text that it can, and lose its spelling.
-		own, retyped := changed.known.Type.Kind, isRetyped(r.written, changed.source)
-		if changed.From == "numeric" {
-			own = columnar.Decimal
-		}
-		if changed.source.Type.Kind == columnar.String && (spelling.IsNumber(own) || retyped && own != 0) {
-			if p.Resolved.Exact == nil {
-				p.Resolved.Exact = map[string]columnar.Kind{}
-			}
-			p.Resolved.Exact[changed.Column] = own
-		}
-	}
-}
-
-// isWidening reports whether a change between two types leaves every value as it is.
-func isWidening(was, now columnar.Type) bool {
-	wider, ok := widen.Number(was, now)
-	return ok && wider.Equal(now)
-}
-
-// needCopy notes that the rows which an incremental job has passed no longer match their source.
-func (r *resolution) needCopy(reason string) {
-	hasPosition := r.Plan.CapturesChanges() || r.Plan.Source.Cursor != nil
-	if r.Stale == "" && hasPosition && !r.Copies {
-		r.Stale = reason
-	}
-}
-
-// recordWritten sets what the run hands on to the next, and compares it with what the previous one has.
-func (r *resolution) recordWritten() {
-	p := &r.Plan
-	if _, toTables := p.Records(); !toTables || r.rules.text || len(p.Columns) == 0 {
-		return
-	}
-	now := &plan.Written{Source: r.sourceDigest, Key: r.createdKey, Types: map[string]string{}}
-	for _, c := range p.OutputColumns() {
-		if slices.Contains(r.absent(), c.Name) {
-			continue
-		}
-		now.Types[c.Name] = c.Type
-		if reason := r.staleValues(c.Name, c.Type); reason != "" && p.Source.Cursor != nil {
-			r.needCopy(reason)
-		}
-	}
-	for _, t := range r.tables {
-		now.Former = append(now.Former, t.drift.former...)
-		for _, d := range t.drift.differences(t.drift.unfit) {
-			if !p.Follow && isRetyped(r.written, d.source) {
-				now.Retyped = append(now.Retyped, d.Column)
-			}
-		}
-	}
-	p.Resolved.Written = now
-}
-
-// staleValues returns why the rows behind a cursor's position may lack a column's values, or "".
-func (r *resolution) staleValues(column, now string) string {
-	was, known := r.written.Types[column]
-	switch {
-	case r.written.Types == nil, was == now, !slices.ContainsFunc(r.Plan.Sinks, plan.Sink.Upserts):
-		return ""
-	case !known:
-		return "column " + column + " is new"
-	}
-	before, _ := columnar.ParseType(was) // an invalid type is no number
-	after, _ := columnar.ParseType(now)
-	if isWidening(before, after) {
-		return ""
-	}
-	return fmt.Sprintf("column %s is now %s, but was %s", column, now, was)
-}
-
-// tryRedefine returns the statements that would make some edits.
-func (resolver *Resolver) tryRedefine(ctx context.Context, c Change, edits features.Edits) ([]string, error) {
-	if edits.IsEmpty() {
-		return nil, nil
-	}
-	return c.redefiner.Redefine(ctx, []features.Redefinition{resolver.redefinition(c, edits)}, true)
-}
-
-// ExplainDrift adds to the failure of a run the statements for the tables that differ from their sources.
-func (resolver *Resolver) ExplainDrift(ctx context.Context, changes []Change, failure error) error {
-	code := outcome.CodeOf(failure)
-	if code != outcome.BadData && code != outcome.Usage {
-		return failure
-	}
-	var lines []string
-	canFollow := false
-	for _, c := range changes {
-		statements, err := resolver.tryRedefine(ctx, c, c.pending)
-		if statements = slices.Concat(c.unadded, statements); errors.Is(err, stage.ErrRefused) {
-			lines = append(lines, err.Error())
-		} else if len(statements) > 0 {
-			lines = append(lines, strings.Join(statements, "; ")+";")
-		}
-		canFollow = canFollow || !c.follows
-	}
-	if lines == nil {
-		return failure
-	}
-	return driftFailure(failure, lines, canFollow)
 }

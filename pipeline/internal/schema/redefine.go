@@ -5,9 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
@@ -22,6 +20,14 @@ import (
 
 func (resolver *Resolver) redefinition(c Change, edits features.Edits) features.Redefinition {
 	return features.Redefinition{At: resolver.Sinks.Localize(c.sink.Place()), Columns: c.columns, Edits: edits}
+}
+
+// tryRedefine returns the statements that would make some edits.
+func (resolver *Resolver) tryRedefine(ctx context.Context, c Change, edits features.Edits) ([]string, error) {
+	if edits.IsEmpty() {
+		return nil, nil
+	}
+	return c.redefiner.Redefine(ctx, []features.Redefinition{resolver.redefinition(c, edits)}, true)
 }
 
 // byRoot groups the changes of tables that can be redefined.
@@ -164,12 +170,4 @@ func (resolver *Resolver) tightenings(ctx context.Context, run runstate.Token, p
 		changes = append(changes, c)
 	}
 	return changes, nil
-}
-
-func driftFailure(failure error, statements []string, canFollow bool) error {
-	text := advice.Textf("Some tables differ from their sources. To alter them yourself, run:\n  %s", strings.Join(statements, "\n  "))
-	if canFollow {
-		text = advice.Textf("%s\nTo let the job follow such changes, use %s", text, advice.Flags("--on-schema-change follow"))
-	}
-	return outcome.Failf(outcome.CodeOf(failure), outcome.FailedResult(failure).Next, "%w\n%s", failure, text)
 }

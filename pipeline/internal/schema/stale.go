@@ -1,0 +1,68 @@
+package schema
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/widen"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// isWidening reports whether a change between two types leaves every value as it is.
+func isWidening(was, now columnar.Type) bool {
+	wider, ok := widen.Number(was, now)
+	return ok && wider.Equal(now)
+}
+
+// needCopy notes that the rows which an incremental job has passed no longer match their source.
+func (r *resolution) needCopy(reason string) {
+	hasPosition := r.Plan.CapturesChanges() || r.Plan.Source.Cursor != nil
+	if r.Stale == "" && hasPosition && !r.Copies {
+		r.Stale = reason
+	}
+}
+
+// recordWritten sets what the run hands on to the next, and compares it with what the previous one has.
+func (r *resolution) recordWritten() {
+	p := &r.Plan
+	if _, toTables := p.Records(); !toTables || r.rules.text || len(p.Columns) == 0 {
+		return
+	}
+	now := &plan.Written{Source: r.sourceDigest, Key: r.createdKey, Types: map[string]string{}}
+	for _, c := range p.OutputColumns() {
+		if slices.Contains(r.absent(), c.Name) {
+			continue
+		}
+		now.Types[c.Name] = c.Type
+		if reason := r.staleValues(c.Name, c.Type); reason != "" && p.Source.Cursor != nil {
+			r.needCopy(reason)
+		}
+	}
+	for _, t := range r.tables {
+		now.Former = append(now.Former, t.drift.former...)
+		for _, d := range t.drift.differences(t.drift.unfit) {
+			if !p.Follow && isRetyped(r.written, d.source) {
+				now.Retyped = append(now.Retyped, d.Column)
+			}
+		}
+	}
+	p.Resolved.Written = now
+}
+
+// staleValues returns why the rows behind a cursor's position may lack a column's values, or "".
+func (r *resolution) staleValues(column, now string) string {
+	was, known := r.written.Types[column]
+	switch {
+	case r.written.Types == nil, was == now, !slices.ContainsFunc(r.Plan.Sinks, plan.Sink.Upserts):
+		return ""
+	case !known:
+		return "column " + column + " is new"
+	}
+	before, _ := columnar.ParseType(was) // an invalid type is no number
+	after, _ := columnar.ParseType(now)
+	if isWidening(before, after) {
+		return ""
+	}
+	return fmt.Sprintf("column %s is now %s, but was %s", column, now, was)
+}

@@ -138,6 +138,9 @@ func (k evolution) continued(now columnar.Column, c runstate.Column, known colum
 		return next
 	case now.Type.Kind == 0, now.Unseen && !c.Guessed(), slices.ContainsFunc(then.types, named(c.Name)):
 		return c
+	case k.follows && k.frozen && known.Type.Kind == columnar.String && now.Type.Kind == columnar.JSON:
+		next.Type = c.Type // readers of the directory would parse the earlier strings as JSON
+		return next
 	case k.follows, c.Guessed(), c.Unseen && !then.beyond && !k.frozen:
 		return next
 	case c.From != "" || c.Value != "" || c.Cast != "":

@@ -329,6 +329,11 @@ func TestSnapshotsInADirectoryFollow(t *testing.T) {
 	export("2", "follow").Exits(0, "").Says("earlier Parquet files keep their types")
 	j.Call(production.Wiring(), "run", "--from", j.Path("lake/users/dt=2/"), "--from-format", "parquet", "--to", "env:COPY", "--table", "users", "--create-table").Exits(0, "")
 	j.to.expect("SELECT zip FROM users", "010115")
+
+	j.from.query("ALTER TABLE users ALTER zip TYPE jsonb USING '[1]'")
+	if r := export("3", "follow").Exits(0, ""); strings.Contains(r.Err, "is now") {
+		t.Errorf("text has become JSON in the directory: %s", r.Err)
+	}
 }
 
 func TestReplacedTableFollowsAFile(t *testing.T) {

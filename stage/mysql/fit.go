@@ -145,6 +145,8 @@ func (n nativeType) holdingValues(wanted nativeType) (both nativeType, longer bo
 	switch {
 	case n.base == "longblob", n.base == "longtext" && !wanted.isBinary():
 		return n, false
+	case (n.isBinary() || wanted.isBinary()) && n.fitsKey() && wanted.fitsKey():
+		return parseType(fmt.Sprintf("varbinary(%d)", 4*maxChar)), false
 	case n.isBinary() || wanted.isBinary():
 		return nativeType{base: "longblob"}, false
 	case n.base == "json" || n.base == "set" || strings.HasSuffix(n.base, "text") || wanted.base == "json" || wanted.base == "set" || strings.HasSuffix(wanted.base, "text"):
@@ -160,6 +162,12 @@ func (n nativeType) holdingValues(wanted nativeType) (both nativeType, longer bo
 		}
 	}
 	return parseType(fmt.Sprintf("varchar(%d)", length)), false
+}
+
+// fitsKey reports whether the text of the type's values is short enough for an index.
+func (n nativeType) fitsKey() bool {
+	most, _ := n.limits()
+	return most <= maxChar && n.base != "json" && n.base != "set"
 }
 
 // hasAll reports whether an ENUM or SET has every label of another.

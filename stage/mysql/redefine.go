@@ -173,7 +173,7 @@ func planForeignKeys(ctx context.Context, tables []*editedTable) error {
 		}
 	}
 	for _, t := range tables {
-		if t.clauses == nil {
+		if t.clauses == nil && t.dropKeys == nil {
 			continue
 		}
 		var err error

@@ -57,7 +57,9 @@ func (cursors) Advance(ctx context.Context, j *Job, at *history.Position) (bool,
 		if err != nil {
 			return false, err
 		}
-		idle[t] = !changed
+		if idle[t] = !changed; changed { // the next run counts the rows of this one's range
+			t.Record.Position.Low, t.Record.Position.Run = t.Range.Low, j.Run
+		}
 	}
 	j.Tables.LeaveOut(func(t *request.Table) bool { return idle[t] })
 	for _, t := range j.Tables.Left {

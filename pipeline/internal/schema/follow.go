@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/spelling"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -95,6 +96,9 @@ func (r *resolution) follow(t *table, c *Change) error {
 		}
 		return r.adoptDefinition(t, c)
 	}
+	if err := r.checkKeyTypes(t); err != nil {
+		return err
+	}
 	c.Redefined = d.differences(c.loosen.Widen)
 	for _, changed := range d.differences(without(d.unfit, d.longer)) {
 		keepsValues := isWidening(changed.known.Type, changed.source.Type) && !slices.Contains(d.fixed, changed.Column)
@@ -111,6 +115,23 @@ func (r *resolution) follow(t *table, c *Change) error {
 	}
 	if r.Plan.CapturesChanges() { // the copy's truncate ends the history of these columns
 		c.loosen.Widen, c.loosen.SetAside = without(c.loosen.Widen, d.fixed), d.fixed
+	}
+	return nil
+}
+
+// checkKeyTypes refuses to upsert by a key whose values may have changed with its type, since the table
+// would keep each row under both.
+func (r *resolution) checkKeyTypes(t *table) error {
+	if !t.sink.Upserts() || t.sink.Mirrors() {
+		return nil
+	}
+	for _, d := range t.drift.differences(t.drift.other) {
+		was, now := d.known.Type.Kind, d.source.Type.Kind
+		sameValues := was == now || spelling.IsNumber(was) && spelling.IsNumber(now)
+		if slices.Contains(t.sink.Records.PrimaryKey, d.Column) && isRetyped(r.written, d.source) && !sameValues {
+			return stage.Refuse(fmt.Errorf("the key column %s is now %s, but the table has %s, so its rows may no longer match; "+
+				"convert the table's column as the source's was converted, or delete its rows and change the type, and run the job again", d.Column, d.To, d.From))
+		}
 	}
 	return nil
 }

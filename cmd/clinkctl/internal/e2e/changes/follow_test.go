@@ -186,6 +186,10 @@ func TestFollowRestoresForeignKeysInMySQL(t *testing.T) {
 	j.assertFollowed()
 	j.to.expect("SELECT constraint_name FROM information_schema.referential_constraints WHERE constraint_schema = database()", "owner")
 	j.to.expect("SELECT column_comment, column_key FROM information_schema.columns WHERE table_schema = database() AND column_name = 'zip'", "postal MUL")
+
+	j.from.query("DELETE FROM orders; ALTER TABLE users RENAME COLUMN id TO uid")
+	j.run().Exits(0, "")
+	j.assertFollowed()
 }
 
 func TestFollowIsFinishedByRepeating(t *testing.T) {
@@ -242,6 +246,28 @@ func TestChangedKeyStopsACursor(t *testing.T) {
 	j.paste(j.run().Exits(64, ""))
 	j.run().Exits(0, "")
 	j.assertFollowed()
+}
+
+func TestRetypedKeyStopsACursor(t *testing.T) {
+	j := newCopier(t, onPostgres, onPostgres, byCursor, versioned)
+	j.run().Exits(0, "")
+	const migration = "ALTER TABLE t ALTER id TYPE uuid USING md5(id::text)::uuid"
+	j.from.query(migration)
+	j.run().Exits(64, "").Says("convert the table's column")
+	j.to.query(migration)
+	j.run().Exits(0, "")
+	j.assertFollowed()
+}
+
+func TestDroppedColumnIsNoLossOfACursor(t *testing.T) {
+	j := newCopier(t, onPostgres, onPostgres, byCursor, versioned)
+	j.run().Exits(0, "")
+	j.from.query("ALTER TABLE t DROP v")
+	for range 2 {
+		if r := j.run().Exits(0, ""); strings.Contains(r.Err+r.Out, "missed") {
+			t.Error(r.Err, r.Out)
+		}
+	}
 }
 
 func TestFollowKeepsAppendedRows(t *testing.T) {
@@ -360,6 +386,10 @@ func TestFollowKeepsKeysApartInMySQL(t *testing.T) {
 	j := newCopier(t, onMariaDB, onMariaDB, replacing, "CREATE TABLE t (name varchar(9) COLLATE utf8mb4_general_ci PRIMARY KEY); INSERT INTO t VALUES ('a')")
 	j.run().Exits(0, "")
 	j.from.query("ALTER TABLE t MODIFY name varchar(9) COLLATE utf8mb4_bin; INSERT INTO t VALUES ('A')")
+	j.run().Exits(0, "")
+	j.assertFollowed()
+
+	j.from.query("ALTER TABLE t MODIFY name binary(16)")
 	j.run().Exits(0, "")
 	j.assertFollowed()
 }

@@ -17,7 +17,7 @@ PARTS = ["admin", "users", "images", "documents", "search", "embeds", "contrib.f
 
 def main() -> None:
     database = {"ENGINE": "django.db.backends.postgresql", "NAME": os.environ["PGDATABASE"]}
-    settings.configure(SECRET_KEY="test", STATIC_URL="/", INSTALLED_APPS=APPS + ["wagtail." + part for part in PARTS], DATABASES={"default": database})
+    settings.configure(SECRET_KEY="test", STATIC_URL="/static/", INSTALLED_APPS=APPS + ["wagtail." + part for part in PARTS], DATABASES={"default": database})
     django.setup()
     executor = MigrationExecutor(connection)
     executor.recorder.ensure_schema()

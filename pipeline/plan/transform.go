@@ -37,7 +37,8 @@ func (p Plan) Scope() (transform.Scope, error) {
 		if err != nil {
 			return scope, err
 		}
-		if scope.Columns = append(scope.Columns, column); c.Unseen && !c.Guessed() {
+		scope.Columns = append(scope.Columns, column)
+		if c.Unseen && !c.Guessed() {
 			scope.Untyped[c.Name] = true
 		}
 	}

@@ -101,7 +101,8 @@ func (n nativeType) holding(wanted nativeType) (both nativeType, longer bool) {
 		both.collation = n.collation
 	default:
 		longer = longer || both == n
-		if both.collation = "utf8mb4_bin"; charset == "utf8mb4" {
+		both.collation = "utf8mb4_bin"
+		if charset == "utf8mb4" {
 			both.collation = cmp.Or(wanted.collation, both.collation)
 		}
 	}

@@ -60,7 +60,8 @@ func (t tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 	for _, step := range []func(*editedTable, context.Context, bool) ([]string, error){(*editedTable).dropForeignKeys, (*editedTable).edit} {
 		for _, table := range tables {
 			made, err := step(table, ctx, dryRun)
-			if statements = append(statements, made...); err != nil {
+			statements = append(statements, made...)
+			if err != nil {
 				return statements, err
 			}
 		}

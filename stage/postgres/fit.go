@@ -101,7 +101,8 @@ func (t builtIn) holding(wanted builtIn) (both builtIn, longer bool) {
 		both.size = max(t.size, wanted.size)
 		return both, both != t
 	case 0 <= ownDate && ownDate < wantedDate:
-		if both = wanted; t.base != "date" {
+		both = wanted
+		if t.base != "date" {
 			both.size = max(t.size, wanted.size)
 		}
 		return both, false

@@ -109,7 +109,8 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 		}
 	}
 	hasKey := slices.ContainsFunc(columns, func(c column) bool { return c.primary })
-	if t.dropsKey = wanted.DropKey && hasKey; t.dropsKey {
+	t.dropsKey = wanted.DropKey && hasKey
+	if t.dropsKey {
 		key, err := dbconn.Query(ctx, conn, "SELECT quote_ident(conname) FROM pg_constraint WHERE conrelid = $1::regclass AND contype = 'p'", t.name)
 		if err != nil || len(key) == 0 {
 			return err

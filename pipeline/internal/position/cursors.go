@@ -57,7 +57,8 @@ func (cursors) Advance(ctx context.Context, j *Job, at *history.Position) (bool,
 		if err != nil {
 			return false, err
 		}
-		if idle[t] = !changed; changed { // the next run counts the rows of this one's range
+		idle[t] = !changed
+		if changed { // the next run counts the rows of this one's range
 			t.Record.Position.Low, t.Record.Position.Run = t.Range.Low, j.Run
 		}
 	}

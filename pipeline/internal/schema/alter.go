@@ -22,7 +22,8 @@ func (resolver *Resolver) Alter(ctx context.Context, changes []Change, to string
 		if c.Table != to {
 			continue
 		}
-		if altered = altered || c.DDL != nil; len(c.alter) == 0 { // Loosen has made the rest
+		altered = altered || c.DDL != nil
+		if len(c.alter) == 0 { // Loosen has made the rest
 			continue
 		}
 		backend, err := resolver.Catalog.Backend(to)
@@ -99,10 +100,12 @@ func (r *resolution) fitTable(ctx context.Context, t *table, columns []columnar.
 	if err != nil {
 		return err
 	}
-	if t.changes = changesOf(slices.Concat(c.Added, c.Widened)); statements != nil {
+	t.changes = changesOf(slices.Concat(c.Added, c.Widened))
+	if statements != nil {
 		c.alter = t.changes
 	}
-	if c.DDL = append(c.DDL, statements...); !c.isEmpty() || c.DDL != nil {
+	c.DDL = append(c.DDL, statements...)
+	if !c.isEmpty() || c.DDL != nil {
 		r.Changes = append(r.Changes, c)
 	}
 	return nil

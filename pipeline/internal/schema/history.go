@@ -218,7 +218,8 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 	then.columns = withoutSpellings(then.columns)
 	rules, afresh := r.rules, r.startsAfresh()
 	rules.follows = rules.follows || afresh
-	if c.next, c.diff, err = rules.compare(now, then); err != nil {
+	c.next, c.diff, err = rules.compare(now, then)
+	if err != nil {
 		return nil, err
 	}
 	for i, column := range c.next {

@@ -88,7 +88,8 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 	if r.Plan, r.Source, err = resolver.detect(ctx, spec, src, r.previous); err != nil {
 		return r.Resolution, err
 	}
-	if r.Plan, err = tableset.Constrain(ctx, r.Plan, resolver.Catalog.Sources(), resolver.Catalog.Backend); err != nil {
+	r.Plan, err = tableset.Constrain(ctx, r.Plan, resolver.Catalog.Sources(), resolver.Catalog.Backend)
+	if err != nil {
 		return r.Resolution, outcome.SourceFailure(err)
 	}
 	if r.rules, err = resolver.evolution(r.Plan); err != nil {

@@ -57,7 +57,8 @@ func (resolver *Resolver) ExplainDrift(ctx context.Context, changes []Change, fa
 		if errors.Is(err, stage.ErrRefused) {
 			refusals = append(refusals, err.Error())
 		}
-		if statements = slices.Concat(c.unadded, statements); len(statements) > 0 {
+		statements = slices.Concat(c.unadded, statements)
+		if len(statements) > 0 {
 			lines = append(lines, strings.Join(statements, "; ")+";")
 		}
 		canFollow = canFollow || !c.follows

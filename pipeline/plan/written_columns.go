@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -16,6 +17,17 @@ type Written struct {
 	Key     []string          `json:"key,omitempty"`     // that create_table would have given them
 	Former  []string          `json:"former,omitempty"`  // earlier output columns that a table still has
 	Retyped []string          `json:"retyped,omitempty"` // output columns whose new type a table has not taken
+	Origins []origin.Table    `json:"origins,omitempty"` // of the source columns of a cursor upsert
+}
+
+// Migration returns why the values that were written may differ from those of a source with these
+// origins, or "". Unless the job follows its source, a table that was merely rebuilt does not count.
+func (w Written) Migration(now []origin.Table, follows bool) string {
+	change := origin.Compare(w.Origins, now)
+	if change.Routine && !follows {
+		return ""
+	}
+	return change.Reason
 }
 
 // DigestOfColumns identifies the names and types of a source's columns.

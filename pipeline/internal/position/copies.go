@@ -3,6 +3,7 @@ package position
 import (
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
@@ -10,13 +11,16 @@ import (
 )
 
 // CanCopy reports whether a run may read a table's earlier rows again by itself. For a cursor, that must
-// neither duplicate any nor add those that the job was told to skip.
+// not duplicate any.
 func CanCopy(p plan.Plan) bool {
 	if p.CapturesChanges() {
 		return p.Follow
 	}
-	return p.Source.Cursor != nil && p.OnlyUpserts() && p.Incremental.Start != plan.StartNow
+	return p.Source.Cursor != nil && p.OnlyUpserts()
 }
+
+// RewindCommand returns the command after which a cursor's table is read from its beginning.
+func RewindCommand(t *request.Table) string { return moveCommand(t.Env, t.Name, plan.StartBeginning) }
 
 // rewind moves the cursor of a job's only table back to its start, if it is to be copied.
 func (j *Job) rewind(at *history.Position) {
@@ -33,14 +37,26 @@ func rewindMember(t *request.Table) {
 	t.Joins = true
 }
 
-// hasNewColumns reports whether an upserted table's source has other columns than at its last commit. Its
-// rows may then have changed although its cursor has not.
-func (j *Job) hasNewColumns(ctx context.Context, t *request.Table) (bool, error) {
+// wasMigrated reports whether an upserted table's source has other columns or origins than at its last commit.
+// Its rows may then have changed although its cursor has not.
+func (j *Job) wasMigrated(ctx context.Context, t *request.Table) (bool, error) {
 	written := t.Record.Written
 	if t.Name == "" {
 		written = plan.WrittenBy(j.Previous)
 	}
-	if written == nil || written.Source == "" || !CanCopy(t.Plan) {
+	if written == nil || !CanCopy(t.Plan) {
+		return false, nil
+	}
+	if src, ok := t.Source.(origin.Source); ok {
+		origins, err := src.Origins(ctx)
+		if err != nil {
+			return false, outcome.SourceFailure(err)
+		}
+		if written.Migration(origins, t.Plan.Follow) != "" {
+			return true, nil
+		}
+	}
+	if written.Source == "" {
 		return false, nil
 	}
 	columns, err := t.Source.Infer(ctx)

@@ -53,7 +53,7 @@ func (cursors) Advance(ctx context.Context, j *Job, at *history.Position) (bool,
 		if t.Range == nil || t.Range.Low != t.Range.High || t.Joins {
 			continue
 		}
-		changed, err := j.hasNewColumns(ctx, t)
+		changed, err := j.wasMigrated(ctx, t)
 		if err != nil {
 			return false, err
 		}

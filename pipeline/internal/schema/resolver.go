@@ -114,7 +114,9 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 		err = outcome.Fail(outcome.Usage, "", invalid)
 	}
 	if err == nil {
-		r.recordWritten()
+		err = r.recordWritten(ctx)
+	}
+	if err == nil {
 		r.warnAboutSelectedCodes()
 		r.warnAboutReaders(ctx)
 	}

@@ -1,11 +1,14 @@
 package schema
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/internal/widen"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -24,10 +27,10 @@ func (r *resolution) needCopy(reason string) {
 }
 
 // recordWritten sets what the run hands on to the next, and compares it with what the previous one has.
-func (r *resolution) recordWritten() {
+func (r *resolution) recordWritten(ctx context.Context) (err error) {
 	p := &r.Plan
 	if _, toTables := p.Records(); !toTables || r.rules.text || len(p.Columns) == 0 {
-		return
+		return nil
 	}
 	now := &plan.Written{Source: r.sourceDigest, Key: r.createdKey, Types: map[string]string{}}
 	for _, c := range p.OutputColumns() {
@@ -48,6 +51,18 @@ func (r *resolution) recordWritten() {
 		}
 	}
 	p.Resolved.Written = now
+	src, ok := r.Source.(origin.Source)
+	if !ok || p.Source.Cursor == nil || !slices.ContainsFunc(p.Sinks, plan.Sink.Upserts) {
+		return nil
+	}
+	now.Origins, err = src.Origins(ctx)
+	if err != nil {
+		return outcome.SourceFailure(err)
+	}
+	if reason := r.written.Migration(now.Origins, p.Follow); reason != "" {
+		r.needCopy(reason)
+	}
+	return nil
 }
 
 // staleValues returns why the rows behind a cursor's position may lack a column's values, or "".

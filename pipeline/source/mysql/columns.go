@@ -55,6 +55,7 @@ func (db *database) listColumns(ctx context.Context, table string) (c tableColum
 	if err != nil {
 		return c, err
 	}
+	db.shown = rows
 	extra, privileges := slices.Index(header, "Extra"), slices.Index(header, "Privileges")
 	unknown := slices.Clone(db.wanted.Names)
 	for _, row := range rows {

@@ -54,6 +54,7 @@ func Connector() source.Connector {
 
 type database struct {
 	*sqldb.Conn
+	shown   [][]string      // by SHOW FULL COLUMNS, for a table: name, type, collation, nullable, key, ...
 	zone    string          // of the session; "" is UTC
 	local   map[string]bool // the TIMESTAMP columns, if there is a zone
 	wanted  sqldb.Wanted

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
@@ -26,6 +27,7 @@ type catalog struct {
 
 	fields  []sqldb.Field     // of all tables
 	natives []columnar.Native // of those fields, once a table has asked
+	origins []origin.Table    // likewise
 }
 
 const (
@@ -55,16 +57,33 @@ func (c *catalog) Attach(m *sqldb.Member) {
 }
 
 func (c *catalog) Share(ctx context.Context, members []*sqldb.Member) error {
-	err := c.takeSnapshot(ctx, func() error { return c.lockAll(ctx, members) })
+	return c.share(ctx, members, nil)
+}
+
+// share is Share, except that releaseUnread can end the locks on some of the members.
+func (c *catalog) share(ctx context.Context, members []*sqldb.Member, unread map[*sqldb.Member]bool) error {
+	err := c.takeSnapshot(ctx, func() error {
+		read := slices.DeleteFunc(slices.Clone(members), func(m *sqldb.Member) bool { return unread[m] })
+		if err := c.lockAll(ctx, read); err != nil {
+			return err
+		}
+		if c.pool.size > 1 { // a subtransaction cannot do that
+			if err := c.exportSnapshot(ctx); err != nil {
+				return err
+			}
+		}
+		if unread == nil {
+			return nil
+		}
+		if err := c.leader.Exec(ctx, "SAVEPOINT unread").Close(); err != nil {
+			return err
+		}
+		return c.lockAll(ctx, members)
+	})
 	if code := errorCode(err); code == undefinedTable || code == undefinedSchema {
 		return sqldb.Vanished(err)
 	} else if err != nil {
 		return err
-	}
-	if c.pool.size > 1 {
-		if err := c.exportSnapshot(ctx); err != nil {
-			return err
-		}
 	}
 	if err := c.leader.Exec(ctx, "SAVEPOINT locked"+noJIT).Close(); err != nil {
 		return err
@@ -80,6 +99,10 @@ func (c *catalog) Share(ctx context.Context, members []*sqldb.Member) error {
 		m.Relation, m.Granted = r.scope(), r.granted
 	}
 	return c.inspectAll(ctx, members)
+}
+
+func (c *catalog) releaseUnread(ctx context.Context) error {
+	return c.leader.Exec(ctx, "ROLLBACK TO unread; SAVEPOINT locked").Close()
 }
 
 // lockAll uses LOCK TABLE where it can, which unlike a query does not take the snapshot yet.

@@ -232,7 +232,12 @@ func (b *batch) copies() bool {
 // lockTables takes the snapshot and the locks, and sets to.LSN if the window ends at that snapshot.
 func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *slotInfo, to *position) error {
 	copies := b.copies()
+	var unread map[*sqldb.Member]bool
 	if copies {
+		unread = map[*sqldb.Member]bool{}
+		for _, t := range b.tables {
+			unread[t.Member] = len(t.copied) == 0
+		}
 		if err := b.leader.Exec(ctx, noIdleTimeout).Close(); err != nil {
 			return err
 		}
@@ -245,7 +250,7 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 			return err
 		}
 	}
-	err := b.catalog.Share(ctx, members)
+	err := b.share(ctx, members, unread)
 	if errors.Is(err, sqldb.ErrRewritten) {
 		return changes.ErrRetry
 	} else if err != nil {
@@ -263,7 +268,8 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 			return f.Name == c.Name && int(f.Own.(wire).described.TableAttributeNumber) == c.Number
 		})
 		unpublished := slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool { return leaf.Member == "" })
-		if !same || unpublished || len(t.copied) > 0 && !copies {
+		unplanned := len(t.copied) > 0 && (!copies || unread[t.Member])
+		if !same || unpublished || unplanned {
 			return changes.ErrRetry
 		}
 	}
@@ -283,6 +289,8 @@ func (b *batch) read(ctx context.Context, stream *replication, to *position) err
 	to.Time, b.window.Present = time.UnixMicro(dbconn.Integer(rows[0][1])).UTC(), uint64(cmp.Or(to.LSN, marker))
 	if err == nil && to.LSN == 0 {
 		err = b.End(ctx)
+	} else if err == nil { // a migration of the other tables need not wait for the copies
+		err = b.releaseUnread(ctx)
 	}
 	if err != nil {
 		return err

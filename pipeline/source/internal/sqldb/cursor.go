@@ -5,6 +5,7 @@ import (
 	_ "time/tzdata" // containers often have no zone database
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -40,7 +41,7 @@ func newCursor(c Cursor, t columnar.Type, cfg *plan.Cursor) (*cursor, error) {
 	case k != columnar.Date && k != columnar.Timestamp:
 		return nil, Refusef("cursor column %s has type %s; use an integer, date or timestamp column", cfg.Column, t)
 	case cfg.Zone == "":
-		return nil, Refusef("cursor column %s has no time zone; set the cursor's zone to the one its values are written in, such as UTC", cfg.Column)
+		return nil, Refusef("cursor column %s has no time zone; name the one that its values are written in, as with %s", cfg.Column, advice.Flags("--cursor-zone UTC"))
 	case k == columnar.Date:
 		c.Precision = 24 * time.Hour
 	}

@@ -84,15 +84,29 @@ func (d Dialect) table(name string) (Relation, error) {
 	}
 	var parts []string
 	for _, part := range match[1:] {
-		if part == "" {
-			continue
+		if part != "" {
+			parts = append(parts, d.Quote(unquote(part)))
 		}
-		if q := part[:1]; q == `"` || q == "`" {
-			part = strings.ReplaceAll(part[1:len(part)-1], q+q, q)
-		}
-		parts = append(parts, d.Quote(part))
 	}
 	return Relation{Table: strings.Join(parts, ".")}, nil
+}
+
+// Name returns the unquoted parts of the name of a relation that is a table. The schema may be empty.
+func (r Relation) Name() (schema, table string) {
+	match := tableName.FindStringSubmatch(r.Table)
+	if match == nil { // SQLite allows an empty name
+		return "", ""
+	}
+	return unquote(match[1]), unquote(match[2])
+}
+
+func unquote(part string) string {
+	for _, q := range []string{`"`, "`"} {
+		if strings.HasPrefix(part, q) {
+			return strings.ReplaceAll(part[1:len(part)-1], q+q, q)
+		}
+	}
+	return part
 }
 
 // query replaces template variables with placeholders and removes a trailing semicolon.

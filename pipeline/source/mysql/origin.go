@@ -1,0 +1,31 @@
+package mysql
+
+import (
+	"context"
+	"regexp"
+
+	"github.com/clinkctl/clinkctl/internal/origin"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// label matches a member of an ENUM or SET in a column's type.
+var label = regexp.MustCompile(`'(?:[^']|'')*'`)
+
+// Origins implements sqldb.OriginFinder. Without further privileges, the server shows no identity of a
+// table but the time at which it was created, which most forms of ALTER TABLE set too.
+func (db *database) Origins(ctx context.Context, r sqldb.Relation, _ []sqldb.Field) ([]origin.Table, error) {
+	if r.Table == "" {
+		return nil, nil
+	}
+	schema, name := r.Name()
+	created, err := db.Query(ctx, `SELECT unix_timestamp(create_time) FROM information_schema.tables
+		WHERE table_schema = coalesce(nullif(?, ''), database()) AND table_name = ?`, schema, name)
+	if len(created) == 0 {
+		return nil, err
+	}
+	t := origin.Table{ID: created[0][0]}
+	for _, column := range db.shown {
+		t.Columns = append(t.Columns, origin.Column{Name: column[0], Labels: label.FindAllString(column[1], -1)})
+	}
+	return []origin.Table{t}, nil
+}

@@ -1,0 +1,68 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/origin"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// originsQuery describes some tables. The storage of each includes that of its partitions.
+const originsQuery = `WITH RECURSIVE tree(root, member) AS (
+		SELECT oid, oid FROM pg_catalog.pg_class WHERE oid = ANY ($1::oid[])
+		UNION SELECT root, inhrelid FROM tree JOIN pg_catalog.pg_inherits ON inhparent = member)
+	SELECT json_build_object('id', root, 'storage', sum(relfilenode::int8)::text,
+		'columns', (SELECT json_agg(json_build_object('number', attnum, 'version', a.xmin,
+				'labels', (SELECT json_agg(enumlabel ORDER BY e.oid) FROM pg_catalog.pg_enum e WHERE enumtypid IN (t.oid, t.typelem, t.typbasetype))) ORDER BY attnum)
+			FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = atttypid WHERE attrelid = root AND attnum > 0))
+	FROM tree JOIN pg_catalog.pg_class c ON c.oid = member GROUP BY root`
+
+// Origins implements sqldb.OriginFinder.
+func (db *database) Origins(ctx context.Context, _ sqldb.Relation, fields []sqldb.Field) ([]origin.Table, error) {
+	tables, err := queryJSON[origin.Table](ctx, db, originsQuery, arrayOf(tableOIDs(fields)))
+	return originsOf(fields, tables), err
+}
+
+// Origins implements sqldb.OriginFinder. The first call fetches those of all tables.
+func (t *table) Origins(ctx context.Context, _ sqldb.Relation, fields []sqldb.Field) (_ []origin.Table, err error) {
+	c := t.catalog
+	if c.origins == nil {
+		c.queries = 0
+		if err := c.leader.Exec(ctx, toSavepoint+noJIT).Close(); err != nil {
+			return nil, err
+		}
+		c.origins, err = queryJSON[origin.Table](ctx, c.database, originsQuery, arrayOf(tableOIDs(c.fields)))
+	}
+	return originsOf(fields, c.origins), err
+}
+
+// tableOIDs returns the table of each field, which is 0 for an expression.
+func tableOIDs(fields []sqldb.Field) (oids []string) {
+	for _, f := range fields {
+		oids = append(oids, fmt.Sprint(f.Own.(wire).described.TableOID))
+	}
+	return oids
+}
+
+// originsOf returns the columns of some tables that are among the fields, under the fields' names.
+func originsOf(fields []sqldb.Field, tables []origin.Table) (origins []origin.Table) {
+	oids := tableOIDs(fields)
+	for _, t := range tables {
+		if !slices.Contains(oids, t.ID) {
+			continue
+		}
+		own := origin.Table{ID: t.ID, Storage: t.Storage}
+		for _, c := range t.Columns {
+			for i, f := range fields {
+				if oids[i] == t.ID && int(f.Own.(wire).described.TableAttributeNumber) == c.Number {
+					c.Name = f.Name
+					own.Columns = append(own.Columns, c)
+				}
+			}
+		}
+		origins = append(origins, own)
+	}
+	return origins
+}

@@ -1,0 +1,26 @@
+package sqlite
+
+import (
+	"context"
+
+	"github.com/clinkctl/clinkctl/internal/origin"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// Origins implements sqldb.OriginFinder. A migration that converts a column builds a new table beside
+// the old one, and so on another page.
+func (db *database) Origins(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) ([]origin.Table, error) {
+	if r.Table == "" {
+		return nil, nil
+	}
+	_, name := r.Name()
+	page, err := db.Query(ctx, "SELECT rootpage FROM sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE", name)
+	if len(page) == 0 {
+		return nil, err
+	}
+	t := origin.Table{ID: page[0][0]}
+	for _, f := range fields {
+		t.Columns = append(t.Columns, origin.Column{Name: f.Name})
+	}
+	return []origin.Table{t}, nil
+}

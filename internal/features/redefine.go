@@ -62,6 +62,10 @@ type Edits struct {
 	DropKey bool     `json:"drop_key,omitempty"`
 	// SetAside gives a Fixed column an unused name, such as NAME_1, and adds a new one in its place.
 	SetAside []string `json:"set_aside,omitempty"`
+	// These drop foreign keys between the tables: those that refer to columns which get no more values,
+	// and all of a table which gets no more rows. Such a table need not exist.
+	Release []string `json:"release,omitempty"`
+	Detach  bool     `json:"detach,omitempty"`
 
 	// These tighten it.
 	Convert []string `json:"convert,omitempty"` // to the wanted type
@@ -71,6 +75,9 @@ type Edits struct {
 }
 
 // IsEmpty reports whether there are no edits.
-func (e Edits) IsEmpty() bool {
+func (e Edits) IsEmpty() bool { return e.KeepsColumns() && !e.Detach && len(e.Release) == 0 }
+
+// KeepsColumns reports whether the edits change nothing but foreign keys.
+func (e Edits) KeepsColumns() bool {
 	return !e.DropKey && len(e.Widen)+len(e.Relax)+len(e.SetAside)+len(e.Convert)+len(e.Require)+len(e.Drop)+len(e.AddKey) == 0
 }

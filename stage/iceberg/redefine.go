@@ -21,7 +21,7 @@ import (
 // The statements are the Spark SQL for each table's one catalog commit.
 func (c connector) Redefine(ctx context.Context, tables []features.Redefinition, dryRun bool) (all []string, _ error) {
 	for _, r := range tables {
-		if r.IsEmpty() {
+		if r.KeepsColumns() {
 			continue
 		}
 		statements, err := c.alterWith(ctx, r.At, func(client *client) ([]string, error) { return client.loosen(ctx, r, dryRun) })

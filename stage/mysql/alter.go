@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"database/sql"
@@ -29,6 +30,9 @@ const (
 // foreignKeyErrors say that a foreign key prevents a change.
 var foreignKeyErrors = []uint16{1005, 1025, 1553, 1829, 1832, 1833, 3780}
 
+// indexErrors say that an index cannot have a column of a type.
+var indexErrors = []uint16{1071, 1089, 1170, 1283, 3152}
+
 // tables implements stage.Tables.
 type tables struct{ shared *pools }
 
@@ -45,11 +49,14 @@ func (t tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 	}
 	defer s.Close()
 	all, err := s.columns(ctx)
+	if slices.ContainsFunc(all, func(c *column) bool { return !c.primary && strings.HasPrefix(c.base, "var") }) { // no other differs by an index
+		err = cmp.Or(err, s.findIndexes(ctx, all))
+	}
 	for _, c := range all {
 		d.Columns = append(d.Columns, c.describe())
 	}
 	d.Columns, d.Inferred, d.Key, d.NotNull = alter.Public(d.Columns), inferredNames(all), s.CreatedKey(), s.notNull
-	d.Fit = func(i int, c columnar.Column) features.Fit { return all[i].fit(s.columnType(c, d.Key)) }
+	d.Fit = func(i int, c columnar.Column) features.Fit { return all[i].fit(s.wantedType(all[i], c, d.Key)) }
 	return d, err
 }
 
@@ -129,6 +136,8 @@ func (s *store) execAlter(ctx context.Context, conn *sql.Conn, statements []stri
 		return stage.ErrBusy
 	case slices.Contains(foreignKeyErrors, number):
 		return alter.InUse(s.name, err, statements)
+	case slices.Contains(indexErrors, number):
+		return alter.Misfit(s.name, err, statements)
 	case dbconn.Permanent(err):
 		return alter.Denied(s.name, err, statements)
 	case err != nil:

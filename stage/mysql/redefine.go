@@ -26,11 +26,13 @@ const savedKeysRecord = "saved_foreign_keys"
 // editedTable is one table of a call of Redefine.
 type editedTable struct {
 	*store
-	created string   // by SHOW CREATE TABLE
-	clauses []string // of its statement
-	changed []string // quoted columns whose type changes
-	dropped []string
-	oldKey  []string // quoted, if it loses its primary key
+	created  string   // by SHOW CREATE TABLE
+	clauses  []string // of its statement
+	changed  []string // quoted columns whose type changes
+	dropped  []string
+	oldKey   []string // quoted, if it loses its primary key
+	released []string // quoted
+	detached bool
 
 	dropKeys []string          // names of its foreign keys to drop first
 	saved    map[string]string // definitions of those to add again, by name
@@ -46,7 +48,9 @@ func (t tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 			return nil, err
 		}
 		defer s.Close()
-		table := &editedTable{store: s}
+		// A dropped table's name may be another's now.
+		taken := slices.ContainsFunc(tables, func(t *editedTable) bool { return t.name == s.name })
+		table := &editedTable{store: s, detached: wanted.Detach && !taken}
 		if err := table.plan(ctx, wanted); err != nil {
 			return nil, err
 		}
@@ -79,11 +83,14 @@ func (t *editedTable) showCreate(ctx context.Context) error {
 }
 
 func (t *editedTable) plan(ctx context.Context, wanted features.Redefinition) error {
-	if wanted.IsEmpty() {
+	for _, name := range wanted.Release {
+		t.released = append(t.released, quoteName(name))
+	}
+	if wanted.KeepsColumns() {
 		return nil
 	}
 	all, err := t.columns(ctx)
-	if err = cmp.Or(err, t.showCreate(ctx)); err != nil {
+	if err = cmp.Or(err, t.showCreate(ctx), t.findIndexes(ctx, all)); err != nil {
 		return err
 	}
 	hasKey := strings.Contains(t.created, "\n  PRIMARY KEY (")
@@ -134,7 +141,7 @@ func (t *editedTable) editColumn(ctx context.Context, c *column, wanted features
 		if wanted.AddKey != nil {
 			key = wanted.AddKey
 		}
-		to := t.columnType(source, key)
+		to := t.wantedType(c, source, key)
 		if among(wanted.Widen) {
 			to, _ = c.holding(to)
 		}
@@ -212,22 +219,20 @@ func parentsFirst(tables []*editedTable) (sorted []*editedTable) {
 	return sorted
 }
 
-func overlap(a, b []string) bool {
-	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
-}
-
 // planForeignKey handles one of the table's foreign keys.
 func (t *editedTable) planForeignKey(fk foreignKey, parent *editedTable) {
-	if overlap(fk.Referenced, parent.oldKey) { // its columns stay unique
+	losesColumn := alter.Overlap(fk.Columns, t.dropped) || alter.Overlap(fk.Referenced, slices.Concat(parent.dropped, parent.released))
+	if losesColumn || t.detached != parent.detached {
+		t.dropKeys = append(t.dropKeys, fk.name)
+		return
+	}
+	if alter.Overlap(fk.Referenced, parent.oldKey) { // its columns stay unique
 		unique := "ADD UNIQUE (" + strings.Join(fk.Referenced, ", ") + ")"
 		if !slices.Contains(parent.clauses, unique) {
 			parent.clauses = append(parent.clauses, unique)
 		}
 	}
-	switch {
-	case overlap(fk.Columns, t.dropped) || overlap(fk.Referenced, parent.dropped):
-		t.dropKeys = append(t.dropKeys, fk.name)
-	case overlap(fk.Columns, t.changed):
+	if alter.Overlap(fk.Columns, t.changed) {
 		start := "\n  CONSTRAINT " + quoteName(fk.name) + " FOREIGN KEY "
 		if _, rest, found := strings.Cut(t.created, start); found {
 			line, _, _ := strings.Cut(rest, "\n")

@@ -37,7 +37,8 @@ type column struct {
 
 	notNull, hasDefault, automatic, generated, primary bool
 
-	inferred bool // see features.InferredComment
+	inferred   bool // see features.InferredComment
+	indexWidth int  // the columns of the widest index that has all of its value; see findIndexes
 
 	fromMySQL  bool // the values come from another MySQL or MariaDB server,
 	ownType    bool // and from a column of this very type

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -88,6 +89,8 @@ func explainAlter(table string, err error, statements []string) error {
 	case state == notSupported || state == dependentObjects || state == datatypeMismatch:
 		e, _ := errors.AsType[*pgconn.PgError](err) // its detail names the view, rule, trigger or key
 		return alter.InUse(table, fmt.Errorf("%w: %s", err, e.Detail), statements)
+	case slices.Contains(misfitIndex, state):
+		return alter.Misfit(table, err, statements)
 	case strings.HasPrefix(state, "22") || strings.HasPrefix(state, "23"): // the message may quote a value
 		return alter.Denied(table, fmt.Errorf("its rows do not allow that (SQLSTATE %s)", state), statements)
 	case dbconn.Permanent(err):

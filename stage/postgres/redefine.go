@@ -22,6 +22,10 @@ const (
 	datatypeMismatch = "42804"
 )
 
+// misfitIndex has the codes for an index or constraint that a column's new type has no operator, operator
+// class or immutable function for.
+var misfitIndex = []string{"42883", "42704", "42P17"}
+
 // Redefine implements features.Redefiner, in one transaction.
 func (b tables) Redefine(ctx context.Context, all []features.Redefinition, dryRun bool) (statements []string, err error) {
 	c, err := b.newClient(all[0].At)
@@ -60,6 +64,9 @@ type editedTable struct {
 	changed  []string // columns that a foreign key cannot keep using meanwhile
 	dropped  []string
 	dropsKey bool
+	released []string
+	detached bool
+	losesKey bool // one of its foreign keys is dropped
 }
 
 // redefinitionSQL returns the tables that still need edits, and the statements.
@@ -71,27 +78,29 @@ func redefinitionSQL(ctx context.Context, conn *pgconn.PgConn, all []features.Re
 		if err != nil {
 			return nil, nil, err
 		}
-		t := &editedTable{}
-		if t.relation, err = s.resolve(ctx, conn); err != nil {
+		t := &editedTable{released: wanted.Release, detached: wanted.Detach}
+		t.relation, err = s.resolve(ctx, conn)
+		// The name of a dropped table may be unused now, or be that of a view or of another of the tables.
+		isGone := err == nil && (!t.exists || tables[t.name] != nil) || errors.Is(err, stage.ErrRefused)
+		if isGone && wanted.KeepsColumns() {
+			continue
+		}
+		if err != nil {
 			return nil, nil, err
 		}
 		if err := t.plan(ctx, conn, wanted); err != nil {
 			return nil, nil, err
 		}
 		tables[t.name], names = t, append(names, t.name)
-		if t.clauses != nil {
-			edited, statements = append(edited, t.name), append(statements, alter.Statement(t.name, t.clauses)...)
-		}
-	}
-	if edited == nil {
-		return nil, nil, nil
+		statements = append(statements, alter.Statement(t.name, t.clauses)...)
 	}
 	before, after, err := aroundForeignKeys(ctx, conn, names, tables)
+	edited = slices.DeleteFunc(names, func(name string) bool { return tables[name].clauses == nil && !tables[name].losesKey })
 	return edited, slices.Concat(before, statements, after), err
 }
 
 func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted features.Redefinition) error {
-	if wanted.IsEmpty() {
+	if wanted.KeepsColumns() {
 		return nil
 	}
 	columns, err := t.columns(ctx, conn)
@@ -174,10 +183,13 @@ type joiningKey struct {
 
 // uses reports whether the key has one of the columns that choose returns for its tables.
 func (k joiningKey) uses(choose func(*editedTable) []string) bool {
-	overlap := func(a, b []string) bool {
-		return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
-	}
-	return overlap(k.columns, choose(k.child)) || overlap(k.referenced, choose(k.parent))
+	return alter.Overlap(k.columns, choose(k.child)) || alter.Overlap(k.referenced, choose(k.parent))
+}
+
+// isObsolete reports whether the source has lost one of the key's tables or columns.
+func (k joiningKey) isObsolete() bool {
+	losesColumn := alter.Overlap(k.referenced, k.parent.released) || k.uses(func(t *editedTable) []string { return t.dropped })
+	return losesColumn || k.child.detached != k.parent.detached
 }
 
 // aroundForeignKeys returns the statements that drop the foreign keys which are in the way of the edits,
@@ -194,12 +206,12 @@ func aroundForeignKeys(ctx context.Context, conn *pgconn.PgConn, names []string,
 	}
 	for _, k := range keys {
 		losesIndex := k.usesPrimaryKey && k.parent.dropsKey
-		losesColumn := k.uses(func(t *editedTable) []string { return t.dropped })
-		if !losesIndex && !losesColumn && !k.uses(func(t *editedTable) []string { return t.changed }) {
+		if !losesIndex && !k.isObsolete() && !k.uses(func(t *editedTable) []string { return t.changed }) {
 			continue
 		}
 		before = append(before, "ALTER TABLE "+k.child.name+" DROP CONSTRAINT "+k.name)
-		if losesColumn {
+		k.child.losesKey = true
+		if k.isObsolete() {
 			continue
 		}
 		unique := "ALTER TABLE " + k.parent.name + " ADD UNIQUE (" + upsert.Join(k.referenced, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) }) + ")"

@@ -223,7 +223,7 @@ func (d *draft) check(ctx context.Context) error {
 	if err := d.each(ctx, (*table).review); err != nil {
 		return err
 	}
-	if err := d.Schema.Loosen(ctx, d.compared()); err != nil {
+	if err := d.Schema.Loosen(ctx, append(d.compared(), d.bystanders()...)); err != nil {
 		return err
 	}
 	if err := d.each(ctx, (*table).prepareSinks); err != nil {

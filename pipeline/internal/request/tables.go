@@ -76,6 +76,8 @@ type Tables struct {
 	All    []*Table           // nil until they are listed
 	Left   []*Table           // the members that the run does not export after all
 	Absent []plan.TableRecord // of earlier tables that the job no longer selects
+	// Dropped has the sinks of those that have just disappeared from the source.
+	Dropped []plan.Sink
 	// Waiting has the members, by Ref, that List leaves out along with their problems.
 	Waiting map[string]error
 }
@@ -106,7 +108,8 @@ func (ts *Tables) List(ctx context.Context, records []plan.TableRecord, last *ru
 	if last != nil {
 		views = history.Views(last)
 	}
-	planned := tableset.Planner{Plan: req.Plan, Key: req.Key, Run: req.Run, Backend: req.Catalog.Backend, Records: known, Previous: views}.PlanTables(listing)
+	planner := tableset.Planner{Plan: req.Plan, Key: req.Key, Run: req.Run, Backend: req.Catalog.Backend, Records: known, Previous: views}
+	planned := planner.PlanTables(listing)
 	if err := ts.leaveOutWaiting(&planned); err != nil {
 		return err
 	}
@@ -118,6 +121,9 @@ func (ts *Tables) List(ctx context.Context, records []plan.TableRecord, last *ru
 		delete(known, p.Table.Ref)
 	}
 	ts.Absent = req.reportAbsent(known, ts.Waiting)
+	for _, ref := range req.Missing {
+		ts.Dropped = append(ts.Dropped, planner.SinksOf(tableset.Table{Name: nameOf(known[ref]), Ref: ref})...)
+	}
 	return nil
 }
 

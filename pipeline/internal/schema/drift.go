@@ -60,7 +60,9 @@ func (t *table) findDrift(columns []columnar.Column, absent []string, written pl
 }
 
 // created reports whether the job may have created the table, so that its definition is the job's.
-func (t *table) created() bool { return t.sink.Reach["create_table"] == true }
+func (t *table) created() bool { return createsTable(t.sink) }
+
+func createsTable(s plan.Sink) bool { return s.Reach["create_table"] == true }
 
 // compareType leaves alone a type that the user has chosen, until the source's changes.
 func (f *driftFinder) compareType(at int, c columnar.Column) {

@@ -9,7 +9,7 @@ import (
 
 // misguessed returns the columns that the job created before they had values, and that must be widened
 // for their first ones. A timestamp need not, since it takes an instant as UTC.
-func (r *resolution) misguessed(t *table) (names []string) {
+func (r tolerator) misguessed(t *table) (names []string) {
 	d := t.drift
 	for _, changed := range d.differences(without(d.unfit, slices.Concat(d.fixed, d.longer))) {
 		guessed := slices.ContainsFunc(r.earlier, func(c runstate.Column) bool {

@@ -94,6 +94,18 @@ func (resolver *Resolver) redefineIfPossible(ctx context.Context, group []Change
 	return nil
 }
 
+// Unloaded returns changes with which Loosen knows some tables as the job's, although the run does not
+// load them. dropped means that the source has lost them.
+func (resolver *Resolver) Unloaded(sinks []plan.Sink, dropped bool) (changes []Change) {
+	for _, s := range sinks {
+		backend, _ := resolver.Catalog.Backend(s.To) // opening their root has reported the error
+		c := Change{sink: s, loosen: features.Edits{Detach: dropped && createsTable(s)}}
+		c.redefiner, _ = backend.Tables.(features.Redefiner)
+		changes = append(changes, c)
+	}
+	return changes
+}
+
 // Loosen makes the edits that the tables of a run need before its load. They keep every row, and survive
 // an aborted run.
 func (resolver *Resolver) Loosen(ctx context.Context, changes []Change) (err error) {

@@ -14,16 +14,24 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// tolerate plans what the other policies do. They go on loading the values that fit.
-func (r *resolution) tolerate(t *table, c *Change) {
+// tolerator is the driftPolicy of fail, add and evolve, which go on loading the values that fit.
+type tolerator struct{ *resolution }
+
+func (r tolerator) plan(t *table, c *Change) error {
+	if err := t.checkNewKey(); err != nil {
+		return err
+	}
 	d, p := t.drift, &r.Plan
 	if p.Evolve {
 		c.loosen.Widen, c.optional = slices.Concat(d.longer, r.misguessed(t)), true
 		c.Redefined = d.differences(c.loosen.Widen)
 	}
 	c.pending = features.Edits{Widen: without(d.unfit, c.loosen.Widen)}
-	if d.changesKey() {
-		c.pending.DropKey, c.pending.AddKey = d.dropKey, d.addKey
+	c.pending.DropKey = d.dropKey
+	if t.missingKeyColumn() == "" {
+		c.pending.AddKey = d.addKey
+	} else { // the table's rows have no value for that key
+		c.pending.Relax = d.strict
 	}
 	for _, changed := range d.differences(c.pending.Widen) {
 		if was, known := r.written.Types[changed.Column]; known && was != changed.source.Type.String() && !isWidening(changed.known.Type, changed.source.Type) {
@@ -42,6 +50,7 @@ func (r *resolution) tolerate(t *table, c *Change) {
 			p.Resolved.Exact[changed.Column] = own
 		}
 	}
+	return nil
 }
 
 // ExplainDrift adds to the failure of a run the statements for the tables that differ from their sources.

@@ -91,6 +91,17 @@ func (p Planner) PlanTables(listing Listing) (planned Planned) {
 	return planned
 }
 
+// SinksOf returns the destinations of a table that the source no longer has, or nil if the job's
+// present rules give it none.
+func (p Planner) SinksOf(t Table) []plan.Sink {
+	rules, err := parseRules(p.Plan.Rules)
+	if err != nil {
+		return nil
+	}
+	own, _ := p.planTable(t, Replace.apply(p.Plan.Rules[rules.choose(t.Name)]), 0) // which needs no key; it is not exported
+	return own.RowSinks()
+}
+
 const patternAdvice = "check the names, their case and the role's privileges. Wildcards do not select views"
 
 // Unmatched returns the problem with a pattern that selects nothing, although others do.

@@ -181,6 +181,17 @@ func InUse(table string, err error, statements []string) error {
 	return stage.Refuse(fmt.Errorf("alter table %s: %w; drop what uses the column, run this, and create it again: %s;", table, err, strings.Join(statements, "; ")))
 }
 
+// Misfit explains that an index or constraint cannot exist with the types that the statements give.
+func Misfit(table string, err error, statements []string) error {
+	return stage.Refuse(fmt.Errorf("alter table %s: %w; an index or check constraint does not suit a column's new type, so drop it, run the job again, "+
+		"and create one that does. The statement was: %s;", table, err, strings.Join(statements, "; ")))
+}
+
+// Overlap reports whether two lists have a column in common.
+func Overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
+}
+
 // LockPolicy repeats an attempt that returns stage.ErrBusy. Readers queue behind a waiting ALTER TABLE,
 // so each attempt must wait only briefly.
 func LockPolicy(timeout time.Duration) retry.Policy {

@@ -209,67 +209,6 @@ func TestFollowIsFinishedByRepeating(t *testing.T) {
 	j.assertFollowed()
 }
 
-const versioned = `CREATE TABLE t (id int PRIMARY KEY, version int NOT NULL, zip int, v text); INSERT INTO t VALUES (1, 1, 10115, 'a'), (2, 2, 20095, 'b')`
-
-func TestCursorIsReadAgainAfterAMigration(t *testing.T) {
-	for _, c := range []struct{ to, policy, single string }{{onPostgres, "follow", ""}, {onMariaDB, "follow", "--primary-key id"}, {onPostgres, "evolve", "--primary-key id"}} {
-		t.Run(c.to+" "+c.policy, func(t *testing.T) {
-			j := newCopier(t, onPostgres, c.to, byCursor, versioned)
-			j.under(c.policy)
-			if c.single != "" {
-				j.only("t", c.single)
-			}
-			j.run().Exits(0, "")
-			j.from.query("DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (3, 3, NULL, 'c')")
-			j.run().Exits(0, "")
-
-			j.from.query("ALTER TABLE t ADD status text NOT NULL DEFAULT 'active'; ALTER TABLE t RENAME v TO title")
-			j.to.query("ALTER TABLE t ADD status text") // as a killed run leaves it
-			j.run().Exits(0, "").Says("copying the table again, because column")
-			j.to.expect("SELECT id, coalesce(status, '-'), coalesce(title, '-') FROM t ORDER BY id", "1 active a", "2 - -", "3 active c")
-			j.run().Exits(0, "").Prints("up to date")
-
-			j.from.query("ALTER TABLE t ALTER zip TYPE text USING '0' || zip")
-			if c.policy == "evolve" {
-				j.paste(j.run().Exits(65, "").Says("--on-schema-change follow"))
-			}
-			j.run().Exits(0, "")
-			j.to.expect("SELECT zip FROM t WHERE id < 3 ORDER BY id", "010115", "20095")
-		})
-	}
-}
-
-func TestChangedKeyStopsACursor(t *testing.T) {
-	j := newCopier(t, onPostgres, onPostgres, byCursor, versioned)
-	j.run().Exits(0, "")
-	j.from.query("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, version); INSERT INTO t VALUES (1, 3, 1, 'c')")
-	j.paste(j.run().Exits(64, ""))
-	j.run().Exits(0, "")
-	j.assertFollowed()
-}
-
-func TestRetypedKeyStopsACursor(t *testing.T) {
-	j := newCopier(t, onPostgres, onPostgres, byCursor, versioned)
-	j.run().Exits(0, "")
-	const migration = "ALTER TABLE t ALTER id TYPE uuid USING md5(id::text)::uuid"
-	j.from.query(migration)
-	j.run().Exits(64, "").Says("convert the table's column")
-	j.to.query(migration)
-	j.run().Exits(0, "")
-	j.assertFollowed()
-}
-
-func TestDroppedColumnIsNoLossOfACursor(t *testing.T) {
-	j := newCopier(t, onPostgres, onPostgres, byCursor, versioned)
-	j.run().Exits(0, "")
-	j.from.query("ALTER TABLE t DROP v")
-	for range 2 {
-		if r := j.run().Exits(0, ""); strings.Contains(r.Err+r.Out, "missed") {
-			t.Error(r.Err, r.Out)
-		}
-	}
-}
-
 func TestFollowKeepsAppendedRows(t *testing.T) {
 	j := newCopier(t, onPostgres, onPostgres, appending, versioned)
 	j.run().Exits(0, "")
@@ -392,4 +331,16 @@ func TestFollowKeepsKeysApartInMySQL(t *testing.T) {
 	j.from.query("ALTER TABLE t MODIFY name binary(16)")
 	j.run().Exits(0, "")
 	j.assertFollowed()
+}
+
+func TestTextIsCastToANumberOnPurpose(t *testing.T) {
+	j := newCopier(t, onPostgres, onPostgres, replacing, customers)
+	j.only("users", "")
+	j.under("evolve")
+	j.run().Exits(0, "")
+	j.from.query("ALTER TABLE users ALTER zip TYPE text USING '01067'")
+	j.run().Exits(65, "").Says("cast it in the job")
+	j.flags += " --type zip:int32"
+	j.repeat().Exits(0, "")
+	j.to.expect("TABLE users", "1 1067")
 }

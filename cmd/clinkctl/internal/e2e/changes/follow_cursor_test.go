@@ -1,0 +1,169 @@
+//go:build integration
+
+package changes_test
+
+import (
+	"strings"
+	"testing"
+)
+
+const versioned = `CREATE TABLE t (id int PRIMARY KEY, version int NOT NULL, zip int, v text); INSERT INTO t VALUES (1, 1, 10115, 'a'), (2, 2, 20095, 'b')`
+
+func TestCursorIsReadAgainAfterAMigration(t *testing.T) {
+	for _, c := range []struct{ to, policy, single string }{{onPostgres, "follow", ""}, {onMariaDB, "follow", "--primary-key id"}, {onPostgres, "evolve", "--primary-key id"}} {
+		t.Run(c.to+" "+c.policy, func(t *testing.T) {
+			j := newCopier(t, onPostgres, c.to, byCursor, versioned)
+			j.under(c.policy)
+			if c.single != "" {
+				j.only("t", c.single)
+			}
+			j.run().Exits(0, "")
+			j.from.query("DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (3, 3, NULL, 'c')")
+			j.run().Exits(0, "")
+
+			j.from.query("ALTER TABLE t ADD status text NOT NULL DEFAULT 'active'; ALTER TABLE t RENAME v TO title")
+			j.to.query("ALTER TABLE t ADD status text") // as a killed run leaves it
+			j.run().Exits(0, "").Says("copying the table again, because column")
+			j.to.expect("SELECT id, coalesce(status, '-'), coalesce(title, '-') FROM t ORDER BY id", "1 active a", "2 - -", "3 active c")
+			j.run().Exits(0, "").Prints("up to date")
+
+			j.from.query("ALTER TABLE t ALTER zip TYPE text USING '0' || zip")
+			if c.policy == "evolve" {
+				j.paste(j.run().Exits(65, "").Says("--on-schema-change follow"))
+			}
+			j.run().Exits(0, "")
+			j.to.expect("SELECT zip FROM t WHERE id < 3 ORDER BY id", "010115", "20095")
+		})
+	}
+}
+
+func TestChangedKeyStopsACursor(t *testing.T) {
+	j := newCopier(t, onPostgres, onPostgres, byCursor, versioned)
+	j.run().Exits(0, "")
+	j.from.query("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, version); INSERT INTO t VALUES (1, 3, 1, 'c')")
+	j.paste(j.run().Exits(64, ""))
+	j.run().Exits(0, "")
+	j.assertFollowed()
+}
+
+func TestUnmatchedKeyStopsACursor(t *testing.T) {
+	const retype, rename = "ALTER TABLE t ALTER id TYPE uuid USING md5(id::text)::uuid", "ALTER TABLE t RENAME id TO uid"
+	for _, c := range []struct{ policy, migration, remedy string }{
+		{"follow", retype, retype},
+		{"follow", retype, "DELETE FROM t; ALTER TABLE t ALTER id TYPE uuid USING NULL"},
+		{"follow", rename, rename},
+		{"follow", rename, "DELETE FROM t; ALTER TABLE t DROP id, ADD uid int PRIMARY KEY"},
+		{"evolve", rename, rename},
+	} {
+		t.Run(c.policy+" "+c.remedy, func(t *testing.T) {
+			j := newCopier(t, onPostgres, onPostgres, byCursor, versioned)
+			j.under(c.policy)
+			j.run().Exits(0, "")
+			j.from.query(c.migration)
+			j.run().Exits(64, "").Says("as the source's migration did")
+			j.to.query(c.remedy)
+			j.run().Exits(0, "")
+			j.assertFollowed()
+		})
+	}
+}
+
+func TestDroppedColumnIsNoLossOfACursor(t *testing.T) {
+	j := newCopier(t, onPostgres, onPostgres, byCursor, versioned)
+	j.run().Exits(0, "")
+	j.from.query("ALTER TABLE t DROP v")
+	for range 2 {
+		if r := j.run().Exits(0, ""); strings.Contains(r.Err+r.Out, "missed") {
+			t.Error(r.Err, r.Out)
+		}
+	}
+}
+
+const swapNames = "ALTER TABLE t RENAME COLUMN a TO c; ALTER TABLE t RENAME COLUMN b TO a; ALTER TABLE t RENAME COLUMN c TO b"
+
+func TestCursorSeesMigrationsThatKeepNamesAndTypes(t *testing.T) {
+	const rows = "; INSERT INTO t VALUES (1, 1, 'new', 1, 2), (2, 2, 'paid', 3, 4)"
+	schemas := map[string]string{
+		onPostgres: "CREATE TYPE state AS ENUM ('new', 'paid'); CREATE TABLE t (id int PRIMARY KEY, version int, s state, a int, b int)" + rows,
+		onMariaDB:  "CREATE TABLE t (id int PRIMARY KEY, version int, s enum('new', 'paid'), a int, b int)" + rows,
+	}
+	changes := map[string][]string{
+		onPostgres: {swapNames, "ALTER TYPE state RENAME VALUE 'new' TO 'open'", "ALTER TABLE t DROP a, ADD a int DEFAULT 9",
+			"ALTER TABLE t ALTER b TYPE int USING b * 100", "ALTER TABLE t ALTER b TYPE bigint USING b * 100; INSERT INTO t VALUES (3, 3)"},
+		onMariaDB: {swapNames, "ALTER TABLE t MODIFY s text; UPDATE t SET s = 'open'; ALTER TABLE t MODIFY s enum('open', 'paid')",
+			"ALTER TABLE t DROP b; ALTER TABLE t ADD b int DEFAULT 9"},
+	}
+	harmless := map[string]string{
+		onPostgres: "CREATE INDEX ON t (a); CLUSTER t USING t_pkey; ALTER TYPE state ADD VALUE 'first' BEFORE 'new'",
+		onMariaDB:  "ANALYZE TABLE t",
+	}
+	swapTables := map[string]string{
+		onPostgres: "CREATE TABLE n (LIKE t INCLUDING ALL)",
+		onMariaDB:  "DO sleep(1); CREATE TABLE n LIKE t", // the time of creation has whole seconds
+	}
+	for _, c := range []struct{ from, policy, single string }{{onPostgres, "follow", ""}, {onPostgres, "evolve", "--primary-key id"}, {onMariaDB, "follow", "--primary-key id"}, {onMariaDB, "evolve", ""}} {
+		t.Run(c.from+" "+c.policy, func(t *testing.T) {
+			j := newCopier(t, c.from, onPostgres, byCursor, schemas[c.from])
+			j.under(c.policy)
+			if c.single != "" {
+				j.only("t", c.single)
+			}
+			j.run().Exits(0, "")
+			j.from.query(harmless[c.from])
+			j.run().Exits(0, "").Prints("up to date")
+			migrate := func(migration string) {
+				const values = "SELECT id, s, a, b FROM t WHERE id < 3 ORDER BY id"
+				j.from.query(migration)
+				j.LoseState()
+				j.run().Exits(0, "").Says("copying the table again")
+				j.to.expect(values, j.from.query(values)...)
+			}
+			for _, migration := range changes[c.from] {
+				migrate(migration)
+			}
+			swap := swapTables[c.from] + "; INSERT INTO n SELECT * FROM t; UPDATE n SET a = 77; DROP TABLE t; ALTER TABLE n RENAME TO t"
+			if c.policy == "follow" {
+				migrate(swap)
+			} else {
+				j.from.query(swap)
+			}
+			j.run().Exits(0, "").Prints("up to date")
+		})
+	}
+}
+
+func TestCursorSeesARebuiltSQLiteTable(t *testing.T) {
+	j := newCopier(t, onPostgres, onPostgres, byCursor, "SELECT")
+	j.Env["SOURCE"] = "sqlite://" + j.Path("shop.db")
+	j.ExecShop("CREATE TABLE t (id int PRIMARY KEY, version int, a int, b int); INSERT INTO t VALUES (1, 1, 2, 3)")
+	j.run().Exits(0, "")
+	j.ExecShop(swapNames)
+	j.run().Exits(0, "")
+	j.to.expect("SELECT a, b FROM t", "3 2")
+	j.ExecShop(`CREATE TABLE n (id int PRIMARY KEY, version int, b int, a int); INSERT INTO n SELECT id, version, b, a * 100 FROM t;
+		DROP TABLE t; ALTER TABLE n RENAME TO t`)
+	j.run().Exits(0, "")
+	j.to.expect("SELECT a, b FROM t", "300 2")
+	j.run().Exits(0, "").Prints("up to date")
+}
+
+func TestCursorWithoutAZoneNamesTheFlag(t *testing.T) {
+	j := newCopier(t, onPostgres, onPostgres, byCursor, "CREATE TABLE t (id int PRIMARY KEY, version timestamp); INSERT INTO t VALUES (1, '2020-01-01')")
+	j.run().Exits(64, "").Says("--cursor-zone UTC")
+	j.flags += " --cursor-zone UTC"
+	j.run().Exits(0, "")
+	j.assertRows()
+}
+
+func TestCursorThatAlsoWritesFilesOffersToReadAgain(t *testing.T) {
+	j := newJob(t, versioned, toMirror)
+	j.WriteFile("shop.yaml", `{incremental: cursor, on_schema_change: follow, cursor: version, lag: 0s, source: {path: "env:SOURCE", tables: "public.*"},
+  sinks: [`+toMirror+", "+strings.ReplaceAll(toFiles, "LAKE", j.Path("lake"))+"]}")
+	j.call("run").Exits(0, "")
+	j.source.exec("ALTER TABLE t ADD status int DEFAULT 1; INSERT INTO t VALUES (3, 3)")
+	_, command, _ := strings.Cut(j.call("run").Exits(0, "").Says("keep their earlier values").Err, "run `")
+	command, _, _ = strings.Cut(command, "`")
+	j.shell(command).Exits(0, "")
+	j.call("run").Exits(0, "")
+	j.assertMirrorHas("t", "TABLE t")
+}

@@ -1,0 +1,38 @@
+package mysql
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+)
+
+// findIndexes sets the indexWidth of the table's columns, from the indexes other than its primary key.
+func (s *store) findIndexes(ctx context.Context, columns []*column) error {
+	parts, err := s.query(ctx, `SELECT index_name, IF(sub_part IS NULL, column_name, '') FROM information_schema.statistics
+		WHERE table_schema = ? AND table_name = ? AND index_type = 'BTREE' AND index_name <> 'PRIMARY'`, s.database, s.bareName)
+	widths := map[string]int{}
+	for _, part := range parts {
+		widths[part[0]]++
+	}
+	for _, part := range parts {
+		if at := slices.IndexFunc(columns, func(c *column) bool { return c.name == part[1] }); at >= 0 {
+			columns[at].indexWidth = max(columns[at].indexWidth, widths[part[0]])
+		}
+	}
+	return refuse(err)
+}
+
+// wantedType is columnType for a column that exists. Another server's string is normally a longtext,
+// which no index or foreign key can have, so an indexed one gets the type of a key.
+func (s *store) wantedType(own *column, c columnar.Column, key []string) nativeType {
+	isString := c.Type.Kind == columnar.String || c.Type.Kind == columnar.Binary
+	if !isString || own.indexWidth == 0 || s.nativeType(c.Native).base != "" || slices.Contains(key, c.Name) {
+		return s.columnType(c, key)
+	}
+	wanted := parseType(s.keyType(c.Type, own.indexWidth))
+	if own.base == wanted.base && own.length > wanted.size() {
+		return own.declaredType()
+	}
+	return wanted
+}

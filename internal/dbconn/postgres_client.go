@@ -11,11 +11,31 @@ import (
 
 // Query runs a PostgreSQL statement and returns its rows as text, with "" for NULL.
 func Query(ctx context.Context, conn *pgconn.PgConn, sql string, args ...any) ([][]string, error) {
+	return textRows(conn.ExecParams(ctx, sql, textParams(args), nil, nil, nil).Read())
+}
+
+// QueryCatalog is Query for a statement whose cost the server overestimates, and would spend seconds
+// compiling. JIT stays off until the end of the transaction, if there is one.
+func QueryCatalog(ctx context.Context, conn *pgconn.PgConn, sql string, args ...any) ([][]string, error) {
+	var batch pgconn.Batch
+	batch.ExecParams("SELECT set_config('jit', 'off', true)", nil, nil, nil, nil)
+	batch.ExecParams(sql, textParams(args), nil, nil, nil)
+	results, err := conn.ExecBatch(ctx, &batch).ReadAll()
+	if err != nil {
+		return nil, err
+	}
+	return textRows(results[1])
+}
+
+func textParams(args []any) [][]byte {
 	params := make([][]byte, len(args))
 	for i, arg := range args {
 		params[i] = fmt.Append([]byte{}, arg)
 	}
-	result := conn.ExecParams(ctx, sql, params, nil, nil, nil).Read()
+	return params
+}
+
+func textRows(result *pgconn.Result) ([][]string, error) {
 	if result.Err != nil {
 		return nil, result.Err
 	}

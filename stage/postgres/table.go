@@ -82,7 +82,7 @@ type column struct {
 const typeOfColumn = "LATERAL (SELECT * FROM pg_type WHERE oid = type_id OFFSET 0) t"
 
 func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []column, err error) {
-	rows, err := dbconn.Query(ctx, conn, `WITH RECURSIVE c AS (
+	rows, err := dbconn.QueryCatalog(ctx, conn, `WITH RECURSIVE c AS (
 			SELECT attnum, attname, format_type(atttypid, atttypmod) declared, attgenerated <> '' is_generated,
 				atttypid type_id, atttypmod modifier, false is_array, 0 depth
 			FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped

@@ -55,7 +55,7 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 // foreignKeys returns those that lead to the table, directly or not. A deferrable one does not hold
 // back a delete that may free a unique value.
 func (t *keyedTable) foreignKeys(ctx context.Context, conn *pgconn.PgConn) (keys []upsert.ForeignKey, err error) {
-	rows, err := dbconn.Query(ctx, conn, `WITH RECURSIVE below (id) AS (
+	rows, err := dbconn.QueryCatalog(ctx, conn, `WITH RECURSIVE below (id) AS (
 			SELECT $1::regclass::oid UNION SELECT conrelid FROM pg_constraint JOIN below ON confrelid = id),
 		named AS (SELECT id, format('%I.%I', nspname, relname) name FROM below JOIN pg_class c ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace)
 		SELECT k.oid, child.name, parent.name, a.attname, r.attname, confupdtype,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 )
 
 // retyping is a migration of one column: its types, a value that only the old one has, and one that only
@@ -343,4 +344,15 @@ func TestTextIsCastToANumberOnPurpose(t *testing.T) {
 	j.flags += " --type zip:int32"
 	j.repeat().Exits(0, "")
 	j.to.expect("TABLE users", "1 1067")
+}
+
+func TestCatalogQueryIsNotCompiled(t *testing.T) {
+	conn := newSide(t, onPostgres).pg.connect()
+	during, err := dbconn.QueryCatalog(t.Context(), conn, "SELECT current_setting($1)", "jit")
+	must(t, err)
+	after, err := dbconn.Query(t.Context(), conn, "SHOW jit")
+	must(t, err)
+	if during[0][0] != "off" || after[0][0] != "on" {
+		t.Errorf("jit is %s in the query and %s after it", during, after)
+	}
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
-	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
@@ -98,7 +97,7 @@ func (d *draft) warnIncremental(ctx context.Context) {
 		if tail.Mark == nil || tail.Successor != nil || !d.req.Compare(tail.Mark.State().Begun).SameFilter {
 			continue
 		}
-		at, _ := history.PositionAt(ctx, key, tail.Mark.State())
+		at, _ := d.index.PositionAt(ctx, key, tail.Mark.State())
 		var repeated []string
 		for _, f := range d.req.Files() {
 			if _, exported := at.Files[f.Path]; exported {

@@ -3,6 +3,7 @@ package history
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,7 +22,8 @@ type Position struct {
 	Partial []plan.PartialFile             // those of Files that have a remainder
 
 	// Last is the commit whose slots list Files, or nil if the next one must list them all.
-	Last *runstate.State
+	Last  *runstate.State
+	Lists FileLists
 	// These are as in plan.History.
 	LastRows runstate.Token
 	Losses   []cursorcheck.Loss
@@ -38,7 +40,8 @@ func (p Position) Describe() string {
 
 // PositionAt reads the position of a commit of key. If its export is a chain that stops there, the
 // files that it did not reach are left out, and those that it did not finish are partial.
-func PositionAt(ctx context.Context, key publish.Key, last *runstate.State) (Position, error) {
+// With publish.ErrMarkMissing, it returns the files of the later commits, if those are known.
+func (scanner *Scanner) PositionAt(ctx context.Context, key publish.Key, last *runstate.State) (_ Position, err error) {
 	b := last.Begun
 	p := Position{Start: b.Position.Start, Cursor: b.Position.Cursor, High: b.Position.High, Files: map[string]runstate.SourceFile{},
 		Last: last, LastRows: LastRows(last)}
@@ -49,22 +52,24 @@ func PositionAt(ctx context.Context, key publish.Key, last *runstate.State) (Pos
 	if p.Cursor == runstate.TableCursors || p.Tables != nil {
 		p.LastRows = ""
 	}
-	add := func(s *runstate.State) {
-		for _, f := range s.Begun.Position.Files {
-			if _, newer := p.Files[f.Path]; !newer {
-				p.Files[f.Path] = f
-			}
-		}
-	}
-	if add(last); p.Cursor != "" {
+	if p.Cursor != "" {
 		return p, nil
 	}
-	err := key.Marks(ctx, b.Position.Base, b.Slot, func(m *publish.Mark) bool { add(m.State()); return true })
-	if err != nil || last.Final() {
+	p.Lists, err = scanner.readLists(ctx, key, b)
+	p.Files = filesIn(p.Lists.lists)
+	if last.Final() {
 		return p, err
 	}
 	p.Last = nil
-	return p, p.stopAt(ctx, key, last)
+	if failed := p.stopAt(ctx, key, last); failed != nil {
+		return Position{}, failed
+	}
+	return p, err
+}
+
+// SortedFiles returns the files of a position in the order of their paths.
+func SortedFiles(files map[string]runstate.SourceFile) []runstate.SourceFile {
+	return slices.SortedFunc(maps.Values(files), func(a, b runstate.SourceFile) int { return strings.Compare(a.Path, b.Path) })
 }
 
 // stopAt accounts for a chain that has no link after last.

@@ -18,6 +18,7 @@ import (
 
 // currentPosition is the value of --move-to that accepts a cursor's losses and continues with the
 // rows that are written from now on. Unlike a cursor value, it is still right after further runs.
+// For files, it accepts the loss of early records.
 const currentPosition = "current"
 
 // Amend is Next for a plan with an Amendment.
@@ -100,6 +101,9 @@ func (j *Job) move(ctx context.Context, own sequence) (at history.Position, err 
 	if notRun == nil {
 		return j.moveToRun(ctx, own, export)
 	}
+	if change.MoveTo == currentPosition {
+		return j.remainingFiles(ctx, own)
+	}
 	at, err = j.at(ctx, change.MoveTo)
 	if err == nil {
 		j.History.Accepted, err = checkCursorValue(ctx, j.Request, at.High)
@@ -152,6 +156,9 @@ func (j *Job) moveToRun(ctx context.Context, own sequence, export runstate.Token
 		return at, err
 	}
 	at, _, err = j.positionFrom(ctx, key, mark.State())
+	if errors.Is(err, publish.ErrMarkMissing) {
+		return at, outcome.Failf(outcome.Usage, "", "the position of run %s is no longer known, because records that it needs were pruned or deleted; move to a later run, to %s or to a time", export, currentPosition)
+	}
 	if err != nil {
 		return at, err
 	}

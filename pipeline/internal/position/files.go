@@ -59,7 +59,31 @@ func (t *files) Advance(ctx context.Context, j *Job, at *history.Position) (bool
 	if t.remainders {
 		return true, j.readRemainders(ctx, at)
 	}
-	return len(paths) > 0, j.readFiles(ctx, paths, *at)
+	if err := j.readFiles(ctx, paths, *at); err != nil {
+		return false, err
+	}
+	j.warnUnterminated(ctx, now)
+	return len(paths) > 0, nil
+}
+
+// writingPause is how long a producer may leave a file unmodified while it is still writing it.
+const writingPause = time.Minute
+
+// lineSource is a source whose files may consist of lines.
+type lineSource interface {
+	Unterminated(ctx context.Context, after time.Time) (paths []string)
+}
+
+// warnUnterminated warns about files that look unfinished, unless the job has its own rule for that.
+func (j *Job) warnUnterminated(ctx context.Context, now time.Time) {
+	src, ok := j.Source.(lineSource)
+	if !ok || j.Plan.Incremental.MinAge > 0 {
+		return
+	}
+	if paths := src.Unterminated(ctx, now.Add(-writingPause)); len(paths) > 0 {
+		advice.Warn(j.Log, advice.Textf("source files were modified within the last minute and have no final newline, so their last rows may be cut off; set %s to wait for files that are still being written",
+			advice.Key("min_age")), "files", outcome.Abbreviate(paths))
+	}
 }
 
 // Advise says how to get past a file that cannot be read.

@@ -112,7 +112,7 @@ func (j *Job) continueEarlier(ctx context.Context, own sequence, sequences []his
 // positionFrom reads the position of a commit in any sequence, as it applies to the request's source.
 // It reports whether that is provably the same source.
 func (j *Job) positionFrom(ctx context.Context, key publish.Key, commit *runstate.State) (at history.Position, same bool, err error) {
-	at, err = history.PositionAt(ctx, key, commit)
+	at, err = j.Ledger.PositionAt(ctx, key, commit)
 	if err != nil {
 		return at, false, err
 	}

@@ -8,8 +8,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -121,6 +119,11 @@ func (j *Job) Next(ctx context.Context, tracker Tracker) (*publish.Mark, error) 
 	}
 	j.rewind(&at)
 	found, err := tracker.Advance(ctx, j, &at)
+	if !j.Ledger.ReadOnly {
+		if err := at.Lists.Maintain(ctx, j.Retry.Now(), found); err != nil { // the next run tries again
+			j.Log.Warn("cannot merge the records of the exported files", "error", err)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +145,7 @@ func (j *Job) Current(ctx context.Context) (history.Position, error) {
 	}
 	at, _, err := j.current(ctx, own)
 	if err != nil && own.open() {
-		at, _ = history.PositionAt(ctx, own.Key, own.Mark.State())
+		at, _ = j.Ledger.PositionAt(ctx, own.Key, own.Mark.State())
 	}
 	return at, err
 }
@@ -174,7 +177,10 @@ func (j *Job) current(ctx context.Context, own sequence) (at history.Position, _
 	if err != nil {
 		return at, nil, err
 	}
-	at, err = history.PositionAt(ctx, own.Key, last)
+	at, err = j.Ledger.PositionAt(ctx, own.Key, last)
+	if lacksEarlyRecords(at, err) {
+		return at, nil, j.deletedRecords(ctx, at)
+	}
 	if err == nil {
 		err = j.absorbIndexed(ctx, &at, last)
 	}
@@ -192,12 +198,8 @@ func (j *Job) restart(ctx context.Context, own sequence) (history.Position, erro
 	if err := j.finishIfPresent(ctx, own.Key, own.Mark); err != nil || last.Begun.Position.Cursor != runstate.LogCursor {
 		return none, err
 	}
-	return history.PositionAt(ctx, own.Key, last)
+	return j.Ledger.PositionAt(ctx, own.Key, last)
 }
-
-// fullListEvery is how many slots apart the marks with the whole list of exported files are. The
-// marks between them list only their own files, and a run reads them all.
-const fullListEvery = 24
 
 // record makes a position the one that the run commits. The run's own files are already listed.
 func (j *Job) record(at history.Position) {
@@ -206,11 +208,11 @@ func (j *Job) record(at history.Position) {
 	h.Partial, h.LastRows, h.Tables, h.Log = at.Partial, at.LastRows, at.Tables, at.Log
 	switch {
 	case at.Cursor != "":
-	case at.Last != nil && j.Slot-at.Last.Begun.Position.Base < fullListEvery:
+	case at.Last != nil:
 		p.Base = at.Last.Begun.Position.Base
 	default:
 		p.Base = j.Slot
-		p.Files = slices.SortedFunc(maps.Values(at.Files), func(a, b runstate.SourceFile) int { return cmp.Compare(a.Path, b.Path) })
+		p.Files = history.SortedFiles(at.Files)
 	}
 }
 

@@ -3,6 +3,7 @@ package position
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -82,7 +84,8 @@ func (j *Job) Describe(ctx context.Context, report *Report) error {
 		}
 		if own.open() {
 			j.Previous = own.Mark.State()
-			if at, err = history.PositionAt(ctx, own.Key, j.Previous); err != nil {
+			at, err = j.Ledger.PositionAt(ctx, own.Key, j.Previous)
+			if err != nil && !errors.Is(err, publish.ErrMarkMissing) {
 				return err
 			}
 		}

@@ -127,7 +127,7 @@ func (j *Job) Next(ctx context.Context, tracker Tracker) (*publish.Mark, error) 
 	if err != nil {
 		return nil, err
 	}
-	if !found && !j.Changed {
+	if !found && !j.Changed && !j.needsRenewal(ctx, own) {
 		return nil, ErrUpToDate
 	}
 	j.record(at)

@@ -113,6 +113,22 @@ func (e *Engine) Runs(job string) ([]Entry, error) { return e.parts().Store.Runs
 // RecentRuns returns the runs that determine a job's health, at a cost independent of its history.
 func (e *Engine) RecentRuns(job string) ([]Entry, error) { return e.parts().Store.RecentRuns(job) }
 
+// RunSummaries returns RecentRuns and the runs from an ID on, which may be "". Ended ones may lack
+// their records, manifests and lists of exported files.
+func (e *Engine) RunSummaries(job string, since runstate.Token) ([]Entry, error) {
+	return e.parts().Store.Summaries(job, since)
+}
+
+// LatestRunSummaries returns RunSummaries that include a job's last n finished exports.
+func (e *Engine) LatestRunSummaries(job string, n int) ([]Entry, error) {
+	return e.parts().Store.LatestSummaries(job, n)
+}
+
+// LatestExports returns at least the last n exports of a job's History.
+func (e *Engine) LatestExports(ctx context.Context, p plan.Plan, n int) ([]PastExport, error) {
+	return e.parts().LatestExports(ctx, &p, n)
+}
+
 // Attempts returns a job's unresolved failures, and the newest export that a retry found committed elsewhere.
 func (e *Engine) Attempts(q AttemptQuery) ([]Attempt, error) { return e.attempts().Read(q) }
 

@@ -117,6 +117,9 @@ func (f *FS) read(name string) (*journal, error) {
 	if err := group.Wait(); err != nil {
 		return nil, fmt.Errorf("read the journal %s: %w", name, err)
 	}
+	if slices.ContainsFunc(pieces, func(piece []byte) bool { return string(piece) == pruned }) { // since it was listed
+		return j, fs.ErrNotExist
+	}
 	j.data = slices.Concat(pieces...)
 	j.size = int64(len(j.data))
 	return j, nil

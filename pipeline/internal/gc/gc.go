@@ -27,11 +27,12 @@ import (
 type GCOptions struct {
 	Remove       bool          // otherwise only list
 	KeepJournals time.Duration // how long the journal of a finished run stays
+	Prune        bool          // also remove superseded position lists, and journals in an object store
 }
 
 // Leftover is something that runs have left behind.
 type Leftover struct {
-	Kind    string         `json:"kind"` // staged, spool, probe, temporary, bookkeeping or journal
+	Kind    string         `json:"kind"` // staged, spool, probe, temporary, bookkeeping, position or journal
 	In      string         `json:"in"`   // a destination or local directory
 	Name    string         `json:"name"` // a run ID or file name
 	Run     runstate.Token `json:"run,omitempty"`
@@ -84,7 +85,7 @@ func GC(ctx context.Context, scanner *history.Scanner, scope history.Scope, opts
 	for _, s := range c.Sites {
 		activity.Begin("examining "+s.At.To, 0)
 		if s.Err == nil && s.Data != nil {
-			s.Err = errors.Join(c.staged(ctx, s), c.scratch(ctx, s.At.To, s.Data), c.bookkeeping(ctx, s))
+			s.Err = errors.Join(c.staged(ctx, s), c.scratch(ctx, s.At.To, s.Data), c.bookkeeping(ctx, s), c.positionLists(ctx, s))
 		}
 		if s.Err == nil && s.Notes != s.Data {
 			s.Err = c.scratch(ctx, s.ManifestTo.To, s.Notes)

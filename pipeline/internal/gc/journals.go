@@ -23,10 +23,23 @@ func journalGroup(b *runstate.Begun) string {
 	return string(b.Export())
 }
 
+// destinationsOf identifies a run's destinations. All directories of a template count as one, unless
+// each has its own manifest_to.
+func destinationsOf(b *runstate.Begun, p plan.Plan) []runstate.SinkID {
+	ids := slices.Clone(b.OwnSinks())
+	for i, s := range p.Sinks[:min(len(p.Sinks), len(ids))] {
+		ids[i].Folders = "" // a partition may be named after the key
+		if s.Template != "" {
+			ids[i].To, ids[i].Identity = s.Template, ""
+		}
+	}
+	return ids
+}
+
 // collectJournals handles the job's old journals, oldest first.
 func (c *collector) collectJournals(ctx context.Context) {
 	ended := slices.DeleteFunc(slices.Clone(c.Journals), runstore.Entry.Open)
-	needed, seen, kept := c.Store.NeededRuns(ended), map[string]bool{}, map[string]string{}
+	needed, seen, kept := c.Store.NeededRuns(ended), map[string][]string{}, map[string]string{}
 	recent := func(r runstore.Entry) bool { return c.Retry.Now().Sub(r.LastRecord()) < c.KeepJournals }
 	for _, r := range slices.Backward(c.Journals) {
 		b := r.Begun()
@@ -35,21 +48,29 @@ func (c *collector) collectJournals(ctx context.Context) {
 		}
 		p, err := plan.Decode(b.Plan)
 		// forget learns a job's sources and destinations from its journals, and inference its columns.
-		settings := fmt.Sprint(b.Origin, b.Position != nil, p.Infer, r.View.State.Decision, b.OwnSinks())
+		settings := fmt.Sprint(b.Origin, b.Position != nil, p.Infer, r.View.State.Decision, destinationsOf(b, p))
+		// Two directories of a template show forget that the job's name does not stand for one.
+		directories := fmt.Sprint(b.OwnSinks())
+		latest := len(seen[settings]) < 2 && !slices.Contains(seen[settings], directories)
+		if latest {
+			seen[settings] = append(seen[settings], directories)
+		}
 		var why string
 		switch {
-		case c.Store.SharedState():
-			why = "a journal in an object store fences stalled processes"
+		case c.Store.SharedState() && !c.Prune:
+			why = "only --prune removes a journal from an object store"
 		case err != nil || r.Open() || recent(r):
 			why = "the same export has a recent or incomplete run"
+		case c.Store.SharedState() && c.Marks[r.Run] == nil && !c.Fenced[r.Run] && !r.View.State.Yielded():
+			why = "no commit record fences the run's stalled processes"
 		case needed[r.Run]:
 			why = "status and the next run rely on it"
-		case !seen[settings] && r.View.State.Decision == runstate.Commit:
+		case latest && r.View.State.Decision == runstate.Commit:
 			why = "the latest record of its source and destinations"
 		default:
 			why = c.journalNeeded(ctx, r.View.State, p)
 		}
-		seen[settings], kept[journalGroup(b)] = true, cmp.Or(kept[journalGroup(b)], why)
+		kept[journalGroup(b)] = cmp.Or(kept[journalGroup(b)], why)
 	}
 	for _, r := range slices.DeleteFunc(ended, recent) {
 		group := journalGroup(r.Begun())
@@ -70,16 +91,17 @@ func (c *collector) journalNeeded(ctx context.Context, s *runstate.State, p plan
 	if s.Ended.Outcome == runstate.Partial || s.Decision == runstate.Abort && b.Continues() && !s.Yielded() {
 		return "it records a partial export"
 	}
-	for i := range b.OwnSinks() { // the manifest of a root lists its tables
-		at := slices.IndexFunc(c.Sites, func(s *history.Site) bool { index, same := s.IndexIn(b); return same && index == i })
+	for i, id := range b.OwnSinks() { // the manifest of a root lists its tables
+		sites := c.SitesWithID(id)
+		at := slices.IndexFunc(sites, func(s *history.Site) bool { index, same := s.IndexIn(b); return same && index == i })
 		switch {
 		case at < 0:
 			return "one of its destinations was replaced or is no longer in the job"
-		case c.Sites[at].Forgetting[b.Run]:
+		case sites[at].Forgetting[b.Run]:
 			return "the deletion of its export is incomplete"
-		case c.Sites[at].Manifests[b.Run] != nil:
+		case sites[at].Manifests[b.Run] != nil:
 			published++
-		case s.Decision == runstate.Commit && b.MarkKey() != "" && !c.Sites[at].Deleted(ctx, b.Run):
+		case s.Decision == runstate.Commit && b.MarkKey() != "" && !sites[at].Deleted(ctx, b.Run):
 			return "its manifest is missing"
 		}
 	}

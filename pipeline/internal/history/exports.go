@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -76,6 +77,17 @@ func (scanner *Scanner) Exports(ctx context.Context, scope Scope, activity *Acti
 		exports = append(exports, v.merge(ctx, id, byExport[id]))
 	}
 	return exports, ctx.Err()
+}
+
+// LatestExports returns at least the last n exports of a job, oldest first.
+func (scanner *Scanner) LatestExports(ctx context.Context, p *plan.Plan, n int) ([]Export, error) {
+	for runs := 2 * n; ; runs *= 8 { // some are checkpoints, failures or another job's
+		scope := Scope{Job: p.Name, Plan: p, Since: scanner.sinceLatest(ctx, p, runs)}
+		exports, err := scanner.Exports(ctx, scope, &Activity{})
+		if err != nil || len(exports) >= n || scope.Since == "" {
+			return exports, err
+		}
+	}
 }
 
 // parts returns the commits in the scope that a site has, or should have.

@@ -196,9 +196,12 @@ func (w *search) candidates(ctx context.Context, dir string, s segment, last boo
 	names = slices.DeleteFunc(names, func(name string) bool {
 		return name == stage.Hidden || name == "." || name == ".." || match(name) == nil
 	})
-	slices.SortFunc(names, func(a, b string) int { return cmp.Or(len(b)-len(a), cmp.Compare(b, a)) })
+	slices.SortFunc(names, longestFirst)
 	return slices.Compact(names), err
 }
+
+// longestFirst orders names that differ in a number by that, descending.
+func longestFirst(a, b string) int { return cmp.Or(len(b)-len(a), cmp.Compare(b, a)) }
 
 // setPrefix starts the name of an atomic directory's records, in the hidden directory of its parent.
 const setPrefix = "set-"

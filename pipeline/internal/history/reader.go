@@ -52,15 +52,20 @@ func manifestPlace(s plan.Sink) stage.Place {
 
 // readManifests reads all manifests and forget notes of a sink, the notes first.
 func readManifests(ctx context.Context, sink *features.Sink) ([]StoredManifest, error) {
+	names, err := manifestNames(ctx, sink)
+	if err != nil {
+		return nil, err
+	}
+	return readNotes(ctx, sink, names, decodeManifest)
+}
+
+func manifestNames(ctx context.Context, sink *features.Sink) ([]string, error) {
 	if sink.ManifestLister == nil {
 		return nil, errors.New("this destination cannot list its manifests")
 	}
 	names, err := sink.ManifestLister.Manifests(ctx)
-	if err != nil {
-		return nil, err
-	}
 	slices.Sort(names)
-	return readNotes(ctx, sink, names, decodeManifest)
+	return names, err
 }
 
 // readManifest reads one manifest. It returns nil if that is absent or damaged.
@@ -95,8 +100,15 @@ type storedSlot struct {
 }
 
 // readSlots reads all slots of a sink, or none if it cannot list them.
-func readSlots(ctx context.Context, sink *features.Sink) (_ []storedSlot, err error) {
-	var names []string
+func readSlots(ctx context.Context, sink *features.Sink) ([]storedSlot, error) {
+	names, err := slotNames(ctx, sink)
+	if err != nil {
+		return nil, err
+	}
+	return readNotes(ctx, sink, names, decodeSlot)
+}
+
+func slotNames(ctx context.Context, sink *features.Sink) (names []string, err error) {
 	if sink.MarkLister != nil {
 		names, err = sink.MarkLister.MarksWithPrefix(ctx, strings.TrimSuffix(stage.MarkNote(""), ".json"))
 	} else if sink.Finder != nil {
@@ -105,17 +117,16 @@ func readSlots(ctx context.Context, sink *features.Sink) (_ []storedSlot, err er
 	if errors.Is(err, errors.ErrUnsupported) {
 		return nil, nil
 	}
-	if err != nil {
-		return nil, outcome.IgnoreAbsent(err)
+	return names, outcome.IgnoreAbsent(err)
+}
+
+func decodeSlot(name string, text []byte) storedSlot {
+	mark, fenced, err := publish.ReadSlot(name, text)
+	slot := storedSlot{Name: name, Fenced: fenced, Damage: err}
+	if mark != nil {
+		slot.Commit = mark.State()
 	}
-	return readNotes(ctx, sink, names, func(name string, text []byte) storedSlot {
-		mark, fenced, err := publish.ReadSlot(name, text)
-		slot := storedSlot{Name: name, Fenced: fenced, Damage: err}
-		if mark != nil {
-			slot.Commit = mark.State()
-		}
-		return slot
-	})
+	return slot
 }
 
 // readNotes reads and decodes notes concurrently, and returns them in order. It omits those that

@@ -48,14 +48,23 @@ func withName[T int | runstate.Token](s *Site, byName map[string][]T) []T {
 	return slices.Compact(found)
 }
 
-// indexCommits derives the survey's other maps of runs from its journals and marks.
-func (v *Survey) indexCommits() {
-	v.Journaled, v.Commits = map[runstate.Token]runstore.Entry{}, maps.Clone(v.Marks)
+// indexJournals fills Journaled.
+func (v *Survey) indexJournals() {
+	v.Journaled = map[runstate.Token]runstore.Entry{}
 	for _, r := range slices.Concat(v.Journals, v.Claimed) {
 		if r.Committed() && !r.View.State.Undone() {
-			v.Journaled[r.Run], v.Commits[r.Run] = r, r.View.State
+			v.Journaled[r.Run] = r
 		}
 	}
+}
+
+// indexCommits derives the survey's other maps of runs from its journals and marks.
+func (v *Survey) indexCommits() {
+	v.Commits = maps.Clone(v.Marks)
+	for run, r := range v.Journaled {
+		v.Commits[run] = r.View.State
+	}
+	maps.DeleteFunc(v.Commits, func(_ runstate.Token, s *runstate.State) bool { return s.Begun.Export() < v.Since })
 	v.moves, v.sequences, v.runsByName = map[runstate.Token]map[string]bool{}, map[string][]*runstate.Begun{}, map[string][]runstate.Token{}
 	for run, state := range v.Commits {
 		if key := state.Begun.MarkKey(); key != "" {

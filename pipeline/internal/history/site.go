@@ -74,7 +74,7 @@ func (s *Site) read(ctx context.Context) (err error) {
 		return err
 	}
 	s.Notes = s.Data
-	s.slots, err = readSlots(ctx, s.Data) // first, so that a run that ends meanwhile has its manifest
+	s.slots, err = s.survey.readSlots(ctx, s.Data) // first, so that a run that ends meanwhile has its manifest
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (s *Site) read(ctx context.Context) (err error) {
 		}
 	}
 	if s.ManifestTo == nil {
-		s.Stored, err = readManifests(ctx, s.Data)
+		s.Stored, err = s.survey.readManifests(ctx, s.Data)
 	} else {
 		dir := s.survey.manifestsIn(ctx, s.ManifestTo, s.At.Passive)
 		s.Notes, s.Stored, err = cmp.Or(dir.sink, s.Data), dir.stored, dir.err
@@ -112,7 +112,7 @@ func (v *Survey) manifestsIn(ctx context.Context, location *plan.Location, passi
 		at := location.Place()
 		at.Passive = passive
 		if dir.sink, dir.err = v.Sinks.Open(ctx, at, false); dir.err == nil {
-			dir.stored, dir.err = readManifests(ctx, dir.sink)
+			dir.stored, dir.err = v.readManifests(ctx, dir.sink)
 		}
 		return dir
 	}))

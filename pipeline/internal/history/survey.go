@@ -33,7 +33,8 @@ type Scope struct {
 	Job         string
 	Plan        *plan.Plan // of Job, if its file was given
 	Destination *plan.Sink
-	Key         string // "" means all exports
+	Key         string         // "" means all exports
+	Since       runstate.Token // omits the exports with a lower ID
 }
 
 // Survey is what the destinations of a Scope, and the state if there is any, say about their runs.
@@ -52,9 +53,10 @@ type Survey struct {
 	Commits   map[runstate.Token]*runstate.State // of Journaled, or else Marks
 
 	deleting     bool
-	leftovers    bool        // it includes the members of runs that did not commit
-	job          *plan.Plan  // see jobPlan
-	templates    []plan.Sink // the destinations of Plan, as they are searched for
+	leftovers    bool         // it includes the members of runs that did not commit
+	job          *plan.Plan   // see jobPlan
+	templates    []plan.Sink  // the destinations of Plan, as they are searched for
+	recent       []IndexedRun // see recentKeys
 	byAddress    map[string]*Site
 	byID         map[string][]*Site
 	manifestDirs sync.Map // a func() manifestDir by address
@@ -109,6 +111,8 @@ func (scanner *Scanner) ScanForDeletion(ctx context.Context, job string, spec *p
 
 func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 	v.job = v.jobPlan()
+	v.recent = v.recentKeys(ctx)
+	v.indexJournals()
 	switch {
 	case v.Destination != nil:
 		v.addDestination(ctx, *v.Destination)
@@ -116,6 +120,7 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 		return nil, outcome.Failf(outcome.Usage, v.Command("status"), "job %s has no runs in %s; pass the job file instead of the name", v.Job, v.Store.Home)
 	case v.Plan == nil:
 		v.addJournaled(ctx)
+		v.addUnjournaled(ctx)
 	case slices.ContainsFunc(v.Plan.Sinks, func(s plan.Sink) bool { return s.To == "" }):
 		return nil, outcome.Failf(outcome.Usage, "", "a destination's URL is missing or invalid; check the job with clinkctl plan")
 	default:
@@ -154,8 +159,12 @@ func (v *Survey) readJournals() (err error) {
 	if v.Job == "" || v.Plan != nil && len(v.Plan.Owns) > 0 {
 		jobs, err = store.Jobs()
 	}
+	read := func(job string) ([]runstore.Entry, error) { return store.Summaries(job, v.Since) }
+	if v.deleting {
+		read = store.Runs
+	}
 	for _, job := range jobs {
-		runs, failed := store.Runs(job)
+		runs, failed := read(job)
 		if err = cmp.Or(err, failed); v.Job == "" || job == v.Job {
 			v.Journals = append(v.Journals, runs...)
 		} else {
@@ -255,7 +264,7 @@ func (v *Survey) addPlanned(ctx context.Context) {
 	}
 	v.addJournaled(ctx)
 	for _, s := range v.templates {
-		v.addMatching(ctx, s)
+		v.addProduced(ctx, s)
 	}
 }
 
@@ -285,24 +294,42 @@ func (v *Survey) addJournaled(ctx context.Context) {
 	}
 }
 
+// addUnjournaled adds the other directories of the journals' templates, whose journals gc may have removed.
+func (v *Survey) addUnjournaled(ctx context.Context) {
+	searched := map[string]bool{}
+	for _, s := range v.Sites {
+		if s.Template != "" && !searched[s.Template] && s.ManifestTo == nil && !v.deleting {
+			searched[s.Template] = true
+			v.addProduced(ctx, unexpanded(s.Sink))
+		}
+	}
+}
+
 // addMatching searches the storage for the directories that a templated destination has produced.
 func (v *Survey) addMatching(ctx context.Context, template plan.Sink) {
 	root := rootOf(template)
 	v.Activity.Begin("searching "+root.To, 0)
 	err := v.eachDirectory(ctx, template, -1, func(found plan.Sink) error {
-		if v.byAddress[v.addressOf(found)] != nil {
-			return nil
-		}
-		s := v.open(ctx, found, !v.deleting)
-		if s.Searched = true; s.Err != nil || s.Exists() || s.ManifestTo == nil && len(s.Stored) > 0 {
-			v.include(s)
-		} else {
-			s.close()
-		}
+		v.addSearched(ctx, found)
 		return ctx.Err()
 	})
 	if outcome.IgnoreAbsent(err) != nil {
 		v.Sites = append(v.Sites, &Site{At: root, Err: err, Searched: true, survey: v})
+	}
+}
+
+// addSearched adds a directory that matches a template, if anything was exported to it.
+func (v *Survey) addSearched(ctx context.Context, found plan.Sink) {
+	if v.byAddress[v.addressOf(found)] != nil {
+		return
+	}
+	s := v.open(ctx, found, !v.deleting)
+	s.Searched = true
+	hasManifests := s.ManifestTo == nil && len(s.Stored) > 0
+	if s.Err != nil || s.Exists() || hasManifests {
+		v.include(s)
+	} else {
+		s.close()
 	}
 }
 
@@ -341,6 +368,9 @@ func (v *Survey) include(s *Site) {
 		}
 	}
 }
+
+// SitesWithID returns the sites that have the ID of a run's sink.
+func (v *Survey) SitesWithID(id runstate.SinkID) []*Site { return v.byID[stage.FolderOf(id.Identity)] }
 
 // HasDirectory reports whether an address is that of a site other than a single file.
 func (v *Survey) HasDirectory(to string) bool {

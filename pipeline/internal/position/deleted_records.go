@@ -1,6 +1,7 @@
 package position
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // lacksEarlyRecords reports whether PositionAt has found only the later records of a position.
@@ -23,7 +25,7 @@ func (j *Job) passUnrecorded(ctx context.Context, at *history.Position) (passed 
 	listed, err := j.list(ctx)
 	oldest, minAge := at.Lists.Oldest(), time.Duration(j.Plan.Incremental.MinAge)
 	for _, f := range listed {
-		if _, known := at.Files[f.Path]; !known && f.Bytes > 0 && history.FirstRunAt(f.ModTime.Add(minAge)) < oldest {
+		if _, known := at.Files[f.Path]; !known && f.Bytes > 0 && beganAfter(oldest, f.ModTime.Add(minAge)) {
 			at.Files[f.Path] = f.SourceFile
 			passed = append(passed, f.Path)
 		}
@@ -31,6 +33,12 @@ func (j *Job) passUnrecorded(ctx context.Context, at *history.Position) (passed 
 	slices.Sort(passed)
 	at.Last = nil
 	return passed, err
+}
+
+// beganAfter uses the fraction of a second in a run's ID, which Token.Began drops.
+func beganAfter(run runstate.Token, t time.Time) bool {
+	lowest, _ := runstate.NewToken(t, bytes.NewReader(make([]byte, 4))) // it needs no more bytes
+	return run > lowest
 }
 
 // deletedRecords returns the failure for such a position. A modification time does not prove that a

@@ -87,7 +87,10 @@ func (store *Store) claim(b runstate.Begun, name string, line []byte, runs []Ent
 			return true, nil
 		}
 		ended := slices.ContainsFunc(runs, func(r Entry) bool { return r.Run == s.Begun.Run && !r.Open() })
-		return ended || slices.ContainsFunc(asides, func(a Aside) bool { return a.Run == s.Begun.Run }), nil
+		if ended || slices.ContainsFunc(asides, func(a Aside) bool { return a.Run == s.Begun.Run }) {
+			return true, nil
+		}
+		return store.pruned(b.Job, s.Begun.Run)
 	})
 	if claimed, ok := errors.AsType[*runstate.ClaimedError](err); ok {
 		return cmp.Or(store.Complete(b.Job, claimed.Line), err)

@@ -97,7 +97,9 @@ func (store *Store) register(b *runstate.Begun, stamp string) error {
 // prune indexes the ended runs that the working set no longer needs and returns the other names.
 // A run without a journal stays, because its process may be about to write one.
 func (store *Store) prune(job string, names []string) ([]string, error) {
-	ended := slices.DeleteFunc(store.entries(job, names), Entry.Open)
+	runs := store.entries(job, names)
+	names = store.withoutPruned(job, names, runs)
+	ended := slices.DeleteFunc(runs, Entry.Open)
 	needed := store.NeededRuns(ended)
 	exports, dropped := map[runstate.Token]string{}, map[string]bool{}
 	for _, r := range ended {
@@ -111,6 +113,22 @@ func (store *Store) prune(job string, names []string) ([]string, error) {
 		}
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return dropped[name] }), store.index(job).Record(exports)
+}
+
+// withoutPruned drops the names of pruned runs, given the runs that have a journal.
+func (store *Store) withoutPruned(job string, names []string, runs []Entry) []string {
+	journaled := map[runstate.Token]bool{}
+	for _, r := range runs {
+		journaled[r.Run] = true
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		run, err := runstate.ParseToken(name)
+		if err != nil || journaled[run] {
+			return false
+		}
+		pruned, _ := store.pruned(job, run) // in doubt, it stays
+		return pruned
+	})
 }
 
 // NeededRuns selects the ended runs that stay in the working set. A run that is dated in the future

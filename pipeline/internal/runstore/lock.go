@@ -136,10 +136,29 @@ func (store *Store) Appended(s *runstate.State, r runstate.Record) {
 // ErrInUse is the error of RemoveJournal for a locked run.
 var ErrInUse = errors.New("another process has locked the run")
 
-// RemoveJournal deletes an ended run's directory from local state.
+// pruner is state in an object store, where a removed journal leaves the names that fence its writers.
+type pruner interface {
+	Prune(ctx context.Context, dir string) error
+	Pruned(dir string) (bool, error)
+}
+
+// pruned reports whether a run has ended and its journal was removed from an object store.
+func (store *Store) pruned(job string, run runstate.Token) (bool, error) {
+	if objects, ok := store.FS.(pruner); ok {
+		return objects.Pruned(path.Join(store.Dir, job, string(run)))
+	}
+	return false, nil
+}
+
+// RemoveJournal deletes an ended run's directory from local state, or prunes it in an object store.
 func (store *Store) RemoveJournal(ctx context.Context, r Entry) (err error) {
 	if err := ctx.Err(); err != nil {
 		return err
+	}
+	store.Ended.Delete(r.Dir)
+	store.Ended.Delete(summaryKey(r.Dir))
+	if objects, ok := store.FS.(pruner); ok {
+		return objects.Prune(ctx, r.Dir)
 	}
 	job, err := store.LockJob(ctx, r.Job)
 	if err != nil {
@@ -164,7 +183,6 @@ func (store *Store) RemoveJournal(ctx context.Context, r Entry) (err error) {
 	if err != nil {
 		return err
 	}
-	store.Ended.Delete(r.Dir)
 	if err := store.FS.SyncDir(path.Dir(r.Dir)); err != nil {
 		return err
 	}

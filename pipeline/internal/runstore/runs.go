@@ -179,6 +179,10 @@ func (store *Store) Runs(job string) ([]Entry, error) {
 
 // entries reads the runs among sorted names of a job's directory, oldest first.
 func (store *Store) entries(job string, names []string) []Entry {
+	return store.readEach(job, names, store.Entry)
+}
+
+func (store *Store) readEach(job string, names []string, read func(string, runstate.Token) Entry) []Entry {
 	runs := make([]Entry, len(names))
 	var reading errgroup.Group
 	reading.SetLimit(publish.Width(store.FS))
@@ -188,7 +192,7 @@ func (store *Store) entries(job string, names []string) []Entry {
 		}
 		reading.Go(func() error {
 			if token, err := runstate.ParseToken(name); err == nil {
-				runs[i] = store.Entry(job, token)
+				runs[i] = read(job, token)
 			}
 			return nil
 		})

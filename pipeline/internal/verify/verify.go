@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -135,6 +136,9 @@ func Verify(ctx context.Context, scanner *history.Scanner, scope history.Scope, 
 	}
 	// Later runs may have replaced every table of an export.
 	v.Exports = slices.DeleteFunc(v.Exports, func(x VerifiedExport) bool { return x.OK && len(x.Checked) == 0 })
+	if v.Since != "" && slices.ContainsFunc(v.Sites, (*history.Site).Exists) {
+		v.note("exports that began before %s were skipped, and so was the search for unlisted files", v.Since.Began().Format(time.RFC3339))
+	}
 	if len(v.Exports)+len(v.Problems)+len(v.Notes) == 0 {
 		v.Problems = append(v.Problems, Finding{Kind: foundMissing, To: cmp.Or(outcome.Abbreviate(places), v.Job), Detail: "no export was found; check the destination, the job name and the key"})
 	}
@@ -205,7 +209,7 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 	v.checkPopulated(ctx, s, exports, losses)
 	var files *listing
 	if s.Records == nil {
-		if files, err = v.list(ctx, s, hasOwnDirectory(s, exports)); err != nil {
+		if files, err = v.list(ctx, s, v.Since == "" && hasOwnDirectory(s, exports)); err != nil {
 			return err
 		}
 		v.checkUnlisted(ctx, s, files)
@@ -386,7 +390,7 @@ func (v *verifier) checkManifests(x *exportCheck) {
 			v.fail(foundGap, x, "", "checkpoint %d has no manifest; the next is number %d", next, m.Checkpoint)
 		case mark == nil && m.Key != "" && (!history.OfTables(m) || x.site.SetOf(m.Run) != nil):
 			v.note("some keys have no commit record in %s; it is at another destination of the job, or was deleted", x.To)
-		case mark != nil && (mark.Begun.Continues() || m.Position != "") && mark.Begun.Follows != "" && v.Marks[mark.Begun.Follows] == nil:
+		case mark != nil && (mark.Begun.Continues() || m.Position != "") && mark.Begun.Follows > v.Since && v.Marks[mark.Begun.Follows] == nil:
 			v.fail(foundGap, x, "", "the commit record of the preceding run %s is missing", mark.Begun.Follows)
 		}
 		next = m.Checkpoint + 1

@@ -14,3 +14,10 @@ long:history() {
   go build -o "${work:?}/clinkctl" ./cmd/clinkctl
   integration_long ./cmd/clinkctl/internal/e2e/history -binary "$work/clinkctl" -s3-data "$work"/server-*/data
 }
+
+# Storage, memory and CPU time of four kinds of job after 100 and $runs runs. Never fails on time.
+long:growth() {
+  POSTGRES_WAL_LEVEL=logical serve postgres
+  go build -o "${work:?}/clinkctl" ./cmd/clinkctl
+  integration_long ./cmd/clinkctl/internal/e2e/growth -binary "$work/clinkctl" -runs "${runs:-10000}"
+}

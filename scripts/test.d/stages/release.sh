@@ -8,6 +8,7 @@ release:fuzz() { FUZZTIME=5s long:fuzz; }
 release:hdfs() { step=11 long:hdfs; }
 release:kill-retraction() { RETRACTION_STEP=17 long:kill-retraction; }
 release:memory() { scale=0.25 repetitions=1 long:memory; }
+release:growth() { runs=300 long:growth; }
 release:migrations() { nights=60 long:migrations; }
 release:model() { sizes=run_alone long:model; }
 release:run-cost() { runs=250 long:run-cost; }

@@ -38,6 +38,7 @@ func newGCCommand(a *app) *cobra.Command {
 	addScopeFlags(cmd)
 	cmd.Flags().BoolVar(&opts.Remove, "yes", false, "Remove the leftovers (default: dry run)")
 	cmd.Flags().StringVar(&keep, "keep-journals", "30d", "Keep the journals of runs that ended within this `duration`")
+	cmd.Flags().BoolVar(&opts.Prune, "prune", false, "Also remove superseded position lists, and journals in an object store, once they are older than --keep-journals")
 	return cmd
 }
 

@@ -23,6 +23,7 @@ func newHistoryCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, args []string) error { return runHistory(a, cmd, args[0]) },
 	}
 	addScopeFlags(cmd)
+	addSince(cmd)
 	return cmd
 }
 

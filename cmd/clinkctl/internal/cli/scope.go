@@ -45,6 +45,10 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 		return scope, w, err
 	}
 	scope.Key = key
+	scope.Since, err = parseSince(cmd, a.wiring.Now())
+	if err != nil {
+		return scope, w, err
+	}
 	if _, absent := os.Stat(arg); file == "" && absent != nil && !strings.ContainsAny(arg, "/:") {
 		if w.state, err = a.states().fromFlags(s); err != nil {
 			return scope, w, err

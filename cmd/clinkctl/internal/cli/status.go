@@ -12,6 +12,8 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // statusFlags holds the flags of status that are not settings.
@@ -77,7 +79,7 @@ func runStatus(a *app, cmd *cobra.Command, opts statusFlags, args []string) erro
 	if opts.check {
 		return checkStatus(a, groups, opts)
 	}
-	exports := destinationExports(a, groups)
+	exports := destinationExports(a, groups, opts.all)
 	look := func() ([]status.Run, error) { return listRuns(a, groups, opts, exports) }
 	if opts.watch {
 		return watchStatus(a, groups[0].session.state, opts, look)
@@ -97,12 +99,12 @@ type groupExports map[int]map[string][]pipeline.PastExport
 
 // destinationExports asks the destinations. An unreachable one is only a warning, so that status
 // works during an outage.
-func destinationExports(a *app, groups []runGroup) groupExports {
+func destinationExports(a *app, groups []runGroup, whole bool) groupExports {
 	all := groupExports{}
 	for i, g := range groups {
 		for _, p := range g.plans {
 			ctx, cancel := context.WithTimeout(context.Background(), destinationTimeout)
-			exports, err := a.engine(g.session.state).History(ctx, pipeline.Scope{Job: p.Name, Plan: &p}, &pipeline.Activity{})
+			exports, err := exportsOf(ctx, a.engine(g.session.state), p, whole || slices.ContainsFunc(g.names, isRunID))
 			if cancel(); err != nil {
 				a.log.Warn("cannot read the destinations; using only the state", "job", p.Name, "error", err)
 				continue
@@ -114,6 +116,21 @@ func destinationExports(a *app, groups []runGroup) groupExports {
 		}
 	}
 	return all
+}
+
+func isRunID(name string) bool {
+	_, err := runstate.ParseToken(name)
+	return err == nil
+}
+
+// exportsOf returns a job's whole history, or its latest exports. A failed key needs the whole, since
+// another state may have committed it at any time.
+func exportsOf(ctx context.Context, e *pipeline.Engine, p plan.Plan, whole bool) ([]pipeline.PastExport, error) {
+	attempts, _ := e.Attempts(pipeline.AttemptQuery{Job: p.Name}) // listing the runs reports the error
+	if whole || slices.ContainsFunc(attempts, func(a pipeline.Attempt) bool { return a.Uncommitted }) {
+		return e.History(ctx, pipeline.Scope{Job: p.Name, Plan: &p}, &pipeline.Activity{})
+	}
+	return e.LatestExports(ctx, p, status.RecentRuns)
 }
 
 // listRuns returns the requested runs. For --check it leaves unknown names to the check.
@@ -151,7 +168,7 @@ func checkStatus(a *app, groups []runGroup, opts statusFlags) error {
 	}
 	problems, err := check(nil)
 	if err == nil && (opts.json || slices.ContainsFunc(problems, func(p status.Problem) bool { return p.Code == pipeline.Unavailable }) || len(status.FailedKeys(runs)) > 0) {
-		if exports := destinationExports(a, groups); len(exports) > 0 {
+		if exports := destinationExports(a, groups, true); len(exports) > 0 {
 			problems, err = check(exports)
 		}
 	}

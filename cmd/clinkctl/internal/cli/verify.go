@@ -28,6 +28,7 @@ func newVerifyCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, args []string) error { return runVerify(a, cmd, args[0], key, opts) },
 	}
 	addScopeFlags(cmd)
+	addSince(cmd)
 	cmd.Flags().StringVar(&key, "key", "", "Check only the exports of this idempotency key")
 	cmd.Flags().BoolVar(&opts.Deep, "deep", false, "Read the files and check their digests and row counts")
 	cmd.Flags().BoolVar(&opts.Source, "source", false, "Read the source again and compare its rows with the destination's; implies --deep")

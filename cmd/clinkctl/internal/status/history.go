@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/datekey"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -42,7 +43,7 @@ func ReadHistory(e *pipeline.Engine, scope pipeline.Scope, exports []pipeline.Pa
 	var runs []Run
 	var err error
 	if e.FS != nil {
-		q := Query{All: true}
+		q := Query{All: true, Since: scope.Since}
 		if scope.Job != "" {
 			q.Names = []string{scope.Job}
 		}
@@ -53,6 +54,7 @@ func ReadHistory(e *pipeline.Engine, scope pipeline.Scope, exports []pipeline.Pa
 		known[x.Run], tables[x.Run] = true, x.Tables
 	}
 	runs = slices.DeleteFunc(runs, func(r Run) bool { return r.Run == "" || !known[r.Run] && !r.within(scope) })
+	runs = slices.DeleteFunc(runs, func(r Run) bool { return r.Run < scope.Since })
 	runs = withExports(e, scope.Job, runs, exports)
 	slices.SortStableFunc(runs, Run.compare)
 	h := History{Entries: []HistoryEntry{}}
@@ -64,7 +66,12 @@ func ReadHistory(e *pipeline.Engine, scope pipeline.Scope, exports []pipeline.Pa
 		}
 		h.Entries = append(h.Entries, entry)
 	}
-	h.Gaps = gapsOf(h.Entries, scope.Job)
+	// After a backfill of an old key, the keys that were committed before the range would look missing.
+	dated := slices.DeleteFunc(slices.Clone(h.Entries), func(x HistoryEntry) bool {
+		key, _ := datekey.Parse(x.Key)
+		return key.Time.Before(scope.Since.Began())
+	})
+	h.Gaps = gapsOf(dated, scope.Job)
 	return h, err
 }
 

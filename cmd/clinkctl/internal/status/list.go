@@ -11,14 +11,16 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// recentRuns is the number of finished runs shown per job.
-const recentRuns = 5
+// RecentRuns is the number of finished runs shown per job.
+const RecentRuns = 5
 
 // Query selects the runs of one state location.
 type Query struct {
 	Names  []string // jobs and run IDs; none selects every job
 	All    bool     // include every finished run, not only the latest of each job
 	Health bool     // read only the runs that determine a job's health
+	// Since allows All to omit the finished runs with a lower ID.
+	Since runstate.Token
 	// NoFailedKeys omits the failures that a later attempt has followed.
 	NoFailedKeys bool
 	// Exports holds what the destinations of some jobs record, by job.
@@ -37,9 +39,14 @@ func List(e *pipeline.Engine, q Query) (runs []Run, unknown []string, err error)
 		_, err := runstate.ParseToken(name)
 		return err == nil
 	})
-	read := e.Runs
-	if q.Health && !namesRun {
-		read = e.RecentRuns
+	read := func(job string) ([]pipeline.Entry, error) {
+		switch {
+		case q.Health && !namesRun:
+			return e.RecentRuns(job)
+		case q.All || namesRun:
+			return e.RunSummaries(job, q.Since)
+		}
+		return e.LatestRunSummaries(job, RecentRuns)
 	}
 	for _, job := range jobs {
 		if len(q.Names) > 0 && !namesRun && !slices.Contains(q.Names, job) {
@@ -86,7 +93,7 @@ func (q Query) requested(job string, all []Run, entries []pipeline.Entry, found 
 		if s.Finished() {
 			ended++
 		}
-		if ended <= recentRuns || q.All || named[s.Run] || !s.Finished() || s.Code != pipeline.Done || s.FailedKey {
+		if ended <= RecentRuns || q.All || named[s.Run] || !s.Finished() || s.Code != pipeline.Done || s.FailedKey {
 			runs = append(runs, s)
 		}
 	}

@@ -155,7 +155,9 @@ func (q sequence) highest(ctx context.Context) (slot, error) {
 		if !next.free() {
 			last, number = next, number+1
 		}
-		if !listed && (last.free() || number == q.hint+maxProbes) {
+		// A cleanup that is in progress may have deleted a position's second slot before its first.
+		mayBeGap := next.free() && q.hint == 0 && last.mark != nil && last.mark.state.Begun.Position != nil
+		if !listed && (last.free() || mayBeGap || number == q.hint+maxProbes) {
 			found, err := q.list(ctx, !last.free())
 			if err != nil {
 				return last, err

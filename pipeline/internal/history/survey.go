@@ -165,6 +165,9 @@ func (v *Survey) readJournals() (err error) {
 	}
 	for _, job := range jobs {
 		runs, failed := read(job)
+		for len(runs) > 1 && runs[0].Run < v.Since { // the last one leads to the job's destinations
+			runs = runs[1:]
+		}
 		if err = cmp.Or(err, failed); v.Job == "" || job == v.Job {
 			v.Journals = append(v.Journals, runs...)
 		} else {

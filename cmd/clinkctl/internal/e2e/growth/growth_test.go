@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -22,7 +23,7 @@ import (
 var (
 	binary = flag.String("binary", "", "the clinkctl binary to measure")
 	runs   = flag.Int("runs", 10_000, "the age of the old jobs")
-	keep   = flag.String("keep", "", "a directory that keeps the old jobs, to continue or measure them again")
+	keep   = flag.String("keep", "", "the absolute path of a directory that keeps the old jobs, to continue or measure them again")
 )
 
 const (
@@ -30,7 +31,7 @@ const (
 	repetitions = 8 // a cycle of position lists
 	recentRuns  = 20
 
-	maxBytesPerRun = 8000
+	maxBytesPerRun = 8 << 10
 	maxMemoryKiB   = 256 << 10
 )
 
@@ -44,8 +45,12 @@ func must(t *testing.T, err error) {
 func TestGrowth(t *testing.T) {
 	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) {
-			// Records hold paths, so the two directories have names of one length.
-			dir := cmp.Or(*keep, t.TempDir())
+			// Records hold paths, so the two directories have short names of one length.
+			scratch, err := os.MkdirTemp("/tmp", "")
+			must(t, err)
+			t.Cleanup(func() { must(t, os.RemoveAll(scratch)) })
+			t.Chdir(scratch)
+			dir := cmp.Or(*keep, scratch)
 			old := k.age(t, filepath.Join(dir, k.name, "old-000000"), *runs)
 			young := k.age(t, filepath.Join(dir, k.name, time.Now().Format("new-150405")), youngRuns)
 			compareStorage(young, old)

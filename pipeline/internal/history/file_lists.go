@@ -30,6 +30,7 @@ import (
 const ListPrefix = stage.Hidden + "/files-"
 
 const (
+	listFormat = 1
 	// Lists span a power of fanIn commits, up to maxSpan, so a file is in at most five of them.
 	fanIn   = 8
 	maxSpan = 32768
@@ -37,8 +38,10 @@ const (
 	renewAfter = 3 * 24 * time.Hour
 )
 
-// fileList holds the files of consecutive commits. The names of its exported fields are stored.
+// fileList holds the files of consecutive commits. The names of its exported fields, and those of
+// runstate.SourceFile, are stored. A new format may add fields, but must keep the types of these.
 type fileList struct {
+	Format  int
 	Files   []runstate.SourceFile
 	Commits int
 	// The first commit's run and slot, and the run before it.
@@ -109,6 +112,9 @@ func readList(ctx context.Context, home stage.Notes, run runstate.Token) (fileLi
 	}
 	if list.decode(data) != nil {
 		return fileList{}, nil
+	}
+	if list.Format > listFormat {
+		return fileList{}, outcome.Failf(outcome.NeedsIntervention, "", "position list %s has format %d, but this clinkctl supports up to %d; upgrade clinkctl", list.note, list.Format, listFormat)
 	}
 	return list, nil
 }
@@ -204,7 +210,7 @@ func (all FileLists) renew(ctx context.Context) error {
 // merge stores the latest lists as one, unless another process was first.
 func (all FileLists) merge(ctx context.Context, lists []fileList) (created bool, _ error) {
 	first := lists[len(lists)-1]
-	merged := fileList{Files: SortedFiles(filesIn(lists)), First: first.First, Slot: first.Slot, Follows: first.Follows}
+	merged := fileList{Format: listFormat, Files: SortedFiles(filesIn(lists)), First: first.First, Slot: first.Slot, Follows: first.Follows}
 	for _, list := range lists {
 		merged.Commits += list.Commits
 	}

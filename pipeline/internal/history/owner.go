@@ -86,7 +86,7 @@ func (v *Survey) learnOwner() {
 	var seen []ownership.Export
 	for _, r := range v.Journals {
 		if b := r.Begun(); b != nil && v.Job != "" && len(v.SinksOf(b)) > 0 {
-			v.Owner.Origins[b.Origin], seen = true, append(seen, ownership.Recorded(b))
+			v.Owner.Origins[b.Origin], seen = true, append(seen, possibleRival(b))
 		}
 	}
 	if v.Plan == nil { // a name alone stands for every job that has it
@@ -94,7 +94,7 @@ func (v *Survey) learnOwner() {
 	}
 	for run, mark := range v.Marks {
 		if _, journaled := v.Journaled[run]; !journaled {
-			seen = append(seen, ownership.Recorded(mark.Begun))
+			seen = append(seen, possibleRival(mark.Begun))
 		}
 	}
 	for _, s := range v.Sites {
@@ -105,6 +105,15 @@ func (v *Survey) learnOwner() {
 		}
 	}
 	v.Owner.FindRivals(seen)
+}
+
+// possibleRival describes a run for FindRivals, which needs a plan only in place of an identity.
+func possibleRival(b *runstate.Begun) ownership.Export {
+	x := ownership.Recorded(b)
+	if x.Identity != nil {
+		x.Plan = nil
+	}
+	return x
 }
 
 // Describe returns what a manifest at a destination says about its export's job.

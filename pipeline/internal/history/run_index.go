@@ -93,6 +93,9 @@ func (s *Site) Runs() []runstate.Token {
 	return slices.Compact(runs)
 }
 
+// fewTables is the size up to which a run's manifests are derived again for each site, to save memory.
+const fewTables = 8
+
 // Expected returns the manifest that a run should have at the site, or nil if the run is not among Runs.
 func (s *Site) Expected(run runstate.Token) *publish.Manifest {
 	state := s.survey.Commits[run]
@@ -102,6 +105,9 @@ func (s *Site) Expected(run runstate.Token) *publish.Manifest {
 	i, _ := s.IndexIn(state.Begun)
 	if i < 0 {
 		return nil
+	}
+	if len(state.Begun.Streams) <= fewTables {
+		return publish.ExpectedManifests(state)(i)
 	}
 	return s.survey.expected.get(state, func() func(int) *publish.Manifest { return publish.ExpectedManifests(state) })(i)
 }

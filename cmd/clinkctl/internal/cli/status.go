@@ -136,9 +136,9 @@ func exportsOf(ctx context.Context, e *pipeline.Engine, p plan.Plan, whole bool)
 // listRuns returns the requested runs. For --check it leaves unknown names to the check.
 func listRuns(a *app, groups []runGroup, opts statusFlags, exports groupExports) ([]status.Run, error) {
 	runs := []status.Run{}
-	health := opts.check && !opts.all && !opts.json // the JSON report lists every run
+	health := opts.check && !opts.all && !opts.json // the JSON report also lists the latest runs
 	for i, g := range groups {
-		listed, unknown, err := status.List(a.engine(g.session.state), status.Query{Names: g.names, All: opts.all || opts.check, Health: health, Exports: exports[i]})
+		listed, unknown, err := status.List(a.engine(g.session.state), status.Query{Names: g.names, All: opts.all || opts.check, Health: health, Latest: !opts.all, Exports: exports[i]})
 		if err != nil {
 			return nil, err
 		}
@@ -167,9 +167,17 @@ func checkStatus(a *app, groups []runGroup, opts statusFlags) error {
 		return status.Check(scopes, runs, status.Limits{MaxAge: opts.maxAge, FailedKeys: opts.failedKeys})
 	}
 	problems, err := check(nil)
-	if err == nil && (opts.json || slices.ContainsFunc(problems, func(p status.Problem) bool { return p.Code == pipeline.Unavailable }) || len(status.FailedKeys(runs)) > 0) {
-		if exports := destinationExports(a, groups, true); len(exports) > 0 {
+	mayClear := func() bool {
+		return len(status.FailedKeys(runs)) > 0 || slices.ContainsFunc(problems, func(p status.Problem) bool { return p.Code == pipeline.Unavailable })
+	}
+	if err == nil && (opts.json || mayClear()) {
+		exports := destinationExports(a, groups, opts.all)
+		if len(exports) > 0 {
 			problems, err = check(exports)
+		}
+		onlyLatest := len(exports) > 0 && !opts.all && len(status.FailedKeys(runs)) == 0
+		if err == nil && onlyLatest && mayClear() {
+			problems, err = check(destinationExports(a, groups, true))
 		}
 	}
 	if err != nil {

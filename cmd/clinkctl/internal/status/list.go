@@ -19,6 +19,7 @@ type Query struct {
 	Names  []string // jobs and run IDs; none selects every job
 	All    bool     // include every finished run, not only the latest of each job
 	Health bool     // read only the runs that determine a job's health
+	Latest bool     // with All, read only those runs and the latest finished ones
 	// Since allows All to omit the finished runs with a lower ID.
 	Since runstate.Token
 	// NoFailedKeys omits the failures that a later attempt has followed.
@@ -39,11 +40,12 @@ func List(e *pipeline.Engine, q Query) (runs []Run, unknown []string, err error)
 		_, err := runstate.ParseToken(name)
 		return err == nil
 	})
+	whole := q.All && !q.Latest
 	read := func(job string) ([]pipeline.Entry, error) {
 		switch {
 		case q.Health && !namesRun:
 			return e.RecentRuns(job)
-		case q.All || namesRun:
+		case whole || namesRun:
 			return e.RunSummaries(job, q.Since)
 		}
 		return e.LatestRunSummaries(job, RecentRuns)

@@ -92,6 +92,7 @@ func compareCPU(young, old *job) {
 	measure("verify --since", func(j *job) []string { return []string{"verify", j.file, "--since", since[j]} })
 	measure("status", func(*job) []string { return []string{"status"} })
 	measure("status JOB.yaml", func(j *job) []string { return []string{"status", j.file} })
+	measure("status --check --json", func(j *job) []string { return []string{"status", j.file, "--check", "--json"} })
 	measure("run", (*job).nextRun)
 	measure("run without state", func(j *job) []string { return append(j.nextRun(), "--state", j.T.TempDir()) })
 }

@@ -93,7 +93,7 @@ func (s *Site) Runs() []runstate.Token {
 	return slices.Compact(runs)
 }
 
-// fewTables is the size up to which a run's manifests are derived again for each site, to save memory.
+// fewTables is the size up to which a run's manifests and views are derived at each use, to save memory.
 const fewTables = 8
 
 // Expected returns the manifest that a run should have at the site, or nil if the run is not among Runs.
@@ -132,5 +132,12 @@ func (s *Site) Commit(run runstate.Token) (*runstate.State, int) {
 	if j < 0 {
 		return state, i
 	}
-	return s.survey.views.get(state, state.ByStream)[b.Sinks[i+j].Stream-1], b.RootOf(i)
+	return s.survey.viewsOf(state)[b.Sinks[i+j].Stream-1], b.RootOf(i)
+}
+
+func (v *Survey) viewsOf(state *runstate.State) []*runstate.State {
+	if len(state.Begun.Streams) <= fewTables {
+		return state.ByStream()
+	}
+	return v.views.get(state, state.ByStream)
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
-	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
@@ -18,7 +17,7 @@ import (
 // warn logs the likely mistakes in a run that is about to start.
 func (d *draft) warn(ctx context.Context) error {
 	req := d.req
-	d.Warn(d.Sinks.Warnings(req.Plan))
+	d.Warn(req.Plan.Warnings())
 	own := sinkWarnings(slices.Concat(d.root.Open, d.root.manifests))
 	d.Warn(own)
 	var ofMembers []string
@@ -30,7 +29,9 @@ func (d *draft) warn(ctx context.Context) error {
 		}
 		ofMembers = append(ofMembers, sinkWarnings(t.Open)...)
 	}
-	ofMembers = append(ofMembers, d.Sinks.FormatWarnings(plans...)...)
+	for _, note := range slices.Compact(slices.Concat(d.Sinks.FormatWarnings(req.Plan), d.Sinks.FormatWarnings(plans...))) {
+		d.Log.Info(note)
+	}
 	slices.Sort(ofMembers)
 	d.Warn(slices.DeleteFunc(slices.Compact(ofMembers), func(w string) bool { return slices.Contains(own, w) }))
 	_ = request.Each(ctx, d.tables, func(t *table, ctx context.Context) error { // it cannot fail
@@ -78,6 +79,9 @@ func (d *draft) warnOverlap(ctx context.Context, runs []runstore.Entry) {
 		if !r.Committed() || r.View.State.Totals().Rows == 0 {
 			continue
 		}
+		if b := r.Begun(); b.Key != "" && b.Key == d.req.Key && !d.req.SharesSink(b) {
+			continue // a key belongs to its destinations
+		}
 		repeated, _ := d.req.CompareFiles(r.Begun(), request.ByContent)
 		if len(repeated) == 0 {
 			return
@@ -98,7 +102,7 @@ func (d *draft) warnIncremental(ctx context.Context) {
 		if tail.Mark == nil || tail.Successor != nil || !d.req.Compare(tail.Mark.State().Begun).SameFilter {
 			continue
 		}
-		at, _ := history.PositionAt(ctx, key, tail.Mark.State())
+		at, _ := d.index.PositionAt(ctx, key, tail.Mark.State())
 		var repeated []string
 		for _, f := range d.req.Files() {
 			if _, exported := at.Files[f.Path]; exported {

@@ -48,14 +48,23 @@ func withName[T int | runstate.Token](s *Site, byName map[string][]T) []T {
 	return slices.Compact(found)
 }
 
-// indexCommits derives the survey's other maps of runs from its journals and marks.
-func (v *Survey) indexCommits() {
-	v.Journaled, v.Commits = map[runstate.Token]runstore.Entry{}, maps.Clone(v.Marks)
+// indexJournals fills Journaled.
+func (v *Survey) indexJournals() {
+	v.Journaled = map[runstate.Token]runstore.Entry{}
 	for _, r := range slices.Concat(v.Journals, v.Claimed) {
 		if r.Committed() && !r.View.State.Undone() {
-			v.Journaled[r.Run], v.Commits[r.Run] = r, r.View.State
+			v.Journaled[r.Run] = r
 		}
 	}
+}
+
+// indexCommits derives the survey's other maps of runs from its journals and marks.
+func (v *Survey) indexCommits() {
+	v.Commits = maps.Clone(v.Marks)
+	for run, r := range v.Journaled {
+		v.Commits[run] = r.View.State
+	}
+	maps.DeleteFunc(v.Commits, func(_ runstate.Token, s *runstate.State) bool { return s.Begun.Export() < v.Since })
 	v.moves, v.sequences, v.runsByName = map[runstate.Token]map[string]bool{}, map[string][]*runstate.Begun{}, map[string][]runstate.Token{}
 	for run, state := range v.Commits {
 		if key := state.Begun.MarkKey(); key != "" {
@@ -84,6 +93,9 @@ func (s *Site) Runs() []runstate.Token {
 	return slices.Compact(runs)
 }
 
+// fewTables is the size up to which a run's manifests and views are derived at each use, to save memory.
+const fewTables = 8
+
 // Expected returns the manifest that a run should have at the site, or nil if the run is not among Runs.
 func (s *Site) Expected(run runstate.Token) *publish.Manifest {
 	state := s.survey.Commits[run]
@@ -93,6 +105,9 @@ func (s *Site) Expected(run runstate.Token) *publish.Manifest {
 	i, _ := s.IndexIn(state.Begun)
 	if i < 0 {
 		return nil
+	}
+	if len(state.Begun.Streams) <= fewTables {
+		return publish.ExpectedManifests(state)(i)
 	}
 	return s.survey.expected.get(state, func() func(int) *publish.Manifest { return publish.ExpectedManifests(state) })(i)
 }
@@ -117,5 +132,12 @@ func (s *Site) Commit(run runstate.Token) (*runstate.State, int) {
 	if j < 0 {
 		return state, i
 	}
-	return s.survey.views.get(state, state.ByStream)[b.Sinks[i+j].Stream-1], b.RootOf(i)
+	return s.survey.viewsOf(state)[b.Sinks[i+j].Stream-1], b.RootOf(i)
+}
+
+func (v *Survey) viewsOf(state *runstate.State) []*runstate.State {
+	if len(state.Begun.Streams) <= fewTables {
+		return state.ByStream()
+	}
+	return v.views.get(state, state.ByStream)
 }

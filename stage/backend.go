@@ -85,6 +85,12 @@ type Place struct {
 	// handles then do not depend on that ID, and the caller must identify the destination.
 	Cleaned bool `json:"-"`
 
+	// DataOnly means that the directory holds no commit records. Its server then needs no conditional
+	// writes, provided that the names of its files are unique to a run.
+	DataOnly bool `json:"-"`
+	// ID, if set, is the ID that a new directory gets instead of a random one: 32 hex digits.
+	ID string `json:"-"`
+
 	// Partitioned means that the files are published in subdirectories.
 	Partitioned bool `json:"-"`
 

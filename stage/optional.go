@@ -155,4 +155,13 @@ type Limits struct {
 
 	Expiry   time.Duration // age at which marks are deleted and keys forgotten; 0 means never
 	ExpiryBy string        // the setting that imposes Expiry, for messages
+
+	Archive   time.Duration // age at which marks are archived and cannot be read; 0 means never
+	ArchiveBy string        // the setting that imposes Archive, for messages
+}
+
+// WithRecords returns l for a destination whose marks are in a directory with other limits.
+func (l Limits) WithRecords(records Limits) Limits {
+	records.Hold, records.HoldBy, records.Access = l.Hold, l.HoldBy, l.Access
+	return records
 }

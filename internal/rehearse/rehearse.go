@@ -31,7 +31,7 @@ func Files(ctx context.Context, d *stage.Diagnosis, backend stage.Backend, at st
 	if at.Set { // creating the directory would take its name
 		at.To = cmp.Or(at.To[:strings.LastIndexByte(at.To, '/')], "/")
 	}
-	home := stage.Place{To: at.To, Reach: at.Reach, Shape: at.Shape, Passive: true}
+	home := stage.Place{To: at.To, Reach: at.Reach, Shape: at.Shape, Passive: true, DataOnly: at.DataOnly}
 	var sink *features.Sink
 	if err == nil {
 		sink, err = features.Open(ctx, backend, home, false)
@@ -65,7 +65,9 @@ func Files(ctx context.Context, d *stage.Diagnosis, backend stage.Backend, at st
 	}
 	defer scratch.Close()
 	r.probe(ctx, scratch)
-	r.notes(ctx, scratch)
+	if !at.DataOnly {
+		r.notes(ctx, scratch)
+	}
 	r.commit(ctx, scratch)
 	if warner := scratch.Warner; warner != nil {
 		for _, w := range warner.Warnings() {

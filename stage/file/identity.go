@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -72,7 +73,7 @@ func (s *sink) makeID() error {
 	if err != nil {
 		return err
 	}
-	err = s.put(idNote, []byte(id+"\n"))
+	err = s.put(idNote, []byte(cmp.Or(s.place.ID, id)+"\n"))
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}

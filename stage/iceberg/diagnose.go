@@ -83,8 +83,8 @@ func (c *client) diagnoseStorage(ctx context.Context, d *stage.Diagnosis, m tabl
 	check := func(name, location string) stage.Limits { return c.rehearse(ctx, d, name, location, random) }
 	d.Limits = check("data", dataDir(m))
 	check("table metadata", metadataDir(m))
-	marks := check("metadata_to", notes)
-	d.Limits.Expiry, d.Limits.ExpiryBy = marks.Expiry, marks.ExpiryBy
+	marks := check(recordsCheck, notes)
+	d.Limits = d.Limits.WithRecords(marks)
 }
 
 func (r *root) diagnose(ctx context.Context, d *stage.Diagnosis, random io.Reader) {
@@ -92,10 +92,13 @@ func (r *root) diagnose(ctx context.Context, d *stage.Diagnosis, random io.Reade
 	if errors.Is(err, fs.ErrNotExist) && r.create {
 		d.Warn("storage", "not tested, because the catalog has yet to choose the namespace's location", "run doctor again after the first run")
 	} else if d.Try("commit records", err, "correct iceberg.metadata_to or the namespace") {
-		marks := r.rehearse(ctx, d, "metadata_to", dir, random)
-		d.Limits.Expiry, d.Limits.ExpiryBy = marks.Expiry, marks.ExpiryBy
+		marks := r.rehearse(ctx, d, recordsCheck, dir, random)
+		d.Limits = d.Limits.WithRecords(marks)
 	}
 }
+
+// recordsCheck names the checks of the directory for commit records.
+const recordsCheck = "metadata_to"
 
 // rehearse tests a directory, and adds the results to d under a name.
 func (c *client) rehearse(ctx context.Context, d *stage.Diagnosis, name, location string, random io.Reader) stage.Limits {
@@ -113,6 +116,7 @@ func (c *client) rehearse(ctx context.Context, d *stage.Diagnosis, name, locatio
 		d.Try(name+": vended credentials", err, "let the catalog's credentials read, write and list the table's location and, on GCS and Azure, delete there")
 		return stage.Limits{}
 	}
+	at.DataOnly = name != recordsCheck
 	rehearse.Files(ctx, &files, backend, at, random)
 	for _, result := range files.Checks {
 		result.Name = name + ": " + result.Name

@@ -109,7 +109,7 @@ func (c connector) open(ctx context.Context, at stage.Place, create bool) (stage
 	}
 	if err == nil {
 		s.opened = t.Metadata()
-		err = s.openNotes(ctx, t, create)
+		err = s.openNotes(ctx, t, at.Run, create)
 	}
 	if err == nil && create && s.member {
 		err = c.recordRoot(ctx, at, s)
@@ -170,8 +170,7 @@ func (s *sink) Limits(ctx context.Context) (stage.Limits, error) {
 			return stage.Limits{}, err
 		}
 	}
-	all[0].Expiry, all[0].ExpiryBy = all[1].Expiry, all[1].ExpiryBy
-	return s.withOrphanAge(all[0]), nil
+	return s.withOrphanAge(all[0].WithRecords(all[1])), nil
 }
 
 func (s settings) withOrphanAge(l stage.Limits) stage.Limits {

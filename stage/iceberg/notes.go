@@ -16,6 +16,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -58,10 +59,11 @@ func (c *client) notesDir(m table.Metadata) (string, error) {
 	return recorded + suffix, nil
 }
 
-func (s *sink) openNotes(ctx context.Context, t *table.Table, create bool) (err error) {
+func (s *sink) openNotes(ctx context.Context, t *table.Table, run runstate.Token, create bool) (err error) {
 	if s.dir, err = s.notesDir(t.Metadata()); err != nil {
 		return err
 	}
+	s.storage.notesDir = s.dir
 	recorded := t.Properties()[notesProperty] == s.dir
 	s.notes, err = s.storage.directory(ctx, s.dir, create && !recorded)
 	if recorded && errors.Is(err, fs.ErrNotExist) {
@@ -72,6 +74,11 @@ func (s *sink) openNotes(ctx context.Context, t *table.Table, create bool) (err 
 	}
 	if err != nil || recorded || !create {
 		return err
+	}
+	if run != "" { // once the table names the directory, the job cannot choose another
+		if err := s.probe(ctx, run, s.dir); err != nil {
+			return err
+		}
 	}
 	if err := s.setProperties(ctx, s.opened, iceberg.Properties{notesProperty: s.dir}); err != nil {
 		return err

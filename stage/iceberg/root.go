@@ -111,5 +111,5 @@ func (r *root) Probe(ctx context.Context, run runstate.Token) error { return r.p
 // Limits returns only the lifetime of the marks, since nothing is staged here.
 func (r *root) Limits(ctx context.Context) (stage.Limits, error) {
 	l, err := r.limits(ctx, r.dir)
-	return stage.Limits{Expiry: l.Expiry, ExpiryBy: l.ExpiryBy}, err
+	return stage.Limits{}.WithRecords(l), err
 }

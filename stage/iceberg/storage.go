@@ -39,6 +39,7 @@ type storage struct {
 	passive  bool           // see stage.Place
 	under    string         // the root of the table set whose clients it uses, if any
 
+	notesDir  string                   // of the open table; write.data.path may contain it
 	tableDirs atomic.Pointer[[]string] // as of the last load
 	vending   vending
 
@@ -100,6 +101,7 @@ func (s *storage) inTable(location string) bool {
 func (s *storage) directory(ctx context.Context, location string, create bool) (directory, error) {
 	return cached(ctx, s, s.directories, location, func(ctx context.Context, b stage.Backend, at stage.Place) (directory, error) {
 		at.Passive, at.Cleaned = s.passive && !create, s.inTable(location)
+		at.DataOnly = at.Cleaned && location != s.notesDir
 		sink, err := b.Open(ctx, at, create)
 		if err == nil && at.Passive && !stage.HasID(sink) {
 			return nil, errors.Join(fmt.Errorf("%s/%s: %w", location, stage.IDNote, fs.ErrNotExist), sink.Close())

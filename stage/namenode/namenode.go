@@ -132,9 +132,10 @@ type Options struct {
 	Set bool // as stage.Place has it
 	Run runstate.Token
 
-	Passive bool // see stage.Place
-	Cleaned bool // likewise
-	Member  bool // it belongs to a table set, so Probe may not be called
+	Passive bool   // see stage.Place
+	Cleaned bool   // likewise
+	ID      string // likewise
+	Member  bool   // it belongs to a table set, so Probe may not be called
 }
 
 // Sink is an open destination.
@@ -299,6 +300,9 @@ func (s *Sink) newID(ctx context.Context) (string, error) {
 		if err := client.CheckSupported(dir, info); err != nil {
 			return "", err
 		}
+	}
+	if s.ID != "" {
+		return s.ID, nil
 	}
 	return s.random(idBytes)
 }

@@ -1,18 +1,22 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"io/fs"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
 )
 
 // newDestination adapts the sink's calls and errors to those of package blob.
 func (s *sink) newDestination() *blob.Destination {
 	dir := blob.NewDirectory(s.objects, blob.Address{Scheme: scheme, Bucket: s.at.bucket, Prefix: s.at.prefix})
-	history := &blob.History{URL: s.at.String(), Backend: scheme, Get: s.get, List: dir.List, Stat: dir.Stat,
+	history := &blob.History{URL: s.at.String(), Backend: scheme, ID: s.place.ID, Get: s.get, List: dir.List, Stat: dir.Stat,
 		Create: func(ctx context.Context, name string, data []byte) error {
 			err := s.put(ctx, name, data)
 			if isDenied(err) {
@@ -35,15 +39,24 @@ func (s *sink) renewID(ctx context.Context) {
 	if !s.expiring.Load() {
 		return
 	}
-	key := s.at.key(idNote)
-	current, err := s.objects.head(ctx, key, false)
-	if err != nil {
-		return
+	if current, err := s.objects.head(ctx, s.at.key(idNote), false); err == nil {
+		_ = s.rewriteID(ctx, current)
 	}
+}
+
+// rewriteID replaces the current ID object by one with the same content and a token.
+func (s *sink) rewriteID(ctx context.Context, current *s3.HeadObjectOutput) error {
 	if id, err := s.History.ReadID(ctx); err != nil || id != s.id {
-		return
+		return cmp.Or(err, stage.ErrElsewhere)
 	}
-	in := s.putInput(key, current.Metadata[metaToken], []byte(s.id+"\n"))
+	in := s.putInput(s.at.key(idNote), cmp.Or(current.Metadata[metaToken], s.id), []byte(s.id+"\n"))
 	in.IfMatch = current.ETag
-	_, _ = s.client.PutObject(ctx, in)
+	_, err := s.client.PutObject(ctx, in)
+	if isUnconditional(err) {
+		err = s.putObject(ctx, *in.Key, in.Metadata[metaToken], []byte(s.id+"\n"), false)
+	}
+	if isTaken(err) || isConflict(err) { // another process has rewritten it
+		return nil
+	}
+	return wrap(err, "rewrite %s", *in.Key)
 }

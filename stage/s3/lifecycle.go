@@ -23,10 +23,32 @@ func (s *sink) lifecycle(ctx context.Context) (rules []types.LifecycleRule, serv
 	switch {
 	case status(err) == http.StatusNotImplemented || isCode(err, "NoSuchLifecycleConfiguration", "NotImplemented", "MethodNotAllowed", "UnsupportedOperation"):
 		return nil, server, nil
+	case isAbsent(err): // Garage sends no error code
+		return nil, server, nil
 	case err != nil:
 		return nil, server, err
 	}
+	for i, r := range out.Rules {
+		if !movesSmallObjects(r, out.TransitionDefaultMinimumObjectSize) {
+			out.Rules[i].Transitions = nil
+		}
+	}
 	return out.Rules, server, nil
+}
+
+// movesSmallObjects reports whether a rule's transitions apply to objects below 128 KB, as commit
+// records normally are. A size filter overrides the bucket's default.
+func movesSmallObjects(r types.LifecycleRule, minimum types.TransitionDefaultMinimumObjectSize) bool {
+	var above, below *int64
+	if f := r.Filter; f != nil && f.And != nil {
+		above, below = f.And.ObjectSizeGreaterThan, f.And.ObjectSizeLessThan
+	} else if f != nil {
+		above, below = f.ObjectSizeGreaterThan, f.ObjectSizeLessThan
+	}
+	if above == nil && below == nil {
+		return minimum != types.TransitionDefaultMinimumObjectSizeAllStorageClasses128k
+	}
+	return aws.ToInt64(above) < 128_000
 }
 
 // bucketRules is a result of lifecycle.
@@ -101,6 +123,24 @@ func (s *sink) expiry(rules []types.LifecycleRule, name string) (time.Duration, 
 			return max(r.Expiration.Date.Sub(s.env.Now()).Truncate(day), day)
 		}
 		return time.Duration(aws.ToInt32(r.Expiration.Days)) * day
+	})
+}
+
+// archival is expiry for transitions to a storage class that cannot be read without a restore.
+func (s *sink) archival(rules []types.LifecycleRule, name string) (time.Duration, string) {
+	return shortest(rules, func(r types.LifecycleRule) (least time.Duration) {
+		if prefix, tagged := filterOf(r); tagged || !overlap(s.at.key(name), prefix) {
+			return 0
+		}
+		for _, t := range r.Transitions {
+			if t.StorageClass != types.TransitionStorageClassGlacier && t.StorageClass != types.TransitionStorageClassDeepArchive {
+				continue
+			}
+			untilDate := aws.ToTime(t.Date).Sub(s.env.Now()).Truncate(day)
+			age := max(time.Duration(aws.ToInt32(t.Days))*day, untilDate, day)
+			least = min(cmp.Or(least, age), age)
+		}
+		return least
 	})
 }
 

@@ -44,7 +44,8 @@ func (s *sink) Limits(ctx context.Context) (l stage.Limits, err error) {
 		}
 	}
 	l.Expiry, l.ExpiryBy = s.expiry(rules, stage.Hidden+"/key-")
-	if age, _ := s.expiry(rules, idNote); age > 0 {
+	l.Archive, l.ArchiveBy = s.archival(rules, stage.Hidden+"/key-")
+	if age, _ := s.expiry(rules, idNote); age > 0 || l.Archive > 0 {
 		s.expiring.Store(true)
 	}
 	return l, nil

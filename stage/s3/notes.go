@@ -46,11 +46,14 @@ func (s *sink) put(ctx context.Context, name string, data []byte) error {
 	}
 	key := s.at.key(name)
 	err = s.putObject(ctx, key, token, data, true)
+	if isUnconditional(err) && s.place.DataOnly { // the name is unique, or its content does not matter
+		err = s.putObject(ctx, key, token, data, false)
+	}
 	if err == nil {
 		return nil
 	}
 	if isUnconditional(err) {
-		return fmt.Errorf("%w: the server does not support conditional writes (If-None-Match); upgrade it or use another destination: %w", stage.ErrRefused, short(err))
+		return fmt.Errorf("%w: the server does not support conditional writes (If-None-Match); %s: %w", stage.ErrRefused, adviceUnconditional, short(err))
 	}
 	out, lookErr := s.objects.head(ctx, key, false)
 	switch {
@@ -68,12 +71,16 @@ func (s *sink) put(ctx context.Context, name string, data []byte) error {
 
 // putObject puts an object, if its key is free where that is asked for.
 func (s *sink) putObject(ctx context.Context, key, token string, data []byte, absent bool) error {
-	in := s.putInput(key, token, data)
-	if absent {
-		in.IfNoneMatch = aws.String("*")
-	}
-	_, err := s.client.PutObject(ctx, in)
-	return err
+	conflicts := s.settling()
+	conflicts.Retryable = isConflict
+	return conflicts.Do(ctx, func() error {
+		in := s.putInput(key, token, data)
+		if absent {
+			in.IfNoneMatch = aws.String("*")
+		}
+		_, err := s.client.PutObject(ctx, in)
+		return err
+	})
 }
 
 func (s *sink) putInput(key, token string, data []byte) *s3.PutObjectInput {

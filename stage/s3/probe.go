@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
@@ -16,6 +17,8 @@ import (
 )
 
 const probePrefix = "probe-"
+
+const adviceUnconditional = "set the sink's metadata_to to a directory on other storage, or upgrade the server"
 
 // Probe finds out whether the store can do what a promise rests on, with nothing left behind and no right to delete needed:
 // that a look at an object is answered, whether it is there or not; that metadata come back; that an object is not replaced
@@ -32,6 +35,9 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 	probes := []func(context.Context, runstate.Token) error{s.probeLook, s.probeFree, s.probeCondition, s.probeUpload}
 	if s.place.Under != "" && s.place.File != "" { // the root's probe has tested the server
 		probes = probes[1:2]
+		if s.place.DataOnly { // but not for a name that needs a condition
+			probes = append(probes, s.probeCondition)
+		}
 	} else if s.client.vended { // an upload may not be abortable
 		probes = probes[:3]
 	}
@@ -46,11 +52,17 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 // probeLook looks at an object that is there and at one that is not.
 func (s *sink) probeLook(ctx context.Context, run runstate.Token) error {
 	out, err := s.objects.head(ctx, s.at.key(idNote), false)
+	if err == nil && out.Metadata[metaToken] == "" { // the bucket may have been copied without metadata
+		if err := s.rewriteID(ctx, out); err != nil {
+			return err
+		}
+		out, err = s.objects.head(ctx, s.at.key(idNote), false)
+	}
 	if err != nil {
 		return wrap(err, "test HeadObject, which is needed to verify commits")
 	}
 	if out.Metadata[metaToken] == "" {
-		return fmt.Errorf("%w: %s has no user metadata, which is needed to verify commits; use a server that keeps metadata or, if the object was copied, copy it again with its metadata", stage.ErrRefused, idNote)
+		return fmt.Errorf("%w: %s has no user metadata, which is needed to verify commits; use a server that keeps metadata", stage.ErrRefused, idNote)
 	}
 	_, err = s.objects.head(ctx, s.at.key(stage.Hidden+"/"+probePrefix+string(run)), false)
 	switch {
@@ -63,7 +75,14 @@ func (s *sink) probeLook(ctx context.Context, run runstate.Token) error {
 }
 
 // probeCondition puts the id where it is: a store that replaces it has not changed it.
-func (s *sink) probeCondition(ctx context.Context, _ runstate.Token) error {
+func (s *sink) probeCondition(ctx context.Context, run runstate.Token) error {
+	fix := adviceUnconditional
+	if s.place.DataOnly {
+		if !s.singleFile() || strings.Contains(s.place.File, string(run)) {
+			return nil
+		}
+		fix = "export to a directory, where file names are unique to a run"
+	}
 	token, err := s.token()
 	if err != nil {
 		return err
@@ -71,9 +90,9 @@ func (s *sink) probeCondition(ctx context.Context, _ runstate.Token) error {
 	err = s.putObject(ctx, s.at.key(idNote), token, []byte(s.id+"\n"), true)
 	switch {
 	case err == nil:
-		return fmt.Errorf("%w: the server ignores If-None-Match, so concurrent runs could both commit; upgrade it or use another destination", stage.ErrRefused)
+		return fmt.Errorf("%w: the server ignores If-None-Match, so concurrent runs could both commit; %s", stage.ErrRefused, fix)
 	case isUnconditional(err):
-		return fmt.Errorf("%w: the server does not support conditional writes (If-None-Match); upgrade it or use another destination: %w", stage.ErrRefused, short(err))
+		return fmt.Errorf("%w: the server does not support conditional writes (If-None-Match); %s: %w", stage.ErrRefused, fix, short(err))
 	case !isTaken(err):
 		return wrap(err, "test a conditional write (If-None-Match)")
 	}

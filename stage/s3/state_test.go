@@ -33,7 +33,7 @@ func TestStateUnknown(t *testing.T) {
 	if err := s.Create(t.Context(), "a", []byte("1")); err == nil || errors.Is(err, fs.ErrExist) {
 		t.Fatal(err)
 	}
-	fake.Set(s3test.ConditionalConflict, s3test.On{Verb: s3test.PutObject, Times: 1})
+	fake.Set(s3test.ConditionalConflict, s3test.On{Verb: s3test.PutObject})
 	if err := s.Create(t.Context(), "b", []byte("1")); err == nil || errors.Is(err, fs.ErrExist) {
 		t.Fatal(err)
 	}

@@ -51,7 +51,7 @@ func open(ctx context.Context, pool *clientpool.Pool[*client], env Env, at stage
 		return nil, stage.Refuse(err) // nobody was asked yet
 	}
 	return namenode.Open(ctx, namenode.Options{Backend: scheme, At: at.To, As: at.File, Dir: c.dir, Client: c,
-		Random: env.Random, Sleep: env.Sleep, Block: c.block, Checksum: c.checksum, Retries: c.retries, Set: at.Set, Passive: at.Passive, Cleaned: at.Cleaned, Run: at.Run,
+		Random: env.Random, Sleep: env.Sleep, Block: c.block, Checksum: c.checksum, Retries: c.retries, Set: at.Set, Passive: at.Passive, Cleaned: at.Cleaned, ID: at.ID, Run: at.Run,
 		Member: at.Under != ""}, create)
 }
 

@@ -1,12 +1,14 @@
 package blob
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 	"sync"
 
@@ -18,6 +20,7 @@ import (
 // functions take names relative to the destination and return the errors of a Bucket.
 type History struct {
 	URL, Backend string
+	ID           string // see stage.Place
 
 	Get    func(ctx context.Context, name string) ([]byte, error)
 	Create func(ctx context.Context, name string, data []byte) error
@@ -58,10 +61,14 @@ func (h *History) OpenID(ctx context.Context, random io.Reader, create, passive 
 		return id, err
 	}
 	if err == nil && id == "" {
+		if !create && h.ID != "" { // unlike a volume, a bucket needs no ID to show that it is there
+			return h.ID, nil
+		}
 		if !create {
 			return "", missing
 		}
 		id, err = NewToken(random)
+		id = cmp.Or(h.ID, id)
 	}
 	if err != nil {
 		return "", err
@@ -78,6 +85,9 @@ func (h *History) OpenID(ctx context.Context, random io.Reader, create, passive 
 // ReadID returns the stored ID.
 func (h *History) ReadID(ctx context.Context) (string, error) {
 	data, err := h.Get(ctx, stage.IDNote)
+	if errors.Is(err, ErrArchived) && h.ID != "" { // it shares the lifecycle of the data
+		return h.ID, nil
+	}
 	if err != nil {
 		return "", err
 	}
@@ -132,15 +142,18 @@ func (h *History) marked(ctx context.Context, run runstate.Token, name string) (
 }
 
 // Export returns an object's version and the run that published it. Both are empty unless the run
-// named in the object's metadata recorded its size and digest.
+// named in the object's metadata, or else the last to publish that name, recorded its size and digest.
 func (h *History) Export(ctx context.Context, name string) (Version, runstate.Token, error) {
 	o, err := h.Stat(ctx, name)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return "", "", err
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", "", nil
 	}
 	run := o.run()
-	if run == "" {
-		return "", "", nil
+	if err == nil && run == "" { // it may have been copied without its metadata
+		run, err = h.lastPublisher(ctx, name)
+	}
+	if err != nil || run == "" {
+		return "", "", err
 	}
 	files, err := h.Recorded(ctx, run, name)
 	if err == nil && len(files) == 0 {
@@ -153,13 +166,28 @@ func (h *History) Export(ctx context.Context, name string) (Version, runstate.To
 		switch digest, err := h.digest(ctx, name, o.Version, f.Digest); {
 		case errors.Is(err, stage.ErrChanged) && ctx.Err() == nil: // replaced since the Stat
 			return h.Export(ctx, name)
-		case errors.Is(err, ErrArchived): // unreadable, so the run ID and the size must do
+		case errors.Is(err, ErrArchived) && o.run() != "": // unreadable, so the run ID and the size must do
 			return o.Version, run, nil
 		case err != nil || digest == f.Digest:
 			return o.Version, run, err
 		}
 	}
 	return "", "", err
+}
+
+// lastPublisher returns the latest run whose manifest lists a single file, or "".
+func (h *History) lastPublisher(ctx context.Context, name string) (runstate.Token, error) {
+	names, err := h.List(ctx, "")
+	if err != nil {
+		return "", err
+	}
+	for _, manifest := range slices.Backward(stage.Manifests(names, nil)) {
+		run, _ := runstate.ParseManifestName(manifest) // Manifests has parsed it
+		if files, err := h.Recorded(ctx, run, name); err != nil || len(files) > 0 {
+			return run, err
+		}
+	}
+	return "", nil
 }
 
 // run returns the run that an object's metadata names, or "".

@@ -132,9 +132,8 @@ func TestOddAnswersToConditions(t *testing.T) {
 	t.Run("409 of a note", func(t *testing.T) {
 		w := newS3World(t)
 		w.set(s3test.ConditionalConflict, s3test.On{Verb: s3test.PutObject, Times: 1})
-		w.run().Exits(1, "").Says("ConditionalRequestConflict")
-		w.unset()
 		w.run().Exits(0, "")
+		w.unset()
 		w.exactlyOnce()
 	})
 	t.Run("501 of a completion", func(t *testing.T) {

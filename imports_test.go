@@ -62,6 +62,7 @@ var layers = []struct {
 	{"pipeline/internal/runindex", []string{"runstate", "runstate/vfs"}},
 	{"pipeline/internal/readback", []string{"columnar", "format", "runstate"}},
 	{"internal/rehearse", []string{"runstate", "stage"}},
+	{"internal/splitsink", []string{"runstate", "stage"}},
 	{"internal/clientpool", []string{"stage"}},
 	{"internal/dbconn", []string{"stage"}},
 	{"pipeline/internal/task", []string{"format/jsontext", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source"}},

@@ -18,7 +18,7 @@ import (
 var tableKeys = []string{"table", "mode", "create_table", "primary_key", "delete_missing", "version_column", "queue", "replace_where"}
 
 // fileKeys are the sink keys that apply only to files.
-var fileKeys = []string{"format", "compression", "layout", "marker", "manifest_to", "partition_by", "max_folders", "max_file_bytes", "replace"}
+var fileKeys = []string{"format", "compression", "layout", "marker", "manifest_to", metadataTo, metadataOptions, "partition_by", "max_folders", "max_file_bytes", "replace"}
 
 // recordSink decodes a sink that is a table or topic, even an invalid one. It returns nil for files.
 func (d *decoding) recordSink(s *section, to string) *plan.Sink {
@@ -38,6 +38,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	if m := envReference.FindStringSubmatch(to); m != nil && d.env.Getenv != nil {
 		out.URLEnv, to = m[1], strings.TrimSpace(d.env.Getenv(m[1]))
 	}
+	d.delegateMetadata(s, to)
 	backend := d.recordBackend(to)
 	if backend == nil && out.URLEnv != "" {
 		if !d.env.Loose {

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/location"
+	"github.com/clinkctl/clinkctl/internal/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -38,6 +40,9 @@ func (d *decoding) rejects(top *section, p *plan.Plan, violations bool) {
 	place := d.destination(d.optionsOf(top, p, to), "rejects_to", into, p.Checkpoint.Bytes)
 	at := place.To
 	for i, s := range p.Sinks {
+		if server := location.Server(at); server != "" && server == location.Server(s.To) { // it has the same limits
+			place.Reach = splitsink.With(place.Reach, splitsink.Base(s.Reach))
+		}
 		switch {
 		case s.To == "" || at == "":
 		case inside(at, s.To):

@@ -167,6 +167,7 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 	place := d.destination(s.section, "to", s.target, largest)
 	out.To, out.Reach, out.Shape = place.To, place.Reach, place.Shape
 	d.oneFile(s, name, &out)
+	d.metadata(s, &out)
 	out.Template = d.template(out.To, s.written)
 	s.close()
 	return out

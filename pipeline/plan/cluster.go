@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/splitsink"
 )
 
 // CheckShared rejects a plan that depends on the submitting machine, and so cannot run on a cluster.
@@ -27,6 +29,7 @@ func (p Plan) CheckShared() error {
 	for _, s := range p.Sinks {
 		check("the destination", s.To)
 		check("staging", s.Staging)
+		check("metadata_to", splitsink.Base(s.Reach).To)
 		if s.ManifestTo != nil {
 			check("manifest_to", s.ManifestTo.To)
 		}

@@ -18,9 +18,11 @@ import (
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/internal/rehearse"
+	"github.com/clinkctl/clinkctl/internal/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline/internal/export"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
@@ -314,9 +316,24 @@ func (d *doctor) diagnose(ctx context.Context, x *Examined, s plan.Sink) bool {
 		if at.Tables != "" && slices.ContainsFunc(d.Plan.Rules, func(r plan.TableRule) bool { return r.Sinks[0].File }) {
 			at.Tables = "" // each table is a single file, so test the root as one
 		}
-		rehearse.Files(ctx, &x.Diagnosis, backend, at, d.examiner.Random)
+		rehearse.Files(ctx, &x.Diagnosis, backend, splitsink.Data(at), d.examiner.Random)
 	}
-	return len(x.Checks) > 1 || !x.Failed()
+	reached := len(x.Checks) > 1 || !x.Failed()
+	if splitsink.Base(s.Reach).To != "" {
+		d.diagnoseRecords(ctx, x, splitsink.Records(s.Place()))
+	}
+	return reached
+}
+
+// diagnoseRecords adds the checks of a sink's metadata_to.
+func (d *doctor) diagnoseRecords(ctx context.Context, x *Examined, at stage.Place) {
+	var records Examined
+	d.diagnose(ctx, &records, plan.Sink{To: at.To, Reach: at.Reach, Shape: at.Shape})
+	for _, c := range records.Checks {
+		c.Name = "metadata_to: " + c.Name
+		x.Checks = append(x.Checks, c)
+	}
+	x.Limits = x.Limits.WithRecords(records.Limits)
 }
 
 // checkContents looks for what is in a run's way at the destination.
@@ -373,11 +390,14 @@ func (d *doctor) checkTiming(ctx context.Context, x *Examined, s plan.Sink) {
 		x.Fail("timeouts", fmt.Sprintf("hold %s <= %s, margin %s (%s)", brief(t.Hold), need, brief(t.Margin()), l.HoldBy), advice.Offer(ctx, fix))
 	}
 	if report := x.Warn; l.Expiry > 0 && !s.Rejects {
-		if d.Plan.Incremental != nil {
+		if d.Plan.Incremental != nil && l.Expiry < position.MinExpiry {
 			report = x.Fail
 		}
 		x.Guarantee += " for retries within " + outcome.Count(int64(l.Expiry.Hours()/24), "day", "days")
-		report("commit records", fmt.Sprintf("they are deleted after %s (%s)", brief(l.Expiry), l.ExpiryBy), "restrict that rule to the data files")
+		report("commit records", fmt.Sprintf("they are deleted after %s (%s)", brief(l.Expiry), l.ExpiryBy), sinks.KeepRecords)
+	}
+	if l.Archive > 0 && !s.Rejects {
+		x.Warn("commit records", fmt.Sprintf("they are archived after %s (%s), and then cannot be read", brief(l.Archive), l.ArchiveBy), sinks.KeepRecords)
 	}
 	if !l.Access.IsZero() && l.Access.Before(d.examiner.Retry.Now().Add(t.Run)) {
 		detail := advice.Textf("they expire at %s, within %s", l.Access.UTC().Format(time.RFC3339), advice.Key("max_run"))

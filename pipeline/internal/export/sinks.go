@@ -3,10 +3,13 @@ package export
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -140,11 +143,10 @@ func (t *table) checkLimits(ctx context.Context) error {
 		if s.Under != "" {
 			continue // its root has the commit records, and the same credentials
 		}
+		if err := t.checkLifecycle(ctx, s, limits); err != nil {
+			return err
+		}
 		if limits.Expiry > 0 {
-			if p.Incremental != nil && !s.Rejects {
-				return outcome.Failf(outcome.Usage, "", "destination %s deletes commit records after %s (%s), so an incremental job would lose its position; restrict that rule to the data files, by prefix or tag",
-					s.To, limits.Expiry, limits.ExpiryBy)
-			}
 			expiry = min(cmp.Or(expiry, limits.Expiry), limits.Expiry)
 		}
 		if !limits.Access.IsZero() && limits.Access.Before(now.Add(time.Duration(p.MaxRun))) {
@@ -153,9 +155,57 @@ func (t *table) checkLimits(ctx context.Context) error {
 		}
 	}
 	if expiry > 0 { // a lifecycle rule then deletes the evidence that the export was committed
-		t.guarantee += " for retries within " + outcome.Count(int64(expiry.Hours()/24), "day", "days")
+		t.guarantee += retriesWithin + days(expiry)
 	}
 	return nil
+}
+
+const retriesWithin = " for retries within "
+
+func days(d time.Duration) string { return outcome.Count(int64(d.Hours()/24), "day", "days") }
+
+// checkLifecycle reports the rules that cover a sink's commit records. An incremental job renews its
+// position, so an expiration that leaves time for that is reported only when it is new.
+func (t *table) checkLifecycle(ctx context.Context, s plan.Sink, l stage.Limits) error {
+	if s.Rejects {
+		return nil
+	}
+	if l.Archive > 0 {
+		t.Log.Warn("commit records are archived, after which commands that read them fail; "+sinks.KeepRecords, "destination", s.To, "after", days(l.Archive), "by", l.ArchiveBy)
+	}
+	previous := t.draft.Previous
+	switch {
+	case l.Expiry == 0 || t.Plan.Incremental == nil:
+		return nil
+	case l.Expiry < position.MinExpiry:
+		return outcome.Failf(outcome.Usage, "", "destination %s deletes commit records after %s (%s), so an incremental job would lose its position; allow at least %s, %s",
+			s.To, days(l.Expiry), l.ExpiryBy, days(position.MinExpiry), sinks.KeepRecords)
+	case previous == nil || !strings.Contains(previous.Begun.Guarantee, retriesWithin):
+		t.Log.Warn("commit records expire, so the job must run at least every "+days(l.Expiry/2)+" to renew its position; otherwise "+sinks.KeepRecords,
+			"destination", s.To, "after", days(l.Expiry), "by", l.ExpiryBy)
+	}
+	return t.draft.job.CheckExpired(ctx, s.To, l.Expiry)
+}
+
+// checkRoot fails if the earlier exports of a templated destination had another metadata_to. A new
+// directory cannot show that, but the one with the job's index does.
+func (t *table) checkRoot(ctx context.Context, s plan.Sink, create bool) error {
+	root := s.Root()
+	hasIndex := s.Under == "" && root.To == t.Plan.Sinks[0].Root().To
+	if !hasIndex || root.To == s.Place().To {
+		return nil
+	}
+	split := splitsink.Base(s.Reach).To != ""
+	if !split && t.draft.index.Read(ctx, t.Plan) { // that has opened it
+		return nil
+	}
+	sink, err := t.draft.Sinks.Open(ctx, root.Of(t.Run), split && create) // restores a missing link
+	if err == nil {
+		return sink.Close()
+	} else if errors.Is(err, splitsink.ErrMisplaced) {
+		return err
+	}
+	return nil // a run does not need its root
 }
 
 // withCondition adds a condition to a guarantee, unless that has it.

@@ -146,6 +146,9 @@ func (t *table) openSink(ctx context.Context, s plan.Sink) (*features.Sink, erro
 	if create && s.Records != nil && s.Tables == "" {
 		at.Schema = t.schema
 	}
+	if err := t.checkRoot(ctx, s, create); err != nil {
+		return nil, err
+	}
 	return t.draft.Sinks.Open(ctx, at, create)
 }
 

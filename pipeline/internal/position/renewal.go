@@ -2,9 +2,12 @@ package position
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // MinExpiry is the shortest lifetime of commit records within which a job renews its position.
@@ -34,4 +37,20 @@ func (j *Job) needsRenewal(ctx context.Context, own sequence) bool {
 		}
 	}
 	return false
+}
+
+// CheckExpired fails if the run starts over although the state knows a commit at the destination to,
+// whose record has reached the age at which a lifecycle rule deletes it.
+func (j *Job) CheckExpired(ctx context.Context, to string, expiry time.Duration) error {
+	last := j.lastInState[j.Sequence]
+	chosen := j.Plan.Amendment != nil || j.Plan.ResyncsAll()
+	if last == nil || last.Again != j.Again || j.Follows != "" || chosen {
+		return nil
+	}
+	wroteHere := slices.ContainsFunc(last.Sinks, func(id runstate.SinkID) bool { return id.To == to })
+	if !wroteHere || j.Retry.Now().Sub(last.Run.Began()) < expiry {
+		return nil
+	}
+	return outcome.Failf(outcome.NeedsIntervention, "", "the job's position in %s has expired since run %s, so its rows would be exported again. Choose a position:%s%s",
+		to, last.Export(), j.offerToSkip(), j.offers(ctx, nil))
 }

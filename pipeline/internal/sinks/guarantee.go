@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -63,6 +64,10 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 				return "", err
 			}
 		}
+		if records := splitsink.Base(s.Reach).To; records != "" && b.Barring == "" {
+			b, _ = opener.Catalog.Backend(records) // opening the sink reports the error
+			s.To = records
+		}
 		if b.Barring != "" && p.ExactlyOnce {
 			return "", outcome.Failf(outcome.Usage, "", "destination %s provides %s barring %s, but the job requires guarantee: %s; use %s for this destination instead", s.To, LabelKeyed, b.Barring, LabelKeyed, b.Instead)
 		}
@@ -114,3 +119,6 @@ const (
 	LabelKeyed   = "exactly_once"
 	LabelUnkeyed = "exactly_once from this state directory"
 )
+
+// KeepRecords is the remedy for a lifecycle rule that covers the commit records.
+const KeepRecords = "restrict that rule to the data files, or keep the records elsewhere with metadata_to"

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/splitsink"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
@@ -27,7 +28,7 @@ type Opener struct {
 	*process.Env
 	Store       *runstore.Store
 	Spool       string    // local directory for spool files; "" is one in the state directory
-	Connections *sync.Map // stage.Place with its password, by plan.Sink.To
+	Connections *sync.Map // stage.Place with its password, by plan.Sink.To; see also rootKey
 }
 
 // MissingSinkHint returns advice if err means that a destination is missing or was replaced.
@@ -75,12 +76,12 @@ func (opener *Opener) ShareConnections(theirs, ours *runstate.Begun) bool {
 
 // Open opens a destination, creating it if create is set.
 func (opener *Opener) Open(ctx context.Context, at stage.Place, create bool) (*features.Sink, error) {
-	backend, err := opener.Catalog.Backend(at.To)
-	if err != nil {
-		return nil, err
-	}
 	defer stall.Wait(ctx, "open destination", at.To)()
-	sink, err := features.Open(ctx, backend, opener.Localize(at), create)
+	at = opener.Localize(at)
+	if moved := opener.openMoved(ctx, at); moved != nil {
+		return moved, nil
+	}
+	sink, err := splitsink.Backends(opener.Catalog.Backend).Open(ctx, at, create)
 	if sink != nil && sink.Announcer != nil {
 		opener.Warn(sink.Announcer.Announcements())
 	}
@@ -134,7 +135,7 @@ func (opener *Opener) Files(ctx context.Context, at stage.Place) (stage.Store, e
 	if err != nil || backend.Store == nil {
 		return nil, cmp.Or(err, fmt.Errorf("%s does not support reading", at.To))
 	}
-	return backend.Store(ctx, at)
+	return backend.Store(ctx, splitsink.Data(at))
 }
 
 // StagingPlace returns the backend and place of a shared staging directory.
@@ -221,11 +222,13 @@ func (opener *Opener) begunOf(job string, begun *runstate.Begun) (all []*runstat
 }
 
 // UseCredentials makes runs use a plan's passwords and connection options for its tables and
-// topics, whatever their journals hold.
+// topics, and its metadata_to, whatever their journals hold.
 func (opener *Opener) UseCredentials(p plan.Plan) {
 	for _, s := range p.Sinks {
 		if s.URL != "" {
 			opener.Connections.Store(s.To, s.Place())
+		} else if s.Records == nil && s.To != "" {
+			opener.Connections.Store(rootKey(s.Root().To), splitsink.Base(s.Reach))
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/secret"
+	"github.com/clinkctl/clinkctl/internal/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -240,7 +241,7 @@ func sinkMemories(a *app, plan plan.Plan) (all []sinkMemory, err error) {
 		if err != nil || b.Memory == nil {
 			continue
 		}
-		n, err := b.Memory(s.Place(), plan.Subtasks*max(1, s.MaxFolders))
+		n, err := b.Memory(splitsink.Data(s.Place()), plan.Subtasks*max(1, s.MaxFolders))
 		if err != nil {
 			return nil, err
 		}

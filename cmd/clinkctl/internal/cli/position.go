@@ -48,7 +48,7 @@ func newPositionCommand(a *app) *cobra.Command {
 		f.Hidden = !slices.Contains([]string{"state", "json", config.VarFlag, ownsFlag}, f.Name)
 	})
 	addQuiet(cmd)
-	cmd.Flags().StringVar(&opts.moveTo, "move-to", "", "Continue after this `position`: a run ID, beginning, a cursor value, current to accept the losses of a cursor or, for files, now or a time")
+	cmd.Flags().StringVar(&opts.moveTo, "move-to", "", "Continue after this `position`: a run ID, beginning, a cursor value, current to accept known losses or, for files, now or a time")
 	cmd.Flags().StringArrayVar(&opts.tables, forTableFlag, nil, "With --move-to and --from-tables, move only the tables that match this `pattern`; repeat it for several")
 	cmd.Flags().StringVar(&opts.records, "records", "", "With --move-to RUN, the `destination` that has the run's commit record, if the job no longer writes there")
 	cmd.Flags().StringArrayVar(&opts.skip, "skip-file", nil, "Treat this source `file` as exported; repeat it for several")

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/internal/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -165,25 +167,34 @@ func (o stateOpener) at(at stage.Place, lease time.Duration) (stateLocation, err
 
 // place resolves a state URL, with the connection options of the first sink of the same scheme.
 // State in a sink's bucket also takes that sink's encryption and ACL, which a policy may require.
+// A metadata_to in the same bucket takes precedence.
 func (o stateOpener) place(given string, sinks []plan.Sink) (stage.Place, error) {
 	if given == stateAtSink {
 		if len(sinks) == 0 {
 			return stage.Place{}, config.UsageErrorf("--state sink requires a job file; pass one, or use --state s3://...")
 		}
-		return stage.Place{To: sinks[0].Root().To + "/" + stage.Hidden + "/state", Reach: sinks[0].Reach, Shape: sinks[0].Shape}, nil
+		root := splitsink.Records(sinks[0].Root())
+		return stage.Place{To: root.To + "/" + stage.Hidden + "/state", Reach: root.Reach, Shape: root.Shape}, nil
 	}
 	backend, err := stateBackend(o.wiring, given)
 	if err != nil {
 		return stage.Place{}, err
 	}
-	var reach, shape map[string]any
+	var places []stage.Place
 	for _, s := range sinks {
+		if base := splitsink.Base(s.Reach); location.Server(base.To) == location.Server(given) {
+			places = slices.Insert(places, 0, base)
+		}
+		places = append(places, stage.Place{To: s.To, Reach: splitsink.Without(s.Reach), Shape: s.Shape})
+	}
+	var reach, shape map[string]any
+	for _, s := range places {
 		if strings.HasPrefix(s.To, backend.Scheme+"://") {
 			reach = s.Reach
 			break
 		}
 	}
-	for _, s := range sinks {
+	for _, s := range places {
 		// The same bucket name at another endpoint or account is another bucket.
 		if location.Server(s.To) == location.Server(given) && s.Reach["endpoint"] == reach["endpoint"] && s.Reach["account"] == reach["account"] {
 			shape = s.Shape

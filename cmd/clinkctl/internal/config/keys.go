@@ -65,6 +65,8 @@ func JobKeys() []Option {
 		{"sinks.0.layout", "layout", "Publish files individually or as one atomic directory"},
 		{"sinks.0.marker", "marker", "Name of an empty success marker to publish last, such as _SUCCESS"},
 		{"sinks.0.manifest_to", FileOnly, "Directory for manifests (default: the destination)"},
+		{"sinks.0.metadata_to", FileOnly, "Durable directory for commit records and manifests (default: the destination)"},
+		{"sinks.0.metadata_options", FileOnly, "Options of the backend of metadata_to, such as endpoint and profile (default: the sink's, for the same backend)"},
 		{"sinks.0.partition_by", "partition-by", "Columns for Hive partitioning, such as dt,region, or year, month, day or hour of one, such as day(ts); for Iceberg, also bucket(16, id) and truncate(2, name)"},
 		{"sinks.0.max_folders", "max-folders", "Maximum number of partition files that a subtask keeps open"},
 		{"sinks.0.max_file_bytes", "max-file-bytes", "Maximum output file size, such as 256MiB (default: one file per checkpoint)"},

@@ -13,5 +13,5 @@ long:kill-cloud() {
   full_build
   serve fake-gcs
   serve azurite
-  integration_long -run '^TestKill$' $cloud_e2e -kills "${kills:-50}"
+  integration_long -run '^Test(Kill|MetadataTo)$' $cloud_e2e -kills "${kills:-50}"
 }

@@ -20,6 +20,13 @@ long:kill-iceberg() {
   integration_long -run '^TestKills$' $iceberg_e2e -kills "${kills:-50}" -scoped
 }
 
+long:garage-iceberg() {
+  full_build
+  use_python scripts/judges/iceberg-requirements.txt
+  serve garage
+  integration -run '^TestMetadataToOnOtherStorage$' $iceberg_e2e -unconditional
+}
+
 # SPARK_CHECKS selects checks by name, such as "filters repair".
 long:spark-iceberg() {
   local runtime=iceberg-spark-runtime-4.0_2.13 version=1.10.1 jar release

@@ -18,6 +18,12 @@ long:seaweedfs() { s3_conformance seaweedfs; }
 # Ceph ignores If-Match on a completion, so replace: ours is rejected there.
 long:radosgw() { s3_conformance radosgw -skip '^TestServerReplace$'; }
 
+# Garage has no conditional writes, so only jobs with metadata_to work there.
+long:garage() {
+  serve garage
+  integration_long -run '^TestServer(MetadataTo|KillDuringCommit)' $s3_e2e -unconditional -kills "${kills:-20}"
+}
+
 s3_commit_kills() {
   serve "$1"
   integration_long -run '^TestServerKillDuringCommit$' $s3_e2e -kills "${kills:-${2:-100}}"

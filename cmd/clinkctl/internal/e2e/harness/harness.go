@@ -29,6 +29,7 @@ var Long = flag.Bool("long", false, "inject a fault at every request, not at a s
 // given programs on the PATH.
 func Main(m *testing.M, programs map[string]func()) {
 	all := map[string]func(){"clinkctl": func() { Exec(production.Wiring()) }, "clinkctl-faulty": mainFaulty, "clinkctl-clock": mainClock}
+	all["clinkctl-split"] = mainSplit
 	maps.Copy(all, programs)
 	testscript.Main(m, all)
 }

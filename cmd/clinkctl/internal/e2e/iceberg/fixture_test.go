@@ -6,6 +6,7 @@ package iceberg
 
 import (
 	"bytes"
+	"cmp"
 	cryptorand "crypto/rand"
 	"crypto/sha256"
 	"fmt"
@@ -38,7 +39,10 @@ func TestMain(m *testing.M) {
 	harness.Main(m, map[string]func(){"clinkctl-killed": mainKilled})
 }
 
-const accessKey, secretKey = "AKTEST", "SKTESTSKTEST"
+var (
+	accessKey = cmp.Or(os.Getenv("CLINKCTL_TEST_S3_ACCESS_KEY"), "AKTEST")
+	secretKey = cmp.Or(os.Getenv("CLINKCTL_TEST_S3_SECRET_KEY"), "SKTESTSKTEST")
+)
 
 func variable(t *testing.T, name string) string {
 	value := os.Getenv("CLINKCTL_TEST_" + name)

@@ -54,6 +54,9 @@ func TestServerKillDuringCommit(t *testing.T) {
 				if round%2 == 0 {
 					args = append(args, "--key", "k")
 				}
+				if *unconditional {
+					args = append(args, "--set", "sinks.0.metadata_to="+w.Path("records"))
+				}
 				if !killAfterDecision(w, delay>>try, args) {
 					continue // the commit was faster, so this does not count
 				}

@@ -78,6 +78,9 @@ func (d *draft) warnOverlap(ctx context.Context, runs []runstore.Entry) {
 		if !r.Committed() || r.View.State.Totals().Rows == 0 {
 			continue
 		}
+		if b := r.Begun(); b.Key != "" && b.Key == d.req.Key && !d.req.SharesSink(b) {
+			continue // a key belongs to its destinations
+		}
 		repeated, _ := d.req.CompareFiles(r.Begun(), request.ByContent)
 		if len(repeated) == 0 {
 			return

@@ -80,6 +80,12 @@ func (store *Store) claim(b runstate.Begun, name string, line []byte, runs []Ent
 		if err != nil {
 			return false, err
 		}
+		sharesSink := slices.ContainsFunc(b.OwnSinks(), func(ours runstate.SinkID) bool {
+			return !ours.Rejects && slices.ContainsFunc(s.Begun.Sinks, func(id runstate.SinkID) bool { return id.To == ours.To })
+		})
+		if b.Key != "" && !sharesSink { // a key belongs to its destinations
+			return true, nil
+		}
 		ended := slices.ContainsFunc(runs, func(r Entry) bool { return r.Run == s.Begun.Run && !r.Open() })
 		return ended || slices.ContainsFunc(asides, func(a Aside) bool { return a.Run == s.Begun.Run }), nil
 	})

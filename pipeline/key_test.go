@@ -33,19 +33,18 @@ func TestCommittedKey(t *testing.T) {
 	}
 }
 
-// TestChangedSourceOfAKey: 4 while the run is undecided; once it is decided it is settled, and 0.
+// TestChangedSourceOfAKey: an undecided run starts over, and a decided one is finished.
 func TestChangedSourceOfAKey(t *testing.T) {
 	w, p := small(t, *seed)
 	for _, at := range worlds(t, w, p, "k") {
 		s := at.view(t).State
 		at.replace(t, "/src/1.csv", []byte(header+"7,seven,and more than before\n"))
-		want := pipeline.Person
-		if s.Decision == runstate.Commit || at.marked(t) {
-			want = pipeline.Done
-		}
-		at.run(t, p, "k", want)
-		if want == pipeline.Done {
+		decided := s.Decision == runstate.Commit || at.marked(t)
+		at.run(t, p, "k", pipeline.Done)
+		if decided {
 			at.checkWhole(t, sourceRows(smallRows))
+		} else if rows := at.visibleRows(t, outA); rows["7,seven,and more than before\n"] != 1 || len(rows) != 1+smallRows/2 {
+			t.Fatal(rows)
 		}
 	}
 }

@@ -126,8 +126,8 @@ func TestOtherRunsOfTheJob(t *testing.T) {
 
 	changed := dead.fork()
 	changed.replace(t, "/src/1.csv", []byte(header+"7,seven\n"))
-	r := changed.run(t, p, "tuesday", pipeline.Person)
-	if len(r) != 2 || r[1].Code != pipeline.Done || r[1].Key != "tuesday" {
+	r := changed.run(t, p, "tuesday", pipeline.Done)
+	if len(r) != 1 || r[0].Key != "tuesday" {
 		t.Fatal(show(r))
 	}
 	for dir, rows := range map[string]map[string]int{outA: changed.visibleRows(t, outA), outB: changed.visibleRows(t, outB)} {

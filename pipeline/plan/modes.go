@@ -56,8 +56,9 @@ func (p Plan) CheckModes(key string, again int) error {
 		{p.Checkpoint.Interval > 0 && p.File(), advice.Textf("%s cannot be used with a single-file destination", advice.Key("checkpoint.interval"))},
 		{slices.ContainsFunc(p.Sinks, Sink.Scoped) && (p.CommitCheckpoints || incremental), advice.Textf("%s deletes the matching rows at every commit, so it cannot be incremental or commit per checkpoint; use --key and %s", advice.Key("replace_where"), advice.Value("commit", "run"))},
 		{records.Replaces && (p.CommitCheckpoints || incremental), advice.Textf("%s deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint", advice.Value("mode", "replace"))},
-		{p.Overwrite && !p.OnlyScopedTables() && !p.ManyTables() && (key == "" || again > 0), p.overwriteRefusal()},
-		{p.Overwrite && key == "", advice.Plain("--overwrite needs --key to identify the export to replace")},
+		{p.Overwrite && incremental, advice.Plain("--overwrite does not apply to an incremental job; use clinkctl position to export rows again")},
+		{p.Overwrite && key == "" && p.AppendsRows(), advice.Plain("--overwrite cannot delete rows that were appended to a table or topic; delete them yourself, and use --again N")},
+		{p.Overwrite && !p.OnlyScopedTables() && !p.ManyTables() && again > 0, p.overwriteRefusal()},
 		{p.Overwrite && again > 0, advice.Plain("--overwrite replaces every copy of the key; remove --again")},
 		{p.Overwrite && p.CommitCheckpoints, advice.Plain("--overwrite must commit all at once, so that a failure leaves the old data; change it to commit: run")},
 		{incremental && key != "", advice.Plain("an incremental job tracks its own position; remove --key")},
@@ -69,6 +70,16 @@ func (p Plan) CheckModes(key string, again int) error {
 		}
 	}
 	return nil
+}
+
+// AppendsRows reports whether the plan appends to any table or topic.
+func (p Plan) AppendsRows() bool {
+	for i, s := range p.Sinks {
+		if !s.Rejects && slices.ContainsFunc(p.SinksUnder(i), Sink.Appends) {
+			return true
+		}
+	}
+	return false
 }
 
 // OverwriteRefusal explains why a key that is still in a table or topic cannot be overwritten.

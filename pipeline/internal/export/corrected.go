@@ -12,7 +12,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -66,15 +65,8 @@ func (c *command) corrected(ctx context.Context, s *runstate.State, resumed bool
 	if !req.Plan.Source.Traits().Rereadable {
 		return resumed || !req.SamePlan(b)
 	}
-	if req.SelectsFiles() {
-		listed, err := req.Inventory().List(ctx, req.Expanded())
-		present := map[string]bool{}
-		for _, f := range listed {
-			present[f.Path] = true
-		}
-		if err != nil || slices.ContainsFunc(req.Inventory().Files(b.Source), func(f source.File) bool { return !present[f.Path] }) {
-			return false // only the spool has that file's rows
-		}
+	if req.SelectsFiles() && !c.Runner.FilesExist(ctx, req.Expanded(), b) {
+		return false // only the spool has that file's rows
 	}
 	return !req.SamePlan(b) || !c.sourceIntact(ctx, s)
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // draft is a run that has no journal yet.
@@ -42,6 +43,8 @@ type draft struct {
 
 	overwritten []map[string]*runstate.State // history.Views of each run that it replaces
 	finished    []outcome.Result             // of predecessors that had to be finished first
+	warnings    []string                     // for the request's result
+	overtakenBy func(runstore.Entry) bool    // optional; reports a run that has made the draft obsolete
 	record      *runstate.Begun              // once it is prepared
 	started     bool                         // the run owns the sinks now
 	fileProbes  sync.Mutex
@@ -159,7 +162,7 @@ func (d *draft) listTables(ctx context.Context) error {
 
 func (d *draft) lastCommit() *runstate.State {
 	runs, _ := d.Store.WorkingSet(d.req.Plan.Name) // beginning the run reports the error
-	for _, r := range slices.Backward(d.Store.WithCommit(runs, d.Previous)) {
+	for _, r := range slices.Backward(d.Store.WithCommit(history.WithoutNamesakes(d.req.Plan, runs), d.Previous)) {
 		if r.Committed() && !r.View.State.Undone() && !d.req.Compare(r.Begun()).OtherValue {
 			return r.View.State
 		}
@@ -308,6 +311,11 @@ func encodePlan(p plan.Plan) (json.RawMessage, error) {
 // begin creates the run. The caller holds the job lock.
 func (d *draft) begin(runs []runstore.Entry) (*run.Active, error) {
 	b := d.record
+	if d.overtakenBy != nil {
+		if i := slices.IndexFunc(runs, d.overtakenBy); i >= 0 {
+			return nil, outcome.Fail(outcome.Locked, "", stage.Overtaken(b.Sinks[0].To, runs[i].Run))
+		}
+	}
 	ar, err := d.Runner.Start(*b, d.req.ExportDigest, runs)
 	if _, claimed := errors.AsType[*runstate.ClaimedError](err); claimed {
 		return nil, err

@@ -6,12 +6,14 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/attempts"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -190,7 +192,9 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 		return &r, nil
 	}
 	completed := r.Outcome == runstate.Done && !r.Already
-	if r.Code != outcome.Done || completed {
+	if errors.Is(r.Err(), source.ErrChanged) {
+		c.leaveToStatus(r)
+	} else if r.Code != outcome.Done || completed {
 		c.others = append(c.others, r)
 	}
 	if u, ok := errors.AsType[*publish.Unfinished](r.Err()); ok && r.State() != nil && slices.ContainsFunc(u.Problems, publish.Problem.InDoubt) {
@@ -203,6 +207,17 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 			"no new export was started, because it would duplicate their rows. To export them anyway, use --again %d", r.Run, req.Again+1)
 	}
 	return nil, nil
+}
+
+// leaveToStatus keeps the failure of another export, whose source has changed, out of the exit code. No
+// retry of the request would help it.
+func (c *command) leaveToStatus(r outcome.Result) {
+	attempts.Log{Store: c.Store}.Resumed([]outcome.Result{r})
+	if r.Outcome == runstate.Aborted {
+		c.Log.Warn("aborted an interrupted run, because its source has changed; it had published nothing, so it can be run again", "run", r.Run, "key", r.Key)
+		return
+	}
+	c.Log.Warn("an interrupted run cannot be finished", "run", r.Run, "key", r.Key, "error", r.Err(), "next", r.Next)
 }
 
 // wouldRepeat reports whether a keyless request would export rows that the run of r, which was
@@ -263,8 +278,12 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 	gone := r.Code == outcome.Done || undone
 	if !opts.Abandon {
 		notResumable := !ar.Fresh && errors.Is(r.Err(), outcome.ErrPartialRead)
-		doomed := wasAborting || undone || notResumable
+		outdated := !ar.Fresh && errors.Is(r.Err(), source.ErrChanged)
+		doomed := wasAborting || undone || notResumable || outdated
 		gone = r.Outcome == runstate.Aborted && doomed
+		if gone && outdated {
+			c.Log.Info("starting again, because the source of the interrupted run has changed", "run", r.Run)
+		}
 	}
 	if gone {
 		return nil, nil

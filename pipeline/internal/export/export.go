@@ -73,6 +73,7 @@ type command struct {
 	readSource bool                     // a new run has been prepared, which a pipe allows only once
 	copies     map[string]bool          // the tables whose earlier rows the next run reads again
 	compared   []schema.Change          // the tables of the last draft
+	warnings   []string                 // for the request's result
 	mayRetract bool
 	restarts   int  // in a row
 	reloading  bool // a warning has said that a committed key is exported again
@@ -218,6 +219,7 @@ func (c *command) beginNew(ctx context.Context) (*outcome.Result, error) {
 	d.tracker, d.job.Copy = c.tracker, c.copies
 	mark, err := d.prepare(ctx)
 	c.others, c.compared = append(c.others, d.finished...), d.compared()
+	c.warnings = append(c.warnings, d.warnings...)
 	switch {
 	case errors.Is(err, position.ErrUpToDate):
 		d.root.WarnAboutSource()

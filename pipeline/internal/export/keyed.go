@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/attempts"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
@@ -22,8 +23,10 @@ func (req keyed) commits() commits {
 	return commits{recorded: true, once: true, indexed: []string{runstore.ExportName(req.Key, "")}}
 }
 
-func (req keyed) is(b *runstate.Begun) bool      { return b.Key == req.Key && b.Again == req.Again }
-func (req keyed) resumes(b *runstate.Begun) bool { return req.is(b) }
+func (req keyed) is(b *runstate.Begun) bool { return b.Key == req.Key && b.Again == req.Again }
+
+// resumes leaves out a run with other destinations, because a key belongs to its destinations.
+func (req keyed) resumes(b *runstate.Begun) bool { return req.is(b) && req.SharesSink(req.Located(b)) }
 
 func (req keyed) takeOver(s *runstate.State) (run.ResumeOptions, error) {
 	b := s.Begun
@@ -82,7 +85,7 @@ func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bo
 	s := r.State()
 	here := c.locate(ctx, req.Request, s.Begun, ledger)
 	if !req.SamePlan(s.Begun) {
-		if req.Compare(s.Begun).OtherValue && !req.SharesSink(here.Begun) {
+		if !req.SharesSink(here.Begun) {
 			return false, nil // a key belongs to its destinations
 		}
 		return false, planMismatch(req.Request, s.Begun, run.PlanMismatch(req.Plan, here.Begun, run.CommittedKey, run.ExportedWays))
@@ -135,11 +138,16 @@ func (req keyed) compare(ctx context.Context, exporter *Exporter, r *outcome.Res
 		return
 	}
 	changed := "the source has changed since this key was exported, and the changes were not exported"
-	if _, files := req.CompareFiles(b, request.ByContent); len(files) > 0 {
+	_, files := req.CompareFiles(b, request.ByContent)
+	if len(files) > 0 {
 		changed += " (" + outcome.Abbreviate(files) + ")"
 	}
 	if req.Plan.OnlyScopedTables() {
 		changed += "; use --overwrite to replace the export"
+	}
+	editedInPlace := sameContent && !b.Continues()
+	if len(files) > 0 || editedInPlace || !then.Traits().Files { // as opposed to archived or touched files
+		attempts.Log{Store: exporter.Store}.MarkStale(attempts.Request{Plan: req.Plan}, changed, req.Key)
 	}
 	if req.Plan.FailOnSourceChange {
 		r.Failed(outcome.Failf(outcome.NeedsIntervention, "", "%s", changed))

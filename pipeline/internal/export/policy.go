@@ -60,6 +60,8 @@ type commits struct {
 // policyOf selects a request's export mode. plan.CheckModes has rejected the other combinations.
 func policyOf(req *request.Request) policy {
 	switch {
+	case req.Plan.Overwrite && req.Key == "":
+		return keylessOverwrite{overwrite{keyed{req}}}
 	case req.Plan.Overwrite:
 		return overwrite{keyed{req}}
 	case req.Plan.Amendment != nil:

@@ -55,6 +55,7 @@ func (d *draft) reviewIndex(ctx context.Context) {
 		}
 	}
 	d.index.Last.Runs = kept
+	d.reviewEarlierKeys(ctx)
 }
 
 // reviewIndexed returns the state of an indexed run that has finished, or whether it still may.

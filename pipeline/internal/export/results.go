@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
@@ -28,6 +29,8 @@ func (c *command) results(ctx context.Context) []outcome.Result {
 		r.Failed(c.Schema.ExplainDrift(ctx, c.compared, c.tracker.Advise(req, r.Err())))
 	}
 	r = c.includeEarlierParts(r)
+	r.Warnings = append(r.Warnings, c.warnings...)
+	c.warnOfPeriod(r)
 	position.AddFindings(req, r)
 	c.tracker.Close(ctx, req, r)
 	if r.Outcome == runstate.Done && !r.Already {
@@ -42,6 +45,18 @@ func (c *command) results(ctx context.Context) []outcome.Result {
 	}
 	reportBackfill(req.Plan, r)
 	return append(c.others, *r)
+}
+
+// warnOfPeriod warns if a database's rows for a date were exported before that date had ended.
+func (c *command) warnOfPeriod(r *outcome.Result) {
+	if r.Outcome != runstate.Done || r.State() == nil {
+		return
+	}
+	early := func(b *runstate.Begun) bool { return c.Runner.Period(c.req.Plan, b) != datekey.Past }
+	if b := r.State().Begun; early(b) && early(c.Runner.LastOf(b)) {
+		r.Warnings = append(r.Warnings, "this key was exported before its date had ended, and repeating it adds no later rows. "+
+			"Schedule a date that has ended, such as yesterday's. Once this one has, "+outcome.RedoHint(b))
+	}
 }
 
 // compareWithCommitted reports in r what the request asks for that an earlier run, which satisfied

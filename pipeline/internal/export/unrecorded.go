@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -41,18 +42,27 @@ func (d *draft) supersedeUnrecorded(ctx context.Context) error {
 			if !verdict.Replaceable() || !mayHaveFiles {
 				continue
 			}
-			d.supersedeFiles(sink.Identity(), m.Run, m.Artifacts)
-			for _, t := range m.Tables {
-				d.supersedeFiles(sink.Identity()+tableSeparator+t.Table, m.Run, t.Artifacts)
-			}
+			d.supersedeManifest(i, m)
 		}
 	}
 	return nil
 }
 
+// supersedeManifest makes the run delete what a manifest lists at one of the ledger's sinks.
+func (d *draft) supersedeManifest(sink int, m *publish.Manifest) {
+	identity := d.ledger.Open[sink].Identity()
+	files := d.supersedeFiles(identity, m.Run, m.Artifacts)
+	if s := d.ledger.Plans[sink]; s.Layout == plan.LayoutDir && s.Marker != "" {
+		files[identity] = append(files[identity], s.Marker)
+	}
+	for _, t := range m.Tables {
+		d.supersedeFiles(identity+tableSeparator+t.Table, m.Run, t.Artifacts)
+	}
+}
+
 // supersedeFiles makes the run delete the files in a manifest. Since users can edit one, only names
-// that contain its run count.
-func (d *draft) supersedeFiles(sink string, id runstate.Token, artifacts []publish.ManifestArtifact) {
+// that contain its run count. It returns all files of that run, by sink.
+func (d *draft) supersedeFiles(sink string, id runstate.Token, artifacts []publish.ManifestArtifact) map[string][]string {
 	i := slices.IndexFunc(d.Supersedes, func(old runstate.Superseded) bool { return old.Run == id })
 	if i < 0 {
 		i = len(d.Supersedes)
@@ -64,6 +74,7 @@ func (d *draft) supersedeFiles(sink string, id runstate.Token, artifacts []publi
 			files[sink] = append(files[sink], a.Final())
 		}
 	}
+	return files
 }
 
 // inheritUnrecorded adds those runs that an earlier overwrite knew only from manifests.

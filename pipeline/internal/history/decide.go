@@ -8,7 +8,7 @@ type State int
 // The states. Without evidence of another, a run counts as Present.
 const (
 	Present State = iota
-	// Consumed means that the run's manifest is gone, although its commit record is not.
+	// Consumed means that the run's manifest or files are gone, although the record of its commit is not.
 	Consumed
 	// Unrecorded means that no destination has the commit record, so only the state knows the run.
 	Unrecorded
@@ -20,6 +20,10 @@ const (
 	Recreated
 	// Replaced means that the destination of one of many tables no longer has its ID.
 	Replaced
+	// Unlisted is Unrecorded for a run without a key whose files remain.
+	Unlisted
+	// Displaced means that a later export has written to the file or table that a run without a key replaced.
+	Displaced
 	Dropped
 	RolledBack
 	// RolledBackInPart means that some of the export's rows may remain.
@@ -30,7 +34,9 @@ const (
 func (s State) String() string {
 	return [...]string{
 		Present:            "has the run",
-		Consumed:           "has lost the run's manifest",
+		Consumed:           "no longer has all files of the run",
+		Unlisted:           "has lost the run's manifest",
+		Displaced:          "has received a later export",
 		Unrecorded:         "has lost its commit records",
 		UnrecordedWithRows: "has lost its commit records but may still have the rows",
 		Restored:           "was restored from an older backup",
@@ -60,6 +66,7 @@ const (
 	Keyless     Mode = iota // the commit may be the requested export
 	Keyed                   // the commit has the requested key
 	Incremental             // the request continues from the commit's position
+	EarlierKey              // the commit has another key of the job
 )
 
 // Action is what a request does about an earlier commit.
@@ -75,6 +82,9 @@ const (
 
 // Decide is the rule for an earlier commit, given what one of its destinations still has.
 func Decide(mode Mode, kind Kind, state State) Action {
+	if mode == EarlierKey {
+		return decideEarlierKey(kind, state)
+	}
 	switch state {
 	case Present:
 		return Proceed
@@ -83,10 +93,14 @@ func Decide(mode Mode, kind Kind, state State) Action {
 			return Proceed
 		}
 		return Warn
-	case Unrecorded:
+	case Unrecorded, Unlisted:
 		return decideUnrecorded(mode, kind)
+	case Displaced, Dropped:
+		if mode == Keyless {
+			return Reload
+		}
 	case RolledBack: // an operator has removed the whole export on purpose
-		if mode == Keyed {
+		if mode != Incremental {
 			return Warn
 		}
 	case Replaced:
@@ -95,6 +109,17 @@ func Decide(mode Mode, kind Kind, state State) Action {
 		}
 	}
 	return Refuse
+}
+
+// decideEarlierKey never stops a new key. It warns of the losses that were not intended.
+func decideEarlierKey(kind Kind, state State) Action {
+	switch state {
+	case Unrecorded, Restored, Recreated, Dropped:
+		if kind != Receiver {
+			return Warn
+		}
+	}
+	return Proceed
 }
 
 func decideUnrecorded(mode Mode, kind Kind) Action {

@@ -80,7 +80,7 @@ func describe(t *testing.T, mode Mode, kinds []Kind, states []State, c cell) str
 func TestDecideIsTheManual(t *testing.T) {
 	const page, header = "../../../docs/operations/recovery.md", "| What happened | Repeating a key | An incremental job |\n"
 	table := header + "|---|---|---|\n"
-	covered := map[State]bool{}
+	covered := map[State]bool{Unlisted: true, Displaced: true} // see TestDecideWithoutTheKey
 	for _, s := range situations {
 		table += fmt.Sprintf("| %s | %s | %s |\n", s.happened, describe(t, Keyed, s.kinds, s.states, s.keyed), describe(t, Incremental, s.kinds, s.states, s.incremental))
 		for _, state := range s.states {
@@ -111,7 +111,7 @@ func TestDecideIsTheManual(t *testing.T) {
 }
 
 func TestPresentProceeds(t *testing.T) {
-	for _, mode := range []Mode{Keyless, Keyed, Incremental} {
+	for _, mode := range []Mode{Keyless, Keyed, Incremental, EarlierKey} {
 		for _, kind := range anyKind {
 			if got := Decide(mode, kind, Present); got != Proceed {
 				t.Errorf("mode %d, kind %d: got action %d", mode, kind, got)
@@ -137,6 +137,28 @@ func TestStrictestLossDecides(t *testing.T) {
 	for mode, want := range map[Mode]string{Keyed: "dropped", Incremental: "rolled back"} {
 		if action, cause := losses.Decide(mode); action != Refuse || cause.Sink.To != want {
 			t.Errorf("mode %d: got action %d because of %s, want a refusal because of %s", mode, action, cause, want)
+		}
+	}
+}
+
+func TestDecideWithoutTheKey(t *testing.T) {
+	for _, c := range []struct {
+		kind             Kind
+		state            State
+		keyless, nextKey Action
+	}{
+		{Directory, Consumed, Warn, Proceed},
+		{Directory, Unlisted, Reload, Proceed},
+		{Receiver, Unlisted, Warn, Proceed},
+		{Receiver, Unrecorded, Warn, Proceed},
+		{Table, Unrecorded, Reload, Warn},
+		{Table, Displaced, Reload, Proceed},
+		{Table, Dropped, Reload, Warn},
+		{Table, RolledBack, Warn, Proceed},
+	} {
+		keyless, nextKey := Decide(Keyless, c.kind, c.state), Decide(EarlierKey, c.kind, c.state)
+		if keyless != c.keyless || nextKey != c.nextKey {
+			t.Errorf("kind %d, %q: got actions %d and %d, want %d and %d", c.kind, c.state, keyless, nextKey, c.keyless, c.nextKey)
 		}
 	}
 }

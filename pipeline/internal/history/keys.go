@@ -39,6 +39,25 @@ func (l *Ledger) OfKey(ctx context.Context, key publish.Key, last *publish.Mark)
 	return p, nil
 }
 
+// OfEarlierKey returns the losses of a key that the state has committed, unless the rows may remain.
+func (l *Ledger) OfEarlierKey(ctx context.Context, s *runstate.State) (Losses, error) {
+	b := s.Begun
+	mark, err := l.Lookup(ctx, b.Key, b.Again)
+	if err != nil && outcome.KeyFailure(err) == nil {
+		return nil, err
+	}
+	lostOverwrite := mark != nil && mark.State().Begun.Slot < b.Slot && mark.Run < b.Run
+	if mark != nil && !lostOverwrite {
+		p, err := l.Presence(ctx, mark.State())
+		return p.Losses, err
+	}
+	losses, err := l.WithoutRecord(ctx, l.Key(b.Key, b.Again), s)
+	if slices.ContainsFunc(losses, func(loss Loss) bool { return loss.State == UnrecordedWithRows }) {
+		return nil, err
+	}
+	return losses, err
+}
+
 // TableSinks returns those of a plan's sinks that are tables or topics.
 func TableSinks(p plan.Plan) []plan.Sink {
 	return slices.DeleteFunc(p.RowSinks(), func(s plan.Sink) bool { return s.Records == nil })

@@ -2,6 +2,7 @@ package history
 
 import (
 	"context"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -24,6 +25,32 @@ func sourceOf(p plan.Plan) string {
 	return p.Source.Path + "\x00" + p.Source.Table
 }
 
+// replacesTable reports whether each export to a sink leaves only its own rows.
+func replacesTable(s plan.Sink) bool {
+	return s.ReplacesAll() || s.Upserts() && s.Records.DeleteMissing
+}
+
+// MakesUpFor reports whether a new run of p leaves no need for an earlier run's rows at an address.
+func MakesUpFor(p plan.Plan, b *runstate.Begun, to string) bool {
+	then, _ := plan.Decode(b.Plan) // an unreadable plan has no sinks
+	hasAddress := func(s plan.Sink) bool { return s.To == to }
+	now, was := slices.IndexFunc(p.Sinks, hasAddress), slices.IndexFunc(then.Sinks, hasAddress)
+	if now < 0 || was < 0 {
+		return false
+	}
+	sameTables := p.ManyTables() || sourceOf(p) != "" && sourceOf(p) == sourceOf(then)
+	whole := sameTables && len(p.FilterVariables()) == 0
+	for _, s := range p.SinksUnder(now) {
+		switch {
+		case replacesTable(s), s.Replace == plan.ReplaceOurs, s.Upserts() && whole:
+		case s.Scoped() && s.ReplaceWhere().Covers(then.Sinks[was].ReplaceWhere()):
+		default:
+			return false
+		}
+	}
+	return true
+}
+
 // Add records the tables that a completed run of one source, or a view of one, has loaded in full.
 func (r Reloads) Add(b *runstate.Begun) {
 	p, _ := plan.Decode(b.Plan) // an unreadable plan has no sinks
@@ -31,7 +58,7 @@ func (r Reloads) Add(b *runstate.Begun) {
 	for i, s := range p.Sinks[:min(len(p.Sinks), len(b.Sinks))] {
 		reload := fullLoad{sink: b.Sinks[i].Identity}
 		switch {
-		case s.ReplacesAll() || s.Upserts() && s.Records.DeleteMissing:
+		case replacesTable(s):
 		case s.Upserts() && whole:
 			reload.source = sourceOf(p)
 		default:

@@ -27,6 +27,7 @@ func (ar *Active) classify(err error) error {
 	runner, run := ar.runner, ar.Export()
 	resume := runner.Command("resume %s", run)
 	data, badData := errors.AsType[*format.DataError](err)
+	outdated := errors.Is(err, source.ErrChanged) && ar.Plan.Source.Traits().Rereadable
 	switch ended := ar.State().Ended != nil; {
 	case errors.Is(err, publish.ErrUndone) || errors.Is(err, publish.ErrRetracted):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was discarded, because %w; run the export again", run, err)
@@ -43,7 +44,7 @@ func (ar *Active) classify(err error) error {
 		return outcome.Fail(outcome.Locked, "", err)
 	case ended && outcome.Misconfigured(err):
 		return outcome.Fail(outcome.Usage, "", err)
-	case ended && errors.Is(err, publish.ErrSlotLost):
+	case ended && errors.Is(err, publish.ErrSlotLost), ended && outdated:
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err)
 	case !errors.Is(err, outcome.ErrPartialRead):
 	case !ended:

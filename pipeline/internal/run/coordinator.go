@@ -77,7 +77,11 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 
 	// Prepare: stage and journal every source range that is not staged yet.
 	if ar.State().Decision == runstate.Undecided {
-		if err := ar.stageAll(ctx, settler, opts); err != nil {
+		err := ar.stageAll(ctx, settler, opts)
+		if ar.outdated(ctx, opts, err) {
+			return cmp.Or(ar.abort(ctx, settler, outcome.WithoutValues(err)), err)
+		}
+		if err != nil {
 			return ar.abortIfPermanent(ctx, settler, err)
 		}
 	}

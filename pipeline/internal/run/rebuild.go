@@ -40,7 +40,7 @@ func (ar *Active) publishAll(ctx context.Context, settler *publish.Settler, opts
 		if _, data := errors.AsType[*format.DataError](err); data || errors.Is(err, source.ErrChanged) || errors.Is(err, stage.ErrNotReproduced) ||
 			errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrUnpublishable) {
 			return outcome.Failf(outcome.NeedsIntervention, ar.skipCommand(),
-				"%w\ncannot rebuild from the source: %v. Restore the source or fix the destination, and run `%s`, or accept the loss",
+				"%w\ncannot rebuild from the source: %w. Restore the source or fix the destination, and run `%s`, or accept the loss",
 				failed, err, ar.runner.Command("resume %s --rebuild", ar.Export()))
 		}
 		if err != nil {

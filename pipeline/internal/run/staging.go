@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/datekey"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
@@ -127,6 +128,9 @@ func (ar *Active) checkComplete(ctx context.Context, all []*streams.Stream) erro
 }
 
 func (ar *Active) checkRowCount() error {
+	if s := ar.State(); s.Totals().Rows == 0 && ar.runner.Period(ar.Plan, s.Begun) == datekey.Future {
+		return &format.DataError{Offset: format.Unplaced, Reason: "the key's date is in the future and has no rows, so the key was not committed; run it once that date has ended"}
+	}
 	return CheckRowCount(ar.Plan, ar.State().Totals(), len(ar.State().Begun.Supersedes) > 0)
 }
 

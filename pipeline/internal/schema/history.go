@@ -75,7 +75,7 @@ func (r *resolution) mayBeAbsent(added []string) func(name string) bool {
 // wrote the same kind of format. Incompatible runs with declared columns are skipped, which takes the
 // full history. It returns nil if there is no such run.
 func (r *resolution) compareWithState(now []columnar.Column, fullHistory bool) (*comparison, error) {
-	runs, err := r.runs(r.Plan.Name, fullHistory)
+	runs, err := r.runs(r.Plan, fullHistory)
 	if err != nil {
 		return nil, err
 	}
@@ -262,7 +262,7 @@ func (r *resolution) addedEarlier(missing []Difference, recorded []string) (adde
 	if len(names) == 0 || r.Plan.Evolve {
 		return nil
 	}
-	runs, _ := r.runs(r.Plan.Name, true) // without them, the columns count as missing
+	runs, _ := r.runs(r.Plan, true) // without them, the columns count as missing
 	for _, e := range runs {
 		if then, _ := r.comparablePlan(e); then != nil && !wroteNothing(e.View.State, *then) {
 			return slices.DeleteFunc(names, func(name string) bool { return slices.ContainsFunc(then.Columns, named(name)) })

@@ -95,7 +95,7 @@ func mentions(expression, name string) bool {
 
 // recordedColumns returns the columns of the job's latest export that has rows, or nil.
 func (r *resolution) recordedColumns(ctx context.Context) (columns []runstate.Column, _ error) {
-	runs, err := r.runs(r.Plan.Name, false)
+	runs, err := r.runs(r.Plan, false)
 	if err != nil {
 		return nil, err
 	}

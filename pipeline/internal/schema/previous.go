@@ -21,7 +21,7 @@ type previousExport struct {
 
 // withoutDetection reports whether the job's previous export read its files only as the options said.
 func (p *previousExport) withoutDetection(ctx context.Context) (bool, error) {
-	runs, err := p.resolver.runs(p.plan.Name, false)
+	runs, err := p.resolver.runs(p.plan, false)
 	if err != nil {
 		return false, err
 	}
@@ -66,7 +66,7 @@ func (p *previousExport) published(ctx context.Context, s plan.Sink) *history.Pr
 
 // at returns the previous export at a directory or its siblings, or nil. The state is asked first.
 func (p *previousExport) at(ctx context.Context, s plan.Sink) *history.Previous {
-	runs, _ := p.resolver.runs(p.plan.Name, false) // the run reports an unreadable state
+	runs, _ := p.resolver.runs(p.plan, false) // the run reports an unreadable state
 	for _, r := range slices.Backward(p.resolver.Store.WithCommit(runs, p.resolver.Latest)) {
 		if !r.Committed() {
 			continue

@@ -34,14 +34,16 @@ type Resolver struct {
 }
 
 // runs returns a job's working set, or all its runs.
-func (resolver *Resolver) runs(job string, all bool) ([]runstore.Entry, error) {
+func (resolver *Resolver) runs(job plan.Plan, all bool) (runs []runstore.Entry, err error) {
 	switch {
 	case resolver.Runs != nil:
 		return resolver.Runs, nil
 	case all:
-		return resolver.Store.Runs(job)
+		runs, err = resolver.Store.Runs(job.Name)
+	default:
+		runs, err = resolver.Store.WorkingSet(job.Name)
 	}
-	return resolver.Store.WorkingSet(job)
+	return history.WithoutNamesakes(job, runs), err
 }
 
 // Resolution is a plan with its columns, and a source opened for them.

@@ -28,7 +28,7 @@ func (resolver *Resolver) checkRareColumns(spec plan.Plan, found []columnar.Colu
 	if len(rare) <= maxRareColumns || spec.Source.Detected.Off {
 		return nil
 	}
-	runs, err := resolver.runs(spec.Name, false)
+	runs, err := resolver.runs(spec, false)
 	if err != nil {
 		return err
 	}

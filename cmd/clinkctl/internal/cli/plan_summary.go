@@ -61,6 +61,8 @@ func (p planReport) summary(s ui.Screen) string {
 	switch run := p.Standing; {
 	case p.unverified:
 		line("Action", "start a new run, unless this was already exported")
+	case run == nil && p.Job.Overwrite && p.Key == "":
+		line("Action", "start a new run, then delete the job's latest export of this source")
 	case run == nil && p.Job.Overwrite:
 		line("Action", "start a new run, then delete any earlier export of the key")
 	case run == nil && p.Job.Incremental != nil:

@@ -1,0 +1,123 @@
+//go:build integration
+
+package pgsink
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+)
+
+const allIDs = "SELECT string_agg(id::text, ',' ORDER BY id) FROM orders"
+
+// newNumbered returns a database whose workspace has the files 1.csv to 4.csv, with one row each.
+func newNumbered(t *testing.T) *database {
+	t.Parallel()
+	d := newDatabase(t, "POSTGRES", "")
+	for _, id := range strings.Fields("1 2 3 4") {
+		d.WriteFile(id+".csv", harness.Header+id+",x\n")
+	}
+	return d
+}
+
+// followOffer runs the first command that a warning suggests.
+func (d *database) followOffer(r harness.Result) {
+	d.T.Helper()
+	_, rest, _ := strings.Cut(r.Err, "`clinkctl ")
+	command, _, _ := strings.Cut(rest, "`")
+	d.exits(0, strings.Fields(strings.ReplaceAll(command, "'", ""))...)
+}
+
+func TestNextKeyNoticesLoss(t *testing.T) {
+	var backUp, restore string
+	for _, table := range []string{"orders", "clinkctl_metadata", "clinkctl_commits"} {
+		backUp += "CREATE TABLE old_" + table + " AS TABLE " + table + ";"
+		restore += "TRUNCATE " + table + "; INSERT INTO " + table + " OVERRIDING SYSTEM VALUE TABLE old_" + table + ";"
+	}
+	for name, c := range map[string]struct{ event, flags, lost, want string }{
+		"restored":      {restore, "", "2, 3", "1,2,3,4"},
+		"scoped":        {restore, "--replace-where id={key}", "2, 3", "1,2,3,4"},
+		"dropped":       {"DROP TABLE orders", "", "1, 2, 3", "1,2,3,4"},
+		"recreated":     {"DROP TABLE orders, clinkctl_metadata, clinkctl_commits", "", "1, 2, 3", "1,2,3,4"},
+		"replaced":      {restore, "--mode replace", "", "4"},
+		"only metadata": {"DROP TABLE clinkctl_metadata, clinkctl_commits", "", "", "1,2,3,4"},
+		"consumed":      {"TRUNCATE orders", "", "", "4"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newNumbered(t)
+			job := d.jobFile("source: {path: '" + d.Path("{key}.csv") + "'}")
+			load := func(keys string) harness.Result {
+				return d.exits(0, append([]string{"run", job, "--keys", keys}, strings.Fields(c.flags)...)...)
+			}
+			load("1")
+			d.sql(backUp)
+			load("2,3")
+			d.sql(c.event)
+			if r := load("4"); c.lost != "" {
+				d.exits(1, "status", "--check", "--failed-keys", job).Prints("keys lack rows")
+				d.followOffer(r.Says("earlier keys: " + c.lost))
+			}
+			d.exits(0, "status", "--check", "--failed-keys", job)
+			d.assert(allIDs, c.want)
+		})
+	}
+}
+
+func (d *database) loadKeyless(code int, file string, flags ...string) harness.Result {
+	d.T.Helper()
+	return d.exits(code, slices.Concat([]string{"run", d.jobFile(""), "--from", d.Path(file)}, flags)...)
+}
+
+func TestKeylessReplace(t *testing.T) {
+	for name, flags := range map[string][]string{
+		"replace":        {"--mode", "replace"},
+		"scoped":         {"--replace-where", "name=x"},
+		"delete missing": {"--mode", "upsert", "--primary-key", "id", "--delete-missing"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newNumbered(t)
+			for _, id := range []string{"1", "2", "1"} {
+				d.loadKeyless(0, id+".csv", flags...)
+				d.assert(allIDs, id)
+			}
+			d.loadKeyless(0, "1.csv", flags...).Prints("nothing to do")
+			d.sql("DELETE FROM orders")
+			d.loadKeyless(0, "1.csv", append(flags, "--overwrite")...)
+			d.assert(allIDs, "1")
+			d.exits(0, "verify", "job")
+		})
+	}
+}
+
+func TestKeylessScopesAreIndependent(t *testing.T) {
+	d := newNumbered(t)
+	d.loadKeyless(0, "1.csv", "--replace-where", "id=1")
+	d.loadKeyless(0, "2.csv", "--replace-where", "id=2")
+	d.loadKeyless(0, "1.csv", "--replace-where", "id=1").Prints("nothing to do")
+}
+
+func TestKeylessDroppedTable(t *testing.T) {
+	d := newNumbered(t)
+	d.loadKeyless(0, "1.csv")
+	d.loadKeyless(0, "2.csv")
+	d.sql("DROP TABLE orders")
+	for _, file := range []string{"1.csv", "2.csv", "1.csv"} {
+		d.loadKeyless(0, file)
+	}
+	d.loadKeyless(64, "1.csv", "--overwrite")
+	d.assert(allIDs, "1,2")
+	d.exits(0, "verify", "job")
+}
+
+func TestKeylessDroppedTableBesideFiles(t *testing.T) {
+	d := newNumbered(t)
+	job := d.jobFile("source: {path: " + d.Path("1.csv") + "}")
+	d.WriteFile("job.yaml", strings.Replace(d.ReadFile("job.yaml"), "}]", "}, {to: "+d.Path("archive")+"}]", 1))
+	d.exits(0, "run", job)
+	d.sql("DROP TABLE orders")
+	d.follow(d.exits(4, "run", job).Says("duplicates"))
+	d.exits(0, "run", job).Prints("nothing to do")
+	d.assert(allIDs, "1")
+}

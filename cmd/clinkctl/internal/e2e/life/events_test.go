@@ -14,7 +14,7 @@ const idle = "idle"
 // event is a kind of step. It does nothing if it does not apply to the life as it stands.
 type event = weighted[func(l *life, j *job, n int)]
 
-// weighted is an action and how often it is drawn, from 1 to 6.
+// weighted is an action and how often it is drawn, from 1 to 6. With 0, only TestStops plays it.
 type weighted[F any] struct {
 	weight int
 	do     F
@@ -43,6 +43,12 @@ var events = map[string]event{
 	"abandon":        {1, (*life).abandon},
 	"forget":         {1, (*life).forget},
 	"inspect":        {2, (*life).inspect},
+
+	"namesake":               {1, (*life).namesake},
+	"rollback":               {0, (*life).rollBack},
+	"interrupted correction": {1, (*life).interruptedCorrection},
+	"unfinished file":        {1, (*life).unfinishedFile},
+	"lost key":               {1, (*life).lostKey},
 }
 
 func stepNames[F any](events map[string]weighted[F]) []string {
@@ -69,6 +75,7 @@ func (l *life) pick(j *job, n int) *file {
 // runArguments returns the command that exports f, or whatever is new.
 func (l *life) runArguments(j *job, f *file) []string {
 	if !j.started && j.region == 1 {
+		l.happened = append(l.happened, secondJob)
 		l.release = ""
 	}
 	if !j.started { // a new job is owed every file

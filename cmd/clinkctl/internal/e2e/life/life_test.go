@@ -63,6 +63,8 @@ type life struct {
 	host     int
 	release  string // a released binary, until something happens that it cannot cope with
 	commands int
+	happened []string // the names of the steps so far
+	stops    int      // how often a job has needed a person
 	scopes   scopes
 	jobs     []*job
 	files    []*file
@@ -86,13 +88,19 @@ func playEvents(t *testing.T, events map[string]event, count int, begin func(*li
 	playSteps(t, stepNames(events), count, func(l *life, steps []step) {
 		begin(l)
 		for _, s := range steps {
-			l.t.Logf("== %v", s)
-			events[s.Name].do(l, l.jobs[s.Job], s.N)
-			l.check()
+			l.take(events, s)
 		}
 		l.t.Log("== catching up")
 		l.catchUp()
 	})
+}
+
+// take plays one step.
+func (l *life) take(events map[string]event, s step) {
+	l.t.Logf("== %v", s)
+	l.happened = append(l.happened, s.Name)
+	events[s.Name].do(l, l.jobs[s.Job], s.N)
+	l.check()
 }
 
 // playSteps draws count lives with steps of the given names, and passes each to live.

@@ -91,7 +91,8 @@ func (l *life) kill(n int, args ...string) {
 	l.execute("clinkctl-mortal", []string{fmt.Sprint("LIFE_KILL=", n+1)}, append(args, "--events", "-")...)
 }
 
-// mainMortal is clinkctl with a SIGKILL after the journal record, note or publication number $LIFE_KILL.
+// mainMortal is clinkctl with a SIGKILL after the journal record, note or publication number $LIFE_KILL,
+// or after the first event that contains $LIFE_KILL_AT.
 func mainMortal() {
 	var left countdown
 	n, _ := strconv.Atoi(os.Getenv("LIFE_KILL")) // 0 never kills
@@ -121,6 +122,9 @@ func (c *countdown) tick() {
 
 // Write receives the events.
 func (c *countdown) Write(p []byte) (int, error) {
+	if text := os.Getenv("LIFE_KILL_AT"); text != "" && bytes.Contains(p, []byte(text)) {
+		c.Store(1)
+	}
 	c.tick()
 	return io.Discard.Write(p)
 }
@@ -155,6 +159,7 @@ func (l *life) succeed(j *job, f *file, args ...string) result {
 		if l.check(); attempt == patience {
 			l.t.Fatalf("the advice does not lead to exit 0")
 		}
+		l.countStop(r)
 		// A key is refused if both its name and its source have changed, or if a table has only a part of it.
 		if l.Keyed && r.Code == 64 && (len(f.exporters) > 1 && len(j.names) > 1 && strings.Contains(r.text, "different job configuration") || strings.Contains(r.text, "only some checkpoints")) {
 			f.stale = true

@@ -31,6 +31,7 @@ func (l *tablesLife) export(x *export, flags ...string) {
 	for range patience {
 		r := l.call(l.reading(x, l.runArguments(x, flags...))...)
 		l.check()
+		l.countStop(r)
 		switch overwrites := len(flags) > 0; {
 		case r.Code == 0 && !l.Keyed:
 			l.checkCursor()

@@ -14,6 +14,7 @@ func TestTables(t *testing.T) {
 		l := beginTables(base)
 		for _, s := range steps {
 			l.t.Logf("== %v", s)
+			l.happened = append(l.happened, s.Name)
 			tablesEvents[s.Name].do(l, s.N)
 			l.check()
 		}

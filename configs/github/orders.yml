@@ -6,7 +6,7 @@ on:
   workflow_dispatch:
     inputs:
       key:
-        description: The day to export, as YYYY-MM-DD. The default is today.
+        description: The day to export, as YYYY-MM-DD. The default is yesterday.
 permissions:
   contents: read
 concurrency: orders
@@ -28,7 +28,7 @@ jobs:
           AWS_ENDPOINT_URL: ${{ secrets.AWS_ENDPOINT_URL }}
           KEY: ${{ inputs.key }}
         run: |
-          key=${KEY:-$(date -u +%F)}
+          key=${KEY:-$(date -u -d yesterday +%F)}
           for delay in 0 60 300 900; do
             sleep $delay
             code=0

@@ -32,7 +32,8 @@ spec:
               image: registry.example.com/clinkctl:1
               workingDir: /jobs
               command: [/bin/sh, -c]   # exec lets SIGTERM reach clinkctl
-              args: ['exec clinkctl run orders.yaml --key "$(date -u +%F)" --wait 10m --timeout 7h --progress lines']
+              # The key is yesterday in UTC; BusyBox has no date -d yesterday.
+              args: ['exec clinkctl run orders.yaml --key "$(TZ=UTC+24 date +%F)" --wait 10m --timeout 7h --progress lines']
               envFrom: [{secretRef: {name: lake}}]
               resources:
                 requests: {cpu: "1", memory: 1Gi}

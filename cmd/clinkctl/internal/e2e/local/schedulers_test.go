@@ -30,7 +30,7 @@ func TestSchedulingPage(t *testing.T) {
 		t.Run(example.name, func(t *testing.T) {
 			sh, command := schedulerShell(t), "unset CLINKCTL_STATE; DIR=$PWD\n"+example.command
 			if example.diskless {
-				sh(uploadToday)
+				sh(uploadSource)
 				command = `HOME=$(mktemp -d -p "$PWD"); ` + command
 			}
 			for _, want := range []string{`committed by run.* 20 rows`, "nothing to do"} {
@@ -45,7 +45,7 @@ func TestSchedulingPage(t *testing.T) {
 // TestSchedulingPageRetries checks which failures the workflow retries, and its exit code.
 func TestSchedulingPageRetries(t *testing.T) {
 	for _, c := range []struct{ name, before, onSleep, want string }{
-		{"late source", "", `[ $1 != 0 ] || return 0; ` + uploadToday, "2 attempts, exit 0"},
+		{"late source", "", `[ $1 != 0 ] || return 0; ` + uploadSource, "2 attempts, exit 0"},
 		{"missing source", "", ":", "4 attempts, exit 1"},
 		{"invalid job", "echo 'unknown: 1' >>orders.yaml", ":", "1 attempts, exit 64"},
 	} {
@@ -65,8 +65,8 @@ func TestSchedulingPageRetries(t *testing.T) {
 const (
 	workflowFile = "configs/github/orders.yml"
 
-	// uploadToday creates the source of the page's job, for today and in case midnight passes.
-	uploadToday = `clinkctl run --quiet --state upload --keys "$(date -u +%F),$(date -u -d tomorrow +%F)" ` +
+	// uploadSource creates the source of the page's job, for yesterday and in case midnight passes.
+	uploadSource = `clinkctl run --quiet --state upload --keys "$(date -u -d yesterday +%F),$(date -u +%F)" ` +
 		`--from configs/data/daily/2026-11-30.csv --format csv --to 's3://lake/incoming/{key}'`
 )
 

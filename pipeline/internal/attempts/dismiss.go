@@ -37,7 +37,7 @@ func (l Log) Abandon(id runstate.Token, abandonRun func() outcome.Result) outcom
 	return r
 }
 
-func (l Log) dismiss(job string, id runstate.Token) (*Attempt, error) {
+func (l Log) dismiss(job string, id runstate.Token) (dismissed *Attempt, _ error) {
 	d, err := l.list(job)
 	if err != nil {
 		return nil, err
@@ -47,9 +47,13 @@ func (l Log) dismiss(job string, id runstate.Token) (*Attempt, error) {
 		if err != nil {
 			return nil, err
 		}
-		if a != nil && a.ID == id {
-			return a, d.remove(e.name())
+		if a == nil || a.ID != id {
+			continue
 		}
+		if err := d.remove(e.name()); err != nil || !a.Stale { // stale keys can share an ID
+			return a, err
+		}
+		dismissed = a
 	}
-	return nil, nil
+	return dismissed, nil
 }

@@ -99,6 +99,9 @@ func (l Log) unresolved(q Query, failures []Attempt) (remaining []Attempt, _ err
 				a.Latest = a.Latest && !(c.complete && c.ended.After(a.Ended) && c.journaled && a.sameValues(c))
 				a.Uncommitted = a.Uncommitted && !(c.Key == a.Key && a.sameValues(c))
 			}
+			if a.Stale {
+				a.Latest, a.Uncommitted = false, true
+			}
 			remaining = append(remaining, a)
 		}
 	}

@@ -36,6 +36,7 @@ type Attempt struct {
 	Code      outcome.Code         `json:"code"`
 	Error     string               `json:"error,omitempty"`
 	Losses    []cursorcheck.Loss   `json:"losses,omitempty"` // if set, the record is neither a failure nor an export
+	Stale     bool                 `json:"stale,omitempty"`  // see MarkStale
 
 	Latest      bool `json:"-"` // nothing with the same variable values has succeeded or failed since
 	Uncommitted bool `json:"-"` // it has a key, of which no commit is known
@@ -115,7 +116,7 @@ func (l Log) store(req Request, began time.Time, r outcome.Result) error {
 			a.Rows = r.Rows
 			err = d.addCommitted(a)
 		}
-		return errors.Join(err, d.add(e, nil))
+		return errors.Join(err, d.add(e, nil), d.clearStale(e, began, r))
 	}
 	if r.Run == "" || r.Outcome == "" || r.Outcome == runstate.Done { // the run, if any, is not what failed
 		if a.ID, err = runstate.NewToken(began, l.Store.Random); err != nil {

@@ -16,6 +16,7 @@ import (
 // States of rows without a journal, besides those of pipeline.PastExport.
 const (
 	stateFailed   = "failed"
+	stateStale    = "stale"
 	stateUpToDate = "up_to_date"
 	stateMissed   = "missed_rows"
 )
@@ -77,6 +78,9 @@ func withAttempts(e *pipeline.Engine, runs []Run, attempts []pipeline.Attempt) [
 		}
 		if r := &runs[i]; a.Code != pipeline.Done && r.Finished() && r.State != stateReplaced {
 			r.ExitCode, r.FailedKey, r.generatedName = a.Code, a.Uncommitted, a.Identity.GeneratedName
+			if a.Stale {
+				r.State, r.ExitCode = stateStale, pipeline.Done
+			}
 			if a.Latest {
 				r.Code = pipeline.Worst(r.Code, r.failureCode())
 			}
@@ -135,13 +139,14 @@ type FailedKey struct {
 	Key       string            `json:"key"`
 	Variables map[string]string `json:"variables,omitempty"`
 	Run       runstate.Token    `json:"run"`
+	stale     bool
 }
 
 // FailedKeys returns the failed keys among runs.
 func FailedKeys(runs []Run) (keys []FailedKey) {
 	for _, r := range runs {
 		if r.FailedKey {
-			keys = append(keys, FailedKey{r.Job, r.Key, r.Variables, r.Run})
+			keys = append(keys, FailedKey{r.Job, r.Key, r.Variables, r.Run, r.State == stateStale})
 		}
 	}
 	return keys
@@ -157,6 +162,9 @@ func failedKeysText(keys []FailedKey) string {
 	}
 	if len(keys) > shownKeys {
 		names = append(names, fmt.Sprintf("and %d more", len(keys)-shownKeys))
+	}
+	if slices.ContainsFunc(keys, func(k FailedKey) bool { return k.stale }) {
+		return ui.OneLine(ui.Plural(int64(len(keys)), "key lacks", "keys lack") + " rows: " + strings.Join(names, ", "))
 	}
 	return ui.OneLine(ui.Plural(int64(len(keys)), "key failed and was", "keys failed and were") + " never committed: " + strings.Join(names, ", "))
 }

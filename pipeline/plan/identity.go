@@ -88,6 +88,7 @@ func (s Sink) Root() stage.Place {
 func (p Plan) withoutOwnership() Plan {
 	p.Identity, p.Templates, p.Owns, p.History, p.Source.Reached, p.Rerun = nil, nil, nil, nil, "", ""
 	p.Source.RowSecurity, p.Source.AcceptRowSecurity, p.Source.Repeatable = "", false, false
+	p.Source.Access = nil
 	p.Sinks = slices.Clone(p.Sinks)
 	for i := range p.Sinks {
 		p.Sinks[i].Template = ""

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/access"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -36,6 +37,8 @@ type Source struct {
 	// RowSecurity is set when a run begins. Neither it nor AcceptRowSecurity affects digests.
 	RowSecurity       RowSecurity `json:"row_security,omitempty"`
 	AcceptRowSecurity bool        `json:"accept_row_security,omitempty"`
+	// Access is set when a run of one table or query begins. It does not affect digests.
+	Access *access.Access `json:"access,omitempty"`
 
 	MorePaths []string `json:"more_paths,omitempty"`        // further paths or globs, in the store of Path
 	Encoding  string   `json:"encoding,omitempty"`          // of text without a byte order mark; "" is UTF-8

@@ -22,7 +22,16 @@ func (r relation) bookkeepingDDL() string {
 
 // setupSQL is what an administrator runs for a role that may not create the bookkeeping tables.
 func (r relation) setupSQL(role string) string {
-	return fmt.Sprintf("%s GRANT SELECT, INSERT, UPDATE ON %[2]s.clinkctl_metadata, %[2]s.clinkctl_commits TO %s;", r.bookkeepingDDL(), r.schema, role)
+	return r.bookkeepingDDL() + " " + r.grantSQL(role)
+}
+
+func (r relation) grantSQL(role string) string {
+	return fmt.Sprintf("GRANT SELECT, INSERT, UPDATE ON %[1]s.clinkctl_metadata, %[1]s.clinkctl_commits TO %s;", r.schema, role)
+}
+
+// explainDenied adds the remedy for a role that may not read the bookkeeping tables.
+func (r relation) explainDenied(err error, role string) error {
+	return fmt.Errorf("%w; another role has created the bookkeeping tables. If users are rotated, name their group role in this statement; have the owner run: %s", err, r.grantSQL(role))
 }
 
 var errNoSchema = errors.New("the schema does not exist")

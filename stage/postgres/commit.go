@@ -190,6 +190,9 @@ func (s *sink) finishPrepared(ctx context.Context, command, gid string) error {
 		if err == nil || sqlState(err) == undefinedObject {
 			return nil
 		}
+		if sqlState(err) == insufficientPrivilege {
+			err = fmt.Errorf("%w; repeat the command as the user who prepared it, or as a superuser. If users are rotated, make them act as one role with ALTER ROLE ... SET role", err)
+		}
 		return fmt.Errorf("%s '%s': %w", command, gid, err)
 	})
 }

@@ -110,7 +110,11 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 	case create && s.twoPhase == "on" && !s.prepares:
 		return stage.Refuse(advice.Errorf("two_phase is on, but the server has prepared transactions disabled; set max_prepared_transactions above 0 and restart it, or use %s", advice.Value("two_phase", "auto")))
 	case hasMetadata:
-		if s.id, err = s.readID(ctx, conn); err != nil || s.id != "" {
+		s.id, err = s.readID(ctx, conn)
+		if sqlState(err) == insufficientPrivilege {
+			return s.explainDenied(err, rows[0][4])
+		}
+		if err != nil || s.id != "" {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package export
 import (
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/access"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -13,10 +14,17 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// checkRowSecurity records whether a row-level security policy applies to the table, and stops the run
-// if a new one would lose rows.
+// checkRowSecurity records what the user can see of the table, and stops the run if a new row-level
+// security policy would lose rows.
 func (t *table) checkRowSecurity(ctx context.Context) error {
 	p := &t.Plan
+	if reporter, ok := t.Source.(access.Reporter); ok && !t.draft.Continues && p.Amendment == nil {
+		var err error
+		p.Source.Access, err = reporter.Access(ctx)
+		if err != nil {
+			return outcome.SourceFailure(err)
+		}
+	}
 	p.Source.RowSecurity = rowSecurityOf(*p, t.Source)
 	switch p.Source.RowSecurity {
 	case plan.RowSecurityNone:

@@ -31,7 +31,8 @@ type Job struct {
 	// Origins are the earlier sources that the state has run under this name to these destinations.
 	Origins map[string]bool
 
-	rivals map[selection]bool // see FindRivals
+	rivals  map[selection]bool // see FindRivals
+	rotated map[string]bool    // see rotatedOrigins
 }
 
 // Export is what is known about an export.
@@ -105,7 +106,7 @@ func (j Job) Classify(x Export) Verdict {
 		v.Relation, v.Why = Related, advice.Textf("has no recorded value of {%s}", unknown)
 	case !claimed && name && j.rivals[j.selectionOf(x)]:
 		v.Relation, v.Why = Related, advice.Plain("belongs to another job with this name, whose runs alternate with this job's")
-	case claimed, name && (source || j.Origins[x.Origin]):
+	case claimed, name && (source || j.Origins[x.Origin] || j.rotated[x.Origin]):
 		v.Relation = Own
 	case name:
 		v.Relation, v.Why = Related, advice.Textf("belongs to another job with this name and a different %s", advice.Key("source.path"))
@@ -142,6 +143,9 @@ type selection struct{ origin, filter string }
 
 // selectionOf assumes the job's filter for an export that records none.
 func (j Job) selectionOf(x Export) selection {
+	if j.rotated[x.Origin] {
+		x.Origin = j.Plan.Origin
+	}
 	if x.Identity == nil && x.Plan != nil {
 		return selection{x.Origin, x.Plan.FilterDigest()}
 	}
@@ -151,6 +155,7 @@ func (j Job) selectionOf(x Export) selection {
 // FindRivals tells other jobs with this job's name from its earlier versions. An edit replaces a
 // source or filter for good, so one that ran both before and after the job's own is another job's.
 func (j *Job) FindRivals(history []Export) {
+	j.rotated = j.rotatedOrigins(history)
 	own := j.selectionOf(Export{Origin: j.Plan.Origin})
 	ran, interrupted := map[selection]bool{}, map[selection]bool{}
 	j.rivals = map[selection]bool{}

@@ -65,6 +65,9 @@ func (j *Job) refuseToStart(ctx context.Context, own sequence, earlier earlierEx
 	if own.taken != nil {
 		text += "; a destination has been added, removed or recreated since run " + string(own.taken.Run)
 	}
+	if own.otherUser != nil {
+		text += "; " + own.otherUser.Error()
+	}
 	if earlier.startUsed {
 		text += fmt.Sprintf("; starting from %q again would repeat or skip rows", j.Plan.Incremental.Start)
 	}

@@ -17,7 +17,8 @@ import (
 type sequence struct {
 	publish.Key
 	publish.Tail
-	taken *publish.KeyTakenError // set if other sinks have claimed the source's sequence
+	taken     *publish.KeyTakenError // set if other sinks have claimed the source's sequence
+	otherUser error                  // why the job's position under another database user does not apply
 }
 
 // open reports whether the sequence holds a position.
@@ -43,6 +44,12 @@ func (j *Job) chooseSequence(ctx context.Context) (sequence, error) {
 		bothClosed := job.Mark != nil && !own.open()
 		if job.open() || own.taken != nil || ofAnotherJob || bothClosed {
 			own = job
+		}
+	}
+	if !own.open() && !j.Plan.Source.Traits().Files {
+		own, err = j.underOtherUser(ctx, own)
+		if err != nil {
+			return own, err
 		}
 	}
 	j.Sequence, j.Position = own.Name, &runstate.Position{}
@@ -141,6 +148,7 @@ func (j *Job) compareSettings(last *runstate.Begun) error {
 		return outcome.Failf(outcome.Usage, "", "getenv('%s') has another value than in run %s, so new rows would not match the earlier ones; restore it or, to continue with the new value, run `%s`",
 			changed[0], last.Export(), j.moveCommand(string(last.Export())))
 	}
+	j.Plan.Source.Access = similar.Plan.Source.Access // for a run that does not ask the source
 	if start := p.Incremental.Start; start != "" && start != last.Position.Start {
 		j.Log.Warn("ignoring --start-from, which applies only to a job's first run; use clinkctl position to move it", "position", last.Position.Describe())
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -18,7 +19,8 @@ type Similarity struct {
 	Plan       plan.Plan // of the earlier run
 	SameJob    bool      // the name and the variables
 	SameFilter bool      // the where condition and the values in it
-	SameSource bool      // of an incremental run, as its sequence names it
+	SameSource bool      // of an incremental run, as its sequence or its plan names it
+	OtherUser  bool      // the job and its source are the same but for the database user; see CheckUser
 	OtherValue bool      // a variable is known to differ
 	// OtherTables means that a change capture job selects others. Two such jobs cannot share a position,
 	// as those with cursors do, because each run passes the changes of the tables that it lacks.
@@ -33,10 +35,11 @@ func (req *Request) Compare(b *runstate.Begun) Similarity {
 	p := req.Plan
 	then, _ := plan.Decode(b.Plan) // an unreadable plan has nothing in common
 	sameTables := slices.Equal(then.Source.Tables, p.Source.Tables) && slices.Equal(then.Source.ExcludeTables, p.Source.ExcludeTables)
+	sequence := SourceSequence(p)
 	s := Similarity{
 		Plan:        then,
 		SameFilter:  then.FilterDigest() == p.FilterDigest(),
-		SameSource:  strings.HasPrefix(b.Sequence, SourceSequence(p)),
+		SameSource:  strings.HasPrefix(b.Sequence, sequence),
 		OtherTables: p.CapturesChanges() && !sameTables,
 	}
 	for _, name := range p.FilterVariables() {
@@ -48,7 +51,18 @@ func (req *Request) Compare(b *runstate.Begun) Similarity {
 	p.Owns = nil // a claim permits deletion, and says nothing about a position
 	s.OtherValue = run.Ownership(p, b).OtherValue
 	s.SameJob = b.Job == p.Name && !s.OtherValue
+	if b.Position != nil && !p.Source.Traits().Files && SourceSequence(then) == sequence {
+		s.SameSource = true // the sequence is named after an earlier user
+	}
+	unnamed := bothGenerated(then, p) && s.SameFilter && !s.OtherValue // such a name changes with the user
+	if s.SameJob || unnamed {
+		s.OtherUser = then.Source.Path != p.Source.Path && ownership.SameButUser(then.Source, p.Source)
+	}
 	return s
+}
+
+func bothGenerated(a, b plan.Plan) bool {
+	return a.Identity != nil && a.Identity.GeneratedName && b.Identity != nil && b.Identity.GeneratedName
 }
 
 // SourceSequence names the sequence of the first job that exports a source to a set of sinks. The
@@ -61,11 +75,17 @@ func SourceSequence(p plan.Plan) string {
 	return publish.ReservedKey + "incremental " + runstate.DigestOf(id)
 }
 
-// SamePlan reports whether a run has the requested plan, apart from tuning options.
+// SamePlan reports whether a run has the requested plan, apart from tuning options and a rotated
+// database user.
 func (req *Request) SamePlan(b *runstate.Begun) bool {
 	b = req.Located(b)
 	if run.SamePlan(req.Plan, req.Digest, b) {
 		return true
+	}
+	if similar := req.Compare(b); similar.OtherUser {
+		then := similar.Plan
+		then.Name, then.Source.Path = req.Plan.Name, req.Plan.Source.Path
+		return req.Plan.Of(b.Export()).SameExport(then) && req.CheckUser(b) == nil
 	}
 	return req.Key != "" && req.renamedOrMoved(b)
 }
@@ -77,8 +97,7 @@ func (req *Request) renamedOrMoved(b *runstate.Begun) bool {
 	then := similar.Plan
 	if !slices.Equal(then.Source.Paths(), now.Source.Paths()) {
 		sameName := then.Name == now.Name
-		bothGenerated := then.Identity != nil && then.Identity.GeneratedName && now.Identity != nil && now.Identity.GeneratedName
-		renamed := !sameName && !bothGenerated
+		renamed := !sameName && !bothGenerated(then, now)
 		if renamed || similar.OtherValue || !now.Source.Traits().Files || !req.sameFiles(b, sameName) {
 			return false
 		}

@@ -28,6 +28,9 @@ type Request struct {
 	Source       source.Source
 	Found        *source.Fingerprint // nil if the source is missing
 	*Findings
+
+	ctx   context.Context          // bounds CheckUser, as it does Source
+	users map[runstate.Token]error // the results of CheckUser
 }
 
 // Findings is what a request has learned while it was served. Its copies share it.
@@ -48,7 +51,8 @@ type CursorFindings struct {
 func Described(env *process.Env, p plan.Plan, key string, again int, found *source.Fingerprint) (*Request, error) {
 	digest, err := p.Digest()
 	findings := &Findings{Relocated: map[runstate.Token]*runstate.Begun{}, Cursors: map[string]CursorFindings{}}
-	return &Request{Env: env, Plan: p, Digest: digest, Key: key, Again: again, Found: found, Findings: findings}, err
+	return &Request{Env: env, Plan: p, Digest: digest, Key: key, Again: again, Found: found, Findings: findings,
+		ctx: context.Background(), users: map[runstate.Token]error{}}, err
 }
 
 // New checks a plan and opens its source, which the caller closes. A source error is returned as
@@ -58,6 +62,7 @@ func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, agai
 	if err != nil {
 		return nil, nil, err
 	}
+	req.ctx = ctx
 	req.Run, err = runstate.NewToken(env.Retry.Now(), env.Random)
 	if err != nil {
 		return nil, nil, err

@@ -71,17 +71,24 @@ func nameOf(r plan.TableRecord) tablename.Name {
 	return tablename.Name{Schema: r.Schema, Table: r.Name}
 }
 
+// selector returns a function that reports whether the job's patterns select a recorded table.
+func (req *Request) selector() func(plan.TableRecord) bool {
+	included, _ := tablename.ParseAll(req.Plan.Source.Tables) // listing the tables has checked them
+	excluded, _ := tablename.ParseAll(req.Plan.Source.ExcludeTables)
+	return func(r plan.TableRecord) bool {
+		matches := func(p tablename.Pattern) bool { return p.Match(nameOf(r)) }
+		return slices.ContainsFunc(included, matches) && !slices.ContainsFunc(excluded, matches)
+	}
+}
+
 // reportAbsent returns the records of the tables that the run lacks, and notes those that have just
 // disappeared from the source. The others are waiting, were excluded, or belong to a job with other patterns.
 func (req *Request) reportAbsent(records map[string]plan.TableRecord, waiting map[string]error) []plan.TableRecord {
-	included, _ := tablename.ParseAll(req.Plan.Source.Tables) // listing the tables has checked them
-	excluded, _ := tablename.ParseAll(req.Plan.Source.ExcludeTables)
+	selects := req.selector()
 	absent := slices.SortedFunc(maps.Values(records), byTable)
 	req.Missing = nil
 	for i, r := range absent {
-		matches := func(p tablename.Pattern) bool { return p.Match(nameOf(r)) }
-		selected := slices.ContainsFunc(included, matches) && !slices.ContainsFunc(excluded, matches)
-		if r.Missing == "" && selected && waiting[r.Table] == nil {
+		if r.Missing == "" && selects(r) && waiting[r.Table] == nil {
 			absent[i].Missing = req.Run
 			req.Missing = append(req.Missing, r.Table)
 		}

@@ -20,6 +20,7 @@ type Table struct {
 	PrimaryKey []string // in key order
 	NotNull    []string
 	Columns    []string
+	MayFilter  bool  // it is a view, or row-level security applies to it
 	Unreadable error // why the role cannot read it, and the fix; nil if it can
 }
 

@@ -73,7 +73,7 @@ func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema stri
 		if !s.Choose(e).Selected() {
 			continue
 		}
-		t := &tableset.Table{Name: e.Name, Ref: sqldb.Ref(schema, e.Table)}
+		t := &tableset.Table{Name: e.Name, Ref: sqldb.Ref(schema, e.Table), MayFilter: row[1] == "VIEW"}
 		if current {
 			t.Ref = sqldb.Ref(e.Table)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/access"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
@@ -55,4 +56,12 @@ func (db *database) expression(f sqldb.Field) string {
 		return fmt.Sprintf("IF(UNIX_TIMESTAMP(%s) > 0, CAST(%s AS CHAR), CAST(%[1]s AS CHAR))", quoted, db.inUTC(f.Name))
 	}
 	return quoted
+}
+
+// Access implements sqldb.Accessor. Names mean the same to every user. The definition of a view is empty
+// without the privilege SHOW VIEW.
+func (db *database) Access(ctx context.Context, r sqldb.Relation) (*access.Access, error) {
+	views, err := db.Query(ctx, `SELECT VIEW_DEFINITION FROM information_schema.VIEWS
+		WHERE TABLE_SCHEMA = DATABASE() AND LOCATE(CAST(TABLE_NAME AS BINARY), CAST(? AS BINARY))`, r.Table+r.Query)
+	return &access.Access{PerUser: access.NamesUser(fmt.Sprintln(r.Query, views))}, err
 }

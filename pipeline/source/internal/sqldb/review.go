@@ -3,6 +3,7 @@ package sqldb
 import (
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/access"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -20,6 +21,25 @@ type Warner interface {
 type Adviser interface {
 	// Advise returns err, with advice if it has any.
 	Advise(err error) error
+}
+
+// Accessor is a Database with users.
+type Accessor interface {
+	// Access describes a relation that Begin has locked.
+	Access(ctx context.Context, r Relation) (*access.Access, error)
+}
+
+// Access implements access.Reporter.
+func (s *snapshot) Access(ctx context.Context) (*access.Access, error) {
+	db, ok := s.db.(Accessor)
+	if !ok {
+		return nil, nil
+	}
+	if err := s.begin(ctx); err != nil {
+		return nil, s.failed(err)
+	}
+	found, err := db.Access(ctx, s.relation)
+	return found, s.failed(err)
 }
 
 // Warning returns a warning for features.SourceReviewer.

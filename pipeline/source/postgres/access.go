@@ -1,0 +1,51 @@
+package postgres
+
+import (
+	"context"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/access"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// usedTables describes the tables and views that the transaction has locked, without the children of those.
+const usedTables = `WITH locked AS (SELECT DISTINCT relation FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid() AND locktype = 'relation')
+	SELECT json_build_object('name', relname, 'schema', nspname, 'visible', pg_table_is_visible(c.oid), 'secured', relrowsecurity,
+		'ambiguous', EXISTS (SELECT FROM pg_catalog.pg_class o WHERE o.relname = c.relname AND o.oid <> c.oid),
+		'definition', CASE relkind WHEN 'v' THEN pg_get_viewdef(c.oid) END)
+	FROM locked JOIN pg_catalog.pg_class c ON c.oid = relation JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
+	WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND nspname <> 'pg_catalog'
+		AND NOT EXISTS (SELECT FROM pg_catalog.pg_inherits WHERE inhrelid = c.oid AND inhparent IN (TABLE locked))`
+
+type usedTable struct {
+	Name, Schema, Definition    string
+	Visible, Secured, Ambiguous bool
+}
+
+// tableFunctions finds the user-defined functions in a text that return rows. Their tables are not known.
+const tableFunctions = `SELECT 1 FROM pg_catalog.pg_proc
+	WHERE proretset AND pronamespace <> 'pg_catalog'::regnamespace AND strpos(lower($1), proname || '(') > 0`
+
+// Access implements sqldb.Accessor.
+func (db *database) Access(ctx context.Context, r sqldb.Relation) (*access.Access, error) {
+	tables, err := queryJSON[usedTable](ctx, db, usedTables)
+	if err != nil {
+		return nil, err
+	}
+	found := &access.Access{Schemas: map[string]string{}}
+	sql, qualified := r.Query, strings.Contains(r.Table, `"."`)
+	for _, t := range tables {
+		sql += t.Definition
+		found.Secured = found.Secured || t.Secured
+		if qualified || !t.Visible {
+			continue
+		}
+		found.Schemas[t.Name] = t.Schema
+		if t.Ambiguous {
+			found.Ambiguous = append(found.Ambiguous, t.Name)
+		}
+	}
+	functions, err := db.Query(ctx, tableFunctions, sql)
+	found.PerUser = db.security.policy != "" || access.NamesUser(sql) || len(functions) > 0
+	return found, err
+}

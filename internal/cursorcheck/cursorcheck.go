@@ -30,8 +30,8 @@ type Position struct {
 // Regression is a source that is behind a position.
 type Regression struct {
 	Kind    Kind   // Regressed or AheadOfClock
-	Highest string // the source's highest value, or the server's time
-	Reused  bool   // new rows can receive values that the position has passed
+	Highest string // the server's time, or the source's highest value, which is "" if it is empty
+	Reused  bool   // new rows are known to receive values that the position has passed
 }
 
 // Hold describes committed rows that are older than the lag but cannot be exported yet.
@@ -47,7 +47,7 @@ type Kind string
 // The kinds of losses. Their values are stored and appear in JSON output.
 const (
 	LateRows     Kind = "late_rows"      // rows appeared in a range that had been exported
-	Regressed    Kind = "regressed"      // the source's highest value fell below exported ones
+	Regressed    Kind = "regressed"      // the source assigns values again that the position has passed
 	AheadOfClock Kind = "ahead_of_clock" // the position was later than the server's time
 )
 

@@ -32,7 +32,7 @@ func (l Loss) String() string {
 	}
 	switch l.Kind {
 	case Regressed:
-		return fmt.Sprintf("the cursor went back, as after a restore, a restarted counter or a deletion of the newest rows: its highest value was %s, below the position %s, and new rows up to that position are not exported",
+		return fmt.Sprintf("the cursor went back, as after a restore or a restarted counter: its highest value was %s, below the position %s, and new rows up to that position are not exported",
 			l.Highest, l.Through)
 	case AheadOfClock:
 		return fmt.Sprintf("the position %s was ahead of the server's clock, so new rows up to it are not exported; check the clock and the cursor's time zone", l.Through)

@@ -24,6 +24,7 @@ type History struct {
 	// For a cursor.
 	Losses   []cursorcheck.Loss `json:"losses,omitempty"`   // found since an operator last set the position
 	Accepted string             `json:"accepted,omitempty"` // see cursorcheck.Position
+	Highest  string             `json:"highest,omitempty"`  // the source's highest value while that is below the position, or "none"
 	Range    CursorRange        `json:"range,omitzero"`
 
 	Log json.RawMessage `json:"log,omitempty"` // the position of a change capture job, which only its source can read

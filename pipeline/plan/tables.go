@@ -149,6 +149,7 @@ type TablePosition struct {
 	LastRows runstate.Token     `json:"last_rows,omitempty"`
 	Losses   []cursorcheck.Loss `json:"losses,omitempty"`
 	Accepted string             `json:"accepted,omitempty"`
+	Highest  string             `json:"highest,omitempty"`
 }
 
 // ExportedName returns the name under which the plan exports a source column unchanged, or "" if it

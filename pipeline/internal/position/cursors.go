@@ -1,6 +1,7 @@
 package position
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 
@@ -75,6 +76,9 @@ func (cursors) Advance(ctx context.Context, j *Job, at *history.Position) (bool,
 func (j *Job) loadCursor(t *request.Table, at history.Position) *cursor {
 	if t.Name == "" {
 		t.Record.Position = &plan.TablePosition{Cursor: at.Cursor, High: at.High, Accepted: at.Accepted, Losses: at.Losses}
+		if at.Last != nil {
+			t.Record.Position.Highest = cmp.Or(plan.HistoryOf(at.Last.Begun), &plan.History{}).Highest
+		}
 		return &cursor{Table: t, last: rangeOf(at.Last), chosen: j.Previous == nil || j.Copy[""]}
 	}
 	c := &cursor{Table: t, chosen: t.Joins}
@@ -93,7 +97,7 @@ func (j *Job) storeCursor(c *cursor, at *history.Position) {
 	j.Cursors[c.Name] = request.CursorFindings{Losses: p.Losses, Held: c.held}
 	if c.Name == "" {
 		j.Position.Low, at.High = c.Range.Low, c.Range.High
-		j.History.Losses, j.History.Accepted = p.Losses, p.Accepted
+		j.History.Losses, j.History.Accepted, j.History.Highest = p.Losses, p.Accepted, p.Highest
 	}
 }
 
@@ -119,7 +123,7 @@ func (c *cursor) advance(ctx context.Context) error {
 	c.Range = &runstate.Position{Cursor: at.Cursor, Low: low, High: high}
 	found := high != low
 	if found {
-		at.Accepted = ""
+		at.Accepted, at.Highest = "", ""
 	}
 	if found || c.Joins || c.changed {
 		at.Low, at.High, at.Run, at.Read = low, high, c.Run, 0

@@ -46,15 +46,23 @@ func rangeOf(commit *runstate.State) *committedRange {
 func (c *cursor) window(ctx context.Context, windowed source.Windowed) (high string, err error) {
 	defer stall.Wait(ctx, "find the new rows of source", c.Plan.Source.Path)()
 	checker, checks := windowed.(cursorcheck.Checker)
+	var behind *cursorcheck.Regression
 	if checks {
 		checker.LogWaits(c.Log)
-		if err := c.checkRegression(ctx, checker); err != nil {
+		behind, err = checker.CheckPosition(ctx, c.lastRange())
+		if err != nil {
 			return "", err
 		}
 	}
 	high, err = windowed.Window(ctx, c.Record.Position.High)
 	if err != nil {
 		return "", err
+	}
+	if err := c.checkReuse(ctx, windowed); err != nil {
+		return "", err
+	}
+	if behind != nil {
+		c.noteRegression(*behind)
 	}
 	if last := c.last; last != nil && last.low != last.high {
 		rows, err := windowed.Count(ctx, last.from, last.high)
@@ -85,30 +93,51 @@ func (c *cursor) addLoss(loss cursorcheck.Loss) {
 	c.changed = c.changed || added
 }
 
-// checkRegression records a loss if the source has fallen behind the position.
-func (c *cursor) checkRegression(ctx context.Context, checker cursorcheck.Checker) error {
+func (c *cursor) lastRange() cursorcheck.Position {
 	at := c.Record.Position
 	last := cursorcheck.Position{Low: at.High, High: at.High, Accepted: at.Accepted}
 	if c.last != nil {
 		last.Low, last.Age = c.last.low, c.Retry.Now().Sub(c.last.run.Began())
 	}
-	behind, err := checker.CheckPosition(ctx, last)
-	if err != nil || behind == nil {
-		return err
-	}
-	if c.chosen {
+	return last
+}
+
+// noRows is the Highest of a position whose source was found empty.
+const noRows = "none"
+
+// noteRegression handles a source that is behind the position. Deleting the newest rows loses nothing, so
+// unless their values are known to be assigned again, it only records the highest one for checkReuse.
+func (c *cursor) noteRegression(behind cursorcheck.Regression) {
+	at := c.Record.Position
+	highest := cmp.Or(behind.Highest, noRows)
+	refilled := at.Highest == noRows && highest != noRows
+	switch {
+	case highest == noRows && (c.chosen || c.lastRange().Low == at.High): // it may never have had rows
+	case c.chosen:
 		c.Log.Warn("the starting position is above the source's highest cursor value or its clock, so new rows up to it will not be exported", "highest", behind.Highest, "position", at.High)
 		at.Accepted = behind.Highest
+	case behind.Kind == cursorcheck.AheadOfClock:
+		c.addLoss(cursorcheck.Loss{Kind: behind.Kind, After: c.lastRange().Low, Through: at.High, Highest: highest})
+	case behind.Reused || refilled:
+		c.addLoss(cursorcheck.Loss{Kind: behind.Kind, Through: at.High, Highest: highest})
+	case highest != at.Highest:
+		c.Log.Info("the source's newest rows are gone; a later run reports a loss if their cursor values are used again", "highest", highest, "position", at.High)
+		at.Highest, c.changed = highest, true
+	}
+}
+
+// checkReuse records a loss if rows have taken the values of deleted ones. The counter may have restarted
+// below those, so the loss has no lower bound.
+func (c *cursor) checkReuse(ctx context.Context, windowed source.Windowed) error {
+	at := c.Record.Position
+	if at.Highest == "" || at.Highest == noRows {
 		return nil
 	}
-	loss := cursorcheck.Loss{Kind: behind.Kind, Through: at.High, Highest: behind.Highest}
-	if behind.Kind == cursorcheck.AheadOfClock {
-		loss.After = last.Low
-	} else if !behind.Reused {
-		loss.After = behind.Highest
+	rows, err := windowed.Count(ctx, at.Highest, cmp.Or(at.Accepted, at.High))
+	if rows > 0 {
+		c.addLoss(cursorcheck.Loss{Kind: cursorcheck.Regressed, Through: at.High, Highest: at.Highest})
 	}
-	c.addLoss(loss)
-	return nil
+	return err
 }
 
 // AddFindings adds to a request's result the tables that have disappeared, and the rows that their

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,4 +74,24 @@ func (db *database) replicationDelay(ctx context.Context, mariadb bool) (delay t
 		delay = max(delay, time.Duration(seconds+1)*time.Second) // the server rounds down
 	}
 	return delay, err
+}
+
+// autoIncrement matches a table's definition, and captures the column with a counter and its next value.
+var autoIncrement = regexp.MustCompile("\n  [`\"]([^`\"]+)[`\"] [^'\n]* AUTO_INCREMENT(?s:.*)\n\\)[^'\n]* AUTO_INCREMENT=(\\d+)")
+
+// LastAssigned implements sqldb.Counter. MySQL caches the value in information_schema for a day.
+func (db *database) LastAssigned(ctx context.Context, table, column string) (string, error) {
+	rows, err := db.Query(ctx, "SHOW CREATE TABLE "+table)
+	if errorNumber(err) == errTableDenied {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	match := autoIncrement.FindStringSubmatch(rows[0][1])
+	if match == nil || match[1] != column {
+		return "", nil
+	}
+	next, err := strconv.ParseUint(match[2], 10, 64)
+	return strconv.FormatUint(next-1, 10), err
 }

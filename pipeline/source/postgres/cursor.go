@@ -43,3 +43,13 @@ func (db *database) Cursor(f sqldb.Field) sqldb.Cursor {
 	}
 	return c
 }
+
+// LastAssigned implements sqldb.Counter. The value is NULL without a privilege on the sequence.
+func (db *database) LastAssigned(ctx context.Context, table, column string) (string, error) {
+	rows, err := db.Query(ctx, `SELECT last_value FROM pg_catalog.pg_sequences
+		WHERE format('%I.%I', schemaname, sequencename) = pg_get_serial_sequence($1, $2)`, table, column)
+	if len(rows) == 0 {
+		return "", err
+	}
+	return rows[0][0], err
+}

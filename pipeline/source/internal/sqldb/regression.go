@@ -24,14 +24,12 @@ func (s *snapshot) checkPosition(ctx context.Context, p cursorcheck.Position, ti
 		return nil, err
 	}
 	c := s.cursor
-	low, lowErr := c.parse(p.Low)
-	high, highErr := c.parse(cmp.Or(p.Accepted, p.High))
-	if err := cmp.Or(highErr, lowErr); err != nil || high == nil {
+	high, err := c.parse(cmp.Or(p.Accepted, p.High))
+	if err != nil || high == nil {
 		return nil, err
 	}
 	// The position of an integer cursor is the value of a row. That of a time cursor follows the
-	// clock, so all that is known is that a range had rows.
-	exported := c.compare(">=", high)
+	// clock, so no deletion can put a new row below it.
 	if c.kind != columnar.Int64 {
 		if p.Accepted != "" {
 			return nil, nil
@@ -39,11 +37,9 @@ func (s *snapshot) checkPosition(ctx context.Context, p cursorcheck.Position, ti
 		if past, err := s.past(ctx); err != nil || below(past, high) {
 			return &cursorcheck.Regression{Kind: cursorcheck.AheadOfClock, Highest: c.text(past), Reused: true}, err
 		}
-		if low == nil || p.Low == p.High {
-			return nil, nil
-		}
-		exported = c.compare(">", low)
+		return nil, nil
 	}
+	exported := c.compare(">=", high)
 	if found, err := s.exists(ctx, exported); err != nil || found {
 		return nil, err
 	}
@@ -56,9 +52,31 @@ func (s *snapshot) checkPosition(ctx context.Context, p cursorcheck.Position, ti
 	}
 	highest, err := s.highest(ctx)
 	if highest == nil {
+		return &cursorcheck.Regression{Kind: cursorcheck.Regressed}, err
+	}
+	// A counter below the rows does not assign their values.
+	counter, err := s.counter(ctx)
+	reused := !below(counter, highest) && below(counter, high)
+	return &cursorcheck.Regression{Kind: cursorcheck.Regressed, Highest: c.text(highest), Reused: reused}, err
+}
+
+// Counter is a Database whose columns can take their values from a counter.
+type Counter interface {
+	// LastAssigned returns the last value of the counter of a quoted table's column, or "" if it is unknown.
+	LastAssigned(ctx context.Context, table, column string) (string, error)
+}
+
+// counter returns the last value of the cursor's counter, or nil.
+func (s *snapshot) counter(ctx context.Context) (*columnar.Int128, error) {
+	db, ok := s.db.(Counter)
+	if !ok || s.relation.Table == "" {
+		return nil, nil
+	}
+	text, err := db.LastAssigned(ctx, s.relation.Table, s.plan.Source.Cursor.Column)
+	if err != nil {
 		return nil, err
 	}
-	return &cursorcheck.Regression{Kind: cursorcheck.Regressed, Highest: c.text(highest), Reused: c.kind == columnar.Int64}, nil
+	return s.cursor.parse(text)
 }
 
 // past returns the highest value of a time cursor that a row which is written now cannot have.

@@ -1,6 +1,7 @@
 package attempts
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -20,7 +21,12 @@ func (l Log) Abandon(id runstate.Token, abandonRun func() outcome.Result) outcom
 	}
 	for _, job := range jobs {
 		var a *Attempt
-		if a, err = l.dismiss(job, id); err != nil {
+		err = l.update(job, func(d *directory) error {
+			dismissed, err := d.dismiss(id)
+			a = cmp.Or(a, dismissed)
+			return err
+		})
+		if err != nil {
 			break
 		}
 		if a != nil {
@@ -37,11 +43,7 @@ func (l Log) Abandon(id runstate.Token, abandonRun func() outcome.Result) outcom
 	return r
 }
 
-func (l Log) dismiss(job string, id runstate.Token) (dismissed *Attempt, _ error) {
-	d, err := l.list(job)
-	if err != nil {
-		return nil, err
-	}
+func (d *directory) dismiss(id runstate.Token) (dismissed *Attempt, _ error) {
 	for _, e := range slices.Backward(d.entries) {
 		a, err := d.read(e.name())
 		if err != nil {

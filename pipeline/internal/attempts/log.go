@@ -8,6 +8,7 @@
 //	<time>-<series>-ok      a success since the failures of other keys
 //	committed-<run>         the newest export that a retry found and the state has no journal of
 //	losses-<series>-<digest> the known losses of a cursor job, as its last run found them
+//	job-...                 copies of failures, successes and losses; see jobPrefix
 //
 // A series is one set of variable values. Series and key are digests and the time is in nanoseconds,
 // so one listing tells a run what to write and delete. It is empty for a healthy job.
@@ -33,7 +34,7 @@ import (
 )
 
 const (
-	// maxRecords limits a job's records to about one page of an object store's listing.
+	// maxRecords limits each set of a job's records to about one page of an object store's listing.
 	maxRecords      = 900
 	succeeded       = "ok"
 	committedPrefix = "committed-"
@@ -59,15 +60,22 @@ func digest(v any) string {
 type directory struct {
 	fsys      vfs.FS
 	path      string
+	prefix    string   // of the names in the file system
 	entries   []entry  // oldest first
 	committed []string // names, oldest first
 	losses    []string // names
 }
 
-func (l Log) list(job string) (*directory, error) {
-	d := &directory{fsys: l.Store.FS, path: path.Join(l.Store.Dir, job, "monitoring", "attempts")}
-	names, err := l.Store.List(d.path)
+// list returns the records of a name, and those of each job that has it.
+func (l Log) list(job string) (ofName, ofJobs *directory, _ error) {
+	ofName = &directory{fsys: l.Store.FS, path: path.Join(l.Store.Dir, job, "monitoring", "attempts")}
+	ofJobs = &directory{fsys: l.Store.FS, path: ofName.path, prefix: jobPrefix}
+	names, err := l.Store.List(ofName.path)
 	for _, name := range names {
+		d := ofName
+		if rest, ok := strings.CutPrefix(name, jobPrefix); ok {
+			d, name = ofJobs, rest
+		}
 		if strings.HasPrefix(name, committedPrefix) {
 			d.committed = append(d.committed, name)
 		} else if strings.HasPrefix(name, lossesPrefix) {
@@ -78,7 +86,16 @@ func (l Log) list(job string) (*directory, error) {
 			}
 		}
 	}
-	return d, err
+	return ofName, ofJobs, err
+}
+
+// update applies a change to both sets of a job's records.
+func (l Log) update(job string, change func(*directory) error) error {
+	ofName, ofJobs, err := l.list(job)
+	if err != nil {
+		return err
+	}
+	return errors.Join(change(ofName), change(ofJobs))
 }
 
 // latest returns the last entry of each series.
@@ -147,7 +164,7 @@ func (d *directory) write(name string, a *Attempt) error {
 	if _, err := vfs.MkdirAll(d.fsys, d.path); err != nil {
 		return err
 	}
-	if err := vfs.WriteNew(d.fsys, path.Join(d.path, name), text); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := vfs.WriteNew(d.fsys, path.Join(d.path, d.prefix+name), text); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return d.fsys.SyncDir(d.path)
@@ -155,7 +172,7 @@ func (d *directory) write(name string, a *Attempt) error {
 
 // read returns nil for a record that is gone, or that is or was being written.
 func (d *directory) read(name string) (*Attempt, error) {
-	text, err := vfs.ReadFile(d.fsys, path.Join(d.path, name))
+	text, err := vfs.ReadFile(d.fsys, path.Join(d.path, d.prefix+name))
 	var a Attempt
 	if err != nil || json.Unmarshal(text, &a) != nil {
 		return nil, outcome.IgnoreAbsent(err)
@@ -173,7 +190,7 @@ type objectStore interface {
 }
 
 func (d *directory) remove(name string) error {
-	name = path.Join(d.path, name)
+	name = path.Join(d.path, d.prefix+name)
 	store, ok := d.fsys.(objectStore)
 	if !ok {
 		return outcome.IgnoreAbsent(d.fsys.Remove(name))

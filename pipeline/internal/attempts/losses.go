@@ -18,18 +18,14 @@ func (l Log) recordLosses(req Request, r outcome.Result) {
 	if !cursors || req.Plan.Name == "" || r.Code != outcome.Done {
 		return
 	}
-	if err := l.storeLosses(req, r); err != nil {
+	if err := l.update(req.Plan.Name, func(d *directory) error { return l.storeLosses(d, req, r) }); err != nil {
 		l.Store.Log.Warn("cannot record the job's losses for status", "error", err)
 	}
 }
 
-func (l Log) storeLosses(req Request, r outcome.Result) error {
-	d, err := l.list(req.Plan.Name)
-	if err != nil {
-		return err
-	}
+func (l Log) storeLosses(d *directory, req Request, r outcome.Result) (err error) {
 	a := describe(req, r)
-	series := lossesPrefix + seriesOf(a.Identity.Variables) + "-"
+	series := lossesPrefix + d.series(req.Plan) + "-"
 	current := series + digest(r.Losses)
 	if len(r.Losses) > 0 && !slices.Contains(d.losses, current) {
 		a.Losses, a.Ended = r.Losses, l.Store.Retry.Now().UTC()

@@ -20,20 +20,34 @@ import (
 // Query selects a job's attempts.
 type Query struct {
 	Job        string
+	Plan       *plan.Plan       // if set, omit the attempts of other jobs with that name
 	OnlyLatest bool             // omit the failures that are not Latest, and the cost of reading them
 	Exports    []history.Export // what the destinations have, if they were asked
 }
 
 // Read returns a job's recorded attempts, without the failures that a commit has made good.
 func (l Log) Read(q Query) ([]Attempt, error) {
-	d, err := l.list(q.Job)
+	ofName, ofJobs, err := l.list(q.Job)
 	if err != nil {
 		return nil, err
 	}
-	found, err := d.failures(q.OnlyLatest)
-	if err == nil && len(found) > 0 {
-		found, err = l.unresolved(q, found)
+	found, err := ofName.all(q.OnlyLatest)
+	if err == nil && q.Plan != nil {
+		var own []Attempt
+		own, err = ofJobs.all(q.OnlyLatest)
+		found = ofJobFile(*q.Plan, found, own)
 	}
+	if err != nil || !slices.ContainsFunc(found, Attempt.failed) {
+		return found, err
+	}
+	return l.unresolved(q, found)
+}
+
+func (a Attempt) failed() bool { return a.Code != outcome.Done }
+
+// all reads the failures, the newest export that a retry has found, and the losses.
+func (d *directory) all(onlyLatest bool) ([]Attempt, error) {
+	found, err := d.failures(onlyLatest)
 	if n := len(d.committed); err == nil && n > 0 {
 		var a *Attempt
 		if a, err = d.read(d.committed[n-1]); a != nil {
@@ -76,9 +90,9 @@ func (d *directory) failures(onlyLatest bool) (found []Attempt, err error) {
 
 // unresolved compares failures with the commits that have not cleared their records: those of
 // released versions, of other states and of commands other than run and resume.
-func (l Log) unresolved(q Query, failures []Attempt) (remaining []Attempt, _ error) {
+func (l Log) unresolved(q Query, found []Attempt) (remaining []Attempt, _ error) {
 	var keys []string
-	for _, a := range failures {
+	for _, a := range found {
 		if a.Key != "" {
 			keys = append(keys, runstore.ExportName(a.Key, ""))
 		}
@@ -87,14 +101,21 @@ func (l Log) unresolved(q Query, failures []Attempt) (remaining []Attempt, _ err
 	if err != nil {
 		return nil, err
 	}
+	if q.Plan != nil {
+		runs = slices.DeleteFunc(runs, func(r runstore.Entry) bool { return !q.Plan.MayHaveRun(r.Begun()) })
+	}
 	commits, now := commitsOf(runs, q.Exports), l.Store.Retry.Now()
 	for i, c := range commits {
 		if clockskew.InFuture(c.ended, now) { // it is not known to follow any failure
 			commits[i].ended = time.Time{}
 		}
 	}
-	for _, a := range failures {
-		if !slices.ContainsFunc(commits, a.resolvedBy) {
+	for _, a := range found {
+		commits := commits
+		if a.ownSeries && a.Source != "" { // a later run in this state has read another source
+			commits = slices.DeleteFunc(slices.Clone(commits), func(c commit) bool { return a.resolvedBy(c) && l.hasJournal(a.Job, c.Run) })
+		}
+		if !a.failed() || !slices.ContainsFunc(commits, a.resolvedBy) {
 			for _, c := range commits {
 				a.Latest = a.Latest && !(c.complete && c.ended.After(a.Ended) && c.journaled && a.sameValues(c))
 				a.Uncommitted = a.Uncommitted && !(c.Key == a.Key && a.sameValues(c))

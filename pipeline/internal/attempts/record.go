@@ -29,6 +29,7 @@ type Attempt struct {
 	Overwrite bool                 `json:"overwrite,omitempty"`
 	Identity  runstate.JobIdentity `json:"identity"`
 	Templates map[string]string    `json:"templates,omitempty"` // see plan.Plan
+	Source    string               `json:"source,omitempty"`    // see sourceOf
 	To        []string             `json:"to,omitempty"`
 	Began     time.Time            `json:"began"`
 	Ended     time.Time            `json:"ended"`
@@ -40,6 +41,7 @@ type Attempt struct {
 
 	Latest      bool `json:"-"` // nothing with the same variable values has succeeded or failed since
 	Uncommitted bool `json:"-"` // it has a key, of which no commit is known
+	ownSeries   bool // it is from the series of the job file that was asked about
 }
 
 // Request is what a command asked for.
@@ -76,7 +78,7 @@ func (l Log) Resumed(results []outcome.Result) []outcome.Result {
 		}
 		if b := r.State().Begun; r.Code != outcome.Done || r.Outcome == runstate.Done {
 			p, _ := plan.Decode(b.Plan) // an unreadable plan ends no run
-			p.Overwrite = len(b.Supersedes) > 0
+			p.Origin, p.Overwrite = b.Origin, len(b.Supersedes) > 0
 			l.record(Request{p, b.Key, b.Again}, r.Run.Began(), r)
 		}
 	}
@@ -103,27 +105,27 @@ func (l Log) hasJournal(job string, run runstate.Token) bool {
 	return !errors.Is(l.Store.Entry(job, run).Err, runstate.ErrNoRun)
 }
 
-func (l Log) store(req Request, began time.Time, r outcome.Result) error {
-	d, err := l.list(req.Plan.Name)
-	if err != nil {
-		return err
-	}
+func (l Log) store(req Request, began time.Time, r outcome.Result) (err error) {
 	a := describe(req, r)
 	a.Began, a.Ended = began.UTC(), l.Store.Retry.Now().UTC()
-	e := entry{a.Ended.UnixNano(), seriesOf(a.Identity.Variables), digest(req.Key)}
-	if r.Code == outcome.Done {
-		if r.Already && r.Run != "" && !l.hasJournal(a.Job, r.Run) {
+	runFailed := r.Run != "" && r.Outcome != "" && r.Outcome != runstate.Done
+	if r.Code != outcome.Done && !runFailed {
+		a.ID, err = runstate.NewToken(began, l.Store.Random)
+		if err != nil {
+			return err
+		}
+	}
+	return l.update(a.Job, func(d *directory) (err error) {
+		e := entry{a.Ended.UnixNano(), d.series(req.Plan), digest(req.Key)}
+		if r.Code != outcome.Done {
+			return d.add(e, a)
+		}
+		if d.prefix == "" && r.Already && r.Run != "" && !l.hasJournal(a.Job, r.Run) {
 			a.Rows = r.Rows
 			err = d.addCommitted(a)
 		}
 		return errors.Join(err, d.add(e, nil), d.clearStale(e, began, r))
-	}
-	if r.Run == "" || r.Outcome == "" || r.Outcome == runstate.Done { // the run, if any, is not what failed
-		if a.ID, err = runstate.NewToken(began, l.Store.Random); err != nil {
-			return err
-		}
-	}
-	return d.add(e, a)
+	})
 }
 
 func seriesOf(variables map[string]string) string {
@@ -139,7 +141,7 @@ func seriesOf(variables map[string]string) string {
 
 func describe(req Request, r outcome.Result) *Attempt {
 	p := req.Plan
-	a := &Attempt{ID: r.Run, Job: p.Name, Key: req.Key, Again: req.Again, Overwrite: p.Overwrite, Templates: p.Templates, Code: r.Code}
+	a := &Attempt{ID: r.Run, Job: p.Name, Key: req.Key, Again: req.Again, Overwrite: p.Overwrite, Templates: p.Templates, Source: sourceOf(p), Code: r.Code}
 	if p.Identity != nil {
 		a.Identity = *p.Identity
 	}

@@ -17,7 +17,8 @@ const staleSuffix = ".stale"
 func (l Log) MarkStale(req Request, reason string, keys ...string) runstate.Token {
 	id, err := runstate.NewToken(l.Store.Retry.Now(), l.Store.Random)
 	if err == nil {
-		err = l.storeStale(req, outcome.Result{Run: id, Code: outcome.NeedsIntervention}, reason, keys)
+		r := outcome.Result{Run: id, Code: outcome.NeedsIntervention}
+		err = l.update(req.Plan.Name, func(d *directory) error { return l.storeStale(d, req, r, reason, keys) })
 	}
 	if err != nil {
 		l.Store.Log.Warn("cannot record the keys that lack rows for status", "error", err)
@@ -25,17 +26,13 @@ func (l Log) MarkStale(req Request, reason string, keys ...string) runstate.Toke
 	return id
 }
 
-func (l Log) storeStale(req Request, r outcome.Result, reason string, keys []string) error {
-	d, err := l.list(req.Plan.Name)
-	if err != nil {
-		return err
-	}
+func (l Log) storeStale(d *directory, req Request, r outcome.Result, reason string, keys []string) error {
 	now := l.Store.Retry.Now().UTC()
 	for _, key := range keys {
 		a := describe(Request{Plan: req.Plan.ForKey(key), Key: key}, r)
 		a.Began, a.Ended = now, now
 		a.Stale, a.Error = true, reason
-		if err := d.add(entry{now.UnixNano(), seriesOf(a.Identity.Variables) + staleSuffix, digest(key)}, a); err != nil {
+		if err := d.add(entry{now.UnixNano(), d.series(req.Plan) + staleSuffix, digest(key)}, a); err != nil {
 			return err
 		}
 	}

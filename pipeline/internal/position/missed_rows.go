@@ -146,6 +146,11 @@ func AddFindings(req *request.Request, r *outcome.Result) {
 	if r.Code != outcome.Done {
 		return
 	}
+	if r.UpToDate && r.Run == "" { // monitoring tells jobs of one name apart by them
+		for _, s := range req.Plan.RowSinks() {
+			r.Sinks = append(r.Sinks, s.To)
+		}
+	}
 	r.Missing = req.Missing
 	if len(r.Missing) > 0 {
 		r.Warnings = append(r.Warnings, "the source no longer has these tables, or the role cannot see them; their exported data stays: "+outcome.Abbreviate(r.Missing))

@@ -18,8 +18,8 @@ type runGroup struct {
 	plans    []plan.Plan     // of those jobs
 }
 
-// selectRuns groups arguments by state location. With no arguments it returns one group without
-// names.
+// selectRuns groups arguments by state location, but keeps job files of one name apart. With no
+// arguments it returns one group without names.
 func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Option) ([]runGroup, *config.Settings, error) {
 	s, err := a.readSettings("", cmd.Flags(), options)
 	if err != nil {
@@ -48,7 +48,10 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Opt
 		if err != nil {
 			return nil, nil, err
 		}
-		i := slices.IndexFunc(groups, func(g runGroup) bool { return g.session.state.name == at.state.name })
+		i := slices.IndexFunc(groups, func(g runGroup) bool {
+			namesake := g.optional[name] && config.IsJobFile(arg)
+			return g.session.state.name == at.state.name && !namesake
+		})
 		if i < 0 {
 			groups = append(groups, runGroup{session: at, optional: map[string]bool{}})
 			i = len(groups) - 1

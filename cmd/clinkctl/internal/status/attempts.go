@@ -107,8 +107,7 @@ func missedRows(e *pipeline.Engine, a pipeline.Attempt) Run {
 
 // withUpToDate adds the last time that an incremental job found no new data: to its latest run if
 // that has a position, and otherwise as a row.
-func withUpToDate(e *pipeline.Engine, job string, runs []Run) []Run {
-	at := lastUpToDate(e, job)
+func withUpToDate(e *pipeline.Engine, job string, runs []Run, at time.Time) []Run {
 	if at.IsZero() || slices.ContainsFunc(runs, func(r Run) bool { return !r.UpToDate.IsZero() || r.LastSuccess().After(at) }) {
 		return runs
 	}

@@ -24,6 +24,7 @@ type Problem struct {
 type Scope struct {
 	Engine *pipeline.Engine
 	Names  []string
+	Runs   []Run // as listed for them
 }
 
 // Limits holds the optional conditions of Check.
@@ -33,20 +34,24 @@ type Limits struct {
 }
 
 // Check returns the problems of the runs listed from one or more scopes, the worst first.
-func Check(scopes []Scope, runs []Run, limits Limits) ([]Problem, error) {
+func Check(scopes []Scope, limits Limits) ([]Problem, error) {
+	var runs []Run
+	for _, s := range scopes {
+		runs = append(runs, s.Runs...)
+	}
 	if len(scopes[0].Names) == 0 {
 		runs = withoutFalseStarts(runs)
 	}
-	first, problems := scopes[0].Engine, slices.Concat(runProblems(runs), neverRan(scopes, runs))
+	first, problems := scopes[0].Engine, slices.Concat(runProblems(runs), neverRan(scopes))
 	for _, s := range scopes {
 		stalled, err := stallsOutsideRuns(s.Engine, s.Names)
 		if err != nil {
 			return nil, err
 		}
 		problems = append(problems, stalled...)
-	}
-	if limits.MaxAge > 0 {
-		problems = append(problems, overdueJobs(runs, limits.MaxAge, first.Patience.Now(), first.Flags)...)
+		if limits.MaxAge > 0 {
+			problems = append(problems, overdueJobs(s.Runs, limits.MaxAge, s.Engine.Patience.Now(), s.Engine.Flags)...)
+		}
 	}
 	if i := slices.IndexFunc(runs, func(r Run) bool { return r.FailedKey }); i >= 0 && limits.FailedKeys {
 		problems = append(problems, Problem{pipeline.Unavailable, failedKeysText(FailedKeys(runs)), runs[i].historyCommand()})
@@ -154,10 +159,10 @@ func runProblems(runs []Run) (problems []Problem) {
 }
 
 // neverRan reports the requested jobs that have no runs.
-func neverRan(scopes []Scope, runs []Run) (problems []Problem) {
+func neverRan(scopes []Scope) (problems []Problem) {
 	for _, s := range scopes {
 		for _, name := range s.Names {
-			if !slices.ContainsFunc(runs, func(r Run) bool { return r.Job == name || string(r.Run) == name }) {
+			if !slices.ContainsFunc(s.Runs, func(r Run) bool { return r.Job == name || string(r.Run) == name }) {
 				problems = append(problems, Problem{pipeline.Unavailable, name + ": no runs under " + s.Engine.Home, "clinkctl status --state DIR"})
 			}
 		}

@@ -1,16 +1,10 @@
 package status
 
 import (
-	"log/slog"
-	"path"
 	"time"
 
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
-	"github.com/clinkctl/clinkctl/internal/atomicfile"
-	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
 // exportID returns the ID under which status shows a run. A damaged link keeps its own.
@@ -52,41 +46,6 @@ func replacedRuns(entries []pipeline.Entry) map[runstate.Token]runstate.Token {
 		}
 	}
 	return replaced
-}
-
-// upToDateFile, in a job's state directory, holds the time at which an incremental job last found
-// no new data. That success leaves no run. Only monitoring reads the file. It has a directory of
-// its own, because a change to the job's directory makes the run index stale.
-const upToDateFile = ui.MonitoringDir + "/up-to-date"
-
-// NoteUpToDate records the successes among results that left no run. Failures are only logged.
-func NoteUpToDate(e *pipeline.Engine, results []pipeline.Result, log *slog.Logger) {
-	for _, r := range results {
-		if !r.UpToDate || r.Blocked() {
-			continue
-		}
-		name, now := path.Join(e.State, r.Job, upToDateFile), e.Patience.Now().UTC().Format(time.RFC3339Nano)
-		var err error
-		if store, ok := e.FS.(ui.ObjectStore); ok {
-			err = store.Replace(name, []byte(now))
-		} else if _, err = vfs.MkdirAll(e.FS, path.Dir(name)); err == nil {
-			err = atomicfile.Write(name, now)
-		}
-		if err != nil {
-			log.Warn("cannot record this success for status --max-age", "error", err)
-		}
-	}
-}
-
-// lastUpToDate returns the time in a job's upToDateFile, or zero if it is missing, unreadable or in
-// the future.
-func lastUpToDate(e *pipeline.Engine, job string) time.Time {
-	data, _ := vfs.ReadFile(e.FS, path.Join(e.State, job, upToDateFile))
-	at, _ := time.Parse(time.RFC3339Nano, string(data))
-	if clockskew.InFuture(at, e.Patience.Now()) {
-		return time.Time{}
-	}
-	return at
 }
 
 // LastSuccess returns the latest success that the run stands for, or zero. It is never in the future.

@@ -1,0 +1,52 @@
+package status
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// ofJobFile removes from a name's runs those of other jobs, if one of plans has that name. It returns the
+// plan that selects the job's records, or nil.
+func ofJobFile(e *pipeline.Engine, plans []plan.Plan, job string, entries []pipeline.Entry) (*plan.Plan, []pipeline.Entry, error) {
+	i := slices.IndexFunc(plans, func(p plan.Plan) bool { return p.Name == job })
+	if i < 0 {
+		return nil, entries, nil
+	}
+	p := plans[i]
+	own := runsOf(p, entries)
+	if slices.ContainsFunc(own, pipeline.Entry.Committed) {
+		return &p, own, nil
+	}
+	entries, err := e.Runs(job) // the others may have displaced it from the recent runs
+	if err != nil {
+		return nil, nil, err
+	}
+	attempts, err := e.Attempts(pipeline.AttemptQuery{Job: job, Plan: &p})
+	if len(attempts)+len(runsOf(p, entries)) == 0 {
+		p = fromAnyDirectory(p)
+	}
+	return &p, runsOf(p, entries), err
+}
+
+func runsOf(p plan.Plan, entries []pipeline.Entry) []pipeline.Entry {
+	return slices.DeleteFunc(slices.Clone(entries), func(r pipeline.Entry) bool { return !p.MayHaveRun(r.Begun()) })
+}
+
+// fromAnyDirectory makes a plan's relative destinations match under any working directory.
+func fromAnyDirectory(p plan.Plan) plan.Plan {
+	dir, _ := filepath.Abs(".") // a plan has been resolved against it
+	dir, _ = filepath.EvalSymlinks(dir)
+	prefix := strings.TrimSuffix(filepath.ToSlash(dir), "/") + "/"
+	p.Sinks = slices.Clone(p.Sinks)
+	for i, s := range p.Sinks {
+		if relative, ok := strings.CutPrefix(cmp.Or(s.Template, s.To), prefix); ok {
+			p.Sinks[i].Template = "{directory}/" + relative
+		}
+	}
+	return p
+}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -67,7 +68,7 @@ func noRowsOf(table string, columns []*column) string {
 }
 
 func (s *store) missing() error {
-	return stage.Refuse(advice.Errorf("table %s does not exist; create it, or use %s", s.name, advice.Flags("--create-table")))
+	return stage.Refuse(cause.MissingTable.Mark(advice.Errorf("table %s does not exist; create it, or use %s", s.name, advice.Flags("--create-table"))))
 }
 
 // match returns the table's column for each source column.

@@ -12,6 +12,7 @@ import (
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
@@ -117,7 +118,7 @@ func createSession(ctx context.Context, cluster *gocql.ClusterConfig) (*gocql.Se
 func connectionError(err error) error {
 	switch text := fmt.Sprint(err); {
 	case strings.Contains(text, "authentication required"), strings.Contains(strings.ToLower(text), "password"):
-		return stage.Refuse(fmt.Errorf("authentication failed (%w); use cassandra://USER@HOST/KEYSPACE and set CASSANDRA_PASSWORD", err))
+		return stage.Refuse(cause.Authentication.Mark(fmt.Errorf("authentication failed (%w); use cassandra://USER@HOST/KEYSPACE and set CASSANDRA_PASSWORD", err)))
 	case strings.Contains(text, "x509:"):
 		return stage.Refuse(fmt.Errorf("%w; check the ssl-ca and ssl-mode parameters", err))
 	case errors.Is(err, gocql.ErrNoConnectionsStarted):
@@ -146,6 +147,9 @@ func request(ctx context.Context, send func() error) error {
 	if err != nil && transient(err) {
 		policy := retry.Policy{Backoff: retry.Exponential(50*time.Millisecond, time.Second), Timeout: requestTimeout, Retryable: transient}
 		err = policy.Do(ctx, send)
+	}
+	if hasCode(err, gocql.ErrCodeUnauthorized) {
+		err = cause.Privilege.Mark(err)
 	}
 	if err != nil && !transient(err) {
 		return stage.Refuse(err)

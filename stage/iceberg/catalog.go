@@ -25,6 +25,7 @@ import (
 	_ "modernc.org/sqlite" // the database/sql driver
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/clientpool"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -155,7 +156,7 @@ func (c *client) load(ctx context.Context) (t *table.Table, err error) {
 	})
 	switch {
 	case errors.Is(err, catalog.ErrNoSuchTable) || errors.Is(err, catalog.ErrNoSuchNamespace):
-		return nil, missing{advice.Errorf("table %s does not exist; check its name, or use %s", c.table, advice.Flags("--create-table"))}
+		return nil, cause.MissingTable.Mark(missing{advice.Errorf("table %s does not exist; check its name, or use %s", c.table, advice.Flags("--create-table"))})
 	case errors.Is(err, fs.ErrNotExist): // must not look like a missing table
 		return nil, fmt.Errorf("%v; restore the table's metadata file", err)
 	case err != nil:

@@ -20,6 +20,7 @@ import (
 	"github.com/apache/iceberg-go/catalog/rest"
 	"golang.org/x/net/http/httpguts"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -122,9 +123,9 @@ func explain(what string, err error) error {
 	case untrusted:
 		return stage.Refuse(fmt.Errorf("%w; check the host name, or set iceberg.ca_file", err))
 	case isAny(err, rest.ErrUnauthorized, rest.ErrAuthorizationExpired, rest.ErrOAuthError):
-		return stage.Refuse(fmt.Errorf("%w; check ICEBERG_TOKEN, ICEBERG_CREDENTIAL or the authentication options", err))
+		return stage.Refuse(cause.Authentication.Mark(fmt.Errorf("%w; check ICEBERG_TOKEN, ICEBERG_CREDENTIAL or the authentication options", err)))
 	case errors.Is(err, rest.ErrForbidden):
-		return stage.Refuse(fmt.Errorf("%w; check the credentials and their privileges in the catalog", err))
+		return stage.Refuse(cause.Privilege.Mark(fmt.Errorf("%w; check the credentials and their privileges in the catalog", err)))
 	case errors.Is(err, rest.ErrBadRequest):
 		return stage.Refuse(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -144,10 +145,13 @@ func (c *cluster) explain(err error) error {
 	var fix string
 	switch {
 	case isAny(err, kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState):
+		err = cause.Authentication.Mark(err)
 		fix = "check the user, the password and the kafka option sasl"
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		err = cause.Privilege.Mark(err)
 		fix = fmt.Sprintf("grant Write and DescribeConfigs on topics %s and %s, Read on the latter, and Create on one that does not exist", c.address.topic, c.metadataTopic)
 	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
+		err = cause.Privilege.Mark(err)
 		fix = "grant Write on the transactional IDs with the prefix " + c.idPrefix
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		fix = "check the broker's host name and the kafka option ca_file"

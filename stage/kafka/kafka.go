@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
@@ -122,7 +123,7 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 	defer leave()
 	for _, t := range []topic{s.data, s.log.topic} {
 		if t.readOnly {
-			return stage.Refuse(fmt.Errorf("not authorized to write to topic %s; grant the Write ACL on it", t.name))
+			return stage.Refuse(cause.Privilege.Mark(fmt.Errorf("not authorized to write to topic %s; grant the Write ACL on it", t.name)))
 		}
 	}
 	return s.fence(ctx, run)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -42,7 +43,7 @@ func (missingTopic) Is(target error) bool { return target == fs.ErrNotExist }
 func (c *cluster) openTopics(ctx context.Context, create bool) (data, metadata topic, err error) {
 	data, err = c.openTopic(ctx, c.address.topic, create && c.create, cmp.Or(c.partitions, -1), nil)
 	if create && errors.Is(err, fs.ErrNotExist) {
-		err = stage.Refuse(advice.Errorf("%v; create it, or use %s", missingTopic(c.address.topic), advice.Flags("--create-table")))
+		err = stage.Refuse(cause.MissingTable.Mark(advice.Errorf("%v; create it, or use %s", missingTopic(c.address.topic), advice.Flags("--create-table"))))
 	}
 	if err != nil {
 		return data, metadata, err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -86,7 +87,7 @@ func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 }
 
 func (s *store) missing() error {
-	return stage.Refuse(advice.Errorf("table %s does not exist, or the user has no privileges on it; create it, or use %s", s.name, advice.Flags("--create-table")))
+	return stage.Refuse(cause.MissingTable.Mark(advice.Errorf("table %s does not exist, or the user has no privileges on it; create it, or use %s", s.name, advice.Flags("--create-table"))))
 }
 
 func (s *store) match(all []*column, source []columnar.Column) ([]*column, error) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/stage"
@@ -56,7 +57,7 @@ func (s settings) resolve(ctx context.Context, conn *pgconn.PgConn) (relation, e
 func reserved(table string) bool { return table == "clinkctl_metadata" || table == "clinkctl_commits" }
 
 func (r relation) missing() error {
-	return stage.Refuse(advice.Errorf("table %s does not exist; create it, or use %s", r.name, advice.Flags("--create-table")))
+	return stage.Refuse(cause.MissingTable.Mark(advice.Errorf("table %s does not exist; create it, or use %s", r.name, advice.Flags("--create-table"))))
 }
 
 // column is a table's column. For a domain or array, base and modifier describe the underlying type.

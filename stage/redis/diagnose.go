@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -105,7 +106,7 @@ func (s *store) checkPermissions(ctx context.Context) error {
 		}
 	}
 	if denied != nil {
-		return stage.Refuse(fmt.Errorf("the user may not run %s; allow that with ACL SETUSER", strings.Join(denied, ", ")))
+		return stage.Refuse(cause.Privilege.Mark(fmt.Errorf("the user may not run %s; allow that with ACL SETUSER", strings.Join(denied, ", "))))
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -52,8 +53,10 @@ func refuse(err error) error {
 	case untrusted:
 		return stage.Refuse(fmt.Errorf("%w; check the host name and the ssl-ca parameter", err))
 	case replied(err, "NOAUTH", "WRONGPASS"):
-		return stage.Refuse(fmt.Errorf("authentication failed (%w); set REDISCLI_AUTH, or use redis://USER:PASSWORD@HOST", err))
-	case replied(err, "ERR", "NOPERM", "WRONGTYPE", "OOM", "DENIED", "MOVED", "CROSSSLOT") && !replied(err, "ERR max"):
+		return stage.Refuse(cause.Authentication.Mark(fmt.Errorf("authentication failed (%w); set REDISCLI_AUTH, or use redis://USER:PASSWORD@HOST", err)))
+	case replied(err, "NOPERM"):
+		return stage.Refuse(cause.Privilege.Mark(err))
+	case replied(err, "ERR", "WRONGTYPE", "OOM", "DENIED", "MOVED", "CROSSSLOT") && !replied(err, "ERR max"):
 		return stage.Refuse(err)
 	}
 	return err

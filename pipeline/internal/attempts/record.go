@@ -1,6 +1,7 @@
 package attempts
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -148,12 +149,22 @@ func describe(req Request, r outcome.Result) *Attempt {
 	for _, s := range p.RowSinks() {
 		a.To = append(a.To, s.To)
 	}
-	a.Error = redact.Passwords(r.WithoutValues().Error)
-	if r.Code == outcome.Usage { // such errors quote headers, which may be rows, and replies to queries
-		a.Error = "invalid job, or one that conflicts with its source, destinations or earlier exports; repeat the command for details"
-	}
+	a.Error = redact.Passwords(reasonOf(r))
 	if len(a.Error) > maxError {
 		a.Error = strings.ToValidUTF8(a.Error[:maxError], "") + "..."
 	}
 	return a
+}
+
+// reasonOf returns what may be stored of a failure. Its first line is complete, since tables show only that.
+func reasonOf(r outcome.Result) string {
+	cause := outcome.Cause(r.Err())
+	if r.Code == outcome.Usage { // such errors quote headers, which may be rows, and replies to queries
+		return cmp.Or(cause, "invalid job, or one that conflicts with its source, destinations or earlier exports; repeat the command for details")
+	}
+	text := r.WithoutValues().Error
+	if cause != "" && r.Code == outcome.Unavailable && strings.Contains(r.Error, "\n") {
+		return cause + "\n" + text
+	}
+	return text
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/clinkctl/clinkctl/internal/access"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -111,8 +112,8 @@ func newPolicy(p plan.Plan, before runstate.Token) error {
 	if p.Source.Cursor != nil {
 		verb = "permanently skip"
 	}
-	return outcome.Failf(outcome.Usage, "", "a row-level security policy now applies to the source, but none did in run %s, so this run would %s "+
-		"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s them", before, verb)
+	return cause.RowSecurity.Mark(outcome.Failf(outcome.Usage, "", "a row-level security policy now applies to the source, but none did in run %s, so this run would %s "+
+		"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s them", before, verb))
 }
 
 // mayBeSameJob also matches a job whose generated name has changed with the role in its URL or,

@@ -32,6 +32,7 @@ func SourceFailure(err error) error {
 	if _, ok := errors.AsType[*format.DataError](err); ok {
 		return Fail(BadData, "", err)
 	}
+	err = located{err, "source"}
 	if errors.Is(err, stage.ErrRefused) {
 		return Fail(Usage, "", err)
 	}
@@ -47,7 +48,7 @@ func DestinationFailure(to string, err error) error {
 	case errors.Is(err, stage.ErrForeign):
 		code = NeedsIntervention
 	}
-	return Failf(code, "", "destination %s: %w", to, err)
+	return Failf(code, "", "destination %s: %w", to, located{err, "destination " + to})
 }
 
 // Misconfigured reports whether the run can commit only with different destinations.

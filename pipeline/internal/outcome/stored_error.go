@@ -30,7 +30,7 @@ func WithoutValues(err error) string {
 	}
 	text, found := err.Error(), dataErrors(err)
 	if len(found) == 0 && errors.Is(err, ErrPartialRead) && errors.Is(err, stage.ErrRefused) {
-		return withCauses("the database rejected the query", err) // as with a failed cast, which it quotes
+		return withCauses(strings.TrimSuffix("the database rejected the query: "+Cause(err), ": "), err) // as with a failed cast, which it quotes
 	}
 	for _, data := range found {
 		if !strings.Contains(err.Error(), data.Error()) { // its location was added after it was wrapped
@@ -38,8 +38,11 @@ func WithoutValues(err error) string {
 		}
 		text = strings.ReplaceAll(text, data.Error(), summaryOf(data))
 	}
-	return serverRejection.ReplaceAllString(text, "$1")
+	return continuation.ReplaceAllString(serverRejection.ReplaceAllString(text, "$1"), ": ")
 }
+
+// continuation matches the end of a line that only introduces the next, as in a driver's connection errors.
+var continuation = regexp.MustCompile(`:\n[\t ]+`)
 
 func withCauses(text string, err error) string {
 	for _, cause := range []error{ErrPartialRead, publish.ErrSlotLost} {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/shell"
 	"github.com/clinkctl/clinkctl/internal/tablename"
@@ -81,7 +82,7 @@ func (j *Job) refuseToStart(ctx context.Context, own sequence, earlier earlierEx
 		text += fmt.Sprintf("\n  to continue, if a former destination still has the commit records: clinkctl position %s --move-to %s --records URL --yes",
 			j.Job(), earlier.elsewhere)
 	}
-	return outcome.Failf(outcome.Usage, "", "%s%s", text, j.offers(ctx, earlier.sequences))
+	return cause.NoPosition.Mark(outcome.Failf(outcome.Usage, "", "%s%s", text, j.offers(ctx, earlier.sequences)))
 }
 
 // offers lists the commands that give the job a position, for its most likely sequences first.

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/widen"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -32,7 +33,7 @@ func (r *resolution) refuse(c *comparison) error {
 	d := c.refused
 	text := advice.Textf("the source's columns differ from those of the previous run %s: %s", c.run, strings.Join(d.Lines(), "; "))
 	if slices.ContainsFunc(d.Missing, func(d Difference) bool { return d.known.Required }) {
-		return outcome.Failf(outcome.Usage, "", "%s\n  check that this is the right source; if it is, declare its columns as source.columns in the job file", text)
+		return cause.Columns.Mark(outcome.Failf(outcome.Usage, "", "%s\n  check that this is the right source; if it is, declare its columns as source.columns in the job file", text))
 	}
 	var policy, types []string
 	if len(d.Missing) > 0 {
@@ -49,7 +50,7 @@ func (r *resolution) refuse(c *comparison) error {
 		}
 	}
 	if len(types) > 0 && r.Plan.InDuckDB() {
-		return outcome.Failf(outcome.Usage, "", "%s\n  declare the columns of the query's tables, or CAST its values to the earlier types", text)
+		return cause.Columns.Mark(outcome.Failf(outcome.Usage, "", "%s\n  declare the columns of the query's tables, or CAST its values to the earlier types", text))
 	}
 	if len(types) > 0 && !r.Plan.RejectsBadRows() && r.canSetAsideAll(d.Incompatible) {
 		text = advice.Textf("%s%s%s", text, setAsideLine, advice.Flags(slices.Concat(policy, rejectFlags)...))
@@ -64,7 +65,7 @@ func (r *resolution) refuse(c *comparison) error {
 	if len(types) > 0 && r.rules.frozen {
 		caveats += "\n  if a type changes, " + mixedTypes
 	}
-	return outcome.Failf(outcome.Usage, "", "%s%s%s%s", text, acceptLine, accept, caveats)
+	return cause.Columns.Mark(outcome.Failf(outcome.Usage, "", "%s%s%s%s", text, acceptLine, accept, caveats))
 }
 
 func (r *resolution) canSetAsideAll(all []Difference) bool {
@@ -133,10 +134,10 @@ func lacksColumns(t *table, added []Difference, related bool) error {
 	}
 	text := fmt.Sprintf("the table has no column %s (it has %s); ", strings.Join(lacked, " or "), outcome.Abbreviate(own))
 	if !related {
-		return stage.Refuse(advice.Errorf("%scheck the source and its header, or rename its columns with %s", text, advice.Key("source.columns")))
+		return stage.Refuse(cause.Columns.Mark(advice.Errorf("%scheck the source and its header, or rename its columns with %s", text, advice.Key("source.columns"))))
 	}
-	return stage.Refuse(advice.Errorf("%sselect and rename columns with %s, or let the run alter the table%s%s",
-		text, advice.Key("source.columns"), acceptLine, advice.Flags("--on-schema-change add")))
+	return stage.Refuse(cause.Columns.Mark(advice.Errorf("%sselect and rename columns with %s, or let the run alter the table%s%s",
+		text, advice.Key("source.columns"), acceptLine, advice.Flags("--on-schema-change add"))))
 }
 
 // cannotWiden returns the error for columns whose new values need a type that the table, or the job's
@@ -170,7 +171,7 @@ func (r *resolution) cannotWiden(ctx context.Context, t *table, refused []Differ
 		fix = fmt.Sprintf("%s%s\n  that loads the values into new columns, and leaves %s NULL in new rows; keep it for later runs, or load a new table instead",
 			acceptLine, strings.Join(beside, " "), strings.Join(columnsOf(refused), ", "))
 	}
-	return stage.Refuse(advice.Errorf("%s%s", text, fix))
+	return stage.Refuse(cause.Columns.Mark(advice.Errorf("%s%s", text, fix)))
 }
 
 // redeclare returns the flag that gives a column another type.

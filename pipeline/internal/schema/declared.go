@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -115,7 +116,7 @@ func notFound(name string, found []columnar.Column) error {
 	for _, c := range found {
 		names = append(names, c.Name)
 	}
-	return outcome.Failf(outcome.Usage, "", "column %q was not found in the source, which has %s; check the name, or declare it with its type in %s", name, outcome.Abbreviate(names), advice.Key("source.columns"))
+	return cause.Columns.Mark(outcome.Failf(outcome.Usage, "", "column %q was not found in the source, which has %s; check the name, or declare it with its type in %s", name, outcome.Abbreviate(names), advice.Key("source.columns")))
 }
 
 // missingIsNull reports whether the job itself says that a missing column is NULL.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -47,9 +48,9 @@ func (r *resolution) relaxTable(ctx context.Context, t *table) error {
 	}
 	text := fmt.Sprintf("the table requires a value in %s, but the source no longer does; have the table's owner run: %s;", outcome.Abbreviate(columnsOf(stale)), strings.Join(statements, "; "))
 	if creates {
-		return stage.Refuse(advice.Errorf("%s%s%s", text, acceptLine, advice.Flags("--on-schema-change evolve")))
+		return stage.Refuse(cause.Columns.Mark(advice.Errorf("%s%s%s", text, acceptLine, advice.Flags("--on-schema-change evolve"))))
 	}
-	return stage.Refuse(errors.New(text))
+	return stage.Refuse(cause.Columns.Mark(errors.New(text)))
 }
 
 // staleNotNull returns a table's NOT NULL columns, other than keys, that may now receive NULL.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -47,7 +48,7 @@ func (p Planner) PlanTables(listing Listing) (planned Planned) {
 		if excluded := p.Plan.Source.ExcludeTables; len(excluded) > 0 {
 			text += " apart from the excluded " + strings.Join(excluded, ", ")
 		}
-		planned.Problems = append(planned.Problems, errors.New(text+"; "+patternAdvice))
+		planned.Problems = append(planned.Problems, cause.MissingTable.Mark(errors.New(text+"; "+patternAdvice)))
 	}
 	rules, err := parseRules(p.Plan.Rules)
 	if err != nil {
@@ -95,7 +96,7 @@ const patternAdvice = "check the names, their case and the role's privileges. Wi
 
 // Unmatched returns the problem with a pattern that selects nothing, although others do.
 func Unmatched(pattern string) error {
-	return fmt.Errorf("no table matches %s; %s", pattern, patternAdvice)
+	return cause.MissingTable.Mark(fmt.Errorf("no table matches %s; %s", pattern, patternAdvice))
 }
 
 // ruleSet holds the patterns of each rule, and which of them have applied to a table.

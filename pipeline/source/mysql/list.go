@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -137,7 +138,7 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 				return err
 			}
 		case errTableDenied, errColumnDenied:
-			t.Unreadable = fmt.Errorf("permission denied; exclude it, or grant the user SELECT on %s", quoted)
+			t.Unreadable = cause.Privilege.Mark(fmt.Errorf("permission denied; exclude it, or grant the user SELECT on %s", quoted))
 		default:
 			t.Unreadable = fmt.Errorf("%w; repair or exclude it", err)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
@@ -158,7 +159,7 @@ func (r *relation) unreadable(row []string) error {
 	case !utf8.ValidString(r.ref()):
 		return errors.New("its name is not valid UTF-8; rename or exclude it")
 	case len(grants) > 0:
-		return errors.New("permission denied; exclude it, or run: " + strings.Join(grants, " "))
+		return cause.Privilege.Mark(errors.New("permission denied; exclude it, or run: " + strings.Join(grants, " ")))
 	case row[2] == "t" && r.kind != partitionedTable:
 		return errors.New("a standby does not have the rows of an unlogged table; exclude it, or read from the primary")
 	case row[3] == "t":

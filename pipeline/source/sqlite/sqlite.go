@@ -16,6 +16,7 @@ import (
 	"modernc.org/sqlite"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -69,7 +70,13 @@ func (db *database) Begin(ctx context.Context, r sqldb.Relation) ([]sqldb.Field,
 	if err := db.takeSnapshot(ctx); err != nil {
 		return nil, err
 	}
-	return db.describe(ctx, r)
+	fields, err := db.describe(ctx, r)
+	if err != nil && r.Table != "" { // all invalid statements have the same code
+		if found, listErr := db.Query(ctx, "PRAGMA table_list("+r.Table+")"); listErr == nil && len(found) == 0 {
+			err = cause.MissingTable.Mark(err)
+		}
+	}
+	return fields, err
 }
 
 // takeSnapshot starts a transaction. Its snapshot starts with the first read.

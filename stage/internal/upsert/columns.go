@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format/jsontext"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -29,7 +30,7 @@ func Match[C any](table string, columns []C, name func(C) string, source []colum
 			if i = slices.IndexFunc(names, similar); i < 0 && isRowKind(from) {
 				return nil, stage.Refuse(advice.Errorf("the source is a changelog, since it has %s; use %s with %s", from.Name, advice.Flags("--mode upsert"), advice.Flags("--primary-key")))
 			} else if i < 0 || slices.ContainsFunc(names[i+1:], similar) {
-				return nil, stage.Refuse(advice.Errorf("table %s has no column %q (it has %s); add it, or select and rename columns with %s", table, from.Name, strings.Join(names, ", "), advice.Key("source.columns")))
+				return nil, stage.Refuse(cause.Columns.Mark(advice.Errorf("table %s has no column %q (it has %s); add it, or select and rename columns with %s", table, from.Name, strings.Join(names, ", "), advice.Key("source.columns"))))
 			}
 		}
 		if used[i] {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -114,7 +115,7 @@ func (s *snapshot) field(name string) (Field, error) {
 		}
 		names = append(names, f.Name)
 	}
-	return Field{}, Refusef("there is no column %q; the columns are %s", name, strings.Join(names, ", "))
+	return Field{}, cause.Columns.Mark(Refusef("there is no column %q; the columns are %s", name, strings.Join(names, ", ")))
 }
 
 // typed returns fields with their final types.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/loadorder"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -133,7 +134,7 @@ func (g graph) findOutsideRows(ctx context.Context, conn *pgconn.PgConn) (proble
 func (g graph) warnings() (warnings []string) {
 	for _, k := range g.keys {
 		if parent := g.tables[k.Parent]; parent.Mode == "replace" && !k.indexed {
-			warnings = append(warnings, fmt.Sprintf("the foreign key %s has no index, so each row that is deleted from %s takes a scan of that table; "+
+			warnings = append(warnings, notice.Prefix+fmt.Sprintf("the foreign key %s has no index, so each row that is deleted from %s takes a scan of that table; "+
 				"if it is large, run: CREATE INDEX ON %s (%s)", k, parent.name, k.child, k.columns))
 		}
 	}

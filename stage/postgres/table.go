@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -215,11 +216,11 @@ func (s *sink) setWarnings(columns []column, t traits) {
 	defer s.mu.Unlock()
 	s.warnings = nil
 	if s.twoPhase == "auto" && s.Mode != "upsert" && !s.prepares {
-		s.warnings = append(s.warnings, "prepared transactions are disabled (max_prepared_transactions = 0), so the load uses an ordinary transaction "+
+		s.warnings = append(s.warnings, notice.Prefix+"prepared transactions are disabled (max_prepared_transactions = 0), so the load uses an ordinary transaction "+
 			"backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message")
 	}
 	if t.notifies && s.Mode != "upsert" {
-		s.warnings = append(s.warnings, "a trigger of "+s.name+" may use NOTIFY or a temporary table, which a prepared transaction cannot, so the load uses an "+
+		s.warnings = append(s.warnings, notice.Prefix+"a trigger of "+s.name+" may use NOTIFY or a temporary table, which a prepared transaction cannot, so the load uses an "+
 			"ordinary transaction backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message")
 	}
 	if t.rowSecurity && s.Mode == "replace" {
@@ -230,7 +231,7 @@ func (s *sink) setWarnings(columns []column, t traits) {
 	}
 	for _, c := range columns {
 		if c.generated {
-			s.warnings = append(s.warnings, fmt.Sprintf("column %q is generated, so the source's values are ignored", c.name))
+			s.warnings = append(s.warnings, notice.Prefix+fmt.Sprintf("column %q is generated, so the source's values are ignored", c.name))
 		}
 	}
 }

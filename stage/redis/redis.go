@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -147,7 +148,7 @@ func (s sink) Condition() string {
 
 func (s sink) Warnings() []string {
 	if s.store.server[evictionPolicy] == "" {
-		return []string{unknownPolicy}
+		return []string{notice.Prefix + unknownPolicy}
 	}
 	return nil
 }

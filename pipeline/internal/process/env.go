@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -78,10 +79,10 @@ func (env *Env) Job(without ...string) string {
 	return outcome.JobArguments
 }
 
-// Warn logs warnings.
+// Warn logs warnings and notices.
 func (env *Env) Warn(warnings []string) {
 	for _, w := range warnings {
-		env.Log.Warn(w)
+		notice.Log(env.Log, w)
 	}
 }
 

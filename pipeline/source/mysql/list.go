@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/cause"
+	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -84,7 +85,7 @@ func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema stri
 		}
 	}
 	if len(uncovered) > 0 {
-		l.Warnings = append(l.Warnings, "the snapshot does not cover tables without transactions, so the rows of "+sqldb.Some(uncovered)+
+		l.Warnings = append(l.Warnings, notice.Prefix+"the snapshot does not cover tables without transactions, so the rows of "+sqldb.Some(uncovered)+
 			" may be newer than the others; convert them to InnoDB, or stop their writers during the export")
 	}
 	if len(tables) == 0 {

@@ -3,6 +3,7 @@ package postgres
 import (
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
@@ -124,7 +125,7 @@ func (r *relation) warnings() (warnings []string) {
 		warnings = append(warnings, "the rows of "+sqldb.Some(named)+" are exported only as part of "+r.ref()+"; exclude that table to export its partitions separately")
 	}
 	if len(foreign) > 0 {
-		warnings = append(warnings, "the snapshot does not cover foreign tables, so the rows of "+sqldb.Some(foreign)+" may be newer than the others")
+		warnings = append(warnings, notice.Prefix+"the snapshot does not cover foreign tables, so the rows of "+sqldb.Some(foreign)+" may be newer than the others")
 	}
 	return warnings
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
@@ -192,7 +193,7 @@ func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) {
 	}
 	for _, t := range b.tables {
 		if len(t.omitted) > 0 {
-			warn("table %s: the generated column %s is left out, because the log lacks it", t.Table.Ref, strings.Join(t.omitted, ", "))
+			warn(notice.Prefix+"table %s: the generated column %s is left out, because the log lacks it", t.Table.Ref, strings.Join(t.omitted, ", "))
 		}
 		for _, leaf := range t.leaves {
 			if conflict := leaf.virtualConflict(name); conflict != "" {

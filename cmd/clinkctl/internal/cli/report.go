@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/guarantee"
+	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -89,7 +90,7 @@ func (c *console) printErrors(results []pipeline.Result) {
 	worst := pipeline.Done
 	for _, r := range results {
 		for _, w := range r.Warnings {
-			c.log.Warn(w, "job", r.Job, "run", r.Run)
+			notice.Log(c.log, w, "job", r.Job, "run", r.Run)
 		}
 		if r.Error != "" {
 			c.printError(r.Error, r)

@@ -59,7 +59,8 @@ func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
 	if o.temporal != nil {
 		return runOnTemporal(a, cmd, o, opts.detach)
 	}
-	if w := o.session.state.ephemeralWarning(); w != "" {
+	reliesOnState := o.key == "" && o.job.Plan.Incremental == nil
+	if w := o.session.state.ephemeralWarning(); w != "" && reliesOnState {
 		a.log.Warn(w)
 	}
 	if o.job.Plan.ManyTables() && a.wiring.RelaxGC != nil {

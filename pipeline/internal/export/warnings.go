@@ -18,7 +18,7 @@ import (
 // warn logs the likely mistakes in a run that is about to start.
 func (d *draft) warn(ctx context.Context) error {
 	req := d.req
-	d.Warn(d.Sinks.Warnings(req.Plan))
+	d.Warn(req.Plan.Warnings())
 	own := sinkWarnings(slices.Concat(d.root.Open, d.root.manifests))
 	d.Warn(own)
 	var ofMembers []string
@@ -30,7 +30,9 @@ func (d *draft) warn(ctx context.Context) error {
 		}
 		ofMembers = append(ofMembers, sinkWarnings(t.Open)...)
 	}
-	ofMembers = append(ofMembers, d.Sinks.FormatWarnings(plans...)...)
+	for _, note := range slices.Compact(slices.Concat(d.Sinks.FormatWarnings(req.Plan), d.Sinks.FormatWarnings(plans...))) {
+		d.Log.Info(note)
+	}
 	slices.Sort(ofMembers)
 	d.Warn(slices.DeleteFunc(slices.Compact(ofMembers), func(w string) bool { return slices.Contains(own, w) }))
 	_ = request.Each(ctx, d.tables, func(t *table, ctx context.Context) error { // it cannot fail

@@ -123,7 +123,7 @@ func (j *Job) checkSourceExists(ctx context.Context, at history.Position) error 
 		}
 	}
 	if len(j.listed) == 0 {
-		j.Log.Warn("no files match the source", "source", src.Path)
+		j.Log.Info("no files match the source", "source", src.Path)
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package position
 import (
 	"cmp"
 	"context"
-	"strconv"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/cursorcheck"
@@ -226,7 +225,7 @@ func CheckReturned(ctx context.Context, t *request.Table) (same bool, _ error) {
 		return false, nil
 	}
 	// A new table numbers its rows as the old one did, so only a count of times is evidence.
-	if _, notInteger := strconv.ParseInt(at.High, 10, 64); notInteger != nil && at.Read > 0 {
+	if !isInteger(at.High) && at.Read > 0 {
 		rows, err := windowed.Count(ctx, at.Low, at.High)
 		if err != nil {
 			return false, outcome.SourceFailure(err)

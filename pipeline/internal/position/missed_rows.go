@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math/big"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
@@ -111,8 +112,9 @@ func (c *cursor) noteRegression(behind cursorcheck.Regression) {
 	at := c.Record.Position
 	highest := cmp.Or(behind.Highest, noRows)
 	refilled := at.Highest == noRows && highest != noRows
+	hadIDs := isInteger(at.High) && c.lastRange().Low != at.High
 	switch {
-	case highest == noRows && (c.chosen || c.lastRange().Low == at.High): // it may never have had rows
+	case highest == noRows && !hadIDs:
 	case c.chosen:
 		c.Log.Warn("the starting position is above the source's highest cursor value or its clock, so new rows up to it will not be exported", "highest", behind.Highest, "position", at.High)
 		at.Accepted = behind.Highest
@@ -126,18 +128,28 @@ func (c *cursor) noteRegression(behind cursorcheck.Regression) {
 	}
 }
 
-// checkReuse records a loss if rows have taken the values of deleted ones. The counter may have restarted
-// below those, so the loss has no lower bound.
+// checkReuse records a loss if rows have taken the values of deleted ones. A counter may have restarted
+// below those, so its loss has no lower bound.
 func (c *cursor) checkReuse(ctx context.Context, windowed source.Windowed) error {
 	at := c.Record.Position
 	if at.Highest == "" || at.Highest == noRows {
 		return nil
 	}
 	rows, err := windowed.Count(ctx, at.Highest, cmp.Or(at.Accepted, at.High))
-	if rows > 0 {
-		c.addLoss(cursorcheck.Loss{Kind: cursorcheck.Regressed, Through: at.High, Highest: at.Highest})
+	if rows == 0 {
+		return err
 	}
-	return err
+	loss := cursorcheck.Loss{Kind: cursorcheck.Regressed, Through: at.High, Highest: at.Highest}
+	if !isInteger(at.High) {
+		loss.After = at.Highest
+	}
+	c.addLoss(loss)
+	return nil
+}
+
+func isInteger(value string) bool {
+	_, ok := new(big.Int).SetString(value, 10)
+	return ok
 }
 
 // AddFindings adds to a request's result the tables that have disappeared, and the rows that their

@@ -62,6 +62,8 @@ func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
 	reliesOnState := o.key == "" && o.job.Plan.Incremental == nil
 	if w := o.session.state.ephemeralWarning(); w != "" && reliesOnState {
 		a.log.Warn(w)
+	} else if w != "" {
+		a.log.Info(w)
 	}
 	if o.job.Plan.ManyTables() && a.wiring.RelaxGC != nil {
 		a.wiring.RelaxGC() // each table allocates its buffers anew

@@ -24,12 +24,14 @@ func (s *snapshot) checkPosition(ctx context.Context, p cursorcheck.Position, ti
 		return nil, err
 	}
 	c := s.cursor
-	high, err := c.parse(cmp.Or(p.Accepted, p.High))
-	if err != nil || high == nil {
+	low, lowErr := c.parse(p.Low)
+	high, highErr := c.parse(cmp.Or(p.Accepted, p.High))
+	if err := cmp.Or(highErr, lowErr); err != nil || high == nil {
 		return nil, err
 	}
 	// The position of an integer cursor is the value of a row. That of a time cursor follows the
-	// clock, so no deletion can put a new row below it.
+	// clock, so all that is known is that a range had rows.
+	exported := c.compare(">=", high)
 	if c.kind != columnar.Int64 {
 		if p.Accepted != "" {
 			return nil, nil
@@ -37,9 +39,11 @@ func (s *snapshot) checkPosition(ctx context.Context, p cursorcheck.Position, ti
 		if past, err := s.past(ctx); err != nil || below(past, high) {
 			return &cursorcheck.Regression{Kind: cursorcheck.AheadOfClock, Highest: c.text(past), Reused: true}, err
 		}
-		return nil, nil
+		if low == nil || p.Low == p.High {
+			return nil, nil
+		}
+		exported = c.compare(">", low)
 	}
-	exported := c.compare(">=", high)
 	if found, err := s.exists(ctx, exported); err != nil || found {
 		return nil, err
 	}
@@ -69,7 +73,7 @@ type Counter interface {
 // counter returns the last value of the cursor's counter, or nil.
 func (s *snapshot) counter(ctx context.Context) (*columnar.Int128, error) {
 	db, ok := s.db.(Counter)
-	if !ok || s.relation.Table == "" {
+	if !ok || s.relation.Table == "" || s.cursor.kind != columnar.Int64 {
 		return nil, nil
 	}
 	text, err := db.LastAssigned(ctx, s.relation.Table, s.plan.Source.Cursor.Column)

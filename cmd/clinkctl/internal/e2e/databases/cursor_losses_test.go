@@ -62,16 +62,25 @@ func testDeletedNewestRows(t *testing.T, db *database) {
 	j.run("1 2 3 4")
 	db.exec("DELETE FROM t WHERE id = 4")
 	j.run("1 2 3 4")
-	j.accept()
+	j.run("1 2 3 4")
+	equal(t, j.last.UpToDate, true)
+	db.exec("DELETE FROM t WHERE id = 3")
 	j.run("1 2 3 4")
 	j.reports(0)
-	db.exec("DELETE FROM t WHERE id = 3") // further than what was accepted
+	check(t, os.RemoveAll(db.Path("state")))
+	db.exec("INSERT INTO t (id) VALUES (3)")
 	j.run("1 2 3 4")
 	j.reports(0, cursorcheck.Regressed)
 	db.exec("INSERT INTO t (id) VALUES (5)")
 	db.call(0, j.args...).Prints("1 row")
 	j.accept() // with the command of the earlier run
 	j.run("1 2 3 4 5")
+	j.reports(0)
+	db.exec("DELETE FROM t WHERE id = 5")
+	j.run("1 2 3 4 5")
+	db.exec("INSERT INTO t (id) VALUES (6)")
+	j.run("1 2 3 4 5 6")
+	j.run("1 2 3 4 5 6")
 	j.reports(0)
 
 	later := db.cursorJob("id", "1ms", "--start-from", "100")
@@ -92,6 +101,7 @@ func testRestoredBackup(t *testing.T, db *database) {
 	j.reports(0)
 	db.exec("DELETE FROM t WHERE id = 2")
 	j.run("1 2")
+	j.reports(0)
 	db.insertAt(3, now.Add(-time.Hour)) // entered again with its original time
 	j.run("1 2")
 	j.reports(0, cursorcheck.Regressed)
@@ -147,6 +157,8 @@ func testAcceptKeepsNewRows(t *testing.T, db *database) {
 	byID, byTime := db.cursorJob("id", "1ms"), db.cursorJob("at", "1ms", "--cursor-zone", "Asia/Tokyo")
 	byID.run("5")
 	byTime.run("5")
+	db.exec("UPDATE t SET id = 0")
+	byID.run("5")
 	db.exec("UPDATE t SET id = 1")
 	byTime.args[slices.Index(byTime.args, "Asia/Tokyo")] = "UTC"
 	for _, j := range []*cursorJob{byID, byTime} {

@@ -20,11 +20,11 @@ func TestRotatedUserFinishesLoad(t *testing.T) {
 		login := " LOGIN PASSWORD '" + password + "'"
 		d.sql("CREATE ROLE " + first + login + "; GRANT ALL ON SCHEMA " + d.schema + " TO " + first + "; GRANT ALL ON orders TO " + first)
 		d.user = first
-		d.killAt(afterDecision(), d.args("orders.csv", "a")...)
+		d.killAt(afterDecision(), d.args("orders.csv", "a", "--commit-wait", "1s")...)
 		d.sql("CREATE ROLE " + second + login + " IN ROLE " + first + "; ALTER ROLE " + first + " NOLOGIN")
 		d.user = second
 		if twoPhase {
-			d.load(3, "orders.csv", "a", "--commit-wait", "1s").Says("SET role")
+			d.load(3, "orders.csv", "a").Says("SET role")
 			d.sql("ALTER ROLE " + second + " SET role = " + first)
 		}
 		d.load(0, "orders.csv", "a")

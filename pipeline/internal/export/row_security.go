@@ -19,10 +19,10 @@ import (
 // security policy would lose rows.
 func (t *table) checkRowSecurity(ctx context.Context) error {
 	p := &t.Plan
-	if reporter, ok := t.Source.(access.Reporter); ok && !t.draft.Continues && p.Amendment == nil {
+	if reporter, ok := t.Source.(access.Reporter); ok && !t.draft.Continues {
 		var err error
 		p.Source.Access, err = reporter.Access(ctx)
-		if err != nil {
+		if err != nil && p.Amendment == nil { // a position can be moved without the source
 			return outcome.SourceFailure(err)
 		}
 	}

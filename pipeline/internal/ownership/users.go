@@ -1,11 +1,14 @@
 package ownership
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/access"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // SameButUser reports whether two database sources differ at most in the user. The accounts of a file
@@ -30,6 +33,17 @@ func AccessOf(p plan.Plan) *access.Access {
 		}
 	}
 	return found
+}
+
+// OriginWithoutUser is equal for the runs of a source under any user, if their commit records suffice to
+// recognize a rotation. Otherwise it is the run's origin.
+func OriginWithoutUser(b *runstate.Begun, p plan.Plan) string {
+	seen, s := AccessOf(p), p.Source
+	perKey := b.Key != "" && strings.Contains(access.WithoutUser(s.Path)+s.Table, b.Key)
+	if seen == nil || seen.PerUser || b.MarkKey() == "" || perKey {
+		return b.Origin
+	}
+	return fmt.Sprintln(access.WithoutUser(s.Path), s.Table, s.Query, s.Tables, s.ExcludeTables)
 }
 
 // rotatedOrigins returns the origins that the job has had under other database users. It returns none

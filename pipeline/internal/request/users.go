@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/access"
+	"github.com/clinkctl/clinkctl/internal/cause"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
@@ -99,15 +101,16 @@ func (req *Request) compareTables(ctx context.Context, src tableset.Source, now,
 			continue
 		}
 		i := slices.IndexFunc(listing.Tables, func(t tableset.Table) bool { return t.Ref == r.Table })
-		if i < 0 {
-			return "this user does not find table " + r.Table, nil
-		}
-		if !listing.Tables[i].MayFilter {
+		if i >= 0 && !listing.Tables[i].MayFilter {
 			continue
 		}
 		now.Source.Table, now.Source.Tables = r.Table, nil
 		difference, err := req.compareAccess(ctx, now, plan.Plan{Source: plan.Source{RowSecurity: plan.RowSecurityNone}})
-		if difference != "" || err != nil {
+		switch why, _ := dbconn.Cause(err); {
+		case why == cause.MissingTable: // dropped, which the run reports
+		case i < 0 && (err == nil || why == cause.Privilege):
+			return "this user does not find table " + r.Table, nil
+		case difference != "" || err != nil:
 			return "table " + r.Table + ": " + difference, err
 		}
 	}

@@ -193,7 +193,13 @@ func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) {
 	}
 	for _, t := range b.tables {
 		if len(t.omitted) > 0 {
-			warn(notice.Prefix+"table %s: the generated column %s is left out, because the log lacks it", t.Table.Ref, strings.Join(t.omitted, ", "))
+			prefix, old := notice.Prefix, b.from.Tables[t.Table.Ref]
+			for _, name := range t.omitted {
+				if i := old.column(name); i < 0 || !old.Columns[i].Omitted {
+					prefix = "" // the first run without it warns
+				}
+			}
+			warn("%stable %s: the generated column %s is left out, because the log lacks it", prefix, t.Table.Ref, strings.Join(t.omitted, ", "))
 		}
 		for _, leaf := range t.leaves {
 			if conflict := leaf.virtualConflict(name); conflict != "" {

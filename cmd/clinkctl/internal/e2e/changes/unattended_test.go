@@ -21,7 +21,10 @@ func TestGeneratedColumnIsLeftOut(t *testing.T) {
 	j.write(allTables, following)
 	j.addGenerated("u")
 	j.source.exec("ALTER TABLE u ADD ip inet DEFAULT '::1'")
-	j.run().Exits(0, "").Says("generated column d is left out")
+	j.run("--quiet").Exits(0, "").Says("generated column d is left out")
+	if r := j.run("--quiet").Exits(0, ""); r.Err != "" {
+		t.Errorf("warned again: %s", r.Err)
+	}
 	j.addGenerated("t")
 	j.source.exec("UPDATE t SET n = 7 WHERE id = 1; UPDATE u SET n = 7")
 	j.run().Exits(0, "").Says("table public.t: the generated column d").Prints("2 rows")

@@ -20,7 +20,8 @@ func unattended(t *testing.T, create func(*testing.T) *database) {
 	t.Parallel()
 	for name, test := range map[string]func(*testing.T, *database){
 		"RotatedCursor": testRotatedCursor, "RotatedKey": testRotatedKey, "RotatedAfterKill": testRotatedAfterKill,
-		"RotatedSink": testRotatedSink, "PerUserView": testPerUserView, "Reasons": testReasons, "Counter": testCounter,
+		"RotatedAfterDrop": testRotatedAfterDrop,
+		"RotatedSink":      testRotatedSink, "PerUserView": testPerUserView, "Reasons": testReasons, "Counter": testCounter,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -90,6 +91,18 @@ func testRotatedCursor(t *testing.T, db *database) {
 			check(t, os.RemoveAll(db.Path("state")))
 		}
 	}
+}
+
+func testRotatedAfterDrop(_ *testing.T, db *database) {
+	db.fill(1)
+	db.exec("CREATE TABLE u (id bigint)")
+	args := db.rotated("--name many --from-tables * --to DIR/many/{table}/" + byID)
+	db.rotate("SELECT")
+	db.quietly(args...)
+	db.exec("DROP TABLE u", "INSERT INTO t (id) VALUES (2)")
+	db.rotate("SELECT")
+	db.call(0, args...).Says("no longer has these tables")
+	db.hasIDs("many/t", 2)
 }
 
 func testRotatedKey(t *testing.T, db *database) {

@@ -22,7 +22,10 @@ func (t *table) checkRowSecurity(ctx context.Context) error {
 	if reporter, ok := t.Source.(access.Reporter); ok && !t.draft.Continues {
 		var err error
 		p.Source.Access, err = reporter.Access(ctx)
-		if err != nil && p.Amendment == nil { // a position can be moved without the source
+		if p.Amendment != nil { // it reads no rows, and must work without the source
+			return nil
+		}
+		if err != nil {
 			return outcome.SourceFailure(err)
 		}
 	}

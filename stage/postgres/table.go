@@ -11,8 +11,10 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -56,7 +58,7 @@ func (s settings) resolve(ctx context.Context, conn *pgconn.PgConn) (relation, e
 func reserved(table string) bool { return table == "clinkctl_metadata" || table == "clinkctl_commits" }
 
 func (r relation) missing() error {
-	return stage.Refuse(advice.Errorf("table %s does not exist; create it, or use %s", r.name, advice.Flags("--create-table")))
+	return stage.Refuse(cause.MissingTable.Mark(advice.Errorf("table %s does not exist; create it, or use %s", r.name, advice.Flags("--create-table"))))
 }
 
 // column is a table's column. For a domain or array, base and modifier describe the underlying type.
@@ -214,11 +216,11 @@ func (s *sink) setWarnings(columns []column, t traits) {
 	defer s.mu.Unlock()
 	s.warnings = nil
 	if s.twoPhase == "auto" && s.Mode != "upsert" && !s.prepares {
-		s.warnings = append(s.warnings, "prepared transactions are disabled (max_prepared_transactions = 0), so the load uses an ordinary transaction "+
+		s.warnings = append(s.warnings, notice.Prefix+"prepared transactions are disabled (max_prepared_transactions = 0), so the load uses an ordinary transaction "+
 			"backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message")
 	}
 	if t.notifies && s.Mode != "upsert" {
-		s.warnings = append(s.warnings, "a trigger of "+s.name+" may use NOTIFY or a temporary table, which a prepared transaction cannot, so the load uses an "+
+		s.warnings = append(s.warnings, notice.Prefix+"a trigger of "+s.name+" may use NOTIFY or a temporary table, which a prepared transaction cannot, so the load uses an "+
 			"ordinary transaction backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message")
 	}
 	if t.rowSecurity && s.Mode == "replace" {
@@ -229,7 +231,7 @@ func (s *sink) setWarnings(columns []column, t traits) {
 	}
 	for _, c := range columns {
 		if c.generated {
-			s.warnings = append(s.warnings, fmt.Sprintf("column %q is generated, so the source's values are ignored", c.name))
+			s.warnings = append(s.warnings, notice.Prefix+fmt.Sprintf("column %q is generated, so the source's values are ignored", c.name))
 		}
 	}
 }

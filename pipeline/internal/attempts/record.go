@@ -1,6 +1,7 @@
 package attempts
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -29,6 +30,7 @@ type Attempt struct {
 	Overwrite bool                 `json:"overwrite,omitempty"`
 	Identity  runstate.JobIdentity `json:"identity"`
 	Templates map[string]string    `json:"templates,omitempty"` // see plan.Plan
+	Source    string               `json:"source,omitempty"`    // see sourceOf
 	To        []string             `json:"to,omitempty"`
 	Began     time.Time            `json:"began"`
 	Ended     time.Time            `json:"ended"`
@@ -40,6 +42,7 @@ type Attempt struct {
 
 	Latest      bool `json:"-"` // nothing with the same variable values has succeeded or failed since
 	Uncommitted bool `json:"-"` // it has a key, of which no commit is known
+	ownSeries   bool // it is from the series of the job file that was asked about
 }
 
 // Request is what a command asked for.
@@ -76,7 +79,7 @@ func (l Log) Resumed(results []outcome.Result) []outcome.Result {
 		}
 		if b := r.State().Begun; r.Code != outcome.Done || r.Outcome == runstate.Done {
 			p, _ := plan.Decode(b.Plan) // an unreadable plan ends no run
-			p.Overwrite = len(b.Supersedes) > 0
+			p.Origin, p.Overwrite = b.Origin, len(b.Supersedes) > 0
 			l.record(Request{p, b.Key, b.Again}, r.Run.Began(), r)
 		}
 	}
@@ -103,27 +106,27 @@ func (l Log) hasJournal(job string, run runstate.Token) bool {
 	return !errors.Is(l.Store.Entry(job, run).Err, runstate.ErrNoRun)
 }
 
-func (l Log) store(req Request, began time.Time, r outcome.Result) error {
-	d, err := l.list(req.Plan.Name)
-	if err != nil {
-		return err
-	}
+func (l Log) store(req Request, began time.Time, r outcome.Result) (err error) {
 	a := describe(req, r)
 	a.Began, a.Ended = began.UTC(), l.Store.Retry.Now().UTC()
-	e := entry{a.Ended.UnixNano(), seriesOf(a.Identity.Variables), digest(req.Key)}
-	if r.Code == outcome.Done {
-		if r.Already && r.Run != "" && !l.hasJournal(a.Job, r.Run) {
+	runFailed := r.Run != "" && r.Outcome != "" && r.Outcome != runstate.Done
+	if r.Code != outcome.Done && !runFailed {
+		a.ID, err = runstate.NewToken(began, l.Store.Random)
+		if err != nil {
+			return err
+		}
+	}
+	return l.update(a.Job, func(d *directory) (err error) {
+		e := entry{a.Ended.UnixNano(), d.series(req.Plan), digest(req.Key)}
+		if r.Code != outcome.Done {
+			return d.add(e, a)
+		}
+		if d.prefix == "" && r.Already && r.Run != "" && !l.hasJournal(a.Job, r.Run) {
 			a.Rows = r.Rows
 			err = d.addCommitted(a)
 		}
 		return errors.Join(err, d.add(e, nil), d.clearStale(e, began, r))
-	}
-	if r.Run == "" || r.Outcome == "" || r.Outcome == runstate.Done { // the run, if any, is not what failed
-		if a.ID, err = runstate.NewToken(began, l.Store.Random); err != nil {
-			return err
-		}
-	}
-	return d.add(e, a)
+	})
 }
 
 func seriesOf(variables map[string]string) string {
@@ -139,19 +142,29 @@ func seriesOf(variables map[string]string) string {
 
 func describe(req Request, r outcome.Result) *Attempt {
 	p := req.Plan
-	a := &Attempt{ID: r.Run, Job: p.Name, Key: req.Key, Again: req.Again, Overwrite: p.Overwrite, Templates: p.Templates, Code: r.Code}
+	a := &Attempt{ID: r.Run, Job: p.Name, Key: req.Key, Again: req.Again, Overwrite: p.Overwrite, Templates: p.Templates, Source: sourceOf(p), Code: r.Code}
 	if p.Identity != nil {
 		a.Identity = *p.Identity
 	}
 	for _, s := range p.RowSinks() {
 		a.To = append(a.To, s.To)
 	}
-	a.Error = redact.Passwords(r.WithoutValues().Error)
-	if r.Code == outcome.Usage { // such errors quote headers, which may be rows, and replies to queries
-		a.Error = "invalid job, or one that conflicts with its source, destinations or earlier exports; repeat the command for details"
-	}
+	a.Error = redact.Passwords(reasonOf(r))
 	if len(a.Error) > maxError {
 		a.Error = strings.ToValidUTF8(a.Error[:maxError], "") + "..."
 	}
 	return a
+}
+
+// reasonOf returns what may be stored of a failure. Its first line is complete, since tables show only that.
+func reasonOf(r outcome.Result) string {
+	cause := outcome.Cause(r.Err())
+	if r.Code == outcome.Usage { // such errors quote headers, which may be rows, and replies to queries
+		return cmp.Or(cause, "invalid job, or one that conflicts with its source, destinations or earlier exports; repeat the command for details")
+	}
+	text := r.WithoutValues().Error
+	if cause != "" && r.Code == outcome.Unavailable && strings.Contains(r.Error, "\n") {
+		return cause + "\n" + text
+	}
+	return text
 }

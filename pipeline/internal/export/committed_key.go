@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
@@ -107,7 +108,7 @@ func checkDatabase(req *request.Request, b *runstate.Begun) error {
 	if differs := req.OtherDatabase(b); differs != "" {
 		return outcome.Failf(outcome.Usage, "", "key %q is already used: %s. Name each database in its URL, and give each its own key or destination", req.Key, differs)
 	}
-	return nil
+	return req.CheckUser(b)
 }
 
 // refuseKey returns the failure for the losses that history.Decide does not accept for a key, or nil.
@@ -142,7 +143,7 @@ func overwriteCommand(req *request.Request) string {
 // warnAboutKey reports what has become of the source and the manifests of a committed key.
 func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *runstate.Begun, r *outcome.Result) {
 	if c.req.Found == nil {
-		r.Warnings = append(r.Warnings, "this key was already exported, and the source no longer exists")
+		r.Warnings = append(r.Warnings, notice.Prefix+"this key was already exported, and the source no longer exists")
 	}
 	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)
 	defer cancel()

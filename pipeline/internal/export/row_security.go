@@ -3,6 +3,8 @@ package export
 import (
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/access"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -13,10 +15,20 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// checkRowSecurity records whether a row-level security policy applies to the table, and stops the run
-// if a new one would lose rows.
+// checkRowSecurity records what the user can see of the table, and stops the run if a new row-level
+// security policy would lose rows.
 func (t *table) checkRowSecurity(ctx context.Context) error {
 	p := &t.Plan
+	if reporter, ok := t.Source.(access.Reporter); ok && !t.draft.Continues {
+		var err error
+		p.Source.Access, err = reporter.Access(ctx)
+		if p.Amendment != nil { // it reads no rows, and must work without the source
+			return nil
+		}
+		if err != nil {
+			return outcome.SourceFailure(err)
+		}
+	}
 	p.Source.RowSecurity = rowSecurityOf(*p, t.Source)
 	switch p.Source.RowSecurity {
 	case plan.RowSecurityNone:
@@ -103,8 +115,8 @@ func newPolicy(p plan.Plan, before runstate.Token) error {
 	if p.Source.Cursor != nil {
 		verb = "permanently skip"
 	}
-	return outcome.Failf(outcome.Usage, "", "a row-level security policy now applies to the source, but none did in run %s, so this run would %s "+
-		"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s them", before, verb)
+	return cause.RowSecurity.Mark(outcome.Failf(outcome.Usage, "", "a row-level security policy now applies to the source, but none did in run %s, so this run would %s "+
+		"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s them", before, verb))
 }
 
 // mayBeSameJob also matches a job whose generated name has changed with the role in its URL or,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -48,7 +49,7 @@ func (c *collector) collectJournals(ctx context.Context) {
 		}
 		p, err := plan.Decode(b.Plan)
 		// forget learns a job's sources and destinations from its journals, and inference its columns.
-		settings := fmt.Sprint(b.Origin, b.Position != nil, p.Infer, r.View.State.Decision, destinationsOf(b, p))
+		settings := fmt.Sprint(ownership.OriginWithoutUser(b, p), b.Position != nil, p.Infer, r.View.State.Decision, destinationsOf(b, p))
 		// Two directories of a template show forget that the job's name does not stand for one.
 		directories := fmt.Sprint(b.OwnSinks())
 		latest := len(seen[settings]) < 2 && !slices.Contains(seen[settings], directories)

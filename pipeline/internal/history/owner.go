@@ -107,11 +107,18 @@ func (v *Survey) learnOwner() {
 	v.Owner.FindRivals(seen)
 }
 
-// possibleRival describes a run for FindRivals, which needs a plan only in place of an identity.
+// possibleRival describes a run for FindRivals, in little memory. Beside an identity, that needs of the
+// plan only a database source, to recognize a rotated user.
 func possibleRival(b *runstate.Begun) ownership.Export {
 	x := ownership.Recorded(b)
-	if x.Identity != nil {
+	switch {
+	case x.Identity == nil || x.Plan == nil:
+	case x.Plan.Source.Traits().Files:
 		x.Plan = nil
+	default:
+		source := x.Plan.Source
+		source.Access = ownership.AccessOf(*x.Plan)
+		x.Plan = &plan.Plan{Source: source}
 	}
 	return x
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -98,11 +99,33 @@ func (s *Site) Loss(ctx context.Context, run runstate.Token) (loss State, delete
 			return Present, false, err
 		}
 	}
+	if loss != Present && s.repeated(s.Manifests[run]) {
+		return Present, true, nil
+	}
 	state := s.survey.Commits[run]
 	if (loss != Present || state != nil && s.Replaced(state.Begun)) && s.Deleted(ctx, run) {
 		return Present, true, nil
 	}
 	return loss, false, nil
+}
+
+// repeated reports whether a later export without a key has loaded the same source files.
+func (s *Site) repeated(m *publish.Manifest) bool {
+	state := s.survey.Commits[m.Run]
+	if m.Key != "" || m.Position != "" || state == nil {
+		return false
+	}
+	if p, err := plan.Decode(state.Begun.Plan); err != nil || !p.Source.Traits().Fingerprinted {
+		return false
+	}
+	for run := range s.Manifests {
+		if later := s.survey.Commits[run]; later != nil && later.Begun.Export() > state.Begun.Export() {
+			if b := later.Begun; b.PlanDigest == state.Begun.PlanDigest && b.Fingerprint == m.Fingerprint {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // WentBack reports whether a directory has no trace of a run that has finished at another site, as

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -98,6 +99,6 @@ func (t *table) missingKeyColumn() string {
 }
 
 func unmatchedKey(problem string) error {
-	return stage.Refuse(fmt.Errorf("%s, so its rows may no longer match the source's; rename, convert or add the column as the source's migration did, "+
-		"or else delete the table's rows and give it the new key, and run the job again", problem))
+	return stage.Refuse(cause.Columns.Mark(fmt.Errorf("%s, so its rows may no longer match the source's; rename, convert or add the column as the source's migration did, "+
+		"or else delete the table's rows and give it the new key, and run the job again", problem)))
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
+	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -73,7 +75,7 @@ func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema stri
 		if !s.Choose(e).Selected() {
 			continue
 		}
-		t := &tableset.Table{Name: e.Name, Ref: sqldb.Ref(schema, e.Table)}
+		t := &tableset.Table{Name: e.Name, Ref: sqldb.Ref(schema, e.Table), MayFilter: row[1] == "VIEW"}
 		if current {
 			t.Ref = sqldb.Ref(e.Table)
 		}
@@ -83,7 +85,7 @@ func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema stri
 		}
 	}
 	if len(uncovered) > 0 {
-		l.Warnings = append(l.Warnings, "the snapshot does not cover tables without transactions, so the rows of "+sqldb.Some(uncovered)+
+		l.Warnings = append(l.Warnings, notice.Prefix+"the snapshot does not cover tables without transactions, so the rows of "+sqldb.Some(uncovered)+
 			" may be newer than the others; convert them to InnoDB, or stop their writers during the export")
 	}
 	if len(tables) == 0 {
@@ -137,7 +139,7 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 				return err
 			}
 		case errTableDenied, errColumnDenied:
-			t.Unreadable = fmt.Errorf("permission denied; exclude it, or grant the user SELECT on %s", quoted)
+			t.Unreadable = cause.Privilege.Mark(fmt.Errorf("permission denied; exclude it, or grant the user SELECT on %s", quoted))
 		default:
 			t.Unreadable = fmt.Errorf("%w; repair or exclude it", err)
 		}

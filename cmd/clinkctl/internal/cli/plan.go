@@ -142,7 +142,9 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 	}
 	p.Standing, err = e.Standing(ctx, o.job.Plan, o.key, o.again, fingerprint)
 	p.Does = plannedAction(p.Standing)
-	if plan.Overwrite && p.Standing == nil {
+	if plan.Overwrite && p.Standing == nil && o.key == "" {
+		p.Does += " that replaces the job's latest export of this source"
+	} else if plan.Overwrite && p.Standing == nil {
 		p.Does += " that replaces any earlier export of the key"
 	}
 	if plan.Incremental != nil && (p.Standing == nil || p.Standing.Done) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -19,7 +20,8 @@ type Query struct {
 	Names  []string // jobs and run IDs; none selects every job
 	All    bool     // include every finished run, not only the latest of each job
 	Health bool     // read only the runs that determine a job's health
-	Latest bool     // with All, read only those runs and the latest finished ones
+	// Plans has the jobs that were given as files. Other jobs with their names are omitted.
+	Plans []plan.Plan
 	// Since allows All to omit the finished runs with a lower ID.
 	Since runstate.Token
 	// NoFailedKeys omits the failures that a later attempt has followed.
@@ -40,12 +42,11 @@ func List(e *pipeline.Engine, q Query) (runs []Run, unknown []string, err error)
 		_, err := runstate.ParseToken(name)
 		return err == nil
 	})
-	whole := q.All && !q.Latest
 	read := func(job string) ([]pipeline.Entry, error) {
 		switch {
 		case q.Health && !namesRun:
 			return e.RecentRuns(job)
-		case whole || namesRun:
+		case q.All || namesRun:
 			return e.RunSummaries(job, q.Since)
 		}
 		return e.LatestRunSummaries(job, RecentRuns)
@@ -58,16 +59,21 @@ func List(e *pipeline.Engine, q Query) (runs []Run, unknown []string, err error)
 		if err != nil {
 			return nil, nil, err
 		}
-		attempts, err := e.Attempts(pipeline.AttemptQuery{Job: job, OnlyLatest: q.NoFailedKeys, Exports: q.Exports[job]})
+		file, entries, err := ofJobFile(e, q.Plans, job, entries)
 		if err != nil {
 			return nil, nil, err
 		}
-		all := withExports(e, job, statusesOf(e, job, entries, q.Exports[job]), q.Exports[job])
+		upToDate := lastUpToDate(e, job, file)
+		attempts, err := e.Attempts(pipeline.AttemptQuery{Job: job, Plan: file, OnlyLatest: q.NoFailedKeys, Exports: q.Exports[job]})
+		if err != nil {
+			return nil, nil, err
+		}
+		all := withExports(e, job, statusesOf(e, upToDate, entries, q.Exports[job]), q.Exports[job])
 		all = withAttempts(e, all, attempts)
 		for i, r := range all {
 			all[i].inFuture = clockskew.InFuture(r.Ended, e.Patience.Now())
 		}
-		all = withUpToDate(e, job, all)
+		all = withUpToDate(e, job, all, upToDate)
 		slices.SortStableFunc(all, Run.compare)
 		runs = append(runs, q.requested(job, all, entries, found)...)
 	}
@@ -104,15 +110,15 @@ func (q Query) requested(job string, all []Run, entries []pipeline.Entry, found 
 }
 
 // statusesOf returns a row for each export in a job's journals.
-func statusesOf(e *pipeline.Engine, job string, entries []pipeline.Entry, exports []pipeline.PastExport) (runs []Run) {
+func statusesOf(e *pipeline.Engine, upToDate time.Time, entries []pipeline.Entry, exports []pipeline.PastExport) (runs []Run) {
 	replaced := replacedRuns(entries)
 	entries = onePerExport(entries)
 	latest := latestRun(entries, e.Patience.Now())
 	for _, r := range entries {
 		s := statusOf(r, e)
 		if r.Run == latest.Run && s.Finished() && r.View.State.Begun.Position != nil {
-			if at := lastUpToDate(e, job); at.After(s.Ended) {
-				s.UpToDate = at
+			if upToDate.After(s.Ended) {
+				s.UpToDate = upToDate
 			}
 		}
 		cleared := !s.UpToDate.IsZero() && s.State != string(runstate.Partial)

@@ -56,9 +56,31 @@ func (s *snapshot) checkPosition(ctx context.Context, p cursorcheck.Position, ti
 	}
 	highest, err := s.highest(ctx)
 	if highest == nil {
+		return &cursorcheck.Regression{Kind: cursorcheck.Regressed}, err
+	}
+	// A counter below the rows does not assign their values.
+	counter, err := s.counter(ctx)
+	reused := !below(counter, highest) && below(counter, high)
+	return &cursorcheck.Regression{Kind: cursorcheck.Regressed, Highest: c.text(highest), Reused: reused}, err
+}
+
+// Counter is a Database whose columns can take their values from a counter.
+type Counter interface {
+	// LastAssigned returns the last value of the counter of a quoted table's column, or "" if it is unknown.
+	LastAssigned(ctx context.Context, table, column string) (string, error)
+}
+
+// counter returns the last value of the cursor's counter, or nil.
+func (s *snapshot) counter(ctx context.Context) (*columnar.Int128, error) {
+	db, ok := s.db.(Counter)
+	if !ok || s.relation.Table == "" || s.cursor.kind != columnar.Int64 {
+		return nil, nil
+	}
+	text, err := db.LastAssigned(ctx, s.relation.Table, s.plan.Source.Cursor.Column)
+	if err != nil {
 		return nil, err
 	}
-	return &cursorcheck.Regression{Kind: cursorcheck.Regressed, Highest: c.text(highest), Reused: c.kind == columnar.Int64}, nil
+	return s.cursor.parse(text)
 }
 
 // past returns the highest value of a time cursor that a row which is written now cannot have.

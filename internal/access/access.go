@@ -35,11 +35,11 @@ type Reporter interface {
 }
 
 var (
-	urlUser       = regexp.MustCompile(`^(\w+://)[^/?@]*@`)
+	urlUser       = regexp.MustCompile(`^((?:postgres|postgresql|mysql|mariadb)://)[^/?@]*@`)
 	userFunctions = regexp.MustCompile(`(?i)\b((current|session|system)_user|current_(role|schema|setting)|pg_has_role)\b|\buser\s*\(|=\s*\(?user($|[\s):;])`)
 )
 
-// WithoutUser removes the user from a redacted URL.
+// WithoutUser removes the user from a database's redacted URL. Other addresses stay as they are.
 func WithoutUser(url string) string { return urlUser.ReplaceAllString(url, "$1") }
 
 // NamesUser reports whether SQL asks for the current user or its settings.

@@ -49,6 +49,7 @@ const (
 	LateRows     Kind = "late_rows"      // rows appeared in a range that had been exported
 	Regressed    Kind = "regressed"      // the source assigns values again that the position has passed
 	AheadOfClock Kind = "ahead_of_clock" // the position was later than the server's time
+	LostFiles    Kind = "lost_files"     // a restored destination lacks source files that are gone too
 )
 
 // Loss is a range After < cursor <= Through of which a job has missed rows, or may have.
@@ -59,4 +60,5 @@ type Loss struct {
 	After   string `json:"after,omitempty"`
 	Through string `json:"through"`
 	Highest string `json:"highest,omitempty"` // as in Regression
+	Files   string `json:"files,omitempty"`   // names the first of LostFiles, whose Through is a run
 }

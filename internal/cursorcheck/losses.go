@@ -20,6 +20,9 @@ func Add(losses []Loss, found Loss) (_ []Loss, added bool) {
 	if found.Kind == Regressed && known.After != found.After { // either may be the lower one
 		known.After = ""
 	}
+	if found.Files != "" {
+		known.Files += ", " + found.Files
+	}
 	known.Rows, known.Through, known.Highest = known.Rows+found.Rows, found.Through, found.Highest
 	return losses, true
 }
@@ -34,6 +37,8 @@ func (l Loss) String() string {
 	case Regressed:
 		return fmt.Sprintf("the cursor went back, as after a restore or a restarted counter: its highest value was %s, below the position %s, and new rows up to that position are not exported",
 			l.Highest, l.Through)
+	case LostFiles:
+		return fmt.Sprintf("the destination was restored to before run %s, and lacks the rows of files that the source no longer had: %s", l.Through, l.Files)
 	case AheadOfClock:
 		return fmt.Sprintf("the position %s was ahead of the server's clock, so new rows up to it are not exported; check the clock and the cursor's time zone", l.Through)
 	}

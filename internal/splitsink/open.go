@@ -152,7 +152,7 @@ func (b Backends) openData(ctx context.Context, at stage.Place, records *feature
 		place.Passive = true
 		data, err = b.directory(ctx, place, false)
 	}
-	if err == nil && stage.HasID(data) && idOf(data) != place.ID {
+	if err == nil && stage.HasID(records) && stage.HasID(data) && idOf(data) != place.ID { // without records, it is unused
 		return nil, errors.Join(misplaced(at, data), data.Close())
 	}
 	return data, err

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/access"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -13,11 +14,11 @@ import (
 // variables match any text, and a sink whose URL is in an unset environment variable matches any URL.
 func (p Plan) SharedSinks(key string, to []string) (shared int) {
 	for _, s := range p.RowSinks() {
-		template := cmp.Or(s.Template, s.To, "{scheme}://{address}")
+		template := access.WithoutUser(cmp.Or(s.Template, s.To, "{scheme}://{address}"))
 		if key != "" {
 			template = strings.ReplaceAll(template, "{"+VarKey+"}", key)
 		}
-		if slices.ContainsFunc(to, func(address string) bool { return expandsTo(template, address) }) {
+		if slices.ContainsFunc(to, func(address string) bool { return expandsTo(template, access.WithoutUser(address)) }) {
 			shared++
 		}
 	}

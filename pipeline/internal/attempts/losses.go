@@ -11,11 +11,10 @@ import (
 
 const lossesPrefix = "losses-"
 
-// recordLosses copies the known losses of a cursor job from a successful result, which has them from
+// recordLosses copies the known losses of an incremental job from a successful result, which has them from
 // the destination, to the state. It only logs its errors, because the next run tries again.
 func (l Log) recordLosses(req Request, r outcome.Result) {
-	cursors := req.Plan.Source.Cursor != nil || req.Plan.ManyTables() && req.Plan.Incremental != nil
-	if !cursors || req.Plan.Name == "" || r.Code != outcome.Done {
+	if req.Plan.Incremental == nil || req.Plan.Name == "" || r.Code != outcome.Done {
 		return
 	}
 	if err := l.update(req.Plan.Name, func(d *directory) error { return l.storeLosses(d, req, r) }); err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/access"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -22,7 +23,7 @@ func (d *directory) series(p plan.Plan) string {
 	}
 	parts := []string{seriesOf(variables), sourceOf(p)}
 	for _, s := range p.RowSinks() {
-		parts = append(parts, cmp.Or(s.Template, s.To))
+		parts = append(parts, access.WithoutUser(cmp.Or(s.Template, s.To)))
 	}
 	slices.Sort(parts)
 	return digest(parts)

@@ -151,9 +151,16 @@ func (d *draft) resolve(ctx context.Context) error {
 	return d.each(ctx, func(t *table, ctx context.Context) error { return d.checkSets(ctx, t.Request) })
 }
 
-// listTables lists the tables, with the records of the latest commit that the state or the index knows.
+// listTables lists the tables, with the records of the latest commit that is known.
 func (d *draft) listTables(ctx context.Context) error {
 	last := d.lastCommit()
+	if last == nil {
+		var err error
+		last, err = d.lastKeylessLoad(ctx)
+		if err != nil {
+			return err
+		}
+	}
 	if last == nil {
 		return d.job.Tables.List(ctx, nil, nil)
 	}

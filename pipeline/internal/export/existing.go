@@ -281,7 +281,9 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 		outdated := !ar.Fresh && errors.Is(r.Err(), source.ErrChanged)
 		doomed := wasAborting || undone || notResumable || outdated
 		gone = r.Outcome == runstate.Aborted && doomed
-		if gone && outdated {
+		if gone && outdated && c.req.SelectsFiles() { // the new version may be another delivery
+			c.Log.Warn("a source file was replaced before its interrupted run had published it, so only the new version is exported", "run", r.Run, "error", r.Err())
+		} else if gone && outdated {
 			c.Log.Info("starting again, because the source of the interrupted run has changed", "run", r.Run)
 		}
 	}

@@ -121,3 +121,21 @@ func canPublish(ctx context.Context, ledger *history.Ledger, s *runstate.State) 
 	}
 	return true
 }
+
+// lastKeylessLoad asks a database for the latest commit of a job of many tables that has no key, and so no
+// index. Its records of the tables guard against deleting rows, and must not depend on the state.
+func (d *draft) lastKeylessLoad(ctx context.Context) (*runstate.State, error) {
+	p := d.req.Expanded()
+	if _, toTables := p.Records(); !toTables || !p.ManyTables() || d.req.Key != "" {
+		return nil, nil
+	}
+	ledger, err := d.OpenLedger(ctx, p.RowSinks(), true)
+	defer ledger.Release()
+	if err != nil {
+		return nil, nil // opening the sinks reports it, after the problems of the tables
+	}
+	return ledger.LastKeyless(ctx, func(b *runstate.Begun) bool {
+		similar := d.req.Compare(b)
+		return similar.SameJob || similar.OtherUser
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/access"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
@@ -30,6 +31,7 @@ func destinationsOf(b *runstate.Begun, p plan.Plan) []runstate.SinkID {
 	ids := slices.Clone(b.OwnSinks())
 	for i, s := range p.Sinks[:min(len(p.Sinks), len(ids))] {
 		ids[i].Folders = "" // a partition may be named after the key
+		ids[i].To = access.WithoutUser(ids[i].To)
 		if s.Template != "" {
 			ids[i].To, ids[i].Identity = s.Template, ""
 		}

@@ -136,3 +136,27 @@ func (l *Ledger) KeylessManifests(ctx context.Context, sink int, job string) ([]
 		return m.Key != "" || m.Position != "" || replaced[m.Run] || !writesTo(m, l.Plans[sink])
 	}), err
 }
+
+// LastKeyless returns the latest commit without a key that isOwn accepts, or nil. It looks only at the
+// recent manifests of the first table.
+func (l *Ledger) LastKeyless(ctx context.Context, isOwn func(*runstate.Begun) bool) (*runstate.State, error) {
+	const recent = 100
+	i := slices.IndexFunc(l.Plans, func(s plan.Sink) bool { return s.Records != nil })
+	if i < 0 || l.Open[i].ManifestLister == nil {
+		return nil, nil
+	}
+	names, err := manifestNames(ctx, l.Open[i])
+	if outcome.IgnoreAbsent(err) != nil {
+		return nil, outcome.DestinationFailure(l.Plans[i].To, err)
+	}
+	for _, name := range slices.Backward(names[max(0, len(names)-recent):]) {
+		mark, err := l.Lookup(ctx, publish.ReservedKey+string(runOfManifest(name)), 0)
+		if err != nil && outcome.KeyFailure(err) == nil { // that one had other sinks
+			return nil, outcome.DestinationFailure(l.Plans[i].To, err)
+		}
+		if mark != nil && isOwn(mark.State().Begun) {
+			return mark.State(), nil
+		}
+	}
+	return nil, nil
+}

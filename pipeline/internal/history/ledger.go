@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -134,6 +135,17 @@ func (scanner *Scanner) Unrecorded(p plan.Plan) Loss {
 		}
 	}
 	return scanner.lossAt(p.Sinks[0], Unrecorded)
+}
+
+// RecordsRestored is Unrecorded for records that have gone back to an earlier commit. A directory with
+// metadata_to then keeps the later files, as a receiver does.
+func (scanner *Scanner) RecordsRestored(p plan.Plan) Loss {
+	for _, s := range p.RowSinks() {
+		if splitsink.Base(s.Reach).To != "" {
+			return Loss{Sink: s, Kind: Receiver, State: Unrecorded}
+		}
+	}
+	return scanner.Unrecorded(p)
 }
 
 // Wrote reports whether a sink is one of a run's.

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/access"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -20,7 +21,7 @@ func WithoutNamesakes(p plan.Plan, runs []runstore.Entry) []runstore.Entry {
 		}
 		for _, s := range p.ForKey(b.Key).Of(b.Export()).RowSinks() {
 			for _, id := range b.Sinks {
-				if numbers.ReplaceAllString(id.To, "0") == numbers.ReplaceAllString(s.To, "0") {
+				if numbers.ReplaceAllString(access.WithoutUser(id.To), "0") == numbers.ReplaceAllString(access.WithoutUser(s.To), "0") {
 					return false
 				}
 			}

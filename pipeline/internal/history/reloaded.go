@@ -95,6 +95,9 @@ func (s *Site) ReloadedBy(ctx context.Context, run runstate.Token) (runstate.Tok
 		}
 	})
 	by := s.reloads.After(state.Begun, i)
+	if m := s.Manifests[run]; s.Mirrors() && m != nil && len(m.Lost) == 0 { // a dropped mirror gets no changes before a copy
+		by = s.lastLoadAfter(run)
+	}
 	if by == "" {
 		return "", nil
 	}
@@ -102,4 +105,14 @@ func (s *Site) ReloadedBy(ctx context.Context, run runstate.Token) (runstate.Tok
 		return "", err
 	}
 	return by, nil
+}
+
+// lastLoadAfter returns the latest run that has rows at the site, if that follows the given one.
+func (s *Site) lastLoadAfter(run runstate.Token) (last runstate.Token) {
+	for later, m := range s.Manifests {
+		if later > max(run, last) && m.Rows > 0 && len(m.Lost) == 0 {
+			last = later
+		}
+	}
+	return last
 }

@@ -35,6 +35,7 @@ func (t *files) Advance(ctx context.Context, j *Job, at *history.Position) (bool
 	if err != nil {
 		return false, err
 	}
+	j.noteLostFiles(*at)
 	var candidates []runstate.SourceFile
 	now, minAge := j.Retry.Now(), time.Duration(j.Plan.Incremental.MinAge)
 	for _, f := range listed {

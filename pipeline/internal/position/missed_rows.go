@@ -123,7 +123,12 @@ func (c *cursor) noteRegression(behind cursorcheck.Regression) {
 	case behind.Reused || refilled:
 		c.addLoss(cursorcheck.Loss{Kind: behind.Kind, Through: at.High, Highest: highest})
 	case highest != at.Highest:
-		c.Log.Info("the source's newest rows are gone; a later run reports a loss if their cursor values are used again", "highest", highest, "position", at.High)
+		if at.Highest == "" && hadIDs && isBelow(highest, c.lastRange().Low) { // a table that was loaded anew looks the same
+			c.Log.Warn("the rows of several runs are gone from the source; if its cursor was restarted, the rows that it has now are not exported, so run `"+
+				RewindCommand(c.Table)+"`, which duplicates the rows that are not upserted", "highest", highest, "position", at.High)
+		} else {
+			c.Log.Info("the source's newest rows are gone; a later run reports a loss if their cursor values are used again", "highest", highest, "position", at.High)
+		}
 		at.Highest, c.changed = highest, true
 	}
 }
@@ -147,6 +152,13 @@ func (c *cursor) checkReuse(ctx context.Context, windowed source.Windowed) error
 	return nil
 }
 
+// isBelow reports whether two values are integers, and the first is the lower.
+func isBelow(a, b string) bool {
+	x, _ := new(big.Int).SetString(a, 10)
+	y, _ := new(big.Int).SetString(b, 10)
+	return x != nil && y != nil && x.Cmp(y) < 0
+}
+
 func isInteger(value string) bool {
 	_, ok := new(big.Int).SetString(value, 10)
 	return ok
@@ -167,7 +179,8 @@ func AddFindings(req *request.Request, r *outcome.Result) {
 	if len(r.Missing) > 0 {
 		r.Warnings = append(r.Warnings, "the source no longer has these tables, or the role cannot see them; their exported data stays: "+outcome.Abbreviate(r.Missing))
 	}
-	if req.Plan.Source.Cursor != nil && r.State() != nil { // the run may have been begun by another command
+	ownPosition := req.Plan.Source.Cursor != nil || req.SelectsFiles()
+	if ownPosition && r.State() != nil { // the run may have been begun by another command
 		if h := plan.HistoryOf(r.State().Begun); h != nil {
 			req.Cursors[""] = request.CursorFindings{Losses: h.Losses, Held: req.Cursors[""].Held}
 		}
@@ -177,6 +190,11 @@ func AddFindings(req *request.Request, r *outcome.Result) {
 		for _, loss := range found.Losses {
 			loss.Table = member
 			r.Losses = append(r.Losses, loss)
+			if loss.Kind == cursorcheck.LostFiles {
+				r.Warnings = append(r.Warnings, fmt.Sprintf("%s. Put them back, and the next run exports them. Then, or to accept the loss, run `%s`",
+					loss, moveCommand(req.Env, member, currentPosition)))
+				continue
+			}
 			r.Warnings = append(r.Warnings, fmt.Sprintf("%s. To export the range again, which duplicates the rows that a destination has unless they are upserted, run `%s`. "+
 				"To accept this and continue with the rows written from now on, run `%s`",
 				loss, moveCommand(req.Env, member, repairFrom(found.Losses)), moveCommand(req.Env, member, currentPosition)))

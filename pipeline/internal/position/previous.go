@@ -149,7 +149,7 @@ func (j *Job) startOver(ctx context.Context) error {
 
 // checkDeliveries decides about the commits after the last recorded one that only the state knows.
 func (j *Job) checkDeliveries(last *runstate.Begun) error {
-	known, loss := j.lastInState[last.Sequence], j.Ledger.Unrecorded(j.Plan)
+	known, loss := j.lastInState[last.Sequence], j.Ledger.RecordsRestored(j.Plan)
 	if j.Plan.Amendment != nil || known == nil || known.Slot <= last.Slot || loss.Action(history.Incremental) != history.Refuse {
 		return nil
 	}

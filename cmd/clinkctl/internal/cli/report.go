@@ -114,6 +114,8 @@ func summarize(text *strings.Builder, r pipeline.Result) {
 	name := displayName(r)
 	if r.Held != nil && r.Held.Rows > 0 {
 		fmt.Fprintf(text, "%s: %s held back for a later run\n", name, ui.Plural(r.Held.Rows, "row", "rows"))
+	} else if r.UpToDate && len(r.Losses) > 0 {
+		fmt.Fprintf(text, "%s: no new data, but earlier rows are missing\n", name)
 	} else if r.UpToDate {
 		fmt.Fprintf(text, "%s: up to date: no new data\n", name)
 	}
@@ -129,6 +131,8 @@ func summarize(text *strings.Builder, r pipeline.Result) {
 		fmt.Fprintf(text, "%s: run %s is a partial export: abandoned after publishing %s\n", name, r.Run, ui.Plural(published, "row", "rows"))
 	case stopped:
 		fmt.Fprintf(text, "%s: run %s is incomplete: %s published so far\n", name, r.Run, ui.Plural(published, "row", "rows"))
+	case r.Already && r.Outcome == runstate.Done && notice.AnyWarning(r.Warnings):
+		fmt.Fprintf(text, "%s: already committed by run %s (%s), but see the warning\n", name, r.Run, rows)
 	case r.Already && r.Outcome == runstate.Done:
 		fmt.Fprintf(text, "%s: nothing to do: already committed by run %s (%s)\n", name, r.Run, rows)
 	case r.Outcome == runstate.Done:

@@ -97,6 +97,8 @@ func Summary(runs []Run, problems []Problem) string {
 		line = problems[0].Text
 	} else if slices.ContainsFunc(runs, func(r Run) bool { return r.State == stateStale }) {
 		return "warning: " + failedKeysText(FailedKeys(runs))
+	} else if i := slices.IndexFunc(runs, func(r Run) bool { return r.State == stateIncomplete }); i >= 0 {
+		line = "warning: run " + string(runs[i].Run) + " of another state is not published completely; unless it is still running, the job's next run finishes it"
 	}
 	if n := len(problems) - 1; n > 0 {
 		line += fmt.Sprintf("; and %d more", n)

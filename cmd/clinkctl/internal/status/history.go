@@ -47,6 +47,9 @@ func ReadHistory(e *pipeline.Engine, scope pipeline.Scope, exports []pipeline.Pa
 		if scope.Job != "" {
 			q.Names = []string{scope.Job}
 		}
+		if scope.Plan != nil {
+			q.Plans = []plan.Plan{*scope.Plan}
+		}
 		runs, _, err = List(e, q)
 	}
 	known, tables := map[runstate.Token]bool{}, map[runstate.Token]int{}

@@ -27,10 +27,16 @@ func ofJobFile(e *pipeline.Engine, plans []plan.Plan, job string, entries []pipe
 		return nil, nil, err
 	}
 	attempts, err := e.Attempts(pipeline.AttemptQuery{Job: job, Plan: &p})
-	if len(attempts)+len(runsOf(p, entries)) == 0 {
-		p = fromAnyDirectory(p)
+	if own = runsOf(p, entries); len(attempts)+len(own) > 0 {
+		return &p, own, err
 	}
-	return &p, runsOf(p, entries), err
+	p = fromAnyDirectory(p)
+	own = runsOf(p, entries)
+	sameSource := func(r pipeline.Entry) bool { return r.Begun() != nil && r.Begun().Origin == p.Origin }
+	if len(own) == 0 && slices.ContainsFunc(entries, sameSource) { // the file is run with --to
+		return nil, entries, err
+	}
+	return &p, own, err
 }
 
 func runsOf(p plan.Plan, entries []pipeline.Entry) []pipeline.Entry {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/access"
 	"github.com/clinkctl/clinkctl/internal/atomicfile"
 	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -36,7 +37,11 @@ func NoteUpToDate(e *pipeline.Engine, results []pipeline.Result, log *slog.Logge
 			continue
 		}
 		dir, now := path.Join(e.State, r.Job), e.Patience.Now().UTC()
-		name := fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, r.Sinks)))
+		digest := sha256.New()
+		for _, to := range r.Sinks {
+			fmt.Fprintln(digest, access.WithoutUser(to))
+		}
+		name := fmt.Sprintf("%.8x", digest.Sum(nil))
 		note, err := json.Marshal(idleNote{now, r.Sinks})
 		err = errors.Join(err,
 			replaceFile(e, path.Join(dir, upToDateFile), now.Format(time.RFC3339Nano)),

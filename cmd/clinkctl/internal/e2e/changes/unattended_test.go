@@ -166,3 +166,14 @@ func TestCopyLocksOnlyItsOwnTable(t *testing.T) {
 	j.run().Exits(0, "")
 	j.assertFollowed()
 }
+
+func TestVerifyAcceptsAMirrorThatWasCopiedAgain(t *testing.T) {
+	j := newJob(t, customers, toMirror)
+	j.run().Exits(0, "")
+	j.mirror.exec("DROP TABLE users")
+	if r := j.call("verify"); r.Code != 4 {
+		t.Errorf("exit %d without the table: %s", r.Code, r.Out)
+	}
+	j.sync()
+	j.call("verify").Exits(0, "")
+}

@@ -29,6 +29,13 @@ var cursorEvents = map[string]event{
 	"resume":           events["resume"],
 	"abandon":          events["abandon"],
 	"inspect":          events["inspect"],
+
+	"deleted newest row": {2, (*life).deleteNewestRow},
+	"quiet run":          events["quiet run"],
+	"prune":              events["prune"],
+	"cleanup":            events["cleanup"],
+	"early cleanup":      events["early cleanup"],
+	"rotated user":       {3, events["rotated user"].do},
 }
 
 // playCursor runs the lives of jobs that follow a cursor.
@@ -134,6 +141,15 @@ func (l *life) updateRows(_ *job, n int) {
 		if l.upserts() {
 			delete(l.sinks[0].least, old)
 		}
+	}
+}
+
+// deleteNewestRow deletes a row whose cursor value is not used again. It leaves more rows than restartSource inserts.
+func (l *life) deleteNewestRow(*job, int) {
+	f := l.table.rows
+	if last := len(f.rows) - 1; last >= 6 {
+		l.table.exec(fmt.Sprint("DELETE FROM s WHERE id = ", f.rows[last]))
+		f.rows = f.rows[:last]
 	}
 }
 

@@ -49,6 +49,14 @@ var events = map[string]event{
 	"interrupted correction": {1, (*life).interruptedCorrection},
 	"unfinished file":        {1, (*life).unfinishedFile},
 	"lost key":               {1, (*life).lostKey},
+
+	"emptied inbox": {0, (*life).emptyInbox},
+	"quiet run":     {0, (*life).quietRun},
+	"many runs":     {0, (*life).manyRuns},
+	"prune":         {1, (*life).prune},
+	"cleanup":       {0, func(l *life, j *job, _ int) { l.cleanUp(j, 30) }},
+	"early cleanup": {0, func(l *life, j *job, _ int) { l.cleanUp(j, 1) }}, // before a run renews its records
+	"rotated user":  {1, func(l *life, _ *job, _ int) { l.rotated = !l.rotated }},
 }
 
 func stepNames[F any](events map[string]weighted[F]) []string {
@@ -211,8 +219,7 @@ func (l *life) archiveFile(j *job, n int) {
 	}
 	l.catchUp()
 	if l.Keyed || len(l.files) > 1 && f != l.files[0] { // one file stays, by which an edit is recognized
-		f.archived = true
-		l.must(os.Rename(l.sourcePath(f), l.path("%s", f.name)))
+		l.archive(f)
 	}
 }
 

@@ -61,6 +61,7 @@ type life struct {
 	dir      string
 	checkout string // holds the source
 	host     int
+	rotated  bool   // the jobs connect to PostgreSQL as the second user
 	release  string // a released binary, until something happens that it cannot cope with
 	commands int
 	happened []string // the names of the steps so far

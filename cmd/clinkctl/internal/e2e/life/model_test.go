@@ -150,6 +150,13 @@ func (l *life) wentBack(s *sink) {
 	l.release = ""
 }
 
+func (l *life) archive(f *file) {
+	if !f.archived {
+		f.archived = true
+		l.must(os.Rename(l.sourcePath(f), l.path("%s", f.name)))
+	}
+}
+
 func (l *life) unarchive(f *file) {
 	if f.archived {
 		f.archived = false

@@ -34,6 +34,16 @@ func TestPostgres(t *testing.T) {
 	t.Setenv("PGPASSWORD", "test-secret")
 	t.Run("Files", func(t *testing.T) { play(t, newPostgresTable, "") })
 	t.Run("Cursor", func(t *testing.T) { playCursor(t, newPostgresSource, newPostgresTable) })
+	for _, mode := range []string{"keyed", "incremental", "cursor"} {
+		t.Run("Stops/"+mode, func(t *testing.T) {
+			l := &life{setup: setup{Keyed: mode == "keyed"}, t: t}
+			l.playScript(mode == "cursor", newPostgresSource, newPostgresTable,
+				"rotated user, run, new file, new rows, killed run, rotated user, run, rotated user, lost state, new file, new rows, quiet run")
+			if l.stops != 0 {
+				t.Errorf("%d stops, want 0", l.stops)
+			}
+		})
+	}
 }
 
 func TestIceberg(t *testing.T) { play(t, newIcebergTable, "") }
@@ -93,14 +103,24 @@ func newPostgresTable(l *life, _ string) destination {
 	}
 	server, name := connect("postgres"), uniqueName()
 	server.sql("CREATE DATABASE " + name)
+	server.sql(fmt.Sprintf("CREATE USER %s PASSWORD 'test-secret' IN ROLE clink; ALTER USER %[1]s SET role = clink", name))
 	p := connect(name)
 	l.t.Cleanup(func() {
 		p.rollBackPrepared()
 		l.must(p.conn.Close(context.Background()))
 		server.sql("DROP DATABASE " + name + " (FORCE)")
+		server.sql("DROP USER " + name)
 		l.must(server.conn.Close(context.Background()))
 	})
 	return p
+}
+
+// url returns the address for the jobs. Their second user has the name of the database.
+func (p *postgresTable) url() string {
+	if p.rotated {
+		return strings.Replace(postgresURL(p.database), "clink@", p.database+"@", 1)
+	}
+	return postgresURL(p.database)
 }
 
 // sql returns the first column of a statement's result.
@@ -118,7 +138,7 @@ func (p *postgresTable) settings(bool) string {
 	if p.upserts() {
 		mode = "mode: upsert, primary_key: [item]"
 	}
-	return fmt.Sprintf("to: '%s&connect_timeout=%d', table: t, create_table: true, %s", postgresURL(p.database), 30+p.moves, mode)
+	return fmt.Sprintf("to: '%s&connect_timeout=%d', table: t, create_table: true, %s", p.url(), 30+p.moves, mode)
 }
 
 // postgresSource is a database of its own, which the destination's backups do not include.
@@ -127,8 +147,6 @@ type postgresSource struct{ *postgresTable }
 func newPostgresSource(l *life) database {
 	return postgresSource{newPostgresTable(l, "").(*postgresTable)}
 }
-
-func (p postgresSource) url() string { return postgresURL(p.database) }
 
 func (p postgresSource) exec(statement string) { p.sql(statement) }
 

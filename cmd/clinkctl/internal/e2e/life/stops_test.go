@@ -22,6 +22,7 @@ var choices = []struct {
 	{"this job has no position", append([]string{"edit", secondJob}, damage...)},
 	{"was abandoned after publishing|only some checkpoints", append([]string{"abandon", "corrected file", "edit"}, damage...)},
 	{"belongs to run .* of another job", []string{"single-table job"}},
+	{"the records of the files that this job exported before run .* were deleted", []string{"early cleanup"}},
 	{"LOST: ", append([]string{"consumer", "forget"}, damage...)},
 	{"so it lacks|is partial|exported in part|has lost its commit records|removed or recreated|was quarantined|was dropped|42P01|emptied or recreated", damage},
 }
@@ -68,12 +69,19 @@ func TestStops(t *testing.T) {
 		"unfinished file":        {keyed: 1},
 		"lost key":               {keyed: 1},
 		"bad file":               {incremental: 1},
+
+		"new rows, run, deleted newest row, quiet run, lost state, quiet run, new rows": {},
+		"emptied inbox, quiet run, lost state, quiet run, new file":                     {},
+		"many runs, prune, lost state, new file, new rows":                              {},
+		"cleanup, lost state, new file, new rows, quiet run":                            {},
+		"early cleanup, new file, new rows":                                             {},
+		"early cleanup, lost state, new file, new rows":                                 {incremental: 1},
 	} {
 		for mode, stops := range map[string]int{"keyed": want.keyed, "incremental": want.incremental, "cursor": want.cursor} {
 			t.Run(mode+"/"+script, func(t *testing.T) {
 				t.Parallel()
 				l := &life{setup: setup{Keyed: mode == "keyed"}, t: t}
-				l.playScript(mode == "cursor", strings.Split(script, ", "))
+				l.playScript(mode == "cursor", newSQLiteSource, newDirectory, script)
 				if l.stops != stops {
 					t.Errorf("%d stops, want %d", l.stops, stops)
 				}
@@ -83,17 +91,17 @@ func TestStops(t *testing.T) {
 }
 
 // playScript plays those of the named events that the life's kind of source has.
-func (l *life) playScript(cursor bool, names []string) {
+func (l *life) playScript(cursor bool, source func(*life) database, open func(*life, string) destination, script string) {
 	own := events
 	if cursor {
 		own = cursorEvents
-		l.beginCursor(newSQLiteSource, newDirectory)
+		l.beginCursor(source, open)
 	} else {
-		l.begin(newDirectory)
+		l.begin(open)
 		l.addFirstFiles()
 	}
 	l.run(l.jobs[0], 0)
-	for _, name := range names {
+	for name := range strings.SplitSeq(script, ", ") {
 		if own[name].do != nil {
 			l.take(own, step{Name: name, N: 4})
 		} else if events[name].do == nil && cursorEvents[name].do == nil {

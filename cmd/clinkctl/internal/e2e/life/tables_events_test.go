@@ -107,7 +107,7 @@ func (l *tablesLife) abandon(int) {
 
 // inspect runs a command that must not change any row.
 func (l *tablesLife) inspect(n int) {
-	commands := [][]string{{"verify"}, {"gc", "--yes", "--keep-journals", "1ns"}, {"history"}, {"status", "--check"}, {"plan"}, {"doctor"},
+	commands := [][]string{{"verify"}, {"gc", "--prune", "--yes", "--keep-journals", "1ns"}, {"history"}, {"status", "--check"}, {"plan"}, {"doctor"},
 		{"position"}, {"position", "--move-to", "beginning"}}
 	args := commands[n%len(commands)]
 	before := fmt.Sprint(l.stores[0].visible())

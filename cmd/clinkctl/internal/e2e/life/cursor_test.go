@@ -155,8 +155,8 @@ func (l *life) deleteNewestRow(*job, int) {
 
 var moveToBeginning = regexp.MustCompile("`(clinkctl position [^`]*--move-to beginning[^`]*)`")
 
-// restartSource empties the table and restarts its integer cursor. Each job must notice, and suggest a
-// command that exports the new rows.
+// restartSource empties the table and restarts its integer cursor. Without a sequence, that first looks like
+// deleted rows. Each job must notice after one more insert, and suggest a command that exports the new rows.
 func (l *life) restartSource(_ *job, n int) {
 	if l.table.timed || l.table.clock < 6 {
 		return
@@ -164,7 +164,13 @@ func (l *life) restartSource(_ *job, n int) {
 	l.catchUp()
 	l.table.exec("DELETE FROM s")
 	l.table.clock, l.table.rows.rows = 0, nil
-	l.insertRows(1 + n%5)
+	l.insertRows(1 + n%4)
+	for _, j := range l.jobs {
+		if j.started {
+			l.unattended("run", l.jobFile(j))
+		}
+	}
+	l.insertRows(1)
 	for _, s := range l.sinks {
 		s.restore = nil // a backup has positions of the former table
 	}

@@ -29,6 +29,13 @@ var cursorEvents = map[string]event{
 	"resume":           events["resume"],
 	"abandon":          events["abandon"],
 	"inspect":          events["inspect"],
+
+	"deleted newest row": {2, (*life).deleteNewestRow},
+	"quiet run":          events["quiet run"],
+	"prune":              events["prune"],
+	"cleanup":            events["cleanup"],
+	"early cleanup":      events["early cleanup"],
+	"rotated user":       {3, events["rotated user"].do},
 }
 
 // playCursor runs the lives of jobs that follow a cursor.
@@ -137,10 +144,19 @@ func (l *life) updateRows(_ *job, n int) {
 	}
 }
 
+// deleteNewestRow deletes a row whose cursor value is not used again. It leaves more rows than restartSource inserts.
+func (l *life) deleteNewestRow(*job, int) {
+	f := l.table.rows
+	if last := len(f.rows) - 1; last >= 6 {
+		l.table.exec(fmt.Sprint("DELETE FROM s WHERE id = ", f.rows[last]))
+		f.rows = f.rows[:last]
+	}
+}
+
 var moveToBeginning = regexp.MustCompile("`(clinkctl position [^`]*--move-to beginning[^`]*)`")
 
-// restartSource empties the table and restarts its integer cursor. Each job must notice, and suggest a
-// command that exports the new rows.
+// restartSource empties the table and restarts its integer cursor. Without a sequence, that first looks like
+// deleted rows. Each job must notice after one more insert, and suggest a command that exports the new rows.
 func (l *life) restartSource(_ *job, n int) {
 	if l.table.timed || l.table.clock < 6 {
 		return
@@ -148,7 +164,13 @@ func (l *life) restartSource(_ *job, n int) {
 	l.catchUp()
 	l.table.exec("DELETE FROM s")
 	l.table.clock, l.table.rows.rows = 0, nil
-	l.insertRows(1 + n%5)
+	l.insertRows(1 + n%4)
+	for _, j := range l.jobs {
+		if j.started {
+			l.unattended("run", l.jobFile(j))
+		}
+	}
+	l.insertRows(1)
 	for _, s := range l.sinks {
 		s.restore = nil // a backup has positions of the former table
 	}

@@ -40,7 +40,8 @@ func AccessOf(p plan.Plan) *access.Access {
 func OriginWithoutUser(b *runstate.Begun, p plan.Plan) string {
 	seen, s := AccessOf(p), p.Source
 	perKey := b.Key != "" && strings.Contains(access.WithoutUser(s.Path)+s.Table, b.Key)
-	if seen == nil || seen.PerUser || b.MarkKey() == "" || perKey {
+	hasUser := access.WithoutUser(s.Path) != s.Path
+	if !hasUser || seen == nil || seen.PerUser || b.MarkKey() == "" || perKey {
 		return b.Origin
 	}
 	return fmt.Sprintln(access.WithoutUser(s.Path), s.Table, s.Query, s.Tables, s.ExcludeTables)

@@ -121,7 +121,7 @@ func TestGCRemovesJournalsOfKeyDirectories(t *testing.T) {
 func TestPositionLists(t *testing.T) {
 	j := newAgedJob(t, agedFiles, 66)
 	early := j.runID(20)
-	j.prints(0, 10, `"done"`, "status", j.file, "--check", "--json")
+	j.prints(0, 66, `"done"`, "status", j.file, "--check", "--json")
 	j.prints(0, 66, " done ", "status", "--all")
 	j.prints(0, 0, "files-", "gc", j.file, "--keep-journals", "0", "--yes")
 	j.prints(0, 0, "files-", "gc", j.file, "--prune")

@@ -81,7 +81,7 @@ func TestRequestsOfRunAgain(t *testing.T) {
 	from := len(w.store.Requests())
 	w.run().Exits(0, "")
 	artifacts, others := w.asked(from)
-	if len(artifacts) > 0 {
+	if !maps.Equal(artifacts, map[s3test.Verb]int{s3test.HeadObject: 2}) { // to notice a removed file
 		t.Errorf("%v is asked of artifacts", artifacts)
 	}
 	for verb := range maps.Keys(others) {

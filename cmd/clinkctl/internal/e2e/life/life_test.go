@@ -65,7 +65,7 @@ type life struct {
 	release  string // a released binary, until something happens that it cannot cope with
 	commands int
 	happened []string // the names of the steps so far
-	stops    int      // how often a job has needed a person
+	stops    int      // how often a job has needed manual intervention
 	scopes   scopes
 	jobs     []*job
 	files    []*file

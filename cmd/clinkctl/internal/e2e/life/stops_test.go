@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// choices lists the messages with which a job may stop for a person, and the events of which one must
+// choices lists the messages with which a job may stop for an operator, and the events of which one must
 // have happened before. Any other stop is a false alarm.
 var choices = []struct {
 	message string // a regular expression
@@ -48,7 +48,7 @@ func (l *life) countStop(r result) {
 	l.t.Fatalf("a false alarm: exit %d without a cause that choices lists", r.Code)
 }
 
-// alarmed runs a job's health check. A failure needs a person too.
+// alarmed runs a job's health check. A failure needs an operator too.
 func (l *life) alarmed(j *job) bool {
 	failed := l.call("status", l.jobFile(j), "--check", "--failed-keys").Code != 0
 	if failed {

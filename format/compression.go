@@ -12,6 +12,8 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/clinkctl/clinkctl/internal/gunzip"
 )
 
 // Compression is how a whole file of text is compressed.
@@ -92,9 +94,9 @@ func (c Compression) NewReader(r io.Reader) (io.ReadCloser, error) {
 			d.r, d.close = z, z.Close
 		}
 	case Gzip:
-		var z *gzip.Reader
-		if z, err = gzip.NewReader(source); err == nil {
-			d.r = z
+		var z *gunzip.Reader
+		if z, err = gunzip.NewReader(source); err == nil {
+			d.r, d.close = z, sync.OnceFunc(z.Release)
 		}
 	default:
 		return nil, fmt.Errorf("unknown compression %q", c)

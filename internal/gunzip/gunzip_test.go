@@ -1,0 +1,101 @@
+package gunzip
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"math/bits"
+	"math/rand/v2"
+	"testing"
+	"testing/iotest"
+
+	"github.com/klauspost/compress/gzip"
+)
+
+// sample returns members whose data has rare bytes, which get long codes, and matches of every length and distance.
+func sample(t testing.TB, random *rand.Rand, size int) (plain, compressed []byte) {
+	var out bytes.Buffer
+	for range 1 + random.IntN(3) {
+		w, err := gzip.NewWriterLevel(&out, random.IntN(12)-2)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.Name, w.Extra = "a.csv"[:random.IntN(6)], make([]byte, random.IntN(3))
+		start := len(plain)
+		for end := start + random.IntN(size); len(plain) < end; {
+			plain = append(plain, byte(8*bits.TrailingZeros32(random.Uint32())+random.IntN(8)))
+			if random.IntN(8) == 0 {
+				distance := 1 + random.IntN(min(len(plain), 1<<random.IntN(16)))
+				for range random.IntN(1 << random.IntN(10)) {
+					plain = append(plain, plain[len(plain)-distance])
+				}
+			}
+		}
+		middle := start + random.IntN(len(plain)-start+1)
+		_, _ = w.Write(plain[start:middle]) // Close reports errors
+		_ = w.Flush()
+		_, _ = w.Write(plain[middle:])
+		if err := w.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return plain, out.Bytes()
+}
+
+func readAll(from io.Reader) ([]byte, error) {
+	r, err := NewReader(from)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Release()
+	return io.ReadAll(r)
+}
+
+func TestRoundTrip(t *testing.T) {
+	for seed := range uint64(120) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		want, compressed := sample(t, random, 1<<(seed%20))
+		wrap := []func(io.Reader) io.Reader{iotest.OneByteReader, iotest.HalfReader, iotest.DataErrReader}[seed%3]
+		if got, err := readAll(wrap(bytes.NewReader(compressed))); err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("seed %d: read %d of %d bytes: %v", seed, len(got), len(want), err)
+		}
+	}
+}
+
+func agreesWithLibrary(t *testing.T, data []byte) {
+	var want []byte
+	r, wantErr := gzip.NewReader(bytes.NewReader(data))
+	if wantErr == nil {
+		want, wantErr = io.ReadAll(r)
+	}
+	got, err := readAll(bytes.NewReader(data))
+	if (err == nil) != (wantErr == nil) || err == nil && !bytes.Equal(got, want) {
+		t.Fatalf("%x: got %d bytes and %v, want %d and %v", data, len(got), err, len(want), wantErr)
+	}
+}
+
+func TestDamage(t *testing.T) {
+	broken := errors.New("broken")
+	for seed := range uint64(12) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		plain, data := sample(t, random, 800)
+		for i := range data {
+			agreesWithLibrary(t, data[:i])
+			got, err := readAll(io.MultiReader(bytes.NewReader(data[:i]), iotest.ErrReader(broken)))
+			if !errors.Is(err, broken) || !bytes.HasPrefix(plain, got) {
+				t.Fatalf("seed %d, failure at byte %d: got %q and %v", seed, i, got, err)
+			}
+			damaged := bytes.Clone(data)
+			damaged[i] ^= 1 << random.IntN(8)
+			agreesWithLibrary(t, damaged)
+		}
+	}
+}
+
+func FuzzReader(f *testing.F) {
+	for seed := range uint64(10) {
+		_, data := sample(f, rand.New(rand.NewPCG(seed, 2)), 2<<seed)
+		f.Add(data)
+	}
+	f.Fuzz(agreesWithLibrary)
+}

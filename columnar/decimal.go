@@ -76,10 +76,16 @@ func exponent(text []byte) (int, bool) {
 // ParseDecimal reads a number exactly as an unscaled value of decimal(precision, scale): digits with an optional sign, point
 // and exponent. A value that the type does not hold exactly is an error.
 func ParseDecimal(text []byte, precision, scale int) (Int128, error) {
-	if v, ok := quickNarrow(text, min(precision, Narrow), min(scale, Narrow)); ok && scale <= Narrow {
-		return Int128Of(v), nil
+	size, fraction, negative, ok := plain(text)
+	room := precision - scale + fraction // digits that size may have
+	if !ok || fraction > scale || room < len(tens) && size >= tens[room] {
+		return carefulDecimal(text, precision, scale)
 	}
-	return carefulDecimal(text, precision, scale)
+	v := powers[scale-fraction].times(Int128{Lo: size})
+	if negative {
+		v = v.Neg()
+	}
+	return v, nil
 }
 
 func carefulDecimal(text []byte, precision, scale int) (Int128, error) {

@@ -130,6 +130,16 @@ func quickNarrow(text []byte, precision, scale int) (v int64, ok bool) {
 
 // narrowOf is quickNarrow for a point that is anywhere, or is not there.
 func narrowOf(text []byte, precision, scale int) (int64, bool) {
+	if n := uint(len(text)); n-3 <= 5 && cap(text) >= 8 { // one word, from which the point is removed
+		x := eight(text)
+		point := uint(bits.TrailingZeros64(notDigits(x))) / 8
+		if fraction := int(n - 1 - point); point-1 < n-2 && text[point] == '.' && fraction <= scale {
+			whole := uint64(1)<<(8*point) - 1
+			x = (x&whole | x>>8&^whole) << (72 - 8*n)
+			v := valueOf(x)
+			return int64(v * tens[scale-fraction]), notDigits(x) == 0 && v < tens[precision-scale+fraction]
+		}
+	}
 	v, fraction, negative, ok := plain(text)
 	if !ok || fraction > scale || v >= tens[precision-scale+fraction] {
 		return 0, false

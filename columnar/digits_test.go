@@ -12,7 +12,7 @@ import (
 
 // checkQuick checks that every parser gives for a text what its careful part does, whatever is behind the text.
 func checkQuick(t interface{ Fatalf(string, ...any) }, text, behind string) {
-	padded := []byte(text + behind + strings.Repeat("\x00", 32))[:len(text)]
+	padded := []byte(text + behind + strings.Repeat("\x00", 64))[:len(text)]
 	exact := bytes.Clone([]byte(text))
 	exact = exact[:len(exact):len(exact)]
 	same := func(what string, got any, err error, want any, wantErr error) {
@@ -30,7 +30,7 @@ func checkQuick(t interface{ Fatalf(string, ...any) }, text, behind string) {
 		want, wantErr := carefulNarrow(exact, p[0], p[1])
 		same("narrow decimal", got, err, want, wantErr)
 	}
-	for _, p := range [][2]int{{19, 0}, {38, 2}, {20, 18}, {38, 30}} {
+	for _, p := range [][2]int{{19, 0}, {38, 2}, {20, 18}, {38, 30}, {38, 20}, {4, 2}} {
 		got, err := ParseDecimal(padded, p[0], p[1])
 		want, wantErr := carefulDecimal(exact, p[0], p[1])
 		same("decimal", got, err, want, wantErr)

@@ -1,6 +1,8 @@
 package csv
 
 import (
+	"encoding/binary"
+
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 )
@@ -167,8 +169,24 @@ func (f *quickField) keeps(text []byte) bool {
 		return true
 	case f.typ.Kind == columnar.Int64 && len(text) > 0 && text[0]-'1' < 9: // no sign, and no zeros that would be lost
 		return true
-	case f.typ.Kind == columnar.Timestamp && len(text) <= len("2006-01-02 15:04:05.123456"):
+	case f.typ.Kind == columnar.Decimal && len(text) <= columnar.MaxPrecision && isPlainFraction(text):
+		return true
+	case f.typ.Kind == columnar.Timestamp, f.typ.Kind == columnar.Date:
 		return true
 	}
 	return format.Keeps(f.typ, text)
+}
+
+// isPlainFraction reports whether a valid decimal has no sign, leading zero, exponent or final point.
+func isPlainFraction(text []byte) bool {
+	n := len(text)
+	if n < 2 || cap(text) < n+8 || text[n-1] == '.' || text[0]-'0' > 9 || text[0] == '0' && text[1] != '.' {
+		return false
+	}
+	var all uint64
+	for ; len(text) > 8; text = text[8:] {
+		all |= binary.LittleEndian.Uint64(text)
+	}
+	all |= binary.LittleEndian.Uint64(text[:8]) << (64 - 8*uint(len(text)))
+	return all&0x4040404040404040 == 0 // only letters have this bit
 }

@@ -115,17 +115,17 @@ func (c *Chunker) next(buf []byte, limit Limit) (Chunk, error) {
 // is shorter if a limit says so. In b[:seen] no record ends where a
 // chunk could.
 func (c *Chunker) cut(b []byte, limit Limit, seen int) (end int, rows int64) {
-	all := c.eof
+	all, counted := c.eof, 0
 	if limit.Rows > 0 {
 		most := int(min(limit.Rows, math.MaxInt32))
 		e, n := c.split.Rows(b, most)
-		rows = int64(n)
+		rows, counted = int64(n), e
 		if n == most {
 			b, all = b[:e], true
 		}
 	}
 	end = c.cutBytes(b, limit.Bytes, all, seen)
-	if limit.Rows > 0 && 0 < end && end < len(b) {
+	if limit.Rows > 0 && 0 < end && end < len(b) && end != counted {
 		_, n := c.split.Rows(b[:end], math.MaxInt32)
 		rows = int64(n)
 	}

@@ -9,7 +9,10 @@ import (
 
 // Census measures a column's values whatever type they have in common, so that a column whose type
 // is already known can be widened for some of them while others are bad rows.
-type Census struct{ extent columnar.Extent }
+type Census struct {
+	extent columnar.Extent
+	recent *[256]*columnar.Digits // caches the entries of extent.Numbers in a long column
+}
 
 // Add takes a value into account. isNumber says that the text is a JSON number.
 func (c *Census) Add(text []byte, isNumber bool) {
@@ -24,14 +27,16 @@ func (c *Census) Add(text []byte, isNumber bool) {
 
 // addText is Add for a column that is plainly text. It looks only for numbers.
 func (c *Census) addText(text []byte) {
-	g, ok := Guess{}, false
 	if len(text) > 0 && len(text) <= longest && (text[0] == '-' || text[0]-'0' <= 9) {
-		g, ok = guessNumber(text, false)
+		if g, ok := guessNumber(text, false); ok {
+			c.add(text, g)
+			return
+		}
 	}
-	if !ok {
-		g = Guess{shapes: shapeText}
+	if len(text) > c.extent.Length {
+		c.extent.Length = max(c.extent.Length, utf8.RuneCount(text))
 	}
-	c.add(text, g)
+	c.extent.Values++
 }
 
 func (c *Census) add(text []byte, g Guess) {
@@ -53,15 +58,32 @@ func (c *Census) add(text []byte, g Guess) {
 		n, err := columnar.ParseInt64(text)
 		e.Min, e.Max, e.Wide = min(e.Min, n), max(e.Max, n), e.Wide || err != nil
 	}
-	d := e.Numbers
-	for d != nil && (d.Whole != g.whole || d.Scale != g.scale) {
-		d = d.Next
+	c.size(g.whole, g.scale).Count++
+}
+
+// size finds or adds the entry for numbers with so many digits before and after the point.
+func (c *Census) size(whole, scale int) *columnar.Digits {
+	if c.recent == nil {
+		if c.extent.Values > len(c.recent) {
+			c.recent = new([256]*columnar.Digits)
+		}
+		return c.findSize(whole, scale)
 	}
-	if d == nil {
-		d = &columnar.Digits{Whole: g.whole, Scale: g.scale, Next: e.Numbers}
-		e.Numbers = d
+	d := &c.recent[uint8(whole*21+scale)]
+	if *d == nil || (*d).Whole != whole || (*d).Scale != scale {
+		*d = c.findSize(whole, scale)
 	}
-	d.Count++
+	return *d
+}
+
+func (c *Census) findSize(whole, scale int) *columnar.Digits {
+	for d := c.extent.Numbers; d != nil; d = d.Next {
+		if d.Whole == whole && d.Scale == scale {
+			return d
+		}
+	}
+	c.extent.Numbers = &columnar.Digits{Whole: whole, Scale: scale, Next: c.extent.Numbers}
+	return c.extent.Numbers
 }
 
 // Extent returns the measurements.
@@ -71,18 +93,28 @@ func (c *Census) Extent() columnar.Extent { return c.extent }
 type spellings struct {
 	lengths map[[maxCodeLength]byte]uint8 // of the first text, by the text without trailing zeros
 	differ  bool
+
+	scale, streak int // of the last number, and how many in a row had it
 }
 
 // These bound the cost of spellings.
 const (
 	maxCodeLength = 8
 	maxCodes      = 2048
+	maxStreak     = 20_000
 )
 
 // add takes a number with a decimal point into account.
-func (s *spellings) add(number []byte) {
-	if s.differ || len(number) > maxCodeLength {
+func (s *spellings) add(number []byte, scale int) {
+	if scale != s.scale {
+		s.scale, s.streak = scale, 0
+	}
+	s.streak++
+	if s.differ || len(number) > maxCodeLength || s.streak > maxStreak {
 		return
+	}
+	if s.lengths == nil {
+		s.lengths = map[[maxCodeLength]byte]uint8{}
 	}
 	var key [maxCodeLength]byte
 	copy(key[:], bytes.TrimRight(number, "0"))

@@ -27,7 +27,7 @@ type Tally struct {
 	letters   int   // values that are t or f
 	commas    int   // values such as 12,50 and 1.234,75
 	asNumbers Guess // of those
-	spellings *spellings
+	spellings spellings
 }
 
 // outliers counts the values that have no type for the same reason.
@@ -51,14 +51,15 @@ func (t *Tally) Add(text []byte) {
 		t.Census.addText(text)
 		return
 	}
+	if t.countAlike(text) {
+		t.fits++
+		return
+	}
 	g := guess(text)
 	t.Census.add(text, g)
 	if t.Merge(g); t.shapes != shapeText {
 		if g.shapes == shapeDecimal && g.traits&floatSyntax == 0 {
-			if t.spellings == nil {
-				t.spellings = &spellings{lengths: map[[maxCodeLength]byte]uint8{}}
-			}
-			t.spellings.add(text)
+			t.spellings.add(text, g.scale)
 		}
 		t.typed = t.Guess
 		t.fits++
@@ -95,6 +96,9 @@ func (t *Tally) Add(text []byte) {
 
 // AddNumber is like Add for a text that is known to be a number.
 func (t *Tally) AddNumber(text []byte) {
+	if t.countAlike(text) {
+		return
+	}
 	var g Guess
 	g.AddNumber(text)
 	t.Census.add(text, g)
@@ -109,7 +113,7 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 		s.Date = t.dates.first
 	}
 	switch withCommas := t.asNumbers.Type(); {
-	case csv && isDecimal && t.spellings != nil && t.spellings.differ:
+	case csv && isDecimal && t.spellings.differ:
 		s.Warning = "is read as a decimal, so values that differ only in trailing zeros, like 3.1 and 3.10, become equal; if they are codes"
 		s.Declare = &columnar.Type{Kind: columnar.String}
 	case csv && t.letters > 0 && t.letters == s.Values:

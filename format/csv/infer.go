@@ -31,6 +31,7 @@ type sampler struct {
 	kept    format.Names
 	inOrder bool // the file at hand has no names
 	hints   sampleHints
+	found   []columnar.Span // see sampleInBulk
 }
 
 // guessed is a column.
@@ -135,6 +136,10 @@ func (s *sampler) column(name string) (int, bool) {
 func (s *sampler) Sample(chunk []byte, at int64) error {
 	var first error
 	for i := s.skipBlank(chunk, 0); i < len(chunk); i = s.skipBlank(chunk, i) {
+		if next := s.sampleInBulk(chunk, i, at); next > i {
+			i = next
+			continue
+		}
 		end := s.endIn(chunk, i) // before quotes are taken away
 		s.notice(chunk, i, end, at)
 		if err := s.record(chunk, i); err != nil && first == nil {
@@ -217,7 +222,7 @@ func (s *sampler) number(n, start int) *format.DataError {
 
 // alone sees to blank lines of a file of one field.
 func (s *sampler) alone() {
-	s.splitter, s.noBlank = s.format.splitter, false
+	s.splitter, s.noBlank, s.quick = s.format.splitter, false, quick{}
 	if len(s.fields) == 1 {
 		s.splitter, s.noBlank = s.lone()
 	}

@@ -1,6 +1,11 @@
 package jsontext
 
-import "github.com/clinkctl/clinkctl/format"
+import (
+	"bytes"
+	"unicode/utf8"
+
+	"github.com/clinkctl/clinkctl/format"
+)
 
 // Entry is a member of an object, or an element of an array.
 type Entry struct {
@@ -45,6 +50,9 @@ func (s *Scanner) Each(visit func(Entry) *format.DataError) *format.DataError {
 // Characters gives what a string stands for, given its text with its quotes, in which what is no character becomes U+FFFD. It is a
 // piece of raw, or of scratch, which is given back with the memory that it has then. The text is JSON.
 func Characters(raw, scratch []byte) (memory, characters []byte) {
+	if inner := raw[1 : len(raw)-1]; bytes.IndexByte(inner, '\\') < 0 && utf8.Valid(inner) {
+		return scratch, inner
+	}
 	t := text{from: 1, to: len(raw) - 1, escaped: true}
 	return t.characters(raw, scratch)
 }

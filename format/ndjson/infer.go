@@ -1,6 +1,8 @@
 package ndjson
 
 import (
+	"cmp"
+
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
@@ -16,7 +18,8 @@ type sampler struct {
 	records int
 	names   format.Names // of columns
 	nested  format.Names // of the keys in their objects
-	b       []byte       // the chunk
+	b       []byte       // the current piece's text
+	pieces  []piece
 	scratch []byte
 }
 
@@ -46,20 +49,22 @@ func timesToStrings(columns []columnar.Column) {
 // Sample is as format.Sampler has it. Of what the options say, it leaves keys that are twice, and what is no character, to the
 // decoder.
 func (p *sampler) Sample(chunk []byte, at int64) error {
-	p.b = chunk
-	return p.format.eachObject(chunk, at, p.record)
+	var first error
+	for _, piece := range p.parse(chunk, at) {
+		p.b, first = piece.text, cmp.Or(first, piece.err)
+		for _, o := range piece.objects {
+			if err := p.record(piece.members[o.from:o.to]); err != nil && first == nil {
+				first = placed(err, int(err.Offset), o.start, piece.at)
+			}
+		}
+	}
+	return first
 }
 
-// record looks at an object, all of which is known to be JSON before anything is made of it.
-func (p *sampler) record(s *jsontext.Scanner) fault {
-	from := s.At
-	s.NonFinite = true
-	if err := s.Value(1); err != nil {
-		return err
-	}
+// record looks at the members of an object.
+func (p *sampler) record(members []jsontext.Entry) fault {
 	p.records++
-	s.At = from
-	return s.Each(func(e jsontext.Entry) fault {
+	for _, e := range members {
 		g := p.columns.of(e.Key, &p.names)
 		if g == nil {
 			err := format.TooMany(int64(e.From), string(e.Key))
@@ -68,8 +73,8 @@ func (p *sampler) record(s *jsontext.Scanner) fault {
 		}
 		g.counts[e.Kind]++
 		p.value(e, g, 0)
-		return nil
-	})
+	}
+	return nil
 }
 
 // value looks at a value that stands in so many others.

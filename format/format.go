@@ -175,6 +175,9 @@ type Reading struct {
 	Flawed func(Rejected)
 	// Digest is what TableReader.Digest digests bytes by. nil: nobody asks for that.
 	Digest func([]byte) string
+	// Excludes, if not nil, reports whether no row within some bounds is wanted. These are two rows, with each column's
+	// lower and upper bound, or NULL. A TableReader may then pass such rows, unless one of them would be refused.
+	Excludes func(bounds *columnar.Batch) bool
 }
 
 // Rejected is a record that was refused and left out of the batch.
@@ -255,7 +258,7 @@ type Group struct {
 // TableReader reads rows in order. It is used by one goroutine at a time.
 type TableReader interface {
 	// Next fills out with the next rows, resetting it first, and tells how many rows of the file were passed: those of out,
-	// and those that were rejected. Rejected.Record counts within these. It passes at most max rows, 1 or more, and no more
+	// and those that were rejected or excluded. Rejected.Record counts within these. It passes at most max rows, 1 or more, and no more
 	// than fit a batch of about BlockSize bytes. At the end it gives io.EOF. Data that is damaged is a *DataError.
 	Next(max int64, out *columnar.Batch) (passed int64, err error)
 	// Digest gives a digest of the bytes that the rows are made of which Next has passed since the beginning or the last call of

@@ -37,6 +37,9 @@ type tableReader struct {
 	left    int64 // rows of it that are still to be read
 	perRow  int64 // bytes of the rows that were read last, on average
 
+	excludes func(*columnar.Batch) bool
+	skipping bool // the current group
+
 	native  columnar.Batch // of the columns that are read, with the file's types
 	data    []byte         // of the batch at hand
 	refused map[int]*refusedRow
@@ -174,12 +177,19 @@ func (r *tableReader) eachLeaf(yield func(*stream) bool) {
 }
 
 // openGroup begins to read the row group at hand, from a row on.
-func (r *tableReader) openGroup(row int64) error {
+func (r *tableReader) openGroup(row int64) (err error) {
 	g := &r.file.meta.RowGroups[r.group]
 	r.left = g.NumRows - row
+	r.skipping, err = r.skipsGroup(r.row - row)
+	if err != nil {
+		return err
+	}
 	for l := range r.eachLeaf {
 		m := &g.Columns[l.node.leaf].MetaData
 		l.begin(m, r.row-row, r.file.chunkEnd(m))
+		if r.skipping {
+			continue
+		}
 		if err := l.pass(row); err != nil {
 			return err
 		}
@@ -214,6 +224,14 @@ func (r *tableReader) next(most int64, out *columnar.Batch) (int64, error) {
 		if err := r.nextGroup(); err != nil {
 			return 0, err
 		}
+	}
+	if r.skipping {
+		rows := min(most, r.left)
+		r.row += rows
+		r.left -= rows
+		out.Reset(r.columns)
+		out.Data = out.Data[:0]
+		return rows, nil
 	}
 	if r.left == r.file.meta.RowGroups[r.group].NumRows {
 		if err := r.loadFirstPages(); err != nil {

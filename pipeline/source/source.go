@@ -82,6 +82,8 @@ type Step struct {
 	Rows  int64 // source records; required only if the limit bounds rows
 	Read  int64 // progress, in the units of Source.Size
 	Size  int64 // approximate bytes in memory
+
+	Filtered int64 // those of the records that were skipped, because the plan's filter excludes them
 }
 
 // Rejected is a bad record. Only plans with RejectsBadRows or KeepsFlawed produce them.

@@ -246,6 +246,7 @@ func (c *command) wouldRepeat(ctx context.Context, r outcome.Result) bool {
 func (exporter *Exporter) sourceIntact(ctx context.Context, s *runstate.State) bool {
 	p, err := outcome.PlanOf(s)
 	if err == nil {
+		p.Vars = p.RunVars(s.Begun.Key, s.Begun.Export())
 		_, _, err = exporter.Catalog.Sources().Reopen(ctx, p, s.Begun.Source, s.Begun.Splits, s.Staged())
 	}
 	return err == nil

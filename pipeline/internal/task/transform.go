@@ -73,6 +73,7 @@ func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.
 		d.input.Rows = 0
 		return d.check(ctx, nil, out, true)
 	}
+	defer func() { d.Filtered += int(block.Step().Filtered) }()
 	if d.program == nil && !d.checks {
 		return d.decoder.Decode(ctx, block, out)
 	}

@@ -32,7 +32,7 @@ const (
 
 const maxWarnings = 10
 
-// detected is how one text file is read. It is journaled, so a resumed run never detects again.
+// detected is how one file is read. It is journaled, so a resumed run never detects again.
 type detected struct {
 	LooseQuotes bool `json:"loose_quotes,omitempty"` // see textinput.Dialect
 
@@ -43,6 +43,10 @@ type detected struct {
 
 	// Compression is set if only the content shows it.
 	Compression format.Compression `json:"compression,omitempty"`
+
+	// SkipsGroups allows skipping the row groups that the filter excludes. That moves the boundaries of
+	// output row groups, so it is not done for a run that began without it.
+	SkipsGroups bool `json:"skips_groups,omitempty"`
 
 	warnings []advice.Text
 }

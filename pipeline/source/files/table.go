@@ -25,8 +25,11 @@ type table struct {
 // rowUnit is the unit of positions.
 const rowUnit = "rows"
 
-// measure does nothing: what a file says of itself is read when it is needed.
-func (table) measure(context.Context, *file) error { return nil }
+// measure reads nothing: what a file says of itself is read when it is needed.
+func (t table) measure(_ context.Context, f *file) error {
+	f.SkipsGroups = t.plan.Where != ""
+	return nil
+}
 
 // openTable opens a file. Whoever gets it closes it.
 func (t table) openTable(ctx context.Context, f file) (format.TableFile, io.Closer, error) {
@@ -163,7 +166,8 @@ func (t table) digest(ctx context.Context, f file, r runstate.Range) (_ string, 
 	if t.plan.Copied {
 		return t.copyDigest(ctx, f, r)
 	}
-	if !strings.HasPrefix(r.Digest, ofPages) {
+	f.SkipsGroups = strings.HasPrefix(r.Digest, ofUnskippedPages)
+	if !f.SkipsGroups && !strings.HasPrefix(r.Digest, ofPages) {
 		return "", fmt.Errorf("digest %q of rows %d to %d of %s has an unsupported format; resume with the clinkctl version that started the run", r.Digest, r.From, r.To, f.Path)
 	}
 	opened, err := t.openRows(ctx, f, r)
@@ -251,6 +255,11 @@ func (t table) openRows(ctx context.Context, f file, r runstate.Range) (*tableRe
 		return nil, errors.Join(err, closer.Close())
 	}
 	reading := format.Reading{Schema: projection.Read, Digest: runstate.DigestOf}
+	reading.Excludes, err = t.exclusion(f, projection)
+	if err != nil {
+		return nil, errors.Join(err, closer.Close())
+	}
+	reader.f.SkipsGroups = reading.Excludes != nil
 	if t.plan.RejectsBadRows() {
 		reading.Reject = reader.reject
 	}
@@ -298,7 +307,7 @@ func (r *tableReader) take(most int64, b *tableBlock) error {
 	}
 	r.at += n
 	size := r.perRow(n)
-	b.step = source.Step{To: r.at, Bytes: size, Rows: n, Read: size, Size: b.batch.Size()}
+	b.step = source.Step{To: r.at, Bytes: size, Rows: n, Read: size, Size: b.batch.Size(), Filtered: n - int64(b.batch.Rows+len(b.skip))}
 	return nil
 }
 
@@ -319,7 +328,15 @@ func (r *tableReader) most(limit format.Limit) int64 {
 // ofPages begins digests of rows: they are of what the format says that the rows are made of, and not of a range of the file's bytes.
 const ofPages = "pages-"
 
-func (r *tableReader) Digest() string { return ofPages + r.rows.Digest() }
+// ofUnskippedPages replaces ofPages if row groups may have been skipped. The digest has only their statistics.
+const ofUnskippedPages = "unskipped-pages-"
+
+func (r *tableReader) Digest() string {
+	if r.f.SkipsGroups {
+		return ofUnskippedPages + r.rows.Digest()
+	}
+	return ofPages + r.rows.Digest()
+}
 
 func (r *tableReader) Close() error { return errors.Join(r.rows.Close(), r.closer.Close()) }
 

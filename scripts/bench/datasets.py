@@ -24,27 +24,31 @@ class Table:
         self._expected = self._digest("csv", [self.file("csv")])
 
     def file(self, form: str = "csv") -> Path:
-        """Returns the table as csv, ndjson, ndjson-shuffled or parquet."""
+        """Returns the table as csv, csv.gz, ndjson, ndjson-shuffled or parquet."""
         path = self._directory / f"{self.name}-{self.rows}.{form}"
         if not path.exists():
             partial = path.with_suffix(".partial")
             if form == "parquet":
                 query(f"COPY (FROM {duckdb_reader('csv', [str(self.file())], self.types)}) TO '{partial}' (FORMAT parquet, COMPRESSION zstd)")
+            elif form == "csv.gz":
+                with partial.open("wb") as output:
+                    run("gzip", "-c", self.file(), stdout=output)
             else:
                 with partial.open("wb") as output:
                     run(self._generator, self.name, str(self.rows), form, stdout=output)
             partial.rename(path)
         return path
 
-    def matches(self, files: Iterable[Path], form: str = "parquet") -> bool:
+    def matches(self, files: Iterable[Path], form: str = "parquet", where: str = "") -> bool:
         """Compares the number of rows, and each column's number of values and sum of hashes."""
-        return self._digest(form, files) == self._expected
+        return self._digest(form, files) == (self._digest("csv", [self.file()], where) if where else self._expected)
 
-    def _digest(self, form: str, files: Iterable[Path]) -> tuple[object, ...]:
-        # CSV does not distinguish an empty string from NULL.
-        values = [f"nullif(\"{n}\", '')" if t == "string" else f'"{n}"::{duckdb_type(t)}' for n, t in self.types.items()]
+    def _digest(self, form: str, files: Iterable[Path], where: str = "true") -> tuple[object, ...]:
+        # CSV does not distinguish an empty string from NULL, and a float may be inferred as a decimal, which DuckDB casts inexactly.
+        special = {"string": "nullif({}, '')", "float64": "{}::VARCHAR::DOUBLE"}
+        values = [special.get(t, "{}::" + duckdb_type(t)).format(f'"{n}"') for n, t in self.types.items()]
         sums = ", ".join(f"count({value}), sum(hash({value}))" for value in values)
-        return query(f"SELECT count(*), {sums} FROM {duckdb_reader(form, list(map(str, files)), self.types)}")
+        return query(f"SELECT count(*), {sums} FROM {duckdb_reader(form, list(map(str, files)), self.types)} WHERE {where}")
 
 
 def query(statement: str) -> tuple[object, ...]:

@@ -7,6 +7,7 @@ from ..harness import Bench
 from ..results import Row
 from . import (
     changes,
+    everyday,
     files,
     iceberg,
     loads,
@@ -31,6 +32,8 @@ RELEASE: dict[str, Benchmark] = {
     "csv-ndjson": partial(files.convert, "csv", "ndjson"),
     "ndjson-csv": partial(files.convert, "ndjson", "csv"),
     "ndjson-parquet": partial(files.convert, "ndjson", "parquet", headline=True),
+    "everyday": partial(everyday.compare, everyday.READING),
+    "partitions": partial(everyday.compare, everyday.PARTITIONS),
     "sql": sql.queries,
     "postgres-parquet": sources.postgres_parquet,
     "postgres-postgres": sources.postgres_postgres,

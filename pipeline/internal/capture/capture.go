@@ -1,7 +1,7 @@
 // Package capture tracks a position in a source's log of changes.
 //
 // A command commits one window after another until it has reached the moment at which it began, and
-// acknowledges each once every sink has it. docs/model has the rules.
+// acknowledges each once every sink has it. model/README.md has the rules.
 package capture
 
 import (

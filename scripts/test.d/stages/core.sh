@@ -47,7 +47,7 @@ default:race-postgres() {
 
 default:unit() { gotest ./pipeline/... ./publish ./runstate ./format/... ./columnar; }
 
-default:model() { go test -C docs/model -json ./... | go run ./scripts/gotest; }
+default:model() { go test -C model -json ./... | go run ./scripts/gotest; }
 
 long:unit() { gotest -tags long -timeout 1h ./...; }
 
@@ -61,4 +61,4 @@ long:race-postgres() { race_postgres '.*'; }
 
 long:sweep() { integration_long ./pipeline -long; }
 
-long:model() { go test -C docs/model -json -tags long -run "Long/${sizes:-}" -timeout 2h ./... | go run ./scripts/gotest -v; }
+long:model() { go test -C model -json -tags long -run "Long/${sizes:-}" -timeout 2h ./... | go run ./scripts/gotest -v; }

@@ -1,3 +1,0 @@
-module github.com/clinkctl/clinkctl/docs/model
-
-go 1.26

@@ -1,0 +1,3 @@
+module github.com/clinkctl/clinkctl/model
+
+go 1.26

@@ -38,7 +38,9 @@ type tableReader struct {
 	perRow  int64 // bytes of the rows that were read last, on average
 
 	excludes func(*columnar.Batch) bool
-	skipping bool // the current group
+	skipping bool         // the current group
+	checker  *tableReader // of the skipped groups; kept for its buffers
+	checked  []int        // its columns
 
 	native  columnar.Batch // of the columns that are read, with the file's types
 	data    []byte         // of the batch at hand
@@ -361,6 +363,7 @@ func (r *tableReader) takeRefusals(c int, l *stream, rows int) {
 
 // Close ends the reading.
 func (r *tableReader) Close() error {
+	r.dropChecker()
 	for i := range r.codecs {
 		r.codecs[i].close()
 	}

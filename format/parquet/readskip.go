@@ -25,7 +25,7 @@ func (r *tableReader) skipsGroup(first int64) (bool, error) {
 	var bounds columnar.Batch
 	bounds.Reset(r.columns)
 	bounds.Rows = 2
-	var unproven []columnar.Column
+	var unproven []int
 	for i, s := range r.sources {
 		v := &bounds.Columns[i]
 		bounded := s.node != nil && s.node.typ.Equal(r.columns[i].Type) && r.readBounds(s, v, &bounds.Data)
@@ -34,13 +34,13 @@ func (r *tableReader) skipsGroup(first int64) (bool, error) {
 			v.Null()
 		}
 		if s.node != nil && !r.provenValid(s, bounded) {
-			unproven = append(unproven, r.columns[i])
+			unproven = append(unproven, i)
 		}
 	}
 	if !r.excludes(&bounds) {
 		return false, nil
 	}
-	return r.file.valid(unproven, first, first+r.file.meta.RowGroups[r.group].NumRows)
+	return r.valid(unproven, first)
 }
 
 // readBounds appends a column's bounds in the current row group to v, if they can be trusted. Writers
@@ -100,23 +100,43 @@ func (r *tableReader) provenValid(s columnSource, bounded bool) bool {
 	})
 }
 
-// valid reads some columns of rows [from, to), and reports whether all their values are accepted.
-func (t *tableFile) valid(columns []columnar.Column, from, to int64) (bool, error) {
+// valid reads some columns of the current row group, and reports whether all their values are accepted.
+func (r *tableReader) valid(columns []int, first int64) (bool, error) {
 	if len(columns) == 0 {
 		return true, nil
 	}
-	some := *t
-	some.extra = "ignore"
-	rows, err := some.NewReader(format.Reading{Schema: &columnar.Schema{Columns: columns}}, from, to)
-	if err != nil {
-		return false, err
+	if !slices.Equal(columns, r.checked) {
+		r.dropChecker()
+		file, schema := *r.file, &columnar.Schema{}
+		file.extra = "ignore"
+		for _, i := range columns {
+			schema.Columns = append(schema.Columns, r.columns[i])
+		}
+		checker, err := file.NewReader(format.Reading{Schema: schema}, 0, 0)
+		if err != nil {
+			return false, err
+		}
+		r.checker, r.checked = checker.(*tableReader), columns
 	}
+	r.checker.row, r.checker.to = first, first+r.file.meta.RowGroups[r.group].NumRows
+	err := r.checker.seek(first)
 	var batch columnar.Batch
 	for err == nil {
-		_, err = rows.Next(batchRows, &batch)
+		_, err = r.checker.Next(batchRows, &batch)
 	}
-	if _, bad := errors.AsType[*format.DataError](err); bad || err == io.EOF {
-		return !bad, rows.Close()
+	if err == io.EOF {
+		return true, nil
 	}
-	return false, errors.Join(err, rows.Close())
+	r.dropChecker() // it has stopped inside a page
+	if _, bad := errors.AsType[*format.DataError](err); bad {
+		return false, nil
+	}
+	return false, err
+}
+
+func (r *tableReader) dropChecker() {
+	if r.checker != nil {
+		_ = r.checker.Close() // only frees memory
+	}
+	r.checker, r.checked = nil, nil
 }

@@ -44,6 +44,7 @@ archives:
       - {src: CONTRIBUTING.md, info: *file}
       - {src: ARCHITECTURE.md, info: *file}
       - {src: docs, info: *file}
+      - {src: model/README.md, info: *file}
       - {src: configs, info: *file}
       - {src: ".cache/release/LICENSES.modules", dst: LICENSES.modules, info: *file}
       - {src: ".cache/release/man/*", dst: man, info: *file}
@@ -88,6 +89,7 @@ nfpms:
       - {src: ARCHITECTURE.md, dst: /usr/share/doc/clinkctl/ARCHITECTURE.md}
       - {src: LICENSE, dst: /usr/share/doc/clinkctl/LICENSE} # the README links to it
       - {src: .cache/release/docs, dst: /usr/share/doc/clinkctl/docs, type: tree}
+      - {src: model/README.md, dst: /usr/share/doc/clinkctl/model/README.md}
       # The jobs of the README, with a crontab and a systemd timer for them. Nothing is enabled: what to export is the user's.
       - {src: .cache/release/configs, dst: /usr/share/doc/clinkctl/configs, type: tree}
   - <<: *package

@@ -112,7 +112,7 @@ func TestImportsRunOneWay(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && (name == "docs" || name == "scripts" || name != "." && strings.HasPrefix(d.Name(), ".")) {
+		if d.IsDir() && (name == "model" || name == "scripts" || name != "." && strings.HasPrefix(d.Name(), ".")) {
 			return filepath.SkipDir
 		}
 		if d.IsDir() || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {

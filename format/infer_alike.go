@@ -89,7 +89,7 @@ func (t *Tally) countAlikeNumber(text []byte) bool {
 	}
 	t.Census.size(seen.whole, significant).Count++
 	if seen.scale > 0 {
-		t.spellings.add(text, seen.scale)
+		t.addSpelling(text, seen.scale)
 	}
 	return true
 }

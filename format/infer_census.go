@@ -113,9 +113,6 @@ func (s *spellings) add(number []byte, scale int) {
 	if s.differ || len(number) > maxCodeLength || s.streak > maxStreak {
 		return
 	}
-	if s.lengths == nil {
-		s.lengths = map[[maxCodeLength]byte]uint8{}
-	}
 	var key [maxCodeLength]byte
 	copy(key[:], bytes.TrimRight(number, "0"))
 	if length, ok := s.lengths[key]; ok {

@@ -23,11 +23,11 @@ type Tally struct {
 
 	dates outliers // of notated and others
 
-	codes     int   // values such as A17
-	letters   int   // values that are t or f
-	commas    int   // values such as 12,50 and 1.234,75
-	asNumbers Guess // of those
-	spellings spellings
+	codes     int        // values such as A17
+	letters   int        // values that are t or f
+	commas    int        // values such as 12,50 and 1.234,75
+	asNumbers Guess      // of those
+	spellings *spellings // a pointer, so that Tally stays comparable
 }
 
 // outliers counts the values that have no type for the same reason.
@@ -59,7 +59,7 @@ func (t *Tally) Add(text []byte) {
 	t.Census.add(text, g)
 	if t.Merge(g); t.shapes != shapeText {
 		if g.shapes == shapeDecimal && g.traits&floatSyntax == 0 {
-			t.spellings.add(text, g.scale)
+			t.addSpelling(text, g.scale)
 		}
 		t.typed = t.Guess
 		t.fits++
@@ -94,6 +94,13 @@ func (t *Tally) Add(text []byte) {
 	}
 }
 
+func (t *Tally) addSpelling(number []byte, scale int) {
+	if t.spellings == nil {
+		t.spellings = &spellings{lengths: map[[maxCodeLength]byte]uint8{}}
+	}
+	t.spellings.add(number, scale)
+}
+
 // AddNumber is like Add for a text that is known to be a number.
 func (t *Tally) AddNumber(text []byte) {
 	if t.countAlike(text) {
@@ -113,7 +120,7 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 		s.Date = t.dates.first
 	}
 	switch withCommas := t.asNumbers.Type(); {
-	case csv && isDecimal && t.spellings.differ:
+	case csv && isDecimal && t.spellings != nil && t.spellings.differ:
 		s.Warning = "is read as a decimal, so values that differ only in trailing zeros, like 3.1 and 3.10, become equal; if they are codes"
 		s.Declare = &columnar.Type{Kind: columnar.String}
 	case csv && t.letters > 0 && t.letters == s.Values:

@@ -58,6 +58,7 @@ var layers = []struct {
 	{"internal/features", []string{"columnar", "format", "runstate", "stage"}},
 	{"pipeline/internal/changes", []string{"runstate", "stage", "pipeline/plan", "pipeline/internal/sqlparse", "pipeline/internal/tableset"}},
 	{"pipeline/internal/tableset", []string{"runstate", "stage", "pipeline/plan", "pipeline/source"}},
+	{"pipeline/internal/remote", []string{"runstate", "pipeline/plan"}},
 	{"pipeline/internal/streams", []string{"runstate", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/internal/runindex", []string{"runstate", "runstate/vfs"}},
 	{"pipeline/internal/readback", []string{"columnar", "format", "runstate"}},
@@ -68,7 +69,7 @@ var layers = []struct {
 	{"pipeline/internal/task", []string{"format/jsontext", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/job", []string{"pipeline/internal/changes", "pipeline/internal/tableset", "pipeline/internal/sourcefiles", "pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "setting", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/source/duckdb", []string{"pipeline/internal/sqlparse", "pipeline/internal/task", "pipeline/internal/transform", "pipeline/source/stream", "columnar", "format", "runstate", "runstate/vfs", "stage", "pipeline/plan", "pipeline/source"}},
-	{"pipeline/source/...", []string{"pipeline/internal/changes", "pipeline/internal/sourcefiles", "pipeline/internal/sqlparse", "pipeline/internal/transform", "pipeline/source/stream", "setting", "format/jsontext", "pipeline/source/files", "pipeline/source/internal/sqldb", "pipeline/internal/tableset", "columnar", "format", "runstate", "runstate/vfs", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
+	{"pipeline/source/...", []string{"pipeline/internal/remote", "pipeline/internal/changes", "pipeline/internal/sourcefiles", "pipeline/internal/sqlparse", "pipeline/internal/transform", "pipeline/source/stream", "setting", "format/jsontext", "pipeline/source/files", "pipeline/source/internal/sqldb", "pipeline/internal/tableset", "columnar", "format", "runstate", "runstate/vfs", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},
 	{"cmd/clinkctl/internal/ui", []string{"runstate", "runstate/vfs", "pipeline"}},
 	{"cmd/clinkctl/internal/config", []string{"format", "setting", "pipeline/job", "cmd/clinkctl/internal/wiring", "cmd/clinkctl/internal/ui"}},
 	{"cmd/clinkctl/internal/status", []string{"runstate", "runstate/vfs", "stage", "pipeline", "pipeline/plan", "cmd/clinkctl/internal/ui"}},
@@ -85,7 +86,7 @@ var (
 	commands        = []string{"retention", "verify", "gc", "doctor"}
 	coordinatorBase = []string{"columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source",
 		"pipeline/internal/changes", "pipeline/internal/ownership", "pipeline/internal/readback", "pipeline/internal/runindex", "pipeline/internal/sourcefiles", "pipeline/internal/streams", "pipeline/internal/tableset", "pipeline/internal/task",
-		"pipeline/internal/lineage", "pipeline/internal/sqlparse", "pipeline/internal/transform"}
+		"pipeline/internal/lineage", "pipeline/internal/remote", "pipeline/internal/sqlparse", "pipeline/internal/transform"}
 )
 
 // only says who may import a module that is kept in one place.

@@ -2,9 +2,14 @@ package s3
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"path"
+	"strconv"
 	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
@@ -44,6 +49,27 @@ func (o sourceObjects) Stat(ctx context.Context, key string) (blob.Object, error
 		return blob.Object{}, fmt.Errorf("%s: the server returned no ETag, which is needed to detect changes to the source", o.url(key))
 	}
 	return object, err
+}
+
+// Peek describes an object and reads up to n bytes from its start.
+func (o sourceObjects) Peek(ctx context.Context, key string, n int64) (blob.Object, []byte, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	in := o.getInput(key)
+	in.Range = aws.String(fmt.Sprintf("bytes=0-%d", n-1))
+	out, err := o.client.GetObject(ctx, in)
+	if err != nil {
+		return blob.Object{}, nil, err
+	}
+	body := blob.WatchBody(out.Body, o.client.timeout, cancel)
+	defer body.Close()
+	_, total, _ := strings.Cut(aws.ToString(out.ContentRange), "/")
+	size, err := strconv.ParseInt(total, 10, 64)
+	if err != nil || aws.ToString(out.ETag) == "" || out.LastModified == nil {
+		return blob.Object{}, nil, errors.ErrUnsupported
+	}
+	start, err := io.ReadAll(io.LimitReader(body, n))
+	return blob.Object{Key: key, Size: size, Modified: out.LastModified.UTC(), Version: blob.Version(*out.ETag)}, start, err
 }
 
 // List may visit more keys than q selects, because directory buckets list whole directories only.

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/glob"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/s3"
@@ -42,7 +43,7 @@ func (st *store) put(t *testing.T, key, text string) {
 func portable(t *testing.T, open func(*testing.T) *store) {
 	for name, test := range map[string]func(*testing.T, *store){
 		"list": testList, "reading": testReading, "changed object": testChangedObject, "special keys": testSpecialKeys,
-		"state": testState, "corrupted part": testCorruptedPart,
+		"peek": testPeek, "state": testState, "corrupted part": testCorruptedPart,
 		"consumed object": testConsumedObject, "restage": testRestage,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -94,6 +95,21 @@ func testList(t *testing.T, st *store) {
 	}
 	if _, err := st.open(t).List(t.Context(), "s3://no-such-bucket-here/x*"); err == nil || errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a bucket that is not there is %v", err)
+	}
+}
+
+func testPeek(t *testing.T, st *store) {
+	s := st.open(t)
+	for key, text := range map[string]string{"empty": "", "short": "ab", "exact": "abcd", "long": "abcdefgh"} {
+		st.put(t, key, text)
+		want, statErr := s.Fingerprint(t.Context(), st.address(key))
+		got, start, err := features.Peek(t.Context(), s, st.address(key), 4)
+		if err != nil || statErr != nil || got != want || start != nil && string(start) != text[:min(4, len(text))] {
+			t.Errorf("%s: got %+v, %q, %v; the fingerprint is %+v, %v", key, got, start, err, want, statErr)
+		}
+	}
+	if _, _, err := features.Peek(t.Context(), s, st.address("absent"), 4); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("an absent object: %v", err)
 	}
 }
 

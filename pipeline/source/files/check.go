@@ -21,17 +21,33 @@ import (
 // whatever else differs.
 func (s *fileSource) Check(ctx context.Context, ranges []runstate.Range) (warnings []string, err error) {
 	touched := s.byFile(ranges)
+	files := make([]int, 0, len(touched))
 	for i, f := range s.print.Files {
-		if touched[f.Path] == nil {
-			continue
+		if touched[f.Path] != nil {
+			files = append(files, i)
 		}
-		_, grown, err := s.look(ctx, f, s.base(i), touched[f.Path])
-		if err != nil {
-			return warnings, err
-		}
-		warnings = append(warnings, grown...)
 	}
-	return warnings, nil
+	return s.lookAt(ctx, files, touched, map[int]stage.Object{})
+}
+
+// lookAt calls look for the files with the given numbers, and adds those that differ from base to changed.
+func (s *fileSource) lookAt(ctx context.Context, files []int, ranges map[string][]runstate.Range, changed map[int]stage.Object) (warnings []string, err error) {
+	type looked struct {
+		now      stage.Object
+		warnings []string
+	}
+	err = inOrder(s.plan, files, func(i int) (l looked, err error) {
+		f := s.print.Files[i]
+		l.now, l.warnings, err = s.look(ctx, f, s.base(i), ranges[f.Path])
+		return l, err
+	}, func(n int, l looked) error {
+		warnings = append(warnings, l.warnings...)
+		if !same(l.now, s.base(files[n])) {
+			changed[files[n]] = l.now
+		}
+		return nil
+	})
+	return warnings, err
 }
 
 // byFile sorts ranges by the paths of their files.
@@ -120,7 +136,7 @@ func changedBy(err error) error {
 
 // compare reads ranges of a file again.
 func (s *fileSource) compare(ctx context.Context, f file, ranges []runstate.Range) error {
-	if _, err := s.head(ctx, f, nil); err != nil {
+	if _, err := s.heads(ctx, []file{f}); err != nil {
 		return err
 	}
 	for _, r := range ranges {

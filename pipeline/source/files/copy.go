@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,31 +36,43 @@ func (t table) copies(ctx context.Context) (bool, error) {
 	}
 	var head []byte
 	var groups, bytes int64
-	for _, f := range t.print.Files {
+	type footer struct {
+		head   []byte
+		groups []format.Group
+	}
+	err := inOrder(t.plan, t.print.Files, func(f file) (footer, error) {
 		c, err := t.openCopy(ctx, f)
 		if err != nil || c == nil {
-			return false, err
+			return footer{}, cmp.Or(err, errMustDecode)
 		}
 		if err := c.closer.Close(); err != nil {
-			return false, err
+			return footer{}, err
 		}
 		if p, ok := c.copied.(format.Portable); ok && !p.Portable() {
-			return false, nil
+			return footer{}, errMustDecode
 		}
-		for _, g := range c.groups {
+		return footer{c.copied.Head(), c.groups}, nil
+	}, func(_ int, f footer) error {
+		for _, g := range f.groups {
 			if most := t.plan.Checkpoint.Bytes; most > 0 && g.Bytes > most { // it is to be cut
-				return false, nil
+				return errMustDecode
 			}
 			groups, bytes = groups+1, bytes+g.Bytes
 		}
 		if head == nil {
-			head = c.copied.Head()
-		} else if head, ok = joiner.Join(head, c.copied.Head()); !ok {
-			return false, nil
+			head = f.head
+		} else if head, ok = joiner.Join(head, f.head); !ok {
+			return errMustDecode
 		}
+		return nil
+	})
+	if err != nil && err != errMustDecode {
+		return false, err
 	}
-	return groups <= manyGroups || bytes/groups >= smallGroup, nil
+	return err == nil && (groups <= manyGroups || bytes/groups >= smallGroup), nil
 }
+
+var errMustDecode = errors.New("the row groups cannot be copied")
 
 // copyReader takes pieces of whole groups out of a file.
 type copyReader struct {
@@ -111,21 +124,13 @@ func (t table) mustCopy(ctx context.Context, f file) (*copyReader, error) {
 	return c, err
 }
 
-// copyHead gives the head of a file's groups, joined to that of the files before it.
-func (t table) copyHead(ctx context.Context, f file, before []byte) ([]byte, error) {
+// copyHead gives the head of a file's groups.
+func (t table) copyHead(ctx context.Context, f file) ([]byte, error) {
 	c, err := t.mustCopy(ctx, f)
 	if err != nil {
 		return nil, err
 	}
-	head := c.copied.Head()
-	if err := c.closer.Close(); err != nil || before == nil {
-		return head, err
-	}
-	head, ok := t.format.(format.Joiner).Join(before, head)
-	if !ok {
-		return nil, fmt.Errorf("%w: %s no longer has the same columns as %s", source.ErrChanged, f.Path, t.print.Files[0].Path)
-	}
-	return head, nil
+	return c.copied.Head(), c.closer.Close()
 }
 
 // openGroups opens a range that begins and ends between groups.

@@ -43,6 +43,8 @@ type file struct {
 	Head       int    `json:"head"`        // bytes before the first record
 	HeadDigest string `json:"head_digest"` // of them
 	detected
+
+	peeked []byte // its start, while it is being measured
 }
 
 // fileSource is files in one format. layout is what depends on the format's kind.
@@ -74,9 +76,8 @@ type layout interface {
 	measure(ctx context.Context, f *file) error
 	// split cuts a file into pieces of about so many bytes; 0: not at all.
 	split(ctx context.Context, f file, piece int64) ([]runstate.Split, error)
-	// head gives what stands before the first record, and checks that the plan's columns are there. first is what it gave for the
-	// files before, nil for the first one, and what it gives is for these, too.
-	head(ctx context.Context, f file, first []byte) ([]byte, error)
+	// heads gives what stands before the first record of all the files, and checks that the plan's columns are there.
+	heads(ctx context.Context, files []file) ([]byte, error)
 	// copied gives what of a head is written above records that are copied unparsed.
 	copied(head []byte) []byte
 	// size is about how many bytes a range takes in its file.
@@ -105,22 +106,17 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 		src.hidden = search.Skipped
 	}
 	src.print.Files = slices.Grow(src.print.Files, len(names))
-	for i, name := range names {
-		if !utf8.ValidString(name) { // the journal is JSON
-			return nil, found, &pipeline.Failure{Code: pipeline.Usage, Err: fmt.Errorf("source %q: the file name is not valid UTF-8; rename the file", name)}
-		}
-		o, err := src.store.Fingerprint(ctx, name)
-		if err != nil {
-			return nil, found, fmt.Errorf("source %s: %w", name, err)
-		}
-		stall.From(ctx).Advance()
-		src.print.Files = append(src.print.Files, file{Object: o})
-		src.setVersion(name, o.Version)
-		if err := src.measure(ctx, &src.print.Files[i]); err != nil {
-			return nil, found, err
-		}
+	for _, name := range names { // detection treats the first file differently
+		src.print.Files = append(src.print.Files, file{Object: stage.Object{Path: name}})
+	}
+	err = inOrder(p, names, func(name string) (file, error) { return src.examine(ctx, name) }, func(i int, f file) error {
+		src.print.Files[i] = f
 		src.print.compact(i)
-		found.Bytes += o.Size
+		found.Bytes += f.Size
+		return nil
+	})
+	if err != nil {
+		return nil, found, err
 	}
 	if err := twice(src.print.Files); err != nil {
 		return nil, found, &pipeline.Failure{Code: pipeline.Usage, Err: err}
@@ -130,6 +126,21 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 	}
 	found.Digest, found.Content = src.print.digest(true), src.print.digest(false)
 	return src, found, nil
+}
+
+// examine fingerprints and measures a file.
+func (s *fileSource) examine(ctx context.Context, name string) (f file, err error) {
+	if !utf8.ValidString(name) { // the journal is JSON
+		return f, &pipeline.Failure{Code: pipeline.Usage, Err: fmt.Errorf("source %q: the file name is not valid UTF-8; rename the file", name)}
+	}
+	if f.Object, f.peeked, err = s.peek(ctx, name); err != nil {
+		return f, fmt.Errorf("source %s: %w", name, err)
+	}
+	stall.From(ctx).Advance()
+	s.setVersion(name, f.Version)
+	err = s.measure(ctx, &f)
+	f.peeked = nil
+	return f, err
 }
 
 // twice refuses a file that would be read under two names.
@@ -188,23 +199,30 @@ func (s *fileSource) Reopen(ctx context.Context, p plan.Plan, own json.RawMessag
 		if src.print, err = decodePrint(own); err != nil {
 			return nil, nil, err
 		}
+	} else if len(kept) == 0 && !slices.ContainsFunc(s.print.Files, unversioned) {
+		// This process has just seen these versions, and a read of any other fails.
+		for _, f := range s.print.Files {
+			src.setVersion(f.Path, f.Version)
+		}
+		src.splits = splits
+		return src, nil, nil
 	}
 	return src.resume(ctx, splits, kept)
 }
 
+// unversioned reports whether it takes more than a file's version to identify its content.
+func unversioned(f file) bool { return f.Version == "" || f.First != "" }
+
 // resume compares the files with the print, and the kept ranges of those that differ.
 func (s *fileSource) resume(ctx context.Context, splits []runstate.Split, kept []runstate.Range) (source.Source, []string, error) {
 	s.splits, s.changed = splits, map[int]stage.Object{}
-	touched := s.byFile(kept)
-	var warnings []string
-	for i, f := range s.print.Files {
-		now, grown, err := s.look(ctx, f, f.Object, touched[f.Path])
-		if err != nil {
-			return nil, warnings, err
-		}
-		if warnings = append(warnings, grown...); !same(now, f.Object) {
-			s.changed[i] = now
-		}
+	all := make([]int, len(s.print.Files))
+	for i := range all {
+		all[i] = i
+	}
+	warnings, err := s.lookAt(ctx, all, s.byFile(kept), s.changed)
+	if err != nil {
+		return nil, warnings, err
 	}
 	return s, warnings, nil
 }

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/remote"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -49,7 +51,7 @@ func (s Sources) List(ctx context.Context, p plan.Plan) ([]source.File, error) {
 	}
 	files := make([]source.File, len(names))
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(16)
+	group.SetLimit(concurrentReads)
 	for i, name := range names {
 		group.Go(func() error {
 			o, err := store.Stat(ctx, name)
@@ -72,7 +74,8 @@ func (s Sources) Hash(ctx context.Context, p plan.Plan, files []runstate.SourceF
 	if err != nil {
 		return err
 	}
-	for i, f := range files {
+	rest := hashRemotely(ctx, p, files)
+	return inOrder(p, rest, func(f *runstate.SourceFile) (string, error) {
 		hash := runstate.NewHasher()
 		r, err := store.Open(ctx, f.Path, f.Version, 0)
 		if err == nil {
@@ -80,9 +83,40 @@ func (s Sources) Hash(ctx context.Context, p plan.Plan, files []runstate.SourceF
 			err = errors.Join(err, r.Close())
 		}
 		if err != nil {
-			return fmt.Errorf("source %s: %w", f.Path, err)
+			return "", fmt.Errorf("source %s: %w", f.Path, err)
 		}
-		files[i].Digest = hash.Digest()
+		return hash.Digest(), nil
+	}, func(i int, digest string) error {
+		rest[i].Digest = digest
+		return nil
+	})
+}
+
+// hashRemotely offers groups of files to other processes, and returns the files that remain.
+func hashRemotely(ctx context.Context, p plan.Plan, files []runstate.SourceFile) (rest []*runstate.SourceFile) {
+	var groups [][]runstate.SourceFile
+	first, bytes := 0, int64(0)
+	for i, f := range files {
+		bytes += f.Bytes
+		if bytes >= cmp.Or(p.Source.SplitBytes, remote.MinTaskBytes) || i == len(files)-1 {
+			groups = append(groups, files[first:i+1])
+			first, bytes = i+1, 0
+		}
 	}
-	return nil
+	_ = inOrder(p, groups, func(group []runstate.SourceFile) (*remote.Scanned, error) { // neither function fails
+		if len(groups) == 1 {
+			return nil, nil
+		}
+		return remote.TryScan(ctx, p, remote.Scan{Hash: group}), nil
+	}, func(n int, found *remote.Scanned) error {
+		for i := range groups[n] {
+			if found != nil && i < len(found.Digests) {
+				groups[n][i].Digest = found.Digests[i]
+			} else {
+				rest = append(rest, &groups[n][i])
+			}
+		}
+		return nil
+	})
+	return rest
 }

@@ -32,12 +32,13 @@ func (s *fileSource) Split(ctx context.Context) ([]runstate.Split, error) {
 		piece = max(minSplit, (total+int64(s.plan.Subtasks)-1)/int64(s.plan.Subtasks))
 	}
 	s.splits, s.fileRows = nil, sync.OnceValue(s.countRows)
-	for _, f := range s.print.Files {
-		splits, err := s.split(ctx, f, piece)
-		if err != nil {
-			return nil, err
-		}
+	split := func(f file) ([]runstate.Split, error) { return s.split(ctx, f, piece) }
+	err := inOrder(s.plan, s.print.Files, split, func(_ int, splits []runstate.Split) error {
 		s.splits = append(s.splits, splits...)
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	return s.splits, nil
 }
@@ -45,10 +46,8 @@ func (s *fileSource) Split(ctx context.Context) ([]runstate.Split, error) {
 // Head gives the head of the files, and refuses files that lack columns, or whose heads say something else.
 func (s *fileSource) Head(ctx context.Context) (first []byte, err error) {
 	defer stall.Wait(ctx, "read the header of source", s.plan.Source.Path)()
-	for _, f := range s.print.Files {
-		if first, err = s.head(ctx, f, first); err != nil {
-			return nil, err
-		}
+	if first, err = s.heads(ctx, s.print.Files); err != nil {
+		return nil, err
 	}
 	return s.extendHead(s.copied(first))
 }

@@ -76,10 +76,25 @@ func (t table) split(ctx context.Context, f file, piece int64) (splits []runstat
 	return append(splits, sp), nil
 }
 
+func (t table) heads(ctx context.Context, files []file) (joined []byte, err error) {
+	err = inOrder(t.plan, files, func(f file) ([]byte, error) { return t.head(ctx, f) }, func(i int, head []byte) error {
+		ok := true
+		if t.plan.Copied && joined != nil {
+			head, ok = t.format.(format.Joiner).Join(joined, head)
+		}
+		if !ok {
+			return fmt.Errorf("%w: %s no longer has the same columns as %s", source.ErrChanged, files[i].Path, files[0].Path)
+		}
+		joined = head
+		return nil
+	})
+	return joined, err
+}
+
 // head checks that a file has the plan's columns. There is nothing before the first row, unless groups are copied.
-func (t table) head(ctx context.Context, f file, first []byte) (_ []byte, err error) {
+func (t table) head(ctx context.Context, f file) (_ []byte, err error) {
 	if t.plan.Copied {
-		return t.copyHead(ctx, f, first)
+		return t.copyHead(ctx, f)
 	}
 	opened, closer, err := t.openTable(ctx, f)
 	if err != nil {

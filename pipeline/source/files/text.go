@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -37,7 +38,7 @@ func (t text) stream(ctx context.Context, f file, from int64) (*stream, error) {
 	if !t.seekable(f) {
 		at = 0
 	}
-	kept, err := t.openBytes(ctx, f.Path, at)
+	kept, err := t.openPeeked(ctx, f, at)
 	if err != nil {
 		return nil, err
 	}
@@ -151,6 +152,9 @@ func (t text) split(ctx context.Context, f file, piece int64) (splits []runstate
 	if piece <= 0 || sp.To-sp.From <= piece {
 		return []runstate.Split{sp}, nil
 	}
+	if splits := t.splitRemotely(ctx, f, piece); splits != nil {
+		return splits, nil
+	}
 	if t, _, err = t.body(ctx, f); err != nil {
 		return nil, err
 	}
@@ -181,7 +185,24 @@ func (t text) split(ctx context.Context, f file, piece int64) (splits []runstate
 	}
 }
 
-// head returns the header line, without what precedes it.
+// heads reads only the files whose header or dialect differs from that of the one before.
+func (t text) heads(ctx context.Context, files []file) (first []byte, err error) {
+	for i, f := range files {
+		if first != nil && sameStart(f, files[i-1]) {
+			continue
+		}
+		if first, err = t.head(ctx, f, first); err != nil {
+			return nil, err
+		}
+	}
+	return first, nil
+}
+
+func sameStart(a, b file) bool {
+	return a.HeadDigest == b.HeadDigest && a.Blank == b.Blank && maps.Equal(a.Dialect, b.Dialect)
+}
+
+// head returns the header line, without what precedes it. first is its result for the files before.
 func (t text) head(ctx context.Context, f file, first []byte) ([]byte, error) {
 	t, err := t.in(f)
 	if err != nil {

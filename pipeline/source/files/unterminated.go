@@ -8,14 +8,17 @@ import (
 // Unterminated returns the plain text files that were modified after a time and end within a line.
 func (s *fileSource) Unterminated(ctx context.Context, after time.Time) (paths []string) {
 	t, isText := s.layout.(text)
-	for _, f := range s.print.Files {
+	_ = inOrder(s.plan, s.print.Files, func(f file) (bool, error) { // neither function fails
 		if !isText || f.Size == 0 || !f.ModTime.After(after) || !t.seekable(f) {
-			continue
+			return false, nil
 		}
 		last, err := s.bytes(ctx, f.Path, f.Size-1, f.Size) // reading the rows reports an error
-		if err == nil && last[0] != '\n' && last[0] != '\r' {
-			paths = append(paths, f.Path)
+		return err == nil && last[0] != '\n' && last[0] != '\r', nil
+	}, func(i int, unterminated bool) error {
+		if unterminated {
+			paths = append(paths, s.print.Files[i].Path)
 		}
-	}
+		return nil
+	})
 	return paths
 }

@@ -65,12 +65,33 @@ func (s *Source) Stat(ctx context.Context, url string) (stage.Object, error) {
 		return stage.Object{}, err
 	}
 	o, err := bucket.Stat(ctx, key)
-	return stage.Object{Path: url, Size: o.Size, ModTime: o.Modified, Version: string(o.Version)}, err
+	return o.asFile(url), err
+}
+
+func (o Object) asFile(url string) stage.Object {
+	return stage.Object{Path: url, Size: o.Size, ModTime: o.Modified, Version: string(o.Version)}
 }
 
 // Fingerprint is Stat, because the version changes with every write.
 func (s *Source) Fingerprint(ctx context.Context, url string) (stage.Object, error) {
 	return s.Stat(ctx, url)
+}
+
+// peeker is an Objects whose reply to a read also describes the object, exactly as Stat does.
+type peeker interface {
+	Peek(ctx context.Context, key string, n int64) (Object, []byte, error)
+}
+
+// Peek implements features.Peeker.
+func (s *Source) Peek(ctx context.Context, url string, n int64) (stage.Object, []byte, error) {
+	bucket, key, err := s.Locate(ctx, url)
+	if p, ok := bucket.(peeker); ok && err == nil {
+		if o, start, err := p.Peek(ctx, key, n); err == nil { // it fails for an empty object, too
+			return o.asFile(url), start, nil
+		}
+	}
+	o, err := s.Stat(ctx, url)
+	return o, nil, err
 }
 
 // Open returns a reader that is also an io.ReaderAt. Every request is conditional on the version.

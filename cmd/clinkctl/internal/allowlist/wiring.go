@@ -115,6 +115,13 @@ func (s guardedStore) Fingerprint(ctx context.Context, path string) (stage.Objec
 	return s.store.Fingerprint(ctx, path)
 }
 
+func (s guardedStore) Peek(ctx context.Context, path string, n int64) (stage.Object, []byte, error) {
+	if err := s.check(path); err != nil {
+		return stage.Object{}, nil, err
+	}
+	return features.Peek(ctx, s.store, path, n)
+}
+
 func (s guardedStore) Open(ctx context.Context, path, version string, offset int64) (io.ReadCloser, error) {
 	if err := s.check(path); err != nil {
 		return nil, err

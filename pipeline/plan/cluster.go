@@ -77,8 +77,11 @@ func IsShared(location string) bool {
 
 // Indivisible returns why a cluster must run the plan on one worker, or "" if it can fan out.
 func (p Plan) Indivisible() string {
+	snapshot := !p.Source.Traits().Rereadable
+	postgresTables := p.Source.Connector == "postgres" && p.Source.Query == "" && !p.CapturesChanges()
+	records, _ := p.Records()
 	switch {
-	case !p.Source.Traits().Rereadable:
+	case snapshot && (!postgresTables || records.Spools):
 		return "the source is one database snapshot"
 	case p.File():
 		return "the destination is a single file"
@@ -88,6 +91,8 @@ func (p Plan) Indivisible() string {
 		return "a changelog with rejects or a filter is read in order"
 	case p.Serial():
 		return "the table is loaded in one transaction"
+	case snapshot && p.Subtasks <= 1:
+		return "the source is read on one connection; raise subtasks to fan out"
 	}
 	for _, s := range p.Sinks {
 		if s.Records != nil && s.Records.Spools && !IsShared(s.Staging) {

@@ -8,14 +8,17 @@ import (
 	"math"
 	"path"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/attempts"
 	"github.com/clinkctl/clinkctl/pipeline/internal/export"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/remote"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -47,6 +50,10 @@ type coordination struct {
 	node    *Node
 	bound   int   // number of run-<n> files
 	bindErr error // this execution could not record a run, so it must not report a result
+
+	plan     plan.Plan    // the submission's
+	lastTask atomic.Int64 // highest subtask number in use
+	running  atomic.Int64 // staging tasks
 }
 
 // binding records that a run belongs to a submission. Without it, a repeated coordinator would
@@ -77,8 +84,8 @@ func (node *Node) Coordinate(ctx context.Context, c Coordination) (string, error
 	if err != nil {
 		return "", err
 	}
-	remote := &coordination{Coordination: c, node: node}
-	node.Runner.Executor, node.Runner.Workflow, node.Runner.OnBind, node.Wait = remote, &remote.Workflow, remote.bindRun, time.Duration(s.Wait)
+	executor := &coordination{Coordination: c, node: node, plan: s.Plan}
+	node.Runner.Executor, node.Runner.Workflow, node.Runner.OnBind, node.Wait = executor, &executor.Workflow, executor.bindRun, time.Duration(s.Wait)
 	if c.Retry {
 		node.Wait = math.MaxInt64
 	}
@@ -87,7 +94,7 @@ func (node *Node) Coordinate(ctx context.Context, c Coordination) (string, error
 		return err == nil // the next poll tries again, and an aborted run stays aborted
 	}
 	defer node.stopWhen(abandoned)()
-	results, err := remote.runSubmission(ctx, s)
+	results, err := executor.runSubmission(remote.WithScanner(ctx, executor.scan), s)
 	if err != nil {
 		return "", err
 	}
@@ -100,7 +107,7 @@ func (node *Node) Coordinate(ctx context.Context, c Coordination) (string, error
 		}
 		*own = s.failure(outcome.Failf(code, "", "the export was stopped by `clinkctl abandon`"))
 		return node.storeResults(id, results)
-	case node.Stopped() || ctx.Err() != nil || errors.Is(own.Err(), vfs.ErrFenced) || remote.bindErr != nil:
+	case node.Stopped() || ctx.Err() != nil || errors.Is(own.Err(), vfs.ErrFenced) || executor.bindErr != nil:
 		return "", ErrInterrupted
 	}
 	return conclude(results)
@@ -130,7 +137,21 @@ func (c *coordination) runSubmission(ctx context.Context, s Submission) ([]outco
 	if err != nil {
 		return []outcome.Result{s.failure(outcome.Fail(outcome.Usage, "", err))}, nil
 	}
-	return node.Run(ctx, s.Plan, s.Key, s.Again), nil
+	return c.runRestarting(ctx, s), nil
+}
+
+// runRestarting calls Run, and repeats that if a job that fans out has lost its snapshot.
+func (c *coordination) runRestarting(ctx context.Context, s Submission) (results []outcome.Result) {
+	for restarts := 0; ; restarts++ {
+		results = append(results, c.node.Run(ctx, s.Plan, s.Key, s.Again)...)
+		own := results[len(results)-1]
+		lost := own.Code == outcome.Unavailable && own.Outcome == runstate.Aborted && errors.Is(own.Err(), remote.ErrDisconnected)
+		if !lost || s.Plan.Indivisible() != "" || restarts == maxSnapshotRestarts || c.node.Stopped() {
+			return results
+		}
+		c.node.Log.Warn("the connection to the source was lost; starting over with a new snapshot", "run", own.Run)
+		results = results[:len(results)-1]
+	}
 }
 
 func (c *coordination) nextBinding() string {

@@ -19,6 +19,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/remote"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -29,9 +30,9 @@ import (
 
 // The size and number of remote tasks.
 const (
-	minFanOut     = 64       // tasks in flight, unless the plan has more subtasks
-	minTaskBytes  = 64 << 20 // amortizes the cost of scheduling
-	maxTaskBytes  = 1 << 30  // unless one split is larger
+	minFanOut     = 64      // tasks in flight, unless the plan has more subtasks
+	minSplitBytes = 1 << 20 // however many subtasks the plan has
+	maxTaskBytes  = 1 << 30 // unless one split is larger
 	maxTaskRanges = 256
 	maxSmallTasks = 1000 // a small split_bytes makes about this many tasks at most
 
@@ -47,8 +48,8 @@ func fanOut(p plan.Plan) int { return max(minFanOut, p.Subtasks) }
 // clusterSplitBytes returns the split size for a source of total bytes. Splitting a text file means
 // reading it, so files are left whole if there are enough of them.
 func clusterSplitBytes(p plan.Plan, total int64) int64 {
-	least := min(minTaskBytes, total/int64(max(1, p.Subtasks))+1)
-	return cmp.Or(p.Source.SplitBytes, max(least, total/int64(fanOut(p))+1, 1<<20))
+	least := min(remote.MinTaskBytes, total/int64(max(1, p.Subtasks))+1)
+	return cmp.Or(p.Source.SplitBytes, max(least, total/int64(fanOut(p))+1, minSplitBytes))
 }
 
 // groupTasks divides ranges into tasks of consecutive ranges.
@@ -92,6 +93,9 @@ func (c *coordination) Split(ctx context.Context, s *streams.Stream, bytes int64
 	if d := divisible(s); d != nil {
 		return d.SplitAt(ctx, clusterSplitBytes(s.Plan, bytes))
 	}
+	if e := c.exporter(s); e != nil {
+		return c.splitSnapshot(ctx, s, e)
+	}
 	return run.Local{}.Split(ctx, s, bytes, open)
 }
 
@@ -101,14 +105,16 @@ type dispatcher struct {
 	active   *run.Active
 	stream   *streams.Stream
 	template taskSpec
-	running  atomic.Int64
-	last     atomic.Int64 // highest subtask number in use
-	rejected atomic.Int64 // records in journaled units
+	exported []json.RawMessage // by split, if the source is a snapshot
+	rejected atomic.Int64      // records in journaled units
 	warned   sync.Map
 }
 
 // Stage implements run.Executor.
 func (c *coordination) Stage(ctx context.Context, ar *run.Active, all []*streams.Stream, open []runstate.Range) error {
+	if len(open) > 0 && !ar.Plan.Source.Traits().Rereadable {
+		return c.stageSnapshot(ctx, ar, all, open)
+	}
 	if len(open) == 0 || slices.ContainsFunc(all, func(s *streams.Stream) bool { return divisible(s) == nil }) {
 		return run.Local{}.Stage(ctx, ar, all, open)
 	}
@@ -171,7 +177,7 @@ func (c *coordination) newDispatcher(ctx context.Context, ar *run.Active, stream
 		n, _ := strconv.Atoi(name) // 0 for a foreign name
 		last = max(last, n)
 	}
-	d.last.Store(int64(last))
+	c.lastTask.Store(int64(last))
 	return d, err
 }
 
@@ -228,18 +234,25 @@ type remoteTask struct {
 	lost     error // why there is no result
 }
 
-// newTask stores a task under a subtask number that no process has used.
 func (d *dispatcher) newTask(ranges []runstate.Range) (_ *remoteTask, err error) {
 	b, spec := d.active.State().Begun, d.template
 	spec.Ranges, spec.Rejected = ranges, d.rejected.Load()
 	spec.Splits = d.stream.Splits[ranges[0].Split : ranges[len(ranges)-1].Split+1]
-	if spec.Source, err = divisible(d.stream).Subset(spec.Splits); err != nil {
+	if d.exported != nil {
+		spec.Snapshot = d.exported[ranges[0].Split]
+	} else if spec.Source, err = divisible(d.stream).Subset(spec.Splits); err != nil {
 		return nil, err
 	}
+	ref, err := d.putTask(b.Job, b.Run, spec)
+	return &remoteTask{dispatcher: d, ref: ref, assigned: ranges, rest: slices.Clone(ranges)}, err
+}
+
+// putTask stores a task under a subtask number that no process has used.
+func (c *coordination) putTask(job string, id runstate.Token, spec taskSpec) (TaskRef, error) {
 	for {
-		ref := TaskRef{Job: b.Job, Run: b.Run, Subtask: int(d.last.Add(1))}
-		if err := d.node.putJSON(d.node.taskFile(ref, "task"), spec); !errors.Is(err, fs.ErrExist) {
-			return &remoteTask{dispatcher: d, ref: ref, assigned: ranges, rest: slices.Clone(ranges)}, err
+		ref := TaskRef{Job: job, Run: id, Subtask: int(c.lastTask.Add(1))}
+		if err := c.node.putJSON(c.node.taskFile(ref, "task"), spec); !errors.Is(err, fs.ErrExist) {
+			return ref, err
 		}
 	}
 }
@@ -298,12 +311,16 @@ func (t *remoteTask) wait(ctx context.Context) (dispatchErr, err error) {
 }
 
 func (t *remoteTask) show(now outcome.Share) {
-	t.node.Progress.Read(0, now.Bytes-t.shown.Bytes, now.Rows-t.shown.Rows)
+	t.node.Progress.Read(t.stream.FirstSplit, now.Bytes-t.shown.Bytes, now.Rows-t.shown.Rows)
 	t.shown = now
 }
 
 // collect journals the units that the task has stored since the last call.
 func (t *remoteTask) collect() error {
+	// A query may return its rows in another order each time, so no task could continue this one.
+	if t.exported != nil && !t.result.SplitRead {
+		return nil
+	}
 	for len(t.rest) > 0 {
 		var u runstate.Unit
 		if found, err := t.node.findJSON(t.node.taskFile(t.ref, unitFile(t.units+1)), &u); !found {

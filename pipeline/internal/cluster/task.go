@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/remote"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
@@ -62,6 +63,10 @@ type taskSpec struct {
 	Splits     []runstate.Split  `json:"splits"`           // from the first range's to the last one's
 	Source     json.RawMessage   `json:"source"`           // fingerprint of those splits
 	Probes     map[int]string    `json:"probes,omitempty"` // by sink
+
+	// A worker of a release that lacks these fields refuses the task, and the coordinator does its work.
+	Snapshot json.RawMessage `json:"snapshot,omitempty"` // in place of Source, for remote.Importer
+	Scan     *remote.Scan    `json:"scan,omitempty"`     // in place of staging
 }
 
 // taskResult carries a task's error to the coordinator, with what determines its exit code.
@@ -71,6 +76,9 @@ type taskResult struct {
 	Data     *format.DataError `json:"data,omitempty"`
 	Value    []byte            `json:"value,omitempty"`  // Data.Value, which need not be UTF-8
 	Causes   []string          `json:"causes,omitempty"` // keys of permanentErrors
+
+	SplitRead bool            `json:"split_read,omitempty"` // the units cover taskSpec.Snapshot
+	Scanned   *remote.Scanned `json:"scanned,omitempty"`
 }
 
 // permanentErrors are the errors, besides bad data, that another worker would meet too.
@@ -133,6 +141,13 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 	} else if err != nil {
 		return err
 	}
+	var result taskResult
+	if spec.Scan != nil {
+		if result.Scanned, err = node.scanTask(ctx, spec); err != nil {
+			result = taskResult{Error: outcome.WithoutValues(err)}
+		}
+		return node.putJSON(node.taskFile(ref, "result"), result)
+	}
 	defer node.stopWhen(func() bool {
 		if progress := node.Progress.Snapshot().Share; progress != (outcome.Share{}) {
 			text, _ := json.Marshal(progress)                       // cannot fail
@@ -141,7 +156,6 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 		lease, err := state.Lease(path.Join(node.Store.Dir, ref.Job, string(ref.Run)))
 		return err == nil && lease != spec.Lease
 	})()
-	var result taskResult
 	var mu sync.Mutex
 	err = node.stageTask(ctx, ref, spec, func(warnings []string) {
 		mu.Lock()
@@ -151,7 +165,12 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err != nil && !errors.Is(err, publish.ErrStopped) {
+	stopped := errors.Is(err, publish.ErrStopped)
+	if spec.Snapshot != nil {
+		result.SplitRead = err == nil
+		stopped = node.Stopped() // which interrupts the query
+	}
+	if err != nil && !stopped {
 		result.setError(fmt.Errorf("worker %s: %w", node.Process.Host, err))
 	}
 	return node.putJSON(node.taskFile(ref, "result"), result)
@@ -173,15 +192,22 @@ func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, war
 		return err
 	}
 	cfg.Plan.Vars = cfg.Plan.RunVars(spec.Key, ref.Run)
-	if _, records := cfg.Plan.Records(); records {
-		if _, err := node.loadSubmission(spec.Submission); err != nil { // for the credentials
+	if _, records := cfg.Plan.Records(); records || spec.Snapshot != nil {
+		s, err := node.loadSubmission(spec.Submission) // for the credentials
+		if err != nil {
 			return err
 		}
+		cfg.Plan.Source.URL, cfg.Plan.Source.URLEnv = s.Plan.Source.URL, s.Plan.Source.URLEnv
 	}
-	// The coordinator has already reported the source's warnings.
-	if cfg.Source, _, err = node.Catalog.Sources().Reopen(ctx, cfg.Plan, spec.Source, spec.Splits, nil); err != nil {
+	if spec.Snapshot != nil {
+		cfg.Source, err = node.importSplit(ctx, cfg.Plan, spec.Snapshot)
+	} else { // the coordinator has already reported the source's warnings
+		cfg.Source, _, err = node.Catalog.Sources().Reopen(ctx, cfg.Plan, spec.Source, spec.Splits, nil)
+	}
+	if err != nil {
 		return err
 	}
+	defer source.Close(cfg.Source)
 	var opened []*features.Sink
 	defer func() { err = errors.Join(err, sinks.CloseAll(opened)) }()
 	for i, id := range spec.Sinks {

@@ -66,6 +66,16 @@ func (Local) Stage(ctx context.Context, ar *Active, all []*streams.Stream, open 
 	return group.Wait()
 }
 
+// RangeStager returns a function that stages ranges as their stream's first subtask. Unlike
+// Local.Stage, that function may run while other goroutines journal units.
+func (ar *Active) RangeStager() func(context.Context, *streams.Stream, []runstate.Range) error {
+	base := ar.baseConfig()
+	return func(ctx context.Context, s *streams.Stream, ranges []runstate.Range) error {
+		a := task.Assignment{Subtask: s.FirstSplit, Checkpoint: ar.Journal.NextCheckpoint(s.FirstSplit), Ranges: ranges}
+		return streams.Named(s.Table, ar.stageStream(ctx, base, streamWork{stream: s, assignments: []task.Assignment{a}}))
+	}
+}
+
 // streamWork is what one stream has to stage. Without assignments, that is its empty file.
 type streamWork struct {
 	stream      *streams.Stream
@@ -83,8 +93,8 @@ func assign(state *runstate.State, s *streams.Stream, open []runstate.Range) str
 		w.checkpoint = state.NextCheckpoint(s.FirstSplit)
 	case s.Table == "":
 		shares = task.Assign(open, state.Attempts[len(state.Attempts)-1].Subtasks, s.Source.Size)
-	default: // a snapshot is read in one attempt, so each split is open, and is the subtask with its number
-		shares = slices.Collect(slices.Chunk(s.Ranges(open[s.FirstSplit:][:len(s.Splits)]), 1))
+	default: // a snapshot is read in one attempt, which has a subtask for each split
+		shares = slices.Collect(slices.Chunk(s.OpenRanges(open), 1))
 	}
 	for i, share := range shares {
 		subtask := s.FirstSplit + i

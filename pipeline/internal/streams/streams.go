@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"sort"
 
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -91,6 +92,13 @@ func Select[T any](s *Stream, bySink []T) (own []T) {
 func (s *Stream) Ranges(ranges []runstate.Range) []runstate.Range {
 	own := ShiftSplits(ranges, -s.FirstSplit)
 	return slices.DeleteFunc(own, func(r runstate.Range) bool { return r.Split < 0 || r.Split >= len(s.Splits) })
+}
+
+// OpenRanges is Ranges for a list in the order of its splits, such as State.Open, and does not scan it.
+func (s *Stream) OpenRanges(open []runstate.Range) []runstate.Range {
+	from := sort.Search(len(open), func(i int) bool { return open[i].Split >= s.FirstSplit })
+	to := sort.Search(len(open), func(i int) bool { return open[i].Split >= s.FirstSplit+len(s.Splits) })
+	return s.Ranges(open[from:to])
 }
 
 // Size returns the source bytes in ranges of the stream.

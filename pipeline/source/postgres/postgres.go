@@ -163,6 +163,7 @@ const (
 	insufficientPrivilege = "42501"
 	undefinedTable        = "42P01"
 	queryCanceled         = "57014"
+	adminShutdown         = "57P01"
 )
 
 func errorCode(err error) string {

@@ -101,7 +101,7 @@ func (db *database) Advise(err error) error {
 	if policyError(err) != nil && db.security.checked && db.security.deletes && !db.security.accepted {
 		return fmt.Errorf("%w; this job would delete the rows that the policy hides, so %s", err, acceptPolicy)
 	}
-	return withTimeoutHint(err)
+	return markDisconnected(withTimeoutHint(err))
 }
 
 // Warnings implements sqldb.Warner. It has an answer once the only connection has read its rows.

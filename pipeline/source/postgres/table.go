@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/internal/remote"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
@@ -84,7 +85,7 @@ func (t *table) NativeTypes(ctx context.Context, r sqldb.Relation, fields []sqld
 // leader reads views, because only it has verified the tables behind them.
 func (t *table) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (sqldb.Rows, error) {
 	pool := t.catalog.pool
-	for leaderOnly := t.relation.kind == plainView || t.relation.kind == foreignTable; ; leaderOnly = true {
+	for leaderOnly := t.needsLeader(); ; leaderOnly = true {
 		conn, err := pool.acquire(ctx, leaderOnly)
 		if err != nil {
 			return nil, err
@@ -96,6 +97,10 @@ func (t *table) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field
 			return nil, err
 		}
 	}
+}
+
+func (t *table) needsLeader() bool {
+	return t.relation.kind == plainView || t.relation.kind == foreignTable
 }
 
 // unchanged is true if a name still means the same table, and the snapshot can see the rows in its
@@ -110,7 +115,7 @@ func (t *table) prepare(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relati
 	statements := "ROLLBACK; " + c.pool.join() + "; SET LOCAL lock_timeout = '100ms'; " + lock + "; SET LOCAL lock_timeout TO DEFAULT"
 	if conn == t.leader {
 		if conn.IsClosed() {
-			return errors.New("the connection that held the snapshot was lost")
+			return remote.ErrDisconnected
 		}
 		statements, c.queries = toSavepoint+"; "+lock, 0
 	}

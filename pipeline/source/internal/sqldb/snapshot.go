@@ -29,6 +29,8 @@ type snapshot struct {
 	order    string // see Relation.Order
 	granted  bool   // the role is known to have the privilege on every column
 
+	importedName string // of the only part, if it is another process's
+
 	cursor *cursor
 	window string // the condition chosen by Window
 	settlement
@@ -161,7 +163,12 @@ func (s *snapshot) Bind(ctx context.Context, p plan.Plan) error {
 	return s.failed(err)
 }
 
-func (s *snapshot) Split(ctx context.Context) (splits []runstate.Split, err error) {
+func (s *snapshot) Split(ctx context.Context) ([]runstate.Split, error) {
+	return s.SplitInto(ctx, max(1, s.plan.Subtasks))
+}
+
+// SplitInto implements remote.Exporter.
+func (s *snapshot) SplitInto(ctx context.Context, n int) (splits []runstate.Split, err error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, s.failed(err)
 	}
@@ -171,7 +178,6 @@ func (s *snapshot) Split(ctx context.Context) (splits []runstate.Split, err erro
 	if err := s.orderRows(ctx); err != nil {
 		return nil, s.failed(err)
 	}
-	n := max(1, s.plan.Subtasks)
 	if s.plan.Uses(plan.VarRow) || s.order != "" { // each part would be counted or sorted by itself
 		n = 1
 	}
@@ -187,7 +193,7 @@ func (s *snapshot) Split(ctx context.Context) (splits []runstate.Split, err erro
 
 func (s *snapshot) partName(i int) string {
 	if len(s.parts) == 1 {
-		return s.name()
+		return cmp.Or(s.importedName, s.name())
 	}
 	return fmt.Sprintf("%s (part %d of %d)", s.name(), i+1, len(s.parts))
 }

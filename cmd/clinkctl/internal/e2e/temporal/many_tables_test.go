@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestManyTablesRunAsOneActivity(t *testing.T) {
+func TestSmallTablesNeedNoTasks(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
 	query := c.withPostgres()

@@ -103,6 +103,11 @@ func TestIcebergFansOut(t *testing.T) {
 	if c.tasks() < 6 {
 		t.Errorf("%d tasks ran", c.tasks())
 	}
+	c.assertRows(c.icebergRows(catalog, c.bucket+".orders"))
+}
+
+// icebergRows reads a table that must have one snapshot, as CSV without a header.
+func (c *cluster) icebergRows(catalog, table string) string {
 	const read = `
 import sys
 from pyiceberg.catalog import load_catalog
@@ -110,6 +115,6 @@ names = "uri", "s3.endpoint", "s3.access-key-id", "s3.secret-access-key", "s3.re
 table = load_catalog("test", **dict(zip(names, sys.argv[2:]))).load_table(sys.argv[1])
 assert len(table.snapshots()) == 1
 for row in table.scan().to_arrow().to_pylist():
-    print(row["id"], row["name"], sep=",")`
-	c.assertRows(c.tool("python3", "-c", read, c.bucket+".orders", catalog, c.Env["AWS_ENDPOINT_URL"], accessKey, secretKey, "us-east-1"))
+    print(*row.values(), sep=",")`
+	return c.tool("python3", "-c", read, table, catalog, c.Env["AWS_ENDPOINT_URL"], accessKey, secretKey, "us-east-1")
 }

@@ -1,0 +1,122 @@
+package postgres
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"regexp"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/remote"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// exportedSnapshot lets another process read one table in the leader's snapshot.
+type exportedSnapshot struct {
+	Name    string `json:"name"`
+	Leader  string `json:"leader"`  // its backend's process ID
+	Session string `json:"session"` // the digest of describeSession
+}
+
+// describeSession returns what must be equal for two sessions to read the same rows of table $1. The
+// name of a snapshot is not enough: another server, or this one after a restart, can reuse it. The
+// transaction of backend $2 is listed only while it lasts, and so while its locks keep the table as it was.
+const describeSession = `SELECT concat_ws(' ', extract(epoch FROM pg_postmaster_start_time()), txid_current_snapshot(),
+	$1::regclass::oid, row_security_active($1::regclass::oid),
+	(SELECT min(virtualtransaction) FROM pg_catalog.pg_locks WHERE pid = $2::int),
+	(SELECT array_agg(reset_val ORDER BY name) FROM pg_catalog.pg_settings
+		WHERE name IN ('TimeZone', 'DateStyle', 'IntervalStyle', 'bytea_output', 'xmlbinary', 'lc_monetary', 'search_path')))`
+
+// importTimeout bounds the wait at a full pooler, whose connections the run itself may hold.
+const importTimeout = 20 * time.Second
+
+var snapshotName = regexp.MustCompile(`[0-9A-F-]+`)
+
+func (db *database) sessionDigest(ctx context.Context, table, leader string) (string, error) {
+	rows, err := db.Query(ctx, describeSession, table, leader)
+	if err != nil {
+		return "", err
+	}
+	return runstate.DigestOf([]byte(rows[0][0] + db.beginStatements())), nil
+}
+
+// Export implements sqldb.Portable.
+func (db *database) Export(ctx context.Context, r sqldb.Relation) (json.RawMessage, error) {
+	return db.export(ctx, db.snapshot, r.Table)
+}
+
+// Export implements sqldb.Portable.
+func (t *table) Export(ctx context.Context, _ sqldb.Relation) (json.RawMessage, error) {
+	if t.needsLeader() {
+		return nil, nil
+	}
+	if err := t.catalog.tidy(ctx); err != nil {
+		return nil, err
+	}
+	return t.export(ctx, t.catalog.snapshot, t.relation.oid)
+}
+
+// export takes the quoted name of the snapshot, and a table's name or OID.
+func (db *database) export(ctx context.Context, snapshot, table string) (json.RawMessage, error) {
+	if snapshot == "" || db.security.policy != "" { // a policy can depend on anything in the session
+		return nil, nil
+	}
+	pid, err := db.Query(ctx, "SELECT pg_backend_pid()") // a pooler announces another one
+	if err != nil {
+		return nil, err
+	}
+	exported := exportedSnapshot{Name: snapshotName.FindString(snapshot), Leader: pid[0][0]}
+	if exported.Session, err = db.sessionDigest(ctx, table, exported.Leader); err != nil {
+		return nil, err
+	}
+	return json.Marshal(exported)
+}
+
+// Import implements sqldb.Portable.
+func (db *database) Import(ctx context.Context, r sqldb.Relation, snapshot json.RawMessage) ([]sqldb.Field, error) {
+	var exported exportedSnapshot
+	if err := json.Unmarshal(snapshot, &exported); err != nil {
+		return nil, err
+	}
+	if db.imported = snapshotName.FindString(exported.Name); db.imported == "" {
+		return nil, errors.New("the task names no snapshot")
+	}
+	ctx, cancel := context.WithTimeout(ctx, importTimeout)
+	defer cancel()
+	if err := db.connect(ctx); err != nil {
+		return nil, err
+	}
+	// The lock may be queued behind an ALTER TABLE that is waiting for the exporter.
+	db.begin = db.beginStatements() + "; SET LOCAL lock_timeout = '1s'"
+	if err := db.takeSnapshot(ctx, func() error { return lock(ctx, db.leader, r) }); err != nil {
+		return nil, err
+	}
+	session, err := db.sessionDigest(ctx, r.Table, exported.Leader)
+	if err != nil {
+		return nil, err
+	}
+	if session != exported.Session {
+		return nil, errors.New("this session differs from the coordinator's; give all workers the same server, role and settings, such as PGTZ and PGOPTIONS")
+	}
+	return db.inspect(ctx, r)
+}
+
+// disconnected is an error that also matches remote.ErrDisconnected.
+type disconnected struct{ error }
+
+func (e disconnected) Unwrap() error      { return e.error }
+func (disconnected) Is(target error) bool { return target == remote.ErrDisconnected }
+
+// markDisconnected marks the errors of a connection that the server or the network has ended.
+func markDisconnected(err error) error {
+	_, network := errors.AsType[*net.OpError](err)
+	if network || errorCode(err) == adminShutdown || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, pgconn.ErrConnClosed) {
+		return disconnected{err}
+	}
+	return err
+}

@@ -258,7 +258,7 @@ func (s *fileSource) Rebind(ctx context.Context, p plan.Plan) (source.Source, er
 		return nil, err
 	}
 	next.print.Files, next.own, next.changed, next.skipped = s.print.Files, s.own, s.changed, s.skipped
-	next.hidden = s.hidden
+	next.hidden, next.starts = s.hidden, s.starts
 	measure := p.Source.Detected.Off != s.plan.Source.Detected.Off
 	if measure {
 		next.print.Files, next.own = slices.Clone(s.print.Files), nil

@@ -33,7 +33,7 @@ func (s *fileSource) Subset(splits []runstate.Split) (json.RawMessage, error) {
 
 // splitRemotely has another process find the record boundaries of one of several files, or returns nil.
 func (s *fileSource) splitRemotely(ctx context.Context, f file, piece int64) []runstate.Split {
-	own, err := s.Subset([]runstate.Split{{Part: f.Path}})
+	own, err := json.Marshal(print{Files: []file{f}})
 	if err != nil || len(s.print.Files) == 1 {
 		return nil
 	}

@@ -44,7 +44,7 @@ type file struct {
 	HeadDigest string `json:"head_digest"` // of them
 	detected
 
-	peeked []byte // its start, while it is being measured
+	peeked []byte // its start, while it is being measured or sampled
 }
 
 // fileSource is files in one format. layout is what depends on the format's kind.
@@ -64,6 +64,7 @@ type fileSource struct {
 	search     sync.Once
 	fileRows   func() map[string]int64 // of each file in splits; for tables
 	versions   sync.Map                // of files that are read, by path: what they have now, and was compared with what was read of them before
+	starts     map[string][]byte       // what peek returned for the first files, by path
 	buffers    buffers
 	layout
 
@@ -109,7 +110,12 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 	for _, name := range names { // detection treats the first file differently
 		src.print.Files = append(src.print.Files, file{Object: stage.Object{Path: name}})
 	}
+	src.starts = map[string][]byte{}
 	err = inOrder(p, names, func(name string) (file, error) { return src.examine(ctx, name) }, func(i int, f file) error {
+		if found.Bytes < keptStarts && f.peeked != nil {
+			src.starts[f.Path] = f.peeked
+		}
+		f.peeked = nil
 		src.print.Files[i] = f
 		src.print.compact(i)
 		found.Bytes += f.Size
@@ -139,7 +145,6 @@ func (s *fileSource) examine(ctx context.Context, name string) (f file, err erro
 	stall.From(ctx).Advance()
 	s.setVersion(name, f.Version)
 	err = s.measure(ctx, &f)
-	f.peeked = nil
 	return f, err
 }
 

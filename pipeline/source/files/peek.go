@@ -10,6 +10,10 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
+// keptStarts is the number of source bytes whose files keep their peeked start for inference, which
+// reads them one at a time.
+const keptStarts = 16 << 20
+
 // peek fingerprints a file. It also returns the bytes that detection needs, if they come with that.
 func (s *fileSource) peek(ctx context.Context, name string) (stage.Object, []byte, error) {
 	if _, isText := s.layout.(text); isText && !sourcefiles.IsArchive(name) && !sourcefiles.IsEntry(name) {

@@ -283,6 +283,7 @@ func (t text) infer(ctx context.Context) ([]columnar.Column, error) {
 	sampler := inferrer.NewSampler()
 	rows := t.plan.SampleLimit()
 	for _, f := range t.print.Files {
+		f.peeked = t.starts[f.Path]
 		n, err := t.sample(ctx, f, sampler, rows)
 		if err != nil {
 			return nil, err

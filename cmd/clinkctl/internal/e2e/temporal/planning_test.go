@@ -35,7 +35,7 @@ func TestPlanningTakesOneRequestPerFile(t *testing.T) {
 			requests.Add(1)
 		}
 	}))
-	c.run("k", "--from", c.url("in/*.csv")).Exits(0, "")
+	c.run("k", "--from", c.url("in/*.csv"), "--where=id >= 0").Exits(0, "") // the filter needs inference
 	c.assertExported("k")
 	if n := requests.Load(); n != 1 {
 		t.Errorf("planning made %d requests for a file", n)

@@ -64,6 +64,8 @@ EXTRAS: dict[str, Benchmark] = {
     "changes-transaction": changes.large_transaction,
     "iceberg-commits": iceberg.commits,
     "temporal": temporal.cluster,
+    "temporal-postgres": temporal.postgres,
+    "temporal-files": temporal.small_files,
     "temporal-coordinator": temporal.coordinator,
     "memory": memory.growth,
     "many-files": memory.many_files,

@@ -1,4 +1,4 @@
-"""CSV to Parquet, from S3 to S3, on two one-core Temporal workers. The servers share their cores."""
+"""Exports to Parquet in S3, on two one-core Temporal workers. The servers share their cores."""
 
 import os
 import re
@@ -7,11 +7,13 @@ import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from statistics import median
 
 from ..datasets import Table, journal_times, parquet_rows, write_lines
 from ..harness import OURS, RUN, Bench, data_files
 from ..programs import Command, Failure, run
 from ..results import MIB, Row
+from .sources import postgres_with
 from .uploads import start_s3
 
 
@@ -40,10 +42,11 @@ class Cluster:
         for i in range(1, copies):
             os.link(folder / "0.csv", folder / f"{i}.csv")
 
-    def compare(self, task: str, flags: list[str], rows: int, rounds: int, local: bool = False) -> Row:
+    def compare(self, task: str, flags: list[str], rows: int, rounds: int, local: bool = False, source: str = "s3://bench/in/*.csv") -> Row:
         """The row's CPU time and memory are those of the submitting command. Its note has the workers' memory."""
-        b, job, phases = self.b, self.bucket / "job", []
-        places = ["--from=s3://bench/in/*.csv", "--to=s3://bench/job/out/", "--state=s3://bench/job/state"]
+        b, job = self.b, self.bucket / "job"
+        phases: list[tuple[float, float, float, int]] = []
+        places = [f"--from={source}", "--to=s3://bench/job/out/", "--state=s3://bench/job/state"]
         command = ["taskset", "-c", ",".join(self.cores), b.binary(full=True), "run", "--name=bench", "--key", RUN, "--format=parquet", *places, *flags]
         tools: dict[str, Command] = {OURS: [*command, "--temporal", self.address]}
         if local:
@@ -59,13 +62,19 @@ class Cluster:
         def correct(tool: str) -> bool:
             at, files = journal_times(job.glob("state/bench/*/journal-1/0*")), data_files(job / "out")
             if tool == OURS:
-                plan, stage, commit = at["attempt"] - began, at["prepared"] - at["attempt"], at["ended"] - at["prepared"]
-                phases.append(f"planning {plan:.1f} s, staging {stage:.1f} s, commit of {len(files):,} files {commit:.1f} s")
+                phases.append((at["attempt"] - began, at["prepared"] - at["attempt"], at["ended"] - at["prepared"], len(files)))
             return parquet_rows(files) == rows
 
         samples = b.compare(tools, correct, rounds, before_run=reset)
         peak = max(int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[0]) for pid in self.workers) // 1024
-        return Row(f"Temporal, {task}", samples.pop(OURS), samples, f"CPU and peak exclude the workers, which peak at {peak} MiB; {phases[-1]}")
+        plan, stage, commit, files = map(median, zip(*phases))
+        total, serial = plan + stage + commit, plan + commit
+        note = (
+            f"CPU and peak exclude the workers, which peak at {peak} MiB; planning {plan:.1f} s ({plan / total:.0%}), staging {stage:.1f} s, "
+            f"commit of {files:,.0f} files {commit:.1f} s; serial share {serial / total:.0%}, "
+            f"which equals staging at {len(self.workers) * stage / serial:.0f} workers"
+        )
+        return Row(f"Temporal, {task}", samples.pop(OURS), samples, note)
 
 
 def cluster(b: Bench) -> Iterator[Row]:
@@ -75,12 +84,24 @@ def cluster(b: Bench) -> Iterator[Row]:
     yield c.compare(f"{mib:,} MiB of CSV to Parquet", ["--subtasks=2"], copies * data.rows, 3, local=True)
 
 
-def coordinator(b: Bench) -> Iterator[Row]:
-    def customers(rows: int) -> Path:
-        return write_lines(b.work / "customers.csv", ["id,name", *(f"{10**9 + i},customer" for i in range(rows))])
+def postgres(b: Bench) -> Iterator[Row]:
+    pg, data = postgres_with(b, [b.size(500_000)])
+    copies = 8
+    pg.sql("CREATE UNLOGGED TABLE large (LIKE t0)", *["INSERT INTO large TABLE t0"] * copies)
+    pg.sql("VACUUM (FREEZE, ANALYZE) large")
+    b.env["DATABASE"], rows = pg.url, copies * data.rows
+    flags = ["--from-table=large", "--subtasks=4"]
+    yield Cluster(b).compare(f"PostgreSQL to Parquet, {rows:,} mixed rows", flags, rows, 3, local=True, source="env:DATABASE")
 
-    c, files, splits = Cluster(b), b.size(2000), b.size(10_000)
-    c.upload(customers(50), files)
-    yield c.compare(f"{files:,} small files", [], 50 * files, 1)
-    c.upload(customers(50 * splits), 1)
+
+def small_files(b: Bench) -> Iterator[Row]:
+    c, files = Cluster(b), b.size(2000)
+    for data in Table(b, 50), Table(b, 1000):
+        c.upload(data.file(), files)
+        yield c.compare(f"{files:,} CSV files of {data.rows:,} mixed rows", ["--subtasks=4"], files * data.rows, 2, local=True)
+
+
+def coordinator(b: Bench) -> Iterator[Row]:
+    c, splits = Cluster(b), b.size(10_000)
+    c.upload(write_lines(b.work / "customers.csv", ["id,name", *(f"{10**9 + i},customer" for i in range(50 * splits))]), 1)
     yield c.compare(f"one file of {splits:,} splits", ["--source-split-bytes=1000"], 50 * splits, 1)

@@ -94,11 +94,10 @@ def postgres(b: Bench) -> Iterator[Row]:
     yield Cluster(b).compare(f"PostgreSQL to Parquet, {rows:,} mixed rows", flags, rows, 3, local=True, source="env:DATABASE")
 
 
-def small_files(b: Bench) -> Iterator[Row]:
+def small_files(b: Bench, rows: int) -> Iterator[Row]:
     c, files = Cluster(b), b.size(2000)
-    for data in Table(b, 50), Table(b, 1000):
-        c.upload(data.file(), files)
-        yield c.compare(f"{files:,} CSV files of {data.rows:,} mixed rows", ["--subtasks=4"], files * data.rows, 2, local=True)
+    c.upload(Table(b, rows).file(), files)
+    yield c.compare(f"{files:,} CSV files of {rows:,} mixed rows", ["--subtasks=4"], files * rows, 3, local=True)
 
 
 def coordinator(b: Bench) -> Iterator[Row]:

@@ -61,6 +61,7 @@ var layers = []struct {
 	{"pipeline/internal/streams", []string{"runstate", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/internal/runindex", []string{"runstate", "runstate/vfs"}},
 	{"pipeline/internal/readback", []string{"columnar", "format", "runstate"}},
+	{"internal/regroup", []string{"columnar", "format", "stage"}},
 	{"internal/rehearse", []string{"runstate", "stage"}},
 	{"internal/splitsink", []string{"runstate", "stage"}},
 	{"internal/clientpool", []string{"stage"}},

@@ -150,6 +150,7 @@ func TestFoldersRefused(t *testing.T) {
 		columns    []runstate.Column
 	}{
 		"too long":   {"1,a\n2," + strings.Repeat("x", 200) + "\n", "/src/1.csv:3: column name: ", idName},
+		"buffered":   {"1,a\n2,b\n3,c\n4,d\n5,e\n,b\n7,b\n", "/src/1.csv:7: column id: ", idName},
 		"other rows": {"1,a\n2,b\n,a\n", "/src/1.csv:4: column id: ", idName}, // a blank line in a file of one column
 	} {
 		t.Run(name, func(t *testing.T) {

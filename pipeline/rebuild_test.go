@@ -186,7 +186,7 @@ func TestResolveAllKeepsIntactFiles(t *testing.T) {
 	}
 }
 
-func TestPartitionLimitClosesFiles(t *testing.T) {
+func TestScatteredPartitionsAreRebuilt(t *testing.T) {
 	for _, maxFileBytes := range []int64{0, 4 << 10} {
 		w := newWorld(t, 1, 2)
 		must(t, write(w.mem.Outside(), "/src/typed.csv", typedRows(150_000)))
@@ -203,7 +203,7 @@ func TestPartitionLimitClosesFiles(t *testing.T) {
 				ids[line[:strings.IndexByte(line, ',')]] = true
 			}
 		}
-		if rows != 150_000 || len(ids) != rows || !reopened {
+		if rows != 150_000 || len(ids) != rows || reopened != (maxFileBytes > 0) {
 			t.Errorf("%d rows, %d distinct, reopened: %t", rows, len(ids), reopened)
 		}
 	}

@@ -271,7 +271,7 @@ func (s *State) checkFinished(id HandleID) error {
 }
 
 func (s *State) checkOpen(id HandleID) error {
-	if _, ok := s.Handle(id); !ok {
+	if i, ok := s.handles[id]; !ok || s.Units[i].Dropped {
 		return fmt.Errorf("no kept unit has %s at sink %d", id.Name, id.Sink)
 	}
 	if _, resolved := s.Resolved[id]; resolved || s.Finished[id] {

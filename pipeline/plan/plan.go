@@ -38,6 +38,9 @@ type Plan struct {
 	// Revision is the format.Revisioned revision that the run writes. It is set when a run begins;
 	// the first release, which wrote revision 1, left it out.
 	Revision int `json:"revision,omitempty"`
+	// Regroup means that the run sorts rows by partition before it encodes them. It is set when a run
+	// begins; older releases left it out.
+	Regroup bool `json:"regroup,omitempty"`
 
 	ExpectRows *int64 `json:"expect_rows,omitempty"` // exact number of source records
 	MinRows    int64  `json:"min_rows,omitempty"`    // least number of exported rows

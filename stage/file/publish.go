@@ -210,3 +210,11 @@ func (s *sink) syncStaging(run runstate.Token) error {
 	}
 	return err
 }
+
+// Wide lets the many files of a partitioned directory wait for the disk together.
+func (s *sink) Wide() int {
+	if s.place.Partitioned {
+		return 8
+	}
+	return 1
+}

@@ -24,6 +24,7 @@ type payload struct {
 	Spec     int        `json:"spec_id"`
 	Files    []dataFile `json:"files"`
 	Revision int        `json:"revision,omitempty"` // of the Parquet writer; absent for revision 1
+	Regroup  bool       `json:"regroup,omitempty"`  // rows were sorted by partition; older releases did not
 
 	Edits features.Edits `json:"edits,omitzero"` // that the commit makes; Schema has them already
 }

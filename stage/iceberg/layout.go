@@ -30,7 +30,8 @@ type layout struct {
 	stored       columnar.Schema // the same columns, with the table's names and types
 	partition    []partitionField
 	format       format.Writer
-	revision     int // of format
+	revision     int  // of format
+	regroup      bool // see payload
 	newPart      func() format.Part
 	maxFileBytes int64
 
@@ -82,6 +83,7 @@ func (s settings) newLayout(m table.Metadata, source []columnar.Column) (*layout
 	if l.partition, err = partitionFields(m, m.PartitionSpec(), fields); err != nil {
 		return nil, err
 	}
+	l.regroup = len(l.partition) > 0
 	f, err := fileFormat(m.Properties())
 	if err != nil {
 		return nil, err
@@ -104,10 +106,12 @@ func (l layout) with(w format.Writer, revision int) (*layout, error) {
 }
 
 // reproducing returns a layout that writes the same bytes as the release that staged an artifact.
-func (l *layout) reproducing(lost runstate.Handle) (*layout, error) {
+func (l layout) reproducing(lost runstate.Handle) (*layout, error) {
 	p := payload{Revision: 1}
-	if err := json.Unmarshal(lost.Payload, &p); err != nil || p.Revision == l.revision {
-		return l, err
+	err := json.Unmarshal(lost.Payload, &p)
+	l.regroup = p.Regroup
+	if err != nil || p.Revision == l.revision {
+		return &l, err
 	}
 	w := l.format.(format.Revisioned).Revision(p.Revision)
 	if w == nil {

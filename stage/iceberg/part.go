@@ -3,8 +3,6 @@
 package iceberg
 
 import (
-	"bytes"
-	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -12,26 +10,16 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/regroup"
 )
 
-// part casts rows to the table's types and encodes them as one piece per partition.
+// part casts rows to the table's types and routes them to their partitions.
 type part struct {
 	*layout
+	*regroup.Part
 	casters []*columnar.Caster
 	cast    columnar.Batch // the current batch in the stored types
-
-	pieces  []*piece         // in order of first appearance
-	indexes map[string]int32 // of pieces, by key
-	targets []int32          // the piece of each row of the current batch
-}
-
-// piece is a part's rows in one partition.
-type piece struct {
-	format.Part
-	key    string
-	values [][]byte // serialized; nil is NULL
-	rows   int64
-	batch  columnar.Batch
+	targets []int32        // the partition of each of its rows
 }
 
 func (p *part) Encode(b *columnar.Batch) error {
@@ -44,24 +32,7 @@ func (p *part) Encode(b *columnar.Batch) error {
 	if err := p.route(); err != nil {
 		return err
 	}
-	if first := p.targets[0]; !slices.ContainsFunc(p.targets, func(i int32) bool { return i != first }) {
-		p.pieces[first].rows += int64(b.Rows)
-		return p.pieces[first].Encode(&p.cast)
-	}
-	var batches []*columnar.Batch
-	for _, piece := range p.pieces {
-		piece.batch.Reset(p.stored.Columns)
-		batches = append(batches, &piece.batch)
-	}
-	p.cast.Deal(p.stored.Columns, p.targets, batches)
-	for _, piece := range p.pieces {
-		piece.rows += int64(piece.batch.Rows)
-		if err := piece.Encode(&piece.batch); err != nil {
-			// The whole batch fails too, and its error has the source's row number.
-			return cmp.Or(p.newPart().Encode(&p.cast), err)
-		}
-	}
-	return nil
+	return p.Add(&p.cast, p.targets)
 }
 
 // convert sets p.cast.
@@ -97,47 +68,41 @@ func (p *part) route() error {
 	if n == 0 {
 		rows = 1
 	}
-	next, values, key := make([]int, n), make([][]byte, n), make([]byte, 0, 64)
+	next, key := make([]int, n), make([]byte, 0, 64)
 	p.targets = p.targets[:0]
 	for row := range rows {
 		key = key[:0]
 		for i := range p.partition {
 			// Each value is followed by its length plus one, or by 0 for NULL.
 			f, start, length := &p.partition[i], len(key), 0
-			if values[i] = nil; f.column >= 0 && p.cast.Columns[f.column].Valid[row] != 0 {
+			if f.column >= 0 && p.cast.Columns[f.column].Valid[row] != 0 {
 				key = f.appendValue(key, &p.cast, p.stored.Columns[f.column].Type, next[i])
-				values[i], length = key[start:], len(key)-start+1
+				length = len(key) - start + 1
 				next[i]++
 			}
 			key = binary.LittleEndian.AppendUint32(key, uint32(length))
 		}
-		index, ok := p.indexes[string(key)]
-		if !ok {
-			if index = int32(len(p.pieces)); index == maxPartitions {
-				return &format.DataError{Offset: format.Unplaced, Row: int64(row) + 1, Advice: "partition the table more coarsely",
-					Reason: fmt.Sprintf("the rows of one row group span more than %d partitions", maxPartitions)}
-			}
-			added := &piece{Part: p.newPart(), key: string(key)}
-			for _, value := range values {
-				added.values = append(added.values, bytes.Clone(value))
-			}
-			p.pieces, p.indexes[added.key] = append(p.pieces, added), index
+		index := p.Index(key)
+		if index == maxPartitions {
+			return &format.DataError{Offset: format.Unplaced, Row: int64(row) + 1, Advice: "partition the table more coarsely",
+				Reason: fmt.Sprintf("the rows of one row group span more than %d partitions", maxPartitions)}
 		}
 		p.targets = append(p.targets, index)
 	}
 	return nil
 }
 
-func (p *part) End() (err error) {
-	for _, piece := range p.pieces {
-		err = cmp.Or(err, piece.End())
+// partitionValues returns the serialized values in a key that route made. nil is NULL.
+func partitionValues(key string) (values [][]byte) {
+	for rest := []byte(key); len(rest) > 0; {
+		length := int(binary.LittleEndian.Uint32(rest[len(rest)-4:])) - 1
+		rest = rest[:len(rest)-4]
+		var value []byte
+		if length >= 0 {
+			rest, value = rest[:len(rest)-length], slices.Clip(rest[len(rest)-length:])
+		}
+		values = append(values, value)
 	}
-	return err
-}
-
-func (p *part) Size() (size int64) {
-	for _, piece := range p.pieces {
-		size += piece.Size()
-	}
-	return size
+	slices.Reverse(values)
+	return values
 }

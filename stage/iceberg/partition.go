@@ -15,7 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// maxPartitions bounds memory, since each partition of a part has its own buffers.
+// maxPartitions catches a partition field with nearly unique values.
 const maxPartitions = 10_000
 
 // partitionField computes one field of a row's partition.

@@ -10,12 +10,14 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"runtime"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/regroup"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -36,7 +38,10 @@ func (s *sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *col
 	if err != nil {
 		return nil, err
 	}
-	return &writer{layout: l, ctx: ctx, sink: s, dir: dir, artifact: a, digest: lost.Digest, open: map[string]*openFile{}}, nil
+	w := &writer{layout: l, ctx: ctx, sink: s, dir: dir, artifact: a, digest: lost.Digest, open: map[string]*openFile{}}
+	w.rows = regroup.New(regroup.Config{Files: w, Columns: l.stored.Columns, PieceBytes: s.PartBytes(), MaxFileBytes: l.maxFileBytes,
+		MaxOpen: s.maxOpen, Workers: min(runtime.GOMAXPROCS(0), width), Width: width, Unbuffered: !l.regroup})
+	return w, nil
 }
 
 // writer stages the data files of one artifact. Only Append, which runs in source order, starts and
@@ -49,7 +54,8 @@ type writer struct {
 	artifact runstate.Artifact
 	digest   string // that a rebuilt artifact must have
 
-	files []dataFile           // in order of creation; an open file has no handle yet
+	rows  *regroup.Writer
+	files []*openFile          // in order of creation
 	open  map[string]*openFile // by partition key
 	parts int
 	size  int64
@@ -57,25 +63,41 @@ type writer struct {
 
 // openFile counts and hashes what its encoder writes.
 type openFile struct {
-	stage.ByteWriter
-	encoder    format.Encoder
-	hasher     *runstate.Hasher
-	key        string
-	index      int // in writer.files
-	lastPart   int // that had rows for it
-	rows, size int64
+	stage.ByteWriter // nil once the file is finished
+	staged           dataFile
+	encoder          format.Encoder
+	hasher           *runstate.Hasher
+	key              string
+	index            int // in writer.files
+	lastPart         int // that had rows for it
+	rows, size       int64
 }
 
-func (w *writer) NewPart() format.Part { return &part{layout: w.layout, indexes: map[string]int32{}} }
+func (w *writer) NewPart() format.Part { return &part{layout: w.layout, Part: w.rows.NewPart()} }
 
 func (w *writer) Size() int64 { return w.size }
 
 func (w *writer) Append(ctx context.Context, p format.Part) error {
+	return w.rows.Append(ctx, p.(*part).Part)
+}
+
+// NewPiece implements regroup.Files.
+func (w *writer) NewPiece(string) (format.Part, error) { return w.newPart(), nil }
+
+// Detach implements regroup.Files.
+func (w *writer) Detach(key string) func(context.Context) error {
+	f := w.open[key]
+	delete(w.open, key)
+	return func(ctx context.Context) error { return w.finish(ctx, f) }
+}
+
+// AppendPieces implements regroup.Files.
+func (w *writer) AppendPieces(ctx context.Context, pieces []*regroup.Piece) error {
 	w.parts++
 	// Open partitions go first, so that none is closed just before it is needed.
-	var first, rest []*piece
-	for _, piece := range p.(*part).pieces {
-		if w.open[piece.key] != nil {
+	var first, rest []*regroup.Piece
+	for _, piece := range pieces {
+		if w.open[piece.Key] != nil {
 			first = append(first, piece)
 		} else {
 			rest = append(rest, piece)
@@ -86,7 +108,7 @@ func (w *writer) Append(ctx context.Context, p format.Part) error {
 		if err != nil {
 			return err
 		}
-		f.rows, f.size, f.lastPart = f.rows+piece.rows, f.size+piece.Size(), w.parts
+		f.rows, f.size, f.lastPart = f.rows+piece.Rows, f.size+piece.Size(), w.parts
 		w.size += piece.Size()
 		if err := f.encoder.Append(piece.Part); err != nil {
 			return fmt.Errorf("write %s: %w", w.artifact.Name(), err)
@@ -96,8 +118,8 @@ func (w *writer) Append(ctx context.Context, p format.Part) error {
 }
 
 // fileFor returns an open file of the piece's partition that has room for it.
-func (w *writer) fileFor(ctx context.Context, p *piece) (*openFile, error) {
-	f := w.open[p.key]
+func (w *writer) fileFor(ctx context.Context, p *regroup.Piece) (*openFile, error) {
+	f := w.open[p.Key]
 	if f != nil && f.size+p.Size() <= w.maxFileBytes {
 		return f, nil
 	}
@@ -109,28 +131,28 @@ func (w *writer) fileFor(ctx context.Context, p *piece) (*openFile, error) {
 		})
 	}
 	if f != nil {
-		if err := w.finish(ctx, f); err != nil {
+		if err := w.Detach(f.key)(ctx); err != nil {
 			return nil, err
 		}
-		delete(w.open, f.key)
 	}
 	return w.create(p)
 }
 
-func (w *writer) create(p *piece) (_ *openFile, err error) {
+func (w *writer) create(p *regroup.Piece) (_ *openFile, err error) {
 	a := w.artifact
 	a.Part, a.Ext = len(w.files)+1, "parquet"
 	if w.digest != "" { // files of the lost copy may have the plain names
 		a.Ext = fmt.Sprintf("r%d.parquet", a.Attempt)
 	}
-	if a.Folder, err = w.folder(p.values); err != nil {
+	values := partitionValues(p.Key)
+	if a.Folder, err = w.folder(values); err != nil {
 		return nil, err
 	}
-	f := &openFile{hasher: runstate.NewHasher(), key: p.key, index: len(w.files)}
+	f := &openFile{staged: dataFile{Partition: values}, hasher: runstate.NewHasher(), key: p.Key, index: len(w.files)}
 	if f.ByteWriter, err = w.dir.Create(w.ctx, a); err != nil {
 		return nil, fmt.Errorf("stage %s: %w", a.Name(), err)
 	}
-	w.open[p.key], w.files = f, append(w.files, dataFile{Partition: p.values})
+	w.open[p.Key], w.files = f, append(w.files, f)
 	f.encoder, err = w.format.NewEncoder(io.MultiWriter(f, f.hasher), format.Target{Schema: &w.stored, Meta: [][2]string{{summaryRun, string(a.Run)}}})
 	return f, err
 }
@@ -148,11 +170,15 @@ func (w *writer) finish(ctx context.Context, f *openFile) error {
 	if err != nil {
 		return fmt.Errorf("prepare %s: %w", w.artifact.Name(), err)
 	}
-	w.files[f.index].Handle = h
+	*f = openFile{staged: dataFile{Handle: h, Partition: f.staged.Partition}} // releases its buffers
 	return nil
 }
 
 func (w *writer) Prepare(ctx context.Context) (runstate.Handle, error) {
+	defer w.rows.Close()
+	if err := w.rows.Flush(ctx); err != nil {
+		return runstate.Handle{}, err
+	}
 	open := slices.Collect(maps.Values(w.open))
 	if err := parallel(len(open), func(i int) error { return w.finish(ctx, open[i]) }); err != nil {
 		return runstate.Handle{}, err
@@ -160,7 +186,10 @@ func (w *writer) Prepare(ctx context.Context) (runstate.Handle, error) {
 	a, m := w.artifact, w.sink.opened
 	h := runstate.Handle{Name: a.Name(), Sink: a.Sink, Attempt: a.Attempt, Subtask: a.Subtask, Checkpoint: a.Checkpoint, Place: w.sink.to, Backend: backendName}
 	var digests []byte
-	for _, f := range w.files {
+	var files []dataFile
+	for _, finished := range w.files {
+		f := finished.staged
+		files = append(files, f)
 		h.Rows, h.Bytes, digests = h.Rows+f.Rows, h.Bytes+f.Bytes, append(digests, f.Digest...)
 	}
 	if h.Digest = string(digests); len(w.files) != 1 {
@@ -170,29 +199,30 @@ func (w *writer) Prepare(ctx context.Context) (runstate.Handle, error) {
 		return runstate.Handle{}, stage.ErrNotReproduced
 	}
 	var err error
-	h.Payload, err = json.Marshal(payload{Identity: w.sink.Identity(), Dir: dataDir(m), Schema: w.schemaID, Spec: w.specID, Files: w.files,
-		Revision: w.revision, Edits: w.sink.editsFor(w.source)})
+	h.Payload, err = json.Marshal(payload{Identity: w.sink.Identity(), Dir: dataDir(m), Schema: w.schemaID, Spec: w.specID, Files: files,
+		Revision: w.revision, Regroup: w.regroup, Edits: w.sink.editsFor(w.source)})
 	return h, err
 }
 
 func (w *writer) Discard(ctx context.Context) (err error) {
-	for _, f := range w.open {
-		if w.files[f.index].Name == "" {
-			err = errors.Join(err, f.Discard(ctx))
-		}
-	}
+	w.rows.Close()
 	for _, f := range w.files {
-		if f.Name != "" {
-			err = errors.Join(err, ignore(w.dir.Abort(ctx, f.Handle), stage.ErrPublished))
+		if f.ByteWriter != nil {
+			err = errors.Join(err, f.Discard(ctx))
+		} else {
+			err = errors.Join(err, ignore(w.dir.Abort(ctx, f.staged.Handle), stage.ErrPublished))
 		}
 	}
 	return err
 }
 
+// width is how many files are worked on at once.
+const width = 8
+
 // parallel calls do for 0 to n-1, a few at a time, and returns the first error.
 func parallel(n int, do func(i int) error) error {
 	group, failed := errgroup.WithContext(context.Background())
-	group.SetLimit(8)
+	group.SetLimit(width)
 	for i := 0; i < n && failed.Err() == nil; i++ {
 		group.Go(func() error { return do(i) })
 	}

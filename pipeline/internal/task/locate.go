@@ -8,12 +8,13 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline/internal/transform"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// locate adds the source location to a row that a server rejected, by reading the current unit
+// locate adds the source location to a row that a sink rejected, by reading the current unit
 // again. If that is not possible, it gives the row's number in the unit.
 func (s *subtask) locate(ctx context.Context, err error) error {
 	s.findRow(ctx, err)
@@ -29,6 +30,9 @@ func (s *subtask) locate(ctx context.Context, err error) error {
 	}
 	if located := LocateRow(ctx, s.Config, ranges, e); located != nil {
 		return located
+	}
+	if program, err := s.Plan.Program(); err != nil || program.Exposes(e.Column) {
+		transform.HideValue(&e)
 	}
 	return &e
 }

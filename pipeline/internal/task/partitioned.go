@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/regroup"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -22,25 +23,26 @@ import (
 type partitioned struct {
 	opener
 	plan.Partitioning
+	rows     *regroup.Writer
 	maxOpen  int
 	reopened func() // called when a closed partition receives more rows
 
-	mu    sync.Mutex        // guards the next two fields against newPiece
+	mu    sync.Mutex        // guards all of the following but order
 	files map[string]output // open outputs, by directory
 	// first is the first output opened. It also provides the buffers of partitions that are not open.
 	first output
 
-	order  []string       // partitions that hold rows and are open, least recently used first
-	closed map[string]int // number of closed files, by directory
-	done   []runstate.Handle
+	order  []string            // partitions that hold rows and are open, least recently used first
+	closed map[string]int      // number of closed files, by directory
+	done   [][]runstate.Handle // in the order of Detach
 }
 
 func (f *partitioned) NewPart() format.Part {
-	return &partitionedPart{to: f, cursors: make([]columnar.Cursor, len(f.By)), values: make([][]byte, len(f.By)), places: map[string]int32{}}
+	return &partitionedPart{Part: f.rows.NewPart(), to: f, cursors: make([]columnar.Cursor, len(f.By)), places: map[string]int32{}}
 }
 
-// newPiece returns a buffer for rows of one partition.
-func (f *partitioned) newPiece(folder string) (_ format.Part, err error) {
+// NewPiece implements regroup.Files.
+func (f *partitioned) NewPiece(folder string) (_ format.Part, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.first == nil {
@@ -76,21 +78,29 @@ func (f *partitioned) in(folder string) (output, error) {
 }
 
 func (f *partitioned) Append(ctx context.Context, p format.Part) error {
-	part := p.(*partitionedPart)
+	return f.rows.Append(ctx, p.(*partitionedPart).Part)
+}
+
+// AppendPieces implements regroup.Files.
+func (f *partitioned) AppendPieces(ctx context.Context, pieces []*regroup.Piece) error {
+	places := map[string]int{}
+	for i, piece := range pieces {
+		places[piece.Key] = i
+	}
 	var idle, used []string
-	wasOpen := make([]bool, len(part.pieces))
+	wasOpen := make([]bool, len(pieces))
 	for _, folder := range f.order {
-		i, ok := part.places[folder]
+		i, ok := places[folder]
 		if !ok {
 			idle = append(idle, folder)
 			continue
 		}
-		if err := f.appendPiece(ctx, part.pieces[i]); err != nil {
+		if err := f.appendPiece(ctx, pieces[i]); err != nil {
 			return err
 		}
 		used, wasOpen[i] = append(used, folder), true
 	}
-	for i, piece := range part.pieces {
+	for i, piece := range pieces {
 		if wasOpen[i] {
 			continue
 		}
@@ -102,22 +112,22 @@ func (f *partitioned) Append(ctx context.Context, p format.Part) error {
 			} else {
 				victim, used = used[len(used)-1], used[:len(used)-1]
 			}
-			if err := f.close(ctx, victim); err != nil {
+			if err := f.Detach(victim)(ctx); err != nil {
 				return err
 			}
 		}
 		if err := f.appendPiece(ctx, piece); err != nil {
 			return err
 		}
-		used = append(used, piece.folder)
+		used = append(used, piece.Key)
 	}
 	f.order = append(idle, used...)
 	return nil
 }
 
-func (f *partitioned) appendPiece(ctx context.Context, p *piece) error {
+func (f *partitioned) appendPiece(ctx context.Context, p *regroup.Piece) error {
 	f.mu.Lock()
-	o, err := f.in(p.folder)
+	o, err := f.in(p.Key)
 	f.mu.Unlock()
 	if err != nil {
 		return err
@@ -125,44 +135,48 @@ func (f *partitioned) appendPiece(ctx context.Context, p *piece) error {
 	return o.Append(ctx, p.Part)
 }
 
-// close prepares a partition's open file.
-func (f *partitioned) close(ctx context.Context, folder string) error {
+// Detach implements regroup.Files.
+func (f *partitioned) Detach(folder string) func(context.Context) error {
+	f.order = slices.DeleteFunc(f.order, func(open string) bool { return open == folder })
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	handles, err := f.files[folder].Prepare(ctx)
-	if err != nil {
-		return err
-	}
+	o, slot := f.files[folder], len(f.done)
 	delete(f.files, folder)
-	f.closed[folder] += len(handles)
-	f.done = append(f.done, handles...)
-	return nil
+	f.done = append(f.done, nil)
+	return func(ctx context.Context) error {
+		handles, err := o.Prepare(ctx)
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if err != nil {
+			f.files[folder] = o // for Discard
+			return err
+		}
+		f.closed[folder] += len(handles)
+		f.done[slot] = handles
+		return nil
+	}
 }
 
 // Prepare prepares the partitions with the sink's concurrency.
 func (f *partitioned) Prepare(ctx context.Context) ([]runstate.Handle, error) {
+	defer f.rows.Close()
+	if err := f.rows.Flush(ctx); err != nil {
+		return nil, err
+	}
 	names := slices.Sorted(maps.Keys(f.files))
-	handles, errs := make([][]runstate.Handle, len(names)), make([]error, len(names))
 	var preparing errgroup.Group
 	preparing.SetLimit(publish.Width(f.sink))
-	for i, name := range names {
-		preparing.Go(func() error {
-			handles[i], errs[i] = f.files[name].Prepare(ctx)
-			return nil
-		})
+	for _, name := range names {
+		prepare := f.Detach(name)
+		preparing.Go(func() error { return prepare(ctx) })
 	}
-	_ = preparing.Wait() // errors are in errs
-	for i, name := range names {
-		if errs[i] == nil {
-			f.done = append(f.done, handles[i]...)
-			delete(f.files, name)
-		}
-	}
-	return f.done, errors.Join(errs...)
+	err := preparing.Wait()
+	return slices.Concat(f.done...), err
 }
 
 func (f *partitioned) Discard(ctx context.Context) error {
-	errs := []error{abortAll(ctx, f.sink, f.done)}
+	f.rows.Close()
+	errs := []error{abortAll(ctx, f.sink, slices.Concat(f.done...))}
 	for _, o := range f.files {
 		errs = append(errs, o.Discard(ctx))
 	}

@@ -2,34 +2,27 @@ package task
 
 import (
 	"bytes"
-	"errors"
+	"encoding/binary"
 	"fmt"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/regroup"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// maxPartitionsPerPart bounds memory, since each partition of a part has its own buffers.
+// maxPartitionsPerPart catches a partition column with nearly unique values.
 const maxPartitionsPerPart = 10_000
 
-// partitionedPart routes rows to one piece per partition, in order of first appearance.
+// partitionedPart routes rows to their partitions, whose keys are directories.
 type partitionedPart struct {
+	*regroup.Part
 	to      *partitioned
-	pieces  []*piece
-	places  map[string]int32 // index in pieces, by directory
+	places  map[string]int32 // partition index, by values
 	cursors []columnar.Cursor
-	rows    []int32 // piece index of each row of the current batch
+	rows    []int32 // partition index of each row of the current batch
 
-	values        [][]byte // partition values of the current row, as text
-	folder, value []byte
-}
-
-type piece struct {
-	folder string
-	format.Part
-	batch columnar.Batch
+	values, previous []byte // of a row's partition columns: each is a uint32 length and text
 }
 
 func (d *partitionedPart) Encode(b *columnar.Batch) error {
@@ -40,45 +33,10 @@ func (d *partitionedPart) Encode(b *columnar.Batch) error {
 	for _, c := range d.to.Written {
 		written.Columns = append(written.Columns, b.Columns[c])
 	}
-	if first := d.rows[0]; !slices.ContainsFunc(d.rows, func(p int32) bool { return p != first }) {
-		return d.pieces[first].Encode(&written)
-	}
-	batches := make([]*columnar.Batch, len(d.pieces))
-	for i, piece := range d.pieces {
-		batches[i] = &piece.batch
-		piece.batch.Reset(d.to.schema.Columns)
-	}
-	written.Deal(d.to.schema.Columns, d.rows, batches)
-	for i, piece := range d.pieces {
-		if piece.batch.Rows == 0 {
-			continue
-		}
-		if err := piece.Encode(&piece.batch); err != nil {
-			return d.atRow(err, int32(i))
-		}
-	}
-	return nil
+	return d.Add(&written, d.rows)
 }
 
-// atRow translates an error's row number from a piece to the current batch.
-func (d *partitionedPart) atRow(err error, place int32) error {
-	e, ok := errors.AsType[*format.DataError](err)
-	if !ok || e.Offset != format.Unplaced || e.Row < 1 {
-		return err
-	}
-	left := e.Row
-	for row, p := range d.rows {
-		if p == place {
-			left--
-		}
-		if left == 0 {
-			return format.AtRow(err, row)
-		}
-	}
-	return err
-}
-
-// assign finds the piece for each row of a non-empty batch.
+// assign finds the partition of each row of a non-empty batch.
 func (d *partitionedPart) assign(b *columnar.Batch) error {
 	for i, c := range d.to.By {
 		d.cursors[i].Reset(&b.Columns[c], d.to.Columns[c].Type)
@@ -86,8 +44,8 @@ func (d *partitionedPart) assign(b *columnar.Batch) error {
 	d.rows = d.rows[:0]
 	place := int32(0)
 	for row := range b.Rows {
-		changed, err := d.next(b)
-		if err == nil && (changed || row == 0) {
+		err := d.next(b)
+		if err == nil && (row == 0 || !bytes.Equal(d.values, d.previous)) {
 			place, err = d.place()
 		}
 		if err != nil {
@@ -98,60 +56,43 @@ func (d *partitionedPart) assign(b *columnar.Batch) error {
 	return nil
 }
 
-// next reads the next row's partition values and reports whether they changed.
-func (d *partitionedPart) next(b *columnar.Batch) (changed bool, err error) {
+// next reads the next row's partition values.
+func (d *partitionedPart) next(b *columnar.Batch) (err error) {
+	values := d.previous[:0]
 	for i := range d.cursors {
-		if d.value, err = d.to.Fields[i].AppendValue(d.value[:0], b, &d.cursors[i]); err != nil {
-			return false, &format.DataError{Offset: format.Unplaced, Column: d.to.Columns[d.to.By[i]].Name, Reason: "a value " + err.Error()}
+		start := len(values)
+		if values, err = d.to.Fields[i].AppendValue(append(values, 0, 0, 0, 0), b, &d.cursors[i]); err != nil {
+			return &format.DataError{Offset: format.Unplaced, Column: d.to.Columns[d.to.By[i]].Name, Reason: "a value " + err.Error()}
 		}
-		if !bytes.Equal(d.value, d.values[i]) {
-			d.values[i], changed = append(d.values[i][:0], d.value...), true
-		}
+		binary.LittleEndian.PutUint32(values[start:], uint32(len(values)-start-4))
 	}
-	return changed, nil
-}
-
-// place returns the index of the current row's piece, creating it if necessary.
-func (d *partitionedPart) place() (int32, error) {
-	d.folder = d.folder[:0]
-	for i, value := range d.values {
-		column := d.to.Fields[i].Name
-		if i > 0 {
-			d.folder = append(d.folder, '/')
-		}
-		if d.folder = runstate.AppendFolder(d.folder, column, value); len(d.folder) > runstate.MaxFolder {
-			return 0, &format.DataError{Offset: format.Unplaced, Column: column, Value: string(value), Advice: "partition by another column",
-				Reason: fmt.Sprintf("makes the partition path longer than %d bytes", runstate.MaxFolder)}
-		}
-	}
-	if place, ok := d.places[string(d.folder)]; ok {
-		return place, nil
-	}
-	folder, place := string(d.folder), int32(len(d.pieces))
-	if place == maxPartitionsPerPart {
-		return 0, &format.DataError{Offset: format.Unplaced, Value: folder, Advice: "partition by a column with fewer distinct values",
-			Reason: fmt.Sprintf("exceeds the limit of %d partitions in one batch of rows", maxPartitionsPerPart)}
-	}
-	encoder, err := d.to.newPiece(folder)
-	if err != nil {
-		return 0, err
-	}
-	d.pieces, d.places[folder] = append(d.pieces, &piece{folder: folder, Part: encoder}), place
-	return place, nil
-}
-
-func (d *partitionedPart) End() error {
-	for _, piece := range d.pieces {
-		if err := piece.End(); err != nil {
-			return err
-		}
-	}
+	d.values, d.previous = values, d.values
 	return nil
 }
 
-func (d *partitionedPart) Size() (size int64) {
-	for _, piece := range d.pieces {
-		size += piece.Size()
+// place returns the index of the current row's partition.
+func (d *partitionedPart) place() (int32, error) {
+	if place, ok := d.places[string(d.values)]; ok {
+		return place, nil
 	}
-	return size
+	var folder []byte
+	rest := d.values
+	for i, field := range d.to.Fields {
+		value := rest[4:][:binary.LittleEndian.Uint32(rest)]
+		rest = rest[4+len(value):]
+		if i > 0 {
+			folder = append(folder, '/')
+		}
+		if folder = runstate.AppendFolder(folder, field.Name, value); len(folder) > runstate.MaxFolder {
+			return 0, &format.DataError{Offset: format.Unplaced, Column: field.Name, Value: string(value), Advice: "partition by another column",
+				Reason: fmt.Sprintf("makes the partition path longer than %d bytes", runstate.MaxFolder)}
+		}
+	}
+	place := d.Index(folder)
+	if place == maxPartitionsPerPart {
+		return 0, &format.DataError{Offset: format.Unplaced, Value: string(folder), Advice: "partition by a column with fewer distinct values",
+			Reason: fmt.Sprintf("exceeds the limit of %d partitions in one batch of rows", maxPartitionsPerPart)}
+	}
+	d.places[string(d.values)] = place
+	return place, nil
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/regroup"
+	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -47,16 +49,21 @@ func (o opener) open() (output, error) {
 }
 
 // output opens a unit's output at one sink.
-func (t *task) output(o opener) (output, error) {
-	spec := t.Plan.Sinks[o.artifact.Sink]
+func (s *subtask) output(o opener) (output, error) {
+	spec := s.Plan.Sinks[o.artifact.Sink]
 	if len(spec.PartitionBy) == 0 {
 		return o.open()
 	}
 	f := &partitioned{opener: o, maxOpen: spec.MaxFolders, files: map[string]output{},
-		closed: map[string]int{}, reopened: t.warnSmallFiles}
+		closed: map[string]int{}, reopened: s.warnSmallFiles}
 	var err error
 	f.Partitioning, f.schema, err = spec.Partitioning(o.schema)
-	return f, err
+	if err != nil {
+		return nil, err
+	}
+	f.rows = regroup.New(regroup.Config{Files: f, Columns: f.schema.Columns, PieceBytes: s.partBytes, MaxFileBytes: o.limit,
+		MaxOpen: f.maxOpen, Workers: len(s.workers), Width: publish.Width(o.sink), Unbuffered: !s.Plan.Regroup})
+	return f, nil
 }
 
 // rolling starts a new file whenever the next part would exceed the size limit.

@@ -154,3 +154,13 @@ func TestOverlappingReplacesInOrder(t *testing.T) {
 	f.call(0, "resume", f.Token())
 	f.expect(ids, allIDs)
 }
+
+func TestScatteredPartitionsAreRebuilt(t *testing.T) {
+	f := newFixture(t, "rest")
+	f.WriteFile("scattered.csv", "id,name\n0,a\n1,b\n2,\n3,c\n4,d\n5,a\n")
+	f.flags = []string{"--from", f.Path("scattered.csv"), "--partition-by", "name", "--max-folders", "2", "--checkpoint-rows", "6"}
+	f.interrupt()
+	check(t, os.RemoveAll(f.localPath("data")))
+	f.call(0, "resume", f.Token(), "--rebuild")
+	f.expect(ids+", sorted((s.file.partition[0] or '-') * s.file.record_count for s in t.scan().plan_files())", allIDs+" ['-', 'aa', 'b', 'c', 'd']")
+}

@@ -112,7 +112,7 @@ func (p *pool) get(ctx context.Context, trusted time.Duration) (*pgconn.PgConn, 
 		}
 		p.mu.Unlock()
 		if conn.PgConn == nil {
-			conn, err := pgconn.ConnectConfig(ctx, config)
+			conn, err := dbconn.ConnectPostgres(ctx, config)
 			if errors.Is(err, fs.ErrNotExist) { // a missing Unix socket must not pass for an absent note
 				err = errors.New(err.Error())
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
@@ -48,7 +49,11 @@ func DestinationFailure(to string, err error) error {
 	case errors.Is(err, stage.ErrForeign):
 		code = NeedsIntervention
 	}
-	return Failf(code, "", "destination %s: %w", to, located{err, "destination " + to})
+	where := "destination " + to
+	if strings.Contains(err.Error(), where+": ") {
+		return Fail(code, "", located{err, where})
+	}
+	return Failf(code, "", "%s: %w", where, located{err, where})
 }
 
 // Misconfigured reports whether the run can commit only with different destinations.

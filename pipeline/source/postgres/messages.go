@@ -77,7 +77,7 @@ func dial(ctx context.Context, shared *pgconn.Config) (*pgconn.PgConn, error) {
 		m = &messages{in: bufio.NewReaderSize(r, 256<<10)}
 		return pgproto3.NewFrontend(m, w)
 	}
-	conn, err := pgconn.ConnectConfig(ctx, cfg)
+	conn, err := dbconn.ConnectPostgres(ctx, cfg)
 	if err == nil {
 		conn.CustomData()[messagesKey] = m
 	}

@@ -1,0 +1,27 @@
+package dbconn
+
+import (
+	"context"
+	"errors"
+	"regexp"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// ConnectPostgres is pgconn.ConnectConfig. If a server has rejected the login, the error omits that it
+// had declined TLS before, which sslmode=prefer allows.
+func ConnectPostgres(ctx context.Context, cfg *pgconn.Config) (*pgconn.PgConn, error) {
+	conn, err := pgconn.ConnectConfig(ctx, cfg)
+	if _, rejected := errors.AsType[*pgconn.PgError](err); rejected {
+		return nil, loginError{err}
+	}
+	return conn, err
+}
+
+var declinedTLS = regexp.MustCompile(`\n\t.*server refused TLS connection\n\t`)
+
+type loginError struct{ error }
+
+func (e loginError) Error() string { return declinedTLS.ReplaceAllString(e.error.Error(), " ") }
+
+func (e loginError) Unwrap() error { return e.error }

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/attempts"
 	"github.com/clinkctl/clinkctl/pipeline/internal/doctor"
 	"github.com/clinkctl/clinkctl/pipeline/internal/gc"
+	"github.com/clinkctl/clinkctl/pipeline/internal/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/retention"
 	"github.com/clinkctl/clinkctl/pipeline/internal/verify"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -22,6 +23,11 @@ import (
 // finished first. The last result is that of the requested export.
 func (e *Engine) Run(ctx context.Context, spec plan.Plan, key string, again int) []Result {
 	return e.attempts().Run(attempts.Request{Plan: spec, Key: key, Again: again}, func() []Result { return e.parts().Run(ctx, spec, key, again) })
+}
+
+// WithSourceKey gives the source table's primary key to each upsert that has none of its own, as Run does.
+func (e *Engine) WithSourceKey(ctx context.Context, p plan.Plan) (plan.Plan, error) {
+	return request.WithSourceKey(ctx, e.parts().Env, p)
 }
 
 // Standing returns the run that Run would resume or find committed, or nil. It modifies nothing.

@@ -3,6 +3,7 @@ package job
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"path"
@@ -57,7 +58,7 @@ func (d *decoding) connector(s *section, p *plan.Plan, at string) (handled, data
 
 // IsDatabase reports whether a value of source.path selects a database.
 func (e Env) IsDatabase(path string) bool {
-	return envReference.MatchString(path) || e.connectorFor(path) != nil
+	return envReference.MatchString(e.fileLocation(path)) || e.connectorFor(path) != nil
 }
 
 // connectorFor returns the connector for a URL's scheme, or nil.
@@ -102,13 +103,17 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 		}
 		if at == "" {
 			if !d.env.Loose { // recovery never connects
-				s.problem("path", "the environment variable %s is not set; set it to a database URL", m[1])
+				s.problem("path", "the environment variable %s is not set; set it to %s", m[1], envLocations)
 			}
 			return
 		}
 		src.URLEnv, subject = m[1], "the value of "+m[1]+" is"
 	}
 	c := d.env.connectorFor(at)
+	if c == nil && src.URLEnv != "" && !d.oneTable && !d.many && src.Query == "" {
+		s.problem("path", "%s not %s", subject, envLocations)
+		return
+	}
 	if c == nil {
 		s.problem("path", "%s not a supported database URL; it must start with one of %s", subject, strings.Join(d.databaseSchemes(), ", "))
 		return
@@ -144,6 +149,9 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 func (d *decoding) warnAboutURL(at, url string, parse func(string) (stage.Server, error)) {
 	if parse == nil || d.env.Warn == nil {
 		return
+	}
+	if variableInURL.MatchString(url) {
+		d.warn(at, "$ is not expanded in a URL; put the whole URL in a variable and use env:NAME, or write a literal $ as %%24")
 	}
 	server, _ := parse(url) // the caller reports an invalid URL
 	for _, w := range server.Warnings {
@@ -253,21 +261,37 @@ func originOf(parts ...string) string { return runstate.DigestOf(fmt.Appendf(nil
 
 // databaseColumns finishes the source section of a database, which has types but no format.
 func (d *decoding) databaseColumns(s *section, p *plan.Plan, from sourceFormat) sourceFormat {
-	for _, name := range append(d.kindNames(), "format") {
-		if s.value(name) != nil && p.Source.Connector != "" {
-			s.problem(name, "does not apply to a database; to choose the output format, set %s", advice.Key("sinks.0.format"))
-		}
+	from.name, from.typed, from.database = "", true, true
+	if p.Source.Connector == "" && p.Source.Table == "" && p.Source.Query == "" && !d.many {
+		return from // such as an unset env:NAME, which may stand for files
+	}
+	for _, name := range append(d.kindNames(), "format", "compression") {
+		s.redirectToOutput(name)
 	}
 	if s.value("encoding") != nil {
 		s.problem("encoding", "does not apply to a database; for text that is not valid UTF-8, declare the column as binary or convert it in a query")
 	}
-	from.name, from.typed, from.database = "", true, true
 	if from.declared {
 		d.projection(s.at("columns"), p, from)
 	}
 	d.checkTypes(s, p, from)
 	s.close()
 	return from
+}
+
+// redirectToOutput reports a setting of files in a database source, and names the destination's.
+func (s *section) redirectToOutput(name string) {
+	const text = "does not apply to a database; for the output, %s"
+	switch v := s.value(name).(type) {
+	case nil:
+	case map[string]any:
+		for _, option := range slices.Sorted(maps.Keys(v)) {
+			value, _ := json.Marshal(v[option]) // only for the message
+			s.problem(name+"."+option, text, advice.Option(name, "%s: %s", option, value).OfSink().Set())
+		}
+	default:
+		s.problem(name, text, advice.Textf("set %s", advice.Key("sinks.0."+name)))
+	}
 }
 
 // rowCounts decodes the guards on the number of rows.

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
@@ -20,7 +21,13 @@ const (
 // key and the sinks.
 func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 	modes := []string{byFiles, byCursor, byChanges}
-	mode := decode.Get(top.mapping(), setting.Key{Path: "incremental", Choices: modes}, "", decode.Choice(modes...))
+	mode := decode.Get(top.mapping(), setting.Key{Path: "incremental", Choices: modes}, "", func(v any) (string, error) {
+		mode, err := decode.Choice(modes...)(v)
+		if err != nil && database {
+			err = fmt.Errorf("%w (to follow a column, name it with --cursor instead)", err)
+		}
+		return mode, err
+	})
 	cursor := &plan.Cursor{Column: top.text("cursor", ""), Lag: plan.Duration(top.duration("lag", 0)), Zone: top.text("cursor_zone", "")}
 	inc := &plan.Incremental{
 		Start:     top.text("start_from", ""),
@@ -31,6 +38,9 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 		SetReplicaIdentity: top.truth("set_replica_identity"), KeepDroppedPartitions: top.truth("keep_dropped_partitions")}
 	if mode == "" && top.values["incremental"] != nil {
 		return // already reported
+	}
+	if mode == "" && top.values["cursor"] != nil {
+		mode = byCursor
 	}
 	onlyFor := func(wanted string, names ...string) {
 		for _, name := range names {
@@ -59,7 +69,11 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 
 func checkCursor(top *section, cursor *plan.Cursor, database bool) {
 	if !database {
-		top.problem("incremental", "cursor needs a database source; for files, use %s", advice.Value("incremental", "files"))
+		at := "incremental"
+		if top.values[at] == nil {
+			at = "cursor"
+		}
+		top.problem(at, "cursor needs a database source; for files, use %s", advice.Value("incremental", "files"))
 		return
 	}
 	if top.values["cursor"] == nil {

@@ -79,6 +79,7 @@ func Decode(settings map[string]any, where func(path string) Place, env Env) (*J
 	if d.cwd, err = env.Getwd(); err != nil {
 		return nil, fmt.Errorf("find the working directory: %w", err)
 	}
+	settings = env.withEnvLocations("", settings).(map[string]any)
 	job := d.anyJob(d.withAzureURLs(d.keepInDuckDB(settings)))
 	d.readEnv(&job.Plan)
 	if err := d.err(); err != nil {
@@ -100,6 +101,7 @@ type decoding struct {
 	expanded expansions
 	many     bool // the job has source.tables
 	captures bool // it has incremental: changes
+	oneTable bool // it has source.table
 	problems []Problem
 	keys     []setting.Key // that were asked for
 	failed   error         // of the machine
@@ -109,6 +111,7 @@ type decoding struct {
 func (d *decoding) anyJob(settings map[string]any) *Job {
 	source, _ := settings["source"].(map[string]any)
 	d.many = source["tables"] != nil
+	d.oneTable = source["table"] != nil
 	top := &section{d: d, values: withoutUnusedCursorKeys(settings), given: true}
 	entries, matches := d.tableEntries(top)
 	job := d.job(top)

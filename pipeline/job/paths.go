@@ -139,6 +139,7 @@ func (d *decoding) state(at string) string {
 		d.problem("state", "cannot use {%s}; all runs of a job share one fixed state location", names[0])
 		return ""
 	}
+	d.checkShellVariable("state", at, "use the full path, or set CLINKCTL_STATE")
 	m := scheme.FindStringSubmatch(at)
 	if at == atSink || m != nil && slices.ContainsFunc(d.env.Backends, func(b stage.Backend) bool { return b.Scheme == m[1] && b.State != nil }) {
 		return at
@@ -168,6 +169,8 @@ func (d *decoding) target(at, written string) target {
 	case "":
 	case "-":
 		d.problem(at, "standard output (-) cannot be written exactly once; export to a file or directory and read it after exit code 0")
+	case "/dev/stdout", "/dev/fd/1":
+		d.problem(at, "is not a file or directory; to write to standard output, use --to -")
 	default:
 		for _, b := range d.env.Backends {
 			if rest, ok := strings.CutPrefix(written, b.Scheme+":"); ok && b.Scheme != "" && !strings.HasPrefix(rest, "//") {
@@ -182,6 +185,7 @@ func (d *decoding) target(at, written string) target {
 		if t.filled = d.fill(at, written, false); !d.wellFormed(at, cmp.Or(t.filled, written)) {
 			return target{}
 		}
+		d.checkShellVariable(at, written, "use env:NAME for the whole location, or {name} with --var")
 		t.kind = d.fileKind(t.filled)
 	}
 	return t
@@ -244,6 +248,10 @@ func (d *decoding) backend(s *section, name, at, what string, can func(stage.Bac
 	}
 	if i < 0 && slices.Contains(hadoopAzureSchemes, want) {
 		s.problem(name, "%s:// needs the form %[1]s://CONTAINER@ACCOUNT.dfs.core.windows.net/PATH, and works only as a source or sink; otherwise use az://CONTAINER/PATH", want)
+		return stage.Backend{}, false
+	}
+	if i < 0 && s.path != "source" && d.env.connectorFor(at) != nil && d.recordBackend(at) == nil {
+		s.problem(name, "%s:// can only be a source; supported destinations: %s", want, d.places(can))
 		return stage.Backend{}, false
 	}
 	if i < 0 {

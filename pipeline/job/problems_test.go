@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/clinkctl/clinkctl/internal/manual"
 )
 
 // with is the good job with one setting changed; nil takes it away.
@@ -50,10 +52,10 @@ func TestProblems(t *testing.T) {
 		want  string // after "orders.yaml:7: <path>: "
 	}{
 		{"nam", "x", "unknown key; did you mean name?"},
-		{"zzzzzzzz", 1, "unknown key; valid keys: checkpoint, commit, commit_wait, create_slot, cursor, cursor_zone, expect_rows, grace, guarantee, incremental, keep_dropped_partitions, lag, lease, max_downtime, max_rejects, max_run, min_age, min_rows, name, on_bad_row, on_changed_file, on_constraint, on_empty, on_pending, on_schema_change, on_source_change, owns, rejects_to, select, set_replica_identity, sinks, slot, source, start_from, state, step_bytes, subtasks, tables, vars, where, workers"},
+		{"zzzzzzzz", 1, "unknown key; for the settings, see " + manual.JobFile},
 		{"source.pth", "x", "unknown key; did you mean path?"},
 		{"checkpoint.row", 1, "unknown key; did you mean rows?"},
-		{"sinks.0.zzzzzzzz", "day", "unknown key; valid keys: compression, create_table, csv, delete_missing, format, layout, lines, manifest_to, marker, max_file_bytes, max_folders, metadata_options, metadata_to, mode, ndjson, partition_by, primary_key, queue, replace, replace_where, staging, table, to, version_column, written"},
+		{"sinks.0.zzzzzzzz", "day", "unknown key; for the settings, see " + manual.JobFile},
 		{"source.columns.0.typ", "x", "unknown key; did you mean type?"},
 
 		{"name", "Orders", `invalid name "Orders"; use lower-case letters, digits, dots, underscores and hyphens, starting with a letter or digit`},

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/internal/redact"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -42,12 +43,14 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	backend := d.recordBackend(to)
 	if backend == nil && out.URLEnv != "" {
 		if !d.env.Loose {
-			s.problem("to", "set the environment variable %s to the URL of a database or topic", out.URLEnv)
+			s.problem("to", "set the environment variable %s to %s", out.URLEnv, envLocations)
 		}
 		return out
 	}
 	if backend == nil {
-		s.forbidTableKeys()
+		if d.hasBackend(to) { // otherwise the scheme is the problem
+			s.forbidTableKeys()
+		}
 		return nil
 	}
 	for _, name := range backend.SinkKeys {
@@ -97,6 +100,12 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		d.written[out.To] = redact.Stable(to) + " " + table
 	}
 	return out
+}
+
+// hasBackend reports whether to is a path, or a URL of a known backend.
+func (d *decoding) hasBackend(to string) bool {
+	name := strings.TrimSuffix(scheme.FindString(location.Local(to)), "://")
+	return slices.ContainsFunc(d.env.Backends, func(b stage.Backend) bool { return b.Scheme == name })
 }
 
 // recordBackend returns the backend of a table or topic URL, or nil.

@@ -1,12 +1,15 @@
 package job
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/manual"
 	"github.com/clinkctl/clinkctl/setting"
 )
 
@@ -122,6 +125,23 @@ func (s *section) close() {
 	s.d.keys = append(s.d.keys, setting.Below(s.path, m.Keys)...)
 	known := slices.Sorted(slices.Values(m.Names()))
 	for _, name := range m.Unknown() {
-		s.problem(name, "unknown key%s", decode.Alternatives(name, known))
+		s.problem(name, "unknown key%s", s.alternatives(name, known))
 	}
+}
+
+// onlyFlags describe one invocation, so a job file cannot set them.
+var onlyFlags = []string{"key", "keys", "again", "overwrite", "timeout", "wait", "metrics-file", "events", "progress", "log-format", "quiet", "temporal"}
+
+// maxListed is the number of settings that a message lists at most.
+const maxListed = 10
+
+// alternatives says what to write instead of an unknown setting.
+func (s *section) alternatives(name string, known []string) string {
+	if flag := strings.ReplaceAll(name, "_", "-"); s.path == "" && slices.Contains(onlyFlags, flag) {
+		return "; it is only a flag, so pass --" + flag + " on the command line"
+	}
+	if len(known) > maxListed {
+		return cmp.Or(decode.DidYouMean(name, known), "; for the settings, see "+manual.JobFile)
+	}
+	return decode.Alternatives(name, known)
 }

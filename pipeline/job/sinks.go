@@ -75,6 +75,8 @@ func (d *decoding) readSink(s *section) *sink {
 		partition: s.dividing()}
 	if k.kind != "" {
 		k.goByName()
+	} else {
+		d.warnAboutDirectory(s.at("to"), k.target)
 	}
 	return k
 }

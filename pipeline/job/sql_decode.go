@@ -45,7 +45,7 @@ func (d *decoding) input(top *section, p *plan.Plan) sourceFormat {
 	p.Columns = d.columns(s)
 	s.forbid(slices.DeleteFunc(slices.Sorted(maps.Keys(s.values)), func(name string) bool { return name == "columns" }),
 		"cannot be set for a query that runs in DuckDB; use a variable in the table's options")
-	if top.values["incremental"] != nil || p.CommitCheckpoints {
+	if top.values["incremental"] != nil || top.values["cursor"] != nil || p.CommitCheckpoints {
 		d.problems = append(d.problems, b.needsDuckDB("cannot be incremental or commit per checkpoint"))
 		b.muted = append(b.muted, "incremental", "commit", "cursor", "lag")
 	}

@@ -24,9 +24,6 @@ import (
 // anyTable stands for the name of a table while a backend checks the other options.
 const anyTable = "clinkctl_any"
 
-// ownKey stands for each source table's primary key in a rule. It is shown by plan.
-const ownKey = "{primary key of the source table}"
-
 var tableInURL = regexp.MustCompile(`[?&]table=|\{table\}|\{schema\}`)
 
 // tablePatterns reads a list of patterns, which may be written as one text with commas.
@@ -68,7 +65,7 @@ func (d *decoding) checkTableSet(s *section, backend *stage.Backend, out *plan.S
 	root, err := backend.TableSets.Root(out.Place(), template)
 	example := *out
 	if example.Under = root.To; err == nil {
-		example, err = tableset.Member(*backend, example, template, stage.SourceTable{Schema: "s", Name: "t", PrimaryKey: []string{ownKey}})
+		example, err = tableset.Member(*backend, example, template, stage.SourceTable{Schema: "s", Name: "t", PrimaryKey: []string{tableset.SourceKey}})
 	}
 	if err == nil {
 		out.Tables, out.Records = template, example.Records

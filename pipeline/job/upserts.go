@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
@@ -44,7 +45,10 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 		s.problem("mode", "the %s backend does not support upsert; use %s", backend.Name, modes)
 		maps.DeleteFunc(options, func(name string, _ any) bool { return name == "mode" || slices.Contains(upsertKeys, name) })
 		return stage.Capabilities{}
-	case s.values["primary_key"] == nil && !s.d.many && !s.d.captures: // each source table's is the default, and a mirror may have none
+	case s.values["primary_key"] != nil, s.d.many, s.d.captures: // each source table's is the default, and a mirror may have none
+	case s.d.oneTable:
+		key = []string{tableset.SourceKey}
+	default:
 		s.problem("mode", "upsert needs a primary key; set %s", advice.Key("primary_key"))
 	}
 	var list []any
@@ -106,7 +110,7 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 			}
 			top.problem("guarantee", "%s cannot be met, because %s (%s) is %s; ask for that instead", required, what, path, c.Guarantee)
 		}
-		if schema, err := p.Schema(); err == nil && len(schema.Columns) > 0 && len(c.PrimaryKey) > 0 && c.PrimaryKey[0] != ownKey {
+		if schema, err := p.Schema(); err == nil && len(schema.Columns) > 0 && len(c.PrimaryKey) > 0 && c.PrimaryKey[0] != tableset.SourceKey {
 			for _, err := range stage.CheckChangelog(schema.Columns, c.PrimaryKey) {
 				d.problem(path+".primary_key", "%v", err)
 			}

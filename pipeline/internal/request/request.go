@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -58,6 +59,9 @@ func Described(env *process.Env, p plan.Plan, key string, again int, found *sour
 // New checks a plan and opens its source, which the caller closes. A source error is returned as
 // missing, because it matters only if the request turns out to need a new run.
 func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, again int) (req *Request, missing, err error) {
+	if spec, err = WithSourceKey(ctx, env, spec); err != nil {
+		return nil, nil, err
+	}
 	req, err = Described(env, spec, key, again, nil)
 	if err != nil {
 		return nil, nil, err
@@ -86,6 +90,15 @@ func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, agai
 		req.Plan.Source.Reached = locator.Reached()
 	}
 	return req, nil, nil
+}
+
+// WithSourceKey gives the source table's primary key to each upsert that has none of its own.
+func WithSourceKey(ctx context.Context, env *process.Env, spec plan.Plan) (plan.Plan, error) {
+	spec, err := tableset.WithSourceKey(ctx, spec, env.Catalog.Sources(), env.Catalog.Backend)
+	if err != nil {
+		return spec, outcome.SourceFailure(err)
+	}
+	return spec, nil
 }
 
 // OpenSource sets Source and Found.

@@ -31,7 +31,7 @@ func newPlanCommand(a *app) *cobra.Command {
 		Long: "Validate a job and show what run would do, without writing anything. A terminal shows a " +
 			"summary; piped output is the full plan as YAML. Limits that only the server knows, such as " +
 			"how long it keeps staged files, are checked by run.",
-		Example: "  clinkctl plan orders.yaml --key 2026-11-30",
+		Example: "  clinkctl plan orders.yaml --key '{date-1}'",
 		Args:    usageArgs(cobra.MaximumNArgs(1)),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runPlan(a, cmd, args) },
 	}
@@ -126,11 +126,14 @@ func displayedPlan(p plan.Plan) plan.Plan {
 // warning. The texts of warnings are offered to ctx.
 func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error) {
 	e := a.engine(o.session.state)
+	var err error
+	if o.job.Plan, err = e.WithSourceKey(ctx, o.job.Plan); err != nil {
+		return planReport{}, err
+	}
 	run := plan.NextRun(a.wiring.Now())
 	plan := o.job.Plan.Of(run)
 	plan.Vars = plan.RunVars(o.key, run)
 	p := planReport{Job: plan, State: o.session.state.name, Grace: o.job.Grace.String(), Key: o.key, Again: o.again, Files: []plannedFile{}}
-	var err error
 	if p.PlanDigest, err = o.job.Plan.Digest(); err != nil {
 		return p, err
 	}

@@ -2,24 +2,18 @@
 package cli
 
 import (
-	"errors"
 	"io"
 	"log/slog"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/telemetry"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
-	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/manual"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -48,7 +42,7 @@ func Main(args []string, w wiring.Wiring, s Streams) int {
 	}
 	root := newRootCommand(a)
 	root.SetArgs(args)
-	cmd, err := checkFlagValues(root, args)
+	cmd, err := checkCommandLine(root, args)
 	if err == nil {
 		cmd, err = root.ExecuteC()
 	}
@@ -75,8 +69,7 @@ func newRootCommand(a *app) *cobra.Command {
 			"  5   The run is locked by another process\n" +
 			"  64  Invalid command line or configuration\n" +
 			"  65  Invalid data; nothing was published",
-		Example: "  clinkctl run --from 'orders-*.csv' --to out/ --format parquet --key 2026-11-30\n" +
-			"  clinkctl guess 'orders-*.csv' --to out/ >orders.yaml",
+		Example:       rootExamples,
 		SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
 			a.flags = cmd.Flags()
@@ -106,6 +99,10 @@ func newRootCommand(a *app) *cobra.Command {
 	root.AddCommand(newWorkerCommand(a), newHistoryCommand(a), newPositionCommand(a))
 	root.AddCommand(newDoctorCommand(a), newVerifyCommand(a), newGCCommand(a))
 	addCompletions(a, root)
+	addHelpTopics(a, root)
+	for _, cmd := range root.Commands() {
+		hideIdleFlags(cmd)
+	}
 	groupCommands(root, "export", "Export data:", "init", "guess", "preview", "plan", "run")
 	groupCommands(root, "after", "Manage runs:", "status", "history", "position", "resume", "forget", "abandon", "resolve", "journal")
 	groupCommands(root, "check", "Check and clean up:", "doctor", "verify", "gc")
@@ -120,52 +117,6 @@ func groupCommands(root *cobra.Command, id, title string, names ...string) {
 			c.GroupID = id
 		}
 	}
-}
-
-// unknownCommand rejects an unknown subcommand and suggests the closest match.
-func unknownCommand(cmd *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return nil
-	}
-	var names []string
-	for _, c := range cmd.Commands() {
-		names = append(names, c.Name())
-	}
-	if near := format.Nearest(args[0], names); near != "" {
-		return config.UsageErrorf("unknown command %q; did you mean %s?", args[0], near)
-	}
-	return config.UsageErrorf("unknown command %q; available commands: %s", args[0], strings.Join(names, ", "))
-}
-
-// usageArgs turns the failures of an argument check into usage errors.
-func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		err := check(cmd, args)
-		if err == nil {
-			return nil
-		}
-		if len(args) > 1 && !config.IsJobFile(args[1]) {
-			if _, statErr := os.Stat(args[1]); statErr == nil { // probably a glob that the shell expanded
-				return config.UsageErrorf("%w: %s; quote globs so that the shell does not expand them: '*%s'", err, cmd.UseLine(), filepath.Ext(args[1]))
-			}
-		}
-		return config.UsageErrorf("%w: %s", err, cmd.UseLine())
-	}
-}
-
-// flagError turns a flag error into a usage error and suggests the closest flag.
-func flagError(cmd *cobra.Command, err error) error {
-	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && errors.Is(err, config.ErrRepeated) {
-		return config.UsageErrorf("--%s: %w", invalid.GetFlag().Name, config.ErrRepeated) // the value may be secret
-	}
-	unknown, ok := errors.AsType[*pflag.NotExistError](err)
-	if !ok || unknown.GetSpecifiedShortnames() != "" {
-		return config.UsageErrorf("%w", err)
-	}
-	if near := format.Nearest(unknown.GetSpecifiedName(), flagNames(cmd.Flags())); near != "" {
-		return config.UsageErrorf("%w; did you mean --%s?", err, near)
-	}
-	return config.UsageErrorf("%w", err)
 }
 
 func hostname() string {

@@ -20,7 +20,7 @@ const commandsIntro = `# Commands
 
 ` + generatedNote + `
 
-` + "`clinkctl COMMAND --help`" + ` prints the same for one command. A flag that several commands take is described
+` + "`clinkctl COMMAND --help`" + ` prints the same for one command, and ` + "`clinkctl help flags`" + ` every flag of a job. A flag that several commands take is described
 once, under [Shared flags](#shared-flags). For the exit codes, see [Recovery](../operations/recovery.md).
 `
 
@@ -112,7 +112,7 @@ func writeSharedFlags(page *strings.Builder, uses []*flagUse) {
 			})
 		}
 	}
-	for _, topic := range flagTopics {
+	for _, topic := range flagGroups {
 		section(topic.title, strings.Fields(topic.flags))
 	}
 	var rest []string

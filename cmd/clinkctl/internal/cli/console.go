@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -105,6 +106,9 @@ func (c *console) printError(text string, r pipeline.Result) {
 		return
 	}
 	text = advice.RenderCause(text, r.Err(), c.spell)
+	if start, ok := strings.CutSuffix(text, context.Canceled.Error()); ok {
+		text = start + "interrupted"
+	}
 	if r.Job != "" {
 		text = displayName(r) + ": " + text
 	}

@@ -26,7 +26,7 @@ func newDoctorCommand(a *app) *cobra.Command {
 			"the same arguments as run. Test files are hidden and removed again.\n\n" +
 			"For each destination it shows the guarantee, and whether staged data lasts longer than " +
 			"run time + downtime + recovery. The exit code is 0 if there are at most warnings, and 4 otherwise.",
-		Example: "  clinkctl doctor orders.yaml --key 2026-11-30\n  clinkctl doctor --from 'orders-*.csv' --to out/",
+		Example: "  clinkctl doctor orders.yaml --key '{date-1}'\n  clinkctl doctor --from 'orders-*.csv' --to out/",
 		Args:    usageArgs(cobra.MaximumNArgs(1)),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runDoctor(a, cmd, args) },
 	}

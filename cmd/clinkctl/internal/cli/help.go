@@ -26,28 +26,19 @@ func resolveAlias(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(cmp.Or(flagAliases[name], name))
 }
 
-// flagTopics groups the flags of run, plan, preview and doctor in the help. Any others are listed last.
-var flagTopics = []struct{ title, flags string }{
-	{"Source", "from from-table from-tables exclude-tables query accept-row-security from-command from-format delimiter skip no-header skip-after-header skip-footer repeated-headers trailing-delimiter mixed-line-ends dump null zero-dates encoding compression hive-partitioning on-schema-change columns type where select sample-rows"},
-	{"Destination", "to format output-compression table mode replace-where primary-key delete-missing version-column queue create-table staging partition-by max-folders max-file-bytes layout marker replace"},
-	{"Job", "key keys overwrite owns again commit on-source-change name guarantee var set dry-run"},
-	{"Incremental export", "incremental cursor lag cursor-zone start-from min-age on-changed-file create-slot slot step-bytes resync"},
-	{"Invalid and empty input", "on-bad-row on-constraint rejects-to max-rejects on-empty expect-rows min-rows"},
-	{"Recovery", "state on-pending wait timeout lease grace commit-wait max-run max-downtime"},
-	{"Performance", "subtasks workers checkpoint-bytes checkpoint-rows checkpoint-interval source-split-bytes"},
-	{"Temporal", "temporal detach temporal-namespace temporal-task-queue temporal-api-key " +
-		"temporal-tls temporal-tls-ca temporal-tls-cert temporal-tls-key temporal-tls-server-name"},
-	{"Output", "rows for-table json quiet verbose progress log-format events metrics-file"},
+// helpWidth returns the width of the terminal, or 80 columns if there is none.
+func (a *app) helpWidth() int {
+	if s, ok := ui.ScreenOf(a.streams.Out, a.wiring.Getenv); ok {
+		return min(s.Width, 120)
+	}
+	return 80
 }
 
-// setHelp makes the help of every command fit the terminal, or 80 columns if there is none.
+// setHelp makes the help of every command fit helpWidth.
 func setHelp(a *app, root *cobra.Command) {
 	standard := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		width := 80
-		if s, ok := ui.ScreenOf(a.streams.Out, a.wiring.Getenv); ok {
-			width = min(s.Width, 120)
-		}
+		width := a.helpWidth()
 		describeCommand(cmd, a.wiring)
 		if takesJob(cmd.Flags()) && slices.Contains(args, "-h") && !slices.Contains(args, "--help") {
 			_ = a.logWriteError(ui.WriteAll(a.streams.Out, briefHelp(cmd))) // always nil
@@ -77,23 +68,35 @@ func flagHelp(flags *pflag.FlagSet, width int) string {
 	if !takesJob(flags) {
 		return "\nFlags:\n" + flags.FlagUsagesWrapped(width)
 	}
-	var text strings.Builder
-	listed := map[string]bool{}
-	section := func(title string, names []string) {
-		set := &pflag.FlagSet{} // unsorted
-		for _, name := range names {
-			if f := flags.Lookup(name); f != nil && !listed[name] {
-				set.AddFlag(f)
-				listed[name] = true
-			}
+	text := topicHelp(flags, "", width) + "\nMore flags, with clinkctl help TOPIC:\n"
+	for _, g := range flagGroups {
+		if g.topic != "" && g.in(flags).HasAvailableFlags() {
+			text += fmt.Sprintf("  %-12s %s flags\n", g.topic, g.title)
 		}
-		fmt.Fprintf(&text, "\n%s flags:\n%s", title, set.FlagUsagesWrapped(width))
 	}
-	for _, topic := range flagTopics {
-		section(topic.title, strings.Fields(topic.flags))
+	return text + fmt.Sprintf("  %-12s All flags of run\n", allTopics)
+}
+
+// topicHelp lists the flags of a topic.
+func topicHelp(flags *pflag.FlagSet, topic string, width int) string {
+	var text strings.Builder
+	for _, g := range flagGroups {
+		if g.topic == topic || topic == allTopics {
+			fmt.Fprintf(&text, "\n%s flags:\n%s", g.title, g.in(flags).FlagUsagesWrapped(width))
+		}
 	}
-	section("Other", flagNames(flags))
 	return text.String()
+}
+
+// in returns those of the group's flags that a command has, in the group's order.
+func (g flagGroup) in(flags *pflag.FlagSet) *pflag.FlagSet {
+	set := &pflag.FlagSet{}
+	for name := range strings.FieldsSeq(g.flags) {
+		if f := flags.Lookup(name); f != nil {
+			set.AddFlag(f)
+		}
+	}
+	return set
 }
 
 func flagNames(flags *pflag.FlagSet) (names []string) {

@@ -10,33 +10,38 @@ import (
 // commonFlags are the flags that -h shows for a command that takes a job, if it has them. Each
 // summary fits on one line of 80 columns.
 var commonFlags = []struct{ name, value, summary string }{
-	{"from", "SOURCE", "File, directory, glob, URL, database or - for stdin"},
+	{"from", "SOURCE", "File, directory, glob, URL, env:NAME or - for stdin"},
 	{"from-table", "NAME", "Table to read, if the source is a database"},
-	{"to", "DESTINATION", "Directory, file, URL, database or topic"},
-	{"table", "NAME", "Table to load, if the destination is a database"},
+	{"from-tables", "PATTERN", "Several tables to read, such as 'public.*'"},
+	{"query", "SQL", "Query to read; {key} in it is a parameter"},
+	{"to", "DESTINATION", "File, directory, URL, env:NAME or - for stdout"},
 	{"format", "FORMAT", "Output format: csv, ndjson, parquet or lines"},
-	{"output-compression", "CODEC", "Compress the output, such as with gzip or zstd"},
-	{"partition-by", "COLUMNS", "Write a directory per value, such as dt,region"},
-	{"select", "LIST", "Output columns, as a SQL select list"},
-	{"where", "CONDITION", "Export only the rows that satisfy a SQL condition"},
-	{"key", "KEY", "Idempotency key: each key is exported once"},
-	{"keys", "FIRST..LAST", "Backfill a range of days or hours, or a comma list"},
-	{"state", "LOCATION", "Directory or URL for the journals of runs"},
-	{"set", "PATH=VALUE", "Set any job file setting"},
-	{"dry-run", "", "Show the plan without writing anything"},
+	{"table", "NAME", "Table to load, if the destination is a database"},
+	{"create-table", "", "Create that table if it does not exist"},
+	{"mode", "MODE", "How to load it: append, replace or upsert"},
+	{"on-schema-change", "ACTION", "If the columns change: fail, add, evolve or follow"},
+	{"name", "NAME", "Job name, for status, history and forget"},
+	{"key", "KEY", "Export this batch once; '{date-1}' is yesterday"},
+	{"keys", "FIRST..LAST", "Backfill a range, such as '{date-7}..{date-1}'"},
+	{"overwrite", "", "Redo an export and delete its previous files"},
+	{"cursor", "COLUMN", "Export only new rows, by this column; needs --lag"},
+	{"incremental", "KIND", "Export only what is new: files, cursor or changes"},
+	{"create-slot", "", "Create the PostgreSQL replication slot for changes"},
+	{"set", "PATH=VALUE", "Any job setting, such as notify.failure=env:HOOK"},
+	{"quiet", "", "Print only warnings and errors"},
 	{"rows", "N", "Number of rows to print"},
 }
 
-// briefHelp returns the help for -h, which fits on a screen of 80 by 24.
+// briefHelp returns the help for -h.
 func briefHelp(cmd *cobra.Command) string {
 	var text strings.Builder
 	examples := strings.Split(cmd.Example, "\n")
 	fmt.Fprintf(&text, "%s\n\nUsage: %s\n%s\n\nCommon flags:\n", cmd.Short, cmd.UseLine(), strings.Join(examples[:min(2, len(examples))], "\n"))
 	for _, f := range commonFlags {
-		if cmd.Flags().Lookup(f.name) != nil {
+		if flag := cmd.Flags().Lookup(f.name); flag != nil && !flag.Hidden {
 			fmt.Fprintf(&text, "  %-26s %s\n", "--"+f.name+" "+f.value, f.summary)
 		}
 	}
-	fmt.Fprintf(&text, "\nFor all flags, use: %s --help\n", cmd.CommandPath())
+	fmt.Fprintf(&text, "\nFor more, use: %s --help\n", cmd.CommandPath())
 	return text.String()
 }

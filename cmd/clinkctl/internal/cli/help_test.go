@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// -h fits on a screen, and --help lists every flag.
+// -h and --help are short, and every flag is in --help or in a topic that it names.
 func TestBriefAndFullHelp(t *testing.T) {
 	shown := ""
 	for _, cmd := range allCommands() {
@@ -14,15 +14,24 @@ func TestBriefAndFullHelp(t *testing.T) {
 			continue
 		}
 		code, brief, _ := call(cmd.Name(), "-h")
-		if code != 0 || strings.Count(brief, "\n") > 23 || regexp.MustCompile(`.{81}`).MatchString(brief) || !strings.HasSuffix(brief, cmd.CommandPath()+" --help\n") {
+		if code != 0 || strings.Count(brief, "\n") > 28 || regexp.MustCompile(`.{81}`).MatchString(brief) || !strings.HasSuffix(brief, cmd.CommandPath()+" --help\n") {
 			t.Errorf("%s -h: exit %d:\n%s", cmd.Name(), code, brief)
 		}
 		shown += brief
 		for _, args := range [][]string{{cmd.Name(), "--help"}, {"help", cmd.Name()}} {
 			_, full, _ := call(args...)
+			if lines := strings.Count(full, "\n"); lines > 155 {
+				t.Errorf("%s has %d lines", args, lines)
+			}
+			for _, topic := range regexp.MustCompile(`(?m)^  (\w+)  .* flags$`).FindAllStringSubmatch(full, -1) {
+				_, more, _ := call("help", topic[1])
+				full += more
+			}
+			_, completions, _ := call("__complete", cmd.Name(), "--")
 			for _, name := range flagNames(cmd.Flags()) {
-				if !strings.Contains(full, " --"+name+" ") {
-					t.Errorf("%s lacks --%s", args, name)
+				listed := regexp.MustCompile(`(?m)^ {2,6}(-\w, )?--`+name+" ").MatchString(full) && strings.Contains(completions, "--"+name+"\t")
+				if !listed && (cmd.Name() == "run" || !cmd.Flags().Lookup(name).Hidden) {
+					t.Errorf("%s or completion lacks --%s", args, name)
 				}
 			}
 		}

@@ -105,6 +105,9 @@ func (c *console) nameJob(results []pipeline.Result) {
 	}
 }
 
+// sectionFlags stand for the required sections if there is no job file.
+var sectionFlags = map[string]string{"source": "--from", "sinks": "--to"}
+
 // problemText formats a validation error. One about a flag omits the setting's job file path.
 func (c *console) problemText(p job.Problem) string {
 	local := *c // an invalid job has no plan, but the problem's path may lead to a connector
@@ -112,6 +115,9 @@ func (c *console) problemText(p job.Problem) string {
 	p.Text = advice.Of(&p, p.Text).In(local.spell)
 	if slices.ContainsFunc(config.JobOptions(), func(o config.Option) bool { return o.Path == p.Path && p.Place.Name == "--"+o.Name() }) {
 		p.Path = ""
+	}
+	if flag := sectionFlags[p.Path]; flag != "" && p.Place.Name == "" {
+		p.Path = flag
 	}
 	return p.String()
 }

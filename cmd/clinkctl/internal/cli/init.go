@@ -58,7 +58,7 @@ const starterHeader = `# A clinkctl job. All settings: ` + manual.JobFile + `
 #
 #   clinkctl plan %[1]s       validates this file and shows what a run would do
 #   clinkctl preview %[1]s    shows the first rows
-#   clinkctl run %[1]s --key 2026-11-30
+#   clinkctl run %[1]s --key '{date-1}'
 
 source:
   path: in/*.csv                 # s3://bucket/in/*.csv, gs://..., az://..., hdfs://..., sftp://user@host/...

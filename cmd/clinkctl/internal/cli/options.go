@@ -13,7 +13,7 @@ import (
 )
 
 func keyOption() config.Option {
-	return config.CommandOption("key", "Idempotency key: each key is exported once, however often you retry")
+	return config.CommandOption("key", "Idempotency key: each key is exported once, however often you retry; '{date-1}' is yesterday in UTC")
 }
 
 func againOption() config.Option {

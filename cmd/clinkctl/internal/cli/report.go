@@ -163,6 +163,9 @@ func summarize(text *strings.Builder, r pipeline.Result) {
 		// The deadline applied to the staged files. A committed export does not expire.
 		label, _ := guarantee.CutDeadline(r.Label)
 		fmt.Fprintf(text, "  guarantee: %s\n", label)
+		if strings.Contains(label, "per invocation") {
+			text.WriteString("  without --key, repeating the command exports every row again\n")
+		}
 	}
 	if r.Filtered > 0 {
 		fmt.Fprintf(text, "  %s filtered out\n", ui.Plural(r.Filtered, "row", "rows"))

@@ -31,11 +31,9 @@ func newRunCommand(a *app) *cobra.Command {
 			" 0. A different key exports the source again. --keys exports many keys in order, and continues after a failure.\n\n" +
 			"Flags take precedence over environment variables (CLINKCTL_KEY for --key, and so on), " +
 			"which take precedence over the job file. For its settings, see " + manual.JobFile,
-		Example: "  clinkctl run orders.yaml --key 2026-11-30\n" +
-			"  clinkctl run --from 'orders-*.csv' --to out/ --format parquet --key 2026-11-30\n" +
-			"  clinkctl run --from sqlite://app.db --from-tables '*' --to 'out/{table}/'",
-		Args: usageArgs(cobra.MaximumNArgs(1)),
-		RunE: func(cmd *cobra.Command, args []string) error { return runRun(a, cmd, opts, args) },
+		Example: runExamples,
+		Args:    usageArgs(cobra.MaximumNArgs(1)),
+		RunE:    func(cmd *cobra.Command, args []string) error { return runRun(a, cmd, opts, args) },
 	}
 	addRunFlags(cmd)
 	addQuiet(cmd)

@@ -23,7 +23,7 @@ func newVerifyCommand(a *app) *cobra.Command {
 			"By default it checks existence, sizes and receipts. The exit code is 0 if everything matches, " +
 			"and 4 if something differs or a requested check is impossible.\n\n" +
 			"To repair an export of files, restore them or repeat it with `clinkctl run --overwrite`.",
-		Example: "  clinkctl verify out/ --deep\n  clinkctl verify orders.yaml --key 2026-11-30 --source",
+		Example: "  clinkctl verify out/ --deep\n  clinkctl verify orders.yaml --key '{date-1}' --source",
 		Args:    usageArgs(cobra.ExactArgs(1)),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runVerify(a, cmd, args[0], key, opts) },
 	}

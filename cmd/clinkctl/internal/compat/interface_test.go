@@ -97,6 +97,10 @@ func TestInterfaceCommandsAndFlags(t *testing.T) {
 // addCommands adds a command line with all flags, --help included, for a command and its children.
 func (f facts) addCommands(w *workspace, command string) {
 	help, line := w.ok(command+" --help"), "clinkctl"+command
+	help, _, hasTopics := strings.Cut(help, "More flags, with")
+	if hasTopics && command == " run" {
+		help = w.ok("help flags") + "  --help\n"
+	}
 	for _, m := range regexp.MustCompile(`(?m)^ {1,6}(?:(-\w), )?(--[\w-]+)( \w)?`).FindAllStringSubmatch(help, -1) {
 		short, long, value := m[1], m[2], ""
 		if m[3] != "" {
@@ -121,7 +125,7 @@ func TestInterfaceVariables(t *testing.T) {
 	t.Parallel()
 	w, f := newWorkspace(t, "variables"), facts{}
 	w.write("in.csv", input)
-	commands := w.ok("run --help")
+	commands := w.ok("run --help") + w.ok("help flags")
 	if offers(second) {
 		commands += w.ok("worker --help")
 	}

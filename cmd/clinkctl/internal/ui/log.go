@@ -52,6 +52,9 @@ func (l terminalHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 // WithGroup implements slog.Handler. Groups are not shown.
 func (l terminalHandler) WithGroup(string) slog.Handler { return l }
 
+// nothingRecovered begins every ordinary run. A log needs it, but a terminal shows it only with --verbose.
+const nothingRecovered = "recovered runs=0 handles=0"
+
 // Handle writes a line.
 func (l terminalHandler) Handle(_ context.Context, r slog.Record) error {
 	text, colour := EscapeLines(r.Message), ""
@@ -74,5 +77,8 @@ func (l terminalHandler) Handle(_ context.Context, r slog.Record) error {
 		add(a)
 	}
 	r.Attrs(add)
+	if text+details.String() == nothingRecovered && l.level > slog.LevelDebug {
+		return nil
+	}
 	return WriteAll(l.out, r.Time.Format(time.TimeOnly)+" "+l.screen.Paint(text, colour)+l.screen.Paint(details.String(), faint)+"\n")
 }

@@ -1,0 +1,33 @@
+package cli
+
+const rootExamples = `  # Look at a file, convert it, or describe the job in a job file
+  clinkctl preview orders.csv
+  clinkctl run --from orders.csv --to orders.parquet
+  clinkctl guess orders.csv --to 'out/dt={key}/' > orders.yaml
+
+  # Export yesterday and any missed day of the last week; redo yesterday
+  clinkctl run orders.yaml --keys '{date-7}..{date-1}'
+  clinkctl run orders.yaml --key '{date-1}' --overwrite
+
+  # Find out why a run failed
+  clinkctl status orders.yaml
+
+  # Keep 30 days; without --yes, this only shows what it would delete
+  clinkctl forget orders.yaml --keep-within 30d --by-key-date`
+
+// runExamples begins with the two lines that -h shows.
+const runExamples = `  clinkctl run orders.yaml --key '{date-1}'
+  clinkctl run --from orders.csv --to orders.parquet
+
+  # With DB=postgres://user@host/shop: load a new table, and print a query
+  clinkctl run --from orders.csv --to env:DB --table orders --create-table
+  clinkctl run --from env:DB --query 'SELECT * FROM orders' --to -
+
+  # Nightly: yesterday and any missed day, with a call to a webhook on failure
+  clinkctl run --name orders --keys '{date-7}..{date-1}' --quiet \
+    --from env:DB --query 'SELECT * FROM orders WHERE day = {key}' \
+    --to 's3://lake/orders/dt={key}/' --set notify.failure=env:HOOK
+
+  # Backfill three days; redo yesterday
+  clinkctl run orders.yaml --keys 2026-01-01..2026-01-03
+  clinkctl run orders.yaml --key '{date-1}' --overwrite`

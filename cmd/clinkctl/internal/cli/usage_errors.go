@@ -1,0 +1,112 @@
+package cli
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/format"
+)
+
+// commandSynonyms maps the commands of other tools to ours.
+var commandSynonyms = map[string]string{
+	"backfill": "run --keys FIRST..LAST", "export": "run", "load": "run", "copy": "run", "sync": "run",
+	"prune": "forget", "delete": "forget", "head": "preview", "cat": "run --to -", "logs": "history", "validate": "plan",
+}
+
+// flagSynonyms maps the flags of other tools to ours, and to a command that has it.
+var flagSynonyms = map[string]struct{ command, flag string }{
+	"force":       {"run", "overwrite"},
+	"limit":       {"preview", "rows"},
+	"older-than":  {"forget", "keep-within"},
+	"source":      {"run", "from"},
+	"input":       {"run", "from"},
+	"destination": {"run", "to"},
+	"output":      {"run", "to"},
+}
+
+func commandNames(parent *cobra.Command) (names []string) {
+	for _, c := range parent.Commands() {
+		names = append(names, c.Name())
+	}
+	return names
+}
+
+// checkCommandLine finds the mistakes that the parser would accept or blame on something else: the
+// parser looks at flags, including --help, before it looks at the command's name.
+func checkCommandLine(root *cobra.Command, args []string) (*cobra.Command, error) {
+	root.InitDefaultHelpCmd()
+	cmd, rest, _ := root.Find(args) // it fails only for a command without Args
+	startsWithName := len(rest) > 0 && !strings.HasPrefix(rest[0], "-") && !strings.HasPrefix(rest[0], cobra.ShellCompRequestCmd)
+	if startsWithName && cmd.HasSubCommands() {
+		return cmd, unknownCommand(cmd, rest)
+	}
+	return checkFlagValues(root, args)
+}
+
+// unknownCommand rejects an unknown subcommand and suggests the closest match.
+func unknownCommand(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	if ours, ok := commandSynonyms[args[0]]; ok && !cmd.HasParent() {
+		return config.UsageErrorf("unknown command %q; use clinkctl %s", args[0], ours)
+	}
+	names := commandNames(cmd)
+	if near := format.Nearest(args[0], names); near != "" {
+		return config.UsageErrorf("unknown command %q; did you mean %s?", args[0], near)
+	}
+	return config.UsageErrorf("unknown command %q; available commands: %s", args[0], strings.Join(names, ", "))
+}
+
+// usageArgs turns the failures of an argument check into usage errors. They quote no argument, since it
+// may be a secret.
+func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if check(cmd, args) == nil {
+			return nil
+		}
+		problem := "too many arguments"
+		switch {
+		case len(args) == 0:
+			problem = "an argument is missing"
+		case cmd.ValidArgs != nil && !slices.Contains(cmd.ValidArgs, args[0]):
+			problem = "invalid argument"
+		case len(args) > 1 && config.IsJobFile(args[1]):
+			problem += "; use one command for each job file"
+		case len(args) > 1:
+			if _, err := os.Stat(args[1]); err == nil { // probably a glob that the shell expanded
+				problem += "; quote globs so that the shell does not expand them: '*" + filepath.Ext(args[1]) + "'"
+			}
+		}
+		return config.UsageErrorf("%s\nusage: %s", problem, cmd.UseLine())
+	}
+}
+
+// flagError turns a flag error into a usage error and suggests the closest flag.
+func flagError(cmd *cobra.Command, err error) error {
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && errors.Is(err, config.ErrRepeated) {
+		return config.UsageErrorf("--%s: %w", invalid.GetFlag().Name, config.ErrRepeated) // the value may be secret
+	}
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok || unknown.GetSpecifiedShortnames() != "" {
+		return config.UsageErrorf("%w", err)
+	}
+	near := format.Nearest(unknown.GetSpecifiedName(), flagNames(cmd.Flags()))
+	switch ours, known := flagSynonyms[unknown.GetSpecifiedName()]; {
+	case known && cmd.Flags().Lookup(ours.flag) != nil:
+		near = ours.flag
+	case known && takesJob(cmd.Flags()):
+		return config.UsageErrorf("%w; did you mean clinkctl %s --%s?", err, ours.command, ours.flag)
+	}
+	if near != "" {
+		return config.UsageErrorf("%w; did you mean --%s?", err, near)
+	}
+	return config.UsageErrorf("%w", err)
+}

@@ -177,6 +177,7 @@ func (d *decoding) job(top *section) *Job {
 		p.Name = d.defaultName(p)
 	}
 	d.identity(top, p)
+	d.notify(top)
 	top.close()
 	return job
 }

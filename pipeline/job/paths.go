@@ -167,7 +167,7 @@ func (d *decoding) target(at, written string) target {
 	switch written {
 	case "":
 	case "-":
-		d.problem(at, "standard output (-) cannot be written exactly once; export to a file or directory and read it after exit code 0")
+		d.problem(at, "standard output (-) cannot be written exactly once; export to a file or directory, or make it the only destination of run")
 	default:
 		for _, b := range d.env.Backends {
 			if rest, ok := strings.CutPrefix(written, b.Scheme+":"); ok && b.Scheme != "" && !strings.HasPrefix(rest, "//") {

@@ -116,6 +116,9 @@ func JobKeys() []Option {
 		{"commit_wait", "", "How long to retry an unavailable destination during commit"},
 		{"max_run", "", "Longest expected run; a longer one logs a warning, and destinations must keep staged files for this plus the maximum downtime"},
 		{"max_downtime", "", "Longest expected delay before an interrupted run is resumed"},
+		{"notify", FileOnly, "Webhooks that run calls when it ends, with a JSON report that has no row values"},
+		{"notify.failure", FileOnly, "URL, env:NAME or a list of these, to call unless the exit code is 0"},
+		{"notify.success", FileOnly, "URL, env:NAME or a list of these, to call if the exit code is 0"},
 		StateOption(), LeaseOption(), GraceOption(), WorkersOption(),
 	}
 }

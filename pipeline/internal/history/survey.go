@@ -301,7 +301,7 @@ func (v *Survey) addJournaled(ctx context.Context) {
 func (v *Survey) addUnjournaled(ctx context.Context) {
 	searched := map[string]bool{}
 	for _, s := range v.Sites {
-		if s.Template != "" && !searched[s.Template] && s.ManifestTo == nil && !v.deleting {
+		if s.Template != "" && !searched[s.Template] && s.ManifestTo == nil {
 			searched[s.Template] = true
 			v.addProduced(ctx, unexpanded(s.Sink))
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/clockskew"
+	"github.com/clinkctl/clinkctl/internal/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
@@ -27,14 +28,25 @@ type Retention struct {
 	Last   int           // keep this many of the newest
 	Within time.Duration // keep those started within this time of the newest
 	Key    string        // keep all except those of this key
+
+	ByKeyDate bool // Last and Within go by the date in an export's key, not by its start
+}
+
+// dateOf returns the time by which the rules judge an export. It is zero for a key without a date.
+func (keep Retention) dateOf(s *Export) time.Time {
+	if !keep.ByKeyDate {
+		return s.Run.Began()
+	}
+	key, _ := datekey.Parse(s.Key)
+	return key.Time
 }
 
 // since returns the start of the period that Within keeps.
 func (keep Retention) since(newest *Export, now time.Time) time.Time {
-	if newest.Run.Began().After(now) {
+	if keep.dateOf(newest).After(now) {
 		return now.Add(-keep.Within)
 	}
-	return newest.Run.Began().Add(-keep.Within)
+	return keep.dateOf(newest).Add(-keep.Within)
 }
 
 // Export is a run's published output, as its manifests describe it.
@@ -145,7 +157,9 @@ func (f *retention) add(p exportPart) {
 // choose sorts the exports and marks those to keep.
 func (f *retention) choose(keep Retention) {
 	runs, now := f.runs, f.Retry.Now()
-	slices.SortFunc(f.exports, func(a, b Export) int { return cmp.Compare(b.Run, a.Run) })
+	slices.SortFunc(f.exports, func(a, b Export) int {
+		return cmp.Or(keep.dateOf(&b).Compare(keep.dateOf(&a)), cmp.Compare(b.Run, a.Run))
+	})
 	complete := map[string][]*Export{} // by series, newest first
 	for i := range f.exports {
 		s := &f.exports[i]
@@ -154,7 +168,8 @@ func (f *retention) choose(keep Retention) {
 		kept := complete[series]
 		known := runstore.CurrentRun(runs, s.Run)
 		begun := slices.ContainsFunc(s.parts, func(p exportPart) bool { return p.begun })
-		future := clockskew.InFuture(s.Run.Began(), now)
+		date := keep.dateOf(s)
+		future := clockskew.InFuture(date, now)
 		switch {
 		case s.verdict.Relation != ownership.Own:
 			s.Kept = s.verdict.Why.String()
@@ -168,6 +183,8 @@ func (f *retention) choose(keep Retention) {
 			if s.Key != keep.Key {
 				s.Kept = "different key"
 			}
+		case date.IsZero():
+			s.Kept = "its key has no date"
 		case future:
 			s.Kept = "dated in the future, so it is not counted"
 		case len(kept) < keep.Last:
@@ -175,7 +192,7 @@ func (f *retention) choose(keep Retention) {
 			if len(s.verdict.Unset) > 0 {
 				s.Kept += " with " + strings.Join(s.verdict.Unset, ", ")
 			}
-		case keep.Within > 0 && (len(kept) == 0 || !s.Run.Began().Before(keep.since(kept[0], now))):
+		case keep.Within > 0 && (len(kept) == 0 || !date.Before(keep.since(kept[0], now))):
 			s.Kept = "within the retention period"
 		}
 		if !begun && !future && f.counts(s) && (known < 0 || !runs[known].Open()) {
@@ -184,7 +201,9 @@ func (f *retention) choose(keep Retention) {
 	}
 	if keep.Key == "" {
 		for _, series := range complete {
-			f.keepLatestDates(series)
+			if !keep.ByKeyDate {
+				f.keepLatestDates(series)
+			}
 		}
 		f.warnSingletons(complete, keep)
 	}

@@ -53,7 +53,9 @@ func (f *retention) findSinks() error {
 			continue
 		}
 		used := []string{}
-		for _, s := range reached {
+		for i := range reached {
+			s := &reached[i]
+			s.To = cmp.Or(s.Template, s.To) // each key may have its own directory
 			used = append(used, s.Place().To, s.Tables)
 		}
 		f.tables = tablesOf(p)

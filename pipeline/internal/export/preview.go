@@ -7,10 +7,12 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/task"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // TablePreview says what PreviewTables writes, and where.
@@ -35,8 +37,8 @@ func (exporter *Exporter) PreviewTables(ctx context.Context, spec plan.Plan, key
 			if err != nil {
 				return err
 			}
-			bad, err := t.preview(ctx, v.Rows, v.Format, out)
-			rejected = append(rejected, bad...)
+			read, err := t.preview(ctx, v.Rows, v.Format, out)
+			rejected = append(rejected, read.Rejected...)
 			errs = append(errs, streams.Named(t.Name, err))
 			if outcome.CodeOf(err) == outcome.Unavailable {
 				break
@@ -47,17 +49,41 @@ func (exporter *Exporter) PreviewTables(ctx context.Context, spec plan.Plan, key
 	return rejected, err
 }
 
+// Stream writes all rows of a single table, and then checks them as a run does before it commits.
+func (exporter *Exporter) Stream(ctx context.Context, spec plan.Plan, key string, f format.Writer, out io.Writer) error {
+	return exporter.withTables(ctx, spec, key, nil, func(tables []*table) error {
+		t := tables[0]
+		if err := t.resolveColumns(ctx); err != nil {
+			return err
+		}
+		read, err := t.preview(ctx, task.AllRows, f, out)
+		if err != nil {
+			return err
+		}
+		t.WarnAboutSource()
+		warnings, err := t.Input.Check(ctx, read.Ranges)
+		exporter.Runner.Warn(warnings)
+		if err == nil {
+			err = run.CheckRowCount(t.Plan, runstate.Chain{Rows: read.Rows, Filtered: read.Filtered}, false)
+		}
+		if err != nil {
+			return outcome.SourceFailure(err)
+		}
+		return nil
+	})
+}
+
 // preview writes the first rows of a table whose columns are resolved.
-func (t *table) preview(ctx context.Context, rows int64, f format.Writer, out io.Writer) ([]source.Rejected, error) {
+func (t *table) preview(ctx context.Context, rows int64, f format.Writer, out io.Writer) (read task.Previewed, err error) {
 	p := t.Plan
 	p.Copied = false // rows must be decoded to be shown
-	src, err := t.resolver.Bind(ctx, p, t.Source)
+	t.Input, err = t.resolver.Bind(ctx, p, t.Source)
 	if err != nil {
-		return nil, err
+		return read, err
 	}
-	rejected, err := task.Preview(ctx, p, src, rows, f, out)
+	read, err = task.Preview(ctx, p, t.Input, rows, f, out)
 	if err != nil {
-		return rejected, outcome.SourceFailure(err)
+		return read, outcome.SourceFailure(err)
 	}
-	return rejected, nil
+	return read, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -12,42 +13,62 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Preview encodes the first rows of a source to out. It returns the records that a run would reject.
-func Preview(ctx context.Context, p plan.Plan, src source.Source, rows int64, f format.Writer, out io.Writer) ([]source.Rejected, error) {
+// AllRows makes Preview read the whole source.
+const AllRows = math.MaxInt64
+
+// Previewed is what Preview has read.
+type Previewed struct {
+	Rows, Filtered int64
+	Rejected       []source.Rejected // the records that a run would reject
+	Ranges         []runstate.Range  // those that were read to their end
+}
+
+// Preview encodes the first rows of a source to out.
+func Preview(ctx context.Context, p plan.Plan, src source.Source, rows int64, f format.Writer, out io.Writer) (none Previewed, _ error) {
 	splits, err := src.Split(ctx)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	schema, err := p.Schema()
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	head, err := src.Head(ctx)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	encoder, err := f.NewEncoder(out, format.Target{Schema: schema, Head: head})
 	if err != nil {
-		return nil, err
+		return none, err
 	}
-	v := &preview{plan: p, encoder: encoder, left: rows}
+	v := &preview{plan: p, encoder: encoder, wanted: rows}
 	if err := v.read(ctx, src, splits); err != nil {
-		return v.rejected, err
+		return v.Previewed, err
 	}
-	return v.rejected, encoder.Close()
+	return v.Previewed, encoder.Close()
 }
 
 // preview is the state of one Preview call.
 type preview struct {
-	plan     plan.Plan
-	encoder  format.Encoder
-	left     int64 // rows still to write
-	rejected []source.Rejected
+	Previewed
+	plan    plan.Plan
+	encoder format.Encoder
+	wanted  int64 // rows in all
+}
+
+func (v *preview) left() int64 { return v.wanted - v.Rows }
+
+// limit reads ahead by the number of filtered rows, so that a selective filter gets large blocks.
+func (v *preview) limit(filtered int64) format.Limit {
+	if v.wanted == AllRows {
+		return format.Limit{}
+	}
+	return format.Limit{Rows: max(v.left(), filtered)}
 }
 
 func (v *preview) read(ctx context.Context, src source.Source, splits []runstate.Split) error {
 	for i, s := range splits {
-		if v.left <= 0 {
+		if v.left() <= 0 {
 			return nil
 		}
 		r := runstate.Range{Split: i, From: s.From, To: s.To}
@@ -76,32 +97,41 @@ func (v *preview) readRange(ctx context.Context, src source.Source, r runstate.R
 		return err
 	}
 	ended := false
-	// Read ahead by the number of filtered rows, so that a selective filter gets large blocks.
-	for filtered := int64(0); v.left > 0; filtered += int64(decoder.Filtered) {
-		block, err := reader.Next(ctx, format.Limit{Rows: max(v.left, filtered)}, nil)
+	var block source.Block
+	batch := &columnar.Batch{}
+	read := runstate.Range{Split: r.Split, From: r.From, To: r.From}
+	for filtered := int64(0); v.left() > 0; filtered += int64(decoder.Filtered) {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		block, err = reader.Next(ctx, v.limit(filtered), block)
 		if err == io.EOF && (ended || !decoder.InPair()) {
+			read.Digest = reader.Digest()
+			v.Ranges = append(v.Ranges, read)
 			return nil
 		}
 		if ended = err == io.EOF; ended {
 			block = nil // for the row that the decoder has held back
 		} else if err != nil {
 			return err
+		} else {
+			read.To = block.Step().To
 		}
-		batch := &columnar.Batch{}
 		rejected, err := decoder.Decode(ctx, block, batch)
 		if err != nil {
 			return err
 		}
-		v.rejected = append(v.rejected, rejected...)
-		if len(v.rejected) > 0 {
-			if err := v.plan.CheckRejects(int64(len(v.rejected)), v.rejected[0].Err); err != nil {
+		v.Rejected = append(v.Rejected, rejected...)
+		if len(v.Rejected) > 0 {
+			if err := v.plan.CheckRejects(int64(len(v.Rejected)), v.Rejected[0].Err); err != nil {
 				return err
 			}
 		}
-		if (v.plan.Where != "" || v.plan.Pairs()) && int64(batch.Rows) > v.left {
-			batch.Truncate(schema.Columns, int(v.left))
+		if (v.plan.Where != "" || v.plan.Pairs()) && int64(batch.Rows) > v.left() {
+			batch.Truncate(schema.Columns, int(v.left()))
 		}
-		v.left -= int64(batch.Rows)
+		v.Rows += int64(batch.Rows)
+		v.Filtered += int64(decoder.Filtered)
 		if err := format.Encode(v.encoder, batch); err != nil {
 			return decoder.Place(ctx, err)
 		}

@@ -85,6 +85,10 @@ type Plan struct {
 	// resumed. It lacks --state, and does not affect digests.
 	Rerun string `json:"rerun,omitempty"`
 
+	// CatchUp means that the key is one of a range that a schedule repeats. It is skipped if it would
+	// overwrite a later key. This is not journaled and does not affect digests.
+	CatchUp bool `json:"catch_up,omitempty"`
+
 	Overwrite          bool `json:"-"` // replace the key's earlier exports
 	FailOnSourceChange bool `json:"-"` // fail instead of warning if a committed key's source has changed
 }

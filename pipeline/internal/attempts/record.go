@@ -67,6 +67,9 @@ func (l Log) Requested(req Request, began time.Time, results []outcome.Result) {
 	}
 	own := results[len(results)-1]
 	l.Resumed(results[:len(results)-1])
+	if own.LaterKey != "" { // skipping a key neither fails nor resolves a failure
+		return
+	}
 	l.record(req, began, own)
 	l.recordLosses(req, own)
 }

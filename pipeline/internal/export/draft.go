@@ -226,6 +226,9 @@ func (d *draft) check(ctx context.Context) error {
 	if err := d.checkQuarantined(ctx); err != nil {
 		return err
 	}
+	if err := d.checkKeyOrder(); err != nil {
+		return err
+	}
 	// No member's table is created or altered unless all can be read.
 	if err := request.Each(ctx, d.members, (*table).split); err != nil {
 		return err
@@ -243,7 +246,6 @@ func (d *draft) check(ctx context.Context) error {
 		return err
 	}
 	d.warnFileOrder()
-	d.warnBackfill()
 	if d.root.Input == nil {
 		return nil
 	}
@@ -308,6 +310,7 @@ func (d *draft) begun(ctx context.Context) (_ *runstate.Begun, err error) {
 
 func encodePlan(p plan.Plan) (json.RawMessage, error) {
 	p.Revision = plan.LatestRevision
+	p.CatchUp = false
 	text, err := json.Marshal(p)
 	if err != nil {
 		return nil, fmt.Errorf("encode the plan: %w", err)

@@ -224,6 +224,8 @@ func (c *command) beginNew(ctx context.Context) (*outcome.Result, error) {
 	case errors.Is(err, position.ErrUpToDate):
 		d.root.WarnAboutSource()
 		return &outcome.Result{Job: c.spec.Name, UpToDate: true}, nil
+	case errors.Is(err, errOutdated):
+		return d.outdated(), nil
 	case err != nil:
 		return nil, err
 	case mark != nil && c.req.Key != "":

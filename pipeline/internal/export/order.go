@@ -2,12 +2,14 @@ package export
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/datekey"
+	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -42,51 +44,88 @@ func compareNumbers(a, b string) int {
 	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 }
 
-// warnBackfill warns if the run's rows will overwrite those of a later date key. It notes that key in
-// the run's history, because the next run may see only this one.
-func (d *draft) warnBackfill() {
+// replacesAll reports whether an export leaves nothing of the previous one at a destination.
+func replacesAll(s plan.Sink) bool {
+	return s.ReplacesAll() || s.File && s.Replace == plan.ReplaceOurs || s.Upserts() && s.Records.DeleteMissing
+}
+
+// errOutdated ends a request with plan.CatchUp whose rows would overwrite those of the draft's LaterKey.
+var errOutdated = errors.New("a later key is committed")
+
+// checkKeyOrder warns, or returns errOutdated, if the run's rows would overwrite those of a later date key.
+// It notes that key in the run's history, because the next run may see only this one.
+func (d *draft) checkKeyOrder() error {
 	p := d.req.Plan
-	own, dated := datekey.Parse(d.req.Key)
-	i := 0
-	for i < len(p.Sinks) && !slices.ContainsFunc(p.SinksUnder(i), func(s plan.Sink) bool { return lastRowWins(s) || s.ReplacesAll() }) {
-		i++
+	for i, s := range p.Sinks {
+		if s.Rejects {
+			continue
+		}
+		replaces := slices.ContainsFunc(p.SinksUnder(i), replacesAll)
+		if !replaces && !slices.ContainsFunc(p.SinksUnder(i), lastRowWins) {
+			continue
+		}
+		later := d.laterKey(i, replaces)
+		if later == "" {
+			continue
+		}
+		d.History.LaterKey = later
+		if p.CatchUp {
+			return errOutdated
+		}
+		effect := "so these older rows overwrite newer ones with the same primary key; afterwards, apply the later keys again in order with --again"
+		if replaces {
+			effect = "so this older export replaces its rows; afterwards, export the later key again with --again"
+		}
+		if s.Records != nil {
+			d.Log.Warn("the job has already committed a later key to this table, "+effect, "key", d.req.Key, "later_key", later, "destination", s.To)
+		}
 	}
-	if !dated || i == len(p.Sinks) {
-		return
+	return nil
+}
+
+// laterKey returns the latest date key after the run's own that the job has committed to a sink, or "".
+func (d *draft) laterKey(sink int, replaces bool) (later string) {
+	newest, dated := datekey.Parse(d.req.Key)
+	if !dated {
+		return ""
 	}
-	runs, _ := d.Store.WorkingSet(p.Name) // only a warning depends on them
+	runs, _ := d.Store.WorkingSet(d.req.Plan.Name) // beginning the run reports the error
 	committed := []*runstate.State{d.Previous}
 	for _, r := range runs {
 		if r.Committed() {
 			committed = append(committed, r.View.State)
 		}
 	}
-	newest, replaces := own, slices.ContainsFunc(p.SinksUnder(i), plan.Sink.ReplacesAll)
 	for _, s := range committed {
-		if s == nil || s.Undone() || !history.Wrote(s.Begun, d.root.Open[i]) {
+		if s == nil || s.Undone() || !history.Wrote(s.Begun, d.root.Open[sink]) {
 			continue
 		}
 		if !replaces && d.req.Compare(s.Begun).OtherValue { // it has upserted other rows
 			continue
 		}
 		for _, text := range []string{s.Begun.Key, cmp.Or(plan.HistoryOf(s.Begun), &plan.History{}).LaterKey} {
-			if key, ok := datekey.Parse(text); ok && key.Series == own.Series && key.Time.After(newest.Time) {
-				newest = key
+			if key, ok := datekey.Parse(text); ok && key.Series == newest.Series && key.Time.After(newest.Time) {
+				newest, later = key, text
 			}
 		}
 	}
-	if !newest.Time.After(own.Time) {
-		return
-	}
-	d.History.LaterKey = newest.String()
-	effect := "so these older rows overwrite newer ones with the same primary key; afterwards, apply the later keys again in order with --again"
-	if replaces {
-		effect = "so this older export replaces its rows; afterwards, export the later key again with --again"
-	}
-	d.Log.Warn("the job has already committed a later key to this table, "+effect, "key", d.req.Key, "later_key", d.History.LaterKey, "destination", p.Sinks[i].To)
+	return later
 }
 
-// reportBackfill repeats the warning of warnBackfill in the result of an upsert that has just completed.
+// outdated returns the result for errOutdated. No rows are missing if the later key has replaced everything.
+func (d *draft) outdated() *outcome.Result {
+	p, later := d.req.Plan, d.History.LaterKey
+	skipped := fmt.Sprintf("key %s was skipped, because it would overwrite the later key %s", d.req.Key, later)
+	warning := notice.Prefix + skipped
+	for i := range p.RowSinks() {
+		if slices.ContainsFunc(p.SinksUnder(i), func(s plan.Sink) bool { return !replacesAll(s) }) {
+			warning = skipped + "; to add its rows, run it with --key, and then the later keys again, in order, with --again"
+		}
+	}
+	return &outcome.Result{Job: p.Name, Key: d.req.Key, LaterKey: later, Warnings: []string{warning}}
+}
+
+// reportBackfill repeats the warning of checkKeyOrder in the result of an upsert that has just completed.
 func reportBackfill(p plan.Plan, r *outcome.Result) {
 	table := slices.IndexFunc(p.Sinks, lastRowWins)
 	if table < 0 || r.Outcome != runstate.Done || r.Already || r.Rows == 0 {

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/position"
+	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -31,6 +32,9 @@ func (c *command) results(ctx context.Context) []outcome.Result {
 	r = c.includeEarlierParts(r)
 	r.Warnings = append(r.Warnings, c.warnings...)
 	c.warnOfPeriod(r)
+	if req.Plan.CatchUp && slices.Contains(r.Warnings, run.GoneWarning) { // the range is longer than the retention
+		r.Warnings = nil
+	}
 	position.AddFindings(req, r)
 	c.tracker.Close(ctx, req, r)
 	if r.Outcome == runstate.Done && !r.Already {

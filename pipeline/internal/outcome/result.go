@@ -61,6 +61,9 @@ type Result struct {
 	Changes  []SinkChanges    `json:"changes,omitempty"`    // at each upsert sink, unless Already
 	Removed  []SinkRemoved    `json:"removed,omitempty"`    // at each replaced table, unless Already
 
+	Reason   string `json:"reason,omitempty"`    // the cause of Error without any value of a row, if it is a common one
+	LaterKey string `json:"later_key,omitempty"` // the key was skipped, because it would have overwritten this one
+
 	Tables  []TableResult `json:"tables,omitempty"`         // if the job has many
 	Missing []string      `json:"missing_tables,omitempty"` // that the source had in the job's previous run
 
@@ -103,6 +106,7 @@ func (r *Result) Fill(s *runstate.State) {
 func (r *Result) Failed(err error) {
 	r.Code = Worst(r.Code, CodeOf(err))
 	r.Error, r.err = err.Error(), err
+	r.Reason = reasonOf(err)
 	if f, ok := errors.AsType[*Failure](err); ok {
 		r.Next = f.Next
 	}

@@ -83,6 +83,14 @@ func summaryOf(e *format.DataError) string {
 	return summary.Error()
 }
 
+// reasonOf is stricter than WithoutValues: it takes none of the text of err, and is "" for an unknown kind.
+func reasonOf(err error) string {
+	if found := dataErrors(err); len(found) > 0 {
+		return summaryOf(found[0])
+	}
+	return Cause(err)
+}
+
 // WithoutValues returns r with an Error that quotes no row, for storing it.
 func (r Result) WithoutValues() Result {
 	switch {

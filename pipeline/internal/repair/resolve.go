@@ -39,7 +39,7 @@ func (operator *Operator) resolve(ctx context.Context, runID runstate.Token, v r
 	}
 	out := operator.Runner.Resume(ctx, r, run.ResumeOptions{Resolve: &v})
 	if out.Outcome == runstate.Partial { // the command succeeded; later runs of the key exit 4
-		out.Code, out.Error = outcome.Done, ""
+		out.Code, out.Error, out.Reason = outcome.Done, "", ""
 	}
 	return out
 }

@@ -21,13 +21,16 @@ func (runner *Runner) LastOf(b *runstate.Begun) *runstate.Begun {
 	return b
 }
 
+// GoneWarning is the warning of WarnGone.
+const GoneWarning = "this key was already exported, but clinkctl has since deleted or replaced that output; use --overwrite to export it again"
+
 // WarnGone warns that forget deleted a key's output, unless it has been exported again.
 func (runner *Runner) WarnGone(ctx context.Context, b *runstate.Begun) []string {
 	last := runner.LastOf(b)
 	if last != b && !runner.Forgotten(ctx, last) {
 		return nil
 	}
-	return []string{"this key was already exported, but clinkctl has since deleted or replaced that output; use --overwrite to export it again"}
+	return []string{GoneWarning}
 }
 
 // Resume locks a run from the state and finishes it.

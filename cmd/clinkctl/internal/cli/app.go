@@ -34,6 +34,7 @@ type app struct {
 	wiring wiring.Wiring
 	loaded []plan.Plan            // of the job files given, for their sink passwords
 	events *telemetry.EventWriter // nil without --events
+	alerts alerts
 }
 
 // Main runs one command and returns its exit code.

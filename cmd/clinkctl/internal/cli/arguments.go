@@ -47,6 +47,9 @@ func (a *app) jobArgumentsWithout(cmd *cobra.Command, p plan.Plan, without []str
 			if path, _, _ := strings.Cut(value, "="); name == "set" && slices.Contains(without, path) {
 				continue
 			}
+			if name == "set" && alertSetting.MatchString(value) { // the job is the same without it
+				continue
+			}
 			switch word := publicWord(name, value, p); {
 			case f.NoOptDefVal == value && value != "":
 				words = append(words, "--"+name)
@@ -74,7 +77,9 @@ var (
 	dateValue       = regexp.MustCompile(`^\d{4}-\d\d(-\d\d([T ]\d\d[\d:.+Z-]*)?)?$`)
 	// secretSetting matches an argument of --set that holds a command, or variables in a mapping.
 	secretSetting = regexp.MustCompile(`(?is)^(source\.command[.=]|source=.*command|vars=)`)
-	notInName     = regexp.MustCompile(`\W`)
+	// alertSetting matches an argument of --set that holds the URL of a webhook.
+	alertSetting = regexp.MustCompile(`(?is)^notify[.=].*/`)
+	notInName    = regexp.MustCompile(`\W`)
 )
 
 // publicWord returns a flag's value as a shell word without secrets.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -30,9 +31,9 @@ type backfill struct {
 	stopped string                     // why the remaining keys are not started
 }
 
-func runBackfill(a *app, cmd *cobra.Command, opts runFlags, args []string) (err error) {
+func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w session) (err error) {
 	b := &backfill{app: a, cmd: cmd, began: a.wiring.Now(), signals: make(chan os.Signal, 1), own: map[string]pipeline.Result{}}
-	if b.first, b.keys, err = a.parseBackfill(cmd, opts, args); err != nil {
+	if b.first, b.keys, err = a.parseBackfill(cmd, opts, s, w); err != nil {
 		return err
 	}
 	if opts.dryRun {
@@ -69,7 +70,7 @@ func (b *backfill) runKeys() {
 		if r.Code == pipeline.Usage && r.Error == previous.Error && !strings.Contains(r.Error, o.key) {
 			b.stopped = "two keys failed with the same configuration error"
 		}
-		if !r.Already {
+		if !r.Already && r.LaterKey == "" {
 			previous = r
 		}
 	}

@@ -19,10 +19,11 @@ type keysReport struct {
 	Skipped    []string `json:"skipped"` // committed before this command
 	Failed     []string `json:"failed"`
 	NotStarted []string `json:"not_started"`
+	Outdated   []string `json:"outdated,omitempty"` // skipped, since they would overwrite a later key
 }
 
 func (b *backfill) outcomes() keysReport {
-	keys := keysReport{[]string{}, []string{}, []string{}, []string{}}
+	keys := keysReport{[]string{}, []string{}, []string{}, []string{}, nil}
 	for _, o := range b.keys {
 		list := &keys.Committed
 		switch r, started := b.own[o.key]; {
@@ -30,12 +31,23 @@ func (b *backfill) outcomes() keysReport {
 			list = &keys.NotStarted
 		case r.Code != pipeline.Done:
 			list = &keys.Failed
+		case r.LaterKey != "":
+			list = &keys.Outdated
 		case r.Already:
 			list = &keys.Skipped
 		}
 		*list = append(*list, o.key)
 	}
 	return keys
+}
+
+// counts formats the number of keys with each outcome.
+func (k keysReport) counts() string {
+	text := fmt.Sprintf("%d committed, %d already committed, %d failed, %d not started", len(k.Committed), len(k.Skipped), len(k.Failed), len(k.NotStarted))
+	if len(k.Outdated) > 0 {
+		text += fmt.Sprintf(", %d outdated", len(k.Outdated))
+	}
+	return text
 }
 
 // code returns the exit code. A key that was not started counts as one to retry.
@@ -70,8 +82,13 @@ func (b *backfill) retryCommand() string {
 	if len(left) == 0 {
 		return ""
 	}
+	keys := formatKeys(left)
+	if p.CatchUp && len(lost) == 0 { // fixed dates could overwrite a later key
+		given, _ := b.cmd.Flags().GetStringArray(keysFlag)
+		keys = strings.Join(given, ",")
+	}
 	arguments := b.app.jobArgumentsWithout(b.cmd, p, without, flagsExcept(b.cmd.Flags(), keysFlag, "key")...)
-	return fmt.Sprintf("clinkctl run %s --keys=%s%s%s", arguments, quoteLine(formatKeys(left)), overwrite, b.first.session.state.flags)
+	return fmt.Sprintf("clinkctl run %s --keys=%s%s%s", arguments, quoteLine(keys), overwrite, b.first.session.state.flags)
 }
 
 // printKey prints the results of one key as it ends. A skipped key is only counted.
@@ -106,15 +123,13 @@ func (b *backfill) printSummary() error {
 	if len(keys.NotStarted) > 0 {
 		problems = append(problems, fmt.Sprintf("not started (%s): %s", b.stopped, formatKeys(keys.NotStarted)))
 	}
+	summary := report{Results: append([]pipeline.Result{}, b.results...), Code: a.code, Error: strings.Join(problems, "; "), Next: a.next, Keys: &keys}
+	a.alerts.report = summary
 	var err error
 	if wantsJSON(b.cmd) {
-		err = a.printJSON(struct {
-			report
-			Keys keysReport `json:"keys"`
-		}{report{Results: append([]pipeline.Result{}, b.results...), Code: a.code, Error: strings.Join(problems, "; "), Next: a.next}, keys})
+		err = a.printJSON(summary)
 	} else if !a.quiet || a.code != pipeline.Done {
-		err = ui.WriteAll(a.streams.Out, fmt.Sprintf("%s: %s: %d committed, %d already committed, %d failed, %d not started\n", name,
-			ui.Plural(int64(len(b.keys)), "key", "keys"), len(keys.Committed), len(keys.Skipped), len(keys.Failed), len(keys.NotStarted)))
+		err = ui.WriteAll(a.streams.Out, fmt.Sprintf("%s: %s: %s\n", name, ui.Plural(int64(len(b.keys)), "key", "keys"), keys.counts()))
 	}
 	for _, problem := range problems {
 		a.printError(problem, pipeline.Result{Job: name, Code: a.code})
@@ -150,6 +165,9 @@ func (b *backfill) printPlans() error {
 			a.printError(r.Error, r)
 			plans, a.code = append(plans, keyPlan{Key: o.key, Code: r.Code, Error: r.Error}), pipeline.Worst(a.code, r.Code)
 			continue
+		}
+		if _, toTables := p.Job.Records(); p.Job.CatchUp && p.Standing == nil && (toTables || p.Job.Sinks[0].File) {
+			p.Does += ", unless that would overwrite a later key"
 		}
 		plans = append(plans, keyPlan{Key: o.key, Does: p.Does, Warnings: p.Warnings})
 		for _, w := range p.Warnings {

@@ -19,15 +19,11 @@ type keyRequest struct {
 }
 
 // parseBackfill validates --keys and the job for every key. first is the first valid request.
-func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, args []string) (first request, all []keyRequest, err error) {
-	s, w, err := a.readRequest(cmd, args)
-	if err != nil {
-		return first, nil, err
-	}
+func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, s *config.Settings, w session) (first request, all []keyRequest, err error) {
 	if err := checkBackfillFlags(cmd, opts, s); err != nil {
 		return first, nil, err
 	}
-	keys, err := parseKeys(strings.Join(opts.keys, ","))
+	keys, err := parseKeys(a.expandDates(strings.Join(opts.keys, ",")))
 	if err != nil {
 		return first, nil, err
 	}
@@ -57,6 +53,9 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, args []string) (f
 	if len(valid) == 0 {
 		return first, nil, all[0].err
 	}
+	for _, o := range valid {
+		o.job.Plan.CatchUp = slices.ContainsFunc(opts.keys, hasRelativeRange)
+	}
 	if first, err = a.locateRequest(cmd, s, valid[0].request); err != nil {
 		return first, nil, err
 	}
@@ -70,7 +69,10 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, args []string) (f
 }
 
 func checkBackfillFlags(cmd *cobra.Command, opts runFlags, s *config.Settings) error {
+	overwrite, _ := cmd.Flags().GetBool("overwrite")
 	switch {
+	case overwrite && slices.ContainsFunc(opts.keys, hasRelativeRange):
+		return config.UsageErrorf("--overwrite would export every key of a relative range again on each run; write out the dates, or redo one day with --key '{date-1}'")
 	case cmd.Flags().Changed("key"):
 		return config.UsageErrorf("--keys cannot be combined with --key; add that key to the list")
 	case s.Text(keyOption()) != "":

@@ -25,7 +25,7 @@ import (
 type forgetFlags struct {
 	keepLast        int
 	keepWithin, key string
-	yes             bool
+	yes, byKeyDate  bool
 }
 
 func newForgetCommand(a *app) *cobra.Command {
@@ -35,13 +35,16 @@ func newForgetCommand(a *app) *cobra.Command {
 		Short: "Delete a job's old exports",
 		Long: "Delete the files that old runs of a job published. An export is kept if any --keep rule " +
 			"matches it. Without --yes, this is a dry run.\n\n" +
+			"A backfilled day counts as new, unless you add --by-key-date. For a job without a file, pass the " +
+			"name that you gave it with --name, or that `clinkctl status` shows.\n\n" +
 			"An export is the job's if it has the same name, source and variable values; claim others with " +
 			"--owns. Only files that are listed in its manifests and have not changed are deleted. The " +
 			"manifest is deleted first, so a partly deleted export never looks complete. If the command" +
 			" is interrupted, run it again.\n\n" +
 			"A key stays committed after its files are deleted. Use `clinkctl run --overwrite` to export " +
 			"it again. If the job also writes tables or topics, they keep their rows.",
-		Example: "  clinkctl forget orders.yaml --key 2026-11-30\n" +
+		Example: "  clinkctl forget orders --keep-within 30d --by-key-date --yes\n" +
+			"  clinkctl forget orders.yaml --key 2026-11-30\n" +
 			"  clinkctl forget orders.yaml --keep-last 7 --keep-within 30d",
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runForget(a, cmd, opts, args) },
@@ -49,6 +52,7 @@ func newForgetCommand(a *app) *cobra.Command {
 	addFlags(cmd.Flags(), statusOptions()...)
 	cmd.Flags().IntVar(&opts.keepLast, "keep-last", 0, "Keep the last `N` runs")
 	cmd.Flags().StringVar(&opts.keepWithin, "keep-within", "", "Keep runs that started within this `duration` of the latest one, such as 30d, 2w or 36h")
+	cmd.Flags().BoolVar(&opts.byKeyDate, "by-key-date", false, "Apply the --keep rules to the date in each key, not to when it was exported")
 	cmd.Flags().StringVar(&opts.key, "key", "", "Delete only the exports of this idempotency key")
 	cmd.Flags().BoolVar(&opts.yes, "yes", false, "Delete the files (default: dry run)")
 	cmd.Flags().StringArray(config.VarFlag, nil, "Only consider exports with this value of a template variable, given as `name=value`")
@@ -67,7 +71,11 @@ func runForget(a *app, cmd *cobra.Command, opts forgetFlags, args []string) erro
 	if err != nil {
 		return err
 	}
-	plan, err := loadPlan(a, cmd, args[0], opts.key)
+	if err := a.refuseDestination(cmd, a.engine(groups[0].session.state), args[0]); err != nil {
+		return err
+	}
+	keep.Key = a.expandDates(keep.Key)
+	plan, err := loadPlan(a, cmd, args[0], keep.Key)
 	if err != nil {
 		return err
 	}
@@ -144,6 +152,10 @@ func (f forgetFlags) retention(cmd *cobra.Command) (keep pipeline.Retention, err
 	if keep == (pipeline.Retention{}) {
 		return keep, config.UsageErrorf("no retention rule given; use --keep-last 7 or --keep-within 30d, or --key to delete one export")
 	}
+	if f.byKeyDate && f.key != "" {
+		return keep, config.UsageErrorf("--by-key-date applies to the --keep rules, not to --key; remove one of them")
+	}
+	keep.ByKeyDate = f.byKeyDate
 	return keep, nil
 }
 

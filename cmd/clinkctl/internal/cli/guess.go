@@ -78,7 +78,7 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 		return config.UsageErrorf("no source; give a path or URL, or use --from-command")
 	}
 	env := a.jobEnv()
-	if env.Key, err = parseKey(cmd, s); err != nil {
+	if env.Key, err = a.parseKey(cmd, s); err != nil {
 		return err
 	}
 	to := "out/"

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"io"
 	"maps"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
@@ -25,13 +27,15 @@ type previewFlags struct {
 func newPreviewCommand(a *app) *cobra.Command {
 	var opts previewFlags
 	cmd := &cobra.Command{
-		Use:   "preview [JOB.yaml]",
+		Use:   "preview [FILE|JOB.yaml]",
 		Short: "Print the first rows of the output without exporting",
-		Long: "Print the first rows as they would be written to the job's first sink, including partition" +
+		Long: "Print the first rows of a data file or another source. To print all, use `clinkctl run --to -`.\n\n" +
+			"If the job has destinations, rows appear as they would be written to the first, including partition" +
 			" columns. Binary formats are shown as NDJSON. Nothing is written to the destination or the" +
 			" state. On a terminal, control characters are escaped.\n\nWith --from-tables, each table's rows follow a line with its name, unless there is only one.",
-		Example: "  clinkctl preview orders.yaml\n" +
-			"  clinkctl preview --from 'orders-*.csv' --to out/ --format ndjson -n 3",
+		Example: "  clinkctl preview orders-1.csv\n" +
+			"  clinkctl preview orders.yaml\n" +
+			"  clinkctl preview --from 'orders-*.csv' --format ndjson -n 3",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runPreview(a, cmd, opts, args) },
 	}
@@ -45,7 +49,7 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 	if opts.rows < 1 {
 		return config.UsageErrorf("--rows must be 1 or more")
 	}
-	o, err := a.parseRequest(cmd, args)
+	o, err := a.parsePreview(cmd, args)
 	if err != nil {
 		return err
 	}
@@ -76,6 +80,45 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 		a.log.Warn("row would be rejected: " + r.Err.Error())
 	}
 	return err
+}
+
+// parsePreview is parseRequest for a job that may have no destination, and its source as the argument.
+func (a *app) parsePreview(cmd *cobra.Command, args []string) (request, error) {
+	if len(args) > 0 && a.isData(cmd, args[0]) {
+		if err := cmd.Flags().Set("from", args[0]); err != nil {
+			return request{}, err
+		}
+		args = nil
+		_ = cmd.Flags().Parse([]string{"--"}) // clears the arguments, which suggested commands take for job files
+	}
+	s, w, err := a.readRequest(cmd, args)
+	if err != nil {
+		return request{}, err
+	}
+	if toStdout(s) || config.ValueAt(s.Values, firstDestination) == nil {
+		return a.decodePrinted(cmd, s, w)
+	}
+	return a.decodeRequest(cmd, s, w)
+}
+
+// isData reports whether an argument is a source. A job file may have any name, such as job.json or
+// /dev/stdin, so it is recognized by its settings, and a pipe is taken for one.
+func (a *app) isData(cmd *cobra.Command, arg string) bool {
+	if config.IsJobFile(arg) || cmd.Flags().Changed("from") {
+		return false
+	}
+	info, err := os.Stat(arg)
+	if err != nil || info.IsDir() {
+		return true
+	}
+	if !info.Mode().IsRegular() {
+		return false
+	}
+	s, err := a.readSettings(arg, &pflag.FlagSet{}, nil)
+	if err != nil {
+		return true
+	}
+	return config.ValueAt(s.Values, "source.path") == nil && config.ValueAt(s.Values, "source.command") == nil && s.Values["sinks"] == nil
 }
 
 // tableHeadings returns a TablePreview.Begin that separates several tables as head(1) separates files.

@@ -33,6 +33,7 @@ type report struct {
 	Problems []string          `json:"problems,omitempty"` // job validation errors
 	Next     string            `json:"next,omitempty"`     // suggested next command
 	Aside    *pipeline.Aside   `json:"aside,omitempty"`
+	Keys     *keysReport       `json:"keys,omitempty"` // of a backfill
 }
 
 // reportError prints a command-level error as JSON.
@@ -47,18 +48,19 @@ func (c *console) reportError(err error, code pipeline.Code, next string) {
 }
 
 // printResults prints a summary of every run to Out, and errors and warnings to Err.
-func (c *console) printResults(cmd *cobra.Command, results []pipeline.Result, aside *pipeline.Aside) error {
-	if c.collect != nil {
-		c.collect(results)
+func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside *pipeline.Aside) error {
+	if a.collect != nil {
+		a.collect(results)
 		return nil
 	}
-	c.code = pipeline.Worst(c.code, pipeline.WorstOf(results))
-	c.printErrors(results)
+	a.code = pipeline.Worst(a.code, pipeline.WorstOf(results))
+	a.alerts.report.Results = results
+	a.printErrors(results)
 	if wantsJSON(cmd) {
 		if results == nil {
 			results = []pipeline.Result{}
 		}
-		return c.logWriteError(c.printJSON(report{Results: results, Code: c.code, Aside: aside}))
+		return a.logWriteError(a.printJSON(report{Results: results, Code: a.code, Aside: aside}))
 	}
 	var text strings.Builder
 	if aside != nil {
@@ -66,14 +68,14 @@ func (c *console) printResults(cmd *cobra.Command, results []pipeline.Result, as
 		results = nil // a quarantined run has no outcome
 	}
 	for _, r := range results {
-		if c.quiet && c.code == pipeline.Done && len(r.Warnings) == 0 && r.Rejected == 0 {
+		if a.quiet && a.code == pipeline.Done && len(r.Warnings) == 0 && r.Rejected == 0 {
 			continue
 		}
 		if r.Error == "" || r.Outcome != "" || r.Handles > 0 {
 			summarize(&text, r)
 		}
 	}
-	return c.logWriteError(ui.WriteAll(c.streams.Out, text.String()))
+	return a.logWriteError(ui.WriteAll(a.streams.Out, text.String()))
 }
 
 // errWriter writes until the first error and keeps it.

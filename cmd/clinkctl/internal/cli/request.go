@@ -49,8 +49,22 @@ func (a *app) parseRequest(cmd *cobra.Command, args []string) (o request, err er
 	if err != nil {
 		return o, err
 	}
+	return a.decodeRequest(cmd, s, w)
+}
+
+// decodeRequest completes what readRequest has read.
+func (a *app) decodeRequest(cmd *cobra.Command, s *config.Settings, w session) (request, error) {
+	o, err := a.decodeJob(cmd, s, w)
+	if err != nil {
+		return o, err
+	}
+	return a.locateRequest(cmd, s, o)
+}
+
+// decodeJob returns a request that has its key and job, but no state yet.
+func (a *app) decodeJob(cmd *cobra.Command, s *config.Settings, w session) (o request, err error) {
 	o.session = w
-	if o.key, err = parseKey(cmd, s); err != nil {
+	if o.key, err = a.parseKey(cmd, s); err != nil {
 		return o, err
 	}
 	env := a.jobEnv()
@@ -58,13 +72,12 @@ func (a *app) parseRequest(cmd *cobra.Command, args []string) (o request, err er
 	if o.job, err = s.Decode(env); err != nil {
 		return o, err
 	}
-	if err := a.applyModes(cmd, s, &o); err != nil {
-		return o, err
-	}
-	return a.locateRequest(cmd, s, o)
+	err = a.applyModes(cmd, s, &o)
+	return o, err
 }
 
-// readRequest reads the part of a request that does not depend on its key.
+// readRequest reads the part of a request that does not depend on its key. After an error, s has the
+// settings that could be read, or is nil.
 func (a *app) readRequest(cmd *cobra.Command, args []string) (s *config.Settings, w session, err error) {
 	a.flagsOnly = len(args) == 0
 	file := ""
@@ -73,10 +86,10 @@ func (a *app) readRequest(cmd *cobra.Command, args []string) (s *config.Settings
 		a.jobFile = !strings.EqualFold(path.Ext(file), ".sql")
 	}
 	if s, err = a.readSettings(file, cmd.Flags(), runOptions()); err != nil {
-		return nil, w, err
+		return s, w, err
 	}
 	if w, err = a.newSession(s); err != nil {
-		return nil, w, err
+		return s, w, err
 	}
 	for _, warning := range config.UnknownVariables(a.wiring.Environ(), runOptions()) {
 		a.log.Warn(warning)
@@ -106,8 +119,9 @@ func (a *app) applyModes(cmd *cobra.Command, s *config.Settings, o *request) (er
 	return checkModes(a, *o)
 }
 
-// locateRequest opens a request's state and reads its Temporal settings.
-func (a *app) locateRequest(cmd *cobra.Command, s *config.Settings, o request) (_ request, err error) {
+// describeJob lets messages, suggested commands and alerts name a request's job.
+func (a *app) describeJob(cmd *cobra.Command, o request) {
+	a.alerts.job = o.job.Plan.Name
 	a.locateConnectors(o.job.Plan)
 	again := ""
 	if o.again > 0 && o.job.Plan.Incremental != nil { // it selects the position
@@ -116,6 +130,11 @@ func (a *app) locateRequest(cmd *cobra.Command, s *config.Settings, o request) (
 	p := o.job.Plan
 	a.wiring.Job = func(without ...string) string { return a.jobArgumentsWithout(cmd, p, without, ownsFlag) + again }
 	a.jobText = a.wiring.Job()
+}
+
+// locateRequest opens a request's state and reads its Temporal settings.
+func (a *app) locateRequest(cmd *cobra.Command, s *config.Settings, o request) (_ request, err error) {
+	a.describeJob(cmd, o)
 	o.session.grace, o.session.workers = o.job.Grace, o.job.Workers
 	if o.session.state, err = a.states().forJob(o.job, s.NeedsStateFlag()); err != nil {
 		return o, err
@@ -137,8 +156,8 @@ func checkModes(a *app, o request) error {
 	return nil
 }
 
-func parseKey(cmd *cobra.Command, s *config.Settings) (string, error) {
-	key := s.Text(keyOption())
+func (a *app) parseKey(cmd *cobra.Command, s *config.Settings) (string, error) {
+	key := a.expandDates(s.Text(keyOption()))
 	if key == "" && cmd.Flags().Changed("key") {
 		return "", config.UsageErrorf("--key is empty; check for an unset shell variable, or omit --key")
 	}

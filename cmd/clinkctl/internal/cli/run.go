@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/internal/manual"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -41,18 +42,35 @@ func newRunCommand(a *app) *cobra.Command {
 	addQuiet(cmd)
 	cmd.Flags().BoolVar(&opts.detach, detachFlag, false, "Return once the Temporal workflow has started")
 	cmd.Flags().BoolVar(&opts.dryRun, "dry-run", false, "Show the plan without writing anything")
-	cmd.Flags().StringArrayVar(&opts.keys, keysFlag, nil, "Export a `list` of keys in order: days such as 2026-01-01..2026-01-31, hours such as 2026-01-01T00..2026-01-01T23, or keys and ranges separated by commas")
+	cmd.Flags().StringArrayVar(&opts.keys, keysFlag, nil, "Export a `list` or range of days or hours: 2026-01-01..2026-01-31 or '{date-7}..{date-1}'")
 	return cmd
 }
 
 func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
-	if cmd.Flags().Changed(keysFlag) {
-		return runBackfill(a, cmd, opts, args)
-	}
-	if opts.dryRun {
+	if opts.dryRun && !cmd.Flags().Changed(keysFlag) {
 		return runPlan(a, cmd, args)
 	}
-	o, err := a.parseRequest(cmd, args)
+	s, w, err := a.readRequest(cmd, args)
+	if !opts.dryRun {
+		a.readAlerts(cmd, s)
+	}
+	switch {
+	case err != nil:
+	case toStdout(s):
+		err = runToStdout(a, cmd, s, w)
+	case cmd.Flags().Changed(keysFlag):
+		err = runBackfill(a, cmd, opts, s, w)
+	default:
+		err = runExport(a, cmd, opts, s, w)
+	}
+	a.alerts.report.Code = a.code
+	a.sendAlerts(a.alerts.report, err)
+	return err
+}
+
+// runExport is run with one key or none.
+func runExport(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w session) error {
+	o, err := a.decodeRequest(cmd, s, w)
 	if err != nil {
 		return err
 	}

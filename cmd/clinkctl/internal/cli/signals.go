@@ -108,6 +108,7 @@ func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, ca
 		case <-tooLate:
 			s.app.log.Warn("an operation did not respond to cancellation: exiting")
 			s.writeMetrics()
+			s.app.sendAlerts(report{Code: s.exitCode(), Error: "the command was stopped, and an operation did not respond"}, nil)
 			s.exitNow()
 		case sig := <-signals:
 			if sig != syscall.SIGHUP {

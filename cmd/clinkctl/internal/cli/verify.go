@@ -39,7 +39,7 @@ func runVerify(a *app, cmd *cobra.Command, arg, key string, opts pipeline.Verify
 	if key == "" && cmd.Flags().Changed("key") {
 		return config.UsageErrorf("--key is empty; check for an unset shell variable, or omit --key")
 	}
-	scope, w, err := a.parseScope(cmd, arg, key, true)
+	scope, w, err := a.parseScope(cmd, arg, a.expandDates(key), true)
 	if err != nil {
 		return err
 	}

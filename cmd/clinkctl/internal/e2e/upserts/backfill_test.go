@@ -3,6 +3,7 @@
 package upserts
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -16,4 +17,24 @@ func TestPostgresVersionedBackfillIsNotWarnedAbout(t *testing.T) {
 		t.Error(r.Err)
 	}
 	d.assert("SELECT id, v FROM t ORDER BY id", "1|2\n2|1")
+}
+
+func TestPostgresRelativeRangeKeepsALaterKey(t *testing.T) {
+	for mode, primaryKey := range map[string]string{"upsert": "id", "replace": ""} {
+		t.Run(mode, func(t *testing.T) {
+			d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v int)")
+			job := func(csv string, flags ...string) []string {
+				args := slices.DeleteFunc(d.job("t", primaryKey, csv), func(arg string) bool {
+					return strings.HasPrefix(arg, "--key=") || strings.HasPrefix(arg, "--mode=")
+				})
+				return slices.Concat(args, flags, []string{"--mode", mode})
+			}
+			d.exits(0, job("id,v\n1,2\n", "--key={date-1}")...)
+			for _, state := range []string{"state", "new-state"} {
+				d.exits(0, job("id,v\n1,1\n", "--keys={date-4}..{date-3}", "--state", d.Path(state))...).
+					Prints("2 outdated").Says("would overwrite the later key")
+			}
+			d.assert("SELECT id, v FROM t", "1|2")
+		})
+	}
 }

@@ -1,0 +1,91 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/internal/webhook"
+	"github.com/clinkctl/clinkctl/pipeline"
+)
+
+// alertTimeout bounds all of a command's calls together.
+const alertTimeout = 5 * time.Second
+
+// alerts is what a run command reports when it ends, and where.
+type alerts struct {
+	failure, success []alertURL
+	job              string // its name or else its file, if either is known
+	report           report // of the runs, once they have ended
+}
+
+type alertURL struct {
+	setting string
+	number  int // in the setting's list, from 1
+	url     string
+}
+
+// readAlerts reads the notify setting, even of a job that is otherwise invalid. s is nil if the
+// settings could not be read; --set may still have some.
+func (a *app) readAlerts(cmd *cobra.Command, s *config.Settings) {
+	if s == nil {
+		s, _ = a.readSettings("", cmd.Flags(), nil) // the command has failed already
+	}
+	if s == nil {
+		return
+	}
+	a.alerts.failure = a.alertURLs(s, "notify.failure")
+	a.alerts.success = a.alertURLs(s, "notify.success")
+	a.alerts.job, _ = s.Values["name"].(string)
+	if a.alerts.job == "" {
+		a.alerts.job = cmd.Flags().Arg(0)
+	}
+	if detach, _ := cmd.Flags().GetBool(detachFlag); detach && s.Values["notify"] != nil {
+		a.log.Warn("with --detach, notify reports only a failure to start the workflow")
+		a.alerts.success = nil
+	}
+}
+
+// alertURLs resolves a setting. An unset variable shows on every run, not only when it is needed.
+func (a *app) alertURLs(s *config.Settings, setting string) (urls []alertURL) {
+	targets, _ := webhook.Parse(config.ValueAt(s.Values, setting)) // decoding the job reports the error
+	for i, target := range targets {
+		url, err := target.URL(a.wiring.Getenv)
+		if err != nil {
+			a.log.Warn("ignoring an alert", "setting", setting, "number", i+1, "error", err)
+			continue
+		}
+		urls = append(urls, alertURL{setting, i + 1, url})
+	}
+	return urls
+}
+
+// sendAlerts reports the end of the command. A failed call is only a warning.
+func (a *app) sendAlerts(r report, err error) {
+	if err != nil {
+		r.Code = pipeline.Worst(r.Code, exitCode(err))
+	}
+	urls := a.alerts.failure
+	if r.Code == pipeline.Done {
+		urls = a.alerts.success
+	}
+	if len(urls) == 0 || r.Code == codeClosedPipe {
+		return
+	}
+	body, _ := json.Marshal(a.alerts.body(r, err)) // it has only strings and integers
+	ctx, cancel := context.WithTimeout(context.Background(), alertTimeout)
+	defer cancel()
+	var calls sync.WaitGroup
+	for _, to := range urls {
+		calls.Go(func() {
+			if err := webhook.Post(ctx, to.url, body); err != nil {
+				a.log.Warn("cannot send an alert", "setting", to.setting, "number", to.number, "error", err)
+			}
+		})
+	}
+	calls.Wait()
+}

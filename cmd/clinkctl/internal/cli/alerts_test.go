@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"context"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/internal/webhook"
+)
+
+func TestAlerts(t *testing.T) {
+	calls := make(chan string, 100)
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		calls <- r.Method + " " + r.URL.Path + " " + string(body)
+	}))
+	defer server.Close()
+	t.Setenv("HOOK", server.URL+"/failure")
+	run := nightly(t, map[string]string{"a.csv": "id\n1\n", "b.csv": "id\n2\n", "bad.csv": "id\nPRIVATE\n", "header.csv": "PRIVATE\n1\n"})
+	const job = "run --name j --from {key}.csv --columns id:int64 --to out/ "
+	notify := " --set notify.failure=env:HOOK --set notify.success=" + server.URL + "/success"
+	run(0, job+"--key a")
+	run(0, job+"--keys a,b --dry-run"+notify)
+	for _, c := range []struct {
+		code       int
+		line, says string
+	}{
+		{0, job + "--key a", `"already":true`},
+		{0, job + "--keys a,b", `j succeeded\nj b: committed 1 row`},
+		{0, "run --from a.csv --to -", "succeeded"},
+		{65, job + "--key bad", "bad.csv"},
+		{65, job + "--keys a,bad,header", `"failed":["bad","header"]`},
+		{65, "run --from bad.csv --columns id:int64 --to -", "invalid data"},
+		{1, job + "--key missing", "j failed with exit code 1"},
+		{1, "run --from-command cat<bad.csv>&2;false --from-format csv --to c/", "exit code 1"},
+		{64, job + "--key a --subtasks many", "subtasks"},
+		{64, "run missing.yaml", "read job file"},
+	} {
+		run(c.code, c.line+notify)
+		if len(calls) != 1 {
+			t.Fatalf("%s: %d calls", c.line, len(calls))
+		}
+		got, start := <-calls, `POST /failure {"text":`
+		if c.code == 0 {
+			start = `POST /success {"text":`
+		}
+		if !strings.HasPrefix(got, start) || !strings.Contains(got, c.says) || strings.Contains(got, "PRIVATE") {
+			t.Errorf("%s: want %s and no row in %s", c.line, c.says, got)
+		}
+	}
+}
+
+func TestFailedAlertsWarnWithoutTheirURL(t *testing.T) {
+	server := httptest.NewServer(http.RedirectHandler("/", http.StatusFound))
+	defer server.Close()
+	url := server.URL + "/SECRET"
+	run := nightly(t, map[string]string{"a.csv": "id\n1\n"})
+	const job = "run --from-command cat<a.csv --from-format csv --to out/ --state state --set notify"
+	text := run(0, job+".success="+url, "cannot send an alert", "302")
+	text += run(0, job+".failure=env:UNSET_HOOK", "ignoring an alert")
+	text += run(64, job+"="+url, "set notify.failure")
+	text += run(64, job+".failure=host/SECRET", "must be an http")
+	text += run(64, job+".failed="+url, "unknown")
+
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	if err := webhook.Post(expired, url, nil); err == nil || err.Error() != "the server did not answer in time" {
+		t.Errorf("after the deadline: %v", err)
+	}
+	server.Close()
+	text += run(65, job+".failure="+url+" --keys a --min-rows 2", "connection refused", "next: clinkctl run")
+	err := filepath.WalkDir(".", func(name string, _ fs.DirEntry, err error) error {
+		stored, _ := os.ReadFile(name) // empty for a directory
+		text += string(stored)
+		return err
+	})
+	if err != nil || strings.Contains(text, "SECRET") {
+		t.Errorf("error %v, or the URL in: %s", err, text)
+	}
+}

@@ -58,7 +58,7 @@ func (d *decoding) connector(s *section, p *plan.Plan, at string) (handled, data
 
 // IsDatabase reports whether a value of source.path selects a database.
 func (e Env) IsDatabase(path string) bool {
-	return envReference.MatchString(e.fileLocation(path)) || e.connectorFor(path) != nil
+	return envReference.MatchString(e.FileLocation(path)) || e.connectorFor(path) != nil
 }
 
 // connectorFor returns the connector for a URL's scheme, or nil.
@@ -279,6 +279,9 @@ func (d *decoding) databaseColumns(s *section, p *plan.Plan, from sourceFormat) 
 	return from
 }
 
+// dialectOptions mean the same for reading and for writing.
+var dialectOptions = []string{"delimiter", "quote", "header", "null", "compression"}
+
 // redirectToOutput reports a setting of files in a database source, and names the destination's.
 func (s *section) redirectToOutput(name string) {
 	const text = "does not apply to a database; for the output, %s"
@@ -286,6 +289,10 @@ func (s *section) redirectToOutput(name string) {
 	case nil:
 	case map[string]any:
 		for _, option := range slices.Sorted(maps.Keys(v)) {
+			if !slices.Contains(dialectOptions, option) {
+				s.problem(name+"."+option, "does not apply to a database; remove it")
+				continue
+			}
 			value, _ := json.Marshal(v[option]) // only for the message
 			s.problem(name+"."+option, text, advice.Option(name, "%s: %s", option, value).OfSink().Set())
 		}

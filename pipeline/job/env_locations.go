@@ -18,7 +18,7 @@ const envLocations = "a URL (see clinkctl backends), or a path that starts with 
 
 var explicitPath = regexp.MustCompile(`^\.{0,2}/`)
 
-// withEnvLocations returns a copy of the setting at a path, with fileLocation applied to its locations.
+// withEnvLocations returns a copy of the setting at a path, with FileLocation applied to its locations.
 func (e Env) withEnvLocations(path string, value any) any {
 	switch v := value.(type) {
 	case map[string]any:
@@ -35,15 +35,15 @@ func (e Env) withEnvLocations(path string, value any) any {
 		return v
 	case string:
 		if slices.Contains(locationPaths, path) {
-			return e.fileLocation(v)
+			return e.FileLocation(v)
 		}
 	}
 	return value
 }
 
-// fileLocation resolves env:NAME if the variable holds a location of files, and otherwise returns text.
+// FileLocation resolves env:NAME if the variable holds a location of files, and otherwise returns text.
 // Such a location is stored and shown, whereas any other value may be a secret.
-func (e Env) fileLocation(text string) string {
+func (e Env) FileLocation(text string) string {
 	m := envReference.FindStringSubmatch(text)
 	if m == nil || e.Getenv == nil {
 		return text

@@ -17,7 +17,7 @@ import (
 var (
 	// shellVariable matches a path to the end of the first segment with $NAME, ${NAME}, $(command) or a
 	// leading $name.
-	shellVariable = regexp.MustCompile(`^.*?(?:\$\{?[A-Z]|\$\(|(?:^|/)\$[a-z])[^/]*`)
+	shellVariable = regexp.MustCompile(`^.*?(?:\$[A-Z{(]|(?:^|/)\$[a-z])[^/]*`)
 	// variableInURL is narrower, because a password may contain a dollar sign.
 	variableInURL = regexp.MustCompile(`\$\{[A-Z_][A-Z0-9_]*\}|[/:@=]\$[A-Z_][A-Z0-9_]*([/:@?&]|$)`)
 )

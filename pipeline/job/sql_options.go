@@ -142,7 +142,7 @@ func (b *binder) formatOf(t *sqlTable, c sqlConnector, as role) (named, effectiv
 	if as != asSource {
 		effective = b.format
 	}
-	plain, _ := format.CutCompression(b.env.fileLocation(t.location().Text))
+	plain, _ := format.CutCompression(b.env.FileLocation(t.location().Text))
 	for _, k := range b.env.Kinds {
 		if slices.Contains(k.Exts, strings.ToLower(strings.TrimPrefix(path.Ext(plain), "."))) {
 			effective = k.Name

@@ -70,6 +70,12 @@ type doctor struct {
 // the source, the state and the destinations, in that order. The caller probes shared state.
 func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string, again int, activity *history.Activity) ([]Examined, error) {
 	activity.Begin("checking the source", 0)
+	spec, err := request.WithSourceKey(ctx, examiner.Env, spec)
+	if err != nil {
+		x := Examined{Role: "source", At: spec.Source.Path}
+		x.Try("primary key", err, "correct that, and run doctor again to check the destinations")
+		return []Examined{x}, ctx.Err()
+	}
 	req, missing, err := examiner.NewRequest(ctx, spec, key, again)
 	if err != nil {
 		return nil, err

@@ -1,11 +1,11 @@
 package cli
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
+	"regexp"
 	"strings"
 	"syscall"
 
@@ -99,6 +99,9 @@ func (c *console) logWriteError(err error) error {
 	return nil
 }
 
+// canceled matches context.Canceled as the cause of an error.
+var canceled = regexp.MustCompile(`(?m)context canceled$`)
+
 // printError prints an error as plain text, or as a log record with --log-format json.
 func (c *console) printError(text string, r pipeline.Result) {
 	if c.jsonLog {
@@ -106,9 +109,7 @@ func (c *console) printError(text string, r pipeline.Result) {
 		return
 	}
 	text = advice.RenderCause(text, r.Err(), c.spell)
-	if start, ok := strings.CutSuffix(text, context.Canceled.Error()); ok {
-		text = start + "interrupted"
-	}
+	text = canceled.ReplaceAllString(text, "interrupted")
 	if r.Job != "" {
 		text = displayName(r) + ": " + text
 	}

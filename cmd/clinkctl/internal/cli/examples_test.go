@@ -5,10 +5,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/spf13/cobra"
-
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 )
 
 // Every command has examples, and testdata/examples.txtar runs each verbatim, apart from run
@@ -20,27 +16,18 @@ func TestEveryCommandHasAnExample(t *testing.T) {
 	}
 	token := regexp.MustCompile(`\d{8}t\d{6}z[0-9a-f]{8}`)
 	ran := regexp.MustCompile(`(?m)^(?:exec|exits \d+) `).ReplaceAllString(string(script), "")
-	a := &app{wiring: production.Wiring()}
-	var look func(cmd *cobra.Command)
-	look = func(cmd *cobra.Command) {
-		for _, c := range cmd.Commands() {
-			look(c)
-			if c.HasSubCommands() || c.Name() == "help" {
-				continue
-			}
-			if c.Example == "" {
-				t.Errorf("the help of %s has no example", c.CommandPath())
-			}
-			if c.Name() == "worker" { // needs a server; e2e/temporal runs it
-				continue
-			}
-			for line := range strings.Lines(c.Example) {
-				line = token.ReplaceAllString(strings.TrimSpace(line), "$$RUN")
-				if !strings.Contains(ran, "\n"+line+"\n") {
-					t.Errorf("../e2e/local/testdata/examples.txtar does not run: %s", line)
-				}
+	for _, c := range allCommands() {
+		if c.Example == "" && !c.HasSubCommands() {
+			t.Errorf("the help of %s has no example", c.CommandPath())
+		}
+		if c.Name() == "worker" { // needs a server; e2e/temporal runs it
+			continue
+		}
+		for line := range strings.Lines(c.Example) {
+			line = token.ReplaceAllString(strings.TrimSpace(line), "$$RUN")
+			if !strings.HasPrefix(line, "#") && !strings.Contains(ran, "\n"+line+"\n") {
+				t.Errorf("../e2e/local/testdata/examples.txtar does not run: %s", line)
 			}
 		}
 	}
-	look(newRootCommand(a))
 }

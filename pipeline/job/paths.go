@@ -168,7 +168,7 @@ func (d *decoding) target(at, written string) target {
 	switch written {
 	case "":
 	case "-":
-		d.problem(at, "standard output (-) cannot be written exactly once; export to a file or directory, or make it the only destination of run")
+		d.problem(at, "standard output (-) cannot be written exactly once; export to a file or directory, or make it the only destination of preview, or of run without --dry-run")
 	case "/dev/stdout", "/dev/fd/1":
 		d.problem(at, "is not a file or directory; to write to standard output, use --to -")
 	default:

@@ -123,7 +123,7 @@ func TestProblems(t *testing.T) {
 		{"sinks", m{"to": "x"}, "must be a list, got a mapping; for example:\n  sinks:\n    - {to: out/, format: parquet}"},
 		{"sinks", []any{}, "is empty; set a destination with --to, or sinks: [{to: ...}] in the job file"},
 		{"sinks.0", "out/", `must be a mapping (key: value), got "out/"`},
-		{"sinks.0.to", "-", "standard output (-) cannot be written exactly once; export to a file or directory, or make it the only destination of run"},
+		{"sinks.0.to", "-", "standard output (-) cannot be written exactly once; export to a file or directory, or make it the only destination of preview, or of run without --dry-run"},
 		{"sinks.0.to", "s3://b/x", "unsupported backend scheme s3://; supported: local paths, mem://"},
 		{"state", "st/{key}", "cannot use {key}; all runs of a job share one fixed state location"},
 		{"vars", "day", `must be a mapping (key: value), got "day"`},

@@ -3,8 +3,10 @@ package outcome
 import (
 	"cmp"
 	"errors"
+	"io/fs"
 	"regexp"
 	"strings"
+	"syscall"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
@@ -87,6 +89,11 @@ func summaryOf(e *format.DataError) string {
 func reasonOf(err error) string {
 	if found := dataErrors(err); len(found) > 0 {
 		return summaryOf(found[0])
+	}
+	for _, known := range []error{fs.ErrNotExist, syscall.ENOSPC} {
+		if errors.Is(err, known) {
+			return cmp.Or(Cause(err), known.Error())
+		}
 	}
 	return Cause(err)
 }

@@ -41,16 +41,18 @@ func (al alerts) body(full report, err error) alertBody {
 	if err != nil {
 		r.Error = alertError(err)
 	}
-	var failures, others []string
-	if r.Error != "" {
-		failures = strings.Split(r.Error, "\n")
+	var lines, others []string // failures come first
+	if r.Keys != nil {
+		lines = []string{"keys: " + r.Keys.counts()}
+	} else if r.Error != "" {
+		lines = strings.Split(r.Error, "\n")
 	}
 	for _, result := range full.Results {
 		public := publicResult(result)
 		r.Results = append(r.Results, public)
 		name := displayName(result)
 		if public.Error != "" {
-			failures = append(failures, name+": "+public.Error)
+			lines = append(lines, name+": "+public.Error)
 		} else if result.Outcome == runstate.Done && !result.Already {
 			others = append(others, name+": committed "+ui.Plural(result.Rows, "row", "rows"))
 		}
@@ -58,7 +60,7 @@ func (al alerts) body(full report, err error) alertBody {
 			others = append(others, name+": see the warnings in the log")
 		}
 	}
-	lines := append(failures, others...)
+	lines = append(lines, others...)
 	if more := len(lines) - maxAlertLines; more > 0 {
 		lines = append(lines[:maxAlertLines], fmt.Sprintf("and %d more", more))
 	}

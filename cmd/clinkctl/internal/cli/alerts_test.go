@@ -32,7 +32,7 @@ func TestAlerts(t *testing.T) {
 		line, says string
 	}{
 		{0, job + "--key a", `"already":true`},
-		{0, job + "--keys a,b", `j succeeded\nj b: committed 1 row`},
+		{0, job + "--keys a,b", `j succeeded\nkeys: 1 committed, 1 already committed, 0 failed, 0 not started\nj b: committed 1 row`},
 		{0, "run --from a.csv --to -", "succeeded"},
 		{65, job + "--key bad", "bad.csv"},
 		{65, job + "--keys a,bad,header", `"failed":["bad","header"]`},

@@ -12,3 +12,11 @@ func TestBackfill(t *testing.T) {
 		Says("started workflow").Prints("2 keys: 1 committed, 1 already committed")
 	c.assertExported("2026-01-02")
 }
+
+func TestRelativeRangeKeepsALaterKey(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.WriteFile("orders.yaml", "source: {path: "+c.url("orders.csv")+"}\nsinks: [{to: "+c.url("out/latest.csv")+", replace: ours}]\n")
+	c.run("{date-1}").Exits(0, "")
+	c.clinkctl("run", c.Path("orders.yaml"), "--keys", "{date-4}..{date-3}").Exits(0, "").Prints("2 outdated")
+}

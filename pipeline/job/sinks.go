@@ -144,7 +144,7 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 	if f, ok := made.(interface{ SourceOnly() []string }); ok && len(f.SourceOnly()) > 0 {
 		s.problem(name, "options that apply only to sources: %s", strings.Join(f.SourceOnly(), ", "))
 	}
-	if name == copied && !from.typed && from.name != "" {
+	if name == copied && s.kind != copied && !from.typed && from.name != "" {
 		name, made = from.name, from.made
 	}
 	switch {

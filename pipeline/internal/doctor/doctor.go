@@ -73,8 +73,8 @@ func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string
 	spec, err := request.WithSourceKey(ctx, examiner.Env, spec)
 	if err != nil {
 		x := Examined{Role: "source", At: spec.Source.Path}
-		x.Try("primary key", err, "correct that, and run doctor again to check the destinations")
-		return []Examined{x}, ctx.Err()
+		x.Try("primary key", err, "correct that, and run doctor again for the remaining checks")
+		return []Examined{x, {Role: "state", At: examiner.Store.Home}}, ctx.Err()
 	}
 	req, missing, err := examiner.NewRequest(ctx, spec, key, again)
 	if err != nil {

@@ -64,6 +64,9 @@ func (t *table) recordDrops(ctx context.Context) error {
 		if err != nil {
 			return outcome.DestinationFailure(s.To, err)
 		}
+		if lost > 0 {
+			t.dropped = append(t.dropped, s.To)
+		}
 		if lost > len(t.draft.Supersedes) && t.Range == nil {
 			t.Log.Warn("the table is missing, so the rows of its earlier exports are gone; run their keys again to see how to reload them", "destination", s.To, "exports", lost)
 		}

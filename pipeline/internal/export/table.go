@@ -30,6 +30,7 @@ type table struct {
 	compared []schema.Change  // see schema.Resolution
 	stale    string           // likewise
 	splits   []runstate.Split
+	dropped  []string // the destinations whose table is gone, with the rows of earlier exports
 
 	// These have one element for each of Open.
 	plans     []plan.Sink

@@ -51,7 +51,8 @@ func (d *draft) warn(ctx context.Context) error {
 	runs, err := d.Store.WorkingSet(req.Plan.Name)
 	d.warnNewIdentity(runs)
 	d.warnIfCopy(ctx, runs)
-	if policyOf(req).commits().once && slices.ContainsFunc(req.Plan.RowSinks(), accumulates) {
+	keepsRows := func(s plan.Sink) bool { return accumulates(s) && !slices.Contains(d.root.dropped, s.To) }
+	if policyOf(req).commits().once && slices.ContainsFunc(req.Plan.RowSinks(), keepsRows) {
 		d.warnOverlap(ctx, d.Store.WithCommit(runs, d.Previous))
 		d.warnIncremental(ctx)
 	}

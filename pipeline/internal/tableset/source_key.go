@@ -18,19 +18,26 @@ import (
 // SourceKey stands for the source table's primary key until that is known. It is shown by plan.
 const SourceKey = "{primary key of the source table}"
 
-func awaitsKey(s plan.Sink) bool {
+func needsKey(s plan.Sink) bool {
 	return s.Records != nil && slices.Contains(s.Records.PrimaryKey, SourceKey)
 }
 
-// WithSourceKey replaces SourceKey in the plan of a single table, and connects to the source only for
-// that. The result is the plan of a job that names the same columns.
+func awaitsKey(s plan.Sink) bool {
+	return needsKey(s) || s.Mirrors() && len(s.Records.PrimaryKey) == 0
+}
+
+// WithSourceKey gives the source's primary key to the sinks of a single table that await one, and
+// connects only for that. The result is the plan of a job that names the same columns.
 func WithSourceKey(ctx context.Context, p plan.Plan, sources source.Opener, backendOf func(to string) (stage.Backend, error)) (plan.Plan, error) {
 	if p.ManyTables() || !slices.ContainsFunc(p.Sinks, awaitsKey) {
 		return p, nil
 	}
 	key, err := readKey(ctx, p, sources)
-	if err != nil {
+	if err != nil && slices.ContainsFunc(p.Sinks, needsKey) {
 		return p, err
+	}
+	if err != nil {
+		return p, nil // a mirror may have none; its source refuses to be read if it should have one
 	}
 	p.Sinks = slices.Clone(p.Sinks)
 	for i, s := range p.Sinks {
@@ -52,7 +59,7 @@ func WithSourceKey(ctx context.Context, p plan.Plan, sources source.Opener, back
 // readKey returns the exported names of the source table's primary key, as the value of an option.
 func readKey(ctx context.Context, p plan.Plan, sources source.Opener) (key []any, _ error) {
 	name := p.Source.Table
-	lookup := plan.Plan{Name: p.Name, Source: p.Source, Subtasks: 1}
+	lookup := plan.Plan{Name: p.Name, Source: p.Source, Incremental: p.Incremental, Subtasks: 1}
 	lookup.Source.Table, lookup.Source.Tables = "", []string{tablename.Exact(name)}
 	src, _, err := sources.Find(ctx, lookup)
 	if err != nil {

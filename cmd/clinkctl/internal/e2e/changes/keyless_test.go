@@ -37,11 +37,16 @@ func TestOnlyTableWithoutAKey(t *testing.T) {
 	}
 }
 
-func TestMirrorNeedsTheKeyThatItsTableHas(t *testing.T) {
+func TestMirrorTakesTheKeyThatItsTableHas(t *testing.T) {
 	j := newJob(t, plain, `{to: "env:MIRROR", table: t, mode: upsert, create_table: true}`)
 	j.write("table: t")
-	j.run().Exits(64, "").Says("export the columns id and name them in primary_key")
+	j.run("--select", "n").Exits(64, "").Says("export the columns id and name them in primary_key")
 	j.run("--primary-key", "id").Exits(0, "")
+	j.source.exec("UPDATE t SET n = 77 WHERE id = 1")
+	j.run().Exits(0, "").Prints(": 1 row")
+	if got := j.mirror.value("SELECT n FROM t WHERE id = 1"); got != "77" {
+		t.Errorf("the mirror has %q", got)
+	}
 }
 
 func TestReplicaIdentityIndexIsAKey(t *testing.T) {

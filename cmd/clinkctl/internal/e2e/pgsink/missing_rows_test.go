@@ -103,8 +103,10 @@ func TestKeylessDroppedTable(t *testing.T) {
 	d.loadKeyless(0, "1.csv")
 	d.loadKeyless(0, "2.csv")
 	d.sql("DROP TABLE orders")
-	for _, file := range []string{"1.csv", "2.csv", "1.csv"} {
-		d.loadKeyless(0, file)
+	for _, file := range []string{"2.csv", "1.csv", "2.csv"} {
+		if r := d.loadKeyless(0, file); strings.Contains(r.Err, "duplicated") {
+			t.Errorf("%s: %s", file, r.Err)
+		}
 	}
 	d.loadKeyless(64, "1.csv", "--overwrite")
 	d.assert(allIDs, "1,2")

@@ -3,7 +3,7 @@ package cli
 const rootExamples = `  # Look at a file, convert it, or describe the job in a job file
   clinkctl preview orders.csv
   clinkctl run --from orders.csv --to orders.parquet
-  clinkctl guess orders.csv --to 'out/dt={key}/' > orders.yaml
+  clinkctl guess orders.csv --to out/ > orders.yaml
 
   # Export yesterday and any missed day of the last week; redo yesterday
   clinkctl run orders.yaml --keys '{date-7}..{date-1}'

@@ -75,6 +75,8 @@ func (d *decoding) readSink(s *section) *sink {
 		partition: s.dividing()}
 	if k.kind != "" {
 		k.goByName()
+	} else {
+		d.warnAboutDirectory(s.at("to"), k.target)
 	}
 	return k
 }
@@ -142,7 +144,7 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 	if f, ok := made.(interface{ SourceOnly() []string }); ok && len(f.SourceOnly()) > 0 {
 		s.problem(name, "options that apply only to sources: %s", strings.Join(f.SourceOnly(), ", "))
 	}
-	if name == copied && !from.typed && from.name != "" {
+	if name == copied && s.kind != copied && !from.typed && from.name != "" {
 		name, made = from.name, from.made
 	}
 	switch {

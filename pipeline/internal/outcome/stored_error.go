@@ -3,8 +3,10 @@ package outcome
 import (
 	"cmp"
 	"errors"
+	"io/fs"
 	"regexp"
 	"strings"
+	"syscall"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
@@ -81,6 +83,19 @@ func summaryOf(e *format.DataError) string {
 		summary.Reason = cmp.Or(advice.SummaryOf(e), e.Reason)
 	}
 	return summary.Error()
+}
+
+// reasonOf is stricter than WithoutValues: it takes none of the text of err, and is "" for an unknown kind.
+func reasonOf(err error) string {
+	if found := dataErrors(err); len(found) > 0 {
+		return summaryOf(found[0])
+	}
+	for _, known := range []error{fs.ErrNotExist, syscall.ENOSPC} {
+		if errors.Is(err, known) {
+			return cmp.Or(Cause(err), known.Error())
+		}
+	}
+	return Cause(err)
 }
 
 // WithoutValues returns r with an Error that quotes no row, for storing it.

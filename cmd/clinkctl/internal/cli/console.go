@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"regexp"
 	"strings"
 	"syscall"
 
@@ -98,6 +99,9 @@ func (c *console) logWriteError(err error) error {
 	return nil
 }
 
+// canceled matches context.Canceled as the cause of an error.
+var canceled = regexp.MustCompile(`(?m)context canceled$`)
+
 // printError prints an error as plain text, or as a log record with --log-format json.
 func (c *console) printError(text string, r pipeline.Result) {
 	if c.jsonLog {
@@ -105,6 +109,7 @@ func (c *console) printError(text string, r pipeline.Result) {
 		return
 	}
 	text = advice.RenderCause(text, r.Err(), c.spell)
+	text = canceled.ReplaceAllString(text, "interrupted")
 	if r.Job != "" {
 		text = displayName(r) + ": " + text
 	}

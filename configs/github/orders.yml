@@ -6,7 +6,7 @@ on:
   workflow_dispatch:
     inputs:
       key:
-        description: The day to export, as YYYY-MM-DD. The default is yesterday.
+        description: The day to export, as YYYY-MM-DD. The default is every missing day of the last week.
 permissions:
   contents: read
 concurrency: orders
@@ -28,11 +28,11 @@ jobs:
           AWS_ENDPOINT_URL: ${{ secrets.AWS_ENDPOINT_URL }}
           KEY: ${{ inputs.key }}
         run: |
-          key=${KEY:-$(date -u -d yesterday +%F)}
+          week='{date-7}..{date-1}'
           for delay in 0 60 300 900; do
             sleep $delay
             code=0
-            clinkctl run orders.yaml --key "$key" --wait 10m --progress lines || code=$?
+            clinkctl run orders.yaml --keys "${KEY:-$week}" --wait 10m --progress lines || code=$?
             case $code in 0 | 4 | 64 | 65) break ;; esac   # done, or retrying cannot help
           done
           exit "$code"

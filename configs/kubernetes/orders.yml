@@ -7,7 +7,7 @@ spec:
   schedule: "30 1 * * *"
   timeZone: Etc/UTC
   concurrencyPolicy: Forbid
-  # The two deadlines end all attempts before midnight, so that they have the same key.
+  # The two deadlines end all attempts before the next night's run.
   startingDeadlineSeconds: 36000
   jobTemplate:
     spec:
@@ -32,8 +32,8 @@ spec:
               image: registry.example.com/clinkctl:1
               workingDir: /jobs
               command: [/bin/sh, -c]   # exec lets SIGTERM reach clinkctl
-              # The key is yesterday in UTC; BusyBox has no date -d yesterday.
-              args: ['exec clinkctl run orders.yaml --key "$(TZ=UTC+24 date +%F)" --wait 10m --timeout 7h --progress lines']
+              # Export yesterday (UTC) and any day of the last week that was missed.
+              args: ['exec clinkctl run orders.yaml --keys "{date-7}..{date-1}" --wait 10m --timeout 7h --progress lines']
               envFrom: [{secretRef: {name: lake}}]
               resources:
                 requests: {cpu: "1", memory: 1Gi}

@@ -10,7 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-var update = flag.Bool("update", false, "regenerate the table in docs/operations/recovery.md")
+var update = flag.Bool("update", false, "regenerate the table in docs/reference/errors.md")
 
 // cell is the expected action, and what the manual adds to it.
 type cell struct {
@@ -78,7 +78,7 @@ func describe(t *testing.T, mode Mode, kinds []Kind, states []State, c cell) str
 }
 
 func TestDecideIsTheManual(t *testing.T) {
-	const page, header = "../../../docs/operations/recovery.md", "| What happened | Repeating a key | An incremental job |\n"
+	const page, header = "../../../docs/reference/errors.md", "| What happened | Repeating a key | An incremental job |\n"
 	table := header + "|---|---|---|\n"
 	covered := map[State]bool{Unlisted: true, Displaced: true} // see TestDecideWithoutTheKey
 	for _, s := range situations {

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from lake import Lake, Table, expect, generate
 
-PAGE = Path(__file__).parents[3] / "docs/connectors/iceberg-spark.md"
+PAGE = Path(__file__).parents[3] / "docs/upgrading.md"
 
 
 def repair(lake: Lake) -> None:

@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// Every message quoted in docs/operations/recovery.md must occur in the source or in a script.
+// Every message quoted in docs/reference/errors.md must occur in the source or in a script.
 func TestErrorsPage(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/operations/recovery.md")
+	page, err := os.ReadFile("../../../../docs/reference/errors.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ const repoRoot = "../../../../../"
 // copyExamples copies configs/ into dir. It adds a daily source file for each key and for the dates
 // around today, which the scheduler examples use as keys.
 func copyExamples(dir string, keys ...string) error {
-	for days := -2; days <= 1; days++ {
+	for days := -7; days <= 1; days++ {
 		keys = append(keys, time.Now().UTC().AddDate(0, 0, days).Format(time.DateOnly))
 	}
 	sample, err := os.ReadFile(repoRoot + "configs/data/daily/2026-11-30.csv")

@@ -33,7 +33,7 @@ func TestSchedulingPage(t *testing.T) {
 				sh(uploadSource)
 				command = `HOME=$(mktemp -d -p "$PWD"); ` + command
 			}
-			for _, want := range []string{`committed by run.* 20 rows`, "nothing to do"} {
+			for _, want := range []string{`committed by run.* 20 rows`, "nothing to do| 0 committed, 7 already"} {
 				if out := sh(command); !regexp.MustCompile(want).MatchString(out) {
 					t.Errorf("want %q in:\n%s", want, out)
 				}
@@ -65,8 +65,8 @@ func TestSchedulingPageRetries(t *testing.T) {
 const (
 	workflowFile = "configs/github/orders.yml"
 
-	// uploadSource creates the source of the page's job, for yesterday and in case midnight passes.
-	uploadSource = `clinkctl run --quiet --state upload --keys "$(date -u -d yesterday +%F),$(date -u +%F)" ` +
+	// uploadSource creates the source of the page's job, for the last week and in case midnight passes.
+	uploadSource = `clinkctl run --quiet --state upload --keys '{date-7}..{date}' ` +
 		`--from configs/data/daily/2026-11-30.csv --format csv --to 's3://lake/incoming/{key}'`
 )
 
@@ -121,11 +121,11 @@ func unitCommand(t *testing.T) string {
 		t.Errorf("systemd-analyze verify: %v\n%s", err, out)
 	}
 	text, err := os.ReadFile(dir + "/clinkctl-nightly.service")
-	m := regexp.MustCompile(`(?m)^ExecStart=/bin/sh -c '(.*)'$`).FindSubmatch(text)
+	m := regexp.MustCompile(`(?m)^ExecStart=(.*)$`).FindSubmatch(text)
 	if m == nil {
 		t.Fatalf("the service has no ExecStart (%v)", err)
 	}
-	return strings.NewReplacer("%%", "%", "$$", "$").Replace(string(m[1]))
+	return string(m[1])
 }
 
 // airflowStub records what a DAG would run.

@@ -87,7 +87,7 @@ func (s Sink) Root() stage.Place {
 // withoutOwnership returns p without the fields that only relate it to other exports.
 func (p Plan) withoutOwnership() Plan {
 	p.Identity, p.Templates, p.Owns, p.History, p.Source.Reached, p.Rerun = nil, nil, nil, nil, "", ""
-	p.CatchUp = false
+	p.CatchUp, p.PastKey = false, false
 	p.Source.RowSecurity, p.Source.AcceptRowSecurity, p.Source.Repeatable = "", false, false
 	p.Source.Access = nil
 	p.Sinks = slices.Clone(p.Sinks)

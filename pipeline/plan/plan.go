@@ -91,6 +91,9 @@ type Plan struct {
 	// CatchUp means that the key is one of a range that a schedule repeats. It is skipped if it would
 	// overwrite a later key. This is not journaled and does not affect digests.
 	CatchUp bool `json:"catch_up,omitempty"`
+	// PastKey is set with CatchUp on all keys but the last. The job may have committed them before it was
+	// edited. The last key still reveals another job with the same name.
+	PastKey bool `json:"past_key,omitempty"`
 
 	Overwrite          bool `json:"-"` // replace the key's earlier exports
 	FailOnSourceChange bool `json:"-"` // fail instead of warning if a committed key's source has changed

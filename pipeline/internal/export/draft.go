@@ -311,7 +311,7 @@ func (d *draft) begun(ctx context.Context) (_ *runstate.Begun, err error) {
 func encodePlan(p plan.Plan) (json.RawMessage, error) {
 	p.Revision = plan.LatestRevision
 	p.Regroup = slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool { return len(s.PartitionBy) > 0 })
-	p.CatchUp = false
+	p.CatchUp, p.PastKey = false, false
 	text, err := json.Marshal(p)
 	if err != nil {
 		return nil, fmt.Errorf("encode the plan: %w", err)

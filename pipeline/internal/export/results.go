@@ -2,6 +2,7 @@ package export
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,6 +26,9 @@ func (c *command) results(ctx context.Context) []outcome.Result {
 	}
 	if reloaded := c.presentEverywhere(ctx, req, r.Err()); reloaded != nil {
 		r = reloaded
+	}
+	if errors.As(r.Err(), new(run.EditedError)) {
+		r = &outcome.Result{Job: c.spec.Name, Key: req.Key, Already: true}
 	}
 	if r.Err() != nil {
 		r.Failed(c.Schema.ExplainDrift(ctx, c.compared, c.tracker.Advise(req, r.Err())))

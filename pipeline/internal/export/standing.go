@@ -3,11 +3,13 @@ package export
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -21,6 +23,8 @@ type Standing struct {
 	Began time.Time      `json:"began"`
 	Done  bool           `json:"done"` // nothing is left to do
 	Rows  int64          `json:"rows"`
+
+	Edited bool `json:"-"` // the job has changed since, and Rows is unknown
 }
 
 func standingOf(s *runstate.State, ended bool) *Standing {
@@ -55,6 +59,9 @@ func (exporter *Exporter) Standing(ctx context.Context, p plan.Plan, key string,
 	standing, err := exporter.standing(ctx, req, runs)
 	if r := exporter.presentEverywhere(ctx, req, err); r != nil {
 		return &Standing{Run: r.Run, Began: r.Run.Began(), Done: true, Rows: r.Rows}, nil
+	}
+	if e, ok := errors.AsType[run.EditedError](err); ok {
+		return &Standing{Run: e.Run, Began: e.Run.Began(), Done: true, Edited: true}, nil
 	}
 	if outcome.CodeOf(err) == outcome.Unavailable {
 		return nil, &LookupError{err}

@@ -44,7 +44,7 @@ var situations = []struct {
 	{"One of several destinations was restored", anyKind, []State{Restored, Recreated},
 		cell{Refuse, "`--overwrite` reloads it and adds no copy to the others"}, cell{Refuse, "move the position back, which **duplicates rows in the others** unless they are upserted or restored too"}},
 	{"A table was dropped, and its metadata is left", []Kind{Table}, []State{Dropped},
-		cell{Refuse, "use `--overwrite`, for each key, or for one if that [reloads](../guides/upserts.md#reloaded-tables) the table"}, cell{Refuse, "move the position to the beginning"}},
+		cell{Refuse, "use `--overwrite`, for each key, or for one if that [reloads](upserts.md#reloaded-tables) the table"}, cell{Refuse, "move the position to the beginning"}},
 	{"One of many tables has a new ID", []Kind{Table}, []State{Replaced},
 		overwrite, moveBack},
 	{"The directory of one of many tables was deleted or replaced", []Kind{Directory, Receiver}, []State{Replaced},

@@ -11,6 +11,11 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
+// EditedError takes the place of a mismatch for a plan.PastKey, which is skipped.
+type EditedError struct{ Run runstate.Token }
+
+func (EditedError) Error() string { return "the job committed this key before it was edited" }
+
 // MarkMismatch returns the failure for a key that was committed with a different plan.
 func (runner *Runner) MarkMismatch(ctx context.Context, b *runstate.Begun, spec plan.Plan) error {
 	has := "is committing this key"
@@ -34,6 +39,9 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 	}
 	diff := now.Of(b.Export()).Differences(then)
 	verdict := Ownership(now, b)
+	if now.PastKey && has == CommittedKey && b.Job == now.Name && !verdict.OtherValue {
+		return EditedError{b.Export()}
+	}
 	remedy := advice.Plain(ways)
 	switch _, records := then.Records(); {
 	case ways != ExportedWays:

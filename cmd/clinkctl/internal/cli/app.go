@@ -69,7 +69,8 @@ func newRootCommand(a *app) *cobra.Command {
 			"  4   Manual intervention required\n" +
 			"  5   The run is locked by another process\n" +
 			"  64  Invalid command line or configuration\n" +
-			"  65  Invalid data; nothing was published",
+			"  65  Invalid data; nothing was published\n" +
+			"  141 With --to -, the reader closed the pipe",
 		Example:       rootExamples,
 		SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {

@@ -53,8 +53,9 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, s *config.Setting
 	if len(valid) == 0 {
 		return first, nil, all[0].err
 	}
-	for _, o := range valid {
+	for i, o := range valid {
 		o.job.Plan.CatchUp = slices.ContainsFunc(opts.keys, hasRelativeRange)
+		o.job.Plan.PastKey = o.job.Plan.CatchUp && i < len(valid)-1
 	}
 	if first, err = a.locateRequest(cmd, s, valid[0].request); err != nil {
 		return first, nil, err

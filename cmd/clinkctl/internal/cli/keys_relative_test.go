@@ -78,3 +78,18 @@ func TestRelativeRangeKeepsALaterKey(t *testing.T) {
 	run(0, filePerKey+"--key {date-1}")
 	run(0, filePerKey+"--keys {date-3}..{date-1}", "2 committed")
 }
+
+func TestRelativeRangeSurvivesAnEdit(t *testing.T) {
+	run := nightly(t, threeDays)
+	const job = "run --from {key}.csv --to out/{key}/ "
+	const edited = job + "--where id>0 --keys {date-3}..{date-1} "
+	run(0, job+"--name j --keys {date-3}..{date-2}")
+	run(0, edited+"--name j --dry-run", "before the job was edited")
+	run(0, edited+"--name j", "1 committed, 2 already committed")
+	run(0, "status --check --failed-keys --max-age 1h j")
+	if text := run(0, edited+"--name j --quiet --state other"); text != "" {
+		t.Errorf("a healthy job is not quiet: %s", text)
+	}
+	run(64, edited+"--name other", "2 failed")
+	run(64, job+"--name j --keys {date-3}..{date-1}", "2 already committed, 1 failed")
+}

@@ -175,6 +175,9 @@ func plannedAction(s *pipeline.Standing) string {
 		return "begins a run"
 	}
 	which := fmt.Sprintf("run %s, begun at %s", s.Run, s.Began.Format(time.RFC3339))
+	if s.Edited {
+		return fmt.Sprintf("nothing: %s, committed this before the job was edited", which)
+	}
 	if s.Done {
 		return fmt.Sprintf("nothing: %s, has committed this before (%s)", which, ui.Plural(s.Rows, "row", "rows"))
 	}

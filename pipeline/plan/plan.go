@@ -38,6 +38,9 @@ type Plan struct {
 	// Revision is the format.Revisioned revision that the run writes. It is set when a run begins;
 	// the first release, which wrote revision 1, left it out.
 	Revision int `json:"revision,omitempty"`
+	// Regroup means that the run sorts rows by partition before it encodes them. It is set when a run
+	// begins; older releases left it out.
+	Regroup bool `json:"regroup,omitempty"`
 
 	ExpectRows *int64 `json:"expect_rows,omitempty"` // exact number of source records
 	MinRows    int64  `json:"min_rows,omitempty"`    // least number of exported rows
@@ -84,6 +87,13 @@ type Plan struct {
 	// Rerun is a shell command without secrets that repeats the export, if its source cannot be
 	// resumed. It lacks --state, and does not affect digests.
 	Rerun string `json:"rerun,omitempty"`
+
+	// CatchUp means that the key is one of a range that a schedule repeats. It is skipped if it would
+	// overwrite a later key. This is not journaled and does not affect digests.
+	CatchUp bool `json:"catch_up,omitempty"`
+	// PastKey is set with CatchUp on all keys but the last. The job may have committed them before it was
+	// edited. The last key still reveals another job with the same name.
+	PastKey bool `json:"past_key,omitempty"`
 
 	Overwrite          bool `json:"-"` // replace the key's earlier exports
 	FailOnSourceChange bool `json:"-"` // fail instead of warning if a committed key's source has changed

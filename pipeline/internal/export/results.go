@@ -2,6 +2,7 @@ package export
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/position"
+	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -25,12 +27,18 @@ func (c *command) results(ctx context.Context) []outcome.Result {
 	if reloaded := c.presentEverywhere(ctx, req, r.Err()); reloaded != nil {
 		r = reloaded
 	}
+	if errors.As(r.Err(), new(run.EditedError)) {
+		r = &outcome.Result{Job: c.spec.Name, Key: req.Key, Already: true}
+	}
 	if r.Err() != nil {
 		r.Failed(c.Schema.ExplainDrift(ctx, c.compared, c.tracker.Advise(req, r.Err())))
 	}
 	r = c.includeEarlierParts(r)
 	r.Warnings = append(r.Warnings, c.warnings...)
 	c.warnOfPeriod(r)
+	if req.Plan.CatchUp && slices.Contains(r.Warnings, run.GoneWarning) { // the range is longer than the retention
+		r.Warnings = nil
+	}
 	position.AddFindings(req, r)
 	c.tracker.Close(ctx, req, r)
 	if r.Outcome == runstate.Done && !r.Already {

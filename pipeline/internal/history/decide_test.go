@@ -10,7 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-var update = flag.Bool("update", false, "regenerate the table in docs/operations/recovery.md")
+var update = flag.Bool("update", false, "regenerate the table in docs/reference/errors.md")
 
 // cell is the expected action, and what the manual adds to it.
 type cell struct {
@@ -44,7 +44,7 @@ var situations = []struct {
 	{"One of several destinations was restored", anyKind, []State{Restored, Recreated},
 		cell{Refuse, "`--overwrite` reloads it and adds no copy to the others"}, cell{Refuse, "move the position back, which **duplicates rows in the others** unless they are upserted or restored too"}},
 	{"A table was dropped, and its metadata is left", []Kind{Table}, []State{Dropped},
-		cell{Refuse, "use `--overwrite`, for each key, or for one if that [reloads](../guides/upserts.md#reloaded-tables) the table"}, cell{Refuse, "move the position to the beginning"}},
+		cell{Refuse, "use `--overwrite`, for each key, or for one if that [reloads](upserts.md#reloaded-tables) the table"}, cell{Refuse, "move the position to the beginning"}},
 	{"One of many tables has a new ID", []Kind{Table}, []State{Replaced},
 		overwrite, moveBack},
 	{"The directory of one of many tables was deleted or replaced", []Kind{Directory, Receiver}, []State{Replaced},
@@ -78,7 +78,7 @@ func describe(t *testing.T, mode Mode, kinds []Kind, states []State, c cell) str
 }
 
 func TestDecideIsTheManual(t *testing.T) {
-	const page, header = "../../../docs/operations/recovery.md", "| What happened | Repeating a key | An incremental job |\n"
+	const page, header = "../../../docs/reference/errors.md", "| What happened | Repeating a key | An incremental job |\n"
 	table := header + "|---|---|---|\n"
 	covered := map[State]bool{Unlisted: true, Displaced: true} // see TestDecideWithoutTheKey
 	for _, s := range situations {

@@ -11,6 +11,7 @@ const (
 	Privilege       Cause = "a privilege is missing"
 	MissingDatabase Cause = "the database or schema does not exist"
 	MissingTable    Cause = "a table or topic does not exist"
+	MissingBucket   Cause = "the bucket does not exist"
 	Columns         Cause = "the columns have changed or do not match"
 	Refused         Cause = "connection refused"
 	NoPosition      Cause = "the job has no position, but its destinations have earlier exports"

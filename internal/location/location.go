@@ -21,6 +21,7 @@ var (
 		`^\s*(host|hostaddr|dbname|user|port)\s*=[^/]*\s\w+\s*=`,
 		`(^|[\s;?&])\w*(password|passwd|pwd)\s*=`,
 	}, "|"))
+	envWithPath     = regexp.MustCompile(`^env:\w+/`)
 	secretParameter = regexp.MustCompile(`(?i)[?&](delegation|sig|[\w.-]*(password|token|signature|secret))=`)
 )
 
@@ -47,6 +48,8 @@ func Check(text string) error {
 		return errors.New("is a file:// URL with a host name; write three slashes, as in file:///data/in, or a plain path")
 	case IsURL(text) && secretParameter.MatchString(text):
 		return errSecret
+	case envWithPath.MatchString(text):
+		return errors.New("has a path after its variable, but env:NAME takes the whole location; put the path in the variable")
 	case !IsURL(text) && NotPath(text):
 		return errMistyped
 	}

@@ -15,11 +15,12 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
 )
 
 // errNoBucket says that there is no bucket: what was looked for in it is unknown, not absent.
-var errNoBucket = errors.New("the bucket does not exist; create it or correct its name")
+var errNoBucket = fmt.Errorf("%w; create it or correct its name", cause.MissingBucket)
 
 // isCode tells whether a store has answered with one of some error codes.
 func isCode(err error, codes ...string) bool {
@@ -92,10 +93,22 @@ func wrap(err error, text string, args ...any) error {
 	if isCode(err, "NoSuchBucket") {
 		return fmt.Errorf("%s: %w: %w", what, errNoBucket, short(err))
 	}
+	err = withCause(err)
 	if fix := advise(err); fix.String() != "" {
 		return advice.Errorf("%s: %s: %w", what, fix, short(err))
 	}
 	return fmt.Errorf("%s: %w", what, short(err))
+}
+
+// withCause marks the failures of credentials and policies.
+func withCause(err error) error {
+	switch _, noCredentials := errors.AsType[*credentialsError](err); {
+	case noCredentials, isExpired(err), isCode(err, "InvalidAccessKeyId", "SignatureDoesNotMatch"):
+		return cause.Authentication.Mark(err)
+	case isDenied(err):
+		return cause.Privilege.Mark(err)
+	}
+	return err
 }
 
 var virtualHosted = advice.Option("s3", "path_style: false").Set()

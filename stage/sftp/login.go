@@ -16,6 +16,7 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/namenode"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -66,7 +67,8 @@ func (l login) dial(ctx context.Context) (*ssh.Client, error) {
 		case rejected == nil && disagree && untrusted != nil:
 			return nil, untrusted
 		case rejected == nil && strings.Contains(strings.ToLower(err.Error()), "authenticat"): // the library has no type for it
-			return nil, permanent(fmt.Errorf("the server rejected the login of %s with %s; check the user, and set sftp.key_file or sftp.password: %v", l.at.user, tried, err))
+			err = fmt.Errorf("the server rejected the login of %s with %s; check the user, and set sftp.key_file or sftp.password: %v", l.at.user, tried, err)
+			return nil, permanent(cause.Authentication.Mark(err))
 		case rejected == nil:
 			return nil, fmt.Errorf("connect to %s: %v", l.at.host, err)
 		case untrusted == nil:

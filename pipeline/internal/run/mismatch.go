@@ -19,7 +19,7 @@ func (EditedError) Error() string { return "the job committed this key before it
 // MarkMismatch returns the failure for a key that was committed with a different plan.
 func (runner *Runner) MarkMismatch(ctx context.Context, b *runstate.Begun, spec plan.Plan) error {
 	has := "is committing this key"
-	if outcome, err := runner.Outcome(ctx, b); err == nil && outcome == runstate.Done {
+	if ended, forgotten, err := runner.Ending(ctx, b); err == nil && (ended == runstate.Done || forgotten) {
 		has = CommittedKey
 	}
 	return PlanMismatch(spec, b, has, ExportedWays)

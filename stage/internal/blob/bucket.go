@@ -18,6 +18,7 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -128,7 +129,7 @@ const (
 // Errors of a Bucket.
 var (
 	ErrPrecondition = errors.New("precondition failed")
-	ErrNoBucket     = errors.New("the bucket does not exist")
+	ErrNoBucket     = error(cause.MissingBucket)
 	ErrArchived     = errors.New("the object is archived")
 )
 

@@ -25,6 +25,8 @@ type alertBody struct {
 // maxAlertLines limits the details in an alert's text.
 const maxAlertLines = 10
 
+const otherKeysToo = " (other keys too)"
+
 // codeMeanings stands in for the errors that have no Reason.
 var codeMeanings = map[pipeline.Code]string{
 	pipeline.Unavailable:       "the source or a destination is unavailable, or the command was stopped",
@@ -47,11 +49,15 @@ func (al alerts) body(full report, err error) alertBody {
 	} else if r.Error != "" {
 		lines = strings.Split(r.Error, "\n")
 	}
+	lineOf := map[string]int{} // by error
 	for _, result := range full.Results {
 		public := publicResult(result)
 		r.Results = append(r.Results, public)
 		name := displayName(result)
-		if public.Error != "" {
+		if i, seen := lineOf[public.Error]; seen && r.Keys != nil {
+			lines[i] = strings.TrimSuffix(lines[i], otherKeysToo) + otherKeysToo
+		} else if public.Error != "" {
+			lineOf[public.Error] = len(lines)
 			lines = append(lines, name+": "+public.Error)
 		} else if result.Outcome == runstate.Done && !result.Already {
 			others = append(others, name+": committed "+ui.Plural(result.Rows, "row", "rows"))

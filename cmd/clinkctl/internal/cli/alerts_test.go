@@ -38,6 +38,8 @@ func TestAlerts(t *testing.T) {
 		{65, job + "--keys a,bad,header", `"failed":["bad","header"]`},
 		{65, "run --from bad.csv --columns id:int64 --to -", "invalid data"},
 		{1, job + "--key missing", "j missing: file does not exist"},
+		{1, job + "--keys x,y,z", `j x: file does not exist (other keys too)"`},
+		{64, "run --from a.csv --to env:LAKE/orders", "env:NAME takes the whole location"},
 		{1, "run --from-command cat<bad.csv>&2;false --from-format csv --to c/", "exit code 1"},
 		{64, job + "--key a --subtasks many", "subtasks"},
 		{64, "run missing.yaml", "read job file"},

@@ -112,7 +112,7 @@ func TestGCRemovesJournalsOfKeyDirectories(t *testing.T) {
 	j := newAgedJob(t, agedDated, 5)
 	j.prints(0, 1, "Removed 3 items", "gc", j.file, "--keep-journals", "0", "--yes")
 	j.prints(0, 5, " ok: ", "verify", "j")
-	j.call("forget", "j", "--keep-last", "1").Says("pass the job file")
+	j.call("forget", "j", "--keep-last", "1").Says("would delete the files of 4 runs")
 	j.prints(0, 1, "already", "run", j.file, "--key", "2020-01-01")
 	j.call("forget", j.file, "--keep-last", "1", "--yes").Exits(0, "")
 	j.prints(0, 1, " ok: ", "verify", j.file)

@@ -92,7 +92,7 @@ func TestRelativeRangeSurvivesAnEdit(t *testing.T) {
 	}
 	run(64, edited+"--name other", "2 failed")
 	run(64, job+"--name j --keys {date-3}..{date-1}", "2 already committed, 1 failed")
-	run(0, "forget j --keep-last 1 --yes", "2 runs")
+	run(0, "forget j --keep-last 1 --yes", "deleted")
 	run(0, edited+"--name j", "0 failed")
 	run(0, edited+"--name j --state another", "0 failed")
 }

@@ -76,7 +76,11 @@ func accumulates(s plan.Sink) bool {
 
 // warnOverlap warns if the job's previous export, still published, read some of the same files.
 func (d *draft) warnOverlap(ctx context.Context, runs []runstore.Entry) {
+	filtersByKey := slices.Contains(plan.VariablesOf(d.req.Plan.Where), plan.VarKey)
 	for _, r := range slices.Backward(runs) {
+		if filtersByKey && r.Committed() && r.Begun().Key != d.req.Key {
+			continue
+		}
 		if !r.Committed() || r.View.State.Totals().Rows == 0 {
 			continue
 		}

@@ -59,7 +59,10 @@ func (r *resolution) refuse(c *comparison) error {
 	if len(types) > 0 { // a type is always given as a flag, and a mixture could not be pasted
 		accept = advice.Verbatim(strings.Join(slices.Concat(policy, types), " "))
 	}
-	if len(types) > 0 && r.Plan.Sinks[0].Under != "" {
+	switch ofMany := len(types) > 0 && r.Plan.Sinks[0].Under != ""; {
+	case ofMany && !r.Plan.Follow && !r.Plan.CapturesChanges() && r.exportsAllRows(): // --type would apply to every table
+		accept = advice.Flags("--on-schema-change follow")
+	case ofMany:
 		caveats += "\n  with many tables, list the values of --type under types, in this table's entry of the job file"
 	}
 	if len(types) > 0 && r.rules.frozen {

@@ -30,9 +30,11 @@ func (r *resolution) replacesRows(s plan.Sink) bool {
 
 // startsAfresh reports whether the job's earlier columns no longer bind it, because every destination
 // gets all rows again.
-func (r *resolution) startsAfresh() bool {
+func (r *resolution) startsAfresh() bool { return r.Plan.Follow && r.exportsAllRows() }
+
+func (r *resolution) exportsAllRows() bool {
 	p := r.Plan
-	if !p.Follow || r.rules.text {
+	if r.rules.text {
 		return false
 	}
 	if p.CapturesChanges() {

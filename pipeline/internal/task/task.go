@@ -114,7 +114,7 @@ func newTask(cfg Config) (*task, error) {
 	}
 	t := &task{Config: cfg, schema: schema, rejects: -1}
 	t.warnSmallFiles = sync.OnceFunc(func() {
-		cfg.Warn([]string{"more partitions are in use than max_folders allows open, which produces extra small files; increase max_folders (--max-folders), and check that $TMPDIR has room for a checkpoint's rows"})
+		cfg.Warn([]string{"more partitions are in use than max_folders allows open, which produces extra small files; increase max_folders (--max-folders), and check that $TMPDIR exists and has room for a checkpoint's rows"})
 	})
 	t.rejected.Store(cfg.Rejected)
 	for i, sink := range cfg.Plan.Sinks {

@@ -96,3 +96,12 @@ func TestRelativeRangeSurvivesAnEdit(t *testing.T) {
 	run(0, edited+"--name j", "0 failed")
 	run(0, edited+"--name j --state another", "0 failed")
 }
+
+func TestFilterByKeyIsNoOverlap(t *testing.T) {
+	run := nightly(t, map[string]string{"all.csv": "day\n2026-02-27\n2026-02-28\n"})
+	const job = "run --name j --from all.csv --where day={key} --to out/ --quiet "
+	if text := run(0, job+"--keys {date-2}..{date-1}"); text != "" {
+		t.Errorf("a healthy job is not quiet: %s", text)
+	}
+	run(0, job+"--key {date-2} --again 1", "will be duplicated")
+}

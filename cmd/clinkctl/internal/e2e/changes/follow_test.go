@@ -291,7 +291,7 @@ func TestSnapshotsInADirectoryFollow(t *testing.T) {
 	}
 	export("1", "follow").Exits(0, "")
 	j.from.query("ALTER TABLE users ALTER zip TYPE text USING '0' || zip; ALTER TABLE orders DROP user_id")
-	export("2", "evolve").Exits(64, "").Says("zip is now string")
+	export("2", "evolve").Exits(64, "").Says("zip is now string").Says("add: --on-schema-change follow")
 	export("2", "follow").Exits(0, "").Says("earlier Parquet files keep their types")
 	j.Call(production.Wiring(), "run", "--from", j.Path("lake/users/dt=2/"), "--from-format", "parquet", "--to", "env:COPY", "--table", "users", "--create-table").Exits(0, "")
 	j.to.expect("SELECT zip FROM users", "010115")

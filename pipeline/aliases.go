@@ -65,6 +65,7 @@ type (
 	Verification   = verify.Verification
 	VerifiedExport = verify.VerifiedExport
 	ReplacedExport = verify.ReplacedExport
+	ComparedTable  = verify.ComparedTable
 	Finding        = verify.Finding
 	GCOptions      = gc.GCOptions
 	Leftover       = gc.Leftover

@@ -221,6 +221,11 @@ func (e *Engine) Verify(ctx context.Context, scope Scope, opts VerifyOptions, ac
 	return verify.Verify(ctx, e.parts().Scanner, scope, opts, activity)
 }
 
+// CompareTables compares the tables of a plan for which FollowsDatabase holds with their source.
+func (e *Engine) CompareTables(ctx context.Context, spec plan.Plan, again int, activity *Activity) (Verification, error) {
+	return verify.CompareTables(ctx, e.parts(), spec, again, activity)
+}
+
 // History returns the exports of a job or destination, oldest first, according to the destinations.
 func (e *Engine) History(ctx context.Context, scope Scope, activity *Activity) ([]PastExport, error) {
 	return e.parts().Exports(ctx, scope, activity)

@@ -70,6 +70,7 @@ type Sink struct {
 	SpaceReporter stage.SpaceReporter
 	FileLocator   stage.FileLocator
 	RowComparer   stage.RowComparer
+	TableComparer TableComparer
 	Droppable     stage.Droppable
 	Revertible    stage.Revertible
 	Populated     stage.Populated
@@ -153,6 +154,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.SpaceReporter)
 	resolve(sink, &s.FileLocator)
 	resolve(sink, &s.RowComparer)
+	resolve(sink, &s.TableComparer)
 	resolve(sink, &s.Droppable)
 	resolve(sink, &s.Revertible)
 	resolve(sink, &s.Populated)

@@ -13,6 +13,12 @@ func (s Sink) Upserts() bool {
 	return s.Records != nil && (len(s.Records.PrimaryKey) > 0 || s.Records.Mirrors)
 }
 
+// FollowsDatabase reports whether the job upserts from a log of changes or from a cursor.
+func (p Plan) FollowsDatabase() bool {
+	upserts := func(rule TableRule) bool { return slices.ContainsFunc(rule.Sinks, Sink.Upserts) }
+	return p.Incremental != nil && !p.Source.Traits().Files && (upserts(RuleOf(p)) || slices.ContainsFunc(p.Rules, upserts))
+}
+
 // OnlyUpserts reports whether every row sink does.
 func (p Plan) OnlyUpserts() bool {
 	return len(p.Sinks) > 0 && !slices.ContainsFunc(p.Sinks, func(s Sink) bool { return !s.Rejects && !s.Upserts() })

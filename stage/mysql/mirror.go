@@ -3,6 +3,8 @@ package mysql
 import (
 	"context"
 	"fmt"
+	"iter"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/stage"
@@ -77,3 +79,30 @@ func (x transaction) Update(ctx context.Context, ops []upsert.Op) ([]upsert.Op, 
 }
 
 func (x transaction) Record(context.Context, []upsert.File) error { return nil }
+
+var _ upsert.Digester = (*table)(nil)
+
+func (t *table) digest(values iter.Seq2[int, []byte]) (digest upsert.Tuple) {
+	for i, value := range values {
+		digest = digest.Append(t.values[i].normalized(value))
+	}
+	return digest
+}
+
+func (t *table) Digests(_ context.Context, ops []upsert.Op, visit func([]byte)) error {
+	for _, op := range ops {
+		visit(t.digest(op.Values.All()))
+	}
+	return nil
+}
+
+func (t *table) ScanDigests(ctx context.Context, visit func([]byte)) error {
+	rows, err := t.db.QueryContext(ctx, "SELECT "+outputList(t.values)+" FROM "+t.name)
+	if err != nil {
+		return err
+	}
+	return visitRows(rows, func(row [][]byte) error {
+		visit(t.digest(slices.All(row)))
+		return nil
+	})
+}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"math/big"
-	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
@@ -255,12 +254,15 @@ func (c *column) same(stored, encoded []byte) bool {
 	if stored == nil || encoded == nil {
 		return stored == nil && encoded == nil
 	}
-	if c.base == "json" { // MySQL reorders and reformats it
-		var a, b any
-		return json.Unmarshal(stored, &a) == nil && json.Unmarshal(encoded, &b) == nil && reflect.DeepEqual(a, b)
+	return bytes.Equal(stored, encoded) || bytes.Equal(c.normalized(stored), c.normalized(encoded))
+}
+
+// normalized returns the same bytes for an encoded value and for what the server stores of it.
+func (c *column) normalized(value []byte) []byte {
+	var document any
+	if c.base != "json" || json.Unmarshal(value, &document) != nil {
+		return c.canonical(value)
 	}
-	if c.isFloat() { // it may be -0
-		encoded = c.canonical(encoded)
-	}
-	return bytes.Equal(c.canonical(stored), encoded)
+	sorted, _ := json.Marshal(document) // MySQL reorders and reformats it
+	return sorted
 }

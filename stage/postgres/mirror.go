@@ -95,3 +95,26 @@ func (x keyedTx) Clear(ctx context.Context) (int64, error) {
 	}
 	return tag.RowsAffected(), nil
 }
+
+var _ upsert.Digester = (*keyedTable)(nil)
+
+func (t *keyedTable) Digests(ctx context.Context, ops []upsert.Op, visit func([]byte)) error {
+	values := upsert.Join(t.written, ", ", func(i int, c column) string { return fmt.Sprintf("b.c%d::%s", i, c.declared) })
+	return t.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+		if err := conn.Exec(ctx, exactOutput).Close(); err != nil {
+			return err
+		}
+		return t.execute(ctx, conn, "SELECT ROW("+values+")::text FROM "+t.batch(len(t.written), false), ops, len(t.written), firstValue(visit))
+	})
+}
+
+func (t *keyedTable) ScanDigests(ctx context.Context, visit func([]byte)) error {
+	return t.scan(ctx, "SELECT ROW("+columnList(t.written)+")::text FROM "+t.name, firstValue(visit))
+}
+
+func firstValue(visit func([]byte)) func(row [][]byte) error {
+	return func(row [][]byte) error {
+		visit(row[0])
+		return nil
+	}
+}

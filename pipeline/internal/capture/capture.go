@@ -32,6 +32,9 @@ const (
 	idleAge   = time.Hour
 )
 
+// retries limits the attempts after changes.ErrRetry.
+const retries = 5
+
 // Tracker is the position.Tracker of a change capture job.
 type Tracker struct {
 	log     changes.Log // nil until it is needed
@@ -71,7 +74,6 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, at *history.Posi
 
 // begin reads a window, with copies of the tables that need one.
 func (c *Tracker) begin(ctx context.Context, j *position.Job, from history.Position) error {
-	const retries = 5
 	start, recopy := j.Retry.Now(), map[string]bool{}
 	for attempt := 0; ; {
 		err := c.try(ctx, j, from, recopy)
@@ -108,21 +110,26 @@ func (c *Tracker) try(ctx context.Context, j *position.Job, from history.Positio
 		return err
 	}
 	c.request.Copy = maps.Clone(recopy)
-	batch, err := c.log.Next(j.Expanded(), c.request)
-	if err != nil {
-		return err
-	}
-	c.batch, j.Source = batch, batch
-	if err := c.listTables(ctx, j, from); err != nil {
+	if err := c.next(ctx, j, from); err != nil {
 		return err
 	}
 	if err := c.chooseCopies(ctx, j); err != nil {
 		return err
 	}
 	defer stall.Wait(ctx, "read the changes of source", j.Plan.Source.Path)()
-	err = j.Tables.Begin(ctx, batch)
-	c.window = batch.Window()
+	err := j.Tables.Begin(ctx, c.batch)
+	c.window = c.batch.Window()
 	return err
+}
+
+// next makes the request's batch the job's source, and lists its tables.
+func (c *Tracker) next(ctx context.Context, j *position.Job, from history.Position) error {
+	batch, err := c.log.Next(j.Expanded(), c.request)
+	if err != nil {
+		return err
+	}
+	c.batch, j.Source = batch, batch
+	return c.listTables(ctx, j, from)
 }
 
 // open prepares the log and the request for a position.

@@ -65,6 +65,9 @@ type Request struct {
 	Logger   *slog.Logger // for what Begin changes on the server
 	// DryRun makes Begin only check. It then returns ErrDryRun, or the error that a run would have.
 	DryRun bool
+	// Compare makes Begin read the window up to a new snapshot, and give each table its changes and then a
+	// copy of the partitions that From covers. It modifies nothing. A new or truncated table has diverged.
+	Compare bool
 }
 
 // Batch is the tables of one window. Their rows have the columns that Columns returns.
@@ -84,6 +87,8 @@ type Window struct {
 	Age          time.Duration // time between them
 	// Changed has the tables, by Ref, that have rows or new columns.
 	Changed map[string]bool
+	// KeepsRows has, with Compare, the tables whose destinations may have rows of dropped partitions.
+	KeepsRows map[string]bool
 	// Noteworthy means that Position holds more news than an offset.
 	Noteworthy bool
 	Setup      []string // in a dry run: the statements with which an administrator can prepare the server

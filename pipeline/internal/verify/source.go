@@ -166,17 +166,7 @@ func (v *verifier) restage(ctx context.Context, x *exportCheck, open func(r *rep
 		handles = append(handles, slices.DeleteFunc(u.Handles, func(h runstate.Handle) bool { return h.Name == "" })...)
 		return nil
 	}
-	var ranges []runstate.Range
-	for i, s := range r.Splits {
-		if s.To == runstate.Unknown {
-			s.To = runstate.Endless
-		}
-		if s.From < s.To {
-			ranges = append(ranges, runstate.Range{Split: i, From: s.From, To: s.To, End: true})
-		}
-	}
-	v.Activity.Begin(fmt.Sprintf("reading the source of run %s", x.Run), (&streams.Stream{Source: r.Source}).Size(ranges))
-	if err := task.Run(ctx, r.Config, []task.Assignment{{Checkpoint: 1, Ranges: ranges}}); err != nil {
+	if err := readAll(ctx, r.Config, v.Activity, "reading the source of run "+string(x.Run)); err != nil {
 		return fmt.Errorf("read the source: %w", err)
 	}
 	for _, m := range x.links {
@@ -191,6 +181,21 @@ func (v *verifier) restage(ctx context.Context, x *exportCheck, open func(r *rep
 		v.fail(foundMismatch, x, "", "the source yields %s and %d rejected, but the manifest has %d and %d", outcome.Count(rows, "row", "rows"), rejected, x.Rows, wasRejected)
 	}
 	return compare(r, handles)
+}
+
+// readAll stages all splits in order.
+func readAll(ctx context.Context, cfg task.Config, activity *history.Activity, step string) error {
+	var ranges []runstate.Range
+	for i, s := range cfg.Splits {
+		if s.To == runstate.Unknown {
+			s.To = runstate.Endless
+		}
+		if s.From < s.To {
+			ranges = append(ranges, runstate.Range{Split: i, From: s.From, To: s.To, End: true})
+		}
+	}
+	activity.Begin(step, (&streams.Stream{Source: cfg.Source}).Size(ranges))
+	return task.Run(ctx, cfg, []task.Assignment{{Checkpoint: 1, Ranges: ranges}})
 }
 
 // compareFiles writes the source in the sink's format and reads it back as the published files were.

@@ -31,6 +31,14 @@ type Verification struct {
 	Problems []Finding        `json:"problems"`
 	Notes    []string         `json:"notes"` // what was skipped or cannot be proved
 	Replaced []ReplacedExport `json:"replaced,omitempty"`
+
+	// CompareTables has these in place of Exports.
+	Tables []ComparedTable `json:"tables,omitempty"`
+	Next   string          `json:"next,omitempty"` // the command that repairs them
+}
+
+func newVerification() Verification {
+	return Verification{Exports: []VerifiedExport{}, Problems: []Finding{}, Notes: []string{}}
 }
 
 // ReplacedExport is an export whose rows a later replace has removed from a table. It is not checked.
@@ -123,7 +131,7 @@ func Verify(ctx context.Context, scanner *history.Scanner, scope history.Scope, 
 	}
 	defer found.Close()
 	opts.Deep = opts.Deep || opts.Source
-	v := &verifier{Survey: found, VerifyOptions: opts, Verification: Verification{Exports: []VerifiedExport{}, Problems: []Finding{}, Notes: []string{}},
+	v := &verifier{Survey: found, VerifyOptions: opts, Verification: newVerification(),
 		listed: map[string][]source.File{}, lines: map[exportAt]int{}, tableOfFile: map[fileAt]string{}, substituted: map[*publish.Manifest]bool{}, noted: map[string]bool{}}
 	var places []string
 	for _, s := range v.Sites {

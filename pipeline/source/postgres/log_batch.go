@@ -69,6 +69,9 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 	if b.from, err = b.log.open(ctx, b.request); err != nil {
 		return err
 	}
+	if b.request.Compare {
+		return b.compare(ctx, members)
+	}
 	stream, slot, err := b.check(ctx)
 	if stream != nil {
 		defer stream.close()
@@ -148,7 +151,7 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 	b.describeSetup(identities, required, slot)
 	setup := strings.Join(b.window.Setup, " ")
 	switch {
-	case r.DryRun:
+	case r.DryRun, r.Compare:
 		return "", changes.ErrDryRun
 	case setup != "" && !r.Create:
 		return "", sqldb.Refusef("the server is not set up for these tables; add --create-slot, or have an administrator run, one by one: %s", setup)
@@ -233,7 +236,7 @@ func (b *batch) compareTables() error {
 }
 
 func (b *batch) copies() bool {
-	return !b.continues() || slices.ContainsFunc(b.tables, func(t *followed) bool { return len(t.copied) > 0 || t.truncates })
+	return !b.continues() || b.request.Compare || slices.ContainsFunc(b.tables, func(t *followed) bool { return len(t.copied) > 0 || t.truncates })
 }
 
 // lockTables takes the snapshot and the locks, and sets to.LSN if the window ends at that snapshot.
@@ -243,7 +246,7 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 	if copies {
 		unread = map[*sqldb.Member]bool{}
 		for _, t := range b.tables {
-			unread[t.Member] = len(t.copied) == 0
+			unread[t.Member] = len(t.copied) == 0 && !b.request.Compare
 		}
 		if err := b.leader.Exec(ctx, noIdleTimeout).Close(); err != nil {
 			return err
@@ -274,7 +277,7 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 		same := slices.EqualFunc(t.Fields, t.state.Columns, func(f sqldb.Field, c columnState) bool {
 			return f.Name == c.Name && int(f.Own.(wire).described.TableAttributeNumber) == c.Number
 		})
-		unpublished := slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool { return leaf.Member == "" })
+		unpublished := !b.request.Compare && slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool { return leaf.Member == "" })
 		unplanned := len(t.copied) > 0 && (!copies || unread[t.Member])
 		if !same || unpublished || unplanned {
 			return changes.ErrRetry

@@ -126,6 +126,8 @@ func (d *decoding) truncate(leaves []uint32) error {
 	for _, t := range d.batch.tables {
 		switch n := counts[t]; {
 		case n == 0 || d.skipping:
+		case d.batch.request.Compare:
+			d.stale[t.Table.Ref] = "it was truncated since the last run"
 		case n < len(t.leaves)-len(t.copied):
 			return diverged(t, "one of its partitions was truncated")
 		default:

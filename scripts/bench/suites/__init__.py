@@ -47,6 +47,7 @@ RELEASE: dict[str, Benchmark] = {
     "upsert-redis": upserts.redis,
     "changes": changes.to_parquet,
     "changes-mirror": changes.to_mirror,
+    "changes-verify": changes.verify,
     "iceberg": iceberg.load,
     "s3": uploads.s3,
     "sftp": uploads.sftp,

@@ -8,10 +8,11 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from ..databases import Postgres
-from ..datasets import parquet_rows
+from ..datasets import Table, parquet_rows
 from ..harness import OURS, Bench, data_files
 from ..programs import Command, Packages
 from ..results import Row, versus
+from .sources import COLUMNS as MIXED_COLUMNS
 
 COLUMNS = "id, customer, amount, status, note, at"
 ROW = "i, i % 9973, i / 7.0, 'new', md5(i::text), now()"
@@ -102,6 +103,20 @@ def to_mirror(b: Bench) -> Iterator[Row]:
     tools = {OURS: source.to_mirror(mirror), packages.label("ingestr"): peer}
     samples = b.compare(tools, correct, 3, before_round=lambda: source.change(transactions), before_run=lambda: mirror.sql("VACUUM ANALYZE", "CHECKPOINT"))
     yield versus(f"Change capture to a PostgreSQL mirror, {1000 * transactions:,} changes", samples, headline="Changes to a mirror")
+
+
+def verify(b: Bench) -> Iterator[Row]:
+    """Each round copies the table to an empty mirror, and then compares the two. A difference fails the command."""
+    pg, mirror, data = Postgres(b, POSTGRES_WAL_LEVEL="logical"), Postgres(b), Table(b, b.size(1_000_000))
+    pg.sql(f"CREATE TABLE t {MIXED_COLUMNS}", f"\\copy t FROM '{data.file()}' csv header", "VACUUM ANALYZE t")
+    copies, checks = [], []
+    for n in range(b.options.repetitions or 3):
+        job = [f"--name=m{n}", f"--state={b.work}/state", f"--from={pg.url}", "--from-table=t", "--incremental=changes", "--create-slot"]
+        job += [f"--to={mirror.url}", f"--table=t{n}", "--mode=upsert", "--create-table"]
+        copies.append(b.measure([b.binary(), "run", *job]))
+        mirror.sql("VACUUM ANALYZE", "CHECKPOINT")
+        checks.append(b.measure([b.binary(), "verify", "--source", *job]))
+    yield Row(f"`verify --source` of a PostgreSQL mirror, {data.rows:,} mixed rows", checks, {"the mirror's first copy": copies})
 
 
 def large_transaction(b: Bench) -> Iterator[Row]:

@@ -79,12 +79,8 @@ func (s *Sink) lookUpAll(ctx context.Context, handles []runstate.Handle, results
 func (s *Sink) lookUpVersions(ctx context.Context, table SQLTable, handles []runstate.Handle, wantOld bool, results *netter) error {
 	afterOldDelete := false
 	return s.readBatches(ctx, handles, false, func(ops []Op) error {
-		tx, err := table.Begin(ctx, false)
+		old, err := readOutdated(ctx, table, ops)
 		if err != nil {
-			return err
-		}
-		old, err := outdated(ctx, tx, table.Traits().Version, ops, false)
-		if tx.Rollback(); err != nil {
 			return err
 		}
 		i := -1
@@ -100,6 +96,16 @@ func (s *Sink) lookUpVersions(ctx context.Context, table SQLTable, handles []run
 			return results.put(result)
 		})
 	})
+}
+
+// readOutdated is outdated in a transaction of its own.
+func readOutdated(ctx context.Context, table SQLTable, ops []Op) ([]bool, error) {
+	tx, err := table.Begin(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	defer tx.Rollback()
+	return outdated(ctx, tx, table.Traits().Version, ops, false)
 }
 
 // lookUp visits each operation, with the stored key and with the result in place of its values.

@@ -60,6 +60,7 @@ type mirrorBase interface {
 	stage.MarkLister
 	stage.ManifestLister
 	features.NoteReplacer
+	features.TableComparer
 }
 
 // Mirror implements features.Mirror for a Sink with Settings.Changes and a MirrorStore. Without a

@@ -102,9 +102,7 @@ func (a *app) applyModes(cmd *cobra.Command, s *config.Settings, o *request) (er
 	if o.again, err = parseAgain(s); err != nil {
 		return err
 	}
-	if o.job.Plan.Overwrite, err = cmd.Flags().GetBool("overwrite"); err != nil {
-		return err
-	}
+	o.job.Plan.Overwrite, _ = cmd.Flags().GetBool("overwrite") // verify lacks this flag and the next
 	if patterns, _ := cmd.Flags().GetStringArray(resyncFlag); len(patterns) > 0 {
 		if !o.job.Plan.CapturesChanges() {
 			return config.UsageErrorf("--%s requires --incremental changes; for a cursor, use clinkctl position --move-to", resyncFlag)

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,6 +16,7 @@ import (
 func newVerifyCommand(a *app) *cobra.Command {
 	var opts pipeline.VerifyOptions
 	var key string
+	var jobFlags []string
 	cmd := &cobra.Command{
 		Use:   "verify JOB.yaml|JOB|DESTINATION",
 		Short: "Check that exports are complete and unchanged",
@@ -22,16 +24,30 @@ func newVerifyCommand(a *app) *cobra.Command {
 			"duplicated and unlisted files and gaps between commits. This changes nothing and needs no state.\n\n" +
 			"By default it checks existence, sizes and receipts. The exit code is 0 if everything matches, " +
 			"and 4 if something differs or a requested check is impossible.\n\n" +
+			"For a mirror or a cursor upsert, --source compares whole tables with the live database, and prints the command that repairs them. " +
+			"Describe that job as for run: with its file, its flags, or both.\n\n" +
 			"To repair an export of files, restore them or repeat it with `clinkctl run --overwrite`.",
 		Example: "  clinkctl verify out/ --deep\n  clinkctl verify orders.yaml --key '{date-1}' --source",
-		Args:    usageArgs(cobra.ExactArgs(1)),
-		RunE:    func(cmd *cobra.Command, args []string) error { return runVerify(a, cmd, args[0], key, opts) },
+		Args:    usageArgs(cobra.MaximumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			i := slices.IndexFunc(jobFlags, cmd.Flags().Changed)
+			switch {
+			case opts.Source && (i >= 0 || len(args) == 0):
+				return compareTables(a, cmd, args)
+			case i >= 0:
+				return config.UsageErrorf("--%s requires --source, and a mirror or a cursor upsert", jobFlags[i])
+			case len(args) == 0:
+				return usageArgs(cobra.ExactArgs(1))(cmd, args)
+			}
+			return runVerify(a, cmd, args[0], key, opts)
+		},
 	}
 	addScopeFlags(cmd)
 	addSince(cmd)
 	cmd.Flags().StringVar(&key, "key", "", "Check only the exports of this idempotency key")
 	cmd.Flags().BoolVar(&opts.Deep, "deep", false, "Read the files and check their digests and row counts")
 	cmd.Flags().BoolVar(&opts.Source, "source", false, "Read the source again and compare its rows with the destination's; implies --deep")
+	jobFlags = addJobDescription(cmd)
 	return cmd
 }
 
@@ -43,6 +59,14 @@ func runVerify(a *app, cmd *cobra.Command, arg, key string, opts pipeline.Verify
 	if err != nil {
 		return err
 	}
+	if opts.Source && scope.Plan != nil && scope.Plan.FollowsDatabase() {
+		return compareTables(a, cmd, []string{arg})
+	}
+	if opts.Source && scope.Plan == nil && scope.Job != "" {
+		if err := checkNamedJob(a.engine(w.state), scope.Job); err != nil {
+			return err
+		}
+	}
 	var v pipeline.Verification
 	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
 		v, err = e.Verify(ctx, scope, opts, activity)
@@ -50,6 +74,10 @@ func runVerify(a *app, cmd *cobra.Command, arg, key string, opts pipeline.Verify
 	if err != nil {
 		return err
 	}
+	return printVerification(a, cmd, v)
+}
+
+func printVerification(a *app, cmd *cobra.Command, v pipeline.Verification) error {
 	defer a.concludeChecks(len(v.Problems))()
 	if wantsJSON(cmd) {
 		return a.printJSON(struct {
@@ -79,6 +107,7 @@ func verificationText(v pipeline.Verification) string {
 		rows = append(rows, []string{string(x.Run), ui.FormatKey(x.Key, x.Again), fmt.Sprint(x.Rows), x.To, result})
 	}
 	ui.WriteTable(&text, []ui.Column{{Header: "RUN"}, {Header: "KEY"}, {Header: "ROWS", Right: true}, {Header: "TO"}, {Header: "RESULT"}}, rows)
+	writeComparedTables(&text, v.Tables)
 	for _, note := range v.Notes {
 		fmt.Fprintln(&text, "note:", ui.OneLine(note))
 	}

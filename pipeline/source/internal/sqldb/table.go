@@ -74,6 +74,10 @@ func (t *table) Count(ctx context.Context, low, high string) (int64, error) {
 	return alone(ctx, t.set, func(ctx context.Context) (int64, error) { return t.s.Count(ctx, low, high) })
 }
 
+func (t *table) Between(ctx context.Context, low, high string) (bool, error) {
+	return alone(ctx, t.set, func(ctx context.Context) (bool, error) { return t.s.Between(ctx, low, high) })
+}
+
 func (t *table) CheckPosition(ctx context.Context, p cursorcheck.Position) (*cursorcheck.Regression, error) {
 	return alone(ctx, t.set, func(ctx context.Context) (*cursorcheck.Regression, error) {
 		return t.s.checkPosition(ctx, p, t.times)

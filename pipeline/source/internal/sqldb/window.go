@@ -71,6 +71,28 @@ func (s *snapshot) Count(ctx context.Context, low, high string) (int64, error) {
 	return count, s.failed(err)
 }
 
+// Between sets the window to low < cursor <= high, where "" is no bound, and reports whether it has rows.
+func (s *snapshot) Between(ctx context.Context, low, high string) (bool, error) {
+	if err := s.openCursor(ctx); err != nil || s.cursor == nil {
+		return false, s.failed(err)
+	}
+	from, lowErr := s.cursor.parse(low)
+	to, highErr := s.cursor.parse(high)
+	if err := cmp.Or(lowErr, highErr); err != nil {
+		return false, err
+	}
+	switch {
+	case to != nil:
+		s.window = s.cursor.between(from, to)
+	case from != nil:
+		s.window = s.cursor.compare(">", from)
+	default:
+		s.window = ""
+	}
+	found, err := s.exists(ctx, s.window)
+	return found, s.failed(err)
+}
+
 // count returns the number of matching rows. It takes a snapshot if there is none.
 func (s *snapshot) count(ctx context.Context, where string) (int64, error) {
 	if err := s.begin(ctx); err != nil {

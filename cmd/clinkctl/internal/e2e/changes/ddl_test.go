@@ -82,7 +82,8 @@ func TestTablesThatCannotBeFollowed(t *testing.T) {
 	if left := j.slots() + j.source.value("SELECT pubname FROM pg_publication"); left != "" {
 		t.Errorf("the source has %s", left)
 	}
-	j.sync("--exclude-tables", "skip_*")
+	j.run("--exclude-tables", "skip_*").Exits(0, "")
+	j.assertEqual("--exclude-tables", "skip_*")
 }
 
 func TestWidenedColumnNamesItsRemedy(t *testing.T) {

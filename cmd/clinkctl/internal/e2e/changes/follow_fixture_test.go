@@ -170,6 +170,9 @@ func (c *copier) assertRows() (fresh side) {
 	if diff := cmp.Diff(fresh.rows(columns), c.to.rows(columns)); diff != "" {
 		c.T.Errorf("rows (-first copy +followed):\n%s", diff)
 	}
+	if strings.Contains(c.flags, "--incremental") {
+		assertSettled(c.T, c.verify().Exits(0, ""))
+	}
 	return fresh
 }
 

@@ -111,6 +111,7 @@ type job struct {
 	mysql          *sql.DB
 	file           string
 	sinks          []string
+	synced         bool                      // the mirrors are as the job has left them
 	readChanges    func(table string) string // returns as NDJSON the changes at a sink other than files
 }
 
@@ -171,8 +172,12 @@ func (j *job) run(flags ...string) harness.Result {
 // sync runs the job, and checks its destinations.
 func (j *job) sync(flags ...string) harness.Result {
 	j.T.Helper()
+	if j.synced && j.hasMirror() && len(flags) == 0 { // the changes since then are no difference
+		j.verify().Exits(0, "")
+	}
 	r := j.run(flags...).Exits(0, "")
 	j.assertEqual()
+	j.synced = true
 	return r
 }
 
@@ -298,7 +303,16 @@ func (j *job) apply(table string, changes []row) (current []string) {
 }
 
 // assertEqual checks that every sink has the source's present rows.
-func (j *job) assertEqual() {
+func (j *job) assertEqual(flags ...string) {
+	j.T.Helper()
+	j.compareSnapshots()
+	if j.hasMirror() {
+		assertSettled(j.T, j.verify(flags...).Exits(0, ""))
+	}
+}
+
+// compareSnapshots is the part of assertEqual that does not rely on verify.
+func (j *job) compareSnapshots() {
 	j.T.Helper()
 	want := j.snapshot(j.source.url("clink"))
 	compare := func(sink string, got func(table string) []string) {

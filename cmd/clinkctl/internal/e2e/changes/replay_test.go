@@ -46,7 +46,8 @@ func TestLostTransactionIsReplayed(t *testing.T) {
 		}
 		j.mirror.exec("DELETE FROM skip_refuse")
 		if !loseSpools {
-			j.sync()
+			j.shell(j.suggestion(j.verify(), 3)).Exits(0, "")
+			j.assertEqual()
 			continue
 		}
 		j.LoseState()

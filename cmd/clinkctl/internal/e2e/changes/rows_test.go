@@ -42,9 +42,10 @@ func TestOneTable(t *testing.T) {
 	}
 }
 
-func TestValuesEqualASnapshot(t *testing.T) {
-	var columns []string
-	var values [3][]string
+const customTypes = "CREATE TYPE mood AS ENUM ('sad', 'a b'); CREATE DOMAIN positive AS int CHECK (VALUE > 0); CREATE TYPE pair AS (a int, b text);"
+
+// everyType returns the definitions of the columns c0, c1 and so on, and three rows of literals.
+func everyType() (columns []string, values [3][]string) {
 	for i, c := range []struct {
 		declared string
 		values   [3]string
@@ -70,8 +71,12 @@ func TestValuesEqualASnapshot(t *testing.T) {
 			values[n] = append(values[n], "'"+value+"'")
 		}
 	}
-	j := newJob(t, "CREATE TYPE mood AS ENUM ('sad', 'a b'); CREATE DOMAIN positive AS int CHECK (VALUE > 0); CREATE TYPE pair AS (a int, b text);"+
-		"CREATE TABLE t (id int PRIMARY KEY, "+strings.Join(columns, ", ")+"); ALTER TABLE t REPLICA IDENTITY FULL", toFiles)
+	return columns, values
+}
+
+func TestValuesEqualASnapshot(t *testing.T) {
+	columns, values := everyType()
+	j := newJob(t, customTypes+"CREATE TABLE t (id int PRIMARY KEY, "+strings.Join(columns, ", ")+"); ALTER TABLE t REPLICA IDENTITY FULL", toFiles)
 	for _, setting := range []string{"DateStyle = 'SQL, DMY'", "extra_float_digits = 0", "TimeZone = 'Europe/Amsterdam'", "IntervalStyle = sql_standard", "bytea_output = escape"} {
 		j.source.exec("ALTER DATABASE " + j.source.name + " SET " + setting)
 	}

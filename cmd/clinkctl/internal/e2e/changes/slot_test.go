@@ -49,6 +49,8 @@ func TestDestinationIsRestoredOrLost(t *testing.T) {
 	j.repair(4, "a destination was restored")
 
 	j.mirror.exec("DROP TABLE u")
+	j.verify().Exits(4, "")
+	j.synced = false
 	j.sync().Says("copying a table again")
 	j.mirror.exec("DROP TABLE clinkctl_metadata, clinkctl_commits")
 	j.source.exec("DELETE FROM t WHERE id = 2")
@@ -153,7 +155,8 @@ func TestOpenTransactionAndSecondProcess(t *testing.T) {
 	defer conn.Close(t.Context())
 	must(t, conn.Exec(t.Context(), "BEGIN; INSERT INTO t VALUES (10, 0)").Close())
 	j.source.exec("INSERT INTO t VALUES (11, 0)")
-	j.sync()
+	j.run().Exits(0, "")
+	j.compareSnapshots() // verify would wait for the transaction
 	must(t, conn.Exec(t.Context(), "COMMIT; SELECT pg_advisory_lock(hashtext('clinkctl slot'), hashtext('"+j.slots()+"'))").Close())
 	j.run().Exits(5, "").Says("another process")
 	must(t, conn.Exec(t.Context(), "SELECT pg_advisory_unlock_all()").Close())
@@ -185,7 +188,7 @@ func TestJobsDivideTheTablesOfOneDestination(t *testing.T) {
 		for _, table := range []string{"t", "u"} {
 			j.run("--name", table, "--from-tables", table).Exits(0, "")
 		}
-		j.assertEqual()
+		j.assertEqual("--name", "t", "--from-tables", "t")
 	}
 	j.run("--name", "both").Exits(64, "").Says("already has rows")
 	if slots := strings.Fields(j.slots()); len(slots) != 2 {

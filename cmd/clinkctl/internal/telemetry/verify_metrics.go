@@ -1,0 +1,38 @@
+package telemetry
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/atomicfile"
+	"github.com/clinkctl/clinkctl/pipeline"
+)
+
+var labelEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
+
+// WriteVerifyMetrics reports a comparison of tables beside the job's metrics file, which every run
+// replaces. Failures are only logged.
+func WriteVerifyMetrics(e *pipeline.Engine, pattern, job string, code pipeline.Code, tables []pipeline.ComparedTable) {
+	var text strings.Builder
+	gauge := func(name, help string) string {
+		fmt.Fprintf(&text, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name)
+		return samplePrefix(name, job)
+	}
+	compared := slices.DeleteFunc(slices.Clone(tables), func(t pipeline.ComparedTable) bool { return t.Skipped != "" })
+	fmt.Fprintf(&text, "%s%d\n", gauge("clinkctl_verify_exit_code", "Exit code of the job's last comparison with its source."), code)
+	fmt.Fprintf(&text, "%s%d\n", gauge("clinkctl_verify_timestamp_seconds", "Time at which that comparison ended."), e.Patience.Now().Unix())
+	fmt.Fprintf(&text, "%s%d\n", gauge("clinkctl_verify_skipped_tables", "Tables that it skipped."), len(tables)-len(compared))
+	prefix := strings.TrimSuffix(gauge("clinkctl_verify_rows", "Rows of each table, by the result of that comparison."), "} ")
+	for _, t := range compared {
+		rows := map[string]int64{"equal": t.Equal, "missing": t.Missing.Rows, "extra": t.Extra.Rows, "altered": t.Altered.Rows, "set_aside": t.SetAside, "kept": t.Kept}
+		for _, result := range slices.Sorted(maps.Keys(rows)) {
+			fmt.Fprintf(&text, "%s,table=\"%s\",destination=\"%s\",result=%q} %d\n", prefix, labelEscaper.Replace(t.Table), labelEscaper.Replace(t.To), result, rows[result])
+		}
+	}
+	name := strings.TrimSuffix(strings.ReplaceAll(pattern, "{job}", job), ".prom") + ".verify.prom"
+	if err := atomicfile.Write(name, text.String()); err != nil {
+		e.Log.Warn("cannot write the metrics", "file", name, "error", err)
+	}
+}

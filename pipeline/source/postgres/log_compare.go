@@ -1,0 +1,49 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// compare is the rest of Share for a request with Compare.
+func (b *batch) compare(ctx context.Context, members []*sqldb.Member) error {
+	unknown := map[string]string{}
+	for _, t := range b.tables {
+		if _, known := b.from.Tables[t.Table.Ref]; !known {
+			unknown[t.Table.Ref] = "it is new"
+		}
+	}
+	if len(unknown) > 0 {
+		return &changes.Diverged{Tables: unknown}
+	}
+	stream, slot, err := b.check(ctx)
+	if stream != nil {
+		defer stream.close()
+	}
+	if err != nil {
+		return err
+	}
+	if _, err := b.prepare(ctx, slot); !errors.Is(err, changes.ErrDryRun) {
+		return err
+	}
+	to := position{Slot: b.from.Slot, Tables: map[string]tableState{}}
+	if err := b.lockTables(ctx, members, slot, &to); err != nil {
+		return err
+	}
+	if err := b.read(ctx, stream, &to); err != nil {
+		return err
+	}
+	err = b.describeWindow(ctx, to)
+	b.window.KeepsRows = map[string]bool{}
+	for _, t := range b.tables {
+		b.window.KeepsRows[t.Table.Ref] = t.keepsDropped() && (t.root.Kind == partitionedTable || len(t.leaves)+len(t.dropped) > 1)
+		// The destinations have the leaves that a run would not copy.
+		t.copied = slices.DeleteFunc(slices.Collect(maps.Keys(t.state.Leaves)), func(oid string) bool { return slices.Contains(t.copied, oid) })
+	}
+	return err
+}

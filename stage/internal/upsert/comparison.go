@@ -1,0 +1,134 @@
+package upsert
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/changecolumn"
+	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/multiset"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// matcher compares batches of operations with a table.
+type matcher interface {
+	scan(ctx context.Context) error // precedes the others
+	expect(ctx context.Context, ops []Op) error
+	setAside(ctx context.Context, ops []Op) error
+	result(ctx context.Context) (features.TableDiff, error)
+	close()
+}
+
+// comparison implements features.Comparison, and is its own stage.Writer.
+type comparison struct {
+	writer          *writer // only encodes
+	table           Table
+	matcher         matcher
+	expected, aside buffer
+	settingAside    bool
+}
+
+// CompareTable implements features.TableComparer.
+func (s *Sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignored []string) (features.Comparison, error) {
+	e, err := s.encodingWithout(ctx, schema, ignored)
+	if err != nil {
+		return nil, err
+	}
+	table, err := s.store.Table(ctx, e.Columns)
+	if err != nil {
+		return nil, err
+	}
+	c := &comparison{writer: &writer{ctx: ctx, sink: s, encoding: e}, table: table}
+	if digester, ok := table.(Digester); ok && !s.keyed() {
+		c.matcher = &rowMatcher{table: digester, rows: multiset.New()}
+	} else {
+		c.matcher = &keyMatcher{table: table, version: e.version, results: s.newNetter(), aside: s.newNetter()}
+	}
+	if err := c.matcher.scan(ctx); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+func (s *Sink) encodingWithout(ctx context.Context, schema *columnar.Schema, ignored []string) (*encoding, error) {
+	whole, err := s.encodingOf(ctx, schema, false)
+	if err != nil {
+		return nil, err
+	}
+	e := *whole
+	e.fields, e.Values, e.version, e.check = slices.Clone(whole.fields[:len(e.Key)]), nil, 0, nil
+	for i, f := range whole.fields[len(e.Key):] {
+		if slices.Contains(ignored, e.schema[f.Source].Name) {
+			continue
+		}
+		e.fields, e.Values = append(e.fields, f), append(e.Values, f.Name)
+		if i+1 == whole.version {
+			e.version = len(e.Values)
+		}
+	}
+	return &e, nil
+}
+
+func (c *comparison) Open(context.Context, runstate.Artifact, *columnar.Schema) (stage.Writer, error) {
+	return c, nil
+}
+
+func (c *comparison) NewPart() format.Part          { return c.writer.NewPart() }
+func (c *comparison) Size() int64                   { return 0 }
+func (c *comparison) Discard(context.Context) error { return nil }
+func (c *comparison) SetAside()                     { c.settingAside = true }
+
+func (c *comparison) Append(ctx context.Context, encoded format.Part) error {
+	s := c.writer.sink
+	defer s.parts.Put(encoded)
+	for record := range encoded.(*part).out.All() {
+		row := change{sequence: changecolumn.Copied}
+		if s.cfg.Changes {
+			row = decodeChange(record)
+		} else {
+			row.Op = decodeOp(record)
+		}
+		batch := &c.expected
+		if c.settingAside || row.sequence != changecolumn.Copied {
+			batch = &c.aside
+		}
+		batch.add(row.Op)
+		if s.full(batch) {
+			if err := c.flush(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (c *comparison) flush(ctx context.Context) error {
+	defer c.expected.reset()
+	defer c.aside.reset()
+	if len(c.aside.ops) > 0 {
+		if err := c.matcher.setAside(ctx, c.aside.ops); err != nil {
+			return err
+		}
+	}
+	if len(c.expected.ops) == 0 {
+		return nil
+	}
+	return c.matcher.expect(ctx, c.expected.ops)
+}
+
+func (c *comparison) Prepare(ctx context.Context) (runstate.Handle, error) {
+	return runstate.Handle{}, c.flush(ctx)
+}
+
+func (c *comparison) Result(ctx context.Context) (features.TableDiff, error) {
+	return c.matcher.result(ctx)
+}
+
+func (c *comparison) Close() {
+	c.matcher.close()
+	release(c.table)
+}

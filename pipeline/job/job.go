@@ -34,6 +34,7 @@ type Env struct {
 	Stat     func(name string) (vfs.Info, error) // fs.ErrNotExist for what is not there
 	Now      func() time.Time                    // what {date} would be
 	Key      string                              // what {key} stands for, "" if there is none
+	Existing bool                                // the job only names earlier output, so a destination at which there is a file is a single file
 	Loose    bool                                // only name and state matter: names in braces may stand for nothing
 	Kinds    []format.Kind                       // formats there are
 	Backends []stage.Backend                     // of the destinations there are

@@ -43,17 +43,17 @@ func (d *decoding) checkShellVariable(at, written, fix string) {
 	}
 }
 
-// otherFileExtensions look like those of a single output file, but do not select one.
-var otherFileExtensions = []string{"json", "tsv", "tab", "psv", "xls", "xlsx", "ods", "xml", "avro", "orc", "arrow", "pq", "sql", "sqlite", "zip"}
+// These look like the extension of a single output file, but do not select one.
+var (
+	otherFormatExtensions = []string{"json", "tsv", "tab", "psv", "xls", "xlsx", "ods", "xml", "avro", "orc", "arrow", "pq", "sql", "sqlite", "zip"}
+	neutralExtensions     = []string{"dat", "asc", "dsv", "edi"}
+)
 
 // warnAboutDirectory warns about a new directory that is named like a file.
 func (d *decoding) warnAboutDirectory(at string, t target) {
-	if !slices.Contains(otherFileExtensions, format.Extension(t.filled)) || d.isDirectory(d.absolute(t.filled)) {
-		return
+	ext := format.Extension(strings.TrimPrefix(t.filled, storeOf(t.filled)))
+	likeFile := slices.Contains(otherFormatExtensions, ext) || slices.Contains(neutralExtensions, ext)
+	if likeFile && !d.env.Existing && !d.isDirectory(d.absolute(t.filled)) {
+		d.warn(at, "%s will be a directory; add a trailing slash if that is intended, or write a single file with layout: file (--layout file)", t.written)
 	}
-	var extensions []string
-	for _, k := range d.env.Kinds {
-		extensions = append(extensions, k.Exts...)
-	}
-	d.warn(at, "%s will be a directory; add a trailing slash if that is intended. A single file ends in one of .%s", t.written, strings.Join(extensions, ", ."))
 }

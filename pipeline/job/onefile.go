@@ -1,16 +1,84 @@
 package job
 
 import (
+	"cmp"
+	"context"
+	"io"
 	"maps"
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/splitsink"
+	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
+
+// layoutFile is the layout that makes a destination a single file whatever its name. The plan has only
+// Sink.File for it, so that adding it to a job that writes orders.csv changes no digest.
+const layoutFile = "file"
+
+// statTimeout bounds fileExists.
+const statTimeout = 30 * time.Second
+
+func (t target) isFile() bool { return t.declaredFile || t.kind != "" }
+
+// declareFile applies layout: file.
+func (d *decoding) declareFile(s *sink) {
+	if s.filled == "" {
+		return // already reported
+	}
+	_, name := path.Split(strings.TrimPrefix(s.filled, storeOf(s.filled)))
+	if name == "" || name == "~" || d.isDirectory(plan.ExpandRun(d.absolute(s.filled), d.next)) {
+		s.problem("to", "%s is a directory, but %s needs the name of a file; add one, or move the directory away", s.written, advice.Value("layout", layoutFile))
+		return
+	}
+	if err := stage.CheckFinal(name); err != nil {
+		s.problem("to", "%v; choose another", err)
+	}
+	s.declaredFile = true
+	switch ext := format.Extension(name); {
+	case textinput.TabSeparated(ext) && cmp.Or(s.name, "csv") == "csv":
+		s.name = "csv"
+		s.defaultOption("delimiter", "\t")
+	case s.name == "" && !d.env.Existing && slices.Contains(otherFormatExtensions, ext):
+		s.problem("format", "is missing, and .%s is not an output format; use one of %s", ext, d.writers())
+	}
+}
+
+// fileExists reports whether there is a file at a sink's location. Opening the sink reports any error.
+func (d *decoding) fileExists(s *sink) bool {
+	prefix := scheme.FindString(s.filled)
+	if prefix == "" {
+		info, err := d.env.Stat(d.absolute(s.filled))
+		return err == nil && info.Regular
+	}
+	i := slices.IndexFunc(d.env.Backends, func(b stage.Backend) bool { return b.Store != nil && b.Scheme+"://" == prefix })
+	if i < 0 || d.isDirectory(s.filled) {
+		return false
+	}
+	backend := d.env.Backends[i]
+	options, _ := s.values[backend.Name].(map[string]any)
+	place, err := backend.Expand(s.filled, options, 0)
+	if err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), statTimeout)
+	defer cancel()
+	store, err := backend.Store(ctx, splitsink.Data(place))
+	if err != nil {
+		return false
+	}
+	if closer, ok := store.(io.Closer); ok {
+		defer closer.Close() // it has only read
+	}
+	found, err := store.Stat(ctx, place.To)
+	return err == nil && found.Size > 0 // an empty object may stand for a directory
+}
 
 // fileKind gives the format that a destination's name says, where that is the name of one file: it ends in a format's extension, and
 // not in a slash, and no folder is called so. Otherwise it is "".
@@ -39,8 +107,20 @@ func (s *sink) goByName() {
 		s.name = s.kind
 	}
 	_, compression := format.CutCompression(s.filled)
+	switch {
+	case compression == format.Uncompressed:
+	case s.name != "":
+		s.defaultOption("compression", string(compression))
+	case s.values["compression"] == nil: // the format will be the source's
+		s.values = maps.Clone(s.values)
+		s.values["compression"] = string(compression)
+	}
+}
+
+// defaultOption sets an option of the sink's format, unless the job has set it.
+func (s *sink) defaultOption(name, value string) {
 	options, ok := s.values[s.name].(map[string]any)
-	if compression == format.Uncompressed || s.values[s.name] != nil && !ok || options["compression"] != nil {
+	if s.values[s.name] != nil && !ok || options[name] != nil {
 		return
 	}
 	s.values = maps.Clone(s.values)
@@ -48,14 +128,14 @@ func (s *sink) goByName() {
 	if options == nil {
 		options = map[string]any{}
 	}
-	options["compression"] = string(compression)
+	options[name] = value
 	s.values[s.name] = options
 }
 
 // oneFile plans a destination of one file, or refuses it. name is the format of what is written to it.
 func (d *decoding) oneFile(s *sink, name string, out *plan.Sink) {
 	replace := s.choice("replace", "never", string(plan.ReplaceOurs))
-	if s.kind == "" || out.To == "" {
+	if !s.isFile() || out.To == "" {
 		if replace != "never" && out.To != "" {
 			s.problem("replace", "requires a single-file destination, such as orders.csv; files in a directory are never replaced")
 		}
@@ -65,8 +145,10 @@ func (d *decoding) oneFile(s *sink, name string, out *plan.Sink) {
 	_, said := format.CutCompression(s.filled)
 	_, is := format.CutCompression("x." + out.Ext)
 	switch {
-	case name != s.kind && name != "":
-		s.problem("to", "the extension implies %s but the format is %s; change the extension, or add a trailing slash for a directory", s.kind, name)
+	case s.declaredFile && said == format.Uncompressed: // the settings win over the extension
+	case !s.declaredFile && name != s.kind && name != "":
+		s.problem("to", "the extension implies %s but the format is %s; change the extension, keep it with %s, or add a trailing slash for a directory",
+			s.kind, name, advice.Value("layout", layoutFile))
 	case said != is:
 		s.problem("to", "the extension implies compression %s but the setting is %s; make them match", said, is)
 	}

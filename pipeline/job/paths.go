@@ -156,9 +156,10 @@ const atSink = "sink"
 
 // target is where a destination is said to be.
 type target struct {
-	written string // as the job has it
-	filled  string // with names in braces filled in, "" if something is wrong with it
-	kind    string // the format that the name of one file says; "" for a folder
+	declaredFile bool   // by layout: file
+	written      string // as the job has it
+	filled       string // with names in braces filled in, "" if something is wrong with it
+	kind         string // the format that the name of one file says; "" for a folder
 }
 
 // target reads what a setting says of a destination.
@@ -220,7 +221,7 @@ func (d *decoding) destination(s *section, name string, t target, largest int64)
 // local gives the path of a local target. Of a file the last element is kept as it is.
 func (d *decoding) local(at string, t target) string {
 	folder, file := d.absolute(t.filled), ""
-	if t.kind != "" {
+	if t.isFile() {
 		folder, file = path.Split(folder)
 	}
 	real := d.localFolder(at, folder)

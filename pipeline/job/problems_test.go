@@ -131,7 +131,7 @@ func TestProblems(t *testing.T) {
 		{"vars.row", "x", "{row} is a built-in variable; choose another name"},
 		{"vars.day", "", "is empty"},
 		{"vars.day", "x{run}", `invalid value "x{run}": variables cannot contain other variables`},
-		{"sinks.0.to", "out/x.csv", "the extension implies csv but the format is ndjson; change the extension, or add a trailing slash for a directory"},
+		{"sinks.0.to", "out/x.csv", "the extension implies csv but the format is ndjson; change the extension, keep it with layout: file, or add a trailing slash for a directory"},
 		{"sinks.0.to", "afile/x.ndjson", "/home/ann/afile is a file; expected a directory"},
 		{"sinks.0.replace", "ours", "requires a single-file destination, such as orders.csv; files in a directory are never replaced"},
 		{"sinks.0.replace", "all", `must be never or ours, got "all"`},

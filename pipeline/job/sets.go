@@ -34,7 +34,7 @@ func (s *sink) marker(ext string) string {
 
 // layout reads how a sink's artifacts appear.
 func (d *decoding) layout(s *sink) plan.Layout {
-	if s.choice("layout", "files", string(plan.LayoutDir)) != string(plan.LayoutDir) {
+	if s.choice("layout", "files", string(plan.LayoutDir), layoutFile) != string(plan.LayoutDir) {
 		return plan.LayoutFiles
 	}
 	for _, b := range d.env.Backends {

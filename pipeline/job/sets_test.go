@@ -51,7 +51,7 @@ func TestSetsProblems(t *testing.T) {
 		set  m
 		want string
 	}{
-		"no layout":           {m{"layout": "tree"}, `sinks.0.layout: must be files or dir, got "tree"`},
+		"no layout":           {m{"layout": "tree"}, `sinks.0.layout: must be files, dir or file, got "tree"`},
 		"marker in a folder":  {m{"marker": "a/b"}, `sinks.0.marker: invalid file name "a/b"`},
 		"marker of ours":      {m{"marker": "_manifest-20261130t013000z7f3a9c1e.json"}, "sinks.0.marker: \"_manifest-20261130t013000z7f3a9c1e.json\" is reserved by clinkctl"},
 		"marker like data":    {m{"marker": "done.ndjson"}, `sinks.0.marker: "done.ndjson" has the extension of the output files`},

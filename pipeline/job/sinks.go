@@ -38,7 +38,7 @@ func (d *decoding) sinks(top *section, p *plan.Plan, from sourceFormat) {
 				continue
 			}
 			largest := p.Checkpoint.Bytes
-			if s.kind != "" {
+			if s.isFile() {
 				largest = 0 // nobody knows
 			}
 			p.Sinks = append(p.Sinks, d.partition(s, p, from, d.sink(s, from, largest)))
@@ -73,7 +73,12 @@ func (d *decoding) readSink(s *section) *sink {
 	}
 	k := &sink{section: s, target: d.target(s.at("to"), to), name: s.text("format", ""), manifestTo: s.text("manifest_to", ""),
 		partition: s.dividing()}
-	if k.kind != "" {
+	if s.values["layout"] == layoutFile {
+		d.declareFile(k)
+	} else if d.env.Existing && !k.isFile() {
+		k.declaredFile = d.fileExists(k)
+	}
+	if k.isFile() {
 		k.goByName()
 	} else {
 		d.warnAboutDirectory(s.at("to"), k.target)

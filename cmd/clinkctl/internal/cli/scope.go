@@ -71,6 +71,7 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 	decode := (*config.Settings).Decode
 	if file == "" {
 		decode = decodeDestination
+		env.Existing = true
 	}
 	j, err := decode(s, env)
 	if err != nil {

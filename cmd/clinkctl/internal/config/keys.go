@@ -62,7 +62,7 @@ func JobKeys() []Option {
 		{"sinks.0.staging", "staging", "Directory or URL for the spool of a table or topic (default: in the state directory)"},
 		{"sinks.0.format", "format", "Output format (default: the source format, or parquet for a database)"},
 		{"sinks.0.compression", "output-compression", "Compression of the output files; snappy and lz4_raw are for Parquet only (default: zstd for Parquet, otherwise none or as a single file's extension says)"},
-		{"sinks.0.layout", "layout", "Publish files individually or as one atomic directory"},
+		{"sinks.0.layout", "layout", "Publish files individually, as one atomic directory, or as a single file with any extension"},
 		{"sinks.0.marker", "marker", "Name of an empty success marker to publish last, such as _SUCCESS"},
 		{"sinks.0.manifest_to", FileOnly, "Directory for manifests (default: the destination)"},
 		{"sinks.0.metadata_to", FileOnly, "Durable directory for commit records and manifests (default: the destination)"},

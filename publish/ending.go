@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/filename"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -32,11 +33,17 @@ func (s *Settler) manifests(sink int) stage.Sink {
 	return s.Sinks[sink]
 }
 
-// publishEnding writes the manifest, then the success marker, and then reveals an atomic directory.
-// A partial run gets no marker, because consumers would take it as complete.
+// publishEnding writes the manifest, then the trigger files or the success marker, and then reveals an
+// atomic directory. A partial run gets no marker, because consumers would take it as complete.
 func (s *Settler) publishEnding(ctx context.Context, sink int) error {
 	if err := s.publishManifest(ctx, sink); err != nil {
 		return err
+	}
+	b := s.state().Begun
+	for _, name := range filename.Of(b, sink).Triggers(s.state(), sink) {
+		if err := PutMarker(ctx, s.Sinks[sink], name); err != nil {
+			return fmt.Errorf("%w in %s", err, b.Sinks[sink].To)
+		}
 	}
 	return s.reveal(ctx, sink, s.state().Outcome() == runstate.Done && s.state().Final())
 }

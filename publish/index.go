@@ -77,6 +77,6 @@ func committedClaim(directory, name string, data []byte) *fence {
 	if err != nil || m.Key == "" || m.Rejects || len(m.Artifacts) == 0 {
 		return nil
 	}
-	identity := stage.Place{File: m.Artifacts[0].As}.Identity(directory)
+	identity := stage.Place{File: m.SingleFile()}.Identity(directory)
 	return &fence{Format: fenceFormat, Run: m.Run, Key: m.Key, Again: m.Again, Identity: identity, Claim: &claim{}}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/filename"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -51,6 +52,9 @@ type Manifest struct {
 
 	ReplaceWhere string `json:"replace_where,omitempty"` // the rows of the table that the run replaced
 
+	FileName string   `json:"file_name,omitempty"` // the template of the published names in a directory
+	Triggers []string `json:"triggers,omitempty"`  // the trigger files that follow the manifest
+
 	// In a run of many tables, a manifest is either that of one table or lists several. Rows and Bytes
 	// then count all of those, but Artifacts has only the files in the manifest's own directory.
 	Table  string          `json:"table,omitempty"`
@@ -60,6 +64,14 @@ type Manifest struct {
 	Export     runstate.Token `json:"export,omitempty"`
 	Checkpoint int            `json:"checkpoint,omitempty"`
 	Final      bool           `json:"final,omitempty"`
+}
+
+// SingleFile returns the name of the single-file destination that the manifest describes, or "".
+func (m *Manifest) SingleFile() string {
+	if len(m.Artifacts) == 0 || m.FileName != "" {
+		return ""
+	}
+	return m.Artifacts[0].As
 }
 
 // ManifestArtifact is one artifact of a manifest.
@@ -115,6 +127,8 @@ func describe(s *runstate.State, sink int) Manifest {
 	}
 	m.Sources = slices.Compact(m.Sources)
 	m.Reading, m.Identity, m.ReplaceWhere = ReadingOf(b), identityOf(b), scopeOf(b, sink)
+	naming := filename.Of(b, sink)
+	m.FileName, m.Triggers = string(naming.File), naming.Triggers(s, sink)
 	if b.Position != nil {
 		m.Position, m.StartFrom = b.Position.Describe(), b.Position.Start
 	}

@@ -181,7 +181,8 @@ func (s *Settler) copyMark(ctx context.Context, mark any) error {
 	q, b := s.key().own(), s.state().Begun
 	for h := range s.state().Kept() {
 		sink := s.Sinks[h.Sink]
-		if h.As == "" || sink.Identity() == q.home.Identity() || b.Sinks[h.Sink].Stream > 0 { // a table's next run finds the root
+		singleFile := h.As != "" && stage.FolderOf(sink.Identity()) != sink.Identity()
+		if !singleFile || sink.Identity() == q.home.Identity() || b.Sinks[h.Sink].Stream > 0 { // a table's next run finds the root
 			continue
 		}
 		if err := putJSON(ctx, sink, q.name(b.Slot), mark); err != nil {

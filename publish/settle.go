@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,8 @@ type Settler struct {
 	Fresh    bool            // this process began the run, so no other has published any of it
 	Shared   bool            // ownership is a lease, so an earlier owner may still be running
 	Repeat   bool            // apply the rows of a retracted run again instead of skipping them
+	// BeforeMark, if set, is the last step before the mark is created. An error prevents the commit.
+	BeforeMark func(context.Context) error
 	// BeforeManifests, if set, is called once the rows are published, by every process that finishes the run.
 	BeforeManifests func(context.Context) error
 	// BeforeEnd, if set, is called when the run is fully published or aborted, before its last record.
@@ -350,6 +353,11 @@ func (s *Settler) Decide(ctx context.Context) error {
 	}
 	if err := s.claimMembers(ctx); err != nil {
 		return err
+	}
+	if s.BeforeMark != nil {
+		if err := s.BeforeMark(ctx); err != nil {
+			return cmp.Or(s.Winner(ctx), err)
+		}
 	}
 	stored, manifests, err := s.putMark(ctx)
 	if err != nil {

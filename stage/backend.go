@@ -94,6 +94,10 @@ type Place struct {
 	// Partitioned means that the files are published in subdirectories.
 	Partitioned bool `json:"-"`
 
+	// Named means that the job names the directory's files, through runstate.Artifact.As. As with File,
+	// those names need not contain the run ID.
+	Named bool `json:"-"`
+
 	// Literal lists local directories whose names a Store must not read as globs where a pattern
 	// starts with one.
 	Literal []string `json:"-"`

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/filename"
 	"github.com/clinkctl/clinkctl/internal/glob"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -84,10 +85,16 @@ func matches(pattern string, s plan.Sink, subtasks int) string {
 	if len(rest) == 1 && s.Marker != "" && glob.MatchSegment(name, s.Marker) {
 		return "the marker " + s.Marker
 	}
+	for _, t := range []filename.Template{s.Naming.File, s.Naming.Trigger} {
+		sample := plan.ExpandRun(t.Name(s.Naming.FirstPart), "20261130t013000z7f3a9c1e")
+		if len(rest) == 1 && t != "" && glob.MatchSegment(name, sample) {
+			return "output files (such as " + sample + ")"
+		}
+	}
 	if len(rest) == 1 && !strings.ContainsAny(name, wildcards) {
 		return ownName(name)
 	}
-	if s.File { // its artifact has another name there
+	if s.File || s.Named() { // its artifact has another name there
 		return ""
 	}
 	if len(rest) != len(s.PartitionBy)+1 {

@@ -41,6 +41,11 @@ func (d *decoding) declareFile(s *sink) {
 		s.problem("to", "%v; choose another", err)
 	}
 	s.declaredFile = true
+	d.formatByExtension(s, name)
+}
+
+// formatByExtension handles the extensions that imply a format but are not those of a format.Kind.
+func (d *decoding) formatByExtension(s *sink, name string) {
 	switch ext := format.Extension(name); {
 	case textinput.TabSeparated(ext) && cmp.Or(s.name, "csv") == "csv":
 		s.name = "csv"

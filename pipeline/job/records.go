@@ -19,7 +19,7 @@ import (
 var tableKeys = []string{"table", "mode", "create_table", "primary_key", "delete_missing", "version_column", "queue", "replace_where"}
 
 // fileKeys are the sink keys that apply only to files.
-var fileKeys = []string{"format", "compression", "layout", "marker", "manifest_to", metadataTo, metadataOptions, "partition_by", "max_folders", "max_file_bytes", "replace"}
+var fileKeys = []string{"format", "compression", "layout", "marker", "file_name", "first_part", "manifest_to", metadataTo, metadataOptions, "partition_by", "max_folders", "max_file_bytes", "replace"}
 
 // recordSink decodes a sink that is a table or topic, even an invalid one. It returns nil for files.
 func (d *decoding) recordSink(s *section, to string) *plan.Sink {
@@ -140,17 +140,20 @@ func (s *sink) checkRecordInput(from sourceFormat) {
 	}
 }
 
-// serialSinks applies the limits of tables and topics on parallelism and checkpoints. An explicit
+// serialSinks applies the limits of tables, topics and file_name on parallelism and checkpoints. An explicit
 // commit mode may override a job's for one run, so the job's checkpoint settings are then ignored.
 func (d *decoding) serialSinks(p *plan.Plan, checkpoint *section, explicitCommit bool) {
 	if p.File() {
 		return // oneUnit has done it
 	}
+	if p.Named() {
+		d.checkNamedSinks(p, checkpoint)
+	}
 	if p.Serial() {
 		p.Subtasks = 1 // workers still parse and encode in parallel
 	}
 	if p.SingleUnit() {
-		if !explicitCommit {
+		if !explicitCommit && !p.Named() {
 			checkpoint.forbid([]string{"bytes", "rows", "interval"}, advice.Textf("has no effect, because the table is loaded in one transaction; remove it, or set %s", advice.Value("commit", "checkpoint")))
 		}
 		p.Checkpoint = plan.Checkpoint{}

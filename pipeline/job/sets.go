@@ -17,8 +17,8 @@ var plainName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 // marker reads the name of the file that tells readers that a run is whole. ext is that of the artifacts.
 func (s *sink) marker(ext string) string {
 	name := s.text("marker", "")
-	if name == "" {
-		return ""
+	if name == "" || len(plan.VariablesOf(name)) > 0 { // trigger checks a template
+		return name
 	}
 	_, manifest := runstate.ParseManifestName(name)
 	switch {

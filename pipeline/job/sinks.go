@@ -38,7 +38,7 @@ func (d *decoding) sinks(top *section, p *plan.Plan, from sourceFormat) {
 				continue
 			}
 			largest := p.Checkpoint.Bytes
-			if s.isFile() {
+			if s.isFile() || s.fileName != "" {
 				largest = 0 // nobody knows
 			}
 			p.Sinks = append(p.Sinks, d.partition(s, p, from, d.sink(s, from, largest)))
@@ -61,6 +61,7 @@ type sink struct {
 	*section
 	target
 	name       string // of the format
+	fileName   string
 	manifestTo string
 	partition  dividing
 	records    *plan.Sink // set for a table or topic
@@ -83,6 +84,7 @@ func (d *decoding) readSink(s *section) *sink {
 	} else {
 		d.warnAboutDirectory(s.at("to"), k.target)
 	}
+	d.readFileName(k)
 	return k
 }
 
@@ -174,6 +176,7 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 	place := d.destination(s.section, "to", s.target, largest)
 	out.To, out.Reach, out.Shape = place.To, place.Reach, place.Shape
 	d.oneFile(s, name, &out)
+	d.naming(s, &out)
 	d.metadata(s, &out)
 	out.Template = d.template(out.To, s.written)
 	s.close()

@@ -85,6 +85,8 @@ func (p Plan) Indivisible() string {
 		return "the source is one database snapshot"
 	case p.File():
 		return "the destination is a single file"
+	case p.Named():
+		return "the files of file_name are written in order"
 	case p.CommitCheckpoints:
 		return "checkpoints are committed in sequence"
 	case p.Pairs():

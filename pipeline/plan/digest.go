@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/filename"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -58,6 +59,7 @@ func (p Plan) withoutTuning() Plan {
 	for i := range p.Sinks {
 		s := &p.Sinks[i]
 		s.Marker, s.Replace, s.MaxFileBytes, s.Options = "", ReplaceNever, 0, maps.Clone(s.Options)
+		s.Naming = filename.Naming{}
 		for _, name := range tuningOptions {
 			delete(s.Options, name)
 		}

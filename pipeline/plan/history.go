@@ -12,6 +12,8 @@ import (
 type History struct {
 	Index int `json:"index,omitempty"` // the number of the job's last index note, as a hint
 
+	PartNotes []int `json:"part_notes,omitempty"` // the same for the part counter of each sink, if any has one
+
 	LaterKey string `json:"later_key,omitempty"` // the latest date key that the job had committed, if it is after the run's
 
 	// For an incremental job.

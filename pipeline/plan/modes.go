@@ -26,13 +26,14 @@ func (p Plan) Records() (all stage.Capabilities, found bool) {
 // SingleUnit reports whether the whole export must be staged as one unit.
 func (p Plan) SingleUnit() bool {
 	records, _ := p.Records()
-	return p.File() || records.SingleUnit && !p.CommitCheckpoints
+	perCommit := records.SingleUnit || p.Named()
+	return p.File() || perCommit && !p.CommitCheckpoints
 }
 
 // Serial reports whether the sinks allow only one subtask.
 func (p Plan) Serial() bool {
 	records, _ := p.Records()
-	return p.File() || records.SingleUnit || records.Ordered && p.CommitCheckpoints
+	return p.File() || p.Named() || records.SingleUnit || records.Ordered && p.CommitCheckpoints
 }
 
 // CheckModes rejects settings that cannot be combined with per-checkpoint commits, incremental
@@ -62,7 +63,7 @@ func (p Plan) CheckModes(key string, again int) error {
 		{p.Overwrite && again > 0, advice.Plain("--overwrite replaces every copy of the key; remove --again")},
 		{p.Overwrite && p.CommitCheckpoints, advice.Plain("--overwrite must commit all at once, so that a failure leaves the old data; change it to commit: run")},
 		{incremental && key != "", advice.Plain("an incremental job tracks its own position; remove --key")},
-		{incremental && (atomic || templated), advice.Textf("an incremental job adds files to one fixed directory, so it cannot use a single file, %s, {run} or {date}; use %s instead", advice.Value("layout", "dir"), advice.Key("partition_by"))},
+		{incremental && (atomic || templated), advice.Textf("an incremental job adds files to one fixed directory, so it cannot use a single file, %s, {run} or {date}; use %s instead, or name the files with the setting file_name", advice.Value("layout", "dir"), advice.Key("partition_by"))},
 		{incremental && p.Source.Cursor == nil && !p.Source.Traits().Files && !p.ManyTables() && !p.CapturesChanges(), advice.Textf("%s needs a file source; for a database, use %s", advice.Value("incremental", "files"), advice.Value("incremental", "cursor"))},
 	} {
 		if rule.broken {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/filename"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -116,6 +117,8 @@ type Sink struct {
 	Marker  string         `json:"marker,omitempty"`  // name of the success marker
 	Layout  Layout         `json:"layout,omitempty"`
 
+	Naming filename.Naming `json:"naming,omitzero"` // file_name, and a marker with variables
+
 	ManifestTo *Location `json:"manifest_to,omitempty"` // nil means the destination itself
 	// Template is To before {key} was expanded, or "" if that is the same. It does not affect digests.
 	Template string `json:"template,omitempty"`
@@ -159,7 +162,7 @@ const DefaultMaxFolders = 100
 // Place returns the destination in the form that backends take.
 func (s Sink) Place() stage.Place {
 	at := stage.Place{To: s.To, Reach: s.Reach, Shape: s.Shape, Set: s.Layout == LayoutDir,
-		URL: s.URL, URLEnv: s.URLEnv, Spool: s.Staging, Tables: s.Tables, Under: s.Under, Partitioned: len(s.PartitionBy) > 0}
+		URL: s.URL, URLEnv: s.URLEnv, Spool: s.Staging, Tables: s.Tables, Under: s.Under, Partitioned: len(s.PartitionBy) > 0, Named: s.Named()}
 	if s.Tables != "" && s.Records == nil {
 		at.File = s.rootFile()
 	}

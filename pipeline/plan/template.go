@@ -97,6 +97,7 @@ func (p Plan) Of(run runstate.Token) Plan {
 		if s, to := &p.Sinks[i], ExpandRun(p.Sinks[i].To, run); to != s.To {
 			s.Template, s.To = cmp.Or(s.Template, s.To), to
 		}
+		p.Sinks[i].Naming = namingOf(p.Sinks[i].Naming, run)
 		if m := p.Sinks[i].ManifestTo; m != nil {
 			at := *m
 			at.To = ExpandRun(at.To, run)

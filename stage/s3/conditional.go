@@ -11,11 +11,14 @@ import (
 
 // Some servers enforce If-None-Match on PutObject, which decides a commit, but not on
 // CompleteMultipartUpload, which publishes a file. A name that contains the run ID has no other
-// writer, so this weakens only the guarantee of a single-file destination.
+// writer, so this weakens only the guarantee of a single-file destination, or of one with file_name.
 const unprotectedName = "barring a concurrent write to the file's name"
 
 // singleFile is false for the root of many tables, whose File only gives it an identity.
 func (s *sink) singleFile() bool { return s.place.File != "" && s.place.Tables == "" }
+
+// chosenNames reports whether the job names the files, so that another writer may use the same names.
+func (s *sink) chosenNames() bool { return s.singleFile() || s.place.Named }
 
 // Condition implements stage.Conditional.
 func (s *sink) Condition() string {
@@ -41,6 +44,9 @@ func (s *sink) Diagnose(ctx context.Context, run runstate.Token, d *stage.Diagno
 	case s.singleFile():
 		d.Warn(name, finding+"two writers that publish this file at the same moment can both succeed, and one's rows are lost",
 			"give the name a single writer, put {key} in it, export to a directory, or upgrade the server")
+	case s.place.Named:
+		d.Warn(name, finding+"a file that another program writes under the same name at the same moment can be replaced",
+			"let only clinkctl write these names, or upgrade the server")
 	default:
 		d.Warn(name, finding+"concurrent exports to a single file can overwrite each other; this destination is not affected, because its file names contain the run ID",
 			"keep exporting to directories on this server, or upgrade it")

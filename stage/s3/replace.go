@@ -41,9 +41,10 @@ func (s *sink) seeOther(ctx context.Context, p promise, detail string) (sight, s
 	return earlier, where + " holds an earlier export", nil
 }
 
-// probeFree checks that a single-file destination can get its key, and whether a condition protects it.
+// probeFree checks that a single-file destination can get its key, and whether a condition protects
+// the names that a job has chosen.
 func (s *sink) probeFree(ctx context.Context, run runstate.Token) error {
-	if err := s.History.CheckFree(ctx, s.place, run); err != nil || !s.singleFile() {
+	if err := s.History.CheckFree(ctx, s.place, run); err != nil || !s.chosenNames() {
 		return err
 	}
 	if s.place.Ours {

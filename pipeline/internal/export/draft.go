@@ -287,7 +287,13 @@ func (d *draft) begun(ctx context.Context) (_ *runstate.Begun, err error) {
 	}
 	b.Guarantee = guarantee.Until(label, deadline)
 	_, toTables := p.Records()
-	needsSlots := toTables || p.CommitCheckpoints
+	numbered := slices.ContainsFunc(p.Sinks, plan.Sink.Numbered)
+	if numbered {
+		if err := d.findPartNotes(ctx, b); err != nil {
+			return nil, err
+		}
+	}
+	needsSlots := toTables || p.CommitCheckpoints || numbered
 	if b.MarkKey() == "" && needsSlots {
 		b.Sequence = publish.ReservedKey + string(req.Run)
 	}

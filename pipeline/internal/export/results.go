@@ -72,7 +72,15 @@ func (c *command) warnOfPeriod(r *outcome.Result) {
 func (c *command) compareWithCommitted(ctx context.Context, r *outcome.Result) {
 	b := r.State().Begun
 	for _, s := range c.req.Plan.Of(b.Export()).Sinks {
-		if then, err := sinks.SinkOf(b, runstate.SinkID{To: s.To}); err == nil && s.Marker != "" && s.Marker != then.Marker {
+		then, err := sinks.SinkOf(b, runstate.SinkID{To: s.To})
+		if err != nil {
+			continue
+		}
+		otherTrigger := s.Naming.Trigger != "" && s.Naming.Trigger != then.Naming.Trigger
+		if s.Naming.File != then.Naming.File || otherTrigger {
+			r.Warnings = append(r.Warnings, fmt.Sprintf("run %s started with another file_name or marker, so its files in %s keep their names", b.Run, s.To))
+		}
+		if s.Marker != "" && s.Marker != then.Marker {
 			r.Warnings = append(r.Warnings, fmt.Sprintf("the marker %s was not written, because run %s started without it", s.Marker, b.Run))
 		}
 	}
@@ -91,6 +99,8 @@ func (c *command) includeEarlierParts(last *outcome.Result) *outcome.Result {
 		parts := "ranges"
 		if c.spec.CapturesChanges() {
 			parts = "steps"
+		} else if c.spec.Source.Traits().Files {
+			parts = "files"
 		}
 		last.Failed(outcome.Failf(outcome.CodeOf(err), last.Next, "%w\nEarlier %s are committed, up to %s. The same command continues from there",
 			err, parts, c.total.State().Begun.Position.Describe()))

@@ -178,6 +178,9 @@ func (t *table) checkLifecycle(ctx context.Context, s plan.Sink, l stage.Limits)
 	}
 	previous := t.draft.Previous
 	switch {
+	case l.Expiry > 0 && s.Numbered():
+		return outcome.Failf(outcome.Usage, "", "destination %s deletes commit records after %s (%s), so {part} could start again at 1; %s",
+			s.To, days(l.Expiry), l.ExpiryBy, sinks.KeepRecords)
 	case l.Expiry == 0 || t.Plan.Incremental == nil:
 		return nil
 	case l.Expiry < position.MinExpiry:

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/filename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -153,7 +154,10 @@ func FilesOf(s *runstate.State) runstate.Superseded {
 		id := s.Begun.Sinks[h.Sink].Identity
 		old.Files[id] = append(old.Files[id], h.Final())
 	}
-	for _, id := range s.Begun.Sinks {
+	for i, id := range s.Begun.Sinks {
+		if naming := filename.Of(s.Begun, i); naming.Trigger != "" && !naming.SharedTrigger {
+			old.Files[id.Identity] = append(naming.Triggers(s, i), old.Files[id.Identity]...)
+		}
 		if sink, err := sinks.SinkOf(s.Begun, id); err == nil && sink.Layout == plan.LayoutDir && sink.Marker != "" {
 			old.Files[id.Identity] = append(old.Files[id.Identity], sink.Marker)
 		}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"slices"
 	"strings"
 
@@ -62,31 +61,28 @@ func (x index) name(number int) string {
 	return fmt.Sprintf("%s/index-%.16s-%06d", stage.Hidden, digest, number)
 }
 
-// Read returns a note, or fs.ErrNotExist. One that is damaged or of a newer format is empty.
+// Read returns a note, or fs.ErrNotExist.
 func (x index) Read(ctx context.Context, number int) (IndexNote, error) {
-	var note IndexNote
 	data, err := x.Root.Note(ctx, x.name(number))
-	if err != nil || json.Unmarshal(data, &note) != nil || note.Format != indexFormat {
+	return decodeIndexNote(number, data), err
+}
+
+// decodeIndexNote returns an empty note for one that is damaged or of a newer format.
+func decodeIndexNote(number int, data []byte) (note IndexNote) {
+	if json.Unmarshal(data, &note) != nil || note.Format != indexFormat {
 		note = IndexNote{}
 	}
 	note.Number = number
-	return note, err
+	return note
 }
 
-// Last returns the last note, by a doubling search from the number hint, which may be wrong.
-func (x index) Last(ctx context.Context, hint int) (last IndexNote, err error) {
-	absent := math.MaxInt // the lowest number known to be free
-	for number, step := max(hint, 1), 1; last.Number+1 < absent; step *= 2 {
-		if note, err := x.Read(ctx, number); err == nil {
-			last = note
-		} else if absent = number; !errors.Is(err, fs.ErrNotExist) {
-			return last, fmt.Errorf("read the job's index: %w", err)
-		}
-		if number = last.Number + step; absent < math.MaxInt {
-			number = (last.Number + absent) / 2
-		}
+// Last returns the last note, starting from the number hint, which may be wrong.
+func (x index) Last(ctx context.Context, hint int) (IndexNote, error) {
+	number, data, err := sinks.LastNote(ctx, x.Root, x.name, hint)
+	if err != nil {
+		err = fmt.Errorf("read the job's index: %w", err)
 	}
-	return last, nil
+	return decodeIndexNote(number, data), err
 }
 
 // Add writes the note after the one whose number it has. It returns fs.ErrExist if another run was first.

@@ -102,7 +102,7 @@ func writesTo(m *publish.Manifest, sink plan.Sink) bool {
 		return len(m.Tables) > 0
 	}
 	theirs, _ := scope.Parse(m.ReplaceWhere) // none is the whole table
-	return sink.Tables != "" || m.Artifacts[0].As == sink.Place().File && theirs.Overlaps(sink.ReplaceWhere())
+	return sink.Tables != "" || m.SingleFile() == sink.Place().File && theirs.Overlaps(sink.ReplaceWhere())
 }
 
 // KeylessManifests returns the manifests of the exports to a sink that have neither a key nor a position.

@@ -205,6 +205,9 @@ func (l *Ledger) ManifestsOfKey(ctx context.Context, sink int, name string) ([]*
 	}
 	otherFile := func(a publish.ManifestArtifact) bool { return a.As != s.Place().File }
 	all = slices.DeleteFunc(all, func(m *publish.Manifest) bool {
+		if m.FileName != "" {
+			return m.Key != name || s.File
+		}
 		return m.Key != name || m.Rejects || slices.ContainsFunc(m.Artifacts, otherFile)
 	})
 	key := publish.Key{Name: name}

@@ -102,7 +102,7 @@ func (scanner *Scanner) latestIn(ctx context.Context, p plan.Plan, s plan.Sink, 
 			continue
 		}
 		x := PreviousOf(p, m, s.Place())
-		mixed := others && !s.File && m.Artifacts[0].As == "" && s.ManifestTo == nil // with the new files
+		mixed := others && !s.File && !s.Named() && m.Artifacts[0].As == "" && s.ManifestTo == nil // with the new files
 		if (mixed || x.Relevance >= SameSource) && (best == nil || x.Relevance > best.Relevance) {
 			best = x
 		}

@@ -12,12 +12,16 @@ import (
 const (
 	whyPartialRead = "this source cannot be resumed, so the run was aborted and nothing was published; run the export again"
 	whySlotLost    = "another process with the same key superseded this run" // from publish.ErrSlotLost
+
+	// WhyPartsTaken is the text of parts.ErrTaken.
+	WhyPartsTaken = "another run has taken this run's part numbers"
 )
 
 // StartsOverAfter reports whether a run was aborted by an interruption or a race, as opposed to bad
 // data or an operator.
 func StartsOverAfter(why string) bool {
-	return why == runstate.WhyYielded || why == runstate.WhyUndone || strings.Contains(why, whyPartialRead) || strings.Contains(why, whySlotLost)
+	return why == runstate.WhyYielded || why == runstate.WhyUndone || strings.Contains(why, whyPartialRead) || strings.Contains(why, whySlotLost) ||
+		strings.Contains(why, WhyPartsTaken)
 }
 
 // Rules for sources that cannot be read twice. A fully staged run commits without its source. Any

@@ -118,6 +118,9 @@ func (l *load) Reserve(ctx context.Context, j *Job) error {
 	p.Sinks = slices.Clone(p.Sinks)
 	for i := range p.Sinks {
 		p.Sinks[i].Marker = "" // it announces the whole load
+		if naming := &p.Sinks[i].Naming; !naming.Trigger.Numbered() {
+			naming.Trigger = ""
+		}
 	}
 	if j.Continues || l.records < smallLoad {
 		return nil

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/filename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -75,7 +76,8 @@ func (f *retention) forget(ctx context.Context, s *Export) error {
 func (f *retention) removePart(ctx context.Context, s *Export, p exportPart) (gone bool, err error) {
 	gone, left, err := f.remove(ctx, p)
 	s.Left = append(append(s.Left, p.unlisted...), left...)
-	if err != nil || !gone || s.Key == "" && p.manifest.Export == "" && p.manifest.Position == "" {
+	recorded := s.Key != "" || p.manifest.Export != "" || p.manifest.Position != "" || filename.Template(p.manifest.FileName).Numbered()
+	if err != nil || !gone || !recorded {
 		return gone, err
 	}
 	name := stage.ForgottenNote(p.manifest.Run)
@@ -123,6 +125,9 @@ func (f *retention) remove(ctx context.Context, p exportPart) (gone bool, left [
 	whole := p.at.Layout == plan.LayoutDir
 	single, err := f.singleFilesOf(ctx, p)
 	if err != nil {
+		return false, nil, err
+	}
+	if err := single.removeTriggers(ctx); err != nil {
 		return false, nil, err
 	}
 	var names []string

@@ -176,8 +176,8 @@ func (p exportPart) export() runstate.Token { return cmp.Or(p.manifest.Export, p
 
 // address returns the part's directory or single file.
 func (p exportPart) address() string {
-	if a := p.manifest.Artifacts; len(a) > 0 && a[0].As != "" && len(p.manifest.Tables) == 0 {
-		return strings.TrimSuffix(p.at.At.To, "/") + "/" + a[0].As
+	if file := p.manifest.SingleFile(); file != "" && len(p.manifest.Tables) == 0 {
+		return strings.TrimSuffix(p.at.At.To, "/") + "/" + file
 	}
 	return p.at.To
 }

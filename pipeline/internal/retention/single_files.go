@@ -15,21 +15,22 @@ import (
 
 // singleFiles is what other runs have done to the single files of a part, whose names they may reuse.
 type singleFiles struct {
-	part    exportPart
-	before  map[string]stage.File                 // the files' metadata before the manifests were listed
-	pending map[string]bool                       // the names that an incomplete run will publish
-	listed  map[string][]publish.ManifestArtifact // by the other manifests
+	part     exportPart
+	before   map[string]stage.File                 // the files' metadata before the manifests were listed
+	pending  map[string]bool                       // the names that an incomplete run will publish
+	listed   map[string][]publish.ManifestArtifact // by the other manifests
+	triggers map[string]bool                       // of the other manifests
 }
 
 // singleFilesOf reads the other manifests in a part's directory, once for all its files.
 func (f *retention) singleFilesOf(ctx context.Context, p exportPart) (*singleFiles, error) {
-	files := &singleFiles{p, map[string]stage.File{}, map[string]bool{}, map[string][]publish.ManifestArtifact{}}
+	files := &singleFiles{p, map[string]stage.File{}, map[string]bool{}, map[string][]publish.ManifestArtifact{}, map[string]bool{}}
 	for _, a := range p.manifest.Artifacts {
 		if a.As != "" {
 			files.before[a.As], _ = p.at.Data.Remover.File(ctx, a.As) // same reports the error
 		}
 	}
-	if len(files.before) == 0 {
+	if len(files.before)+len(p.manifest.Triggers) == 0 {
 		return files, nil
 	}
 	for _, r := range f.runs {
@@ -53,8 +54,29 @@ func (f *retention) singleFilesOf(ctx context.Context, p exportPart) (*singleFil
 		for _, a := range m.Artifacts {
 			files.listed[a.As] = append(files.listed[a.As], a)
 		}
+		for _, name := range m.Triggers {
+			files.triggers[name] = true
+		}
 	}
 	return files, err
+}
+
+// removeTriggers deletes the part's trigger files, unless they have content or another export shares them.
+func (files *singleFiles) removeTriggers(ctx context.Context) error {
+	data := files.part.at.Data.Remover
+	for _, name := range files.part.manifest.Triggers {
+		if files.triggers[name] || stage.CheckFinal(name) != nil {
+			continue
+		}
+		is, err := data.File(ctx, name)
+		if err == nil && is.Bytes == 0 {
+			err = data.Remove(ctx, name)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, stage.ErrForeign) {
+			return err
+		}
+	}
+	return nil
 }
 
 // ofAnother reports whether a single file may now belong to another run. same means that its content

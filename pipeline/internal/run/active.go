@@ -130,8 +130,8 @@ func (ar *Active) settler() *publish.Settler {
 	runner := ar.runner
 	p := runner.Retry
 	p.Wait = time.Duration(ar.Plan.CommitWait)
-	return &publish.Settler{Journal: ar.Journal, Sinks: features.Sinks(ar.Sinks), Endings: ar.endings(), Here: ar.CheckOwner, Patience: p, Log: runner.Log, Stop: runner.Stop,
-		Fresh: ar.Fresh, Shared: runner.Store.SharedState(), BeforeManifests: ar.tighten, BeforeEnd: ar.beginSuccessor}
+	return &publish.Settler{Journal: ar.Journal, Sinks: ar.publishers(), Endings: ar.endings(), Here: ar.CheckOwner, Patience: p, Log: runner.Log, Stop: runner.Stop,
+		Fresh: ar.Fresh, Shared: runner.Store.SharedState(), BeforeMark: ar.reserveParts, BeforeManifests: ar.tighten, BeforeEnd: ar.beginSuccessor}
 }
 
 // endings returns each sink's manifest location and success marker.

@@ -37,8 +37,8 @@ func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Locat
 	forgotten := false
 	switch here := runner.Store.Entry(b.Job, b.Run); {
 	case errors.Is(here.Err, runstate.ErrNoRun) || !here.Open() && (at.Interrupted || here.View.State.Undone()):
-		if recorded, forgotten, err = runner.Ending(ctx, b); err == nil && recorded == runstate.Done && mark.State().Final() {
-			err = runner.Sinks.PutMarkers(ctx, b)
+		if recorded, forgotten, err = runner.Ending(ctx, b); err == nil && recorded == runstate.Done {
+			err = runner.Sinks.PutMarkers(ctx, b, mark.State())
 		}
 	case here.Open():
 	case here.View.State.Ended.Outcome == runstate.Partial: // the journal knows which rows are missing

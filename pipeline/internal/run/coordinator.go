@@ -77,7 +77,7 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 
 	// Prepare: stage and journal every source range that is not staged yet.
 	if ar.State().Decision == runstate.Undecided {
-		err := ar.stageAll(ctx, settler, opts)
+		err := ar.explainConflict(ctx, settler, ar.stageAll(ctx, settler, opts))
 		if ar.outdated(ctx, opts, err) {
 			return cmp.Or(ar.abort(ctx, settler, outcome.WithoutValues(err)), err)
 		}

@@ -136,16 +136,20 @@ func (ar *Active) taskConfig(ctx context.Context, cfg task.Config, s *streams.St
 	}
 	input, chained := s.Source.(*chainInput)
 	if chained && input.sinks != nil {
-		cfg.Sinks = input.sinks
-		return cfg, nil
+		cfg.Sinks, err = ar.withNames(ctx, input.sinks)
+		return cfg, err
 	}
 	head, err := s.Head(ctx)
 	if err != nil {
 		return cfg, err
 	}
 	cfg.Sinks, err = runner.Sinks.WithStagers(cfg.Plan, cfg.Run, open, head)
+	if err != nil {
+		return cfg, err
+	}
 	if chained {
 		input.sinks = cfg.Sinks
 	}
+	cfg.Sinks, err = ar.withNames(ctx, cfg.Sinks)
 	return cfg, err
 }

@@ -164,7 +164,7 @@ func (resolver *Resolver) startOf(ctx context.Context, x *history.Previous, size
 		return file, nil, err
 	}
 	defer raw.Close() // read-only
-	plain, err := format.ByName.Of(file).NewReader(raw)
+	plain, err := format.ByName.Of(x.Manifest.Artifacts[0].Name).NewReader(raw)
 	if err != nil {
 		return file, nil, err
 	}

@@ -65,14 +65,19 @@ func PutNote(ctx context.Context, at stage.Notes, name string, v any) error {
 	return nil
 }
 
-// PutMarkers writes a run's success markers, in case it died right after its manifests.
-func (opener *Opener) PutMarkers(ctx context.Context, b *runstate.Begun) error {
+// PutMarkers writes a run's success markers and trigger files, in case it died right after its manifests.
+// b is the first record of state, with the destinations' current addresses.
+func (opener *Opener) PutMarkers(ctx context.Context, b *runstate.Begun, state *runstate.State) error {
 	spec, err := plan.Decode(b.Plan)
 	if err != nil {
 		return err
 	}
 	for i, s := range spec.Sinks {
-		if s.Marker == "" || s.Layout == plan.LayoutDir { // published atomically with the manifest
+		names := s.Naming.Triggers(state, i)
+		if s.Marker != "" && state.Final() {
+			names = append(names, s.Marker)
+		}
+		if len(names) == 0 || s.Layout == plan.LayoutDir { // published atomically with the manifest
 			continue
 		}
 		err := opener.Visit(ctx, s.Place(), func(sink *features.Sink) error {
@@ -82,7 +87,12 @@ func (opener *Opener) PutMarkers(ctx context.Context, b *runstate.Begun) error {
 			if done, err := publish.DoneOutcome(ctx, sink, b.Run); done != "" || err != nil {
 				return err // it was written, and a consumer may have taken it
 			}
-			return publish.PutMarker(ctx, sink, s.Marker)
+			for _, name := range names {
+				if err := publish.PutMarker(ctx, sink, name); err != nil {
+					return err
+				}
+			}
+			return nil
 		})
 		if err != nil {
 			return fmt.Errorf("%w in %s", err, s.To)

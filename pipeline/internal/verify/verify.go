@@ -108,7 +108,7 @@ func (x *exportCheck) last() *publish.Manifest { return x.links[len(x.links)-1] 
 
 // file returns the name of a single-file export, or "".
 func (x *exportCheck) file() string {
-	if len(x.artifacts) == 0 {
+	if len(x.artifacts) == 0 || x.last().FileName != "" {
 		return ""
 	}
 	return x.artifacts[0].As

@@ -124,3 +124,19 @@ func TestPartCounterCostIgnoresAge(t *testing.T) {
 		t.Errorf("operations on the counter, by run: %v", costs)
 	}
 }
+
+func TestClusterNamesFilesOnOneWorker(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, *seed, clusterRows)
+	c := newCluster(t, w, "k", func(p *pipeline.Plan) {
+		from := p.Source
+		*p = w.numberedPlan()
+		p.Source, p.Sinks[0].To = from, sharedScheme+outA
+	})
+	c.drainAt(isPrepared)
+	c.finish(pipeline.Done)
+	w.hasParts(t, 1)
+	if c.tasks.Load() > 0 {
+		t.Errorf("%d tasks ran", c.tasks.Load())
+	}
+}

@@ -55,6 +55,7 @@ type Naming struct {
 
 	Trigger       Template `json:"trigger,omitempty"`        // a marker with variables
 	SharedTrigger bool     `json:"shared_trigger,omitempty"` // other exports may have the same one
+	EarlierRows   bool     `json:"earlier_rows,omitempty"`   // earlier ranges of the load have published some
 }
 
 // Of returns the naming of one of a run's sinks.
@@ -89,7 +90,7 @@ func (n Naming) Triggers(s *runstate.State, sink int) (names []string) {
 		}
 		return names
 	}
-	hasFiles := len(parts) > 0 || s.Totals().Rows > 0
+	hasFiles := len(parts) > 0 || s.Totals().Rows > 0 || n.EarlierRows
 	if hasFiles && s.Final() {
 		return []string{string(n.Trigger)}
 	}

@@ -52,6 +52,10 @@ func (l *load) Advance(ctx context.Context, j *Job, at *history.Position) (bool,
 	if p.SingleUnit() {
 		p.Checkpoint = plan.Checkpoint{}
 	}
+	p.Sinks = slices.Clone(p.Sinks)
+	for i, s := range p.Sinks {
+		p.Sinks[i].Naming.EarlierRows = s.Naming.Trigger != "" && j.History.Range.Rows > 0
+	}
 	j.Continues = at.Last != nil && at.Last.Begun.Run == l.last
 	if j.Continues {
 		previous := rangeOf(at.Last)

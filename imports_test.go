@@ -53,7 +53,7 @@ var layers = []struct {
 	{"pipeline/internal/lineage", []string{"columnar", "pipeline/internal/sqlparse", "pipeline/internal/transform"}},
 	{"pipeline/plan", []string{"pipeline/internal/lineage", "pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "stage"}},
 	{"pipeline/source", []string{"columnar", "format", "runstate", "stage", "pipeline/plan"}},
-	{"pipeline/internal/sourcefiles", []string{"format", "runstate", "stage"}},
+	{"pipeline/internal/sourcefiles", []string{"format", "runstate", "runstate/vfs", "stage"}},
 	{"pipeline/internal/ownership", []string{"runstate", "pipeline/plan"}},
 	{"internal/features", []string{"columnar", "format", "runstate", "stage"}},
 	{"pipeline/internal/changes", []string{"runstate", "stage", "pipeline/plan", "pipeline/internal/sqlparse", "pipeline/internal/tableset"}},

@@ -228,6 +228,9 @@ func (d *decoding) formatWithoutFiles(top, s *section) string {
 // listFiles returns the files of a directory, glob or archive that may show its format, and the
 // reason to give if none does.
 func (d *decoding) listFiles(src plan.Source, at string) (names []string, reason string, emptyExport bool) {
+	if src.DownloadTo != "" {
+		return nil, "the server's files cannot show it once they are downloaded", false
+	}
 	reason = "no file in " + at + " has a known extension"
 	i := slices.IndexFunc(d.env.Backends, func(b stage.Backend) bool {
 		return b.Store != nil && b.Scheme == strings.TrimSuffix(scheme.FindString(at), "://")
@@ -273,6 +276,9 @@ func archiveEntries(ctx context.Context, store stage.Store, files []string) (nam
 		} else if !opened {
 			var entries []string
 			entries, err = archives.Entries(ctx, name)
+			if gone := archives.CheckWithdrawn(ctx, name, files, nil); gone != nil {
+				return nil, gone
+			}
 			names, opened = append(names, entries...), len(entries) > 0
 		}
 	}

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -41,6 +42,10 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 	}
 	if mode == "" && top.values["cursor"] != nil {
 		mode = byCursor
+	}
+	if p.Source.DownloadTo != "" {
+		mode = cmp.Or(mode, byFiles)
+		incrementalDownloads(top, inc)
 	}
 	onlyFor := func(wanted string, names ...string) {
 		for _, name := range names {

@@ -32,6 +32,9 @@ func (d *decoding) input(top *section, p *plan.Plan) sourceFormat {
 		if table.Source.Connector == plan.ConnectorPipe {
 			d.problem(inputPath(name)+".source", "a DuckDB query cannot read a pipe, whose end may be a failure; use connector='command'")
 		}
+		if table.Source.DownloadTo != "" {
+			d.problem(inputPath(name)+".source", "a DuckDB query cannot use download_to, which needs an incremental job; export the files first, and query the result")
+		}
 		p.Inputs, origins = append(p.Inputs, newInput(name, table)), append(origins, table.Origin)
 		repeatable = repeatable && table.Source.Traits().Fingerprinted
 	}

@@ -19,6 +19,9 @@ func (p Plan) CheckShared() error {
 	case ConnectorPipe:
 		return errors.New("workers cannot read standard input or a pipe; run this job locally, or copy the data to shared storage")
 	}
+	if p.Source.DownloadTo != "" {
+		return errors.New("workers cannot share the copies in source.download_to; run this job locally")
+	}
 	var errs []error
 	check := func(what, location string) {
 		if location != "" && !IsShared(location) {

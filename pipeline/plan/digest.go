@@ -69,6 +69,7 @@ func (p Plan) withoutTuning() Plan {
 func (p Plan) WithConnections(o Plan) Plan {
 	if p.Source.Path == o.Source.Path {
 		p.Source.Reach = o.Source.Reach
+		p.Source.DownloadTo = cmp.Or(o.Source.DownloadTo, p.Source.DownloadTo)
 	}
 	p.Sinks = slices.Clone(p.Sinks)
 	for _, s := range o.Sinks {
@@ -98,7 +99,7 @@ func withChanges(member, before, after map[string]any) map[string]any {
 
 // withoutConnections returns a copy of p without connection options and resource limits.
 func (p Plan) withoutConnections() Plan {
-	p.Source.Reach = nil
+	p.Source.Reach, p.Source.DownloadTo = nil, ""
 	p.Sinks = slices.Clone(p.Sinks)
 	for i := range p.Sinks {
 		p.Sinks[i].Reach, p.Sinks[i].MaxFolders = nil, 0

@@ -54,6 +54,10 @@ type Source struct {
 	// hashed. A journaled run needs none of this, since it lists its files.
 	Literal []string `json:"-"`
 
+	// DownloadTo is the local directory for copies of files that can be read only once. It does not
+	// affect digests.
+	DownloadTo string `json:"download_to,omitempty"`
+
 	// Only, if not nil, replaces the files that Path matches.
 	Only []string `json:"-"`
 

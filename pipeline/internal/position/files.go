@@ -38,12 +38,13 @@ func (t *files) Advance(ctx context.Context, j *Job, at *history.Position) (bool
 	j.noteLostFiles(*at)
 	var candidates []runstate.SourceFile
 	now, minAge := j.Retry.Now(), time.Duration(j.Plan.Incremental.MinAge)
+	downloaded := j.Plan.Source.DownloadTo != "" // min_age was applied on the server
 	for _, f := range listed {
 		// A position may have passed an archive as a whole, before its entries could be read.
 		if whole, ok := at.Files[sourcefiles.ArchiveOf(f.Path)]; ok && whole.ModTime.Equal(f.ModTime) && whole.Version == f.Version {
 			continue
 		}
-		young := minAge > 0 && now.Sub(f.ModTime) < minAge
+		young := minAge > 0 && !downloaded && now.Sub(f.ModTime) < minAge
 		if f.Bytes > 0 && !young && !sameMetadata(f.SourceFile, at.Files[f.Path]) && !at.IsPartial(f.Path) {
 			candidates = append(candidates, f.SourceFile)
 		}
@@ -78,7 +79,7 @@ type lineSource interface {
 // warnUnterminated warns about files that look unfinished, unless the job has its own rule for that.
 func (j *Job) warnUnterminated(ctx context.Context, now time.Time) {
 	src, ok := j.Source.(lineSource)
-	if !ok || j.Plan.Incremental.MinAge > 0 {
+	if !ok || j.Plan.Incremental.MinAge > 0 || j.Plan.Source.DownloadTo != "" {
 		return
 	}
 	if paths := src.Unterminated(ctx, now.Add(-writingPause)); len(paths) > 0 {

@@ -76,7 +76,11 @@ func (j *Job) recordFiles(ctx context.Context, paths []string, at *history.Posit
 			current = append(current, j.find(name))
 		}
 	}
-	err := j.hash(ctx, current)
+	var err error
+	// The copy of a skipped file must be kept, and a digest would show that it was exported.
+	if j.Plan.Source.DownloadTo == "" || len(j.History.Skipped) == 0 {
+		err = j.hash(ctx, current)
+	}
 	for _, f := range current {
 		at.Files[f.Path] = f
 	}

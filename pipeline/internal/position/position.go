@@ -44,6 +44,8 @@ type Tracker interface {
 // TrackerOf returns the tracker for a plan that does not read a log.
 func TrackerOf(p plan.Plan) Tracker {
 	switch {
+	case p.Source.DownloadTo != "":
+		return &downloads{}
 	case p.Incremental != nil && cursorOf(p) == "":
 		return &files{}
 	case p.CommitsRanges() && p.Amendment == nil:

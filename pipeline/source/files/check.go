@@ -64,7 +64,7 @@ func (s *fileSource) byFile(ranges []runstate.Range) map[string][]runstate.Range
 func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges []runstate.Range) (now stage.Object, warnings []string, err error) {
 	now, err = s.store.Fingerprint(ctx, f.Path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return now, nil, fmt.Errorf("%w: %s no longer exists", source.ErrChanged, f.Path)
+		return now, nil, s.missing(ctx, f.Path)
 	}
 	if err != nil {
 		return now, nil, fmt.Errorf("source %s: %w", f.Path, err)
@@ -203,4 +203,17 @@ func (t text) countLines(ctx context.Context, f file, first, second int64) (a, b
 	}
 	b, err = count(second - first)
 	return a + 1, a + b + 1, err
+}
+
+// missing returns the error for a file of the run that no longer exists.
+func (s *fileSource) missing(ctx context.Context, name string) error {
+	return s.store.CheckWithdrawn(ctx, name, s.paths(), fmt.Errorf("%w: %s no longer exists", source.ErrChanged, name))
+}
+
+func (s *fileSource) paths() []string {
+	names := make([]string, len(s.print.Files))
+	for i, f := range s.print.Files {
+		names[i] = f.Path
+	}
+	return names
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -20,6 +21,9 @@ func inOrder[T, R any](p plan.Plan, items []T, read func(T) (R, error), use func
 	readers := concurrentReads
 	if !plan.IsShared(p.Source.Path) { // there is no latency to hide, and each reader has buffers
 		readers = min(readers, runtime.GOMAXPROCS(0))
+	}
+	if sourcefiles.MayWithdraw(p.Source.Path) { // each open file could be lost, and such servers limit handles
+		readers = 1
 	}
 	used := 0
 	for batch := range slices.Chunk(items, pendingResults) {

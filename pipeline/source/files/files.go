@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/format"
@@ -19,6 +20,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -26,6 +28,10 @@ import (
 type Sources struct {
 	Stores  func(ctx context.Context, at stage.Place) (stage.Store, error)
 	Formats func(name string, options map[string]any) (format.Format, error)
+
+	// These are needed only for a source with DownloadTo.
+	FS  vfs.FS
+	Now func() time.Time
 }
 
 var _ source.Opener = Sources{}
@@ -98,6 +104,11 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 		return nil, found, err
 	}
 	names := p.Source.Only
+	if names == nil && p.Source.DownloadTo != "" {
+		if _, _, err := s.Download(ctx, p); err != nil {
+			return nil, found, err
+		}
+	}
 	if names == nil {
 		var search glob.Search
 		names, src.skipped, err = list(glob.WithSearch(ctx, &search), src.store, p, true)
@@ -111,7 +122,11 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 		src.print.Files = append(src.print.Files, file{Object: stage.Object{Path: name}})
 	}
 	src.starts = map[string][]byte{}
-	err = inOrder(p, names, func(name string) (file, error) { return src.examine(ctx, name) }, func(i int, f file) error {
+	examine := func(name string) (file, error) {
+		f, err := src.examine(ctx, name)
+		return f, src.store.CheckWithdrawn(ctx, name, names, err)
+	}
+	err = inOrder(p, names, examine, func(i int, f file) error {
 		if found.Bytes < keptStarts && f.peeked != nil {
 			src.starts[f.Path] = f.peeked
 		}
@@ -258,6 +273,10 @@ func (s Sources) open(ctx context.Context, p plan.Plan) (*fileSource, error) {
 }
 
 func (s Sources) store(ctx context.Context, p plan.Plan) (*sourcefiles.Archives, error) {
+	if p.Source.DownloadTo != "" {
+		copies, err := s.copies(ctx, p)
+		return &sourcefiles.Archives{Store: copies}, err
+	}
 	store, err := s.Stores(ctx, p.Source.Place())
 	return &sourcefiles.Archives{Store: store}, err
 }

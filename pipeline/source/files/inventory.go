@@ -14,6 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/remote"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -59,6 +60,8 @@ func (s Sources) List(ctx context.Context, p plan.Plan) ([]source.File, error) {
 				files[i].SourceFile = describe(o)
 			} else if !errors.Is(err, fs.ErrNotExist) { // archived since the listing
 				return fmt.Errorf("source %s: %w", name, err)
+			} else if sourcefiles.IsEntry(name) { // the listing has read its archive
+				return store.CheckWithdrawn(ctx, name, names, nil)
 			}
 			return nil
 		})
@@ -74,22 +77,31 @@ func (s Sources) Hash(ctx context.Context, p plan.Plan, files []runstate.SourceF
 	if err != nil {
 		return err
 	}
+	names := make([]string, len(files))
+	for i, f := range files {
+		names[i] = f.Path
+	}
 	rest := hashRemotely(ctx, p, files)
 	return inOrder(p, rest, func(f *runstate.SourceFile) (string, error) {
-		hash := runstate.NewHasher()
-		r, err := store.Open(ctx, f.Path, f.Version, 0)
-		if err == nil {
-			_, err = io.CopyN(hash, stall.From(ctx).Reader(r), f.Bytes)
-			err = errors.Join(err, r.Close())
-		}
-		if err != nil {
-			return "", fmt.Errorf("source %s: %w", f.Path, err)
-		}
-		return hash.Digest(), nil
+		digest, err := hashFile(ctx, store, *f)
+		return digest, store.CheckWithdrawn(ctx, f.Path, names, err)
 	}, func(i int, digest string) error {
 		rest[i].Digest = digest
 		return nil
 	})
+}
+
+func hashFile(ctx context.Context, store stage.Store, f runstate.SourceFile) (string, error) {
+	hash := runstate.NewHasher()
+	r, err := store.Open(ctx, f.Path, f.Version, 0)
+	if err == nil {
+		_, err = io.CopyN(hash, stall.From(ctx).Reader(r), f.Bytes)
+		err = errors.Join(err, r.Close())
+	}
+	if err != nil {
+		return "", fmt.Errorf("source %s: %w", f.Path, err)
+	}
+	return hash.Digest(), nil
 }
 
 // hashRemotely offers groups of files to other processes, and returns the files that remain.

@@ -110,6 +110,7 @@ func openArchives(ctx context.Context, store *sourcefiles.Archives, p plan.Plan,
 	}
 	for _, name := range files {
 		entries, err := store.Entries(ctx, name)
+		err = store.CheckWithdrawn(ctx, name, files, err)
 		stall.From(ctx).Advance()
 		if _, invalid := errors.AsType[*format.DataError](err); invalid && p.Incremental != nil {
 			entries = []string{name} // it may still be arriving, so it fails only once min_age has passed
@@ -134,10 +135,7 @@ func (s *fileSource) tableWarnings(ctx context.Context) (warnings []string) {
 	if _, ok := s.layout.(table); !ok || !s.plan.Source.Traits().Files {
 		return nil
 	}
-	names := make([]string, len(s.print.Files))
-	for i, f := range s.print.Files {
-		names[i] = f.Path
-	}
+	names := s.paths()
 	for _, pattern := range s.plan.Source.Paths() {
 		warnings = append(warnings, sourcefiles.TableWarnings(ctx, s.store, pattern, names)...)
 	}

@@ -138,7 +138,7 @@ func (s *fileSource) openBytes(ctx context.Context, path string, from int64) (io
 	v, _ := version.(string)
 	r, err := s.store.Open(ctx, path, v, from)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w: %s no longer exists", source.ErrChanged, path)
+		return nil, s.missing(ctx, path)
 	}
 	if err != nil {
 		return nil, changedBy(fmt.Errorf("source %s: %w", path, err))

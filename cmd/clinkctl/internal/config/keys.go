@@ -31,6 +31,7 @@ func JobKeys() []Option {
 		{"source.format", "from-format", "Source format (default: from the file extension)"},
 		{"source.encoding", "encoding", "Encoding of a text source, such as windows-1252 (default: UTF-8, or as a byte order mark says)"},
 		{"source.compression", "compression", "Compression of a text source, if its extension does not show it; the output has its own setting"},
+		{"source.download_to", FileOnly, "Durable local directory for the files of an SFTP server that offers each only once; implies incremental: files"},
 		{"source.detect", FileOnly, "Detect dialects and partition columns (default: true, unless the job's previous export did not)"},
 		{"source.hive_partitioning", "hive-partitioning", "Read name=value directories as columns (default: true for a new job)"},
 		{"on_schema_change", "", "Action if the source's columns differ from the table or the previous export; add appends new ones as nullable, evolve also widens types and writes NULL for absent ones, and follow also copies a table again with its new definition"},

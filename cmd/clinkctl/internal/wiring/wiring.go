@@ -95,7 +95,8 @@ func (w Wiring) Format(name string, options map[string]any) (format.Format, erro
 
 // Sources opens sources.
 func (w Wiring) Sources() source.Opener {
-	return source.Registry{Default: files.Sources{Stores: w.store, Formats: w.Format}, Connectors: w.Connectors, Random: w.Random}
+	fileSources := files.Sources{Stores: w.store, Formats: w.Format, FS: w.FS, Now: w.WithDefaults().Now}
+	return source.Registry{Default: fileSources, Connectors: w.Connectors, Random: w.Random}
 }
 
 // Rewindable returns a wiring in which a pipe or command can be sampled repeatedly until release

@@ -64,6 +64,7 @@ var layers = []struct {
 	{"pipeline/internal/readback", []string{"columnar", "format", "runstate"}},
 	{"internal/regroup", []string{"columnar", "format", "stage"}},
 	{"internal/rehearse", []string{"runstate", "stage"}},
+	{"internal/filename", []string{"runstate"}},
 	{"internal/splitsink", []string{"runstate", "stage"}},
 	{"internal/clientpool", []string{"stage"}},
 	{"internal/dbconn", []string{"stage"}},
@@ -83,7 +84,7 @@ var layers = []struct {
 // before it and coordinatorBase, and none may import the facade. The commands at the end are
 // independent of each other.
 var (
-	coordinator     = []string{"outcome", "process", "runstore", "sinks", "history", "attempts", "schema", "run", "repair", "request", "position", "capture", "export", "cluster"}
+	coordinator     = []string{"outcome", "process", "runstore", "sinks", "parts", "history", "attempts", "schema", "run", "repair", "request", "position", "capture", "export", "cluster"}
 	commands        = []string{"retention", "verify", "gc", "doctor"}
 	coordinatorBase = []string{"columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source",
 		"pipeline/internal/changes", "pipeline/internal/ownership", "pipeline/internal/readback", "pipeline/internal/runindex", "pipeline/internal/sourcefiles", "pipeline/internal/streams", "pipeline/internal/tableset", "pipeline/internal/task",

@@ -129,9 +129,10 @@ func TestClusterNamesFilesOnOneWorker(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, *seed, clusterRows)
 	c := newCluster(t, w, "k", func(p *pipeline.Plan) {
-		from := p.Source
+		from := p.Source.Path
 		*p = w.numberedPlan()
-		p.Source, p.Sinks[0].To = from, sharedScheme+outA
+		p.Source.SplitBytes = 0 // or tasks would scan the files
+		p.Source.Path, p.Sinks[0].To = from, sharedScheme+outA
 	})
 	c.drainAt(isPrepared)
 	c.finish(pipeline.Done)

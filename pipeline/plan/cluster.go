@@ -19,6 +19,9 @@ func (p Plan) CheckShared() error {
 	case ConnectorPipe:
 		return errors.New("workers cannot read standard input or a pipe; run this job locally, or copy the data to shared storage")
 	}
+	if p.Source.DownloadTo != "" {
+		return errors.New("workers cannot share the copies in source.download_to; run this job locally")
+	}
 	var errs []error
 	check := func(what, location string) {
 		if location != "" && !IsShared(location) {
@@ -85,6 +88,8 @@ func (p Plan) Indivisible() string {
 		return "the source is one database snapshot"
 	case p.File():
 		return "the destination is a single file"
+	case p.Named():
+		return "the files of file_name are written in order"
 	case p.CommitCheckpoints:
 		return "checkpoints are committed in sequence"
 	case p.Pairs():

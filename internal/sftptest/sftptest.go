@@ -100,8 +100,12 @@ func (r Request) Renames(text string) bool { return r[4] == 18 && strings.Contai
 // Writes reports whether the request is SSH_FXP_WRITE.
 func (r Request) Writes() bool { return r[4] == 6 }
 
-// Modifies reports whether the request writes, removes, renames or makes a directory.
-func (r Request) Modifies() bool { return r.Writes() || r[4] >= 13 && r[4] <= 15 || r.Renames("") }
+// Modifies reports whether the request creates, writes, removes, renames or makes a directory.
+func (r Request) Modifies() bool {
+	creates := r[4] == 3 && r[len(r)-5]&8 != 0
+	overwrites := r[4] == 200 && strings.Contains(string(r), "posix-rename")
+	return creates || overwrites || r.Writes() || r[4] >= 13 && r[4] <= 15 || r.Renames("")
+}
 
 // Intercept returns a value for sftp.Env.Around. An error from handle breaks the connection.
 func Intercept(handle func(r Request, send func() error) error) func(io.WriteCloser) io.WriteCloser {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
 	"strings"
@@ -120,11 +121,16 @@ func (c *client) Stat(ctx context.Context, name string) (info namenode.Info, err
 	return info, err
 }
 
+var errNoStat = errors.New("the server does not tell whether a file exists")
+
 // lookup is Stat, but returns nil for a missing file.
 func (c *client) lookup(ctx context.Context, name string) (*namenode.Info, error) {
 	info, err := c.Stat(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
+	}
+	if isReply(err) {
+		err = permanent(fmt.Errorf("%w (%w); check the path and the permissions, %s", errNoStat, err, adviceDirect))
 	}
 	return &info, err
 }

@@ -36,7 +36,7 @@ var notOnRclone = regexp.MustCompile(`two_puts_at_once|settlers_publishing|nothi
 
 func TestConformance(t *testing.T) {
 	for _, test := range []struct{ name, server, records string }{
-		{"OpenSSH", "OPENSSH", ""}, {"OpenSSH with metadata_to", "OPENSSH", "records"}, {"rclone", "RCLONE", ""},
+		{"OpenSSH", "OPENSSH", ""}, {"OpenSSH with metadata_to", "OPENSSH", "records"}, {"rclone", "RCLONE", ""}, {"ProFTPD", "PROFTPD", ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

@@ -20,6 +20,8 @@ const (
 	// grace is how long a cancelled call may take. Ending it sooner would close the connection, and
 	// lose the replies to other calls.
 	grace = 2 * time.Second
+	// keepAliveEvery is the longest pause between the requests of an idle connection.
+	keepAliveEvery = 5 * time.Second
 )
 
 // errLost marks a failure after which nothing is known about a request.
@@ -33,6 +35,8 @@ type conn struct {
 
 	lastReply atomic.Int64          // Unix nanoseconds
 	failure   atomic.Pointer[error] // why it is closed
+	closed    chan struct{}
+	calls     atomic.Int32 // in progress
 }
 
 func connect(ctx context.Context, l login, around func(io.WriteCloser) io.WriteCloser) (*conn, error) {
@@ -40,12 +44,31 @@ func connect(ctx context.Context, l login, around func(io.WriteCloser) io.WriteC
 	if err != nil {
 		return nil, err
 	}
-	c := &conn{ssh: client, timeout: l.timeout}
+	c := &conn{ssh: client, timeout: l.timeout, closed: make(chan struct{})}
 	if err := c.guard(ctx, func() error { return c.startSession(around) }); err != nil {
 		c.fail(err)
 		return nil, fmt.Errorf("start SFTP on %s: %w", l.at.host, err)
 	}
+	go c.keepAlive()
 	return c, nil
+}
+
+// keepAlive runs until the connection is closed. It sends SFTP requests, since servers need not count
+// SSH's own as activity. It sends none during a call, whose timeout the replies would put off.
+func (c *conn) keepAlive() {
+	for {
+		select {
+		case <-c.closed:
+			return
+		case <-time.After(min(keepAliveEvery, c.timeout/8)):
+		}
+		if c.calls.Load() == 0 {
+			_ = c.guard(context.Background(), func() error { // a refusal is activity too
+				_, err := c.RealPath(".")
+				return err
+			})
+		}
+	}
 }
 
 func (c *conn) startSession(around func(io.WriteCloser) io.WriteCloser) error {
@@ -106,6 +129,7 @@ func (c *conn) fail(cause error) error {
 	}
 	if c.failure.CompareAndSwap(nil, new(fmt.Errorf("%w: %v", errLost, cause))) {
 		_ = c.ssh.Close() // it may be broken already
+		close(c.closed)
 	}
 	return *c.failure.Load()
 }
@@ -116,6 +140,8 @@ func (c *conn) guard(ctx context.Context, call func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	c.calls.Add(1)
+	defer c.calls.Add(-1)
 	done := make(chan struct{})
 	go c.watch(ctx, done)
 	err := call()

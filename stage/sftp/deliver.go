@@ -11,14 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/namenode"
 )
 
-// delivery is a handle with its payload. Only one rename of its temporary file can succeed, so no
-// retry can deliver it twice.
+// delivery is a handle with its payload.
 type delivery struct {
 	runstate.Handle `json:"-"`
 
@@ -27,53 +25,51 @@ type delivery struct {
 	Staged   string `json:"staged"` // see namenode.StagedName
 	Suffix   string `json:"suffix"`
 	Modified int64  `json:"modified"` // Unix seconds; a rename keeps it
+	Direct   bool   `json:"direct,omitempty"`
+	Replace  bool   `json:"replace,omitempty"`
 }
 
 func (d delivery) temp() string { return d.Prefix + d.Staged + d.Suffix }
 
-// staging implements namenode.Staging.
-type staging struct {
-	sink     *sink
-	artifact runstate.Artifact
-	delivery
+// method is a way to deliver files. Names are relative to the destination.
+type method interface {
+	// test finds out what the server can do, and fails if that is not enough.
+	test(ctx context.Context) (*abilities, error)
+	// find returns nil for a missing file.
+	find(ctx context.Context, name string) (*namenode.Info, error)
+	// put delivers a marker. It returns fs.ErrExist if the name is taken.
+	put(ctx context.Context, name string, data []byte) error
+	create(ctx context.Context, a runstate.Artifact, d delivery) (stage.ByteWriter, error)
+}
+
+// sender finishes a delivery by the method that has staged it.
+type sender interface {
+	// observe finds out what has become of a file without a receipt.
+	observe(ctx context.Context, d delivery) (stage.Evidence, error)
+	// send publishes a file that was just observed to be staged. After an error, it may have done so.
+	send(ctx context.Context, d delivery) error
+	// discard deletes the staged data, and reports whether the file was certainly never sent.
+	discard(ctx context.Context, d delivery) (unsent bool, err error)
+	// cleanUp follows the receipt.
+	cleanUp(ctx context.Context, d delivery) error
+}
+
+func (s *sink) method() method {
+	if s.upload == uploadDirect {
+		return direct{s}
+	}
+	return renaming{s}
+}
+
+func (s *sink) sender(d delivery) sender {
+	if d.Direct {
+		return direct{s}
+	}
+	return renaming{s}
 }
 
 func (s *sink) Create(ctx context.Context, a runstate.Artifact) (stage.ByteWriter, error) {
-	prefix, suffix, _ := strings.Cut(s.tempName, "*")
-	return s.dir.Stage(ctx, a, &staging{s, a, delivery{ID: s.records.Identity(), Prefix: prefix, Suffix: suffix}})
-}
-
-func (u *staging) Begin(ctx context.Context) (_ namenode.Upload, err error) {
-	if u.Staged, err = namenode.StagedName(u.artifact, u.sink.env.Random); err != nil {
-		return nil, err
-	}
-	return u.sink.session.Create(ctx, u.sink.path(u.temp()))
-}
-
-func (u *staging) Remove(ctx context.Context) error {
-	_, err := u.sink.session.Remove(ctx, u.sink.path(u.temp()), false)
-	if errors.Is(err, fs.ErrPermission) {
-		return nil // Sweep reports it
-	}
-	return err
-}
-
-func (u *staging) Verify(ctx context.Context, size int64) (any, error) {
-	info, err := u.sink.lookup(ctx, u.sink.path(u.temp()))
-	switch {
-	case err != nil:
-		return nil, err
-	case info == nil:
-		return nil, errTaken(u.temp())
-	case info.Size != size:
-		return nil, fmt.Errorf("size mismatch: the server has %d bytes, expected %d", info.Size, size)
-	}
-	u.Modified = info.ModTime.Unix()
-	return u.delivery, nil
-}
-
-func errTaken(temp string) error {
-	return fmt.Errorf("%w: the temporary file %s disappeared after its upload; ask the receiver which names it ignores, and set sftp.temp_name", stage.ErrUnpublishable, path.Base(temp))
+	return s.method().create(ctx, a, delivery{ID: s.records.Identity(), Replace: s.place.Ours && a.As != ""})
 }
 
 func parseHandle(h runstate.Handle) (delivery, error) {
@@ -89,8 +85,8 @@ func parseHandle(h runstate.Handle) (delivery, error) {
 	return d, nil
 }
 
-// begin enters a call about a handle, and reports whether its rename is known to have succeeded.
-func (s *sink) begin(ctx context.Context, h runstate.Handle) (leave func(), d delivery, renamed bool, err error) {
+// begin enters a call about a handle, and reports whether its delivery is known to have succeeded.
+func (s *sink) begin(ctx context.Context, h runstate.Handle) (leave func(), d delivery, delivered bool, err error) {
 	if leave, err = s.gate.Enter(ctx); err != nil {
 		return nil, d, false, err
 	}
@@ -98,119 +94,86 @@ func (s *sink) begin(ctx context.Context, h runstate.Handle) (leave func(), d de
 		err = fmt.Errorf("%w: %s has ID %s, but %s was staged under ID %s", stage.ErrElsewhere, s.place.To, s.records.Identity(), h.Name, d.ID)
 	}
 	if err == nil {
-		renamed, err = s.hasReceipt(ctx, d)
+		delivered, err = s.hasReceipt(ctx, d)
 	}
 	if err != nil {
 		leave()
 	}
-	return leave, d, renamed, err
+	return leave, d, delivered, err
 }
 
 // receiptNote names the proof that an artifact was delivered. It outlasts the file.
-func receiptNote(artifact string) string {
-	_, digest, _ := strings.Cut(runstate.DigestOf([]byte(artifact)), ":")
-	return stage.Hidden + "/delivered-" + digest
+func receiptNote(artifact string) string { return stage.Hidden + "/delivered-" + hashed(artifact) }
+
+func hashed(name string) string {
+	_, digest, _ := strings.Cut(runstate.DigestOf([]byte(name)), ":")
+	return digest
 }
 
 func (s *sink) hasReceipt(ctx context.Context, d delivery) (bool, error) {
 	_, err := s.records.Note(ctx, receiptNote(d.Name))
 	if errors.Is(err, fs.ErrNotExist) && !errors.Is(err, stage.ErrElsewhere) {
-		_, renamed := s.renamed.Load(d.Name)
-		return renamed, nil
+		_, delivered := s.delivered.Load(d.Name)
+		return delivered, nil
 	}
 	return err == nil, err
 }
 
-// observe finds out what has become of a file without a receipt.
-func (s *sink) observe(ctx context.Context, d delivery) (e stage.Evidence, err error) {
-	// OpenSSH renames with link and unlink, so both names exist for a moment.
-	settle := retry.Policy{Backoff: retry.Steps(20*time.Millisecond, 100*time.Millisecond, 400*time.Millisecond), Sleep: s.env.Sleep}
-	var temp, final *namenode.Info
-	_, err = settle.Poll(ctx, func() (_ bool, err error) {
-		if temp, err = s.lookup(ctx, s.path(d.temp())); err == nil {
-			final, err = s.lookup(ctx, s.path(d.Final()))
-		}
-		return temp == nil || final == nil, err
-	})
-	switch name := s.path(d.Final()); {
-	case err != nil:
-		return e, err
-	case final == nil && temp != nil && temp.Size == d.Bytes:
-		return stage.Evidence{State: stage.Staged, Detail: fmt.Sprintf("%s has %d bytes", d.temp(), d.Bytes)}, nil
-	case final == nil && temp != nil:
-		return stage.Evidence{State: stage.Gone, Detail: fmt.Sprintf("%s has %d bytes, expected %d", d.temp(), temp.Size, d.Bytes)}, nil
-	case final == nil:
-		return stage.Evidence{State: stage.Gone, InDoubt: true, Detail: fmt.Sprintf("neither %s nor its temporary file exists, and its delivery has no receipt; ask the receiver whether it has collected the file", name)}, nil
-	case temp != nil || final.Dir || final.Size != d.Bytes:
-		return stage.Evidence{State: stage.Foreign, Detail: fmt.Sprintf("%s is another file, of %d bytes", name, final.Size)}, nil
-	}
-	return s.compare(ctx, d, *final)
-}
-
-// compare identifies a file of the right size by its content or, if that is unreadable, its time.
-func (s *sink) compare(ctx context.Context, d delivery, final namenode.Info) (stage.Evidence, error) {
-	name := s.path(d.Final())
-	digest, err := s.digest(ctx, name, 0, d.Bytes)
-	switch unreadable := errors.Is(err, fs.ErrPermission); {
-	case err != nil && !unreadable:
-		return stage.Evidence{}, err
-	case digest == d.Digest || unreadable && final.ModTime.Unix() == d.Modified:
-		return stage.Evidence{State: stage.Published, Detail: name + " matches the uploaded file"}, nil
-	}
-	return stage.Evidence{State: stage.Foreign, Detail: name + " differs from the uploaded file"}, nil
+func foreign(name string, f namenode.Info) stage.Evidence {
+	return stage.Evidence{State: stage.Foreign, Detail: fmt.Sprintf("%s is another file, of %d bytes", name, f.Size)}
 }
 
 func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, error) {
-	leave, d, renamed, err := s.begin(ctx, h)
+	leave, d, delivered, err := s.begin(ctx, h)
 	if err != nil {
 		return stage.Evidence{}, err
 	}
 	defer leave()
-	if renamed {
-		return stage.Evidence{State: stage.Published, Detail: "the server confirmed the rename to " + s.path(h.Final())}, nil
+	if delivered {
+		return stage.Evidence{State: stage.Published, Detail: "the server confirmed the delivery of " + s.path(h.Final())}, nil
 	}
-	return s.observe(ctx, d)
+	return s.sender(d).observe(ctx, d)
 }
 
 // Late implements publish.Late: another process may be about to store the receipt.
 func (s *sink) Late() time.Duration { return 2 * time.Second }
 
 func (s *sink) Publish(ctx context.Context, h runstate.Handle) error {
-	leave, d, renamed, err := s.begin(ctx, h)
+	leave, d, delivered, err := s.begin(ctx, h)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	if !renamed {
+	if !delivered {
 		if err := s.deliver(ctx, d); err != nil {
 			return fmt.Errorf("publish %s: %w", h.Name, err)
 		}
-		s.renamed.Store(h.Name, true)
+		s.delivered.Store(h.Name, true)
 	}
 	ctx = context.WithoutCancel(ctx) // without a receipt, a collected file needs an operator
 	if err := s.SyncDir(ctx, path.Dir(s.path(h.Final()))); err != nil {
 		return err
 	}
-	if err := s.records.PutNote(ctx, receiptNote(h.Name), []byte(h.Name+" "+h.Final()+"\n")); !errors.Is(err, fs.ErrExist) {
+	if err := s.records.PutNote(ctx, receiptNote(h.Name), []byte(h.Name+" "+h.Final()+"\n")); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return nil
+	return s.sender(d).cleanUp(ctx, d)
 }
 
-// deliver renames a staged file, and returns nil once it is known to have its final name.
+// deliver sends a staged file, and returns nil once it is known to have its final name.
 func (s *sink) deliver(ctx context.Context, d delivery) error {
-	e, err := s.observe(ctx, d)
+	e, err := s.sender(d).observe(ctx, d)
 	var failed error
 	if final := s.path(d.Final()); err == nil && e.State == stage.Staged {
 		if path.Dir(d.Final()) != "." {
 			failed = s.Mkdirs(ctx, path.Dir(final))
 		}
 		if failed = cmp.Or(failed, ctx.Err()); failed == nil {
-			if failed = s.rename(context.WithoutCancel(ctx), s.path(d.temp()), final); failed == nil {
+			if failed = s.sender(d).send(ctx, d); failed == nil {
 				return nil
 			}
 		}
-		e, err = s.observe(ctx, d) // the reply was lost, or another process was faster
+		e, err = s.sender(d).observe(ctx, d) // the reply was lost, or another process was faster
 	}
 	switch {
 	case err != nil:
@@ -224,16 +187,16 @@ func (s *sink) deliver(ctx context.Context, d delivery) error {
 }
 
 func (s *sink) Abort(ctx context.Context, h runstate.Handle) error {
-	leave, d, renamed, err := s.begin(ctx, h)
+	leave, d, delivered, err := s.begin(ctx, h)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	if !renamed {
-		if removed, err := s.session.Remove(ctx, s.path(d.temp()), false); removed || err != nil {
-			return err // a file that still had its temporary name was never delivered
+	if !delivered {
+		if unsent, err := s.sender(d).discard(ctx, d); unsent || err != nil {
+			return err
 		}
-		e, err := s.observe(ctx, d)
+		e, err := s.sender(d).observe(ctx, d)
 		if err != nil || e.State != stage.Published {
 			return err
 		}

@@ -3,6 +3,7 @@ package sftp
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/rehearse"
@@ -17,6 +18,9 @@ func (c connector) diagnose(ctx context.Context, at stage.Place) (d stage.Diagno
 	}
 	defer s.Close()
 	dir, err := s.lookup(ctx, s.at.path)
+	if errors.Is(err, errNoStat) {
+		err = nil // the probe reports it, if it matters
+	}
 	if d.Checks = nil; !d.Try("login", err, "check the address, the host key and the credentials") {
 		return d
 	}
@@ -35,7 +39,7 @@ func (c connector) diagnose(ctx context.Context, at stage.Place) (d stage.Diagno
 	for i := range d.Checks[1:] {
 		d.Checks[1+i].Name = "metadata_to: " + d.Checks[1+i].Name
 	}
-	if s.barring = b.Barring; dir == nil {
+	if s.recordsBackend = b; dir == nil {
 		d.Warn("inbox", s.place.To+" does not exist, so it was not tested", "check the path; the first run creates it")
 	} else if d.Try("inbox", cmp.Or(s.probe(ctx), s.probeDirectories(ctx)), "ask the server's owner for the permission") {
 		for _, warning := range s.Warnings() {

@@ -19,7 +19,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/namenode"
-	"github.com/clinkctl/clinkctl/stage/options"
 )
 
 // login is how to reach and trust a server. It holds references to secrets, never their values.
@@ -28,6 +27,8 @@ type login struct {
 	keyFile, passphrase, password string
 	knownHosts, hostKey           string
 	timeout                       time.Duration
+	legacy                        bool
+	secrets                       *secrets
 }
 
 // misconfigured returns a permanent refusal. Callers do not wrap a cause, since a missing key file must
@@ -49,6 +50,8 @@ func (l login) dial(ctx context.Context) (*ssh.Client, error) {
 		return nil, err
 	}
 	defer closeAgent()
+	offered := l.algorithms()
+	config := ssh.Config{KeyExchanges: offered.KeyExchanges, Ciphers: offered.Ciphers, MACs: offered.MACs}
 	var untrusted error
 	for { // a server has several host keys, and shows only the one that is negotiated
 		var rejected ssh.PublicKey
@@ -59,13 +62,15 @@ func (l login) dial(ctx context.Context) (*ssh.Client, error) {
 			}
 			return err
 		}
-		client, err := l.handshake(ctx, &ssh.ClientConfig{User: l.at.user, Auth: methods, HostKeyCallback: check, HostKeyAlgorithms: algorithms})
-		_, disagree := errors.AsType[*ssh.AlgorithmNegotiationError](err)
+		client, err := l.handshake(ctx, &ssh.ClientConfig{Config: config, User: l.at.user, Auth: methods, HostKeyCallback: check, HostKeyAlgorithms: algorithms})
+		mismatch, disagree := errors.AsType[*ssh.AlgorithmNegotiationError](err)
 		switch {
 		case err == nil:
 			return client, nil
 		case rejected == nil && disagree && untrusted != nil:
 			return nil, untrusted
+		case rejected == nil && disagree:
+			return nil, l.incompatible(mismatch)
 		case rejected == nil && strings.Contains(strings.ToLower(err.Error()), "authenticat"): // the library has no type for it
 			err = fmt.Errorf("the server rejected the login of %s with %s; check the user, and set sftp.key_file or sftp.password: %v", l.at.user, tried, err)
 			return nil, permanent(cause.Authentication.Mark(err))
@@ -102,7 +107,7 @@ var keyType = strings.NewReplacer(ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSA, ssh.KeyA
 // trust returns the host key check, the algorithms in order of preference, and whether any key of
 // the host is trusted.
 func (l login) trust() (check ssh.HostKeyCallback, algorithms []string, known bool, err error) {
-	algorithms = slices.Concat([]string{ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoRSASHA512}, ssh.SupportedAlgorithms().HostKeys, []string{ssh.KeyAlgoRSA})
+	algorithms = l.algorithms().HostKeys
 	if l.hostKey != "" {
 		return func(_ string, _ net.Addr, key ssh.PublicKey) error {
 			if !strings.Contains(l.hostKey, ssh.FingerprintSHA256(key)) {
@@ -168,7 +173,7 @@ func (l login) credentials() (methods []ssh.AuthMethod, tried string, closeAgent
 	if l.keyFile != "" {
 		signer, err := l.readKey(l.keyFile)
 		if err != nil {
-			return nil, "", nil, misconfigured("sftp.key_file %s: %v", l.keyFile, err)
+			return nil, "", nil, misconfigured("sftp.key_file: %v", err)
 		}
 		signers, names = append(signers, signer), append(names, l.keyFile)
 	} else if l.password == "" {
@@ -176,7 +181,7 @@ func (l login) credentials() (methods []ssh.AuthMethod, tried string, closeAgent
 	}
 	methods = append(methods, ssh.PublicKeys(signers...))
 	if l.password != "" {
-		password, err := readSecret(l.password)
+		password, err := l.secrets.read(l.password)
 		if err != nil {
 			return nil, "", nil, misconfigured("sftp.password: %v", err)
 		}
@@ -206,27 +211,22 @@ func (l login) defaultKeys() (signers []ssh.Signer, names []string, closeAgent f
 }
 
 func (l login) readKey(file string) (ssh.Signer, error) {
-	data, err := os.ReadFile(file)
+	data, err := l.secrets.read(file)
 	if err != nil {
 		return nil, err
 	}
-	signer, err := ssh.ParsePrivateKey(data)
+	signer, err := ssh.ParsePrivateKey([]byte(data))
 	if _, encrypted := errors.AsType[*ssh.PassphraseMissingError](err); !encrypted {
 		return signer, err
 	}
 	if l.passphrase == "" {
 		return nil, errors.New("the key is encrypted; set sftp.key_passphrase")
 	}
-	passphrase, err := readSecret(l.passphrase)
+	passphrase, err := l.secrets.read(l.passphrase)
 	if err != nil {
 		return nil, fmt.Errorf("sftp.key_passphrase: %w", err)
 	}
-	return ssh.ParsePrivateKeyWithPassphrase(data, []byte(passphrase))
-}
-
-func readSecret(reference string) (string, error) {
-	secret, err := options.Secret(reference)
-	return strings.TrimRight(string(secret), "\r\n"), err
+	return ssh.ParsePrivateKeyWithPassphrase([]byte(data), []byte(passphrase))
 }
 
 // passwordMethods also answers a password prompt, which is all that some servers offer.

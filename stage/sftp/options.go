@@ -47,17 +47,23 @@ func (a address) String() string { return a.prefix + strings.TrimSuffix(a.path, 
 
 type settings struct {
 	login
-	metadataTo, tempName string
+	metadataTo, tempName, upload string
 }
 
+// The values of the option upload.
+const (
+	uploadRename = "rename"
+	uploadDirect = "direct"
+)
+
 func defaults() settings {
-	return settings{login: login{timeout: 2 * time.Minute}, tempName: ".*.tmp"}
+	return settings{login: login{timeout: 2 * time.Minute}, tempName: ".*.tmp", upload: uploadRename}
 }
 
 func knownOptions() []options.Option[settings] {
 	return []options.Option[settings]{
-		{Name: "key_file", Resource: setting.File, Help: "Private key; default, without password: ~/.ssh/id_* and ssh-agent",
-			Read: options.Text(func(s *settings) *string { return &s.keyFile }, checkPath)},
+		{Name: "key_file", Resource: setting.File, Help: "Private key, as a path or env:NAME; default, without password: ~/.ssh/id_* and ssh-agent",
+			Read: options.Text(func(s *settings) *string { return &s.keyFile }, checkKey)},
 		{Name: "key_passphrase", Resource: setting.Secret, Help: "Where to read the key's passphrase, as env:NAME or file:/path",
 			Read: options.Text(func(s *settings) *string { return &s.passphrase }, options.CheckReference)},
 		{Name: "password", Resource: setting.Secret, Help: "Where to read the password, as env:NAME or file:/path",
@@ -67,12 +73,16 @@ func knownOptions() []options.Option[settings] {
 		{Name: "host_key", Help: "Trusted fingerprint, as SHA256:..., or several separated by commas; replaces known_hosts",
 			Read: options.Text(func(s *settings) *string { return &s.hostKey }, matching(`^(SHA256:[A-Za-z0-9+/]{43}=?(, *|$))+$`,
 				"must be a fingerprint as ssh-keygen -l prints it: SHA256: and 43 characters"))},
+		{Name: "legacy_algorithms", Help: "Also offer weak algorithms, such as CBC ciphers, for an old server",
+			Read: options.Truth(func(s *settings) *bool { return &s.legacy })},
 		{Name: "timeout", Help: "How long to wait for a server that sends nothing",
 			Read: options.Duration(func(s *settings) *time.Duration { return &s.timeout })},
 		{Name: "metadata_to", Resource: setting.URL, Help: "Full path or URL of a durable directory for commit records and manifests; default: the destination",
 			Read: options.Text(func(s *settings) *string { return &s.metadataTo }, checkRecords)},
 		{Name: "temp_name", Help: "Name of a file during its upload, in which * stands for a unique part",
 			Read: options.Text(func(s *settings) *string { return &s.tempName }, checkTempName)},
+		{Name: "upload", Help: "How a file gets its name; direct needs no rename, but the receiver can see a partial file",
+			Read: options.Choice(func(s *settings) *string { return &s.upload }, uploadRename, uploadDirect)},
 	}
 }
 
@@ -95,6 +105,13 @@ func checkPath(name string) error {
 	return location.Check(name)
 }
 
+func checkKey(name string) error {
+	if isVariable(name) {
+		return matching(`^env:\w+$`, "must have a variable's name after env:, not its value")(name)
+	}
+	return checkPath(name)
+}
+
 func checkRecords(name string) error {
 	if err := checkPath(name); err != nil || location.IsURL(location.Local(name)) || filepath.IsAbs(location.Local(name)) {
 		return err
@@ -115,6 +132,12 @@ func readSettings(url string, given map[string]any) (settings, error) {
 	if s.hostKey != "" && s.knownHosts != "" {
 		optionErr = errors.Join(optionErr, options.Errorf(scheme, "known_hosts", "is not read if host_key is set; remove one of them"))
 	}
+	if s.upload == uploadDirect && s.metadataTo == "" {
+		optionErr = errors.Join(optionErr, options.Errorf(scheme, "upload", "direct requires metadata_to, where files wait for the commit; set it to a durable directory"))
+	}
+	if s.upload == uploadDirect && given["temp_name"] != nil {
+		optionErr = errors.Join(optionErr, options.Errorf(scheme, "temp_name", "is not used by a direct upload; remove it"))
+	}
 	var err error
 	s.at, err = parseAddress(url)
 	return s, errors.Join(err, optionErr)
@@ -127,7 +150,7 @@ func (c connector) expand(url string, given map[string]any, _ int64) (stage.Plac
 	}
 	at := stage.Place{To: s.at.String(), Reach: maps.Clone(given)}
 	for _, name := range []string{"key_file", "known_hosts", "metadata_to"} { // a run may be resumed from another directory
-		if file, _ := given[name].(string); file != "" && !location.IsURL(location.Local(file)) {
+		if file, _ := given[name].(string); file != "" && !isVariable(file) && !location.IsURL(location.Local(file)) {
 			if at.Reach[name], err = filepath.Abs(location.Local(file)); err != nil {
 				return stage.Place{}, err
 			}

@@ -23,6 +23,7 @@ type abilities struct {
 	Overwrites bool `json:"overwrites"`
 	Lists      bool `json:"lists"`
 	Deletes    bool `json:"deletes"`
+	Keeps      bool `json:"keeps,omitempty"` // no kind of rename replaces a file
 }
 
 // scratchAge is when a probe's file, which lives for seconds, is taken for a leftover.
@@ -58,8 +59,8 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 	}
 	defer leave()
 	if s.singleFile() {
-		if taken, err := s.lookup(ctx, s.path(s.place.File)); taken != nil {
-			return cmp.Or(err, stage.Refuse(fmt.Errorf("%s/%s already exists. Wait until the receiver has collected it, or put {key} in the name", s.place.To, s.place.File)))
+		if err := s.checkName(ctx, run); err != nil {
+			return err
 		}
 	}
 	if prober, ok := s.records.(stage.Prober); ok && s.metadataTo != "" && s.place.Under == "" {
@@ -77,7 +78,14 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 	if !s.probed.Lists && s.place.File == "" {
 		return stage.Refuse(errors.New("the server forbids listing the directory, which recovery needs; export to a single file, such as orders-{key}.csv"))
 	}
+	if s.place.Ours && s.probed.Keeps && !s.probed.Deletes {
+		return misconfigured("the server forbids overwriting and deleting, so %s cannot be replaced; put {key} in the name, or ask its owner to allow one of them and then delete %s/%s", s.place.File, s.recordsAt.To, probeNote(run))
+	}
 	return s.probeDirectories(ctx)
+}
+
+func probeNote(run runstate.Token) string {
+	return stage.Hidden + "/sftp-probe-" + run.Began().Format("2006-01")
 }
 
 // probeDirectories tests whether partitions can be created, which happens only after the commit decision.
@@ -98,11 +106,19 @@ func (s *sink) probeDirectories(ctx context.Context) error {
 
 // probeOrRecall tests a server that forbids deletion only once a month, since each test leaves files.
 func (s *sink) probeOrRecall(ctx context.Context, run runstate.Token) error {
-	note := stage.Hidden + "/sftp-probe-" + run.Began().Format("2006-01")
+	if s.upload == uploadDirect {
+		return s.probe(ctx)
+	}
+	note := probeNote(run)
 	if data, err := s.records.Note(ctx, note); err == nil && json.Unmarshal(data, &s.probed) == nil && s.probed != nil {
-		return nil
+		s.probed.Lists, err = s.canList(ctx)
+		return err
+	}
+	if err := s.recheckRefusal(ctx, run.Began()); err != nil {
+		return err
 	}
 	if err := s.probe(ctx); err != nil || s.probed.Deletes {
+		s.rememberRefusal(ctx, err, run.Began())
 		return err
 	}
 	data, _ := json.Marshal(s.probed)      // it has only booleans
@@ -110,55 +126,80 @@ func (s *sink) probeOrRecall(ctx context.Context, run runstate.Token) error {
 	return nil
 }
 
-// probe tests the server with two empty files, which only ever have temporary names.
+func (s *sink) canList(ctx context.Context) (bool, error) {
+	_, err := s.temporaries(ctx)
+	return err == nil, unlessDenied(err)
+}
+
 func (s *sink) probe(ctx context.Context) error {
 	return s.retrying().Do(ctx, func() error {
-		old, err := s.temporaries(ctx)
-		if unlessDenied(err) != nil {
-			return err
-		}
-		found, names := abilities{Lists: err == nil, Deletes: true}, make([]string, 3)
-		for i := range names {
-			if names[i], err = s.scratchName(); err != nil {
-				return err
-			}
-		}
-		if err = s.try(ctx, &found, names[0], names[1], names[2]); err == nil {
-			s.probed = &found
-		}
-		for unique, f := range old {
-			if scratch.MatchString(unique) && time.Since(f.ModTime) > scratchAge {
-				names = append(names, s.path(f.Name))
-			}
-		}
-		for _, name := range names {
-			_, err := s.session.Remove(context.WithoutCancel(ctx), name, false) // a later probe tries again
-			found.Deletes = found.Deletes && !isReply(err)
+		found, err := s.method().test(ctx)
+		if err == nil {
+			s.probed = found
 		}
 		return err
 	})
 }
 
-func (s *sink) try(ctx context.Context, found *abilities, one, two, free string) (err error) {
-	for _, name := range []string{one, two} {
-		if found.Syncs, err = s.writeFile(ctx, name, nil); isReply(err) {
-			return permanent(fmt.Errorf("%v; check that the user may write there, and that the server accepts the name (sftp.temp_name)", err))
-		} else if err != nil {
-			return err
+// test uses two empty files, which only ever have temporary names.
+func (s renaming) test(ctx context.Context) (*abilities, error) {
+	old, err := s.temporaries(ctx)
+	if unlessDenied(err) != nil {
+		return nil, err
+	}
+	found, names := abilities{Lists: err == nil, Deletes: true}, make([]string, 3)
+	for i := range names {
+		if names[i], err = s.scratchName(); err != nil {
+			return nil, err
 		}
 	}
-	if info, err := s.lookup(ctx, one); info == nil || err != nil {
-		return cmp.Or(err, permanent(errTaken(one)))
+	err = s.try(ctx, &found, names[0], names[1], names[2])
+	for unique, f := range old {
+		if scratch.MatchString(unique) && time.Since(f.ModTime) > scratchAge {
+			names = append(names, s.path(f.Name))
+		}
 	}
-	if err := s.rename(ctx, one, free); isReply(err) {
-		return misconfigured("the server forbids renaming, so a receiver could collect a partial file; ask its owner to allow that: %v", err)
+	for _, name := range names {
+		_, err := s.session.Remove(context.WithoutCancel(ctx), name, false) // a later probe tries again
+		found.Deletes = found.Deletes && !isReply(err)
+	}
+	return &found, err
+}
+
+// try creates the second file last, so that a refusal leaves at most one.
+func (s *sink) try(ctx context.Context, found *abilities, one, two, free string) (err error) {
+	write := func(name string) (err error) {
+		if found.Syncs, err = s.writeFile(ctx, name, nil); isReply(err) {
+			return permanent(fmt.Errorf("%v; check that the user may write there, and that the server accepts the name (sftp.temp_name)", err))
+		}
+		return err
+	}
+	if _, err := s.lookup(ctx, one); err != nil {
+		return err
+	}
+	if err := write(one); err != nil {
+		return err
+	}
+	err = s.rename(ctx, one, free)
+	if isReply(err) {
+		if info, _ := s.lookup(ctx, one); info == nil { // only if it is certainly missing
+			return failedProbe{error: permanent(errTaken(one)), File: one, Taken: true}
+		}
+		return failedProbe{error: errNoRename(err), File: one}
 	} else if err != nil {
 		return err
+	}
+	if err := write(two); err != nil {
+		return err
+	}
+	if info, err := s.lookup(ctx, free); info == nil || err != nil {
+		return cmp.Or[error](err, failedProbe{error: permanent(errTaken(free)), File: free, Taken: true})
 	}
 	err = s.rename(ctx, free, two)
 	if found.Overwrites = err == nil; err != nil && !isReply(err) {
 		return err
 	}
+	found.Keeps = !found.Overwrites && isReply(s.overwrite(ctx, free, two))
 	dirSyncs, err := s.syncDir(ctx, s.at.path)
 	found.Syncs = found.Syncs && dirSyncs
 	return err
@@ -173,8 +214,14 @@ func (s *sink) weaknesses() (barring, warnings []string) {
 			barring = append(barring, failure)
 		}
 	}
-	if s.barring != "" {
-		barring = append(barring, s.barring)
+	if s.recordsBackend.Barring != "" {
+		barring = append(barring, s.recordsBackend.Barring)
+	}
+	if s.upload == uploadDirect {
+		barring = append(barring, "collection of an unfinished upload", "concurrent runs")
+	}
+	if s.place.Ours {
+		barring = append(barring, "concurrent changes to the file")
 	}
 	if s.probed == nil {
 		return barring, nil
@@ -185,7 +232,7 @@ func (s *sink) weaknesses() (barring, warnings []string) {
 	if s.probed.Overwrites { // rclone even deletes the new name before it finds that the old one is gone
 		add("concurrent runs", "overwrites on rename, so two runs at the same moment can lose or repeat a delivery; run the job from one host with one state")
 	}
-	if !s.probed.Deletes || !s.probed.Lists {
+	if tidy := s.probed.Deletes && s.probed.Lists; !tidy && s.upload == uploadRename {
 		add("", "forbids deleting or listing, so temporary files can remain there")
 	}
 	if other, ok := s.records.(*sink); ok {

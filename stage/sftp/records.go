@@ -40,6 +40,7 @@ func (c connector) recordsPlace(at stage.Place) (b stage.Backend, records stage.
 	if other, err := parseAddress(s.metadataTo); err == nil && other.account() == s.at.account() {
 		given = maps.Clone(at.Reach)
 		delete(given, "metadata_to")
+		delete(given, "upload")
 	}
 	if b, records.To = all[i], s.metadataTo; b.Expand != nil {
 		if records, err = b.Expand(s.metadataTo, given, 0); err != nil {
@@ -73,7 +74,8 @@ func (c connector) openElsewhere(ctx context.Context, s *sink, create bool) erro
 	if s.records, ok = opened.(records); !ok {
 		return errors.Join(stage.Refuse(fmt.Errorf("backend %s cannot hold commit records", b.Name)), opened.Close())
 	}
-	if s.barring = b.Barring; s.place.Under != "" || !stage.HasID(opened) {
+	s.recordsBackend, s.recordsAt = b, at
+	if s.place.Under != "" || !stage.HasID(opened) {
 		return nil
 	}
 	owner, err := opened.Note(ctx, accountNote)
@@ -147,5 +149,9 @@ func (s *sink) prepareInbox(ctx context.Context) error {
 	} else if !isReply(err) {
 		return err
 	}
-	return s.Mkdirs(ctx, s.at.path)
+	err := s.Mkdirs(ctx, s.at.path)
+	if errors.Is(err, errNoStat) && s.upload == uploadDirect {
+		return nil
+	}
+	return err
 }

@@ -5,6 +5,9 @@
 // a receipt. Receipts, commit records and manifests are in a records directory: the destination
 // itself, which package namenode manages, or one at any file backend.
 //
+// For a server that cannot rename, a file waits in the records directory and is then uploaded under
+// its final name.
+//
 // The protocol is version 3 of draft-ietf-secsh-filexfer, with OpenSSH's fsync extension.
 package sftp
 
@@ -38,22 +41,23 @@ type connector struct {
 	Env
 	pool     *clientpool.Pool[*client]
 	refusals *sync.Map // the latest refusal of each login
+	secrets  *secrets
 }
 
 // Backend returns the SFTP backend.
-func Backend(env Env) stage.Backend {
+func Backend(env Env) stage.Backend { return newConnector(env).backend() }
+
+func newConnector(env Env) connector {
 	env.Random, env.Others = stage.Locked(env.Random), slices.Clone(env.Others)
-	return connector{env, &clientpool.Pool[*client]{}, &sync.Map{}}.backend()
+	return connector{env, &clientpool.Pool[*client]{}, &sync.Map{}, &secrets{}}
 }
 
 func (c connector) backend() stage.Backend {
 	return stage.Backend{
 		Name: scheme, Scheme: scheme, Options: options.Known(knownOptions(), defaults()), Expand: c.expand, Store: c.store,
-		NoSets: "a receiver would have to watch for directories",
-		Keeps:  "an SFTP rename cannot verify which file it overwrites", Delivers: true,
-		Memory: func(_ stage.Place, writers int) (int64, error) {
-			return int64(writers) * (namenode.Kept + largePacket), nil
-		},
+		NoSets:   "a receiver would have to watch for directories",
+		Delivers: true,
+		Memory:   c.memory,
 		Open: func(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
 			s, err := c.open(ctx, at, create)
 			if err != nil {
@@ -65,6 +69,18 @@ func (c connector) backend() stage.Backend {
 			return c.diagnose(ctx, at)
 		},
 	}
+}
+
+func (c connector) memory(at stage.Place, writers int) (int64, error) {
+	uploads := int64(writers) * (namenode.Kept + largePacket)
+	if at.Reach["upload"] != uploadDirect {
+		return uploads, nil
+	}
+	b, records, err := c.recordsPlace(at)
+	if err != nil || b.Memory == nil {
+		return uploads, err
+	}
+	return b.Memory(records, writers)
 }
 
 // session is a borrowed client with the settings of one place.
@@ -82,6 +98,7 @@ func (c connector) borrow(at stage.Place) (session, error) {
 	if err != nil {
 		return session{}, stage.Refuse(err)
 	}
+	s.secrets = c.secrets
 	shared, release, err := c.pool.Get(at, s.at.account(), func() (*client, func() error, error) {
 		created := &client{login: s.login, env: c.Env, refusals: c.refusals}
 		return created, created.disconnect, nil

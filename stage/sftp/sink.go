@@ -19,6 +19,7 @@ import (
 // records is the directory that holds a destination's ID, notes and manifests.
 type records interface {
 	stage.Sink
+	stage.Bytes
 	stage.Sweeper
 	stage.Finder
 	stage.Remover
@@ -32,15 +33,17 @@ type sink struct {
 	place   stage.Place
 	dir     *namenode.Sink // the destination's files
 	records records        // the same directory, unless metadata_to is set
-	barring string         // of the records' backend
 
-	gate    stage.Gate
-	renamed sync.Map // artifacts whose rename the server has confirmed to this sink, by name
+	recordsAt      stage.Place
+	recordsBackend stage.Backend // set only with metadata_to
+
+	gate      stage.Gate
+	delivered sync.Map // artifacts that the server has confirmed to this sink, by name
+	contents  sync.Map // see content
 }
 
 var _ interface {
 	records
-	stage.Bytes
 	stage.Lister
 	stage.Prober
 	stage.Limited
@@ -59,7 +62,7 @@ func (c connector) newSink(at stage.Place) (*sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &sink{session: borrowed, place: at, dir: namenode.OpenBare(namenode.Options{Backend: scheme, At: at.To, Dir: borrowed.at.path,
+	return &sink{session: borrowed, place: at, recordsAt: at, dir: namenode.OpenBare(namenode.Options{Backend: scheme, At: at.To, Dir: borrowed.at.path,
 		Client: unowned{borrowed.client}, Random: c.Random, Sleep: c.Sleep, Retries: tries})}, nil
 }
 
@@ -97,7 +100,7 @@ func (s *sink) openInPlace(ctx context.Context, create bool) error {
 	return err
 }
 
-const adviceRecords = "check the path. If the server forbids directories or extra files, keep the commit records elsewhere with the option sftp.metadata_to"
+const adviceRecords = "check the path. If the server forbids directories, renaming or extra files, keep the commit records elsewhere with the option sftp.metadata_to"
 
 func (s *sink) Identity() string { return s.place.Identity(stage.FolderOf(s.records.Identity())) }
 
@@ -142,17 +145,7 @@ func (s *sink) PutNote(ctx context.Context, name string, data []byte) error {
 	if err := stage.CheckNote(name); err != nil {
 		return err
 	}
-	temp, err := s.scratchName()
-	if err != nil {
-		return err
-	}
-	if _, err = s.writeFile(ctx, temp, data); err == nil {
-		err = s.Rename(ctx, temp, s.path(name))
-	}
-	if err != nil {
-		_, _ = s.session.Remove(context.WithoutCancel(ctx), temp, false) // a later probe tries again
-	}
-	return err
+	return s.method().put(ctx, name, data)
 }
 
 func (s *sink) path(name string) string { return path.Join(s.at.path, name) }
@@ -169,7 +162,7 @@ func (s *sink) Remove(ctx context.Context, name string) error {
 	if err := s.holder(name).Remove(ctx, name); err != nil || isRecord(name) {
 		return err
 	}
-	s.renamed.Delete(name)
+	s.delivered.Delete(name)
 	return s.records.Remove(ctx, receiptNote(name))
 }
 

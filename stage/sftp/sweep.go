@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/runstate"
@@ -35,6 +36,9 @@ func (s *sink) Found(ctx context.Context) (found []stage.Found, _ error) {
 		return nil, err
 	}
 	defer leave()
+	if found, err = s.spools(ctx); err != nil {
+		return nil, err
+	}
 	files, err := s.temporaries(ctx)
 	for unique, f := range files {
 		if a, err := namenode.ParseStagedName(unique); err == nil {
@@ -61,6 +65,7 @@ func (s *sink) Sweep(ctx context.Context, run runstate.Token, live []runstate.Ha
 	if err := s.records.Sweep(ctx, run, nil); err != nil { // it checks the run ID and the destination's
 		return err
 	}
+	spools, spoolErr := s.spools(ctx)
 	files, err := s.temporaries(ctx)
 	for _, h := range live {
 		if h.Backend == scheme {
@@ -69,9 +74,15 @@ func (s *sink) Sweep(ctx context.Context, run runstate.Token, live []runstate.Ha
 				return fmt.Errorf("clean up run %s: %w", run, err)
 			}
 			delete(files, d.Staged)
+			spools = slices.DeleteFunc(spools, func(f stage.Found) bool { return f.Name == d.spoolName() })
 		}
 	}
-	errs := []error{unlessDenied(err)}
+	errs := []error{unlessDenied(err), spoolErr}
+	for _, f := range spools {
+		if f.Run == run {
+			errs = append(errs, s.records.Remove(ctx, f.Name))
+		}
+	}
 	for unique, f := range files {
 		if a, err := namenode.ParseStagedName(unique); err == nil && a.Run == run {
 			_, err := s.session.Remove(ctx, s.path(f.Name), false)

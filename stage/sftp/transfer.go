@@ -90,6 +90,10 @@ func (c *client) Create(ctx context.Context, name string) (namenode.Upload, erro
 	if err != nil {
 		return nil, err
 	}
+	return startUpload(f), nil
+}
+
+func startUpload(f file) *upload {
 	r, w := io.Pipe()
 	u := &upload{file: f, pipe: w, sent: make(chan error, 1)}
 	go func() {
@@ -98,7 +102,7 @@ func (c *client) Create(ctx context.Context, name string) (namenode.Upload, erro
 		u.sent <- err
 		close(u.sent)
 	}()
-	return u, nil
+	return u
 }
 
 func (u *upload) Write(p []byte) (n int, err error) {

@@ -4,16 +4,16 @@ sftp_e2e=./cmd/clinkctl/internal/e2e/sftp
 
 default:sftp() {
   serve sftp
-  integration -parallel 8 -skip '^TestConformance$/^rclone$' ./stage/sftp $sftp_e2e
+  integration -parallel 8 -skip '^TestConformance$/^(rclone|ProFTPD)$|^TestKillFixedName$' ./stage/sftp $sftp_e2e
 }
 
 long:sftp() {
   serve sftp
   integration -parallel 8 ./stage/sftp
-  integration -parallel 8 -timeout 1h $sftp_e2e -long
+  integration -parallel 8 -timeout 1h -skip '^TestKillFixedName$' $sftp_e2e -long
 }
 
 long:kill-sftp() {
   serve sftp
-  integration_long -run '^TestKill$' $sftp_e2e -kills "${kills:-50}"
+  integration_long -run '^TestKill(FixedName)?$' $sftp_e2e -kills "${kills:-50}"
 }

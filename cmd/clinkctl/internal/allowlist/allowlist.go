@@ -124,6 +124,10 @@ func optionEntry(b stage.Backend, key setting.Key, value string) string {
 			return "" // a header's own text
 		}
 		return value
+	case setting.File:
+		if strings.HasPrefix(value, "env:") { // as in sftp.key_file
+			return value
+		}
 	case setting.Host:
 		return b.Scheme + "://" + value
 	case setting.URL:

@@ -99,7 +99,7 @@ func TestWeakServers(t *testing.T) {
 	}{
 		{"RCLONE", "", false, powerLoss + " and concurrent runs", "overwrites on rename", 0},
 		{"RCLONE", "{key}.csv", true, powerLoss + " and concurrent runs", "cannot sync", 0},
-		{"DROPBOX", "{key}.csv", true, powerLoss, "forbids deleting", 2},
+		{"DROPBOX", "{key}.csv", true, powerLoss, "forbids deleting", 1},
 	} {
 		t.Run(fmt.Sprint(test.server, " ", i), func(t *testing.T) {
 			t.Parallel()

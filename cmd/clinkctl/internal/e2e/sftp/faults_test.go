@@ -95,7 +95,7 @@ func requests(t *testing.T, server string, elsewhere bool, match func(sftptest.R
 }
 
 func TestKill(t *testing.T) {
-	for _, server := range []string{"OPENSSH", "RCLONE"} {
+	for _, server := range []string{"OPENSSH", "PROFTPD", "RCLONE"} {
 		t.Run(server, func(t *testing.T) {
 			t.Parallel()
 			counts := map[bool]int{}

@@ -75,8 +75,8 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 			return fmt.Errorf("probe %s: %w", s.place.To, err)
 		}
 	}
-	if !s.probed.Lists && s.place.File == "" {
-		return stage.Refuse(errors.New("the server forbids listing the directory, which recovery needs; export to a single file, such as orders-{key}.csv"))
+	if !s.probed.Lists && s.place.File == "" && !s.place.Named {
+		return stage.Refuse(errors.New("the server forbids listing the directory, which recovery needs; export to a single file, such as orders-{key}.csv, or set file_name"))
 	}
 	if s.place.Ours && s.probed.Keeps && !s.probed.Deletes {
 		return misconfigured("the server forbids overwriting and deleting, so %s cannot be replaced; put {key} in the name, or ask its owner to allow one of them and then delete %s/%s", s.place.File, s.recordsAt.To, probeNote(run))

@@ -187,9 +187,9 @@ func (s *sink) Subdirectories(ctx context.Context, dir, prefix string) ([]string
 	return slices.Compact(slices.Sorted(slices.Values(append(recorded, present...)))), err
 }
 
-// Visible does not list for a single file, whose name lacks the run ID, so that may be forbidden.
+// Visible does not list for names that lack the run ID, so listing may be forbidden.
 func (s *sink) Visible(ctx context.Context, run runstate.Token, folders string) ([]string, error) {
-	if s.singleFile() {
+	if s.singleFile() || s.place.Named {
 		return nil, nil
 	}
 	names, err := s.dir.Visible(ctx, run, folders)

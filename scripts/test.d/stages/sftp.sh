@@ -15,5 +15,5 @@ long:sftp() {
 
 long:kill-sftp() {
   serve sftp
-  integration_long -run '^TestKill(FixedName)?$' $sftp_e2e -kills "${kills:-50}"
+  integration_long -run '^TestKill(FixedName)?$' -parallel 10 $sftp_e2e -kills "${kills:-50}"
 }

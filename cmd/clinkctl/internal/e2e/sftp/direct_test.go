@@ -184,13 +184,37 @@ func TestBrokenDirectUpload(t *testing.T) {
 				p.assertInbox()
 				r = p.call("resume", p.Token(), "--rebuild")
 			case "overwrites":
-				r.Says("is another file")
+				if r.Says("is another file"); r.Code != 4 {
+					t.Errorf("exit %d, want 4", r.Code)
+				}
 				p.assertFile("orders.csv", "theirs")
 				must(t, os.Remove(p.Local+"/orders.csv"))
 				r = p.call("resume", p.Token(), "--rebuild")
 			}
 			r.Exits(0, "")
 			p.assertRows(1)
+		})
+	}
+}
+
+func TestTemplatedNamesNeedNoListing(t *testing.T) {
+	for server, upload := range map[string]string{"BLIND": "direct", "PROFTPD": "direct", "DROPBOX": "rename"} {
+		t.Run(server, func(t *testing.T) {
+			t.Parallel()
+			p := newUploader(t, server, "", upload)
+			p.WriteFile("job.yaml", strings.Replace(p.ReadFile("job.yaml"), p.JobLines[0], "", 1))
+			names := []string{"--format", "csv", "--set", "sinks.0.file_name=O_{part}.dat", "--marker", "O_{part}.done"}
+			for i, fault := range []string{"kill", "kill-after"} {
+				part := strconv.Itoa(i + 1)
+				p.killAt("publish[sftp:]="+fault, part, names...)
+				if p.LoseState(); p.has("O_" + part + ".done") {
+					t.Error("the trigger came too early")
+				}
+				if p.run(part, names...).Exits(0, ""); !p.has("O_"+part+".dat") || !p.has("O_"+part+".done") {
+					t.Errorf("the partner has %q", p.collected)
+				}
+			}
+			p.assertRows(2)
 		})
 	}
 }

@@ -19,7 +19,7 @@ import (
 // List is a set of entries, each of which must match exactly.
 type List map[string]bool
 
-var validEntry = regexp.MustCompile(`^((env|file|profile|account):\S+|[a-z][a-z0-9+]*://([^/@?]*/?|\?(host|port|socket|service)=.*))$`)
+var validEntry = regexp.MustCompile(`^((env|file|profile|account):\S+|sftp://[^/:?]+@[^/@?]+/?|[a-z][a-z0-9+]*://([^/@?]*/?|\?(host|port|socket|service)=.*))$`)
 
 // Parse reads entries that are separated by commas or white space. Its error quotes none, since a
 // URL may hold a password.
@@ -27,7 +27,7 @@ func Parse(text string) (List, error) {
 	list := List{}
 	for i, entry := range strings.Fields(strings.ReplaceAll(text, ",", " ")) {
 		if !validEntry.MatchString(entry) {
-			return nil, fmt.Errorf("entry %d is invalid; use SCHEME://HOST[:PORT] without a user or path, env:NAME, file:/path, profile:NAME or account:NAME", i+1)
+			return nil, fmt.Errorf("entry %d is invalid; use SCHEME://HOST[:PORT] without a user or path, sftp://USER@HOST[:PORT], env:NAME, file:/path, profile:NAME or account:NAME", i+1)
 		}
 		if location.IsURL(entry) && !strings.Contains(entry, "?") {
 			entry = location.Server(entry)

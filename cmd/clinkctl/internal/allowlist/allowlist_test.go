@@ -107,7 +107,7 @@ func TestPlaces(t *testing.T) {
 		"webhdfs://nn webhdfs://nn2:9870 webhdfs://10.0.0.5 file:/token": {To: "webhdfs://nn/x",
 			Reach: m{"namenodes": []any{"nn", "nn2:9870"}, "host_map": []any{"dn=10.0.0.5"}, "delegation_token": "file:/token"}},
 		"hdfs://nn:8020 file:/etl.keytab file:/conf": {To: "hdfs://nn:8020/x", Reach: m{"keytab": "/etl.keytab", "conf": "/conf"}},
-		"sftp://host env:KEY":                        {To: "sftp://u@host/in", Reach: m{"key_file": "env:KEY"}},
+		"sftp://u@host env:KEY":                      {To: "sftp://u@host/in", Reach: m{"key_file": "env:KEY"}},
 		"kafka://a:9092 kafka://b:1 file:/password":  {To: "kafka://u@a,b:1/t", Reach: m{"password": "file:/password"}},
 		"redis://h s3://spool":                       {To: "redis://h/0?table=t", Spool: "s3://spool/x", SpoolBackend: &stage.Backend{}},
 		"cassandra://a cassandra://b file:/key":      {To: "cassandra://a,b/shop?ssl-key=/key&table=t"},
@@ -164,7 +164,7 @@ func TestStoreReadsOnlyListedBuckets(t *testing.T) {
 }
 
 func TestParseRejectsWhatCouldNeverMatch(t *testing.T) {
-	for _, entry := range []string{"db:5432", "postgres://u:secret@db", "s3://lake/prefix", "env:", "/etc/ca.pem"} {
+	for _, entry := range []string{"db:5432", "postgres://u:secret@db", "sftp://u:secret@host", "s3://lake/prefix", "env:", "/etc/ca.pem"} {
 		if _, err := Parse("s3://lake/, " + entry); err == nil || !strings.HasPrefix(err.Error(), "entry 2 ") || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", entry, err)
 		}

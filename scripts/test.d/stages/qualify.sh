@@ -7,6 +7,7 @@ qualify:hdfs() { rounds=4 long:kill-hdfs; }
 qualify:webhdfs() { rounds=4 long:kill-webhdfs; }
 qualify:cloud() { kills=20 long:kill-cloud; }
 qualify:sftp() { kills=20 long:kill-sftp; }
+qualify:names() { kills=15 long:kill-names; }
 qualify:iceberg() { kills=10 long:kill-iceberg; }
 qualify:postgres() { kills=30 long:kill-postgres-sink; }
 qualify:kafka() { kills=20 long:kill-kafka; }

@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -151,6 +152,14 @@ func (s sink) Warnings() []string {
 		return []string{notice.Prefix + unknownPolicy}
 	}
 	return nil
+}
+
+// CompareTable refuses keys that may have expired.
+func (s sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignored []string) (features.Comparison, error) {
+	if s.store.ttl > 0 {
+		return nil, fmt.Errorf("keys with a ttl expire, so they %w", stage.ErrUnverifiable)
+	}
+	return s.Sink.CompareTable(ctx, schema, ignored)
 }
 
 // CompareRows does not report keys as lost if they may have expired or been evicted.

@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"maps"
+	"reflect"
+	"slices"
 
 	"github.com/redis/go-redis/v9"
 
@@ -17,6 +20,7 @@ type table struct {
 	*store
 	columns upsert.Columns
 	members [][]byte // what precedes each value in a JSON object
+	ignored []string // see Ignore
 
 	// Reused by every batch.
 	keys []string
@@ -123,13 +127,30 @@ func (t *table) Lookup(ctx context.Context, ops []upsert.Op, found func(int, ups
 		case err != nil:
 			return refuse(err)
 		case !isHash:
-			t.text = t.text[:0]
-			found(i, op.Key, reply.(*redis.StringCmd).Val() == string(t.object(op.Values)))
+			found(i, op.Key, t.sameObject(reply.(*redis.StringCmd).Val(), op.Values))
 		case len(hash.Val()) > 0:
-			found(i, op.Key, maps.Equal(hash.Val(), t.hash(op.Values)))
+			found(i, op.Key, maps.Equal(without(hash.Val(), t.ignored), t.hash(op.Values)))
 		}
 	}
 	return nil
+}
+
+// Ignore implements upsert.WholeRows.
+func (t *table) Ignore(names []string) { t.ignored = names }
+
+func without[V any](fields map[string]V, names []string) map[string]V {
+	maps.DeleteFunc(fields, func(name string, _ V) bool { return slices.Contains(names, name) })
+	return fields
+}
+
+func (t *table) sameObject(stored string, values upsert.Tuple) bool {
+	t.text = t.text[:0]
+	expected := t.object(values)
+	if len(t.ignored) == 0 {
+		return stored == string(expected)
+	}
+	var a, b map[string]json.RawMessage
+	return json.Unmarshal([]byte(stored), &a) == nil && json.Unmarshal(expected, &b) == nil && reflect.DeepEqual(without(a, t.ignored), b)
 }
 
 func (t *table) hash(values upsert.Tuple) map[string]string {

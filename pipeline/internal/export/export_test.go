@@ -19,10 +19,10 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// parts is a tracker whose every run is followed by another.
-type parts struct{ position.Tracker }
+// endless is a tracker whose every run is followed by another.
+type endless struct{ position.Tracker }
 
-func (parts) Committed(context.Context, *request.Request, *outcome.Result) bool { return true }
+func (endless) Committed(context.Context, *request.Request, *outcome.Result) bool { return true }
 
 func resultOf(id runstate.Token, ended runstate.Outcome, err error) *outcome.Result {
 	s := runstate.NewState()
@@ -49,8 +49,8 @@ func TestDecide(t *testing.T) {
 		"an error":                  {command: command{err: failed, mayRetract: true}, want: done},
 		"its own commit":            {command: command{result: resultOf(own, runstate.Done, nil)}, plan: incremental, want: done},
 		"an earlier commit":         {command: command{result: resultOf(other, runstate.Done, nil)}, want: done},
-		"a predecessor's commit":    {command: command{result: resultOf(other, runstate.Done, nil), tracker: parts{}}, plan: incremental, want: restart},
-		"one of several parts":      {command: command{result: resultOf(own, runstate.Done, nil), tracker: parts{}}, plan: incremental, want: nextPart},
+		"a predecessor's commit":    {command: command{result: resultOf(other, runstate.Done, nil), tracker: endless{}}, plan: incremental, want: restart},
+		"one of several parts":      {command: command{result: resultOf(own, runstate.Done, nil), tracker: endless{}}, plan: incremental, want: nextPart},
 		"a lost slot":               {command: command{result: resultOf(own, runstate.Aborted, publish.ErrSlotLost)}, want: restart},
 		"bad data":                  {command: command{result: resultOf(own, runstate.Aborted, failed)}, want: done},
 		"overtaken before it began": {command: command{err: stage.ErrOvertaken}, want: restart},

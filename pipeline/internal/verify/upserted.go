@@ -3,11 +3,13 @@ package verify
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/export"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
@@ -37,26 +39,44 @@ type ComparedTable struct {
 type tableVerifier struct {
 	*export.Exporter
 	Verification
-	activity *history.Activity
+	activity   *history.Activity
+	readFailed bool // in the current snapshot
 }
 
 // CompareTables compares the tables that an incremental job upserts with its database, which may be in use.
-func CompareTables(ctx context.Context, exporter *export.Exporter, spec plan.Plan, again int, activity *history.Activity) (_ Verification, err error) {
+func CompareTables(ctx context.Context, exporter *export.Exporter, spec plan.Plan, again int, activity *history.Activity) (Verification, error) {
 	if !spec.FollowsDatabase() {
 		return Verification{}, outcome.Failf(outcome.Usage, "", "only a mirror or a cursor upsert can be compared with a database, or be described with flags; pass a job file, a job name or a destination")
 	}
 	exporter.Log = slog.New(slog.DiscardHandler) // its warnings are about what a run does
 	for start := exporter.Retry.Now(); ; {
 		v := &tableVerifier{Exporter: exporter, Verification: newVerification(), activity: activity}
-		activity.Begin("taking a snapshot of the source", 0)
-		v.Next, err = exporter.CompareTables(ctx, spec, again, func(t *position.Expected, resolve func() ([]schema.Change, error)) bool {
-			return v.verifyTable(ctx, t, resolve)
-		})
+		err := v.verifyAll(ctx, spec, again)
 		busy := outcome.CodeOf(err) == outcome.Locked || outcome.CodeOf(err) == outcome.Incomplete
 		if !busy || !exporter.WaitFor(ctx, start, exporter.Wait, process.LockPoll) {
 			return v.Verification, err
 		}
 	}
+}
+
+// verifyAll takes a new snapshot after a read has failed, which may have ended its connection.
+func (v *tableVerifier) verifyAll(ctx context.Context, spec plan.Plan, again int) (err error) {
+	differs := map[string]bool{}
+	for more := true; more && err == nil; {
+		more, v.readFailed = false, false
+		v.activity.Begin("taking a snapshot of the source", 0)
+		v.Next, err = v.CompareTables(ctx, spec, again, func(t *position.Expected, resolve func() ([]schema.Change, error)) bool {
+			switch _, done := differs[t.Name]; {
+			case done:
+			case v.readFailed:
+				more = true
+			default:
+				differs[t.Name] = v.verifyTable(ctx, t, resolve)
+			}
+			return differs[t.Name]
+		})
+	}
+	return err
 }
 
 func (v *tableVerifier) note(text string, args ...any) {
@@ -75,14 +95,22 @@ func (v *tableVerifier) verifyTable(ctx context.Context, t *position.Expected, r
 			diffs, err = v.compare(ctx, t)
 		}
 	}
-	if err != nil && t.Pending && slices.ContainsFunc(changes, func(c schema.Change) bool { return len(c.DDL) > 0 }) {
+	kind := foundUnverifiable
+	alters := slices.ContainsFunc(changes, func(c schema.Change) bool { return len(c.DDL) > 0 })
+	switch why, _ := errors.AsType[cause.Cause](err); {
+	case err == nil:
+	case why == cause.MissingTable:
+		kind, differs, err = foundMissing, true, errors.New("a destination no longer has the table")
+	case alters && t.Pending:
 		t.Skipped, err = "the next run alters it", nil
+	case alters: // its source has not changed
+		kind, differs = foundAltered, true
 	}
 	for _, s := range t.Plan.RowSinks() {
 		row := ComparedTable{Table: cmp.Or(t.Name, t.Plan.Source.Table), To: s.To, OK: err == nil, Skipped: t.Skipped}
 		switch diff, compared := diffs[s.To]; {
 		case err != nil:
-			v.Problems = append(v.Problems, Finding{Kind: foundUnverifiable, To: s.To, Table: t.Name, Detail: err.Error()})
+			v.Problems = append(v.Problems, Finding{Kind: kind, To: s.To, Table: t.Name, Detail: err.Error()})
 		case compared:
 			v.judge(t, &row, diff)
 			differs = differs || !row.OK
@@ -102,7 +130,7 @@ func (v *tableVerifier) judge(t *position.Expected, row *ComparedTable, diff fea
 		row.Extra, row.Kept = diff.Undeleted, diff.Unexpected.Rows
 	}
 	if row.Kept > 0 {
-		v.note("%s: this job does not delete the rows that the source no longer has: %s", row.To, describe(diff.Unexpected, "kept"))
+		v.note("%s: this job does not delete the rows that it no longer exports: %s", row.To, describe(diff.Unexpected, "kept"))
 	}
 	parts := []string{describe(row.Missing, "missing"), describe(row.Extra, "extra"), describe(row.Altered, "altered")}
 	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/changecolumn"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
@@ -34,10 +35,10 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 		return nil, err
 	}
 	if len(ignored) > 0 {
-		v.note("these columns depend on the run, or are gone from the source, and were not compared: %s", strings.Join(ignored, ", "))
+		v.note("%s: these columns depend on the run, or are gone from the source, and were not compared: %s", cmp.Or(t.Name, p.Name), strings.Join(ignored, ", "))
 	}
 	cfg := task.Config{Plan: p, Source: t.Input, Run: t.Run, Verifying: true, Attempt: 1, Workers: v.Workers, Now: v.Retry.Now,
-		Warn: func([]string) {}, Emit: func(runstate.Unit) error { return nil }, Progress: func(_ int, bytes, _ int64) { v.activity.Advance(bytes) }}
+		Warn: func([]string) {}, Progress: func(_ int, bytes, _ int64) { v.activity.Advance(bytes) }}
 	cfg.Plan.Sinks, cfg.Plan.OtherSinks = nil, p.RowSinks()
 	cfg.Plan.CommitCheckpoints, cfg.Plan.Checkpoint, cfg.Plan.MaxRejects = false, plan.Checkpoint{}, math.MaxInt64
 	comparisons := map[string]features.Comparison{}
@@ -104,7 +105,18 @@ func (v *tableVerifier) read(ctx context.Context, cfg task.Config) (err error) {
 	if err != nil {
 		return err
 	}
-	return readAll(ctx, cfg, v.activity, "comparing the rows of "+cfg.Plan.Sinks[0].To)
+	var rejected int64
+	cfg.Emit = func(u runstate.Unit) error {
+		rejected += u.Rejected
+		return nil
+	}
+	to := cfg.Plan.Sinks[0].To
+	err = readAll(ctx, cfg, v.activity, "comparing the rows of "+to)
+	v.readFailed = err != nil
+	if rejected > 0 {
+		v.note("%s: the job rejects %s of the source, which may be absent or outdated here", to, outcome.Count(rejected, "row", "rows"))
+	}
+	return err
 }
 
 // unrepeatable returns the outputs whose stored values cannot be computed again. It fails if such values

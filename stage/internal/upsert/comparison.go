@@ -22,6 +22,12 @@ type matcher interface {
 	close()
 }
 
+// WholeRows is a Table whose Lookup takes a stored value outside its Columns for a difference.
+type WholeRows interface {
+	// Ignore names the stored values that are none.
+	Ignore(names []string)
+}
+
 // comparison implements features.Comparison, and is its own stage.Writer.
 type comparison struct {
 	writer          *writer // only encodes
@@ -40,6 +46,9 @@ func (s *Sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignore
 	table, err := s.store.Table(ctx, e.Columns)
 	if err != nil {
 		return nil, err
+	}
+	if whole, ok := table.(WholeRows); ok {
+		whole.Ignore(ignored)
 	}
 	c := &comparison{writer: &writer{ctx: ctx, sink: s, encoding: e}, table: table}
 	if digester, ok := table.(Digester); ok && !s.keyed() {

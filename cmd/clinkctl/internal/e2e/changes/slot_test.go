@@ -49,7 +49,6 @@ func TestDestinationIsRestoredOrLost(t *testing.T) {
 	j.repair(4, "a destination was restored")
 
 	j.mirror.exec("DROP TABLE u")
-	j.verify().Exits(4, "")
 	j.synced = false
 	j.sync().Says("copying a table again")
 	j.mirror.exec("DROP TABLE clinkctl_metadata, clinkctl_commits")

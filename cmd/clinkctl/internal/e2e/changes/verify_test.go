@@ -248,3 +248,22 @@ func TestVerifyComparesEveryType(t *testing.T) {
 		})
 	}
 }
+
+func TestVerifyRepairsDroppedTablesAndColumns(t *testing.T) {
+	j := newJob(t, stock, toMirror)
+	j.write(`tables: "public.*"`, "on_schema_change: follow")
+	j.sync()
+	j.mirror.exec("ALTER TABLE items DROP name; DROP TABLE shelves")
+	j.shell(j.suggestion(j.verify().Says("--resync public.items --resync public.shelves"), 4)).Exits(0, "")
+	j.assertEqual()
+}
+
+func TestVerifyContinuesAfterABadValue(t *testing.T) {
+	j := newJob(t, stock, toMySQL)
+	j.run().Exits(0, "")
+	j.source.exec("UPDATE items SET price = 'NaN' WHERE id = 1; INSERT INTO items SELECT i, repeat('x', 1000) FROM generate_series(301, 20000) i")
+	v := verification(t, j.verify().Exits(4, ""))
+	if len(v.Problems) != 1 || len(v.Tables) != 2 || v.Tables[1].Equal != 1 {
+		t.Errorf("want a problem only with the first table: %+v", v)
+	}
+}

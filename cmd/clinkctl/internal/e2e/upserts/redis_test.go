@@ -285,3 +285,20 @@ func TestRedisServerSettings(t *testing.T) {
 	f.run(0, "full").Prints("barring a Redis crash (appendonly is off)")
 	f.assertModel()
 }
+
+func TestRedisVerifiesACursor(t *testing.T) {
+	for _, value := range []string{"json", "hash"} {
+		t.Run(value, func(t *testing.T) {
+			r, f := redisFixture(t, value)
+			f.ExecShop("CREATE TABLE t (id int PRIMARY KEY, name text); INSERT INTO t VALUES (1, 'a'), (2, 'b')")
+			job := append([]string{"--from", "sqlite://" + f.Path("shop.db"), "--from-table=t", "--cursor=id", "--lag=0s",
+				"--select=*, {run} AS loaded_by", "--to", f.url(f.address), "--mode=upsert"}, f.flags...)
+			verify := append([]string{"verify", "--source"}, job...)
+			f.exits(0, append([]string{"run"}, job...)...)
+			f.exits(0, verify...).Prints("not compared: loaded_by")
+			f.ExecShop("UPDATE t SET name = 'c' WHERE id = 2")
+			r.do("DEL", r.prefix+":1")
+			f.exits(4, verify...).Prints("1 missing (1), 1 altered (2)")
+		})
+	}
+}

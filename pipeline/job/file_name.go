@@ -7,8 +7,11 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/ncruces/go-strftime"
+
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/datekey"
 	"github.com/clinkctl/clinkctl/internal/filename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -94,6 +97,23 @@ func (d *decoding) nameTemplate(s *sink, setting, written string, out plan.Sink)
 	return template
 }
 
+// keyFormat returns the strftime format of {key:FORMAT}.
+func keyFormat(name string) (form string, ok bool) { return strings.CutPrefix(name, plan.VarKey+":") }
+
+// formatKey formats the date in the key. It returns "" without a key or after a problem.
+func (d *decoding) formatKey(at, form string) string {
+	text, _ := d.stands(at, plan.VarKey)
+	switch key, dated := datekey.Parse(text); {
+	case form == "" || !plan.ValidDateFormat(form):
+		d.problem(at, "unsupported strftime format in {key:%s}; use one such as {key:%%Y%%m%%d}", form)
+	case dated:
+		return strftime.Format(form, key.Time)
+	case text != "" && !d.env.Loose:
+		d.problem(at, "{key:%s} requires a key such as 2026-11-30 or 2026-11-30T06, got %q; for other keys, use {key}", form, text)
+	}
+	return ""
+}
+
 // sampleName returns the first name of a run that would begin now.
 func (d *decoding) sampleName(t filename.Template) string { return plan.ExpandRun(t.Name(1), d.next) }
 
@@ -119,7 +139,7 @@ func (d *decoding) checkFileName(s *sink, out plan.Sink) {
 // key 1 and part 1 of key 11.
 func (d *decoding) ambiguous(written string) bool {
 	return joinedToKey.MatchString(plan.Expand(written, func(name string) string {
-		if form, date := plan.DateFormat(name); date && strings.Contains(form, "%-") { // not padded
+		if strings.Contains(name, "%-") { // a date that is not padded
 			return "{key}"
 		}
 		return plan.RunVariable(name, d.next) + d.own[name]
@@ -152,6 +172,8 @@ func (d *decoding) trigger(s *sink, out *plan.Sink) {
 	}
 	switch name := d.sampleName(n.Trigger); {
 	case name == "":
+	case out.Replace == plan.ReplaceOurs && out.Reach["upload"] == "direct":
+		s.problem("marker", "cannot use variables when a direct upload replaces the file, because an earlier trigger would announce a partial file; use a fixed name, such as stock.done")
 	case n.Trigger.Numbered() && !out.Numbered():
 		s.problem("marker", "uses {part}, which requires {part} in file_name")
 	case path.Ext(name) == path.Ext(d.sampleName(data)):

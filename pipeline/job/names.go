@@ -76,6 +76,9 @@ func (d *decoding) remember(place, written string) {
 
 // stands gives what a name in a path stands for. later says that only a run knows; the value is that of one that begins now.
 func (d *decoding) stands(at, name string) (v string, later bool) {
+	if form, ok := keyFormat(name); ok && (strings.HasSuffix(at, ".file_name") || strings.HasSuffix(at, ".marker")) {
+		return d.formatKey(at, form), false
+	}
 	if !d.known(at, name, plan.VarKey, plan.VarJob, plan.VarRun, plan.VarDate) {
 		return "", false
 	}
@@ -114,6 +117,8 @@ func (d *decoding) known(at, name string, names ...string) bool {
 		return true
 	case plan.IsTableVariable(name):
 		d.problem(at, "unknown variable {%s}; define it with --var, or export many tables with --from-tables", name)
+	case strings.HasPrefix(name, plan.VarKey+":"):
+		d.problem(at, "{%s} works only in file_name and marker; use {key} here, and write the key in that form, as in --key 20261130", name)
 	case date:
 		d.problem(at, "unsupported strftime directive in {%s}; use a format such as {date:%%Y%%m%%d}", name)
 	default:

@@ -48,6 +48,29 @@ func (s *Settler) publishEnding(ctx context.Context, sink int) error {
 	return s.reveal(ctx, sink, s.state().Outcome() == runstate.Done && s.state().Final())
 }
 
+// withdrawTriggers deletes the earlier markers that would announce h while it is incomplete.
+func (s *Settler) withdrawTriggers(ctx context.Context, h runstate.Handle) error {
+	b := s.state().Begun
+	root := b.RootOf(h.Sink)
+	inbox := features.Of(s.Sinks[root]).Inbox
+	if inbox == nil || !inbox.OverwritesInPlace(h) {
+		return nil
+	}
+	names := append(filename.Of(b, root).Triggers(s.state(), root), s.ending(root).Marker)
+	for _, old := range b.Supersedes {
+		names = append(names, old.Files[b.Sinks[root].Identity]...) // the same file and its trigger
+	}
+	for _, name := range names {
+		if name == "" || name == h.Final() {
+			continue
+		}
+		if err := inbox.Withdraw(ctx, name); err != nil {
+			return fmt.Errorf("%s was not sent, because the earlier %s would announce a partial file; retry once the receiver has removed it: %w", h.Final(), name, err)
+		}
+	}
+	return nil
+}
+
 // reveal does what follows a sink's manifest.
 func (s *Settler) reveal(ctx context.Context, sink int, complete bool) error {
 	to := s.state().Begun.Sinks[sink].To

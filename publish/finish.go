@@ -67,6 +67,9 @@ func (s *Settler) publishOne(ctx context.Context, h runstate.Handle) error {
 	if err := s.abortReplaced(ctx, h); err != nil {
 		return err
 	}
+	if err := s.withdrawTriggers(ctx, h); err != nil {
+		return err
+	}
 	err := s.at(h.Sink).commit(ctx, h)
 	if p, ok := errors.AsType[Problem](err); ok {
 		s.unanswered(p)

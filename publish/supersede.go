@@ -91,7 +91,14 @@ func (s *Settler) removeRun(ctx context.Context, sink int, run runstate.Token, f
 	group.SetLimit(Width(s.Sinks[sink]))
 	for _, name := range files {
 		if !ours[name] {
-			group.Go(func() error { return data.Remove(ctx, name) })
+			group.Go(func() error {
+				err := data.Remove(ctx, name)
+				if features.Of(s.Sinks[sink]).Inbox != nil && errors.Is(err, fs.ErrPermission) {
+					s.Log.Warn("the server forbids deleting a replaced file; tell the receiver to discard it", "file", name)
+					return nil
+				}
+				return err
+			})
 		}
 	}
 	return group.Wait()

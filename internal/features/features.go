@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -51,6 +52,7 @@ type Sink struct {
 	Replacer       stage.Replacer
 	Versioned      stage.Versioned
 	Late           Late
+	Inbox          Inbox
 
 	// Listing and deleting.
 	Lister         stage.Lister
@@ -98,6 +100,18 @@ type Locator interface {
 	Locations() []string
 }
 
+// Inbox is a directory whose receiver collects the files, so that none can be taken back.
+type Inbox interface {
+	// Spooled reports whether an artifact's staged data outlasts an interrupted delivery.
+	Spooled(h runstate.Handle) bool
+	// MarkUnsent lets a spooled artifact whose delivery is in doubt be published again.
+	MarkUnsent(ctx context.Context, h runstate.Handle) error
+	// OverwritesInPlace reports whether a part of the artifact can show under an earlier file's name.
+	OverwritesInPlace(h runstate.Handle) bool
+	// Withdraw deletes a trigger file, if the server shows it.
+	Withdraw(ctx context.Context, trigger string) error
+}
+
 // Late is publish.Late.
 type Late interface {
 	Late() time.Duration
@@ -139,6 +153,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.Replacer)
 	resolve(sink, &s.Versioned)
 	resolve(sink, &s.Late)
+	resolve(sink, &s.Inbox)
 	resolve(sink, &s.Lister)
 	resolve(sink, &s.Finder)
 	resolve(sink, &s.MarkLister)

@@ -2,6 +2,7 @@ package sftp
 
 import (
 	"context"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
@@ -214,6 +215,9 @@ func (l login) readKey(file string) (ssh.Signer, error) {
 	data, err := l.secrets.read(file)
 	if err != nil {
 		return nil, err
+	}
+	if block, _ := pem.Decode([]byte(data)); block == nil {
+		return nil, errors.New(`no key found; expected a private key in OpenSSH or PEM format, with real line breaks rather than spaces or \n`)
 	}
 	signer, err := ssh.ParsePrivateKey([]byte(data))
 	if _, encrypted := errors.AsType[*ssh.PassphraseMissingError](err); !encrypted {

@@ -25,7 +25,7 @@ func (s *sink) checkName(ctx context.Context, run runstate.Token) error {
 	case !s.place.Ours && taken == nil:
 		return nil
 	case !s.place.Ours:
-		return stage.Refuse(advice.Errorf("%s already exists. Wait until the receiver has collected it, put {key} in the name, or set %s to replace a file that clinkctl wrote", where, advice.Value("replace", "ours")))
+		return stage.Refuse(advice.Errorf("%s already exists. Wait until the receiver has collected it, use --overwrite to correct its key, give each key its own name, or set %s to replace a file that clinkctl wrote", where, advice.Value("replace", "ours")))
 	}
 	by, err := s.lastWriter(ctx, name, taken, run)
 	switch {

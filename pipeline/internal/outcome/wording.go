@@ -24,7 +24,7 @@ func RedoHint(b *runstate.Begun) string {
 	case b.Key != "" && b.Chain != nil:
 		return "to replace it with a complete export, use --overwrite without per-checkpoint commits"
 	case b.Key != "" && slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool { return s.Place().File != "" && s.Tables == "" }):
-		return fmt.Sprintf("use --overwrite to replace it with a complete export, or --again %d where a file cannot be replaced, as on SFTP", b.Again+1)
+		return fmt.Sprintf("use --overwrite to replace it with a complete export, or, where a file cannot be replaced, as on HDFS, remove it and use --again %d", b.Again+1)
 	case b.Key != "":
 		return "use --overwrite to replace it with a complete export"
 	case b.Position != nil && b.Position.Cursor == "" && !records:

@@ -91,7 +91,7 @@ func (ar *Active) intervention(u *publish.Unfinished, err error) error {
 	}
 	if slices.ContainsFunc(u.Problems, publish.Problem.InDoubt) {
 		otherwise := runner.Command("resume %s --rebuild", run)
-		if !ar.Plan.Source.Traits().Rereadable {
+		if !ar.Plan.Source.Traits().Rereadable && !slices.ContainsFunc(u.Problems, ar.canResend) {
 			otherwise = ar.skipCommand()
 		}
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nNothing is sent again until you decide. If the receiver has the files, run `%s`. If not, run `%s`",

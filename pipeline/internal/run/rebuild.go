@@ -23,17 +23,28 @@ func (ar *Active) publishAll(ctx context.Context, settler *publish.Settler, opts
 	for round := 0; ; round++ {
 		failed := settler.Finish(ctx)
 		u, ok := errors.AsType[*publish.Unfinished](failed)
-		if !ok || opts.CommitOnly || !ar.Plan.Source.Traits().Rereadable || round == maxRounds {
+		if !ok || opts.CommitOnly || round == maxRounds {
 			return failed
 		}
 		lost := map[runstate.HandleID]runstate.Handle{}
+		resend := false
 		for _, p := range u.Problems {
 			// After the first round, an absent file may be the one that was just rebuilt.
-			if p.NeverPublished() || p.Fate == publish.Lost && opts.Rebuild && round == 0 {
+			requested := p.Fate == publish.Lost && opts.Rebuild && round == 0
+			switch {
+			case requested && ar.canResend(p):
+				if err := ar.Sinks[p.Handle.Sink].Inbox.MarkUnsent(ctx, p.Handle); err != nil {
+					return err
+				}
+				resend = true
+			case (requested || p.NeverPublished()) && ar.Plan.Source.Traits().Rereadable:
 				lost[p.Handle.ID()] = p.Handle
 			}
 		}
 		if len(lost) == 0 {
+			if resend {
+				continue
+			}
 			return failed
 		}
 		err := ar.rebuild(ctx, settler, lost)
@@ -47,6 +58,12 @@ func (ar *Active) publishAll(ctx context.Context, settler *publish.Settler, opts
 			return fmt.Errorf("rebuild lost files: %w", err)
 		}
 	}
+}
+
+// canResend reports whether a file in doubt can be sent again without the source.
+func (ar *Active) canResend(p publish.Problem) bool {
+	inbox := ar.Sinks[p.Handle.Sink].Inbox
+	return p.InDoubt() && inbox != nil && inbox.Spooled(p.Handle)
 }
 
 // rebuild restages the lost artifacts and removes each from lost.

@@ -16,6 +16,9 @@ const mostRewoundTables = 5
 // rewindAdvice says how to export the rows of lost artifacts again, which a cursor has passed although
 // the source may still have them. It returns "" if no cursor is involved.
 func (runner *Runner) rewindAdvice(b *runstate.Begun, lost []runstate.Handle) string {
+	if b.Position != nil && b.Position.Cursor == runstate.LogCursor {
+		return "" // a log cannot be moved back; the next run copies the tables again, or says how to
+	}
 	var moves []string
 	for _, h := range lost {
 		position, table := b.Position, ""

@@ -37,6 +37,10 @@ func TestKeyFromVariableOrPipe(t *testing.T) {
 			t.Errorf("the key is in %q", r.Err)
 		}
 	}
+	for _, newline := range []string{" ", `\n`} {
+		p.Env["KEY"] = strings.ReplaceAll(string(key), "\n", newline)
+		p.login("1", "key_file=env:KEY").Exits(64, "").Says("line breaks")
+	}
 	p.Env["KEY"] = strings.TrimSpace(string(key))
 	p.login("1", "key_file=env:KEY").Exits(0, "")
 

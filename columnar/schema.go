@@ -120,6 +120,7 @@ type Notation struct {
 	Format    string // strptime format of a date, time or timestamp
 	Decimal   string // decimal separator; empty for the source's default
 	Thousands string // digit group separator
+	Zone      string // IANA time zone of the timestamps that have no offset
 }
 
 // Sample is what inference found out about a column besides its type.

@@ -110,11 +110,21 @@ The order of day and month is never guessed, and neither is a thousands separato
 | '%b', '%B', '%a', '%A' | English month or weekday, short or full; the weekday is ignored |
 | '%H', '%I' with '%p' | Hour on a 24-hour clock, or on a 12-hour clock with AM or PM |
 | '%M', '%S', '%f' | Minute, second, fraction; without '%f', '%S' accepts an optional fraction |
-| '%z', '%Z' | Offset, 'Z', 'UTC' or 'GMT'; required for 'timestamptz' |
+| '%z', '%Z' | Offset, 'Z', 'UTC' or 'GMT'; required for 'timestamptz' without 'zone' |
+| '%s' | Seconds since 1970, with an optional fraction, also as a JSON number. It must be the whole format |
 | '%%' | A percent sign |
 
 Digit groups are checked, so '1,5' is rejected with 'thousands: ","'. A space also matches no-break
 spaces. In JSON, these options apply to string values.
+
+### Local times
+
+'zone' reads local times as instants, with or without 'format':
+
+    --type "at:timestamptz zone=Europe/Berlin"
+
+A value with an offset keeps it, and a date is local midnight. See [Time zones](expressions.md#time-zones)
+for the repeated and the skipped hour. For Parquet and database sources, use 'AT TIME ZONE'.
 `
 
 const parquetIntro = `

@@ -107,6 +107,7 @@ type Column struct {
 	Format    string `json:"format,omitempty"`
 	Decimal   string `json:"decimal,omitempty"`
 	Thousands string `json:"thousands,omitempty"`
+	Zone      string `json:"zone,omitempty"`
 }
 
 // Guessed reports whether the column has had no value, and has the type that its source's declaration

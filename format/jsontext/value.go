@@ -31,6 +31,11 @@ func (d *Decoder) value(m *member, v *columnar.Vector, depth int) fault {
 		return d.parse(from, column, v, d.B[from:d.At])
 	case kind == String && column.Notation != nil:
 		return d.inColumn(d.stringValue(column, v), column, false)
+	case kind == Number && column.Notation != nil && column.Notation.Format == spelling.Epoch:
+		var number []byte
+		if number, err = d.number(); err == nil {
+			return d.notated(from, column, v, number)
+		}
 	case column.Type.Kind == columnar.Bool && (kind == String || kind == Number) && !d.inferred(column) && d.spelledBool(column, v):
 		return nil
 	case kind == 0:
@@ -217,11 +222,7 @@ func (d *Decoder) stringValue(column *columnar.Column, v *columnar.Vector) fault
 		value = d.out.Bytes(at)
 	}
 	if column.Notation != nil {
-		canonical, err := spelling.Apply(column.Notation, column.Type.Kind, value, ".")
-		if err != nil {
-			return refuse(t.from, column, value, err.Error(), advice.Plain("fix the source, or change the column's options"))
-		}
-		return d.parse(t.from, column, v, canonical)
+		return d.notated(t.from, column, v, value)
 	}
 	switch column.Type.Kind {
 	case columnar.String:
@@ -233,6 +234,15 @@ func (d *Decoder) stringValue(column *columnar.Column, v *columnar.Vector) fault
 		return d.nonFinite(t.from, column, v, value)
 	}
 	return d.parse(t.from, column, v, value)
+}
+
+// notated parses a value in the notation of its column.
+func (d *Decoder) notated(at int, column *columnar.Column, v *columnar.Vector, value []byte) fault {
+	canonical, err := spelling.Apply(column.Notation, column.Type.Kind, value, ".")
+	if err != nil {
+		return refuse(at, column, value, err.Error(), advice.Plain("fix the source, or change the column's options"))
+	}
+	return d.parse(at, column, v, canonical)
 }
 
 func (d *Decoder) binary(at int, column *columnar.Column, v *columnar.Vector, value []byte) fault {

@@ -61,12 +61,21 @@ func TrimZeroFraction(text []byte) []byte {
 // the notation has none.
 func Apply(n *columnar.Notation, k columnar.Kind, text []byte, decimal string) ([]byte, error) {
 	dst := make([]byte, 0, 48)
+	if n.Format == Epoch {
+		return appendEpoch(dst, text, k)
+	}
 	if n.Format != "" {
 		var m moment
 		if rest, ok := m.match(n.Format, text); !ok || len(rest) > 0 {
 			return nil, fmt.Errorf("does not match the format %q", n.Format)
 		}
-		return m.append(dst, k.Micros()), nil
+		text = m.append(dst, k.Micros())
+	}
+	if n.Zone != "" {
+		return inZone(text, n.Zone)
+	}
+	if n.Format != "" {
+		return text, nil
 	}
 	decimal = cmp.Or(n.Decimal, decimal)
 	if decimal == n.Thousands {

@@ -188,6 +188,12 @@ func (m *moment) append(dst []byte, k columnar.Kind) []byte {
 // CheckFormat verifies that a strptime format has the fields that a kind needs, and none that the
 // kind would drop.
 func CheckFormat(format string, k columnar.Kind) error {
+	if format == Epoch && (k.Micros() == columnar.Timestamp || k.Micros() == columnar.TimestampTZ) {
+		return nil
+	}
+	if format == Epoch {
+		return errors.New("reads seconds since 1970; declare the column as timestamptz")
+	}
 	const known = "YymbBdaAHIpMSfzZ"
 	seen := ""
 	for _, after := range strings.Split(strings.ReplaceAll(format, "%%", ""), "%")[1:] {
@@ -212,7 +218,7 @@ func CheckFormat(format string, k columnar.Kind) error {
 	case has("I") != has("p"):
 		return errors.New("needs both %I and %p for a 12-hour clock; use %H for a 24-hour clock")
 	case has("zZ") != (k == columnar.TimestampTZ):
-		return errors.New("does not match the type; use timestamptz with %z, and other types without it")
+		return errors.New("does not match the type; use timestamptz with %z or a zone, and other types without it")
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/spelling"
+	"github.com/clinkctl/clinkctl/internal/timezone"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/setting"
@@ -53,7 +54,7 @@ func (d *decoding) columns(source *section) []runstate.Column {
 func (d *decoding) column(s *section) runstate.Column {
 	c := runstate.Column{Name: s.text("name", ""), Type: s.text("type", ""), Required: s.truth("required"),
 		From: s.text("from", ""), Cast: s.choice("cast", "safe", "exact", "lossy"),
-		Format: s.text("format", ""), Decimal: s.text("decimal", ""), Thousands: s.text("thousands", "")}
+		Format: s.text("format", ""), Decimal: s.text("decimal", ""), Thousands: s.text("thousands", ""), Zone: s.text("zone", "")}
 	if _, ok := s.value("value").(map[string]any); ok {
 		s.problem("value", "starts with a brace, which YAML reads as a mapping; quote it: \"{key}\"")
 	} else {
@@ -144,8 +145,8 @@ func (d *decoding) projection(at string, p *plan.Plan, from sourceFormat) {
 	_, table := from.made.(format.Table)
 	text := !table && !from.database
 	for i, c := range p.Columns {
-		if !text && cmp.Or(c.Format, c.Decimal, c.Thousands) != "" {
-			d.problem(fmt.Sprintf("%s.%d", at, i), "format, decimal and thousands apply only to CSV and JSON sources")
+		if !text && cmp.Or(c.Format, c.Decimal, c.Thousands, c.Zone) != "" {
+			d.problem(fmt.Sprintf("%s.%d", at, i), "zone, format, decimal and thousands apply only to CSV and JSON sources")
 		}
 		if text && c.Cast != "" {
 			d.problem(fmt.Sprintf("%s.%d.cast", at, i), "applies only to typed sources; %s is parsed directly as the declared type", from.name)
@@ -162,18 +163,30 @@ func selectColumns(p *plan.Plan) {
 	}
 }
 
-// checkNotation checks a column's date format and number separators.
+// checkNotation checks a column's date format, time zone and number separators.
 func checkNotation(problem func(option, text string, args ...any), c runstate.Column) {
 	t, err := columnar.ParseType(c.Type)
 	if err != nil {
 		return // already reported
 	}
-	if err := spelling.CheckFormat(c.Format, t.Kind); c.Format != "" && err != nil {
+	written := t.Kind
+	switch {
+	case c.Zone == "":
+	case t.Kind.Micros() != columnar.TimestampTZ:
+		problem("zone", "applies only to timestamptz; change the type")
+	case timezone.Load(c.Zone) == nil:
+		problem("zone", "%.80q %s", c.Zone, timezone.Unknown)
+	case c.Format == spelling.Epoch || strings.Contains(strings.ToLower(c.Format), "%z"):
+		problem("zone", "has no effect, because the format describes an instant; remove it")
+	default:
+		written = columnar.Timestamp
+	}
+	if err := spelling.CheckFormat(c.Format, written); c.Format != "" && err != nil {
 		problem("format", "%v", err)
 	}
 	switch {
-	case c.Value != "" && cmp.Or(c.Format, c.Decimal, c.Thousands) != "":
-		problem("value", "cannot be combined with format, decimal or thousands, which apply to source columns")
+	case c.Value != "" && cmp.Or(c.Format, c.Decimal, c.Thousands, c.Zone) != "":
+		problem("value", "cannot be combined with format, decimal, thousands or zone, which apply to source columns")
 	case c.Decimal == "" && c.Thousands == "":
 	case !spelling.IsNumber(t.Kind):
 		problem("type", "is %s, but decimal and thousands apply only to numbers", t)

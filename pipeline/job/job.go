@@ -81,7 +81,7 @@ func Decode(settings map[string]any, where func(path string) Place, env Env) (*J
 		return nil, fmt.Errorf("find the working directory: %w", err)
 	}
 	settings = env.withEnvLocations("", settings).(map[string]any)
-	job := d.anyJob(d.withAzureURLs(d.keepInDuckDB(settings)))
+	job := d.anyJob(d.withAzureURLs(d.chooseEngine(settings)))
 	d.readEnv(&job.Plan)
 	if err := d.err(); err != nil {
 		return nil, err

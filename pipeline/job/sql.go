@@ -71,6 +71,10 @@ type binder struct {
 	moved  *movedQuery    // set if it does, but ran in DuckDB in earlier releases
 	// external, unless it is empty, is why even such a query must run in DuckDB.
 	external string
+	// portable means that the query runs in DuckDB only because it did in earlier releases.
+	portable bool
+	// needsPipeline means that the job has settings that those refused for such a query.
+	needsPipeline bool
 
 	exactlyOnce Place // of an option that asks for it, if any
 	weaker      bool  // some sink provides less

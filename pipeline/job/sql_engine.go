@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
@@ -56,7 +57,14 @@ func (b *binder) departure(s *sqlparse.Select, targets []columnar.Column) *sqlpa
 		program, _ := transform.Compile(s.Where, items, transform.Scope{Columns: from.Columns})
 		errs = program.Differences
 	}
-	return cmp.Or(errs...)
+	if len(errs) > 0 || b.needsPipeline {
+		return cmp.Or(errs...)
+	}
+	if call := transform.FormerlyExternal(s, from.Columns); call != nil {
+		b.portable = true
+		return sqlparse.Errorf(call.Pos, "%s runs there only in --select, --where and incremental jobs", call.Text)
+	}
+	return nil
 }
 
 // movedQuery is a query that runs in the pipeline, but ran in DuckDB in earlier releases.
@@ -72,10 +80,13 @@ func newMovedQuery(q sqlparse.Query, from *sqlTable, source map[string]any, wher
 	return &movedQuery{q, from.Text, maps.Clone(source), where.String(), sqlparse.FormatItems(items)}
 }
 
-// keepInDuckDB returns the settings of a job. Those of a moved query are changed to run it in DuckDB if
+// chooseEngine returns the settings of a job. Those of a moved query are changed to run it in DuckDB if
 // any of them is about its result, which the pipeline does not have by itself.
-func (d *decoding) keepInDuckDB(settings map[string]any) map[string]any {
+func (d *decoding) chooseEngine(settings map[string]any) map[string]any {
 	b, _ := settings[sqlKey].(*binder)
+	if b != nil && b.portable {
+		return d.moveToPipeline(b, settings)
+	}
 	if b == nil || b.moved == nil {
 		return settings
 	}
@@ -98,16 +109,59 @@ func (d *decoding) keepInDuckDB(settings map[string]any) map[string]any {
 	if settings["select"] == b.moved.output {
 		changed["select"] = external.settings["select"]
 	}
-	source, _ := settings["source"].(map[string]any)
-	for name, value := range source {
-		if fmt.Sprint(value) != fmt.Sprint(b.moved.source[name]) { // from a flag
-			external.settings["source"].(map[string]any)[name] = value
-		}
-	}
+	copySourceFlags(external.settings["source"].(map[string]any), settings, b.moved.source)
 	changed[sqlKey], changed["source"] = external, external.settings["source"]
 	given := d.where
 	d.where = func(path string) Place { return cmp.Or(given(path), external.places[path]) }
 	return changed
+}
+
+// moveToPipeline changes the settings of a portable query to run it in the pipeline, if DuckDB cannot
+// serve the job and none of them is about the query's result.
+func (d *decoding) moveToPipeline(b *binder, settings map[string]any) map[string]any {
+	if settings["incremental"] == nil && settings["cursor"] == nil && settings["commit"] != "checkpoint" {
+		return settings
+	}
+	own, inner := newBinder(b.text, b.env), newBinder(b.text, b.env)
+	own.bind() // flags have changed the settings of b
+	if settings["where"] != nil || settings["select"] != own.settings["select"] {
+		b.query.departure.Text = "--where and --select apply to its result"
+		return settings
+	}
+	inner.needsPipeline = true
+	inner.bind()
+	inner.moved = nil // no release has run this job
+	table, ok := inner.settings["source"].(map[string]any)
+	if !ok {
+		return settings
+	}
+	copySourceFlags(table, settings, own.settings["source"].(map[string]any))
+	changed := maps.Clone(settings)
+	for _, name := range []string{sqlKey, "source", "where", "select"} {
+		delete(changed, name)
+		if value, set := inner.settings[name]; set {
+			changed[name] = value
+		}
+	}
+	given := d.where
+	d.where = func(path string) Place {
+		place := given(path)
+		if strings.HasPrefix(path, "source") && place.Line > 0 { // not from a flag
+			return cmp.Or(inner.places[path], inner.places["source"])
+		}
+		return cmp.Or(place, inner.places[path])
+	}
+	return b.env.withEnvLocations("", changed).(map[string]any)
+}
+
+// copySourceFlags copies to dst those of a job's source settings that are not the file's own.
+func copySourceFlags(dst, settings, own map[string]any) {
+	source, _ := settings["source"].(map[string]any)
+	for name, value := range source {
+		if fmt.Sprint(value) != fmt.Sprint(own[name]) {
+			dst[name] = value
+		}
+	}
 }
 
 // former returns what earlier releases planned for a moved query, given the plan of its only table.

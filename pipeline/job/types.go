@@ -16,7 +16,7 @@ import (
 )
 
 // typeOption matches a column option that follows a type, or a quoted name, which is skipped.
-var typeOption = regexp.MustCompile(`^\s*"[^"]*"| (format|decimal|thousands|from)=`)
+var typeOption = regexp.MustCompile(`^\s*"[^"]*"| (format|decimal|thousands|zone|from)=`)
 
 // types decodes source.types. The last declaration of a name counts. If the job lists its columns,
 // the types apply to that list.
@@ -46,7 +46,7 @@ func (d *decoding) types(s *section, p *plan.Plan) {
 			default:
 				to := &p.Columns[listed]
 				to.Name, to.Type, to.Required, to.From = c.Name, c.Type, to.Required || c.Required, cmp.Or(to.From, c.From)
-				to.Format, to.Decimal, to.Thousands = c.Format, c.Decimal, c.Thousands
+				to.Format, to.Decimal, to.Thousands, to.Zone = c.Format, c.Decimal, c.Thousands, c.Zone
 			}
 		}
 	}
@@ -68,6 +68,7 @@ func (d *decoding) typesOfText(s *section, text string) []runstate.Column {
 		s.problem("types", "options apply to one column; declare each column separately")
 	}
 	c := &columns[0]
+	c.Zone = options["zone"]
 	if c.Format, c.Decimal, c.Thousands = options["format"], options["decimal"], options["thousands"]; options["from"] != c.Name {
 		c.From = options["from"]
 	}
@@ -85,8 +86,8 @@ func (d *decoding) checkTypes(s *section, p *plan.Plan, from sourceFormat) {
 			s.problem("types", "cannot be used with the lines format; set %s to one of %s", advice.Key("source.format"), d.formatsThat(isTyped))
 			return
 		}
-		if (table || from.database) && cmp.Or(c.Format, c.Decimal, c.Thousands) != "" {
-			s.problem("types", "format, decimal and thousands apply only to CSV and JSON sources")
+		if (table || from.database) && cmp.Or(c.Format, c.Decimal, c.Thousands, c.Zone) != "" {
+			s.problem("types", "zone, format, decimal and thousands apply only to CSV and JSON sources")
 		}
 	}
 }

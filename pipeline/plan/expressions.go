@@ -21,15 +21,18 @@ func (p Plan) expressions() (all []*sqlparse.Expr) {
 	return all
 }
 
+func refers(e *sqlparse.Expr, column string) bool {
+	return e.Op == sqlparse.Column && strings.EqualFold(e.Text, column)
+}
+
 // uses counts the references to a column, and those of them that only pass it to a column of text.
 func (p Plan) uses(column string) (all, asText int) {
-	refers := func(e *sqlparse.Expr) bool { return e.Op == sqlparse.Column && strings.EqualFold(e.Text, column) }
 	for _, root := range p.expressions() {
-		if root.Op == sqlparse.CheckedCast && root.Type.Kind == columnar.String && refers(root.Args[0]) {
+		if root.Op == sqlparse.CheckedCast && root.Type.Kind == columnar.String && refers(root.Args[0], column) {
 			asText++
 		}
 		root.Walk(func(e *sqlparse.Expr) {
-			if refers(e) {
+			if refers(e, column) {
 				all++
 			}
 		})
@@ -47,6 +50,34 @@ func (p Plan) Mentions(column string) bool {
 func (p Plan) OnlyAsText(column string) bool {
 	all, asText := p.uses(column)
 	return all > 0 && all == asText
+}
+
+// OnlyCasts reports whether a column is used, and only in casts that cannot fail, to types that accept allows.
+func (p Plan) OnlyCasts(column string, accept func(to columnar.Type) bool) bool {
+	casts, forwarded := 0, p.Select == ""
+	for _, root := range p.expressions() {
+		forwarded = forwarded || root.Op == sqlparse.Star && !root.Changes(column)
+		root.Walk(func(e *sqlparse.Expr) {
+			infallible := e.Op == sqlparse.TryCast || e.Op == sqlparse.Cast && e.Type.Kind == columnar.String
+			if infallible && refers(e.Args[0], column) && accept(e.Type) {
+				casts++
+			}
+		})
+	}
+	all, _ := p.uses(column)
+	return !forwarded && all > 0 && all == casts
+}
+
+// Multiplies reports whether an operand of a product reads a column.
+func (p Plan) Multiplies(column string) (found bool) {
+	for _, root := range p.expressions() {
+		root.Walk(func(e *sqlparse.Expr) {
+			if e.Op == "*" && !found {
+				e.Walk(func(e *sqlparse.Expr) { found = found || refers(e, column) })
+			}
+		})
+	}
+	return found
 }
 
 // Comparison is a column that an expression compares with a string literal.

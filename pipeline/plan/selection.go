@@ -25,6 +25,8 @@ type Resolved struct {
 	Native map[string]string `json:"native,omitempty"`
 	// Traits has what expressions must know about source columns besides their types.
 	Traits map[string]string `json:"traits,omitempty"`
+	// WideFactors has the source columns whose decimals give a product 38 digits.
+	WideFactors []string `json:"wide_factors,omitempty"`
 	// Covered has the columns that a name in * EXCLUDE or * REPLACE stands for, unless that is just its own.
 	Covered map[string][]string `json:"covered,omitempty"`
 
@@ -59,8 +61,8 @@ func (p Plan) Infers(name string) bool {
 
 // forReading adds what only the source's decoder needs to know about a column.
 func (p Plan) forReading(column columnar.Column, c runstate.Column) columnar.Column {
-	if cmp.Or(c.Format, c.Decimal, c.Thousands) != "" {
-		column.Notation = &columnar.Notation{Format: c.Format, Decimal: c.Decimal, Thousands: c.Thousands}
+	if cmp.Or(c.Format, c.Decimal, c.Thousands, c.Zone) != "" {
+		column.Notation = &columnar.Notation{Format: c.Format, Decimal: c.Decimal, Thousands: c.Thousands, Zone: c.Zone}
 	}
 	if slices.ContainsFunc(p.Types, func(t runstate.Column) bool { return t.Name == c.Name }) {
 		column.Lenient = column.Lenient || column.Type.Kind == columnar.String

@@ -31,7 +31,7 @@ func (p Plan) Transforms() bool { return p.Where != "" || p.Select != "" }
 
 // Scope returns what the filter and the select list can refer to.
 func (p Plan) Scope() (transform.Scope, error) {
-	scope := transform.Scope{Vars: p.Vars, Env: p.Env, Untyped: map[string]bool{}, Traits: p.Resolved.Traits}
+	scope := transform.Scope{Vars: p.Vars, Env: p.Env, Untyped: map[string]bool{}, Traits: p.Resolved.Traits, WideFactors: p.Resolved.WideFactors}
 	for _, c := range p.Columns {
 		column, err := p.parseColumn(c)
 		if err != nil {

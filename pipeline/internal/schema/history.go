@@ -18,6 +18,7 @@ import (
 // baseline is the earlier export whose columns a run continues.
 type baseline struct {
 	run     runstate.Token
+	plan    *plan.Plan // nil if only a manifest is known
 	columns []runstate.Column
 	types   []runstate.Column // its declarations that still apply
 	added   []string          // as in plan.Resolved
@@ -29,7 +30,8 @@ type comparison struct {
 	baseline
 	next    []runstate.Column
 	diff    Diff
-	refused Diff // the part of diff that the job does not allow
+	refused Diff     // the part of diff that the job does not allow
+	asText  []string // columns that no longer fit their types, and are read as text
 }
 
 // historyColumns sets the plan's columns from the job's history and, where that has none, from the sample.
@@ -153,7 +155,7 @@ func (resolver *Resolver) Role(s *runstate.State) string {
 
 func (r *resolution) baselineOf(e runstore.Entry, then plan.Plan) baseline {
 	totals := e.View.State.Totals()
-	b := baseline{run: e.Run, columns: then.Columns, added: then.Resolved.Added,
+	b := baseline{run: e.Run, plan: &then, columns: then.Columns, added: then.Resolved.Added,
 		beyond: !then.Infer || totals.Rows+totals.Rejected+totals.Filtered > then.SampleLimit()}
 	for _, d := range then.Types {
 		// Inference could not confirm a type such as uuid. Plain numbers go on widening instead.
@@ -247,6 +249,7 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 			c.refused.Incompatible = append(c.refused.Incompatible, d)
 		}
 	}
+	r.readCastsAsText(c)
 	return c, nil
 }
 
@@ -288,6 +291,10 @@ func (r *resolution) firstColumns(now []columnar.Column) {
 func (r *resolution) adopt(c *comparison) {
 	p := &r.Plan
 	p.Columns, p.Types = c.next, slices.Concat(p.Types, c.types)
+	r.earlierPlan = c.plan
+	if !r.rules.untyped {
+		p.Resolved.Lenient = append(p.Resolved.Lenient, c.asText...)
+	}
 	var deferred []columnar.Column
 	c.diff.Added = slices.DeleteFunc(c.diff.Added, func(d Difference) bool {
 		if (p.Evolve || r.rows == 0) && r.canDefer(d.source) {

@@ -69,6 +69,8 @@ type resolution struct {
 	added    []string          // the columns that its previous export lacked
 	earlier  []runstate.Column // those that it had
 
+	earlierPlan *plan.Plan // of the previous export, if the state has it
+
 	createdKey []string // of a new table, whether or not one exists
 
 	written      plan.Written // Written, or zero
@@ -228,6 +230,7 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 	if err == nil && r.Plan.Transforms() {
 		err = r.extendMasks(now)
 		r.findFallbacks(now)
+		r.widenProducts(ctx)
 	}
 	if r.Plan.AddRowKind(); err == nil && !fromTable {
 		err = r.fitNative(ctx)

@@ -41,6 +41,12 @@ const (
 	SimpleCase  Op = "simple CASE" // as Case, after the value that the conditions are compared with
 )
 
+// These operators exist only while parsing, and become calls.
+const (
+	jsonText   Op = "->>"
+	atTimeZone Op = "ATTIMEZONE"
+)
+
 // Expr is a node of an expression.
 type Expr struct {
 	Pos  Pos
@@ -161,13 +167,13 @@ func (e *Expr) precedence() int {
 		return 2
 	case Not:
 		return 3
-	case "||":
+	case "||", jsonText:
 		return 5
 	case "+", "-":
 		return 6
 	case "*", "/", "//", "%":
 		return 7
-	case Negate:
+	case Negate, atTimeZone:
 		return 8
 	case Field, Cast, TryCast, CheckedCast, Call, Interval, Case, SimpleCase:
 		return primary

@@ -117,12 +117,19 @@ func (b *builder) value(r *valueRule) *Expr {
 func (b *builder) operate(left *Expr, rest *[]*operateRule, above int) *Expr {
 	for len(*rest) > 0 {
 		next := (*rest)[0]
-		e := apply(Op(next.Operator), left)
+		e := apply(Op(strings.ToUpper(next.Operator)), left)
 		if e.precedence() <= above {
 			break
 		}
 		*rest = (*rest)[1:]
 		e.Args = append(e.Args, b.operate(b.operand(next.Operand), rest, e.precedence()))
+		switch e.Op {
+		case jsonText:
+			e.Op, e.Text = Call, "json_extract_string"
+		case atTimeZone:
+			e.Op, e.Text = Call, "timezone"
+			slices.Reverse(e.Args)
+		}
 		left = e
 	}
 	return left
@@ -133,10 +140,11 @@ func (b *builder) operand(r *operandRule) *Expr {
 	if last := len(signs) - 1; r.Number != "" && last >= 0 { // it is part of the literal
 		e.Text, signs = strings.TrimPrefix(signs[last], "+")+e.Text, signs[:last]
 	}
-	if b.computes = b.computes || len(signs) > 0; len(r.Casts)+len(signs) > maxDepth {
+	if b.computes = b.computes || len(signs)+len(r.Parts) > 0; len(r.Parts)+len(r.Casts)+len(signs) > maxDepth {
 		b.ok(tooDeep(r.Pos))
 		return e
 	}
+	e = b.parts(e, r.Parts)
 	for _, to := range r.Casts {
 		e = b.cast(r.Pos, Cast, e, to)
 	}
@@ -147,6 +155,22 @@ func (b *builder) operand(r *operandRule) *Expr {
 			e.Text = strings.TrimPrefix("-"+e.Text, "--")
 		default:
 			e = &Expr{Pos: r.Pos, Op: Negate, Args: []*Expr{e}}
+		}
+	}
+	return e
+}
+
+// parts applies subscripts, and the fields that follow them.
+func (b *builder) parts(e *Expr, parts []*partRule) *Expr {
+	const subscript = "list_extract"
+	for i, part := range parts {
+		switch {
+		case part.Index != nil:
+			e = &Expr{Pos: e.Pos, Op: Call, Text: subscript, Args: []*Expr{e, b.or(part.Index)}}
+		case i > 0, e.Op == Call && e.Text == subscript:
+			e = &Expr{Pos: e.Pos, Op: Field, Text: unquote(part.Field), Args: []*Expr{e}}
+		default:
+			b.ok(Errorf(e.Pos, "a field must follow a column or a list element, as in user.id or items[1].id"))
 		}
 	}
 	return e

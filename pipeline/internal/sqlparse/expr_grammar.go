@@ -44,7 +44,7 @@ type valueRule struct {
 }
 
 type operateRule struct {
-	Operator string       `parser:"@('+' | '-' | '*' | '/' '/'? | '%' | '|' '|')"`
+	Operator string       `parser:"@('+' | '-' ((?= '>' '>') '>' '>')? | '*' | '/' '/'? | '%' | '|' '|' | (?= 'AT' 'TIME') 'AT' 'TIME' 'ZONE')"`
 	Operand  *operandRule `parser:"@@"`
 }
 
@@ -64,7 +64,14 @@ type operandRule struct {
 	Type     *typeRule     `parser:"| (?= Word (String | Variable | 'WITH' | 'WITHOUT')) @@"`
 	Typed    string        `parser:"  @(String | Variable)"`
 	Path     []string      `parser:"| @(Word | Quoted) ('.' @(Word | Quoted | Reserved))* )"`
+	Parts    []*partRule   `parser:"@@*"`
 	Casts    []*typeRule   `parser:"('::' @@)*"`
+}
+
+// partRule chooses an element of a list or a field of a struct.
+type partRule struct {
+	Index *orRule `parser:"  '[' @@ ']'"`
+	Field string  `parser:"| '.' @(Word | Quoted | Reserved)"`
 }
 
 type caseRule struct {

@@ -77,10 +77,8 @@ func expressionHint(previous, t lexer.Token) string {
 		return VolatileHint
 	case isAny(t, "distinct", "select", "over", "group", "order", "limit"), t.Value == "*" && previous.Value == "(":
 		return "an expression sees one row; grouping, sorting and subqueries work" + OnlyInDuckDB
-	case isAny(previous, "at") && isAny(t, "time"), isAny(t, "at"):
-		return "AT TIME ZONE works" + OnlyInDuckDB
 	case previous.Value == "-" && t.Value == ">":
-		return "write a struct's field as a.b; JSON operators work" + OnlyInDuckDB
+		return "write a struct's field as a.b, and a value in JSON as a ->> '$.b.c'; -> works" + OnlyInDuckDB
 	case t.Value == "&":
 		return "write AND"
 	case previous.Value == "|":

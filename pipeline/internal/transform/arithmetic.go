@@ -2,6 +2,7 @@ package transform
 
 import (
 	"math"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
@@ -47,6 +48,9 @@ func (c *compiler) arithmetic(e *sqlparse.Expr, op sqlparse.Op, a, b value) valu
 		return c.strict(e, t, []value{c.toFloat(e, a, t), c.toFloat(e, b, t)}, rowwise(func(r *row) { r.putFloat(operate(r.float(0), r.float(1))) }))
 	}
 	t, operate := exactType(op, a.Type, b.Type), exactOperations[op]
+	if op == "*" && t.Kind == columnar.Decimal && c.hasWideFactor(e) {
+		t.Precision = columnar.MaxPrecision
+	}
 	if t.Scale > t.Precision || op == "%" && max(wholeDigits(a.Type), wholeDigits(b.Type))+t.Scale > columnar.MaxPrecision {
 		return c.fail(e, "%.80s needs more than %d digits; round an operand, or CAST it to DOUBLE", e, columnar.MaxPrecision)
 	}
@@ -54,6 +58,14 @@ func (c *compiler) arithmetic(e *sqlparse.Expr, op sqlparse.Op, a, b value) valu
 		operate = atScale(a.Type.Scale, b.Type.Scale, operate)
 	}
 	return c.strict(e, t, []value{a, b}, exactKernel(t, operate, op == "%" || op == "//"))
+}
+
+// hasWideFactor reports whether e reads one of Scope.WideFactors without casting it.
+func (c *compiler) hasWideFactor(e *sqlparse.Expr) bool {
+	if e.Op == sqlparse.Column {
+		return slices.Contains(c.WideFactors, e.Text)
+	}
+	return !e.IsCast() && slices.ContainsFunc(e.Args, c.hasWideFactor)
 }
 
 var floatOperations = map[sqlparse.Op]func(a, b float64) float64{

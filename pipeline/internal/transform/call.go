@@ -41,6 +41,14 @@ func number(name string) parameter {
 	return parameter{name, func(c *compiler, e, arg *sqlparse.Expr, v value) value { return c.number(e, arg, v, value{}) }}
 }
 
+func list(name string) parameter { return parameter{name, (*compiler).list} }
+
+func double(name string) parameter {
+	return parameter{name, func(c *compiler, e, arg *sqlparse.Expr, v value) value {
+		return c.toFloat(e, c.number(e, arg, v, value{Column: columnar.Column{Type: doubleType}}), doubleType)
+	}}
+}
+
 func anything(name string) parameter {
 	return parameter{name, func(_ *compiler, _, _ *sqlparse.Expr, v value) value { return v }}
 }

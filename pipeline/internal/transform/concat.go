@@ -84,21 +84,24 @@ func (c *compiler) toText(e *sqlparse.Expr, v value) value {
 	case isFloat(t):
 		return c.strict(e, stringType, []value{v}, rowwise(func(r *row) { r.putText(appendFloat(r.Data, r.float(0), t)) }))
 	}
-	return textFunction(func(dst, text []byte) []byte {
-		whole, fraction, _ := bytes.Cut(bytes.TrimSuffix(text, []byte("Z")), []byte("."))
-		if t.Kind == columnar.Decimal {
-			whole = whole[:len(whole)-len("0")]
-		} else {
-			fraction = bytes.TrimRight(fraction, "0")
-		}
-		if dst = append(dst, whole...); len(fraction) > 0 {
-			dst = append(append(dst, '.'), fraction...)
-		}
-		if t.Kind.Micros() == columnar.TimestampTZ {
-			dst = append(dst, "+00"...)
-		}
-		return dst
-	})(c, e, []value{c.convert(e, v, stringType)})
+	return textFunction(func(dst, text []byte) []byte { return appendDuckDBText(dst, text, t) })(c, e, []value{c.convert(e, v, stringType)})
+}
+
+// appendDuckDBText respells the CSV text of a time, a timestamp or a decimal without whole digits.
+func appendDuckDBText(dst, text []byte, t columnar.Type) []byte {
+	whole, fraction, _ := bytes.Cut(bytes.TrimSuffix(text, []byte("Z")), []byte("."))
+	if t.Kind == columnar.Decimal {
+		whole = whole[:len(whole)-len("0")]
+	} else {
+		fraction = bytes.TrimRight(fraction, "0")
+	}
+	if dst = append(dst, whole...); len(fraction) > 0 {
+		dst = append(append(dst, '.'), fraction...)
+	}
+	if t.Kind.Micros() == columnar.TimestampTZ {
+		dst = append(dst, "+00"...)
+	}
+	return dst
 }
 
 func appendFloat(dst []byte, x float64, t columnar.Type) []byte {

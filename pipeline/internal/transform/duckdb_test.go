@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -40,6 +41,10 @@ var sampleColumns = [][3]string{
 	{"ts", "TIMESTAMP", "1969-12-31 23:59:59.5|2024-02-29 00:00:00|2026-03-31 13:14:15.000123|2026-12-28 00:59:00"},
 	{"tz", "TIMESTAMPTZ", "1969-12-31 23:00:00Z|2026-01-31 23:30:00.12-05:00"},
 	{"tm", "TIME", "00:00:00|13:14:15.5"}, {"b", "BOOLEAN", "true|false"},
+	{"lt", "TIMESTAMP", "2026-03-29 02:00:00|2026-03-29 03:00:00|2026-10-25 01:59:59.9995|2026-10-25 02:00:00|2026-03-08 02:30:00|2026-11-01 01:30:00|2011-12-30 12:00:00|2026-04-05 01:45:00|2100-07-01 00:00:00|1969-12-31 23:59:59.9995"},
+	{"z", "VARCHAR", "Europe/Berlin|America/New_York|Pacific/Apia|Australia/Lord_Howe|Asia/Kathmandu|UTC"},
+	{"p", "VARCHAR", "1.2.26| 31.01.2026 |30.2.2026|1.2.5|2026111|mon  MAR 5 12:07 am|Friday June 1:2:3.45-0130|Friday June 23:59:59.000001+01|7%"},
+	{"j", "VARCHAR", `{"a": 1.50, "a": 2}|{"b": {}, "\u0061": "x\n\ud83d\ude00"}| [ 1 , null, [true], "]" ] |{"a": {"b c": [1e2, -0, 1e21, 1e-7, 1e999, 123456789012345678901234, "\u001f\/\""]}}|{"a": null}|[]|7|{"a"|["\ud800"]`},
 }
 
 // grammar has the leaves and the other forms of each kind of expression. $K is one of kind K.
@@ -48,7 +53,7 @@ var grammar = map[byte][2]string{
 		"($I + $I);($I - $I);($I * $I);($I // $I);($I % $I);$I + $I * $I;-($I);abs($I);round($I, $D);trunc($I);length($S);strpos($S, $S);position($S IN $S);" +
 			"coalesce($I, $I);coalesce($I, NULL, $I);nullif($I, $I);greatest($I, $I);CASE WHEN $B THEN $I ELSE $I END;CASE $I WHEN $I THEN $I WHEN 0 THEN $I END;" +
 			"year($T);quarter($T);month($T);week($T);day($T);dayofyear($T);dayofweek($T);isodow($T);hour($T);minute(tm);second($T);EXTRACT(isoyear FROM $T);" +
-			"date_diff($U, $T, $T);($Y - $Y);CAST($N AS INTEGER);TRY_CAST($N AS SMALLINT);TRY_CAST(n AS INTEGER);CAST($B AS INTEGER)"},
+			"len($L);epoch_ms($T);date_diff($U, $T, $T);($Y - $Y);CAST($N AS INTEGER);TRY_CAST($N AS SMALLINT);TRY_CAST(n AS INTEGER);CAST($B AS INTEGER)"},
 	'N': {"d4;d18;d38;d4;d18;$I;1.5;0.05;-2.50;1.19",
 		"($N + $N);($N - $N);($N * $N);($N % $N);mod($N, $N);-($N);abs($N);round($N);round($N, $D);floor(d4 * $N);ceil(d18 - $N);trunc($N);coalesce($N, $N);" +
 			"least($N, $N, $N);if($B, $N, $N);nullif($N, $N);CAST($N AS DECIMAL(9,1));TRY_CAST(n AS DECIMAL(6,1));$I"},
@@ -58,19 +63,32 @@ var grammar = map[byte][2]string{
 	'S': {"s;s;u;n;'';'a';'é';','", "lower($S);upper($S);trim($S);ltrim($S);rtrim($S, $S);trim(BOTH 'a' FROM $S);substr($S, $K);substr($S, $K, $K);" +
 		"substring($S FROM $K FOR $K);left($S, $K);right($S, $K);lpad($S, $K, $S);rpad($S, $K, $S);split_part($S, $S, $K);replace($S, $S, $S);md5($S);sha256($S);" +
 		`regexp_replace($S, $R, '[\0]');regexp_replace($S, '(\w)(b)?', '\2\1\\', 'g');regexp_replace($S, $R, '-', 'gi');regexp_extract($S, $R);regexp_extract($S, '(a)|(\d+)', 2);` +
+		"$L[$K];repeat($S, $K);CAST(to_json($L) AS VARCHAR);(j ->> 'a');" +
 		"($S || $A);concat($A, $A);concat_ws($S, $A, $A);coalesce($S, $S);nullif($S, $S);least($S, $S);CASE WHEN $B THEN $S WHEN $B THEN $S END;" +
 		"strftime($T, '%Y %y-%m-%d %j %H %I:%M:%S.%f %p %a %A %b %B %-m %-d %-H %%')"},
-	'Y': {"d;d;DATE '2026-03-31'", "date($T);($Y + $K);($K + $Y);($Y - $K);TRY_CAST(w AS DATE);coalesce($Y, '2026-01-01')"},
-	'T': {"ts;ts;tz;$Y", "($T + $V);($T - $V);($V + $T);date_trunc($U, $T);coalesce($T, $T);greatest($T, $T);TRY_CAST(w AS TIMESTAMP);TRY_CAST(w AS TIMESTAMPTZ);$Y"},
+	'Y': {"d;d;DATE '2026-03-31'", "date($T);last_day($T);make_date(2024, $K, 28 + $K);($Y + $K);($K + $Y);($Y - $K);TRY_CAST(w AS DATE);coalesce($Y, '2026-01-01')"},
+	'T': {"ts;ts;tz;$Y", "($T AT TIME ZONE z);epoch_ms($K);to_timestamp(d4);($T + $V);($T - $V);($V + $T);date_trunc($U, $T);coalesce($T, $T);greatest($T, $T);TRY_CAST(w AS TIMESTAMP);TRY_CAST(w AS TIMESTAMPTZ);$Y"},
 	'B': {"b;b;k > 0", "($N < $N);($N = $I);($F >= $X);($S <= $S);($T > $T);($T > '2026-01-31');(ts < '2026-03-31 13:14');($A IS NULL);($B IS TRUE);($B IS NOT FALSE);" +
 		"($I IS DISTINCT FROM $I);($S IS NOT DISTINCT FROM $S);($S ILIKE $S);($S NOT ILIKE '%É%');($S LIKE $S || '%');contains($S, $S);starts_with($S, $S);ends_with($S, $S);" +
-		"regexp_matches($S, $R);($I IN ($I, $I + 1));($N BETWEEN $N AND $N);(NOT $B);TRY_CAST(n AS BOOLEAN);CAST($X AS BOOLEAN)"},
+		"list_contains($L, $S);regexp_matches($S, $R);($I IN ($I, $I + 1));($N BETWEEN $N AND $N);(NOT $B);TRY_CAST(n AS BOOLEAN);CAST($X AS BOOLEAN)"},
 	'A': {"$I;$N;$S;$T;$B;tm;g * 0 = 0;coalesce(nullif(f, 'NaN'), 0)", "$I;$N;$S;$T;$B;CAST(ts AS TIME)"},
+	'L': {"string_split(s, u);string_split(s, ',');string_split('a,b', u)", "string_split($S, $S)"},
 	'K': {"k;k;-7;-1;0;1;2;5", ""}, 'D': {"-2;-1;0;1;2;3;12", ""},
 	'U': {"'year';'quarter';'month';'week';'day';'hour';'minute';'second';'millisecond'", ""},
 	'V': {"INTERVAL 1 DAY;INTERVAL (k) MONTH;INTERVAL '1' YEAR;INTERVAL 90 MINUTES;INTERVAL '1 month -2 days 3 hours';INTERVAL (k) WEEK", ""},
 	'R': {`'a*';'^.';'\s+';'[é,]|$';'\pL+';'.b'`, ""},
 }
+
+// fixedExpressions must be valid in both engines.
+var fixedExpressions = strings.Split(`lt AT TIME ZONE z;timezone(z, lt::TIMESTAMPTZ);lt at time zone 'Europe/Berlin';lt AT TIME ZONE 'America/New_York';
+	lt AT TIME ZONE 'Pacific/Apia';lt AT TIME ZONE 'Australia/Lord_Howe';lt AT TIME ZONE 'UTC' AT TIME ZONE z + INTERVAL 1 DAY;d AT TIME ZONE z;
+	epoch_ms(lt);epoch_ms(i32);to_timestamp(i32 / 7);to_timestamp(d4);chr(i32);chr(55295 + k);repeat(u, k);last_day(tz);make_date(2023 + k, 2, 29);
+	power(g, k);power(d4, g);power(1.05, i8);power(d4, 1 / 3);power(u8, -d4);power(10, k);
+	strptime(p, '%d.%m.%Y');strptime(p, '%-d.%-m.%y');strptime(p, '%Y%m%d');strptime(p, '%a %b %d %I:%M %p');strptime(p, '%A %B %H:%M:%S.%f%z');strptime(p, '%H%%');
+	j ->> 'a';j ->> '$';j ->> 1;j ->> -1;j ->> '0';j ->> '$[#-2][0]';j ->> '$.a."b c"[3]';j ->> 'a' || 'x';'' || j ->> 1 + 1;j ->> 'a' = '1.5';
+	to_json(s);to_json(d4);to_json(d4::DECIMAL(15,3));to_json(d4::DECIMAL(16,3));to_json(d38);to_json(u64);to_json(nullif(f, 'NaN'));to_json(d4 / 7e6);
+	to_json(b);to_json(d);to_json(ts);to_json(tz);to_json(tm);to_json(string_split(s, u));string_split(s, u) ->> 1;string_split(s, u)[k];
+	list_contains(string_split(s, ''), u)`, ";")
 
 var (
 	placeholder = regexp.MustCompile(`\$[A-Z]`)
@@ -153,7 +171,7 @@ func askDuckDB(t *testing.T, script string, texts []string) map[int]answer {
 func TestDuckDBRandomExpressions(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 0))
 	scope, batch, script := sampleTable(t, random, 40)
-	var texts []string
+	texts := slices.Clone(fixedExpressions)
 	for _, group := range functionTable() {
 		for _, f := range group.functions {
 			texts = append(texts, f.example)
@@ -167,6 +185,9 @@ func TestDuckDBRandomExpressions(t *testing.T) {
 		want, known := answers[i]
 		typ, got, err := evaluate(text, scope, batch)
 		if !known || err != nil {
+			if i < len(fixedExpressions) {
+				t.Errorf("%s was not compared: %v", text, err)
+			}
 			continue
 		}
 		compared++

@@ -28,7 +28,7 @@ func functionTable() []functionGroup {
 		{"Text", []function{
 			{"lower lcase", parameters{s}, textFunction(appendLower), "In lower case, whatever the locale", "lower('Été')"},
 			{"upper ucase", parameters{s}, textFunction(appendUpper), "In upper case, whatever the locale", "upper('Été')"},
-			{"length len char_length", parameters{s}, perRow(bigintType, length), "The number of characters", "length('Été')"},
+			{"length len char_length", parameters{anything("text")}, length, "The number of characters, or of a list's elements", "length('Été')"},
 			{"trim", parameters{s, text("[characters]")}, trim(bytes.TrimFunc), "Without spaces, or those characters, at either end. Tabs and line breaks stay", "trim(' a ')"},
 			{"ltrim", parameters{s, text("[characters]")}, trim(bytes.TrimLeftFunc), "The same, at the start", "ltrim('007', '0')"},
 			{"rtrim", parameters{s, text("[characters]")}, trim(bytes.TrimRightFunc), "The same, at the end", "rtrim('a/', '/')"},
@@ -37,6 +37,8 @@ func functionTable() []functionGroup {
 			{"right", parameters{s, integer("n")}, perRow(stringType, right), "The last `n` characters, or all but the first `-n`", "right('hello', 2)"},
 			{"lpad", parameters{s, integer("length"), text("fill")}, pad(true), "Filled on the left, or cut, to `length` characters", "lpad('7', 3, '0')"},
 			{"rpad", parameters{s, integer("length"), text("fill")}, pad(false), "The same, on the right", "rpad('7', 3, '.')"},
+			{"repeat", parameters{s, integer("n")}, perRow(stringType, repeatText), "The text `n` times", "repeat('ab', 2)"},
+			{"chr", parameters{integer("code")}, perRow(stringType, character), "The character with a Unicode code point", "chr(233)"},
 			{"split_part", parameters{s, text("separator"), integer("n")}, perRow(stringType, splitPart), "The `n`th part, from the end if it is negative, or an empty text", "split_part('ann@example.org', '@', 2)"},
 			{"strpos instr", parameters{s, text("part")}, perRow(bigintType, position), "The position of `part`, from 1, or 0", "strpos('hello', 'l')"},
 			{"contains", parameters{s, text("part")}, textTest(bytes.Contains), "Whether it has `part`", "contains('hello', 'ell')"},
@@ -58,6 +60,7 @@ func functionTable() []functionGroup {
 			{"floor", parameters{x}, whole(math.Floor, downward), "Rounded down", "floor(-2.5)"},
 			{"ceil ceiling", parameters{x}, whole(math.Ceil, upward), "Rounded up", "ceil(2.1)"},
 			{"trunc", parameters{x}, whole(math.Trunc, towardZero), "Rounded toward zero", "trunc(-2.7)"},
+			{"power pow", parameters{double("x"), double("y")}, perRow(doubleType, func(r *row) { r.putFloat(power(r.float(0), r.float(1))) }), "`x` to the power of `y`, as a float", "power(2, 10)"},
 			{"mod", parameters{anything("a"), anything("b")}, remainder, "`a % b`, which has the sign of `a`", "mod(-7, 3)"},
 		}},
 		{"Dates and times", []function{
@@ -78,6 +81,19 @@ func functionTable() []functionGroup {
 			{"date_trunc datetrunc", parameters{text("unit"), at}, dateTrunc, "The start of the `unit`. A week starts on Monday", "date_trunc('month', DATE '2026-11-30')"},
 			{"date_diff datediff", parameters{text("unit"), moment("from"), moment("to")}, dateDiff, "How many starts of the `unit` are passed. Weeks are whole periods of seven days", "date_diff('month', DATE '2026-11-30', DATE '2026-12-01')"},
 			{"strftime", parameters{at, text("format")}, formatMoment, "As text, with `%Y %y %m %d %j %H %I %M %S %f %p %a %A %b %B %-m %-d %-H %%`", "strftime(DATE '2026-11-30', '%d.%m.%Y')"},
+			{"strptime", parameters{s, text("format")}, parseTimestamp, "The timestamp in a text, with the same specifiers except `%j`. With `%z`, such as `+01:00`, a `timestamptz`", "strptime('30.11.2026', '%d.%m.%Y')"},
+			{"make_date", parameters{integer("year"), integer("month"), integer("day")}, perRow(dateType, makeDate), "That date", "make_date(2026, 11, 30)"},
+			{"last_day", parameters{at}, lastDay, "The last day of the month", "last_day(DATE '2028-02-03')"},
+			{"to_timestamp", parameters{double("seconds")}, perRow(instantType, toTimestamp), "The `timestamptz` that many seconds after 1970", "to_timestamp(60.5)"},
+			{"epoch_ms", parameters{anything("value")}, epochMillis, "The `timestamp` that many milliseconds after 1970, or the milliseconds of a timestamp", "epoch_ms(60500)"},
+			{"timezone", parameters{text("zone"), anything("when")}, inZone, "The local time of a `timestamptz`, or the `timestamptz` of a [local time](expressions.md#time-zones). Also `when AT TIME ZONE zone`", "TIMESTAMP '2026-07-01 12:00' AT TIME ZONE 'Europe/Berlin'"},
+		}},
+		{"Lists and JSON", []function{
+			{"string_split str_split", parameters{s, text("separator")}, stringSplit, "The list of the parts. An empty separator splits into characters, and NULL does not split", "len(string_split('a,b', ','))"},
+			{"list_extract", parameters{list("list"), integer("n")}, listExtract, "The `n`th element, from 1, or from the end if it is negative, or NULL. Also `list[n]`", "string_split('a,b', ',')[-1]"},
+			{"list_contains", parameters{list("list"), anything("value")}, listContains, "Whether an element equals `value`. An empty list gives false even for NULL", "list_contains(string_split('a,b', ','), 'b')"},
+			{"json_extract_string", parameters{anything("json"), anything("path")}, jsonExtractString, "The value at a [path](expressions.md#json) as text, or NULL. Also `json ->> path`", `'{"a": [5, 6]}' ->> '$.a[0]'`},
+			{"to_json", parameters{anything("value")}, toJSON, "The value as JSON", "to_json(string_split('a,b', ','))"},
 		}},
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 	"time"
-	_ "time/tzdata" // containers often have no zone database
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/timezone"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 )
 
@@ -132,9 +132,6 @@ func respellMoment(text []byte, kind columnar.Kind, cut bool) string {
 	return date + " " + clock + offset
 }
 
-// zones caches time.LoadLocation, which reads a file.
-var zones sync.Map
-
 // zoneOffset returns the offset of a zone at a local time, which is "Z" for none.
 func zoneOffset(zone, local string) (_ string, ok bool) {
 	name, named := strings.CutPrefix(zone, " ")
@@ -143,14 +140,10 @@ func zoneOffset(zone, local string) (_ string, ok bool) {
 	} else if !named {
 		return zone, true
 	}
-	location, known := zones.Load(name)
-	if !known {
-		loaded, err := time.LoadLocation(name)
-		if err != nil || name == "Local" {
-			return "", false
-		}
-		location, _ = zones.LoadOrStore(name, loaded)
+	location := timezone.Load(name)
+	if location == nil {
+		return "", false
 	}
-	t, err := time.ParseInLocation(time.DateTime, local, location.(*time.Location))
+	t, err := time.ParseInLocation(time.DateTime, local, location)
 	return t.Format("Z07:00"), err == nil
 }

@@ -27,9 +27,10 @@ type row struct {
 	column   string // of the first argument
 	try      bool   // a failure only makes the result NULL
 	failures []*format.DataError
+	nulls    []int // the indexes without a result, including those that failed
 }
 
-// A kernel adds to out a value for each index below n, in order, or else fails at it.
+// A kernel adds to out a value for each index below n, in order, or else fails or calls putNull at it.
 type kernel func(*row)
 
 // rowwise returns the kernel that calls one for each index.
@@ -72,8 +73,9 @@ func (c *compiler) strict(e *sqlparse.Expr, t columnar.Type, args []value, run k
 			}
 		}
 		r.frame, r.n, r.failures = f, f.Rows-r.out.Nulls, r.failures[:0]
+		r.nulls = r.nulls[:0]
 		run(r)
-		r.placeFailures()
+		r.placeNulls()
 		return r.out
 	}
 	return c.fold(e, value{Column: columnar.Column{Name: r.column, Type: t}, eval: eval}, args...)
@@ -91,15 +93,20 @@ func intersect(dst []byte, vectors []*columnar.Vector) (valid []byte, nulls int)
 	return valid, nulls
 }
 
-// placeFailures makes NULLs of the rows that failed, and gives their errors the row instead of the index.
-func (r *row) placeFailures() {
-	failures, index := r.failures, int64(0)
-	for i := 0; len(failures) > 0; i++ {
+// placeNulls makes NULLs of the rows without a result, and gives their errors the row instead of the index.
+func (r *row) placeNulls() {
+	nulls, failures, index := r.nulls, r.failures, 0
+	for i := 0; len(nulls) > 0; i++ {
 		if r.out.Valid[i] == 0 {
 			continue
 		}
-		if failures[0].Row == index {
-			r.out.Valid[i], r.out.Nulls, failures[0].Row = 0, r.out.Nulls+1, int64(i)+1
+		if nulls[0] == index {
+			r.out.Valid[i] = 0
+			r.out.Nulls++
+			nulls = nulls[1:]
+		}
+		if len(failures) > 0 && failures[0].Row == int64(index) {
+			failures[0].Row = int64(i) + 1
 			failures = failures[1:]
 		}
 		index++
@@ -133,15 +140,23 @@ func (r *row) fail(reason string) {
 	if r.exprText == "" {
 		r.exprText = fmt.Sprintf("%.80s ", r.expr)
 	}
+	r.putNull()
 	r.failures = append(r.failures, &format.DataError{Offset: format.Unplaced, Row: int64(r.at), Reason: r.exprText + reason})
 }
 
 // refuse fails the row because of a value, which the reason follows.
 func (r *row) refuse(value []byte, reason string) {
+	r.putNull()
 	r.failures = append(r.failures, &format.DataError{Offset: format.Unplaced, Row: int64(r.at), Column: r.column, Value: string(value), Reason: reason})
 }
 
-func (r *row) overflow() { r.fail("overflows " + sqlparse.TypeName(r.result)) }
+func (r *row) overflow() {
+	reason := "overflows " + sqlparse.TypeName(r.result)
+	if r.expr.Op == "*" && r.result.Precision == columnar.Narrow {
+		reason += fmt.Sprintf("; CAST the first operand to DECIMAL(38,%d), and the result to the type that the output needs", r.types[0].Scale)
+	}
+	r.fail(reason)
+}
 
 func (r *row) text(arg int) []byte { return r.Bytes(r.args[arg].Str[r.at]) }
 
@@ -154,6 +169,8 @@ func (r *row) float(arg int) float64 {
 	}
 	return r.args[arg].F64[r.at]
 }
+
+func (r *row) putNull() { r.nulls = append(r.nulls, r.at) }
 
 func (r *row) putBool(b bool) { r.out.Bool = append(r.out.Bool, b) }
 

@@ -51,7 +51,20 @@ func appendCase(dst, text []byte, first byte, mapping func(rune) rune) []byte {
 	return dst
 }
 
-func length(r *row) { r.putInteger(int64(utf8.RuneCount(r.text(0)))) }
+func character(r *row) {
+	if code := r.integer(0); 0 <= code && code <= utf8.MaxRune && utf8.ValidRune(rune(code)) {
+		r.putText(utf8.AppendRune(r.Data, rune(code)))
+	} else {
+		r.fail("is not a Unicode character")
+	}
+}
+
+func repeatText(r *row) {
+	text, n := r.text(0), int(max(0, min(r.integer(1), maxData)))
+	if r.fits(n * len(text)) {
+		r.putText(append(r.Data, bytes.Repeat(text, n)...))
+	}
+}
 
 func trim(cut func([]byte, func(rune) bool) []byte) implementation {
 	return perRow(stringType, func(r *row) {

@@ -14,6 +14,8 @@ type Scope struct {
 	Columns []columnar.Column
 	Untyped map[string]bool // string columns that were inferred from no values
 	Traits  map[string]Trait
+	// WideFactors has the columns whose decimals give a product 38 digits, where DuckDB stops at 18.
+	WideFactors []string
 	// Vars holds the template variables. If it is nil, expressions can be checked but not evaluated.
 	Vars map[string]string
 	// Env holds the values for getenv. They are needed only to evaluate it.

@@ -44,6 +44,7 @@ func JobKeys() []Option {
 		{"source.columns.0.format", FileOnly, "Format of a date, time or timestamp in a CSV or JSON source, such as %d.%m.%Y"},
 		{"source.columns.0.decimal", FileOnly, "Decimal separator of this column in a CSV or JSON source: a point or a comma"},
 		{"source.columns.0.thousands", FileOnly, "Thousands separator of this column in a CSV or JSON source"},
+		{"source.columns.0.zone", FileOnly, "Time zone of the local times in a timestamptz column of a CSV or JSON source, such as Europe/Berlin"},
 		{"source.columns.0.cast", FileOnly, "Cast for Parquet and database sources: exact allows any cast and rejects values that do not fit; lossy rounds"},
 		{"source.columns.0.value", FileOnly, "Value of a column that is not in the source; may use template variables and {file}, {path}, {row}"},
 		{"source.zero_dates", "zero-dates", "Keep a database's 0000-00-00, which only a MySQL table or a string column holds, or read it as NULL"},

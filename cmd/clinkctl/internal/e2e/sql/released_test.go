@@ -49,3 +49,37 @@ func TestDuckDBKeysOfReleasesStayCommitted(t *testing.T) {
 		}
 	})
 }
+
+// The release ran all but the last query in DuckDB, and gave that one's product 18 digits.
+func TestDuckDBJobsOfReleasesKeepKeysAndTypes(t *testing.T) {
+	t.Parallel()
+	harness.OnlyRelease(t, harness.Version030, harness.Slim, func(t *testing.T, release harness.Release) {
+		for _, query := range []struct{ columns, value string }{
+			{"", "to_timestamp(price) AT TIME ZONE 'Asia/Tokyo'"},
+			{"", "tags[1]"},
+			{"(price DOUBLE, tags TEXT[])", "len(tags)"},
+			{"", "round(price * price, 2)"},
+		} {
+			w := harness.NewWorkspace(t)
+			w.WriteFile("a.ndjson", `{"price":1.25,"tags":["a"]}`+"\n")
+			w.WriteFile("job.sql", fmt.Sprintf(`CREATE TABLE a %s WITH (connector='file', path='%s/a.ndjson');
+				CREATE TABLE b WITH (connector='file', path='%[2]s/out/{key}/') AS SELECT %s AS v FROM a`, query.columns, w.Dir, query.value))
+			run := func(key, state string) string {
+				return w.Wait(w.Start("clinkctl", "run", w.Path("job.sql"), "--key", key, "--state", w.Path(state))).Exits(0, "").Out
+			}
+			types := func(key string) string {
+				return strings.ReplaceAll(call(w, "guess", w.Path("out/"+key+"/*.parquet")).Exits(0, "").Out, "/"+key+"/", "/")
+			}
+			w.Using(release, func() { run("old", "kept") })
+			for _, state := range []string{"lost", "kept"} {
+				run(state, state)
+				if old, now := types("old"), types(state); old != now {
+					t.Errorf("%s was\n%s\nand is\n%s", query.value, old, now)
+				}
+				if out := run("old", state); !strings.Contains(out, "nothing to do") {
+					t.Errorf("the key of %s is not committed: %s", query.value, out)
+				}
+			}
+		}
+	})
+}

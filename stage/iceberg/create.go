@@ -22,6 +22,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
+// createdForProperty is "upsert" on a table that an upsert job has created.
+const createdForProperty = "clinkctl.created-for"
+
 // createTable creates the table and its namespaces, or loads it if another process was faster.
 func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*table.Table, error) {
 	m, err := c.planTable(columns)
@@ -51,6 +54,9 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 
 func (c *client) createAt(ctx context.Context, m table.Metadata, location string) error {
 	properties := iceberg.Properties{table.PropertyFormatVersion: strconv.Itoa(m.Version())}
+	if c.mode == modeUpsert {
+		properties[createdForProperty] = modeUpsert
+	}
 	maps.Copy(properties, c.properties)
 	return c.request(ctx, "create table "+c.table, func(ctx context.Context) error {
 		_, err := c.catalog.CreateTable(ctx, c.identifier(), m.CurrentSchema(), catalog.WithLocation(location),

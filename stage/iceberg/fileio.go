@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"net/url"
+	"strings"
 	"sync"
 
 	icebergio "github.com/apache/iceberg-go/io"
@@ -55,6 +56,15 @@ func (f fileIO) Open(location string) (icebergio.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	if ranges, ok := r.(io.ReaderAt); ok && strings.HasSuffix(name, ".parquet") {
+		object, err := store.Stat(f.ctx, dir+"/"+name)
+		if err != nil {
+			return nil, errors.Join(err, r.Close())
+		}
+		if object.Size > maxLoadedBytes {
+			return rangedFile{io.NewSectionReader(ranges, 0, object.Size), r}, nil
+		}
+	}
 	defer r.Close()
 	data, err := io.ReadAll(r)
 	return loadedFile{bytes.NewReader(data)}, err
@@ -94,6 +104,16 @@ func (f fileIO) modify(location string, change func(dir directory, name string) 
 		}
 	}
 }
+
+// maxLoadedBytes is the size up to which a Parquet file is read with one request.
+const maxLoadedBytes = 1 << 20
+
+type rangedFile struct {
+	*io.SectionReader
+	io.Closer
+}
+
+func (rangedFile) Stat() (fs.FileInfo, error) { return nil, errors.ErrUnsupported }
 
 type loadedFile struct{ *bytes.Reader }
 

@@ -26,6 +26,7 @@ import (
 const (
 	modeAppend  = "append"
 	modeReplace = "replace"
+	modeUpsert  = "upsert"
 )
 
 type settings struct {

@@ -3,7 +3,6 @@
 package iceberg
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 
@@ -51,9 +50,6 @@ func (s *sink) Removed(ctx context.Context, run runstate.Token) (rows int64, kno
 	return 0, false, nil
 }
 
-// deletedPathField is the ID of the column file_path in a position delete file.
-const deletedPathField = 2147483546
-
 // rows counts the removed rows from metadata, which does not say how many an equality delete matches.
 func (r replacement) rows() (n int64) {
 	removed := map[string]bool{}
@@ -61,11 +57,8 @@ func (r replacement) rows() (n int64) {
 		n, removed[f.FilePath()] = n+f.Count(), true
 	}
 	for _, f := range r.deletes {
-		target := f.ReferencedDataFile()
-		if low := f.LowerBoundValues()[deletedPathField]; target == nil && low != nil && bytes.Equal(low, f.UpperBoundValues()[deletedPathField]) {
-			target = new(string(low))
-		}
-		if f.ContentType() == iceberg.EntryContentPosDeletes && (target == nil || removed[*target]) { // compaction leaves dangling ones
+		target := deleteTarget(f)
+		if f.ContentType() == iceberg.EntryContentPosDeletes && (target == "" || removed[target]) { // compaction leaves dangling ones
 			n -= f.Count()
 		}
 	}

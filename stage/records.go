@@ -39,8 +39,13 @@ type Capabilities struct {
 	VersionColumn string `json:"version_column,omitempty"`
 	// TombstoneKey is the key column of a topic that receives a delete as a record without a value.
 	TombstoneKey string `json:"tombstone_key,omitempty"`
-	// Mirrors means that the upserts are captured changes, which a features.JointLoader applies in one transaction.
+	// Mirrors means that the upserts are captured changes, and that a new copy of the table replaces its
+	// rows. Mirrors share a transaction only if they implement features.Mirror.
 	Mirrors bool `json:"mirrors,omitempty"`
+	// WholeRows means that an upsert replaces the row, so it cannot keep a value that the update lacks.
+	WholeRows bool `json:"whole_rows,omitempty"`
+	// CanMirror means that the backend takes the option changes in mode upsert, and then sets Mirrors.
+	CanMirror bool `json:"-"`
 	// Sifts means that the sink's writers implement Sifter.
 	Sifts bool `json:"-"`
 	// Modes lists every mode of the backend, whichever is configured; nil means only append.

@@ -6,7 +6,7 @@ const (
 	Position = "__commit_position" // int64: where the transaction commits in the source's log
 	Sequence = "__sequence"        // int64: the row's number in its transaction, from 1, or one of the values below
 	Time     = "__commit_time"     // timestamptz
-	// Unchanged exists only if all sinks are mirrors. It is NULL, or has the names of the columns whose
+	// Unchanged exists only if all sinks are SQL mirrors. It is NULL, or has the names of the columns whose
 	// stored values an update keeps, each followed by a NUL byte.
 	Unchanged = "__unchanged"
 )

@@ -25,10 +25,12 @@ func (d *decoding) checkCapturedSource(top *section, p *plan.Plan) {
 	}
 }
 
+func canMirror(b stage.Backend) bool { return b.InMode("upsert").CanMirror }
+
 // mirror makes a sink that upserts apply captured changes.
 func (s *section) mirror(backend *stage.Backend, options map[string]any) {
-	if !backend.InMode("upsert").Sifts { // only SQL tables sift
-		s.problem("mode", "the %s backend cannot mirror captured changes; use PostgreSQL or MySQL", backend.Name)
+	if !canMirror(*backend) {
+		s.problem("mode", "the %s backend cannot mirror captured changes; use PostgreSQL, MySQL or Iceberg", backend.Name)
 		return
 	}
 	options["changes"] = true

@@ -20,17 +20,17 @@ var upsertKeys = []string{"primary_key", "delete_missing", "version_column", "qu
 // capabilities that it returns let the job be checked even if the URL is invalid.
 func (s *section) checkMode(backend *stage.Backend, options map[string]any, key []string, deleteMissing bool) stage.Capabilities {
 	mode, _ := options["mode"].(string)
-	isSQL := hasMode(*backend, "upsert") && hasMode(*backend, "replace")
+	isSQL := comparesVersions(*backend)
 	keyOption := "primary_key"
 	switch {
 	case mode != "upsert" && s.d.captures && !hasMode(*backend, "append"):
-		s.problem("to", "the %s backend cannot receive captured changes; write to %s, or to files", backend.Name, s.d.schemesThat(comparesVersions))
+		s.problem("to", "the %s backend cannot receive captured changes; write to %s, or to files", backend.Name, s.d.schemesThat(canMirror))
 		options["mode"] = backend.Modes()[0]
 		return stage.Capabilities{}
 	case mode != "upsert" && isSQL && options["create_table"] == true:
 		s.forbid(upsertKeys[1:], advice.Textf("requires %s", advice.Value("mode", "upsert")))
 		keyOption = "new_primary_key"
-	case mode == "replace" && !isSQL && hasMode(*backend, "upsert"):
+	case mode == "replace" && !hasMode(*backend, mode) && hasMode(*backend, "upsert"):
 		s.problem("mode", "the %s backend does not support replace; %s", backend.Name, replacingRows(*backend))
 		options["mode"] = backend.Modes()[0] // so that the backend does not report it again
 		return stage.Capabilities{}

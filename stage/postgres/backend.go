@@ -94,7 +94,7 @@ func capabilities(at stage.Place) stage.Capabilities {
 	scope, _ := at.Shape["replace_where"].(string)
 	c := stage.Capabilities{Modes: modes, SingleUnit: true, Replaces: at.Shape["mode"] == "replace", Scope: scope, Spools: at.Reach["two_phase"] != "on"}
 	if at.Shape["mode"] == "upsert" {
-		c = upsert.Capabilities(at, modes...)
+		c = upsert.SQLCapabilities(at, modes...)
 	}
 	c.Sifts = at.Tables == "" && at.Under == "" && !c.Mirrors
 	return c

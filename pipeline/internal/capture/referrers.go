@@ -64,6 +64,9 @@ func (r *references) read(ctx context.Context, j *position.Job, tables []*reques
 			return err
 		}
 		for i, s := range ledger.Plans {
+			if ledger.Open[i].Mirror == nil { // it has no foreign keys
+				continue
+			}
 			name, referrers, err := ledger.Open[i].Mirror.Referrers(ctx)
 			if err != nil {
 				return outcome.DestinationFailure(s.To, err)

@@ -17,7 +17,7 @@ import (
 func Columns(p plan.Plan) []runstate.Column {
 	columns := []runstate.Column{{Name: stage.RowKind, Type: "string"}, {Name: changecolumn.Position, Type: "int64"},
 		{Name: changecolumn.Sequence, Type: "int64"}, {Name: changecolumn.Time, Type: "timestamptz"}}
-	if p.OnlyMirrors() {
+	if p.KeepsUnchanged() {
 		return append(columns, runstate.Column{Name: changecolumn.Unchanged, Type: "string"})
 	}
 	return columns
@@ -157,9 +157,9 @@ func (n Needs) Without(columns []string) Needs {
 	return n
 }
 
-// Value reports whether every update must carry the column's value. Only a mirror can keep its own.
+// Value reports whether every update must carry the column's value.
 func (n Needs) Value(column string) bool {
-	return n.Reads(column) && (!n.plan.OnlyMirrors() || has(n.computed, column) || n.plan.ExportedName(column) != column)
+	return n.Reads(column) && (!n.plan.KeepsUnchanged() || has(n.computed, column) || n.plan.ExportedName(column) != column)
 }
 
 // Previous reports whether deletes and updates must carry the value that the column had.

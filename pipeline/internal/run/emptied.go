@@ -123,6 +123,9 @@ func (ar *Active) lacksEarlierLinks(ctx context.Context, sink int) (bool, error)
 		return false, err
 	}
 	if ar.Plan.Sinks[sink].Upserts() {
+		if table.Claimer == nil { // without its counts, those rows may all have been deletes
+			return false, nil
+		}
 		if changes, err := table.Claimer.Changes(ctx, b.Follows); changes.Upserts == 0 || err != nil {
 			return false, err
 		}

@@ -82,7 +82,7 @@ func Capabilities(at stage.Place, modes ...string) stage.Capabilities {
 // SQLCapabilities is Capabilities for a SQLTable.
 func SQLCapabilities(at stage.Place, modes ...string) stage.Capabilities {
 	c := Capabilities(at, modes...)
-	c.Sifts = !c.Mirrors
+	c.Sifts, c.CanMirror = !c.Mirrors, true
 	return c
 }
 

@@ -40,7 +40,7 @@ var layers = []struct {
 	{"stage/webhdfs/webhdfstest", []string{"stage/stagetest/switches"}},
 	{"stage/options", []string{"format", "setting"}},
 	{"stage/ranged", []string{"stage"}},
-	{"stage/iceberg", []string{"columnar", "format", "format/parquet", "runstate", "runstate/vfs", "setting", "stage", "stage/options", "stage/internal/alter", "stage/internal/vended"}},
+	{"stage/iceberg", []string{"columnar", "format", "format/parquet", "runstate", "runstate/vfs", "setting", "stage", "stage/options", "stage/internal/alter", "stage/internal/upsert", "stage/internal/vended"}},
 	{"stage/namenode", []string{"runstate", "stage", "stage/options", "stage/ranged"}},
 	{"stage/webhdfs", []string{"runstate", "setting", "stage", "stage/kerberos", "stage/options", "stage/ranged", "stage/namenode"}},
 	{"stage/sftp", []string{"columnar", "runstate", "setting", "stage", "stage/options", "stage/namenode"}},

@@ -46,6 +46,9 @@ func (p *Part) Index(key []byte) int32 {
 	return index
 }
 
+// Key is the inverse of Index.
+func (p *Part) Key(index int32) string { return p.keys[index] }
+
 // Add adds a batch, given the Index of each row. If the part has one partition, one index suffices.
 func (p *Part) Add(b *columnar.Batch, indexes []int32) error {
 	defer func() { p.rows += int64(b.Rows) }()

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog/rest"
@@ -35,7 +36,19 @@ var errConflict = errors.New("another writer changed the table")
 
 var errManifests = errors.New("write the table's manifests")
 
+// snapshotter is the part of a commit that depends on the mode.
+type snapshotter interface {
+	// addSnapshot returns the table properties to set with the snapshot, which has the schema of m.
+	addSnapshot(ctx context.Context, t *table.Table, m table.Metadata, tx *table.Transaction, r replacement) (iceberg.Properties, error)
+	// refused cleans up after the catalog has refused that snapshot.
+	refused(ctx context.Context)
+}
+
 func (s *sink) PublishAll(ctx context.Context, handles []runstate.Handle) error {
+	return s.publishAll(ctx, handles, func(c *commit) snapshotter { return c })
+}
+
+func (s *sink) publishAll(ctx context.Context, handles []runstate.Handle, mode func(*commit) snapshotter) error {
 	files, leave, err := s.enter(ctx, handles...)
 	if err != nil {
 		return err
@@ -53,6 +66,7 @@ func (s *sink) PublishAll(ctx context.Context, handles []runstate.Handle) error 
 		return err
 	}
 	c := commit{sink: s, run: a.Run, artifacts: artifacts, files: files}
+	c.snapshots = mode(&c)
 	return conflictPolicy().Do(ctx, func() error {
 		t, done, err := s.receipt(ctx, a.Run, handles...)
 		if err != nil || done {
@@ -70,6 +84,9 @@ func (s *sink) PublishAll(ctx context.Context, handles []runstate.Handle) error 
 			return fmt.Errorf("the catalog accepted the commit, but table %s does not show it", s.table)
 		case after.MetadataLocation() != t.MetadataLocation() && (errors.Is(failed, rest.ErrBadRequest) || !isAny(failed, stage.ErrRestage, stage.ErrRejected)):
 			// Some catalogs answer 400 to a lost race.
+			if errors.Is(failed, table.ErrCommitFailed) {
+				c.snapshots.refused(ctx)
+			}
 			return fmt.Errorf("%w: %w", errConflict, failed)
 		}
 		return failed
@@ -129,6 +146,7 @@ func (s *sink) isCommitted(ctx context.Context, h runstate.Handle) (bool, error)
 // commit adds a run's files to the table.
 type commit struct {
 	*sink
+	snapshots snapshotter
 	run       runstate.Token
 	artifacts []payload
 	files     []dataFile
@@ -175,11 +193,13 @@ func (c *commit) change(ctx context.Context, t *table.Table, merge bool) (*table
 	if err != nil {
 		return nil, nil, err
 	}
-	properties, err := c.addSnapshot(ctx, t, m, tx, r)
+	properties, err := c.snapshots.addSnapshot(ctx, t, m, tx, r)
 	return tx, properties, err
 }
 
-// addSnapshot returns the table properties to set with the snapshot, which has the schema of m.
+// refused has nothing to do: the next attempt adds the same files.
+func (*commit) refused(context.Context) {}
+
 func (c *commit) addSnapshot(ctx context.Context, t *table.Table, m table.Metadata, tx *table.Transaction, r replacement) (iceberg.Properties, error) {
 	if c.entries == nil {
 		if err := c.publishFiles(ctx, m); err != nil {
@@ -190,15 +210,7 @@ func (c *commit) addSnapshot(ctx context.Context, t *table.Table, m table.Metada
 	if err != nil {
 		return nil, err
 	}
-	var added []iceberg.DataFile
-	var rows int64
-	for _, entry := range entries {
-		if t.Metadata().Version() >= 3 {
-			entry.FirstRowID(t.Metadata().NextRowID() + rows)
-		}
-		file := entry.Build()
-		added, rows = append(added, file), rows+file.Count()
-	}
+	added, rows := buildEntries(t.Metadata(), entries)
 	receipt := receiptPrefix + string(c.run)
 	properties, summary := iceberg.Properties{receipt: c.mode}, iceberg.Properties{summaryRun: string(c.run), summaryMode: c.mode}
 	if scope := c.replaceWhere.String(); scope != "" {
@@ -210,11 +222,31 @@ func (c *commit) addSnapshot(ctx context.Context, t *table.Table, m table.Metada
 	if rows > 0 {
 		properties[lastCommitProperty] = withCommit(c.run, t.Metadata())
 	}
-	// With nothing to remove this is an append. The receipt makes a scan for duplicates unnecessary.
-	if err := tx.ReplaceFiles(ctx, r.data, added, r.deletes, summary, table.WithoutDuplicateCheck(), table.WithoutAutoNameMapping()); err != nil {
+	if err := r.apply(ctx, tx, added, summary); err != nil {
 		return nil, fmt.Errorf("%w: %w", errManifests, err)
 	}
 	return properties, nil
+}
+
+// buildEntries completes the files that the next snapshot of m adds.
+func buildEntries(m table.Metadata, entries []*iceberg.DataFileBuilder) (added []iceberg.DataFile, rows int64) {
+	for _, entry := range entries {
+		if m.Version() >= 3 {
+			entry.FirstRowID(m.NextRowID() + rows)
+		}
+		file := entry.Build()
+		added, rows = append(added, file), rows+file.Count()
+	}
+	return added, rows
+}
+
+// apply is an append if there is nothing to remove. The receipt makes a scan for duplicates unnecessary.
+func (r replacement) apply(ctx context.Context, tx *table.Transaction, added []iceberg.DataFile, summary iceberg.Properties) error {
+	return tx.ReplaceFiles(ctx, r.data, added, r.deletes, summary, table.WithoutDuplicateCheck(), table.WithoutAutoNameMapping())
+}
+
+func (c *commit) dataFiles() []dataFile {
+	return slices.DeleteFunc(slices.Clone(c.files), dataFile.isKeyFile)
 }
 
 // publishFiles moves the files into the data directory, where readers still ignore them, and sets
@@ -237,9 +269,10 @@ func (c *commit) publishFiles(ctx context.Context, m table.Metadata) error {
 	if err != nil {
 		return err
 	}
-	entries := make([]*iceberg.DataFileBuilder, len(c.files))
+	files := c.dataFiles()
+	entries := make([]*iceberg.DataFileBuilder, len(files))
 	err = parallel(len(entries), func(i int) (err error) {
-		entries[i], err = c.describe(ctx, m, c.files[i])
+		entries[i], err = c.describe(ctx, m, files[i])
 		return err
 	})
 	if err == nil {

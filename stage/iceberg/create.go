@@ -88,11 +88,12 @@ func (c *client) createNamespaces(ctx context.Context, name []string) (err error
 // planTable returns the table that createTable would create, after checking that it can be written.
 // Its location is empty if the catalog chooses it.
 func (c *client) planTable(columns []columnar.Column) (table.Metadata, error) {
-	if len(columns) == 0 {
+	stored := c.storedColumns(columns)
+	if len(stored) == 0 {
 		return nil, errors.New("the source is empty, so its columns are unknown; declare them")
 	}
 	b := schemaBuilder{nanos: c.properties[table.PropertyFormatVersion] == "3"}
-	fields, err := b.fields(columns)
+	fields, err := b.fields(stored)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +116,7 @@ func (c *client) planTable(columns []columnar.Column) (table.Metadata, error) {
 		_, err = c.notesDir(m)
 	}
 	if err == nil {
-		_, err = c.newLayout(m, columns)
+		err = c.checkColumns(m, columns)
 	}
 	if err == nil {
 		err = c.checkScope(m)

@@ -9,14 +9,17 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+	"github.com/apache/arrow-go/v18/parquet/file"
+	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 	"github.com/apache/iceberg-go/table/dv"
-	"github.com/parquet-go/parquet-go"
 )
 
-// deletedPathField is the ID of the column file_path in a position delete file.
-const deletedPathField = 2147483546
+// The IDs of the columns file_path and pos in a position delete file.
+const deletedPathField, deletedPositionField = 2147483546, 2147483545
 
 // positions is a set of a data file's row numbers, which start at 0.
 type positions = dv.RoaringPositionBitmap
@@ -114,27 +117,31 @@ func (c *client) readPositions(ctx context.Context, deletes iceberg.DataFile, ta
 		return err
 	}
 	defer stored.Close()
-	file, err := parquet.OpenFile(stored, deletes.FileSizeBytes(), parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true), parquet.ReadBufferSize(256<<10))
+	opened, err := file.NewParquetReader(stored)
 	if err != nil {
 		return err
 	}
-	reader := parquet.NewReader(file)
-	defer reader.Close()
-	path, hasPath := file.Schema().Lookup("file_path")
-	position, hasPosition := file.Schema().Lookup("pos")
-	if !hasPath || !hasPosition {
-		return errors.New("it lacks the column file_path or pos")
+	reader, err := pqarrow.NewFileReader(opened, pqarrow.ArrowReadProperties{BatchSize: 1024}, memory.DefaultAllocator)
+	if err != nil {
+		return err
 	}
-	rows := make([]parquet.Row, 1024)
-	for {
-		n, err := reader.ReadRows(rows)
-		for _, row := range rows[:n] {
-			if string(row[path.ColumnIndex].ByteArray()) == target {
-				into.Set(row[position.ColumnIndex].Uint64())
+	schema := opened.MetaData().Schema
+	records, err := reader.GetRecordReader(ctx, []int{schema.ColumnIndexByName("file_path"), schema.ColumnIndexByName("pos")}, nil)
+	if err != nil {
+		return err
+	}
+	defer records.Release()
+	for records.Next() {
+		paths := records.RecordBatch().Column(0)
+		rows, ok := records.RecordBatch().Column(1).(*array.Int64)
+		if !ok {
+			return errors.New("its column pos is not a long")
+		}
+		for i, row := range rows.Int64Values() {
+			if paths.ValueStr(i) == target {
+				into.Set(uint64(row))
 			}
 		}
-		if err != nil {
-			return ignore(err, io.EOF)
-		}
 	}
+	return ignore(records.Err(), io.EOF)
 }

@@ -7,11 +7,14 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 	"github.com/apache/iceberg-go/table/dv"
-	"github.com/parquet-go/parquet-go"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
 )
 
 // writeDeletes stores deleted rows of one data file, and returns the file to add to the table. From format
@@ -31,7 +34,7 @@ func (c *client) writeDeletes(ctx context.Context, m table.Metadata, data iceber
 		}
 		return written[0], nil
 	}
-	content, err := encodePositions(data.FilePath(), rows)
+	content, err := encodePositions(m, data.FilePath(), rows)
 	if err != nil {
 		return nil, err
 	}
@@ -45,27 +48,51 @@ func (c *client) writeDeletes(ctx context.Context, m table.Metadata, data iceber
 	return b.LowerBoundValues(bound).UpperBoundValues(bound).Build(), files.WriteFile(location, content)
 }
 
-// positionDelete is a row of a position delete file. pyiceberg cannot read the default encoding of strings.
-type positionDelete struct {
-	Path     string `parquet:"file_path,dict,id(2147483546)"`
-	Position int64  `parquet:"pos,plain,id(2147483545)"`
-}
-
-func encodePositions(path string, rows *positions) ([]byte, error) {
+// encodePositions returns a position delete file.
+func encodePositions(m table.Metadata, path string, rows *positions) ([]byte, error) {
+	const batchRows, groupRows = 1 << 10, 1 << 17
+	columns := []columnar.Column{
+		{Name: "file_path", Type: columnar.Type{Kind: columnar.String}, Required: true},
+		{Name: "pos", Type: columnar.Type{Kind: columnar.Int64}, Required: true},
+	}
+	f, err := fileFormat(m.Properties())
+	if err != nil {
+		return nil, err
+	}
+	w, err := f.WithFieldIDs(columns, []int{deletedPathField, deletedPositionField})
+	if err != nil {
+		return nil, err
+	}
 	var content bytes.Buffer
-	w := parquet.NewGenericWriter[positionDelete](&content, parquet.DataPageVersion(1), parquet.Compression(&parquet.Zstd))
-	batch := make([]positionDelete, 0, 1024)
+	encoder, err := w.NewEncoder(&content, format.Target{Schema: &columnar.Schema{Columns: columns}})
+	if err != nil {
+		return nil, err
+	}
+	valid, paths := bytes.Repeat([]byte{1}, batchRows), slices.Repeat([]columnar.Span{{Len: uint32(len(path))}}, batchRows)
+	var group []int64
 	left := rows.Cardinality()
 	for position := range rows.Positions() {
-		batch = append(batch, positionDelete{path, int64(position)})
+		group = append(group, int64(position))
 		left--
-		if len(batch) == cap(batch) || left == 0 {
-			if _, err := w.Write(batch); err != nil {
+		if len(group) < groupRows && left > 0 {
+			continue
+		}
+		part := encoder.NewPart()
+		for batch := range slices.Chunk(group, batchRows) {
+			n := len(batch)
+			vectors := []columnar.Vector{{Valid: valid[:n], Str: paths[:n]}, {Valid: valid[:n], I64: batch}}
+			if err := part.Encode(&columnar.Batch{Rows: n, Columns: vectors, Data: []byte(path)}); err != nil {
 				return nil, err
 			}
-			batch = batch[:0]
 		}
+		if err := part.End(); err != nil {
+			return nil, err
+		}
+		if err := encoder.Append(part); err != nil {
+			return nil, err
+		}
+		group = group[:0]
 	}
-	err := w.Close()
+	err = encoder.Close()
 	return content.Bytes(), err
 }

@@ -64,7 +64,7 @@ func (c connector) diagnose(ctx context.Context, at stage.Place, schema *columna
 func (c *client) diagnoseTable(ctx context.Context, d *stage.Diagnosis, m table.Metadata, schema *columnar.Schema) {
 	d.Pass("table", fmt.Sprintf("format version %d at %s", m.Version(), m.Location()))
 	if schema != nil {
-		_, err := c.newLayout(m, schema.Columns)
+		err := c.checkColumns(m, schema.Columns)
 		d.Try("columns and partitions", errors.Join(err, c.checkSpec(m), c.checkScope(m)), "change the job or the table")
 	}
 	if !c.sqlite() { // a commit without updates changes nothing

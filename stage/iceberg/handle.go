@@ -23,19 +23,22 @@ type payload struct {
 	Schema   int        `json:"schema_id"`
 	Spec     int        `json:"spec_id"`
 	Files    []dataFile `json:"files"`
+	Keys     *keyFile   `json:"keys,omitempty"`     // of an upsert
 	Revision int        `json:"revision,omitempty"` // of the Parquet writer; absent for revision 1
 	Regroup  bool       `json:"regroup,omitempty"`  // rows were sorted by partition; older releases did not
 
 	Edits features.Edits `json:"edits,omitzero"` // that the commit makes; Schema has them already
 }
 
-// dataFile is a Parquet file that a file backend has staged.
+// dataFile is a Parquet file or key file that a file backend has staged.
 type dataFile struct {
 	runstate.Handle
 	Partition [][]byte `json:"partition,omitempty"` // in Iceberg's single-value serialization
 
 	artifact *payload
 }
+
+func (f dataFile) location() string { return f.artifact.Dir + "/" + f.Name }
 
 // enter starts a call that concerns the given handles, and returns their files.
 func (s *sink) enter(ctx context.Context, handles ...runstate.Handle) (files []dataFile, leave func(), err error) {
@@ -47,6 +50,9 @@ func (s *sink) enter(ctx context.Context, handles ...runstate.Handle) (files []d
 		for _, f := range p.Files {
 			f.artifact = &p
 			files = append(files, f)
+		}
+		if p.Keys != nil {
+			files = append(files, dataFile{Handle: p.Keys.Handle, artifact: &p})
 		}
 	}
 	leave, err = s.gate.Enter(ctx)

@@ -19,12 +19,14 @@ import (
 	"io/fs"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/apache/iceberg-go/catalog"
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/clientpool"
+	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -60,11 +62,20 @@ func Backend(backends []stage.Backend, random io.Reader) stage.Backend {
 		TableSets:    c,
 		ParseURL:     parseURL,
 		Diagnose:     c.diagnose,
-		Capabilities: func(at stage.Place) stage.Capabilities {
-			scope, _ := at.Shape["replace_where"].(string)
-			return stage.Capabilities{Replaces: at.Shape["mode"] == modeReplace, Scope: scope, Modes: []string{modeAppend, modeReplace}}
-		},
+		Capabilities: capabilities,
 	}
+}
+
+func capabilities(at stage.Place) stage.Capabilities {
+	scope, _ := at.Shape["replace_where"].(string)
+	c := stage.Capabilities{Replaces: at.Shape["mode"] == modeReplace, Scope: scope, Modes: []string{modeAppend, modeReplace, modeUpsert}}
+	if at.Shape["mode"] == modeUpsert {
+		c.PrimaryKey, _ = decode.Strings(at.Shape["primary_key"])
+		c.Ordered, c.WholeRows, c.CanMirror = true, true, true
+		c.Mirrors = at.Shape["changes"] == true
+		c.SingleUnit = c.Mirrors
+	}
+	return c
 }
 
 type connector struct {
@@ -116,6 +127,9 @@ func (c connector) open(ctx context.Context, at stage.Place, create bool) (stage
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
+	}
+	if s.mode == modeUpsert {
+		return upsertSink{sink: s, tempDir: at.Spool, keySlots: maxKeySlots, openedAt: time.Now()}, nil
 	}
 	return s, nil
 }

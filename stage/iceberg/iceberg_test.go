@@ -27,7 +27,7 @@ func TestInvalidOptions(t *testing.T) {
 		{"https://host:hunter2", nil, "invalid catalog URL"},
 		{"https://host?table=a.b", given{"token": "hunter2"}, "env:NAME"},
 		{"https://host?table=a.b", given{"table": "a.c"}, "set once"},
-		{"https://host?table=a.b", given{"mode": "upsert"}, "append"},
+		{"https://host?table=a.b", given{"mode": "upsert", "delete_missing": true}, "replace"},
 		{"https://host", given{"table": "orders"}, "NAMESPACE.TABLE"},
 		{"sqlite:///c.db", given{"table": "a.b/c"}, "NAMESPACE.TABLE"},
 		{"sqlite:///c.db?table=a.b", given{"sigv4": "glue"}, "only to a REST catalog"},

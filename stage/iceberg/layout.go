@@ -27,7 +27,8 @@ import (
 // layout says how the rows of a source become data files of one version of a table.
 type layout struct {
 	source       []columnar.Column
-	stored       columnar.Schema // the same columns, with the table's names and types
+	stored       columnar.Schema       // the same columns, with the table's names and types
+	keyFields    []iceberg.NestedField // of an upsert
 	partition    []partitionField
 	format       format.Writer
 	revision     int  // of format
@@ -57,11 +58,15 @@ func (s *sink) layout(ctx context.Context, schema *columnar.Schema) (*layout, er
 	if l := s.layouts.byColumns[key].Value(); l != nil {
 		return l, nil
 	}
-	m, err := s.stagingTable(ctx, schema.Columns)
+	stored := s.storedColumns(schema.Columns)
+	m, err := s.stagingTable(ctx, stored)
 	if err != nil {
 		return nil, err
 	}
-	l, err := s.newLayout(m, schema.Columns)
+	l, err := s.newLayout(m, stored)
+	if err == nil {
+		l.keyFields, err = s.keyFields(m, schema.Columns)
+	}
 	if err != nil {
 		return nil, stage.Refuse(fmt.Errorf("table %s: %w", s.table, err))
 	}

@@ -41,7 +41,7 @@ func (s *sink) describe(ctx context.Context, m table.Metadata, f dataFile) (*ice
 	if err != nil {
 		return nil, fmt.Errorf("read the footer of %s: %w", f.Name, err)
 	}
-	b, err := iceberg.NewDataFileBuilder(*spec, iceberg.EntryContentData, f.artifact.Dir+"/"+f.Name, iceberg.ParquetFile, partition, nil, nil, f.Rows, f.Bytes)
+	b, err := iceberg.NewDataFileBuilder(*spec, iceberg.EntryContentData, f.location(), iceberg.ParquetFile, partition, nil, nil, f.Rows, f.Bytes)
 	if err != nil {
 		return nil, err
 	}

@@ -36,6 +36,9 @@ type settings struct {
 	create     bool
 
 	replaceWhere scope.Scope
+	primaryKey   []string
+	changes      bool // the rows are captured changes
+	queue        bool // an upsert may follow a newer one
 
 	partitionBy   []string
 	maxOpen       int
@@ -108,7 +111,11 @@ func secretReference(field func(*settings) *string) options.Value[settings] {
 func (c connector) allOptions() []options.Option[settings] {
 	all := append(knownOptions(), []options.Option[settings]{
 		{Name: "table", Read: options.Text(func(s *settings) *string { return &s.table }, nil)},
-		{Name: "mode", Shape: true, Read: options.Choice(func(s *settings) *string { return &s.mode }, modeAppend, modeReplace)},
+		{Name: "mode", Shape: true, Read: options.Choice(func(s *settings) *string { return &s.mode }, modeAppend, modeReplace, modeUpsert)},
+		{Name: "primary_key", Shape: true, Read: options.Texts(func(s *settings) *[]string { return &s.primaryKey }, nil)},
+		{Name: "changes", Shape: true, Read: options.Truth(func(s *settings) *bool { return &s.changes })},
+		{Name: "queue", Read: options.Truth(func(s *settings) *bool { return &s.queue })},
+		{Name: "delete_missing", Read: options.Truth(func(*settings) *bool { return new(bool) })}, // see validate
 		{Name: "replace_where", Shape: true, Read: options.As(setting.Text, readScope)},
 		{Name: "create_table", Read: options.Truth(func(s *settings) *bool { return &s.create })},
 		{Name: "partition_by", Read: options.As(setting.Texts, readPartitionBy)},
@@ -265,6 +272,7 @@ func (s settings) validate(given map[string]any) error {
 		{"token credential oauth_url scope sigv4 region ca_file headers vended_credentials", s.sqlite(), "applies only to a REST catalog; remove it"},
 		{"vended_credentials", s.vended && s.metadataTo == "", "covers only the table's own files; set iceberg.metadata_to to a directory for the commit records, which the job's own credentials can write"},
 		{"replace_where", s.mode != modeReplace, advice.Textf("requires %s", advice.Value("mode", "replace"))},
+		{"delete_missing", true, advice.Textf("is not supported for Iceberg; use %s, which leaves the same rows", advice.Value("mode", "replace"))},
 		{"catalog_name", !s.sqlite(), "applies only to a SQLite catalog; use warehouse"},
 		{"location properties", !s.create, advice.Textf("applies only to a new table; remove it, or set %s", advice.Key("create_table"))},
 		{"credential sigv4", s.token != "", "cannot be combined with token; remove one of them"},

@@ -92,6 +92,19 @@ func (p *part) route() error {
 	return nil
 }
 
+// partitionKey is the inverse of partitionValues.
+func partitionKey(values [][]byte) string {
+	var key []byte
+	for _, value := range values {
+		length := 0
+		if value != nil {
+			length = len(value) + 1
+		}
+		key = binary.LittleEndian.AppendUint32(append(key, value...), uint32(length))
+	}
+	return string(key)
+}
+
 // partitionValues returns the serialized values in a key that route made. nil is NULL.
 func partitionValues(key string) (values [][]byte) {
 	for rest := []byte(key); len(rest) > 0; {

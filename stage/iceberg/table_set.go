@@ -43,13 +43,21 @@ func (c connector) Member(at stage.Place, template string, source stage.SourceTa
 	member := at
 	name := strings.NewReplacer("{schema}", escapeName(source.Schema), "{table}", escapeName(source.Name)).Replace(template)
 	member.To, member.Under = withTable(at.To, "table", name), withTable(at.To, rootParameter, template)
+	switch want := capabilities(at); {
+	case at.Shape["mode"] != modeUpsert || len(want.PrimaryKey) > 0:
+	case len(source.PrimaryKey) > 0:
+		member.Shape = options.Join(at.Shape, map[string]any{"primary_key": list(source.PrimaryKey)})
+	case !want.Mirrors:
+		return stage.Place{}, fmt.Errorf("cannot upsert into %s, because the source table has no primary key, or not all of it is exported; "+
+			"set primary_key or another mode for this table in a job file, or exclude it", name)
+	}
 	return c.Constrain(member, source)
 }
 
-// Constrain gives a new table the source's primary key and NOT NULL columns, if it is replaced.
+// Constrain gives a new table the source's primary key and NOT NULL columns, unless it is appended to.
 func (c connector) Constrain(at stage.Place, source stage.SourceTable) (stage.Place, error) {
 	s, _, err := c.settingsOf(at)
-	if err != nil || !s.create || s.mode != modeReplace || len(source.NotNull) == 0 {
+	if err != nil || !s.create || s.mode == modeAppend || len(source.NotNull) == 0 {
 		return at, err
 	}
 	at.Reach = options.Join(at.Reach, map[string]any{requiredOption: list(source.NotNull)})
@@ -110,6 +118,9 @@ func (c connector) settingsOf(at stage.Place) (settings, map[string]any, error) 
 	delete(given, keyOption)
 	s, given, err := c.readSettings(to, given)
 	s.required, s.key = required, key
+	if s.mode == modeUpsert {
+		s.required, s.key = slices.Concat(required, s.primaryKey), s.primaryKey
+	}
 	if err == nil && edited {
 		err = json.Unmarshal([]byte(edits), &s.edits)
 	}

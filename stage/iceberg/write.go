@@ -27,6 +27,14 @@ func (s *sink) Open(ctx context.Context, a runstate.Artifact, schema *columnar.S
 }
 
 func (s *sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, lost runstate.Handle) (stage.Writer, error) {
+	w, err := s.newWriter(ctx, a, schema, lost)
+	if err != nil {
+		return nil, err
+	}
+	return w, nil
+}
+
+func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, lost runstate.Handle) (*writer, error) {
 	l, err := s.layout(ctx, schema)
 	if err == nil && lost.Digest != "" {
 		l, err = l.reproducing(lost)
@@ -138,12 +146,16 @@ func (w *writer) fileFor(ctx context.Context, p *regroup.Piece) (*openFile, erro
 	return w.create(p)
 }
 
+func (w *writer) extension(plain string) string {
+	if w.digest != "" { // files of the lost copy may have the plain names
+		return fmt.Sprintf("r%d.%s", w.artifact.Attempt, plain)
+	}
+	return plain
+}
+
 func (w *writer) create(p *regroup.Piece) (_ *openFile, err error) {
 	a := w.artifact
-	a.Part, a.Ext = len(w.files)+1, "parquet"
-	if w.digest != "" { // files of the lost copy may have the plain names
-		a.Ext = fmt.Sprintf("r%d.parquet", a.Attempt)
-	}
+	a.Part, a.Ext = len(w.files)+1, w.extension("parquet")
 	values := partitionValues(p.Key)
 	if a.Folder, err = w.folder(values); err != nil {
 		return nil, err
@@ -160,7 +172,10 @@ func (w *writer) create(p *regroup.Piece) (_ *openFile, err error) {
 // finish writes a file's footer and makes it durable.
 func (w *writer) finish(ctx context.Context, f *openFile) error {
 	var h runstate.Handle
-	err := f.encoder.Close()
+	var err error
+	if f.encoder != nil { // a key file has none
+		err = f.encoder.Close()
+	}
 	if err == nil {
 		h, err = f.Prepare(ctx, f.rows, f.hasher.Digest())
 	}
@@ -174,7 +189,9 @@ func (w *writer) finish(ctx context.Context, f *openFile) error {
 	return nil
 }
 
-func (w *writer) Prepare(ctx context.Context) (runstate.Handle, error) {
+func (w *writer) Prepare(ctx context.Context) (runstate.Handle, error) { return w.prepare(ctx, nil) }
+
+func (w *writer) prepare(ctx context.Context, keys *keyFile) (runstate.Handle, error) {
 	defer w.rows.Close()
 	if err := w.rows.Flush(ctx); err != nil {
 		return runstate.Handle{}, err
@@ -200,20 +217,23 @@ func (w *writer) Prepare(ctx context.Context) (runstate.Handle, error) {
 	}
 	var err error
 	h.Payload, err = json.Marshal(payload{Identity: w.sink.Identity(), Dir: dataDir(m), Schema: w.schemaID, Spec: w.specID, Files: files,
-		Revision: w.revision, Regroup: w.regroup, Edits: w.sink.editsFor(w.source)})
+		Keys: keys, Revision: w.revision, Regroup: w.regroup, Edits: w.sink.editsFor(w.source)})
 	return h, err
 }
 
 func (w *writer) Discard(ctx context.Context) (err error) {
 	w.rows.Close()
 	for _, f := range w.files {
-		if f.ByteWriter != nil {
-			err = errors.Join(err, f.Discard(ctx))
-		} else {
-			err = errors.Join(err, ignore(w.dir.Abort(ctx, f.staged.Handle), stage.ErrPublished))
-		}
+		err = errors.Join(err, w.discard(ctx, f))
 	}
 	return err
+}
+
+func (w *writer) discard(ctx context.Context, f *openFile) error {
+	if f.ByteWriter != nil {
+		return f.Discard(ctx)
+	}
+	return ignore(w.dir.Abort(ctx, f.staged.Handle), stage.ErrPublished)
 }
 
 // width is how many files are worked on at once.

@@ -5,12 +5,16 @@ The reply is what they print. One process serves all tests, because pyiceberg is
 """
 
 import contextlib
+import functools
 import io
 import json
 import sys
 import traceback
+from importlib import resources
+from pathlib import Path
 from typing import Any
 
+import duckdb
 import pyarrow as pa
 import pyarrow.parquet as pq
 from pyiceberg import transforms, types
@@ -54,10 +58,30 @@ def check_metrics(file: Any, field_id: int, kind: Any, values: list[Any]) -> Non
         assert from_bytes(kind, bound) == from_bytes(kind, to_bytes(kind, want)), (kind, bound, want)
 
 
+@functools.cache
+def duckdb_connection() -> duckdb.DuckDBPyConnection:
+    db = duckdb.connect(config={"autoinstall_known_extensions": False})
+    for name in "avro", "httpfs", "iceberg":
+        package = Path(str(resources.files(f"duckdb_extension_{name}")))
+        db.load_extension(str(next(package.rglob("*.duckdb_extension"))))
+    return db
+
+
+def duckdb_rows(table: Any) -> pa.Table:
+    """Reads a table with DuckDB."""
+    db, io_properties = duckdb_connection(), table.io.properties
+    if endpoint := io_properties.get("s3.endpoint"):
+        db.execute(
+            "CREATE OR REPLACE SECRET (TYPE s3, ENDPOINT ?, KEY_ID ?, SECRET ?, REGION 'us-east-1', URL_STYLE 'path', USE_SSL false)",
+            [endpoint.removeprefix("http://"), io_properties["s3.access-key-id"], io_properties["s3.secret-access-key"]],
+        )
+    return db.execute("FROM iceberg_scan(?)", [table.metadata_location]).to_arrow_table()
+
+
 def serve(request: dict[str, Any]) -> None:
     with load_catalog("default", **request["catalog"]) as catalog:
         name = request["table"]
-        scope = {"pa": pa, "pq": pq, "types": types, "transforms": transforms, "check_files": check_files}
+        scope = {"pa": pa, "pq": pq, "types": types, "transforms": transforms, "check_files": check_files, "duckdb_rows": duckdb_rows}
         table = catalog.load_table(name) if catalog.table_exists(name) else None
         exec(request["code"], scope | {"catalog": catalog, "name": name, "t": table})  # noqa: S102 - written by the tests
 

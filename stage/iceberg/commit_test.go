@@ -48,6 +48,11 @@ func (t *testTable) begin(mode string) (*sink, runstate.Artifact) {
 }
 
 func (t *testTable) beginWith(options map[string]any) (*sink, runstate.Artifact) {
+	s, a := t.openRun(options)
+	return s.(*sink), a
+}
+
+func (t *testTable) openRun(options map[string]any) (stage.Sink, runstate.Artifact) {
 	options["create_table"] = true
 	backend := Backend([]stage.Backend{file.Backend(vfs.OS(), cryptorand.Reader)}, cryptorand.Reader)
 	at, err := backend.Expand("iceberg+sqlite://"+t.dir+"/c.db?table=a.b", options, 0)
@@ -57,8 +62,8 @@ func (t *testTable) beginWith(options map[string]any) (*sink, runstate.Artifact)
 	t.check(err)
 	t.Cleanup(func() { t.check(s.Close()) })
 	run, err := runstate.NewToken(time.Now(), cryptorand.Reader)
-	t.check(errors.Join(err, s.(*sink).Probe(t.Context(), run)))
-	return s.(*sink), runstate.Artifact{Run: run, Attempt: 1, Checkpoint: 1}
+	t.check(errors.Join(err, s.(stage.Prober).Probe(t.Context(), run)))
+	return s, runstate.Artifact{Run: run, Attempt: 1, Checkpoint: 1}
 }
 
 // stage writes each value as a row group.

@@ -67,6 +67,7 @@ type Sink struct {
 	Browser        stage.Browser
 	Unmaker        stage.Unmaker
 	Collector      stage.Collector
+	Maintainer     Maintainer
 
 	// Verifying.
 	SpaceReporter stage.SpaceReporter
@@ -166,6 +167,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.Browser)
 	resolve(sink, &s.Unmaker)
 	resolve(sink, &s.Collector)
+	resolve(sink, &s.Maintainer)
 	resolve(sink, &s.SpaceReporter)
 	resolve(sink, &s.FileLocator)
 	resolve(sink, &s.RowComparer)

@@ -28,11 +28,12 @@ type GCOptions struct {
 	Remove       bool          // otherwise only list
 	KeepJournals time.Duration // how long the journal of a finished run stays
 	Prune        bool          // also remove superseded position lists, and journals in an object store
+	Maintain     bool          // also compact Iceberg tables and expire their snapshots
 }
 
 // Leftover is something that runs have left behind.
 type Leftover struct {
-	Kind    string         `json:"kind"` // staged, spool, probe, temporary, bookkeeping, position or journal
+	Kind    string         `json:"kind"` // staged, spool, probe, temporary, bookkeeping, position, journal, compaction, snapshots or orphans
 	In      string         `json:"in"`   // a destination or local directory
 	Name    string         `json:"name"` // a run ID or file name
 	Run     runstate.Token `json:"run,omitempty"`
@@ -85,7 +86,7 @@ func GC(ctx context.Context, scanner *history.Scanner, scope history.Scope, opts
 	for _, s := range c.Sites {
 		activity.Begin("examining "+s.At.To, 0)
 		if s.Err == nil && s.Data != nil {
-			s.Err = errors.Join(c.staged(ctx, s), c.scratch(ctx, s.At.To, s.Data), c.bookkeeping(ctx, s), c.positionLists(ctx, s))
+			s.Err = errors.Join(c.maintain(ctx, s), c.staged(ctx, s), c.scratch(ctx, s.At.To, s.Data), c.bookkeeping(ctx, s), c.positionLists(ctx, s))
 		}
 		if s.Err == nil && s.Notes != s.Data {
 			s.Err = c.scratch(ctx, s.ManifestTo.To, s.Notes)
@@ -103,6 +104,9 @@ func GC(ctx context.Context, scanner *history.Scanner, scope history.Scope, opts
 	}
 	if d := scope.Destination; d != nil && len(c.errs)+len(c.found) == 0 && !slices.ContainsFunc(c.Sites, (*history.Site).Exists) {
 		c.Log.Warn("nothing has been exported to this destination; check its address, or --state if you meant a job", "destination", d.To)
+	}
+	if opts.Maintain && len(c.errs) == 0 && !slices.ContainsFunc(c.Sites, maintainable) {
+		c.Log.Warn("--maintain has no effect, because no Iceberg table was found")
 	}
 	if scope.Job != "" && len(c.errs) == 0 { // a journal may be the only proof that a leftover is garbage
 		activity.Begin("examining "+c.Store.Home, 0)

@@ -10,7 +10,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// review returns the sinks' warnings about a run that this process has just completed.
+// review maintains the tables of a run that this process has just completed, and returns the sinks'
+// warnings.
 func (ar *Active) review(ctx context.Context) (warnings []string) {
 	state := ar.State()
 	if state.Ended == nil || state.Ended.Outcome != runstate.Done || state.Ended.Superseded || ar.Sinks == nil {
@@ -19,6 +20,7 @@ func (ar *Active) review(ctx context.Context) (warnings []string) {
 	for _, s := range ar.streams() {
 		warnings = append(warnings, ar.reviewStream(ctx, s)...)
 	}
+	warnings = append(warnings, ar.maintain(ctx)...)
 	if !state.Final() { // only the last checkpoint's result is reported
 		ar.runner.Warn(warnings)
 		return nil

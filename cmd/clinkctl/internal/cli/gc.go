@@ -23,8 +23,10 @@ func newGCCommand(a *app) *cobra.Command {
 		Long: "List leftover staged files, uploads, probes, spool files and a job's old journals. Without " +
 			"--yes, this is a dry run.\n\n" +
 			"It is safe while the job runs. It never removes published data, commit records or anything " +
-			"that an incomplete run may need. To delete old exports, use `clinkctl forget`.",
-		Example: "  clinkctl gc out/\n  clinkctl gc orders.yaml --keep-journals 7d --yes",
+			"that an incomplete run may need. To delete old exports, use `clinkctl forget`.\n\n" +
+			"With --maintain, it also compacts Iceberg tables, expires their old snapshots and deletes the " +
+			"files that only those use. That changes no row, but ends time travel to those snapshots.",
+		Example: "  clinkctl gc out/\n  clinkctl gc orders.yaml --keep-journals 7d --yes\n  clinkctl gc lake.yaml --maintain --yes",
 		Args:    usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if keep != "0" {
@@ -39,6 +41,7 @@ func newGCCommand(a *app) *cobra.Command {
 	cmd.Flags().BoolVar(&opts.Remove, "yes", false, "Remove the leftovers (default: dry run)")
 	cmd.Flags().StringVar(&keep, "keep-journals", "30d", "Keep the journals of runs that ended within this `duration`")
 	cmd.Flags().BoolVar(&opts.Prune, "prune", false, "Also remove superseded position lists, and journals in an object store, once they are older than --keep-journals")
+	cmd.Flags().BoolVar(&opts.Maintain, "maintain", false, "Also compact Iceberg tables, expire their old snapshots and delete the files that only those use")
 	return cmd
 }
 
@@ -71,24 +74,36 @@ func runGC(a *app, cmd *cobra.Command, arg string, opts pipeline.GCOptions) erro
 func leftoversText(found []pipeline.Leftover, done bool) string {
 	var text strings.Builder
 	var rows [][]string
-	var items, bytes int64
+	var items, bytes, rewritten int64
 	for _, l := range found {
-		action := "to be removed"
+		verb := "removed"
+		if l.Kind == "compaction" {
+			verb = "rewritten"
+		}
+		action := "to be " + verb
 		switch {
 		case l.Kept != "":
 			action = "kept: " + l.Kept
 		case l.Removed:
-			action = "removed"
+			action = verb
 		case done:
 			action = "not removed"
 		}
-		if l.Kept == "" && l.Removed == done {
+		counts := l.Kept == "" && l.Removed == done
+		if counts && l.Kind == "compaction" { // its files stay until their snapshots expire
+			rewritten += int64(l.Files)
+		} else if counts {
 			items, bytes = items+1, bytes+l.Bytes
 		}
 		rows = append(rows, []string{l.Kind, l.Name, ui.FormatAge(time.Duration(l.Age) * time.Second), fmt.Sprint(l.Files), fmt.Sprint(l.Bytes), l.In, action})
 	}
 	ui.WriteTable(&text, []ui.Column{{Header: "KIND"}, {Header: "NAME"}, {Header: "AGE", Right: true}, {Header: "FILES", Right: true},
 		{Header: "BYTES", Right: true}, {Header: "IN"}, {Header: "ACTION"}}, rows)
+	if files := ui.Plural(rewritten, "file", "files"); rewritten > 0 && done {
+		fmt.Fprintf(&text, "Compacted %s.\n", files)
+	} else if rewritten > 0 {
+		fmt.Fprintf(&text, "Dry run: would compact %s. Use --yes to compact them.\n", files)
+	}
 	switch total := fmt.Sprintf("%s (%s)", ui.Plural(items, "item", "items"), ui.Plural(bytes, "byte", "bytes")); {
 	case done:
 		fmt.Fprintf(&text, "Removed %s.\n", total)

@@ -74,7 +74,7 @@ func (s *sink) layout(ctx context.Context, schema *columnar.Schema) (*layout, er
 
 // newLayout fails if anything about the table is unsupported or does not fit the source.
 func (s settings) newLayout(m table.Metadata, source []columnar.Column) (*layout, error) {
-	l := &layout{source: source, maxFileBytes: cmp.Or(s.maxFileBytes, int64(m.Properties().GetInt("write.target-file-size-bytes", 512<<20)))}
+	l := &layout{source: source, maxFileBytes: s.targetBytes(m)}
 	l.schemaID, l.specID = m.CurrentSchema().ID, m.DefaultPartitionSpec()
 	fields, err := l.match(m.CurrentSchema().Fields())
 	if err != nil {
@@ -93,6 +93,10 @@ func (s settings) newLayout(m table.Metadata, source []columnar.Column) (*layout
 		return nil, err
 	}
 	return l.with(w, parquet.FieldIDRevision)
+}
+
+func (s settings) targetBytes(m table.Metadata) int64 {
+	return cmp.Or(s.maxFileBytes, int64(m.Properties().GetInt("write.target-file-size-bytes", 512<<20)))
 }
 
 // with returns a copy of l that writes its files with w.

@@ -48,12 +48,10 @@ func fileTasks(ctx context.Context, t *table.Table) (tasks []table.FileScanTask,
 }
 
 // taskRows is liveRows for one data file. It holds one row group and the file's deletes in memory.
-func taskRows(ctx context.Context, t *table.Table, task table.FileScanTask, fields []iceberg.NestedField, each func(*columnar.Batch) error) (err error) {
-	columns := make([]columnar.Column, len(fields))
-	for i, f := range fields {
-		if columns[i], err = columnOf(f); err != nil {
-			return fmt.Errorf("column %q has type %s, which clinkctl cannot read", f.Name, f.Type)
-		}
+func taskRows(ctx context.Context, t *table.Table, task table.FileScanTask, fields []iceberg.NestedField, each func(*columnar.Batch) error) error {
+	columns, err := readableColumns(fields)
+	if err != nil {
+		return err
 	}
 	rowBytes := 1 + task.File.FileSizeBytes()/max(1, task.File.Count())
 	batchRows := min(4096, 1+(1<<20)/rowBytes)
@@ -79,6 +77,17 @@ func taskRows(ctx context.Context, t *table.Table, task table.FileScanTask, fiel
 		}
 	}
 	return ctx.Err() // a cancelled scan may just end
+}
+
+func readableColumns(fields []iceberg.NestedField) (columns []columnar.Column, _ error) {
+	for _, f := range fields {
+		c, err := columnOf(f)
+		if err != nil {
+			return nil, fmt.Errorf("column %q has type %s, which clinkctl cannot read", f.Name, f.Type)
+		}
+		columns = append(columns, c)
+	}
+	return columns, nil
 }
 
 func fillBatch(b *columnar.Batch, columns []columnar.Column, record arrow.RecordBatch) error {

@@ -56,7 +56,7 @@ func (s *sink) maintainsAfterRuns() bool {
 	if s.maintain != nil {
 		return *s.maintain
 	}
-	return strings.EqualFold(s.opened.Properties()[maintainProperty], "true")
+	return s.opened.Properties()[createdForProperty] == modeUpsert
 }
 
 func mayDelete(t *table.Table) bool {

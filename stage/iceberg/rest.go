@@ -122,6 +122,8 @@ func explain(what string, err error) error {
 	switch _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); {
 	case untrusted:
 		return stage.Refuse(fmt.Errorf("%w; check the host name, or set iceberg.ca_file", err))
+	case errors.Is(err, rest.ErrOAuthError) && strings.Contains(err.Error(), "invalid_scope"):
+		return stage.Refuse(cause.Authentication.Mark(fmt.Errorf("%w; set iceberg.scope to a scope that the catalog accepts, which for Polaris is PRINCIPAL_ROLE:ALL", err)))
 	case isAny(err, rest.ErrUnauthorized, rest.ErrAuthorizationExpired, rest.ErrOAuthError):
 		return stage.Refuse(cause.Authentication.Mark(fmt.Errorf("%w; check ICEBERG_TOKEN, ICEBERG_CREDENTIAL or the authentication options", err)))
 	case errors.Is(err, rest.ErrForbidden):

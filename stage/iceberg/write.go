@@ -38,10 +38,16 @@ func (s *sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *col
 	if err != nil {
 		return nil, err
 	}
-	w := &writer{layout: l, ctx: ctx, sink: s, dir: dir, artifact: a, digest: lost.Digest, open: map[string]*openFile{}}
+	w := s.writerIn(ctx, l, dir, a)
+	w.digest = lost.Digest
+	return w, nil
+}
+
+func (s *sink) writerIn(ctx context.Context, l *layout, dir directory, a runstate.Artifact) *writer {
+	w := &writer{layout: l, ctx: ctx, sink: s, dir: dir, artifact: a, open: map[string]*openFile{}}
 	w.rows = regroup.New(regroup.Config{Files: w, Columns: l.stored.Columns, PieceBytes: s.PartBytes(), MaxFileBytes: l.maxFileBytes,
 		MaxOpen: s.maxOpen, Workers: min(runtime.GOMAXPROCS(0), width), Width: width, Unbuffered: !l.regroup})
-	return w, nil
+	return w
 }
 
 // writer stages the data files of one artifact. Only Append, which runs in source order, starts and

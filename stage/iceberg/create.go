@@ -53,7 +53,7 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 }
 
 func (c *client) createAt(ctx context.Context, m table.Metadata, location string) error {
-	properties := iceberg.Properties{table.PropertyFormatVersion: strconv.Itoa(m.Version())}
+	properties := iceberg.Properties{table.PropertyFormatVersion: strconv.Itoa(m.Version()), table.MetadataDeleteAfterCommitEnabledKey: "true"}
 	if c.mode == modeUpsert {
 		properties[createdForProperty] = modeUpsert
 	}

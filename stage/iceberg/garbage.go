@@ -31,7 +31,7 @@ type sizedFile struct {
 }
 
 func newGarbage() *garbage {
-return &garbage{files: map[string]sizedFile{}, used: map[string]bool{}}
+	return &garbage{files: map[string]sizedFile{}, used: map[string]bool{}}
 }
 
 func (g *garbage) add(f sizedFile)  { g.files[path.Base(f.Location)] = f }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/apache/iceberg-go/table"
@@ -50,6 +51,15 @@ func (s *sink) Maintain(ctx context.Context, request features.Maintenance) ([]fe
 	}
 	err = errors.Join(orphansErr, compactErr, m.expire(ctx, t))
 	return m.steps, err
+}
+
+func readMaintain(s *settings, v any) error {
+	on, err := strconv.ParseBool(fmt.Sprint(v))
+	if err != nil {
+		return errors.New("must be true or false")
+	}
+	s.maintain = &on
+	return nil
 }
 
 func (s *sink) maintainsAfterRuns() bool {

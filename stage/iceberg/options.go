@@ -48,6 +48,7 @@ type settings struct {
 	warehouse, catalogName string
 	metadataTo             string
 	orphanAge, timeout     time.Duration
+	maintain               *bool // nil leaves it to the table
 
 	token, credential, oauthURL, scope string
 	sigv4, region, caFile              string
@@ -73,13 +74,15 @@ func knownOptions() []options.Option[settings] {
 			Read: options.Text(func(s *settings) *string { return &s.metadataTo }, checkLocation)},
 		{Name: "orphan_age", Help: "Age at which your table maintenance deletes orphan files; a run must finish sooner",
 			Read: options.Duration(func(s *settings) *time.Duration { return &s.orphanAge })},
+		{Name: "maintain", Help: "Compact the table and expire its old snapshots after runs; default: only if an upsert job has created it",
+			Read: options.As(setting.Truth, readMaintain)},
 		{Name: "token", Resource: setting.Secret, Help: "Where to read a bearer token, as env:NAME or file:/path; default: env:ICEBERG_TOKEN",
 			Read: secretReference(func(s *settings) *string { return &s.token })},
 		{Name: "credential", Resource: setting.Secret, Help: "Where to read an OAuth2 CLIENT_ID:SECRET, as env:NAME or file:/path; default: env:ICEBERG_CREDENTIAL",
 			Read: secretReference(func(s *settings) *string { return &s.credential })},
 		{Name: "oauth_url", Resource: setting.URL, Help: "OAuth2 token endpoint; default: the catalog's",
 			Read: options.Text(func(s *settings) *string { return &s.oauthURL }, options.CheckURL)},
-		{Name: "scope", Help: "OAuth2 scope",
+		{Name: "scope", Help: "OAuth2 scope; Polaris needs PRINCIPAL_ROLE:ALL",
 			Read: options.Text(func(s *settings) *string { return &s.scope }, nil)},
 		{Name: "sigv4", Help: "Sign requests with AWS credentials for this service, such as glue or execute-api",
 			Read: options.Text(func(s *settings) *string { return &s.sigv4 }, nil)},

@@ -1,5 +1,6 @@
 """Loads into an Iceberg table with a SQLite catalog on the local disk. pyiceberg reads them back."""
 
+import random
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -51,3 +52,28 @@ def commits(b: Bench) -> Iterator[Row]:
         raise Failure("the table does not have one row per commit")
     task = f"One row to Iceberg, commits {count - 9:,} to {count:,}"
     yield Row(task, samples[-10:], {"clinkctl, commits 6 to 15": samples[5:15]}, f"Full build; ends with {metadata}")
+
+
+def aging(b: Bench) -> Iterator[Row]:
+    """Upserts into a table that maintains itself. A short history stands in for five days of a schedule."""
+    count, rows, changed = max(30, b.size(500)), b.size(1_000_000), b.size(10_000)
+    source, copy, numbers = b.work / "changes.csv", b.work / "copy.parquet", random.Random(1)
+    history = "history.expire.max-snapshot-age-ms=0,history.expire.min-snapshots-to-keep=20"
+    ours = [*export(b, source), "--mode=upsert", "--primary-key=id", f"--set=sinks.0.iceberg.properties=[{history}]"]
+    b.out.mkdir(parents=True)
+    samples, stored = [], []
+    written: dict[Path, int] = {}
+    for n in range(count + 1):
+        ids = numbers.sample(range(rows), changed) if n else range(rows)
+        write_lines(source, ["id,run,note", *(f"{i},{n},n{numbers.getrandbits(64):x}" for i in ids)])
+        b.run_id = str(n)
+        samples.append(b.measure([*ours, "--set=max_run=10s", "--set=max_downtime=1s"]))
+        sizes = {file: file.stat().st_size for file in (b.out / "bench/orders").rglob("*") if file.is_file()}
+        written |= sizes
+        stored.append(f"{len(sizes):,} files of {sum(sizes.values()) / 1e6:.1f} MB after run {n}")
+    run(*pyiceberg(b)[1], "scan", copy)
+    if parquet_rows([copy]) != rows:
+        raise Failure("the table does not have one row per primary key")
+    task = f"{changed:,} upserts into {rows:,} Iceberg rows with maintenance, runs {count - 9} to {count}"
+    note = f"Full build; {stored[10]}, {stored[count // 2]}, {stored[count]}; {sum(written.values()) / 1e6:,.0f} MB written"
+    yield Row(task, samples[-10:], {"clinkctl, runs 6 to 15": samples[6:16]}, note)

@@ -1,4 +1,4 @@
-"""Checks Iceberg tables with Spark. Run it with scripts/test --long spark-iceberg.
+"""Checks Iceberg tables with Spark and Trino. Run it with scripts/test --long spark-iceberg.
 
 Expected results are computed in Python from the input rows, or by Spark from its own files.
 """
@@ -11,6 +11,7 @@ import traceback
 from pathlib import Path
 
 import changes
+import mirrors
 import partitions
 import queries
 import repair
@@ -25,6 +26,8 @@ CHECKS = [
     changes.widening,
     changes.maintenance,
     changes.merged_manifests,
+    mirrors.changelogs,
+    mirrors.row_lineage,
     partitions.transforms,
     partitions.field_names,
     repair.repair,

@@ -12,12 +12,15 @@ serve_iceberg() {
 default:iceberg() {
   serve_iceberg
   integration ./stage/iceberg $iceberg_e2e
+  share postgres
+  integration -run '^TestIcebergMirror$' ./cmd/clinkctl/internal/e2e/changes
 }
 
 long:kill-iceberg() {
   serve_iceberg
   integration_long -run '^TestKills$' $iceberg_e2e -kills "${kills:-50}"
   integration_long -run '^TestKills$' $iceberg_e2e -kills "${kills:-50}" -scoped
+  integration_long -run '^TestKilledMaintenance$' $iceberg_e2e -kills "${kills:-50}"
 }
 
 long:garage-iceberg() {
@@ -32,6 +35,7 @@ long:spark-iceberg() {
   local runtime=iceberg-spark-runtime-4.0_2.13 version=1.10.1 jar release
   jar=${cache:?}/$runtime-$version.jar
   serve iceberg # which also installs Java
+  serve trino
   if [ ! -e "$jar" ]; then
     need mvn maven
     mvn -B -q dependency:copy -Dartifact=org.apache.iceberg:$runtime:$version -DoutputDirectory="${work:?}"

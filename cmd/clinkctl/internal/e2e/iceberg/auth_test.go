@@ -52,6 +52,26 @@ func TestAuthentication(t *testing.T) {
 	}
 }
 
+func TestRejectedScope(t *testing.T) {
+	f := newFixture(t, "rest")
+	t.Setenv("ICEBERG_CREDENTIAL", "etl:secret")
+	f.intercept.Store(new(interceptor(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if r.URL.Path != "/v1/oauth/tokens" {
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		if r.FormValue("scope") == "PRINCIPAL_ROLE:ALL" {
+			fmt.Fprint(w, `{"access_token": "t", "token_type": "bearer", "expires_in": 3600}`)
+			return
+		}
+		w.WriteHeader(http.StatusBadRequest)
+		fmt.Fprint(w, `{"error": "invalid_scope", "error_description": "The scope is invalid"}`)
+	})))
+	f.run(64).Says("iceberg.scope").Says("PRINCIPAL_ROLE:ALL")
+	f.run(0, "--set", "sinks.0.iceberg.scope=PRINCIPAL_ROLE:ALL")
+}
+
 func validSignature(t *testing.T, r *http.Request) bool {
 	at, err := time.Parse("20060102T150405Z", r.Header.Get("X-Amz-Date"))
 	signed := r.Clone(r.Context())

@@ -4,7 +4,6 @@ package readback
 import (
 	"bufio"
 	"context"
-	"encoding/binary"
 	"errors"
 	"io"
 	"math"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/multiset"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -169,48 +169,10 @@ func (f File) readTable(ctx context.Context, as format.Table, r *Result) error {
 		for range b.Rows {
 			row = row[:0]
 			for i := range cursors {
-				row = appendValue(row, &b, &cursors[i])
+				row = multiset.AppendValue(row, &b, &cursors[i])
 			}
 			f.Row(row)
 		}
 	}
 	return ctx.Err()
-}
-
-// appendValue appends the cursor's next value in a self-delimiting form.
-func appendValue(dst []byte, b *columnar.Batch, c *columnar.Cursor) []byte {
-	i, ok := c.Next()
-	if !ok {
-		return append(dst, 0)
-	}
-	dst = append(dst, 1)
-	word := binary.LittleEndian.AppendUint64
-	switch v := c.Vector(); { // exactly one of its slices is in use
-	case len(v.I64) > 0:
-		return word(dst, uint64(v.I64[i]))
-	case len(v.Str) > 0:
-		return append(word(dst, uint64(v.Str[i].Len)), b.Bytes(v.Str[i])...)
-	case len(v.I32) > 0:
-		return word(dst, uint64(v.I32[i]))
-	case len(v.F64) > 0:
-		return word(dst, math.Float64bits(v.F64[i]))
-	case len(v.F32) > 0:
-		return word(dst, uint64(math.Float32bits(v.F32[i])))
-	case len(v.I128) > 0:
-		return word(word(dst, uint64(v.I128[i].Hi)), v.I128[i].Lo)
-	case len(v.Bool) > 0 && v.Bool[i]:
-		return append(dst, 1)
-	case len(v.Bool) > 0:
-		return append(dst, 0)
-	case len(v.Len) > 0:
-		dst = word(dst, uint64(v.Len[i]))
-		for range v.Len[i] {
-			dst = appendValue(dst, b, c.Kid(0))
-		}
-	default:
-		for field := range c.Type().Fields {
-			dst = appendValue(dst, b, c.Kid(field))
-		}
-	}
-	return dst
 }

@@ -445,11 +445,13 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 		v.note("a later replace may have removed rows of some exports from %s, so only their commits were checked", x.To)
 		return nil
 	}
-	if locator != nil {
+	if locator != nil && !v.upserted(x) {
 		return v.checkFiles(ctx, x, locateIn(locator))
 	}
 	var err error
-	if x.bySource {
+	if x.bySource && locator != nil && x.site.Data.TableComparer != nil {
+		err = v.compareChangelog(ctx, x)
+	} else if x.bySource {
 		err = v.compareRecords(ctx, x)
 	}
 	if !slices.Contains(x.Checked, checkedRows) {

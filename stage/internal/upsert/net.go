@@ -18,6 +18,8 @@ type buffer struct {
 	bytes int
 	arena []byte
 	index []int32
+	// combine, if set, makes net keep each key's first operation, and add the later values to its own.
+	combine func(earlier, later Tuple)
 }
 
 func (b *buffer) reset() { b.ops, b.bytes, b.arena = b.ops[:0], 0, b.arena[:0] }
@@ -64,8 +66,23 @@ func (b *buffer) numberByBytes(ops []Op) { b.number(ops, func(i int) []byte { re
 func (b *buffer) net() (dropped int) {
 	b.numberByBytes(b.ops)
 	before := len(b.ops)
-	b.ops = netted(b.ops[:0], b.ops, false)
+	if b.combine != nil {
+		b.combineByKey()
+	} else {
+		b.ops = netted(b.ops[:0], b.ops, false)
+	}
 	return before - len(b.ops)
+}
+
+func (b *buffer) combineByKey() {
+	const combined = -1
+	for i, op := range b.ops {
+		if int(op.id) != i {
+			b.combine(b.ops[op.id].Values, op.Values)
+			b.ops[i].id = combined
+		}
+	}
+	b.ops = slices.DeleteFunc(b.ops, func(op Op) bool { return op.id == combined })
 }
 
 func changesKey(op Op) bool { return op.From != nil }

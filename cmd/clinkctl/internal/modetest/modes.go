@@ -34,7 +34,7 @@ func All() []Mode {
 		{Name: "replace", Title: "`--mode replace`", Page: "../guides/correcting-data.md#replacing-a-whole-table", Writes: "replace", Supports: has("replace")},
 		{Name: "upsert", Title: "`--mode upsert`", Page: "../guides/upserts.md", Writes: "upsert", Supports: has("upsert")},
 		{Name: "delete_missing", Title: "`--delete-missing`", Page: "../guides/upserts.md#maintaining-a-table-from-a-query", Writes: "upsert",
-			Flags: "--delete-missing", Supports: has("upsert")},
+			Flags: "--delete-missing", Supports: deletesMissing},
 		{Name: "version_column", Title: "`--version-column`", Page: "../guides/upserts.md#keeping-the-newest-version", Writes: "upsert",
 			Flags: "--version-column n", Supports: isSQL},
 		{Name: "replace_where", Title: "`--replace-where`", Page: "../guides/correcting-data.md#replacing-part-of-a-table", Writes: "append",
@@ -58,7 +58,7 @@ func All() []Mode {
 		{Name: "tables", Title: "`--from-tables`", Page: "../guides/many-tables.md", Source: Tables,
 			Supports: func(b stage.Backend) bool { return IsFiles(b) || b.TableSets != nil }},
 		{Name: "changes", Title: "`--incremental changes`, appended", Page: "../guides/change-capture.md#change-files", Writes: "append", Flags: captures, Source: Log, Supports: has("append")},
-		{Name: "mirror", Title: "`--incremental changes`, upserted", Page: "../guides/change-capture.md#mirrors", Writes: "upsert", Flags: captures, Source: Log, Supports: isSQL},
+		{Name: "mirror", Title: "`--incremental changes`, upserted", Page: "../guides/change-capture.md#mirrors", Writes: "upsert", Flags: captures, Source: Log, Supports: canMirror},
 		{Name: "state", Title: "`--state sink`", Page: "../operations/state.md#state-in-an-object-store", Flags: "--state sink",
 			Supports: func(b stage.Backend) bool { return b.State != nil }},
 
@@ -101,6 +101,12 @@ func has(mode string) func(stage.Backend) bool {
 }
 
 func isSQL(b stage.Backend) bool { return has("upsert")(b) && b.InMode("upsert").Sifts }
+
+func canMirror(b stage.Backend) bool { return b.InMode("upsert").CanMirror }
+
+func deletesMissing(b stage.Backend) bool {
+	return !IsFiles(b) && b.Capabilities(stage.Place{Shape: map[string]any{"mode": "upsert", "delete_missing": true}}).DeleteMissing
+}
 
 func createsTables(b stage.Backend) bool { return !IsFiles(b) && b.NoCreate == "" }
 

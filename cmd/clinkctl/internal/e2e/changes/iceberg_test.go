@@ -1,0 +1,114 @@
+//go:build integration && !slim
+
+package changes_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
+)
+
+const mirroringWholeRows = mirroring + " --set-replica-identity"
+
+// icebergCopier is a copier from PostgreSQL to the namespace shop of an Iceberg catalog.
+type icebergCopier struct{ *copier }
+
+func newIcebergCopier(t *testing.T, mode, schema string) icebergCopier {
+	if os.Getenv("CLINKCTL_TEST_PYTHON") == "" {
+		t.Skip("needs pyiceberg; see scripts/test.d/stages/iceberg.sh")
+	}
+	t.Parallel()
+	c := &copier{Workspace: harness.NewWorkspace(t), from: newSide(t, onPostgres)}
+	c.flags = "--from-tables public.* --table shop.{table} --create-table --on-schema-change follow " + mode
+	c.Env["SOURCE"], c.Env["COPY"] = c.from.url, "iceberg+sqlite://"+c.Path("lake/catalog.db")
+	c.from.query(schema)
+	return icebergCopier{c}
+}
+
+func (c icebergCopier) pythonIn(w *harness.Workspace, table, code string) string {
+	c.T.Helper()
+	out, err := harness.PyIceberg(map[string]string{"uri": "sqlite:///" + w.Path("lake/catalog.db")}, "shop."+table, code)
+	must(c.T, err)
+	return out
+}
+
+func (c icebergCopier) python(table, code string) string {
+	c.T.Helper()
+	return c.pythonIn(c.Workspace, table, code)
+}
+
+// printTables prints the definition and the rows of every table. It hashes long values.
+const printTables = `
+for name in sorted(catalog.list_tables("shop")):
+    t = catalog.load_table(name)
+    print(name, "key", sorted(t.schema().identifier_field_names()))
+    for f in sorted(t.schema().fields, key=lambda f: f.name):
+        print(name, f.name, f.field_type, f.required)
+    rows = [sorted((k, repr(v) if len(repr(v)) < 200 else hash(repr(v))) for k, v in r.items()) for r in t.scan().to_arrow().to_pylist()]
+    print(*sorted(map(str, rows)), sep="\n")
+`
+
+// assertFollowed checks that pyiceberg finds the tables equal to a first copy, and that verify agrees.
+func (c icebergCopier) assertFollowed() {
+	c.T.Helper()
+	w := harness.NewWorkspace(c.T)
+	w.Call(production.Wiring(), "run", "--from", c.from.url, "--from-tables", "*", "--to", "iceberg+sqlite://"+w.Path("lake/catalog.db"),
+		"--table", "shop.{table}", "--create-table", "--mode", "replace").Exits(0, "")
+	if diff := cmp.Diff(c.pythonIn(w, "t", printTables), c.python("t", printTables)); diff != "" {
+		c.T.Fatalf("tables (-first copy +followed):\n%s", diff)
+	}
+	assertSettled(c.T, c.verify().Exits(0, ""))
+}
+
+// sync changes the source, which must be no finding, runs the job and checks the tables.
+func (c icebergCopier) sync(statements ...string) harness.Result {
+	c.T.Helper()
+	c.from.pg.exec(statements...)
+	if c.night > 0 {
+		c.verify().Exits(0, "")
+	}
+	r := c.run().Exits(0, "")
+	c.assertFollowed()
+	return r
+}
+
+// apply is sync for changes that must need neither a copy nor an altered table.
+func (c icebergCopier) apply(statements ...string) {
+	c.T.Helper()
+	if r := c.sync(statements...); strings.Contains(r.Err, "the table") {
+		c.T.Errorf("a night without a migration: %s", r.Err)
+	}
+}
+
+// repair runs the command that a failure suggests.
+func (c icebergCopier) repair(r harness.Result, code int) {
+	c.T.Helper()
+	j := &job{Workspace: c.Workspace}
+	j.shell(j.suggestion(r, code)).Exits(0, "")
+	c.assertFollowed()
+}
+
+const notes = `CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL, note text); INSERT INTO t SELECT i, i, ` + large + ` FROM generate_series(1, 6) i;`
+
+func TestIcebergMirror(t *testing.T) {
+	c := newIcebergCopier(t, mirroring, notes)
+	c.run().Exits(64, "").Says("REPLICA IDENTITY FULL")
+	c.flags += " --set-replica-identity"
+	c.run().Exits(0, "").Prints("guarantee: exactly_once")
+	c.apply("INSERT INTO t VALUES (7, 7)", "UPDATE t SET n = n + 1", "UPDATE t SET id = 10 WHERE id = 1", "DELETE FROM t WHERE id = 2")
+	c.LoseState()
+	c.sync("ALTER TABLE t RENAME note TO remark; ALTER TABLE t ALTER n TYPE text")
+
+	c.python("t", `t.delete("id in (3, 4)"); t.append(t.scan("id = 5").to_arrow())
+t.append(pa.Table.from_pylist([{"id": 4, "n": "5"}, {"id": 99, "n": ""}], t.schema().as_arrow()))`)
+	c.from.query("UPDATE t SET n = 'pending' WHERE id = 6")
+	r := c.verify()
+	assertCounts(t, r, "t", 2, 1, 1, 2, 1, 0)
+	c.repair(r, 4)
+	c.Call(production.Wiring(), c.arguments("verify --deep")...).Exits(0, "")
+}

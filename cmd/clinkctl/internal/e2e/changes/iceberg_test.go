@@ -13,7 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 )
 
-const mirroringWholeRows = mirroring + " --set-replica-identity"
+const mirroringWholeRows = mirroring + " --set set_replica_identity=true"
 
 // icebergCopier is a copier from PostgreSQL to the namespace shop of an Iceberg catalog.
 type icebergCopier struct{ *copier }
@@ -98,7 +98,7 @@ const notes = `CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL, note text); I
 func TestIcebergMirror(t *testing.T) {
 	c := newIcebergCopier(t, mirroring, notes)
 	c.run().Exits(64, "").Says("REPLICA IDENTITY FULL")
-	c.flags += " --set-replica-identity"
+	c.flags += " --set set_replica_identity=true"
 	c.run().Exits(0, "").Prints("guarantee: exactly_once")
 	c.apply("INSERT INTO t VALUES (7, 7)", "UPDATE t SET n = n + 1", "UPDATE t SET id = 10 WHERE id = 1", "DELETE FROM t WHERE id = 2")
 	c.LoseState()

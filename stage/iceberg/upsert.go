@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/changecolumn"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -34,6 +35,7 @@ type upsertSink struct {
 var _ interface {
 	stage.Claimer
 	stage.Populated
+	features.Screener
 } = upsertSink{}
 
 // interprets reports whether a column describes a change, and so is not stored.

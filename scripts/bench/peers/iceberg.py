@@ -3,17 +3,25 @@
 import sys
 
 from convert import arrow_types, parse_columns
-from pyarrow import csv, parquet
+from pyarrow import Table, csv, parquet
 from pyiceberg.catalog import Catalog, load_catalog
 
 TABLE = "bench.orders"
 
 
-def load(catalog: Catalog, source: str, columns: str) -> None:
+def read(source: str, columns: str) -> Table:
     options = csv.ConvertOptions(column_types=arrow_types(parse_columns(columns)), strings_can_be_null=True)
-    rows = csv.read_csv(source, parse_options=csv.ParseOptions(newlines_in_values=True), convert_options=options)
+    return csv.read_csv(source, parse_options=csv.ParseOptions(newlines_in_values=True), convert_options=options)
+
+
+def load(catalog: Catalog, source: str, columns: str) -> None:
+    rows = read(source, columns)
     catalog.create_namespace("bench")
     catalog.create_table(TABLE, rows.schema).append(rows)
+
+
+def upsert(catalog: Catalog, source: str, columns: str) -> None:
+    catalog.load_table(TABLE).upsert(read(source, columns), join_cols=["id"])
 
 
 def scan(catalog: Catalog, target: str) -> None:

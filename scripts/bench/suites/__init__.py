@@ -64,6 +64,8 @@ EXTRAS: dict[str, Benchmark] = {
     "upsert-cassandra": upserts.cassandra,
     "changes-transaction": changes.large_transaction,
     "iceberg-commits": iceberg.commits,
+    "iceberg-upsert": iceberg.upsert,
+    "iceberg-aging": iceberg.aging,
     "temporal": temporal.cluster,
     "temporal-postgres": temporal.postgres,
     "temporal-files": partial(temporal.small_files, rows=50),

@@ -4,10 +4,10 @@ import random
 from collections.abc import Iterator
 from pathlib import Path
 
-from ..datasets import Table, parquet_rows, write_lines
+from ..datasets import Table, parquet_rows, query, write_lines
 from ..harness import OURS, Bench
 from ..programs import PEERS, Command, Failure, Packages, run
-from ..results import Row, versus
+from ..results import Row, Sample, versus
 
 
 def pyiceberg(b: Bench) -> tuple[str, Command]:
@@ -35,6 +35,31 @@ def load(b: Bench) -> Iterator[Row]:
     samples, task = b.compare(tools, correct, 3, warm_up=True), f"CSV to Iceberg, {data.rows:,} mixed rows"
     yield versus(task, samples, note="Full build; the peer parses with pyarrow", headline="CSV to Iceberg")
     yield Row(f"{task}, unsorted, into 83 partitions", samples["clinkctl by month"], note="Full build; inferred columns")
+
+
+def upsert(b: Bench) -> Iterator[Row]:
+    """Changes scattered rows of a table that pyiceberg has loaded. Only clinkctl gets the larger table."""
+    changed, (name, peer) = b.size(10_000), pyiceberg(b)
+    columns = "id:int64,version:int64,customer:int64,amount:float64,day:date,note:string"
+    base, changes, copy = b.work / "base.csv", b.work / "changes.csv", b.scratch / "copy.parquet"
+    ours = [*export(b, changes), "--mode=upsert", "--primary-key=id"]
+
+    def compare(rows: int, tools: dict[str, Command]) -> dict[str, list[Sample]]:
+        values = "hash(id) % 50000 AS customer, hash(id) % 99991 / 100 AS amount, DATE '2020-01-01' + (id % 2000)::INT AS day, 'n' || hash(id) AS note"
+        query(f"COPY (SELECT id, 0 AS version, {values} FROM range({rows}) t(id)) TO '{base}'")
+        query(f"COPY (SELECT id, 1 AS version, {values} FROM range({rows}) t(id) ORDER BY hash(id) LIMIT {changed}) TO '{changes}'")
+
+        def correct(_: str) -> bool:
+            run(*peer, "scan", copy)
+            return query(f"SELECT count(*), count(DISTINCT id), sum(version) FROM '{copy}'") == (rows, rows, changed)
+
+        return b.compare(tools, correct, 3, before_run=lambda: run(*peer, "load", base, columns))
+
+    rows = b.size(1_000_000)
+    samples = compare(rows, {OURS: ours, name: [*peer, "upsert", changes, columns]})
+    yield versus(f"{changed:,} scattered upserts into {rows:,} Iceberg rows", samples, note="Full build; the peer rewrites the data files")
+    samples = compare(10 * rows, {OURS: ours})
+    yield Row(f"{changed:,} scattered upserts into {10 * rows:,} Iceberg rows", samples[OURS], note="Full build")
 
 
 def commits(b: Bench) -> Iterator[Row]:

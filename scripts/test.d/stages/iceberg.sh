@@ -23,6 +23,11 @@ long:kill-iceberg() {
   integration_long -run '^TestKilledMaintenance$' $iceberg_e2e -kills "${kills:-50}"
 }
 
+long:kill-iceberg-upserts() {
+  serve_iceberg
+  integration_long -run '^TestUpsertKills$' $iceberg_e2e -kills "${kills:-50}"
+}
+
 long:garage-iceberg() {
   full_build
   use_python scripts/judges/iceberg-requirements.txt

@@ -22,7 +22,7 @@ type changelog struct {
 	rows   map[int]string // as CSV
 }
 
-const changelogColumns = "id:int64,name:string,n:int64"
+const changelogColumns = "__row_kind:string,id:int64,name:string,n:int64"
 
 func newChangelog(first int) *changelog {
 	return &changelog{rand.New(rand.NewPCG(*seed, uint64(first))), first, map[int]string{}}

@@ -104,7 +104,7 @@ func TestUpsertRefusals(t *testing.T) {
 	f.run(0, f.batch("a", rows)...)
 	f.mentions(f.run(64, f.batch("b", "id\n1\n", "--name", "narrow", "--columns", "id:int64")...), `lacks column "name"`)
 	for i, bad := range []string{"delete,,", "insert,,x", "truncate,1,x"} {
-		f.mentions(f.run(65, f.batch(fmt.Sprint("bad", i), "__row_kind,id,name\ndelete,1,\n"+bad+"\n")...), "line 3")
+		f.mentions(f.run(65, f.batch(fmt.Sprint("bad", i), "__row_kind,id,name\ndelete,1,\n"+bad+"\n")...), ".csv:3:")
 	}
 	f.python(`t.transaction().set_properties({"write.merge.mode": "copy-on-write"}).commit_transaction()`)
 	f.mentions(f.run(64, f.batch("c", rows)...), "merge-on-read")
@@ -113,7 +113,10 @@ func TestUpsertRefusals(t *testing.T) {
 
 func TestUpsertRejectsBadRows(t *testing.T) {
 	f := newUpsertFixture(t, "sqlite", 2)
-	f.run(0, f.batch("a", "__row_kind,id,name\ninsert,1,x\ndelete,,\nmerge,2,x\ninsert,,x\ninsert,3,x\n",
+	f.python(`catalog.create_namespace("shop")
+catalog.create_table(name, pa.schema([("id", pa.int64()), pa.field("name", pa.string(), False)]), "` + f.Path("lake/t") + `")`)
+	f.mentions(f.run(65, f.batch("null", "__row_kind,id,name\ndelete,1,\ninsert,2,\n")...), ".csv:3:")
+	f.run(0, f.batch("a", "__row_kind,id,name\ninsert,4,x\ndelete,4,\ninsert,5,\ninsert,1,x\ndelete,,\ninsert,,x\ninsert,3,x\n",
 		"--on-bad-row", "reject", "--rejects-to", f.Path("rejects"), "--max-rejects", "3")...)
 	f.expectRows("1,x 3,x")
 }

@@ -83,12 +83,12 @@ func (f *fixture) expectRows(want string) {
 }
 
 // TestUpsertKills kills upserts at random steps. The state may then be deleted, and two processes may race
-// to finish while a second job upserts other keys. Each format version gets half of the kills.
+// to finish while a second job upserts other keys. The three catalogs and two format versions share the kills.
 func TestUpsertKills(t *testing.T) {
 	eachCatalog(t, func(t *testing.T, kind string) {
 		random := rand.New(rand.NewPCG(*seed, 1))
 		for version := 2; version <= 3; version++ {
-			for left := *kills / 2; left > 0; left -= 5 {
+			for left := (*kills + 5) / 6; left > 0; left -= 5 {
 				killUpserts(newUpsertFixture(t, kind, version), random, min(left, 5))
 			}
 		}

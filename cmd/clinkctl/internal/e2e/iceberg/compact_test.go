@@ -5,6 +5,7 @@ package iceberg
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -75,7 +76,8 @@ func TestGCMaintains(t *testing.T) {
 		f.call(0, "status", "job")
 		f.run(0, "--state", f.Path("lost"))
 		f.expect(shape+", check_files(t)", tenIDs+" 1 1 1")
-		if log := f.run(0, "--key", "next", "--set", "sinks.0.iceberg.maintain=true").Err; strings.Contains(strings.ToLower(log), "warn") {
+		check(t, os.Rename(f.Path("orders.csv"), f.Path("next.csv")))
+		if log := f.run(0, "--key", "next", "--from", f.Path("next.csv"), "--set", "sinks.0.iceberg.maintain=true").Err; strings.Contains(strings.ToLower(log), "warn") {
 			t.Errorf("the next run warns: %s", log)
 		}
 		f.expect(operations, "replace append replace")
@@ -110,11 +112,25 @@ func TestCompactionKeepsEveryType(t *testing.T) {
 	f := newFixture(t, "sqlite")
 	f.WriteFile("rows.ndjson", strings.Repeat(a+"}\n"+b+"}\n"+`{"id":2}`+"\n", 10))
 	f.run(0, "--name", "job", "--from", f.Path("rows.ndjson"), "--columns", columns, "--partition-by", strings.Join(partitions, ","))
-	f.python(`t.update_schema().rename_column("id", "n.1").add_column("id", types.StringType()).commit()`)
+	f.python(`t.update_schema().rename_column("id", "n.1").commit()`)
+	f.python(`t.update_schema().add_column("id", types.StringType()).commit()`)
 	const rows = `sorted(map(repr, t.scan().to_arrow().to_pylist()))`
 	before := f.python("print(" + rows + ")")
 	f.maintain()
 	f.expect(rows+", check_files(t)", before+" 3")
+}
+
+// Files that are not rewritten keep their partitions in the merged manifest.
+func TestCompactionAfterEvolution(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "sqlite")
+	f.WriteFile("orders.csv", "id,n,x,day\n"+strings.Repeat("1,1,0.5,2026-01-01\n2,1,0.5,2026-01-01\n", 5)+"3,2,1.5,2026-01-02\n")
+	f.run(0, "--name", "job", "--columns", "id:int32,n:int32,x:float32,day:date", "--partition-by", "n,day(day)", "--checkpoint-rows", "1")
+	f.python(`t.update_schema().update_column("n", types.LongType()).update_column("x", types.DoubleType()).move_first("x").commit()`)
+	f.python(`t.update_spec().add_identity("id").commit()`)
+	f.maintain()
+	f.expect(`len(t.scan().plan_files()), [t.scan(q).to_arrow()["x"].to_pylist() for q in ("id = 2", "n = 2", "day = '2026-01-02'")]`,
+		"3 [[0.5, 0.5, 0.5, 0.5, 0.5], [1.5], [1.5]]")
 }
 
 func TestCompactionLosesRace(t *testing.T) {

@@ -29,6 +29,7 @@ type layout struct {
 	source       []columnar.Column
 	stored       columnar.Schema       // the same columns, with the table's names and types
 	keyFields    []iceberg.NestedField // of an upsert
+	partial      error                 // why an upsert can only delete
 	partition    []partitionField
 	format       format.Writer
 	revision     int  // of format
@@ -66,6 +67,7 @@ func (s *sink) layout(ctx context.Context, schema *columnar.Schema) (*layout, er
 	l, err := s.newLayout(m, stored)
 	if err == nil {
 		l.keyFields, err = s.keyFields(m, schema.Columns)
+		l.partial = s.checkWholeRows(m.CurrentSchema().Fields(), stored)
 	}
 	if err != nil {
 		return nil, stage.Refuse(fmt.Errorf("table %s: %w", s.table, err))

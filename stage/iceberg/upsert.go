@@ -73,17 +73,26 @@ func (s settings) keyFields(m table.Metadata, columns []columnar.Column) (key []
 		}
 		key = append(key, f)
 	}
+	stored := s.storedColumns(columns)
+	if mayOnlyDelete := len(stored) == len(key) && len(stored) < len(columns); mayOnlyDelete {
+		return key, nil // changeReader refuses an upsert among such rows
+	}
+	return key, s.checkWholeRows(fields, stored)
+}
+
+// checkWholeRows fails if an upsert of the columns would erase the value of another field.
+func (s settings) checkWholeRows(fields []iceberg.NestedField, stored []columnar.Column) error {
 	written := map[int]bool{}
-	for _, c := range s.storedColumns(columns) {
+	for _, c := range stored {
 		f, _ := findField(fields, c.Name)
 		written[f.ID] = true
 	}
 	for _, f := range fields {
 		if !written[f.ID] && !s.changes { // a mirror's source may have dropped it
-			return nil, fmt.Errorf("the export lacks column %q, and an upsert replaces the whole row, which would erase its value; export or declare the column, or drop it from the table", f.Name)
+			return fmt.Errorf("the export lacks column %q, and an upsert replaces the whole row, which would erase its value; export or declare the column, or drop it from the table", f.Name)
 		}
 	}
-	return key, nil
+	return nil
 }
 
 // checkColumns fails if the table cannot take an export's columns.

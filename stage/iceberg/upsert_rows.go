@@ -16,7 +16,8 @@ import (
 // changeColumns says where an export has its row kinds, keys and stored values.
 type changeColumns struct {
 	captured        bool
-	kindAt          int // or -1
+	partial         error // see layout
+	kindAt          int   // or -1
 	kindType        columnar.Type
 	keyAt, valuesAt []int
 	values          []columnar.Column
@@ -24,7 +25,7 @@ type changeColumns struct {
 }
 
 func (s settings) changeColumns(schema *columnar.Schema, l *layout) *changeColumns {
-	c := &changeColumns{captured: s.changes, kindAt: -1, values: l.source}
+	c := &changeColumns{captured: s.changes, partial: l.partial, kindAt: -1, values: l.source}
 	for i, column := range schema.Columns {
 		if column.Name == stage.RowKind {
 			c.kindAt, c.kindType = i, column.Type
@@ -70,6 +71,8 @@ func (r *changeReader) read(b *columnar.Batch) error {
 				r.kinds[row] = truncateRecord
 			case bad != nil:
 				return format.AtRow(bad, row)
+			case change == stage.Upsert && r.partial != nil:
+				return format.AtRow(&format.DataError{Offset: format.Unplaced, Reason: r.partial.Error()}, row)
 			case change == stage.Upsert:
 			case len(r.keyAt) == 0:
 				return fmt.Errorf("a mirror without a key cannot apply an update or a delete%.0w", stage.ErrUnpublishable)

@@ -135,6 +135,15 @@ func (s *keySet) add(key upsert.Tuple) {
 	s.size++
 }
 
+// contains tries the first column's range first, because a lookup in a large set misses the CPU's caches.
+func (s *keySet) contains(key upsert.Tuple) bool {
+	if first, _ := key.Next(); bytes.Compare(first, s.low[0]) < 0 || bytes.Compare(first, s.high[0]) > 0 {
+		return false
+	}
+	_, found := s.find(key)
+	return found
+}
+
 // mayMatch reports whether a data file's bounds allow one of the keys.
 func (s *keySet) mayMatch(f iceberg.DataFile) bool {
 	for i, field := range s.fields {
@@ -166,7 +175,7 @@ func (s *keySet) match(ctx context.Context, t *table.Table, f iceberg.DataFile, 
 		keys := newRowKeys(b, s.columns)
 		for range b.Rows {
 			key, null := keys.next()
-			if _, found := s.find(key); found && null == "" {
+			if null == "" && s.contains(key) {
 				into.Set(position)
 			}
 			position++

@@ -179,7 +179,6 @@ catalog.create_table(name, pa.schema([("unused", pa.binary(3)), ("zip", pa.strin
 
 func TestRejectsBeforeReading(t *testing.T) {
 	for message, c := range map[string]struct{ alter, flags string }{
-		"--replace-where":     {flags: "--mode upsert --primary-key id"},
 		`no column "name"`:    {alter: `t.update_schema().rename_column("name", "names").commit()`},
 		`"extra" is required`: {alter: `t.update_schema(True).add_column("extra", types.LongType(), required=True).commit()`},
 		"fixed[2]":            {alter: `t.update_schema().delete_column("name").add_column("name", types.FixedType(2)).commit()`},

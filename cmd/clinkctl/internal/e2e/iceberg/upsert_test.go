@@ -103,6 +103,9 @@ func TestUpsertRefusals(t *testing.T) {
 	f.expect("t", "None")
 	f.run(0, f.batch("a", rows)...)
 	f.mentions(f.run(64, f.batch("b", "id\n1\n", "--name", "narrow", "--columns", "id:int64")...), `lacks column "name"`)
+	f.run(0, f.batch("second", "id,name\n2,x\n")...)
+	f.mentions(f.run(65, f.batch("keys", "__row_kind,id\ninsert,1\n", "--name", "keys")...), `lacks column "name"`)
+	f.run(0, f.batch("deletes", "__row_kind,id\ndelete,2\n", "--name", "keys")...)
 	for i, bad := range []string{"delete,,", "insert,,x", "truncate,1,x"} {
 		f.mentions(f.run(65, f.batch(fmt.Sprint("bad", i), "__row_kind,id,name\ndelete,1,\n"+bad+"\n")...), ".csv:3:")
 	}
@@ -133,13 +136,15 @@ func TestUpsertLosesRaceWithRewrite(t *testing.T) {
 }
 
 func TestUpsertRebuildsKeyFile(t *testing.T) {
-	f := newUpsertFixture(t, "rest", 2)
-	f.run(0)
-	flags := f.batch("a", "__row_kind,id,name\ndelete,0,\ninsert,4,x\n")
-	f.runUntilCommit(flags...)
-	check(t, os.Remove(f.dataFiles("*.keys")[0]))
-	f.run(0, flags...)
-	f.expect(ids, "[1, 2, 3, 4, 5]")
+	for _, lose := range []func(string) error{os.Remove, func(name string) error { return os.Truncate(name, 7) }} {
+		f := newUpsertFixture(t, "rest", 2)
+		f.run(0)
+		flags := f.batch("a", "__row_kind,id,name\ndelete,0,\ninsert,4,x\n")
+		f.runUntilCommit(flags...)
+		check(t, lose(f.dataFiles("*.keys")[0]))
+		f.run(0, flags...)
+		f.expect(ids, "[1, 2, 3, 4, 5]")
+	}
 }
 
 func TestLateUpsert(t *testing.T) {

@@ -17,6 +17,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
 )
 
+// setAsideComment marks a column whose successor has its name, so that an upsert may erase its values.
+const setAsideComment = "clinkctl: values from before a change of type"
+
 // Redefine implements features.Redefiner for the edits that loosen a table; InCommit makes the others.
 // The statements are the Spark SQL for each table's one catalog commit.
 func (c connector) Redefine(ctx context.Context, tables []features.Redefinition, dryRun bool) (all []string, _ error) {
@@ -64,6 +67,9 @@ func (c *client) loosen(ctx context.Context, r features.Redefinition, dryRun boo
 			refused = append(refused, c.cannotChange(*f, added[0].Type))
 		}
 		f.Name, f.Required = unusedName(f.Name, e.fields, r.Columns), false
+		if c.mode == modeUpsert {
+			f.Doc = setAsideComment
+		}
 		e.fields = append(e.fields, added...)
 	}
 	schema := e.finish(features.Edits{Relax: r.Relax, DropKey: r.DropKey})
@@ -111,6 +117,9 @@ func looseningClauses(from, to *iceberg.Schema) (clauses []string) {
 			clauses = append(clauses, "RENAME COLUMN "+quoteNames(old.Name)+" TO "+name)
 		case !old.Type.Equals(f.Type):
 			clauses = append(clauses, "ALTER COLUMN "+name+" TYPE "+sparkType(f.Type))
+		}
+		if f.Doc == setAsideComment && old.Doc != f.Doc {
+			clauses = append(clauses, "ALTER COLUMN "+name+" COMMENT '"+f.Doc+"'")
 		}
 		if old.Required && !f.Required {
 			clauses = append(clauses, "ALTER COLUMN "+name+" DROP NOT NULL")

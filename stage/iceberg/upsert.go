@@ -79,7 +79,7 @@ func (s settings) keyFields(m table.Metadata, columns []columnar.Column) (key []
 		written[f.ID] = true
 	}
 	for _, f := range fields {
-		if !written[f.ID] && !s.changes { // a mirror's source may have dropped it
+		if !written[f.ID] && f.Doc != setAsideComment && !s.changes { // a mirror's source may have dropped it
 			return nil, fmt.Errorf("the export lacks column %q, and an upsert replaces the whole row, which would erase its value; export or declare the column, or drop it from the table", f.Name)
 		}
 	}

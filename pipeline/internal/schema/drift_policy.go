@@ -75,7 +75,7 @@ func (r *resolution) handleDrift(ctx context.Context, t *table, columns []column
 	if c.optional && errors.Is(err, stage.ErrRefused) { // loosen reports it
 		return nil
 	}
-	keepsColumns := c.follows && !r.Plan.CapturesChanges()
+	keepsColumns := c.follows && !r.setsAside(t.sink)
 	if keepsColumns && len(t.drift.fixed) > 0 && errors.Is(err, stage.ErrRefused) {
 		return r.cannotWiden(ctx, t, t.drift.differences(t.drift.fixed), err.Error())
 	}

@@ -1,13 +1,16 @@
 package schema
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/spelling"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // follower is the driftPolicy of on_schema_change: follow.
@@ -52,10 +55,17 @@ func (r follower) plan(t *table, c *Change) error {
 			r.needCopy("its key differs from its destination's")
 		}
 	}
-	if r.Plan.CapturesChanges() { // the copy's truncate ends the history of these columns
+	if r.setsAside(t.sink) {
 		c.loosen.Widen, c.loosen.SetAside = without(c.loosen.Widen, d.fixed), d.fixed
 	}
 	return nil
+}
+
+// setsAside reports whether a new column takes the place of one that a table cannot widen. That needs a job
+// which then reads all rows again.
+func (r *resolution) setsAside(s plan.Sink) bool {
+	rereads := r.Plan.Source.Cursor != nil && s.Upserts() && s.Records.WholeRows
+	return r.Plan.Follow && (r.Plan.CapturesChanges() || rereads)
 }
 
 // checkKey refuses to upsert by a key that is new, or whose values may have changed with its type, since
@@ -67,9 +77,14 @@ func (r follower) checkKey(t *table) error {
 	for _, d := range t.drift.differences(t.drift.other) {
 		was, now := d.known.Type.Kind, d.source.Type.Kind
 		sameValues := was == now || spelling.IsNumber(was) && spelling.IsNumber(now)
-		if slices.Contains(t.sink.Records.PrimaryKey, d.Column) && isRetyped(r.written, d.source) && !sameValues {
+		unmatched := isRetyped(r.written, d.source) && !sameValues || slices.Contains(t.drift.fixed, d.Column)
+		if slices.Contains(t.sink.Records.PrimaryKey, d.Column) && unmatched {
 			return unmatchedKey(fmt.Sprintf("the key column %s is now %s, but the table has %s", d.Column, d.To, d.From))
 		}
+	}
+	if t.drift.dropKey && t.sink.Records.WholeRows { // unlike a SQL table, it would accept any key
+		return stage.Refuse(cause.Columns.Mark(errors.New("the primary key differs from the table's identifier fields, so its rows may no longer match the source's; " +
+			"change those fields if the rows already have the new key's values, or else load a new table")))
 	}
 	return t.checkNewKey()
 }

@@ -76,7 +76,8 @@ func (r *resolution) staleValues(column, now string) string {
 	}
 	before, _ := columnar.ParseType(was) // an invalid type is no number
 	after, _ := columnar.ParseType(now)
-	if isWidening(before, after) {
+	// An interrupted run may have set the column aside, after which the table shows no difference.
+	if isWidening(before, after) && !slices.ContainsFunc(r.Plan.Sinks, r.setsAside) {
 		return ""
 	}
 	return fmt.Sprintf("column %s is now %s, but was %s", column, now, was)

@@ -110,8 +110,8 @@ func TestToIcebergMirrorWithoutAKey(t *testing.T) {
 }
 
 func TestToIcebergMirrorRecovers(t *testing.T) {
-	for _, tables := range []string{"--from-tables public.* --table shop.{table}", "--from-table t --table shop.t"} {
-		t.Run(tables[2:13], func(t *testing.T) {
+	for name, tables := range map[string]string{"many": "--from-tables public.* --table shop.{table}", "one": "--from-table t --table shop.t"} {
+		t.Run(name, func(t *testing.T) {
 			c := newIcebergCopier(t, mirroringWholeRows, notes)
 			c.flags = strings.Replace(c.flags, "--from-tables public.* --table shop.{table}", tables, 1)
 			c.sync()
@@ -124,17 +124,35 @@ func TestToIcebergMirrorRecovers(t *testing.T) {
 			for _, damage := range []string{"t.manage_snapshots().rollback_to_snapshot(" + before + ").commit()", "catalog.drop_table(name)"} {
 				c.python("t", damage)
 				c.from.query("UPDATE t SET n = n + 1 WHERE id = 2")
-				if r := c.run(); r.Code != 0 {
-					t.Log(damage, r.Err)
-					c.repair(r, 4)
+				if name == "one" { // it has lost the job's position too
+					c.repair(c.run(), 4)
+				} else {
+					c.run().Exits(0, "")
+					c.assertFollowed()
 				}
-				c.assertFollowed()
 				c.apply("UPDATE t SET n = n + 1 WHERE id = 3")
-				c.Call(production.Wiring(), c.arguments("verify")...).Exits(0, "")
+				c.Call(production.Wiring(), "verify", "copy").Exits(0, "")
 			}
 			c.apply("DELETE FROM t")
-			c.Call(production.Wiring(), c.arguments("verify")...).Exits(0, "")
+			c.Call(production.Wiring(), "verify", "copy").Exits(0, "")
 		})
+	}
+}
+
+func TestToIcebergMirrorBesideADatabase(t *testing.T) {
+	j := newJob(t, ledger, toMirror, `{to: "iceberg+sqlite://LAKE/catalog.db", table: "shop.{table}", mode: upsert, create_table: true,
+    partition_by: ["bucket(2, n)"], iceberg: {properties: [format-version=3]}}`)
+	j.write(`tables: "public.*"`, "where: n < 100", `select: "id, n, upper(note) AS loud"`)
+	j.run().Exits(0, "")
+	j.source.exec("UPDATE t SET n = n + 1", "UPDATE t SET n = 100 WHERE id = 1", "DELETE FROM t WHERE id = 2")
+	for _, flags := range [][]string{nil, {"--resync", "t"}} {
+		j.run(flags...).Exits(0, "")
+		assertCounts(t, j.verify(), "t", 3, 0, 0, 0, 0, 0)
+		got, err := harness.PyIceberg(map[string]string{"uri": "sqlite:///" + j.Path("lake/catalog.db")}, "shop.t",
+			`for r in t.scan().to_arrow().sort_by("id").to_pylist(): print(*r.values())`)
+		if got != j.source.value("SELECT id, n, upper(note) FROM t WHERE n < 100 ORDER BY id") || err != nil {
+			t.Errorf("the table has %.200s: %v", got, err)
+		}
 	}
 }
 
@@ -144,21 +162,29 @@ func TestToIcebergByCursor(t *testing.T) {
 	c.sync()
 	c.apply("UPDATE t SET n = 0, version = DEFAULT WHERE id < 3")
 	c.sync("ALTER TABLE t ALTER id TYPE bigint, ALTER n DROP NOT NULL, ADD s text", "UPDATE t SET n = NULL, s = 'x', version = DEFAULT WHERE id = 1")
-	for _, migration := range []string{"RENAME s TO label", "DROP old", "ALTER n TYPE text"} {
+	for _, migration := range []string{"RENAME s TO label", "DROP old", "ALTER n TYPE numeric(20, 2)", "ALTER n TYPE text", "ADD old date"} {
 		c.from.query("ALTER TABLE t " + migration + "; UPDATE t SET version = DEFAULT WHERE id = 2")
 		c.run().Exits(0, "")
 		assertCounts(t, c.verify(), "t", 5, 0, 0, 0, 0, 0)
 	}
 	c.from.query("DELETE FROM t WHERE id = 5; UPDATE t SET n = 7 WHERE id = 4; UPDATE t SET version = DEFAULT WHERE id = 3")
 	assertCounts(t, c.verify(), "t", 2, 0, 0, 1, 1, 1)
+
+	c.from.query("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, version)")
+	c.run().Exits(64, "").Says("identifier fields")
+	c.python("t", `u = t.update_schema(); u.set_identifier_fields("id", "version"); u.commit()`)
+	c.run().Exits(0, "")
+	c.from.query("ALTER TABLE t ALTER id TYPE numeric(30); UPDATE t SET version = DEFAULT")
+	c.run().Exits(64, "").Says("the key column id")
 }
 
 func TestToIcebergFromAChangelog(t *testing.T) {
 	c := newIcebergCopier(t, "", "SELECT")
 	call := func(command, key string) harness.Result {
-		return c.Call(production.Wiring(), strings.Fields(command+" --name log --from "+c.Path("{key}.ndjson")+
-			" --to env:COPY --table shop.t --create-table --mode upsert --primary-key id --key "+key)...)
+		return c.Call(production.Wiring(), append(strings.Fields(command), c.Path("log.yaml"), "--key", key)...)
 	}
+	c.WriteFile("log.yaml", `source: {path: "`+c.Path("{key}.ndjson")+`"}
+sinks: [{to: "env:COPY", table: shop.t, create_table: true, mode: upsert, primary_key: id}]`)
 	c.WriteFile("a.ndjson", `{"id": 1, "s": "a", "o": {"x": [1]}}
 {"id": 2, "s": "b"}
 {"id": 3, "s": "c"}

@@ -80,7 +80,7 @@ func (c icebergCopier) sync(statements ...string) harness.Result {
 // apply is sync for changes that must need neither a copy nor an altered table.
 func (c icebergCopier) apply(statements ...string) {
 	c.T.Helper()
-	if r := c.sync(statements...); strings.Contains(r.Err, "the table") {
+	if r := c.sync(statements...); strings.Contains(r.Err, "level=WARN") {
 		c.T.Errorf("a night without a migration: %s", r.Err)
 	}
 }
@@ -110,5 +110,5 @@ t.append(pa.Table.from_pylist([{"id": 4, "n": "5"}, {"id": 99, "n": ""}], t.sche
 	r := c.verify()
 	assertCounts(t, r, "t", 2, 1, 1, 2, 1, 0)
 	c.repair(r, 4)
-	c.Call(production.Wiring(), c.arguments("verify --deep")...).Exits(0, "")
+	c.Call(production.Wiring(), "verify", "copy", "--deep").Exits(0, "")
 }

@@ -88,7 +88,7 @@ func (s settings) checkWholeRows(fields []iceberg.NestedField, stored []columnar
 		written[f.ID] = true
 	}
 	for _, f := range fields {
-		if !written[f.ID] && !s.changes { // a mirror's source may have dropped it
+		if !written[f.ID] && f.Doc != setAsideComment && !s.changes { // a mirror's source may have dropped it
 			return fmt.Errorf("the export lacks column %q, and an upsert replaces the whole row, which would erase its value; export or declare the column, or drop it from the table", f.Name)
 		}
 	}

@@ -39,9 +39,6 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 		return backend.InMode(mode)
 	case !hasMode(*backend, mode):
 		modes := strings.Join(backend.Modes(), " or ")
-		if hasMode(*backend, "replace") {
-			modes += ", or reload the partitions that have changed with --mode replace --replace-where and a condition on their columns"
-		}
 		s.problem("mode", "the %s backend does not support upsert; use %s", backend.Name, modes)
 		maps.DeleteFunc(options, func(name string, _ any) bool { return name == "mode" || slices.Contains(upsertKeys, name) })
 		return stage.Capabilities{}

@@ -107,6 +107,16 @@ func (s *Site) ReloadedBy(ctx context.Context, run runstate.Token) (runstate.Tok
 	return by, nil
 }
 
+// RecopiedAfter reports whether the site is a mirror that was created and copied again after a run.
+func (s *Site) RecopiedAfter(run runstate.Token) bool {
+	state := s.survey.Commits[run]
+	if state == nil || !s.Mirrors() {
+		return false
+	}
+	i, same := s.IndexIn(state.Begun)
+	return i >= 0 && !same && s.lastLoadAfter(run) != ""
+}
+
 // lastLoadAfter returns the latest run that has rows at the site, if that follows the given one.
 func (s *Site) lastLoadAfter(run runstate.Token) (last runstate.Token) {
 	for later, m := range s.Manifests {

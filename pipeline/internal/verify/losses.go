@@ -10,7 +10,10 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-const skippedDeleted = "exports that forget or --overwrite has deleted were skipped"
+const (
+	skippedDeleted  = "exports that forget or --overwrite has deleted were skipped"
+	skippedReloaded = "exports that %s has lost were skipped where a later run has loaded the whole table"
+)
 
 // losses has an entry for each selected run that had a manifest at a site: what the table still
 // has of it.
@@ -49,7 +52,7 @@ func (v *verifier) findLosses(ctx context.Context, s *history.Site) (losses, err
 		case reload != "" && !repaired[export]:
 			repaired[export] = true
 			v.Replaced = append(v.Replaced, ReplacedExport{Run: export, Key: m.Key, To: s.At.To, By: reload})
-			v.note("exports that %s has lost were skipped where a later run has loaded the whole table", cmp.Or(s.Root(run), s).At.To)
+			v.note(skippedReloaded, cmp.Or(s.Root(run), s).At.To)
 		}
 		found[run] = loss
 	}

@@ -33,6 +33,9 @@ func (v *verifier) compareMember(ctx context.Context, s, root *history.Site, wan
 	case root.Moved(run) || s.Moved(run):
 		v.noteMoved(root, run, "lost a table")
 		return false
+	case s.RecopiedAfter(run): // its manifests were dropped with it
+		v.note(skippedReloaded, root.At.To)
+		return false
 	case v.substituted[root.Manifests[run]] || s.Damaged[name] != nil: // that has its own finding
 	case !s.Exists() && s.Records == nil && len(s.Stored) == 0:
 		v.reportTable(foundMissing, s, run, want.Table, name, "the export has this table, but its directory was deleted or replaced")

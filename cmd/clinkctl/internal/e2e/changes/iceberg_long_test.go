@@ -124,7 +124,7 @@ func TestToIcebergMirrorRecovers(t *testing.T) {
 			for _, damage := range []string{"t.manage_snapshots().rollback_to_snapshot(" + before + ").commit()", "catalog.drop_table(name)"} {
 				c.python("t", damage)
 				c.from.query("UPDATE t SET n = n + 1 WHERE id = 2")
-				if name == "one" { // it has lost the job's position too
+				if name == "one" && strings.Contains(damage, "rollback") { // the job's only position is in doubt
 					c.repair(c.run(), 4)
 				} else {
 					c.run().Exits(0, "")

@@ -22,6 +22,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
+// createdForProperty is "upsert" on a table that an upsert job has created.
+const createdForProperty = "clinkctl.created-for"
+
 // createTable creates the table and its namespaces, or loads it if another process was faster.
 func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*table.Table, error) {
 	m, err := c.planTable(columns)
@@ -50,7 +53,10 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 }
 
 func (c *client) createAt(ctx context.Context, m table.Metadata, location string) error {
-	properties := iceberg.Properties{table.PropertyFormatVersion: strconv.Itoa(m.Version())}
+	properties := iceberg.Properties{table.PropertyFormatVersion: strconv.Itoa(m.Version()), table.MetadataDeleteAfterCommitEnabledKey: "true"}
+	if c.mode == modeUpsert {
+		properties[createdForProperty] = modeUpsert
+	}
 	maps.Copy(properties, c.properties)
 	return c.request(ctx, "create table "+c.table, func(ctx context.Context) error {
 		_, err := c.catalog.CreateTable(ctx, c.identifier(), m.CurrentSchema(), catalog.WithLocation(location),
@@ -82,11 +88,12 @@ func (c *client) createNamespaces(ctx context.Context, name []string) (err error
 // planTable returns the table that createTable would create, after checking that it can be written.
 // Its location is empty if the catalog chooses it.
 func (c *client) planTable(columns []columnar.Column) (table.Metadata, error) {
-	if len(columns) == 0 {
+	stored := c.storedColumns(columns)
+	if len(stored) == 0 {
 		return nil, errors.New("the source is empty, so its columns are unknown; declare them")
 	}
 	b := schemaBuilder{nanos: c.properties[table.PropertyFormatVersion] == "3"}
-	fields, err := b.fields(columns)
+	fields, err := b.fields(stored)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +116,7 @@ func (c *client) planTable(columns []columnar.Column) (table.Metadata, error) {
 		_, err = c.notesDir(m)
 	}
 	if err == nil {
-		_, err = c.newLayout(m, columns)
+		err = c.checkColumns(m, columns)
 	}
 	if err == nil {
 		err = c.checkScope(m)

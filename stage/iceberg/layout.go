@@ -27,7 +27,9 @@ import (
 // layout says how the rows of a source become data files of one version of a table.
 type layout struct {
 	source       []columnar.Column
-	stored       columnar.Schema // the same columns, with the table's names and types
+	stored       columnar.Schema       // the same columns, with the table's names and types
+	keyFields    []iceberg.NestedField // of an upsert
+	partial      error                 // why an upsert can only delete
 	partition    []partitionField
 	format       format.Writer
 	revision     int  // of format
@@ -57,11 +59,16 @@ func (s *sink) layout(ctx context.Context, schema *columnar.Schema) (*layout, er
 	if l := s.layouts.byColumns[key].Value(); l != nil {
 		return l, nil
 	}
-	m, err := s.stagingTable(ctx, schema.Columns)
+	stored := s.storedColumns(schema.Columns)
+	m, err := s.stagingTable(ctx, stored)
 	if err != nil {
 		return nil, err
 	}
-	l, err := s.newLayout(m, schema.Columns)
+	l, err := s.newLayout(m, stored)
+	if err == nil {
+		l.keyFields, err = s.keyFields(m, schema.Columns)
+		l.partial = s.checkWholeRows(m.CurrentSchema().Fields(), stored)
+	}
 	if err != nil {
 		return nil, stage.Refuse(fmt.Errorf("table %s: %w", s.table, err))
 	}
@@ -74,7 +81,7 @@ func (s *sink) layout(ctx context.Context, schema *columnar.Schema) (*layout, er
 
 // newLayout fails if anything about the table is unsupported or does not fit the source.
 func (s settings) newLayout(m table.Metadata, source []columnar.Column) (*layout, error) {
-	l := &layout{source: source, maxFileBytes: cmp.Or(s.maxFileBytes, int64(m.Properties().GetInt("write.target-file-size-bytes", 512<<20)))}
+	l := &layout{source: source, maxFileBytes: s.targetBytes(m)}
 	l.schemaID, l.specID = m.CurrentSchema().ID, m.DefaultPartitionSpec()
 	fields, err := l.match(m.CurrentSchema().Fields())
 	if err != nil {
@@ -93,6 +100,10 @@ func (s settings) newLayout(m table.Metadata, source []columnar.Column) (*layout
 		return nil, err
 	}
 	return l.with(w, parquet.FieldIDRevision)
+}
+
+func (s settings) targetBytes(m table.Metadata) int64 {
+	return cmp.Or(s.maxFileBytes, int64(m.Properties().GetInt("write.target-file-size-bytes", 512<<20)))
 }
 
 // with returns a copy of l that writes its files with w.

@@ -26,6 +26,7 @@ import (
 const (
 	modeAppend  = "append"
 	modeReplace = "replace"
+	modeUpsert  = "upsert"
 )
 
 type settings struct {
@@ -35,6 +36,9 @@ type settings struct {
 	create     bool
 
 	replaceWhere scope.Scope
+	primaryKey   []string
+	changes      bool // the rows are captured changes
+	queue        bool // an upsert may follow a newer one
 
 	partitionBy   []string
 	maxOpen       int
@@ -47,6 +51,7 @@ type settings struct {
 	warehouse, catalogName string
 	metadataTo             string
 	orphanAge, timeout     time.Duration
+	maintain               *bool // nil leaves it to the table
 
 	token, credential, oauthURL, scope string
 	sigv4, region, caFile              string
@@ -72,13 +77,15 @@ func knownOptions() []options.Option[settings] {
 			Read: options.Text(func(s *settings) *string { return &s.metadataTo }, checkLocation)},
 		{Name: "orphan_age", Help: "Age at which your table maintenance deletes orphan files; a run must finish sooner",
 			Read: options.Duration(func(s *settings) *time.Duration { return &s.orphanAge })},
+		{Name: "maintain", Help: "Compact the table and expire its old snapshots after runs; default: only if an upsert job has created it",
+			Read: options.As(setting.Truth, readMaintain)},
 		{Name: "token", Resource: setting.Secret, Help: "Where to read a bearer token, as env:NAME or file:/path; default: env:ICEBERG_TOKEN",
 			Read: secretReference(func(s *settings) *string { return &s.token })},
 		{Name: "credential", Resource: setting.Secret, Help: "Where to read an OAuth2 CLIENT_ID:SECRET, as env:NAME or file:/path; default: env:ICEBERG_CREDENTIAL",
 			Read: secretReference(func(s *settings) *string { return &s.credential })},
 		{Name: "oauth_url", Resource: setting.URL, Help: "OAuth2 token endpoint; default: the catalog's",
 			Read: options.Text(func(s *settings) *string { return &s.oauthURL }, options.CheckURL)},
-		{Name: "scope", Help: "OAuth2 scope",
+		{Name: "scope", Help: "OAuth2 scope; Polaris needs PRINCIPAL_ROLE:ALL",
 			Read: options.Text(func(s *settings) *string { return &s.scope }, nil)},
 		{Name: "sigv4", Help: "Sign requests with AWS credentials for this service, such as glue or execute-api",
 			Read: options.Text(func(s *settings) *string { return &s.sigv4 }, nil)},
@@ -107,7 +114,11 @@ func secretReference(field func(*settings) *string) options.Value[settings] {
 func (c connector) allOptions() []options.Option[settings] {
 	all := append(knownOptions(), []options.Option[settings]{
 		{Name: "table", Read: options.Text(func(s *settings) *string { return &s.table }, nil)},
-		{Name: "mode", Shape: true, Read: options.Choice(func(s *settings) *string { return &s.mode }, modeAppend, modeReplace)},
+		{Name: "mode", Shape: true, Read: options.Choice(func(s *settings) *string { return &s.mode }, modeAppend, modeReplace, modeUpsert)},
+		{Name: "primary_key", Shape: true, Read: options.Texts(func(s *settings) *[]string { return &s.primaryKey }, nil)},
+		{Name: "changes", Shape: true, Read: options.Truth(func(s *settings) *bool { return &s.changes })},
+		{Name: "queue", Read: options.Truth(func(s *settings) *bool { return &s.queue })},
+		{Name: "delete_missing", Read: options.Truth(func(*settings) *bool { return new(bool) })}, // see validate
 		{Name: "replace_where", Shape: true, Read: options.As(setting.Text, readScope)},
 		{Name: "create_table", Read: options.Truth(func(s *settings) *bool { return &s.create })},
 		{Name: "partition_by", Read: options.As(setting.Texts, readPartitionBy)},
@@ -264,6 +275,7 @@ func (s settings) validate(given map[string]any) error {
 		{"token credential oauth_url scope sigv4 region ca_file headers vended_credentials", s.sqlite(), "applies only to a REST catalog; remove it"},
 		{"vended_credentials", s.vended && s.metadataTo == "", "covers only the table's own files; set iceberg.metadata_to to a directory for the commit records, which the job's own credentials can write"},
 		{"replace_where", s.mode != modeReplace, advice.Textf("requires %s", advice.Value("mode", "replace"))},
+		{"delete_missing", true, advice.Textf("is not supported for Iceberg; use %s, which leaves the same rows", advice.Value("mode", "replace"))},
 		{"catalog_name", !s.sqlite(), "applies only to a SQLite catalog; use warehouse"},
 		{"location properties", !s.create, advice.Textf("applies only to a new table; remove it, or set %s", advice.Key("create_table"))},
 		{"credential sigv4", s.token != "", "cannot be combined with token; remove one of them"},

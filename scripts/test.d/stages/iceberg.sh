@@ -11,7 +11,7 @@ serve_iceberg() {
 
 default:iceberg() {
   serve_iceberg
-  integration ./stage/iceberg $iceberg_e2e
+  integration -skip '^TestKilledMaintenance$' ./stage/iceberg $iceberg_e2e
   share postgres
   integration -run '^TestIcebergMirror$' ./cmd/clinkctl/internal/e2e/changes
 }

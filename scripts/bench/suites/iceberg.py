@@ -80,10 +80,10 @@ def commits(b: Bench) -> Iterator[Row]:
 
 
 def aging(b: Bench) -> Iterator[Row]:
-    """Upserts into a table that maintains itself. A short history stands in for five days of a schedule."""
+    """Upserts into a table that maintains itself. It keeps 120 snapshots, like five days of an hourly job."""
     count, rows, changed = max(30, b.size(500)), b.size(1_000_000), b.size(10_000)
     source, copy, numbers = b.work / "changes.csv", b.work / "copy.parquet", random.Random(1)
-    history = "history.expire.max-snapshot-age-ms=0,history.expire.min-snapshots-to-keep=20"
+    history = "history.expire.max-snapshot-age-ms=0,history.expire.min-snapshots-to-keep=120"
     ours = [*export(b, source), "--mode=upsert", "--primary-key=id", f"--set=sinks.0.iceberg.properties=[{history}]"]
     b.out.mkdir(parents=True)
     samples, stored = [], []

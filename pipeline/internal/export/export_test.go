@@ -69,6 +69,7 @@ func TestDecide(t *testing.T) {
 
 func TestEarlierPartsAreReported(t *testing.T) {
 	c := &command{total: resultOf("first", runstate.Done, nil)}
+	c.spec.Source.Connector = "postgres"
 	if r := c.includeEarlierParts(resultOf("last", runstate.Done, nil)); r.Rows != 4 || len(c.others) > 0 {
 		t.Errorf("after a success: %d rows, and the other results %v", r.Rows, c.others)
 	}

@@ -26,7 +26,7 @@ func newGCCommand(a *app) *cobra.Command {
 			"that an incomplete run may need. To delete old exports, use `clinkctl forget`.\n\n" +
 			"With --maintain, it also compacts Iceberg tables, expires their old snapshots and deletes the " +
 			"files that only those use. That changes no row, but ends time travel to those snapshots.",
-		Example: "  clinkctl gc out/\n  clinkctl gc orders.yaml --keep-journals 7d --yes\n  clinkctl gc lake.yaml --maintain --yes",
+		Example: "  clinkctl gc out/\n  clinkctl gc orders.yaml --keep-journals 7d --yes",
 		Args:    usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if keep != "0" {

@@ -81,8 +81,21 @@ func (c *client) loosen(ctx context.Context, r features.Redefinition, dryRun boo
 	if dryRun || statements == nil {
 		return statements, nil
 	}
-	_, err = c.addSchema(ctx, t, schema, table.NewSetCurrentSchemaUpdate(-1)) // -1 is the added one
-	return statements, c.explainAlter(ctx, t, err, statements)
+	return statements, c.explainAlter(ctx, t, c.setSchema(ctx, t, schema), statements)
+}
+
+// setSchema makes a schema that was derived from t current. A catalog does not add one that it has already.
+func (c *client) setSchema(ctx context.Context, t *table.Table, schema *iceberg.Schema) error {
+	m := t.Metadata()
+	for _, earlier := range m.Schemas() {
+		if sameSchema(earlier, schema) {
+			requirements := []table.Requirement{table.AssertTableUUID(m.TableUUID()), table.AssertCurrentSchemaID(t.Schema().ID)}
+			_, _, err := c.CommitTable(ctx, c.identifier(), requirements, []table.Update{table.NewSetCurrentSchemaUpdate(earlier.ID)})
+			return err
+		}
+	}
+	_, err := c.addSchema(ctx, t, schema, table.NewSetCurrentSchemaUpdate(-1)) // -1 is the added one
+	return err
 }
 
 // unusedName returns the first of name_1, name_2 and so on that neither the table nor the source has.

@@ -42,6 +42,9 @@ func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) 
 			c, err = r.compareWithManifest(now, r.previous.closest(ctx))
 		}
 	}
+	if dropped := r.droppedColumns(now); c == nil && err == nil && dropped != nil {
+		c, err = r.compareWith(now, baseline{columns: slices.Concat(r.rules.fresh(now...), dropped)})
+	}
 	switch {
 	case err != nil:
 		return err
@@ -64,6 +67,23 @@ func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) 
 	mayBeAbsent := r.mayBeAbsent(r.Plan.Resolved.Added)
 	r.allowAbsent(func(name string) bool { return mayBeAbsent(name) || c == nil && r.Plan.AddColumns }) // any of the first files may add one
 	return nil
+}
+
+// droppedColumns returns the columns that a cursor's source has lost, and that a table which replaces
+// whole rows still needs. The position remembers them when the state does not.
+func (r *resolution) droppedColumns(now []columnar.Column) (dropped []runstate.Column) {
+	p := r.Plan
+	at := slices.IndexFunc(r.tables, func(t *table) bool { return t.sink.Upserts() && t.sink.Records.WholeRows })
+	if at < 0 || !p.Evolve || p.Source.Cursor == nil || p.Select != "" || len(p.Selected) > 0 {
+		return nil
+	}
+	for _, c := range r.tables[at].columns {
+		_, written := r.written.Types[c.Name]
+		if (written || slices.Contains(r.written.Former, c.Name)) && r.find(now, c.Name) < 0 && !slices.ContainsFunc(p.Types, named(c.Name)) {
+			dropped = append(dropped, runstate.Column{Name: c.Name, Type: c.Type.String()})
+		}
+	}
+	return dropped
 }
 
 // mayBeAbsent returns a test for the columns that the job's policy lets a source lack.

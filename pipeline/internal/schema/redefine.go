@@ -59,6 +59,9 @@ func (resolver *Resolver) redefine(ctx context.Context, group []Change, choose f
 		return nil
 	}
 	to := group[first].sink.To
+	if slices.ContainsFunc(tables[first+1:], func(t features.Redefinition) bool { return !t.IsEmpty() }) {
+		to = group[first].sink.Under // the error names the table
+	}
 	defer stall.Wait(ctx, "alter the table of destination", to)()
 	statements, err := group[0].redefiner.Redefine(ctx, tables, false)
 	if errors.Is(err, stage.ErrBusy) {

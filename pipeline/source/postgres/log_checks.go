@@ -122,7 +122,7 @@ func (t *followed) needsFull(leaf relationInfo) string {
 	case leaf.Identity == nil:
 		return leaf.Name + " has no primary key that the log can use, so publishing it would make the application's updates and deletes fail"
 	}
-	for _, c := range t.root.Columns {
+	for _, c := range slices.Backward(t.root.Columns) { // the newest column is the likeliest cause
 		switch {
 		case slices.Contains(leaf.Identity, c.Name):
 		case t.needs.Previous(c.Name):

@@ -128,6 +128,33 @@ func TestFollowConstraints(t *testing.T) {
 	}
 }
 
+func TestFollowBackToAnEarlierSchema(t *testing.T) {
+	t.Parallel()
+	m := newMirror(t, "rest", true, follow, replace)
+	m.migrate("id int not null primary key, n int", "(1, 1)").run(0)
+	m.migrate("id int not null primary key, n int not null", "(1, 1)").run(0)
+	m.args[slices.Index(m.args, replace)] = "--mode=upsert"
+	m.migrate("id int not null primary key, n int", "(2, null)").run(0)
+	m.expect(contents, "id:long!* n:long 1|1 2|None")
+}
+
+func TestCursorUpsertFollowsWithoutItsState(t *testing.T) {
+	t.Parallel()
+	m := newMirror(t, "sqlite", true, follow, "--mode=upsert", "--name=job", "--cursor=id", "--lag=0s")
+	for _, night := range []string{
+		"create table addr(id int not null primary key, price int not null); insert into addr values (1, 5); create table busy(id integer primary key)",
+		"insert into busy values (1)",
+		"alter table addr rename price to cost",
+		"insert into busy values (2)",
+		"insert into addr values (2, 6)",
+	} {
+		m.ExecShop(night)
+		m.call(0, m.args...)
+		m.LoseState()
+	}
+	m.expect(contents, "id:long!* price:long cost:long 1|None|5 2|None|6")
+}
+
 func TestFollowAfterInterruption(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -47,7 +47,8 @@ func (s *store) add(rows []byte) *run {
 
 func (s *store) spill(rows []byte) (err error) {
 	if s.file == nil {
-		if s.file, err = os.CreateTemp("", "clinkctl-partitions-"); err != nil {
+		s.file, err = os.CreateTemp("", "clinkctl-partitions-")
+		if err != nil {
 			return err
 		}
 		_ = os.Remove(s.file.Name()) // so that a crash leaves nothing; close does it where this fails

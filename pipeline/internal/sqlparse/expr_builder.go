@@ -140,7 +140,8 @@ func (b *builder) operand(r *operandRule) *Expr {
 	if last := len(signs) - 1; r.Number != "" && last >= 0 { // it is part of the literal
 		e.Text, signs = strings.TrimPrefix(signs[last], "+")+e.Text, signs[:last]
 	}
-	if b.computes = b.computes || len(signs)+len(r.Parts) > 0; len(r.Parts)+len(r.Casts)+len(signs) > maxDepth {
+	b.computes = b.computes || len(signs)+len(r.Parts) > 0
+	if len(r.Parts)+len(r.Casts)+len(signs) > maxDepth {
 		b.ok(tooDeep(r.Pos))
 		return e
 	}

@@ -33,7 +33,8 @@ type backfill struct {
 
 func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w session) (err error) {
 	b := &backfill{app: a, cmd: cmd, began: a.wiring.Now(), signals: make(chan os.Signal, 1), own: map[string]pipeline.Result{}}
-	if b.first, b.keys, err = a.parseBackfill(cmd, opts, s, w); err != nil {
+	b.first, b.keys, err = a.parseBackfill(cmd, opts, s, w)
+	if err != nil {
 		return err
 	}
 	if opts.dryRun {

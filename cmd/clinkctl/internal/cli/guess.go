@@ -78,7 +78,8 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 		return config.UsageErrorf("no source; give a path or URL, or use --from-command")
 	}
 	env := a.jobEnv()
-	if env.Key, err = a.parseKey(cmd, s); err != nil {
+	env.Key, err = a.parseKey(cmd, s)
+	if err != nil {
 		return err
 	}
 	to := "out/"

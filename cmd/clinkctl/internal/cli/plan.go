@@ -127,7 +127,8 @@ func displayedPlan(p plan.Plan) plan.Plan {
 func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error) {
 	e := a.engine(o.session.state)
 	var err error
-	if o.job.Plan, err = e.WithSourceKey(ctx, o.job.Plan); err != nil {
+	o.job.Plan, err = e.WithSourceKey(ctx, o.job.Plan)
+	if err != nil {
 		return planReport{}, err
 	}
 	run := plan.NextRun(a.wiring.Now())

@@ -64,7 +64,8 @@ func (a *app) decodeRequest(cmd *cobra.Command, s *config.Settings, w session) (
 // decodeJob returns a request that has its key and job, but no state yet.
 func (a *app) decodeJob(cmd *cobra.Command, s *config.Settings, w session) (o request, err error) {
 	o.session = w
-	if o.key, err = a.parseKey(cmd, s); err != nil {
+	o.key, err = a.parseKey(cmd, s)
+	if err != nil {
 		return o, err
 	}
 	env := a.jobEnv()

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/apache/iceberg-go"
@@ -39,6 +40,7 @@ type client struct {
 	storage    *storage
 	disconnect func() error
 	catalogs   *clientpool.Pool[catalog.Catalog]
+	loaded     atomic.Pointer[loadedTable]
 }
 
 // missing is an fs.ErrNotExist with its own message.
@@ -151,7 +153,7 @@ func (c *client) load(ctx context.Context) (t *table.Table, err error) {
 		ctx = context.WithValue(ctx, grantKey{}, g)
 	}
 	err = c.request(ctx, "load table "+c.table, func(ctx context.Context) (err error) {
-		t, err = c.catalog.LoadTable(ctx, c.identifier())
+		t, err = c.loadCached(ctx)
 		return err
 	})
 	switch {

@@ -63,3 +63,17 @@ func TestFirstRunsRaceForTheNotesProperty(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyChangedMetadataIsParsed(t *testing.T) {
+	tt := newTestTable(t)
+	s, _ := tt.begin(modeAppend)
+	first, _ := tt.load(s)
+	if again, _ := tt.load(s); again.Metadata() != first.Metadata() {
+		t.Error("the same metadata was parsed again")
+	}
+	other, _ := tt.begin(modeAppend)
+	tt.check(other.setProperties(t.Context(), other.opened, iceberg.Properties{"rival": "1"}))
+	if after, _ := tt.load(s); after.Properties()["rival"] != "1" {
+		t.Error("another writer's commit is not visible")
+	}
+}

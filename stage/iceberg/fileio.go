@@ -67,6 +67,9 @@ func (f fileIO) Open(location string) (icebergio.File, error) {
 	}
 	defer r.Close()
 	data, err := io.ReadAll(r)
+	if err == nil {
+		err = stopIfCached(f.ctx, location, data)
+	}
 	return loadedFile{bytes.NewReader(data)}, err
 }
 

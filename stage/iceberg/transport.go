@@ -50,7 +50,7 @@ func (t *restTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	case err != nil:
 		return nil, err
 	case response.StatusCode < http.StatusBadRequest:
-		err = readGrant(r, response)
+		err = inspectReply(r, response)
 	case t.noteDelay(response) == http.StatusTooManyRequests:
 		err = errors.Join(errThrottled, response.Body.Close())
 	default:
@@ -61,6 +61,20 @@ func (t *restTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	return response, nil
+}
+
+// inspectReply reads the reply to a load before the library does.
+func inspectReply(r *http.Request, response *http.Response) error {
+	if r.Method != http.MethodGet || response.StatusCode != http.StatusOK {
+		return nil
+	}
+	body, err := io.ReadAll(response.Body)
+	if err = errors.Join(err, response.Body.Close()); err != nil {
+		return err
+	}
+	response.Body = io.NopCloser(bytes.NewReader(body))
+	readGrant(r.Context(), body)
+	return stopIfCached(r.Context(), r.URL.Path, body)
 }
 
 // wait obeys the last Retry-After, or fails if the request cannot wait that long.

@@ -3,15 +3,11 @@
 package iceberg
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"net/http"
 	"strconv"
 	"strings"
 	"sync"
@@ -33,17 +29,12 @@ type grant struct {
 
 type grantKey struct{}
 
-// readGrant decodes a reply into the grant of its request's context, if there is one.
-func readGrant(r *http.Request, response *http.Response) error {
-	g, _ := r.Context().Value(grantKey{}).(*grant)
-	if g == nil || r.Method != http.MethodGet || response.StatusCode != http.StatusOK {
-		return nil
+// readGrant decodes a reply into the grant of a context, if there is one.
+func readGrant(ctx context.Context, body []byte) {
+	if g, _ := ctx.Value(grantKey{}).(*grant); g != nil {
+		g.received = time.Now()
+		_ = json.Unmarshal(body, g) // the library reports an invalid reply
 	}
-	body, err := io.ReadAll(response.Body)
-	err = errors.Join(err, response.Body.Close())
-	response.Body, g.received = io.NopCloser(bytes.NewReader(body)), time.Now()
-	_ = json.Unmarshal(body, g) // the library reports an invalid reply
-	return err
 }
 
 // propertiesAt returns the storage properties of a directory: those of the longest prefix, over the table's.

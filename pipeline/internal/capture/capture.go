@@ -48,6 +48,8 @@ type Tracker struct {
 	tables   *request.Tables  // of the current run
 	followed map[string]bool  // the members, by Ref, whose changes the position covers; nil unless new ones may wait
 	waiting  map[string]error // why each of the others cannot join
+
+	announced []string // the tables that the current run has said it copies again
 }
 
 // Advance reads the next window, and leaves out the tables without changes.
@@ -97,7 +99,10 @@ func (c *Tracker) begin(ctx context.Context, j *position.Job, from history.Posit
 				return c.divergence(j, diverged)
 			}
 			for _, table := range slices.Sorted(maps.Keys(diverged.Tables)) {
-				j.Log.Warn("copying a table again, because "+diverged.Tables[table], "table", table)
+				if !slices.Contains(c.announced, table) { // a run may start over
+					j.Log.Warn("copying a table again, because "+diverged.Tables[table], "table", table)
+					c.announced = append(c.announced, table)
+				}
 				recopy[table] = true
 			}
 		}
@@ -163,6 +168,7 @@ func (c *Tracker) Committed(ctx context.Context, req *request.Request, r *outcom
 		return false
 	}
 	c.closeBatch()
+	c.announced = nil
 	if err := c.log.Acknowledge(ctx, c.window.Position); err != nil {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the source keeps the exported part of its log until the next run: %v", err))
 	}

@@ -218,6 +218,8 @@ func (v *verifier) judge(x *exportCheck, a publish.ManifestArtifact, c artifactC
 	case errors.Is(c.err, stage.ErrUnverifiable) && !v.Deep:
 		x.Checked = slices.DeleteFunc(x.Checked, func(check string) bool { return check == "sizes" })
 		v.note("%s no longer refers to some exported files, so only their commit was checked", x.To)
+	case errors.Is(c.err, stage.ErrUnverifiable):
+		v.fail(foundUnverifiable, x, a.Final(), "%v. Compaction does that; leave out --deep and --source to check only the commit", c.err)
 	case errors.Is(c.err, fs.ErrNotExist):
 		v.fail(foundMissing, x, a.Final(), "the file with %s does not exist", outcome.Count(a.Rows, "row", "rows"))
 	case c.err != nil:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -75,7 +76,10 @@ func leftoversText(found []pipeline.Leftover, done bool) string {
 	var text strings.Builder
 	var rows [][]string
 	var items, bytes, rewritten int64
-	for _, l := range found {
+	// The many small items go first, so that those with data are next to the totals.
+	isSmall := func(l pipeline.Leftover) bool { return l.Kind == "bookkeeping" }
+	small := slices.DeleteFunc(slices.Clone(found), func(l pipeline.Leftover) bool { return !isSmall(l) })
+	for _, l := range append(small, slices.DeleteFunc(slices.Clone(found), isSmall)...) {
 		verb := "removed"
 		if l.Kind == "compaction" {
 			verb = "rewritten"

@@ -50,8 +50,11 @@ certificates() {
 
 # start_mysql SERVER CLIENT REPLICATE OPTION... starts a primary from $data/primary and a replica
 # from a copy of it. REPLICATE is the statement that connects them, up to the port number.
+# With MYSQL_BINLOG=full, the log has all that change capture needs.
 start_mysql() {
   local ports names=(primary replica) client=("$2" --no-defaults -u root) i
+  local log_options=(--binlog-do-db=replicated)
+  if [ "${MYSQL_BINLOG:-}" = full ]; then log_options=(--binlog-row-metadata=FULL --replicate-do-db=replicated); fi
   read -ra ports < <("$services/ports" 2)
   certificates
   rm -f "$data/primary/auto.cnf"
@@ -59,7 +62,7 @@ start_mysql() {
   for i in 0 1; do
     spawn "$1" --no-defaults --datadir="$data/${names[i]}" --socket="$data/${names[i]}.sock" \
       --bind-address=127.0.0.1 --port="${ports[i]}" --server-id=$((i + 1)) --read-only="$i" \
-      --log-bin=binlog --binlog-format=ROW --sync-binlog=0 --binlog-do-db=replicated \
+      --log-bin=binlog --binlog-format=ROW --sync-binlog=0 "${log_options[@]}" \
       --innodb-flush-log-at-trx-commit=0 --performance-schema=OFF --default-time-zone=+02:00 \
       --ssl-ca="$data/ca.pem" --ssl-cert="$data/server.pem" --ssl-key="$data/server.key" "${@:4}"
     await "${client[@]}" -S "$data/${names[i]}.sock" -e 'SELECT 1'

@@ -37,13 +37,14 @@ const retries = 5
 
 // Tracker is the position.Tracker of a change capture job.
 type Tracker struct {
-	log     changes.Log // nil until it is needed
-	request changes.Request
-	batch   changes.Batch // of the current run
-	window  changes.Window
-	present uint64 // where the command began
-	rows    int64  // in the windows that another has followed
-	kept    bool   // a commit relies on what the log has created
+	log          changes.Log          // nil until it is needed
+	subscription changes.Subscription // the same, or nil
+	request      changes.Request
+	batch        changes.Batch // of the current run
+	window       changes.Window
+	warned       bool  // of the first window's warnings
+	rows         int64 // in the windows that another has followed
+	kept         bool  // a commit relies on what the log has created
 
 	tables   *request.Tables  // of the current run
 	followed map[string]bool  // the members, by Ref, whose changes the position covers; nil unless new ones may wait
@@ -58,8 +59,8 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, at *history.Posi
 		return false, err
 	}
 	w := c.window
-	if c.present == 0 { // the command's first window
-		c.present = w.Present
+	if !c.warned {
+		c.warned = true
 		j.Warn(w.Warnings)
 	}
 	j.Position.Low = at.High
@@ -146,6 +147,7 @@ func (c *Tracker) open(j *position.Job, from history.Position) error {
 			return outcome.Failf(outcome.Usage, "", "the %s source has no log of changes; use %s", p.Source.Connector, advice.Value("incremental", "cursor"))
 		}
 		c.log = src.Log()
+		c.subscription, _ = c.log.(changes.Subscription)
 	}
 	source.Close(j.Source) // its snapshot would hold locks
 	var addresses []string
@@ -153,7 +155,7 @@ func (c *Tracker) open(j *position.Job, from history.Position) error {
 		addresses = append(addresses, s.To)
 	}
 	slices.Sort(addresses)
-	c.request = changes.Request{Changes: *p.Incremental.Changes, Job: p.Name, Owner: runstate.DigestOf(fmt.Appendf(nil, "%q", addresses)),
+	c.request = changes.Request{StepBytes: p.Incremental.Changes.StepBytes, Job: p.Name, Owner: runstate.DigestOf(fmt.Appendf(nil, "%q", addresses)),
 		From: from.Log, Restart: p.ResyncsAll(), Inherits: j.Inherits, TempDir: j.Ledger.Sinks.LocalSpool(), DryRun: j.Ledger.ReadOnly, Logger: j.Log}
 	return nil
 }
@@ -168,11 +170,9 @@ func (c *Tracker) Committed(ctx context.Context, req *request.Request, r *outcom
 		return false
 	}
 	c.closeBatch()
-	c.announced = nil
-	if err := c.log.Acknowledge(ctx, c.window.Position); err != nil {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("the source keeps the exported part of its log until the next run: %v", err))
-	}
-	if c.window.End >= c.present || r.Code != outcome.Done {
+	c.announced, c.request.From = nil, c.window.Position
+	c.acknowledge(ctx, r)
+	if !c.window.More || r.Code != outcome.Done {
 		return false
 	}
 	c.rows += r.Rows
@@ -190,11 +190,8 @@ func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Re
 	c.closeBatch()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
-	if created := c.log.Created(); r.Code != outcome.Done && created != "" {
-		if c.kept || c.log.Undo(ctx) != nil {
-			req.Log.Warn("the source keeps its log for this job from now on; finish the job's first run, or remove what it has created with `"+
-				req.Command("position %s --drop-slot", req.Job())+"`", "created", created)
-		}
+	if r.Code != outcome.Done {
+		c.undoSetup(ctx, req)
 	}
 	r.Log, _ = c.log.Status(ctx, c.request) // it is only reported
 	// Warn once the slot has used up more than half of what the server allows it.
@@ -218,8 +215,8 @@ func (c *Tracker) Release() {
 
 // Report describes a change capture job at its source.
 type Report struct {
-	Status   *logstatus.Status // nil if it has no slot
-	Setup    []string          // the statements that the server still needs
+	Status   *logstatus.Status // may be nil
+	Checks   []stage.Check
 	Warnings []string
 	Problem  error // why a run would fail
 }
@@ -237,17 +234,7 @@ func (c *Tracker) Inspect(ctx context.Context, j *position.Job, from history.Pos
 		problem = nil
 	}
 	status, err := c.log.Status(ctx, c.request)
-	return Report{Status: status, Setup: c.window.Setup, Warnings: c.window.Warnings, Problem: problem}, logFailure(err)
-}
-
-// Drop describes what the job has on its source, and removes that if confirmed is set.
-func (c *Tracker) Drop(ctx context.Context, j *position.Job, from history.Position, confirmed bool) ([]string, error) {
-	if err := c.open(j, from); err != nil {
-		return nil, err
-	}
-	c.request.DryRun = !confirmed
-	dropped, err := c.log.Drop(ctx, c.request)
-	return dropped, logFailure(err)
+	return Report{Status: status, Checks: c.window.Diagnosis.Checks, Warnings: c.window.Warnings, Problem: problem}, logFailure(err)
 }
 
 // logFailure assigns an exit code to an error of the log, which may be nil.

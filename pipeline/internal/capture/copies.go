@@ -72,7 +72,7 @@ func (c *Tracker) recordTables(j *position.Job) {
 // chooseCopies adds the tables of --resync to the request, and checks that the destinations of the
 // others have all earlier changes.
 func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job) error {
-	patterns, err := tablename.ParseAll(c.request.Resync)
+	patterns, err := tablename.ParseAll(j.Plan.Incremental.Changes.Resync)
 	if err != nil {
 		return outcome.Fail(outcome.Usage, "", err)
 	}
@@ -153,8 +153,8 @@ func (c *Tracker) divergence(j *position.Job, d *changes.Diverged) error {
 	next := position.ResyncCommand(j.Env)
 	if d.Log == "" {
 		next = c.resyncCommand(j.Request, slices.Collect(maps.Keys(d.Tables))...)
-	} else if !j.Plan.Incremental.Changes.Create {
-		next += " --create-slot"
+	} else if c.subscription != nil {
+		next += c.subscription.RestartFlags()
 	}
 	return outcome.Failf(outcome.NeedsIntervention, next, "%w\nNothing was exported, because the log no longer leads to the source's rows. %s", d, position.ResyncEffect)
 }

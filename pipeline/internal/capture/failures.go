@@ -71,7 +71,7 @@ func (c *Tracker) reportWaiting(r *outcome.Result) {
 
 // Advise says how to get past a value that cannot be exported.
 func (c *Tracker) Advise(req *request.Request, err error) error {
-	firstRun := c.request.From == nil && len(c.request.Resync) == 0
+	firstRun := c.request.From == nil && len(req.Plan.Incremental.Changes.Resync) == 0
 	data, isData := errors.AsType[*format.DataError](err)
 	if outcome.CodeOf(err) != outcome.BadData || !isData || firstRun {
 		return err

@@ -1,8 +1,7 @@
 // Package changes is the contract of a source that reads its server's log of changes.
 //
 // A run exports one window of whole transactions, and copies the tables that it cannot follow, as
-// they are at the window's end. The position after the window commits with the rows. The server keeps
-// its log from the last position that was acknowledged.
+// they are at the window's end. The position after the window commits with the rows.
 package changes
 
 import (
@@ -20,6 +19,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Source is what a connector opens for a plan with Incremental.Changes. By itself it reads a snapshot,
@@ -29,32 +29,38 @@ type Source interface {
 	Log() Log
 }
 
-// Log is a job's subscription to a server's log. From its first Begin until Close, other processes
+// Log is a job's access to a server's log. From its first Begin until Close, other processes
 // get stage.ErrBusy. It is not used concurrently.
 type Log interface {
 	// Next returns the tables of a plan, whose Begin reads a window. It does no I/O.
 	Next(p plan.Plan, r Request) (Batch, error)
-	// Acknowledge lets the server discard the log before a position. It is idempotent.
-	Acknowledge(ctx context.Context, position json.RawMessage) error
-	// Status returns nil if the server has no subscription for the request.
+	// Status returns how long the server keeps the request's position, or nil if it has none.
 	Status(ctx context.Context, r Request) (*logstatus.Status, error)
 	// Holds reports whether a table now has a row with a value, given as text. It may scan the table.
 	Holds(ctx context.Context, table tablename.Name, column, value string) (bool, error)
+	io.Closer
+}
+
+// Subscription is a Log for which the server stores something, and keeps the changes until they are acknowledged.
+type Subscription interface {
+	// Acknowledge lets the server discard the log before a position. It is idempotent.
+	Acknowledge(ctx context.Context, position json.RawMessage) error
 	// Drop removes the subscription, and returns what it has removed, or would remove in a dry run.
 	Drop(ctx context.Context, r Request) ([]string, error)
 	// Created describes what this Log has created on the server, or is "".
 	Created() string
 	// Undo removes that again.
 	Undo(ctx context.Context) error
-	io.Closer
+	// RestartFlags returns the flags, each after a space, that the job lacks to replace a lost subscription.
+	RestartFlags() string
 }
 
 // Request asks for the window after a position.
 type Request struct {
-	plan.Changes
-	Job   string // gives the subscription its default name
-	Owner string // identifies the job's destinations
-	From  json.RawMessage
+	StepBytes int64  // of changes, after which a window without copies ends
+	Job       string // gives the subscription its default name
+	Owner     string // identifies the job's destinations
+	From      json.RawMessage
 	// Copy has the tables, by Ref, to copy again, after a truncate. Those that From lacks are copied anyway.
 	Copy map[string]bool
 	// Restart means that Copy has all tables, and that the subscription may be replaced.
@@ -81,17 +87,16 @@ type Batch interface {
 type Window struct {
 	Position json.RawMessage // opaque, and without secrets
 	Text     string          // the same, for users
-	// End and Present are offsets in the log: of Position, and of the moment at which Begin was called.
-	End, Present uint64
-	Skipped      int64         // bytes of log between the two positions
-	Age          time.Duration // time between them
+	More     bool            // Position is before the moment at which the Log's first window was read
+	Skipped  int64           // bytes of log between the two positions
+	Age      time.Duration   // time between them
 	// Changed has the tables, by Ref, that have rows or new columns.
 	Changed map[string]bool
 	// KeepsRows has, with Compare, the tables whose destinations may have rows of dropped partitions.
 	KeepsRows map[string]bool
 	// Noteworthy means that Position holds more news than an offset.
 	Noteworthy bool
-	Setup      []string // in a dry run: the statements with which an administrator can prepare the server
+	Diagnosis  stage.Diagnosis // in a dry run: what an administrator should change on the server
 	Warnings   []string
 }
 

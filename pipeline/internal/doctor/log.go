@@ -3,7 +3,6 @@ package doctor
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -20,13 +19,7 @@ func (d *doctor) checkLog(ctx context.Context, x *Examined, p plan.Plan, again i
 	for _, warning := range report.Warnings {
 		x.Warn("log", warning, "")
 	}
-	switch setup := "have an administrator run, one by one: " + strings.Join(report.Setup, " "); {
-	case len(report.Setup) == 0:
-	case p.Incremental.Changes.Create:
-		x.Warn("slot", "the next run sets up the server, for which its role must own the tables and may create publications", "otherwise "+setup)
-	default:
-		x.Fail("slot", "the server is not set up for these tables", "add --create-slot, or "+setup)
-	}
+	x.Checks = append(x.Checks, report.Checks...)
 	switch s := report.Status; {
 	case s == nil:
 	case s.Margin == nil && !s.Lost:

@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/logstatus"
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -48,10 +49,12 @@ type witness struct {
 	Micros int64         `json:"micros"`
 }
 
-// changeLog implements changes.Log.
+// changeLog implements changes.Log and changes.Subscription.
 type changeLog struct {
-	ctx context.Context // bounds every use of the server
-	url string
+	ctx     context.Context // bounds every use of the server
+	url     string
+	options plan.Changes
+	present pglogrepl.LSN // where the log ended when the first window was read
 
 	control  *database // has no transaction; its session holds the lock
 	version  int
@@ -93,10 +96,10 @@ func (l *changeLog) open(ctx context.Context, r changes.Request) (at position, e
 	if err := l.connect(ctx); err != nil {
 		return at, err
 	}
-	if r.Slot != "" && at.Slot != "" && r.Slot != at.Slot && !r.Restart {
-		return at, sqldb.Refusef("the job's position is in the slot %s, not %s; remove the setting slot", at.Slot, r.Slot)
+	if l.options.Slot != "" && at.Slot != "" && l.options.Slot != at.Slot && !r.Restart {
+		return at, sqldb.Refusef("the job's position is in the slot %s, not %s; remove the setting slot", at.Slot, l.options.Slot)
 	}
-	if at.Slot = cmp.Or(r.Slot, at.Slot); at.Slot == "" {
+	if at.Slot = cmp.Or(l.options.Slot, at.Slot); at.Slot == "" {
 		database, err := l.control.Query(ctx, "SELECT current_database()")
 		if err != nil {
 			return at, err
@@ -190,7 +193,7 @@ func (l *changeLog) Drop(ctx context.Context, r changes.Request) (dropped []stri
 	}
 	slot, slotErr := l.slot(ctx, at.Slot)
 	p, err := l.publication(ctx, at.Slot)
-	if err = cmp.Or(slotErr, err); err == nil && r.From == nil && r.Slot == "" {
+	if err = cmp.Or(slotErr, err); err == nil && r.From == nil && l.options.Slot == "" {
 		err = p.checkOwner(at.Slot, r.Owner)
 	}
 	if err == nil && slot != nil {
@@ -217,6 +220,15 @@ func (l *changeLog) dropSlot(ctx context.Context, name string) error {
 		_, err := l.control.Query(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_catalog.pg_replication_slots WHERE slot_name = $1", name)
 		return err
 	})
+}
+
+var _ changes.Subscription = (*changeLog)(nil)
+
+func (l *changeLog) RestartFlags() string {
+	if l.options.Create {
+		return ""
+	}
+	return " --create-slot"
 }
 
 func (l *changeLog) Created() string {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,10 +16,9 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/internal/notice"
-	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
-	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -35,36 +35,24 @@ type batch struct {
 	request changes.Request
 	from    position
 	tables  []*followed
-	spool   *changeSpool
+	rows    *changerows.Builder
 	window  changes.Window
 }
 
-type batchSource struct {
-	tableset.Source
-	batch *batch
-}
-
-func (s batchSource) Window() changes.Window { return s.batch.window }
+func (b *batch) Window() changes.Window { return b.window }
 
 func (l *changeLog) Next(p plan.Plan, r changes.Request) (changes.Batch, error) {
-	if !p.ManyTables() {
-		p.Source.Tables, p.Source.Table = []string{tablename.Exact(p.Source.Table)}, ""
-	}
 	readers := max(1, p.Subtasks)
-	b := &batch{catalog: newCatalog(l.url, readers), log: l, request: r, spool: &changeSpool{dir: r.TempDir}}
+	b := &batch{catalog: newCatalog(l.url, readers), log: l, request: r, rows: changerows.NewBuilder(r)}
 	b.captures = true
-	tables, err := sqldb.OpenTables(l.ctx, p, sqldb.Postgres, b, readers)
-	if err != nil {
-		return nil, err
-	}
-	return batchSource{tables.(tableset.Source), b}, nil
+	return changerows.OpenBatch(l.ctx, p, sqldb.Postgres, b, readers)
 }
 
-func (b *batch) Close() error { return errors.Join(b.catalog.Close(), b.spool.close()) }
+func (b *batch) Close() error { return errors.Join(b.catalog.Close(), b.rows.Close()) }
 
 func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) {
 	for _, m := range members {
-		b.tables = append(b.tables, &followed{Member: m, truncates: b.request.Copy[m.Table.Ref]})
+		b.tables = append(b.tables, &followed{Captured: changerows.Capture(m, b.request)})
 	}
 	if b.from, err = b.log.open(ctx, b.request); err != nil {
 		return err
@@ -148,16 +136,20 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 		identities = append(identities, t.identityStatements()...)
 	}
 	required, optional := l.publish(p, name, r.Owner, b.tables)
-	b.describeSetup(identities, required, slot)
-	setup := strings.Join(b.window.Setup, " ")
+	setup := strings.Join(b.describeSetup(identities, required, slot), " ")
+	if manual := "have an administrator run, one by one: " + setup; setup != "" && l.options.Create {
+		b.window.Diagnosis.Warn("slot", "the next run sets up the server, for which its role must own the tables and may create publications", "otherwise "+manual)
+	} else if setup != "" {
+		b.window.Diagnosis.Fail("slot", "the server is not set up for these tables", "add --create-slot, or "+manual)
+	}
 	switch {
 	case r.DryRun, r.Compare:
 		return "", changes.ErrDryRun
-	case setup != "" && !r.Create:
+	case setup != "" && !l.options.Create:
 		return "", sqldb.Refusef("the server is not set up for these tables; add --create-slot, or have an administrator run, one by one: %s", setup)
 	case len(identities) > 0: // before the tables are published
 		return "", b.setIdentities(ctx)
-	case !r.Create || len(required)+len(optional) == 0:
+	case !l.options.Create || len(required)+len(optional) == 0:
 		return p.Version, nil
 	}
 	err = l.exec(ctx, strings.Join(slices.Concat(required, optional), " "))
@@ -177,32 +169,33 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 	return p.Version, nil
 }
 
-// describeSetup sets the window's Setup and Warnings, given the statements that the tables and the publication need.
-func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) {
+// describeSetup sets the window's warnings, and returns the statements that prepare the server, given those
+// that the tables and the publication need.
+func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) (setup []string) {
 	l, w, name := b.log, &b.window, b.from.Slot
 	warn := func(format string, args ...any) { w.Warnings = append(w.Warnings, fmt.Sprintf(format, args...)) }
-	w.Setup = slices.Clone(publish)
+	setup = slices.Clone(publish)
 	if slot != nil && slot.Lost {
-		w.Setup = append(w.Setup, fmt.Sprintf("SELECT pg_drop_replication_slot('%s');", name))
+		setup = append(setup, fmt.Sprintf("SELECT pg_drop_replication_slot('%s');", name))
 	}
 	if slot == nil || slot.Lost {
-		w.Setup = append(w.Setup, l.slotStatement(name))
+		setup = append(setup, l.slotStatement(name))
 		if l.absentStandbys != "" {
 			warn("the new slot will not survive a failover, because no standby is connected to %s, which synchronized_standby_slots names", l.absentStandbys)
 		}
 	}
-	if len(w.Setup) > 0 {
-		w.Setup = slices.Concat(identities, w.Setup)
+	if len(setup) > 0 {
+		setup = slices.Concat(identities, setup)
 	}
 	for _, t := range b.tables {
-		if len(t.omitted) > 0 {
+		if len(t.Omitted) > 0 {
 			prefix, old := notice.Prefix, b.from.Tables[t.Table.Ref]
-			for _, name := range t.omitted {
+			for _, name := range t.Omitted {
 				if i := old.column(name); i < 0 || !old.Columns[i].Omitted {
 					prefix = "" // the first run without it warns
 				}
 			}
-			warn("%stable %s: the generated column %s is left out, because the log lacks it", prefix, t.Table.Ref, strings.Join(t.omitted, ", "))
+			warn("%stable %s: the generated column %s is left out, because the log lacks it", prefix, t.Table.Ref, strings.Join(t.Omitted, ", "))
 		}
 		for _, leaf := range t.leaves {
 			if conflict := leaf.virtualConflict(name); conflict != "" {
@@ -216,6 +209,7 @@ func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) {
 	if l.anyStandby && b.request.DryRun {
 		warn("synchronous_standby_names has *, so the server may take this job for a synchronous standby, and make commits wait while it runs; list the standbys by name")
 	}
+	return setup
 }
 
 // compareTables sets what each table copies, or returns the tables that cannot be followed.
@@ -223,7 +217,7 @@ func (b *batch) compareTables() error {
 	diverged := map[string]string{}
 	for _, t := range b.tables {
 		old, known := b.from.Tables[t.Table.Ref]
-		if t.follow(old); known && !t.truncates {
+		if t.follow(old); known && !t.Truncates {
 			if reason := t.compare(old); reason != "" {
 				diverged[t.Table.Ref] = reason
 			}
@@ -236,7 +230,7 @@ func (b *batch) compareTables() error {
 }
 
 func (b *batch) copies() bool {
-	return !b.continues() || b.request.Compare || slices.ContainsFunc(b.tables, func(t *followed) bool { return len(t.copied) > 0 || t.truncates })
+	return !b.continues() || b.request.Compare || slices.ContainsFunc(b.tables, func(t *followed) bool { return len(t.copied) > 0 || t.Truncates })
 }
 
 // lockTables takes the snapshot and the locks, and sets to.LSN if the window ends at that snapshot.
@@ -296,7 +290,8 @@ func (b *batch) read(ctx context.Context, stream *replication, to *position) err
 		return fmt.Errorf("write a marker to the log: %w", err)
 	}
 	marker, err := pglogrepl.ParseLSN(rows[0][0])
-	to.Time, b.window.Present = time.UnixMicro(dbconn.Integer(rows[0][1])).UTC(), uint64(cmp.Or(to.LSN, marker))
+	to.Time = time.UnixMicro(dbconn.Integer(rows[0][1])).UTC()
+	present := cmp.Or(to.LSN, marker)
 	if err == nil && to.LSN == 0 {
 		err = b.End(ctx)
 	} else if err == nil { // a migration of the other tables need not wait for the copies
@@ -312,9 +307,10 @@ func (b *batch) read(ctx context.Context, stream *replication, to *position) err
 	if err := stream.read(ctx, b.log, d); err != nil {
 		return err
 	}
-	if len(d.stale) > 0 {
-		return &changes.Diverged{Tables: d.stale}
+	if err := b.rows.Check(); err != nil {
+		return err
 	}
+	b.log.present = cmp.Or(b.log.present, present)
 	return nil
 }
 
@@ -324,16 +320,23 @@ func (b *batch) describeWindow(ctx context.Context, to position) (err error) {
 	if err != nil {
 		return err
 	}
+	convert := func(f sqldb.Field) convertFunc { return converter(f, int(dbconn.Integer(money[0][0]))) }
 	w := &b.window
 	w.Changed, w.Noteworthy = map[string]bool{}, to.Timeline != b.from.Timeline || len(b.tables) != len(b.from.Tables)
 	for _, t := range b.tables {
 		old, known := b.from.Tables[t.Table.Ref]
 		to.Tables[t.Table.Ref], w.Noteworthy = t.state, w.Noteworthy || !reflect.DeepEqual(old, t.state)
-		w.Changed[t.Table.Ref] = !known || t.truncates || len(t.copied) > 0 || t.rows.count > 0 || t.state.Highest != old.Highest
-		rows := &changeTable{Database: t.DB, table: t, spool: b.spool, moneyScale: int(dbconn.Integer(money[0][0])), copyAt: to}
-		t.DB, t.Fields, t.Granted = rows, rows.fieldsFor(t.Fields), true
+		w.Changed[t.Table.Ref] = !known || t.HasChanges() || len(t.copied) > 0 || t.state.Highest != old.Highest
+		if b.request.Compare { // the destinations have the leaves that a run would not copy
+			t.copied = slices.DeleteFunc(slices.Collect(maps.Keys(t.state.Leaves)), func(oid string) bool { return slices.Contains(t.copied, oid) })
+		}
+		reading := changerows.Reading{Converter: convert, Copies: len(t.copied) > 0, At: changerows.Commit{Position: int64(to.LSN), Micros: to.Time.UnixMicro()}}
+		if len(t.copied) < len(t.leaves) {
+			reading.CopyWhere = "tableoid = ANY ('" + arrayOf(t.copied) + "')"
+		}
+		b.rows.Serve(t.Captured, reading)
 	}
-	w.Text, w.End, w.Skipped, w.Age = to.LSN.String(), uint64(to.LSN), int64(to.LSN-b.from.LSN), to.Time.Sub(b.from.Time)
+	w.Text, w.More, w.Skipped, w.Age = to.LSN.String(), to.LSN < b.log.present, int64(to.LSN-b.from.LSN), to.Time.Sub(b.from.Time)
 	w.Position, err = json.Marshal(to)
-	return cmp.Or(err, b.spool.err)
+	return err
 }

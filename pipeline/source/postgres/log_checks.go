@@ -10,27 +10,19 @@ import (
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/shell"
 	"github.com/clinkctl/clinkctl/internal/tablename"
-	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
 // check returns why the table cannot be followed without harming the source or losing values.
 func (t *followed) check(secured bool, publication string) error {
-	var problems []error
-	problem := func(format string, args ...any) {
-		problems = append(problems, tablename.Wrap(t.Table.Ref, advice.Errorf(format, args...)))
-	}
+	problems := t.Problems()
+	problem := func(format string, args ...any) { problems = append(problems, t.Problem(format, args...)) }
 	if secured {
 		problem("row-level security would hide rows from its copy but not from the log; use a role with BYPASSRLS, or exclude it")
 	}
-	if key := t.Table.PrimaryKey; len(key) > 0 && t.needs.InsertsOnly() {
-		problem("its mirror needs a primary key; export the columns %s and name them in %s", strings.Join(key, ", "), advice.Key("primary_key"))
-	}
 	var unlogged []string
 	for _, c := range t.root.Columns {
-		if changes.IsAdded(c.Name) {
-			problem("its column %s has a name that change capture needs; rename the column, or exclude the table", c.Name)
-		} else if c.Unlogged && t.needs.Reads(c.Name) {
+		if c.Unlogged && t.Needs.Reads(c.Name) {
 			unlogged = append(unlogged, c.Name)
 		}
 	}
@@ -44,7 +36,7 @@ func (t *followed) check(secured bool, publication string) error {
 			problem("the log has no changes of %s, which is unlogged, foreign or a view; exclude it", leaf.Name)
 		case leaf.Filtered:
 			problem("the publication filters the rows or columns of %s; publish all of it, and filter in the job", leaf.Name)
-		case leaf.Deferrable && t.needs.Mirrored():
+		case leaf.Deferrable && t.Needs.Mirrored():
 			problem("the primary key of %s is deferrable, so its changes cannot be applied by key; exclude it", leaf.Name)
 		case leaf.Member == "" && leaf.virtualConflict(publication) != "":
 			problem("%s", leaf.virtualConflict(publication))
@@ -97,7 +89,7 @@ func (t *followed) leaveOut(columns []string) advice.Text {
 	for _, name := range columns {
 		if slices.Contains(t.Table.PrimaryKey, name) {
 			return advice.Plain("it is part of the key, so exclude the table")
-		} else if t.needs.Names(name) {
+		} else if t.Needs.Names(name) {
 			return advice.Plain("remove it from the job's settings for this table")
 		}
 		quoted = append(quoted, sqldb.Postgres.Quote(name))
@@ -125,9 +117,9 @@ func (t *followed) needsFull(leaf relationInfo) string {
 	for _, c := range slices.Backward(t.root.Columns) { // the newest column is the likeliest cause
 		switch {
 		case slices.Contains(leaf.Identity, c.Name):
-		case t.needs.Previous(c.Name):
+		case t.Needs.Previous(c.Name):
 			return fmt.Sprintf("the job's key, filter or partitioning needs the previous value of column %s, which the log omits", c.Name)
-		case c.Large && leaf.Toasts && t.needs.Value(c.Name):
+		case c.Large && leaf.Toasts && t.Needs.Value(c.Name):
 			return fmt.Sprintf("the job needs whole rows, but the log omits large values of column %s from updates that keep them", c.Name)
 		}
 	}

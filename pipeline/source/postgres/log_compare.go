@@ -3,8 +3,6 @@ package postgres
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -42,8 +40,6 @@ func (b *batch) compare(ctx context.Context, members []*sqldb.Member) error {
 	b.window.KeepsRows = map[string]bool{}
 	for _, t := range b.tables {
 		b.window.KeepsRows[t.Table.Ref] = t.keepsDropped() && (t.root.Kind == partitionedTable || len(t.leaves)+len(t.dropped) > 1)
-		// The destinations have the leaves that a run would not copy.
-		t.copied = slices.DeleteFunc(slices.Collect(maps.Keys(t.state.Leaves)), func(oid string) bool { return slices.Contains(t.copied, oid) })
 	}
 	return err
 }

@@ -92,7 +92,7 @@ func (b *batch) checkNewTables(p *publicationInfo) error {
 	var problems []error
 	for _, t := range b.tables {
 		_, known := b.from.Tables[t.Table.Ref]
-		mayPublish := b.request.Create && p.Owned && allOwned(t.leaves)
+		mayPublish := b.log.options.Create && p.Owned && allOwned(t.leaves)
 		if known || mayPublish || !t.Plan.Follow {
 			continue
 		}

@@ -6,8 +6,10 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/jackc/pgx/v5/pgtype"
+
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
-	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 )
 
 // The log omits whatever DDL does to rows. Each run therefore compares the catalog with the one that the
@@ -97,24 +99,17 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 
 // followed is a table of a change capture run.
 type followed struct {
-	*sqldb.Member
-	needs  changes.Needs
+	*changerows.Captured
 	root   relationInfo
 	leaves []relationInfo
 	state  tableState
 
-	omitted []string // generated columns that are left out
 	dropped []string // the OIDs of former leaves whose rows the destinations keep
-
-	truncates bool     // its copy replaces earlier rows
-	copied    []string // the OIDs of the leaves to copy instead of following them
-	rows      spooled
+	copied  []string // the OIDs of the leaves to copy instead of following them
 }
 
-func (t *followed) copiesAll() bool { return len(t.copied) == len(t.leaves) }
-
-func (t *followed) mayOmit(column string) bool {
-	return t.needs.MayOmit(column) && !slices.Contains(t.Table.PrimaryKey, column)
+func mayOmit(t *changerows.Captured, column string) bool {
+	return t.Needs.MayOmit(column) && !slices.Contains(t.Table.PrimaryKey, column)
 }
 
 func (t *followed) keepsDropped() bool { return t.Plan.Incremental.Changes.KeepDroppedPartitions }
@@ -137,9 +132,9 @@ func inspectTables(ctx context.Context, db *database, c *catalog, tables []*foll
 	}
 	for _, t := range tables {
 		listed := c.listed[t.Table.Name]
-		t.root, t.leaves, t.omitted = byOID[listed.oid], nil, nil
-		t.needs = changes.NeedsOf(t.Plan)
-		t.state = tableState{OID: listed.oid, Shape: t.needs.Shape(), Leaves: map[string]leafState{}, Highest: t.root.Highest}
+		t.root, t.leaves, t.Omitted = byOID[listed.oid], nil, nil
+		t.Needs = changes.NeedsOf(t.Plan)
+		t.state = tableState{OID: listed.oid, Shape: t.Needs.Shape(), Leaves: map[string]leafState{}, Highest: t.root.Highest}
 		for _, s := range listed.stores {
 			if s.kind != partitionedTable {
 				t.leaves, t.state.Leaves[s.oid] = append(t.leaves, byOID[s.oid]), byOID[s.oid].leafState
@@ -149,13 +144,13 @@ func inspectTables(ctx context.Context, db *database, c *catalog, tables []*foll
 			column.Default = slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool {
 				return slices.ContainsFunc(leaf.Columns, func(c columnInfo) bool { return c.Name == column.Name && c.Default })
 			})
-			column.Omitted = column.Unlogged && t.mayOmit(column.Name)
+			column.Omitted = column.Unlogged && mayOmit(t.Captured, column.Name)
 			if column.Omitted {
-				t.omitted = append(t.omitted, column.Name)
+				t.Omitted = append(t.Omitted, column.Name)
 			}
 			t.state.Columns = append(t.state.Columns, column.columnState)
 		}
-		t.needs = t.needs.Without(t.omitted)
+		t.Needs = t.Needs.Without(t.Omitted)
 	}
 	return err
 }
@@ -193,7 +188,7 @@ func (t *followed) compare(old tableState) string {
 		}
 		mayBeConverted := rewritten && !t.root.Columns[i].keptValues(was.Version)
 		switch {
-		case !t.needs.Reads(c.Name):
+		case !t.Needs.Reads(c.Name):
 		case at < 0 && (c.Default || rewritten):
 			return fmt.Sprintf("the new column %s may have values in the existing rows, which the log does not show", c.Name)
 		case at < 0 && (old.knows(c.Name) || len(added) < now.Highest-old.Highest):
@@ -216,7 +211,7 @@ func (t *followed) compare(old tableState) string {
 
 // sameValues reports whether a column that changes its type without a rewrite keeps its values and their text.
 func sameValues(a, b uint32) bool {
-	isText := func(oid uint32) bool { return oid == textOID || oid == varcharOID }
+	isText := func(oid uint32) bool { return oid == pgtype.TextOID || oid == pgtype.VarcharOID }
 	return a == b || isText(a) && isText(b)
 }
 
@@ -238,12 +233,12 @@ func (t *followed) follow(old tableState) {
 	}
 	t.copied, t.dropped = nil, nil
 	for oid := range old.Leaves {
-		if _, kept := t.state.Leaves[oid]; !kept && !t.truncates {
+		if _, kept := t.state.Leaves[oid]; !kept && !t.Truncates {
 			t.dropped = append(t.dropped, oid)
 		}
 	}
 	for _, leaf := range t.leaves {
-		if _, known := old.Leaves[leaf.OID]; !known || t.truncates {
+		if _, known := old.Leaves[leaf.OID]; !known || t.Truncates {
 			t.copied = append(t.copied, leaf.OID)
 		}
 	}

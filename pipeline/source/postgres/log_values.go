@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/hex"
-	"fmt"
 	"math"
 	"regexp"
 	"slices"
@@ -14,32 +13,14 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
 // The log has values as text. They are converted to the cells that a query for the same field returns,
 // so that one decoder serves both, and a value is the same whichever way it was read.
 
-// convertFunc appends the cell for a value's text. nil stands for the text itself.
-type convertFunc func(dst, text []byte) ([]byte, error)
-
-const (
-	textOID        = pgtype.TextOID
-	varcharOID     = pgtype.VarcharOID
-	int8OID        = pgtype.Int8OID
-	timestampTZOID = pgtype.TimestamptzOID
-)
-
-func appendConverted(dst, text []byte, convert convertFunc) (_ []byte, err error) {
-	start := len(dst) + 4
-	if dst = append(dst, 0, 0, 0, 0); convert == nil {
-		dst = append(dst, text...)
-	} else if dst, err = convert(dst, text); err != nil {
-		return nil, fmt.Errorf("cannot read %.40q from the log: %w", text, err)
-	}
-	binary.BigEndian.PutUint32(dst[start-4:], uint32(len(dst)-start))
-	return dst, nil
-}
+type convertFunc = changerows.ConvertFunc
 
 func converter(f sqldb.Field, moneyScale int) convertFunc {
 	switch w := f.Own.(wire); {
@@ -257,7 +238,7 @@ func arrayConverter(oid uint32, element convertFunc) convertFunc {
 			if text[0] != '"' && string(value) == "NULL" {
 				dst = sqldb.AppendCell(dst, nil)
 			} else {
-				dst, err = appendConverted(dst, value, element)
+				dst, err = changerows.AppendConverted(dst, value, element)
 			}
 			text = text[end+1:]
 		}

@@ -1,4 +1,4 @@
-package postgres
+package changerows
 
 import (
 	"encoding/binary"
@@ -8,33 +8,34 @@ import (
 	"slices"
 )
 
-// changeKind indexes kindNames.
-type changeKind byte
+// kind indexes kindNames.
+type kind byte
 
 const (
-	kindInsert changeKind = iota
+	kindInsert kind = iota
 	kindDelete
 	kindBefore
 	kindAfter
 	kindTruncate
 )
 
-// changeHeader starts a spooled row. A tuple follows, as pgoutput writes one, with the table's present columns.
-type changeHeader struct {
-	kind                       changeKind
-	position, sequence, micros int64
+// header starts a spooled row. A tuple follows, as pgoutput writes one, with the table's present columns.
+type header struct {
+	Commit
+	kind     kind
+	sequence int64
 }
 
-const changeHeaderBytes = 25
+const headerBytes = 25
 
-func parseChangeHeader(data []byte) changeHeader {
+func parseHeader(data []byte) header {
 	number := func(at int) int64 { return int64(binary.BigEndian.Uint64(data[at:])) }
-	return changeHeader{changeKind(data[0]), number(1), number(9), number(17)}
+	return header{Commit{number(1), number(17)}, kind(data[0]), number(9)}
 }
 
-// changeSpool holds a window's rows until the run reads them. All tables share one temporary file, to
+// spool holds a window's rows until the run reads them. All tables share one temporary file, to
 // which each writes chunks of whole rows.
-type changeSpool struct {
+type spool struct {
 	dir   string
 	file  *os.File
 	size  int64 // of the file
@@ -52,28 +53,29 @@ type spooled struct {
 const chunkBytes = 64 << 10
 
 // add appends a row that has the given cells of a tuple, or NULL for -1.
-func (s *changeSpool) add(to *spooled, h changeHeader, sources []int, tuple []cell) {
+func (s *spool) add(to *spooled, h header, sources []int, tuple []Cell) {
 	data := append(to.last, byte(h.kind))
-	for _, n := range [...]int64{h.position, h.sequence, h.micros} {
+	for _, n := range [...]int64{h.Position, h.sequence, h.Micros} {
 		data = binary.BigEndian.AppendUint64(data, uint64(n))
 	}
 	data = binary.BigEndian.AppendUint16(data, uint16(len(sources)))
 	for _, i := range sources {
 		if i < 0 {
-			data = append(data, 'n')
-		} else if data = append(data, tuple[i].kind); tuple[i].kind == 't' {
-			data = append(binary.BigEndian.AppendUint32(data, uint32(len(tuple[i].text))), tuple[i].text...)
+			data = append(data, Null)
+		} else if data = append(data, tuple[i].Kind); tuple[i].Kind == Present {
+			data = append(binary.BigEndian.AppendUint32(data, uint32(len(tuple[i].Text))), tuple[i].Text...)
 		}
 	}
 	s.bytes += int64(len(data) - len(to.last))
-	if to.last, to.count = data, to.count+1; len(data) >= chunkBytes && s.err == nil {
+	to.last, to.count = data, to.count+1
+	if len(data) >= chunkBytes && s.err == nil {
 		if err := s.flush(to); err != nil {
 			s.err = fmt.Errorf("spool the changes in %s: %w", s.dir, err)
 		}
 	}
 }
 
-func (s *changeSpool) flush(from *spooled) (err error) {
+func (s *spool) flush(from *spooled) (err error) {
 	if s.file == nil {
 		if err := os.MkdirAll(s.dir, 0o700); err != nil {
 			return err
@@ -87,14 +89,15 @@ func (s *changeSpool) flush(from *spooled) (err error) {
 		return err
 	}
 	from.chunks, s.size = append(from.chunks, [2]int64{s.size, int64(len(from.last))}), s.size+int64(len(from.last))
-	if from.last = from.last[:0]; cap(from.last) > 4*chunkBytes {
+	from.last = from.last[:0]
+	if cap(from.last) > 4*chunkBytes {
 		from.last = nil
 	}
 	return nil
 }
 
 // chunk returns a table's nth chunk, which may be empty, using buffer if it has to be read.
-func (s *changeSpool) chunk(of *spooled, n int, buffer []byte) ([]byte, error) {
+func (s *spool) chunk(of *spooled, n int, buffer []byte) ([]byte, error) {
 	if n == len(of.chunks) {
 		return of.last, nil
 	}
@@ -105,7 +108,7 @@ func (s *changeSpool) chunk(of *spooled, n int, buffer []byte) ([]byte, error) {
 	return buffer, nil
 }
 
-func (s *changeSpool) close() error {
+func (s *spool) close() error {
 	if s.file == nil {
 		return nil
 	}
@@ -114,4 +117,18 @@ func (s *changeSpool) close() error {
 		return nil
 	}
 	return err
+}
+
+// ParseTuple reads cells in the form in which they are spooled, reusing the given slice.
+func ParseTuple(cells []Cell, data []byte) (_ []Cell, rest []byte) {
+	n, data := binary.BigEndian.Uint16(data), data[2:]
+	for cells = cells[:0]; n > 0; n-- {
+		c := Cell{Kind: data[0]}
+		if data = data[1:]; c.Kind == Present {
+			end := 4 + int(binary.BigEndian.Uint32(data))
+			c.Text, data = data[4:end], data[end:]
+		}
+		cells = append(cells, c)
+	}
+	return cells, data
 }

@@ -1,0 +1,116 @@
+package changerows
+
+import (
+	"context"
+	"encoding/binary"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// Captured is a table of a window.
+type Captured struct {
+	*sqldb.Member
+	Needs     changes.Needs
+	Omitted   []string // columns that are left out, because the log lacks them
+	Truncates bool     // its copy replaces earlier rows
+	rows      spooled
+}
+
+// Capture returns a table of the request's window.
+func Capture(m *sqldb.Member, r changes.Request) *Captured {
+	return &Captured{Member: m, Needs: changes.NeedsOf(m.Plan), Truncates: r.Copy[m.Table.Ref]}
+}
+
+// HasChanges reports whether the table has rows other than those of a copy.
+func (t *Captured) HasChanges() bool { return t.Truncates || t.rows.count > 0 }
+
+// Problem returns an error about the table.
+func (t *Captured) Problem(format string, args ...any) error {
+	return tablename.Wrap(t.Table.Ref, advice.Errorf(format, args...))
+}
+
+// Problems returns what keeps any source from capturing the table.
+func (t *Captured) Problems() (problems []error) {
+	if key := t.Table.PrimaryKey; len(key) > 0 && t.Needs.InsertsOnly() {
+		problems = append(problems, t.Problem("its mirror needs a primary key; export the columns %s and name them in %s", strings.Join(key, ", "), advice.Key("primary_key")))
+	}
+	for _, name := range t.Table.Columns {
+		if changes.IsAdded(name) {
+			problems = append(problems, t.Problem("its column %s has a name that change capture needs; rename the column, or exclude the table", name))
+		}
+	}
+	return problems
+}
+
+// ConvertFunc appends the cell that a query returns for a value's text. nil stands for the text itself.
+type ConvertFunc func(dst, text []byte) ([]byte, error)
+
+// Reading says how a table's rows are read.
+type Reading struct {
+	Converter func(sqldb.Field) ConvertFunc // may be nil
+	At        Commit                        // the window's end
+	Copies    bool
+	CopyWhere string // "" copies all rows
+}
+
+// Serve gives the table's member the window's rows.
+func (b *Builder) Serve(t *Captured, r Reading) {
+	db := &database{Database: t.DB, Reading: r, table: t, spool: &b.spool}
+	t.DB, t.Fields, t.Granted = db, db.fieldsFor(t.Fields), true
+}
+
+// database is the sqldb.Database of a table in a window.
+type database struct {
+	sqldb.Database
+	Reading
+	table *Captured
+	own   []sqldb.Field
+	spool *spool
+}
+
+// fieldsFor returns the fields of the rows: the table's own that are not omitted, and then changes.Columns.
+func (db *database) fieldsFor(own []sqldb.Field) []sqldb.Field {
+	db.own = own
+	fields := slices.DeleteFunc(slices.Clone(own), db.omits)
+	for _, c := range changes.Columns(db.table.Plan) {
+		f := sqldb.Field{Name: c.Name, Type: columnar.Type{Kind: addedKinds[c.Type]}, Decode: decodeNumber}
+		if f.Type.Kind == columnar.String {
+			f.Decode = sqldb.DecodeBytes
+		}
+		fields = append(fields, f)
+	}
+	return fields
+}
+
+var addedKinds = map[string]columnar.Kind{"string": columnar.String, "int64": columnar.Int64, "timestamptz": columnar.TimestampTZ}
+
+func decodeNumber(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
+	v.I64, v.Valid = append(v.I64, int64(binary.BigEndian.Uint64(cell))), append(v.Valid, 1)
+	return nil
+}
+
+func (db *database) omits(f sqldb.Field) bool { return slices.Contains(db.table.Omitted, f.Name) }
+
+func (db *database) NativeTypes(ctx context.Context, r sqldb.Relation, _ []sqldb.Field) (types []columnar.Native, _ error) {
+	all, err := db.Database.(sqldb.NativeTyper).NativeTypes(ctx, r, db.own)
+	for i, native := range all {
+		if !db.omits(db.own[i]) {
+			types = append(types, native)
+		}
+	}
+	return types, err
+}
+
+// Partition divides only a plain copy, since changes must stay in order.
+func (db *database) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
+	if db.Copies && db.CopyWhere == "" && !db.table.HasChanges() {
+		return db.Database.Partition(ctx, r, n)
+	}
+	return []sqldb.Part{{Rows: db.table.rows.count}}, nil
+}

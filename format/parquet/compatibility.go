@@ -17,19 +17,21 @@ var (
 	_ format.Portable   = (*copied)(nil)
 )
 
-// Revision implements format.Revisioned. Revision 3, the current one, has its own Zstandard encoder
-// for large pages. Revision 1 differs from revision 2 in these ways:
+// Revision implements format.Revisioned. Revision 4, the current one, chooses the compression of
+// each page, where earlier ones rely on one sample per column chunk. Revision 3 introduced the
+// Zstandard encoder for large pages. Revision 1 differs from revision 2 in these ways:
 //
 //   - It uses the compact encodings unless compat is set.
 //   - It writes no nan_count, and keeps the column index of a chunk that contains NaN.
 //   - Local times and timestamps have a converted type only with compat.
 //   - With compat, time columns are TIME instead of STRING.
 func (f *Format) Revision(n int) format.Writer {
-	if n < 1 || n > 3 {
+	if n < 1 || n > 4 {
 		return nil
 	}
 	revised := *f
 	revised.revision1, revised.stockZstd, revised.makers = n == 1, n < 3, new(makers)
+	revised.oneSample = n < 4
 	return &revised
 }
 
@@ -38,6 +40,7 @@ const (
 	createdByRevision1 = "clinkctl version 1"
 	createdByRevision2 = "clinkctl version 2"
 	createdByRevision3 = "clinkctl version 3"
+	createdByRevision4 = "clinkctl version 4"
 )
 
 func (f *Format) createdBy() string {
@@ -46,8 +49,10 @@ func (f *Format) createdBy() string {
 		return createdByRevision1
 	case f.stockZstd:
 		return createdByRevision2
+	case f.oneSample:
+		return createdByRevision3
 	}
-	return createdByRevision3
+	return createdByRevision4
 }
 
 // Warnings implements format.Warner. It reports the columns whose type makes Spark 3.5 reject the

@@ -70,7 +70,7 @@ func TestRevision1MatchesRelease(t *testing.T) {
 			first = file
 		}
 	}
-	if f := newFormat(t, nil); f.Revision(0) != nil || f.Revision(4) != nil {
+	if f := newFormat(t, nil); f.Revision(0) != nil || f.Revision(5) != nil {
 		t.Error("got a writer for an unknown revision")
 	}
 }

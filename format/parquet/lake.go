@@ -22,17 +22,18 @@ import (
 // have no bounds, and the bounds of strings and binary values say whether they are exact.
 //
 // The writer is a format.Revisioned. Its revision 1 has the types, statistics and compression of plain
-// files of revision 2.
+// files of revision 2. Its revisions 2 and 3 have the compression of revisions 3 and 4.
 func (f *Format) WithFieldIDs(columns []columnar.Column, ids []int) (format.Writer, error) {
 	return f.withFieldIDs(columns, ids, FieldIDRevision)
 }
 
 // FieldIDRevision is the current revision of the writer that WithFieldIDs returns.
-const FieldIDRevision = 2
+const FieldIDRevision = 3
 
 func (f *Format) withFieldIDs(columns []columnar.Column, ids []int, revision int) (format.Writer, error) {
 	table := *f
 	table.iceberg, table.stockZstd = revision > 1, revision == 1
+	table.oneSample = revision < 3
 	m, err := new(makers).of(&table, columns)
 	if err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func (m *makers) of(f *Format, columns []columnar.Column) (*maker, error) {
 	leaves := int64(len(s.leaves))
 	made := &maker{columns: len(columns), schema: schema, leaves: s.leaves, maxRows: f.groupRows, maxBytes: f.groupBytes,
 		settings: page.Settings{Codec: f.pageCodec(), Compat: f.compat, Bytes: int(min(f.pageBytes, max(minPage, f.groupBytes/4/leaves))),
-			Rows: int(f.partBytes / fieldBytes / leaves), Portable: !f.compact && !f.revision1, FastZstd: !f.stockZstd}}
+			Rows: int(f.partBytes / fieldBytes / leaves), Portable: !f.compact && !f.revision1, FastZstd: !f.stockZstd, Survey: !f.oneSample}}
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	if m.last == nil || !m.last.same(made) {

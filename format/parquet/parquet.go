@@ -45,6 +45,7 @@ type Format struct {
 	compact    bool // encodings: compact
 	revision1  bool // see Revision
 	stockZstd  bool // see Revision
+	oneSample  bool // see Revision
 	iceberg    bool // see WithFieldIDs
 	groupRows  int64
 	groupBytes int64

@@ -83,7 +83,7 @@ func TestSchemaOfTheFile(t *testing.T) {
 		t.Error(diff)
 	}
 	m := f.Metadata()
-	if m.CreatedBy != "clinkctl version 3" {
+	if m.CreatedBy != "clinkctl version 4" {
 		t.Errorf("created by %q", m.CreatedBy)
 	}
 	for key, want := range map[string]string{"zeta": "1", "alpha": "2"} {

@@ -101,7 +101,7 @@ type Plan struct {
 }
 
 // LatestRevision is the Revision of new runs.
-const LatestRevision = 3
+const LatestRevision = 4
 
 // Sink describes one destination.
 type Sink struct {

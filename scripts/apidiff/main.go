@@ -18,9 +18,9 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// mayChange matches a new value of the constants that name the newest readable storage format or
-// hold the wording of a message.
-var mayChange = regexp.MustCompile(`(?m)^- (\w*Format\((runstate|publish)\)|Advice\w+\(format\)): value changed .*\n`)
+// mayChange matches a new value of the constants that name the newest storage format or writer
+// revision, or hold the wording of a message.
+var mayChange = regexp.MustCompile(`(?m)^- (\w*Format\((runstate|publish)\)|LatestRevision\(pipeline/plan\)|FieldIDRevision\(format/parquet\)|Advice\w+\(format\)): value changed .*\n`)
 
 func main() {
 	log.SetFlags(0)

@@ -11,14 +11,16 @@ import (
 
 const (
 	tableLog = 15
-	hashed   = 6  // bytes; shorter matches rarely pay for their offsets
-	margin   = 16 // the last bytes of a block start no match, so that loads stay inside it
+	hashed   = 6   // bytes; shorter matches rarely pay for their offsets
+	margin   = 16  // the last bytes of a block start no match, so that loads stay inside it
+	maxSkip  = 127 // bytes; longer steps would pass over repeats of long, incompressible values
 )
 
 // matcher makes Zstandard frames with a greedy search for matches. It takes about two thirds as long as
 // the library's fastest level, for about the same size. Its output is part of the writer's revision.
 type matcher struct {
 	table    [1 << tableLog]uint32 // the latest position of each hash
+	wrap     int                   // bits to clear in a step, so that it starts small again
 	literals []byte
 	coder    sequenceCoder
 	huffman  huff0.Scratch
@@ -82,8 +84,8 @@ func (m *matcher) search(data []byte, from int) {
 // next finds the first match of four bytes or more from a position on. distance is 0 if there is none.
 func (m *matcher) next(data []byte, from, previous, older int) (at, stop, distance int) {
 	end := len(data) - margin
-	var differing uint64                              // the bits in which the first eight bytes of the match differ
-	for at = max(from, 1); ; at += 2 + (at-from)>>5 { // faster through data without matches
+	var differing uint64                                      // the bits in which the first eight bytes of the match differ
+	for at = max(from, 1); ; at += 2 + (at-from)>>5&^m.wrap { // faster through data without matches
 		if at >= end {
 			return 0, 0, 0
 		}

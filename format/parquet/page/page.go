@@ -31,6 +31,8 @@ type Settings struct {
 	Portable bool
 	// FastZstd compresses large pages with this package's encoder, if Codec is Zstandard.
 	FastZstd bool
+	// Survey looks for repeats in all of every page, instead of trusting a sample of the first one.
+	Survey bool
 }
 
 const (

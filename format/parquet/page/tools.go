@@ -11,6 +11,7 @@ import (
 type Tools struct {
 	codec      compress.Codec
 	fastZstd   bool
+	surveys    bool
 	dictionary int // bytes of a dictionary, at most and about
 	rows       int // of a row group, about
 	*Scratch
@@ -22,6 +23,7 @@ type Scratch struct {
 	matcher  *matcher // made when first used
 
 	raw, packed, levels []byte // of the page that is being made
+	spare               []byte // another compressed form of it
 	scratch             []byte
 	prefixes, suffixes  []int32
 	used                []bool
@@ -36,7 +38,8 @@ type Scratch struct {
 
 // NewTools makes what column chunks need, with no memory yet.
 func NewTools(s *Settings) *Tools {
-	return &Tools{codec: s.Codec, fastZstd: s.FastZstd && s.Codec.CompressionCodec() == pqformat.Zstd, dictionary: 2 * s.Bytes, rows: s.Rows, Scratch: &Scratch{}}
+	return &Tools{codec: s.Codec, fastZstd: s.FastZstd && s.Codec.CompressionCodec() == pqformat.Zstd,
+		surveys: s.Survey && s.Codec.CompressionCodec() != pqformat.Uncompressed, dictionary: 2 * s.Bytes, rows: s.Rows, Scratch: &Scratch{}}
 }
 
 func (t *Tools) compresses() bool { return t.codec.CompressionCodec() != pqformat.Uncompressed }
@@ -49,6 +52,7 @@ const (
 	stored            // not at all
 	counted           // without matches
 	matched
+	smallest // counted or matched, whichever is smaller
 )
 
 // probe is how many bytes of the first page are compressed to see how it is done best: the last ones, as texts come after their sizes.
@@ -102,6 +106,9 @@ const maxFrame = 4 << 20
 
 // compress gives data as it is to be written, until the next call.
 func (t *Tools) compress(data []byte, unit int, how packing) (packed []byte, err error) {
+	if how == smallest {
+		return t.compressBothWays(data, unit)
+	}
 	if how != matched && t.codec.CompressionCodec() == pqformat.Zstd && len(data) > 0 && len(data) <= maxFrame {
 		t.packed, err = t.literals.encode(t.packed[:0], data, unit)
 	} else {
@@ -117,6 +124,9 @@ func (t *Tools) match(data []byte) ([]byte, error) {
 	}
 	if t.matcher == nil {
 		t.matcher = new(matcher)
+	}
+	if t.surveys {
+		t.matcher.wrap = ^maxSkip
 	}
 	return t.matcher.encode(t.packed[:0], data)
 }

@@ -7,7 +7,7 @@ default:formats() {
     echo "The Parquet corpus is not tested: CLINKCTL_TEST_PARQUET_CORPUS is not set."
   fi
   need zstd
-  gotest -count=1 -tags integration -run Libzstd ./format/parquet/page
+  gotest -count=1 -tags integration -run Libzstd ./format/parquet/...
   with_binary scripts/judges/readers
   with_binary scripts/judges/values
 }

@@ -217,6 +217,8 @@ func (d *Decoder) member(m *members, into []columnar.Vector, row, depth int) fau
 	switch {
 	case err != nil:
 		return err
+	case i < 0 && m != &d.root && d.policy.Extra != ExtraFail && d.policy.Closed && d.nullFollows():
+		return d.skip(depth + 1) // a new field is added once it has a value
 	case i < 0 && d.policy.refusesExtra() && !d.salvaging(m), i < 0 && m.inferred && d.policy.Extra != ExtraIgnore:
 		return d.extra(at, key)
 	case i < 0:
@@ -272,6 +274,11 @@ func (d *Decoder) extra(at int, key text) fault {
 	}
 	return advise(&format.DataError{Offset: int64(at), Value: string(name), Reason: "is an undeclared key"},
 		d.policy.advise(fix, "skip undeclared keys", "extra: ignore"))
+}
+
+func (d *Decoder) nullFollows() bool {
+	d.Space()
+	return d.Kind() == Null
 }
 
 // keyText gives a key's characters. They are valid until the next key.

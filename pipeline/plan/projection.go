@@ -79,7 +79,10 @@ func (p Plan) Projection() (*Projection, error) {
 		}
 		to := projected{Column: column, from: -1, value: c.Value}
 		if c.Value == "" && (p.Source.Format != "" || !optional[c.Name]) {
-			column.Optional, column.Lenient = optional[c.Name], lenient[c.Name]
+			column.Optional = optional[c.Name]
+			if lenient[c.Name] {
+				column = column.Transform(func(c *columnar.Column) { c.Lenient = true })
+			}
 			column = p.forReading(column, c)
 			to.from = pr.read(column, c.From, named)
 			if got := pr.Read.Columns[to.from]; !got.Type.Equal(column.Type) || got.Cast != column.Cast || !sameNotation(got, column) {

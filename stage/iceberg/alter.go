@@ -73,7 +73,8 @@ func (c *client) alter(ctx context.Context, changes []stage.ColumnChange, dryRun
 	}
 	tx := t.NewTransaction()
 	e := evolution{t, tx.UpdateSchema(true, false, table.WithNameMapping(t.NameMapping()))}
-	clauses, err := alter.Table{Name: c.table, Columns: describeSchema(t.Schema()), Stored: e.stored, Add: e.add, Widen: e.widen, Relax: e.relax}.Clauses(changes)
+	clauses, err := alter.Table{Name: c.table, Columns: describeSchema(t.Schema()), Stored: e.stored, Add: e.add, Widen: e.widen,
+		WidenNested: e.widenNested, Relax: e.relax}.Clauses(changes)
 	statements := c.statements(clauses)
 	if err != nil || dryRun || statements == nil {
 		return statements, err
@@ -152,6 +153,41 @@ func (e evolution) widen(column int, to stage.ColumnChange) (string, error) {
 	}
 	e.update.UpdateColumn([]string{to.Name}, table.ColumnUpdate{FieldType: iceberg.Optional[iceberg.Type]{Val: t, Valid: true}})
 	return "ALTER COLUMN " + quoteNames(to.Name) + " TYPE " + sparkType(t), nil
+}
+
+func (e evolution) widenNested(column int, to columnar.Type) ([]string, error) {
+	t, err := e.tableType(to)
+	if err != nil {
+		return nil, err
+	}
+	own := e.table.Schema().Field(column)
+	return e.grow([]string{own.Name}, own, iceberg.NestedField{Type: t})
+}
+
+// grow gives the field at path the type of to, whose children start with its own.
+func (e evolution) grow(path []string, own, to iceberg.NestedField) (clauses []string, _ error) {
+	children := childrenOf(own)
+	if len(children) == 0 && !sameType(own.Type, to.Type) {
+		if !canPromote(own.Type, to.Type) {
+			return nil, fmt.Errorf("an Iceberg table cannot widen %s to %s", own.Type, to.Type)
+		}
+		e.update.UpdateColumn(path, table.ColumnUpdate{FieldType: iceberg.Optional[iceberg.Type]{Val: to.Type, Valid: true}})
+		return []string{"ALTER COLUMN " + quoteNames(path...) + " TYPE " + sparkType(to.Type)}, nil
+	}
+	for i, child := range childrenOf(to) {
+		path := append(slices.Clip(path), child.Name)
+		if i >= len(children) {
+			e.update.AddColumn(path, child.Type, "", false, nil)
+			clauses = append(clauses, "ADD COLUMN "+quoteNames(path...)+" "+sparkType(child.Type))
+			continue
+		}
+		below, err := e.grow(path, children[i], child)
+		if err != nil {
+			return nil, err
+		}
+		clauses = append(clauses, below...)
+	}
+	return clauses, nil
 }
 
 func (e evolution) relax(column int) (string, error) {

@@ -38,11 +38,14 @@ func (r *resolution) refuse(c *comparison) error {
 	var policy, types []string
 	if len(d.Missing) > 0 {
 		policy = []string{"--on-schema-change evolve"}
-	} else if len(d.Added) > 0 {
+	} else if len(d.Added)+len(newFieldsOf(d.Incompatible)) > 0 {
 		policy = []string{"--on-schema-change add"}
 	}
 	caveats := r.maskCaveat(d)
 	for _, d := range d.Incompatible {
+		if d.NewFields != nil { // the policy accepts it
+			continue
+		}
 		to := r.holdingBoth(d)
 		types = append(types, format.TypeFlag(d.Column, to))
 		if to.Kind == columnar.String {

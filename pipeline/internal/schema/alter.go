@@ -75,6 +75,12 @@ func (r *resolution) fitTable(ctx context.Context, t *table, columns []columnar.
 		columns = slices.DeleteFunc(slices.Clone(columns), func(c columnar.Column) bool { return changecolumn.Is(c.Name) })
 	}
 	c := Change{Table: t.sink.To, Diff: r.rules.compareTable(columns, t.columns), sink: t.sink}
+	grown := r.grownColumns(t, columns)
+	for _, d := range grown {
+		if casts(d.source.Type, d.change.Type) {
+			t.grown = append(t.grown, d.Column)
+		}
+	}
 	if err := r.handleDrift(ctx, t, columns, &c); err != nil {
 		return err
 	}
@@ -96,6 +102,7 @@ func (r *resolution) fitTable(ctx context.Context, t *table, columns []columnar.
 	if err := r.sortWidenings(ctx, t, &c.Diff); err != nil {
 		return err
 	}
+	c.Widened = append(c.Widened, slices.DeleteFunc(grown, func(d Difference) bool { return slices.Contains(t.edited, d.Column) })...)
 	statements, err := r.tryAlter(ctx, t, slices.Concat(c.Added, c.Widened))
 	if err != nil {
 		return err

@@ -28,6 +28,8 @@ type Difference struct {
 	Column string `json:"column"`
 	From   string `json:"from,omitempty"` // the known type
 	To     string `json:"to,omitempty"`   // the type that the source needs
+	// NewFields has the paths of the nested fields that From lacks.
+	NewFields []string `json:"new_fields,omitempty"`
 
 	source columnar.Column    // as inferred or declared
 	known  columnar.Column    // has From as its type
@@ -58,6 +60,9 @@ type Change struct {
 // Lines describes each column's difference.
 func (d Diff) Lines() (lines []string) {
 	for _, c := range d.Incompatible {
+		if c.NewFields != nil {
+			continue
+		}
 		if c.reason != "" {
 			lines = append(lines, c.Column+" "+c.reason)
 		} else {
@@ -68,13 +73,15 @@ func (d Diff) Lines() (lines []string) {
 		lines = append(lines, fmt.Sprintf("%s is declared as %s, but was %s", c.Column, c.To, c.From))
 	}
 	for _, c := range d.Widened {
-		lines = append(lines, fmt.Sprintf("%s is widened from %s to %s", c.Column, c.From, c.To))
+		if c.NewFields == nil {
+			lines = append(lines, fmt.Sprintf("%s is widened from %s to %s", c.Column, c.From, c.To))
+		}
 	}
 	for _, c := range d.Redefined {
 		lines = append(lines, fmt.Sprintf("%s changes from %s to %s", c.Column, c.From, c.To))
 	}
-	for _, c := range d.Added {
-		lines = append(lines, c.Column+" is new")
+	for _, name := range slices.Concat(columnsOf(d.Added), newFieldsOf(d.Incompatible), newFieldsOf(d.Widened)) {
+		lines = append(lines, name+" is new")
 	}
 	for _, c := range d.Missing {
 		lines = append(lines, c.Column+" is missing")
@@ -149,6 +156,15 @@ func (k evolution) continued(now columnar.Column, c runstate.Column, known colum
 		return c
 	}
 	kept, ok := k.column(now, known.Type)
+	if grown, added := k.growth(now).Merge(c.Name, known.Type, now.Type); added != nil {
+		grown, fits := k.column(now, grown)
+		if k.fields.add {
+			kept, ok = grown, fits
+		}
+		if fits {
+			difference.NewFields = added
+		}
+	}
 	if !ok {
 		d.Incompatible = append(d.Incompatible, difference)
 	}

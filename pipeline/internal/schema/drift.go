@@ -67,7 +67,7 @@ func createsTable(s plan.Sink) bool { return s.Reach["create_table"] == true }
 // compareType leaves alone a type that the user has chosen, until the source's changes.
 func (f *driftFinder) compareType(at int, c columnar.Column) {
 	fit := f.definition.Fit(at, c)
-	if fit.Wanted == "" || !f.created() && !fit.Longer && !isRetyped(f.written, c) {
+	if fit.Wanted == "" || slices.Contains(f.grown, c.Name) || !f.created() && !fit.Longer && !isRetyped(f.written, c) {
 		return
 	}
 	own := f.columns[at]

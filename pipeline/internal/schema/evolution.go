@@ -19,6 +19,7 @@ type evolution struct {
 	follows     bool // the source has types and all outputs are tables, so only they restrict it
 	jsonAsText  bool // the only output stores JSON in string columns, where a string needs no quotes
 	transforms  bool // the job has a filter or a select list
+	fields      fieldRules
 }
 
 func (resolver *Resolver) evolution(p plan.Plan) (k evolution, err error) {
@@ -102,8 +103,12 @@ func (k evolution) kept(now, then columnar.Type) (columnar.Type, bool) {
 	if now.Kind == 0 || format.Unseen(now) && now.Kind == then.Kind {
 		return then, true
 	}
-	if now.Kind == then.Kind && now.Kind.Nested() && len(now.Fields) == len(then.Fields) {
-		return k.keptFields(now, then)
+	if now.Kind == then.Kind && now.Kind.Nested() {
+		kept, ok := k.keptFields(now, then)
+		// A struct that lacks fields also fits if it can be cast.
+		if ok || len(now.Fields) == len(then.Fields) {
+			return kept, ok
+		}
 	}
 	if k.holds(now, then) {
 		return then, true
@@ -115,13 +120,22 @@ func (k evolution) keptFields(now, then columnar.Type) (columnar.Type, bool) {
 	kept := then
 	kept.Fields = slices.Clone(then.Fields)
 	for i, f := range now.Fields {
+		if now.Kind == columnar.Struct {
+			i = indexOf(then.Fields, f.Name)
+		}
+		if i < 0 && k.defersField(f.Type) {
+			continue
+		} else if i < 0 {
+			return then, false
+		}
 		t, ok := k.kept(k.restated(f, then.Fields[i].Type), then.Fields[i].Type)
-		if !ok || f.Name != then.Fields[i].Name && now.Kind == columnar.Struct {
+		if !ok {
 			return then, false
 		}
 		kept.Fields[i].Type, kept.Fields[i].Required = t, f.Required && then.Fields[i].Required
 	}
-	return kept, true
+	lacksRequired := func(f columnar.Column) bool { return f.Required && indexOf(now.Fields, f.Name) < 0 }
+	return kept, now.Kind != columnar.Struct || !slices.ContainsFunc(then.Fields, lacksRequired)
 }
 
 // holds reports whether values inferred as now can be read as then. An integer with too many digits

@@ -339,8 +339,8 @@ func (r *resolution) adopt(c *comparison) {
 	if !c.diff.isEmpty() {
 		r.Changes = append(r.Changes, Change{Run: c.run, Diff: c.diff})
 	}
-	if len(c.diff.Added) > 0 {
-		r.Log.Warn("added nullable columns, which earlier files lack", "columns", outcome.Abbreviate(columnsOf(c.diff.Added)))
+	if added := slices.Concat(columnsOf(c.diff.Added), newFieldsOf(c.diff.Widened)); len(added) > 0 {
+		r.Log.Warn("added nullable columns, which earlier files lack", "columns", outcome.Abbreviate(added))
 	}
 	r.warnAboutMisfits(c.diff.Incompatible)
 }

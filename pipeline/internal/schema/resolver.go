@@ -166,6 +166,7 @@ func (r *resolution) infer(ctx context.Context) error {
 			r.rows = max(r.rows, c.Sample.Rows)
 		}
 	}
+	r.rules.fields = r.fieldRules()
 	now, err := r.wantedColumns(slices.Clone(found))
 	if err != nil {
 		return err

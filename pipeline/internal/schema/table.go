@@ -28,6 +28,7 @@ type table struct {
 	definition features.Definition
 	drift      drift
 	edited     []string // the columns whose type the run changes
+	grown      []string // the nested columns that will hold their source once they are altered
 }
 
 // describeTables reads the columns of the plan's tables.
@@ -97,7 +98,7 @@ func (r *resolution) tableColumns(ctx context.Context, now []columnar.Column) (b
 		}
 		p.Columns = evolution{}.fresh(columns...)
 		for _, c := range columns {
-			if kind := c.Type.Kind.Micros(); kind == columnar.String && !r.rules.untyped || kind == columnar.JSON && r.rules.untyped || backend.TypedColumns && (kind == columnar.Timestamp || kind == columnar.TimestampTZ) {
+			if kind := c.Type.Kind.Micros(); (kind == columnar.String || hasStruct(c.Type)) && !r.rules.untyped || kind == columnar.JSON && r.rules.untyped || backend.TypedColumns && (kind == columnar.Timestamp || kind == columnar.TimestampTZ) {
 				p.Resolved.Lenient = append(p.Resolved.Lenient, c.Name)
 			}
 		}

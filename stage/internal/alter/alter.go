@@ -26,13 +26,15 @@ type Table struct {
 	// Add and Widen return the clause that gives a column exactly this type, or why there is none.
 	Add   func(to stage.ColumnChange) (string, error)
 	Widen func(column int, to stage.ColumnChange) (string, error)
+	// WidenNested, if set, returns the clauses that add and widen the fields inside a column.
+	WidenNested func(column int, to columnar.Type) ([]string, error)
 	// Relax, if set, returns the clause that drops a column's NOT NULL.
 	Relax func(column int) (string, error)
 	// Inferred names the columns that Widen may convert to text; see features.InferredTables.
 	Inferred []string
 }
 
-// Clauses returns one clause for each column that does not yet satisfy its changes.
+// Clauses returns the clauses for each column that does not yet satisfy its changes.
 func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err error) {
 	columns := slices.Clone(t.Columns)
 	var changed []int
@@ -70,6 +72,13 @@ func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err erro
 			if clause, err = t.Add(to); err != nil {
 				problems = append(problems, fmt.Sprintf("column %q cannot be added (%v)", c.Name, err))
 			}
+		} else if c.Type.Kind.Nested() {
+			nested, err := t.WidenNested(i, c.Type)
+			if err != nil {
+				problems = append(problems, fmt.Sprintf("column %q cannot be widened to %s (%v)", c.Name, c.Type, err))
+			}
+			clauses = append(clauses, nested...)
+			continue
 		} else if clause, err = t.Widen(i, to); err != nil {
 			problems = append(problems, fmt.Sprintf("column %q is %s, which cannot be widened to %s (%v)", c.Name, c.Declared, describe(to), err))
 		}
@@ -125,6 +134,10 @@ func (t Table) widened(c stage.TableColumn, change stage.ColumnChange) (to stage
 		}
 	case own == 0, own == columnar.JSON, c.Type.String() == stored.String():
 	case own == other && own != columnar.Decimal && !own.Nested():
+	case own == other && own.Nested() && t.WidenNested != nil:
+		to.Type, _ = widen.Nested{Widen: widen.Number}.Merge(c.Name, c.Type, stored)
+		_, err := columnar.NewCaster(columnar.Column{Type: stored}, columnar.Column{Type: to.Type})
+		return to, err == nil
 	case own == columnar.Timestamp && other == columnar.Date:
 	case own == columnar.TimestampTZ && (other == columnar.Date || other == columnar.Timestamp):
 	case other == columnar.String && slices.Contains(t.Inferred, c.Name):

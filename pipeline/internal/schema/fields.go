@@ -1,0 +1,95 @@
+package schema
+
+import (
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/widen"
+	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// fieldRules say what becomes of the new fields of a struct.
+type fieldRules struct {
+	add    bool // the job accepts them
+	defers bool // those without values stay out, as in canDefer
+	masked bool // the job masks some fields, and a new one may be one of those, renamed
+}
+
+func (r *resolution) fieldRules() fieldRules {
+	p := r.Plan
+	items, _ := sqlparse.ParseItems(p.Select) // validation reports the error
+	return fieldRules{
+		add:    p.AddColumns,
+		defers: p.AddColumns && p.Source.Options["extra"] != "fail" && r.canDefer(columnar.Column{}),
+		masked: slices.ContainsFunc(items, func(item sqlparse.Item) bool {
+			e := item.Expr
+			return e.Op == sqlparse.Star && e.Text != "" && len(e.Exclude)+len(e.Replace) > 0
+		}),
+	}
+}
+
+// growth returns the rules by which a known type gains the fields of c.
+func (k evolution) growth(c columnar.Column) widen.Nested {
+	return widen.Nested{Add: func(t columnar.Type) (columnar.Type, bool) {
+		if c.Declared {
+			return t, true
+		}
+		return k.room(t), !k.fields.masked && !k.defersField(t)
+	}}
+}
+
+func (k evolution) defersField(t columnar.Type) bool { return k.fields.defers && t.Kind == 0 }
+
+// grownColumns returns the changes that the job makes inside the nested columns of a table.
+func (r *resolution) grownColumns(t *table, columns []columnar.Column) (grown []Difference) {
+	if r.Plan.Follow && !r.rules.text && r.replacesRows(t.sink) { // they take the source's types instead
+		return nil
+	}
+	for _, c := range columns {
+		at := findColumn(t.columns, c.Name)
+		if at < 0 || !hasStruct(t.columns[at].Type) {
+			continue
+		}
+		own, rules := t.columns[at], r.rules.growth(c)
+		if r.Plan.Evolve && !r.rules.frozen {
+			rules.Widen = promotion(r.rules.text && !c.Declared)
+		}
+		switch to, added := rules.Merge(c.Name, own.Type, c.Type); {
+		case to.Equal(own.Type):
+		case r.Plan.AddColumns:
+			grown = append(grown, Difference{Column: c.Name, From: own.Type.String(), To: to.String(), NewFields: added,
+				source: c, change: stage.ColumnChange{Name: c.Name, Type: to}})
+		case r.Plan.Source.Options["extra"] != "ignore":
+			advice.Warn(r.Log, advice.Textf("the table lacks some nested fields; %s adds them", advice.Flags("--on-schema-change add")),
+				"fields", outcome.Abbreviate(added), "destination", t.sink.To)
+		}
+	}
+	return grown
+}
+
+func hasStruct(t columnar.Type) bool {
+	return t.Kind == columnar.Struct || t.Kind == columnar.List && hasStruct(t.Fields[0].Type)
+}
+
+// promotion returns the rule by which a table widens a nested number without rewriting rows. A
+// sample gives the digits only of decimals.
+func promotion(sampled bool) func(own, other columnar.Type) (columnar.Type, bool) {
+	return func(own, other columnar.Type) (columnar.Type, bool) {
+		t, ok := widen.Number(own, other)
+		if t.Kind != columnar.Decimal {
+			return t, ok && !sampled
+		}
+		inPlace := own.Kind == columnar.Decimal && t.Scale == own.Scale && t.Precision <= columnar.MaxPrecision
+		return t, ok && inPlace && (!sampled || other.Kind == columnar.Decimal)
+	}
+}
+
+func newFieldsOf(differences []Difference) (paths []string) {
+	for _, d := range differences {
+		paths = append(paths, d.NewFields...)
+	}
+	return paths
+}

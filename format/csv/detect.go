@@ -66,6 +66,7 @@ func (f *Format) Detect(s textinput.Sample) textinput.Dialect {
 		d.checkDuplicates()
 		d.checkDump()
 		d.checkShape()
+		d.checkDoubledDelimiter()
 	}
 	if skip > 0 {
 		d.Options["skip"] = strconv.Itoa(skip)
@@ -253,6 +254,25 @@ func (d *detection) checkShape() {
 	padded := func(name string) bool { return strings.Trim(name, " ") != name }
 	if i := slices.IndexFunc(names, padded); i >= 0 && !d.Passthrough && !f.given("trim") {
 		d.warn("the header name %q has surrounding spaces; %s to remove them from names and values", names[i], set("trim: true"))
+	}
+}
+
+// checkDoubledDelimiter warns if every second field is empty, as with the delimiter ||.
+func (d *detection) checkDoubledDelimiter() {
+	g := d.grid
+	doubled := func(r gridRow) bool {
+		for i := 1; i < len(r.cells); i += 2 {
+			if r.cells[i] != "" {
+				return false
+			}
+		}
+		return len(r.cells) > 2 && len(r.cells)%2 == 1
+	}
+	// Without a header, only || is likelier than empty columns.
+	likely := d.format.hasHeader || string(g.delimiter) == "|" && every(g.body(), doubled)
+	if likely && doubled(g.header()) && g.header().filled() > 1 && len(d.Columns) == 0 {
+		d.warn("the delimiter seems to be %q, but only one character is supported, so every second column is empty; list the others with %s",
+			bytes.Repeat(g.delimiter, 2), advice.Key("source.columns"))
 	}
 }
 

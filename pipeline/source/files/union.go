@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/widen"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -26,7 +27,8 @@ func (t table) unites() bool {
 	return options["missing"] == "null" && options["extra"] != "ignore"
 }
 
-// union adds the columns and struct fields that only more has. Types are those of columns.
+// union adds the columns and struct fields that only more has. Types are those of columns,
+// except that numbers are widened to hold both.
 func (t table) union(columns, more []column) []column {
 	columns = slices.Clone(columns)
 	ignoreCase := t.plan.Source.Options["case"] == "ignore"
@@ -48,7 +50,9 @@ func (t table) union(columns, more []column) []column {
 }
 
 func (t table) unionType(a, b columnar.Type) columnar.Type {
-	switch {
+	switch wider, ok := widen.Number(a, b); {
+	case ok && wider.Precision <= columnar.MaxPrecision:
+		return wider
 	case a.Kind != b.Kind:
 	case a.Kind == columnar.Struct:
 		a.Fields = t.union(a.Fields, b.Fields)

@@ -60,7 +60,7 @@ var notText = []struct{ mark, name, advice string }{
 	{"\xff\xfe\x00\x00", "UTF-32LE", adviceUTF32}, {"\x00\x00\xfe\xff", "UTF-32BE", adviceUTF32},
 	{"\xff\xfe", "UTF-16LE", adviceUTF16}, {"\xfe\xff", "UTF-16BE", adviceUTF16},
 	{"\x1f\x8b", "gzip", adviceCompressed}, {"\x28\xb5\x2f\xfd", "zstd", adviceCompressed}, {"BZh91AY&SY", "bzip2", adviceCompressed},
-	{"PK\x03\x04", "a zip archive, such as a spreadsheet", "export the sheet as CSV, or give an archive of data files the extension .zip"},
+	{"PK\x03\x04", "a zip archive, such as a spreadsheet", "set the source format to xlsx for a workbook, or give an archive of data files the extension .zip"},
 	{"\xfd7zXZ\x00", "xz", "decompress it with xz -d"}, {"\x04\x22\x4d\x18", "lz4", "decompress it with lz4 -d"},
 	{"PAR1", "Parquet", "set the source format to parquet"},
 }

@@ -33,6 +33,7 @@ type dialect struct {
 	trailing              bool   // a delimiter may follow the last field
 	mixedEnds             bool   // a lone CR ends a line
 	dump                  string // "" for CSV
+	cells                 bool   // see Cells
 
 	// Set by Below, for one file.
 	head        fileHead

@@ -108,7 +108,7 @@ func (g grid) score(declared []string) []int {
 // column returns the non-NULL values of field c.
 func (g grid) column(c int, rows []gridRow) (values []string) {
 	for _, r := range rows {
-		if c < len(r.cells) && r.cells[c] != "" && !g.isNull([]byte(r.cells[c])) {
+		if c < len(r.cells) && r.cells[c] != "" && !g.isNull([]byte(r.cells[c])) && !g.isInvalidCell([]byte(r.cells[c])) {
 			values = append(values, r.cells[c])
 		}
 	}

@@ -173,7 +173,8 @@ func (s *sampler) record(b []byte, start int) *format.DataError {
 	i := start
 	for k := range min(n, len(s.fields)) {
 		f, next, _ := s.scan(b, i)
-		if f.quoted && f.from < f.to || !f.quoted && !s.isNull(b[f.from:f.to]) { // "" fits every type
+		hasValue := f.quoted && f.from < f.to || !f.quoted && !s.isNull(b[f.from:f.to]) // "" fits every type
+		if hasValue && !s.isInvalidCell(b[f.from:f.to]) {
 			s.columns[s.fields[k]].guess.Add(s.withPoint(s.text(b, f)))
 		}
 		i = next

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/textinput"
 )
 
 // field is where a field's text lies: b[from:to], without its quotes.
@@ -208,6 +209,8 @@ func (d *dialect) text(b []byte, f field) []byte {
 		return text
 	case !f.escaped:
 		return d.undoubled(text)
+	case d.cells:
+		return textinput.UnescapeCell(text)
 	case d.dump != "":
 		return d.unescapeDump(text)
 	}

@@ -21,6 +21,9 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 		v.Null()
 		return nil
 	}
+	if d.isInvalidCell(text) {
+		return refuseCell(f, column, text)
+	}
 	kind := column.Type.Kind
 	if kind == columnar.String {
 		return d.string(f, column, v, out)

@@ -8,6 +8,8 @@ func FormatOf(ext string) string {
 		return "csv"
 	case "json", "jsonl":
 		return "ndjson"
+	case "xlsm":
+		return Workbook
 	case "txt":
 		return "lines"
 	}

@@ -105,7 +105,7 @@ func (d *decoding) readingOptions(s *section, src *plan.Source, formatName strin
 		}
 	}
 	compression := s.choice("compression", "auto", "none", "gzip", "zstd", "bzip2")
-	if formatName == "parquet" {
+	if formatName == "parquet" || formatName == textinput.Workbook {
 		if src.Encoding != "" {
 			s.problem("encoding", "applies only to text sources; remove it")
 		}
@@ -144,6 +144,9 @@ func (d *decoding) kindOf(name string) string {
 		name = strings.TrimSuffix(name, path.Ext(name))
 	}
 	ext := format.Extension(name)
+	if textinput.IsWorkbook(ext) { // among other files, it is often a report or a copy of them
+		return ""
+	}
 	for _, k := range d.env.Kinds {
 		if slices.Contains(k.Exts, ext) || ext != k.Name && textinput.FormatOf(ext) == k.Name {
 			return k.Name
@@ -161,8 +164,12 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		if ext := path.Ext(at); ext != "" {
 			reason = "the extension ." + cmp.Or(format.Extension(at), ext[1:]) + " is not recognized"
 		}
-		if slices.Contains([]string{"xlsx", "xlsm", "xls", "ods"}, format.Extension(at)) && s.values["csv"] == nil && !d.env.Loose {
-			s.problem("path", "is a spreadsheet, which cannot be read; export the sheet as CSV")
+		if textinput.IsWorkbook(format.Extension(at)) && d.allowsWorkbook(s) {
+			found[textinput.Workbook] = true
+			continue
+		}
+		if slices.Contains([]string{"xls", "xlsb", "ods"}, format.Extension(at)) && s.values["csv"] == nil && !d.env.Loose {
+			s.problem("path", "is a spreadsheet in a format that cannot be read; save it as .xlsx or CSV")
 			return "", false
 		}
 		if at = plan.ExpandRun(at, d.next); d.kindOf(names[0]) == "" && (d.isDirectory(at) || strings.HasSuffix(at, "*") || sourcefiles.IsArchive(at)) {
@@ -174,6 +181,9 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		kinds := map[string]bool{}
 		for _, name := range names {
 			kinds[d.kindOf(name)] = true
+			if textinput.IsWorkbook(format.Extension(name)) {
+				reason = "workbooks in a directory or archive are read only if the format is xlsx"
+			}
 			tabs = tabs || textinput.TabSeparated(format.Extension(name))
 		}
 		if delete(kinds, ""); len(kinds) > 1 {

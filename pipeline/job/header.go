@@ -10,10 +10,10 @@ import (
 
 var numberedColumn = regexp.MustCompile(`^column\d+$`)
 
-// nameFields gives the fields of a CSV source without a header the names of the selected columns,
-// in order, so that their types can be inferred. Fully declared columns match by position anyway.
+// nameFields gives the fields of a CSV file or sheet without a header the names of the selected
+// columns, in order, so that their types can be inferred. Fully declared ones match by position.
 func nameFields(p *plan.Plan) {
-	if header, err := decode.Bool(p.Source.Options["header"]); err != nil || header || p.Source.Format != "csv" {
+	if header, err := decode.Bool(p.Source.Options["header"]); err != nil || header {
 		return
 	}
 	var names []any

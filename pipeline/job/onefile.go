@@ -95,7 +95,7 @@ func (d *decoding) fileKind(at string) string {
 	plain, _ := format.CutCompression(name)
 	ext := strings.TrimPrefix(path.Ext(plain), ".")
 	i := slices.IndexFunc(d.env.Kinds, func(k format.Kind) bool { return slices.Contains(k.Exts, strings.ToLower(ext)) })
-	if i < 0 {
+	if i < 0 || d.env.Kinds[i].Name == textinput.Workbook {
 		return ""
 	}
 	if start == "" {

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
 )
@@ -137,7 +138,7 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 	if s.values["to"] == nil {
 		s.problem("to", "is missing; set a destination path or URL (--to)")
 	}
-	if name == "" && from.database {
+	if name == "" && (from.database || from.name == textinput.Workbook) {
 		name = databaseOutput
 	}
 	if name == "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/location"
+	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
@@ -144,7 +145,8 @@ func (b *binder) formatOf(t *sqlTable, c sqlConnector, as role) (named, effectiv
 	}
 	plain, _ := format.CutCompression(b.env.FileLocation(t.location().Text))
 	for _, k := range b.env.Kinds {
-		if slices.Contains(k.Exts, strings.ToLower(strings.TrimPrefix(path.Ext(plain), "."))) {
+		usable := as == asSource || k.Name != textinput.Workbook
+		if usable && slices.Contains(k.Exts, strings.ToLower(strings.TrimPrefix(path.Ext(plain), "."))) {
 			effective = k.Name
 		}
 	}

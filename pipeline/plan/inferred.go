@@ -12,7 +12,7 @@ import (
 // markInferred sets Inferred on the output columns whose type was inferred from text, so that a new
 // table can record it.
 func (p Plan) markInferred(output []columnar.Column) {
-	isText := p.Source.Format == "csv" || p.Source.Format == "ndjson"
+	isText := p.Source.Format == "csv" || p.Source.Format == "ndjson" || p.Source.Format == "xlsx"
 	if _, records := p.Records(); !records || !isText || !p.Infer {
 		return
 	}

@@ -77,7 +77,7 @@ func (a *Archives) Entries(ctx context.Context, name string) ([]string, error) {
 		return []string{name}, nil
 	}
 	if x.entries["[Content_Types].xml"] != nil || x.entries["mimetype"] != nil && x.entries["content.xml"] != nil {
-		return nil, invalid(name, "the file is a spreadsheet or another office document", "export the sheet as CSV")
+		return nil, invalid(name, "the file is a spreadsheet or another office document", "give a workbook the extension .xlsx")
 	}
 	var paths []string
 	for _, entry := range slices.Sorted(maps.Keys(x.entries)) {

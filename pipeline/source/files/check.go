@@ -77,6 +77,7 @@ func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges 
 		return now, nil, nil
 	}
 	s.setVersion(f.Path, now.Version) // what was read is compared with it
+	s.converted.forget(f.Path)
 	if now.Size < f.Size {
 		return now, nil, fmt.Errorf("%w: %s has %d bytes, expected %d", source.ErrChanged, f.Path, now.Size, f.Size)
 	}

@@ -111,6 +111,8 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 	sample := textinput.Sample{Ext: ext, Start: start, Whole: whole, Columns: t.declared(), Passthrough: t.passthrough()}
 	if whole {
 		sample.End = start
+	} else if t.converted != nil {
+		sample.End, err = t.convertedEnd(ctx, *f)
 	} else if t.seekable(*f) && f.Last != "" { // only where fingerprints read the last block anyway
 		sample.End, err = t.bytes(ctx, f.Path, max(0, f.Size-glanceBytes), f.Size)
 	}
@@ -178,7 +180,7 @@ func sameDialect(a, b file) bool {
 
 // seekable reports whether positions in a file's text are also positions in the stored file.
 func (t text) seekable(f file) bool {
-	return t.compression(f) == format.Uncompressed && f.Encoding == "" && f.Framing == "" && !sourcefiles.IsEntry(f.Path)
+	return t.converted == nil && t.compression(f) == format.Uncompressed && f.Encoding == "" && f.Framing == "" && !sourcefiles.IsEntry(f.Path)
 }
 
 // normalize converts a file's decompressed bytes to UTF-8 with one record per line.
@@ -258,7 +260,7 @@ func (s *fileSource) Rebind(ctx context.Context, p plan.Plan) (source.Source, er
 		return nil, err
 	}
 	next.print.Files, next.own, next.changed, next.skipped = s.print.Files, s.own, s.changed, s.skipped
-	next.hidden, next.starts = s.hidden, s.starts
+	next.hidden, next.starts, next.converted = s.hidden, s.starts, s.converted
 	measure := p.Source.Detected.Off != s.plan.Source.Detected.Off
 	if measure {
 		next.print.Files, next.own = slices.Clone(s.print.Files), nil

@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/glob"
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -72,6 +73,7 @@ type fileSource struct {
 	versions   sync.Map                // of files that are read, by path: what they have now, and was compared with what was read of them before
 	starts     map[string][]byte       // what peek returned for the first files, by path
 	buffers    buffers
+	converted  *conversions // nil unless the format is a textinput.Converter
 	layout
 
 	partitionColumns func() []column // inferPartitions, cached
@@ -292,6 +294,9 @@ func (s Sources) over(store *sourcefiles.Archives, p plan.Plan) (*fileSource, er
 	src.partitionColumns = sync.OnceValue(src.inferPartitions)
 	if src.projection, err = newProjection(p); err != nil {
 		return nil, &pipeline.Failure{Code: pipeline.Usage, Err: err}
+	}
+	if converter, ok := f.(textinput.Converter); ok {
+		src.converted = &conversions{converter: converter}
 	}
 	if careful, ok := f.(format.Careful); ok && p.RejectsBadRows() {
 		f = careful.Careful()

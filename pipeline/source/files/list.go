@@ -55,6 +55,9 @@ func listPaths(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, re
 		if err == nil && below != "" && refuseTables {
 			err = sourcefiles.RefuseTables(ctx, store, below, found)
 		}
+		if err == nil && p.Source.Format == textinput.Workbook {
+			found, err = withoutLockFiles(pattern, found)
+		}
 		var others []string
 		switch {
 		case errors.Is(err, fs.ErrNotExist) && below != "":
@@ -80,6 +83,15 @@ func listPaths(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, re
 		return nil, nil, unmatched
 	}
 	return names, skipped, nil
+}
+
+// withoutLockFiles removes the files that Excel keeps beside the workbooks that are open.
+func withoutLockFiles(pattern string, names []string) ([]string, error) {
+	names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(path.Base(name), "~$") })
+	if len(names) == 0 {
+		return nil, fmt.Errorf("source %s has only Excel's lock files: %w", pattern, stage.ErrNoMatch)
+	}
+	return names, nil
 }
 
 // expand lists a file, a glob or everything under a directory. For a directory, below is the

@@ -33,7 +33,7 @@ func (s Sources) OpenStream(ctx context.Context, p plan.Plan, in Stream) (source
 	if err != nil {
 		return nil, err
 	}
-	if _, ok := src.layout.(text); ok {
+	if _, ok := src.layout.(text); ok && src.converted == nil {
 		src.piped = in
 	} else if store.object.Size, err = in.Size(); err != nil {
 		return nil, src.inFile(p.Source.Path, err)

@@ -33,6 +33,9 @@ func (t text) compression(f file) format.Compression {
 
 // stream reads the text of a file from a position on, up to the end that the file had when it was found.
 func (t text) stream(ctx context.Context, f file, from int64) (*stream, error) {
+	if t.converted != nil {
+		return t.convertedStream(ctx, f, from)
+	}
 	c := t.compression(f)
 	at := from
 	if !t.seekable(f) {

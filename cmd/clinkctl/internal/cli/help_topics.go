@@ -24,7 +24,7 @@ var flagGroups = []flagGroup{
 	{"", "Job", "name key keys overwrite state timeout var set dry-run"},
 	{"", "Incremental export", "incremental cursor lag create-slot"},
 	{"", "Output", "rows for-table json quiet verbose help"},
-	{"csv", "CSV dialect and repair", "delimiter null encoding no-header skip skip-after-header skip-footer repeated-headers trailing-delimiter mixed-line-ends dump"},
+	{"csv", "CSV dialect and repair", "sheet delimiter null encoding no-header skip skip-after-header skip-footer repeated-headers trailing-delimiter mixed-line-ends dump"},
 	{"files", "File layout and replacement", "compression hive-partitioning max-file-bytes layout marker replace"},
 	{"tables", "Database and upsert", "exclude-tables accept-row-security zero-dates replace-where delete-missing version-column queue staging"},
 	{"incremental", "Position and change capture", "start-from cursor-zone min-age on-changed-file slot step-bytes resync"},

@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/format/ndjson"
 	"github.com/clinkctl/clinkctl/format/parquet"
 	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/internal/xlsx"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/duckdb"
 	"github.com/clinkctl/clinkctl/pipeline/source/mysql"
@@ -52,7 +53,7 @@ func Wiring() wiring.Wiring {
 			redis.Backend(rand.Reader),
 			kafka.Backend(rand.Reader),
 		},
-		Formats: []format.Kind{csv.Kind(), ndjson.Kind(), parquet.Kind(), lines.Kind()},
+		Formats: []format.Kind{csv.Kind(), ndjson.Kind(), parquet.Kind(), lines.Kind(), xlsx.Kind()},
 	}
 	process := stream.Env{Formats: w.Format, Stdin: os.Stdin, Stderr: os.Stderr, Environ: os.Environ}
 	w.Connectors = []source.Connector{

@@ -1,0 +1,50 @@
+package textinput
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"strings"
+)
+
+// Workbook is the name of the spreadsheet format.
+const Workbook = "xlsx"
+
+// IsWorkbook reports whether a lower-case extension is that of a workbook that can be read.
+func IsWorkbook(ext string) bool { return FormatOf(ext) == Workbook }
+
+// Converter is a text format whose files must be converted whole before they are text.
+type Converter interface {
+	// Convert returns the text of a file of size bytes. Journals hold positions in that text, so it
+	// must depend only on the file and the format's options, in every release.
+	Convert(ctx context.Context, file io.Reader, size int64) ([]byte, error)
+}
+
+// A sheet is converted to CSV with backslash escapes. Line breaks in cells are escaped, so that line
+// numbers are row numbers. These prefixes mark the fields that have no value.
+const (
+	ErrorCell    = `\!` // followed by what the cell shows, such as #N/A
+	UncachedCell = `\?` // a formula without a result, followed by the cell's name
+)
+
+var cellEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, ",", `\,`)
+
+// EscapeCell returns the field for a cell's text.
+func EscapeCell(text string) string { return cellEscaper.Replace(text) }
+
+// UnescapeCell reverses EscapeCell in place.
+func UnescapeCell(field []byte) []byte {
+	text := field[:0]
+	for {
+		before, after, _ := bytes.Cut(field, []byte{'\\'})
+		text = append(text, before...)
+		if len(after) == 0 {
+			return text
+		}
+		c := after[0]
+		if i := strings.IndexByte("nr", c); i >= 0 {
+			c = "\n\r"[i]
+		}
+		text, field = append(text, c), after[1:]
+	}
+}

@@ -1,0 +1,104 @@
+package xlsx
+
+import (
+	"cmp"
+	"encoding/xml"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+
+	"github.com/clinkctl/clinkctl/internal/textinput"
+)
+
+// content is what a cell or a shared string contains.
+type content struct {
+	value                string
+	hasValue, hasFormula bool
+}
+
+// readContent consumes the current element. It joins runs of rich text, without phonetic guides.
+func readContent(d *xml.Decoder) (c content, _ error) {
+	var value []byte
+	for depth, inValue := 1, false; depth > 0; {
+		token, err := d.Token()
+		switch t := token.(type) {
+		case xml.StartElement:
+			if t.Name.Local == "rPh" {
+				err = d.Skip()
+				break
+			}
+			depth++
+			if t.Name.Local == "is" { // some writers put the text in v as well
+				value = nil
+			}
+			inValue = t.Name.Local == "v" || t.Name.Local == "t"
+			c.hasValue = c.hasValue || inValue
+			c.hasFormula = c.hasFormula || t.Name.Local == "f"
+		case xml.EndElement:
+			depth--
+			inValue = false
+		case xml.CharData:
+			if inValue {
+				value = append(value, t...)
+			}
+		}
+		if err != nil {
+			return c, err
+		}
+	}
+	c.value = string(value)
+	return c, nil
+}
+
+// field consumes a cell and returns its CSV field.
+func (s *sheet) field(d *xml.Decoder, e xml.StartElement) (string, error) {
+	c, err := readContent(d)
+	if err != nil {
+		return "", err
+	}
+	kind, value := attribute(e, "t"), strings.TrimSpace(c.value)
+	isText := c.hasValue && (kind == "str" || kind == "inlineStr")
+	isPlaceholder := s.stale && value == "0" && kind == "" // XlsxWriter saves this for every formula
+	switch {
+	case isText:
+		return textField(c.value), nil
+	case c.hasFormula && (value == "" || isPlaceholder):
+		return textinput.UncachedCell + s.at.String(), nil
+	case value == "":
+		return "", nil
+	case kind == "s":
+		i, err := strconv.Atoi(value)
+		if err != nil || i < 0 || i >= len(s.strings) {
+			return "", fmt.Errorf("shared string %.20q is missing", value)
+		}
+		return s.strings[i], nil
+	case kind == "b":
+		truth, err := strconv.ParseBool(value)
+		return strconv.FormatBool(truth), err
+	case kind == "e":
+		return textinput.ErrorCell + textField(value), nil
+	case kind == "d": // ISO 8601
+		return textField(value), nil
+	}
+	style, err := strconv.Atoi(cmp.Or(attribute(e, "s"), "0"))
+	return s.formats[style].field(value, s.date1904), err
+}
+
+// codeUnits matches the escapes of ST_Xstring, such as _x000D_ for a carriage return.
+var codeUnits = regexp.MustCompile(`(_x[0-9A-Fa-f]{4}_)+`)
+
+func textField(text string) string {
+	if strings.Contains(text, "_x") {
+		text = codeUnits.ReplaceAllStringFunc(text, func(escapes string) string {
+			var units []uint16
+			for ; escapes != ""; escapes = escapes[len("_x0000_"):] {
+				unit, _ := strconv.ParseUint(escapes[2:6], 16, 16) // the pattern has checked it
+				units = append(units, uint16(unit))
+			}
+			return string(utf16.Decode(units))
+		})
+	}
+	return textinput.EscapeCell(text)
+}

@@ -1,0 +1,135 @@
+package xlsx
+
+import (
+	"context"
+	"encoding/xml"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+
+	"github.com/clinkctl/clinkctl/format"
+)
+
+// position is a cell's row and column, from 1.
+type position struct{ row, column int32 }
+
+func parsePosition(name string) (position, error) {
+	column, row, err := excelize.CellNameToCoordinates(name)
+	return position{int32(row), int32(column)}, err
+}
+
+func (p position) String() string {
+	column, _ := excelize.ColumnNumberToName(int(p.column)) // empty if out of range
+	return fmt.Sprint(column, p.row)
+}
+
+type cell struct {
+	position
+	field string
+}
+
+// sheet holds the cells that are not empty, in order.
+type sheet struct {
+	*workbook
+	firstOnly bool // stop at the first such cell
+	at        position
+	cells     []cell
+	merged    map[position]int32 // the last row of each merged range, by its first cell
+}
+
+func (s *sheet) read(ctx context.Context, part string) error {
+	s.merged = map[position]int32{}
+	return s.elements(ctx, part, func(d *xml.Decoder, e xml.StartElement) (err error) {
+		switch e.Name.Local {
+		case "row":
+			s.at = position{row: s.at.row + 1}
+			if number, err := strconv.ParseInt(attribute(e, "r"), 10, 32); err == nil {
+				s.at.row = int32(number)
+			}
+		case "c":
+			return s.addCell(d, e)
+		case "mergeCell":
+			from, to, _ := strings.Cut(attribute(e, "ref"), ":")
+			first, _ := parsePosition(from) // an invalid range covers no cell
+			last, _ := parsePosition(to)
+			s.merged[first] = last.row
+		}
+		return nil
+	})
+}
+
+func (s *sheet) addCell(d *xml.Decoder, e xml.StartElement) (err error) {
+	s.at.column++
+	if name := attribute(e, "r"); name != "" {
+		s.at, err = parsePosition(name)
+		if err != nil {
+			return err
+		}
+	}
+	field, err := s.field(d, e)
+	if err != nil {
+		return fmt.Errorf("cell %s: %w", s.at, err)
+	}
+	if field == "" {
+		return nil
+	}
+	last := position{row: 1}
+	if n := len(s.cells); n > 0 {
+		last = s.cells[n-1].position
+	}
+	inOrder := s.at.row > last.row || s.at.row == last.row && s.at.column > last.column
+	if !inOrder || s.at.row > excelize.TotalRows || s.at.column > excelize.MaxColumns {
+		return fmt.Errorf("cell %s is out of order or out of range", s.at)
+	}
+	s.cells = append(s.cells, cell{s.at, field})
+	if s.firstOnly {
+		return io.EOF
+	}
+	return nil
+}
+
+// columns returns the columns that have a value or, if positional, all up to the last of those.
+func (s *sheet) columns(positional bool) (columns []int32) {
+	var used [excelize.MaxColumns + 1]bool
+	var last int32
+	for _, c := range s.cells {
+		used[c.column] = true
+		last = max(last, c.column)
+	}
+	for column := int32(1); column <= last; column++ {
+		if used[column] || positional {
+			columns = append(columns, column)
+		}
+	}
+	return columns
+}
+
+// text returns a line for each row up to the last one with a value. An empty row is a blank line.
+func (s *sheet) text(positional bool) ([]byte, error) {
+	columns := s.columns(positional)
+	above := make([]cell, len(columns)) // each column's latest value, with the last row that it covers
+	text := []byte(format.BOM)          // keeps the first cell from being taken for a file signature
+	for row, cells := int32(1), s.cells; len(cells) > 0; row++ {
+		for ; row < cells[0].row; row++ {
+			text = append(text, '\n')
+		}
+		for i, column := range columns {
+			if at := (position{row, column}); len(cells) > 0 && cells[0].position == at {
+				above[i], cells = cells[0], cells[1:]
+				above[i].row = max(row, s.merged[at])
+			}
+			if above[i].row >= row {
+				text = append(text, above[i].field...)
+			}
+			text = append(text, ',')
+			if int64(len(text)) > s.limit {
+				return nil, s.tooLarge()
+			}
+		}
+		text[len(text)-1] = '\n'
+	}
+	return text, nil
+}

@@ -13,7 +13,7 @@ import (
 func TestSizeIsNearLibzstd(t *testing.T) {
 	dir := t.TempDir()
 	compareWithStock(t, func(pages [][]byte) int {
-		args := []string{"-3", "--no-check", "--stdout"} // its default level
+		args := []string{"-1", "--no-check", "--stdout"} // the level that pyarrow uses
 		for i, page := range pages {
 			name := filepath.Join(dir, fmt.Sprint(i))
 			if err := os.WriteFile(name, page, 0o600); err != nil {

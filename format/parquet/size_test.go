@@ -61,6 +61,8 @@ var unevenColumns = []struct {
 	{"floats with a long period", "float64", 150_000, func(i int) string { return randomFloat(i % 15_000) }},
 	{"floats with a shorter period", "float64", 150_000, func(i int) string { return randomFloat(i % 9001) }},
 	{"integers, then small ones", "int64", 200_000, changing(40_000, randomInt, func(i int) string { return fmt.Sprint(noise(i).Int64() & 0x0f0f0f0f0f0f0f0f) })},
+	{"sparse zeros", "float64", 200_000, changing(10_000, randomFloat, func(i int) string { return []string{"0", "NULL"}[min(i%4, 1)] })},
+	{"sawtooth", "int64", 200_000, func(i int) string { return fmt.Sprint(i * 7919 % 100_003) }},
 	{"periodic codes", "int32", 200_000, func(i int) string { return fmt.Sprint(noise(i % 20_000).IntN(256)) }},
 	{"tokens, then JSON", "string", 36_000, changing(6000, hexToken, jsonEvent)},
 	{"JSON, then tokens", "string", 36_000, changing(6000, jsonEvent, hexToken)},

@@ -14,7 +14,7 @@ const (
 	// consecutive words in every segment. Inside a repeat, one of them is known at any distance.
 	// stride is prime, so that it visits every offset of fixed-width values.
 	stride    = 47
-	segment   = 53 * stride
+	segment   = 64 * stride
 	surveyLog = 14
 )
 
@@ -24,8 +24,8 @@ func survey(data []byte) (repeats, skewed bool) {
 	var tags [1 << surveyLog]uint16
 	var counts [256]uint32
 	windows, hits := 0, 0
-	for ; len(data) >= 2*stride; data = data[min(segment, len(data)):] {
-		window := min(segment, len(data)-8) - stride
+	for ; len(data) >= 3*stride; data = data[min(segment, len(data)):] {
+		window := min(segment-stride, len(data)/2) // not at the end, which is often padding
 		for at := 0; at < window; at += stride {
 			slot, tag := fingerprint(load(data, at))
 			tags[slot] = tag
@@ -47,7 +47,8 @@ func survey(data []byte) (repeats, skewed bool) {
 	for _, n := range counts {
 		codeBits += n * uint32(bits.Len32(total/max(n, 1)))
 	}
-	return hits > windows/16, codeBits < 7*total
+	flatBits := min(8, bits.Len32(total)) // a small sample cannot have all bytes
+	return hits > windows/8, codeBits+total < uint32(flatBits)*total
 }
 
 func fingerprint(word uint64) (slot uint64, tag uint16) {
@@ -55,9 +56,10 @@ func fingerprint(word uint64) (slot uint64, tag uint16) {
 	return hash >> (64 - surveyLog), uint16(hash >> (48 - surveyLog))
 }
 
-// review returns the packing of one page, given that of its column chunk.
-func (t *Tools) review(data []byte, how packing) packing {
-	if !t.surveys || how == matched {
+// review returns the packing of one page, given that of its column chunk. sampled is how many of
+// its bytes that decision has seen.
+func (t *Tools) review(data []byte, how packing, sampled int) packing {
+	if !t.surveys || how == matched || sampled >= len(data) {
 		return how
 	}
 	repeats, skewed := survey(data)

@@ -37,7 +37,7 @@ func (c *Chunk) End() error {
 		if err != nil {
 			return err
 		}
-		if packed, err = t.compress(t.raw, 0, t.review(t.raw, how)); err != nil {
+		if packed, err = t.compress(t.raw, 0, t.review(t.raw, how, probe)); err != nil {
 			return err
 		}
 	}
@@ -87,7 +87,7 @@ func (c *Chunk) clear(next int) {
 // pack finds how a page is compressed: as the ones before it, if those were coded alike and had enough to show it.
 func (c *Chunk) pack(page coded) (how packing, err error) {
 	if c.packing != undecided && c.encoding == page.encoding {
-		return c.tools.review(page.data, c.packing), nil
+		return c.tools.review(page.data, c.packing, 0), nil
 	}
 	huffmanWorth := worth
 	float := c.column.Physical == pqformat.Float || c.column.Physical == pqformat.Double
@@ -97,7 +97,10 @@ func (c *Chunk) pack(page coded) (how packing, err error) {
 	if how, err = c.tools.decide(page.data, page.unit, huffmanWorth); len(page.data) >= probe/4 {
 		c.packing, c.encoding = how, page.encoding
 	}
-	return c.tools.review(page.data, how), err
+	if page.unit > 0 { // decide does not sample it
+		return c.tools.review(page.data, how, 0), err
+	}
+	return c.tools.review(page.data, how, probe), err
 }
 
 // writePage appends the page at hand, of version 2.

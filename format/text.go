@@ -63,9 +63,11 @@ var notText = []struct{ mark, name, advice string }{
 	{"PK\x03\x04", "a zip archive, such as a spreadsheet", "set the source format to xlsx for a workbook, or give an archive of data files the extension .zip"},
 	{"\xfd7zXZ\x00", "xz", "decompress it with xz -d"}, {"\x04\x22\x4d\x18", "lz4", "decompress it with lz4 -d"},
 	{"PAR1", "Parquet", "set the source format to parquet"},
+	{"Obj\x01", "Avro", adviceConvert + ".avro"}, {"ARROW1\x00", "Arrow", adviceConvert + ".arrow"},
 }
 
 const (
+	adviceConvert    = "for a command that converts it, set no source format and give the file the extension "
 	adviceUTF16      = "convert it, for example with iconv -f UTF-16 -t UTF-8"
 	adviceUTF32      = "convert it, for example with iconv -f UTF-32 -t UTF-8"
 	adviceCompressed = "remove the format's compression option, or decompress the file if it is compressed twice"

@@ -20,6 +20,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/textinput"
 )
 
 // Kind is the format's entry in the list of formats.
@@ -36,6 +37,7 @@ type Format struct {
 	limit       int // how many bytes a line can have, its line feed aside
 	parsed      bool
 	keepStrings bool
+	recordsPath string
 }
 
 // New makes the format from its options.
@@ -54,12 +56,24 @@ func read(o *format.Options) Format {
 		limit:       int(o.Size("max_record", "maximum size of a line; a longer line fails the run, even with on_bad_row: reject", format.MaxRecord, 1, format.MaxRecord)),
 	}
 	f.keepStrings = o.Choice("strings", "inferred type of strings that hold dates or times; keep leaves them as they are written", "infer", "keep") == "keep"
+	f.recordsPath = o.String(textinput.RecordsOption, "path of the array of records in each JSON document of a source, such as data or result.items", "")
 	f.parsed = f.policy.Duplicates != jsontext.DuplicatesFail || f.policy.Surrogates == jsontext.TextReplace || f.policy.InvalidUTF8 == jsontext.TextReplace
 	return f
 }
 
 // Parsed is as format.Parsed has it: keys and values were spoken of.
 func (f Format) Parsed() bool { return f.parsed }
+
+// RecordsPath returns the option records, which the caller applies.
+func (f Format) RecordsPath() string { return f.recordsPath }
+
+// SourceOnly returns those of the given options that have no meaning for a sink.
+func (f Format) SourceOnly() []string {
+	if f.recordsPath == "" {
+		return nil
+	}
+	return []string{textinput.RecordsOption}
+}
 
 // Name is "ndjson".
 func (Format) Name() string { return "ndjson" }

@@ -94,6 +94,7 @@ type jsonLines struct {
 	depth                       int
 	objects                     int64
 	inString, escaped, indented bool
+	embedded                    bool // it stops after the array, which is part of a document
 }
 
 func (t *jsonLines) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
@@ -116,6 +117,9 @@ func (t *jsonLines) Transform(dst, src []byte, atEOF bool) (written, read int, e
 		case t.depth == 0:
 			if !t.between(c) {
 				return written, read, t.invalid(fmt.Sprintf("expected %s, found %q", t.expect, c))
+			}
+			if t.embedded && t.expect == arrayClosed {
+				return written, read + 1, nil
 			}
 			if t.depth == 0 {
 				continue

@@ -189,11 +189,11 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		if delete(kinds, ""); len(kinds) > 1 {
 			delete(kinds, copied) // such as README.txt
 		}
-		if s.values["csv"] != nil && (len(kinds) == 0 || kinds[copied]) { // as with --delimiter
-			kinds = map[string]bool{"csv": true}
+		if implied := s.impliedFormat(); implied != "" && (len(kinds) == 0 || kinds[copied]) {
+			kinds = map[string]bool{implied: true}
 		}
 		if len(kinds) == 0 {
-			if !d.env.Loose && d.failed == nil { // recovery has the format in its journal
+			if !d.env.Loose && d.failed == nil && !d.offerConversion(s, src, names) { // recovery has the format in its journal
 				s.problem("format", "is missing and %s; use one of %s", reason, d.formatsThat(isRead))
 			}
 			return "", false
@@ -208,6 +208,17 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		s.problem("format", "is missing and the source has %s files; choose one format, or narrow the path", strings.Join(names, " and "))
 	}
 	return names[0], tabs
+}
+
+// impliedFormat returns the format that a source's options imply, as --delimiter and --json-records do, or "".
+func (s *section) impliedFormat() string {
+	switch ndjson, _ := s.values["ndjson"].(map[string]any); {
+	case s.values["csv"] != nil:
+		return "csv"
+	case ndjson[textinput.RecordsOption] != nil:
+		return "ndjson"
+	}
+	return ""
 }
 
 // formatWithoutFiles returns a format for an empty export, whose manifest names none: one that the

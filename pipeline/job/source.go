@@ -61,8 +61,8 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 		p.Source.SampleRows = sample
 		return d.databaseColumns(s, p, from)
 	}
-	if from.name == "" && handled && s.values["csv"] != nil {
-		from.name = "csv"
+	if from.name == "" && handled && s.impliedFormat() != "" {
+		from.name = s.impliedFormat()
 	} else if from.name == "" && handled {
 		s.problem("format", "is required for a pipe or command; use one of %s", d.formatsThat(isRead))
 	} else if from.name == "" && p.Source.Path != "" {

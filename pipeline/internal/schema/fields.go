@@ -70,6 +70,14 @@ func (r *resolution) grownColumns(t *table, columns []columnar.Column) (grown []
 	return grown
 }
 
+// onlyAddsFields reports whether one type is another with more nested fields.
+func onlyAddsFields(was, now string) bool {
+	before, _ := columnar.ParseType(was) // an invalid type gains no fields
+	after, _ := columnar.ParseType(now)
+	grown, added := widen.Nested{}.Merge("", before, after)
+	return added != nil && grown.Equal(after)
+}
+
 func hasStruct(t columnar.Type) bool {
 	return t.Kind == columnar.Struct || t.Kind == columnar.List && hasStruct(t.Fields[0].Type)
 }

@@ -48,7 +48,7 @@ func (resolver *Resolver) compareTypes(ctx context.Context, spec plan.Plan, s pl
 		was[c.Name] = c.Type
 	}
 	for _, c := range spec.OutputColumns() {
-		if was[c.Name] != "" && was[c.Name] != c.Type {
+		if was[c.Name] != "" && was[c.Name] != c.Type && !onlyAddsFields(was[c.Name], c.Type) {
 			d.Incompatible = append(d.Incompatible, Difference{Column: c.Name, From: was[c.Name], To: c.Type})
 		}
 	}

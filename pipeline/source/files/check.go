@@ -174,7 +174,7 @@ func (t text) located(ctx context.Context, f file, err error) error {
 	record, spot, counted := t.countLines(ctx, f, e.Start, e.Offset)
 	if counted == nil { // else the byte offset says where it is
 		e.Record, e.Line = record, spot
-		if f.Framing == textinput.JSONArray || f.Framing == textinput.JSONObjects {
+		if f.Framing == textinput.JSONArray || f.Framing == textinput.JSONObjects || f.Records != "" {
 			e.Reason += " (the line number counts JSON objects)"
 		}
 	}

@@ -38,6 +38,7 @@ type detected struct {
 
 	Encoding string            `json:"encoding,omitempty"`
 	Framing  textinput.Framing `json:"framing,omitempty"`
+	Records  string            `json:"records,omitempty"` // see textinput.Records
 	Dialect  map[string]string `json:"dialect,omitempty"`
 	Blank    bool              `json:"blank,omitempty"` // it has neither a header nor a record
 
@@ -92,6 +93,11 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 			return nil, false, err
 		}
 	}
+	f.Records = t.recordsPath()
+	if f.Records != "" {
+		return t.start(ctx, *f, size)
+	}
+	f.warnings = t.wrapperWarnings(*f, start)
 	ext := format.Extension(f.Path)
 	if src.Detected.Off {
 		if hasDialect && textinput.TabSeparated(ext) && src.Options["delimiter"] == nil && !t.passthrough() {
@@ -180,12 +186,15 @@ func sameDialect(a, b file) bool {
 
 // seekable reports whether positions in a file's text are also positions in the stored file.
 func (t text) seekable(f file) bool {
-	return t.converted == nil && t.compression(f) == format.Uncompressed && f.Encoding == "" && f.Framing == "" && !sourcefiles.IsEntry(f.Path)
+	return t.converted == nil && t.compression(f) == format.Uncompressed && f.isNormal() && !sourcefiles.IsEntry(f.Path)
 }
+
+// isNormal reports whether normalize has nothing to do.
+func (d detected) isNormal() bool { return d.Encoding == "" && d.Framing == "" && d.Records == "" }
 
 // normalize converts a file's decompressed bytes to UTF-8 with one record per line.
 func (d detected) normalize(r io.ReadCloser) (io.ReadCloser, error) {
-	if d.Encoding == "" && d.Framing == "" {
+	if d.isNormal() {
 		return r, nil
 	}
 	n := &normalized{Closer: r, text: r}
@@ -198,6 +207,9 @@ func (d detected) normalize(r io.ReadCloser) (io.ReadCloser, error) {
 	}
 	if d.Framing != "" {
 		n.text = transform.NewReader(n.text, d.Framing.Lines())
+	}
+	if d.Records != "" {
+		n.text = transform.NewReader(n.text, textinput.Records(d.Records))
 	}
 	return n, nil
 }

@@ -57,7 +57,7 @@ func newGuessCommand(a *app) *cobra.Command {
 // guessOptions are the job settings that guess accepts as flags.
 func guessOptions() []config.Option {
 	asked := []string{"source.path", "source.table", "source.tables", "source.exclude_tables", "source.query", "source.command", "source.format", "source.sample_rows", "source.xlsx.sheet",
-		"source.csv.delimiter", "source.csv.skip", "source.csv.null", "source.csv.header", "source.csv.skip_after_header", "source.csv.skip_footer",
+		"source.ndjson.records", "source.csv.delimiter", "source.csv.skip", "source.csv.null", "source.csv.header", "source.csv.skip_after_header", "source.csv.skip_footer",
 		"source.csv.repeated_headers", "source.csv.trailing_delimiter", "source.csv.mixed_line_ends", "source.csv.dump", "source.encoding", "source.compression", "sinks.0.to", "sinks.0.format"}
 	return append(slices.DeleteFunc(config.JobOptions(), func(o config.Option) bool { return !slices.Contains(asked, o.Path) }), keyOption())
 }

@@ -25,7 +25,7 @@ var flagGroups = []flagGroup{
 	{"", "Incremental export", "incremental cursor lag create-slot"},
 	{"", "Output", "rows for-table json quiet verbose help"},
 	{"csv", "CSV dialect and repair", "sheet delimiter null encoding no-header skip skip-after-header skip-footer repeated-headers trailing-delimiter mixed-line-ends dump"},
-	{"files", "File layout and replacement", "compression hive-partitioning max-file-bytes layout marker replace"},
+	{"files", "File layout and replacement", "json-records compression hive-partitioning max-file-bytes layout marker replace"},
 	{"tables", "Database and upsert", "exclude-tables accept-row-security zero-dates replace-where delete-missing version-column queue staging"},
 	{"incremental", "Position and change capture", "start-from cursor-zone min-age on-changed-file slot step-bytes resync"},
 	{"validation", "Invalid, empty and changed input", "on-bad-row on-constraint rejects-to max-rejects on-empty expect-rows min-rows on-source-change"},

@@ -130,6 +130,7 @@ func JobKeys() []Option {
 // JobOptions returns the job settings that have a flag.
 func JobOptions() []Option {
 	return append(slices.DeleteFunc(JobKeys(), func(o Option) bool { return o.Flag == FileOnly }),
+		Option{"source.ndjson.records", "json-records", "Array of records in each JSON document, such as data or result.items"},
 		Option{"source.xlsx.sheet", "sheet", "Sheet to read from an XLSX workbook (default: the only visible one with data)"},
 		Option{"source.csv.delimiter", "delimiter", "Field delimiter of a CSV source, such as ';' or tab (default: detected)"},
 		Option{"source.csv.skip", "skip", "Lines to skip above the header of a CSV source (default: detected)"},

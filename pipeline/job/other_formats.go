@@ -1,0 +1,57 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/shell"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// converter is a command that prints the files in its arguments in a format that can be read.
+type converter struct{ from, to, pythonPackage, command string }
+
+func converterOf(name string) converter {
+	const pyarrow = `python3 -c "import sys, pyarrow as a, pyarrow.%s as r, pyarrow.parquet as p; ` +
+		`p.write_table(a.concat_tables(%s for f in sys.argv[1:]), sys.stdout.buffer)"`
+	switch format.Extension(name) {
+	case "avro":
+		return converter{"Avro", "ndjson", "fastavro", "python3 -m fastavro"}
+	case "orc":
+		return converter{"ORC", "parquet", "pyarrow", fmt.Sprintf(pyarrow, "orc", "r.read_table(f)")}
+	case "arrow", "arrows", "feather", "ipc": // the extension does not tell a file from a stream
+		const read = `(r.open_file if a.OSFile(f).read(6) == b\"ARROW1\" else r.open_stream)(f).read_all()`
+		return converter{"Arrow", "parquet", "pyarrow", fmt.Sprintf(pyarrow, "ipc", read)}
+	}
+	return converter{}
+}
+
+// maxConverted is the most files that a suggested command lists.
+const maxConverted = 20
+
+// offerConversion reports a problem, and returns true, if one of names needs a converter.
+func (d *decoding) offerConversion(s *section, src plan.Source, names []string) bool {
+	at := slices.IndexFunc(names, func(name string) bool { return converterOf(name).from != "" })
+	if at < 0 {
+		return false
+	}
+	c := converterOf(names[at])
+	var files []string
+	for _, pattern := range src.Paths() {
+		if !scheme.MatchString(pattern) {
+			listed, _, _ := d.listFiles(src, plan.ExpandRun(pattern, d.next))
+			files = append(files, slices.DeleteFunc(listed, func(name string) bool { return converterOf(name) != c })...)
+		}
+	}
+	command, note := c.command, ""
+	if len(files) == 0 || len(files) > maxConverted {
+		files, note = []string{"FILES"}, ", where FILES is a glob of local files"
+	}
+	for _, name := range files {
+		command += " " + shell.Quote(name)
+	}
+	s.problem("path", "is in the %s format, which needs converting; install the Python package %s, and use this source instead%s: --from-format %s --from-command %s",
+		c.from, c.pythonPackage, note, c.to, shell.Quote(command))
+	return true
+}

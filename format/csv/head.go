@@ -130,6 +130,9 @@ func (f *Format) parseHead(head []byte) (header, error) {
 			e.Field, e.Reason = len(h.names)+1, "(in the header) "+e.Reason
 			return h, e
 		}
+		if f.isInvalidCell(head[field.from:field.to]) {
+			return h, h.refuse("", "the header has an error value or a formula without a saved result", advice.Plain("replace it with a name"))
+		}
 		name := string(f.text(head, field))
 		if f.replaceBad {
 			name = format.ReplaceNotUTF8(name)

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf16"
 
 	"github.com/clinkctl/clinkctl/internal/textinput"
@@ -83,8 +84,19 @@ func (s *sheet) field(d *xml.Decoder, e xml.StartElement) (string, error) {
 		return textField(value), nil
 	}
 	style, err := strconv.Atoi(cmp.Or(attribute(e, "s"), "0"))
-	return s.formats[style].field(value, s.date1904), err
+	n := s.formats[style]
+	field := n.field(value, s.date1904)
+	if n.date && isoDate.MatchString(field) {
+		if len(field) == len(time.DateOnly) {
+			s.dates = append(s.dates, len(s.cells))
+		} else {
+			s.timed[s.at.column] = true
+		}
+	}
+	return field, err
 }
+
+var isoDate = regexp.MustCompile(`^\d{4}-`)
 
 // codeUnits matches the escapes of ST_Xstring, such as _x000D_ for a carriage return.
 var codeUnits = regexp.MustCompile(`(_x[0-9A-Fa-f]{4}_)+`)

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -55,7 +56,8 @@ func (f sheetFormat) Convert(ctx context.Context, file io.Reader, size int64) ([
 	if err != nil {
 		return nil, err
 	}
-	text, err := w.convert(ctx, data, f)
+	key := fmt.Sprintf("%x %t %s", sha256.Sum256(data), f.positional, f.sheet)
+	text, err := f.cache.Get(key, func() ([]byte, error) { return w.convert(ctx, data, f) })
 	if err != nil && !errors.As(err, new(*format.DataError)) {
 		err = refuse("the workbook is damaged ("+err.Error()+")", "open it in a spreadsheet program and save it again")
 	}

@@ -17,7 +17,9 @@ import (
 
 // Kind is the format's entry in the list of formats.
 func Kind() format.Kind {
-	return format.Kind{Name: textinput.Workbook, Exts: []string{"xlsx", "xlsm"}, Read: read}
+	cache := &textinput.Cache{}
+	return format.Kind{Name: textinput.Workbook, Exts: []string{"xlsx", "xlsm"},
+		Read: func(o *format.Options) format.Format { return read(o, cache) }}
 }
 
 // csvReader is the part of csv.Format that file sources use.
@@ -35,6 +37,7 @@ type csvReader interface {
 // sheetFormat is a textinput.Converter.
 type sheetFormat struct {
 	csvReader
+	cache      *textinput.Cache // by content and options, since a run opens its source several times
 	sheet      string
 	positional bool // the sheet has no header, so empty columns count
 }
@@ -46,7 +49,7 @@ func (sheetFormat) Ext() string  { return textinput.Workbook }
 var sharedOptions = []string{"header", "skip", "skip_after_header", "skip_footer", "repeated_headers", "null", "trim", "case",
 	"missing", "extra", "short_rows", "long_rows", "nul", "binary"}
 
-func read(o *format.Options) format.Format {
+func read(o *format.Options, cache *textinput.Cache) format.Format {
 	sheet := o.String("sheet", "name of the sheet to read; defaults to the only visible sheet with data", "")
 	// Setting the dialect keeps detection from guessing it.
 	options := map[string]any{"delimiter": ",", "quote": "none", "escape": `\`, "decimal": ".", "dump": "none", "compression": "none",
@@ -65,5 +68,5 @@ func read(o *format.Options) format.Format {
 		o.Refuse(invalid.Name, invalid.Err.Error())
 	}
 	header := options["header"]
-	return sheetFormat{csvReader: text.Cells(), sheet: sheet, positional: header != nil && header != true && header != "true"}
+	return sheetFormat{csvReader: text.Cells(), cache: cache, sheet: sheet, positional: header != nil && header != true && header != "true"}
 }

@@ -6,56 +6,37 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
-// keptConversions is the number of bytes of text above which conversions drops earlier files.
-const keptConversions = 256 << 20
-
-// conversions caches the text of converted files, since a run opens each several times. It converts
-// one file at a time, which bounds the memory.
+// conversions keeps a source from fetching a whole file each time that it opens its text.
 type conversions struct {
 	converter textinput.Converter
-
-	mu    sync.Mutex
-	texts map[string][]byte // by path
-	size  int
+	byPath    textinput.Cache
 }
 
 // forget drops the text of a file that may have changed. c may be nil.
 func (c *conversions) forget(path string) {
 	if c != nil {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		delete(c.texts, path)
+		c.byPath.Delete(path)
 	}
 }
 
 func (s *fileSource) convert(ctx context.Context, f file) ([]byte, error) {
-	c := s.converted
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if text, ok := c.texts[f.Path]; ok {
+	return s.converted.byPath.Get(f.Path, func() ([]byte, error) {
+		r, err := s.openPeeked(ctx, f, 0)
+		if err != nil {
+			return nil, err
+		}
+		text, err := s.converted.converter.Convert(ctx, stall.From(ctx).Reader(r), f.Size)
+		if err = errors.Join(err, r.Close()); err != nil {
+			return nil, s.inFile(f.Path, err)
+		}
 		return text, nil
-	}
-	r, err := s.openPeeked(ctx, f, 0)
-	if err != nil {
-		return nil, err
-	}
-	text, err := c.converter.Convert(ctx, stall.From(ctx).Reader(r), f.Size)
-	if err = errors.Join(err, r.Close()); err != nil {
-		return nil, s.inFile(f.Path, err)
-	}
-	if c.texts == nil || c.size > keptConversions {
-		c.texts, c.size = map[string][]byte{}, 0
-	}
-	c.texts[f.Path] = text
-	c.size += len(text)
-	return text, nil
+	})
 }
 
 // convertedStream is text.stream for a converted file.
@@ -68,7 +49,7 @@ func (s *fileSource) convertedStream(ctx context.Context, f file, from int64) (*
 		return nil, fmt.Errorf("%w: %s has lost rows", source.ErrChanged, f.Path)
 	}
 	r := io.NopCloser(stall.From(ctx).Reader(bytes.NewReader(text[from:])))
-	return &stream{ReadCloser: r, kept: r, begin: f.Size}, nil
+	return &stream{ReadCloser: r, kept: r, unreported: f.Size}, nil
 }
 
 // convertedEnd returns the end of a converted file's text, for detection.

@@ -79,6 +79,8 @@ type stream struct {
 	limited io.LimitedReader // of the bytes that are kept
 	begin   int64
 	release func() // returns the decompressor's input buffer; may be nil
+
+	unreported int64 // the size of a converted file, until progress has counted it
 }
 
 // passed is how many of the bytes that are kept were read for the text since the stream was opened.

@@ -144,7 +144,8 @@ func (r *textReader) Next(ctx context.Context, limit format.Limit, again source.
 	*b = textBlock{Chunk: chunk, extended: b.extended, row: r.row, lines: r.lines.passed,
 		step: source.Step{To: chunk.At + chunk.Source, Bytes: chunk.Source, Rows: chunk.Rows, Read: chunk.Source, Size: int64(len(chunk.Data))}}
 	if !r.seekable(r.f) {
-		b.step.Read = r.from.passed() - kept
+		b.step.Read = r.from.passed() - kept + r.from.unreported
+		r.from.unreported = 0
 	}
 	if r.most > 0 {
 		b.step.Size = max(b.step.Size, chunk.Rows*int64(len(r.plan.Columns)))

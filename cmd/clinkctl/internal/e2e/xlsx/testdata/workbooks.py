@@ -1,0 +1,75 @@
+"""Writes the test workbooks to the current directory."""
+
+from datetime import date, datetime, time, timedelta
+
+import xlsxwriter
+from openpyxl import Workbook
+from openpyxl.utils.datetime import CALENDAR_MAC_1904
+
+DAY = date(2026, 11, 30)
+MOMENT = datetime.fromisoformat("2026-11-30 23:59:58.250")
+VALUES = {
+    "day": (DAY, "mm-dd-yy"),
+    "german": (DAY, "[$-407]d\\. mmmm yyyy;@"),
+    "japanese": (DAY, '[$-411]ggge"年"m"月"d"日"'),
+    "old": (date(1850, 1, 2), "yyyy-mm-dd"),
+    "moment": (MOMENT, "m/d/yy h:mm"),
+    "time": (time(13, 30), "h:mm AM/PM"),
+    "duration": (timedelta(hours=36, minutes=5), "[h]:mm:ss"),
+    "zip": (501, "00000"),
+    "code": ("007", "@"),
+    "id": (1234567890123450, "General"),
+    "sum": (0.1 + 0.7, "General"),
+    "share": (0.125, "0%"),
+    "price": (-1234.5, '#,##0.00 "USD";[Red](#,##0.00)'),
+    "paid": (True, "General"),
+    "note": ('a,"b"\n\\!é', "General"),
+}
+
+
+def book(*rows: list[object]) -> Workbook:
+    result = Workbook()
+    for row in rows:
+        result.active.append(row)
+    return result
+
+
+values = book(list(VALUES))
+for column, (value, code) in enumerate(VALUES.values(), 1):
+    values.active.cell(2, column, value).number_format = code
+values.save("values.xlsx")
+values.epoch = CALENDAR_MAC_1904
+values.save("values1904.xlsx")
+
+report = book(
+    [None, "Sales"],
+    [],
+    [None, "region", "note", "n"],
+    [None, "north", "two\nlines", 1],
+    [None, None, "x", 2],
+    [],
+    [None, "south", None, "#N/A"],
+    [None, "Total", None, 3],
+)
+report.active.merge_cells("B1:D1")
+report.active.merge_cells("B4:B5")
+report.active["H20"].number_format = "0.00"
+report.save("report.xlsx")
+
+sheets = book(["id"], [1])
+sheets.create_sheet("Blank", 0)
+other = sheets.create_sheet("2026")
+other.append(["id"])
+other.append([2])
+sheets.save("two.xlsx")
+other.sheet_state = "hidden"
+sheets.save("hidden.xlsx")
+
+book().save("empty.xlsx")
+book(["id", "=A1"], [1, 2]).save("header.xlsx")
+book([1, None, "a"], [2, None, "b"]).save("bare.xlsx")
+book(["id", "at"], [1, DAY], [2, MOMENT], [3, DAY]).save("plain.xlsx")
+book(["n", "twice", "blank"], [2, "=A2*2", '=""']).save("formulas.xlsx")
+
+with xlsxwriter.Workbook("placeholder.xlsx") as written:
+    written.add_worksheet().write_column(0, 0, ["n", "=1+1"])

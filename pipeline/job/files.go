@@ -105,7 +105,7 @@ func (d *decoding) readingOptions(s *section, src *plan.Source, formatName strin
 		}
 	}
 	compression := s.choice("compression", "auto", "none", "gzip", "zstd", "bzip2")
-	if formatName == "parquet" {
+	if formatName == "parquet" || formatName == textinput.Workbook {
 		if src.Encoding != "" {
 			s.problem("encoding", "applies only to text sources; remove it")
 		}
@@ -144,6 +144,9 @@ func (d *decoding) kindOf(name string) string {
 		name = strings.TrimSuffix(name, path.Ext(name))
 	}
 	ext := format.Extension(name)
+	if textinput.IsWorkbook(ext) { // among other files, it is often a report or a copy of them
+		return ""
+	}
 	for _, k := range d.env.Kinds {
 		if slices.Contains(k.Exts, ext) || ext != k.Name && textinput.FormatOf(ext) == k.Name {
 			return k.Name
@@ -161,8 +164,12 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		if ext := path.Ext(at); ext != "" {
 			reason = "the extension ." + cmp.Or(format.Extension(at), ext[1:]) + " is not recognized"
 		}
-		if slices.Contains([]string{"xlsx", "xlsm", "xls", "ods"}, format.Extension(at)) && s.values["csv"] == nil && !d.env.Loose {
-			s.problem("path", "is a spreadsheet, which cannot be read; export the sheet as CSV")
+		if textinput.IsWorkbook(format.Extension(at)) && d.allowsWorkbook(s) {
+			found[textinput.Workbook] = true
+			continue
+		}
+		if slices.Contains([]string{"xls", "xlsb", "ods"}, format.Extension(at)) && s.values["csv"] == nil && !d.env.Loose {
+			s.problem("path", "is a spreadsheet in a format that cannot be read; save it as .xlsx or CSV")
 			return "", false
 		}
 		if at = plan.ExpandRun(at, d.next); d.kindOf(names[0]) == "" && (d.isDirectory(at) || strings.HasSuffix(at, "*") || sourcefiles.IsArchive(at)) {
@@ -174,16 +181,19 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		kinds := map[string]bool{}
 		for _, name := range names {
 			kinds[d.kindOf(name)] = true
+			if textinput.IsWorkbook(format.Extension(name)) {
+				reason = "workbooks in a directory or archive are read only if the format is xlsx"
+			}
 			tabs = tabs || textinput.TabSeparated(format.Extension(name))
 		}
 		if delete(kinds, ""); len(kinds) > 1 {
 			delete(kinds, copied) // such as README.txt
 		}
-		if s.values["csv"] != nil && (len(kinds) == 0 || kinds[copied]) { // as with --delimiter
-			kinds = map[string]bool{"csv": true}
+		if implied := s.impliedFormat(); implied != "" && (len(kinds) == 0 || kinds[copied]) {
+			kinds = map[string]bool{implied: true}
 		}
 		if len(kinds) == 0 {
-			if !d.env.Loose && d.failed == nil { // recovery has the format in its journal
+			if !d.env.Loose && d.failed == nil && !d.offerConversion(s, src, names) { // recovery has the format in its journal
 				s.problem("format", "is missing and %s; use one of %s", reason, d.formatsThat(isRead))
 			}
 			return "", false
@@ -198,6 +208,17 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		s.problem("format", "is missing and the source has %s files; choose one format, or narrow the path", strings.Join(names, " and "))
 	}
 	return names[0], tabs
+}
+
+// impliedFormat returns the format that a source's options imply, as --delimiter and --json-records do, or "".
+func (s *section) impliedFormat() string {
+	switch ndjson, _ := s.values["ndjson"].(map[string]any); {
+	case s.values["csv"] != nil:
+		return "csv"
+	case ndjson[textinput.RecordsOption] != nil:
+		return "ndjson"
+	}
+	return ""
 }
 
 // formatWithoutFiles returns a format for an empty export, whose manifest names none: one that the

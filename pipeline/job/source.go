@@ -61,8 +61,8 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 		p.Source.SampleRows = sample
 		return d.databaseColumns(s, p, from)
 	}
-	if from.name == "" && handled && s.values["csv"] != nil {
-		from.name = "csv"
+	if from.name == "" && handled && s.impliedFormat() != "" {
+		from.name = s.impliedFormat()
 	} else if from.name == "" && handled {
 		s.problem("format", "is required for a pipe or command; use one of %s", d.formatsThat(isRead))
 	} else if from.name == "" && p.Source.Path != "" {
@@ -70,6 +70,7 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 		from.name, tabs = d.formatOf(top, s, p.Source)
 		from.typed = from.typed || tabs // passthrough would put tabs in a .csv file
 	}
+	s.shareCSVOptions(from.name)
 	d.readingOptions(s, &p.Source, from.name)
 	from.made, from.options = d.format(s, from.name)
 	p.Source.Options = from.options

@@ -77,6 +77,7 @@ func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges 
 		return now, nil, nil
 	}
 	s.setVersion(f.Path, now.Version) // what was read is compared with it
+	s.converted.forget(f.Path)
 	if now.Size < f.Size {
 		return now, nil, fmt.Errorf("%w: %s has %d bytes, expected %d", source.ErrChanged, f.Path, now.Size, f.Size)
 	}
@@ -173,7 +174,7 @@ func (t text) located(ctx context.Context, f file, err error) error {
 	record, spot, counted := t.countLines(ctx, f, e.Start, e.Offset)
 	if counted == nil { // else the byte offset says where it is
 		e.Record, e.Line = record, spot
-		if f.Framing == textinput.JSONArray || f.Framing == textinput.JSONObjects {
+		if f.Framing == textinput.JSONArray || f.Framing == textinput.JSONObjects || f.Records != "" {
 			e.Reason += " (the line number counts JSON objects)"
 		}
 	}

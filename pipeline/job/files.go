@@ -164,7 +164,7 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		if ext := path.Ext(at); ext != "" {
 			reason = "the extension ." + cmp.Or(format.Extension(at), ext[1:]) + " is not recognized"
 		}
-		if textinput.IsWorkbook(format.Extension(at)) && d.allowsWorkbook(s) {
+		if textinput.IsWorkbook(format.Extension(at)) && d.allowsWorkbook(s, src, at) {
 			found[textinput.Workbook] = true
 			continue
 		}
@@ -253,9 +253,7 @@ func (d *decoding) listFiles(src plan.Source, at string) (names []string, reason
 		return nil, "the server's files cannot show it once they are downloaded", false
 	}
 	reason = "no file in " + at + " has a known extension"
-	i := slices.IndexFunc(d.env.Backends, func(b stage.Backend) bool {
-		return b.Store != nil && b.Scheme == strings.TrimSuffix(scheme.FindString(at), "://")
-	})
+	i := d.env.storeIndex(at)
 	if i < 0 || len(d.problems) > 0 {
 		return nil, reason, false
 	}
@@ -286,6 +284,13 @@ func (d *decoding) listFiles(src plan.Source, at string) (names []string, reason
 		names = slices.DeleteFunc(names, sourcefiles.IsTableMetadata) // reading the source explains what it is
 	}
 	return names, reason, emptyExport
+}
+
+// storeIndex returns the index of the backend that reads a location, or -1.
+func (e Env) storeIndex(at string) int {
+	return slices.IndexFunc(e.Backends, func(b stage.Backend) bool {
+		return b.Store != nil && b.Scheme == strings.TrimSuffix(scheme.FindString(at), "://")
+	})
 }
 
 // archiveEntries replaces the archives among files with the entries of the first that has any.

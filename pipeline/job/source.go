@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
@@ -142,7 +143,11 @@ func (d *decoding) format(s *section, name string) (format.Format, map[string]an
 	var made format.Format
 	var options map[string]any
 	known := false
-	s.take(setting.Key{Path: "format", Choices: d.kindNames()})
+	choices := d.kindNames()
+	if s.path != "source" {
+		choices = slices.DeleteFunc(choices, func(name string) bool { return name == textinput.Workbook })
+	}
+	s.take(setting.Key{Path: "format", Choices: choices})
 	for _, k := range d.env.Kinds {
 		given := s.section(k.Name)
 		if k.Name != name {
@@ -163,7 +168,7 @@ func (d *decoding) format(s *section, name string) (format.Format, map[string]an
 		made, options = f, maps.Clone(given.values)
 	}
 	if !known && name != "" {
-		_, err := decode.Choice(d.kindNames()...)(name)
+		_, err := decode.Choice(choices...)(name)
 		s.problem("format", "%v", err)
 	}
 	return made, options

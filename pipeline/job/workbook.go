@@ -1,17 +1,22 @@
 package job
 
 import (
+	"context"
+	"io"
 	"maps"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/textinput"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
 )
 
 // allowsWorkbook reports whether a source that is named like a workbook is read as one. A CSV option
-// that sheets lack, such as a delimiter, means that it is misnamed text.
-func (d *decoding) allowsWorkbook(s *section) bool {
+// that sheets lack, such as a delimiter, means that it is misnamed text. With the others, its content decides.
+func (d *decoding) allowsWorkbook(s *section, src plan.Source, at string) bool {
 	i := slices.IndexFunc(d.env.Kinds, func(k format.Kind) bool { return k.Name == textinput.Workbook })
 	if i < 0 {
 		return false
@@ -22,7 +27,33 @@ func (d *decoding) allowsWorkbook(s *section) bool {
 			return false
 		}
 	}
-	return true
+	return len(given) == 0 || src.DownloadTo != "" || !d.env.startsAsText(src, plan.ExpandRun(at, d.next))
+}
+
+// startsAsText reports whether the first file at a location can be read, and is no container.
+func (e Env) startsAsText(src plan.Source, at string) bool {
+	i := e.storeIndex(at)
+	if i < 0 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), listTimeout)
+	defer cancel()
+	store, err := e.Backends[i].Store(ctx, src.Place())
+	if err != nil {
+		return false
+	}
+	names, _ := store.List(ctx, at) // reading the source reports the errors
+	if len(names) == 0 || strings.HasPrefix(path.Base(names[0]), "~$") {
+		return false
+	}
+	file, err := store.Open(ctx, names[0], "", 0)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	start := make([]byte, 4)
+	_, err = io.ReadFull(file, start)
+	return err == nil && !slices.Contains([]string{"PK\x03\x04", "\xd0\xcf\x11\xe0"}, string(start))
 }
 
 // shareCSVOptions moves the csv options of a workbook source to its own section, so that flags such

@@ -43,20 +43,29 @@ func MySQL(url string) (driver.Connector, error) {
 
 // mysqlConnector uses the driver's dialer if dial is nil.
 func mysqlConnector(a address, dial DialFunc) (driver.Connector, error) {
+	cfg, err := mysqlConfig(a)
+	if err != nil {
+		return nil, err
+	}
+	cfg.DialFunc = dial
+	connector, err := mysql.NewConnector(cfg)
+	return timedConnector{connector, cfg.Timeout}, err
+}
+
+func mysqlConfig(a address) (*mysql.Config, error) {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Passwd, cfg.DBName = cmp.Or(a.user, os.Getenv("USER")), cmp.Or(a.password, os.Getenv("MYSQL_PWD")), a.database
-	cfg.Logger, cfg.DialFunc = &mysql.NopLogger{}, dial
+	cfg.Logger, cfg.Timeout = &mysql.NopLogger{}, connectTimeout
 	cfg.Params = map[string]string{"time_zone": "'+00:00'"}
 	if err := cfg.Apply(mysql.Charset("utf8mb4", "")); err != nil {
 		return nil, err
 	}
-	timeout := connectTimeout
 	if seconds := a.params.Get("connect-timeout"); seconds != "" {
 		n, err := strconv.Atoi(seconds)
 		if err != nil || n <= 0 {
 			return nil, configError("connect-timeout must be a positive number of seconds")
 		}
-		timeout = time.Duration(n) * time.Second
+		cfg.Timeout = time.Duration(n) * time.Second
 	}
 	host, port, err := net.SplitHostPort(a.hosts)
 	if err != nil {
@@ -72,11 +81,7 @@ func mysqlConnector(a address, dial DialFunc) (driver.Connector, error) {
 	} else if err := configureTLS(cfg, host, a.params); err != nil {
 		return nil, configError(err.Error())
 	}
-	if err := allowCleartext(cfg, a.params); err != nil {
-		return nil, err
-	}
-	connector, err := mysql.NewConnector(cfg)
-	return timedConnector{connector, timeout}, err
+	return cfg, allowCleartext(cfg, a.params)
 }
 
 // allowCleartext lets the driver send the password itself, as IAM, PAM and LDAP logins require. The

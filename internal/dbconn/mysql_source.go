@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/go-sql-driver/mysql"
+
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -47,6 +49,9 @@ func (s MySQLSource) Redacted() string { return s.address.redacted() }
 func (s MySQLSource) Connector() (driver.Connector, error) {
 	return mysqlConnector(s.address, Paced(new(net.Dialer).DialContext, ResultPause))
 }
+
+// Config returns the settings of Connector, for a client other than the driver.
+func (s MySQLSource) Config() (*mysql.Config, error) { return mysqlConfig(s.address) }
 
 // MySQLSourceServer describes the URL of a source.
 func MySQLSourceServer(url string) (stage.Server, error) {

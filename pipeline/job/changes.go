@@ -15,10 +15,13 @@ const defaultStep = 256 << 20
 var slotName = regexp.MustCompile(`^[a-z0-9_]{0,63}$`)
 
 func (d *decoding) checkCapturedSource(top *section, p *plan.Plan) {
-	if c := p.Source.Connector; c != "postgres" && (c != "" || p.Source.Path != "" && !d.env.Loose) {
-		top.problem("incremental", "changes needs a PostgreSQL source; use %s for another database, or %s", advice.Value("incremental", "cursor"), advice.Value("incremental", "files"))
+	if c := p.Source.Connector; c != "postgres" && c != "mysql" && (c != "" || p.Source.Path != "" && !d.env.Loose) {
+		top.problem("incremental", "changes needs a PostgreSQL, MySQL or MariaDB source; use %s for another database, or %s", advice.Value("incremental", "cursor"), advice.Value("incremental", "files"))
 	} else if p.Source.Query != "" {
 		top.problem("incremental", "changes cannot follow a query; use %s or %s, with where and select", advice.Key("source.table"), advice.Key("source.tables"))
+	}
+	if p.Source.Connector == "mysql" {
+		top.forbid([]string{"slot", "create_slot", "set_replica_identity", "keep_dropped_partitions"}, advice.Plain("applies only to a PostgreSQL source; remove it"))
 	}
 	if !slotName.MatchString(p.Incremental.Changes.Slot) {
 		top.problem("slot", "must have at most 63 lowercase letters, digits and underscores")

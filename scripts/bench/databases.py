@@ -32,9 +32,10 @@ class Postgres:
 class MySQL:
     """A MySQL or MariaDB server with an empty database named bench."""
 
-    def __init__(self, b: Bench, service: str, tls: bool) -> None:
-        server = b.server(service)
+    def __init__(self, b: Bench, service: str, tls: bool, **env: str) -> None:
+        server = b.server(service, **env)
         host, port = server["MYSQL"].split(":")
+        self.replica_port = server["MYSQL_REPLICA"].split(":")[1]
         self.url = f"mysql://clink:test-secret@{host}:{port}/bench" + ("" if tls else "?ssl-mode=DISABLED")
         self.login = ["--no-defaults", "-uclink", "-ptest-secret", "-h", host, "-P", port]
         self.login.append(f"--ssl-ca={server['MYSQL_DIR']}/ca.pem" if tls else "--skip-ssl")

@@ -61,7 +61,7 @@ start_mysql() {
   run cp -a primary replica
   for i in 0 1; do
     spawn "$1" --no-defaults --datadir="$data/${names[i]}" --socket="$data/${names[i]}.sock" \
-      --bind-address=127.0.0.1 --port="${ports[i]}" --server-id=$((i + 1)) --read-only="$i" \
+      --tmpdir="$data" --bind-address=127.0.0.1 --port="${ports[i]}" --server-id=$((i + 1)) --read-only="$i" \
       --log-bin=binlog --binlog-format=ROW --sync-binlog=0 "${log_options[@]}" \
       --innodb-flush-log-at-trx-commit=0 --performance-schema=OFF --default-time-zone=+02:00 \
       --ssl-ca="$data/ca.pem" --ssl-cert="$data/server.pem" --ssl-key="$data/server.key" "${@:4}"

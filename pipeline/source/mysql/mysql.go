@@ -1,4 +1,4 @@
-// Package mysql reads a MySQL or MariaDB table, view or query from one snapshot.
+// Package mysql reads a MySQL or MariaDB table, view or query from one snapshot, or tables from the binary log.
 package mysql
 
 import (
@@ -14,8 +14,10 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
@@ -31,25 +33,35 @@ func Connector() source.Connector {
 			return parsed.Redacted(), nil
 		},
 		ParseURL: dbconn.MySQLSourceServer,
-		Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
-			parsed, invalid := dbconn.ParseMySQLSource(p.Source.URL)
-			connect := func(ctx context.Context) (driver.Conn, error) {
-				if invalid != nil {
-					return nil, invalid
-				}
-				connector, err := parsed.Connector()
-				if err != nil {
-					return nil, err
-				}
-				return connector.Connect(ctx)
-			}
-			db := &database{Conn: &sqldb.Conn{Connect: connect}, zone: parsed.Zone, wanted: sqldb.WantedBy(p)}
-			if len(p.Source.Tables) > 0 {
-				return sqldb.OpenTables(ctx, p, sqldb.MySQL, &catalog{database: db}, 1)
-			}
-			return sqldb.Open(ctx, p, sqldb.MySQL, db)
-		},
+		Open:     openSource,
 	}
+}
+
+func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
+	parsed, invalid := dbconn.ParseMySQLSource(p.Source.URL)
+	connect := func(ctx context.Context) (driver.Conn, error) {
+		if invalid != nil {
+			return nil, invalid
+		}
+		connector, err := parsed.Connector()
+		if err != nil {
+			return nil, err
+		}
+		return connector.Connect(ctx)
+	}
+	session := func() *database {
+		return &database{Conn: &sqldb.Conn{Connect: connect}, zone: parsed.Zone, wanted: sqldb.WantedBy(p)}
+	}
+	captured := changerows.Connector{Dialect: sqldb.MySQL, NewLog: func() changes.Log { return &changeLog{ctx: ctx, address: parsed, session: session} }}
+	switch many := len(p.Source.Tables) > 0; {
+	case many && p.CapturesChanges():
+		return captured.OpenTables(ctx, p, &catalog{database: session()}, 1)
+	case many:
+		return sqldb.OpenTables(ctx, p, sqldb.MySQL, &catalog{database: session()}, 1)
+	case p.CapturesChanges():
+		return captured.Open(ctx, p, session())
+	}
+	return sqldb.Open(ctx, p, sqldb.MySQL, session())
 }
 
 type database struct {
@@ -189,12 +201,15 @@ func (r *rows) Close() {
 
 // Server error numbers.
 const (
+	errDatabaseDenied  = 1044
 	errSyntax          = 1064
 	errTableDenied     = 1142
 	errColumnDenied    = 1143
 	errNoSuchTable     = 1146
+	errLockTimeout     = 1205
 	errDeadlock        = 1213
 	errPrivilegeNeeded = 1227
+	errUnreadableLog   = 1236
 	errUnknownTimeZone = 1298
 	errViewNoExplain   = 1345
 	errTableChanged    = 1412

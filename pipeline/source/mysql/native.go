@@ -31,13 +31,8 @@ func resultType(typeName string, precision, scale int64) columnar.Native {
 }
 
 // NativeTypes implements sqldb.NativeTyper.
-func (db *database) NativeTypes(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (types []columnar.Native, err error) {
-	var columns [][]string // name, type, collation, nullable, key, ...
-	if r.Table != "" {
-		if columns, err = db.Query(ctx, "SHOW FULL COLUMNS FROM "+r.Table); err != nil {
-			return nil, err
-		}
-	}
+func (db *database) NativeTypes(_ context.Context, _ sqldb.Relation, fields []sqldb.Field) (types []columnar.Native, _ error) {
+	columns := db.shown
 	for _, f := range fields {
 		t := f.Own.(column).native
 		if i := slices.IndexFunc(columns, func(c []string) bool { return c[0] == f.Name }); i >= 0 && t.Family == "" {

@@ -6,6 +6,7 @@ from functools import partial
 from ..harness import Bench
 from ..results import Row
 from . import (
+    binlog,
     changes,
     everyday,
     files,
@@ -62,6 +63,9 @@ EXTRAS: dict[str, Benchmark] = {
     "upsert-constraints": partial(upserts.postgres, rows=500_000, constraints=True),
     "upsert-mysql": partial(upserts.mysql, product="MySQL"),
     "upsert-cassandra": upserts.cassandra,
+    "binlog": binlog.to_parquet,
+    "binlog-mirror": binlog.to_mirror,
+    "binlog-transaction": binlog.large_transaction,
     "changes-transaction": changes.large_transaction,
     "iceberg-commits": iceberg.commits,
     "iceberg-upsert": iceberg.upsert,

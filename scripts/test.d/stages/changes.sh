@@ -5,8 +5,32 @@ changes_e2e=./cmd/clinkctl/internal/e2e/changes
 default:changes() {
   share postgres
   share mariadb
-  integration -parallel 4 $changes_e2e
+  integration -parallel 4 -skip '^TestBinlog' $changes_e2e
 }
+
+binlog_suite() {
+  share postgres
+  MYSQL_BINLOG=full serve "$1"
+  integration -parallel 4 -run '^TestBinlog' $changes_e2e
+}
+
+default:binlog-mariadb() { binlog_suite mariadb; }
+conda:binlog-mysql() { MYSQL_VERSION=8.4 binlog_suite mysql; }
+long:binlog-mysql-9() { binlog_suite mysql; }
+
+long:binlog-large() {
+  MYSQL_VERSION=8.4 serve mysql
+  integration_long -run '^TestBinlogBeyond4GiB$' $changes_e2e
+}
+
+binlog_kills() {
+  serve postgres
+  serve "$1"
+  integration_long -run '^TestBinlogFaults$' $changes_e2e -faults "${kills:-100}"
+}
+
+long:kill-binlog-mariadb() { binlog_kills mariadb; }
+long:kill-binlog-mysql() { MYSQL_VERSION=8.4 binlog_kills mysql; }
 
 long:changes-18() { POSTGRES_VERSION=18 default:changes; }
 
@@ -28,5 +52,6 @@ long:changes-sinks() {
   use_python scripts/judges/iceberg-requirements.txt
   POSTGRES_WAL_LEVEL=logical serve postgres
   serve kafka
+  MYSQL_BINLOG=full serve mariadb
   integration_long -run '^TestTo' $changes_e2e
 }

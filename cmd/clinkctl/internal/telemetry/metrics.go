@@ -46,6 +46,8 @@ var families = []struct {
 		func(m jobMetrics) (float64, bool) { return retainedLog(m.last) }},
 	{"clinkctl_log_margin_bytes", "Log that the source could still write before it drops the job's slot. Absent if there is no limit.",
 		func(m jobMetrics) (float64, bool) { return logMargin(m.last) }},
+	{"clinkctl_log_expiry_timestamp_seconds", "Time from which a MySQL source may purge the job's position. Absent if it states no limit.",
+		func(m jobMetrics) (float64, bool) { return logExpiry(m.last) }},
 	{"clinkctl_duration_seconds", "Duration of that command.", func(m jobMetrics) (float64, bool) { return m.took.Seconds(), true }},
 	{"clinkctl_rows", "Rows of the job's last run.", func(m jobMetrics) (float64, bool) { return float64(m.last.Rows), true }},
 	{"clinkctl_bytes", "Bytes written by the job's last run, at all destinations.", func(m jobMetrics) (float64, bool) { return float64(m.last.Bytes), true }},
@@ -71,6 +73,13 @@ func retainedLog(r pipeline.Result) (float64, bool) {
 		return 0, false
 	}
 	return float64(r.Log.Retained), true
+}
+
+func logExpiry(r pipeline.Result) (float64, bool) {
+	if r.Log == nil || r.Log.Retention == nil {
+		return 0, false
+	}
+	return seconds(r.Log.Retention.Expires)
 }
 
 func logMargin(r pipeline.Result) (float64, bool) {

@@ -111,10 +111,13 @@ func (b *Builder) add(l *Layout, k kind, row []Cell) {
 
 // Diverge records the first reason why a table needs a copy. Reading can go on, to find all such tables.
 func (b *Builder) Diverge(t *Captured, format string, args ...any) {
-	if b.diverged[t.Table.Ref] == "" {
+	if !b.HasDiverged(t) {
 		b.diverged[t.Table.Ref] = fmt.Sprintf(format, args...)
 	}
 }
+
+// HasDiverged reports whether a table needs a copy.
+func (b *Builder) HasDiverged(t *Captured) bool { return b.diverged[t.Table.Ref] != "" }
 
 // Full reports whether the window has a whole step of changes.
 func (b *Builder) Full() bool { return b.spool.bytes >= b.request.StepBytes }

@@ -1,6 +1,6 @@
 //go:build integration
 
-// Package changes_test runs change capture jobs against PostgreSQL.
+// Package changes_test runs change capture jobs against PostgreSQL, MySQL and MariaDB.
 package changes_test
 
 import (
@@ -109,8 +109,10 @@ type job struct {
 	*harness.Workspace
 	source, mirror database
 	mysql          *sql.DB
+	binlog         side // the source instead, if it has a URL
 	file           string
 	sinks          []string
+	reading        []string                  // flags that make a snapshot read the source as the job does
 	synced         bool                      // the mirrors are as the job has left them
 	readChanges    func(table string) string // returns as NDJSON the changes at a sink other than files
 }
@@ -121,18 +123,22 @@ func newJob(t *testing.T, schema string, sinks ...string) *job {
 }
 
 func newJobOn(t *testing.T, host, schema string, sinks ...string) *job {
-	j := &job{Workspace: harness.NewWorkspace(t), source: newDatabase(t, host), sinks: sinks}
+	j := &job{Workspace: harness.NewWorkspace(t), source: newDatabase(t, host)}
 	j.source.exec(schema)
-	j.file, j.Env["SOURCE"] = j.Path("shop.yaml"), j.source.url("clink")
+	j.setUp(j.source.url("clink"), sinks)
+	j.write(`tables: "public.*"`)
+	return j
+}
+
+func (j *job) setUp(url string, sinks []string) {
+	j.file, j.Env["SOURCE"], j.sinks = j.Path("shop.yaml"), url, sinks
 	if strings.Contains(fmt.Sprint(sinks), "env:MIRROR") {
-		j.mirror = newDatabase(t, os.Getenv("CLINKCTL_TEST_POSTGRES"))
+		j.mirror = newDatabase(j.T, os.Getenv("CLINKCTL_TEST_POSTGRES"))
 		j.Env["MIRROR"] = j.mirror.url("clink")
 	}
 	if slices.Contains(sinks, toMySQL) {
 		j.createMySQL()
 	}
-	j.write(`tables: "public.*"`)
-	return j
 }
 
 func (j *job) createMySQL() {
@@ -166,6 +172,9 @@ func (j *job) call(command string, flags ...string) harness.Result {
 }
 
 func (j *job) run(flags ...string) harness.Result {
+	if j.binlog.url != "" {
+		return j.call("run", flags...)
+	}
 	return j.call("run", append([]string{"--create-slot"}, flags...)...)
 }
 
@@ -248,12 +257,12 @@ func (j *job) parseRows(ndjson string) (rows []row) {
 }
 
 // snapshot exports the tables of a database without change capture.
-func (j *job) snapshot(url string) map[string][]string {
+func (j *job) snapshot(url string, flags ...string) map[string][]string {
 	j.T.Helper()
 	dir, tables := j.T.TempDir(), map[string][]string{}
 	j.Env["SNAPSHOT"] = url
-	j.Call(production.Wiring(), "run", "--from", "env:SNAPSHOT", "--from-tables", "*", "--exclude-tables", "clinkctl_*,skip_*",
-		"--to", dir+"/out/{table}/", "--format", "ndjson", "--state", dir+"/state").Exits(0, "")
+	j.Call(production.Wiring(), append([]string{"run", "--from", "env:SNAPSHOT", "--from-tables", "*", "--exclude-tables", "clinkctl_*,skip_*",
+		"--to", dir + "/out/{table}/", "--format", "ndjson", "--state", dir + "/state"}, flags...)...).Exits(0, "")
 	entries, err := os.ReadDir(dir + "/out")
 	must(j.T, err)
 	for _, e := range entries {
@@ -314,7 +323,7 @@ func (j *job) assertEqual(flags ...string) {
 // compareSnapshots is the part of assertEqual that does not rely on verify.
 func (j *job) compareSnapshots() {
 	j.T.Helper()
-	want := j.snapshot(j.source.url("clink"))
+	want := j.snapshot(cmp.Or(j.binlog.url, j.source.url("clink")), j.reading...)
 	compare := func(sink string, got func(table string) []string) {
 		j.T.Helper()
 		for table, rows := range want {

@@ -13,28 +13,34 @@ import (
 	"testing"
 )
 
-// server is a PostgreSQL server that a test may stop, crash and restore.
+// server is a database server that a test may stop, crash and restore.
 type server struct {
-	t         *testing.T
-	dir, host string
-	owner     *syscall.Credential // nil for the test's own user
+	t              *testing.T
+	dir, host, bin string
+	owner          *syscall.Credential // nil for the test's own user
 }
 
-func newServer(t *testing.T, settings ...string) *server {
-	shared := os.Getenv("CLINKCTL_TEST_POSTGRES_DIR")
+// serverBeside returns an empty directory and a free port for a server like that of a variable.
+func serverBeside(t *testing.T, variable string) *server {
+	shared := os.Getenv(variable + "_DIR")
 	if shared == "" {
-		t.Skip("needs scripts/services/postgres")
+		t.Skip("needs " + variable + "; see scripts/services")
 	}
 	info, err := os.Stat(shared + "/primary")
 	must(t, err)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
-	s := &server{t: t, dir: shared, host: listener.Addr().String()}
+	s := &server{t: t, dir: shared, host: listener.Addr().String(), bin: filepath.Dir(os.Getenv(variable + "_CLIENT"))}
 	must(t, listener.Close())
 	if stat := info.Sys().(*syscall.Stat_t); int(stat.Uid) != os.Getuid() {
 		s.owner = &syscall.Credential{Uid: stat.Uid, Gid: stat.Gid}
 	}
 	s.dir = strings.TrimSpace(s.sh("mktemp -d -p " + shared))
+	return s
+}
+
+func newServer(t *testing.T, settings ...string) *server {
+	s := serverBeside(t, "CLINKCTL_TEST_POSTGRES")
 	settings = append(settings, "wal_level = logical", "fsync = off", "listen_addresses = '127.0.0.1'", "unix_socket_directories = ''", "port = "+strings.Split(s.host, ":")[1])
 	s.sh(fmt.Sprintf("initdb -D data -U clink -A trust --no-sync -E UTF8 --locale=C && cat >>data/postgresql.conf <<END\n%s\nEND", strings.Join(settings, "\n")))
 	t.Cleanup(func() { s.sh("pg_ctl -D data stop -m immediate; rm -rf " + s.dir) })
@@ -50,7 +56,7 @@ const (
 func (s *server) command(script string) *exec.Cmd {
 	cmd := exec.Command("sh", "-c", script)
 	cmd.Dir, cmd.SysProcAttr = s.dir, &syscall.SysProcAttr{Credential: s.owner}
-	cmd.Env = []string{"PATH=" + filepath.Dir(os.Getenv("CLINKCTL_TEST_POSTGRES_CLIENT")) + ":/usr/bin:/bin"}
+	cmd.Env = []string{"PATH=" + s.bin + ":/usr/sbin:/usr/bin:/bin"}
 	return cmd
 }
 

@@ -109,12 +109,11 @@ func TestToIcebergFollows(t *testing.T) {
 	}
 }
 
-func TestToKafka(t *testing.T) {
-	broker := os.Getenv("CLINKCTL_TEST_KAFKA")
+func (j *job) writeToKafka() {
+	t, broker := j.T, os.Getenv("CLINKCTL_TEST_KAFKA")
 	if broker == "" {
 		t.Skip("needs scripts/services/kafka")
 	}
-	j := newJob(t, ledger)
 	client, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.DisableClientMetrics())
 	must(t, err)
 	defer client.Close()
@@ -127,5 +126,33 @@ func TestToKafka(t *testing.T) {
 		must(t, err)
 		return string(out)
 	}
+}
+
+func TestToKafka(t *testing.T) {
+	j := newJob(t, ledger)
+	j.writeToKafka()
 	j.nights()
+}
+
+func TestToKafkaFromBinlog(t *testing.T) {
+	j := newBinlogJob(t, twoTables+"; DROP TABLE u")
+	j.writeToKafka()
+	j.sync().Prints("guarantee: exactly_once")
+	j.LoseState()
+	j.night("UPDATE t SET id = -id; DELETE FROM t WHERE n = 2")
+	j.change("ALTER TABLE t MODIFY n smallint")
+	j.repair(4, "--resync")
+}
+
+func TestToIcebergFromBinlog(t *testing.T) {
+	t.Parallel()
+	c := icebergCopier{&copier{Workspace: harness.NewWorkspace(t), from: newSide(t, onMariaDB)}}
+	c.flags = "--from-tables * --table shop.{table} --create-table --on-schema-change follow --incremental changes --mode upsert"
+	c.Env["SOURCE"], c.Env["COPY"] = c.from.url, "iceberg+sqlite://"+c.Path("lake/catalog.db")
+	for _, night := range []string{twoTables, everyChange, "ALTER TABLE t RENAME COLUMN note TO remark, MODIFY n text; TRUNCATE u", "ALTER TABLE t ADD d date; UPDATE t SET d = '2026-01-02'"} {
+		c.from.query(night)
+		c.run().Exits(0, "")
+		c.assertFollowed()
+		c.LoseState()
+	}
 }

@@ -1,0 +1,213 @@
+//go:build integration
+
+package changes_test
+
+import (
+	"database/sql"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+)
+
+// connectMySQL returns one session, in which a text may have many statements.
+func connectMySQL(t *testing.T, host, name string) *sql.DB {
+	db, err := sql.Open("mysql", "clink:test-secret@tcp("+host+")/"+name+"?multiStatements=true")
+	must(t, err)
+	db.SetMaxOpenConns(1)
+	t.Cleanup(func() { _ = db.Close() })
+	return db
+}
+
+func isMariaDB() bool { return strings.HasSuffix(os.Getenv("CLINKCTL_TEST_MYSQL_CLIENT"), "mariadb") }
+
+// forServer chooses a text by the kind of server.
+func forServer(onMySQL, onMariaDB string) string {
+	if isMariaDB() {
+		return onMariaDB
+	}
+	return onMySQL
+}
+
+func newBinlogJob(t *testing.T, schema string, sinks ...string) *job {
+	t.Parallel()
+	return newBinlogJobOn(t, os.Getenv("CLINKCTL_TEST_MYSQL"), schema, sinks...)
+}
+
+func newBinlogJobOn(t *testing.T, host, schema string, sinks ...string) *job {
+	if host == "" {
+		t.Skip("needs scripts/services/mariadb or mysql with MYSQL_BINLOG=full")
+	}
+	j := &job{Workspace: harness.NewWorkspace(t), source: database{host: host, name: fmt.Sprintf("d%d_%d", os.Getpid(), databases.Add(1))}}
+	_, err := connectMySQL(t, host, "").Exec("CREATE DATABASE " + j.schemaName() + " CHARACTER SET utf8mb4")
+	must(t, err)
+	j.binlog = j.session()
+	j.change(schema)
+	j.setUp(j.binlog.url, sinks)
+	j.writeAll()
+	return j
+}
+
+func (j *job) schemaName() string { return j.source.name + "_source" }
+
+func (j *job) session() side {
+	return side{t: j.T, kind: onMariaDB, url: "mysql://clink:test-secret@" + j.source.host + "/" + j.schemaName(), mysql: connectMySQL(j.T, j.source.host, j.schemaName())}
+}
+
+func (j *job) writeAll(lines ...string) { j.write(`tables: "*", exclude_tables: "skip_*"`, lines...) }
+
+func (j *job) change(statements string) {
+	j.T.Helper()
+	_, err := j.binlog.mysql.Exec(statements)
+	must(j.T, err)
+}
+
+var copiedAgain = regexp.MustCompile(`copying a table again.* table=(\w+)`)
+
+// night changes the source, runs the job and checks its destinations, and which tables it has copied again.
+func (j *job) night(statements string, want ...string) {
+	j.T.Helper()
+	j.change(statements)
+	r := j.run().Exits(0, "")
+	j.compareSnapshots()
+	var got []string
+	for _, match := range copiedAgain.FindAllStringSubmatch(r.Err, -1) {
+		got = append(got, match[1])
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		j.T.Errorf("after %s: copied %q, want %q\n%s", statements, got, want, r.Err)
+	}
+}
+
+const (
+	twoTables = `CREATE TABLE t (id int PRIMARY KEY, n int, note text); INSERT INTO t VALUES (1, 1, 'a'), (2, 2, ''), (3, 3, NULL);
+		CREATE TABLE u (id int PRIMARY KEY, n int); INSERT INTO u VALUES (1, 1)`
+	everyChange = "INSERT INTO t (id, n) VALUES (6, 6); UPDATE t SET n = n + 1; UPDATE t SET id = 10 WHERE id = 1; DELETE FROM t WHERE id = 2; REPLACE INTO u VALUES (1, 5)"
+)
+
+func TestBinlogNights(t *testing.T) {
+	j := newBinlogJob(t, twoTables, toMirror, toMySQL, toFiles)
+	j.call("run", "--create-slot").Exits(64, "").Says("applies only to a PostgreSQL source")
+	j.call("preview", "--for-table", "t").Exits(0, "").Prints("__row_kind")
+	j.sync().Prints("guarantee: exactly_once")
+	j.change(everyChange)
+	j.sync()
+	j.LoseState()
+	j.run().Exits(0, "").Prints("up to date")
+	j.night("INSERT INTO u VALUES (2, 1); /* a; b */ TRUNCATE TABLE u; INSERT INTO u VALUES (2, 2); CREATE TABLE v (id int PRIMARY KEY) SELECT 1 AS id")
+	j.night("BEGIN; UPDATE u SET n = 7; SAVEPOINT s; DELETE FROM t; ROLLBACK TO s; COMMIT")
+
+	j.change("UPDATE t SET n = 20; UPDATE u SET n = 21; UPDATE t SET n = 22")
+	if r := j.sync("--step-bytes", "1", "--verbose"); strings.Count(r.Err, "committed a step") < 2 {
+		t.Errorf("three transactions were not three steps: %s", r.Err)
+	}
+	j.change("SET sql_log_bin = 0; DELETE FROM t WHERE id = 3; SET sql_log_bin = 1")
+	j.shell(j.suggestion(j.call("verify", "--source"), 4)).Exits(0, "")
+	j.change("ALTER TABLE u MODIFY n smallint")
+	j.repair(4, "column n was altered")
+}
+
+func TestBinlogOneTableWithFilter(t *testing.T) {
+	j := newBinlogJob(t, twoTables, `{to: "env:MIRROR", table: t, mode: upsert, create_table: true}`)
+	j.write("table: t", "where: n < 4", "select: id, upper(note) AS note")
+	j.run().Exits(0, "")
+	j.change(everyChange)
+	j.run().Exits(0, "")
+	if got := j.mirror.value("SELECT * FROM t"); got != "10 A" {
+		t.Errorf("the mirror has %q", got)
+	}
+}
+
+func TestBinlogKeys(t *testing.T) {
+	j := newBinlogJob(t, "CREATE TABLE t (id varchar(9) PRIMARY KEY); INSERT INTO t VALUES ('a'), ('b'); CREATE TABLE keyless (n int)", toMirror, toMySQL)
+	j.sync()
+	j.night("UPDATE t SET id = 'A' WHERE id = 'a'; DELETE FROM t WHERE id = 'b'; INSERT INTO t VALUES ('B'); INSERT INTO keyless VALUES (1), (1)")
+	j.night("DELETE FROM keyless LIMIT 1", "keyless")
+}
+
+func TestBinlogMigrations(t *testing.T) {
+	j := newBinlogJob(t, twoTables, toMirror, toMySQL)
+	j.writeAll(following)
+	j.sync()
+	j.night(`UPDATE t SET n = 4; ALTER TABLE t ADD u varchar(5) DEFAULT NULL COMMENT 'not null' FIRST, ADD INDEX (n); UPDATE t SET u = 'x' WHERE id = 1;
+		CREATE INDEX t ON u (n); ANALYZE TABLE t; OPTIMIZE TABLE u; CREATE TABLE IF NOT EXISTS t (id int); CREATE VIEW w AS SELECT * FROM t`)
+	j.night("ALTER TABLE t ADD e varchar(5) DEFAULT ''", "t")
+	j.night("ALTER TABLE t RENAME COLUMN note TO remark, MODIFY n varchar(9), DROP e; UPDATE u SET n = 2", "t")
+	j.night("ALTER TABLE t DROP u; ALTER TABLE t ADD u varchar(5) FIRST", "t")
+	j.night("CREATE TABLE _u_gho LIKE u; INSERT INTO _u_gho VALUES (8, 8), (9, 9); /* swap */ RENAME /* now */ TABLE u TO skip_u, _u_gho TO `u`", "u")
+	j.night("ALTER TABLE u PARTITION BY HASH (id) PARTITIONS 2", "u")
+	j.night("UPDATE u SET id = id + 3")
+	j.night("ALTER TABLE u TRUNCATE PARTITION p0", "u")
+	j.assertEqual()
+}
+
+func TestBinlogCascades(t *testing.T) {
+	j := newBinlogJob(t, `CREATE TABLE skip_users (id int PRIMARY KEY, n int);
+		CREATE TABLE skip_orders (id int PRIMARY KEY, u int, FOREIGN KEY (u) REFERENCES skip_users (id) ON DELETE CASCADE ON UPDATE CASCADE);
+		CREATE TABLE items (id int PRIMARY KEY, o int, FOREIGN KEY (o) REFERENCES skip_orders (id) ON DELETE SET NULL ON UPDATE CASCADE);
+		CREATE TABLE tree (id int PRIMARY KEY, up int, CONSTRAINT k FOREIGN KEY (up) REFERENCES tree (id) ON DELETE CASCADE);
+		INSERT INTO skip_users VALUES (1, 1), (2, 2); INSERT INTO skip_orders VALUES (1, 1), (2, 2); INSERT INTO items VALUES (1, 1), (2, 2);
+		INSERT INTO tree VALUES (1, NULL), (2, 1)`, toMirror)
+	j.sync()
+	var items []string
+	if isLogged := len(j.binlog.query("SHOW VARIABLES LIKE 'innodb_native_foreign_keys'")) > 0; !isLogged {
+		items = []string{"items"}
+		j.call("doctor").Prints("these tables need a new copy")
+	}
+	j.night("UPDATE skip_users SET n = 0, id = id + 10; ALTER TABLE skip_users ADD vip int DEFAULT 0")
+	j.night("DELETE FROM skip_users WHERE id = 11", items...)
+	j.night("UPDATE skip_orders SET id = 5", items...)
+	j.night("DELETE FROM tree WHERE id = 1; ALTER TABLE tree DROP FOREIGN KEY k", "tree")
+}
+
+func TestBinlogSessionSettings(t *testing.T) {
+	j := newBinlogJob(t, twoTables+"; CREATE TABLE skip_plain (n int) ENGINE = MyISAM; CREATE VIEW w AS SELECT * FROM u", toMirror)
+	j.sync()
+	j.night("SET binlog_format = STATEMENT; UPDATE w SET n = 2; SET binlog_format = ROW", "t", "u")
+	j.night("SET binlog_row_image = MINIMAL; UPDATE t SET n = 9; SET binlog_row_image = FULL", "t")
+	j.night("BEGIN; UPDATE t SET n = 8; SAVEPOINT s; INSERT INTO skip_plain VALUES (1); DELETE FROM t; ROLLBACK TO s; COMMIT", strings.Fields(forServer("", "t"))...)
+	if !isMariaDB() {
+		j.writeAll(following)
+		j.night("SET binlog_transaction_compression = ON; " + everyChange + "; ALTER TABLE u ADD doc json; UPDATE u SET doc = JSON_ARRAY(1, REPEAT('a', 99))")
+		j.night("SET binlog_row_value_options = PARTIAL_JSON; UPDATE u SET doc = JSON_SET(doc, '$[0]', 2)", "u")
+	}
+}
+
+var grant = regexp.MustCompile(`GRANT [^;]+`)
+
+func TestBinlogPrivileges(t *testing.T) {
+	j := newBinlogJob(t, twoTables+"; CREATE TABLE skip_p (id int PRIMARY KEY); ALTER TABLE u ADD p int, ADD FOREIGN KEY (p) REFERENCES skip_p (id) ON DELETE CASCADE", toMirror)
+	user := j.source.name
+	j.change(strings.ReplaceAll("CREATE USER # IDENTIFIED BY 'test-secret'; GRANT SELECT ON t TO #; GRANT SELECT ON u TO #; ALTER TABLE t ENGINE = MyISAM", "#", user))
+	j.Env["SOURCE"] = strings.Replace(j.binlog.url, "clink:", user+":", 1)
+	j.write("tables: [t, u]")
+	j.change(grant.FindString(j.run().Exits(64, "").Says("REPLICATION SLAVE").Err))
+	j.change(regexp.MustCompile(`ALTER TABLE [^;]+`).FindString(j.run().Exits(64, "").Says("only InnoDB").Err))
+	for range 2 { // the parent's definition, and the lock
+		if r := j.run(); r.Code != 0 {
+			j.change(grant.FindString(r.Exits(64, "").Err))
+		}
+	}
+	j.sync()
+	j.night("UPDATE t SET n = 0")
+	j.call("doctor").Exits(0, "").Prints("its log goes back")
+}
+
+func TestBinlogCopyBesideOpenTransaction(t *testing.T) {
+	j := newBinlogJob(t, twoTables, toMirror)
+	j.sync()
+	other := j.session()
+	other.query("BEGIN; SELECT * FROM u; UPDATE t SET n = 0")
+	j.run("--resync", "u").Exits(0, "")
+	if r := j.run("--resync", "t"); isMariaDB() {
+		r.Exits(0, "")
+	} else {
+		r.Exits(5, "").Says("cannot lock a table")
+	}
+	other.query("COMMIT")
+	j.sync()
+}

@@ -1,0 +1,145 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Change capture reads the binary log as a client that the server stores nothing about.
+
+// position is the stored form of a changes.Window's position.
+type position struct {
+	Lock   string `json:"lock"`   // the name for GET_LOCK
+	Server string `json:"server"` // its UUID, or on MariaDB its ID
+	place
+	Created uint32    `json:"created"` // the timestamp of the file's first event, which tells it from a later one of that name
+	Time    time.Time `json:"time"`
+	Commit  int64     `json:"commit"` // the highest changerows.Commit position so far
+
+	LogsCascades bool `json:"logs_cascades,omitempty"`
+	// Prepared has the tables of the XA transactions that are prepared, by XID.
+	Prepared map[string][]tablename.Name `json:"prepared,omitempty"`
+	Tables   map[string]tableState       `json:"tables"` // by Ref
+}
+
+// nextCommit numbers a transaction or copy that starts at a place. The numbers also increase if two
+// copies have one place, or the log starts over.
+func (p *position) nextCommit(at place, micros int64) changerows.Commit {
+	p.Commit = max(p.Commit+1, at.ordinal())
+	return changerows.Commit{Position: p.Commit, Micros: micros}
+}
+
+// place is an offset in a file of the log.
+type place struct {
+	File   string `json:"file"`
+	Offset int64  `json:"offset"`
+}
+
+func (p place) String() string { return fmt.Sprintf("%s:%d", p.File, p.Offset) }
+
+func (p place) fileNumber() int64 { return dbconn.Integer(strings.TrimPrefix(path.Ext(p.File), ".")) }
+
+func (p place) ordinal() int64 { return p.fileNumber()<<40 + p.Offset }
+
+func (p place) before(q place) bool {
+	return cmp.Or(cmp.Compare(p.fileNumber(), q.fileNumber()), cmp.Compare(p.Offset, q.Offset)) < 0
+}
+
+// canResume reports whether the protocol can ask for the place. The server starts a new file after a
+// transaction that has gone further.
+func (p place) canResume() bool { return p.Offset <= math.MaxUint32 }
+
+// changeLog implements changes.Log.
+type changeLog struct {
+	ctx     context.Context // bounds every use of the server
+	address dbconn.MySQLSource
+	session func() *database // returns one that has not connected
+
+	control  *database // has no transaction; its session holds the lock
+	server   server
+	locked   string
+	present  place // where the log ended when the first window was read
+	charsets map[string]*charset
+}
+
+// noIdleTimeout keeps a session while others work.
+const noIdleTimeout = "SET SESSION wait_timeout = 604800"
+
+func (l *changeLog) connect(ctx context.Context) (err error) {
+	if l.control != nil {
+		return nil
+	}
+	db := l.session()
+	err = db.configure(ctx)
+	if err == nil { // some modes change what SHOW CREATE TABLE prints
+		err = db.Exec(ctx, noIdleTimeout+", autocommit = 1, sql_mode = '', sql_quote_show_create = 1")
+	}
+	if err == nil {
+		l.server, err = readServer(ctx, db)
+	}
+	if err != nil {
+		return errors.Join(err, db.Close())
+	}
+	l.control, l.charsets = db, map[string]*charset{}
+	return nil
+}
+
+// open connects, takes the job's lock and returns the request's position.
+func (l *changeLog) open(ctx context.Context, r changes.Request) (at position, _ error) {
+	if r.From != nil {
+		if err := json.Unmarshal(r.From, &at); err != nil && !r.Restart {
+			return at, fmt.Errorf("decode the stored position: %w", err)
+		}
+	}
+	at.Lock = cmp.Or(at.Lock, fmt.Sprintf("clinkctl_changes_%.16x", sha256.Sum256([]byte(r.Owner+r.Job))))
+	if err := l.connect(ctx); err != nil || l.locked == at.Lock || r.DryRun {
+		return at, err
+	}
+	rows, err := l.control.Query(ctx, "SELECT GET_LOCK(?, 0), IS_USED_LOCK(?)", at.Lock, at.Lock)
+	if err != nil {
+		return at, err
+	}
+	if rows[0][0] != "1" {
+		return at, fmt.Errorf("another process is running this job, on the server's connection %s%.0w", rows[0][1], stage.ErrBusy)
+	}
+	l.locked = at.Lock
+	return at, nil
+}
+
+func quoteTable(name tablename.Name) string {
+	return sqldb.MySQL.Quote(name.Schema) + "." + sqldb.MySQL.Quote(name.Table)
+}
+
+func (l *changeLog) Holds(ctx context.Context, table tablename.Name, column, value string) (bool, error) {
+	if err := l.connect(ctx); err != nil {
+		return false, err
+	}
+	rows, err := l.control.Query(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE CAST(%s AS CHAR) = ? LIMIT 1", quoteTable(table), sqldb.MySQL.Quote(column)), value)
+	return len(rows) > 0, err
+}
+
+func (l *changeLog) Close() error {
+	db := l.control
+	if db == nil {
+		return nil
+	}
+	l.control, l.locked = nil, ""
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	return errors.Join(db.Exec(ctx, "DO RELEASE_ALL_LOCKS()"), db.Close()) // before the next process can ask for it
+}

@@ -1,0 +1,218 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// batch is the sqldb.Catalog of one window.
+//
+// The tables' definitions are read after the window's end is known, so they are never older than its
+// changes. They may be newer: a later window then finds the statement that has altered them.
+type batch struct {
+	*catalog
+	log      *changeLog
+	request  changes.Request
+	from     position
+	state    logState
+	tables   []*followed
+	cascades cascades
+	rows     *changerows.Builder
+	window   changes.Window
+}
+
+func (l *changeLog) Next(p plan.Plan, r changes.Request) (changes.Batch, error) {
+	b := &batch{catalog: &catalog{database: l.session()}, log: l, request: r, rows: changerows.NewBuilder(r)}
+	return changerows.OpenBatch(l.ctx, p, sqldb.MySQL, b, 1)
+}
+
+func (b *batch) Window() changes.Window { return b.window }
+
+func (b *batch) Close() error { return errors.Join(b.catalog.Close(), b.rows.Close()) }
+
+// continues reports whether the run relies on the stored position.
+func (b *batch) continues() bool { return b.request.From != nil && !b.request.Restart }
+
+func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) {
+	b.from, err = b.log.open(ctx, b.request)
+	if err != nil {
+		return err
+	}
+	for _, m := range members {
+		t := &followed{Captured: changerows.Capture(m, b.request)}
+		_, known := b.from.Tables[m.Table.Ref]
+		t.follows = known && !t.Truncates
+		t.copies = !t.follows || b.request.Compare
+		b.tables = append(b.tables, t)
+	}
+	switch err := b.read(ctx); errorNumber(err) {
+	case errNoSuchTable, errTableChanged, errDeadlock, errConcurrentDDL:
+		return changes.ErrRetry
+	case errUnreadableLog:
+		return &changes.Diverged{Log: fmt.Sprintf("the server cannot send its binary log from %s, which may have been purged: %v", b.from.place, err)}
+	default:
+		return b.log.explainDenied(ctx, err)
+	}
+}
+
+// read spools the window's changes, and gives the tables their rows.
+func (b *batch) read(ctx context.Context) error {
+	if err := b.checkLog(ctx); err != nil {
+		return err
+	}
+	if err := b.inspect(ctx); err != nil {
+		return err
+	}
+	if b.request.DryRun || !b.continues() {
+		if err := b.review(ctx); err != nil {
+			return err
+		}
+	}
+	if b.request.DryRun {
+		return changes.ErrDryRun
+	}
+	if err := b.startCopies(ctx); err != nil {
+		return err
+	}
+	if !b.state.end.canResume() {
+		return changes.ErrRetry
+	}
+	to, err := newDecoding(b).read(ctx)
+	if err != nil {
+		return err
+	}
+	return b.describeWindow(to)
+}
+
+// checkLog finds the end of the log, and makes sure that the stored position leads there.
+func (b *batch) checkLog(ctx context.Context) (err error) {
+	l := b.log
+	if err := cmp.Or(l.server.check(), l.checkReplica(ctx)); err != nil {
+		return err
+	}
+	b.state, err = readLogState(ctx, l.control)
+	if err == nil && l.server.isMariaDB() { // a later snapshot must not be before this window's end
+		b.state.end, err = committedPlace(ctx, l.control)
+	}
+	if err != nil || !b.continues() {
+		return err
+	}
+	if b.from.Server != l.server.identity() {
+		return &changes.Diverged{Log: "the source is another server than in the last run, as after a failover, and has another binary log"}
+	}
+	created, err := l.created(ctx, b.from.File)
+	if err == nil && (created.Unix() != int64(b.from.Created) || b.state.end.before(b.from.place)) {
+		return &changes.Diverged{Log: fmt.Sprintf("the source was restored or its binary log was reset, so it lacks the job's position %s", b.from.place)}
+	}
+	return err
+}
+
+// review makes the checks of a first run and of doctor.
+func (b *batch) review(ctx context.Context) error {
+	w, s := &b.window, b.log.server
+	if s["sync_binlog"] != "1" || s["innodb_flush_log_at_trx_commit"] != "1" {
+		w.Diagnosis.Warn("log", "after a crash of the server, its binary log and its tables may have different transactions",
+			"set sync_binlog and innodb_flush_log_at_trx_commit to 1, or run verify --source after a crash")
+	}
+	if b.state.only+b.state.ignored != "" {
+		w.Diagnosis.Warn("log", "the binary log omits a TRUNCATE or ALTER TABLE from a session whose default database it filters out", "remove binlog-do-db and binlog-ignore-db")
+	}
+	var children, schemas []string
+	for _, t := range b.tables {
+		schemas = append(schemas, t.Table.Schema)
+		if b.cascades.reaches(s.fold(t.Table.Name)) {
+			children = append(children, t.Table.Ref)
+		}
+		for _, check := range t.DB.(*database).Review() {
+			w.Warnings = append(w.Warnings, "table "+t.Table.Ref+": "+check.Detail)
+		}
+	}
+	if len(children) > 0 {
+		w.Warnings = append(w.Warnings, "the binary log omits what foreign keys with CASCADE or SET NULL do, so these tables need a new copy "+
+			"whenever a parent row is deleted or its key changes: "+sqldb.Some(children))
+	}
+	for _, schema := range slices.Compact(schemas) {
+		if err := b.log.checkLockPrivilege(ctx, schema); err != nil {
+			return err
+		}
+	}
+	warning, err := b.log.retentionWarning(ctx)
+	if warning != "" {
+		w.Warnings = append(w.Warnings, warning)
+	}
+	return err
+}
+
+// startCopies takes a snapshot if a table is copied, and moves the window's end there.
+func (b *batch) startCopies(ctx context.Context) (err error) {
+	copied := slices.DeleteFunc(slices.Clone(b.tables), func(t *followed) bool { return !t.copies })
+	if len(copied) == 0 {
+		return nil
+	}
+	var names []tablename.Name
+	for _, t := range copied {
+		names = append(names, t.Table.Name)
+	}
+	if err := b.Exec(ctx, noIdleTimeout); err != nil {
+		return err
+	}
+	b.state.end, err = b.log.startSnapshot(ctx, b.database, names)
+	if errorNumber(err) == errDatabaseDenied {
+		return cmp.Or(b.review(ctx), err)
+	} else if err != nil {
+		return err
+	}
+	if err := b.inspect(ctx); err != nil {
+		return err
+	}
+	for _, t := range copied {
+		inspected := t.state
+		if err := t.open(ctx, b.Conn); err != nil {
+			return err
+		}
+		if !slices.Equal(t.state.Columns, inspected.Columns) {
+			return changes.ErrRetry
+		}
+		// This fails if the table was truncated or rebuilt after the snapshot began.
+		if _, err := b.Unprepared(ctx, t.Relation.Select("1")+" LIMIT 1"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *batch) describeWindow(to position) (err error) {
+	w, l := &b.window, b.log
+	l.present = cmp.Or(l.present, b.state.end)
+	end := to.nextCommit(to.place, to.Time.UnixMicro())
+	// An idle job must not depend on a file that the server will purge.
+	w.Noteworthy = to.File != b.from.File || len(b.tables) != len(b.from.Tables) || to.LogsCascades != b.from.LogsCascades
+	w.Changed, to.Tables = map[string]bool{}, map[string]tableState{}
+	for _, t := range b.tables {
+		to.Tables[t.Table.Ref] = t.state
+		w.Changed[t.Table.Ref] = t.HasChanges() || b.isNewOrAltered(t)
+		b.rows.Serve(t.Captured, changerows.Reading{At: end, Copies: t.copies})
+	}
+	w.Text, w.More, w.Skipped, w.Age = to.place.String(), to.before(l.present), to.Offset-b.from.Offset, to.Time.Sub(b.from.Time)
+	if keeps := l.server.retention(); b.continues() && keeps > 0 && w.Age > max(keeps/2, 2*time.Hour) {
+		w.Warnings = append(w.Warnings, fmt.Sprintf("the job's position was %v old, and the server keeps its binary log for %v; run the job more often, or raise binlog_expire_logs_seconds",
+			w.Age.Round(time.Minute), keeps))
+	}
+	w.Position, err = json.Marshal(to)
+	return err
+}
+
+func (b *batch) isNewOrAltered(t *followed) bool {
+	return !t.follows || !slices.Equal(t.state.Columns, b.from.Tables[t.Table.Ref].Columns)
+}

@@ -1,0 +1,224 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+)
+
+// decoding reports the events of a window to its builder.
+type decoding struct {
+	*batch
+	stream   *stream
+	to       position
+	hasSteps bool // the window may end early
+
+	followed map[tablename.Name]*followed // by their folded names, like all names here
+	layouts  map[tablename.Name]*layout
+	fired    map[trigger]bool
+
+	// The current transaction.
+	mapped  map[uint64]*layout // by table ID; nil for a table of no interest
+	touched []tablename.Name
+	xid     string
+
+	prepared map[string][]tablename.Name // in this window
+}
+
+func newDecoding(b *batch) *decoding {
+	s := b.log.server
+	d := &decoding{batch: b, hasSteps: !b.request.Compare, followed: map[tablename.Name]*followed{}, layouts: map[tablename.Name]*layout{},
+		fired: map[trigger]bool{}, mapped: map[uint64]*layout{}, prepared: map[string][]tablename.Name{}}
+	d.to = position{Lock: b.from.Lock, Server: s.identity(), place: b.state.end, Time: time.Now().UTC(), Commit: b.from.Commit,
+		Prepared: map[string][]tablename.Name{}}
+	if b.continues() {
+		d.to.place = b.from.place
+		maps.Copy(d.to.Prepared, b.from.Prepared)
+	}
+	for _, t := range b.tables {
+		if t.follows {
+			d.followed[s.fold(t.Table.Name)] = t
+		}
+		// A new column is read by its present type, which only the whole log can confirm.
+		d.hasSteps = d.hasSteps && !b.isNewOrAltered(t)
+	}
+	return d
+}
+
+var errStepEnds = errors.New("the step is full")
+
+// read returns the position at the window's end, without its tables.
+func (d *decoding) read(ctx context.Context) (position, error) {
+	// MySQL reports a transaction when it has written it, but sends it only once that is durable.
+	policy := retry.Policy{Backoff: retry.Exponential(5*time.Millisecond, time.Second), Attempts: 20, Retryable: func(err error) bool { return err == errEndOfLog }}
+	if err := policy.Do(ctx, func() error { return d.readStream(ctx) }); err != nil && !errors.Is(err, errStepEnds) {
+		return position{}, cmp.Or(ctx.Err(), err)
+	}
+	d.abandon()
+	for xid, tables := range d.prepared {
+		d.to.Prepared[xid] = tables
+		d.suspectAll(tables, "an XA transaction that changes it is prepared, but not committed")
+	}
+	d.to.LogsCascades = d.log.server.logsCascades() && (d.from.LogsCascades || d.to.place == d.state.end)
+	return d.to, d.rows.Check()
+}
+
+func (d *decoding) readStream(ctx context.Context) (err error) {
+	d.stream, err = d.log.dump(ctx, d.to.place)
+	if err != nil {
+		return err
+	}
+	defer d.stream.close()
+	d.stream.wants = func(e *replication.RowsEvent) bool { return d.mapped[e.TableID] != nil }
+	visit := func(e *replication.BinlogEvent) error { return cmp.Or(d.event(ctx, e), d.rows.Err()) }
+	for err == nil && d.stream.at.before(d.state.end) {
+		err = d.stream.next(visit)
+	}
+	d.to.place, d.to.Created = d.stream.at, d.stream.created
+	return err
+}
+
+func (d *decoding) event(ctx context.Context, event *replication.BinlogEvent) error {
+	micros := int64(event.Header.Timestamp) * 1e6
+	switch e := event.Event.(type) {
+	case *replication.GTIDEvent: // also without gtid_mode
+		return d.begin(cmp.Or(int64(e.OriginalCommitTimestamp), micros))
+	case *replication.GtidTaggedLogEvent:
+		return d.begin(cmp.Or(int64(e.OriginalCommitTimestamp), micros))
+	case *replication.MariadbGTIDEvent:
+		return d.begin(micros)
+	case *replication.TableMapEvent:
+		d.mapTable(ctx, e, event.RawData)
+	case *replication.RowsEvent:
+		if l := d.mapped[e.TableID]; l != nil {
+			return d.change(l, e)
+		}
+	case *replication.XIDEvent:
+		d.touched = nil
+	case *replication.QueryEvent:
+		d.query(e)
+	case *replication.ExecuteLoadQueryEvent:
+		d.suspectAll(d.watched(), fmt.Sprintf("the log has a LOAD DATA statement at %s instead of its rows", d.stream.at))
+	case *replication.GenericEvent:
+		return d.otherEvent(event.Header, e.Data)
+	}
+	return nil
+}
+
+// otherEvent takes an event that the library does not parse.
+func (d *decoding) otherEvent(h *replication.EventHeader, data []byte) error {
+	switch h.EventType {
+	case replication.XA_PREPARE_LOG_EVENT:
+		if onePhase := data[0] != 0; !onePhase {
+			d.prepared[d.xid] = d.touched
+		}
+		d.touched = nil
+	case replication.STOP_EVENT, replication.RAND_EVENT, replication.USER_VAR_EVENT, replication.APPEND_BLOCK_EVENT, replication.DELETE_FILE_EVENT,
+		replication.TRANSACTION_CONTEXT_EVENT, replication.VIEW_CHANGE_EVENT, replication.MARIADB_START_ENCRYPTION_EVENT:
+	default:
+		if h.Flags&replication.LOG_EVENT_IGNORABLE_F == 0 {
+			return &changes.Diverged{Log: fmt.Sprintf("the binary log has an event of type %d (%[1]v) at %s, which may stand for changes", h.EventType, d.stream.at)}
+		}
+	}
+	return nil
+}
+
+func (d *decoding) begin(micros int64) error {
+	if d.hasSteps && d.rows.Full() && d.stream.at.canResume() && len(d.prepared) == 0 {
+		return errStepEnds
+	}
+	d.abandon()
+	clear(d.mapped)
+	d.rows.Begin(d.to.nextCommit(d.stream.at, micros))
+	return nil
+}
+
+// abandon ends a transaction whose rows are in the log although it has not committed them all.
+func (d *decoding) abandon() {
+	d.suspectAll(d.touched, "the log has changes of it that were rolled back")
+	d.touched = nil
+}
+
+func (d *decoding) query(e *replication.QueryEvent) {
+	switch sql := string(e.Query); {
+	case sql == "BEGIN":
+	case sql == "COMMIT":
+		d.touched = nil
+	case strings.HasPrefix(sql, "ROLLBACK"):
+		d.abandon()
+	case strings.HasPrefix(sql, "XA "):
+		verb, xid, _ := strings.Cut(sql[len("XA "):], " ")
+		d.xa(verb, xid)
+	default:
+		d.statement(tokenize(sql, hasBackslashEscapes(e.StatusVars)), string(e.Schema))
+	}
+}
+
+// hasBackslashEscapes reads a statement's sql_mode, which is the second of its status variables.
+func hasBackslashEscapes(status []byte) bool {
+	const modeAt, noBackslashEscapes = 6, 1 << 20
+	return len(status) < modeAt+8 || status[modeAt-1] != 1 || binary.LittleEndian.Uint64(status[modeAt:])&noBackslashEscapes == 0
+}
+
+// xa follows an XA transaction, whose rows are logged when it is prepared. They count if it commits in the same window.
+func (d *decoding) xa(verb, xid string) {
+	d.xid = xid
+	tables, inWindow := d.prepared[xid]
+	earlier, known := d.to.Prepared[xid]
+	switch {
+	case verb == "ROLLBACK":
+		d.suspectAll(tables, "the log has changes of it that an XA transaction has rolled back")
+	case verb != "COMMIT":
+		return
+	case known:
+		d.suspectAll(earlier, "an XA transaction that was prepared before the last run has committed")
+	case !inWindow:
+		d.suspectAll(d.watched(), "an XA transaction that was prepared before the first copy has committed")
+	}
+	delete(d.prepared, xid)
+	delete(d.to.Prepared, xid)
+}
+
+func (d *decoding) statement(ts tokens, schema string) {
+	e, fold := effectOf(ts, schema), d.log.server.fold
+	if t := d.followed[fold(e.truncated)]; t != nil {
+		d.rows.Truncate(t.Captured)
+	}
+	// The rest of the statement may have secrets.
+	reason := fmt.Sprintf("the %s statement at %s may have changed it, and the log lacks the rows", strings.ToUpper(ts.next().text), d.stream.at)
+	d.diverge(fold(e.altered), reason)
+	d.suspectAll(e.tables, reason)
+	for _, schema := range e.schemas {
+		schema = fold(tablename.Name{Schema: schema}).Schema
+		d.suspectAll(slices.DeleteFunc(d.watched(), func(name tablename.Name) bool { return name.Schema != schema }), reason)
+	}
+}
+
+// watched returns the tables whose changes matter.
+func (d *decoding) watched() []tablename.Name {
+	return slices.AppendSeq(slices.Collect(maps.Keys(d.followed)), maps.Keys(d.cascades))
+}
+
+func (d *decoding) suspectAll(tables []tablename.Name, reason string) {
+	for _, name := range tables {
+		d.suspect(d.log.server.fold(name), reason)
+	}
+}
+
+func (d *decoding) diverge(table tablename.Name, reason string) {
+	if t := d.followed[table]; t != nil {
+		d.rows.Diverge(t.Captured, "%s", reason)
+	}
+}

@@ -1,0 +1,168 @@
+package mysql
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	protocol "github.com/go-mysql-org/go-mysql/mysql"
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+)
+
+// appendJSON appends the text that MySQL returns for a document in its binary format.
+//
+// https://dev.mysql.com/doc/dev/mysql-server/latest/json__binary_8h.html
+func appendJSON(dst, document []byte) (_ []byte, err error) {
+	if len(document) == 0 { // what a lenient sql_mode stores in a required column
+		return append(dst, "null"...), nil
+	}
+	defer func() {
+		if recover() != nil { // an offset is out of range
+			err = errors.New("the JSON value is damaged")
+		}
+	}()
+	return appendJSONValue(dst, document[0], slices.Clip(document[1:])), nil
+}
+
+func appendJSONValue(dst []byte, kind byte, data []byte) []byte {
+	switch kind {
+	case replication.JSONB_SMALL_OBJECT, replication.JSONB_SMALL_ARRAY:
+		return appendJSONMembers(dst, data, 2, kind == replication.JSONB_SMALL_OBJECT)
+	case replication.JSONB_LARGE_OBJECT, replication.JSONB_LARGE_ARRAY:
+		return appendJSONMembers(dst, data, 4, kind == replication.JSONB_LARGE_OBJECT)
+	case replication.JSONB_LITERAL:
+		return append(dst, [...]string{"null", "true", "false"}[data[0]]...)
+	case replication.JSONB_INT16, replication.JSONB_INT32, replication.JSONB_INT64:
+		unused := 64 - 8*jsonSizes[kind]
+		return strconv.AppendInt(dst, int64(protocol.FixedLengthInt(data[:jsonSizes[kind]]))<<unused>>unused, 10)
+	case replication.JSONB_UINT16, replication.JSONB_UINT32, replication.JSONB_UINT64:
+		return strconv.AppendUint(dst, protocol.FixedLengthInt(data[:jsonSizes[kind]]), 10)
+	case replication.JSONB_DOUBLE:
+		return appendJSONDouble(dst, protocol.ParseBinaryFloat64(data))
+	case replication.JSONB_STRING:
+		return appendJSONString(dst, afterLength(data))
+	}
+	return appendOpaque(dst, data[0], afterLength(data[1:]))
+}
+
+// jsonSizes has the bytes of the types with a fixed size.
+var jsonSizes = [256]int{replication.JSONB_LITERAL: 1, replication.JSONB_INT16: 2, replication.JSONB_UINT16: 2,
+	replication.JSONB_INT32: 4, replication.JSONB_UINT32: 4, replication.JSONB_INT64: 8, replication.JSONB_UINT64: 8}
+
+func afterLength(data []byte) []byte {
+	length, n := binary.Uvarint(data)
+	return data[n:][:length]
+}
+
+// appendJSONMembers appends an object or array whose counts and offsets have a width in bytes.
+func appendJSONMembers(dst, data []byte, width int, isObject bool) []byte {
+	number := func(at, width int) int { return int(protocol.FixedLengthInt(data[at : at+width])) }
+	count, keys, values, brackets := number(0, width), 2*width, 2*width, "[]"
+	if isObject {
+		values, brackets = keys+count*(width+2), "{}"
+	}
+	dst = append(dst, brackets[0])
+	for i := range count {
+		if i > 0 {
+			dst = append(dst, ", "...)
+		}
+		if key := keys + i*(width+2); isObject {
+			dst = append(appendJSONString(dst, data[number(key, width):][:number(key+width, 2)]), ": "...)
+		}
+		entry := values + i*(1+width)
+		kind, at := data[entry], entry+1
+		if inline := jsonSizes[kind] > 0 && jsonSizes[kind] <= width; !inline {
+			at = number(at, width)
+		}
+		dst = appendJSONValue(dst, kind, data[at:])
+	}
+	return append(dst, brackets[1])
+}
+
+func appendJSONString(dst, text []byte) []byte {
+	dst = append(dst, '"')
+	for _, c := range text {
+		if c >= ' ' && c != '"' && c != '\\' {
+			dst = append(dst, c)
+		} else if i := strings.IndexByte("\"\\\b\f\n\r\t", c); i >= 0 {
+			dst = append(dst, '\\', `"\bfnrt`[i])
+		} else {
+			dst = fmt.Appendf(dst, `\u%04x`, c)
+		}
+	}
+	return append(dst, '"')
+}
+
+func appendJSONDouble(dst []byte, f float64) []byte {
+	digits, power, _ := strings.Cut(strconv.FormatFloat(f, 'e', -1, 64), "e")
+	switch exponent, whole := dbconn.Integer(power), f == math.Trunc(f); {
+	case exponent < -15, exponent >= 15 && whole:
+		return fmt.Appendf(dst, "%se%d", digits, exponent)
+	case whole:
+		return strconv.AppendFloat(dst, f, 'f', 1, 64)
+	}
+	return strconv.AppendFloat(dst, f, 'f', -1, 64)
+}
+
+// appendOpaque appends a value that has kept its SQL type.
+func appendOpaque(dst []byte, kind byte, data []byte) []byte {
+	switch kind {
+	case protocol.MYSQL_TYPE_NEWDECIMAL:
+		return appendDecimal(dst, data[2:], int(data[0]), int(data[1]))
+	case protocol.MYSQL_TYPE_DATE, protocol.MYSQL_TYPE_TIME, protocol.MYSQL_TYPE_DATETIME, protocol.MYSQL_TYPE_TIMESTAMP:
+		return strconv.AppendQuote(dst, packedTime(kind, protocol.ParseBinaryInt64(data)))
+	case protocol.MYSQL_TYPE_VAR_STRING:
+		return appendJSONString(dst, data)
+	}
+	lines := slices.Collect(slices.Chunk(base64.StdEncoding.AppendEncode(nil, data), 76))
+	return appendJSONString(dst, fmt.Appendf(nil, "base64:type%d:%s", kind, bytes.Join(lines, []byte("\n"))))
+}
+
+func packedTime(kind byte, packed int64) string {
+	if packed < 0 {
+		return "-" + packedTime(kind, -packed)
+	}
+	date := fmt.Sprintf("%04d-%02d-%02d", packed>>46/13, packed>>46%13, packed>>41&31)
+	rest := fmt.Sprintf(":%02d:%02d.%06d", packed>>30&63, packed>>24&63, packed&(1<<24-1))
+	switch kind {
+	case protocol.MYSQL_TYPE_DATE:
+		return date
+	case protocol.MYSQL_TYPE_TIME:
+		return fmt.Sprintf("%02d%s", packed>>36, rest)
+	}
+	return fmt.Sprintf("%s %02d%s", date, packed>>36&31, rest)
+}
+
+// appendDecimal reads groups of nine digits, counted from the point. The first bit is set, and all bits
+// of a negative number are then inverted.
+func appendDecimal(dst, data []byte, precision, scale int) []byte {
+	data = bytes.Clone(data)
+	if data[0]&0x80 == 0 {
+		dst = append(dst, '-')
+		for i := range data {
+			data[i] = ^data[i]
+		}
+	}
+	data[0] &^= 0x80
+	whole, digits := precision-scale, ""
+	for _, n := range slices.Concat([]int{whole % 9}, slices.Repeat([]int{9}, whole/9+scale/9), []int{scale % 9}) {
+		if size := min((n+1)/2, 4); size > 0 {
+			digits += fmt.Sprintf("%0*d", n, protocol.BFixedLengthInt(data[:size]))
+			data = data[size:]
+		}
+	}
+	dst = append(dst, cmp.Or(strings.TrimLeft(digits[:whole], "0"), "0")...)
+	if scale > 0 {
+		dst = append(append(dst, '.'), digits[whole:]...)
+	}
+	return dst
+}

@@ -1,0 +1,141 @@
+package mysql
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	protocol "github.com/go-mysql-org/go-mysql/mysql"
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
+)
+
+// layout is the columns of a table, as a table map event describes them.
+type layout struct {
+	name       tablename.Name
+	event      []byte // without its header and checksum
+	columns    []string
+	referenced []int // the columns whose updates set off a foreign key
+
+	// These are nil for a table that is only watched for such keys.
+	rows     *changerows.Layout
+	formats  []formatFunc // nil for an unused column
+	old, new []changerows.Cell
+}
+
+// mapTable takes the event that precedes each statement's rows.
+func (d *decoding) mapTable(ctx context.Context, e *replication.TableMapEvent, raw []byte) {
+	name := d.log.server.fold(tablename.Name{Schema: string(e.Schema), Table: string(e.Table)})
+	if !slices.Contains(d.touched, name) {
+		d.touched = append(d.touched, name)
+	}
+	d.mapped[e.TableID] = nil
+	if d.followed[name] == nil && d.cascades[name] == nil {
+		return
+	}
+	if len(e.ColumnName) == 0 {
+		d.suspect(name, "the log lacks the names of its columns, because binlog_row_metadata was not FULL")
+		return
+	}
+	raw = raw[replication.EventHeaderSize : len(raw)-replication.BinlogChecksumLength]
+	if l := d.layouts[name]; l == nil || !bytes.Equal(l.event, raw) {
+		d.layouts[name] = d.newLayout(ctx, name, e)
+		d.layouts[name].event = bytes.Clone(raw)
+	}
+	d.mapped[e.TableID] = d.layouts[name]
+	e.SignednessBitmap = nil // the library would build a map of it for every row
+	for i, kind := range e.ColumnType {
+		if kind == protocol.MYSQL_TYPE_JSON { // the library's text is not the server's, so it is asked for the bytes
+			e.ColumnType[i] = protocol.MYSQL_TYPE_BLOB
+		}
+	}
+}
+
+func (d *decoding) newLayout(ctx context.Context, name tablename.Name, e *replication.TableMapEvent) *layout {
+	l := &layout{name: name, columns: e.ColumnNameString()}
+	for i, column := range l.columns {
+		if d.cascades.watches(trigger{name, strings.ToLower(column)}) {
+			l.referenced = append(l.referenced, i)
+		}
+	}
+	t, n := d.followed[name], len(l.columns)
+	if t == nil {
+		return l
+	}
+	l.rows, l.formats = changerows.NewLayout(t.Captured, l.columns), make([]formatFunc, n)
+	l.old, l.new = make([]changerows.Cell, n), make([]changerows.Cell, n)
+	for i, column := range l.columns {
+		if state, exists := t.state.column(column); exists && l.rows.Uses(i) {
+			l.formats[i] = formatOf(e, i, state.Type, d.log.toUTF8(ctx, state.Collation))
+		}
+	}
+	return l
+}
+
+// change takes the rows of a statement. Those of an update alternate between before and after.
+func (d *decoding) change(l *layout, e *replication.RowsEvent) error {
+	kind := e.Type()
+	if len(e.Rows) == 0 || slices.ContainsFunc(e.SkippedColumns, func(skipped []int) bool { return len(skipped) > 0 }) {
+		d.suspect(l.name, "the log does not have its whole rows, as when a session has another binlog_row_image or binlog_row_value_options")
+		return nil
+	}
+	d.watchKeys(l, e)
+	if l.rows == nil || d.rows.HasDiverged(d.followed[l.name].Captured) { // its types may be others than those of its formats
+		return nil
+	}
+	for i, values := range e.Rows {
+		l.old, l.new = l.new, l.old
+		if err := l.format(values); err != nil {
+			return fmt.Errorf("table %s at %s: %w", l.name.Table, d.stream.at, err)
+		}
+		switch {
+		case kind == replication.EnumRowsEventTypeInsert:
+			d.rows.Insert(l.rows, l.new)
+		case kind == replication.EnumRowsEventTypeDelete:
+			d.rows.Delete(l.rows, l.new)
+		case i%2 == 1:
+			d.rows.Update(l.rows, l.old, l.new)
+		}
+	}
+	return nil
+}
+
+// watchKeys looks for changes that set off foreign keys.
+func (d *decoding) watchKeys(l *layout, e *replication.RowsEvent) {
+	const noForeignKeyChecks = 1 << 1
+	switch {
+	case e.Flags&noForeignKeyChecks != 0:
+	case e.Type() == replication.EnumRowsEventTypeDelete:
+		d.cascade(trigger{table: l.name})
+	case e.Type() == replication.EnumRowsEventTypeUpdate:
+		for pair := range slices.Chunk(e.Rows, 2) {
+			for _, i := range l.referenced {
+				if !reflect.DeepEqual(pair[0][i], pair[1][i]) {
+					d.cascade(trigger{l.name, strings.ToLower(l.columns[i])})
+				}
+			}
+		}
+	}
+}
+
+// format puts a row's values in l.new.
+func (l *layout) format(values []any) (err error) {
+	for i, format := range l.formats {
+		c := &l.new[i]
+		c.Kind, c.Text = changerows.Null, c.Text[:0]
+		if format == nil || values[i] == nil {
+			continue
+		}
+		c.Kind = changerows.Present
+		c.Text, err = format(c.Text, values[i])
+		if err != nil {
+			return fmt.Errorf("column %s: %w", l.columns[i], err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,146 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/cause"
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// server has the global variables that change capture depends on. Each version lacks some.
+type server map[string]string
+
+func readServer(ctx context.Context, db *database) (server, error) {
+	rows, err := db.Unprepared(ctx, `SHOW GLOBAL VARIABLES WHERE Variable_name LIKE '%binlog%' OR Variable_name IN ('version', 'server_uuid', 'server_id',
+		'log_bin', 'log_slave_updates', 'log_replica_updates', 'expire_logs_days', 'lower_case_table_names', 'read_only',
+		'innodb_native_foreign_keys', 'innodb_flush_log_at_trx_commit')`)
+	s := server{}
+	for _, row := range rows {
+		s[row[0]] = row[1]
+	}
+	return s, err
+}
+
+func (s server) isMariaDB() bool { return strings.Contains(s["version"], "MariaDB") }
+
+func (s server) identity() string { return cmp.Or(s["server_uuid"], s["server_id"]) }
+
+// logsCascades reports whether the log has the rows that foreign keys change, as from MySQL 9.6.
+func (s server) logsCascades() bool { return s["innodb_native_foreign_keys"] == "OFF" }
+
+// retention is 0 if the server does not purge by age.
+func (s server) retention() time.Duration {
+	if s["binlog_expire_logs_auto_purge"] == "OFF" {
+		return 0
+	}
+	days, _ := strconv.ParseFloat(s["expire_logs_days"], 64)
+	return time.Duration(cmp.Or(dbconn.Integer(s["binlog_expire_logs_seconds"]), int64(days*24*60*60))) * time.Second
+}
+
+// fold returns the spelling by which the server compares a name.
+func (s server) fold(name tablename.Name) tablename.Name {
+	if s["lower_case_table_names"] == "0" {
+		return name
+	}
+	return tablename.Name{Schema: strings.ToLower(name.Schema), Table: strings.ToLower(name.Table)}
+}
+
+// check refuses the settings with which the log lacks rows or values.
+func (s server) check() error {
+	if s["binlog_row_metadata"] == "" {
+		return sqldb.Refusef("change capture needs MySQL 8.0 or MariaDB 10.5, but the server is %s; upgrade it, or use %s", s["version"], advice.Value("incremental", "cursor"))
+	}
+	if s["log_bin"] != "ON" {
+		return sqldb.Refusef("the server writes no binary log; restart it with log_bin, binlog_format = ROW and binlog_row_metadata = FULL in its configuration")
+	}
+	var statements []string
+	for _, want := range [][2]string{{"binlog_format", "ROW"}, {"binlog_row_image", "FULL"}, {"binlog_row_metadata", "FULL"}, {"binlog_row_value_options", ""}} {
+		if value, exists := s[want[0]]; exists && value != want[1] {
+			statements = append(statements, fmt.Sprintf("SET GLOBAL %s = '%s';", want[0], want[1]))
+		}
+	}
+	if statements == nil {
+		return nil
+	}
+	return sqldb.Refusef("the server's binary log lacks whole rows or their column names. Change these settings, also in its configuration, "+
+		"and let applications reconnect: %s", strings.Join(statements, " "))
+}
+
+// checkReplica refuses a replica that does not log what it applies.
+func (l *changeLog) checkReplica(ctx context.Context) error {
+	if cmp.Or(l.server["log_replica_updates"], l.server["log_slave_updates"]) == "ON" {
+		return nil
+	}
+	query, setting := "SHOW REPLICA STATUS", "log_replica_updates"
+	if l.server.isMariaDB() {
+		query, setting = "SHOW ALL SLAVES STATUS", "log_slave_updates"
+	}
+	sources, err := l.control.Unprepared(ctx, query)
+	if errorNumber(err) == errSyntax {
+		sources, err = l.control.Unprepared(ctx, "SHOW SLAVE STATUS")
+	}
+	if err == nil && len(sources) == 0 {
+		sources, err = l.control.Unprepared(ctx, "SHOW GLOBAL VARIABLES WHERE Variable_name = 'wsrep_on' AND Value = 'ON'") // Galera
+	}
+	if len(sources) > 0 {
+		return sqldb.Refusef("the server is a replica whose binary log omits what it replicates; restart it with %s = ON, or connect to the primary", setting)
+	}
+	return err
+}
+
+// logState is the end of the log, and the databases that it is limited to or omits.
+type logState struct {
+	end           place
+	only, ignored string
+}
+
+func readLogState(ctx context.Context, db *database) (logState, error) {
+	rows, err := db.Unprepared(ctx, "SHOW BINARY LOG STATUS")
+	if errorNumber(err) == errSyntax {
+		rows, err = db.Unprepared(ctx, "SHOW MASTER STATUS")
+	}
+	if len(rows) == 0 {
+		return logState{}, cmp.Or(err, errors.New("the server has stopped writing its binary log; see its error log"))
+	}
+	return logState{place{rows[0][0], dbconn.Integer(rows[0][1])}, rows[0][2], rows[0][3]}, nil
+}
+
+func (s logState) omits(schema string) bool {
+	if s.only != "" {
+		return !slices.Contains(strings.Split(s.only, ","), schema)
+	}
+	return slices.Contains(strings.Split(s.ignored, ","), schema)
+}
+
+// explainDenied adds the remedy to the server's refusal to show its log.
+func (l *changeLog) explainDenied(ctx context.Context, err error) error {
+	if errorNumber(err) != errPrivilegeNeeded {
+		return err
+	}
+	privileges := "REPLICATION SLAVE, REPLICATION CLIENT"
+	if l.server.isMariaDB() {
+		privileges = "REPLICATION SLAVE, BINLOG MONITOR, SLAVE MONITOR"
+	}
+	return l.needsGrant(ctx, "read the binary log", privileges+" ON *.*")
+}
+
+func (l *changeLog) needsGrant(ctx context.Context, action, grant string) error {
+	rows, err := l.control.Query(ctx, "SELECT CURRENT_USER()")
+	if err != nil {
+		return err
+	}
+	account := rows[0][0]
+	at := strings.LastIndex(account, "@")
+	return cause.Privilege.Mark(sqldb.Refusef("the user may not %s; have an administrator run: GRANT %s TO %s@%s;",
+		action, grant, sqldb.MySQL.Quote(account[:at]), sqldb.MySQL.Quote(account[at+1:])))
+}

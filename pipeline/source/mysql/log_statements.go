@@ -1,0 +1,122 @@
+package mysql
+
+import (
+	"slices"
+	"unicode/utf8"
+
+	"github.com/clinkctl/clinkctl/internal/tablename"
+)
+
+// The log has DDL only as text, and other statements too if their session has changed binlog_format.
+// Whatever is not known to keep a table's rows makes it need a copy.
+
+// effect is what a statement may do to rows.
+type effect struct {
+	truncated tablename.Name
+	altered   tablename.Name   // its rows may change, but no foreign key acts or disappears
+	tables    []tablename.Name // anything may happen to them
+	schemas   []string         // or to all of their tables
+}
+
+// effectOf examines a statement, given its session's default database.
+func effectOf(ts tokens, schema string) effect {
+	if ts.accept("SET", "STATEMENT") {
+		ts.skipPast("FOR")
+	}
+	e := effectOfNamed(ts, schema)
+	for _, name := range append([]tablename.Name{e.truncated, e.altered}, e.tables...) {
+		if !utf8.ValidString(name.Table) { // it is in the client's character set
+			e.schemas = append(e.schemas, name.Schema)
+		}
+	}
+	return e
+}
+
+func effectOfNamed(ts tokens, schema string) effect {
+	switch {
+	case ts.accept("TRUNCATE"):
+		ts.accept("TABLE")
+		return effect{truncated: ts.tableName(schema)}
+	case ts.accept("ALTER"):
+		return effectOfAlter(ts, schema)
+	case ts.accept("CREATE", "OR", "REPLACE", "TABLE"):
+		return effect{tables: []tablename.Name{ts.tableName(schema)}}
+	case ts.acceptAny("DROP", "RENAME", "REPAIR"), ts.accept("CREATE", "OR", "REPLACE"):
+		if ts.acceptAny("DATABASE", "SCHEMA") {
+			return effect{schemas: []string{ts.tableName("").Table}}
+		} else if ts.acceptAny("TABLE", "TABLES") {
+			return effect{tables: ts.tableNames(schema)}
+		}
+		return effect{}
+	case len(ts) == 0, ts.acceptAny("CREATE", "ANALYZE", "OPTIMIZE", "FLUSH", "GRANT", "REVOKE", "SET", "SAVEPOINT", "RELEASE", "INSTALL", "UNINSTALL"):
+		return effect{}
+	}
+	// Through triggers, views and functions, it can write to tables that it does not name.
+	var e effect
+	for _, name := range ts.tableNames(schema) {
+		if !slices.Contains(e.schemas, name.Schema) {
+			e.schemas = append(e.schemas, name.Schema)
+		}
+	}
+	return e
+}
+
+func effectOfAlter(ts tokens, schema string) (e effect) {
+	ts.accept("ONLINE")
+	dropsDuplicates := ts.accept("IGNORE")
+	ts.accept("ONLINE")
+	if !ts.accept("TABLE") {
+		return effect{}
+	}
+	table := ts.tableName(schema)
+	if ts.accept("WAIT") {
+		ts.next()
+	}
+	ts.accept("NOWAIT")
+	for _, clause := range ts.list() {
+		if keepsRows(clause) && !dropsDuplicates {
+			continue
+		}
+		e.altered = table
+		// Earlier changes may have had other names, or set off a key that is now gone.
+		if clause.containsAny("RENAME", "CHANGE", "FOREIGN", "CONSTRAINT") {
+			e.tables = append(e.tables, table)
+		}
+		if clause.accept("RENAME") && !clause.accept("COLUMN") || clause.skipPast("TABLE") {
+			clause.acceptAny("TO", "AS", "=")
+			e.tables = append(e.tables, clause.tableName(schema))
+		}
+	}
+	return e
+}
+
+// keepsRows reports whether a clause of ALTER TABLE keeps the rows, their values and their primary key.
+func keepsRows(clause tokens) bool {
+	switch {
+	case clause.contains("PRIMARY"):
+		return false
+	case clause.accept("ADD"):
+		return clause.acceptAny("INDEX", "KEY", "UNIQUE", "FULLTEXT", "SPATIAL", "CONSTRAINT", "FOREIGN", "CHECK", "PARTITION") || startsNull(clause)
+	case clause.acceptAny("DROP", "RENAME"):
+		return clause.acceptAny("INDEX", "KEY", "CHECK")
+	case clause.accept("ALTER"):
+		return clause.acceptAny("INDEX", "CHECK") || clause.contains("DEFAULT")
+	case clause.contains("ENGINE"):
+		return clause.contains("InnoDB") && clause.accept("ENGINE")
+	}
+	return clause.acceptAny("ALGORITHM", "LOCK", "COMMENT", "AUTO_INCREMENT", "FORCE", "ROW_FORMAT", "DISABLE", "ENABLE", "REORGANIZE", "ANALYZE", "OPTIMIZE")
+}
+
+// startsNull reports whether the definition of a new column leaves it NULL in existing rows.
+func startsNull(column tokens) bool {
+	implicitDefault := column.contains("TIMESTAMP") && !column.contains("NULL")
+	if implicitDefault || column.contains("NOT", "NULL") || column.containsAny("AS", "AUTO_INCREMENT", "SERIAL", "KEY", "VERSIONING") {
+		return false
+	}
+	for column.skipPast("DEFAULT") {
+		if !column.accept("NULL") {
+			return false
+		}
+	}
+	return true
+}

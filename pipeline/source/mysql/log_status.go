@@ -1,0 +1,84 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/logstatus"
+	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+)
+
+// Status estimates when the position's file expires. The server counts from a file's last write, which
+// is when it starts the next one.
+func (l *changeLog) Status(ctx context.Context, r changes.Request) (*logstatus.Status, error) {
+	r.DryRun = true
+	at, err := l.open(ctx, r)
+	if err != nil || at.File == "" {
+		return nil, err
+	}
+	files, err := l.control.Unprepared(ctx, "SHOW BINARY LOGS")
+	if err != nil {
+		return nil, l.explainDenied(ctx, err)
+	}
+	status := &logstatus.Status{Retention: &logstatus.Retention{}}
+	status.Retention.Oldest, err = l.created(ctx, files[0][0])
+	own := slices.IndexFunc(files, func(file []string) bool { return file[0] == at.File })
+	if own < 0 || err != nil {
+		status.Lost = own < 0
+		return status, err
+	}
+	created, err := l.created(ctx, at.File)
+	if err != nil {
+		return nil, err
+	}
+	if at.Server != l.server.identity() || created.Unix() != int64(at.Created) {
+		status.Lost = true
+		return status, nil
+	}
+	status.Retained = -at.Offset
+	for _, file := range files[own:] {
+		status.Retained += dbconn.Integer(file[1])
+	}
+	closed := time.Now().UTC().Truncate(time.Second)
+	if own+1 < len(files) {
+		closed, err = l.created(ctx, files[own+1][0])
+	}
+	if keeps := l.server.retention(); keeps > 0 {
+		status.Retention.Expires = closed.Add(keeps)
+	}
+	return status, err
+}
+
+// created returns when the server started a file.
+func (l *changeLog) created(ctx context.Context, file string) (time.Time, error) {
+	s, err := l.dump(ctx, place{file, firstEvent})
+	if err != nil {
+		return time.Time{}, err
+	}
+	defer s.close()
+	return time.Unix(int64(s.created), 0).UTC(), nil
+}
+
+// shortRetention is too little for a nightly job that misses a night.
+const shortRetention = 48 * time.Hour
+
+// retentionWarning returns a warning if the server seems to keep little of its log, or "". It judges by
+// the oldest file too, because managed servers purge by settings of their own.
+func (l *changeLog) retentionWarning(ctx context.Context) (string, error) {
+	const consequence = "; a job that does not run within that time, or whose copy takes longer, must copy all tables again. "
+	if keeps := l.server.retention(); keeps > 0 && keeps < shortRetention {
+		return fmt.Sprintf("the server keeps its binary log for only %v%sRaise binlog_expire_logs_seconds", keeps, consequence), nil
+	}
+	s, err := l.dump(ctx, place{Offset: firstEvent})
+	if err != nil {
+		return "", err
+	}
+	defer s.close()
+	if age := time.Since(time.Unix(int64(s.created), 0)); age < shortRetention && s.at.fileNumber() > 1 {
+		return fmt.Sprintf("the server's binary log goes back only %v%sCheck its retention, which Amazon RDS calls 'binlog retention hours'", age.Round(time.Second), consequence), nil
+	}
+	return "", nil
+}

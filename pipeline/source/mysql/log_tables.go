@@ -1,0 +1,160 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// tableState is what a position stores about a table.
+type tableState struct {
+	Shape   string        `json:"shape,omitempty"` // see changes.Needs
+	Columns []columnState `json:"columns"`
+}
+
+type columnState struct {
+	Name      string `json:"name"`
+	Type      string `json:"type"`
+	Collation string `json:"collation,omitempty"`
+}
+
+func (s tableState) column(name string) (columnState, bool) {
+	i := slices.IndexFunc(s.Columns, func(c columnState) bool { return c.Name == name })
+	if i < 0 {
+		return columnState{}, false
+	}
+	return s.Columns[i], true
+}
+
+// followed is a table of a change capture run. With changes.Request.Compare, it has both changes and a copy.
+type followed struct {
+	*changerows.Captured
+	follows, copies bool
+	state           tableState
+	filled          []string // the columns that get a value in every row when they are added
+}
+
+// open reads the table's columns on a connection.
+func (t *followed) open(ctx context.Context, conn *sqldb.Conn) (err error) {
+	db := t.DB.(*database)
+	db.Conn = conn
+	t.Fields, err = db.open(ctx, t.Relation)
+	if err != nil {
+		return tablename.Wrap(t.Table.Ref, err)
+	}
+	t.state, t.filled = tableState{Shape: t.Needs.Shape()}, nil
+	for _, f := range t.Fields {
+		i := slices.IndexFunc(db.shown, func(shown []string) bool { return shown[0] == f.Name })
+		if i < 0 || !slices.Contains(t.Table.Columns, f.Name) {
+			return changes.ErrRetry
+		}
+		shown := db.shown[i]
+		t.state.Columns = append(t.state.Columns, columnState{f.Name, shown[1], shown[2]})
+		if nullable, byDefault, extra := shown[3], shown[5], shown[6]; nullable == "NO" || byDefault != "" || strings.Contains(extra, "GENERATED") {
+			t.filled = append(t.filled, f.Name)
+		}
+	}
+	return nil
+}
+
+// inspect reads the tables' definitions, and compares them with the stored ones. It keeps no lock.
+func (b *batch) inspect(ctx context.Context) error {
+	var problems []error
+	definitions := map[tablename.Name]tokens{}
+	b.cascades = cascades{}
+	for _, t := range b.tables {
+		if err := t.open(ctx, b.log.control.Conn); err != nil {
+			return err
+		}
+		if b.engines[t.Table.Name] != "InnoDB" {
+			problems = append(problems, stage.Refuse(t.Problem("only InnoDB tables can be captured; exclude it or, unless it is a view, run: ALTER TABLE %s ENGINE = InnoDB;", quoteTable(t.Table.Name))))
+			continue
+		}
+		name := b.log.server.fold(t.Table.Name)
+		if err := b.readDefinition(ctx, name, definitions); err != nil {
+			problems = append(problems, tablename.Wrap(t.Table.Ref, err))
+		}
+		problems = append(problems, t.check(definitions[name]))
+		if !t.follows && b.request.Compare {
+			b.rows.Diverge(t.Captured, "it is new")
+		} else if reason := t.compare(b.from.Tables[t.Table.Ref]); t.follows && reason != "" {
+			b.rows.Diverge(t.Captured, "%s", reason)
+		}
+	}
+	return cmp.Or(errors.Join(problems...), b.rows.Check())
+}
+
+// readDefinition adds a table to definitions, along with those whose changes cascade to it. MariaDB's
+// information_schema hides foreign keys from a user who may only read.
+func (b *batch) readDefinition(ctx context.Context, name tablename.Name, definitions map[tablename.Name]tokens) error {
+	l := b.log
+	if definitions[name] != nil {
+		return nil
+	}
+	if b.state.omits(name.Schema) {
+		return sqldb.Refusef("the binary log omits the database %s; restart the server without binlog-do-db and binlog-ignore-db", name.Schema)
+	}
+	rows, err := l.control.Unprepared(ctx, "SHOW CREATE TABLE "+quoteTable(name))
+	if errorNumber(err) == errTableDenied {
+		return l.needsGrant(ctx, "see the foreign keys of "+name.Table+", which can change captured rows", "SELECT ON "+quoteTable(name))
+	} else if err != nil {
+		return err
+	}
+	definitions[name] = tokenize(rows[0][1], true)
+	if l.server.logsCascades() && (b.from.LogsCascades || !b.continues()) {
+		return nil
+	}
+	for _, key := range actingKeys(name, definitions[name]) {
+		parent := l.server.fold(key.parent)
+		b.cascades[parent] = append(b.cascades[parent], key)
+		if err := b.readDefinition(ctx, parent, definitions); err != nil && errorNumber(err) != errNoSuchTable { // a key may outlive its parent
+			return err
+		}
+	}
+	return nil
+}
+
+// check returns why the log does not have the table's rows in a form that can be read.
+func (t *followed) check(definition tokens) error {
+	problems := t.Problems()
+	if definition.contains("WITH", "SYSTEM", "VERSIONING") {
+		problems = append(problems, t.Problem("it is system-versioned, so the log mixes its rows with their history; exclude it"))
+	}
+	for _, shown := range t.DB.(*database).shown {
+		if strings.HasSuffix(shown[1], "COMPRESSED*/") {
+			problems = append(problems, t.Problem("its column %s is COMPRESSED, which cannot be read from the log; remove that attribute, or exclude the table", shown[0]))
+		} else if strings.HasSuffix(shown[1], "/* mariadb-5.3 */") {
+			problems = append(problems, t.Problem("its column %s has an old format that the log does not describe; run: ALTER TABLE %s FORCE;", shown[0], quoteTable(t.Table.Name)))
+		}
+	}
+	return stage.Refuse(errors.Join(problems...))
+}
+
+// compare returns why the log does not lead from an earlier state to the table's rows, or "".
+func (t *followed) compare(old tableState) string {
+	for _, was := range old.Columns {
+		if now, exists := t.state.column(was.Name); !exists {
+			return fmt.Sprintf("column %s was dropped or renamed", was.Name)
+		} else if now != was {
+			return fmt.Sprintf("column %s was altered, which can change its values without an entry in the log", was.Name)
+		}
+	}
+	for _, name := range t.filled {
+		if _, existed := old.column(name); !existed {
+			return fmt.Sprintf("the new column %s may have values in the existing rows, which the log does not show", name)
+		}
+	}
+	if old.Shape != t.state.Shape {
+		return "the job's columns, filter or key for it have changed"
+	}
+	return ""
+}

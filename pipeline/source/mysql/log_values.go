@@ -1,0 +1,140 @@
+package mysql
+
+import (
+	"fmt"
+	"net/netip"
+	"reflect"
+	"regexp"
+	"strconv"
+	"strings"
+
+	protocol "github.com/go-mysql-org/go-mysql/mysql"
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// Values from the log are converted to the text that a query returns, so that one decoder serves both.
+
+// formatFunc appends the text of a value, which has the library's type for its column.
+type formatFunc func(dst []byte, value any) ([]byte, error)
+
+// formatOf returns the format of a table map's column. The event decides how the value is stored. The
+// declared type tells only what the event omits, such as whether 16 bytes are a UUID.
+func formatOf(e *replication.TableMapEvent, i int, declared string, toUTF8 textFunc) formatFunc {
+	switch kind, meta := e.ColumnType[i], int(e.ColumnMeta[i]); {
+	case e.IsEnumColumn(i):
+		return enumFormat(e.EnumStrValueMap()[i], toUTF8)
+	case e.IsSetColumn(i):
+		return setFormat(e.SetStrValueMap()[i], toUTF8)
+	case kind == protocol.MYSQL_TYPE_JSON:
+		return func(dst []byte, value any) ([]byte, error) { return appendJSON(dst, value.([]byte)) }
+	case kind == protocol.MYSQL_TYPE_BIT:
+		return unsignedFormat(64)
+	case integerBits[kind] > 0 && e.UnsignedMap()[i]:
+		return unsignedFormat(integerBits[kind])
+	case kind == protocol.MYSQL_TYPE_TIME2 && meta > 0:
+		return timeFormat(meta)
+	case kind == protocol.MYSQL_TYPE_NEWDECIMAL && strings.HasSuffix(declared, "zerofill"):
+		return zeroFilled(meta>>8 + min(meta&0xff, 1))
+	case kind == protocol.MYSQL_TYPE_STRING && !strings.HasPrefix(declared, "char"):
+		return fixedFormat(meta&0xff, declared)
+	case e.IsCharacterColumn(i):
+		return func(dst []byte, value any) ([]byte, error) {
+			if text, ok := value.(string); ok {
+				return toUTF8(dst, text)
+			}
+			return toUTF8(dst, string(value.([]byte)))
+		}
+	}
+	return appendPlain
+}
+
+func appendPlain(dst []byte, value any) ([]byte, error) {
+	if v := reflect.ValueOf(value); v.CanInt() {
+		return strconv.AppendInt(dst, v.Int(), 10), nil
+	}
+	return sqldb.AppendValue(dst, value), nil
+}
+
+var integerBits = map[byte]int{protocol.MYSQL_TYPE_TINY: 8, protocol.MYSQL_TYPE_SHORT: 16, protocol.MYSQL_TYPE_INT24: 24,
+	protocol.MYSQL_TYPE_LONG: 32, protocol.MYSQL_TYPE_LONGLONG: 64}
+
+// unsignedFormat is for an integer that was read as a signed one.
+func unsignedFormat(bits int) formatFunc {
+	return func(dst []byte, value any) ([]byte, error) {
+		return strconv.AppendUint(dst, uint64(reflect.ValueOf(value).Int())&(1<<bits-1), 10), nil
+	}
+}
+
+func enumFormat(labels []string, toUTF8 textFunc) formatFunc {
+	return func(dst []byte, value any) ([]byte, error) {
+		if n := int(value.(int64)); 0 < n && n <= len(labels) {
+			return toUTF8(dst, labels[n-1])
+		}
+		return dst, nil // what a lenient sql_mode stores for an invalid value
+	}
+}
+
+func setFormat(labels []string, toUTF8 textFunc) formatFunc {
+	return func(dst []byte, value any) (_ []byte, err error) {
+		start := len(dst)
+		for i, label := range labels {
+			if value.(int64)>>i&1 == 0 {
+				continue
+			}
+			if len(dst) > start {
+				dst = append(dst, ',')
+			}
+			if dst, err = toUTF8(dst, label); err != nil {
+				return nil, err
+			}
+		}
+		return dst, nil
+	}
+}
+
+// timeFormat adds the fraction that the library omits if it is zero.
+func timeFormat(digits int) formatFunc {
+	return func(dst []byte, value any) ([]byte, error) {
+		text := value.(string)
+		if !strings.Contains(text, ".") {
+			text += "." + strings.Repeat("0", digits)
+		}
+		return append(dst, text...), nil
+	}
+}
+
+func zeroFilled(width int) formatFunc {
+	return func(dst []byte, value any) ([]byte, error) { return fmt.Appendf(dst, "%0*s", width, value), nil }
+}
+
+// fixedFormat is for BINARY and the types that MariaDB stores like it. The log omits their trailing zeros.
+func fixedFormat(length int, declared string) formatFunc {
+	return func(dst []byte, value any) ([]byte, error) {
+		b := make([]byte, length)
+		copy(b, value.(string))
+		address, isAddress := netip.AddrFromSlice(b)
+		switch {
+		case declared == "uuid" && length == 16:
+			return fmt.Appendf(dst, "%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]), nil
+		case strings.HasPrefix(declared, "inet") && isAddress:
+			return appendAddress(dst, address), nil
+		}
+		return append(dst, b...), nil
+	}
+}
+
+// loneZero matches a group of an IPv6 address that is zero.
+var loneZero = regexp.MustCompile(`(^|:)0(:|$)`)
+
+// appendAddress writes an address as MariaDB does, which shortens more than RFC 5952 allows.
+func appendAddress(dst []byte, address netip.Addr) []byte {
+	b, text := address.As16(), address.String()
+	if embedsIPv4 := [12]byte(b[:12]) == [12]byte{} && b[12]|b[13] != 0; embedsIPv4 {
+		text = "::" + netip.AddrFrom4([4]byte(b[12:])).String()
+	} else if at := loneZero.FindStringIndex(text); at != nil && !strings.Contains(text, "::") {
+		text = text[:at[0]] + "::" + text[at[1]:]
+	}
+	return append(dst, text...)
+}

@@ -180,11 +180,12 @@ func hasAll(n, other nativeType) bool {
 // is reports whether the column has a type. Collations differ between servers, so only a key's counts.
 func (c *column) is(n nativeType) bool {
 	own := c.declaredType().canonical()
+	substituted := n.isNoPadKey() && c.exact() // see definitionOf
 	n = n.canonical()
 	if n.base == "json" { // on MariaDB, that is a longtext with a constraint
 		return c.kind == columnar.JSON
 	}
-	sameCharacters := n.collation == "" || own.charset() == n.charset()
+	sameCharacters := n.collation == "" || own.charset() == n.charset() || substituted
 	return c.kind != columnar.JSON && own.String() == n.String() && sameCharacters && !c.mayMerge(n)
 }
 
@@ -202,6 +203,9 @@ func (c *column) holding(wanted nativeType) (both nativeType, longer bool) {
 	both, longer = own.holding(wanted.canonical())
 	if c.mayMerge(wanted) && both.collation != "" {
 		both.collation, longer = both.charset()+"_bin", false
+		if wanted.isNoPadKey() {
+			both.collation, both.key = exactMySQL, true // definitionOf finds MariaDB's equivalent
+		}
 	}
 	return both, longer
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/stage"
@@ -22,8 +23,7 @@ var _ upsert.MirrorStore = (*store)(nil)
 // checkMirror refuses what would make the table differ from its source.
 func (t *table) checkMirror(ctx context.Context, source upsert.Source) error {
 	for i, c := range t.key {
-		isUUID := source.Columns[source.Key[i]].Type.Kind == columnar.UUID // two of them differ under any collation
-		if c.collation != "" && !c.exact() && !isUUID {
+		if !c.distinguishes(source.Columns[source.Key[i]]) {
 			return stage.Refuse(fmt.Errorf("the key column %s of %s is a %s with the collation %s, which can merge rows that differ at the source; make it a VARCHAR with %s or, on MariaDB, %s",
 				quoteName(c.name), t.name, c.declared, c.collation, exactMySQL, exactMariaDB))
 		}
@@ -33,6 +33,18 @@ func (t *table) checkMirror(ctx context.Context, source upsert.Source) error {
 		return err
 	}
 	return stage.Refuse(fmt.Errorf("%s has the trigger %s, which could make a mirror differ from its source; drop it", t.name, quoteName(triggers[0][0])))
+}
+
+// distinguishes reports whether a key column keeps apart all values that are different keys at the source.
+func (c *column) distinguishes(source columnar.Column) bool {
+	if c.collation == "" || c.exact() || source.Type.Kind == columnar.UUID { // UUIDs differ under any collation
+		return true
+	}
+	n := parseNative(source.Native)
+	unique := n.key || n.hasLabels()                       // under its own collation
+	keepsValues := c.base == n.base || c.base == "varchar" // a CHAR drops trailing spaces
+	stricter := strings.HasSuffix(c.collation, "_bin") && !n.isNoPadKey()
+	return unique && keepsValues && (c.collation == n.collation || stricter)
 }
 
 func (s *store) Referrers(ctx context.Context) (table string, referrers []string, err error) {

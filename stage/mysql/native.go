@@ -77,9 +77,9 @@ func (s *store) definitionOf(ctx context.Context, n nativeType) (string, error) 
 	// The character set keeps the row as short as the source's. Collations differ between servers.
 	charset := n.charset()
 	_, err := s.query(ctx, "SELECT CONVERT('' USING "+quoteName(charset)+") COLLATE "+quoteName(n.collation))
-	if errorNumber(err) == unknownCollation {
+	if errorNumber(err) == unknownCollation && !n.isNoPadKey() {
 		n.collation, err = charset+"_bin", nil
-	} else if dbconn.Permanent(err) { // it lacks the character set
+	} else if errorNumber(err) == unknownCollation || dbconn.Permanent(err) { // or it lacks the character set
 		charset, n.collation, err = "utf8mb4", s.exactCollation(), nil
 	}
 	return n.String() + " CHARACTER SET " + quoteName(charset) + " COLLATE " + quoteName(n.collation), err
@@ -88,6 +88,13 @@ func (s *store) definitionOf(ctx context.Context, n nativeType) (string, error) 
 func (n nativeType) charset() string {
 	charset, _, _ := strings.Cut(n.collation, "_")
 	return charset
+}
+
+// isNoPadKey reports whether trailing spaces make a different key. A character set's binary collation
+// would ignore them.
+func (n nativeType) isNoPadKey() bool {
+	noPad := strings.Contains(n.collation, "_0900_") || strings.Contains(n.collation, "_nopad_")
+	return n.key && noPad && n.base != "char" && !n.hasLabels()
 }
 
 // tooWide are the errors of a column and of a row that exceed the server's limits.

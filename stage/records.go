@@ -46,6 +46,9 @@ type Capabilities struct {
 	WholeRows bool `json:"whole_rows,omitempty"`
 	// CanMirror means that the backend takes the option changes in mode upsert, and then sets Mirrors.
 	CanMirror bool `json:"-"`
+	// ExactOption, if set, names an option of Place.Reach that raises Guarantee to ExactlyOnce when it is
+	// true, and changes no other capability. It is set for a job that requires that guarantee.
+	ExactOption string `json:"-"`
 	// Sifts means that the sink's writers implement Sifter.
 	Sifts bool `json:"-"`
 	// Modes lists every mode of the backend, whichever is configured; nil means only append.

@@ -76,8 +76,9 @@ type binder struct {
 	// needsPipeline means that the job has settings that those refused for such a query.
 	needsPipeline bool
 
-	exactlyOnce Place // of an option that asks for it, if any
-	weaker      bool  // some sink provides less
+	exactlyOnce Place    // of an option that asks for it, if any
+	exactSinks  []string // the paths of the sinks that ask for it
+	weaker      bool     // some sink provides less
 
 	settings map[string]any
 	places   map[string]Place

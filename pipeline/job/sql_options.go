@@ -312,7 +312,7 @@ func (b *binder) sinkSettings(t *sqlTable, at string) map[string]any {
 		}
 		values["primary_key"], b.places[at+".primary_key"] = key, b.place(t.keyAt)
 	}
-	b.checkGuarantee(t, c)
+	b.checkGuarantee(t, c, at)
 	return values
 }
 
@@ -323,16 +323,17 @@ var sqlGuarantees = map[string]stage.Guarantee{
 }
 
 // checkGuarantee compares the guarantee that a sink asks for with its connector's.
-func (b *binder) checkGuarantee(t *sqlTable, c sqlConnector) {
+func (b *binder) checkGuarantee(t *sqlTable, c sqlConnector, at string) {
 	option, name := t.option("delivery_guarantee"), t.option("connector").Text
 	asked, known := sqlGuarantees[option.Text]
+	exact := known && asked == stage.ExactlyOnce
 	provided, barring := stage.ExactlyOnce, ""
 	if c.backend != nil {
-		if barring = c.backend.Barring; c.backend.Capabilities != nil {
-			provided = c.backend.InMode(t.option("mode").Text).Guarantee
+		barring = c.backend.Barring
+		if offered := c.backend.InMode(t.option("mode").Text); !exact || offered.ExactOption == "" {
+			provided = offered.Guarantee
 		}
 	}
-	exact := known && asked == stage.ExactlyOnce
 	switch {
 	case option.Pos == t.Pos:
 	case !known:
@@ -345,6 +346,7 @@ func (b *binder) checkGuarantee(t *sqlTable, c sqlConnector) {
 		b.fail(option.Pos, "%s provides exactly_once only barring %s; use %s", c.backend.Name, barring, c.backend.Instead)
 	case exact:
 		b.exactlyOnce = b.place(option.Pos)
+		b.exactSinks = append(b.exactSinks, at)
 	}
 	b.weaker = b.weaker || barring != "" || !provided.Meets(stage.ExactlyOnce)
 	if group := t.option("commit_group"); group.Text != "" && !exact {

@@ -89,16 +89,25 @@ func (d *decoding) guarantee(top *section) stage.Guarantee {
 }
 
 // checkDelivery compares each table or topic with the job's guarantee, columns and commit mode.
+// It turns on exactly-once delivery where that is optional.
 func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 	required := d.guarantee(top)
 	p.ExactlyOnce = required == stage.ExactlyOnce
 	if !p.Infer {
 		p.AddRowKind()
 	}
+	sql, _ := top.values[sqlKey].(*binder)
 	for i, s := range p.Sinks {
 		c, path := s.Records, fmt.Sprintf("sinks.%d", i)
 		if c == nil {
 			continue
+		}
+		asksExact := p.ExactlyOnce || sql != nil && slices.Contains(sql.exactSinks, path)
+		if asksExact && c.ExactOption != "" {
+			// Reach is in no digest, so the job's committed keys and its position stay its own.
+			p.Sinks[i].Reach = maps.Collect(maps.All(s.Reach))
+			p.Sinks[i].Reach[c.ExactOption] = true
+			c.Guarantee = ""
 		}
 		if !c.Guarantee.Meets(required) {
 			var what any = "appending to this destination"

@@ -1,5 +1,5 @@
 // Package mysql writes to a MySQL or MariaDB table, through package upsert. Each batch, or a whole
-// replace, is one InnoDB transaction that also advances the run's receipt.
+// replace or exactly-once append, is one InnoDB transaction that also advances the run's receipt.
 package mysql
 
 import (
@@ -18,7 +18,10 @@ import (
 	"github.com/clinkctl/clinkctl/stage/options"
 )
 
-const backendName = "mysql"
+const (
+	backendName  = "mysql"
+	atomicOption = "atomic_append"
+)
 
 type settings struct {
 	upsert.Settings
@@ -40,9 +43,10 @@ var (
 		upsert.BatchOption(common),
 	}
 	allOptions = append(upsert.SQLOptions(common, modes...), ownOptions...)
-	// placeOptions adds what only tableSets.Member sets.
-	placeOptions = append(slices.Clip(allOptions), options.Option[settings]{Name: notNullOption,
-		Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)})
+	// placeOptions adds what a job cannot set; see tableSets.Member and stage.Capabilities.ExactOption.
+	placeOptions = append(slices.Clip(allOptions),
+		options.Option[settings]{Name: notNullOption, Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)},
+		options.Option[settings]{Name: atomicOption, Read: options.Truth(func(s *settings) *bool { return &s.AtomicAppend })})
 )
 
 // Backend returns the backend for mysql:// and mariadb:// URLs.

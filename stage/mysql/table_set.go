@@ -143,5 +143,11 @@ func capabilities(at stage.Place) stage.Capabilities {
 	if at.Tables != "" || at.Under != "" && at.Shape["mode"] != "upsert" {
 		c.Guarantee, c.SingleUnit, c.Sifts = "", true, false
 	}
+	if c.Guarantee == stage.AtLeastOnce {
+		c.ExactOption = atomicOption
+		if at.Reach[atomicOption] == true {
+			c.Guarantee = ""
+		}
+	}
 	return c
 }

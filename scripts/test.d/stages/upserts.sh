@@ -13,12 +13,18 @@ upsert_kills() {
 }
 
 default:upsert-postgres() { upsert_suite postgres TestPostgres; }
-default:upsert-mariadb() { upsert_suite mariadb 'Test(MySQL|MariaDB)'; }
-conda:upsert-mysql() { upsert_suite mysql TestMySQL; }
+default:upsert-mariadb() {
+  upsert_suite mariadb 'Test(MySQL|MariaDB)'
+  integration ./stage/mysql
+}
+conda:upsert-mysql() {
+  upsert_suite mysql TestMySQL
+  integration ./stage/mysql
+}
 
 long:kill-upsert-postgres() { upsert_kills postgres TestPostgres; }
-long:kill-upsert-mariadb() { upsert_kills mariadb 'TestMySQL(Replaces)?'; }
-long:kill-upsert-mysql() { upsert_kills mysql 'TestMySQL(Replaces)?'; }
+long:kill-upsert-mariadb() { upsert_kills mariadb 'TestMySQL(Replaces|AtomicAppends)?'; }
+long:kill-upsert-mysql() { upsert_kills mysql 'TestMySQL(Replaces|AtomicAppends)?'; }
 
 long:kill-retraction() {
   serve postgres

@@ -44,6 +44,9 @@ func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, unti
 			return s.replace(ctx, r, handles)
 		}
 		return s.guarded(ctx, func() error {
+			if s.appendsAtomically(r, handles) {
+				return s.loadAtomically(ctx, r, handles)
+			}
 			p := publisher{sink: s, receipt: r, batch: &buffer{}, spare: &buffer{}, until: until, members: members}
 			err := p.publish(ctx, handles)
 			defer release(p.table)

@@ -99,7 +99,7 @@ func (s *Sink) replace(ctx context.Context, r receipt, handles []runstate.Handle
 		return s.swap(ctx, r.advance())
 	}
 	defer s.Heartbeat(ctx, r.run)()
-	return s.guarded(ctx, func() error { return s.replaceRows(ctx, r, handles) })
+	return s.guarded(ctx, func() error { return s.loadAtomically(ctx, r, handles) })
 }
 
 // yieldToNewer completes the receipt of a decided replace if a newer one covers it, and fails if it
@@ -112,35 +112,6 @@ func (s *Sink) yieldToNewer(ctx context.Context, r *receipt, since int64) (dropp
 		err = fmt.Errorf("%w: the newer run %s has written to the table since this replace was interrupted, and its rows might be deleted%.0w", stage.ErrRejected, newer, stage.ErrSuperseded)
 	}
 	return covers, err
-}
-
-// replaceRows writes the receipt first, which makes other publishers of the run wait.
-func (s *Sink) replaceRows(ctx context.Context, r receipt, handles []runstate.Handle) error {
-	opened, err := s.table(ctx, handles)
-	if err != nil {
-		return err
-	}
-	table := opened.(SQLTable)
-	tx, err := table.Begin(ctx, false)
-	if err != nil {
-		return err
-	}
-	defer tx.Rollback()
-	if err := tx.Swap(ctx, r.advance()); err != nil {
-		return err
-	}
-	removed, err := tx.(Clearer).Clear(ctx)
-	if err != nil {
-		return err
-	}
-	if err := s.insertAll(ctx, table, tx, handles); err != nil {
-		return err
-	}
-	r.File, r.Upserts, r.Replaced = len(r.files), totalRows(r.files), &replaced{Scope: s.cfg.ReplaceWhere, Removed: removed}
-	if err := tx.Swap(ctx, r.advance()); err != nil {
-		return err
-	}
-	return tx.Commit(ctx, r.files)
 }
 
 // opSource visits operations, which are valid only during the visit.

@@ -26,6 +26,7 @@ type Settings struct {
 	VersionColumn string
 	ReplaceWhere  string   // for scope.Parse
 	Changes       bool     // the rows are captured changes; see Mirror
+	AtomicAppend  bool     // an append is one transaction, instead of one per batch
 	newKey        []string // primary_key without mode upsert, under a name that release 641c604 refuses
 }
 

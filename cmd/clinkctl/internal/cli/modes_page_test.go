@@ -72,7 +72,12 @@ func modeCell(m modetest.Mode, b stage.Backend) string {
 	case !m.Supports(b):
 		return ""
 	case m.Name == m.Writes:
-		return strings.ReplaceAll(b.InMode(m.Writes).Guarantee.String(), "_", " ")
+		c := b.InMode(m.Writes)
+		cell := strings.ReplaceAll(c.Guarantee.String(), "_", " ")
+		if c.ExactOption != "" {
+			cell += ", or exactly once with `--guarantee exactly_once`"
+		}
+		return cell
 	}
 	return "yes"
 }

@@ -78,7 +78,7 @@ var invalidJobs = []struct{ sql, want string }{
 	{script("d DATE", files+", ^partition_by='hour(d)'", "SELECT day FROM o"), "needs a timestamp"},
 	{script("d DATE", files+", ^partition_by='year(d) AS d'", "SELECT day FROM o"), "same name"},
 	{withOptions("connector='hdfs', path='hdfs://nn.invalid:9870/out', ^delivery_guarantee='exactly_once'"), "only barring"},
-	{withOptions("connector='mysql', path='mysql://u@db.invalid/shop', ^delivery_guarantee='exactly_once'"), "does not provide exactly_once"},
+	{withOptions("connector='mysql', path='mysql://u@db.invalid/shop', ^delivery_guarantee='effectively_once'"), "does not provide effectively_once"},
 	{withOptions(table + ", ^mode='merge'"), "s.mode"},
 	{withOptions(table + ", ^mode='upsert'"), "needs a primary key"},
 	{withOptions(files + ", ^mode='upsert', primary_key='id'"), "does not support mode='upsert'"},

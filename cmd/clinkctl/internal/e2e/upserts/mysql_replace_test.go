@@ -206,13 +206,15 @@ func TestMySQLReleasesRefuseAnUnfinishedReplace(t *testing.T) {
 	})
 }
 
-// replaceKills kills replaces at random requests. The table never shows part of one.
-func replaceKills(f *fixture, random *rand.Rand) {
+// atomicKills kills replaces or exactly-once appends at random requests. The table never shows part of one.
+func atomicKills(f *fixture, random *rand.Rand, appends bool) {
 	var requests int64 // of an undisturbed run
 	for round, killed := 0, 0; killed < *kills; round++ {
 		name, region, before := fmt.Sprint("k", round), []string{"eu", "EU", "us"}[random.IntN(3)], maps.Clone(f.model)
 		mode, whole := "--replace-where=region = "+region, round%4 == 3
-		if whole {
+		if appends {
+			mode, whole, region = exactlyOnce, false, name
+		} else if whole {
 			mode = "--mode=replace"
 		}
 		maps.DeleteFunc(f.model, func(k key, _ string) bool { return whole || k.Region == region })
@@ -222,6 +224,9 @@ func replaceKills(f *fixture, random *rand.Rand) {
 		}
 		f.WriteFile(name+".ndjson", text.String())
 		args := slices.Concat([]string{"run", "--from", f.Path(name + ".ndjson"), "--to", f.url(f.proxy.Addr), "--key", name, mode, f.batchRows(4)}, f.flags)
+		if appends {
+			args = append(args, "--checkpoint-rows=12")
+		}
 		var seen atomic.Int64
 		at, action := requests-random.Int64N(requests/int64(1+round%2)+1), []tcpproxy.Action{tcpproxy.Forward, tcpproxy.DropRequest}[random.IntN(2)]
 		process := make(chan *harness.Process, 1)
@@ -260,7 +265,7 @@ func TestMySQLReplaces(t *testing.T) {
 	t.Parallel()
 	t.Run("Kills", func(t *testing.T) {
 		t.Logf("-seed %d", *seed)
-		replaceKills(newFixture(t, mysql(t).target), rand.New(rand.NewPCG(*seed, 0)))
+		atomicKills(newFixture(t, mysql(t).target), rand.New(rand.NewPCG(*seed, 0)), false)
 	})
 }
 

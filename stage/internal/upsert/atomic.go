@@ -1,0 +1,48 @@
+package upsert
+
+import (
+	"context"
+
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// appendsAtomically reports whether an append takes one transaction. If batches have already written
+// some of its rows, or some were declared lost, batches add the rest from the same receipt.
+func (s *Sink) appendsAtomically(r receipt, handles []runstate.Handle) bool {
+	whole := len(r.Fenced) == 0 && len(handles) == len(r.files)
+	return s.cfg.AtomicAppend && whole && r.rows() == 0
+}
+
+// loadAtomically applies a whole append or replace in one transaction. It writes the receipt first,
+// which makes other publishers of the run wait.
+func (s *Sink) loadAtomically(ctx context.Context, r receipt, handles []runstate.Handle) error {
+	opened, err := s.table(ctx, handles)
+	if err != nil {
+		return err
+	}
+	defer release(opened)
+	table := opened.(SQLTable)
+	tx, err := table.Begin(ctx, false)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	if err := tx.Swap(ctx, r.advance()); err != nil {
+		return err
+	}
+	if s.replaces() {
+		removed, err := tx.(Clearer).Clear(ctx)
+		if err != nil {
+			return err
+		}
+		r.Replaced = &replaced{Scope: s.cfg.ReplaceWhere, Removed: removed}
+	}
+	if err := s.insertAll(ctx, table, tx, handles); err != nil {
+		return err
+	}
+	r.File, r.Upserts = len(r.files), totalRows(r.files)
+	if err := tx.Swap(ctx, r.advance()); err != nil {
+		return err
+	}
+	return tx.Commit(ctx, r.files)
+}

@@ -211,3 +211,14 @@ func TestBinlogCopyBesideOpenTransaction(t *testing.T) {
 	other.query("COMMIT")
 	j.sync()
 }
+
+func TestBinlogAppendsToOneTableExactlyOnce(t *testing.T) {
+	j, log := newBinlogJob(t, twoTables, `{to: "env:LOG", table: t, create_table: true}`), newSide(t, onMariaDB)
+	j.Env["LOG"] = log.url
+	j.write("table: t", "guarantee: exactly_once")
+	j.run("--staging", j.Path("staging")).Exits(0, "").Prints("guarantee: exactly_once")
+	j.change(everyChange)
+	j.LoseState()
+	j.run("--staging", j.Path("staging")).Exits(0, "")
+	log.expect("SELECT __row_kind, count(*) FROM t GROUP BY 1 ORDER BY 1", "delete 1", "insert 4", "update_after 5", "update_before 5")
+}

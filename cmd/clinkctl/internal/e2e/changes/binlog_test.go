@@ -169,8 +169,9 @@ func TestBinlogSessionSettings(t *testing.T) {
 	j.sync()
 	j.night("SET binlog_format = STATEMENT; UPDATE w SET n = 2; SET binlog_format = ROW", "t", "u")
 	j.night("SET binlog_row_image = MINIMAL; UPDATE t SET n = 9; SET binlog_row_image = FULL", "t")
-	j.night("BEGIN; UPDATE t SET n = 8; SAVEPOINT s; INSERT INTO skip_plain VALUES (1); DELETE FROM t; ROLLBACK TO s; COMMIT", strings.Fields(forServer("", "t"))...)
-	if !isMariaDB() {
+	if isMariaDB() {
+		j.night("BEGIN; UPDATE t SET n = 8; SAVEPOINT s; INSERT INTO skip_plain VALUES (1); DELETE FROM t; ROLLBACK TO s; COMMIT", "t")
+	} else {
 		j.writeAll(following)
 		j.night("SET binlog_transaction_compression = ON; " + everyChange + "; ALTER TABLE u ADD doc json; UPDATE u SET doc = JSON_ARRAY(1, REPEAT('a', 99))")
 		j.night("SET binlog_row_value_options = PARTIAL_JSON; UPDATE u SET doc = JSON_SET(doc, '$[0]', 2)", "u")

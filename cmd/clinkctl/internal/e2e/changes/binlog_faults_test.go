@@ -91,12 +91,12 @@ func TestBinlogFaults(t *testing.T) {
 			j.inject(fault, victim, nil)
 		}
 		j.assertConsistent()
-		j.recover(counts)
-		j.assertConsistent()
-		stop()
 		began := time.Now()
 		j.recover(counts)
-		took = min(time.Since(began), 500*time.Millisecond)
+		took = time.Since(began) // so that faults reach every phase of a run
+		j.assertConsistent()
+		stop()
+		j.recover(counts)
 		if round%5 == 4 || round == *faults-1 {
 			j.assertEqual()
 		}

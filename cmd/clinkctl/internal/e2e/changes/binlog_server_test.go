@@ -42,6 +42,7 @@ func (s *mysqlServer) restart(options ...string) {
 		" --log-bin=binlog --binlog-format=ROW --binlog-row-metadata=FULL --sync-binlog=1 --max-allowed-packet=64M " + strings.Join(options, " "))
 	must(s.t, s.process.Start())
 	db := connectMySQL(s.t, s.host, "")
+	defer db.Close()
 	for deadline := time.Now().Add(harness.Timeout); db.Ping() != nil; time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			s.t.Fatal(s.sh("tail log.err"))

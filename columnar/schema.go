@@ -136,6 +136,10 @@ type Sample struct {
 	Declare        *Type
 	DeclareOptions string
 
+	// Alternative, if not nil, is another type in which all the values can be read. It is for a
+	// column that already has a type other than the inferred one.
+	Alternative *Type
+
 	Date string // the first value, if most are dates in a notation that is read as text
 
 	Rows int64 // sampled records of a text source

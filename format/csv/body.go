@@ -48,7 +48,7 @@ func (d *dialect) repeatedHeader(b []byte, i int) int {
 		i += len(format.BOM)
 	}
 	for _, cells := range d.head.rows {
-		if i == len(b) || cells[0] != "" && b[i] != cells[0][0] && b[i] != d.quote && !d.trim {
+		if i == len(b) || cells[0] != "" && b[i] != cells[0][0] && b[i] != d.quote && !d.trim && !d.cells {
 			continue // as for nearly every record
 		}
 		for k, at := 0, i; k < len(cells); k++ {

@@ -29,6 +29,7 @@ func (f *Format) Detect(s textinput.Sample) textinput.Dialect {
 	d.skipped, _ = f.skipped(s.Start)
 	text := s.Start[d.skipped:]
 	end, _ := textinput.FooterStart(s.End, f.skipFooter)
+	skippedFooter := s.End[end:]
 	if d.End = s.End[:end]; s.Whole {
 		end, _ = textinput.FooterStart(text, f.skipFooter)
 		text = lineEnded(text[:end])
@@ -63,6 +64,7 @@ func (f *Format) Detect(s textinput.Sample) textinput.Dialect {
 		d.checkBelowHeader()
 		d.checkRepeatedHeader()
 		d.checkFooter()
+		d.checkSkippedRows(skippedFooter)
 		d.checkDuplicates()
 		d.checkDump()
 		d.checkShape()
@@ -248,8 +250,9 @@ func (d *detection) checkShape() {
 	if i := strings.IndexAny(names[0], ",;\t|"); len(names) == 1 && i >= 0 && string(g.delimiter) != "," {
 		d.warn("the header has no %q, so the file is read as the single column %q; if the delimiter is wrong, %s", g.delimiter, names[0], set("delimiter: %q", names[0][i:i+1]))
 	}
-	if len(names) > 2 && g.header().filled() == 1 && !f.given("skip") && !f.given("header") {
-		d.warn("the header has only one name and may be a title; if so, %s", set("skip: 1"))
+	mayBeTitle := len(names) > 2 || f.cells && len(names) == 2 && names[0] != "" // a sheet pads its short rows
+	if mayBeTitle && g.header().filled() == 1 && !f.given("skip") && !f.given("header") {
+		d.warn("the header has only one name and may be a title; if so, %s", set("skip: %d", bytes.Count(g.text[:g.header().end], lineFeed)))
 	}
 	padded := func(name string) bool { return strings.Trim(name, " ") != name }
 	if i := slices.IndexFunc(names, padded); i >= 0 && !d.Passthrough && !f.given("trim") {

@@ -39,6 +39,7 @@ type guessed struct {
 	name  string
 	file  int // number of the last file that has it
 	guess format.Tally
+	cells cellTally
 }
 
 // AddHead is as format.Sampler has it. Names that are twice are refused: nobody could ask for them.
@@ -175,7 +176,11 @@ func (s *sampler) record(b []byte, start int) *format.DataError {
 		f, next, _ := s.scan(b, i)
 		hasValue := f.quoted && f.from < f.to || !f.quoted && !s.isNull(b[f.from:f.to]) // "" fits every type
 		if hasValue && !s.isInvalidCell(b[f.from:f.to]) {
-			s.columns[s.fields[k]].guess.Add(s.withPoint(s.text(b, f)))
+			c, text := &s.columns[s.fields[k]], s.withPoint(s.text(b, f))
+			c.guess.Add(text)
+			if s.cells {
+				c.cells.add(text, f.mark)
+			}
 		}
 		i = next
 	}
@@ -251,6 +256,7 @@ func (s *sampler) Columns() []columnar.Column {
 	columns := make([]columnar.Column, len(s.columns))
 	for i := range s.columns {
 		columns[i] = columnar.Column{Name: s.columns[i].name, Type: s.columns[i].guess.Type(), Sample: s.columns[i].guess.Sample(true)}
+		s.columns[i].cells.retype(&columns[i])
 	}
 	return s.withHints(columns)
 }

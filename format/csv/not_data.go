@@ -49,7 +49,11 @@ func (d *dialect) adviseFooter(lines int) advice.Text {
 // checkFooter warns about a row count or total at the end of the file.
 func (d *detection) checkFooter() {
 	f := d.format
-	switch lines := footer(d.End); {
+	lines := footer(d.End)
+	if f.cells {
+		lines = max(lines, f.sheetFooter(d.End))
+	}
+	switch {
 	case lines == 0 || len(d.grid.body()) == 0:
 	case f.skipFooter > 0:
 		d.warn("the footer seems to be longer than the lines that are skipped; %s", f.adviseFooter(lines))

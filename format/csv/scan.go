@@ -16,6 +16,7 @@ type field struct {
 	quoted   bool
 	doubled  bool // it has doubled quotes
 	escaped  bool // it has escapes
+	mark     byte // see textinput.CellMark
 }
 
 // outcome is how a scan of a field ended.
@@ -99,13 +100,16 @@ func (d *dialect) fieldEnd(b []byte, j int) (next int, how outcome) {
 // scanSlow is scan for every dialect.
 func (d *dialect) scanSlow(b []byte, i int) (f field, next int, how outcome) {
 	begin := i
+	if d.cells && textinput.CellMark(b[i:]) != 0 {
+		f.mark, begin = b[i+1], i+2
+	}
 	if d.trim {
-		begin = passBlanks(b, i)
+		begin = passBlanks(b, begin)
 	}
 	if d.quote != 0 && begin < len(b) && b[begin] == d.quote {
 		return d.scanQuotedSlow(b, begin)
 	}
-	f = field{from: begin, open: begin}
+	f.from, f.open = begin, begin
 	kept := begin // what is before is no blank around the field
 	for j := begin; ; j++ {
 		for j < len(b) && !d.stops[b[j]] {

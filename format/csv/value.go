@@ -52,6 +52,8 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 		if text, err = spelling.Apply(column.Notation, kind, text, decimal); err != nil {
 			return refuse(f.from, column, d.shown, err.Error(), advice.Plain("fix the source, or change the column's options"))
 		}
+	case d.cells:
+		text = dateAs(kind, text)
 	case d.comma && spelling.IsNumber(kind):
 		if i := bytes.IndexByte(text, '.'); i >= 0 {
 			return refuse(f.from, column, text, "has a point, but the decimal separator is a comma", advice.Plain("set thousands: \".\" on the column, or change the csv option decimal"))

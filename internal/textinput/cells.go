@@ -27,6 +27,21 @@ const (
 	UncachedCell = `\?` // a formula without a result, followed by the cell's name
 )
 
+// These marks, after a backslash, precede a number that was not entered as one.
+const (
+	TextMark    = '\'' // text that looks like a number
+	FormulaMark = '='  // the result of a formula
+	TotalMark   = '+'  // the result of a formula that sums its own column
+)
+
+// CellMark returns the mark with which a field starts, or 0.
+func CellMark(field []byte) byte {
+	if len(field) > 1 && field[0] == '\\' && (field[1] == TextMark || field[1] == FormulaMark || field[1] == TotalMark) {
+		return field[1]
+	}
+	return 0
+}
+
 var cellEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, ",", `\,`)
 
 // EscapeCell returns the field for a cell's text.

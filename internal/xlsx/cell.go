@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
 	"unicode/utf16"
 
 	"github.com/clinkctl/clinkctl/internal/textinput"
@@ -15,14 +14,15 @@ import (
 
 // content is what a cell or a shared string contains.
 type content struct {
-	value                string
+	value, formula       string
 	hasValue, hasFormula bool
 }
 
 // readContent consumes the current element. It joins runs of rich text, without phonetic guides.
 func readContent(d *xml.Decoder) (c content, _ error) {
-	var value []byte
-	for depth, inValue := 1, false; depth > 0; {
+	var value, formula []byte
+	var inValue, inFormula bool
+	for depth := 1; depth > 0; {
 		token, err := d.Token()
 		switch t := token.(type) {
 		case xml.StartElement:
@@ -36,20 +36,23 @@ func readContent(d *xml.Decoder) (c content, _ error) {
 			}
 			inValue = t.Name.Local == "v" || t.Name.Local == "t"
 			c.hasValue = c.hasValue || inValue
-			c.hasFormula = c.hasFormula || t.Name.Local == "f"
+			inFormula = t.Name.Local == "f"
+			c.hasFormula = c.hasFormula || inFormula
 		case xml.EndElement:
 			depth--
-			inValue = false
+			inValue, inFormula = false, false
 		case xml.CharData:
 			if inValue {
 				value = append(value, t...)
+			} else if inFormula {
+				formula = append(formula, t...)
 			}
 		}
 		if err != nil {
 			return c, err
 		}
 	}
-	c.value = string(value)
+	c.value, c.formula = string(value), string(formula)
 	return c, nil
 }
 
@@ -79,24 +82,24 @@ func (s *sheet) field(d *xml.Decoder, e xml.StartElement) (string, error) {
 		truth, err := strconv.ParseBool(value)
 		return strconv.FormatBool(truth), err
 	case kind == "e":
-		return textinput.ErrorCell + textField(value), nil
+		return textinput.ErrorCell + textinput.EscapeCell(value), nil
 	case kind == "d": // ISO 8601
 		return textField(value), nil
 	}
 	style, err := strconv.Atoi(cmp.Or(attribute(e, "s"), "0"))
 	n := s.formats[style]
-	field := n.field(value, s.date1904)
-	if n.date && isoDate.MatchString(field) {
-		if len(field) == len(time.DateOnly) {
-			s.dates = append(s.dates, len(s.cells))
-		} else {
-			s.timed[s.at.column] = true
-		}
+	if !c.hasFormula || n.date || n.clock || n.elapsed {
+		return n.field(value, s.date1904), err
 	}
-	return field, err
+	mark := textinput.FormulaMark
+	if m := columnSum.FindStringSubmatch(c.formula); m != nil && (m[1] == "" || fmt.Sprint(m[1], s.at.row) == s.at.String()) {
+		mark = textinput.TotalMark
+	}
+	return `\` + string(mark) + n.field(withoutNoise(value), s.date1904), err
 }
 
-var isoDate = regexp.MustCompile(`^\d{4}-`)
+// columnSum matches the sum of a range, whose first column it captures, or the total of a table.
+var columnSum = regexp.MustCompile(`^(?:SUM\(|SUBTOTAL\((?:10)?9,)\$?([A-Z]+)\$?\d+:|^SUBTOTAL\(109,\w*\[`)
 
 // codeUnits matches the escapes of ST_Xstring, such as _x000D_ for a carriage return.
 var codeUnits = regexp.MustCompile(`(_x[0-9A-Fa-f]{4}_)+`)
@@ -111,6 +114,9 @@ func textField(text string) string {
 			}
 			return string(utf16.Decode(units))
 		})
+	}
+	if _, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err == nil {
+		return `\` + string(textinput.TextMark) + textinput.EscapeCell(text)
 	}
 	return textinput.EscapeCell(text)
 }

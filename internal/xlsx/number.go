@@ -89,7 +89,7 @@ func (n numberFormat) field(stored string, date1904 bool) string {
 	v, err := strconv.ParseFloat(stored, 64)
 	switch {
 	case err != nil || math.IsNaN(v) || math.IsInf(v, 0):
-		return textField(stored)
+		return textinput.EscapeCell(stored)
 	case n.date || n.clock || n.elapsed:
 		return n.temporal(v, date1904)
 	case !isDigits(strings.TrimPrefix(stored, "-")): // an integer keeps all its digits
@@ -119,6 +119,27 @@ func decimal(v float64) string {
 		v, _ = strconv.ParseFloat(strconv.FormatFloat(v, 'e', 14, 64), 64)
 	}
 	return strconv.FormatFloat(v, 'f', -1, 64)
+}
+
+// withoutNoise removes the error of binary arithmetic from a formula's stored result. A subtraction
+// moves that error into the 15 digits, where it shows as a short decimal, six or more zeros or nines,
+// and a tail that fills the remaining digits.
+func withoutNoise(stored string) string {
+	v, err := strconv.ParseFloat(stored, 64)
+	if err != nil || v == math.Trunc(v) || strings.Contains(strconv.FormatFloat(v, 'e', 14, 64), "000e") {
+		return stored
+	}
+	for scale := 1e2; scale <= 1e9; scale *= 10 {
+		short := math.Round(v*scale) / scale
+		switch {
+		case math.Abs(v-short)*scale >= 1e-6:
+		case short != 0:
+			return decimal(short)
+		case decimal(float64(float32(v))) == decimal(v): // unlike a small quotient, a residue has few bits
+			return "0"
+		}
+	}
+	return stored
 }
 
 const (

@@ -37,13 +37,11 @@ type sheet struct {
 	firstOnly bool // stop at the first such cell
 	at        position
 	cells     []cell
-	dates     []int              // indexes of the cells that have a date without a time
-	timed     map[int32]bool     // columns that have a date with a time
 	merged    map[position]int32 // the last row of each merged range, by its first cell
 }
 
 func (s *sheet) read(ctx context.Context, part string) error {
-	s.merged, s.timed = map[position]int32{}, map[int32]bool{}
+	s.merged = map[position]int32{}
 	return s.elements(ctx, part, func(d *xml.Decoder, e xml.StartElement) (err error) {
 		switch e.Name.Local {
 		case "row":
@@ -111,11 +109,6 @@ func (s *sheet) columns(positional bool) (columns []int32) {
 
 // text returns a line for each row up to the last one with a value. An empty row is a blank line.
 func (s *sheet) text(positional bool) ([]byte, error) {
-	for _, i := range s.dates { // inference would make text of a mixed column
-		if c := &s.cells[i]; s.timed[c.column] {
-			c.field += " 00:00:00"
-		}
-	}
 	columns := s.columns(positional)
 	above := make([]cell, len(columns)) // each column's latest value, with the last row that it covers
 	text := []byte(format.BOM)          // keeps the first cell from being taken for a file signature

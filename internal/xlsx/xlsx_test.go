@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -60,8 +61,11 @@ func TestText(t *testing.T) {
 		"no references": {"<row><c/>" + one + one + "</row><row/><row><c/><c/>" + one + "</row><row/>", "", "1,1\n\n,1\n"},
 		"rich text":     {sharedRow, "<si><r><t>a </t></r> <r><t>b</t></r><rPh><t>c</t></rPh></si>", "a b\n"},
 		"escapes":       {sharedRow, "<si><t>_x000D_\n,_x005F_x0041__xD83D__xDE00_</t></si>", `\r\n\,_x0041_😀` + "\n"},
-		"formulas":      {`<row><c><f/><v>0</v></c><c t="str"><f/></c><c t="e"><f/><v>#REF!</v></c></row>`, "", `0,\?B1,\!#REF!` + "\n"},
-		"hidden time":   {`<row><c s="1"><v>61</v></c></row><row><c s="1"><v>61.5</v></c></row>`, "", "1900-03-01 00:00:00\n1900-03-01 12:00:00\n"},
+		"formulas":      {`<row><c><f/><v>0</v></c><c t="str"><f/></c><c t="e"><f/><v>#REF!</v></c></row>`, "", `\=0,\?B1,\!#REF!` + "\n"},
+		"hidden time":   {`<row><c s="1"><v>61</v></c></row><row><c s="1"><v>61.5</v></c></row>`, "", "1900-03-01\n1900-03-01 12:00:00\n"},
+		"numeric text":  {sharedRow, "<si><t>1.10</t></si>", `\'1.10` + "\n"},
+		"sums":          {"<row><c><f>SUM(A2:A3)</f><v>1</v></c><c><f>SUM(A$1:A1)</f><v>1</v></c><c><f>SUBTOTAL(109,T[n])</f><v>1</v></c></row>", "", `\+1,\=1,\+1` + "\n"},
+		"noise":         {"<row><c><f/><v>0.100000000000023</v></c><c><v>0.100000000000023</v></c></row>", "", `\=0.1,0.100000000000023` + "\n"},
 		"last cell":     {"<row>" + one + `</row><row><c r="XFD1048576"><v>2</v></c></row>`, "", "1," + strings.Repeat("\n", 1048575) + ",2\n"},
 	} {
 		if got, err := convert(t, build(t, c.rows, c.shared)); err != nil || got != format.BOM+c.want {
@@ -95,6 +99,29 @@ func TestNumbers(t *testing.T) {
 	} {
 		if got := parseFormat(c.code).field(c.stored, false); got != c.want {
 			t.Errorf("%s as %s: got %s, want %s", c.stored, c.code, got, c.want)
+		}
+	}
+}
+
+func TestNoise(t *testing.T) {
+	for stored, want := range map[string]string{"-0.0999999999767169": "-0.1", "2.27318164292001E-14": "0", "-5.5511151231257827E-17": "0"} {
+		if got := withoutNoise(stored); got != want {
+			t.Errorf("%s: got %s, want %s", stored, got, want)
+		}
+	}
+	for _, exact := range []string{"0.333333333333333", "3.33333333333333E-13", "1E-12", "1.0000000001", "12345678901234567891", "NaN"} {
+		if got := withoutNoise(exact); got != exact {
+			t.Errorf("%s became %s", exact, got)
+		}
+	}
+	for _, base := range []float64{1e5, 1234567, 98765432, 999000001} {
+		for cents := 1.0; cents < 20000; cents++ {
+			for _, digits := range []int{15, 17} { // as LibreOffice and Excel save them
+				stored := strconv.FormatFloat((base+cents)/100-base/100, 'g', digits, 64)
+				if got := (numberFormat{}).field(withoutNoise(stored), false); got != decimal(cents/100) {
+					t.Errorf("%s became %s", stored, got)
+				}
+			}
 		}
 	}
 }

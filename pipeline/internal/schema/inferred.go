@@ -113,6 +113,7 @@ func (r *resolution) keepInferredTypes(ctx context.Context, now []columnar.Colum
 		if c.Declared || c.Sample == nil {
 			continue
 		}
+		c.Type = typeFor(*c, kept)
 		d := Difference{Column: c.Name, From: x.own.Declared, source: *c, known: columnar.Column{Type: kept}}
 		setsAside := r.Plan.RejectsBadRows() && r.canSetAside(d)
 		if isText(c.Type) && !setsAside && r.Plan.Follow && r.replacesRows(x.table.sink) { // convertInferred does the rest

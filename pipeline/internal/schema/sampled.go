@@ -73,7 +73,7 @@ func (resolver *Resolver) warnAboutType(c columnar.Column) {
 // restated restates a newly inferred type in the terms of the previous run's type, where the
 // source can be read as either. Values that do not fit are still rejected when they are read.
 func (k evolution) restated(column columnar.Column, then columnar.Type) columnar.Type {
-	now := column.Type
+	now := typeFor(column, then)
 	_, nowFixed := fixed(now)
 	_, thenFixed := fixed(then)
 	switch {
@@ -89,4 +89,12 @@ func (k evolution) restated(column columnar.Column, then columnar.Type) columnar
 		now.Kind = columnar.Decimal
 	}
 	return now
+}
+
+// typeFor returns a column's inferred type, or its alternative if the known type is of another kind.
+func typeFor(c columnar.Column, known columnar.Type) columnar.Type {
+	if c.Sample == nil || c.Sample.Alternative == nil || c.Type.Kind == known.Kind.Micros() {
+		return c.Type
+	}
+	return *c.Sample.Alternative
 }

@@ -73,3 +73,27 @@ book(["n", "twice", "blank"], [2, "=A2*2", '=""']).save("formulas.xlsx")
 
 with xlsxwriter.Workbook("placeholder.xlsx") as written:
     written.add_worksheet().write_column(0, 0, ["n", "=1+1"])
+
+
+def calculated(name: str, *rows: list[object]) -> None:
+    """Saves rows in which a tuple is a formula and its result."""
+    with xlsxwriter.Workbook(name) as target:
+        sheet = target.add_worksheet()
+        for r, row in enumerate(rows):
+            for c, cell in enumerate(row):
+                if isinstance(cell, tuple):
+                    sheet.write_formula(r, c, cell[0], None, cell[1])
+                else:
+                    sheet.write(r, c, cell)
+
+
+MIDNIGHT = datetime.combine(DAY, time())
+NAMES = ["code", "n", "day", "at"]
+book(NAMES, ["4000.10", 1, DAY, MOMENT], ["4000.1", "2"]).save("night1.xlsx")
+book(NAMES, ["01067", "3", MIDNIGHT, DAY]).save("night2.xlsx")
+book(NAMES, ["1", 4, MOMENT, DAY]).save("night3.xlsx")
+calculated("due1.xlsx", ["due"], [("=1000.1-1000", 1000.1 - 1000)])
+calculated("due2.xlsx", ["due"], [("=1/3", 1 / 3)])
+book([], ["Vendors"], ["name", "city"], ["a", "b"]).save("title.xlsx")
+book(["id", "n"], ["a", 1], ["Total Q4", 1], [], ["By Ann"]).save("note.xlsx")
+calculated("sum.xlsx", ["id", "n"], ["a", 1], ["b", 2], [None, ("=SUM(B2:B3)", 3)])

@@ -1,0 +1,63 @@
+package csv
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/spelling"
+	"github.com/clinkctl/clinkctl/internal/textinput"
+)
+
+const midnight = " 00:00:00"
+
+// dateAs spells a date for a date or timestamp column, since sheets have one type for both.
+func dateAs(kind columnar.Kind, text []byte) []byte {
+	if kind == columnar.Date {
+		return bytes.TrimSuffix(text, []byte(midnight))
+	}
+	if kind.Micros() == columnar.Timestamp && parses(columnar.ParseDate(text)) {
+		return append(slices.Clip(text), midnight...)
+	}
+	return text
+}
+
+func parses[V any](_ V, err error) bool { return err == nil }
+
+// cellTally counts the kinds of cells in a sheet's column. Midnight counts as a date.
+type cellTally struct{ values, texts, formulas, dates, timestamps int }
+
+func (t *cellTally) add(text []byte, mark byte) {
+	t.values++
+	switch {
+	case mark == textinput.TextMark:
+		t.texts++
+	case mark == textinput.FormulaMark:
+		t.formulas++
+	case parses(columnar.ParseDate(dateAs(columnar.Date, text))):
+		t.dates++
+	case parses(columnar.ParseTimestamp(text)):
+		t.timestamps++
+	}
+}
+
+// retype corrects a type that was inferred from the text of the cells alone.
+func (t cellTally) retype(c *columnar.Column) {
+	switch {
+	case t.values == 0:
+	case t.texts == t.values:
+		if spelling.IsNumber(c.Type.Kind) {
+			c.Sample.Alternative = new(c.Type)
+		}
+		c.Type, c.Sample.Warning = columnar.Type{Kind: columnar.String}, ""
+	case 2*t.formulas >= t.values && c.Type.Scale > 0: // no scale is sure to hold the next results
+		c.Type.Kind = columnar.Float64
+	case t.dates == t.values && c.Type.Kind == columnar.Date:
+		c.Sample.Alternative = &columnar.Type{Kind: columnar.Timestamp}
+	case t.dates+t.timestamps == t.values:
+		if t.timestamps == 0 {
+			c.Sample.Alternative = &columnar.Type{Kind: columnar.Date}
+		}
+		c.Type, c.Sample.Warning = columnar.Type{Kind: columnar.Timestamp}, ""
+	}
+}

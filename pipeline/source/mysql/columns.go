@@ -38,7 +38,7 @@ func (db *database) startEmpty(ctx context.Context, r sqldb.Relation) (*sqldb.Re
 // tableColumns has quoted column names.
 type tableColumns struct {
 	visible   []string // those that the user may read
-	invisible []string // those that the job names
+	invisible []string // those that the job names or needs
 	omitted   []string // invisible, and the job does not name them
 	unknown   []string // named by the job, but missing or not granted; the server can tell which
 }
@@ -62,7 +62,7 @@ func (db *database) listColumns(ctx context.Context, table string) (c tableColum
 		is := func(name string) bool { return strings.EqualFold(name, row[0]) }
 		invisible := extra >= 0 && strings.Contains(row[extra], "INVISIBLE")
 		switch name := sqldb.MySQL.Quote(row[0]); {
-		case invisible && slices.ContainsFunc(db.wanted.Names, is):
+		case invisible && (slices.ContainsFunc(db.wanted.Names, is) || db.wanted.Key && row[4] == "PRI"):
 			c.invisible = append(c.invisible, name)
 		case invisible:
 			c.omitted = append(c.omitted, name)

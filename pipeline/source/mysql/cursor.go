@@ -52,6 +52,8 @@ func (db *database) Horizon(ctx context.Context) (time.Time, error) {
 	return now.Add(-delay), err
 }
 
+var errNotReplicating = errors.New("replication is not running, so rows may be missing; restart it or read from the primary")
+
 // replicationDelay returns the delay of the slowest replication channel, or 0 on a primary.
 func (db *database) replicationDelay(ctx context.Context, mariadb bool) (delay time.Duration, err error) {
 	statement := "SHOW REPLICA STATUS"
@@ -65,7 +67,7 @@ func (db *database) replicationDelay(ctx context.Context, mariadb bool) (delay t
 	i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, "Seconds_Behind_") })
 	for _, channel := range channels {
 		if i < 0 || channel[i] == "" {
-			return 0, errors.New("replication is not running, so rows may be missing; restart it or read from the primary")
+			return 0, errNotReplicating
 		}
 		seconds, err := strconv.Atoi(channel[i])
 		if err != nil {

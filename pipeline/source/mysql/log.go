@@ -129,7 +129,7 @@ func (l *changeLog) Holds(ctx context.Context, table tablename.Name, column, val
 	if err := l.connect(ctx); err != nil {
 		return false, err
 	}
-	rows, err := l.control.Query(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE CAST(%s AS CHAR) = ? LIMIT 1", quoteTable(table), sqldb.MySQL.Quote(column)), value)
+	rows, err := l.control.Query(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE CAST(%s AS CHAR) = CAST(? AS BINARY) LIMIT 1", quoteTable(table), sqldb.MySQL.Quote(column)), value)
 	return len(rows) > 0, err
 }
 

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
@@ -160,14 +159,14 @@ func (b *batch) startCopies(ctx context.Context) (err error) {
 	if len(copied) == 0 {
 		return nil
 	}
-	var names []tablename.Name
+	var names []string
 	for _, t := range copied {
-		names = append(names, t.Table.Name)
+		names = append(names, quoteTable(t.Table.Name))
 	}
 	if err := b.Exec(ctx, noIdleTimeout); err != nil {
 		return err
 	}
-	b.state.end, err = b.log.startSnapshot(ctx, b.database, names)
+	b.state.end, err = b.startSnapshot(ctx, names)
 	if errorNumber(err) == errDatabaseDenied {
 		return cmp.Or(b.review(ctx), err)
 	} else if err != nil {

@@ -22,7 +22,7 @@ type server map[string]string
 
 func readServer(ctx context.Context, db *database) (server, error) {
 	rows, err := db.Unprepared(ctx, `SHOW GLOBAL VARIABLES WHERE Variable_name LIKE '%binlog%' OR Variable_name IN ('version', 'server_uuid', 'server_id',
-		'log_bin', 'log_slave_updates', 'log_replica_updates', 'expire_logs_days', 'lower_case_table_names', 'read_only',
+		'log_bin', 'log_slave_updates', 'log_replica_updates', 'expire_logs_days', 'lower_case_table_names', 'read_only', 'wsrep_on',
 		'innodb_native_foreign_keys', 'innodb_flush_log_at_trx_commit')`)
 	s := server{}
 	for _, row := range rows {
@@ -76,23 +76,15 @@ func (s server) check() error {
 		"and let applications reconnect: %s", strings.Join(statements, " "))
 }
 
-// checkReplica refuses a replica that does not log what it applies.
+// checkReplica fails on a replica that has stopped, or does not log what it applies.
 func (l *changeLog) checkReplica(ctx context.Context) error {
-	if cmp.Or(l.server["log_replica_updates"], l.server["log_slave_updates"]) == "ON" {
-		return nil
+	delay, err := l.control.replicationDelay(ctx, l.server.isMariaDB())
+	isReplica := delay > 0 || errors.Is(err, errNotReplicating) || l.server["wsrep_on"] == "ON" // the last is Galera
+	setting := "log_replica_updates"
+	if l.server[setting] == "" {
+		setting = "log_slave_updates"
 	}
-	query, setting := "SHOW REPLICA STATUS", "log_replica_updates"
-	if l.server.isMariaDB() {
-		query, setting = "SHOW ALL SLAVES STATUS", "log_slave_updates"
-	}
-	sources, err := l.control.Unprepared(ctx, query)
-	if errorNumber(err) == errSyntax {
-		sources, err = l.control.Unprepared(ctx, "SHOW SLAVE STATUS")
-	}
-	if err == nil && len(sources) == 0 {
-		sources, err = l.control.Unprepared(ctx, "SHOW GLOBAL VARIABLES WHERE Variable_name = 'wsrep_on' AND Value = 'ON'") // Galera
-	}
-	if len(sources) > 0 {
+	if isReplica && l.server[setting] != "ON" {
 		return sqldb.Refusef("the server is a replica whose binary log omits what it replicates; restart it with %s = ON, or connect to the primary", setting)
 	}
 	return err

@@ -21,11 +21,13 @@ import (
 // Wanted is what a job asks of a relation, before its columns are known.
 type Wanted struct {
 	All   bool     // every column is exported
+	Key   bool     // so is the primary key, even if it is invisible
 	Names []string // the columns that the job mentions, whose case may differ from the server's
 }
 
 // WantedBy returns what the plan of a job asks for.
 func WantedBy(p plan.Plan) (w Wanted) {
+	w.Key = p.CapturesChanges()
 	listed := p.Selected
 	if !p.Infer {
 		listed = p.Columns

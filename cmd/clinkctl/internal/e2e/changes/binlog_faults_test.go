@@ -40,6 +40,9 @@ func (j *job) load(seed uint64) (stop func()) {
 		writers.Go(func() {
 			defer db.Close()
 			for !stopped.Load() {
+				if seed%8 != 0 { // otherwise they leave no gap for a read lock
+					time.Sleep(time.Duration(random.IntN(20)) * time.Millisecond)
+				}
 				if _, err := db.Exec(strings.ReplaceAll(workload, "#", fmt.Sprint(random.IntN(200)))); err != nil {
 					_, _ = db.Exec("ROLLBACK") // after a deadlock or a crash
 					time.Sleep(10 * time.Millisecond)

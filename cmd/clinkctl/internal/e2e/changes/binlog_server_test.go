@@ -115,5 +115,7 @@ func TestBinlogServer(t *testing.T) {
 		j.run().Exits(64, "").Says("omits the database ignored")
 		j.change(forServer("CHANGE REPLICATION SOURCE TO SOURCE_HOST", "CHANGE MASTER TO MASTER_HOST") + " = '127.0.0.1'") // it is never started
 		j.run().Exits(64, "").Says("is a replica")
+		s.restart("--server-id=7", "--log-slave-updates=ON", "--skip-slave-start")
+		j.run().Exits(1, "").Says("replication is not running")
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 )
@@ -127,6 +128,34 @@ func TestBinlogKeys(t *testing.T) {
 	j.sync()
 	j.night("UPDATE t SET id = 'A' WHERE id = 'a'; DELETE FROM t WHERE id = 'b'; INSERT INTO t VALUES ('B'); INSERT INTO keyless VALUES (1), (1)")
 	j.night("DELETE FROM keyless LIMIT 1", "keyless")
+}
+
+func TestBinlogInvisibleKeyAndBadValue(t *testing.T) {
+	j := newBinlogJob(t, "CREATE TABLE t (my_row_id int AUTO_INCREMENT INVISIBLE PRIMARY KEY, s text); INSERT INTO t VALUES ('a'), ('a')", toMirror)
+	j.run().Exits(0, "")
+	j.change(`INSERT INTO t VALUES ('a\0b')`)
+	j.run().Exits(65, "")
+	j.change("UPDATE t SET s = 'ab' WHERE my_row_id = 3")
+	j.shell(j.suggestion(j.run(), 65)).Exits(0, "")
+	j.change("DELETE FROM t WHERE my_row_id = 1")
+	j.run().Exits(0, "")
+	if got := j.mirror.value("SELECT my_row_id, s FROM t ORDER BY 1"); got != "2 a\n3 ab" {
+		t.Errorf("the mirror has %q", got)
+	}
+}
+
+func TestBinlogCopyCausesNoDeadlock(t *testing.T) {
+	j := newBinlogJob(t, twoTables, toMirror)
+	j.sync()
+	j.change("BEGIN; UPDATE u SET n = 0")
+	copying, observer := j.Start("clinkctl", "run", j.file, "--resync", "*"), j.session()
+	waiting := "SELECT 1 FROM information_schema.processlist WHERE db = database() AND info LIKE 'LOCK%`u`%' AND state LIKE 'Waiting%'"
+	for !copying.Exited() && observer.query(waiting) == nil {
+		time.Sleep(5 * time.Millisecond)
+	}
+	j.change("UPDATE t SET n = 0; COMMIT")
+	j.Wait(copying).Exits(0, "")
+	j.sync()
 }
 
 func TestBinlogMigrations(t *testing.T) {

@@ -15,6 +15,12 @@ const InferredComment = "type inferred by clinkctl"
 // InferredOrigin is the Native of a stage.ColumnChange that adds a column with InferredComment.
 var InferredOrigin = columnar.Native{Server: "inference"}
 
+// JSONTables is a stage.Tables that creates JSON columns for nested types.
+type JSONTables interface {
+	// StoresAsJSON reports whether a new column of a nested type is JSON.
+	StoresAsJSON(t columnar.Type) bool
+}
+
 // InferredTables is a stage.Tables that stores InferredComment with each column that it creates for a
 // columnar.Column that is Inferred. Where it can, its Alter converts such a column to text on request.
 type InferredTables interface {

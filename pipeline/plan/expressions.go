@@ -54,18 +54,30 @@ func (p Plan) OnlyAsText(column string) bool {
 
 // OnlyCasts reports whether a column is used, and only in casts that cannot fail, to types that accept allows.
 func (p Plan) OnlyCasts(column string, accept func(to columnar.Type) bool) bool {
-	casts, forwarded := 0, p.Select == ""
+	return p.onlyPasses(column, func(e *sqlparse.Expr) bool {
+		infallible := e.Op == sqlparse.TryCast || e.Op == sqlparse.Cast && e.Type.Kind == columnar.String
+		return infallible && accept(e.Type)
+	})
+}
+
+// OnlyParses reports whether a column is used, and only as the text of strptime or try_strptime.
+func (p Plan) OnlyParses(column string) bool {
+	return p.onlyPasses(column, func(e *sqlparse.Expr) bool { return e.Op == sqlparse.Call && strings.HasSuffix(e.Text, "strptime") })
+}
+
+// onlyPasses reports whether a column is used, and only as the first operand of expressions that accept allows.
+func (p Plan) onlyPasses(column string, accept func(*sqlparse.Expr) bool) bool {
+	passed, forwarded := 0, p.Select == ""
 	for _, root := range p.expressions() {
 		forwarded = forwarded || root.Op == sqlparse.Star && !root.Changes(column)
 		root.Walk(func(e *sqlparse.Expr) {
-			infallible := e.Op == sqlparse.TryCast || e.Op == sqlparse.Cast && e.Type.Kind == columnar.String
-			if infallible && refers(e.Args[0], column) && accept(e.Type) {
-				casts++
+			if accept(e) && len(e.Args) > 0 && refers(e.Args[0], column) {
+				passed++
 			}
 		})
 	}
 	all, _ := p.uses(column)
-	return !forwarded && all > 0 && all == casts
+	return !forwarded && all > 0 && all == passed
 }
 
 // Multiplies reports whether an operand of a product reads a column.

@@ -82,3 +82,6 @@ func (c *column) sourceType(inferred columnar.Type) columnar.Type {
 	}
 	return columnar.Type{Kind: c.kind}
 }
+
+// StoresAsJSON implements features.JSONTables.
+func (tables) StoresAsJSON(columnar.Type) bool { return true }

@@ -29,6 +29,9 @@ func sqlType(t columnar.Type) string {
 	return sqlTypes[t.Kind.Micros()]
 }
 
+// StoresAsJSON implements features.JSONTables.
+func (tables) StoresAsJSON(t columnar.Type) bool { return sqlType(t) == "jsonb" }
+
 // createdType returns the type of a column of a new table.
 func createdType(c columnar.Column) string { return cmp.Or(nativeType(c.Native), sqlType(c.Type)) }
 

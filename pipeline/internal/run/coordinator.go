@@ -182,6 +182,7 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 	if bad, ok := errors.AsType[*format.DataError](err); ok {
 		resolver := schema.Resolver{Scanner: ar.runner.Scanner}
 		resolver.AdviseText(ctx, ar.Plan, bad)
+		resolver.AdviseField(ctx, ar.Plan, bad)
 	}
 	if err != nil {
 		return ar.classify(err)

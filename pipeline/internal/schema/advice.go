@@ -3,6 +3,7 @@ package schema
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/widen"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -178,6 +180,54 @@ func (r *resolution) cannotWiden(ctx context.Context, t *table, refused []Differ
 			acceptLine, strings.Join(beside, " "), strings.Join(columnsOf(refused), ", "))
 	}
 	return stage.Refuse(cause.Columns.Mark(advice.Errorf("%s%s", text, fix)))
+}
+
+// retypeAdvice matches a decoder's advice to declare another type, and captures the type if it names just one.
+var retypeAdvice = regexp.MustCompile(`declare (?:the column as (\S+)$|the column|another type|a numeric type)`)
+
+// AdviseField turns such advice for a nested field, which cannot be declared, into a flag for its column.
+func (resolver *Resolver) AdviseField(ctx context.Context, p plan.Plan, bad *format.DataError) {
+	source, err := p.Scope()
+	advised := retypeAdvice.FindStringSubmatch(bad.Advice)
+	if err != nil || advised == nil || p.Source.Format != "ndjson" {
+		return
+	}
+	r := &resolution{Resolver: resolver, Resolution: Resolution{Plan: p}}
+	field, err := columnar.ParseType(advised[1])
+	if err != nil {
+		field = columnar.Type{Kind: columnar.JSON}
+	}
+	for _, c := range source.Columns {
+		from := r.sourceName(c.Name)
+		to := withField(c.Type, from, bad.Column, format.Spacious(field))
+		if from == bad.Column || to.Equal(c.Type) || r.declares(c.Name) {
+			continue
+		}
+		bad.Advice = "fix the source, or use " + r.redeclare(c.Name, to)
+		_ = r.describeTables(ctx) // without them, that advice stands
+		for _, t := range r.tables {
+			switch at := findColumn(t.columns, c.Name); {
+			case at < 0 || !t.columns[at].Type.Kind.Nested():
+			case r.Plan.Transforms() || len(r.Plan.Selected) > 0 || r.nullWouldReplace(c.Name) || !t.columns[at].Nullable:
+				bad.Advice = "fix the source, or load a new table with " + r.redeclare(c.Name, to)
+			default:
+				bad.Advice = fmt.Sprintf("fix the source, or load a new column and leave %s NULL in new rows, by adding to this and later runs: --on-schema-change evolve %s",
+					c.Name, format.TypeFlag(successor(t, c.Name, to), to, "from="+from))
+			}
+		}
+	}
+}
+
+// withField returns t, which is at path, with another type for the field at target.
+func withField(t columnar.Type, path, target string, field columnar.Type) columnar.Type {
+	if path == target {
+		return field
+	}
+	t.Fields = slices.Clone(t.Fields)
+	for i, f := range t.Fields {
+		t.Fields[i].Type = withField(f.Type, path+"."+f.Name, target, field)
+	}
+	return t
 }
 
 // redeclare returns the flag that gives a column another type.

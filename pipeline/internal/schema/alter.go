@@ -87,7 +87,9 @@ func (r *resolution) fitTable(ctx context.Context, t *table, columns []columnar.
 	defer func() { r.Compared = append(r.Compared, c) }()
 	if len(c.Added) > 0 {
 		// A source that shares no column with the table is the wrong one, or has lost its header.
-		related := slices.ContainsFunc(columns, func(c columnar.Column) bool { return findColumn(t.columns, c.Name) >= 0 })
+		related := slices.ContainsFunc(columns, func(c columnar.Column) bool {
+			return findColumn(t.columns, c.Name) >= 0 || findColumn(t.columns, r.sourceName(c.Name)) >= 0
+		})
 		statements, err := r.tryAlter(ctx, t, c.Added)
 		if err != nil {
 			return err

@@ -66,7 +66,7 @@ func (k evolution) typeOf(c columnar.Column) columnar.Type {
 	if k.jsonAsText && c.Type.Kind == columnar.JSON {
 		return columnar.Type{Kind: columnar.String}
 	}
-	return k.room(c.Type)
+	return k.room(k.withoutDeferred(c.Type))
 }
 
 // fresh returns columns that have no history.

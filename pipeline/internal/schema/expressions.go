@@ -3,6 +3,7 @@ package schema
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -89,6 +90,16 @@ func (r *resolution) findFallbacks(now []columnar.Column) {
 		}
 	}
 	maps.DeleteFunc(traits, func(name, trait string) bool { return trait == transform.Fallback && !compared[name] })
+}
+
+// warnAboutJSONLengths logs each len of JSON. Its advice keeps the type of the result.
+func (r *resolution) warnAboutJSONLengths() {
+	if program, _ := r.Plan.Program(); program != nil { // validation reports the error
+		for _, e := range program.JSONLengths {
+			r.Log.Warn(fmt.Sprintf("%s counts characters, because %s is JSON, not a list; "+
+				"write json_array_length(%[2]s)::BIGINT for an array's elements, or len(%[2]s::VARCHAR) for characters", e, e.Args[0]))
+		}
+	}
 }
 
 // orderCaveat returns a line to follow the advice to declare a column as text, if an expression orders that

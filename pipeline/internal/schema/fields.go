@@ -15,6 +15,7 @@ import (
 type fieldRules struct {
 	add    bool // the job accepts them
 	defers bool // those without values stay out, as in canDefer
+	evolve bool // so do those of a new struct
 	masked bool // the job masks some fields, and a new one may be one of those, renamed
 }
 
@@ -24,6 +25,7 @@ func (r *resolution) fieldRules() fieldRules {
 	return fieldRules{
 		add:    p.AddColumns,
 		defers: p.AddColumns && p.Source.Options["extra"] != "fail" && r.canDefer(columnar.Column{}),
+		evolve: p.Evolve,
 		masked: slices.ContainsFunc(items, func(item sqlparse.Item) bool {
 			e := item.Expr
 			return e.Op == sqlparse.Star && e.Text != "" && len(e.Exclude)+len(e.Replace) > 0
@@ -37,11 +39,27 @@ func (k evolution) growth(c columnar.Column) widen.Nested {
 		if c.Declared {
 			return t, true
 		}
-		return k.room(t), !k.fields.masked && !k.defersField(t)
+		return k.room(k.withoutDeferred(t)), !k.fields.masked && !k.defersField(t)
 	}}
 }
 
 func (k evolution) defersField(t columnar.Type) bool { return k.fields.defers && t.Kind == 0 }
+
+// withoutDeferred returns a new type without the fields that wait for a value. Like a row, a struct
+// keeps them if it has no others.
+func (k evolution) withoutDeferred(t columnar.Type) columnar.Type {
+	var kept []columnar.Column
+	for _, f := range t.Fields {
+		if !k.defersField(f.Type) {
+			f.Type = k.withoutDeferred(f.Type)
+			kept = append(kept, f)
+		}
+	}
+	if k.fields.evolve && kept != nil {
+		t.Fields = kept
+	}
+	return t
+}
 
 // grownColumns returns the changes that the job makes inside the nested columns of a table.
 func (r *resolution) grownColumns(t *table, columns []columnar.Column) (grown []Difference) {

@@ -122,6 +122,7 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 	}
 	if err == nil {
 		r.warnAboutSelectedCodes()
+		r.warnAboutJSONLengths()
 		r.warnAboutReaders(ctx)
 	}
 	return r.Resolution, err
@@ -179,7 +180,8 @@ func (r *resolution) infer(ctx context.Context) error {
 	}
 	fromTable, err := r.chooseColumns(ctx, now, found)
 	if !fromTable {
-		defer r.warnAboutTypes(now, err != nil) // they also explain a schema change
+		unparsed := slices.DeleteFunc(slices.Clone(now), func(c columnar.Column) bool { return c.Sample != nil && c.Sample.Warning != "" && p.OnlyParses(c.Name) })
+		defer r.warnAboutTypes(unparsed, err != nil) // they also explain a schema change
 	}
 	if err != nil {
 		return err
@@ -209,6 +211,7 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 		return false, err
 	}
 	if r.rules.text && r.Plan.Select == "" {
+		r.keepNestedJSON(now)
 		if fromTable, err = r.tableColumns(ctx, now); err != nil {
 			return true, err
 		}

@@ -159,6 +159,23 @@ func (r *resolution) keepSelectedText(now []columnar.Column) {
 	}
 }
 
+// keepNestedJSON reads as JSON the nested columns that every destination will create as JSON, so that
+// the run that creates them stores their values as written, as later runs do.
+func (r *resolution) keepNestedJSON(now []columnar.Column) {
+	sinks := r.Plan.RowSinks()
+	for i, c := range now {
+		needsType := func(s plan.Sink) bool {
+			backend, _ := r.Catalog.Backend(s.To) // opening the sink reports the error
+			tables, ok := backend.Tables.(features.JSONTables)
+			return !ok || !tables.StoresAsJSON(r.rules.room(c.Type))
+		}
+		isNew := c.Type.Kind.Nested() && !c.Declared && !r.inTable(c.Name)
+		if isNew && len(sinks) > 0 && !slices.ContainsFunc(sinks, needsType) && !r.Plan.Mentions(c.Name) {
+			now[i].Type, now[i].Declared = columnar.Type{Kind: columnar.JSON}, true
+		}
+	}
+}
+
 // unsampledKeys returns the columns of a job's only table that JSON records may have after the sample.
 // Reading them must not replace a default or an existing value with NULL.
 func (r *resolution) unsampledKeys(now []columnar.Column) (keys []columnar.Column) {

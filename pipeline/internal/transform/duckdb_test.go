@@ -86,6 +86,8 @@ var fixedExpressions = strings.Split(`lt AT TIME ZONE z;timezone(z, lt::TIMESTAM
 	power(g, k);power(d4, g);power(1.05, i8);power(d4, 1 / 3);power(u8, -d4);power(10, k);
 	strptime(p, '%d.%m.%Y');strptime(p, '%-d.%-m.%y');strptime(p, '%Y%m%d');strptime(p, '%a %b %d %I:%M %p');strptime(p, '%A %B %H:%M:%S.%f%z');strptime(p, '%H%%');
 	j ->> 'a';j ->> '$';j ->> 1;j ->> -1;j ->> '0';j ->> '$[#-2][0]';j ->> '$.a."b c"[3]';j ->> 'a' || 'x';'' || j ->> 1 + 1;j ->> 'a' = '1.5';
+	json_array_length(j);json_array_length(j, 'a');json_array_length(j, '$[2]');json_array_length(j, '$.a."b c"');json_array_length(string_split(s, u));
+	try_strptime(p, '%d.%m.%Y');try_strptime(p, '%A %B %H:%M:%S.%f%z');
 	to_json(s);to_json(d4);to_json(d4::DECIMAL(15,3));to_json(d4::DECIMAL(16,3));to_json(d38);to_json(u64);to_json(nullif(f, 'NaN'));to_json(d4 / 7e6);
 	to_json(b);to_json(d);to_json(ts);to_json(tz);to_json(tm);to_json(string_split(s, u));string_split(s, u) ->> 1;string_split(s, u)[k];
 	list_contains(string_split(s, ''), u)`, ";")

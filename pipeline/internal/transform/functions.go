@@ -82,6 +82,7 @@ func functionTable() []functionGroup {
 			{"date_diff datediff", parameters{text("unit"), moment("from"), moment("to")}, dateDiff, "How many starts of the `unit` are passed. Weeks are whole periods of seven days", "date_diff('month', DATE '2026-11-30', DATE '2026-12-01')"},
 			{"strftime", parameters{at, text("format")}, formatMoment, "As text, with `%Y %y %m %d %j %H %I %M %S %f %p %a %A %b %B %-m %-d %-H %%`", "strftime(DATE '2026-11-30', '%d.%m.%Y')"},
 			{"strptime", parameters{s, text("format")}, parseTimestamp, "The timestamp in a text, with the same specifiers except `%j`. With `%z`, such as `+01:00`, a `timestamptz`", "strptime('30.11.2026', '%d.%m.%Y')"},
+			{"try_strptime", parameters{s, text("format")}, parseTimestamp, "The same, or NULL if the text does not match", "try_strptime('n/a', '%d.%m.%Y')"},
 			{"make_date", parameters{integer("year"), integer("month"), integer("day")}, perRow(dateType, makeDate), "That date", "make_date(2026, 11, 30)"},
 			{"last_day", parameters{at}, lastDay, "The last day of the month", "last_day(DATE '2028-02-03')"},
 			{"to_timestamp", parameters{double("seconds")}, perRow(instantType, toTimestamp), "The `timestamptz` that many seconds after 1970", "to_timestamp(60.5)"},
@@ -93,6 +94,7 @@ func functionTable() []functionGroup {
 			{"list_extract", parameters{list("list"), integer("n")}, listExtract, "The `n`th element, from 1, or from the end if it is negative, or NULL. Also `list[n]`", "string_split('a,b', ',')[-1]"},
 			{"list_contains", parameters{list("list"), anything("value")}, listContains, "Whether an element equals `value`. An empty list gives false even for NULL", "list_contains(string_split('a,b', ','), 'b')"},
 			{"json_extract_string", parameters{anything("json"), anything("path")}, jsonExtractString, "The value at a [path](expressions.md#json) as text, or NULL. Also `json ->> path`", `'{"a": [5, 6]}' ->> '$.a[0]'`},
+			{"json_array_length", parameters{anything("json"), text("[path]")}, jsonArrayLength, "The number of an array's elements, 0 for any other value, or NULL if the path is missing", "json_array_length('[5, 6]')"},
 			{"to_json", parameters{anything("value")}, toJSON, "The value as JSON", "to_json(string_split('a,b', ','))"},
 		}},
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 )
 
@@ -45,16 +46,20 @@ func (c *compiler) jsonPath(arg *sqlparse.Expr, v value) (steps []pathStep, ok b
 	return steps, true
 }
 
-func jsonExtractString(c *compiler, e *sqlparse.Expr, args []value) value {
-	steps, ok := c.jsonPath(e.Args[1], args[1])
-	if !ok {
-		return value{}
+// atJSONPath compiles a function of a document and an optional path. put gets the value there, or nil.
+func (c *compiler) atJSONPath(e *sqlparse.Expr, t columnar.Type, args []value, put func(r *row, found []byte)) value {
+	var steps []pathStep
+	if len(args) > 1 {
+		var ok bool
+		if steps, ok = c.jsonPath(e.Args[1], args[1]); !ok {
+			return value{}
+		}
 	}
 	document := args[0]
 	if document.Type.Kind.Nested() {
 		document = toJSON(c, e, args[:1])
 	}
-	return c.strict(e, stringType, []value{c.text(e, e.Args[0], document)}, rowwise(func(r *row) {
+	return c.strict(e, t, []value{c.text(e, e.Args[0], document)}, rowwise(func(r *row) {
 		found := r.text(0)
 		if !validJSON(found) {
 			r.refuse(found, "is not valid JSON")
@@ -63,6 +68,25 @@ func jsonExtractString(c *compiler, e *sqlparse.Expr, args []value) value {
 		for _, step := range steps {
 			found = step.follow(found)
 		}
+		put(r, found)
+	}))
+}
+
+func jsonArrayLength(c *compiler, e *sqlparse.Expr, args []value) value {
+	return c.atJSONPath(e, columnar.Type{Kind: columnar.Uint64}, args, func(r *row, found []byte) {
+		switch first, rest := jsonToken(found); string(first) {
+		case "":
+			r.putNull()
+		case "[":
+			r.putInteger(int64(len(slices.Collect(jsonChildren(rest)))))
+		default:
+			r.putInteger(0)
+		}
+	})
+}
+
+func jsonExtractString(c *compiler, e *sqlparse.Expr, args []value) value {
+	return c.atJSONPath(e, stringType, args, func(r *row, found []byte) {
 		switch first, _ := jsonToken(found); {
 		case len(first) == 0 || first[0] == 'n':
 			r.putNull()
@@ -71,7 +95,7 @@ func jsonExtractString(c *compiler, e *sqlparse.Expr, args []value) value {
 		default:
 			r.putText(appendCompactJSON(r.Data, found))
 		}
-	}))
+	})
 }
 
 // follow returns a part of a valid JSON value, or nil. The first of duplicate keys counts.

@@ -27,6 +27,9 @@ func length(c *compiler, e *sqlparse.Expr, args []value) value {
 	if isList(args[0].Type) {
 		return c.strict(e, bigintType, args, rowwise(func(r *row) { r.putInteger(int64(r.args[0].Len[r.at])) }))
 	}
+	if args[0].Type.Kind == columnar.JSON {
+		c.jsonLengths = append(c.jsonLengths, e)
+	}
 	return c.strict(e, bigintType, []value{c.text(e, e.Args[0], args[0])}, rowwise(func(r *row) { r.putInteger(int64(utf8.RuneCount(r.text(0)))) }))
 }
 

@@ -79,6 +79,8 @@ func parseTimestamp(c *compiler, e *sqlparse.Expr, args []value) value {
 	return c.strict(e, t, args[:1], rowwise(func(r *row) {
 		if micros, ok := readTimestamp(steps, r.text(0)); ok {
 			r.putTimestamp(micros)
+		} else if e.Text == "try_strptime" {
+			r.putNull()
 		} else {
 			r.refuse(r.text(0), reason)
 		}

@@ -19,6 +19,8 @@ type Program struct {
 	Differences []*sqlparse.Error
 	// TextComparisons lists the comparisons that can halt the program.
 	TextComparisons []TextComparison
+	// JSONLengths lists the calls that count the characters of JSON, which may be an array.
+	JSONLengths []*sqlparse.Expr
 
 	input  []columnar.Column
 	filter predicate // nil keeps every row
@@ -92,7 +94,7 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 		c.inFilter = true
 		p.filter = discreetly(where, checkedFilter(c.predicate(where)))
 	}
-	p.Differences, p.TextComparisons = c.differences, c.comparisons
+	p.Differences, p.TextComparisons, p.JSONLengths = c.differences, c.comparisons, c.jsonLengths
 	return p, c.errs
 }
 

@@ -31,6 +31,7 @@ type compiler struct {
 	inFilter    bool
 	differences []*sqlparse.Error // see Program.Differences
 	warnings    []string
+	jsonLengths []*sqlparse.Expr
 	comparisons []TextComparison
 }
 

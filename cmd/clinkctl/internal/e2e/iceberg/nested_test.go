@@ -19,6 +19,19 @@ func TestAddedNestedFields(t *testing.T) {
 		"1 [(1, '[]', None, None, [{'x': 1, 'y': None}]), (2, '[1]', {'c': 'x'}, None, [{'x': None, 'y': True}]), (None, None, None, 7, [])]")
 }
 
+func TestAdviceForNestedValue(t *testing.T) {
+	for value, field := range map[string]string{"1.5": "decimal(38,9)", "true": "json"} {
+		f := newFixture(t, "sqlite")
+		f.flags = append(f.flags, "--on-schema-change", "evolve")
+		f.load(0, "a.ndjson", `{"l":[{"q":1,"later":null}]}`)
+		row, declaration := `{"l":[{"q":`+value+`,"later":null}]}`, "l_2:list<struct<q:"+field+">> from=l"
+		f.load(65, "b.ndjson", row).Says("--on-schema-change evolve --type '" + declaration + "'")
+		f.load(0, "b.ndjson", row, "--type", declaration)
+		f.load(0, "c.ndjson", row, "--type", declaration)
+		f.expect(`*[str(l[0]["q"]).rstrip("0") for l in t.scan().to_arrow()["l_2"].to_pylist() if l]`, value+" "+value)
+	}
+}
+
 func TestNestedFieldsOfTypedSource(t *testing.T) {
 	for _, policy := range []string{"evolve", "follow"} {
 		f := newFixture(t, "sqlite")

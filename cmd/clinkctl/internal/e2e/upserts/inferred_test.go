@@ -160,6 +160,9 @@ func inferredSQLSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		n.load(0, "id\n1.5\n")
 		n.load(64, "id\n01.5\n", evolve, "--type=id:string").Says("a new table") // 1.5 would become the key 1.5000
 	})
+	t.Run("NestedAsWritten", func(t *testing.T) {
+		nestedAsWritten(sqlNightly(t, server(t), []string{"--mode=upsert", "--primary-key=id"}))
+	})
 }
 
 func TestPostgresInferredTypes(t *testing.T) { inferredSQLSuite(t, postgres) }
@@ -202,4 +205,15 @@ func TestPostgresInferredTypesWithoutOwnership(t *testing.T) {
 	s.sql(statement)
 	n.load(0, codes)
 	n.assertRows("id", "0123", "123")
+}
+
+// nestedAsWritten checks the runs that create a table and add a column against a later one.
+func nestedAsWritten(n *nightly) {
+	const value = `[{"p": 1.5, "at": "2026-10-25T00:30:00+02:00"}, {"k": 1}]`
+	n.load(0, `{"id":1,"u":`+value+`}`)
+	n.assertRows("u", value)
+	for _, id := range []string{"2", "3"} {
+		n.load(0, `{"id":`+id+`,"u":`+value+`,"v":`+value+`}`, "--on-schema-change=add", "--where=id > 0")
+	}
+	n.assertRows("coalesce(v, u)", value, value, value)
 }

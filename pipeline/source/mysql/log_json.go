@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	protocol "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -131,15 +132,14 @@ func packedTime(kind byte, packed int64) string {
 	if packed < 0 {
 		return "-" + packedTime(kind, -packed)
 	}
-	date := fmt.Sprintf("%04d-%02d-%02d", packed>>46/13, packed>>46%13, packed>>41&31)
-	rest := fmt.Sprintf(":%02d:%02d.%06d", packed>>30&63, packed>>24&63, packed&(1<<24-1))
+	fields, micros := packed>>24, packed&(1<<24-1)
 	switch kind {
 	case protocol.MYSQL_TYPE_DATE:
-		return date
+		return string(appendDatetime(nil, fields)[:len(time.DateOnly)])
 	case protocol.MYSQL_TYPE_TIME:
-		return fmt.Sprintf("%02d%s", packed>>36, rest)
+		return fmt.Sprintf("%02d:%02d:%02d.%06d", fields>>12, fields>>6&63, fields&63, micros)
 	}
-	return fmt.Sprintf("%s %02d%s", date, packed>>36&31, rest)
+	return fmt.Sprintf("%s.%06d", appendDatetime(nil, fields), micros)
 }
 
 // appendDecimal reads groups of nine digits, counted from the point. The first bit is set, and all bits

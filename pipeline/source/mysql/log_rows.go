@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	protocol "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	"github.com/clinkctl/clinkctl/internal/tablename"
@@ -48,12 +47,7 @@ func (d *decoding) mapTable(ctx context.Context, e *replication.TableMapEvent, r
 		d.layouts[name].event = bytes.Clone(raw)
 	}
 	d.mapped[e.TableID] = d.layouts[name]
-	e.SignednessBitmap = nil // the library would build a map of it for every row
-	for i, kind := range e.ColumnType {
-		if kind == protocol.MYSQL_TYPE_JSON { // the library's text is not the server's, so it is asked for the bytes
-			e.ColumnType[i] = protocol.MYSQL_TYPE_BLOB
-		}
-	}
+	requestRaw(e)
 }
 
 func (d *decoding) newLayout(ctx context.Context, name tablename.Name, e *replication.TableMapEvent) *layout {

@@ -33,6 +33,8 @@ func formatOf(e *replication.TableMapEvent, i int, declared string, toUTF8 textF
 		return unsignedFormat(64)
 	case integerBits[kind] > 0 && e.UnsignedMap()[i]:
 		return unsignedFormat(integerBits[kind])
+	case kind == protocol.MYSQL_TYPE_DATETIME2:
+		return datetimeFormat(meta)
 	case kind == protocol.MYSQL_TYPE_TIME2 && meta > 0:
 		return timeFormat(meta)
 	case kind == protocol.MYSQL_TYPE_NEWDECIMAL && strings.HasSuffix(declared, "zerofill"):
@@ -48,6 +50,21 @@ func formatOf(e *replication.TableMapEvent, i int, declared string, toUTF8 textF
 		}
 	}
 	return appendPlain
+}
+
+// requestRaw changes a table map so that the library leaves some work to the formats. Its JSON text is not
+// the server's, it formats a DATETIME slowly, and it would look up the signs anew for every row.
+func requestRaw(e *replication.TableMapEvent) {
+	e.SignednessBitmap = nil
+	for i, kind := range e.ColumnType {
+		switch kind {
+		case protocol.MYSQL_TYPE_JSON:
+			e.ColumnType[i] = protocol.MYSQL_TYPE_BLOB
+		case protocol.MYSQL_TYPE_DATETIME2:
+			size := 5 + (e.ColumnMeta[i]+1)/2
+			e.ColumnType[i], e.ColumnMeta[i] = protocol.MYSQL_TYPE_BIT, size<<8
+		}
+	}
 }
 
 func appendPlain(dst []byte, value any) ([]byte, error) {
@@ -92,6 +109,37 @@ func setFormat(labels []string, toUTF8 textFunc) formatFunc {
 		}
 		return dst, nil
 	}
+}
+
+// datetimeFormat reads a sign bit, 39 bits of fields and a byte for every two digits of the fraction.
+func datetimeFormat(digits int) formatFunc {
+	fractionBytes := (digits + 1) / 2
+	return func(dst []byte, value any) ([]byte, error) {
+		v := value.(int64)
+		dst = appendDatetime(dst, v>>(8*fractionBytes)&(1<<39-1))
+		if digits == 0 {
+			return dst, nil
+		}
+		dst = appendDigits(append(dst, '.'), v&(1<<(8*fractionBytes)-1), 2*fractionBytes)
+		return dst[:len(dst)-digits%2], nil
+	}
+}
+
+func appendDatetime(dst []byte, fields int64) []byte {
+	dst = appendDigits(dst, fields>>22/13, 4)
+	for i, n := range [...]int64{fields >> 22 % 13, fields >> 17 & 31, fields >> 12 & 31, fields >> 6 & 63, fields & 63} {
+		dst = appendDigits(append(dst, "-- ::"[i]), n, 2)
+	}
+	return dst
+}
+
+func appendDigits(dst []byte, n int64, width int) []byte {
+	dst = append(dst, "000000"[:width]...)
+	for i := range width {
+		dst[len(dst)-1-i] += byte(n % 10)
+		n /= 10
+	}
+	return dst
 }
 
 // timeFormat adds the fraction that the library omits if it is zero.

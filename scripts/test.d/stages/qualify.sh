@@ -17,6 +17,7 @@ qualify:redis() { kills=20 long:kill-redis; }
 qualify:cassandra() { kills=20 long:kill-cassandra; }
 qualify:tables() { kills=10 long:kill-tables; }
 qualify:changes() { kills=30 long:kill-changes; }
+qualify:binlog() { kills=15 long:kill-binlog-mysql; }
 qualify:temporal() { kills=15 long:kill-temporal; }
 
 qualify:life() { lives=200 long:life; }

@@ -120,3 +120,6 @@ checksum:
 
 changelog:
   disable: true # CHANGELOG.md is written by hand
+
+snapshot:
+  version_template: "{{ .Env.RELEASE }}-SNAPSHOT-{{ .ShortCommit }}"

@@ -1,15 +1,30 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 )
+
+// release is the version of the changelog's first entry.
+const release = "v0.4.0"
+
+// versionOf returns the version for the one that Go has recorded. Where no tag precedes the commit, that
+// starts with v0.0.0, and its time and commit become build metadata.
+func versionOf(recorded string) string {
+	if commit, untagged := strings.CutPrefix(recorded, "v0.0.0-"); untagged {
+		return release + "+" + strings.ReplaceAll(commit, "+", ".")
+	}
+	if recorded == "" || recorded == "(devel)" {
+		return release
+	}
+	return recorded
+}
 
 // build describes this binary.
 type build struct {
@@ -22,12 +37,12 @@ type build struct {
 }
 
 func buildInfo() build {
-	b := build{Version: "(devel)", Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	b := build{Version: release, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return b
 	}
-	b.Version = cmp.Or(info.Main.Version, b.Version)
+	b.Version = versionOf(info.Main.Version)
 	for _, s := range info.Settings {
 		switch s.Key {
 		case "vcs.revision":

@@ -103,8 +103,10 @@ func keepsRows(clause tokens) bool {
 		return clause.acceptAny("INDEX", "CHECK") || clause.contains("DEFAULT")
 	case clause.contains("ENGINE"):
 		return clause.contains("InnoDB") && clause.accept("ENGINE")
+	case clause.accept("REORGANIZE"): // it deletes the rows whose values the new lists omit
+		return !clause.contains("VALUES", "IN")
 	}
-	return clause.acceptAny("ALGORITHM", "LOCK", "COMMENT", "AUTO_INCREMENT", "FORCE", "ROW_FORMAT", "DISABLE", "ENABLE", "REORGANIZE", "ANALYZE", "OPTIMIZE")
+	return clause.acceptAny("ALGORITHM", "LOCK", "COMMENT", "AUTO_INCREMENT", "FORCE", "ROW_FORMAT", "DISABLE", "ENABLE", "ANALYZE", "OPTIMIZE")
 }
 
 // startsNull reports whether the definition of a new column leaves it NULL in existing rows.

@@ -30,6 +30,7 @@ func TestEffectOf(t *testing.T) {
 			"ALTER TABLE u ADD t int NOT NULL", "/*!40000 ALTER TABLE t DISABLE KEYS */", "ALTER TABLE t ENGINE=innodb, ALGORITHM=INPLACE",
 			"ALTER TABLE t ADD COLUMN IF NOT EXISTS a decimal(9, 2) DEFAULT NULL COMMENT 'it\\'s, not null', ADD KEY k (a, b)",
 			"ALTER TABLE t WAIT 5 ADD `default` timestamp NULL, ALTER a SET DEFAULT 1",
+			"ALTER TABLE t REORGANIZE PARTITION p INTO (PARTITION q VALUES LESS THAN (5), PARTITION p VALUES LESS THAN MAXVALUE)",
 		},
 		"truncate d.t":    {"truncate t", "-- x\nTRUNCATE/**/TABLE \"t\"", "SET STATEMENT max_statement_time = 1 FOR TRUNCATE t"},
 		"truncate o.t`é.": {"TRUNCATE o . `t``é.`"},
@@ -37,6 +38,7 @@ func TestEffectOf(t *testing.T) {
 			"ALTER TABLE t ADD a int NOT NULL", "ALTER TABLE t ADD (a int, b text DEFAULT '')", "ALTER TABLE t ADD a int AS (1)", "ALTER TABLE t ADD a timestamp",
 			"ALTER TABLE t ADD a int /*!80000 DEFAULT 1*/", "ALTER TABLE t ADD INDEX (a), DROP `index`", "ALTER IGNORE TABLE t ADD UNIQUE (a)",
 			"ALTER TABLE t ALTER a SET VISIBLE", "ALTER TABLE t COMMENT 'x' ENGINE BLACKHOLE", "ALTER TABLE t DROP PARTITION p", "ALTER TABLE t IMPORT TABLESPACE",
+			"ALTER TABLE t REORGANIZE PARTITION p INTO (PARTITION q VALUES IN (1, 2))",
 		},
 		"alter d.t, d.t": {"ALTER TABLE t DROP FOREIGN KEY k", "ALTER TABLE t RENAME COLUMN a TO b"},
 		"d.t": {

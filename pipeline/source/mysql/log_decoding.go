@@ -108,7 +108,7 @@ func (d *decoding) event(ctx context.Context, event *replication.BinlogEvent) er
 	case *replication.XIDEvent:
 		d.touched = nil
 	case *replication.QueryEvent:
-		d.query(e)
+		d.query(event.Header, e)
 	case *replication.ExecuteLoadQueryEvent:
 		d.suspectAll(d.watched(), fmt.Sprintf("the log has a LOAD DATA statement at %s instead of its rows", d.stream.at))
 	case *replication.GenericEvent:
@@ -151,7 +151,7 @@ func (d *decoding) abandon() {
 	d.touched = nil
 }
 
-func (d *decoding) query(e *replication.QueryEvent) {
+func (d *decoding) query(h *replication.EventHeader, e *replication.QueryEvent) {
 	switch sql := string(e.Query); {
 	case sql == "BEGIN":
 	case sql == "COMMIT":
@@ -162,7 +162,7 @@ func (d *decoding) query(e *replication.QueryEvent) {
 		verb, xid, _ := strings.Cut(sql[len("XA "):], " ")
 		d.xa(verb, xid)
 	default:
-		d.statement(tokenize(sql, hasBackslashEscapes(e.StatusVars)), string(e.Schema))
+		d.statement(h, tokenize(sql, hasBackslashEscapes(e.StatusVars)), string(e.Schema))
 	}
 }
 
@@ -191,9 +191,11 @@ func (d *decoding) xa(verb, xid string) {
 	delete(d.to.Prepared, xid)
 }
 
-func (d *decoding) statement(ts tokens, schema string) {
+func (d *decoding) statement(h *replication.EventHeader, ts tokens, schema string) {
 	e, fold := effectOf(ts, schema), d.log.server.fold
-	if t := d.followed[fold(e.truncated)]; t != nil {
+	if h.Flags&replication.LOG_EVENT_THREAD_SPECIFIC_F != 0 { // the name may be that of a temporary table
+		e.tables = append(e.tables, e.truncated)
+	} else if t := d.followed[fold(e.truncated)]; t != nil {
 		d.rows.Truncate(t.Captured)
 	}
 	// The rest of the statement may have secrets.

@@ -36,12 +36,6 @@ func (p Plan) OnlyMirrors() bool {
 	return !slices.ContainsFunc(p.RowSinks(), func(s Sink) bool { return !s.Mirrors() })
 }
 
-// KeepsUnchanged reports whether every row sink of a table's plan is a mirror that can keep the large
-// values which an update omits.
-func (p Plan) KeepsUnchanged() bool {
-	return p.OnlyMirrors() && !slices.ContainsFunc(p.RowSinks(), func(s Sink) bool { return s.Records.WholeRows })
-}
-
 // AllTables is the value of Changes.Resync that makes a job start again.
 const AllTables = "*"
 

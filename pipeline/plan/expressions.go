@@ -4,92 +4,21 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/internal/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// expressions returns the filter and the items of the select list. Program reports their errors.
-func (p Plan) expressions() (all []*sqlparse.Expr) {
-	if where, _ := sqlparse.ParseExpr(p.Where); where != nil {
-		all = append(all, where)
-	}
-	items, _ := sqlparse.ParseItems(p.Select)
-	for _, item := range items {
-		all = append(all, item.Expr)
-	}
-	return all
-}
-
-func refers(e *sqlparse.Expr, column string) bool {
-	return e.Op == sqlparse.Column && strings.EqualFold(e.Text, column)
-}
-
-// uses counts the references to a column, and those of them that only pass it to a column of text.
-func (p Plan) uses(column string) (all, asText int) {
-	for _, root := range p.expressions() {
-		if root.Op == sqlparse.CheckedCast && root.Type.Kind == columnar.String && refers(root.Args[0], column) {
-			asText++
-		}
-		root.Walk(func(e *sqlparse.Expr) {
-			if refers(e, column) {
-				all++
-			}
-		})
-	}
-	return all, asText
-}
-
 // Mentions reports whether an expression reads a column by its name.
 func (p Plan) Mentions(column string) bool {
-	all, _ := p.uses(column)
+	all, _ := lineage.Parse(p.Where, p.Select).Uses(column)
 	return all > 0
 }
 
 // OnlyAsText reports whether the select list assigns a column to VARCHAR, and nothing else reads it.
 func (p Plan) OnlyAsText(column string) bool {
-	all, asText := p.uses(column)
+	all, asText := lineage.Parse(p.Where, p.Select).Uses(column)
 	return all > 0 && all == asText
-}
-
-// OnlyCasts reports whether a column is used, and only in casts that cannot fail, to types that accept allows.
-func (p Plan) OnlyCasts(column string, accept func(to columnar.Type) bool) bool {
-	return p.onlyPasses(column, func(e *sqlparse.Expr) bool {
-		infallible := e.Op == sqlparse.TryCast || e.Op == sqlparse.Cast && e.Type.Kind == columnar.String
-		return infallible && accept(e.Type)
-	})
-}
-
-// OnlyParses reports whether a column is used, and only as the text of strptime or try_strptime.
-func (p Plan) OnlyParses(column string) bool {
-	return p.onlyPasses(column, func(e *sqlparse.Expr) bool { return e.Op == sqlparse.Call && strings.HasSuffix(e.Text, "strptime") })
-}
-
-// onlyPasses reports whether a column is used, and only as the first operand of expressions that accept allows.
-func (p Plan) onlyPasses(column string, accept func(*sqlparse.Expr) bool) bool {
-	passed, forwarded := 0, p.Select == ""
-	for _, root := range p.expressions() {
-		forwarded = forwarded || root.Op == sqlparse.Star && !root.Changes(column)
-		root.Walk(func(e *sqlparse.Expr) {
-			if accept(e) && len(e.Args) > 0 && refers(e.Args[0], column) {
-				passed++
-			}
-		})
-	}
-	all, _ := p.uses(column)
-	return !forwarded && all > 0 && all == passed
-}
-
-// Multiplies reports whether an operand of a product reads a column.
-func (p Plan) Multiplies(column string) (found bool) {
-	for _, root := range p.expressions() {
-		root.Walk(func(e *sqlparse.Expr) {
-			if e.Op == "*" && !found {
-				e.Walk(func(e *sqlparse.Expr) { found = found || refers(e, column) })
-			}
-		})
-	}
-	return found
 }
 
 // Comparison is a column that an expression compares with a string literal.
@@ -112,7 +41,7 @@ func (p Plan) Comparisons() (all []Comparison) {
 			}
 		}
 	}
-	for _, root := range p.expressions() {
+	for _, root := range lineage.Parse(p.Where, p.Select).Roots {
 		root.Walk(visit)
 	}
 	return all

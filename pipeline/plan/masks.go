@@ -3,36 +3,14 @@ package plan
 import (
 	"strings"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 )
-
-// Masks returns the column names in the EXCLUDE and REPLACE lists of the select list's *.
-func (p Plan) Masks() (names []string) {
-	items, _ := sqlparse.ParseItems(p.Select) // Program reports errors
-	if star := starOf(items); star != nil {
-		for _, name := range star.Exclude {
-			names = append(names, name.Text)
-		}
-		for _, item := range star.Replace {
-			names = append(names, item.Name)
-		}
-	}
-	return names
-}
-
-func starOf(items []sqlparse.Item) *sqlparse.Expr {
-	for _, item := range items {
-		if item.Expr.Op == sqlparse.Star && item.Expr.Text == "" {
-			return item.Expr
-		}
-	}
-	return nil
-}
 
 // items parses the select list, and repeats each mask for the columns that it covers.
 func (p Plan) items() ([]sqlparse.Item, *sqlparse.Error) {
 	items, err := sqlparse.ParseItems(p.Select)
-	star := starOf(items)
+	star := lineage.StarOf(items)
 	if star == nil || p.Resolved.Covered == nil {
 		return items, err
 	}

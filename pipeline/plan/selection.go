@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -36,7 +37,7 @@ type Resolved struct {
 	Shapes map[string]map[string]any `json:"shapes,omitempty"`
 	// Tighten has the edits to make once the rows of a table are replaced, by its Sink.To.
 	Tighten map[string]features.Edits `json:"tighten,omitempty"`
-	Written *Written                  `json:"written,omitempty"` // a member's is in its TableRecord
+	Written *origin.Written           `json:"written,omitempty"` // a member's is in its TableRecord
 }
 
 // SampleLimit returns the most records that inference reads. To widen a column for any value,

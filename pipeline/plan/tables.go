@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/cursorcheck"
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -126,8 +127,8 @@ type TableRecord struct {
 	// position is known to fit it.
 	Missing runstate.Token `json:"missing,omitempty"`
 	// NotNull has the source's NOT NULL columns when it was last exported to a table.
-	NotNull []string `json:"not_null,omitempty"`
-	Written *Written `json:"written,omitempty"`
+	NotNull []string        `json:"not_null,omitempty"`
+	Written *origin.Written `json:"written,omitempty"`
 	// Replaced means that it lacked a key or the cursor column, so its last export replaced its rows.
 	Replaced bool `json:"replaced,omitempty"`
 	// Unrestricted is the last run that read it without a row-level security policy, unless one was accepted since.

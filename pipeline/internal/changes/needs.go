@@ -17,10 +17,16 @@ import (
 func Columns(p plan.Plan) []runstate.Column {
 	columns := []runstate.Column{{Name: stage.RowKind, Type: "string"}, {Name: changecolumn.Position, Type: "int64"},
 		{Name: changecolumn.Sequence, Type: "int64"}, {Name: changecolumn.Time, Type: "timestamptz"}}
-	if p.KeepsUnchanged() {
+	if keepsUnchanged(p) {
 		return append(columns, runstate.Column{Name: changecolumn.Unchanged, Type: "string"})
 	}
 	return columns
+}
+
+// keepsUnchanged reports whether every row sink of a table's plan is a mirror that can keep the large
+// values which an update omits.
+func keepsUnchanged(p plan.Plan) bool {
+	return p.OnlyMirrors() && !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return s.Records.WholeRows })
 }
 
 // IsAdded reports whether a name is reserved for one of Columns.
@@ -159,7 +165,7 @@ func (n Needs) Without(columns []string) Needs {
 
 // Value reports whether every update must carry the column's value.
 func (n Needs) Value(column string) bool {
-	return n.Reads(column) && (!n.plan.KeepsUnchanged() || has(n.computed, column) || n.plan.ExportedName(column) != column)
+	return n.Reads(column) && (!keepsUnchanged(n.plan) || has(n.computed, column) || n.plan.ExportedName(column) != column)
 }
 
 // Previous reports whether deletes and updates must carry the value that the column had.

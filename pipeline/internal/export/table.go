@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -90,17 +91,17 @@ func (t *table) resolve(ctx context.Context) error {
 }
 
 // lastWritten returns what the table's last commit has written to tables, or nil.
-func (t *table) lastWritten() *plan.Written {
+func (t *table) lastWritten() *origin.Written {
 	_, toTables := t.Plan.Records()
 	switch {
 	case !toTables, t.Record.Written != nil:
 		return t.Record.Written
 	case t.Name != "":
-		return plan.WrittenBy(t.Previous)
+		return schema.WrittenBy(t.Previous)
 	case t.Plan.Incremental != nil:
-		return plan.WrittenBy(t.draft.Previous)
+		return schema.WrittenBy(t.draft.Previous)
 	}
-	return plan.WrittenBy(t.draft.lastCommit())
+	return schema.WrittenBy(t.draft.lastCommit())
 }
 
 // open opens or creates the table's destinations and records their identities.

@@ -27,3 +27,27 @@ func Copies(selectList string, columns []columnar.Column) [][]string {
 	}
 	return outputs
 }
+
+// Masks returns the column names in the EXCLUDE and REPLACE lists of the select list's *.
+func Masks(selectList string) (names []string) {
+	items, _ := sqlparse.ParseItems(selectList) // compiling the list reports errors
+	if star := StarOf(items); star != nil {
+		for _, name := range star.Exclude {
+			names = append(names, name.Text)
+		}
+		for _, item := range star.Replace {
+			names = append(names, item.Name)
+		}
+	}
+	return names
+}
+
+// StarOf returns the unqualified * of a select list, or nil.
+func StarOf(items []sqlparse.Item) *sqlparse.Expr {
+	for _, item := range items {
+		if item.Expr.Op == sqlparse.Star && item.Expr.Text == "" {
+			return item.Expr
+		}
+	}
+	return nil
+}

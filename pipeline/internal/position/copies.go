@@ -7,6 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -42,7 +43,7 @@ func rewindMember(t *request.Table) {
 func (j *Job) wasMigrated(ctx context.Context, t *request.Table) (bool, error) {
 	written := t.Record.Written
 	if t.Name == "" {
-		written = plan.WrittenBy(j.Previous)
+		written = schema.WrittenBy(j.Previous)
 	}
 	if written == nil || !CanCopy(t.Plan) {
 		return false, nil
@@ -63,5 +64,5 @@ func (j *Job) wasMigrated(ctx context.Context, t *request.Table) (bool, error) {
 	if err != nil {
 		return false, outcome.SourceFailure(err)
 	}
-	return plan.DigestOfColumns(columns) != written.Source, nil
+	return schema.DigestOfColumns(columns) != written.Source, nil
 }

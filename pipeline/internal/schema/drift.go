@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -29,14 +30,14 @@ type drift struct {
 // driftFinder is the state of findDrift.
 type driftFinder struct {
 	*table
-	written plan.Written // by the previous commit
+	written origin.Written // by the previous commit
 	// isTable means that the source is a table, and so has constraints.
 	isTable bool
 	drift
 }
 
 // findDrift compares a table with the columns to write. absent are those that the source has lost.
-func (t *table) findDrift(columns []columnar.Column, absent []string, written plan.Written, isTable bool) drift {
+func (t *table) findDrift(columns []columnar.Column, absent []string, written origin.Written, isTable bool) drift {
 	f := &driftFinder{table: t, written: written, isTable: isTable, drift: drift{lines: map[string]Difference{}}}
 	present := make([]bool, len(t.columns))
 	for _, c := range columns {
@@ -85,7 +86,7 @@ func (f *driftFinder) compareType(at int, c columnar.Column) {
 	}
 }
 
-func isRetyped(w plan.Written, c columnar.Column) bool {
+func isRetyped(w origin.Written, c columnar.Column) bool {
 	was, known := w.Types[c.Name]
 	return known && was != c.Type.String() || slices.Contains(w.Retyped, c.Name)
 }

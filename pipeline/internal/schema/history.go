@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
@@ -256,7 +257,7 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 	mayBeAbsent, unrelated := r.mayBeAbsent(c.added), len(c.diff.Missing) == len(then.columns)
 	for _, d := range c.diff.Missing {
 		at := slices.IndexFunc(c.next, named(d.Column))
-		masked := sqlparse.Lookup(p.Masks(), d.Column) >= 0
+		masked := sqlparse.Lookup(lineage.Masks(p.Select), d.Column) >= 0
 		droppedOnBothSides := r.rules.follows && !r.inTable(d.Column)
 		if afresh && !unrelated && !masked || droppedOnBothSides && !(p.Follow && masked) {
 			c.next = slices.Delete(c.next, at, at+1)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/internal/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -24,7 +25,7 @@ func namesOf(columns []runstate.Column) (names []string) {
 // respell gives the columns of now that are only spelled differently their earlier names, in place. It
 // does that for masks, and under evolve for files. It returns the source's names by the earlier ones.
 func (r *resolution) respell(now []columnar.Column, earlier []runstate.Column) map[string]string {
-	p, masks := r.Plan, r.Plan.Masks()
+	p, masks := r.Plan, lineage.Masks(r.Plan.Select)
 	all := p.Evolve && p.Source.Traits().Files
 	if !all && masks == nil || len(p.Selected) > 0 {
 		return nil
@@ -63,7 +64,7 @@ func withoutSpellings(columns []runstate.Column) []runstate.Column {
 // extendMasks makes each mask cover the other spellings of its name, except those that are evidently
 // other columns. It reports a masked column that may have been renamed.
 func (r *resolution) extendMasks(now []columnar.Column) error {
-	p, masks := &r.Plan, r.Plan.Masks()
+	p, masks := &r.Plan, lineage.Masks(r.Plan.Select)
 	names := namesOf(p.Columns)
 	p.Resolved.Covered = nil
 	var covered []string
@@ -131,7 +132,7 @@ func (r *resolution) isNew(now []columnar.Column, masked, other runstate.Column)
 
 // maskCaveat returns a line to follow the advice to accept a change, if that may publish a masked column.
 func (r *resolution) maskCaveat(d Diff) string {
-	masks := r.Plan.Masks()
+	masks := lineage.Masks(r.Plan.Select)
 	masked := slices.DeleteFunc(columnsOf(d.Missing), func(name string) bool { return sqlparse.Lookup(masks, name) < 0 })
 	if len(masked) == 0 {
 		return ""

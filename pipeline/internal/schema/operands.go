@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/internal/lineage"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -16,7 +17,7 @@ func (r *resolution) widenProducts(ctx context.Context) {
 	wide.Resolved.WideFactors = nil
 	for _, c := range wide.Columns {
 		inferred := r.rules.text && wide.Infers(c.Name) && !slices.ContainsFunc(wide.Types, named(c.Name))
-		if inferred && strings.Contains(c.Type, "decimal(") && wide.Multiplies(c.Name) {
+		if inferred && strings.Contains(c.Type, "decimal(") && lineage.Parse(wide.Where, wide.Select).Multiplies(c.Name) {
 			wide.Resolved.WideFactors = append(wide.Resolved.WideFactors, c.Name)
 		}
 	}
@@ -76,7 +77,7 @@ func (r *resolution) castsAlikeFromText(column string, was columnar.Type) bool {
 	if source.Options["decimal"] == "," || source.Detected.Dialect["decimal"] == "," {
 		return false
 	}
-	return r.Plan.OnlyCasts(column, func(to columnar.Type) bool {
+	return lineage.Parse(r.Plan.Where, r.Plan.Select).OnlyCasts(column, func(to columnar.Type) bool {
 		_, exact := fixed(to)
 		switch was.Kind {
 		case columnar.Int64:

@@ -8,8 +8,10 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
@@ -28,7 +30,7 @@ type Resolver struct {
 	// Relaxed has the source columns of such a table that were NOT NULL, and are now nullable or gone.
 	Relaxed []string
 	// Written is what the table's previous commit has written, or nil.
-	Written *plan.Written
+	Written *origin.Written
 	// Copies means that an incremental run reads the whole table, or all that follows its start.
 	Copies bool
 }
@@ -73,7 +75,7 @@ type resolution struct {
 
 	createdKey []string // of a new table, whether or not one exists
 
-	written      plan.Written // Written, or zero
+	written      origin.Written // Written, or zero
 	sourceDigest string
 }
 
@@ -161,7 +163,7 @@ func (r *resolution) infer(ctx context.Context) error {
 	if err != nil {
 		return outcome.SourceFailure(err)
 	}
-	r.sourceDigest = plan.DigestOfColumns(found)
+	r.sourceDigest = DigestOfColumns(found)
 	for _, c := range found {
 		if c.Sample != nil {
 			r.rows = max(r.rows, c.Sample.Rows)
@@ -180,7 +182,9 @@ func (r *resolution) infer(ctx context.Context) error {
 	}
 	fromTable, err := r.chooseColumns(ctx, now, found)
 	if !fromTable {
-		unparsed := slices.DeleteFunc(slices.Clone(now), func(c columnar.Column) bool { return c.Sample != nil && c.Sample.Warning != "" && p.OnlyParses(c.Name) })
+		unparsed := slices.DeleteFunc(slices.Clone(now), func(c columnar.Column) bool {
+			return c.Sample != nil && c.Sample.Warning != "" && lineage.Parse(p.Where, p.Select).OnlyParses(c.Name)
+		})
 		defer r.warnAboutTypes(unparsed, err != nil) // they also explain a schema change
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/widen"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // isWidening reports whether a change between two types leaves every value as it is.
@@ -32,7 +33,7 @@ func (r *resolution) recordWritten(ctx context.Context) (err error) {
 	if _, toTables := p.Records(); !toTables || r.rules.text || len(p.Columns) == 0 {
 		return nil
 	}
-	now := &plan.Written{Source: r.sourceDigest, Key: r.createdKey, Types: map[string]string{}}
+	now := &origin.Written{Source: r.sourceDigest, Key: r.createdKey, Types: map[string]string{}}
 	for _, c := range p.OutputColumns() {
 		if slices.Contains(r.absent(), c.Name) {
 			continue
@@ -81,4 +82,34 @@ func (r *resolution) staleValues(column, now string) string {
 		return ""
 	}
 	return fmt.Sprintf("column %s is now %s, but was %s", column, now, was)
+}
+
+// DigestOfColumns identifies the names and types of a source's columns.
+func DigestOfColumns(columns []columnar.Column) string {
+	var text []byte
+	for _, c := range columns {
+		text = fmt.Appendf(text, "%q %s,", c.Name, c.Type)
+	}
+	return runstate.DigestOf(text)
+}
+
+// WrittenBy returns what a run of one table has written, or nil if that is not known. For a run of an
+// earlier release, it goes by the plan's columns.
+func WrittenBy(commit *runstate.State) *origin.Written {
+	if commit == nil {
+		return nil
+	}
+	p, _ := plan.Decode(commit.Begun.Plan) // an unreadable plan has no columns
+	if p.Resolved.Written != nil || len(p.Columns) == 0 {
+		return p.Resolved.Written
+	}
+	w := &origin.Written{Types: map[string]string{}}
+	for _, c := range p.OutputColumns() {
+		if p.Source.Format == "" && slices.Contains(p.Resolved.Optional, c.Name) {
+			w.Former = append(w.Former, c.Name)
+		} else {
+			w.Types[c.Name] = c.Type
+		}
+	}
+	return w
 }

@@ -1,0 +1,22 @@
+package origin
+
+// Written is what a commit hands on about the columns that it has written to tables, from a source with
+// types. The tables cannot say that themselves: they may have been altered for a run that then failed.
+type Written struct {
+	Source  string            `json:"source,omitempty"`  // see schema.DigestOfColumns
+	Types   map[string]string `json:"types"`             // by output column
+	Key     []string          `json:"key,omitempty"`     // that create_table would have given them
+	Former  []string          `json:"former,omitempty"`  // earlier output columns that a table still has
+	Retyped []string          `json:"retyped,omitempty"` // output columns whose new type a table has not taken
+	Origins []Table           `json:"origins,omitempty"` // of the source columns of a cursor upsert
+}
+
+// Migration returns why the values that were written may differ from those of a source with these
+// origins, or "". Unless the job follows its source, a table that was merely rebuilt does not count.
+func (w Written) Migration(now []Table, follows bool) string {
+	change := Compare(w.Origins, now)
+	if change.Routine && !follows {
+		return ""
+	}
+	return change.Reason
+}

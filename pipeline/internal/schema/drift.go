@@ -12,7 +12,7 @@ import (
 )
 
 // drift is how a table differs from the one that the run would create in its place. It says nothing
-// about what the job may do; see follow.go.
+// about what the job may do; see driftPolicy.
 type drift struct {
 	unfit   []string // columns that cannot hold every value of the wanted type
 	longer  []string // those of unfit that only need a higher limit

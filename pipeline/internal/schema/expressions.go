@@ -74,7 +74,7 @@ func (r *resolution) findFallbacks(now []columnar.Column) {
 	for _, c := range p.Columns {
 		at := indexOf(now, cmp.Or(c.From, c.Name))
 		fromText := r.rules.text || slices.Contains(p.Source.Detected.Partitions, c.Name)
-		inferred := at >= 0 && p.Infers(c.Name) && !slices.ContainsFunc(p.Types, named(c.Name))
+		inferred := at >= 0 && !r.declares(c.Name)
 		if fromText && inferred && traits[c.Name] == "" && transform.MayBeFallback(now[at]) {
 			traits[c.Name], sampled[c.Name] = transform.Fallback, transform.SampledScalars(now[at])
 		}

@@ -16,7 +16,7 @@ func (r *resolution) widenProducts(ctx context.Context) {
 	wide := r.Plan
 	wide.Resolved.WideFactors = nil
 	for _, c := range wide.Columns {
-		inferred := r.rules.text && wide.Infers(c.Name) && !slices.ContainsFunc(wide.Types, named(c.Name))
+		inferred := r.rules.text && !r.declares(c.Name)
 		if inferred && strings.Contains(c.Type, "decimal(") && lineage.Parse(wide.Where, wide.Select).Multiplies(c.Name) {
 			wide.Resolved.WideFactors = append(wide.Resolved.WideFactors, c.Name)
 		}

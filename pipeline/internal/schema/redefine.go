@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -35,10 +36,7 @@ func byRoot(changes []Change) (groups [][]Change) {
 	found := map[string][]Change{}
 	for _, c := range changes {
 		if c.redefiner != nil {
-			root := c.sink.Under
-			if root == "" {
-				root = c.sink.To
-			}
+			root := cmp.Or(c.sink.Under, c.sink.To)
 			found[root] = append(found[root], c)
 		}
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Resolver resolves columns. Only Alter modifies anything.
+// Resolver resolves columns. Only Alter, Loosen and Tighten modify anything.
 type Resolver struct {
 	*history.Scanner
 	// Latest is the job's latest commit according to its destinations, or nil if that is not known.

@@ -18,14 +18,9 @@ type constrainer interface {
 	Constrain(at stage.Place, table stage.SourceTable) (stage.Place, error)
 }
 
-// Opener opens the source of a plan.
-type Opener interface {
-	Find(ctx context.Context, p plan.Plan) (source.Source, source.Fingerprint, error)
-}
-
 // Constrain makes a plan of one source table create the same tables as a job of many would, if it
 // follows the source's schema. It reads the catalog on a connection of its own.
-func Constrain(ctx context.Context, p plan.Plan, sources Opener, backendOf func(to string) (stage.Backend, error)) (plan.Plan, error) {
+func Constrain(ctx context.Context, p plan.Plan, sources source.Opener, backendOf func(to string) (stage.Backend, error)) (plan.Plan, error) {
 	creates := func(s plan.Sink) bool { return s.Under == "" && s.Reach["create_table"] == true && !s.Appends() }
 	if !p.Follow || p.Source.Table == "" || !slices.ContainsFunc(p.Sinks, creates) {
 		return p, nil
@@ -52,7 +47,7 @@ func Constrain(ctx context.Context, p plan.Plan, sources Opener, backendOf func(
 
 // lookUp describes a plan's only table. One that is not listed has no constraints, and reading it
 // reports why.
-func lookUp(ctx context.Context, p plan.Plan, sources Opener) (Table, error) {
+func lookUp(ctx context.Context, p plan.Plan, sources source.Opener) (Table, error) {
 	name := p.Source.Table
 	p.Source.Table, p.Source.Cursor, p.Incremental = "", nil, nil
 	p.Source.Tables = []string{tablename.Exact(name)}
@@ -68,7 +63,7 @@ func lookUp(ctx context.Context, p plan.Plan, sources Opener) (Table, error) {
 	return tables[0], nil
 }
 
-func list(ctx context.Context, p plan.Plan, sources Opener) ([]Table, error) {
+func list(ctx context.Context, p plan.Plan, sources source.Opener) ([]Table, error) {
 	src, _, err := sources.Find(ctx, p)
 	if err != nil {
 		return nil, err

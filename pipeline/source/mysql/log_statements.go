@@ -48,7 +48,8 @@ func effectOfNamed(ts tokens, schema string) effect {
 			return effect{tables: ts.tableNames(schema)}
 		}
 		return effect{}
-	case len(ts) == 0, ts.acceptAny("CREATE", "ANALYZE", "OPTIMIZE", "FLUSH", "GRANT", "REVOKE", "SET", "SAVEPOINT", "RELEASE", "INSTALL", "UNINSTALL"):
+	case len(ts) == 0, ts.accept("ANALYZE", "TABLE"), ts.accept("ANALYZE", "TABLES"),
+		ts.acceptAny("CREATE", "OPTIMIZE", "FLUSH", "GRANT", "REVOKE", "SET", "SAVEPOINT", "RELEASE", "INSTALL", "UNINSTALL"):
 		return effect{}
 	}
 	// Through triggers, views and functions, it can write to tables that it does not name.

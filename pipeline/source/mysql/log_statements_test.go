@@ -46,7 +46,7 @@ func TestEffectOf(t *testing.T) {
 			"ALTER TABLE u EXCHANGE PARTITION p WITH TABLE t",
 		},
 		"o":    {"DROP DATABASE IF EXISTS o", "CREATE OR REPLACE SCHEMA o"},
-		"d":    {"DELETE FROM u", "TRUNCATE \xe9"},
+		"d":    {"DELETE FROM u", "ANALYZE DELETE FROM t", "TRUNCATE \xe9"},
 		"d, o": {"SELECT `o`.`f`()"},
 	} {
 		for _, sql := range statements {

@@ -2,11 +2,8 @@ package publish
 
 import (
 	"encoding/json"
-	"strconv"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
 // ReadSlot decodes a mark note. It returns a commit, or the run that a tombstone keeps from ever
@@ -33,12 +30,4 @@ func ExpectedManifest(s *runstate.State, sink int) (*Manifest, error) {
 // SequenceID returns the Key.ID of a run's slots.
 func SequenceID(b *runstate.Begun) string {
 	return sequence{key: b.MarkKey(), again: b.Again, sinks: rowIdentities(b)}.name(0)
-}
-
-// ParseSlotName returns the Key.ID and the number of a slot, given the name of its note.
-func ParseSlotName(name string) (id string, number int) {
-	prefix := strings.TrimSuffix(stage.MarkNote(""), ".json")
-	digest, digits, _ := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(name, prefix), ".json"), "-")
-	number, _ = strconv.Atoi(digits) // slot 0 has none
-	return stage.MarkNote(digest), number
 }

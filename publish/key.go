@@ -84,9 +84,6 @@ func (k Key) Begin(ctx context.Context) (Tail, error) {
 	return tail, k.pass(ctx, last, true)
 }
 
-// SlotName returns the name of a slot's note at the key's home.
-func (k Key) SlotName(number int) string { return k.own().name(number) }
-
 // MarkAt returns the mark in one slot, or nil.
 func (k Key) MarkAt(ctx context.Context, number int) (*Mark, error) {
 	s, err := k.own().read(ctx, number)

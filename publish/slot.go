@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/slotname"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -93,10 +94,7 @@ func byIdentity(sinks []stage.Sink) []stage.Sink {
 // name returns the note name of a slot. Slot 0 has no number.
 func (q sequence) name(number int) string {
 	_, digest, _ := strings.Cut(runstate.DigestOf(fmt.Appendf(nil, "%q %d %q", q.key, q.again, q.sinks)), ":")
-	if number > 0 {
-		digest += fmt.Sprintf("-%06d", number)
-	}
-	return stage.MarkNote(digest)
+	return slotname.At(stage.MarkNote(digest), number)
 }
 
 func (q sequence) read(ctx context.Context, number int) (slot, error) {

@@ -54,7 +54,7 @@ func (exporter *Exporter) ReportPosition(ctx context.Context, spec plan.Plan, ag
 		}
 		report.Log = log.Status
 		if log.Problem != nil && report.Problem == "" {
-			report.SetProblem(log.Problem)
+			position.SetProblem(&report, log.Problem)
 		}
 	}
 	return report, err

@@ -14,6 +14,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/slotname"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -55,7 +56,7 @@ type fileList struct {
 }
 
 func listOf(key publish.Key, b *runstate.Begun) fileList {
-	return fileList{Files: b.Position.Files, Commits: 1, First: b.Run, Slot: b.Slot, Follows: b.Follows, note: key.SlotName(b.Slot)}
+	return fileList{Files: b.Position.Files, Commits: 1, First: b.Run, Slot: b.Slot, Follows: b.Follows, note: slotname.At(key.ID(), b.Slot)}
 }
 
 // FileLists is the records that a position of files was read from.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/slotname"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -128,7 +129,7 @@ func (v *Survey) readSlots(ctx context.Context, sink *features.Sink) (slots []st
 	unread, wanted := map[string][]string{}, v.recentSequences(sink)
 	slices.SortFunc(names, longestFirst)
 	for _, name := range names {
-		id, number := publish.ParseSlotName(name)
+		id, number := slotname.Parse(name)
 		if wanted == nil || wanted[id] || number > 0 || unread[id] != nil {
 			unread[id] = append(unread[id], name)
 		}
@@ -148,7 +149,7 @@ func (v *Survey) readSlots(ctx context.Context, sink *features.Sink) (slots []st
 			return nil, err
 		}
 		for _, slot := range read {
-			switch id, _ := publish.ParseSlotName(slot.Name); {
+			switch id, _ := slotname.Parse(slot.Name); {
 			case slot.Commit == nil:
 			case slot.Commit.Begun.Run < v.Since:
 				older[id]++

@@ -56,8 +56,8 @@ type TablePosition struct {
 	Moved   bool               `json:"moved,omitempty"`   // by the amendment
 }
 
-// SetProblem records why a run would fail.
-func (r *Report) SetProblem(err error) {
+// SetProblem records why a run would fail. It is not a method, because package pipeline exports Report.
+func SetProblem(r *Report, err error) {
 	failure := outcome.FailedResult(err)
 	r.Problem, r.Next = failure.Error, failure.Next
 }
@@ -78,7 +78,7 @@ func (j *Job) Describe(ctx context.Context, report *Report) error {
 		}
 	}
 	if err != nil {
-		report.SetProblem(err)
+		SetProblem(report, err)
 		if outcome.CodeOf(err) == outcome.Unavailable {
 			return err
 		}

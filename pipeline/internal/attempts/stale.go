@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -12,13 +13,13 @@ import (
 // in a series of its own, so that it has no effect on which attempt is the job's latest.
 const staleSuffix = ".stale"
 
-// MarkStale records stale keys of a request's job, and returns the ID that dismisses them all. It only
+// MarkStale records stale keys of a plan's job, and returns the ID that dismisses them all. It only
 // logs its errors, because the command's outcome does not depend on them.
-func (l Log) MarkStale(req Request, reason string, keys ...string) runstate.Token {
+func (l Log) MarkStale(p plan.Plan, reason string, keys ...string) runstate.Token {
 	id, err := runstate.NewToken(l.Store.Retry.Now(), l.Store.Random)
 	if err == nil {
 		r := outcome.Result{Run: id, Code: outcome.NeedsIntervention}
-		err = l.update(req.Plan.Name, func(d *directory) error { return l.storeStale(d, req, r, reason, keys) })
+		err = l.update(p.Name, func(d *directory) error { return l.storeStale(d, p, r, reason, keys) })
 	}
 	if err != nil {
 		l.Store.Log.Warn("cannot record the keys that lack rows for status", "error", err)
@@ -26,13 +27,13 @@ func (l Log) MarkStale(req Request, reason string, keys ...string) runstate.Toke
 	return id
 }
 
-func (l Log) storeStale(d *directory, req Request, r outcome.Result, reason string, keys []string) error {
+func (l Log) storeStale(d *directory, p plan.Plan, r outcome.Result, reason string, keys []string) error {
 	now := l.Store.Retry.Now().UTC()
 	for _, key := range keys {
-		a := describe(Request{Plan: req.Plan.ForKey(key), Key: key}, r)
+		a := describe(Request{Plan: p.ForKey(key), Key: key}, r)
 		a.Began, a.Ended = now, now
 		a.Stale, a.Error = true, reason
-		if err := d.add(entry{now.UnixNano(), d.series(req.Plan) + staleSuffix, digest(key)}, a); err != nil {
+		if err := d.add(entry{now.UnixNano(), d.series(p) + staleSuffix, digest(key)}, a); err != nil {
 			return err
 		}
 	}

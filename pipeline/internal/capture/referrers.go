@@ -57,7 +57,7 @@ func (c *Tracker) addReferrers(ctx context.Context, j *position.Job, reasons map
 
 func (r *references) read(ctx context.Context, j *position.Job, tables []*request.Table) error {
 	return request.Each(ctx, tables, func(t *request.Table, ctx context.Context) error {
-		mirrors := slices.DeleteFunc(slices.Clone(t.Plan.RowSinks()), func(s plan.Sink) bool { return !s.Mirrors() })
+		mirrors := slices.DeleteFunc(t.Plan.RowSinks(), func(s plan.Sink) bool { return !s.Mirrors() })
 		ledger, err := j.Ledger.OpenLedger(ctx, mirrors, true)
 		defer ledger.Release()
 		if err != nil {

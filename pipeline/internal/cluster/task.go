@@ -143,7 +143,8 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 	}
 	var result taskResult
 	if spec.Scan != nil {
-		if result.Scanned, err = node.scanTask(ctx, spec); err != nil {
+		result.Scanned, err = node.scanTask(ctx, spec)
+		if err != nil {
 			result = taskResult{Error: outcome.WithoutValues(err)}
 		}
 		return node.putJSON(node.taskFile(ref, "result"), result)

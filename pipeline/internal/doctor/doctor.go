@@ -399,7 +399,7 @@ func (d *doctor) checkTiming(ctx context.Context, x *Examined, s plan.Sink) {
 		if d.Plan.Incremental != nil && l.Expiry < position.MinExpiry {
 			report = x.Fail
 		}
-		x.Guarantee += " for retries within " + outcome.Count(int64(l.Expiry.Hours()/24), "day", "days")
+		x.Guarantee += sinks.RetriesWithin + outcome.Count(int64(l.Expiry.Hours()/24), "day", "days")
 		report("commit records", fmt.Sprintf("they are deleted after %s (%s)", brief(l.Expiry), l.ExpiryBy), sinks.KeepRecords)
 	}
 	if l.Archive > 0 && !s.Rejects {

@@ -35,7 +35,7 @@ func (d *draft) reviewEarlierKeys(ctx context.Context) {
 	if len(keys) == 0 { // another process has loaded them
 		return
 	}
-	id := attempts.Log{Store: d.Store}.MarkStale(attempts.Request{Plan: req.Plan}, cause.String()+"; export the key again with --overwrite", keys...)
+	id := attempts.Log{Store: d.Store}.MarkStale(req.Plan, cause.String()+"; export the key again with --overwrite", keys...)
 	afterwards := ""
 	if slices.ContainsFunc(req.Plan.Sinks, lastRowWins) {
 		afterwards = ", which reverts newer values, and then apply the later keys again with --again"

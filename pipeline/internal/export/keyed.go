@@ -147,7 +147,7 @@ func (req keyed) compare(ctx context.Context, exporter *Exporter, r *outcome.Res
 	}
 	editedInPlace := sameContent && !b.Continues()
 	if len(files) > 0 || editedInPlace || !then.Traits().Files { // as opposed to archived or touched files
-		attempts.Log{Store: exporter.Store}.MarkStale(attempts.Request{Plan: req.Plan}, changed, req.Key)
+		attempts.Log{Store: exporter.Store}.MarkStale(req.Plan, changed, req.Key)
 	}
 	if req.Plan.FailOnSourceChange {
 		r.Failed(outcome.Failf(outcome.NeedsIntervention, "", "%s", changed))

@@ -124,7 +124,7 @@ func (req keyless) lastCopy(c *command, s *runstate.State) *runstate.State {
 // losses returns what has become of an ended run at the request's destinations.
 func (req keyless) losses(ctx context.Context, c *command, s *runstate.State) (history.Losses, error) {
 	b := s.Begun
-	_, missing, err := c.StillPublished(ctx, b, !c.readOnly)
+	missing, err := c.WithoutManifest(ctx, b, !c.readOnly)
 	reloads := c.Unrecorded(req.Plan).Action(history.Keyless) == history.Reload
 	switch replaced := errors.Is(err, stage.ErrElsewhere); {
 	case replaced && !reloads:

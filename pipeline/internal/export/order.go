@@ -46,7 +46,7 @@ func compareNumbers(a, b string) int {
 
 // replacesAll reports whether an export leaves nothing of the previous one at a destination.
 func replacesAll(s plan.Sink) bool {
-	return s.ReplacesAll() || s.File && s.Replace == plan.ReplaceOurs || s.Upserts() && s.Records.DeleteMissing
+	return history.ReplacesTable(s) || s.File && s.Replace == plan.ReplaceOurs
 }
 
 // errOutdated ends a request with plan.CatchUp whose rows would overwrite those of the draft's LaterKey.

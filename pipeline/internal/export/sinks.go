@@ -158,12 +158,10 @@ func (t *table) checkLimits(ctx context.Context) error {
 		}
 	}
 	if expiry > 0 { // a lifecycle rule then deletes the evidence that the export was committed
-		t.guarantee += retriesWithin + days(expiry)
+		t.guarantee += sinks.RetriesWithin + days(expiry)
 	}
 	return nil
 }
-
-const retriesWithin = " for retries within "
 
 func days(d time.Duration) string { return outcome.Count(int64(d.Hours()/24), "day", "days") }
 
@@ -186,7 +184,7 @@ func (t *table) checkLifecycle(ctx context.Context, s plan.Sink, l stage.Limits)
 	case l.Expiry < position.MinExpiry:
 		return outcome.Failf(outcome.Usage, "", "destination %s deletes commit records after %s (%s), so an incremental job would lose its position; allow at least %s, %s",
 			s.To, days(l.Expiry), l.ExpiryBy, days(position.MinExpiry), sinks.KeepRecords)
-	case previous == nil || !strings.Contains(previous.Begun.Guarantee, retriesWithin):
+	case previous == nil || !strings.Contains(previous.Begun.Guarantee, sinks.RetriesWithin):
 		t.Log.Warn("commit records expire, so the job must run at least every "+days(l.Expiry/2)+" to renew its position; otherwise "+sinks.KeepRecords,
 			"destination", s.To, "after", days(l.Expiry), "by", l.ExpiryBy)
 	}

@@ -78,10 +78,10 @@ func accumulates(s plan.Sink) bool {
 func (d *draft) warnOverlap(ctx context.Context, runs []runstore.Entry) {
 	filtersByKey := slices.Contains(plan.VariablesOf(d.req.Plan.Where), plan.VarKey)
 	for _, r := range slices.Backward(runs) {
-		if filtersByKey && r.Committed() && r.Begun().Key != d.req.Key {
+		if !r.Committed() || r.View.State.Totals().Rows == 0 {
 			continue
 		}
-		if !r.Committed() || r.View.State.Totals().Rows == 0 {
+		if filtersByKey && r.Begun().Key != d.req.Key {
 			continue
 		}
 		if b := r.Begun(); b.Key != "" && b.Key == d.req.Key && !d.req.SharesSink(b) {

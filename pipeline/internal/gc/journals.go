@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -112,7 +113,7 @@ func (c *collector) journalNeeded(ctx context.Context, s *runstate.State, p plan
 	case s.Decision == runstate.Abort:
 	case b.Key == "" && b.Position == nil && p.Source.Traits().Fingerprinted && published > 0:
 		return "it keeps an export without a key from being repeated"
-	case b.MarkKey() != "" && c.Marks[b.Run] == nil, strings.Contains(b.Guarantee, "for retries within"):
+	case b.MarkKey() != "" && c.Marks[b.Run] == nil, strings.Contains(b.Guarantee, sinks.RetriesWithin):
 		return "it keeps the key committed"
 	case c.Plan != nil && published > 0 && len(p.RowSinks()) != len(c.Plan.RowSinks()):
 		return "forget needs its list of destinations"

@@ -17,7 +17,7 @@ import (
 )
 
 // OfKeyless returns what has become of an ended export without a key. Its manifests stand in for a commit
-// record, and unrecorded has the addresses at which StillPublished has found none.
+// record, and unrecorded has the addresses at which WithoutManifest has found none.
 func (l *Ledger) OfKeyless(ctx context.Context, s *runstate.State, unrecorded []string) (losses Losses, _ error) {
 	for _, absent := range l.Absent {
 		losses = append(losses, l.lossAt(absent, Unrecorded))
@@ -67,7 +67,7 @@ func (l *Ledger) keylessState(ctx context.Context, i int, s *runstate.State) (St
 
 // Replaces reports whether each export to a sink replaces its file, its table or a part of that.
 func Replaces(s plan.Sink) bool {
-	return s.Replace == plan.ReplaceOurs || s.Scoped() || replacesTable(s)
+	return s.Replace == plan.ReplaceOurs || s.Scoped() || ReplacesTable(s)
 }
 
 // displaced reports whether a later export has written to the file or rows that a run has replaced.

@@ -92,9 +92,10 @@ func (scanner *Scanner) doneOutcome(ctx context.Context, b *runstate.Begun) (fou
 	return found, nil
 }
 
-// StillPublished reports whether any row sink still has a keyless run's manifest, and which do
-// not. With renew, it also checks a destination that has lost its hidden directory, by creating one.
-func (scanner *Scanner) StillPublished(ctx context.Context, b *runstate.Begun, renew bool) (published bool, missing []string, _ error) {
+// WithoutManifest returns the addresses of the row sinks that no longer have a keyless run's manifest.
+// With renew, it also checks a destination that has lost its hidden directory, by creating one.
+func (scanner *Scanner) WithoutManifest(ctx context.Context, b *runstate.Begun, renew bool) (missing []string, _ error) {
+	published := false
 	var replaced error
 	manifest := runstate.ManifestName(b.Run)
 	for _, id := range b.OwnSinks() {
@@ -104,7 +105,7 @@ func (scanner *Scanner) StillPublished(ctx context.Context, b *runstate.Begun, r
 		_, err := scanner.noteAt(ctx, b, id, manifest, false)
 		if errors.Is(err, fs.ErrNotExist) && renew {
 			if _, err := scanner.noteAt(ctx, b, id, stage.ForgetNote(b.Run), false); err == nil {
-				return false, nil, fmt.Errorf("an interrupted `clinkctl forget` left the previous export in %s partly deleted; repeat that command, then retry", id.To)
+				return nil, fmt.Errorf("an interrupted `clinkctl forget` left the previous export in %s partly deleted; repeat that command, then retry", id.To)
 			}
 			_, err = scanner.noteAt(ctx, b, id, manifest, true)
 		}
@@ -117,13 +118,13 @@ func (scanner *Scanner) StillPublished(ctx context.Context, b *runstate.Begun, r
 		if errors.Is(err, stage.ErrElsewhere) {
 			replaced = err
 		} else if !errors.Is(err, fs.ErrNotExist) {
-			return false, nil, err
+			return nil, err
 		}
 	}
 	if !published {
-		return false, missing, replaced
+		return missing, replaced
 	}
-	return true, missing, nil
+	return missing, nil
 }
 
 // MissingManifests returns the destinations that no longer have a run's manifest: its own or, if those

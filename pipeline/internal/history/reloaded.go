@@ -25,8 +25,8 @@ func sourceOf(p plan.Plan) string {
 	return p.Source.Path + "\x00" + p.Source.Table
 }
 
-// replacesTable reports whether each export to a sink leaves only its own rows.
-func replacesTable(s plan.Sink) bool {
+// ReplacesTable reports whether each export to a sink leaves only its own rows.
+func ReplacesTable(s plan.Sink) bool {
 	return s.ReplacesAll() || s.Upserts() && s.Records.DeleteMissing
 }
 
@@ -42,7 +42,7 @@ func MakesUpFor(p plan.Plan, b *runstate.Begun, to string) bool {
 	whole := sameTables && len(p.FilterVariables()) == 0
 	for _, s := range p.SinksUnder(now) {
 		switch {
-		case replacesTable(s), s.Replace == plan.ReplaceOurs, s.Upserts() && whole:
+		case ReplacesTable(s), s.Replace == plan.ReplaceOurs, s.Upserts() && whole:
 		case s.Scoped() && s.ReplaceWhere().Covers(then.Sinks[was].ReplaceWhere()):
 		default:
 			return false
@@ -58,7 +58,7 @@ func (r Reloads) Add(b *runstate.Begun) {
 	for i, s := range p.Sinks[:min(len(p.Sinks), len(b.Sinks))] {
 		reload := fullLoad{sink: b.Sinks[i].Identity}
 		switch {
-		case replacesTable(s):
+		case ReplacesTable(s):
 		case s.Upserts() && whole:
 			reload.source = sourceOf(p)
 		default:

@@ -111,7 +111,7 @@ const noRows = "none"
 func (c *cursor) noteRegression(behind cursorcheck.Regression) {
 	at := c.Record.Position
 	highest := cmp.Or(behind.Highest, noRows)
-	refilled := at.Highest == noRows && highest != noRows
+	hasRowsAgain := at.Highest == noRows && highest != noRows
 	hadIDs := isInteger(at.High) && c.lastRange().Low != at.High
 	switch {
 	case highest == noRows && !hadIDs:
@@ -120,7 +120,7 @@ func (c *cursor) noteRegression(behind cursorcheck.Regression) {
 		at.Accepted = behind.Highest
 	case behind.Kind == cursorcheck.AheadOfClock:
 		c.addLoss(cursorcheck.Loss{Kind: behind.Kind, After: c.lastRange().Low, Through: at.High, Highest: highest})
-	case behind.Reused || refilled:
+	case behind.Reused || hasRowsAgain:
 		c.addLoss(cursorcheck.Loss{Kind: behind.Kind, Through: at.High, Highest: highest})
 	case highest != at.Highest:
 		if at.Highest == "" && hadIDs && isBelow(highest, c.lastRange().Low) { // a table that was loaded anew looks the same

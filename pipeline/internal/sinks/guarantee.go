@@ -120,5 +120,9 @@ const (
 	LabelUnkeyed = "exactly_once from this state directory"
 )
 
+// RetriesWithin and a period qualify a guarantee whose commit records expire. Later commands look for
+// this text in stored guarantees.
+const RetriesWithin = " for retries within "
+
 // KeepRecords is the remedy for a lifecycle rule that covers the commit records.
 const KeepRecords = "restrict that rule to the data files, or keep the records elsewhere with metadata_to"

@@ -150,7 +150,8 @@ func (j *Job) startOver(ctx context.Context) error {
 // checkDeliveries decides about the commits after the last recorded one that only the state knows.
 func (j *Job) checkDeliveries(last *runstate.Begun) error {
 	known, loss := j.lastInState[last.Sequence], j.Ledger.RecordsRestored(j.Plan)
-	if j.Plan.Amendment != nil || known == nil || known.Slot <= last.Slot || loss.Action(history.Incremental) != history.Refuse {
+	ahead := known != nil && known.Again == last.Again && known.Slot > last.Slot
+	if j.Plan.Amendment != nil || !ahead || loss.Action(history.Incremental) != history.Refuse {
 		return nil
 	}
 	i := slices.IndexFunc(j.Ledger.Plans, func(s plan.Sink) bool { return s.To == loss.Sink.To })

@@ -54,23 +54,11 @@ func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 		return nil, err
 	}
 	var r relation
-	err = alter.LockPolicy(c.lockTimeout).Do(ctx, func() error {
-		// Planning needs no lock, so a run that has made the same changes and is loading is no obstacle.
-		err := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
-			if r, err = c.resolve(ctx, conn); err == nil {
-				statements, err = r.alterSQL(ctx, conn, changes)
-			}
-			return err
-		})
-		if err != nil || dryRun || statements == nil {
-			return err
+	_, statements, err = c.applyPlan(ctx, dryRun, func(ctx context.Context, conn *pgconn.PgConn) (_, statements []string, err error) {
+		if r, err = c.resolve(ctx, conn); err == nil {
+			statements, err = r.alterSQL(ctx, conn, changes)
 		}
-		made, err := c.alterTables(ctx, []string{r.name}, func(conn *pgconn.PgConn) ([]string, error) { return r.alterSQL(ctx, conn, changes) })
-		if err != nil {
-			return explainAlter(r.name, err, statements)
-		}
-		statements = made
-		return nil
+		return []string{r.name}, statements, err
 	})
 	if errors.Is(err, stage.ErrBusy) {
 		err = fmt.Errorf("alter table %s: %w%s; retry when the other transaction has ended, or raise postgres.lock_timeout", r.name, err, c.lockHolders(ctx, r, ""))
@@ -79,6 +67,30 @@ func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 		return nil, err
 	}
 	return statements, nil
+}
+
+// alterPlan returns the tables that still need changes, and the statements that make them.
+type alterPlan func(context.Context, *pgconn.PgConn) (names, statements []string, err error)
+
+// applyPlan makes a plan's changes in one transaction, and retries while a table is busy.
+func (c *client) applyPlan(ctx context.Context, dryRun bool, plan alterPlan) (names, statements []string, err error) {
+	err = alter.LockPolicy(c.lockTimeout).Do(ctx, func() error {
+		// Planning needs no lock, so a run that has made the same changes and is loading is no obstacle.
+		err := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
+			names, statements, err = plan(ctx, conn)
+			return err
+		})
+		if err != nil || dryRun || statements == nil {
+			return err
+		}
+		made, err := c.alterTables(ctx, names, plan)
+		if err != nil {
+			return explainAlter(strings.Join(names, ", "), err, statements)
+		}
+		statements = made
+		return nil
+	})
+	return names, statements, err
 }
 
 // explainAlter translates the error of the statements that alter a table.
@@ -101,7 +113,7 @@ func explainAlter(table string, err error, statements []string) error {
 
 // alterTables locks tables and runs the statements that they still need. It has no deadline, because the
 // server may have to rewrite them.
-func (c *client) alterTables(ctx context.Context, names []string, needed func(*pgconn.PgConn) ([]string, error)) ([]string, error) {
+func (c *client) alterTables(ctx context.Context, names []string, plan alterPlan) ([]string, error) {
 	defer c.pool.awaitTurn(ctx)()
 	conn, err := c.acquire(ctx)
 	if err != nil {
@@ -114,7 +126,7 @@ func (c *client) alterTables(ctx context.Context, names []string, needed func(*p
 	if err := conn.Exec(ctx, "SET LOCAL lock_timeout = 100; SET LOCAL extra_float_digits = 3; LOCK TABLE "+strings.Join(names, ", ")).Close(); err != nil {
 		return nil, err
 	}
-	statements, err := needed(conn)
+	_, statements, err := plan(ctx, conn)
 	if err == nil && statements != nil {
 		err = conn.Exec(ctx, strings.Join(statements, "; ")).Close()
 	}

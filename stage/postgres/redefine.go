@@ -32,24 +32,8 @@ func (b tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 	if err != nil {
 		return nil, err
 	}
-	var edited []string
-	err = alter.LockPolicy(c.lockTimeout).Do(ctx, func() error {
-		err := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
-			edited, statements, err = redefinitionSQL(ctx, conn, all)
-			return err
-		})
-		if err != nil || dryRun || statements == nil {
-			return err
-		}
-		made, err := c.alterTables(ctx, edited, func(conn *pgconn.PgConn) ([]string, error) {
-			_, statements, err := redefinitionSQL(ctx, conn, all)
-			return statements, err
-		})
-		if err != nil {
-			return explainAlter(strings.Join(edited, ", "), err, statements)
-		}
-		statements = made
-		return nil
+	edited, statements, err := c.applyPlan(ctx, dryRun, func(ctx context.Context, conn *pgconn.PgConn) (_, _ []string, _ error) {
+		return redefinitionSQL(ctx, conn, all)
 	})
 	if errors.Is(err, stage.ErrBusy) {
 		err = fmt.Errorf("alter table %s: %w; retry when the other transaction has ended, or raise postgres.lock_timeout", strings.Join(edited, ", "), err)

@@ -156,7 +156,7 @@ type Limits struct {
 	Expiry   time.Duration // age at which marks are deleted and keys forgotten; 0 means never
 	ExpiryBy string        // the setting that imposes Expiry, for messages
 
-	Archive   time.Duration // age at which marks are archived and cannot be read; 0 means never
+	Archive   time.Duration // age at which commit records are archived and cannot be read; 0 means never
 	ArchiveBy string        // the setting that imposes Archive, for messages
 }
 

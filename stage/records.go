@@ -44,8 +44,6 @@ type Capabilities struct {
 	Mirrors bool `json:"mirrors,omitempty"`
 	// WholeRows means that an upsert replaces the row, so it cannot keep a value that the update lacks.
 	WholeRows bool `json:"whole_rows,omitempty"`
-	// CanMirror means that the backend takes the option changes in mode upsert, and then sets Mirrors.
-	CanMirror bool `json:"-"`
 	// ExactOption, if set, names an option of Place.Reach that raises Guarantee to ExactlyOnce when it is
 	// true, and changes no other capability. It is set for a job that requires that guarantee.
 	ExactOption string `json:"-"`

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Mirror is a table to which captured changes are applied. The mirrors of a run that have one root share
@@ -21,4 +22,10 @@ type Mirror interface {
 // Fencer is the part of a stage.Claimer that a Mirror has too.
 type Fencer interface {
 	Fence(ctx context.Context, h runstate.Handle) error
+}
+
+// CanMirror reports whether a backend can apply captured changes to a table.
+func CanMirror(b stage.Backend) bool {
+	at := stage.Place{Shape: map[string]any{"mode": "upsert", "changes": true}}
+	return b.Capabilities != nil && b.Capabilities(at).Mirrors
 }

@@ -126,7 +126,7 @@ func (s *sink) Limits(ctx context.Context) (limits stage.Limits, err error) {
 	if s.records.Limited != nil {
 		records, err = s.records.Limited.Limits(ctx)
 	}
-	return limits.WithRecords(records), ofRecords(err)
+	return features.JoinLimits(limits, records), ofRecords(err)
 }
 
 func (s *sink) Warnings() (all []string) {

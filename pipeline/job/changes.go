@@ -5,6 +5,7 @@ import (
 	"regexp"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -28,11 +29,9 @@ func (d *decoding) checkCapturedSource(top *section, p *plan.Plan) {
 	}
 }
 
-func canMirror(b stage.Backend) bool { return b.InMode("upsert").CanMirror }
-
 // mirror makes a sink that upserts apply captured changes.
 func (s *section) mirror(backend *stage.Backend, options map[string]any) {
-	if !canMirror(*backend) {
+	if !features.CanMirror(*backend) {
 		s.problem("mode", "the %s backend cannot mirror captured changes; use PostgreSQL, MySQL or Iceberg", backend.Name)
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
@@ -24,7 +25,7 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 	keyOption := "primary_key"
 	switch {
 	case mode != "upsert" && s.d.captures && !hasMode(*backend, "append"):
-		s.problem("to", "the %s backend cannot receive captured changes; write to %s, or to files", backend.Name, s.d.schemesThat(canMirror))
+		s.problem("to", "the %s backend cannot receive captured changes; write to %s, or to files", backend.Name, s.d.schemesThat(features.CanMirror))
 		options["mode"] = backend.Modes()[0]
 		return stage.Capabilities{}
 	case mode != "upsert" && isSQL && options["create_table"] == true:

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/internal/rehearse"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -84,7 +85,7 @@ func (c *client) diagnoseStorage(ctx context.Context, d *stage.Diagnosis, m tabl
 	d.Limits = check("data", dataDir(m))
 	check("table metadata", metadataDir(m))
 	marks := check(recordsCheck, notes)
-	d.Limits = d.Limits.WithRecords(marks)
+	d.Limits = features.JoinLimits(d.Limits, marks)
 }
 
 func (r *root) diagnose(ctx context.Context, d *stage.Diagnosis, random io.Reader) {
@@ -93,7 +94,7 @@ func (r *root) diagnose(ctx context.Context, d *stage.Diagnosis, random io.Reade
 		d.Warn("storage", "not tested, because the catalog has yet to choose the namespace's location", "run doctor again after the first run")
 	} else if d.Try("commit records", err, "correct iceberg.metadata_to or the namespace") {
 		marks := r.rehearse(ctx, d, recordsCheck, dir, random)
-		d.Limits = d.Limits.WithRecords(marks)
+		d.Limits = features.JoinLimits(d.Limits, marks)
 	}
 }
 

@@ -27,6 +27,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/clientpool"
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -71,7 +72,7 @@ func capabilities(at stage.Place) stage.Capabilities {
 	c := stage.Capabilities{Replaces: at.Shape["mode"] == modeReplace, Scope: scope, Modes: []string{modeAppend, modeReplace, modeUpsert}}
 	if at.Shape["mode"] == modeUpsert {
 		c.PrimaryKey, _ = decode.Strings(at.Shape["primary_key"])
-		c.Ordered, c.WholeRows, c.CanMirror = true, true, true
+		c.Ordered, c.WholeRows = true, true
 		c.Mirrors = at.Shape["changes"] == true
 		c.SingleUnit = c.Mirrors
 	}
@@ -184,7 +185,7 @@ func (s *sink) Limits(ctx context.Context) (stage.Limits, error) {
 			return stage.Limits{}, err
 		}
 	}
-	return s.withOrphanAge(all[0].WithRecords(all[1])), nil
+	return s.withOrphanAge(features.JoinLimits(all[0], all[1])), nil
 }
 
 func (s settings) withOrphanAge(l stage.Limits) stage.Limits {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -111,5 +112,5 @@ func (r *root) Probe(ctx context.Context, run runstate.Token) error { return r.p
 // Limits returns only the lifetime of the marks, since nothing is staged here.
 func (r *root) Limits(ctx context.Context) (stage.Limits, error) {
 	l, err := r.limits(ctx, r.dir)
-	return stage.Limits{}.WithRecords(l), err
+	return features.JoinLimits(stage.Limits{}, l), err
 }

@@ -71,9 +71,6 @@ func Capabilities(at stage.Place, modes ...string) stage.Capabilities {
 		c.Guarantee, c.PrimaryKey, c.DeleteMissing = stage.EffectivelyOnce, s.PrimaryKey, s.DeleteMissing
 		c.VersionColumn = s.VersionColumn
 	}
-	if s.Changes {
-		c.Guarantee, c.SingleUnit, c.Mirrors = "", true, true
-	}
 	if s.Mode == "replace" && slices.Contains(modes, s.Mode) {
 		c.Guarantee, c.SingleUnit, c.Replaces, c.Scope = "", true, true, s.ReplaceWhere
 	}
@@ -83,7 +80,10 @@ func Capabilities(at stage.Place, modes ...string) stage.Capabilities {
 // SQLCapabilities is Capabilities for a SQLTable.
 func SQLCapabilities(at stage.Place, modes ...string) stage.Capabilities {
 	c := Capabilities(at, modes...)
-	c.Sifts, c.CanMirror = !c.Mirrors, true
+	if at.Shape["changes"] == true {
+		c.Guarantee, c.SingleUnit, c.Mirrors = "", true, true
+	}
+	c.Sifts = !c.Mirrors
 	return c
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -58,7 +59,7 @@ func All() []Mode {
 		{Name: "tables", Title: "`--from-tables`", Page: "../guides/many-tables.md", Source: Tables,
 			Supports: func(b stage.Backend) bool { return IsFiles(b) || b.TableSets != nil }},
 		{Name: "changes", Title: "`--incremental changes`, appended", Page: "../guides/change-capture.md#change-files", Writes: "append", Flags: captures, Source: Log, Supports: has("append")},
-		{Name: "mirror", Title: "`--incremental changes`, upserted", Page: "../guides/change-capture.md#mirrors", Writes: "upsert", Flags: captures, Source: Log, Supports: canMirror},
+		{Name: "mirror", Title: "`--incremental changes`, upserted", Page: "../guides/change-capture.md#mirrors", Writes: "upsert", Flags: captures, Source: Log, Supports: features.CanMirror},
 		{Name: "state", Title: "`--state sink`", Page: "../operations/state.md#state-in-an-object-store", Flags: "--state sink",
 			Supports: func(b stage.Backend) bool { return b.State != nil }},
 
@@ -101,8 +102,6 @@ func has(mode string) func(stage.Backend) bool {
 }
 
 func isSQL(b stage.Backend) bool { return has("upsert")(b) && b.InMode("upsert").Sifts }
-
-func canMirror(b stage.Backend) bool { return b.InMode("upsert").CanMirror }
 
 func deletesMissing(b stage.Backend) bool {
 	return !IsFiles(b) && b.Capabilities(stage.Place{Shape: map[string]any{"mode": "upsert", "delete_missing": true}}).DeleteMissing

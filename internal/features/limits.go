@@ -1,0 +1,9 @@
+package features
+
+import "github.com/clinkctl/clinkctl/stage"
+
+// JoinLimits returns the limits of a destination whose data and commit records are in different directories.
+func JoinLimits(data, records stage.Limits) stage.Limits {
+	records.Hold, records.HoldBy, records.Access = data.Hold, data.HoldBy, data.Access
+	return records
+}

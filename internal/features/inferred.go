@@ -23,6 +23,7 @@ type JSONTables interface {
 
 // InferredTables is a stage.Tables that stores InferredComment with each column that it creates for a
 // columnar.Column that is Inferred. Where it can, its Alter converts such a column to text on request.
+// A Redefiner does the same, and reports those columns in its Definition instead.
 type InferredTables interface {
 	// DescribeInferred is Describe, and also returns the names of the columns that have the comment.
 	DescribeInferred(ctx context.Context, at stage.Place) (columns []stage.TableColumn, inferred []string, err error)

@@ -36,7 +36,8 @@ func (m *maintainer) compact(ctx context.Context, t *table.Table) (*table.Table,
 			step.Skipped, step.Warn = "cannot compact it: "+err.Error(), true
 			return t, m.report(step, nil)
 		}
-		if step.Skipped, err = m.pendingReplace(ctx); step.Skipped != "" || err != nil || m.DryRun {
+		step.Skipped, err = m.pendingReplace(ctx)
+		if step.Skipped != "" || err != nil || m.DryRun {
 			return t, m.report(step, err)
 		}
 		after, err := m.newRewrite(t).run(ctx, c, l)
@@ -135,7 +136,7 @@ func (r *rewrite) mergeDeletes(ctx context.Context, f tableFile) error {
 	if err := r.announce(ctx, stem+".parquet"); err != nil {
 		return err
 	}
-	merged, err := r.writeDeletesAt(ctx, stem, r.t.Metadata(), f.DataFile(), rows)
+	merged, err := r.writeDeletes(ctx, stem, r.t.Metadata(), f.DataFile(), rows)
 	r.added = append(r.added, merged)
 	return err
 }

@@ -30,7 +30,7 @@ type compaction struct {
 	merges  []tableFile   // with the delete files to merge
 	removed map[fileID]iceberg.DataFile
 	bytes   int64 // of groups
-	more    bool  // is due than one commit does
+	more    bool  // further files are due, beyond the limit of one commit
 
 	manifests []iceberg.ManifestFile // all
 	surplus   int                    // manifests that merging saves
@@ -81,7 +81,8 @@ func (m *maintainer) planCompaction(t *table.Table, manifests []iceberg.Manifest
 	for _, due := range dueGroups(m.rewritable(t, data, deletes), m.targetBytes(t.Metadata())) {
 		var group []tableFile
 		for _, f := range due {
-			if c.more = c.bytes >= compactionBytes && !m.DryRun; c.more {
+			c.more = c.bytes >= compactionBytes && !m.DryRun
+			if c.more {
 				break
 			}
 			group = append(group, f)

@@ -5,7 +5,6 @@ package iceberg
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"slices"
 
@@ -19,12 +18,8 @@ import (
 
 // writeDeletes stores deleted rows of one data file, and returns the file to add to the table. From format
 // version 3 that is a vector, which must have all of the file's deleted rows and replace its former vector.
-func (c *client) writeDeletes(ctx context.Context, m table.Metadata, data iceberg.DataFile, rows *positions) (iceberg.DataFile, error) {
-	return c.writeDeletesAt(ctx, dataDir(m)+"/deletes-"+rand.Text(), m, data, rows)
-}
-
-// writeDeletesAt is writeDeletes with the file's location, up to its extension.
-func (c *client) writeDeletesAt(ctx context.Context, stem string, m table.Metadata, data iceberg.DataFile, rows *positions) (iceberg.DataFile, error) {
+// stem is the file's location without its extension.
+func (c *client) writeDeletes(ctx context.Context, stem string, m table.Metadata, data iceberg.DataFile, rows *positions) (iceberg.DataFile, error) {
 	spec := m.PartitionSpecByID(int(data.SpecID()))
 	if spec == nil {
 		return nil, fmt.Errorf("table %s lacks the partition spec of %s", c.table, data.FilePath())

@@ -5,7 +5,6 @@ package iceberg
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io/fs"
 	"strings"
@@ -103,7 +102,7 @@ func (m *maintainer) storedIntents(ctx context.Context) (intents []intent, _ err
 		} else if strings.HasPrefix(e.Name, intentPrefix) {
 			err = notes.readJSON(ctx, e.Name, &in)
 		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if ignore(err, fs.ErrNotExist) != nil {
 			return nil, err
 		}
 		if in.Table == m.opened.TableUUID().String() {

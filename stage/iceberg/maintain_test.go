@@ -166,7 +166,7 @@ func TestDeletesAreMergedAndThenApplied(t *testing.T) {
 	for i, want := range []int{1, 2, 3, 4, 1, 0} {
 		deleted := newPositions()
 		deleted.Set(uint64(i))
-		f, err := s.writeDeletes(t.Context(), loaded.Metadata(), data[0], deleted)
+		f, err := s.writeDeletes(t.Context(), dataDir(loaded.Metadata())+"/deletes-"+cryptorand.Text(), loaded.Metadata(), data[0], deleted)
 		tt.check(err)
 		tx := loaded.NewTransaction()
 		tt.check(tx.NewRowDelta(nil).AddDeletes(f).Commit(t.Context()))

@@ -4,6 +4,7 @@ package iceberg
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 
 	"github.com/apache/iceberg-go"
@@ -117,7 +118,7 @@ func (c *upsertCommit) deleteFrom(ctx context.Context, m table.Metadata, f table
 	if m.Version() >= 3 {
 		rows.Or(deleted)
 	}
-	return c.writeDeletes(ctx, m, f.DataFile(), rows)
+	return c.writeDeletes(ctx, dataDir(m)+"/deletes-"+rand.Text(), m, f.DataFile(), rows)
 }
 
 // apply adds the run's snapshot. The library cannot remove data files and add delete files in one, so a

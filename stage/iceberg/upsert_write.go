@@ -31,7 +31,8 @@ func (s upsertSink) RestageRows(ctx context.Context, a runstate.Artifact, schema
 		}
 	}
 	a.Ext = data.extension("keys")
-	if w.keyFile.ByteWriter, err = data.dir.Create(ctx, a); err != nil {
+	w.keyFile.ByteWriter, err = data.dir.Create(ctx, a)
+	if err != nil {
 		return nil, fmt.Errorf("stage %s: %w", a.Name(), err)
 	}
 	return w, nil

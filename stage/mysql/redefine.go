@@ -185,7 +185,8 @@ func planForeignKeys(ctx context.Context, tables []*editedTable) error {
 			continue
 		}
 		var err error
-		if t.stored, err = t.Get(ctx, savedKeysRecord); err != nil {
+		t.stored, err = t.Get(ctx, savedKeysRecord)
+		if err != nil {
 			return err
 		}
 		var earlier map[string]string

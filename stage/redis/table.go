@@ -135,7 +135,7 @@ func (t *table) Lookup(ctx context.Context, ops []upsert.Op, found func(int, ups
 	return nil
 }
 
-// Ignore implements upsert.WholeRows.
+// Ignore implements upsert.Ignorer.
 func (t *table) Ignore(names []string) { t.ignored = names }
 
 func without[V any](fields map[string]V, names []string) map[string]V {

@@ -39,7 +39,8 @@ func (c connector) diagnose(ctx context.Context, at stage.Place) (d stage.Diagno
 	for i := range d.Checks[1:] {
 		d.Checks[1+i].Name = "metadata_to: " + d.Checks[1+i].Name
 	}
-	if s.recordsBackend = b; dir == nil {
+	s.recordsBackend = b
+	if dir == nil {
 		d.Warn("inbox", s.place.To+" does not exist, so it was not tested", "check the path; the first run creates it")
 	} else if d.Try("inbox", cmp.Or(s.probe(ctx), s.probeDirectories(ctx)), "ask the server's owner for the permission") {
 		for _, warning := range s.Warnings() {

@@ -43,7 +43,8 @@ func (s direct) createFlags(ctx context.Context, name string) (int, error) {
 // test writes nothing, because the receiver may take every file.
 func (s direct) test(ctx context.Context) (_ *abilities, err error) {
 	found := &abilities{Deletes: true} // there is nothing to delete
-	if found.Lists, err = s.canList(ctx); err == nil {
+	found.Lists, err = s.canList(ctx)
+	if err == nil {
 		found.Syncs, err = s.syncDir(ctx, s.at.path)
 	}
 	return found, err

@@ -22,9 +22,9 @@ type matcher interface {
 	close()
 }
 
-// WholeRows is a Table whose Lookup takes a stored value outside its Columns for a difference.
-type WholeRows interface {
-	// Ignore names the stored values that are none.
+// Ignorer is a Table whose Lookup also reports a row as different if it has values outside its Columns.
+type Ignorer interface {
+	// Ignore names the stored values that Lookup does not compare.
 	Ignore(names []string)
 }
 
@@ -47,8 +47,8 @@ func (s *Sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignore
 	if err != nil {
 		return nil, err
 	}
-	if whole, ok := table.(WholeRows); ok {
-		whole.Ignore(ignored)
+	if ignorer, ok := table.(Ignorer); ok {
+		ignorer.Ignore(ignored)
 	}
 	c := &comparison{writer: &writer{ctx: ctx, sink: s, encoding: e}, table: table}
 	if digester, ok := table.(Digester); ok && !s.keyed() {

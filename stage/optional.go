@@ -159,9 +159,3 @@ type Limits struct {
 	Archive   time.Duration // age at which commit records are archived and cannot be read; 0 means never
 	ArchiveBy string        // the setting that imposes Archive, for messages
 }
-
-// WithRecords returns l for a destination whose marks are in a directory with other limits.
-func (l Limits) WithRecords(records Limits) Limits {
-	records.Hold, records.HoldBy, records.Access = l.Hold, l.HoldBy, l.Access
-	return records
-}

@@ -50,7 +50,7 @@ func (c *Tracker) tryExpect(ctx context.Context, j *position.Job, at history.Pos
 	w := c.batch.Window()
 	for _, t := range listed {
 		ref := t.Listed.Ref
-		all = append(all, &position.Expected{Table: t, Skipped: skipped[ref], Pending: w.Changed[ref], KeepsRows: w.KeepsRows[ref]})
+		all = append(all, &position.Expected{Table: t, Skipped: skipped[ref], Pending: w.Changed[ref]})
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.waiting)) {
 		all = append(all, &position.Expected{Table: &request.Table{Request: j.Request, Name: name}, Skipped: "it is new"})

@@ -92,8 +92,6 @@ type Window struct {
 	Age      time.Duration   // time between them
 	// Changed has the tables, by Ref, that have rows or new columns.
 	Changed map[string]bool
-	// KeepsRows has, with Compare, the tables whose destinations may have rows of dropped partitions.
-	KeepsRows map[string]bool
 	// Noteworthy means that Position holds more news than an offset.
 	Noteworthy bool
 	Diagnosis  stage.Diagnosis // in a dry run: what an administrator should change on the server

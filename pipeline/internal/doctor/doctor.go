@@ -339,7 +339,7 @@ func (d *doctor) diagnoseRecords(ctx context.Context, x *Examined, at stage.Plac
 		c.Name = "metadata_to: " + c.Name
 		x.Checks = append(x.Checks, c)
 	}
-	x.Limits = x.Limits.WithRecords(records.Limits)
+	x.Limits = features.JoinLimits(x.Limits, records.Limits)
 }
 
 // checkContents looks for what is in a run's way at the destination.

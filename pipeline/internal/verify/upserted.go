@@ -142,9 +142,6 @@ func (v *tableVerifier) judge(t *position.Expected, row *ComparedTable, diff fea
 	if !t.Plan.OnlyUpserts() {
 		v.note("the repair also exports the rows again to the destinations that are not upserted")
 	}
-	if row.Kept > 0 && t.Plan.CapturesChanges() {
-		v.note("the repair deletes the rows that %s has kept from dropped partitions", row.To)
-	}
 	if t.Plan.RejectsViolations() {
 		v.note("rows that a constraint has rejected count as missing or altered")
 	}

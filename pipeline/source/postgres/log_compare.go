@@ -36,10 +36,5 @@ func (b *batch) compare(ctx context.Context, members []*sqldb.Member) error {
 	if err := b.read(ctx, stream, &to); err != nil {
 		return err
 	}
-	err = b.describeWindow(ctx, to)
-	b.window.KeepsRows = map[string]bool{}
-	for _, t := range b.tables {
-		b.window.KeepsRows[t.Table.Ref] = t.keepsDropped() && (t.root.Kind == partitionedTable || len(t.leaves)+len(t.dropped) > 1)
-	}
-	return err
+	return b.describeWindow(ctx, to)
 }

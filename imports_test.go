@@ -68,6 +68,7 @@ var layers = []struct {
 	{"internal/filename", []string{"runstate"}},
 	{"internal/splitsink", []string{"runstate", "stage"}},
 	{"internal/clientpool", []string{"stage"}},
+	{"internal/envlocation", []string{"stage"}},
 	{"internal/dbconn", []string{"stage"}},
 	{"pipeline/internal/task", []string{"format/jsontext", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "stage", "publish", "pipeline/plan", "pipeline/source"}},
 	{"pipeline/job", []string{"pipeline/internal/changes", "pipeline/internal/tableset", "pipeline/internal/sourcefiles", "pipeline/internal/sqlparse", "pipeline/internal/transform", "columnar", "format", "runstate", "runstate/vfs", "setting", "stage", "pipeline", "pipeline/plan", "pipeline/source"}},

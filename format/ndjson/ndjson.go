@@ -37,7 +37,7 @@ type Format struct {
 	limit       int // how many bytes a line can have, its line feed aside
 	parsed      bool
 	keepStrings bool
-	recordsPath string
+	recordsPath string // the source applies it before decoding
 }
 
 // New makes the format from its options.
@@ -63,9 +63,6 @@ func read(o *format.Options) Format {
 
 // Parsed is as format.Parsed has it: keys and values were spoken of.
 func (f Format) Parsed() bool { return f.parsed }
-
-// RecordsPath returns the option records, which the caller applies.
-func (f Format) RecordsPath() string { return f.recordsPath }
 
 // SourceOnly returns those of the given options that have no meaning for a sink.
 func (f Format) SourceOnly() []string {

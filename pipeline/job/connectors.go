@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/envlocation"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -23,9 +24,8 @@ import (
 // Database, pipe and command sources. URLs and commands may hold secrets, so no problem quotes them.
 
 var (
-	envReference = regexp.MustCompile(`^env:([A-Za-z_][A-Za-z0-9_]*)$`)
-	descriptor   = regexp.MustCompile(`^/(?:dev|proc/self)/fd/\d+$`)
-	plainValue   = regexp.MustCompile(`^[\pL\pN_-]*$`)
+	descriptor = regexp.MustCompile(`^/(?:dev|proc/self)/fd/\d+$`)
+	plainValue = regexp.MustCompile(`^[\pL\pN_-]*$`)
 )
 
 // databaseOutput is the default output format of a database source.
@@ -58,7 +58,7 @@ func (d *decoding) connector(s *section, p *plan.Plan, at string) (handled, data
 
 // IsDatabase reports whether a value of source.path selects a database.
 func (e Env) IsDatabase(path string) bool {
-	return envReference.MatchString(e.FileLocation(path)) || e.connectorFor(path) != nil
+	return envlocation.Reference.MatchString(e.fileLocation(path)) || e.connectorFor(path) != nil
 }
 
 // connectorFor returns the connector for a URL's scheme, or nil.
@@ -97,7 +97,7 @@ func (d *decoding) databaseSchemes() (names []string) {
 
 func (d *decoding) database(s *section, p *plan.Plan, at string) {
 	src, subject := &p.Source, "is"
-	if m := envReference.FindStringSubmatch(at); m != nil {
+	if m := envlocation.Reference.FindStringSubmatch(at); m != nil {
 		if at = ""; d.env.Getenv != nil {
 			at = strings.TrimSpace(d.env.Getenv(m[1]))
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/envlocation"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/internal/redact"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -36,7 +37,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	if staging := s.text("staging", ""); staging != "" {
 		out.Staging = d.staging(s.at("staging"), staging)
 	}
-	if m := envReference.FindStringSubmatch(to); m != nil && d.env.Getenv != nil {
+	if m := envlocation.Reference.FindStringSubmatch(to); m != nil && d.env.Getenv != nil {
 		out.URLEnv, to = m[1], strings.TrimSpace(d.env.Getenv(m[1]))
 	}
 	d.delegateMetadata(s, to)

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/envlocation"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sqlparse"
@@ -100,7 +101,7 @@ func (b *binder) checkLocation(t *sqlTable, c *sqlConnector) bool {
 	if c.schemes == nil {
 		return true
 	}
-	if m := envReference.FindStringSubmatch(at.Text); m != nil && b.env.Getenv != nil {
+	if m := envlocation.Reference.FindStringSubmatch(at.Text); m != nil && b.env.Getenv != nil {
 		if at.Text = strings.TrimSpace(b.env.Getenv(m[1])); at.Text == "" {
 			return true // Decode reports it
 		}
@@ -143,7 +144,7 @@ func (b *binder) formatOf(t *sqlTable, c sqlConnector, as role) (named, effectiv
 	if as != asSource {
 		effective = b.format
 	}
-	plain, _ := format.CutCompression(b.env.FileLocation(t.location().Text))
+	plain, _ := format.CutCompression(b.env.fileLocation(t.location().Text))
 	for _, k := range b.env.Kinds {
 		usable := as == asSource || k.Name != textinput.Workbook
 		if usable && slices.Contains(k.Exts, strings.ToLower(strings.TrimPrefix(path.Ext(plain), "."))) {

@@ -11,10 +11,11 @@ import (
 
 // recordsPath returns the path of the array of records in each JSON document, or "".
 func (t text) recordsPath() string {
-	if f, ok := t.format.(interface{ RecordsPath() string }); ok {
-		return f.RecordsPath()
+	if t.plan.Source.Format != "ndjson" {
+		return ""
 	}
-	return ""
+	path, _ := t.plan.Source.Options[textinput.RecordsOption].(string)
+	return path
 }
 
 // wrapperWarnings offers the option records if the first file seems to need it, and the job does

@@ -101,7 +101,7 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 	if section["format"] == "lines" {
 		written = "lines"
 	}
-	if to = env.FileLocation(fmt.Sprint(config.ValueAt(s.Values, "sinks.0.to"))); !takesRecords(env, to) {
+	if to = a.fileLocation(fmt.Sprint(config.ValueAt(s.Values, "sinks.0.to"))); !takesRecords(env, to) {
 		if err := s.SetDefault("sinks.0.format", cmp.Or(formatByName(a, to), written)); err != nil {
 			return err
 		}
@@ -189,7 +189,7 @@ var jsonStart = regexp.MustCompile(`^\s*(\[\s*)?\{`)
 // guessFormat detects the source format from the extension or content, unless it was given.
 func guessFormat(ctx context.Context, a *app, env job.Env, values, source map[string]any) error {
 	from, _ := source["path"].(string)
-	from = env.FileLocation(from)
+	from = a.fileLocation(from)
 	if source["table"] != nil || source["tables"] != nil || source["query"] != nil || env.IsDatabase(from) {
 		return nil
 	}
@@ -242,7 +242,7 @@ func firstLines(ctx context.Context, a *app, env job.Env, values, source map[str
 	for _, k := range a.wiring.Formats {
 		delete(source, k.Name)
 	}
-	to := env.FileLocation(fmt.Sprint(config.ValueAt(values, "sinks.0.to")))
+	to := a.fileLocation(fmt.Sprint(config.ValueAt(values, "sinks.0.to")))
 	if takesRecords(env, to) {
 		to = "out/" // never written; a table would need its other settings
 	} else if formatByName(a, to) != "" {

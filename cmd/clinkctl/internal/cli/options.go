@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/envlocation"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
 
@@ -83,6 +84,10 @@ func (a *app) jobEnv() job.Env {
 	return job.Env{Getwd: getwd, Real: a.wiring.FS.Real, Stat: a.wiring.FS.Stat, Now: a.wiring.Now,
 		Kinds: a.wiring.Formats, Backends: a.wiring.Backends, Connectors: a.wiring.Connectors, Getenv: a.wiring.Getenv,
 		Warn: func(message string) { a.log.Warn(message) }}
+}
+
+func (a *app) fileLocation(text string) string {
+	return envlocation.Files(text, a.wiring.Getenv, a.wiring.Backends)
 }
 
 func getwd() (string, error) {

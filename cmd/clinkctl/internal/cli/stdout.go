@@ -51,7 +51,7 @@ func (a *app) decodePrinted(cmd *cobra.Command, s *config.Settings, w session) (
 func (a *app) stdoutFormat(s *config.Settings) string {
 	name, _ := config.ValueAt(s.Values, "source.format").(string)
 	if from, ok := config.ValueAt(s.Values, "source.path").(string); ok && name == "" {
-		name = formatByName(a, a.jobEnv().FileLocation(from))
+		name = formatByName(a, a.fileLocation(from))
 	}
 	if name == "lines" {
 		return name

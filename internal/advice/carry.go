@@ -29,8 +29,8 @@ func Attach(h Holder, text Text) string {
 // Copy gives to what from carries.
 func Copy(to, from Holder) { *to.carrier() = *from.carrier() }
 
-// TextOf returns the attached text, or an empty one.
-func TextOf(h Holder) Text {
+// textOf returns the attached text, or an empty one.
+func textOf(h Holder) Text {
 	if text := h.carrier().text; text != nil {
 		return *text
 	}
@@ -39,7 +39,7 @@ func TextOf(h Holder) Text {
 
 // Of returns the text of one of h's fields: the attached one, unless the field has been changed since.
 func Of(h Holder, field string) Text {
-	if text := TextOf(h); text.plain == field {
+	if text := textOf(h); text.plain == field {
 		return text
 	}
 	return Plain(field)

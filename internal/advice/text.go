@@ -93,7 +93,7 @@ func Render(err error, style Style) string {
 	case *textError:
 		return err.text.In(style)
 	case Holder:
-		text := TextOf(err)
+		text := textOf(err)
 		return replaceLast(message, text.plain, text.In(style))
 	case interface{ Unwrap() error }:
 		causes = []error{err.Unwrap()}

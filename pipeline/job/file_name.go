@@ -181,7 +181,7 @@ func (d *decoding) trigger(s *sink, out *plan.Sink) {
 	}
 }
 
-// checkNamedSinks rejects the settings that conflict with the one unit of a run with file_name.
+// checkNamedSinks rejects the settings that conflict with the single checkpoint of a run with file_name.
 func (d *decoding) checkNamedSinks(p *plan.Plan, checkpoint *section) {
 	for i, s := range p.Sinks {
 		severalFiles := s.MaxFileBytes > 0 || p.CommitCheckpoints

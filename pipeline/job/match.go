@@ -94,7 +94,7 @@ func matches(pattern string, s plan.Sink, subtasks int) string {
 	if len(rest) == 1 && !strings.ContainsAny(name, wildcards) {
 		return ownName(name)
 	}
-	if s.File || s.Named() { // its artifact has another name there
+	if s.File || s.Named() { // its files do not have the default names
 		return ""
 	}
 	if len(rest) != len(s.PartitionBy)+1 {

@@ -57,12 +57,11 @@ func (d *decoding) formatByExtension(s *sink, name string) {
 
 // fileExists reports whether there is a file at a sink's location. Opening the sink reports any error.
 func (d *decoding) fileExists(s *sink) bool {
-	prefix := scheme.FindString(s.filled)
-	if prefix == "" {
+	if !scheme.MatchString(s.filled) {
 		info, err := d.env.Stat(d.absolute(s.filled))
 		return err == nil && info.Regular
 	}
-	i := slices.IndexFunc(d.env.Backends, func(b stage.Backend) bool { return b.Store != nil && b.Scheme+"://" == prefix })
+	i := d.env.storeIndex(s.filled)
 	if i < 0 || d.isDirectory(s.filled) {
 		return false
 	}

@@ -73,7 +73,7 @@ type binder struct {
 	external string
 	// portable means that the query runs in DuckDB only because it did in earlier releases.
 	portable bool
-	// needsPipeline means that the job has settings that those refused for such a query.
+	// needsPipeline means that the job is incremental or commits per checkpoint, which DuckDB cannot do.
 	needsPipeline bool
 
 	exactlyOnce Place    // of an option that asks for it, if any

@@ -17,17 +17,13 @@ import (
 
 // jobArguments renders the arguments that describe the command's job, for a suggested command in the
 // same directory: the job file, the job's flags and their environment variables, --var, --set, and
-// the flags named in more. It leaves out --state, which stateLocation.flags has. p is the decoded job.
+// the flags named in more. It leaves out --state, which stateLocation.flags has, and the flags for the
+// top-level keys in without. p is the decoded job.
 //
 // The result is quoted for a shell, and safe to print and store. A URL loses its password, which the
 // driver can also take from its environment. Any other value that may be secret becomes a reference
 // to a shell variable, such as "${CLINKCTL_FROM_COMMAND:?}", which stops the command if it is unset.
-func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, more ...string) string {
-	return a.jobArgumentsWithout(cmd, p, nil, more...)
-}
-
-// jobArgumentsWithout is jobArguments without the flags for some top-level keys.
-func (a *app) jobArgumentsWithout(cmd *cobra.Command, p plan.Plan, without []string, more ...string) string {
+func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, without []string, more ...string) string {
 	var words []string
 	for _, file := range cmd.Flags().Args() {
 		if strings.HasPrefix(file, "-") {

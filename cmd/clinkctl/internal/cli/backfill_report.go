@@ -87,7 +87,7 @@ func (b *backfill) retryCommand() string {
 		given, _ := b.cmd.Flags().GetStringArray(keysFlag)
 		keys = strings.Join(given, ",")
 	}
-	arguments := b.app.jobArgumentsWithout(b.cmd, p, without, flagsExcept(b.cmd.Flags(), keysFlag, "key")...)
+	arguments := b.app.jobArguments(b.cmd, p, without, flagsExcept(b.cmd.Flags(), keysFlag, "key")...)
 	return fmt.Sprintf("clinkctl run %s --keys=%s%s%s", arguments, quoteLine(keys), overwrite, b.first.session.state.flags)
 }
 

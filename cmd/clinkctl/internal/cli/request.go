@@ -127,7 +127,7 @@ func (a *app) describeJob(cmd *cobra.Command, o request) {
 		again = fmt.Sprint(" --again ", o.again)
 	}
 	p := o.job.Plan
-	a.wiring.Job = func(without ...string) string { return a.jobArgumentsWithout(cmd, p, without, ownsFlag) + again }
+	a.wiring.Job = func(without ...string) string { return a.jobArguments(cmd, p, without, ownsFlag) + again }
 	a.jobText = a.wiring.Job()
 }
 

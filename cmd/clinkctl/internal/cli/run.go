@@ -113,7 +113,7 @@ func (a *app) withRerun(cmd *cobra.Command, o request) plan.Plan {
 			return p
 		}
 	}
-	p.Rerun = fmt.Sprintf("cd %s && clinkctl run %s", quoteLine(dir), a.jobArguments(cmd, p, "again", "overwrite", resyncFlag, ownsFlag))
+	p.Rerun = fmt.Sprintf("cd %s && clinkctl run %s", quoteLine(dir), a.jobArguments(cmd, p, nil, "again", "overwrite", resyncFlag, ownsFlag))
 	if o.key != "" {
 		p.Rerun += " --key=" + quoteLine(o.key)
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // statusFlags holds the flags of status that are not settings.
@@ -104,7 +103,7 @@ func destinationExports(a *app, groups []runGroup, whole bool) groupExports {
 	for i, g := range groups {
 		for _, p := range g.plans {
 			ctx, cancel := context.WithTimeout(context.Background(), destinationTimeout)
-			exports, err := exportsOf(ctx, a.engine(g.session.state), p, whole || slices.ContainsFunc(g.names, isRunID))
+			exports, err := exportsOf(ctx, a.engine(g.session.state), p, whole || slices.ContainsFunc(g.names, status.IsRunID))
 			if cancel(); err != nil {
 				a.log.Warn("cannot read the destinations; using only the state", "job", p.Name, "error", err)
 				continue
@@ -116,11 +115,6 @@ func destinationExports(a *app, groups []runGroup, whole bool) groupExports {
 		}
 	}
 	return all
-}
-
-func isRunID(name string) bool {
-	_, err := runstate.ParseToken(name)
-	return err == nil
 }
 
 // exportsOf returns a job's whole history, or its latest exports. A failed key needs the whole, since

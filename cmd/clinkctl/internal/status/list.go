@@ -30,6 +30,12 @@ type Query struct {
 	Exports map[string][]pipeline.PastExport
 }
 
+// IsRunID reports whether one of a query's names selects a run instead of a job.
+func IsRunID(name string) bool {
+	_, err := runstate.ParseToken(name)
+	return err == nil
+}
+
 // List returns the selected runs, oldest first within each job, and the names that match nothing.
 func List(e *pipeline.Engine, q Query) (runs []Run, unknown []string, err error) {
 	jobs, err := e.Jobs()
@@ -38,10 +44,7 @@ func List(e *pipeline.Engine, q Query) (runs []Run, unknown []string, err error)
 	}
 	jobs = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(jobs, maps.Keys(q.Exports)))))
 	found := map[string]bool{}
-	namesRun := slices.ContainsFunc(q.Names, func(name string) bool {
-		_, err := runstate.ParseToken(name)
-		return err == nil
-	})
+	namesRun := slices.ContainsFunc(q.Names, IsRunID)
 	read := func(job string) ([]pipeline.Entry, error) {
 		switch {
 		case q.Health && !namesRun:

@@ -3,7 +3,6 @@ package job
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/splitsink"
@@ -19,8 +18,10 @@ const (
 
 // delegateMetadata hands a sink's metadata_to to a backend that has an option of that name.
 func (d *decoding) delegateMetadata(s *section, to string) {
-	b := d.backendOf(to)
-	if s.values[metadataTo] == nil || !slices.ContainsFunc(b.Options, func(k setting.Key) bool { return k.Path == metadataTo }) {
+	b := d.backendOf(to, func(b stage.Backend) bool {
+		return slices.ContainsFunc(b.Options, func(k setting.Key) bool { return k.Path == metadataTo })
+	})
+	if b == nil || s.values[metadataTo] == nil {
 		return
 	}
 	given := s.section(b.Name)
@@ -30,17 +31,6 @@ func (d *decoding) delegateMetadata(s *section, to string) {
 	s.values = maps.Clone(s.values)
 	s.values[b.Name] = options
 	delete(s.values, metadataTo)
-}
-
-// backendOf returns the backend of a URL, or the zero value.
-func (d *decoding) backendOf(url string) stage.Backend {
-	name, _, _ := strings.Cut(url, "://")
-	for _, b := range d.env.Backends {
-		if b.Scheme == name || slices.Contains(b.Aliases, name) {
-			return b
-		}
-	}
-	return stage.Backend{}
 }
 
 // metadata reads where a file sink keeps its commit records.

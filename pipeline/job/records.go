@@ -111,9 +111,14 @@ func (d *decoding) hasBackend(to string) bool {
 
 // recordBackend returns the backend of a table or topic URL, or nil.
 func (d *decoding) recordBackend(url string) *stage.Backend {
+	return d.backendOf(url, func(b stage.Backend) bool { return b.Capabilities != nil })
+}
+
+// backendOf returns the backend of a URL if it satisfies can, or nil.
+func (d *decoding) backendOf(url string, can func(stage.Backend) bool) *stage.Backend {
 	name, _, ok := strings.Cut(url, "://")
 	for i, b := range d.env.Backends {
-		if ok && b.Capabilities != nil && (b.Scheme == name || slices.Contains(b.Aliases, name)) {
+		if ok && can(b) && (b.Scheme == name || slices.Contains(b.Aliases, name)) {
 			return &d.env.Backends[i]
 		}
 	}

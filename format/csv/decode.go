@@ -218,8 +218,8 @@ func (d *decoder) ragged(b []byte, start, n, next int, how outcome) *format.Data
 	n, last, next, how := d.rest(b, n, next, how)
 	if how != recordOver {
 		e := d.fault(b, field{from: next, to: next, open: next}, how, start, next) // as rejected rows have always shown it
-		e.Advice = d.fault(b, last, how, start, next).Advice
-		return e
+		inField := d.fault(b, last, how, start, next)
+		return advise(e, advice.Of(inField, inField.Advice))
 	}
 	whose := "the header has"
 	if d.inOrder {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/envlocation"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/internal/redact"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -36,7 +37,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	if staging := s.text("staging", ""); staging != "" {
 		out.Staging = d.staging(s.at("staging"), staging)
 	}
-	if m := envReference.FindStringSubmatch(to); m != nil && d.env.Getenv != nil {
+	if m := envlocation.Reference.FindStringSubmatch(to); m != nil && d.env.Getenv != nil {
 		out.URLEnv, to = m[1], strings.TrimSpace(d.env.Getenv(m[1]))
 	}
 	d.delegateMetadata(s, to)
@@ -110,9 +111,14 @@ func (d *decoding) hasBackend(to string) bool {
 
 // recordBackend returns the backend of a table or topic URL, or nil.
 func (d *decoding) recordBackend(url string) *stage.Backend {
+	return d.backendOf(url, func(b stage.Backend) bool { return b.Capabilities != nil })
+}
+
+// backendOf returns the backend of a URL if it satisfies can, or nil.
+func (d *decoding) backendOf(url string, can func(stage.Backend) bool) *stage.Backend {
 	name, _, ok := strings.Cut(url, "://")
 	for i, b := range d.env.Backends {
-		if ok && b.Capabilities != nil && (b.Scheme == name || slices.Contains(b.Aliases, name)) {
+		if ok && can(b) && (b.Scheme == name || slices.Contains(b.Aliases, name)) {
 			return &d.env.Backends[i]
 		}
 	}

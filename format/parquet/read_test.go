@@ -424,7 +424,7 @@ func TestWideSchemas(t *testing.T) {
 			t.Fatal(err)
 		}
 		least := time.Hour
-		for range 3 {
+		for range 10 {
 			begin := time.Now()
 			if _, _, err := rowsOf(tableOf(t, nil, file), schema, 0, 0, 1, false); err != nil {
 				t.Fatal(err)

@@ -173,7 +173,8 @@ func TestBacklogIsCommittedInSteps(t *testing.T) {
 func TestManualGivesTheCurrentRows(t *testing.T) {
 	manual, err := os.ReadFile("../../../../../docs/guides/change-capture.md")
 	must(t, err)
-	_, query, _ := strings.Cut(string(manual), "```sql\n")
+	_, section, _ := strings.Cut(string(manual), "## Change files")
+	_, query, _ := strings.Cut(section, "```sql\n")
 	query, _, _ = strings.Cut(query, "```")
 	j := newJob(t, plain, `{to: "env:MIRROR", table: changes, create_table: true}`)
 	j.write("table: t")

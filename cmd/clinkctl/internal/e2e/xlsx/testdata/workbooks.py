@@ -1,5 +1,6 @@
 """Writes the test workbooks to the current directory."""
 
+from collections.abc import Sequence
 from datetime import date, datetime, time, timedelta
 
 import xlsxwriter
@@ -27,7 +28,7 @@ VALUES = {
 }
 
 
-def book(*rows: list[object]) -> Workbook:
+def book(*rows: Sequence[object]) -> Workbook:
     result = Workbook()
     for row in rows:
         result.active.append(row)

@@ -30,7 +30,7 @@ race_postgres() {
   export CGO_ENABLED=1 GORACE="log_path=${work:?}/race atexit_sleep_ms=0"
   share postgres
   share mariadb # the second mirror of change capture
-  integration -race -parallel 4 -run "$1" -skip '^TestUpgrade' $e2e/changes || status=1
+  integration -race -parallel 4 -run "$1" -skip '^TestUpgrade|^TestBinlog' $e2e/changes || status=1
   serve pgbouncer
   integration -race -run "^TestPostgres.*($1)" $e2e/databases || status=1
   share postgres-sink

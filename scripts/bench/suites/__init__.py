@@ -25,7 +25,7 @@ Benchmark = Callable[[Bench], Iterator[Row]]
 
 RELEASE: dict[str, Benchmark] = {
     "csv-parquet": partial(files.convert, "csv", "parquet", threads=(1, 2), rounds=7, pyarrow=True, headline=True),
-    "strings": partial(files.convert, "csv", "parquet", table="strings", rows=200_000, threads=(1, 2), headline=True),
+    "strings": partial(files.convert, "csv", "parquet", table="strings", rows=200_000, threads=(1, 2)),
     "wide": partial(files.convert, "csv", "parquet", table="wide", rows=100_000),
     "numeric": partial(files.convert, "csv", "parquet", table="numeric"),
     "parquet-csv": partial(files.convert, "parquet", "csv", threads=(1, 2), rounds=7, headline=True),

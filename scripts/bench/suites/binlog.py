@@ -87,7 +87,7 @@ def to_mirror(b: Bench) -> Iterator[Row]:
 
     tools = {OURS: source.to_mirror(mirror), packages.label("ingestr"): peer}
     samples = b.compare(tools, correct, 3, before_round=lambda: source.change(transactions), before_run=lambda: mirror.sql("VACUUM ANALYZE", "CHECKPOINT"))
-    yield versus(f"MySQL change capture to a PostgreSQL mirror, {1000 * transactions:,} changes", samples)
+    yield versus(f"MySQL change capture to a PostgreSQL mirror, {1000 * transactions:,} changes", samples, headline="MySQL changes to a mirror")
 
 
 def large_transaction(b: Bench) -> Iterator[Row]:

@@ -84,7 +84,7 @@ def to_parquet(b: Bench) -> Iterator[Row]:
 
     samples = b.compare({OURS: ours, f"`pg_recvlogical` {pg.version}": peer}, correct, 3, before_round=change)
     task = f"Change capture to Parquet, {1000 * transactions:,} changes"
-    yield versus(task, samples, note="The peer stores the messages unparsed", headline="Changes to Parquet")
+    yield versus(task, samples, note="The peer stores the messages unparsed")
     yield idle
 
 
@@ -102,7 +102,7 @@ def to_mirror(b: Bench) -> Iterator[Row]:
 
     tools = {OURS: source.to_mirror(mirror), packages.label("ingestr"): peer}
     samples = b.compare(tools, correct, 3, before_round=lambda: source.change(transactions), before_run=lambda: mirror.sql("VACUUM ANALYZE", "CHECKPOINT"))
-    yield versus(f"Change capture to a PostgreSQL mirror, {1000 * transactions:,} changes", samples, headline="Changes to a mirror")
+    yield versus(f"Change capture to a PostgreSQL mirror, {1000 * transactions:,} changes", samples, headline="PostgreSQL changes to a mirror")
 
 
 def verify(b: Bench) -> Iterator[Row]:

@@ -50,7 +50,7 @@ def convert(
             f"{task}, {data.rows:,} {SHAPES[table]}, {n} thread{'s' * (n > 1)}",
             samples,
             note=f"{sizes[OURS] / 1e6:.1f} MB, {sizes[OURS] / min(sizes[tool] for tool in tools):.2f} of the smallest peer's",
-            headline=task + ", long strings" * (table == "strings") if headline and n == 2 else "",
+            headline=task if headline and n == 2 else "",
         )
 
 

@@ -57,7 +57,8 @@ def upsert(b: Bench) -> Iterator[Row]:
 
     rows = b.size(1_000_000)
     samples = compare(rows, {OURS: ours, name: [*peer, "upsert", changes, columns]})
-    yield versus(f"{changed:,} scattered upserts into {rows:,} Iceberg rows", samples, note="Full build; the peer rewrites the data files")
+    note = "Full build; the peer rewrites the data files"
+    yield versus(f"{changed:,} scattered upserts into {rows:,} Iceberg rows", samples, note=note, headline="Upsert into Iceberg")
     samples = compare(10 * rows, {OURS: ours})
     yield Row(f"{changed:,} scattered upserts into {10 * rows:,} Iceberg rows", samples[OURS], note="Full build")
 

@@ -68,7 +68,7 @@ def mariadb_parquet(b: Bench) -> Iterator[Row]:
         f"`mariadb-dump` {db.version}": ["mariadb-dump", *db.login, "--single-transaction", "--result-file", dump, "bench", "t"],
     }
     samples = b.compare(tools, lambda tool: data.matches(data_files(b.out)) if tool == OURS else count_lines(["cat", dump], "^([0-9]") == data.rows, 5)
-    yield versus(f"MariaDB {db.version} to Parquet, {data.rows:,} mixed rows", samples, note="The peer writes uncompressed SQL", headline="MariaDB to a file")
+    yield versus(f"MariaDB {db.version} to Parquet, {data.rows:,} mixed rows", samples, note="The peer writes uncompressed SQL")
 
 
 def export_tables(b: Bench, pg: Postgres) -> Command:
@@ -89,7 +89,7 @@ def large_tables(b: Bench) -> Iterator[Row]:
     samples = b.compare({OURS: export_tables(b, pg), **peers}, correct, 3)
     for peer, note in zip(peers, ["", "The peer writes text with gzip", "The peer writes uncompressed text"], strict=True):
         task = f"8 PostgreSQL tables to Parquet, {data.rows:,} mixed rows"
-        yield Row(task, samples[OURS], {peer: samples[peer]}, note, headline="" if note else "8 tables to Parquet")
+        yield Row(task, samples[OURS], {peer: samples[peer]}, note)
 
 
 def small_tables(b: Bench, tables: int, rounds: int) -> Iterator[Row]:

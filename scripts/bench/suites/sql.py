@@ -32,7 +32,7 @@ def compare(b: Bench, data: Table, name: str) -> Row:
     expected = query(f"{view}; {digest.format(select)}")
     tools: dict[str, Command] = {OURS: b.export(job), f"DuckDB {packages.versions['duckdb-cli']}": [cli, "-init", os.devnull, "-c", copy]}
     samples = b.compare(tools, lambda _: query(digest.format(f"FROM read_parquet({list(map(str, data_files(b.out)))})")) == expected, 3)
-    return versus(f"SQL with {name}, CSV to Parquet, {data.rows:,} mixed rows", samples, headline="Filtered CSV to Parquet" * (name == "a date filter"))
+    return versus(f"SQL with {name}, CSV to Parquet, {data.rows:,} mixed rows", samples)
 
 
 def queries(b: Bench) -> Iterator[Row]:

@@ -76,7 +76,7 @@ def sftp(b: Bench) -> Iterator[Row]:
         inbox.mkdir()
         inbox.chmod(0o777)
 
-    yield versus(f"CSV to SFTP (OpenSSH), {mib:,} MiB", b.compare(tools, lambda _: holds(inbox, source), 3, before_run=empty), headline="Upload over SFTP")
+    yield versus(f"CSV to SFTP (OpenSSH), {mib:,} MiB", b.compare(tools, lambda _: holds(inbox, source), 3, before_run=empty))
 
 
 def hdfs(b: Bench) -> Iterator[Row]:

@@ -88,7 +88,7 @@ def redis(b: Bench) -> Iterator[Row]:
         lambda: run(*cli, "EVAL", reset, "0", str(work.count)),
         lambda: run(*cli, "EVAL", digest, "0", str(work.count)),
     )
-    yield versus(f"Upsert into Redis, {work.count:,} rows", samples, note="The peer reads a file of commands", headline="Upsert into Redis")
+    yield versus(f"Upsert into Redis, {work.count:,} rows", samples, note="The peer reads a file of commands")
 
 
 def cassandra(b: Bench) -> Iterator[Row]:

@@ -396,7 +396,7 @@ func (d *doctor) checkTiming(ctx context.Context, x *Examined, s plan.Sink) {
 		x.Fail("timeouts", fmt.Sprintf("hold %s <= %s, margin %s (%s)", brief(t.Hold), need, brief(t.Margin()), l.HoldBy), advice.Offer(ctx, fix))
 	}
 	if report := x.Warn; l.Expiry > 0 && !s.Rejects {
-		if d.Plan.Incremental != nil && l.Expiry < position.MinExpiry {
+		if s.Numbered() || d.Plan.Incremental != nil && l.Expiry < position.MinExpiry {
 			report = x.Fail
 		}
 		x.Guarantee += sinks.RetriesWithin + outcome.Count(int64(l.Expiry.Hours()/24), "day", "days")

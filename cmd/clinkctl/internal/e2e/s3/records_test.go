@@ -108,6 +108,16 @@ func TestShortExpirationNeedsMetadataTo(t *testing.T) {
 	}
 }
 
+func TestPartNumbersNeedLastingRecords(t *testing.T) {
+	t.Parallel()
+	w := newS3World(t)
+	w.store.SetLifecycle(bucket, s3test.LifecycleRule{ID: "tidy", Prefix: prefix, ExpireAfter: 30})
+	w.call("doctor", w.job()).Exits(0, "")
+	const name, commit = "--set=sinks.0.file_name=orders_{part}.csv", "--commit=checkpoint"
+	w.call("doctor", w.job(), name, commit, "--subtasks=1").Exits(4, "")
+	w.run(name, commit, "--subtasks=1").Exits(64, "").Says("could start again at 1", "metadata_to")
+}
+
 func TestTransitionsThatArchiveRecords(t *testing.T) {
 	t.Parallel()
 	const old, current = "varies_by_storage_class", "all_storage_classes_128K"

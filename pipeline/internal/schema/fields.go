@@ -11,7 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// fieldRules say what becomes of the new fields of a struct.
+// fieldRules control how the new fields of a struct are handled.
 type fieldRules struct {
 	add    bool // the job accepts them
 	defers bool // those without values stay out, as in canDefer

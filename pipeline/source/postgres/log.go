@@ -99,7 +99,8 @@ func (l *changeLog) open(ctx context.Context, r changes.Request) (at position, e
 	if l.options.Slot != "" && at.Slot != "" && l.options.Slot != at.Slot && !r.Restart {
 		return at, sqldb.Refusef("the job's position is in the slot %s, not %s; remove the setting slot", at.Slot, l.options.Slot)
 	}
-	if at.Slot = cmp.Or(l.options.Slot, at.Slot); at.Slot == "" {
+	at.Slot = cmp.Or(l.options.Slot, at.Slot)
+	if at.Slot == "" {
 		database, err := l.control.Query(ctx, "SELECT current_database()")
 		if err != nil {
 			return at, err

@@ -61,7 +61,8 @@ func (r *changeRows) Append(data []byte) (_ []byte, err error) {
 		return r.appendChange(data, copied)
 	}
 	for ; len(r.left) == 0 && r.next <= len(r.table.rows.chunks); r.next++ {
-		if r.buffer, err = r.spool.chunk(&r.table.rows, r.next, r.buffer); err != nil {
+		r.buffer, err = r.spool.chunk(&r.table.rows, r.next, r.buffer)
+		if err != nil {
 			return data, err
 		}
 		r.left = r.buffer
@@ -74,7 +75,8 @@ func (r *changeRows) Append(data []byte) (_ []byte, err error) {
 	if r.copy == nil {
 		return data, io.EOF
 	}
-	if r.scratch, err = r.copy.Append(r.scratch[:0]); err != nil {
+	r.scratch, err = r.copy.Append(r.scratch[:0])
+	if err != nil {
 		return data, err
 	}
 	var offset uint32

@@ -21,7 +21,7 @@ var choices = []struct {
 	{"different job configuration|belongs to (another )?job", []string{"edit"}},
 	{"this job has no position", append([]string{"edit", secondJob}, damage...)},
 	{"was abandoned after publishing|only some checkpoints", append([]string{"abandon", "corrected file", "edit"}, damage...)},
-	{"belongs to run .* of another job", []string{"single-table job"}},
+	{"belongs to run .* of another job|no table matches .* apart from the excluded", []string{"single-table job"}},
 	{"was missing from the source in run .* and is back with", []string{"removed table"}},
 	{"the records of the files that this job exported before run .* were deleted", []string{"early cleanup"}},
 	{"LOST: ", append([]string{"consumer", "forget"}, damage...)},

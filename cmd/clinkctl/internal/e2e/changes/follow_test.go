@@ -168,7 +168,7 @@ func TestFollowKeepsWhatTheUserAdded(t *testing.T) {
 			j.assertRows()
 			j.to.expect(`SELECT pg_typeof(id), loaded, col_description('users'::regclass, 2), to_regclass('by_zip'), has_table_privilege('public', 'users', 'SELECT') FROM users`,
 				"uuid 9 postal by_zip t")
-			j.to.expect("SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid IN ('users'::regclass, 'orders'::regclass) ORDER BY 1",
+			j.to.expect("SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE contype <> 'n' AND conrelid IN ('users'::regclass, 'orders'::regclass) ORDER BY 1",
 				"FOREIGN KEY (user_id) REFERENCES users(id)", "PRIMARY KEY (id)", "PRIMARY KEY (zip)", "UNIQUE (id)")
 		})
 	}

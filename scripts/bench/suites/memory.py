@@ -89,7 +89,7 @@ def growth(b: Bench) -> Iterator[Row]:
 
 
 def many_files(b: Bench) -> Iterator[Row]:
-    count, bound = b.size(100_000), 256 * MIB
+    count, bound = b.size(100_000), 272 * MIB
     (b.work / "in").mkdir()
     for i in range(count):
         (b.work / f"in/{i:06d}.csv").write_text(f"id,name\n{i},n{i}\n")

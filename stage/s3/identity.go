@@ -6,7 +6,9 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"strings"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/clinkctl/clinkctl/stage"
@@ -52,6 +54,11 @@ func (s *sink) rewriteID(ctx context.Context, current *s3.HeadObjectOutput) erro
 	in := s.putInput(s.at.key(idNote), cmp.Or(current.Metadata[metaToken], s.id), []byte(s.id+"\n"))
 	in.IfMatch = current.ETag
 	_, err := s.client.PutObject(ctx, in)
+	if isTaken(err) { // Ceph matches only an ETag without quotes
+		in = s.putInput(*in.Key, in.Metadata[metaToken], []byte(s.id+"\n"))
+		in.IfMatch = new(strings.Trim(aws.ToString(current.ETag), `"`))
+		_, err = s.client.PutObject(ctx, in)
+	}
 	if isUnconditional(err) {
 		err = s.putObject(ctx, *in.Key, in.Metadata[metaToken], []byte(s.id+"\n"), false)
 	}

@@ -54,7 +54,8 @@ long:unit() { gotest -tags long -timeout 1h ./...; }
 long:race() {
   need gcc build-essential
   export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 # each process that a test starts would sleep for a second
-  gotest -race -short -timeout 1h ./format ./runstate/... ./stage/... ./publish/... ./pipeline/... ./cmd/...
+  gotest -race -short -timeout 1h ./format ./runstate/... ./stage/... ./publish/... ./pipeline/... ./cmd/clinkctl/internal/temporal
+  gotest -race -short -timeout 1h -tags slim ./cmd/... # each start of the full build would take most of a second
 }
 
 long:race-postgres() { race_postgres '.*'; }

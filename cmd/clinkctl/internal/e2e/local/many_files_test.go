@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
@@ -22,8 +23,22 @@ import (
 // heapProbe is a store that samples the live heap as its files are opened.
 type heapProbe struct {
 	stage.Store
-	opens *int
-	peak  *uint64
+	heap *heapSampler
+}
+
+type heapSampler struct {
+	mu    sync.Mutex
+	opens int
+	peak  uint64
+}
+
+func (s *heapSampler) countOpen() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.opens++
+	if s.opens%499 == 0 {
+		s.peak = max(s.peak, memory().HeapAlloc)
+	}
 }
 
 func memory() (m runtime.MemStats) {
@@ -33,9 +48,7 @@ func memory() (m runtime.MemStats) {
 }
 
 func (p heapProbe) Open(ctx context.Context, name, version string, at int64) (io.ReadCloser, error) {
-	if *p.opens++; *p.opens%499 == 0 {
-		*p.peak = max(*p.peak, memory().HeapAlloc)
-	}
+	p.heap.countOpen()
 	return p.Store.Open(ctx, name, version, at)
 }
 
@@ -72,18 +85,18 @@ func TestSmallFilesShareBuffers(t *testing.T) {
 			from := writeSmallFiles(w, ext, content)
 			var outputs []string
 			for _, workers := range []string{"1", "4"} {
-				wiring, opens, peak := production.Wiring(), 0, uint64(0)
+				wiring, heap := production.Wiring(), &heapSampler{}
 				i := slices.IndexFunc(wiring.Backends, func(b stage.Backend) bool { return b.Scheme == "" })
 				open := wiring.Backends[i].Store
 				wiring.Backends[i].Store = func(ctx context.Context, at stage.Place) (stage.Store, error) {
 					store, err := open(ctx, at)
-					return heapProbe{store, &opens, &peak}, err
+					return heapProbe{store, heap}, err
 				}
 				before := memory()
 				w.Call(wiring, "run", "--name", "j"+workers, "--from", from, "--to", w.Path(workers+".parquet"), "--workers", workers).Exits(0, "")
 				const limit = 24 << 20 // a block for each file would take 375 MiB
-				if peak == 0 || peak > before.HeapAlloc+limit {
-					t.Errorf("%s workers: the live heap grew from %d to %d bytes", workers, before.HeapAlloc, peak)
+				if heap.peak == 0 || heap.peak > before.HeapAlloc+limit {
+					t.Errorf("%s workers: the live heap grew from %d to %d bytes", workers, before.HeapAlloc, heap.peak)
 				}
 				file := w.ReadFile(workers + ".parquet")
 				footer := 8 + int(binary.LittleEndian.Uint32([]byte(file[len(file)-8:]))) // it names the run

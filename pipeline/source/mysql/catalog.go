@@ -37,20 +37,26 @@ func (c *catalog) Share(ctx context.Context, members []*sqldb.Member) error {
 // takeSnapshot opens every table, and then reads a row of each. That fails for a table which was truncated
 // or rebuilt after the snapshot began. InnoDB begins it at the first such read, when all tables are locked,
 // but several engines agree on a moment only at the start of the transaction.
-func (c *catalog) takeSnapshot(ctx context.Context, members []*sqldb.Member) (err error) {
+func (c *catalog) takeSnapshot(ctx context.Context, members []*sqldb.Member) error {
 	start := "START TRANSACTION READ ONLY"
+	var relations []sqldb.Relation
 	for _, m := range members {
+		relations = append(relations, m.Relation)
 		if c.engines[m.Table.Name] != "InnoDB" {
 			start = startSnapshot
 		}
 	}
-	if err := c.Exec(ctx, repeatableRead, start); err != nil {
-		return err
-	}
-	for _, m := range members {
-		if m.Fields, err = m.DB.(*database).open(ctx, m.Relation); err != nil {
+	begin := func() error { return c.Exec(ctx, repeatableRead, start) }
+	open := func(i int) (err error) {
+		m := members[i]
+		m.Fields, err = m.DB.(*database).open(ctx, m.Relation)
+		if err != nil {
 			return fmt.Errorf("table %s: %w", m.Table.Ref, err)
 		}
+		return nil
+	}
+	if err := c.beginLocked(ctx, relations, begin, open); err != nil {
+		return err
 	}
 	for _, m := range members {
 		if c.engines[m.Table.Name] == "" { // a view's first row may cost as much as all

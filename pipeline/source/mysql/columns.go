@@ -23,8 +23,11 @@ func (db *database) startEmpty(ctx context.Context, r sqldb.Relation) (*sqldb.Re
 	}
 	db.omitted = c.omitted
 	result, err := start(append([]string{"*"}, c.invisible...)...)
-	if n := errorNumber(err); n != errTableDenied && n != errColumnDenied {
+	if !isDenied(err) {
 		return result, err
+	}
+	if db.wanted.Key { // the log has whole rows
+		return nil, sqldb.Refusef("%w; change capture needs SELECT on the whole table", err)
 	}
 	if list := slices.Concat(c.visible, c.invisible, c.unknown); !db.wanted.All && len(list) > 0 {
 		return start(list...)
@@ -44,14 +47,7 @@ type tableColumns struct {
 }
 
 func (db *database) listColumns(ctx context.Context, table string) (c tableColumns, err error) {
-	show := "SHOW FULL COLUMNS FROM " + table
-	header, rows, err := db.Table(ctx, show)
-	if errorNumber(err) == errConcurrentDDL { // while other tables are locked, SHOW does not wait, but SELECT does
-		if _, err := db.Unprepared(ctx, "SELECT 1 FROM "+table+" LIMIT 0"); err != nil {
-			return c, err
-		}
-		header, rows, err = db.Table(ctx, show)
-	}
+	header, rows, err := db.Table(ctx, "SHOW FULL COLUMNS FROM "+table)
 	if err != nil {
 		return c, err
 	}

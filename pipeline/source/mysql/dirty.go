@@ -21,11 +21,14 @@ var _ interface {
 } = (*database)(nil)
 
 // queryAt runs a query in a transaction of its own.
-func (db *database) queryAt(ctx context.Context, isolation, query string, args []string) ([][]string, error) {
-	if err := db.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL "+isolation, "START TRANSACTION READ ONLY"); err != nil {
-		return nil, err
+func (db *database) queryAt(ctx context.Context, isolation, query string, args []string) (rows [][]string, err error) {
+	begin := func() error {
+		return db.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL "+isolation, "START TRANSACTION READ ONLY")
 	}
-	rows, err := db.Query(ctx, query, args...)
+	err = db.beginLocked(ctx, []sqldb.Relation{{Query: query}}, begin, func(int) (err error) {
+		rows, err = db.Query(ctx, query, args...)
+		return err
+	})
 	if ended := db.End(ctx); err == nil {
 		err = ended
 	}

@@ -72,6 +72,7 @@ type changeLog struct {
 
 	control  *database // has no transaction; its session holds the lock
 	server   server
+	account  string // USER@HOST
 	locked   string
 	present  place // where the log ended when the first window was read
 	charsets map[string]*charset
@@ -92,10 +93,14 @@ func (l *changeLog) connect(ctx context.Context) (err error) {
 	if err == nil {
 		l.server, err = readServer(ctx, db)
 	}
+	var user [][]string
+	if err == nil {
+		user, err = db.Unprepared(ctx, "SELECT CURRENT_USER()")
+	}
 	if err != nil {
 		return errors.Join(err, db.Close())
 	}
-	l.control, l.charsets = db, map[string]*charset{}
+	l.control, l.account, l.charsets = db, user[0][0], map[string]*charset{}
 	return nil
 }
 

@@ -60,8 +60,10 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 		return changes.ErrRetry
 	case errUnreadableLog:
 		return &changes.Diverged{Log: fmt.Sprintf("the server cannot send its binary log from %s, which may have been purged: %v", b.from.place, err)}
+	case errPrivilegeNeeded: // the tables may need grants too
+		return errors.Join(b.log.explainDenied(err), b.inspect(ctx))
 	default:
-		return b.log.explainDenied(ctx, err)
+		return err
 	}
 }
 
@@ -87,7 +89,7 @@ func (b *batch) read(ctx context.Context) error {
 	if !b.state.end.canResume() {
 		return changes.ErrRetry
 	}
-	to, err := newDecoding(b).read(ctx)
+	to, err := b.windowDecoding().read(ctx)
 	if err != nil {
 		return err
 	}
@@ -104,7 +106,11 @@ func (b *batch) checkLog(ctx context.Context) (err error) {
 	if err == nil && l.server.isMariaDB() { // a later snapshot must not be before this window's end
 		b.state.end, err = committedPlace(ctx, l.control)
 	}
-	if err != nil || !b.continues() {
+	if err != nil {
+		return err
+	}
+	if !b.continues() { // reading the log takes another privilege than finding its end
+		_, err := l.created(ctx, b.state.end.File)
 		return err
 	}
 	if b.from.Server != l.server.identity() {
@@ -127,9 +133,8 @@ func (b *batch) review(ctx context.Context) error {
 	if b.state.only+b.state.ignored != "" {
 		w.Diagnosis.Warn("log", "the binary log omits a TRUNCATE or ALTER TABLE from a session whose default database it filters out", "remove binlog-do-db and binlog-ignore-db")
 	}
-	var children, schemas []string
+	var children []string
 	for _, t := range b.tables {
-		schemas = append(schemas, t.Table.Schema)
 		if b.cascades.reaches(s.fold(t.Table.Name)) {
 			children = append(children, t.Table.Ref)
 		}
@@ -141,54 +146,11 @@ func (b *batch) review(ctx context.Context) error {
 		w.Warnings = append(w.Warnings, "the binary log omits what foreign keys with CASCADE or SET NULL do, so these tables need a new copy "+
 			"whenever a parent row is deleted or its key changes: "+sqldb.Some(children))
 	}
-	for _, schema := range slices.Compact(schemas) {
-		if err := b.log.checkLockPrivilege(ctx, schema); err != nil {
-			return err
-		}
-	}
 	warning, err := b.log.retentionWarning(ctx)
 	if warning != "" {
 		w.Warnings = append(w.Warnings, warning)
 	}
 	return err
-}
-
-// startCopies takes a snapshot if a table is copied, and moves the window's end there.
-func (b *batch) startCopies(ctx context.Context) (err error) {
-	copied := slices.DeleteFunc(slices.Clone(b.tables), func(t *followed) bool { return !t.copies })
-	if len(copied) == 0 {
-		return nil
-	}
-	var names []string
-	for _, t := range copied {
-		names = append(names, quoteTable(t.Table.Name))
-	}
-	if err := b.Exec(ctx, noIdleTimeout); err != nil {
-		return err
-	}
-	b.state.end, err = b.startSnapshot(ctx, names)
-	if errorNumber(err) == errDatabaseDenied {
-		return cmp.Or(b.review(ctx), err)
-	} else if err != nil {
-		return err
-	}
-	if err := b.inspect(ctx); err != nil {
-		return err
-	}
-	for _, t := range copied {
-		inspected := t.state
-		if err := t.open(ctx, b.Conn); err != nil {
-			return err
-		}
-		if !slices.Equal(t.state.Columns, inspected.Columns) {
-			return changes.ErrRetry
-		}
-		// This fails if the table was truncated or rebuilt after the snapshot began.
-		if _, err := b.Unprepared(ctx, t.Relation.Select("1")+" LIMIT 1"); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func (b *batch) describeWindow(to position) (err error) {

@@ -16,11 +16,13 @@ import (
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 )
 
 // decoding reports the events of a window to its builder.
 type decoding struct {
 	*batch
+	rows     *changerows.Builder
 	stream   *stream
 	to       position
 	hasSteps bool // the window may end early
@@ -37,23 +39,28 @@ type decoding struct {
 	prepared map[string][]tablename.Name // in this window
 }
 
-func newDecoding(b *batch) *decoding {
+// newDecoding prepares to read the changes of some tables, from a place to the window's end.
+func newDecoding(b *batch, rows *changerows.Builder, from place, tables []*followed) *decoding {
 	s := b.log.server
-	d := &decoding{batch: b, hasSteps: !b.request.Compare, followed: map[tablename.Name]*followed{}, layouts: map[tablename.Name]*layout{},
+	d := &decoding{batch: b, rows: rows, followed: map[tablename.Name]*followed{}, layouts: map[tablename.Name]*layout{},
 		fired: map[trigger]bool{}, mapped: map[uint64]*layout{}, prepared: map[string][]tablename.Name{}}
-	d.to = position{Lock: b.from.Lock, Server: s.identity(), place: b.state.end, Time: time.Now().UTC(), Commit: b.from.Commit,
+	d.to = position{Lock: b.from.Lock, Server: s.identity(), place: from, Time: time.Now().UTC(), Commit: b.from.Commit,
 		Prepared: map[string][]tablename.Name{}}
+	for _, t := range tables {
+		d.followed[s.fold(t.Table.Name)] = t
+	}
+	return d
+}
+
+// windowDecoding prepares to read the whole window.
+func (b *batch) windowDecoding() *decoding {
+	d := newDecoding(b, b.rows, b.state.end, slices.DeleteFunc(slices.Clone(b.tables), func(t *followed) bool { return !t.follows }))
 	if b.continues() {
 		d.to.place = b.from.place
 		maps.Copy(d.to.Prepared, b.from.Prepared)
 	}
-	for _, t := range b.tables {
-		if t.follows {
-			d.followed[s.fold(t.Table.Name)] = t
-		}
-		// A new column is read by its present type, which only the whole log can confirm.
-		d.hasSteps = d.hasSteps && !b.isNewOrAltered(t)
-	}
+	// A new column is read by its present type, which only the whole log can confirm.
+	d.hasSteps = !b.request.Compare && !slices.ContainsFunc(b.tables, b.isNewOrAltered)
 	return d
 }
 

@@ -22,7 +22,7 @@ type server map[string]string
 
 func readServer(ctx context.Context, db *database) (server, error) {
 	rows, err := db.Unprepared(ctx, `SHOW GLOBAL VARIABLES WHERE Variable_name LIKE '%binlog%' OR Variable_name IN ('version', 'server_uuid', 'server_id',
-		'log_bin', 'log_slave_updates', 'log_replica_updates', 'expire_logs_days', 'lower_case_table_names', 'read_only', 'wsrep_on',
+		'log_bin', 'log_slave_updates', 'log_replica_updates', 'expire_logs_days', 'lower_case_table_names', 'wsrep_on',
 		'innodb_native_foreign_keys', 'innodb_flush_log_at_trx_commit')`)
 	s := server{}
 	for _, row := range rows {
@@ -115,7 +115,7 @@ func (s logState) omits(schema string) bool {
 }
 
 // explainDenied adds the remedy to the server's refusal to show its log.
-func (l *changeLog) explainDenied(ctx context.Context, err error) error {
+func (l *changeLog) explainDenied(err error) error {
 	if errorNumber(err) != errPrivilegeNeeded {
 		return err
 	}
@@ -123,16 +123,15 @@ func (l *changeLog) explainDenied(ctx context.Context, err error) error {
 	if l.server.isMariaDB() {
 		privileges = "REPLICATION SLAVE, BINLOG MONITOR, SLAVE MONITOR"
 	}
-	return l.needsGrant(ctx, "read the binary log", privileges+" ON *.*")
+	return l.needsGrant("read the binary log", privileges+" ON *.*")
 }
 
-func (l *changeLog) needsGrant(ctx context.Context, action, grant string) error {
-	rows, err := l.control.Query(ctx, "SELECT CURRENT_USER()")
-	if err != nil {
-		return err
-	}
-	account := rows[0][0]
-	at := strings.LastIndex(account, "@")
-	return cause.Privilege.Mark(sqldb.Refusef("the user may not %s; have an administrator run: GRANT %s TO %s@%s;",
-		action, grant, sqldb.MySQL.Quote(account[:at]), sqldb.MySQL.Quote(account[at+1:])))
+func (l *changeLog) needsGrant(action, privileges string) error {
+	return cause.Privilege.Mark(sqldb.Refusef("the user may not %s; have an administrator run: %s", action, l.grant(privileges)))
+}
+
+// grant returns the statement that gives the user some privileges on an object.
+func (l *changeLog) grant(privileges string) string {
+	at := strings.LastIndex(l.account, "@")
+	return fmt.Sprintf("GRANT %s TO %s@%s;", privileges, sqldb.MySQL.Quote(l.account[:at]), sqldb.MySQL.Quote(l.account[at+1:]))
 }

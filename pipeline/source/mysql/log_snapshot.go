@@ -5,132 +5,74 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/dbconn"
-	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/internal/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// A copy needs a snapshot with exactly the transactions before a place in the log. MariaDB reports that
-// place. MySQL logs a transaction before it becomes visible, so the copied tables must have no writer
-// while the snapshot starts.
+// A copy must have exactly the transactions before the window's end. MariaDB reports the place of a
+// snapshot. On MySQL, a snapshot can only be bounded: it has every transaction before one place, and none
+// after a second. The window ends at the second, and the changes between the two correct the copy.
 //
-// A session that waits for one table while it holds another makes the application's transactions fail
-// with deadlocks, so the tables are spread over sessions. A waiting read lock holds up nobody, but never
-// gets ahead of writers that overlap. FLUSH TABLES would, but behind a long query it blocks the
-// application until that query ends, even after its own timeout.
+// If they cannot, as in a table without a key, the job takes another snapshot. As a last resort, it stops
+// the writers of that table while the snapshot starts.
 
 const (
-	maxLockSessions   = 16
-	readLockTime      = 5 * time.Second // for all attempts
-	writeLockAttempts = 2
-	firstLockTimeout  = 1500 * time.Millisecond // the server allows each table one second
-	otherLocksTimeout = 250 * time.Millisecond
-	lockPause         = 100 * time.Millisecond
+	unlockedTime = time.Second     // for attempts without the last resort
+	snapshotTime = 5 * time.Second // for all attempts
+	minAttempts  = 3               // however long they take
 )
 
-// startSnapshot begins the batch's transaction, and returns its place as far as the given tables are concerned.
-func (b *batch) startSnapshot(ctx context.Context, tables []string) (at place, err error) {
-	if b.log.server.isMariaDB() {
-		if err := b.Exec(ctx, repeatableRead, startSnapshot); err != nil {
-			return place{}, err
-		}
-		return committedPlace(ctx, b.database)
+// startCopies takes a snapshot if a table is copied, and moves the window's end there.
+func (b *batch) startCopies(ctx context.Context) error {
+	copied := slices.DeleteFunc(slices.Clone(b.tables), func(t *followed) bool { return !t.copies })
+	if len(copied) == 0 {
+		return nil
 	}
-	isDone := func(mode string, sessions int) bool {
-		at, err = b.startLocked(ctx, tables, mode, sessions)
-		return !errors.Is(err, changes.ErrInUse) || retry.Sleep(ctx, lockPause) != nil
+	if err := b.Exec(ctx, noIdleTimeout); err != nil {
+		return err
 	}
-	for start := time.Now(); time.Since(start) < readLockTime; {
-		if isDone("READ", min(len(tables), maxLockSessions)) {
-			return at, err
-		}
+	var relations []sqldb.Relation
+	for _, t := range copied {
+		relations = append(relations, t.Relation)
 	}
-	if b.request.Compare || b.log.server["read_only"] != "OFF" {
-		return at, err
-	}
-	b.request.Logger.Warn("the writers leave no gap in which a copy can start, so it takes a write lock, which can make their transactions fail with a deadlock")
-	for range writeLockAttempts {
-		if isDone("WRITE", 1) {
-			break
-		}
-	}
-	return at, err
+	begin := func() error { return b.startSnapshot(ctx, copied) }
+	return b.beginLocked(ctx, relations, begin, func(i int) error { return b.openCopy(ctx, copied[i]) })
 }
 
-// startLocked is one attempt. It locks the first table before the others, and moves one that it could
-// not lock to the front.
-func (b *batch) startLocked(ctx context.Context, tables []string, mode string, sessions int) (place, error) {
-	lockers, err := b.log.connectLockers(ctx, sessions)
-	for _, locker := range lockers {
-		defer locker.Close()
+// openCopy locks a table's definition, and makes sure that it is the one that the snapshot has.
+func (b *batch) openCopy(ctx context.Context, t *followed) error {
+	inspected := t.state
+	if err := t.open(ctx, b.Conn); err != nil {
+		return err
 	}
-	if err != nil {
-		return place{}, err
+	if !slices.Equal(t.state.Columns, inspected.Columns) {
+		return changes.ErrRetry
 	}
-	groups, errs := make([][]string, len(lockers)), make([]error, len(lockers))
-	for i, table := range tables {
-		groups[i%len(groups)] = append(groups[i%len(groups)], table)
-	}
-	errs[0] = lockTables(ctx, lockers[0], groups[0], mode, firstLockTimeout)
-	var others sync.WaitGroup
-	for i := 1; i < len(lockers) && errs[0] == nil; i++ {
-		others.Go(func() { errs[i] = lockTables(ctx, lockers[i], groups[i], mode, otherLocksTimeout) })
-	}
-	others.Wait()
-	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
-		copy(tables, slices.Concat(tables[i:], tables[:i]))
-		return place{}, errs[i]
+	// This fails if the table was truncated or rebuilt after the snapshot began.
+	_, err := b.Unprepared(ctx, t.Relation.Select("1")+" LIMIT 1")
+	return err
+}
+
+// startSnapshot begins the batch's transaction, and inspects the tables again. It leaves no lock.
+func (b *batch) startSnapshot(ctx context.Context, copied []*followed) (err error) {
+	if !b.log.server.isMariaDB() {
+		return b.startBounded(ctx, copied)
 	}
 	if err := b.Exec(ctx, repeatableRead, startSnapshot); err != nil {
-		return place{}, err
+		return err
 	}
-	state, err := readLogState(ctx, lockers[0])
-	for i, locker := range lockers { // a reply proves that the lock has lasted
-		others.Go(func() { errs[i] = locker.Exec(ctx, "UNLOCK TABLES") })
+	b.state.end, err = committedPlace(ctx, b.database)
+	if err != nil {
+		return err
 	}
-	others.Wait()
-	return state.end, cmp.Or(err, cmp.Or(errs...))
-}
-
-// connectLockers returns n sessions, or fewer if the server limits them. Their idle timeout frees the
-// tables if this process stalls.
-func (l *changeLog) connectLockers(ctx context.Context, n int) (lockers []*database, err error) {
-	all, errs := make([]*database, n), make([]error, n)
-	var connecting sync.WaitGroup
-	for i := range all {
-		all[i] = l.session()
-		connecting.Go(func() {
-			errs[i] = all[i].Exec(ctx, "SET SESSION lock_wait_timeout = 1, wait_timeout = 5, autocommit = 1")
-		})
-	}
-	connecting.Wait()
-	for i, db := range all {
-		if errs[i] == nil {
-			lockers = append(lockers, db)
-		} else {
-			err = errors.Join(errs[i], db.Close())
-		}
-	}
-	if lockers == nil {
-		return nil, err
-	}
-	return lockers, nil
-}
-
-func lockTables(ctx context.Context, db *database, tables []string, mode string, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	err := db.Exec(ctx, "LOCK TABLES "+strings.Join(tables, " "+mode+", ")+" "+mode)
-	if n := errorNumber(err); n == errLockTimeout || n == errDeadlock || ctx.Err() == context.DeadlineExceeded {
-		return fmt.Errorf("cannot lock a table to start reading %s: %w", sqldb.Some(tables), changes.ErrInUse)
-	}
-	return err
+	return b.inspect(ctx)
 }
 
 // committedPlace returns the place of MariaDB's snapshot or, outside one, of its last visible commit.
@@ -142,18 +84,123 @@ func committedPlace(ctx context.Context, db *database) (place, error) {
 	return place{rows[0][1], dbconn.Integer(rows[1][1])}, nil
 }
 
-// checkLockPrivilege tries to lock a table that does not exist.
-func (l *changeLog) checkLockPrivilege(ctx context.Context, schema string) error {
-	if l.server.isMariaDB() {
-		return nil
+// startBounded is startSnapshot for MySQL.
+func (b *batch) startBounded(ctx context.Context, copied []*followed) error {
+	locks := &readLocks{log: b.log}
+	for start, attempt := time.Now(), 1; ; attempt++ {
+		inexact, err := b.trySnapshot(ctx, copied, locks)
+		if len(inexact) == 0 || err != nil {
+			return err
+		}
+		if err := b.End(ctx); err != nil {
+			return err
+		}
+		if attempt >= minAttempts && time.Since(start) > snapshotTime {
+			return b.explainInexact(copied, inexact, locks)
+		}
+		for _, t := range copied {
+			if inexact[t.Table.Ref] != "" && time.Since(start) > unlockedTime {
+				locks.add(t.Table.Name)
+			}
+		}
 	}
-	quoted := sqldb.MySQL.Quote(schema)
-	switch err := l.control.Exec(ctx, "LOCK TABLES "+quoted+".clinkctl_no_such_table READ", "UNLOCK TABLES"); errorNumber(err) {
-	case errDatabaseDenied:
-		return l.needsGrant(ctx, "lock the tables for the moment in which a copy starts", "LOCK TABLES ON "+quoted+".*")
-	case errNoSuchTable, errTableDenied:
-		return nil
-	default:
+}
+
+// trySnapshot takes a snapshot, and returns why some tables cannot be copied from it, by Ref.
+func (b *batch) trySnapshot(ctx context.Context, copied []*followed, locks *readLocks) (inexact map[string]string, _ error) {
+	before, err := readLogState(ctx, b.log.control)
+	if err != nil {
+		return nil, err
+	}
+	visible, err := b.log.awaitVisible(ctx, before.end)
+	if err != nil {
+		return nil, err
+	}
+	locked, err := locks.while(ctx, func() error {
+		if err := b.Exec(ctx, repeatableRead, startSnapshot); err != nil {
+			return err
+		}
+		after, err := readLogState(ctx, b.log.control)
+		b.state.end = after.end
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := b.inspectKeepingKeys(ctx, copied); err != nil {
+		return nil, err
+	}
+	for _, t := range copied {
+		t.DiscardCorrection()
+	}
+	unlocked := slices.DeleteFunc(slices.Clone(copied), func(t *followed) bool { return locked[t.Table.Name] })
+	if !visible {
+		inexact = map[string]string{}
+		for _, t := range unlocked {
+			inexact[t.Table.Ref] = "the server always had a commit in progress"
+		}
+		return inexact, nil
+	}
+	if b.request.Compare { // it sets aside the keys that the window changes, and counts only rows without one
+		unlocked = slices.DeleteFunc(unlocked, func(t *followed) bool { return !t.Needs.InsertsOnly() })
+	}
+	return b.readCorrections(ctx, before.end, unlocked)
+}
+
+// inspectKeepingKeys is inspect, and fails if a table has another key than before the snapshot.
+func (b *batch) inspectKeepingKeys(ctx context.Context, tables []*followed) error {
+	keys := func() map[*followed][]string {
+		all := map[*followed][]string{}
+		for _, t := range tables {
+			all[t] = t.key
+		}
+		return all
+	}
+	before := keys()
+	if err := b.inspect(ctx); err != nil {
 		return err
 	}
+	if !maps.EqualFunc(before, keys(), slices.Equal) {
+		return changes.ErrRetry
+	}
+	return nil
+}
+
+// readCorrections reads the changes of some tables from a place to the window's end. It returns why they
+// cannot correct a table, by Ref.
+func (b *batch) readCorrections(ctx context.Context, from place, tables []*followed) (map[string]string, error) {
+	if from == b.state.end || len(tables) == 0 {
+		return nil, nil
+	}
+	if !from.canResume() {
+		return nil, changes.ErrRetry
+	}
+	for _, t := range tables {
+		t.StartCorrection(t.key)
+	}
+	_, err := newDecoding(b, changerows.NewCorrector(), from, tables).read(ctx)
+	if diverged, ok := errors.AsType[*changes.Diverged](err); ok && diverged.Log == "" {
+		return diverged.Tables, nil
+	}
+	return nil, err
+}
+
+// explainInexact returns the failure for the tables that could not be copied. A comparison skips those
+// without a key, so that one busy table does not keep it from checking the others.
+func (b *batch) explainInexact(copied []*followed, inexact map[string]string, locks *readLocks) error {
+	var problems []error
+	skips := b.request.Compare
+	for _, t := range copied {
+		ref := t.Table.Ref
+		if inexact[ref] == "" {
+			continue
+		}
+		inexact[ref] = "it cannot be read beside its writers, because " + inexact[ref] + locks.failures[t.Table.Name]
+		problems = append(problems, tablename.Wrap(ref, fmt.Errorf("%s%.0w", inexact[ref], changes.ErrInUse)))
+		skips = skips && t.Needs.InsertsOnly()
+	}
+	if skips {
+		return &changes.Diverged{Tables: inexact}
+	}
+	return errors.Join(problems...)
 }

@@ -21,7 +21,7 @@ func (l *changeLog) Status(ctx context.Context, r changes.Request) (*logstatus.S
 	}
 	files, err := l.control.Unprepared(ctx, "SHOW BINARY LOGS")
 	if err != nil {
-		return nil, l.explainDenied(ctx, err)
+		return nil, l.explainDenied(err)
 	}
 	status := &logstatus.Status{Retention: &logstatus.Retention{}}
 	status.Retention.Oldest, err = l.created(ctx, files[0][0])

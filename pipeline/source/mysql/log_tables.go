@@ -41,6 +41,7 @@ type followed struct {
 	follows, copies bool
 	state           tableState
 	filled          []string // the columns that get a value in every row when they are added
+	key             []string // its primary key, or the unique key that the server takes for it
 }
 
 // open reads the table's columns on a connection.
@@ -51,7 +52,7 @@ func (t *followed) open(ctx context.Context, conn *sqldb.Conn) (err error) {
 	if err != nil {
 		return tablename.Wrap(t.Table.Ref, err)
 	}
-	t.state, t.filled = tableState{Shape: t.Needs.Shape()}, nil
+	t.state, t.filled, t.key = tableState{Shape: t.Needs.Shape()}, nil, nil
 	for _, f := range t.Fields {
 		i := slices.IndexFunc(db.shown, func(shown []string) bool { return shown[0] == f.Name })
 		if i < 0 || !slices.Contains(t.Table.Columns, f.Name) {
@@ -61,6 +62,9 @@ func (t *followed) open(ctx context.Context, conn *sqldb.Conn) (err error) {
 		t.state.Columns = append(t.state.Columns, columnState{f.Name, shown[1], shown[2]})
 		if nullable, byDefault, extra := shown[3], shown[5], shown[6]; nullable == "NO" || byDefault != "" || strings.Contains(extra, "GENERATED") {
 			t.filled = append(t.filled, f.Name)
+		}
+		if shown[4] == "PRI" {
+			t.key = append(t.key, f.Name)
 		}
 	}
 	return nil
@@ -72,7 +76,10 @@ func (b *batch) inspect(ctx context.Context) error {
 	definitions := map[tablename.Name]tokens{}
 	b.cascades = cascades{}
 	for _, t := range b.tables {
-		if err := t.open(ctx, b.log.control.Conn); err != nil {
+		if err := t.open(ctx, b.log.control.Conn); isDenied(err) {
+			problems = append(problems, tablename.Wrap(t.Table.Ref, b.log.needsGrant("read the whole table", "SELECT ON "+quoteTable(t.Table.Name))))
+			continue
+		} else if err != nil {
 			return err
 		}
 		if b.engines[t.Table.Name] != "InnoDB" {
@@ -105,7 +112,7 @@ func (b *batch) readDefinition(ctx context.Context, name tablename.Name, definit
 	}
 	rows, err := l.control.Unprepared(ctx, "SHOW CREATE TABLE "+quoteTable(name))
 	if errorNumber(err) == errTableDenied {
-		return l.needsGrant(ctx, "see the foreign keys of "+name.Table+", which can change captured rows", "SELECT ON "+quoteTable(name))
+		return l.needsGrant("see the foreign keys of "+name.Table+", which can change captured rows", "SELECT ON "+quoteTable(name))
 	} else if err != nil {
 		return err
 	}
@@ -113,14 +120,15 @@ func (b *batch) readDefinition(ctx context.Context, name tablename.Name, definit
 	if l.server.logsCascades() && (b.from.LogsCascades || !b.continues()) {
 		return nil
 	}
+	var problems []error
 	for _, key := range actingKeys(name, definitions[name]) {
 		parent := l.server.fold(key.parent)
 		b.cascades[parent] = append(b.cascades[parent], key)
 		if err := b.readDefinition(ctx, parent, definitions); err != nil && errorNumber(err) != errNoSuchTable { // a key may outlive its parent
-			return err
+			problems = append(problems, err)
 		}
 	}
-	return nil
+	return errors.Join(problems...)
 }
 
 // check returns why the log does not have the table's rows in a form that can be read.

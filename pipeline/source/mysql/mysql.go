@@ -79,14 +79,16 @@ const (
 	startSnapshot  = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"
 )
 
-func (db *database) Begin(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
+func (db *database) Begin(ctx context.Context, r sqldb.Relation) (fields []sqldb.Field, err error) {
 	if err := db.configure(ctx); err != nil {
 		return nil, err
 	}
-	if err := db.Exec(ctx, repeatableRead, startSnapshot); err != nil {
-		return nil, err
-	}
-	return db.open(ctx, r)
+	begin := func() error { return db.Exec(ctx, repeatableRead, startSnapshot) }
+	err = db.beginLocked(ctx, []sqldb.Relation{r}, begin, func(int) (err error) {
+		fields, err = db.open(ctx, r)
+		return err
+	})
+	return fields, err
 }
 
 // open locks a relation's definition until the transaction ends, and returns its columns.
@@ -222,4 +224,9 @@ func errorNumber(err error) uint16 {
 		return e.Number
 	}
 	return 0
+}
+
+func isDenied(err error) bool {
+	n := errorNumber(err)
+	return n == errTableDenied || n == errColumnDenied
 }

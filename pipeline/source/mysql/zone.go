@@ -42,10 +42,8 @@ func (db *database) ambiguous(ctx context.Context, r sqldb.Relation, fields []sq
 	if conditions == nil || db.zone[0] == '+' || db.zone[0] == '-' {
 		return "", nil
 	}
-	name := append([]string{""}, strings.Split(strings.Trim(r.Table, "`"), "`.`")...)
-	tables, err := db.Query(ctx, `SELECT 1 FROM information_schema.tables
-		WHERE table_schema = IF(? = '', DATABASE(), ?) AND table_name = ? AND table_type <> 'VIEW'`, name[len(name)-2], name[len(name)-2], name[len(name)-1])
-	if len(tables) > 0 {
+	isTable, err := db.isBaseTable(ctx, r)
+	if isTable {
 		return "", nil
 	}
 	return strings.Join(conditions, " OR "), err

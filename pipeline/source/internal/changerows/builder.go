@@ -38,15 +38,21 @@ type Layout struct {
 	key     []int // indexes of the columns whose previous values the job needs
 
 	before, insertsOnly bool // see changes.Needs
+	lacksColumns        bool // the table has gained one that the job reads
 }
 
 // NewLayout matches the columns of a change with the table's fields, by name.
 func NewLayout(t *Captured, columns []string) *Layout {
 	l := &Layout{table: t, before: t.Needs.Before(), insertsOnly: t.Needs.InsertsOnly()}
+	var identifying []string
+	if t.correction != nil {
+		identifying, l.before = t.correction.key, true
+	}
 	for _, f := range t.Fields {
 		at := -1
-		if t.Needs.Reads(f.Name) {
+		if t.Needs.Reads(f.Name) || slices.Contains(identifying, f.Name) {
 			at = slices.Index(columns, f.Name)
+			l.lacksColumns = l.lacksColumns || at < 0
 		}
 		l.sources = append(l.sources, at)
 	}
@@ -67,6 +73,9 @@ type Builder struct {
 	spool    spool
 	header   header
 	diverged map[string]string // why a table needs a copy, by Ref
+
+	corrects        bool // see NewCorrector
+	correctionBytes int
 }
 
 // NewBuilder returns a builder, which must be closed.
@@ -101,6 +110,10 @@ func (b *Builder) Truncate(t *Captured) {
 }
 
 func (b *Builder) add(l *Layout, k kind, row []Cell) {
+	if b.corrects {
+		b.correct(l, k, row)
+		return
+	}
 	if l.insertsOnly && k != kindInsert {
 		b.Diverge(l.table, "it has no key by which a mirror could apply its updates and deletes")
 	}

@@ -29,9 +29,17 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 		}
 		rows.outputs, own = append(rows.outputs, out), append(own, f)
 	}
-	if db.Copies {
-		rows.copy, err = db.Database.Read(ctx, r.Where(db.CopyWhere), own)
+	if !db.Copies {
+		return rows, nil
 	}
+	c := db.table.correction
+	if c == nil || len(c.last) == 0 {
+		rows.copy, err = db.Database.Read(ctx, r.Where(db.CopyWhere), own)
+		return rows, err
+	}
+	own, key := c.fieldsToRead(own, db.own)
+	all, err := db.Database.Read(ctx, r.Where(db.CopyWhere), own)
+	rows.copy, rows.corrected = &withoutKeys{Rows: all, replaced: c.last, columns: key}, c.rows()
 	return rows, err
 }
 
@@ -44,9 +52,10 @@ type output struct {
 
 type changeRows struct {
 	*database
-	outputs  []output
-	truncate bool
-	copy     sqldb.Rows // nil without a copy
+	outputs   []output
+	truncate  bool
+	copy      sqldb.Rows // nil without a copy
+	corrected [][]Cell   // the rows that the copy has yet to add
 
 	next         int // chunk
 	buffer, left []byte
@@ -71,6 +80,10 @@ func (r *changeRows) Append(data []byte) (_ []byte, err error) {
 		h := parseHeader(r.left)
 		r.tuple, r.left = ParseTuple(r.tuple, r.left[headerBytes:])
 		return r.appendChange(data, h)
+	}
+	if len(r.corrected) > 0 {
+		r.tuple, r.corrected = r.corrected[0], r.corrected[1:]
+		return r.appendChange(data, copied)
 	}
 	if r.copy == nil {
 		return data, io.EOF

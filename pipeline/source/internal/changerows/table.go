@@ -19,7 +19,9 @@ type Captured struct {
 	Needs     changes.Needs
 	Omitted   []string // columns that are left out, because the log lacks them
 	Truncates bool     // its copy replaces earlier rows
-	rows      spooled
+
+	rows       spooled
+	correction *correction // nil unless its copy needs one
 }
 
 // Capture returns a table of the request's window.

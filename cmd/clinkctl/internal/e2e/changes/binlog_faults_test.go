@@ -40,7 +40,7 @@ func (j *job) load(seed uint64) (stop func()) {
 		writers.Go(func() {
 			defer db.Close()
 			for !stopped.Load() {
-				if seed%8 != 0 { // otherwise they leave no gap for a read lock
+				if seed%8 != 0 { // otherwise they leave no gap between their commits
 					time.Sleep(time.Duration(random.IntN(20)) * time.Millisecond)
 				}
 				if _, err := db.Exec(strings.ReplaceAll(workload, "#", fmt.Sprint(random.IntN(200)))); err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 )
 
 // mysqlServer is a MySQL or MariaDB server that a test may crash and reconfigure.
@@ -22,7 +23,7 @@ type mysqlServer struct {
 func newMySQLServer(t *testing.T, options ...string) *mysqlServer {
 	s := &mysqlServer{server: serverBeside(t, "CLINKCTL_TEST_MYSQL")}
 	s.sh(forServer("mysqld --no-defaults --initialize-insecure", "mariadb-install-db --no-defaults --skip-test-db --skip-name-resolve") + " --datadir=$PWD/data --tmpdir=$PWD")
-	must(t, os.WriteFile(s.dir+"/init.sql", []byte("SET sql_log_bin = 0;\nCREATE USER IF NOT EXISTS clink IDENTIFIED BY 'test-secret';\nGRANT ALL ON *.* TO clink;\n"), 0o644))
+	must(t, os.WriteFile(s.dir+"/init.sql", []byte("SET sql_log_bin = 0;\nCREATE USER IF NOT EXISTS clink IDENTIFIED BY 'test-secret';\nGRANT ALL ON *.* TO clink WITH GRANT OPTION;\n"), 0o644))
 	t.Cleanup(func() { s.kill(); s.sh("rm -rf " + s.dir) })
 	s.restart(options...)
 	return s
@@ -86,6 +87,11 @@ func TestBinlogServer(t *testing.T) {
 	})
 	run("retention", func(j *job) {
 		j.night("SET GLOBAL binlog_expire_logs_seconds = 36000; FLUSH BINARY LOGS; UPDATE t SET n = 0; FLUSH BINARY LOGS")
+		j.change("CREATE USER lacking IDENTIFIED BY 'test-secret'; GRANT SELECT ON * TO lacking; GRANT " +
+			forServer("REPLICATION CLIENT", "BINLOG MONITOR, SLAVE MONITOR") + " ON *.* TO lacking")
+		j.Env["LACKING"] = strings.Replace(j.binlog.url, "clink:", "lacking:", 1)
+		j.Call(production.Wiring(), "doctor", "--from", "env:LACKING", "--from-table", "t", "--incremental", "changes", "--to", j.Path("other")+"/", "--format", "csv").
+			Prints("GRANT REPLICATION SLAVE")
 		j.call("status").Prints("keeps the position for another 10 hours")
 		j.call("doctor").Prints("keeps its binary log for only 10h")
 		j.run("--metrics-file", j.Path("metrics")).Exits(0, "")
@@ -101,10 +107,8 @@ func TestBinlogServer(t *testing.T) {
 		j.night(prepare+"; XA ROLLBACK 'x'", "u")
 		j.night("CREATE TABLE skip_x (n int); XA START 'z'; INSERT INTO skip_x VALUES (1); XA END 'z'; XA PREPARE 'z'")
 		j.night("XA COMMIT 'z'")
-		if isMariaDB() { // on MySQL, it holds the lock that a copy needs
-			j.night(prepare, "u")
-			j.night("XA COMMIT 'x'", "u")
-		}
+		j.night(prepare, "u")
+		j.night("XA COMMIT 'x'", "u")
 	})
 	run("another server", func(j *job) {
 		s.sh("rm -f data/auto.cnf")

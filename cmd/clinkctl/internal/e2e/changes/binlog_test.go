@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 )
 
 // connectMySQL returns one session, in which a text may have many statements.
@@ -144,20 +144,6 @@ func TestBinlogInvisibleKeyAndBadValue(t *testing.T) {
 	}
 }
 
-func TestBinlogCopyCausesNoDeadlock(t *testing.T) {
-	j := newBinlogJob(t, twoTables, toMirror)
-	j.sync()
-	j.change("BEGIN; UPDATE u SET n = 0")
-	copying, observer := j.Start("clinkctl", "run", j.file, "--resync", "*"), j.session()
-	waiting := "SELECT 1 FROM information_schema.processlist WHERE db = database() AND info LIKE 'LOCK%`u`%' AND state LIKE 'Waiting%'"
-	for !copying.Exited() && observer.query(waiting) == nil {
-		time.Sleep(5 * time.Millisecond)
-	}
-	j.change("UPDATE t SET n = 0; COMMIT")
-	j.Wait(copying).Exits(0, "")
-	j.sync()
-}
-
 func TestBinlogMigrations(t *testing.T) {
 	j := newBinlogJob(t, twoTables, toMirror, toMySQL)
 	j.writeAll(following)
@@ -210,18 +196,24 @@ func TestBinlogSessionSettings(t *testing.T) {
 var grant = regexp.MustCompile(`GRANT [^;]+`)
 
 func TestBinlogPrivileges(t *testing.T) {
-	j := newBinlogJob(t, twoTables+"; CREATE TABLE skip_p (id int PRIMARY KEY); ALTER TABLE u ADD p int, ADD FOREIGN KEY (p) REFERENCES skip_p (id) ON DELETE CASCADE", toMirror)
+	j := newBinlogJob(t, twoTables+`; CREATE TABLE skip_p (id int PRIMARY KEY); CREATE TABLE skip_q LIKE skip_p;
+		ALTER TABLE u ADD p int, ADD FOREIGN KEY (p) REFERENCES skip_p (id) ON DELETE CASCADE, ADD FOREIGN KEY (p) REFERENCES skip_q (id) ON DELETE CASCADE`, toMirror)
 	user := j.source.name
-	j.change(strings.ReplaceAll("CREATE USER # IDENTIFIED BY 'test-secret'; GRANT SELECT ON t TO #; GRANT SELECT ON u TO #; ALTER TABLE t ENGINE = MyISAM", "#", user))
+	asUser := func(statements string) { j.change(strings.ReplaceAll(statements, "#", user)) }
+	asUser("CREATE USER # IDENTIFIED BY 'test-secret'; GRANT SELECT (id) ON t TO #; GRANT SELECT ON u TO #")
 	j.Env["SOURCE"] = strings.Replace(j.binlog.url, "clink:", user+":", 1)
 	j.write("tables: [t, u]")
-	j.change(grant.FindString(j.run().Exits(64, "").Says("REPLICATION SLAVE").Err))
+	grantAll := func(text string) { j.change(strings.Join(grant.FindAllString(text, -1), "; ")) }
+	grantAll(j.call("doctor").Prints("REPLICATION SLAVE").Out)
+	j.call("doctor").Exits(0, "")
+
+	asUser("REVOKE REPLICATION SLAVE ON *.* FROM #; REVOKE SELECT ON t FROM #; GRANT SELECT (id) ON t TO #")
+	oneColumn := j.Call(production.Wiring(), "run", "--from", "env:SOURCE", "--from-table", "t", "--columns", "id", "--incremental", "changes",
+		"--to", "env:MIRROR", "--table", "one", "--mode", "upsert", "--create-table")
+	grantAll(oneColumn.Exits(64, "").Says("REPLICATION SLAVE").Says("whole table").Err)
+
+	j.change("ALTER TABLE t ENGINE = MyISAM")
 	j.change(regexp.MustCompile(`ALTER TABLE [^;]+`).FindString(j.run().Exits(64, "").Says("only InnoDB").Err))
-	for range 2 { // the parent's definition, and the lock
-		if r := j.run(); r.Code != 0 {
-			j.change(grant.FindString(r.Exits(64, "").Err))
-		}
-	}
 	j.sync()
 	j.night("UPDATE t SET n = 0")
 	j.call("doctor").Exits(0, "").Prints("its log goes back")
@@ -232,12 +224,7 @@ func TestBinlogCopyBesideOpenTransaction(t *testing.T) {
 	j.sync()
 	other := j.session()
 	other.query("BEGIN; SELECT * FROM u; UPDATE t SET n = 0")
-	j.run("--resync", "u").Exits(0, "")
-	if r := j.run("--resync", "t"); isMariaDB() {
-		r.Exits(0, "")
-	} else {
-		r.Exits(5, "").Says("cannot lock a table")
-	}
+	j.run("--resync", "*").Exits(0, "")
 	other.query("COMMIT")
 	j.sync()
 }

@@ -1,0 +1,119 @@
+package mysql
+
+import (
+	"context"
+	"time"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// A transaction keeps the metadata lock of every table that it has used. If it then waits for another,
+// migrations of the first wait too, and all queries of that table queue behind them. So it waits only for
+// its first table, and otherwise starts over.
+
+const (
+	// noLockWait is as close to no wait as MySQL allows.
+	noLockWait     = "SET SESSION lock_wait_timeout = 1 /*M!100301 , lock_wait_timeout = 0 */"
+	normalLockWait = "SET SESSION lock_wait_timeout = DEFAULT"
+	lockPause      = 100 * time.Millisecond
+)
+
+// beginLocked calls begin to start a transaction, and then use with the index of each relation, which
+// locks it. It repeats both while a lock is unavailable, for up to the server's lock_wait_timeout.
+func (db *database) beginLocked(ctx context.Context, relations []sqldb.Relation, begin func() error, use func(i int) error) error {
+	var first string // the table that was last unavailable
+	for start := time.Now(); ; {
+		if err := begin(); err != nil {
+			return err
+		}
+		if err := db.lockTable(ctx, first); err != nil {
+			return err
+		}
+		busy, err := db.tryLocks(ctx, relations, use)
+		if !isContention(err) {
+			return err
+		}
+		if err := db.End(ctx); err != nil {
+			return err
+		}
+		if expired, failure := db.lockWaitExpired(ctx, start); failure != nil {
+			return failure
+		} else if expired {
+			return err
+		}
+		first, err = db.awaitLock(ctx, busy)
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func isContention(err error) bool {
+	n := errorNumber(err)
+	return n == errLockTimeout || n == errDeadlock || n == errConcurrentDDL
+}
+
+// tryLocks returns the relation at which use has failed.
+func (db *database) tryLocks(ctx context.Context, relations []sqldb.Relation, use func(i int) error) (failed sqldb.Relation, err error) {
+	if err := db.Exec(ctx, noLockWait); err != nil {
+		return failed, err
+	}
+	for i := 0; i < len(relations) && err == nil; i++ {
+		failed, err = relations[i], use(i)
+	}
+	if restoring := db.Exec(ctx, normalLockWait); err == nil {
+		err = restoring
+	}
+	return failed, err
+}
+
+func (db *database) lockWaitExpired(ctx context.Context, start time.Time) (bool, error) {
+	rows, err := db.Unprepared(ctx, "SELECT @@lock_wait_timeout")
+	if err != nil {
+		return false, err
+	}
+	return time.Since(start) >= time.Duration(dbconn.Integer(rows[0][0]))*time.Second, nil
+}
+
+// awaitLock waits outside a snapshot until a table is available, and returns its name. A view or query
+// would wait for one of its tables while it has the others, so for those it only pauses, and returns "".
+func (db *database) awaitLock(ctx context.Context, r sqldb.Relation) (table string, _ error) {
+	isTable, err := db.isBaseTable(ctx, r)
+	if err != nil {
+		return "", err
+	}
+	if isTable {
+		table, err = r.Table, db.lockTable(ctx, r.Table)
+	} else {
+		err = retry.Sleep(ctx, lockPause)
+	}
+	if err != nil {
+		return "", err
+	}
+	return table, db.End(ctx) // the server may have autocommit off
+}
+
+// lockTable waits for the lock of a quoted table, unless that is "". The table's use reports other problems.
+func (db *database) lockTable(ctx context.Context, table string) error {
+	if table == "" {
+		return nil
+	}
+	_, err := db.Unprepared(ctx, "SELECT 1 FROM "+table+" LIMIT 0")
+	if errorNumber(err) != 0 && !isContention(err) {
+		return nil
+	}
+	return err
+}
+
+// isBaseTable reports whether a relation is neither a view nor a query.
+func (db *database) isBaseTable(ctx context.Context, r sqldb.Relation) (bool, error) {
+	if r.Table == "" {
+		return false, nil
+	}
+	schema, name := r.Name()
+	tables, err := db.Query(ctx, `SELECT 1 FROM information_schema.tables
+		WHERE table_schema = IF(? = '', DATABASE(), ?) AND table_name = ? AND table_type <> 'VIEW'`, schema, schema, name)
+	return len(tables) > 0, err
+}

@@ -1,19 +1,39 @@
 package job
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
 const defaultStep = 256 << 20
 
 var slotName = regexp.MustCompile(`^[a-z0-9_]{0,63}$`)
+
+// replicaIdentity reads set_replica_identity, which is a boolean or all.
+func replicaIdentity(top *section) (set, all bool) {
+	k := setting.Key{Path: "set_replica_identity", Choices: []string{"false", "true", "all"}, Default: "false"}
+	set = decode.Get(top.mapping(), k, false, func(v any) (bool, error) {
+		if v == "all" {
+			all = true
+			return true, nil
+		}
+		set, err := decode.Bool(v)
+		if err != nil {
+			return false, errors.New("must be true, false or all")
+		}
+		return set, nil
+	})
+	return set, all
+}
 
 func (d *decoding) checkCapturedSource(top *section, p *plan.Plan) {
 	if c := p.Source.Connector; c != "postgres" && c != "mysql" && (c != "" || p.Source.Path != "" && !d.env.Loose) {

@@ -35,8 +35,9 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 		MinAge:    plan.Duration(top.duration("min_age", 0)),
 		OnChanged: plan.OnChanged(top.choice("on_changed_file", string(plan.ChangedFail), string(plan.ChangedSkip), string(plan.ChangedExport))),
 	}
+	setIdentity, allIdentities := replicaIdentity(top)
 	changes := &plan.Changes{Slot: top.text("slot", ""), Create: top.truth("create_slot"), StepBytes: top.size("step_bytes", defaultStep, 1),
-		SetReplicaIdentity: top.truth("set_replica_identity"), KeepDroppedPartitions: top.truth("keep_dropped_partitions")}
+		SetReplicaIdentity: setIdentity, FullIdentities: allIdentities, KeepDroppedPartitions: top.truth("keep_dropped_partitions")}
 	if mode == "" && top.values["incremental"] != nil {
 		return // already reported
 	}

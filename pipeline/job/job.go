@@ -144,6 +144,7 @@ func (d *decoding) job(top *section) *Job {
 	p.CommitWait = plan.Duration(top.duration("commit_wait", defaultWait))
 	p.MaxRun = plan.Duration(top.duration("max_run", plan.DefaultMaxRun))
 	p.MaxDowntime = plan.Duration(top.duration("max_downtime", plan.DefaultMaxDowntime))
+	p.YieldAfter = plan.Duration(top.duration("yield_after", 0))
 	job.Grace = top.duration("grace", defaultGrace)
 	job.Lease = top.duration("lease", 0)
 	p.FailOnSourceChange = top.choice("on_source_change", "warn", "fail") == "fail"

@@ -45,6 +45,10 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 	if p.Source.AcceptRowSecurity = s.truth("accept_row_security"); p.Source.AcceptRowSecurity && p.Source.Connector != "postgres" && (!database || p.Source.Connector != "") {
 		s.problem("accept_row_security", "applies only to a PostgreSQL source; remove it")
 	}
+	mayBeServer := slices.Contains([]string{"postgres", "mysql"}, p.Source.Connector) || database && p.Source.Connector == ""
+	if !mayBeServer {
+		top.forbid([]string{"yield_after"}, advice.Plain("applies only to a PostgreSQL, MySQL or MariaDB source; remove it"))
+	}
 	switch {
 	case handled:
 	case !s.given:

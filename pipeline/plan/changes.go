@@ -11,6 +11,7 @@ type Changes struct {
 
 	// These do not affect digests.
 	SetReplicaIdentity    bool `json:"set_replica_identity,omitempty"`    // the job may set it to FULL where it needs that
+	FullIdentities        bool `json:"full_identities,omitempty"`         // and on all other tables that it does not harm
 	KeepDroppedPartitions bool `json:"keep_dropped_partitions,omitempty"` // their rows stay at the destinations
 }
 
@@ -19,7 +20,7 @@ func (p Plan) withoutChangePolicies() Plan {
 	if p.CapturesChanges() {
 		p.Incremental = new(*p.Incremental)
 		c := *p.Incremental.Changes
-		c.SetReplicaIdentity, c.KeepDroppedPartitions = false, false
+		c.SetReplicaIdentity, c.FullIdentities, c.KeepDroppedPartitions = false, false, false
 		p.Incremental.Changes = &c
 	}
 	return p

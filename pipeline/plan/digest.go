@@ -21,7 +21,7 @@ func (p Plan) Digest() (string, error) {
 		p.Columns, p.Copied = nil, false
 	}
 	p.OnPending, p.CommitWait, p.ExactlyOnce, p.MaxRejects, p.MaxRun, p.MaxDowntime = "", 0, false, 0, 0, 0
-	p.Revision, p.Regroup, p.ExpectRows, p.MinRows = 0, false, nil, 0
+	p.Revision, p.Regroup, p.ExpectRows, p.MinRows, p.YieldAfter = 0, false, nil, 0, 0
 	p = p.withoutTables().withoutConnections().withoutDetection().withoutOwnership()
 	slices.SortFunc(p.Sinks, func(a, b Sink) int { return cmp.Compare(a.To, b.To) })
 	text, err := json.Marshal(p)
@@ -121,7 +121,7 @@ func (p Plan) Differences(o Plan) []string {
 	}
 	p.EnvDigests, o.EnvDigests = nil, nil
 	p, o = p.withoutTables().withoutDetection().withoutOwnership(), p.AsMoved(o).withoutTables().withoutDetection().withoutOwnership()
-	p.Revision, p.Regroup, p.ExpectRows, p.MinRows = o.Revision, o.Regroup, o.ExpectRows, o.MinRows
+	p.Revision, p.Regroup, p.ExpectRows, p.MinRows, p.YieldAfter = o.Revision, o.Regroup, o.ExpectRows, o.MinRows, o.YieldAfter
 	p.OnPending, p.CommitWait, p.ExactlyOnce, p.MaxRejects, p.MaxRun, p.MaxDowntime = o.OnPending, o.CommitWait, o.ExactlyOnce, o.MaxRejects, o.MaxRun, o.MaxDowntime
 	if p.Infer && o.Infer {
 		p.Columns, p.Copied = o.Columns, o.Copied

@@ -55,6 +55,9 @@ type Plan struct {
 	Evolve            bool         `json:"evolve,omitempty"`      // on_schema_change: evolve or follow
 	Follow            bool         `json:"follow,omitempty"`      // on_schema_change: follow
 
+	// YieldAfter is how long the source's application may wait for a snapshot; 0 means without a limit.
+	YieldAfter Duration `json:"yield_after,omitempty"`
+
 	// FailBadRows means that the rejects sink takes only constraint violations; see RejectsViolations.
 	FailBadRows bool `json:"fail_bad_rows,omitempty"`
 	// OtherSinks are the row sinks that were taken out of Sinks, to reproduce the rows of the rest.

@@ -100,7 +100,7 @@ func (s *store) whileAltering(ctx context.Context, attempt func(*sql.Conn) error
 	if _, err := conn.ExecContext(ctx, "SET lock_wait_timeout = 1, wait_timeout = 60"); err != nil {
 		return err
 	}
-	err = alter.LockPolicy(s.lockTimeout).Do(ctx, func() error { return attempt(conn) })
+	err = alter.LockPolicy(ctx, s.lockTimeout).Do(ctx, func() error { return attempt(conn) })
 	if errors.Is(err, stage.ErrBusy) {
 		err = fmt.Errorf("alter table %s: %w; retry when the other transaction has ended, or raise mysql.lock_timeout", s.name, err)
 	}

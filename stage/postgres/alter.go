@@ -74,7 +74,7 @@ type alterPlan func(context.Context, *pgconn.PgConn) (names, statements []string
 
 // applyPlan makes a plan's changes in one transaction, and retries while a table is busy.
 func (c *client) applyPlan(ctx context.Context, dryRun bool, plan alterPlan) (names, statements []string, err error) {
-	err = alter.LockPolicy(c.lockTimeout).Do(ctx, func() error {
+	err = alter.LockPolicy(ctx, c.lockTimeout).Do(ctx, func() error {
 		// Planning needs no lock, so a run that has made the same changes and is loading is no obstacle.
 		err := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
 			names, statements, err = plan(ctx, conn)

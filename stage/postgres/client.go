@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -83,7 +84,11 @@ func (c *client) request(ctx context.Context, f func(context.Context, *pgconn.Pg
 		return err
 	}
 	defer c.pool.put(ctx, conn)
-	return f(ctx, conn)
+	err = f(ctx, conn)
+	if sqlState(err) == lockNotAvailable {
+		yield.TimedOut(ctx, c.lockTimeout, fmt.Errorf("%w: %w; retry when the other transaction has ended, or raise postgres.lock_timeout", stage.ErrBusy, err))
+	}
+	return err
 }
 
 // begin starts a transaction, overriding the defaults that would weaken or interrupt it, or that
@@ -94,7 +99,7 @@ func (c *client) begin(ctx context.Context, conn *pgconn.PgConn) error {
 		SET LOCAL array_nulls = on; SET LOCAL xmloption = content;
 		SELECT set_config('transaction_timeout', '0', true) WHERE current_setting('transaction_timeout', true) <> '0';
 		SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`,
-		milliseconds(c.lockTimeout))).Close()
+		milliseconds(yield.LockTimeout(ctx, c.lockTimeout)))).Close()
 }
 
 // milliseconds converts a timeout for a server setting.

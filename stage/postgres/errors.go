@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -65,7 +66,8 @@ func (s *sink) explain(ctx context.Context, err error, before int64) error {
 	case !ok:
 		return err
 	case e.Code == lockNotAvailable || e.Code == deadlock:
-		return fmt.Errorf("%w: %s%s; retry when the other transaction has ended, or raise postgres.lock_timeout", stage.ErrBusy, e.Message, s.blockers(ctx))
+		err = fmt.Errorf("%w: %s%s; retry when the other transaction has ended, or raise postgres.lock_timeout", stage.ErrBusy, e.Message, s.blockers(ctx))
+		yield.TimedOut(ctx, s.lockTimeout, err)
 	case aboutRow(e):
 		return s.rowError(e, before)
 	case dbconn.Permanent(err):

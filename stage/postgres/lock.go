@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -47,6 +48,7 @@ func (l *load) lockScope(ctx context.Context, f filter) error {
 	rivals := fmt.Sprintf(`SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND objsubid = 2 AND granted AND pid IS DISTINCT FROM pg_backend_pid()
 			AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
 		GROUP BY virtualtransaction HAVING bool_or(classid = %d) AND NOT bool_or(%s)`, l.lockKey(""), strings.Join(disjoint, " OR "))
+	timeout := yield.LockTimeout(ctx, l.lockTimeout)
 	for start := time.Now(); ; {
 		results, err := l.conn.Exec(ctx, locks+";"+rivals).ReadAll()
 		if err != nil {
@@ -58,9 +60,11 @@ func (l *load) lockScope(ctx context.Context, f filter) error {
 		if err := l.conn.Exec(ctx, "ROLLBACK TO scope; RELEASE scope").Close(); err != nil {
 			return err
 		}
-		if time.Since(start) > l.lockTimeout {
-			return fmt.Errorf("%w: another transaction is replacing rows that may match %s%s; retry when it has ended, or raise postgres.lock_timeout",
+		if time.Since(start) > timeout {
+			err := fmt.Errorf("%w: another transaction is replacing rows that may match %s%s; retry when it has ended, or raise postgres.lock_timeout",
 				stage.ErrBusy, f.Scope, l.blockers(ctx))
+			yield.TimedOut(ctx, l.lockTimeout, err)
+			return err
 		}
 		if err := retry.Sleep(ctx, rand.N(2*pollInterval)); err != nil { // random, because both may have backed off
 			return err

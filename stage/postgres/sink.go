@@ -16,6 +16,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
@@ -182,7 +183,7 @@ func (s *sink) list(ctx context.Context, sql string, args ...any) (values []stri
 		batch.ExecParams(sql, params, nil, nil, nil)
 	}
 	add("BEGIN ISOLATION LEVEL READ COMMITTED")
-	add("SELECT set_config('lock_timeout', $1, true), set_config('statement_timeout', '0', true)", milliseconds(s.lockTimeout))
+	add("SELECT set_config('lock_timeout', $1, true), set_config('statement_timeout', '0', true)", milliseconds(yield.LockTimeout(ctx, s.lockTimeout)))
 	add(s.selectID(), s.bareName, stage.IDNote)
 	add(sql, args...)
 	add("COMMIT")

@@ -21,6 +21,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -40,6 +41,7 @@ type Tracker struct {
 	log          changes.Log          // nil until it is needed
 	subscription changes.Subscription // the same, or nil
 	request      changes.Request
+	located      bool          // the request has the job's position
 	batch        changes.Batch // of the current run
 	window       changes.Window
 	warned       bool  // of the first window's warnings
@@ -50,7 +52,8 @@ type Tracker struct {
 	followed map[string]bool  // the members, by Ref, whose changes the position covers; nil unless new ones may wait
 	waiting  map[string]error // why each of the others cannot join
 
-	announced []string // the tables that the current run has said it copies again
+	warnedUnwritable bool
+	announced        []string // the tables that the current run has said it copies again
 }
 
 // Advance reads the next window, and leaves out the tables without changes.
@@ -115,6 +118,9 @@ func (c *Tracker) try(ctx context.Context, j *position.Job, from history.Positio
 	if err := c.open(j, from); err != nil {
 		return err
 	}
+	if !c.request.DryRun {
+		c.protectAndWarn(ctx, j.Plan)
+	}
 	c.request.Copy = maps.Clone(recopy)
 	if err := c.next(ctx, j, from); err != nil {
 		return err
@@ -141,28 +147,39 @@ func (c *Tracker) next(ctx context.Context, j *position.Job, from history.Positi
 // open prepares the log and the request for a position.
 func (c *Tracker) open(j *position.Job, from history.Position) error {
 	p := j.Plan
-	if c.log == nil {
-		src, ok := j.Source.(changes.Source)
-		if !ok {
-			return outcome.Failf(outcome.Usage, "", "the %s source has no log of changes; use %s", p.Source.Connector, advice.Value("incremental", "cursor"))
-		}
-		c.log = src.Log()
-		c.subscription, _ = c.log.(changes.Subscription)
+	if !c.useLog(j.Source) {
+		return outcome.Failf(outcome.Usage, "", "the %s source has no log of changes; use %s", p.Source.Connector, advice.Value("incremental", "cursor"))
 	}
 	source.Close(j.Source) // its snapshot would hold locks
+	c.request, c.located = requestFor(j.Env, p), true
+	c.request.From, c.request.Inherits = from.Log, j.Inherits
+	c.request.TempDir, c.request.DryRun = j.Ledger.Sinks.LocalSpool(), j.Ledger.ReadOnly
+	return nil
+}
+
+// useLog takes a source's log unless the tracker has one, and reports whether it then has.
+func (c *Tracker) useLog(src source.Source) bool {
+	if logged, ok := src.(changes.Source); ok && c.log == nil {
+		c.log = logged.Log()
+		c.subscription, _ = c.log.(changes.Subscription)
+	}
+	return c.log != nil
+}
+
+// requestFor returns the part of a request that does not depend on the position.
+func requestFor(env *process.Env, p plan.Plan) changes.Request {
 	var addresses []string
 	for _, s := range p.RowSinks() {
 		addresses = append(addresses, s.To)
 	}
 	slices.Sort(addresses)
-	c.request = changes.Request{StepBytes: p.Incremental.Changes.StepBytes, Job: p.Name, Owner: runstate.DigestOf(fmt.Appendf(nil, "%q", addresses)),
-		From: from.Log, Restart: p.ResyncsAll(), Inherits: j.Inherits, TempDir: j.Ledger.Sinks.LocalSpool(), DryRun: j.Ledger.ReadOnly, Logger: j.Log}
-	return nil
+	return changes.Request{StepBytes: p.Incremental.Changes.StepBytes, Job: p.Name, Owner: runstate.DigestOf(fmt.Appendf(nil, "%q", addresses)),
+		Restart: p.ResyncsAll(), Logger: env.Log}
 }
 
 // Committed acknowledges a run's window, and reports whether there is more of the log to export.
 func (c *Tracker) Committed(ctx context.Context, req *request.Request, r *outcome.Result) bool {
-	if c.log == nil {
+	if !c.located {
 		return false
 	}
 	c.kept = c.kept || r.Outcome != runstate.Aborted
@@ -192,6 +209,10 @@ func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Re
 	defer cancel()
 	if r.Code != outcome.Done {
 		c.undoSetup(ctx, req)
+	}
+	c.protectOrFail(ctx, req.Plan, r)
+	if !c.located {
+		return
 	}
 	r.Log, _ = c.log.Status(ctx, c.request) // it is only reported
 	// Warn once the slot has used up more than half of what the server allows it.
@@ -234,7 +255,7 @@ func (c *Tracker) Inspect(ctx context.Context, j *position.Job, from history.Pos
 		problem = nil
 	}
 	status, err := c.log.Status(ctx, c.request)
-	return Report{Status: status, Checks: c.window.Diagnosis.Checks, Warnings: c.window.Warnings, Problem: problem}, logFailure(err)
+	return Report{Status: status, Checks: append(c.checkWritable(ctx, j.Plan), c.window.Diagnosis.Checks...), Warnings: c.window.Warnings, Problem: problem}, logFailure(err)
 }
 
 // logFailure assigns an exit code to an error of the log, which may be nil.

@@ -45,6 +45,9 @@ type Log interface {
 type Subscription interface {
 	// Acknowledge lets the server discard the log before a position. It is idempotent.
 	Acknowledge(ctx context.Context, position json.RawMessage) error
+	// Protect makes the subscription stop rejecting the application's writes, even if a table then needs a
+	// copy. It returns *Unwritable for the tables that it cannot repair, which in a dry run are all.
+	Protect(ctx context.Context, p plan.Plan, r Request) error
 	// Drop removes the subscription, and returns what it has removed, or would remove in a dry run.
 	Drop(ctx context.Context, r Request) ([]string, error)
 	// Created describes what this Log has created on the server, or is "".
@@ -118,4 +121,19 @@ func (d *Diverged) Error() string {
 		reasons = append(reasons, "table "+table+": "+d.Tables[table])
 	}
 	return strings.TrimSpace(strings.Join(reasons, "\n"))
+}
+
+// Unwritable reports the tables whose updates and deletes a subscription rejects.
+type Unwritable struct {
+	Tables     []string
+	Statements []string // that would repair them
+}
+
+// Problem is Error without the remedy.
+func (u *Unwritable) Problem() string {
+	return "the job's publication makes the application's updates and deletes of " + strings.Join(u.Tables, ", ") + " fail"
+}
+
+func (u *Unwritable) Error() string {
+	return u.Problem() + ", and the job cannot repair that; have the publication's owner run: " + strings.Join(u.Statements, " ")
 }

@@ -351,7 +351,7 @@ func (d *draft) begin(runs []runstore.Entry) (*run.Active, error) {
 	for _, t := range d.tables {
 		ar.Sources = append(ar.Sources, t.Input)
 	}
-	if len(d.members) > 0 {
+	if d.req.Plan.Source.URL != "" {
 		ar.Snapshot = d.req.Source
 	}
 	d.Store.Appended(ar.State(), runstate.Record{At: d.Retry.Now().UTC(), Begun: ar.State().Begun})

@@ -7,7 +7,9 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"time"
 
+	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/capture"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -42,8 +44,12 @@ func (exporter *Exporter) NewRequest(ctx context.Context, spec plan.Plan, key st
 // the requested export.
 func (exporter *Exporter) Run(ctx context.Context, spec plan.Plan, key string, again int) []outcome.Result {
 	c := &command{Exporter: exporter, spec: spec, tracker: position.TrackerOf(spec), tried: map[runstate.Token]error{}, copies: map[string]bool{}}
+	ctx, c.guard = yield.New(ctx, exporter.Log, time.Duration(spec.YieldAfter))
 	if spec.CapturesChanges() && spec.Amendment == nil {
-		c.tracker = &capture.Tracker{}
+		tracker := &capture.Tracker{}
+		defer tracker.Release()
+		tracker.Protect(ctx, exporter.Env, spec)
+		c.tracker = tracker
 	}
 	c.req, c.missing, c.err = exporter.NewRequest(ctx, spec, key, again)
 	if c.err != nil {
@@ -61,7 +67,8 @@ type command struct {
 	req      *request.Request // renewed for each further run
 	missing  error            // why its source cannot be opened
 	tracker  position.Tracker
-	readOnly bool // it only reports what Run would do
+	guard    *yield.Guard // nil if it is read-only
+	readOnly bool         // it only reports what Run would do
 
 	// The last step has left a result, an error or, if the request has no run yet, neither.
 	result *outcome.Result
@@ -88,6 +95,7 @@ const (
 	beginRun               // begin a run and finish it
 	retract                // a table has rejected a run: take it back, if a new one can succeed
 	nextPart               // a part of a load or log is committed, and more follows
+	startOver              // the run has released its snapshot, to let the application go first
 	postpone               // some tables have failed, and a new run leaves them out
 	restart                // the run has lost a race, or the result is a predecessor's
 	done
@@ -120,10 +128,13 @@ func (c *command) run(ctx context.Context) {
 		case nextPart:
 			c.total = c.withEarlierParts(*c.result)
 			clear(c.copies)
+			c.guard.Reset()
 			c.result, c.err, c.restarts = nil, errStoppedLoad, 0
 			if !c.Stopped() {
 				c.err = c.renew(ctx)
 			}
+		case startOver:
+			c.startOver(ctx)
 		case postpone:
 			c.result, c.err = nil, c.renew(ctx)
 		case restart:
@@ -145,6 +156,7 @@ func (c *command) run(ctx context.Context) {
 // decide chooses the step that follows the command's result or error.
 func (c *command) decide(ctx context.Context) step {
 	r := c.result
+	failed := r == nil || r.Outcome == runstate.Aborted
 	switch {
 	case r == nil && c.err == nil && c.missing != nil:
 		return followKey
@@ -154,12 +166,28 @@ func (c *command) decide(ctx context.Context) step {
 		return retract
 	case r != nil && r.Run == c.req.Run && c.tracker.Committed(ctx, c.req, r):
 		return nextPart
-	case (r == nil || r.Outcome == runstate.Aborted) && c.tracker.Postpone(c.failure()):
+	case failed && c.guard.Err() != nil:
+		return startOver
+	case failed && c.tracker.Postpone(c.failure()):
 		return postpone
 	case c.mustRestart():
 		return restart
 	}
 	return done
+}
+
+// startOver prepares the next attempt after one that has lost its snapshot, or sets the command's failure.
+func (c *command) startOver(ctx context.Context) {
+	err := c.StartOver(ctx, c.guard, c.failure())
+	switch {
+	case err == nil:
+		c.result, c.err = nil, c.renew(ctx)
+	case c.result == nil:
+		c.err = err
+	default:
+		c.result.Code = outcome.CodeOf(err)
+		c.result.Failed(err)
+	}
 }
 
 // failure returns the error of the last step or of its result.
@@ -233,6 +261,9 @@ func (c *command) beginNew(ctx context.Context) (*outcome.Result, error) {
 	case mark != nil:
 		r := c.Runner.Follow(ctx, mark, c.req.Digest, c.req.Plan)
 		return new(c.Runner.ContinueExport(ctx, r, run.OptionsFor(c.req.Plan))), nil
+	}
+	if err := c.guard.Err(); err != nil {
+		return nil, err
 	}
 	return c.finishExisting(ctx, d.begin)
 }

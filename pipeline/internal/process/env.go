@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/notice"
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -91,6 +92,7 @@ func (env *Env) WaitFor(ctx context.Context, start time.Time, most, pause time.D
 	if env.Stopped() || env.Retry.Now().Sub(start) >= most {
 		return false
 	}
+	yield.BeforeWait(ctx)
 	defer stall.Wait(ctx, "take a lock from", "another clinkctl process")()
 	return env.Retry.Sleep(ctx, pause) == nil
 }

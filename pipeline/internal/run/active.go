@@ -24,7 +24,7 @@ type Active struct {
 	Sinks         []*features.Sink // nil until opened
 	ManifestSinks []*features.Sink // the manifest_to location of each sink, or nil
 	Sources       []source.Source  // of each stream, if still open from beginning the run
-	Snapshot      source.Source    // that those of many tables share; it is closed once they are read
+	Snapshot      source.Source    // of a database; it is closed once its tables are read
 	ending        bool             // staging is over, so a full disk may use the journal's reserve
 	Fresh         bool             // this process began the run
 	wasSuspended  bool             // a table has rejected the run before

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -40,7 +41,9 @@ func (ar *Active) readSnapshot(ctx context.Context, all []*streams.Stream, opts 
 	if err := ar.startAttempt(ctx, all, opts); err != nil {
 		return err
 	}
-	err := ar.runner.Executor.Stage(ctx, ar, all, ar.State().Open())
+	reading, done := yield.Interruptible(ctx)
+	err := ar.runner.Executor.Stage(reading, ar, all, ar.State().Open())
+	done()
 	source.Close(ar.Snapshot) // its locks would last through the commit
 	if err != nil {
 		return err

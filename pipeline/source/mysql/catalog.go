@@ -15,7 +15,7 @@ type catalog struct {
 }
 
 func (c *catalog) Attach(m *sqldb.Member) {
-	m.DB = &database{Conn: c.Conn, zone: c.zone, wanted: sqldb.WantedBy(m.Plan)}
+	m.DB = &database{Conn: c.Conn, locks: c.locks, zone: c.zone, wanted: sqldb.WantedBy(m.Plan)}
 }
 
 func (c *catalog) Share(ctx context.Context, members []*sqldb.Member) error {

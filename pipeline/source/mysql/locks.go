@@ -32,6 +32,9 @@ func (db *database) beginLocked(ctx context.Context, relations []sqldb.Relation,
 			return err
 		}
 		busy, err := db.tryLocks(ctx, relations, use)
+		if err == nil {
+			return db.hold(ctx, relations)
+		}
 		if !isContention(err) {
 			return err
 		}

@@ -49,8 +49,9 @@ func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 		}
 		return connector.Connect(ctx)
 	}
+	newConn := func() *sqldb.Conn { return &sqldb.Conn{Connect: connect} }
 	session := func() *database {
-		return &database{Conn: &sqldb.Conn{Connect: connect}, zone: parsed.Zone, wanted: sqldb.WantedBy(p)}
+		return &database{Conn: newConn(), locks: newSnapshotLocks(newConn), zone: parsed.Zone, wanted: sqldb.WantedBy(p)}
 	}
 	captured := changerows.Connector{Dialect: sqldb.MySQL, NewLog: func() changes.Log { return &changeLog{ctx: ctx, address: parsed, session: session} }}
 	switch many := len(p.Source.Tables) > 0; {
@@ -66,6 +67,7 @@ func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 
 type database struct {
 	*sqldb.Conn
+	locks   *snapshotLocks  // of the connection; nil if this value takes no snapshot
 	shown   [][]string      // by SHOW FULL COLUMNS, for a table: name, type, collation, nullable, key, ...
 	zone    string          // of the session; "" is UTC
 	local   map[string]bool // the TIMESTAMP columns, if there is a zone

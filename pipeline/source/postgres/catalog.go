@@ -52,7 +52,7 @@ func (c *catalog) relist(ctx context.Context) ([]*relation, error) {
 }
 
 func (c *catalog) Attach(m *sqldb.Member) {
-	m.DB = &database{url: c.url, cfg: c.cfg, leader: c.leader, security: rowSecurityFor(m.Plan)}
+	m.DB = &database{url: c.url, cfg: c.cfg, leader: c.leader, locks: c.locks, security: rowSecurityFor(m.Plan)}
 	m.Relation = c.listed[m.Table.Name].scope()
 }
 
@@ -61,8 +61,9 @@ func (c *catalog) Share(ctx context.Context, members []*sqldb.Member) error {
 }
 
 // share is Share, except that releaseUnread can end the locks on some of the members.
-func (c *catalog) share(ctx context.Context, members []*sqldb.Member, unread map[*sqldb.Member]bool) error {
-	err := c.takeSnapshot(ctx, func() error {
+func (c *catalog) share(ctx context.Context, members []*sqldb.Member, unread map[*sqldb.Member]bool) (err error) {
+	defer func() { c.locks.noteFailure(err) }()
+	err = c.takeSnapshot(ctx, func() error {
 		read := slices.DeleteFunc(slices.Clone(members), func(m *sqldb.Member) bool { return unread[m] })
 		if err := c.lockAll(ctx, read); err != nil {
 			return err
@@ -79,7 +80,7 @@ func (c *catalog) share(ctx context.Context, members []*sqldb.Member, unread map
 			return err
 		}
 		return c.lockAll(ctx, members)
-	})
+	}, func() error { return c.awaitOne(ctx, members) })
 	if code := errorCode(err); code == undefinedTable || code == undefinedSchema {
 		return sqldb.Vanished(err)
 	} else if err != nil {
@@ -116,9 +117,30 @@ func (c *catalog) lockAll(ctx context.Context, members []*sqldb.Member) error {
 		}
 	}
 	if len(lockable) > 0 {
-		statements = slices.Insert(statements, 0, "LOCK TABLE "+strings.Join(lockable, ", ")+" IN ACCESS SHARE MODE")
+		statements = slices.Insert(statements, 0, "LOCK TABLE "+strings.Join(lockable, ", ")+" IN ACCESS SHARE MODE NOWAIT")
 	}
 	return withHint(c.leader.Exec(ctx, strings.Join(statements, "; ")).Close())
+}
+
+// exclusivelyLocked finds one of the tables $1 that another session has locked against readers, or is about to.
+const exclusivelyLocked = `SELECT relation::regclass FROM pg_catalog.pg_locks WHERE mode = 'AccessExclusiveLock' AND relation = ANY ($1::oid[])
+	AND database = (SELECT oid FROM pg_catalog.pg_database WHERE datname = current_database()) LIMIT 1`
+
+// awaitOne waits for one of the tables that are in use, and holds no lock meanwhile. It cannot wait for a
+// partition or a view alone.
+func (c *catalog) awaitOne(ctx context.Context, members []*sqldb.Member) error {
+	var oids []string
+	for _, m := range members {
+		if r := c.listed[m.Table.Name]; r.lockable {
+			oids = append(oids, r.oid)
+		}
+	}
+	busy, err := c.Query(ctx, exclusivelyLocked, arrayOf(oids))
+	if err != nil || len(busy) == 0 {
+		return err
+	}
+	_ = c.leader.Exec(ctx, "BEGIN; LOCK TABLE ONLY "+busy[0][0]+" IN ACCESS SHARE MODE").Close() // the next attempt has any error that lasts
+	return c.End(ctx)
 }
 
 // inspectAll does for each table what inspect does for one.
@@ -187,5 +209,6 @@ func (c *catalog) tidy(ctx context.Context) error {
 
 func (c *catalog) Close() error {
 	c.pool.close()
+	c.locks.close()
 	return nil
 }

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -66,11 +67,11 @@ func (db *database) export(ctx context.Context, snapshot, table string) (json.Ra
 	if snapshot == "" || db.security.policy != "" { // a policy can depend on anything in the session
 		return nil, nil
 	}
-	pid, err := db.Query(ctx, "SELECT pg_backend_pid()") // a pooler announces another one
+	leader, err := db.session(ctx)
 	if err != nil {
 		return nil, err
 	}
-	exported := exportedSnapshot{Name: snapshotName.FindString(snapshot), Leader: pid[0][0]}
+	exported := exportedSnapshot{Name: snapshotName.FindString(snapshot), Leader: leader.pid}
 	if exported.Session, err = db.sessionDigest(ctx, table, exported.Leader); err != nil {
 		return nil, err
 	}
@@ -91,10 +92,10 @@ func (db *database) Import(ctx context.Context, r sqldb.Relation, snapshot json.
 	if err := db.connect(ctx); err != nil {
 		return nil, err
 	}
-	// The lock may be queued behind an ALTER TABLE that is waiting for the exporter.
-	db.begin = db.beginStatements() + "; SET LOCAL lock_timeout = '1s'"
-	if err := db.takeSnapshot(ctx, func() error { return lock(ctx, db.leader, r) }); err != nil {
-		return nil, err
+	// There is one attempt, because the lock may be queued behind an ALTER TABLE that is waiting for the exporter.
+	db.begin = db.beginStatements()
+	if complete, err := db.trySnapshot(ctx, func() error { return lock(ctx, db.leader, r) }); !complete {
+		return nil, cmp.Or(err, sqldb.ErrRewritten)
 	}
 	session, err := db.sessionDigest(ctx, r.Table, exported.Leader)
 	if err != nil {

@@ -136,14 +136,16 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 		identities = append(identities, t.identityStatements()...)
 	}
 	required, optional := l.publish(p, name, r.Owner, b.tables)
-	setup := strings.Join(b.describeSetup(identities, required, slot), " ")
+	setup := strings.Join(b.describeSetup(identities, statementsOf(required), slot), " ")
 	if manual := "have an administrator run, one by one: " + setup; setup != "" && l.options.Create {
 		b.window.Diagnosis.Warn("slot", "the next run sets up the server, for which its role must own the tables and may create publications", "otherwise "+manual)
 	} else if setup != "" {
 		b.window.Diagnosis.Fail("slot", "the server is not set up for these tables", "add --create-slot, or "+manual)
 	}
 	switch {
-	case r.DryRun, r.Compare:
+	case r.DryRun:
+		return "", cmp.Or(b.reviewProtection(ctx), changes.ErrDryRun)
+	case r.Compare:
 		return "", changes.ErrDryRun
 	case setup != "" && !l.options.Create:
 		return "", sqldb.Refusef("the server is not set up for these tables; add --create-slot, or have an administrator run, one by one: %s", setup)
@@ -152,16 +154,8 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 	case !l.options.Create || len(required)+len(optional) == 0:
 		return p.Version, nil
 	}
-	err = l.exec(ctx, strings.Join(slices.Concat(required, optional), " "))
-	if denied := errorCode(err) == insufficientPrivilege; denied && len(required) > 0 {
-		return "", sqldb.Refusef("the role may not publish the tables (%v); have their owner run: %s", err, strings.Join(required, " "))
-	} else if errorCode(err) == undefinedTable {
-		return "", changes.ErrRetry
-	} else if err != nil && !denied {
-		return "", fmt.Errorf("publish the tables: %w", err)
-	}
-	if p == nil {
-		l.created.publication = name
+	if err := b.applyEdits(ctx, p == nil, required, optional); err != nil {
+		return "", err
 	}
 	if p, err = l.publication(ctx, name); p == nil {
 		return "", cmp.Or(err, changes.ErrRetry)
@@ -196,11 +190,6 @@ func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) (set
 				}
 			}
 			warn("%stable %s: the generated column %s is left out, because the log lacks it", prefix, t.Table.Ref, strings.Join(t.Omitted, ", "))
-		}
-		for _, leaf := range t.leaves {
-			if conflict := leaf.virtualConflict(name); conflict != "" {
-				warn("%s", conflict)
-			}
 		}
 	}
 	if len(identities) > 0 {
@@ -252,6 +241,9 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 		defer exporter.close() // it must stay idle until the snapshot has been imported
 		if b.imported, to.LSN, err = b.log.createSlot(ctx, exporter, b.from.Slot, slot); err != nil {
 			return err
+		}
+		if (slot == nil || slot.Lost) && b.log.createsFailoverSlot() {
+			b.request.Logger.Info(failoverNotice, "slot", b.from.Slot)
 		}
 	}
 	err := b.share(ctx, members, unread)

@@ -38,9 +38,9 @@ func (t *followed) check(secured bool, publication string) error {
 			problem("the publication filters the rows or columns of %s; publish all of it, and filter in the job", leaf.Name)
 		case leaf.Deferrable && t.Needs.Mirrored():
 			problem("the primary key of %s is deferrable, so its changes cannot be applied by key; exclude it", leaf.Name)
-		case leaf.Member == "" && leaf.virtualConflict(publication) != "":
+		case leaf.virtualConflict(publication) != "":
 			problem("%s", leaf.virtualConflict(publication))
-		case reason != "" && (leaf.AgainstFull != "" || leaf.hasVirtual()):
+		case reason != "" && !leaf.allowsFull():
 			problem("%s, but REPLICA IDENTITY FULL would make updates of %s fail, because the publication %s omits some of its columns; change the job or the table, or %s",
 				reason, leaf.Name, cmp.Or(leaf.AgainstFull, publication), leaf.exclude(publication))
 		}
@@ -64,6 +64,9 @@ func allOwned(relations []relationInfo) bool {
 func (r relationInfo) hasVirtual() bool {
 	return slices.ContainsFunc(r.Columns, func(c columnInfo) bool { return c.Virtual })
 }
+
+// allowsFull reports whether a published leaf would stay writable with REPLICA IDENTITY FULL.
+func (r relationInfo) allowsFull() bool { return r.AgainstFull == "" && !r.hasVirtual() }
 
 // virtualConflict describes why a leaf cannot be updated while it is published, or is "".
 func (r relationInfo) virtualConflict(publication string) string {
@@ -122,6 +125,10 @@ func (t *followed) needsFull(leaf relationInfo) string {
 		case c.Large && leaf.Toasts && t.Needs.Value(c.Name):
 			return fmt.Sprintf("the job needs whole rows, but the log omits large values of column %s from updates that keep them", c.Name)
 		}
+	}
+	// An identity index is the key of a table that has no other, and FULL would give that up.
+	if t.Plan.Incremental.Changes.FullIdentities && leaf.allowsFull() && leaf.Keyed {
+		return "the job asks for REPLICA IDENTITY FULL on all tables"
 	}
 	return ""
 }

@@ -15,7 +15,7 @@ import (
 // The application's statements queue behind an ALTER TABLE that waits for its lock. The timeout is just
 // above the default deadlock_timeout, after which autovacuum gives way.
 const (
-	identityLockTimeout = "1200ms"
+	identityLockTimeout = 1200 * time.Millisecond
 	identityAttempts    = 3
 )
 
@@ -50,14 +50,15 @@ func (b *batch) setIdentities(ctx context.Context) error {
 // setIdentity alters one leaf in its own transaction. EXPLAIN makes the server check that every publication
 // still allows updates and deletes, and rolls the change back otherwise.
 func (l *changeLog) setIdentity(ctx context.Context, leaf relationInfo) error {
-	statements := fmt.Sprintf("SET LOCAL lock_timeout = '%s'; %s EXPLAIN DELETE FROM ONLY %s; EXPLAIN UPDATE ONLY %[3]s SET %s = DEFAULT",
-		identityLockTimeout, leaf.setFull(), leaf.Name, sqldb.Postgres.Quote(leaf.Columns[0].Name))
-	isBusy := func(err error) bool { return errorCode(err) == lockNotAvailable }
-	policy := retry.Policy{Backoff: retry.Exponential(500*time.Millisecond, time.Second), Attempts: identityAttempts, Retryable: isBusy}
-	switch err := policy.Do(ctx, func() error { return l.exec(ctx, statements) }); {
+	explain := fmt.Sprintf("EXPLAIN DELETE FROM ONLY %s; EXPLAIN UPDATE ONLY %[1]s SET %s = DEFAULT", leaf.Name, sqldb.Postgres.Quote(leaf.Columns[0].Name))
+	policy := retry.Policy{Backoff: retry.Exponential(500*time.Millisecond, time.Second), Attempts: identityAttempts, Retryable: isLockFailure}
+	err := policy.Do(ctx, func() error {
+		return l.lockAlone(ctx, identityLockTimeout, leaf.setFull(), func() error { return l.exec(ctx, explain) })
+	})
+	switch {
 	case err == nil:
 		return nil
-	case isBusy(err):
+	case isLockFailure(err):
 		return fmt.Errorf("cannot set REPLICA IDENTITY FULL on %s while %w", leaf.Name, changes.ErrInUse)
 	case errorCode(err) == undefinedTable:
 		return changes.ErrRetry

@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
@@ -55,36 +59,119 @@ func (l *changeLog) publicationOptions() string {
 	return options
 }
 
-// publish returns the statements that make a publication, which may be nil, hold the tables. Those in
+// publicationEdit is one transaction. Each locks at most one table, so that it cannot deadlock with a migration.
+type publicationEdit struct {
+	statement string
+	// For a statement that adds a leaf:
+	publication, table, oid string
+}
+
+func statementsOf(edits []publicationEdit) (statements []string) {
+	for _, e := range edits {
+		statements = append(statements, e.statement)
+	}
+	return statements
+}
+
+func unpublish(publication, leaf string) string {
+	return "ALTER PUBLICATION " + sqldb.Postgres.Quote(publication) + " DROP TABLE ONLY " + leaf + ";"
+}
+
+// isNoMember reports whether unpublish has failed because another session has dropped or unpublished the table.
+func isNoMember(err error) bool {
+	return errorCode(err) == undefinedObject || errorCode(err) == undefinedTable
+}
+
+// publish returns the edits that make a publication, which may be nil, hold the tables. Those in
 // optional only remove the tables that the job no longer exports. name and owner need no escaping.
-func (l *changeLog) publish(p *publicationInfo, name, owner string, tables []*followed) (required, optional []string) {
-	var missing []string
+func (l *changeLog) publish(p *publicationInfo, name, owner string, tables []*followed) (required, optional []publicationEdit) {
+	quoted := sqldb.Postgres.Quote(name)
+	if p == nil {
+		p = &publicationInfo{}
+		create := fmt.Sprintf("CREATE PUBLICATION %s WITH (%s); COMMENT ON PUBLICATION %[1]s IS '%[3]s';", quoted, l.publicationOptions(), ownerPrefix+owner)
+		required = append(required, publicationEdit{statement: create})
+	}
 	wanted := map[string]bool{}
 	for _, t := range tables {
 		for _, leaf := range t.leaves {
-			if wanted[leaf.OID] = true; leaf.Member == "" {
-				missing = append(missing, "ONLY "+leaf.Name)
+			wanted[leaf.OID] = true
+			if leaf.Member == "" {
+				add := "ALTER PUBLICATION " + quoted + " ADD TABLE ONLY " + leaf.Name + ";"
+				required = append(required, publicationEdit{statement: add, publication: name, table: t.Table.Ref, oid: leaf.OID})
 			}
 		}
 	}
-	quoted, list := sqldb.Postgres.Quote(name), " TABLE "+strings.Join(missing, ", ")
-	if p == nil {
-		if list = " FOR" + list; len(missing) == 0 {
-			list = ""
-		}
-		return []string{fmt.Sprintf("CREATE PUBLICATION %s%s WITH (%s);", quoted, list, l.publicationOptions()),
-			fmt.Sprintf("COMMENT ON PUBLICATION %s IS '%s';", quoted, ownerPrefix+owner)}, nil
-	}
-	if len(missing) > 0 {
-		required = append(required, "ALTER PUBLICATION "+quoted+" ADD"+list+";")
-	}
-	for oid, table := range p.Members {
+	for _, oid := range slices.Sorted(maps.Keys(p.Members)) {
 		if !wanted[oid] {
-			optional = append(optional, "ALTER PUBLICATION "+quoted+" DROP TABLE ONLY "+table+";")
+			optional = append(optional, publicationEdit{statement: unpublish(name, p.Members[oid])})
 		}
 	}
-	slices.Sort(optional)
 	return required, optional
+}
+
+// publishTimeout limits the attempts to lock a table for a publication, which no read or write waits for.
+const publishTimeout = 30 * time.Second
+
+// editPublication makes one edit. It does not add a table that has lost its key since it was checked.
+func (l *changeLog) editPublication(ctx context.Context, e publicationEdit) error {
+	policy := retry.Policy{Backoff: retry.Exponential(50*time.Millisecond, time.Second), Timeout: publishTimeout, Retryable: isLockFailure}
+	return policy.Do(ctx, func() error {
+		return l.lockAlone(ctx, publishTimeout, e.statement, func() error {
+			if e.oid == "" {
+				return nil
+			}
+			return l.checkWritable(ctx, e.publication, e.oid)
+		})
+	})
+}
+
+// lockAlone runs a statement that locks one table, and then check, in a transaction.
+//
+// It waits a little longer than deadlock_timeout, after which autovacuum gives way, but at most for limit. A concurrent
+// index build waits for this transaction even though that has no lock. Within such a time, either this session finds
+// the deadlock first, or it has given up before the other one looks.
+func (l *changeLog) lockAlone(ctx context.Context, limit time.Duration, statement string, check func() error) error {
+	const begin = `BEGIN ISOLATION LEVEL READ COMMITTED; SELECT set_config('lock_timeout', least(setting::int * 1.2, %d)::int::text, true)
+		FROM pg_catalog.pg_settings WHERE name = 'deadlock_timeout'; %s`
+	err := l.exec(ctx, fmt.Sprintf(begin, limit.Milliseconds(), statement)+briefWait)
+	if err == nil {
+		err = check()
+	}
+	if err != nil {
+		_ = l.exec(ctx, "ROLLBACK") // it fails only with the connection
+		return err
+	}
+	return l.exec(ctx, "COMMIT")
+}
+
+// applyEdits makes the edits of publish. isNew means that the first one creates the publication.
+func (b *batch) applyEdits(ctx context.Context, isNew bool, required, optional []publicationEdit) error {
+	l := b.log
+	for i, e := range required {
+		switch err := l.editPublication(ctx, e); {
+		case errorCode(err) == insufficientPrivilege:
+			if !isNew { // a new publication is removed again
+				required = required[i:]
+			}
+			return sqldb.Refusef("the role may not publish the tables (%v); have their owner run, one by one: %s", err, strings.Join(statementsOf(required), " "))
+		case errorCode(err) == undefinedTable, errors.Is(err, errUnwritable):
+			return changes.ErrRetry
+		case isLockFailure(err):
+			return tablename.Wrap(e.table, fmt.Errorf("cannot publish it while %w", changes.ErrInUse))
+		case err != nil:
+			return fmt.Errorf("publish the tables: %w", err)
+		case isNew:
+			l.created.publication = b.from.Slot
+		}
+	}
+	for _, e := range optional {
+		err := l.lockAlone(ctx, identityLockTimeout, e.statement, func() error { return nil })
+		canWait := errorCode(err) == insufficientPrivilege || isLockFailure(err) || isNoMember(err)
+		if err != nil && !canWait {
+			return fmt.Errorf("unpublish a table: %w", err)
+		}
+	}
+	return nil
 }
 
 // checkNewTables refuses each new table that the job cannot publish, so that the others can do without it.
@@ -98,15 +185,18 @@ func (b *batch) checkNewTables(p *publicationInfo) error {
 		}
 		if required, _ := b.log.publish(p, b.from.Slot, "", []*followed{t}); len(required) > 0 {
 			problems = append(problems, tablename.Wrap(t.Table.Ref, sqldb.Refusef("it is not published, for which the job needs %s and a role that owns it and the publication; "+
-				"have an administrator run: %s", advice.Flags("--create-slot"), strings.Join(append(t.identityStatements(), required...), " "))))
+				"have an administrator run: %s", advice.Flags("--create-slot"), strings.Join(append(t.identityStatements(), statementsOf(required)...), " "))))
 		}
 	}
 	return errors.Join(problems...)
 }
 
+// minVersion is the first whose pgoutput sends messages.
+const minVersion = 140000
+
 // checkServer returns what keeps the server or the role from change capture.
 func (l *changeLog) checkServer(ctx context.Context) error {
-	if l.version < 140000 {
+	if l.version < minVersion {
 		return sqldb.Refusef("change capture needs PostgreSQL 14 or later; use %s", advice.Value("incremental", "cursor"))
 	}
 	rows, err := l.control.Query(ctx, `SELECT pg_is_in_recovery(), current_setting('wal_level'), quote_ident(current_user),

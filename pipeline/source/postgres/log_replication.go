@@ -23,6 +23,7 @@ import (
 // More SQLSTATE codes.
 const (
 	prerequisiteState = "55000"
+	undefinedObject   = "42704"
 	objectInUse       = "55006"
 	lockNotAvailable  = "55P03"
 
@@ -123,6 +124,10 @@ func (s *slotInfo) confirmed() pglogrepl.LSN {
 // createsFailoverSlot reports whether a new slot is one that standbys can synchronize. The server sends such
 // a slot only what the standbys in synchronized_standby_slots have received, so those must be connected.
 func (l *changeLog) createsFailoverSlot() bool { return l.version >= 170000 && l.absentStandbys == "" }
+
+// failoverNotice is needed because a standby keeps a slot only once the slot has caught up with it, which takes a run.
+const failoverNotice = "the new slot survives a failover only once the standby's pg_replication_slots shows it as " +
+	"`synced AND NOT temporary AND invalidation_reason IS NULL`; if the server has a standby, run the job until it does"
 
 // slotStatement is what createSlot does, for an administrator.
 func (l *changeLog) slotStatement(name string) string {

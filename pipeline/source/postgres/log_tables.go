@@ -51,7 +51,8 @@ type relationInfo struct {
 	Owned           bool     // the role has its owner's privileges
 	Full            bool     // REPLICA IDENTITY FULL
 	Identity        []string // otherwise its columns; none if updates could not be published
-	Deferrable      bool     // its primary key is
+	Keyed           bool     // it has a primary key
+	Deferrable      bool     // that is
 	Toasts          bool
 	Filtered        bool   // the publication has a row filter or column list for it
 	AgainstFull     string // another publication that FULL would make its updates fail in
@@ -83,6 +84,7 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 		'attached', (SELECT string_agg(i.xmin::text, ' ' ORDER BY inhrelid, inhseqno) FROM pg_catalog.pg_inherits i
 			WHERE inhrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_catalog.pg_partition_ancestors(c.oid)))),
 		'filtered', coalesce(to_jsonb(m) ->> 'prqual', to_jsonb(m) ->> 'prattrs') IS NOT NULL,
+		'keyed', EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisprimary),
 		'deferrable', EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisprimary AND NOT indimmediate),
 		'identity', (SELECT json_agg(attname) FROM pg_catalog.pg_index JOIN pg_catalog.pg_attribute ON attrelid = indrelid AND attnum = ANY (indkey[0:indnkeyatts - 1])
 			WHERE indrelid = c.oid AND indisvalid AND indimmediate AND (relreplident = 'd' AND indisprimary OR relreplident = 'i' AND indisreplident)),

@@ -26,9 +26,6 @@ func newPool(db *database, size int) *pool {
 	return &pool{db: db, size: size, others: make(chan *pgconn.PgConn, size), ctx: ctx, cancel: cancel}
 }
 
-// join returns the statements that start a transaction in the leader's snapshot.
-func (p *pool) join() string { return p.db.begin + "; SET TRANSACTION SNAPSHOT " + p.db.snapshot }
-
 func (p *pool) acquire(ctx context.Context, leaderOnly bool) (*pgconn.PgConn, error) {
 	others := p.others
 	if leaderOnly {
@@ -67,10 +64,11 @@ func (p *pool) grow() {
 		if err != nil { // the leader can read every table
 			return
 		}
-		if conn.Exec(p.ctx, p.join()).Close() != nil {
+		if conn.Exec(p.ctx, p.db.join()).Close() != nil {
 			disconnect(conn)
 			return
 		}
+		p.db.locks.add(conn)
 		p.release(conn)
 	})
 }

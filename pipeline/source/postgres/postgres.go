@@ -48,13 +48,8 @@ type database struct {
 	begin    string              // starts a transaction with the leader's settings
 	imported string              // the name of a snapshot that the leader takes over
 	security rowSecurity
+	locks    *locks // nil until it has connected
 }
-
-// rewritten finds locked tables whose storage is newer than the snapshot. After TRUNCATE or a
-// rewriting ALTER TABLE, an older snapshot sees no rows at all.
-const rewritten = `SELECT 1 FROM pg_catalog.pg_locks l LEFT JOIN pg_catalog.pg_class c ON c.oid = l.relation
-	WHERE l.pid = pg_backend_pid() AND l.locktype = 'relation'
-	AND (c.oid IS NULL OR c.relfilenode <> 0 AND c.relfilenode <> pg_relation_filenode(c.oid))`
 
 func (db *database) connect(ctx context.Context) (err error) {
 	if db.leader != nil {
@@ -63,10 +58,13 @@ func (db *database) connect(ctx context.Context) (err error) {
 	if db.cfg, err = dbconn.Postgres(db.url); err != nil {
 		return err
 	}
-	if db.leader, err = dial(ctx, db.cfg); err == nil {
-		db.idle <- db.leader
+	db.leader, err = dial(ctx, db.cfg)
+	if err != nil {
+		return err
 	}
-	return err
+	db.locks = &locks{cfg: db.cfg, conns: []*pgconn.PgConn{db.leader}}
+	db.idle <- db.leader
+	return nil
 }
 
 // Reached implements source.Locator.
@@ -77,35 +75,10 @@ func (db *database) Begin(ctx context.Context, r sqldb.Relation) ([]sqldb.Field,
 		return nil, err
 	}
 	db.begin = db.beginStatements()
-	if err := db.takeSnapshot(ctx, func() error { return lock(ctx, db.leader, r) }); err != nil {
+	if err := db.takeSnapshot(ctx, func() error { return lock(ctx, db.leader, r) }, nil); err != nil {
 		return nil, err
 	}
 	return db.inspect(ctx, r)
-}
-
-// takeSnapshot starts a transaction whose snapshot has the rows of all tables that lockAll locks.
-func (db *database) takeSnapshot(ctx context.Context, lockAll func() error) error {
-	for range sqldb.SnapshotAttempts {
-		begin := db.begin
-		if db.imported != "" {
-			begin += "; SET TRANSACTION SNAPSHOT '" + db.imported + "'"
-		}
-		if err := db.leader.Exec(ctx, begin).Close(); err != nil {
-			return err
-		}
-		if err := lockAll(); errorCode(err) != deadlockDetected {
-			if err != nil {
-				return err
-			}
-			if stale, err := db.Query(ctx, rewritten); err != nil || len(stale) == 0 {
-				return err
-			}
-		}
-		if err := db.End(ctx); err != nil {
-			return err
-		}
-	}
-	return sqldb.ErrRewritten
 }
 
 // inspect finishes setting up a snapshot, and returns the relation's columns.
@@ -181,8 +154,6 @@ func start(ctx context.Context, conn *pgconn.PgConn, query string, args []string
 	return conn.ExecParams(ctx, query, params, nil, nil, formats)
 }
 
-func (db *database) End(ctx context.Context) error { return db.leader.Exec(ctx, "ROLLBACK").Close() }
-
 func (db *database) Query(ctx context.Context, query string, args ...string) ([][]string, error) {
 	values := make([]any, len(args))
 	for i, arg := range args {
@@ -195,6 +166,7 @@ func (db *database) Close() error {
 	for len(db.idle) > 0 {
 		disconnect(<-db.idle)
 	}
+	db.locks.close()
 	return nil
 }
 

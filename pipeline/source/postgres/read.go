@@ -35,6 +35,11 @@ func startRows(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relation, field
 	return &rows{release, conn, messagesOf(conn), start(ctx, conn, r.Select(list...), r.Args, formats)}
 }
 
+// join returns the statements that start a transaction in the leader's snapshot.
+func (db *database) join() string {
+	return db.begin + briefWait + "; SET TRANSACTION SNAPSHOT " + db.snapshot
+}
+
 // acquire returns a new connection in the snapshot, or one whose part has ended, whichever comes
 // first. A new one may never come: the server or pooler may be full, or its lock may be queued
 // behind an ALTER TABLE that is waiting for the leader.
@@ -54,7 +59,8 @@ func (db *database) acquire(ctx context.Context, r sqldb.Relation) (*pgconn.PgCo
 		if err != nil {
 			return
 		}
-		if conn.Exec(ctx, db.begin+"; SET TRANSACTION SNAPSHOT "+db.snapshot).Close() == nil && lock(ctx, conn, r) == nil {
+		if conn.Exec(ctx, db.join()).Close() == nil && lock(ctx, conn, r) == nil {
+			db.locks.add(conn)
 			select {
 			case joined <- conn:
 				return

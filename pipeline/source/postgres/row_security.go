@@ -98,6 +98,7 @@ func (db *database) Review() []stage.Check {
 
 // Advise implements sqldb.Adviser.
 func (db *database) Advise(err error) error {
+	db.locks.noteFailure(err)
 	if policyError(err) != nil && db.security.checked && db.security.deletes && !db.security.accepted {
 		return fmt.Errorf("%w; this job would delete the rows that the policy hides, so %s", err, acceptPolicy)
 	}

@@ -112,7 +112,7 @@ const unchanged = `SELECT %s::regclass::oid = %s AND NOT EXISTS (SELECT FROM pg_
 // Importing the snapshot again fails if the leader is gone.
 func (t *table) prepare(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relation) error {
 	c, lock := t.catalog, r.Select()+" LIMIT 0"
-	statements := "ROLLBACK; " + c.pool.join() + "; SET LOCAL lock_timeout = '100ms'; " + lock + "; SET LOCAL lock_timeout TO DEFAULT"
+	statements := "ROLLBACK; " + c.join() + "; " + lock
 	if conn == t.leader {
 		if conn.IsClosed() {
 			return remote.ErrDisconnected

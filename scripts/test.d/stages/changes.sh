@@ -32,6 +32,15 @@ binlog_kills() {
 long:kill-binlog-mariadb() { binlog_kills mariadb; }
 long:kill-binlog-mysql() { MYSQL_VERSION=8.4 binlog_kills mysql; }
 
+long:application() {
+  POSTGRES_WAL_LEVEL=logical serve postgres
+  integration_long -parallel 3 -run '^TestApplication$' $changes_e2e -rounds "${rounds:-120}"
+  MYSQL_BINLOG=full serve mariadb
+  integration_long -run '^TestBinlogApplication$' $changes_e2e -rounds "${rounds:-120}"
+  MYSQL_BINLOG=full MYSQL_VERSION=8.4 serve mysql
+  integration_long -run '^TestBinlogApplication$' $changes_e2e -rounds "${rounds:-120}"
+}
+
 long:changes-18() { POSTGRES_VERSION=18 default:changes; }
 
 long:kill-changes() {

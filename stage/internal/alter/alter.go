@@ -3,6 +3,7 @@
 package alter
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -14,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/spelling"
 	"github.com/clinkctl/clinkctl/internal/widen"
+	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -207,7 +209,7 @@ func Overlap(a, b []string) bool {
 
 // LockPolicy repeats an attempt that returns stage.ErrBusy. Readers queue behind a waiting ALTER TABLE,
 // so each attempt must wait only briefly.
-func LockPolicy(timeout time.Duration) retry.Policy {
+func LockPolicy(ctx context.Context, timeout time.Duration) retry.Policy {
 	return retry.Policy{Backoff: retry.Exponential(100*time.Millisecond, 2*time.Second), Random: rand.Float64, Timeout: max(timeout, 1),
-		Retryable: func(err error) bool { return errors.Is(err, stage.ErrBusy) }}
+		Retryable: func(err error) bool { return errors.Is(err, stage.ErrBusy) }, OnRetry: func(error) { yield.BeforeWait(ctx) }}
 }

@@ -73,6 +73,8 @@ sinks:
 #   source: {path: "sqlite://app.db", tables: ["*"], exclude_tables: ["tmp_*"]}
 #   sinks: [{to: "out/{table}/", format: parquet}]
 #   tables: [{match: orders, where: "amount > 0"}]
+# If an application uses the PostgreSQL or MySQL source, keep its migrations from waiting for a whole export:
+#   yield_after: 5s
 
 # Optional settings, with their defaults where they have a fixed one.
 `

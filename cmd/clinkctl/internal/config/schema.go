@@ -2,6 +2,7 @@ package config
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -57,6 +58,8 @@ func (s schemaBuilder) property(k setting.Key, name string) Schema {
 	}
 	p := Schema{}
 	switch {
+	case slices.Contains(k.Choices, "true"):
+		p["anyOf"] = []Schema{{"type": "boolean"}, {"enum": k.Choices}}
 	case len(k.Choices) > 0:
 		p["enum"] = k.Choices
 	case len(k.Takes) == 1:

@@ -25,12 +25,17 @@ type batch struct {
 
 func (b batch) Window() changes.Window { return b.window.Window() }
 
-// OpenBatch is sqldb.OpenTables for a window. A single table is a set of one.
-func OpenBatch(ctx context.Context, p plan.Plan, d sqldb.Dialect, w Window, readers int) (changes.Batch, error) {
+// AsSet returns a plan whose source is a set of tables. A single table is a set of one.
+func AsSet(p plan.Plan) plan.Plan {
 	if !p.ManyTables() {
 		p.Source.Tables, p.Source.Table = []string{tablename.Exact(p.Source.Table)}, ""
 	}
-	tables, err := sqldb.OpenTables(ctx, p, d, w, readers)
+	return p
+}
+
+// OpenBatch is sqldb.OpenTables for a window.
+func OpenBatch(ctx context.Context, p plan.Plan, d sqldb.Dialect, w Window, readers int) (changes.Batch, error) {
+	tables, err := sqldb.OpenTables(ctx, AsSet(p), d, w, readers)
 	if err != nil {
 		return nil, err
 	}

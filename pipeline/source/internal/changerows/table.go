@@ -97,6 +97,14 @@ func decodeNumber(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
 	return nil
 }
 
+// Advise implements sqldb.Adviser.
+func (db *database) Advise(err error) error {
+	if adviser, ok := db.Database.(sqldb.Adviser); ok {
+		return adviser.Advise(err)
+	}
+	return err
+}
+
 func (db *database) omits(f sqldb.Field) bool { return slices.Contains(db.table.Omitted, f.Name) }
 
 func (db *database) NativeTypes(ctx context.Context, r sqldb.Relation, _ []sqldb.Field) (types []columnar.Native, _ error) {

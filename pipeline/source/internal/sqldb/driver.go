@@ -68,6 +68,15 @@ func (c *Conn) Start(ctx context.Context, query string, args ...string) (*Result
 	return &Result{rows, make([]driver.Value, len(rows.Columns())), statement}, nil
 }
 
+// Prepare has the server check a query, which it does not run.
+func (c *Conn) Prepare(ctx context.Context, query string) error {
+	statement, err := c.conn.(driver.ConnPrepareContext).PrepareContext(ctx, query)
+	if err != nil {
+		return err
+	}
+	return statement.Close()
+}
+
 // Table is Query with column names.
 func (c *Conn) Table(ctx context.Context, query string, args ...string) (names []string, rows [][]string, err error) {
 	result, err := c.Start(ctx, query, args...)

@@ -52,7 +52,8 @@ type Selector struct {
 	passedOver       []string // by pattern, a relation that it matches but cannot select, and why
 }
 
-func newSelector(s plan.Source) (*Selector, error) {
+// NewSelector returns the selector of a source with many tables.
+func NewSelector(s plan.Source) (*Selector, error) {
 	include, err := tablename.ParseAll(s.Tables)
 	if err != nil {
 		return nil, err

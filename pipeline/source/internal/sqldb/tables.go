@@ -67,7 +67,7 @@ type tables struct {
 
 // OpenTables returns a tableset.Source that allows the given number of open readers. It does not connect.
 func OpenTables(ctx context.Context, p plan.Plan, d Dialect, c Catalog, readers int) (source.Snapshot, error) {
-	selector, err := newSelector(p.Source)
+	selector, err := NewSelector(p.Source)
 	if err != nil {
 		return nil, stage.Refuse(err)
 	}

@@ -149,13 +149,6 @@ func TestReplicaIdentityNeverBreaksUpdates(t *testing.T) {
 	if _, err := j.source.try("UPDATE v SET n = 1"); err == nil {
 		t.Error("the server allows the update")
 	}
-	j.source.exec(j.quoted(j.run().Exits(0, ""), "ALTER PUBLICATION"), "UPDATE v SET n = 1")
-}
-
-func TestPublishedTableLosesItsKey(t *testing.T) {
-	j := newJob(t, plain, toFiles)
-	j.sync()
-	j.source.exec("ALTER TABLE t DROP CONSTRAINT t_pkey")
-	j.source.exec(j.quoted(j.run().Exits(64, ""), "ALTER PUBLICATION"), "UPDATE t SET n = 0")
-	j.call("run", "--exclude-tables", "t").Exits(0, "")
+	j.run().Exits(64, "").Says("removed a table from the publication")
+	j.source.exec("UPDATE v SET n = 1")
 }

@@ -204,7 +204,7 @@ func TestMirrorsThatWouldDiverge(t *testing.T) {
 	j.execMySQL("DROP TRIGGER bump")
 	j.sync()
 	j.source.exec("ALTER TABLE t DROP CONSTRAINT t_pkey")
-	j.run().Exits(64, "").Says("has lost its key")
+	j.run().Exits(64, "").Says("removed a table from the publication")
 	j.source.exec("CREATE TABLE u (id int PRIMARY KEY)")
 	j.run("--exclude-tables", "t").Exits(0, "")
 	j.source.exec("UPDATE t SET n = 0")

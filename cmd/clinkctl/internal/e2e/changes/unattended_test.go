@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 )
 
 func (j *job) assertMirrorHas(table, query string) {
@@ -151,16 +149,15 @@ func TestCopyLocksOnlyItsOwnTable(t *testing.T) {
 	j := newCopier(t, onPostgres, onPostgres, mirroring, customers)
 	j.run().Exits(0, "")
 	j.from.query("ALTER TABLE users ADD vip int DEFAULT 1; INSERT INTO orders VALUES (2, 1)")
-	reader := j.to.pg.connect() // it keeps the run from altering the mirror, and so from reading the copy
-	must(t, reader.Exec(t.Context(), "BEGIN; TABLE users").Close())
+	gate := j.to.session() // it keeps the run from altering the mirror, and so from reading the copy
+	gate.run("CREATE FUNCTION gate() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN " + passGate + "; END $$; " +
+		"CREATE EVENT TRIGGER gate ON ddl_command_end EXECUTE FUNCTION gate(); " + closeGate)
 	p := j.Start("clinkctl", j.arguments("run")...)
-	harness.Eventually(t, func() (bool, string) {
-		return j.to.pg.value("SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'") != "0", "the run does not wait"
-	})
+	j.to.await(atGate)
 	j.from.expect(`SELECT DISTINCT relation::regclass FROM pg_locks JOIN pg_database d ON d.oid = database
 		WHERE datname = current_database() AND mode = 'AccessShareLock' AND relation IN ('users'::regclass, 'orders'::regclass)`, "users")
 	j.from.query("SET lock_timeout = '10s'; ALTER TABLE orders ALTER user_id TYPE bigint USING user_id * 10")
-	must(t, reader.Exec(t.Context(), "ROLLBACK").Close())
+	gate.run(openGate)
 	j.Wait(p).Exits(0, "")
 	j.to.expect("TABLE orders ORDER BY id", "1 1", "2 1")
 	j.run().Exits(0, "")

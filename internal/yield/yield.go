@@ -1,0 +1,214 @@
+// Package yield makes a command give way to the application whose database it reads.
+//
+// A snapshot holds locks that the application's migrations need, and other statements queue behind a
+// migration that waits. A source registers such locks with Hold. The command's Guard reports the sessions
+// that wait for them, and releases them if one has waited too long, or if the command itself would have to
+// wait for a lock. The command's attempt then fails, and StartOver decides about the next.
+//
+// A Guard travels in a context. The functions of this package do nothing without one.
+package yield
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+const (
+	// Attempts limits how often in a row a command releases its snapshot.
+	Attempts = 5
+	// briefWait is the longest that a destination's server may wait for a lock during a snapshot. It
+	// allows for the locks that a server takes by itself, as when it extends a table.
+	briefWait = 500 * time.Millisecond
+
+	firstPause, longestPause = 250 * time.Millisecond, 30 * time.Second
+)
+
+// Guard supervises the source locks of one command. It is safe for concurrent use.
+type Guard struct {
+	log   *slog.Logger
+	after time.Duration
+
+	mu        sync.Mutex
+	holds     map[*Held]bool
+	cancels   map[*context.CancelFunc]bool
+	freeSince time.Time // when the last locks ended
+	shortened bool      // LockTimeout has shortened a wait of this attempt
+	release   *release  // nil unless this attempt has lost its snapshot
+
+	// These cover the attempts since Reset.
+	releases int
+	waited   time.Duration // for the locks that have ended attempts
+}
+
+// release says why an attempt has lost its snapshot.
+type release struct {
+	reason reason
+	err    error         // to report if no attempt follows
+	limit  time.Duration // of a timedOut wait; 0 means none
+}
+
+type reason int
+
+const (
+	yielded  reason = iota // the application has waited too long
+	waiting                // the command has gone on to wait for a lock
+	timedOut               // a wait was cut short, and the next attempts repeat it
+)
+
+type contextKey struct{}
+
+// New returns a Guard and a context that carries it. The application may wait for after, or without a limit if that is 0.
+func New(ctx context.Context, log *slog.Logger, after time.Duration) (context.Context, *Guard) {
+	g := &Guard{log: log, after: after, holds: map[*Held]bool{}, cancels: map[*context.CancelFunc]bool{}}
+	return context.WithValue(ctx, contextKey{}, g), g
+}
+
+func from(ctx context.Context) *Guard {
+	g, _ := ctx.Value(contextKey{}).(*Guard)
+	return g
+}
+
+// Holding reports whether the command has locks at its source.
+func Holding(ctx context.Context) bool {
+	g := from(ctx)
+	if g == nil {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.holds) > 0
+}
+
+var errWaiting = errors.New("the command had to wait for a lock at the destination or in the state")
+
+// BeforeWait releases the source's locks, if there are any. Call it before waiting for another lock.
+func BeforeWait(ctx context.Context) {
+	if Holding(ctx) {
+		from(ctx).letGo(release{reason: waiting, err: errWaiting})
+	}
+}
+
+// LockTimeout returns how long a server may wait for a lock, which is limit unless the command has locks at
+// its source. Call TimedOut if it expires.
+func LockTimeout(ctx context.Context, limit time.Duration) time.Duration {
+	if limit <= briefWait || !Holding(ctx) {
+		return limit
+	}
+	g := from(ctx)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.shortened = true
+	return briefWait
+}
+
+// TimedOut reports that a wait of LockTimeout has ended with err. If it was shortened, the source's locks are
+// released, and further attempts make up the rest of limit.
+func TimedOut(ctx context.Context, limit time.Duration, err error) {
+	g := from(ctx)
+	if g == nil {
+		return
+	}
+	g.mu.Lock()
+	shortened := g.shortened
+	g.mu.Unlock()
+	if shortened {
+		g.letGo(release{reason: timedOut, err: err, limit: limit})
+	}
+}
+
+// Interruptible returns a context that is cancelled if the source's locks are released before done is called.
+// done does not cancel it.
+func Interruptible(ctx context.Context) (_ context.Context, done func()) {
+	g := from(ctx)
+	if g == nil {
+		return ctx, func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.release != nil {
+		cancel()
+	}
+	g.cancels[&cancel] = true
+	return ctx, func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		delete(g.cancels, &cancel)
+	}
+}
+
+// letGo ends the attempt's snapshot. The first reason counts.
+func (g *Guard) letGo(r release) {
+	g.mu.Lock()
+	if g.release == nil {
+		g.release = &r
+	}
+	holds := g.holds
+	if len(holds) > 0 {
+		g.holds, g.freeSince = map[*Held]bool{}, time.Now()
+	}
+	for cancel := range g.cancels {
+		(*cancel)()
+	}
+	g.mu.Unlock()
+	for h := range holds {
+		h.locks.Release()
+	}
+}
+
+// Err returns why the current attempt has lost its snapshot, or nil. That explains any other error of the attempt.
+func (g *Guard) Err() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.release == nil {
+		return nil
+	}
+	return g.release.err
+}
+
+// Waited reports whether the attempt has released its snapshot to wait for a lock with the full timeout.
+func (g *Guard) Waited() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.release != nil && g.release.reason == waiting
+}
+
+// StartOver begins the next attempt after one for which Err is not nil. It returns the pause that must
+// precede it, or the error with which the command ends.
+func (g *Guard) StartOver() (pause time.Duration, _ error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	r := g.release
+	g.release, g.shortened = nil, false
+	if r.reason == timedOut {
+		g.waited += time.Since(g.freeSince) + briefWait
+		pause = min(max(g.waited/2, firstPause), longestPause)
+		if r.limit > 0 {
+			pause = min(pause, r.limit-g.waited)
+		}
+		if pause <= 0 {
+			return 0, r.err
+		}
+		g.waited += pause
+		return pause, nil
+	}
+	g.releases++
+	if g.releases == Attempts {
+		return 0, fmt.Errorf("gave up after %d attempts: %w; run the command again later", Attempts, r.err)
+	}
+	if r.reason == yielded { // a deployment often has several migrations
+		pause = max(g.after, time.Second) << (g.releases - 1)
+	}
+	return pause, nil
+}
+
+// Reset forgets the earlier attempts, once the command has made progress or needs a new run for another reason.
+func (g *Guard) Reset() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.release, g.shortened, g.releases, g.waited = nil, false, 0, 0
+}

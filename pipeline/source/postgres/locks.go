@@ -1,0 +1,153 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/yield"
+)
+
+// A session that waits for one lock while it holds another can deadlock with a migration. The server checks
+// each waiter only once, after deadlock_timeout, so it would abort whichever has begun to wait last.
+
+// briefWait follows the start of every transaction that locks tables. It allows for the moments in which
+// autovacuum locks a table to shrink it, and is far below any usual deadlock_timeout.
+const briefWait = "; SET LOCAL lock_timeout = '100ms'"
+
+// isLockFailure reports whether a statement has failed for lack of a lock.
+func isLockFailure(err error) bool {
+	code := errorCode(err)
+	return code == lockNotAvailable || code == deadlockDetected
+}
+
+// locks implements yield.Locks for all connections that read one database.
+type locks struct {
+	cfg     *pgconn.Config
+	monitor *pgconn.PgConn // opened by the first call of Waiters
+
+	mu      sync.Mutex
+	held    *yield.Held // nil outside a snapshot
+	session session     // the leader's
+	conns   []*pgconn.PgConn
+}
+
+// session describes the backend of a transaction.
+type session struct {
+	pid         string        // a pooler announces another one
+	lockTimeout time.Duration // as configured; 0 means none
+}
+
+func (db *database) session(ctx context.Context) (session, error) {
+	rows, err := db.Query(ctx, "SELECT pg_backend_pid(), (SELECT reset_val FROM pg_catalog.pg_settings WHERE name = 'lock_timeout')")
+	if err != nil {
+		return session{}, err
+	}
+	return session{pid: rows[0][0], lockTimeout: time.Duration(dbconn.Integer(rows[0][1])) * time.Millisecond}, nil
+}
+
+// add registers a connection that will be in the snapshot.
+func (l *locks) add(conn *pgconn.PgConn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.conns = append(l.conns, conn)
+}
+
+// begin reports that the leader has locked its tables.
+func (l *locks) begin(ctx context.Context, s session) {
+	l.end()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.session, l.held = s, yield.Hold(ctx, l)
+}
+
+func (l *locks) end() {
+	l.mu.Lock()
+	held := l.held
+	l.held = nil
+	l.mu.Unlock()
+	held.End()
+}
+
+// close accepts nil, for a database that has not connected.
+func (l *locks) close() {
+	if l == nil {
+		return
+	}
+	l.end()
+	if l.monitor != nil {
+		disconnect(l.monitor)
+		l.monitor = nil
+	}
+}
+
+// noteFailure ends the snapshot if one of its statements has met a lock, as on an index that is being rebuilt.
+func (l *locks) noteFailure(err error) {
+	if l == nil || !isLockFailure(err) {
+		return
+	}
+	l.mu.Lock()
+	held, limit := l.held, l.session.lockTimeout
+	l.mu.Unlock()
+	held.TimedOut(limit, fmt.Errorf("another transaction has locked a table or index of the source: %v", err))
+}
+
+// waitersQuery lists the sessions that wait for the backends $1, and the tables that they need. A concurrent
+// index build waits for a transaction instead, and has only a weak lock on its table.
+const waitersQuery = `WITH l AS (SELECT * FROM pg_catalog.pg_locks)
+	SELECT json_build_object('pid', w.pid, 'queues', w.relation IS NOT NULL, 'table', (
+		SELECT min(c.relnamespace::regnamespace || '.' || quote_ident(relname)) FROM l JOIN pg_catalog.pg_class c
+			ON c.oid = coalesce((SELECT indrelid FROM pg_catalog.pg_index WHERE indexrelid = l.relation), l.relation)
+		WHERE l.pid = w.pid AND (NOT l.granted OR w.relation IS NULL AND l.mode = 'ShareUpdateExclusiveLock')))
+	FROM l w WHERE CASE WHEN NOT w.granted THEN pg_blocking_pids(w.pid) && $1::int[] END`
+
+// Waiters implements yield.Locks.
+func (l *locks) Waiters(ctx context.Context) (waiters []yield.Waiter, err error) {
+	if l.monitor == nil || l.monitor.IsClosed() {
+		l.monitor, err = dial(ctx, l.cfg)
+		if err != nil {
+			return nil, err
+		}
+	}
+	l.mu.Lock()
+	pids := []string{l.session.pid}
+	for _, conn := range l.conns[1:] {
+		pids = append(pids, strconv.Itoa(int(int32(conn.PID()))))
+	}
+	l.mu.Unlock()
+	type waiter struct {
+		PID    int
+		Table  string
+		Queues bool
+	}
+	found, err := queryJSON[waiter](ctx, &database{leader: l.monitor}, waitersQuery, arrayOf(pids))
+	for _, w := range found {
+		table := "table " + w.Table
+		if w.Table == "" {
+			table = "the database"
+		}
+		waiters = append(waiters, yield.Waiter{Session: fmt.Sprint("process ", w.PID), Table: table, Queues: w.Queues})
+	}
+	return waiters, err
+}
+
+// Release implements yield.Locks. A backend that computes a result would not notice its closed socket.
+func (l *locks) Release() {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var closing sync.WaitGroup
+	for _, conn := range l.conns {
+		closing.Go(func() {
+			_ = conn.CancelRequest(ctx) // either may fail because the session has ended already
+			_ = conn.Conn().Close()
+		})
+	}
+	closing.Wait()
+}

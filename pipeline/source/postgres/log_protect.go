@@ -1,0 +1,140 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// The server rejects the updates and deletes of a published table that has no replica identity, or whose
+// identity has a virtual column. A migration can leave a table like that at any time.
+
+// unwritableMembers returns a query for the OIDs of such tables in a publication, whose name needs no escaping.
+func unwritableMembers(publication string) string {
+	return "SELECT c.oid FROM pg_catalog.pg_publication p JOIN pg_catalog.pg_publication_rel ON prpubid = p.oid JOIN pg_catalog.pg_class c ON c.oid = prrelid " +
+		"WHERE pubname = '" + publication + "' AND (pubupdate OR pubdelete) AND relkind = 'r' AND CASE relreplident " +
+		"WHEN 'f' THEN EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = c.oid AND attgenerated = 'v') " +
+		"ELSE NOT EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisvalid AND indimmediate " +
+		"AND (relreplident = 'd' AND indisprimary OR relreplident = 'i' AND indisreplident)) END"
+}
+
+// Protect implements changes.Subscription. It does not take the job's lock, so that it also works beside a long run.
+func (l *changeLog) Protect(ctx context.Context, p plan.Plan, r changes.Request) error {
+	at, err := l.open(ctx, changes.Request{Job: r.Job, From: r.From, Restart: r.Restart, DryRun: true})
+	if err != nil || l.version < minVersion {
+		return err
+	}
+	name := at.Slot
+	rows, err := l.control.Query(ctx, unwritableMembers(name))
+	if err != nil || len(rows) == 0 {
+		return err
+	}
+	publication, err := l.publication(ctx, name)
+	isForeign := r.From == nil && !r.Inherits && publication.checkOwner(name, r.Owner) != nil
+	if err != nil || isForeign {
+		return err
+	}
+	leaves, err := queryJSON[relationInfo](ctx, l.control, relationsQuery+" ORDER BY relname", arrayOf(slices.Concat(rows...)), name)
+	if err != nil {
+		return err
+	}
+	left := &changes.Unwritable{}
+	for _, leaf := range leaves {
+		if r.DryRun || !l.makeWritable(ctx, p, r, name, leaf) {
+			left.Tables = append(left.Tables, leaf.Name)
+			left.Statements = append(left.Statements, unpublish(name, leaf.Name))
+		}
+	}
+	if left.Tables == nil {
+		return nil
+	}
+	return left
+}
+
+// makeWritable prefers REPLICA IDENTITY FULL, with which the log misses no change. It reports whether it has succeeded.
+func (l *changeLog) makeWritable(ctx context.Context, p plan.Plan, r changes.Request, publication string, leaf relationInfo) bool {
+	mayUseFull := l.options.SetReplicaIdentity && leaf.Owned && leaf.allowsFull() && len(leaf.Columns) > 0
+	if mayUseFull && l.exports(ctx, p, leaf) && l.setIdentity(ctx, leaf) == nil {
+		r.Logger.Warn("set REPLICA IDENTITY FULL, because the table has lost its key, and the publication made its updates and deletes fail", "table", leaf.Name)
+		return true
+	}
+	err := l.editPublication(ctx, publicationEdit{statement: unpublish(publication, leaf.Name)})
+	if err == nil {
+		r.Logger.Warn("removed a table from the publication, which made its updates and deletes fail; it needs a new copy once it can be published again", "table", leaf.Name)
+	} else if errorCode(err) != insufficientPrivilege && !isNoMember(err) {
+		r.Logger.Warn("could not remove a table from the publication", "table", leaf.Name, "error", err)
+	}
+	return err == nil || isNoMember(err)
+}
+
+// exports reports whether the job is known to select a leaf.
+func (l *changeLog) exports(ctx context.Context, p plan.Plan, leaf relationInfo) bool {
+	selector, err := sqldb.NewSelector(changerows.AsSet(p).Source)
+	if err != nil {
+		return false
+	}
+	tables, _ := l.control.exported(ctx, selector) // the run reports any error
+	return slices.ContainsFunc(tables, func(t *relation) bool {
+		return slices.ContainsFunc(t.stores, func(s *relation) bool { return s.oid == leaf.OID })
+	})
+}
+
+var errUnwritable = errors.New("the table has lost its key")
+
+// checkWritable fails if the transaction's publication rejects the updates of a table.
+func (l *changeLog) checkWritable(ctx context.Context, publication, oid string) error {
+	rows, err := l.control.Query(ctx, unwritableMembers(publication)+" AND c.oid = $1", oid)
+	if err == nil && len(rows) > 0 {
+		return errUnwritable
+	}
+	return err
+}
+
+// unpublishTrigger returns the statements for an event trigger that unpublishes a table within the migration
+// that would make it unwritable. Its own ALTER PUBLICATION fires it again, which may remove the next table first.
+func unpublishTrigger(publication string) string {
+	return fmt.Sprintf("CREATE OR REPLACE FUNCTION %[1]s() RETURNS event_trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS "+
+		"$$ DECLARE t regclass; BEGIN FOR t IN %[2]s LOOP BEGIN EXECUTE format('ALTER PUBLICATION %[1]s DROP TABLE ONLY %%s', t); "+
+		"EXCEPTION WHEN undefined_object THEN NULL; END; END LOOP; END $$; CREATE EVENT TRIGGER %[1]s ON ddl_command_end EXECUTE FUNCTION %[1]s();",
+		sqldb.Postgres.Quote(publication), unwritableMembers(publication))
+}
+
+// reviewProtection tells doctor which tables a migration can make unwritable until the next run.
+func (b *batch) reviewProtection(ctx context.Context) error {
+	name, d := b.from.Slot, &b.window.Diagnosis
+	triggers, err := b.log.control.Query(ctx, "SELECT 1 FROM pg_catalog.pg_event_trigger WHERE evtname = $1 AND evtenabled IN ('O', 'A')", name)
+	if err != nil {
+		return err
+	}
+	var exposed []string
+	for _, t := range b.tables {
+		for _, leaf := range t.leaves {
+			if !leaf.Full && t.needsFull(leaf) == "" {
+				exposed = append(exposed, leaf.Name)
+			}
+		}
+	}
+	trigger := "have a superuser run: " + unpublishTrigger(name)
+	switch {
+	case len(triggers) > 0:
+		d.Pass("migrations", "the event trigger "+name+" unpublishes a table that loses its key")
+	case len(exposed) > 0:
+		fix := "to prevent that, " + trigger
+		if !b.log.options.FullIdentities {
+			fix = advice.Offer(ctx, advice.Textf("to prevent that, give all tables REPLICA IDENTITY FULL with %s, which writes more log, or %s", advice.Value("set_replica_identity", "all"), trigger))
+		}
+		d.Warn("migrations", "a migration that drops or replaces the key of a table makes the application's updates and deletes of it fail until the next run; this concerns "+sqldb.Some(exposed), fix)
+	case b.log.version >= 180000:
+		d.Warn("migrations", "a migration that adds a virtual generated column makes the application's updates and deletes of that table fail until the next run", "to prevent that, "+trigger)
+	default:
+		d.Pass("migrations", "with REPLICA IDENTITY FULL, the tables stay writable if they lose their keys")
+	}
+	return nil
+}

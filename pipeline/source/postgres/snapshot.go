@@ -1,0 +1,80 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// rewritten finds locked tables whose storage is newer than the snapshot. After TRUNCATE or a
+// rewriting ALTER TABLE, an older snapshot sees no rows at all.
+const rewritten = `SELECT 1 FROM pg_catalog.pg_locks l LEFT JOIN pg_catalog.pg_class c ON c.oid = l.relation
+	WHERE l.pid = pg_backend_pid() AND l.locktype = 'relation'
+	AND (c.oid IS NULL OR c.relfilenode <> 0 AND c.relfilenode <> pg_relation_filenode(c.oid))`
+
+// takeSnapshot starts a transaction whose snapshot has the rows of all tables that lockAll locks. If one is
+// in use, it releases the others and tries again, for as long as the session's lock_timeout allows. awaitOne
+// may be nil; otherwise it waits for a table between two attempts.
+func (db *database) takeSnapshot(ctx context.Context, lockAll, awaitOne func() error) error {
+	start, pauses := time.Now(), retry.Exponential(10*time.Millisecond, time.Second)()
+	for rewrites := 0; rewrites < sqldb.SnapshotAttempts; {
+		complete, lockErr := db.trySnapshot(ctx, lockAll)
+		if complete || lockErr != nil && !isLockFailure(lockErr) {
+			return lockErr
+		}
+		if err := db.End(ctx); err != nil {
+			return err
+		}
+		if lockErr == nil {
+			rewrites++
+			continue
+		}
+		s, err := db.session(ctx)
+		if err != nil {
+			return err
+		}
+		if s.lockTimeout > 0 && time.Since(start) >= s.lockTimeout {
+			return fmt.Errorf("another transaction has kept a table locked for the session's lock_timeout of %s: %w", s.lockTimeout, lockErr)
+		}
+		if awaitOne != nil {
+			if err := awaitOne(); err != nil {
+				return err
+			}
+		}
+		if err := retry.Sleep(ctx, pauses.NextBackOff()); err != nil {
+			return err
+		}
+	}
+	return sqldb.ErrRewritten
+}
+
+// trySnapshot is one attempt, which leaves its transaction open. It reports whether the snapshot has all rows.
+func (db *database) trySnapshot(ctx context.Context, lockAll func() error) (complete bool, _ error) {
+	begin := db.begin + briefWait
+	if db.imported != "" {
+		begin += "; SET TRANSACTION SNAPSHOT '" + db.imported + "'"
+	}
+	if err := db.leader.Exec(ctx, begin).Close(); err != nil {
+		return false, err
+	}
+	if err := lockAll(); err != nil {
+		return false, err
+	}
+	if stale, err := db.Query(ctx, rewritten); err != nil || len(stale) > 0 {
+		return false, err
+	}
+	s, err := db.session(ctx)
+	if err != nil {
+		return false, err
+	}
+	db.locks.begin(ctx, s)
+	return true, nil
+}
+
+func (db *database) End(ctx context.Context) error {
+	defer db.locks.end()
+	return db.leader.Exec(ctx, "ROLLBACK").Close()
+}

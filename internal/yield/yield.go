@@ -15,6 +15,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/clinkctl/clinkctl/internal/retry"
 )
 
 const (
@@ -34,7 +36,7 @@ type Guard struct {
 
 	mu        sync.Mutex
 	holds     map[*Held]bool
-	cancels   map[*context.CancelFunc]bool
+	cancels   map[*context.CancelCauseFunc]bool
 	freeSince time.Time // when the last locks ended
 	shortened bool      // LockTimeout has shortened a wait of this attempt
 	release   *release  // nil unless this attempt has lost its snapshot
@@ -63,7 +65,7 @@ type contextKey struct{}
 
 // New returns a Guard and a context that carries it. The application may wait for after, or without a limit if that is 0.
 func New(ctx context.Context, log *slog.Logger, after time.Duration) (context.Context, *Guard) {
-	g := &Guard{log: log, after: after, holds: map[*Held]bool{}, cancels: map[*context.CancelFunc]bool{}}
+	g := &Guard{log: log, after: after, holds: map[*Held]bool{}, cancels: map[*context.CancelCauseFunc]bool{}}
 	return context.WithValue(ctx, contextKey{}, g), g
 }
 
@@ -90,6 +92,19 @@ func BeforeWait(ctx context.Context) {
 	if Holding(ctx) {
 		from(ctx).letGo(release{reason: waiting, err: errWaiting})
 	}
+}
+
+// During calls BeforeWait once a statement that cannot use LockTimeout is slow, and isWaiting then finds
+// that it waits for a lock. Call done when the statement has ended.
+func During(ctx context.Context, isWaiting func(context.Context) bool) (done func()) {
+	if !Holding(ctx) {
+		return func() {}
+	}
+	return retry.Every(ctx, briefWait, func(ctx context.Context) {
+		if Holding(ctx) && isWaiting(ctx) {
+			BeforeWait(ctx)
+		}
+	})
 }
 
 // LockTimeout returns how long a server may wait for a lock, which is limit unless the command has locks at
@@ -121,17 +136,17 @@ func TimedOut(ctx context.Context, limit time.Duration, err error) {
 }
 
 // Interruptible returns a context that is cancelled if the source's locks are released before done is called.
-// done does not cancel it.
+// Its cause then says why. done does not cancel it.
 func Interruptible(ctx context.Context) (_ context.Context, done func()) {
 	g := from(ctx)
 	if g == nil {
 		return ctx, func() {}
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.release != nil {
-		cancel()
+		cancel(g.release.err)
 	}
 	g.cancels[&cancel] = true
 	return ctx, func() {
@@ -139,6 +154,12 @@ func Interruptible(ctx context.Context) (_ context.Context, done func()) {
 		defer g.mu.Unlock()
 		delete(g.cancels, &cancel)
 	}
+}
+
+// Watch returns a function that reports whether no locks have been released since, even in an earlier attempt.
+func Watch(ctx context.Context) (intact func() bool) {
+	watched, _ := Interruptible(context.WithoutCancel(ctx))
+	return func() bool { return watched.Err() == nil }
 }
 
 // letGo ends the attempt's snapshot. The first reason counts.
@@ -152,7 +173,7 @@ func (g *Guard) letGo(r release) {
 		g.holds, g.freeSince = map[*Held]bool{}, time.Now()
 	}
 	for cancel := range g.cancels {
-		(*cancel)()
+		(*cancel)(g.release.err)
 	}
 	g.mu.Unlock()
 	for h := range holds {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/dbconn"
-	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -21,8 +20,6 @@ const (
 	// limit, because they make such requests and could starve them; a run has at most two.
 	maxRequests = 4
 	linger      = time.Second // of a shared pool after its last store is closed
-
-	slowStatement = 500 * time.Millisecond
 )
 
 type poolKey struct {
@@ -141,24 +138,18 @@ func (p *pool) describeServer(ctx context.Context) error {
 	return nil
 }
 
-// deadline bounds one statement. The lock timeout is fixed for each session, so a command that has locks at its
-// source instead releases them when it finds a slow statement to be waiting.
+// deadline bounds one statement.
 func (p *pool) deadline(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+p.key.lockTimeout)
-	if !yield.Holding(ctx) {
-		return ctx, cancel
-	}
-	stop := retry.Every(ctx, slowStatement, func(ctx context.Context) {
-		var waiting bool
-		if yield.Holding(ctx) && p.db.QueryRowContext(ctx, waitsForLock).Scan(&waiting) == nil && waiting {
-			yield.BeforeWait(ctx)
-		}
-	})
-	return ctx, func() { stop(); cancel() }
+	done := yield.During(ctx, p.isWaiting)
+	return ctx, func() { done(); cancel() }
 }
 
-// waitsForLock reports whether one of the user's sessions waits for a metadata or table lock.
-const waitsForLock = `SELECT COUNT(*) > 0 FROM information_schema.PROCESSLIST WHERE USER = SUBSTRING_INDEX(USER(), '@', 1) AND STATE LIKE 'Waiting for %lock'`
+// isWaiting reports whether one of the user's sessions is known to wait for a metadata or table lock.
+func (p *pool) isWaiting(ctx context.Context) (waiting bool) {
+	const query = `SELECT COUNT(*) > 0 FROM information_schema.PROCESSLIST WHERE USER = SUBSTRING_INDEX(USER(), '@', 1) AND STATE LIKE 'Waiting for %lock'`
+	return p.db.QueryRowContext(ctx, query).Scan(&waiting) == nil && waiting
+}
 
 // request is deadline for a statement outside a transaction, once it is that statement's turn.
 func (p *pool) request(ctx context.Context) (context.Context, func()) {

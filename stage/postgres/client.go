@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/internal/dbconn"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -84,7 +85,24 @@ func (c *client) request(ctx context.Context, f func(context.Context, *pgconn.Pg
 		return err
 	}
 	defer c.pool.put(ctx, conn)
-	err = f(ctx, conn)
+	defer yield.During(ctx, c.isWaiting)() // outside a transaction, there is no lock timeout
+	return c.noteLockTimeout(ctx, f(ctx, conn))
+}
+
+// isWaiting reports whether a session like the client's is known to wait for a table. A pooler hides which it is.
+func (c *client) isWaiting(ctx context.Context) bool {
+	conn, err := c.acquire(ctx)
+	if err != nil {
+		return false
+	}
+	defer c.release(conn)
+	rows, _ := dbconn.Query(ctx, conn, `SELECT 1 FROM pg_stat_activity WHERE wait_event = 'relation' AND usename = session_user
+		AND datname = current_database() AND application_name = current_setting('application_name')`)
+	return len(rows) > 0
+}
+
+// noteLockTimeout returns err. If that is a lock timeout which begin has shortened, the run releases its source.
+func (c *client) noteLockTimeout(ctx context.Context, err error) error {
 	if sqlState(err) == lockNotAvailable {
 		yield.TimedOut(ctx, c.lockTimeout, fmt.Errorf("%w: %w; retry when the other transaction has ended, or raise postgres.lock_timeout", stage.ErrBusy, err))
 	}

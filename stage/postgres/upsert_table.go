@@ -254,5 +254,5 @@ func (t *keyedTable) scan(ctx context.Context, sql string, visit func(row [][]by
 	if err := errors.Join(t.begin(ctx, conn), conn.Exec(ctx, exactOutput).Close()); err != nil {
 		return err
 	}
-	return t.execute(ctx, conn, sql, nil, 0, visit)
+	return t.noteLockTimeout(ctx, t.execute(ctx, conn, sql, nil, 0, visit))
 }

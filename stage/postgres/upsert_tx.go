@@ -54,7 +54,7 @@ const notNullViolation = "23502"
 func (x keyedTx) run(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+x.lockTimeout)
 	defer cancel()
-	return x.classify(f(ctx))
+	return x.classify(x.noteLockTimeout(ctx, f(ctx)))
 }
 
 func (x keyedTx) classify(err error) error {

@@ -102,9 +102,13 @@ func (c *Tracker) begin(ctx context.Context, j *position.Job, from history.Posit
 			if !mayRecopy(j.Tables, diverged, recopy) {
 				return c.divergence(j, diverged)
 			}
+			copying := "copying a table again"
+			if j.Ledger.ReadOnly {
+				copying = "the next run copies a table again"
+			}
 			for _, table := range slices.Sorted(maps.Keys(diverged.Tables)) {
 				if !slices.Contains(c.announced, table) { // a run may start over
-					j.Log.Warn("copying a table again, because "+diverged.Tables[table], "table", table)
+					j.Log.Warn(copying+", because "+diverged.Tables[table], "table", table)
 					c.announced = append(c.announced, table)
 				}
 				recopy[table] = true

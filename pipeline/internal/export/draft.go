@@ -351,7 +351,8 @@ func (d *draft) begin(runs []runstore.Entry) (*run.Active, error) {
 	for _, t := range d.tables {
 		ar.Sources = append(ar.Sources, t.Input)
 	}
-	if d.req.Plan.Source.URL != "" {
+	sharesSnapshot := d.History.Range.More || d.Continues // with the other ranges of a load
+	if d.req.Plan.Source.URL != "" && !sharesSnapshot {
 		ar.Snapshot = d.req.Source
 	}
 	d.Store.Appended(ar.State(), runstate.Record{At: d.Retry.Now().UTC(), Begun: ar.State().Begun})

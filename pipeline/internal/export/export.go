@@ -128,9 +128,11 @@ func (c *command) run(ctx context.Context) {
 		case nextPart:
 			c.total = c.withEarlierParts(*c.result)
 			clear(c.copies)
-			c.guard.Reset()
 			c.result, c.err, c.restarts = nil, errStoppedLoad, 0
-			if !c.Stopped() {
+			if c.guard.Err() != nil {
+				c.startOver(ctx)
+			} else if !c.Stopped() {
+				c.guard.Reset()
 				c.err = c.renew(ctx)
 			}
 		case startOver:
@@ -156,7 +158,6 @@ func (c *command) run(ctx context.Context) {
 // decide chooses the step that follows the command's result or error.
 func (c *command) decide(ctx context.Context) step {
 	r := c.result
-	failed := r == nil || r.Outcome == runstate.Aborted
 	switch {
 	case r == nil && c.err == nil && c.missing != nil:
 		return followKey
@@ -166,9 +167,9 @@ func (c *command) decide(ctx context.Context) step {
 		return retract
 	case r != nil && r.Run == c.req.Run && c.tracker.Committed(ctx, c.req, r):
 		return nextPart
-	case failed && c.guard.Err() != nil:
+	case c.failure() != nil && c.guard.Err() != nil:
 		return startOver
-	case failed && c.tracker.Postpone(c.failure()):
+	case (r == nil || r.Outcome == runstate.Aborted) && c.tracker.Postpone(c.failure()):
 		return postpone
 	case c.mustRestart():
 		return restart
@@ -184,7 +185,7 @@ func (c *command) startOver(ctx context.Context) {
 		c.result, c.err = nil, c.renew(ctx)
 	case c.result == nil:
 		c.err = err
-	default:
+	case c.result.Outcome == runstate.Aborted: // an unfinished run keeps its own failure
 		c.result.Code = outcome.CodeOf(err)
 		c.result.Failed(err)
 	}

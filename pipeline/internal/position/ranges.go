@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
@@ -37,6 +38,7 @@ type rangeSource interface {
 type load struct {
 	cursors
 	source   rangeSource       // nil until the first range
+	intact   func() bool       // reports that its snapshot has not been released
 	bound    string            // of the window
 	records  int64             // in the window, and in the ranges that earlier commands committed
 	findings *request.Findings // of the request that opened it
@@ -56,7 +58,7 @@ func (l *load) Advance(ctx context.Context, j *Job, at *history.Position) (bool,
 	for i, s := range p.Sinks {
 		p.Sinks[i].Naming.EarlierRows = s.Naming.Trigger != "" && j.History.Range.Rows > 0
 	}
-	j.Continues = at.Last != nil && at.Last.Begun.Run == l.last
+	j.Continues = at.Last != nil && at.Last.Begun.Run == l.last && l.intact()
 	if j.Continues {
 		previous := rangeOf(at.Last)
 		j.History.Range.SharedLow, j.History.Range.SharedRecords = previous.from, previous.read
@@ -74,7 +76,7 @@ func (l *load) Advance(ctx context.Context, j *Job, at *history.Position) (bool,
 // open takes a snapshot that outlives the request, and settles its window.
 func (l *load) open(ctx context.Context, j *Job, at *history.Position) (bool, error) {
 	source.Close(l.source)
-	l.source, l.last = nil, ""
+	l.source, l.last, l.intact = nil, "", yield.Watch(ctx)
 	p, low := j.Plan, at.High
 	src, _, err := j.Catalog.Sources().Find(ctx, j.Expanded())
 	if err != nil {

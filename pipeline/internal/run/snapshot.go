@@ -45,6 +45,9 @@ func (ar *Active) readSnapshot(ctx context.Context, all []*streams.Stream, opts 
 	err := ar.runner.Executor.Stage(reading, ar, all, ar.State().Open())
 	done()
 	source.Close(ar.Snapshot) // its locks would last through the commit
+	if err != nil && reading.Err() != nil && ctx.Err() == nil {
+		return fmt.Errorf("the run gave way: %w", context.Cause(reading))
+	}
 	if err != nil {
 		return err
 	}

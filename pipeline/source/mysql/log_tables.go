@@ -162,7 +162,7 @@ func (t *followed) compare(old tableState) string {
 		}
 	}
 	if old.Shape != t.state.Shape {
-		return "the job's columns, filter or key for it have changed"
+		return "its key has changed, or the job's columns or filter for it"
 	}
 	return ""
 }

@@ -12,11 +12,10 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// The application's statements queue behind an ALTER TABLE that waits for its lock. The timeout is just
-// above the default deadlock_timeout, after which autovacuum gives way.
 const (
-	identityLockTimeout = 1200 * time.Millisecond
-	identityAttempts    = 3
+	// exclusiveWait is short, because the application's statements queue behind an ALTER TABLE that waits.
+	exclusiveWait   = 100 * time.Millisecond
+	identityTimeout = 5 * time.Second // for all attempts
 )
 
 // lackingFull returns the leaves that need REPLICA IDENTITY FULL and do not have it.
@@ -51,9 +50,13 @@ func (b *batch) setIdentities(ctx context.Context) error {
 // still allows updates and deletes, and rolls the change back otherwise.
 func (l *changeLog) setIdentity(ctx context.Context, leaf relationInfo) error {
 	explain := fmt.Sprintf("EXPLAIN DELETE FROM ONLY %s; EXPLAIN UPDATE ONLY %[1]s SET %s = DEFAULT", leaf.Name, sqldb.Postgres.Quote(leaf.Columns[0].Name))
-	policy := retry.Policy{Backoff: retry.Exponential(500*time.Millisecond, time.Second), Attempts: identityAttempts, Retryable: isLockFailure}
+	policy := retry.Policy{Backoff: retry.Exponential(100*time.Millisecond, 500*time.Millisecond), Timeout: identityTimeout, Retryable: isLockFailure}
 	err := policy.Do(ctx, func() error {
-		return l.lockAlone(ctx, identityLockTimeout, leaf.setFull(), func() error { return l.exec(ctx, explain) })
+		// This makes autovacuum give way, and holds up no read or write. Upgrading that lock could deadlock.
+		if err := l.lockAlone(ctx, identityTimeout, "LOCK TABLE ONLY "+leaf.Name+" IN SHARE UPDATE EXCLUSIVE MODE;", nil); err != nil {
+			return err
+		}
+		return l.lockAlone(ctx, exclusiveWait, leaf.setFull(), func() error { return l.exec(ctx, explain) })
 	})
 	switch {
 	case err == nil:

@@ -102,7 +102,8 @@ func (l *changeLog) checkWritable(ctx context.Context, publication, oid string) 
 func unpublishTrigger(publication string) string {
 	return fmt.Sprintf("CREATE OR REPLACE FUNCTION %[1]s() RETURNS event_trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS "+
 		"$$ DECLARE t regclass; BEGIN FOR t IN %[2]s LOOP BEGIN EXECUTE format('ALTER PUBLICATION %[1]s DROP TABLE ONLY %%s', t); "+
-		"EXCEPTION WHEN undefined_object THEN NULL; END; END LOOP; END $$; CREATE EVENT TRIGGER %[1]s ON ddl_command_end EXECUTE FUNCTION %[1]s();",
+		"EXCEPTION WHEN undefined_object THEN NULL; END; END LOOP; END $$; CREATE EVENT TRIGGER %[1]s ON ddl_command_end EXECUTE FUNCTION %[1]s(); "+
+		"ALTER EVENT TRIGGER %[1]s ENABLE ALWAYS;",
 		sqldb.Postgres.Quote(publication), unwritableMembers(publication))
 }
 

@@ -125,7 +125,7 @@ func (l *changeLog) editPublication(ctx context.Context, e publicationEdit) erro
 	})
 }
 
-// lockAlone runs a statement that locks one table, and then check, in a transaction.
+// lockAlone runs a statement that locks one table, and then check unless that is nil, in a transaction.
 //
 // It waits a little longer than deadlock_timeout, after which autovacuum gives way, but at most for limit. A concurrent
 // index build waits for this transaction even though that has no lock. Within such a time, either this session finds
@@ -134,7 +134,7 @@ func (l *changeLog) lockAlone(ctx context.Context, limit time.Duration, statemen
 	const begin = `BEGIN ISOLATION LEVEL READ COMMITTED; SELECT set_config('lock_timeout', least(setting::int * 1.2, %d)::int::text, true)
 		FROM pg_catalog.pg_settings WHERE name = 'deadlock_timeout'; %s`
 	err := l.exec(ctx, fmt.Sprintf(begin, limit.Milliseconds(), statement)+briefWait)
-	if err == nil {
+	if err == nil && check != nil {
 		err = check()
 	}
 	if err != nil {
@@ -165,7 +165,7 @@ func (b *batch) applyEdits(ctx context.Context, isNew bool, required, optional [
 		}
 	}
 	for _, e := range optional {
-		err := l.lockAlone(ctx, identityLockTimeout, e.statement, func() error { return nil })
+		err := l.lockAlone(ctx, publishTimeout, e.statement, nil)
 		canWait := errorCode(err) == insufficientPrivilege || isLockFailure(err) || isNoMember(err)
 		if err != nil && !canWait {
 			return fmt.Errorf("unpublish a table: %w", err)

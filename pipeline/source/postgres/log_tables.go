@@ -164,7 +164,7 @@ func (t *followed) compare(old tableState) string {
 	case old.OID != now.OID:
 		return "it was dropped and created again, or replaced by another table"
 	case old.Shape != now.Shape:
-		return "the job's columns, filter or key for it have changed"
+		return "its key has changed, or the job's columns or filter for it"
 	}
 	for _, oid := range slices.Sorted(maps.Keys(old.Leaves)) {
 		leaf, kept := now.Leaves[oid]

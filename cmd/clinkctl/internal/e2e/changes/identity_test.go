@@ -109,7 +109,11 @@ func TestReplicaIdentityYieldsToTheApplication(t *testing.T) {
 	j.write(allTables, setIdentity)
 	conn := j.source.connect()
 	must(t, conn.Exec(t.Context(), "BEGIN; TABLE k").Close())
-	j.run("--wait", "1h").Exits(5, "").Says("while another transaction is using it")
+	p, reader := j.Start("clinkctl", "run", j.file, "--create-slot", "--wait", "1h"), j.source.connect()
+	for !p.Exited() {
+		must(t, reader.Exec(t.Context(), "SET lock_timeout = '1s'; TABLE k; COMMIT; SELECT pg_sleep(0.02)").Close())
+	}
+	j.Wait(p).Exits(5, "").Says("while another transaction is using it")
 	must(t, conn.Exec(t.Context(), "UPDATE k SET id = 1; COMMIT").Close())
 	j.sync()
 }

@@ -114,6 +114,7 @@ func testMigrationWaits(t *testing.T, kind string) {
 		finish()
 		c.Wait(p).Exits(0, "").Says("starting over")
 		c.to.expect("SELECT * FROM a", "1 1 5")
+		c.Wait(c.Start("clinkctl", "status")).Prints("the run gave way")
 	})
 	t.Run("standard output", func(t *testing.T) {
 		c, p, _ := slowExport(t, kind, append(query, "--to", "-", "--set", "yield_after=200ms")...)
@@ -147,13 +148,42 @@ func TestDestinationIsLocked(t *testing.T) {
 			p := c.Start("clinkctl", c.arguments("run")...)
 			c.to.await(c.to.choose("SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'",
 				"SELECT 1 FROM information_schema.processlist WHERE state LIKE 'Waiting for table%' AND db = DATABASE()"))
-			c.from.query("SET lock_timeout = '20s'; ALTER TABLE b ADD x int DEFAULT 5") // less than the job waits
+			c.from.query("SET lock_timeout = '15s'; ALTER TABLE b ADD x int DEFAULT 5") // less than the job waits
 			other.run(test.unlock)
 			c.Wait(p).Exits(0, "")
 			c.run().Exits(0, "")
 			c.to.expect("SELECT * FROM b", "2 2 5")
 		})
 	}
+}
+
+// The ranges of a load share a snapshot, which is therefore open while one of them commits.
+func TestRangeWaitsWithoutTheSnapshot(t *testing.T) {
+	c := newCopier(t, onPostgres, onPostgres, byCursor+" --commit checkpoint --checkpoint-rows 2",
+		"CREATE TABLE t (id int PRIMARY KEY, version int); INSERT INTO t SELECT i, i FROM generate_series(1, 6) i")
+	c.only("t", "")
+	c.run().Exits(0, "")
+	c.from.query("UPDATE t SET version = version + 10")
+	other := c.to.session()
+	other.run("BEGIN; SELECT FROM t WHERE id = 3 FOR UPDATE")
+	p := c.Start("clinkctl", c.arguments("run")...)
+	c.to.await("SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'")
+	c.from.query("SET lock_timeout = '15s'; LOCK TABLE t")
+	other.run("COMMIT")
+	c.Wait(p).Exits(0, "")
+	c.assertRows()
+}
+
+func TestVerifyWaitsWithoutTheSnapshot(t *testing.T) {
+	c := newCopier(t, onPostgres, onPostgres, byCursor, "CREATE TABLE b (id int PRIMARY KEY, version int); INSERT INTO b VALUES (1, 1)")
+	c.run().Exits(0, "")
+	other := c.to.session()
+	other.run("BEGIN; LOCK TABLE b")
+	p := c.Start("clinkctl", c.arguments("verify --source --json")...)
+	c.to.await("SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'")
+	c.from.query("SET lock_timeout = '15s'; LOCK TABLE b")
+	other.run("COMMIT")
+	assertSettled(t, c.Wait(p).Exits(0, ""))
 }
 
 func TestMirrorIsAlteredWithoutASnapshot(t *testing.T) {
@@ -164,7 +194,7 @@ func TestMirrorIsAlteredWithoutASnapshot(t *testing.T) {
 	reader.run("BEGIN; TABLE a")
 	p := c.Start("clinkctl", c.arguments("run")...)
 	c.to.await("SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'")
-	c.from.query("SET lock_timeout = '20s'; ALTER TABLE a ADD y int DEFAULT 6")
+	c.from.query("SET lock_timeout = '15s'; ALTER TABLE a ADD y int DEFAULT 6")
 	reader.run("COMMIT")
 	c.Wait(p).Exits(0, "")
 	c.assertFollowed()

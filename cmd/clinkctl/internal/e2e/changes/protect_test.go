@@ -127,7 +127,7 @@ func TestEventTriggerUnpublishes(t *testing.T) {
 	}
 	role := j.source.name
 	j.source.exec("CREATE ROLE " + role + "; GRANT CREATE ON SCHEMA public TO " + role + "; ALTER TABLE t OWNER TO " + role)
-	j.source.exec("SET ROLE " + role + "; " + dropKey + "; UPDATE t SET n = 7; ALTER TABLE t ADD PRIMARY KEY (id)")
+	j.source.exec("SET session_replication_role = replica; SET ROLE " + role + "; " + dropKey + "; UPDATE t SET n = 7; ALTER TABLE t ADD PRIMARY KEY (id)")
 	j.source.exec("DROP TYPE k CASCADE; UPDATE v SET n = 1; UPDATE w SET n = 1; DROP TABLE v, w") // two tables at once
 	j.run().Exits(0, "").Says("removed from the publication")
 	j.compareSnapshots()

@@ -65,8 +65,9 @@ func (b *bank) sql(statements string) (n int64) {
 	return n
 }
 
+// sessions selects those in a snapshot, without the one that looks for waiting migrations.
 func (b *bank) sessions() string {
-	return " FROM pg_stat_activity WHERE backend_xmin IS NOT NULL AND application_name = '" + b.bucket + "'"
+	return " FROM pg_stat_activity WHERE backend_xmin IS NOT NULL AND query NOT LIKE '%pg_blocking_pids%' AND application_name = '" + b.bucket + "'"
 }
 
 // transact starts the transfers, and holds the first request that matches.
@@ -241,6 +242,22 @@ func TestCoordinatorReadsWhatAWorkerCannot(t *testing.T) {
 			b.balance("a", b.csvRows("a"))
 		})
 	}
+}
+
+func TestSnapshotYieldsOnAllWorkers(t *testing.T) {
+	t.Parallel()
+	b := newBank(t)
+	client, releaseFirst := b.startApart(b.startAll, "--set=yield_after=200ms")
+	reached, releaseSecond := b.transact(nthPut(1, "/unit-2")) // the task is in the snapshot
+	b.startWorker(1)
+	reached()
+	migration := b.connect().Exec(t.Context(), "BEGIN; LOCK TABLE "+b.bucket+".a, "+b.bucket+".b; COMMIT")
+	b.awaitLog(client, "waits for this command to release table "+b.bucket+".a")
+	releaseFirst()
+	releaseSecond()
+	must(t, migration.Close())
+	b.wait(client).Exits(0, "").Says("starting over")
+	b.assertBalanced(b.csvRows)
 }
 
 func TestSnapshotWithAReleasedWorker(t *testing.T) {

@@ -93,35 +93,40 @@ func TestLaterRevisionsKeepTheirBytes(t *testing.T) {
 	}
 }
 
-// The digests are those of files that the binary of commit b5b4660e wrote from goldenRows as CSV.
-// For passthrough, its input was the file of the first case.
-func TestRevision3MatchesRelease(t *testing.T) {
+// The digests are those of files that the binaries of the commits b5b4660e (revision 3) and f522b220 (revision 4)
+// wrote from goldenRows as CSV. For passthrough, the input was the file of the revision's first case.
+func TestLaterRevisionsMatchReleases(t *testing.T) {
 	schema, batch := goldenRows()
-	var first []byte
+	first := map[int][]byte{}
 	for _, c := range []struct {
+		revision    int
 		options     map[string]any
 		passthrough bool
 		run, sha256 string
 	}{
-		{nil, false, "20261227t201820z06b90171", "a088c00f53d8ca1d332a1aa5dd280328e3b370cd8f49853b4f6d3e57c4fae934"},
-		{map[string]any{"encodings": "compact"}, false, "20261227t201824z71fbe2a7", "7584ce76da6c03c555aded33afc1ae68a37a6a5faa9e03cca77fc1c4e0b5af1a"},
-		{map[string]any{"compat": true}, false, "20261227t201828z288311e3", "f86debee9073110e2e16e84996f2dda6e1bbcbeb7788ca55af45c50607569be8"},
-		{nil, true, "20261227t201833z7de54aaf", "37115c81743710f2fb143758af735ca7f806d55b76ca6ad3d0ea372caa333223"},
+		{3, nil, false, "20261227t201820z06b90171", "a088c00f53d8ca1d332a1aa5dd280328e3b370cd8f49853b4f6d3e57c4fae934"},
+		{3, map[string]any{"encodings": "compact"}, false, "20261227t201824z71fbe2a7", "7584ce76da6c03c555aded33afc1ae68a37a6a5faa9e03cca77fc1c4e0b5af1a"},
+		{3, map[string]any{"compat": true}, false, "20261227t201828z288311e3", "f86debee9073110e2e16e84996f2dda6e1bbcbeb7788ca55af45c50607569be8"},
+		{3, nil, true, "20261227t201833z7de54aaf", "37115c81743710f2fb143758af735ca7f806d55b76ca6ad3d0ea372caa333223"},
+		{4, nil, false, "20261231t001417z48aa0382", "a0b1f2b04a41316827a9f7d959411ece1ecab67493d31026e9135f7fbe6de1f6"},
+		{4, map[string]any{"encodings": "compact"}, false, "20261231t001418z571715ca", "8d8abfcca8519f6c0ff4c8342edbbb2b129debb38133a15d1b47ef0fa81161f6"},
+		{4, map[string]any{"compat": true}, false, "20261231t001419z87c59160", "1eed623d1201a4950a6831cedd979d679973348d26127a1477fb312de4f64eb0"},
+		{4, nil, true, "20261231t001420za0cf5f32", "d5f8e28ce08e3e620b527d206f382bfcf11e4b1b4b5f5dfcf271fec8b8c791e9"},
 	} {
-		f := newFormat(t, c.options).Revision(3).(*Format)
+		f := newFormat(t, c.options).Revision(c.revision).(*Format)
 		meta := [][2]string{{"clinkctl.run", c.run}, {"clinkctl.artifact", "sub0-" + c.run + "-000001.parquet"}}
 		var file []byte
 		var err error
 		if c.passthrough {
-			file, err = joinedWithMeta(f, meta, math.MaxInt32, first)
+			file, err = joinedWithMeta(f, meta, math.MaxInt32, first[c.revision])
 		} else {
 			file, err = formattest.Encode(f, format.Target{Schema: schema, Meta: meta}, batch)
 		}
 		if got := fmt.Sprintf("%x", sha256.Sum256(file)); err != nil || got != c.sha256 {
 			t.Errorf("%+v: got %s, %v", c, got, err)
 		}
-		if first == nil {
-			first = file
+		if first[c.revision] == nil {
+			first[c.revision] = file
 		}
 	}
 }

@@ -30,6 +30,27 @@ func icebergRecorders() map[string]recorder {
 	}
 }
 
+// icebergUpsertRecorders builds the fixtures of TestIcebergUpserts.
+func icebergUpsertRecorders() map[string]recorder {
+	record := func(stop func(*workspace) bool) recorder {
+		return func(w *workspace) bool {
+			w.write("orders.yaml", icebergUpserts)
+			w.write("in.csv", changelog(1, 4))
+			w.ok("run orders.yaml --key old")
+			w.write("in.csv", changelog(3, 8, 1, 2))
+			if stop == nil {
+				w.ok(keyedArgs)
+				return true
+			}
+			return w.killWhen(keyedArgs, func() bool { return stop(w) }) && len(w.icebergTable().Metadata().Snapshots()) == 1
+		}
+	}
+	return map[string]recorder{
+		"iceberg-upsert-committed": record(nil),
+		"iceberg-upsert-decided":   record(func(w *workspace) bool { return w.journaled("decided") == 2 }),
+	}
+}
+
 // catalogCommitted reports whether the catalog names metadata that has a receipt. It reads the
 // database as a plain file, because a query would block the writer.
 func (w *workspace) catalogCommitted() bool {

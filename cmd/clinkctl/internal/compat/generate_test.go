@@ -37,6 +37,11 @@ func recorders() map[string]recorder {
 		maps.Copy(all, positionRecorders())
 		all["parquet-half-published"] = recordLargePages
 	}
+	if offers(fourth) {
+		maps.Copy(all, deliveryRecorders())
+		maps.Copy(all, sourceRecorders())
+		maps.Copy(all, icebergUpsertRecorders())
+	}
 	return all
 }
 

@@ -4,6 +4,7 @@ package compat
 
 import (
 	"database/sql"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -60,6 +61,42 @@ func TestIceberg(t *testing.T) {
 				w.write("in.csv", ids(9, 10))
 				w.ok("run orders.yaml --key next")
 				w.requireTable(1, 10, 2)
+			})
+		}
+	})
+}
+
+const icebergUpserts = "source: {path: in.csv}\ncheckpoint: {rows: 2}\n" +
+	"sinks: [{to: 'iceberg+sqlite://lake/catalog.db', table: shop.orders, create_table: true, mode: upsert, primary_key: id}]\n"
+
+// changelog returns a CSV file that upserts the IDs from low to high, and deletes others.
+func changelog(low, high int, deleted ...int) string {
+	text := "id,__row_kind\n"
+	for id := low; id <= high; id++ {
+		text += fmt.Sprintf("%d,update_after\n", id)
+	}
+	for _, id := range deleted {
+		text += fmt.Sprintf("%d,delete\n", id)
+	}
+	return text
+}
+
+// The release upserted the IDs 1 to 4 as the key old. Its key k upserts 3 to 8, and deletes 1 and 2.
+// In iceberg-upsert-decided, only the staged key files hold those deletes.
+func TestIcebergUpserts(t *testing.T) {
+	eachRelease(t, fourth, func(t *testing.T, release string) {
+		ways := map[string]string{"resume": "resume", "lost state": retryWithLostState}
+		for _, name := range []string{"iceberg-upsert-committed", "iceberg-upsert-decided"} {
+			finishing(t, release, name, ways, func(w *workspace, finish string) {
+				w.write("in.csv", changelog(1, 1))
+				w.ok(finish)
+				w.ok("run orders.yaml --key old")
+				w.requireTable(3, 8, 2)
+				w.write("in.csv", changelog(8, 9, 3))
+				w.ok("run orders.yaml --key next")
+				w.requireTable(4, 9, 3)
+				w.ok("gc orders.yaml --maintain --yes")
+				w.ok("verify orders.yaml --deep")
 			})
 		}
 	})

@@ -205,6 +205,13 @@ func TestInterfaceSettings(t *testing.T) {
 			"from=sqlite://shop.db from-tables=* exclude-tables=tmp_* to=out/{table}/ key=k")
 		invalid = append(invalid, "timeout", "on-constraint", "replace-where", "version-column", "queue", "step-bytes", "create-slot")
 	}
+	if offers(fourth) {
+		w.write("in.json", `{"result":{"items":[{"id":1}]}}`)
+		w.writeWorkbook("in.xlsx")
+		cases = append(cases,
+			"from=in.json json-records=result.items", "from=in.xlsx sheet=Orders", "on-schema-change=follow",
+			"from=sqlite://shop.db from-table=orders cursor=id lag=0s", "to=one.dat layout=file")
+	}
 	for _, settings := range cases {
 		args, env := "", []string{}
 		for setting := range strings.FieldsSeq(settings) {
@@ -271,6 +278,16 @@ func TestInterfacePlanDigests(t *testing.T) {
 			"source: {path: 'sqlite://shop.db', tables: [orders]}, tables: [{match: orders, columns: id, where: id > 1}], sinks: [{to: 'out/{schema}/{table}.csv'}]",
 			"CREATE TABLE a WITH (connector='file', path='in.csv'); CREATE TABLE b WITH (connector='parquet', path='out/') AS SELECT id + 1 AS next FROM a;")
 	}
+	if offers(fourth) {
+		w.write("in.json", `{"items":[{"id":1,"user":{"name":"Ada"}}]}`)
+		w.writeWorkbook("in.xlsx")
+		jobs = append(jobs,
+			"source: {path: in.xlsx, xlsx: {sheet: Orders, skip_footer: 1, 'null': ['#N/A']}}, sinks: [{to: out/}]",
+			"source: {path: in.json, ndjson: {records: items}}, select: 'id, user.name AS name', sinks: [{to: out/}]",
+			"source: {path: in.csv}, select: \"sha256(getenv('SALT') || city) AS city\", sinks: [{to: out/}]",
+			"source: {path: in.csv}, sinks: [{to: out/, file_name: 'P_{key}_{part:4}.dat', first_part: 7, marker: 'P_{part:4}.ok'}]",
+			"source: {path: in.csv}, sinks: [{to: 'out/dt={key}/', metadata_to: records/}]")
+	}
 	for _, job := range jobs {
 		w.write("orders.yaml", "{"+job+"}")
 		file := "orders.yaml"
@@ -278,7 +295,7 @@ func TestInterfacePlanDigests(t *testing.T) {
 			file = "orders.sql"
 			w.write(file, job)
 		}
-		f.add("%s: %s", job, decode(t, w.ok("plan "+file+" --key k --json"))["plan_digest"])
+		f.add("%s: %s", job, decode(t, w.ok("plan "+file+" --key k --json", "SALT=pepper"))["plan_digest"])
 	}
 	f.require(t, "digests")
 }
@@ -315,11 +332,15 @@ func TestInterfaceMarkNames(t *testing.T) {
 			"--to d/{table}/ --key tables"+tables,
 			"--to e/{table}/ --incremental cursor --cursor id --lag 0s --start-from beginning"+tables)
 	}
+	if offers(fourth) {
+		w.write("f/.clinkctl/id", strings.Repeat("f", 32)+"\n")
+		runs = append(runs, "--to f/ --name parts --key k --set sinks.0.file_name=P_{key}_{part:4}.dat")
+	}
 	for _, args := range runs {
 		w.ok("run "+args, "CLINKCTL_FROM=in.csv")
 		for name := range w.contents("") {
 			startsIndex := strings.Contains(name, "/index-") && strings.HasSuffix(name, "-000001")
-			isPinned := strings.Contains(name, "/key-") || startsIndex
+			isPinned := strings.Contains(name, "/key-") || strings.Contains(name, "/parts-") || startsIndex
 			if isPinned && !seen[name] {
 				seen[name] = true
 				f.add("%s: %s", args, name)

@@ -217,6 +217,21 @@ func TestInterfaceOutput(t *testing.T) {
 			f.addFields("manifest", decode(t, w.read(w.glob("out/_manifest-*")[0])))
 		})
 	}
+	if offers(fourth) {
+		t.Run("file names", func(t *testing.T) {
+			w = restore(t, fourth, "parts-committed")
+			observe(0, "plan orders.yaml --key next")
+			observe(0, "run orders.yaml --keys 2026-01-01..2026-01-02")
+			observe(0, "history orders.yaml --since 24h")
+			observe(0, "gc orders.yaml --prune")
+			f.addFields("manifest", decode(t, w.read(w.glob("out/_manifest-*")[0])))
+		})
+		t.Run("stale key", func(t *testing.T) {
+			w = restore(t, fourth, "stale-key")
+			observe(0, keyedArgs)
+			observe(1, "status --check --failed-keys")
+		})
+	}
 	if !t.Failed() {
 		f.require(t, "output")
 	}

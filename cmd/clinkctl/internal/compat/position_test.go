@@ -2,7 +2,7 @@
 
 package compat
 
-// These fixtures hold the positions, notes and failures that the third release began to store.
+// These fixtures hold the positions, notes and failures that the third and fourth releases began to store.
 
 import (
 	"strings"
@@ -108,5 +108,33 @@ func TestRestoredSink(t *testing.T) {
 		if after := len(w.visible()); after != before {
 			t.Errorf("the sinks had %d files, and now have %d", before, after)
 		}
+	})
+}
+
+// A cleanup has removed the oldest commit records, so only a position list has their files.
+func TestPositionLists(t *testing.T) {
+	eachRelease(t, fourth, func(t *testing.T, release string) {
+		w := restore(t, release, "files-many")
+		const early = "out/.clinkctl/key-*-0000[1-5]?.json"
+		if len(w.glob(early)) != 50 {
+			t.Fatalf("the fixture has the early commit records %v", w.glob(early))
+		}
+		w.remove(early)
+		w.write("in/new.csv", ids(manyRuns+1, manyRuns+2))
+		w.ok("run orders.yaml --state new-state")
+		w.requireIDs(1, manyRuns+2)
+		w.remove("out/.clinkctl/files-*")
+		w.run(4, "run orders.yaml --state another-state")
+	})
+}
+
+// The release repeated the key k after its source had changed.
+func TestStaleKey(t *testing.T) {
+	eachRelease(t, fourth, func(t *testing.T, release string) {
+		w := restore(t, release, "stale-key")
+		w.run(1, "status --check --failed-keys")
+		w.ok(overwriteArgs)
+		w.ok("status --check --failed-keys")
+		w.requireIDs(1, 4)
 	})
 }

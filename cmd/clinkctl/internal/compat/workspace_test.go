@@ -29,6 +29,7 @@ const (
 	first  = "a6e695e"
 	second = "641c604"
 	third  = "b5b4660e"
+	fourth = "f522b220"
 )
 
 // offers reports whether the binary under test has the features of a release.

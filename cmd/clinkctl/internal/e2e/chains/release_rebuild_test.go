@@ -13,7 +13,7 @@ import (
 )
 
 // Sorting rows by partition and skipping row groups both move the ends of files and row groups. A run
-// that a release decided must be rebuilt without them.
+// that a release decided must be rebuilt with them only if that release had them.
 func TestReleaseRunIsRebuiltToTheSameBytes(t *testing.T) {
 	t.Parallel()
 	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) {
@@ -35,8 +35,10 @@ func TestReleaseRunIsRebuiltToTheSameBytes(t *testing.T) {
 			clinkctl("run", "--from", w.Path("in.parquet"), "--to", w.Path("out"), small, "--where=id > 20000", "--partition-by=part", "--max-folders=6")
 		})
 		names, err := filepath.Glob(w.Path("out/*/*.parquet"))
-		if err != nil || len(names) <= 9 {
-			t.Fatalf("%d files, want several for some partitions: %v", len(names), err)
+		must(err)
+		sortsRows := release.Commit != harness.Version020 && release.Commit != harness.Version030
+		if onePerPartition := len(names) == 9; onePerPartition != sortsRows {
+			t.Fatalf("the release wrote %d files for 9 partitions", len(names))
 		}
 		must(os.Rename(w.Path("out/part=1"), w.Path("part=1")))
 		must(os.Remove(w.Path("out/_manifest-" + w.Token() + ".json")))

@@ -28,6 +28,7 @@ var building sync.Mutex
 const (
 	Version020 = "641c604"
 	Version030 = "b5b4660e"
+	Version040 = "f522b220"
 )
 
 // EachRelease runs a test for each release that can export to servers. The binaries are built from

@@ -1,0 +1,62 @@
+//go:build linux
+
+package compat
+
+// These fixtures hold the part counters and separate commit records that the fourth release began to store.
+
+import (
+	"slices"
+	"testing"
+)
+
+const (
+	partsJob    = "source: {path: in.csv}\nsinks: [{to: out/, file_name: 'P_{part:4}.csv', marker: 'P_{part:4}.ok'}]\n"
+	separateJob = "source: {path: in.csv}\nsinks: [{to: out/, metadata_to: records/}]\ncheckpoint: {rows: 2}\n"
+)
+
+// The release delivered the key old as part 1, and a receiver took it. The key k has part 2. In
+// parts-decided, the release was killed before it had published that.
+func TestPartCounters(t *testing.T) {
+	eachRelease(t, fourth, func(t *testing.T, release string) {
+		ways := map[string]string{"resume": "resume", "lost state": retryWithLostState}
+		for _, name := range []string{"parts-committed", "parts-decided"} {
+			finishing(t, release, name, ways, func(w *workspace, finish string) {
+				w.write("in.csv", ids(5, 6))
+				w.ok(finish)
+				w.requireDelivery("P_0002", ids(3, 4))
+				w.ok("run orders.yaml --key next --state another-state")
+				w.requireDelivery("P_0003", ids(5, 6))
+			})
+		}
+	})
+}
+
+// requireDelivery checks that the destination has only one file and its trigger, and takes them.
+func (w *workspace) requireDelivery(name, rows string) {
+	w.t.Helper()
+	want := []string{"out/" + name + ".csv", "out/" + name + ".ok"}
+	if got := w.glob("out/P_*"); !slices.Equal(got, want) {
+		w.t.Fatalf("got the files %v, want %v", got, want)
+	}
+	if got := w.read(want[0]); got != rows {
+		w.t.Errorf("%s has %q, want %q", want[0], got, rows)
+	}
+	w.remove("out/P_*")
+}
+
+// The release was killed while it published the key k, whose commit record is in records/.
+func TestSeparateRecords(t *testing.T) {
+	eachRelease(t, fourth, func(t *testing.T, release string) {
+		ways := map[string]string{"resume": "resume", "lost state": retryWithLostState}
+		finishing(t, release, "metadata-half-published", ways, func(w *workspace, finish string) {
+			w.ok(finish)
+			w.requireIDs(1, 8)
+			w.ok("verify orders.yaml --source --state absent")
+			w.remove("out")
+			w.ok(keyedArgs + " --state another-state")
+			for file := range w.visible() {
+				w.t.Errorf("%s was exported again", file)
+			}
+		})
+	})
+}

@@ -1,0 +1,31 @@
+//go:build linux && generate_fixtures && !slim
+
+package compat
+
+// deliveryRecorders builds the fixtures of delivery_test.go.
+func deliveryRecorders() map[string]recorder {
+	return map[string]recorder{
+		"parts-committed": recordParts(false),
+		"parts-decided":   recordParts(true),
+		"metadata-half-published": func(w *workspace) bool {
+			w.write("orders.yaml", separateJob)
+			w.write("in.csv", ids(1, 8))
+			return w.runUntil(keyedArgs, halfPublished)
+		},
+	}
+}
+
+func recordParts(interrupted bool) recorder {
+	return func(w *workspace) bool {
+		w.write("orders.yaml", partsJob)
+		w.write("in.csv", ids(1, 2))
+		w.ok("run orders.yaml --key old")
+		w.remove("out/P_*")
+		w.write("in.csv", ids(3, 4))
+		if interrupted {
+			return w.killWhen(keyedArgs, func() bool { return len(w.glob("out/.clinkctl/key-*")) == 2 && len(w.glob("out/P_*")) == 0 })
+		}
+		w.ok(keyedArgs)
+		return true
+	}
+}

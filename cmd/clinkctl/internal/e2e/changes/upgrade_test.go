@@ -175,3 +175,50 @@ func (j *releasedJob) monitoredNames(r harness.Result) map[string]bool {
 	j.WriteFile("metrics", "") // a run keeps the samples of earlier ones
 	return names
 }
+
+// TestBinlogUpgrade continues from the binary log positions and table descriptions of the released binaries.
+func TestBinlogUpgrade(t *testing.T) {
+	t.Parallel()
+	harness.EachReleaseSince(t, harness.Version040, harness.Slim, func(t *testing.T, release harness.Release) {
+		// newJob returns a job whose tables the release has copied, and whose changes it has read once.
+		newJob := func(t *testing.T) *job {
+			j := newBinlogJob(t, twoTables, toMirror, toFiles)
+			j.Using(release, func() {
+				j.Wait(j.Start("clinkctl", "run", j.file)).Exits(0, "")
+				j.change("UPDATE t SET n = n + 10")
+				j.Wait(j.Start("clinkctl", "run", j.file)).Exits(0, "")
+			})
+			return j
+		}
+		t.Run("committed", func(t *testing.T) { // only the commit record has the position
+			j := newJob(t)
+			j.LoseState()
+			j.night(everyChange)
+			j.assertEqual()
+		})
+		t.Run("resync", func(t *testing.T) { // the copy's rows must sort after the release's changes
+			j := newJob(t)
+			j.change("SET sql_log_bin = 0; UPDATE t SET n = 0; SET sql_log_bin = 1")
+			j.sync("--resync", "t")
+		})
+		t.Run("DDL", func(t *testing.T) {
+			j := newJob(t)
+			j.writeAll(following)
+			j.night("ALTER TABLE t MODIFY n text; UPDATE u SET n = 2", "t")
+		})
+	})
+}
+
+// Only the column origins that the release stored show a migration that keeps names and types.
+func TestCursorUpgrade(t *testing.T) {
+	t.Parallel()
+	harness.EachReleaseSince(t, harness.Version040, harness.Slim, func(t *testing.T, release harness.Release) {
+		c := newCopier(t, onPostgres, onPostgres, byCursor, versioned)
+		c.Using(release, func() { c.Wait(c.Start("clinkctl", c.arguments("run")...)).Exits(0, "") })
+		c.LoseState()
+		c.run().Exits(0, "").Prints("up to date")
+		c.from.query("ALTER TABLE t ALTER zip TYPE int USING zip + 1")
+		c.run().Exits(0, "")
+		c.assertFollowed()
+	})
+}

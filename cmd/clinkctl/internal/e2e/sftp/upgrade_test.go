@@ -68,6 +68,21 @@ func TestUpgrade(t *testing.T) {
 	})
 }
 
+// The release has downloaded a file that the server no longer has, so its copy is the only one.
+func TestMailboxUpgrade(t *testing.T) {
+	t.Parallel()
+	harness.EachReleaseSince(t, harness.Version040, harness.Slim, func(t *testing.T, release harness.Release) {
+		m := newMailbox(t, "*.csv")
+		m.send("a.csv", "1,a\n")
+		m.Wait(m.startRelease(release, "--dry-run", "--set", "source.download_to="+m.Path("copies"))).Exits(0, "")
+		must(t, os.Remove(filepath.Join(m.Local, "a.csv")))
+		m.assertCopies("a.csv")
+		m.download("run").Exits(0, "")
+		m.assertCopies("")
+		m.assertLake("1,a\n")
+	})
+}
+
 func (p *partner) startRelease(release harness.Release, flags ...string) (process *harness.Process) {
 	p.Using(release, func() { process = p.Start("clinkctl", append([]string{"run", p.job}, flags...)...) })
 	return process

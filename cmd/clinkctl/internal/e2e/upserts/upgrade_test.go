@@ -98,3 +98,17 @@ func TestMySQLUpgradeManyTables(t *testing.T) {
 		m.assertMirrored()
 	})
 }
+
+// The release is killed in its only transaction. Its spool is applied once, and its key stays committed.
+func TestMySQLUpgradeAtomicAppend(t *testing.T) {
+	t.Parallel()
+	harness.EachReleaseSince(t, harness.Version040, harness.Slim, func(t *testing.T, release harness.Release) {
+		d, _, exact := newAppend(t, "third-row")
+		d.Using(release, func() { d.killAt("third-row", exact...) })
+		d.assert(appended, "NULL")
+		d.exits(0, "resume")
+		d.loseState()
+		d.exits(0, exact...)
+		d.assert(appended, "a,a,third-row,b")
+	})
+}

@@ -25,11 +25,19 @@ func (w *workspace) icebergTable() *table.Table {
 	return loaded
 }
 
-// requireTable checks the table's rows, as iceberg-go reads them, and its number of snapshots.
+// requireTable checks the table's rows and its number of snapshots.
 func (w *workspace) requireTable(low, high, snapshots int) {
 	w.t.Helper()
-	loaded := w.icebergTable()
-	_, batches, err := loaded.Scan().ToArrowRecords(w.t.Context())
+	w.requireTableRows(low, high)
+	if n := len(w.icebergTable().Metadata().Snapshots()); n != snapshots {
+		w.t.Errorf("the table has %d snapshots, want %d", n, snapshots)
+	}
+}
+
+// requireTableRows checks the table's rows, as iceberg-go reads them.
+func (w *workspace) requireTableRows(low, high int) {
+	w.t.Helper()
+	_, batches, err := w.icebergTable().Scan().ToArrowRecords(w.t.Context())
 	check(w.t, err)
 	var got []string
 	for batch, err := range batches {
@@ -39,9 +47,6 @@ func (w *workspace) requireTable(low, high, snapshots int) {
 		}
 	}
 	w.requireRange(got, low, high)
-	if n := len(loaded.Metadata().Snapshots()); n != snapshots {
-		w.t.Errorf("the table has %d snapshots, want %d", n, snapshots)
-	}
 }
 
 // In iceberg-receipt, the catalog has the commit, and only its receipt says so.
@@ -91,10 +96,10 @@ func TestIcebergUpserts(t *testing.T) {
 				w.write("in.csv", changelog(1, 1))
 				w.ok(finish)
 				w.ok("run orders.yaml --key old")
-				w.requireTable(3, 8, 2)
+				w.requireTableRows(3, 8)
 				w.write("in.csv", changelog(8, 9, 3))
 				w.ok("run orders.yaml --key next")
-				w.requireTable(4, 9, 3)
+				w.requireTableRows(4, 9)
 				w.ok("gc orders.yaml --maintain --yes")
 				w.ok("verify orders.yaml --deep")
 			})

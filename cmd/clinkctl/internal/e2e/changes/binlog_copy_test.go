@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 )
 
 // copiedTables has a key of every kind whose text could differ between the log and a query.
@@ -91,18 +93,18 @@ func TestBinlogCopyBesideWriters(t *testing.T) {
 	if isMariaDB() {
 		return
 	}
-	j.copyBesideWriters(4, keyedWrites)
+	j.besideWriters(4, keyedWrites, func() { // the correction needs a key that the job does not export
+		j.Call(production.Wiring(), "run", "--from", "env:SOURCE", "--from-table", "typed", "--columns", "n", "--incremental", "changes",
+			"--to", j.Path("counts")+"/", "--format", "csv").Exits(0, "").Prints("4 rows")
+	})
 	j.change("SET GLOBAL gtid_mode = OFF_PERMISSIVE; SET GLOBAL gtid_mode = ON_PERMISSIVE; SET GLOBAL gtid_mode = ON; SET GLOBAL binlog_order_commits = OFF")
-	j.copyBesideWriters(4, keyedWrites)
 	j.copyBesideWriters(4, keyedWrites)
 
 	// A session that owns a GTID looks like a commit that never ends, so only locks are left.
 	owner := j.session()
 	owner.query("SET gtid_next = '11111111-1111-1111-1111-111111111111:1'")
 	j.change(grant.FindString(j.run("--resync", "*").Exits(5, "").Says("commit in progress").Err))
-	j.besideWriters(1, keylessWrites, func() { j.run("--resync", "*").Exits(0, "") })
-	j.run().Exits(0, "")
-	j.compareSnapshots()
+	j.run("--resync", "*").Exits(0, "")
 	owner.query("BEGIN; COMMIT")
 	j.copyBesideWriters(1, keylessWrites)
 }

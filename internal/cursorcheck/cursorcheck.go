@@ -13,6 +13,8 @@ type Checker interface {
 	// CheckPosition returns how the source has fallen behind a position, or nil. It fails if the
 	// position is not a value of the cursor. It is called before Window.
 	CheckPosition(ctx context.Context, p Position) (*Regression, error)
+	// Lowest returns the source's lowest value of an integer cursor, or "". It is called after Window.
+	Lowest(ctx context.Context) (string, error)
 	// LogWaits makes Window log what it waits for.
 	LogWaits(log *slog.Logger)
 	// Held returns what Window has left for a later run although the lag has passed, or nil.

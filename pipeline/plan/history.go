@@ -27,6 +27,7 @@ type History struct {
 	Losses   []cursorcheck.Loss `json:"losses,omitempty"`   // found since an operator last set the position
 	Accepted string             `json:"accepted,omitempty"` // see cursorcheck.Position
 	Highest  string             `json:"highest,omitempty"`  // the source's highest value while that is below the position, or "none"
+	Lowest   string             `json:"lowest,omitempty"`   // the source's lowest integer when the position last advanced
 	Range    CursorRange        `json:"range,omitzero"`
 
 	Log json.RawMessage `json:"log,omitempty"` // the position of a change capture job, which only its source can read

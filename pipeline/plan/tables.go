@@ -151,6 +151,7 @@ type TablePosition struct {
 	Losses   []cursorcheck.Loss `json:"losses,omitempty"`
 	Accepted string             `json:"accepted,omitempty"`
 	Highest  string             `json:"highest,omitempty"`
+	Lowest   string             `json:"lowest,omitempty"`
 }
 
 // ExportedName returns the name under which the plan exports a source column unchanged, or "" if it

@@ -76,7 +76,8 @@ func (j *Job) loadCursor(t *request.Table, at history.Position) *cursor {
 	if t.Name == "" {
 		t.Record.Position = &plan.TablePosition{Cursor: at.Cursor, High: at.High, Accepted: at.Accepted, Losses: at.Losses}
 		if at.Last != nil {
-			t.Record.Position.Highest = cmp.Or(plan.HistoryOf(at.Last.Begun), &plan.History{}).Highest
+			last := cmp.Or(plan.HistoryOf(at.Last.Begun), &plan.History{})
+			t.Record.Position.Highest, t.Record.Position.Lowest = last.Highest, last.Lowest
 		}
 		return &cursor{Table: t, last: rangeOf(at.Last), chosen: j.Previous == nil || j.Copy[""]}
 	}
@@ -97,6 +98,7 @@ func (j *Job) storeCursor(c *cursor, at *history.Position) {
 	if c.Name == "" {
 		j.Position.Low, at.High = c.Range.Low, c.Range.High
 		j.History.Losses, j.History.Accepted, j.History.Highest = p.Losses, p.Accepted, p.Highest
+		j.History.Lowest = p.Lowest
 	}
 }
 

@@ -62,6 +62,11 @@ func (c *cursor) window(ctx context.Context, windowed source.Windowed) (high str
 	if err := c.checkReuse(ctx, windowed); err != nil {
 		return "", err
 	}
+	if checks {
+		if err := c.checkLowest(ctx, checker, behind, high); err != nil {
+			return "", err
+		}
+	}
 	if behind != nil {
 		c.noteRegression(*behind)
 	}
@@ -131,6 +136,27 @@ func (c *cursor) noteRegression(behind cursorcheck.Regression) {
 		}
 		at.Highest, c.changed = highest, true
 	}
+}
+
+// checkLowest records the source's lowest value with a position that advances to high. Deleting rows cannot
+// lower it, so a source that is behind the position and has a lower one has been filled again.
+func (c *cursor) checkLowest(ctx context.Context, checker cursorcheck.Checker, behind *cursorcheck.Regression, high string) error {
+	at := c.Record.Position
+	advances := high != at.High
+	if behind == nil && !advances {
+		return nil
+	}
+	lowest, err := checker.Lowest(ctx)
+	if err != nil {
+		return err
+	}
+	if behind != nil && isBelow(lowest, at.Lowest) {
+		behind.Reused = true
+	}
+	if advances {
+		at.Lowest = lowest
+	}
+	return nil
 }
 
 // checkReuse records a loss if rows have taken the values of deleted ones. A counter may have restarted

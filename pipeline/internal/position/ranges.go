@@ -62,6 +62,7 @@ func (l *load) Advance(ctx context.Context, j *Job, at *history.Position) (bool,
 	if j.Continues {
 		previous := rangeOf(at.Last)
 		j.History.Range.SharedLow, j.History.Range.SharedRecords = previous.from, previous.read
+		j.History.Lowest = plan.HistoryOf(at.Last.Begun).Lowest
 		j.Source, *j.Findings = l.source, *l.findings
 		j.Position.Low, at.High = at.High, l.bound
 		return true, nil

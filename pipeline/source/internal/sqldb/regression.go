@@ -64,6 +64,14 @@ func (s *snapshot) checkPosition(ctx context.Context, p cursorcheck.Position, ti
 	return &cursorcheck.Regression{Kind: cursorcheck.Regressed, Highest: c.text(highest), Reused: reused}, err
 }
 
+func (s *snapshot) Lowest(ctx context.Context) (string, error) {
+	if s.cursor == nil || s.cursor.kind != columnar.Int64 {
+		return "", nil
+	}
+	lowest, err := s.first(ctx, "min("+s.cursor.Expression+")", "", "")
+	return lowest, s.failed(err)
+}
+
 // Counter is a Database whose columns can take their values from a counter.
 type Counter interface {
 	// LastAssigned returns the last value of the counter of a quoted table's column, or "" if it is unknown.

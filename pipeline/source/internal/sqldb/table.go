@@ -84,6 +84,8 @@ func (t *table) CheckPosition(ctx context.Context, p cursorcheck.Position) (*cur
 	})
 }
 
+func (t *table) Lowest(ctx context.Context) (string, error) { return alone(ctx, t.set, t.s.Lowest) }
+
 func (t *table) Diagnose(_ context.Context, d *stage.Diagnosis) { reportCursor(d, t.note, t.noteErr) }
 
 func (t *table) Open(ctx context.Context, r runstate.Range) (source.Reader, error) {

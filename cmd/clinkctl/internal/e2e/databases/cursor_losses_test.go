@@ -56,6 +56,21 @@ func testRestartedCounter(t *testing.T, db *database) {
 	j.reports(0)
 }
 
+func testRefilledBelow(t *testing.T, db *database) {
+	db.exec("CREATE TABLE t (id bigint)", "INSERT INTO t VALUES (40), (41), (42)")
+	whole, inRanges := db.cursorJob("id", "1ms"), db.cursorJob("id", "1ms", "--commit", "checkpoint", "--checkpoint-rows", "2")
+	whole.run("40 41 42")
+	inRanges.run("40 41 42")
+	db.exec("DELETE FROM t", "INSERT INTO t VALUES (7), (8)")
+	for _, j := range []*cursorJob{whole, inRanges} {
+		j.run("40 41 42").Says("highest value was 8, below the position 42")
+		j.reports(0, cursorcheck.Regressed)
+		j.repair()
+		j.run("7 8 40 41 42")
+		j.reports(0)
+	}
+}
+
 func testDeletedNewestRows(t *testing.T, db *database) {
 	db.fill(4)
 	j := db.cursorJob("id", "1ms")

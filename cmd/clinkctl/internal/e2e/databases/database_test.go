@@ -47,7 +47,7 @@ func suite(t *testing.T, create func(*testing.T) *database) {
 		"IntegerCursor": testIntegerCursor, "TimeCursor": testTimeCursor, "BadCursor": testBadCursor,
 		"UpsertOrder": testUpsertOrder, "AcceptKeepsNewRows": testAcceptKeepsNewRows,
 		"LateRows": testLateRows, "RestartedCounter": testRestartedCounter, "DeletedNewestRows": testDeletedNewestRows,
-		"RestoredBackup": testRestoredBackup, "AheadOfClock": testAheadOfClock, "UnixSeconds": testUnixSeconds,
+		"RefilledBelow": testRefilledBelow, "RestoredBackup": testRestoredBackup, "AheadOfClock": testAheadOfClock, "UnixSeconds": testUnixSeconds,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

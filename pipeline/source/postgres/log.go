@@ -35,12 +35,16 @@ type position struct {
 	LSN         pglogrepl.LSN `json:"lsn"`         // transactions that commit here or later are not exported yet
 	Time        time.Time     `json:"time"`
 	Witness     witness       `json:"witness"`
+	Shift       int64         `json:"shift,omitempty"` // keeps commit positions increasing after the log has gone back
 
 	Tables map[string]tableState `json:"tables"` // by Ref
 }
 
 // retained returns where the next run starts to read, so that it sees the witness again.
 func (p position) retained() pglogrepl.LSN { return min(p.LSN, p.Witness.LSN) }
+
+// commitPosition numbers the transaction or copy at an LSN.
+func (p position) commitPosition(lsn pglogrepl.LSN) int64 { return int64(lsn) + p.Shift }
 
 // witness is the last commit that a run has seen, which after a copy follows its snapshot. A server that
 // was restored to before it has another log.

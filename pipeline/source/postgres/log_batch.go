@@ -313,6 +313,10 @@ func (b *batch) describeWindow(ctx context.Context, to position) (err error) {
 		return err
 	}
 	convert := func(f sqldb.Field) convertFunc { return converter(f, int(dbconn.Integer(money[0][0]))) }
+	to.Shift = b.from.Shift
+	if !b.continues() { // the source may have been restored or replaced
+		to.Shift = max(to.Shift, b.from.commitPosition(b.from.LSN)+1-int64(to.LSN))
+	}
 	w := &b.window
 	w.Changed, w.Noteworthy = map[string]bool{}, to.Timeline != b.from.Timeline || len(b.tables) != len(b.from.Tables)
 	for _, t := range b.tables {
@@ -322,7 +326,7 @@ func (b *batch) describeWindow(ctx context.Context, to position) (err error) {
 		if b.request.Compare { // the destinations have the leaves that a run would not copy
 			t.copied = slices.DeleteFunc(slices.Collect(maps.Keys(t.state.Leaves)), func(oid string) bool { return slices.Contains(t.copied, oid) })
 		}
-		reading := changerows.Reading{Converter: convert, Copies: len(t.copied) > 0, At: changerows.Commit{Position: int64(to.LSN), Micros: to.Time.UnixMicro()}}
+		reading := changerows.Reading{Converter: convert, Copies: len(t.copied) > 0, At: changerows.Commit{Position: to.commitPosition(to.LSN), Micros: to.Time.UnixMicro()}}
 		if len(t.copied) < len(t.leaves) {
 			reading.CopyWhere = "tableoid = ANY ('" + arrayOf(t.copied) + "')"
 		}

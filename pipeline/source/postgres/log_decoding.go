@@ -93,7 +93,7 @@ func (d *decoding) begin(commit witness) error {
 			return &changes.Diverged{Log: fmt.Sprintf("the source was restored to a time before the job's position %s", from.LSN)}
 		}
 	}
-	d.rows.Begin(changerows.Commit{Position: int64(commit.LSN), Micros: commit.Micros})
+	d.rows.Begin(changerows.Commit{Position: d.batch.from.commitPosition(commit.LSN), Micros: commit.Micros})
 	d.to.Witness, d.skipping = commit, commit.LSN < from.LSN
 	if d.exact && commit.LSN >= d.to.LSN {
 		d.done, d.skipping = !d.unverified, true

@@ -74,9 +74,9 @@ func cursorValue(start string) string {
 	return start
 }
 
-// continueEarlier takes over the position of the one sequence that is provably the job's, if any.
-func (j *Job) continueEarlier(ctx context.Context, own sequence, sequences []history.Sequence) (at history.Position, moved bool, _ error) {
-	var from *history.Sequence
+// predecessors returns the sequences that are provably the job's under an earlier source or name, the most
+// recently used first, and the position of that one.
+func (j *Job) predecessors(ctx context.Context, own sequence, sequences []history.Sequence) (found []history.Sequence, at history.Position, _ error) {
 	for _, q := range sequences {
 		last := q.Mark.State()
 		similar := j.Compare(last.Begun)
@@ -87,17 +87,27 @@ func (j *Job) continueEarlier(ctx context.Context, own sequence, sequences []his
 			continue
 		}
 		candidate, same, err := j.positionFrom(ctx, q.Key, last)
-		ambiguous := same && from != nil
-		if err != nil || ambiguous {
-			return at, false, err
+		if err != nil {
+			return nil, at, err
 		}
-		if same {
-			from, at = &q, candidate
+		if !same {
+			continue
 		}
+		if found == nil {
+			at = candidate
+		}
+		found = append(found, q)
 	}
-	if from == nil {
-		return at, false, nil
+	return found, at, nil
+}
+
+// continueEarlier takes over the position of the job's predecessor, if it has exactly one.
+func (j *Job) continueEarlier(ctx context.Context, own sequence, sequences []history.Sequence) (at history.Position, moved bool, _ error) {
+	found, at, err := j.predecessors(ctx, own, sequences)
+	if len(found) != 1 {
+		return at, false, err
 	}
+	from := found[0]
 	if err := j.compareSettings(from.Mark.State().Begun); err != nil {
 		return at, false, err
 	}

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
@@ -189,18 +190,42 @@ func (j *Job) current(ctx context.Context, own sequence) (at history.Position, _
 	return at, nil, err
 }
 
-// restart is current for a run that copies every table again, and so relies on no earlier rows.
+// restart is current for a run that copies every table again. It relies on no earlier rows, but its own must
+// sort after them, so it still needs the last position.
 func (j *Job) restart(ctx context.Context, own sequence) (history.Position, error) {
 	none := history.Position{Cursor: runstate.LogCursor}
 	j.Inherits = own.Mark != nil || own.taken != nil
 	if !own.open() {
-		return none, nil
+		return j.restartMoved(ctx, own)
 	}
 	last := own.Mark.State()
 	if err := j.finishIfPresent(ctx, own.Key, own.Mark); err != nil || last.Begun.Position.Cursor != runstate.LogCursor {
 		return none, err
 	}
 	return j.Ledger.PositionAt(ctx, own.Key, last)
+}
+
+// restartMoved is restart for a job whose source or name may have changed. It follows its latest predecessor.
+func (j *Job) restartMoved(ctx context.Context, own sequence) (history.Position, error) {
+	none := history.Position{Cursor: runstate.LogCursor}
+	commits, err := j.Ledger.Commits(ctx)
+	if err != nil {
+		return none, err
+	}
+	sequences, err := j.Ledger.Sequences(ctx, commits)
+	if err != nil {
+		return none, err
+	}
+	sequences = slices.DeleteFunc(sequences, func(q history.Sequence) bool { return q.Mark.State().Begun.Position.Cursor != runstate.LogCursor })
+	found, at, err := j.predecessors(ctx, own, sequences)
+	if len(found) == 0 {
+		return none, err
+	}
+	from := found[0]
+	if err := j.finishIfPresent(ctx, from.Key, from.Mark); err != nil {
+		return none, err
+	}
+	return at, j.takeOver(ctx, own, from.Key, from.Tail)
 }
 
 // record makes a position the one that the run commits. The run's own files are already listed.

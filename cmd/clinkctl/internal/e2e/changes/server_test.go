@@ -72,8 +72,16 @@ func (s *server) sh(steps ...string) string {
 func TestSourceIsRestoredOrDropsTheSlot(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, "max_slot_wal_keep_size = 64MB")
-	j := newJobOn(t, s.host, plain, toMirror)
+	j := newJobOn(t, s.host, plain, toMirror, toFiles)
 	j.sync()
+	// The new copy has to sort after the changes that the restored server has lost, also at another address.
+	s.sh(stop, "cp -a data backup", start)
+	j.source.exec("SELECT pg_switch_wal()", "DELETE FROM u")
+	j.sync()
+	s.sh(stop, "rm -r data", "mv backup data", start)
+	j.Env["SOURCE"] = strings.Replace(j.Env["SOURCE"], "127.0.0.1", "localhost", 1)
+	j.repair(4, "the source was restored")
+
 	// The slot goes back too, and the log then grows past the position in another way.
 	for _, exported := range [][]string{nil, {"--resync", "u"}} {
 		s.sh(stop, "cp -a data backup", start)

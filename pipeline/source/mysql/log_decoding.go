@@ -93,6 +93,9 @@ func (d *decoding) readStream(ctx context.Context) (err error) {
 	for err == nil && d.stream.at.before(d.state.end) {
 		err = d.stream.next(visit)
 	}
+	if d.state.end.before(d.stream.at) {
+		return fmt.Errorf("the server's binary log leads to %s, past the end that it reported, %s", d.stream.at, d.state.end)
+	}
 	d.to.place, d.to.Created = d.stream.at, d.stream.created
 	return err
 }

@@ -37,6 +37,7 @@ type stream struct {
 	close   func()
 	at      place  // after the last event
 	created uint32 // the timestamp of the file's first event
+	begun   bool   // the server has sent an event from the requested place or later
 
 	parser, inner *replication.BinlogParser // inner is for compressed events, which have no checksum
 	decompressor  *zstd.Decoder
@@ -153,11 +154,13 @@ func (s *stream) next(visit func(*replication.BinlogEvent) error) error {
 	if err != nil {
 		return err
 	}
-	// Offsets wrap at 32 bits. Events that the server adds have none, nor do those inside a transaction from MariaDB 11.4.
+	// Offsets wrap at 32 bits. Events that the server adds have none, nor do those that it repeats from the start of
+	// the file, nor those inside a transaction from MariaDB 11.4.
 	isAdded := h.Flags&replication.LOG_EVENT_ARTIFICIAL_F != 0 || h.EventType == replication.FORMAT_DESCRIPTION_EVENT
 	if h.LogPos != 0 {
 		s.at.Offset += int64(h.LogPos - uint32(s.at.Offset))
-	} else if !isAdded {
+		s.begun = true
+	} else if s.begun && !isAdded {
 		s.at.Offset += int64(h.EventSize)
 	}
 	switch h.EventType {

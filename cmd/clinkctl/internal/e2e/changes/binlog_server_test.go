@@ -3,9 +3,11 @@
 package changes_test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,7 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 )
 
-// mysqlServer is a MySQL or MariaDB server that a test may crash and reconfigure.
+// mysqlServer is a MySQL or MariaDB server that a test may crash and reconfigure. MariaDB encrypts its log.
 type mysqlServer struct {
 	*server
 	process *exec.Cmd
@@ -24,6 +26,7 @@ func newMySQLServer(t *testing.T, options ...string) *mysqlServer {
 	s := &mysqlServer{server: serverBeside(t, "CLINKCTL_TEST_MYSQL")}
 	s.sh(forServer("mysqld --no-defaults --initialize-insecure", "mariadb-install-db --no-defaults --skip-test-db --skip-name-resolve") + " --datadir=$PWD/data --tmpdir=$PWD")
 	must(t, os.WriteFile(s.dir+"/init.sql", []byte("SET sql_log_bin = 0;\nCREATE USER IF NOT EXISTS clink IDENTIFIED BY 'test-secret';\nGRANT ALL ON *.* TO clink WITH GRANT OPTION;\n"), 0o644))
+	must(t, os.WriteFile(s.dir+"/keys", []byte("1;"+strings.Repeat("a", 64)+"\n"), 0o644))
 	t.Cleanup(func() { s.kill(); s.sh("rm -rf " + s.dir) })
 	s.restart(options...)
 	return s
@@ -38,7 +41,8 @@ func (s *mysqlServer) kill() {
 
 func (s *mysqlServer) restart(options ...string) {
 	s.kill()
-	s.process = s.command("exec " + forServer("mysqld --no-defaults --mysqlx=OFF", "mariadbd --no-defaults") + " --datadir=$PWD/data --tmpdir=$PWD --socket=$PWD/socket " +
+	const encrypted = "--encrypt-binlog --plugin-load-add=file_key_management --file-key-management-filename=$PWD/keys"
+	s.process = s.command("exec " + forServer("mysqld --no-defaults --mysqlx=OFF", "mariadbd --no-defaults "+encrypted) + " --datadir=$PWD/data --tmpdir=$PWD --socket=$PWD/socket " +
 		"--init-file=$PWD/init.sql --log-error=$PWD/log.err --performance-schema=OFF --bind-address=127.0.0.1 --port=" + strings.Split(s.host, ":")[1] +
 		" --log-bin=binlog --binlog-format=ROW --binlog-row-metadata=FULL --sync-binlog=1 --max-allowed-packet=64M " + strings.Join(options, " "))
 	must(s.t, s.process.Start())
@@ -84,6 +88,24 @@ func TestBinlogServer(t *testing.T) {
 		j.repair(4, "was reset")
 		j.change("SET sql_log_bin = 0; DELETE FROM u")
 		j.sync("--resync", "u") // at the same place as the last copy
+	})
+	run("positions", func(j *job) {
+		j.purge() // it returns once MariaDB has logged its checkpoint
+		j.change("DELETE FROM t WHERE id = 1")
+		j.sync("--resync", "*")
+		end := strings.Fields(j.binlog.query(forServer("SHOW BINARY LOG STATUS", "SHOW MASTER STATUS"))[0])[1]
+		j.change("DELETE FROM u")
+		j.sync()
+		// The transaction starts where the window has ended, whose own number is the one before.
+		isDelete := func(r row) bool { return string(r["__row_kind"]) == `"delete"` }
+		changes := j.readRows(j.Path("lake/u"))
+		if got := changes[slices.IndexFunc(changes, isDelete)].number("__commit_position")%(1<<40) - 1; fmt.Sprint(got) != end {
+			j.T.Errorf("the transaction is at %d, want %s", got, end)
+		}
+
+		j.change("DO SLEEP(1); " + forServer("RESET BINARY LOGS AND GTIDS", "RESET MASTER") + "; UPDATE t SET n = 5")
+		j.Env["SOURCE"] = strings.Replace(j.binlog.url, "127.0.0.1", "localhost", 1)
+		j.repair(4, "binary log")
 	})
 	run("retention", func(j *job) {
 		j.night("SET GLOBAL binlog_expire_logs_seconds = 36000; FLUSH BINARY LOGS; UPDATE t SET n = 0; FLUSH BINARY LOGS")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -102,6 +103,11 @@ func (l *changeLog) open(ctx context.Context, r changes.Request) (at position, e
 	}
 	if l.options.Slot != "" && at.Slot != "" && l.options.Slot != at.Slot && !r.Restart {
 		return at, sqldb.Refusef("the job's position is in the slot %s, not %s; remove the setting slot", at.Slot, l.options.Slot)
+	}
+	if r.Restart {
+		if _, err := l.slot(ctx, at.Slot); errors.Is(err, stage.ErrRefused) { // the source has moved to another database
+			at.Slot = ""
+		}
 	}
 	at.Slot = cmp.Or(l.options.Slot, at.Slot)
 	if at.Slot == "" {

@@ -103,3 +103,14 @@ func TestSourceIsRestoredOrDropsTheSlot(t *testing.T) {
 	j.source.exec("CHECKPOINT")
 	j.repair(4, "has invalidated the replication slot")
 }
+
+func TestSourceMovesToAnotherDatabase(t *testing.T) {
+	j := newJob(t, plain, toFiles)
+	j.sync()
+	j.source = newDatabase(t, j.source.host)
+	j.source.exec(plain, "DELETE FROM u")
+	j.Env["SOURCE"] = j.source.url("clink")
+	j.sync("--resync", "*")
+	j.source.exec("UPDATE t SET n = 0")
+	j.sync()
+}

@@ -2,6 +2,7 @@
 # The long stages that no qualification stage calls, at their smallest useful size. A new long stage
 # joins them by itself, with ten kills if it reads $kills.
 
+release:application() { rounds=36 long:application; }
 release:bench() { scale=0.02 long:bench; }
 release:cross() { long:cross darwin/arm64 windows/amd64; } # every system and architecture once
 release:fuzz() { FUZZTIME=5s long:fuzz; }

@@ -99,7 +99,6 @@ var only = map[string]string{
 	"github.com/spf13/viper":            "cmd/",
 	"github.com/schollz/progressbar/v3": "cmd/",
 	"github.com/parquet-go/parquet-go":  "format/parquet",
-	"github.com/xuri":                   "internal/xlsx",
 	"go.yaml.in/yaml/v3":                "cmd/",
 	"golang.org/x/sys/unix":             "runstate/vfs",
 	"github.com/zeebo/xxh3":             "runstate",

@@ -64,7 +64,7 @@ func (s *sheet) field(d *xml.Decoder, e xml.StartElement) (string, error) {
 	}
 	kind, value := attribute(e, "t"), strings.TrimSpace(c.value)
 	isText := c.hasValue && (kind == "str" || kind == "inlineStr")
-	isPlaceholder := s.stale && value == "0" && kind == "" // XlsxWriter saves this for every formula
+	isPlaceholder := s.Calculation.OnLoad && value == "0" && kind == "" // XlsxWriter saves this for every formula
 	switch {
 	case isText:
 		return textField(c.value), nil
@@ -86,16 +86,15 @@ func (s *sheet) field(d *xml.Decoder, e xml.StartElement) (string, error) {
 	case kind == "d": // ISO 8601
 		return textField(value), nil
 	}
-	style, err := strconv.Atoi(cmp.Or(attribute(e, "s"), "0"))
-	n := s.formats[style]
+	n, err := s.styles.format(cmp.Or(attribute(e, "s"), "0"))
 	if !c.hasFormula || n.date || n.clock || n.elapsed {
-		return n.field(value, s.date1904), err
+		return n.field(value, s.Properties.Date1904), err
 	}
 	mark := textinput.FormulaMark
 	if m := columnSum.FindStringSubmatch(c.formula); m != nil && (m[1] == "" || fmt.Sprint(m[1], s.at.row) == s.at.String()) {
 		mark = textinput.TotalMark
 	}
-	return `\` + string(mark) + n.field(withoutNoise(value), s.date1904), err
+	return `\` + string(mark) + n.field(withoutNoise(value), s.Properties.Date1904), err
 }
 
 // columnSum matches the sum of a range, whose first column it captures, or the total of a table.

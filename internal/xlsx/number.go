@@ -1,15 +1,12 @@
 package xlsx
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/xuri/excelize/v2"
 
 	"github.com/clinkctl/clinkctl/internal/textinput"
 )
@@ -18,29 +15,6 @@ import (
 type numberFormat struct {
 	date, clock, elapsed bool
 	mask                 string // of an identifier, such as 00000 or 000-00-0000
-}
-
-// numberFormats returns the format of each cell style.
-func numberFormats(f *excelize.File) map[int]numberFormat {
-	custom, styles := map[int]numberFormat{}, map[int]numberFormat{}
-	if f.Styles.NumFmts != nil {
-		for _, n := range f.Styles.NumFmts.NumFmt {
-			custom[n.NumFmtID] = parseFormat(cmp.Or(n.FormatCode, n.FormatCode16))
-		}
-	}
-	if f.Styles.CellXfs == nil {
-		return nil
-	}
-	for i, style := range f.Styles.CellXfs.Xf {
-		if id := style.NumFmtID; id != nil {
-			n, ok := custom[*id]
-			if !ok {
-				n = builtinFormat(*id)
-			}
-			styles[i] = n
-		}
-	}
-	return styles
 }
 
 // builtinFormat covers the formats of section 18.8.30, including the East Asian and Thai ones.

@@ -6,25 +6,9 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
-
-	"github.com/xuri/excelize/v2"
 
 	"github.com/clinkctl/clinkctl/format"
 )
-
-// position is a cell's row and column, from 1.
-type position struct{ row, column int32 }
-
-func parsePosition(name string) (position, error) {
-	column, row, err := excelize.CellNameToCoordinates(name)
-	return position{int32(row), int32(column)}, err
-}
-
-func (p position) String() string {
-	column, _ := excelize.ColumnNumberToName(int(p.column)) // empty if out of range
-	return fmt.Sprint(column, p.row)
-}
 
 type cell struct {
 	position
@@ -42,7 +26,11 @@ type sheet struct {
 
 func (s *sheet) read(ctx context.Context, part string) error {
 	s.merged = map[position]int32{}
-	return s.elements(ctx, part, func(d *xml.Decoder, e xml.StartElement) (err error) {
+	walk := s.elements
+	if s.firstOnly {
+		walk = s.search
+	}
+	return walk(ctx, part, func(d *xml.Decoder, e xml.StartElement) error {
 		switch e.Name.Local {
 		case "row":
 			s.at = position{row: s.at.row + 1}
@@ -52,9 +40,7 @@ func (s *sheet) read(ctx context.Context, part string) error {
 		case "c":
 			return s.addCell(d, e)
 		case "mergeCell":
-			from, to, _ := strings.Cut(attribute(e, "ref"), ":")
-			first, _ := parsePosition(from) // an invalid range covers no cell
-			last, _ := parsePosition(to)
+			first, last := parseRange(attribute(e, "ref"))
 			s.merged[first] = last.row
 		}
 		return nil
@@ -81,7 +67,7 @@ func (s *sheet) addCell(d *xml.Decoder, e xml.StartElement) (err error) {
 		last = s.cells[n-1].position
 	}
 	inOrder := s.at.row > last.row || s.at.row == last.row && s.at.column > last.column
-	if !inOrder || s.at.row > excelize.TotalRows || s.at.column > excelize.MaxColumns {
+	if !inOrder || s.at.row > maxRows || s.at.column > maxColumns {
 		return fmt.Errorf("cell %s is out of order or out of range", s.at)
 	}
 	s.cells = append(s.cells, cell{s.at, field})
@@ -93,7 +79,7 @@ func (s *sheet) addCell(d *xml.Decoder, e xml.StartElement) (err error) {
 
 // columns returns the columns that have a value or, if positional, all up to the last of those.
 func (s *sheet) columns(positional bool) (columns []int32) {
-	var used [excelize.MaxColumns + 1]bool
+	var used [maxColumns + 1]bool
 	var last int32
 	for _, c := range s.cells {
 		used[c.column] = true
@@ -126,7 +112,7 @@ func (s *sheet) text(positional bool) ([]byte, error) {
 			}
 			text = append(text, ',')
 			if int64(len(text)) > s.limit {
-				return nil, s.tooLarge()
+				return nil, tooLarge(s.limit)
 			}
 		}
 		text[len(text)-1] = '\n'

@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,27 +15,38 @@ import (
 	"github.com/clinkctl/clinkctl/internal/textinput"
 )
 
-// build returns a workbook with one sheet, in which style 1 is a date.
-func build(t *testing.T, rows, shared string) []byte {
+// parts returns those of a workbook with one sheet, in which style 1 is a date.
+func parts(rows, shared string) map[string]string {
 	const (
 		main      = ` xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main"`
 		types     = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
 		relations = `<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">`
 	)
-	var file bytes.Buffer
-	archive := zip.NewWriter(&file)
-	for name, content := range map[string]string{
+	return map[string]string{
 		"_rels/.rels": relations + `<Relationship Type="` + types + `/officeDocument" Target="xl/workbook.xml"/></Relationships>`,
 		"xl/_rels/workbook.xml.rels": relations + `<Relationship Id="a" Type="` + types + `/worksheet" Target="/xl/data.xml"/>` +
+			`<Relationship Id="b" Type="` + types + `/worksheet" Target="other.xml"/>` +
+			`<Relationship Type="` + types + `/styles" Target="styles.xml"/>` +
 			`<Relationship Type="` + types + `/sharedStrings" Target="SharedStrings.xml"/></Relationships>`,
 		"xl/workbook.xml":      `<workbook` + main + ` xmlns:r="` + types + `"><sheets><sheet name="S" r:id="a"/></sheets></workbook>`,
 		"xl/styles.xml":        `<styleSheet` + main + `><cellXfs><xf/><xf numFmtId="14"/></cellXfs></styleSheet>`,
 		"xl/SharedStrings.xml": "<sst>" + shared + "</sst>",
 		"xl/data.xml":          "<worksheet><sheetData>" + rows + "</sheetData></worksheet>",
-	} {
-		part, err := archive.Create(name)
+	}
+}
+
+// insert adds text to a part, before the first occurrence of another.
+func insert(parts map[string]string, name, text, before string) {
+	parts[name] = strings.Replace(parts[name], before, text+before, 1)
+}
+
+func pack(t *testing.T, parts map[string]string, method uint16) []byte {
+	var file bytes.Buffer
+	archive := zip.NewWriter(&file)
+	for _, name := range slices.Sorted(maps.Keys(parts)) {
+		part, err := archive.CreateHeader(&zip.FileHeader{Name: name, Method: method})
 		if err == nil {
-			_, err = io.WriteString(part, content)
+			_, err = io.WriteString(part, parts[name])
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -44,6 +57,8 @@ func build(t *testing.T, rows, shared string) []byte {
 	}
 	return file.Bytes()
 }
+
+func build(t *testing.T, rows, shared string) []byte { return pack(t, parts(rows, shared), zip.Deflate) }
 
 func convert(t *testing.T, file []byte) (string, error) {
 	text, err := sheetFormat{cache: &textinput.Cache{}}.Convert(t.Context(), bytes.NewReader(file), int64(len(file)))

@@ -1,0 +1,48 @@
+package xlsx
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// The size of a sheet.
+const (
+	maxRows    = 1 << 20
+	maxColumns = 1 << 14
+)
+
+// position is a cell's row and column, from 1.
+type position struct{ row, column int32 }
+
+// parsePosition reads a name such as B7 or $B$7.
+func parsePosition(name string) (position, error) {
+	var column int32
+	rest := strings.ToUpper(strings.ReplaceAll(name, "$", ""))
+	for rest != "" && 'A' <= rest[0] && rest[0] <= 'Z' && column <= maxColumns {
+		column = 26*column + int32(rest[0]-'A') + 1
+		rest = rest[1:]
+	}
+	row, err := strconv.Atoi(rest)
+	if err != nil || row < 1 || row > maxRows || column < 1 || column > maxColumns {
+		return position{}, fmt.Errorf("%.20q is not a cell name", name)
+	}
+	return position{int32(row), column}, nil
+}
+
+// parseRange returns the corners of a range such as B2:C4. An invalid corner is zero, so that the
+// range covers no cell.
+func parseRange(ref string) (first, last position) {
+	from, to, _ := strings.Cut(ref, ":")
+	first, _ = parsePosition(from)
+	last, _ = parsePosition(to)
+	return first, last
+}
+
+func (p position) String() string {
+	name := strconv.Itoa(int(p.row))
+	for n := p.column; n > 0; n = (n - 1) / 26 {
+		name = string('A'+(n-1)%26) + name
+	}
+	return name
+}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"io"
 	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/advice"
 )
 
 // Workbook is the name of the spreadsheet format.
@@ -17,7 +19,13 @@ func IsWorkbook(ext string) bool { return FormatOf(ext) == Workbook }
 type Converter interface {
 	// Convert returns the text of a file of size bytes. Journals hold positions in that text, so it
 	// must depend only on the file and the format's options, in every release.
-	Convert(ctx context.Context, file io.Reader, size int64) ([]byte, error)
+	Convert(ctx context.Context, file io.Reader, size int64) (Converted, error)
+}
+
+// Converted is the result of a Converter.
+type Converted struct {
+	Text     []byte
+	Warnings []advice.Text
 }
 
 // A sheet is converted to CSV with backslash escapes. Line breaks in cells are escaped, so that line
@@ -26,6 +34,9 @@ const (
 	ErrorCell    = `\!` // followed by what the cell shows, such as #N/A
 	UncachedCell = `\?` // a formula without a result, followed by the cell's name
 )
+
+// AdviceRecalculate says how to give the formulas of a workbook current results.
+const AdviceRecalculate = "open and save the workbook in Excel with automatic calculation, or in LibreOffice after Recalculate Hard"
 
 // These marks, after a backslash, precede a number that was not entered as one.
 const (

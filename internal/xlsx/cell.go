@@ -16,6 +16,7 @@ import (
 type content struct {
 	value, formula       string
 	hasValue, hasFormula bool
+	fills                string // the range of an array formula, whose other cells have only a value
 }
 
 // readContent consumes the current element. It joins runs of rich text, without phonetic guides.
@@ -38,6 +39,9 @@ func readContent(d *xml.Decoder) (c content, _ error) {
 			c.hasValue = c.hasValue || inValue
 			inFormula = t.Name.Local == "f"
 			c.hasFormula = c.hasFormula || inFormula
+			if inFormula && attribute(t, "t") != "shared" {
+				c.fills = attribute(t, "ref")
+			}
 		case xml.EndElement:
 			depth--
 			inValue, inFormula = false, false
@@ -56,20 +60,14 @@ func readContent(d *xml.Decoder) (c content, _ error) {
 	return c, nil
 }
 
-// field consumes a cell and returns its CSV field.
-func (s *sheet) field(d *xml.Decoder, e xml.StartElement) (string, error) {
-	c, err := readContent(d)
-	if err != nil {
-		return "", err
-	}
+// field returns the CSV field of a cell.
+func (s *sheet) field(e xml.StartElement, c content) (string, error) {
 	kind, value := attribute(e, "t"), strings.TrimSpace(c.value)
-	isText := c.hasValue && (kind == "str" || kind == "inlineStr")
-	isPlaceholder := s.Calculation.OnLoad && value == "0" && kind == "" // XlsxWriter saves this for every formula
 	switch {
-	case isText:
+	case c.hasValue && (kind == "str" || kind == "inlineStr"):
 		return textField(c.value), nil
-	case c.hasFormula && (value == "" || isPlaceholder):
-		return textinput.UncachedCell + s.at.String(), nil
+	case c.hasFormula && value == "":
+		return uncached(s.at), nil
 	case value == "":
 		return "", nil
 	case kind == "s":

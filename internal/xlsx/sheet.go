@@ -22,10 +22,12 @@ type sheet struct {
 	at        position
 	cells     []cell
 	merged    map[position]int32 // the last row of each merged range, by its first cell
+	results
 }
 
 func (s *sheet) read(ctx context.Context, part string) error {
 	s.merged = map[position]int32{}
+	s.results = results{stale: s.Calculation.isStale(), arrays: map[position]position{}, zeros: map[position]bool{}}
 	walk := s.elements
 	if s.firstOnly {
 		walk = s.search
@@ -55,7 +57,7 @@ func (s *sheet) addCell(d *xml.Decoder, e xml.StartElement) (err error) {
 			return err
 		}
 	}
-	field, err := s.field(d, e)
+	field, err := s.readField(d, e)
 	if err != nil {
 		return fmt.Errorf("cell %s: %w", s.at, err)
 	}
@@ -77,6 +79,16 @@ func (s *sheet) addCell(d *xml.Decoder, e xml.StartElement) (err error) {
 	return nil
 }
 
+// readField consumes the current cell.
+func (s *sheet) readField(d *xml.Decoder, e xml.StartElement) (string, error) {
+	c, err := readContent(d)
+	if err != nil {
+		return "", err
+	}
+	field, err := s.field(e, c)
+	return s.results.check(s.at, e, c, field), err
+}
+
 // columns returns the columns that have a value or, if positional, all up to the last of those.
 func (s *sheet) columns(positional bool) (columns []int32) {
 	var used [maxColumns + 1]bool
@@ -96,18 +108,28 @@ func (s *sheet) columns(positional bool) (columns []int32) {
 // text returns a line for each row up to the last one with a value. An empty row is a blank line.
 func (s *sheet) text(positional bool) ([]byte, error) {
 	columns := s.columns(positional)
-	above := make([]cell, len(columns)) // each column's latest value, with the last row that it covers
-	text := []byte(format.BOM)          // keeps the first cell from being taken for a file signature
+	above := make([]cell, len(columns))     // each column's latest value, with the last row that it covers
+	arrayEnd := make([]int32, len(columns)) // the last row that an uncalculated array formula fills
+	text := []byte(format.BOM)              // keeps the first cell from being taken for a file signature
 	for row, cells := int32(1), s.cells; len(cells) > 0; row++ {
 		for ; row < cells[0].row; row++ {
 			text = append(text, '\n')
 		}
 		for i, column := range columns {
-			if at := (position{row, column}); len(cells) > 0 && cells[0].position == at {
+			at := position{row, column}
+			if len(cells) > 0 && cells[0].position == at {
 				above[i], cells = cells[0], cells[1:]
 				above[i].row = max(row, s.merged[at])
+				last := s.arrays[at]
+				for j := i; j < len(columns) && columns[j] <= last.column; j++ {
+					arrayEnd[j] = last.row
+				}
 			}
-			if above[i].row >= row {
+			hasValue := above[i].row >= row
+			switch {
+			case arrayEnd[i] >= row && (!hasValue || s.zeros[at]):
+				text = append(text, uncached(at)...)
+			case hasValue:
 				text = append(text, above[i].field...)
 			}
 			text = append(text, ',')

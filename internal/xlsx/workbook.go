@@ -1,6 +1,7 @@
 package xlsx
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/internal/textinput"
 )
 
 // maxListed is the most sheets that an error names.
@@ -41,29 +43,33 @@ type index struct {
 	} `xml:"sheets>sheet"`
 }
 
-type calculation struct {
-	OnLoad bool `xml:"fullCalcOnLoad,attr"`
-}
-
 // Convert implements textinput.Converter.
-func (f sheetFormat) Convert(ctx context.Context, file io.Reader, size int64) ([]byte, error) {
+func (f sheetFormat) Convert(ctx context.Context, file io.Reader, size int64) (textinput.Converted, error) {
 	if size > maxBytes {
-		return nil, tooLarge(maxBytes)
+		return textinput.Converted{}, tooLarge(maxBytes)
 	}
-	data, err := io.ReadAll(io.LimitReader(file, size))
-	if err != nil {
-		return nil, err
+	data := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead)) // so that it never grows
+	if _, err := data.ReadFrom(io.LimitReader(file, size)); err != nil {
+		return textinput.Converted{}, err
 	}
-	key := fmt.Sprintf("%x %t %s", sha256.Sum256(data), f.positional, f.sheet)
-	text, err := f.cache.Get(key, func() ([]byte, error) { return f.convert(ctx, data) })
+	key := fmt.Sprintf("%x %t %s", sha256.Sum256(data.Bytes()), f.positional, f.sheet)
+	converted, err := f.cache.Get(key, func() (textinput.Converted, error) {
+		s, err := readSheet(ctx, data.Bytes(), f.sheet)
+		if s == nil {
+			return textinput.Converted{}, err
+		}
+		text, err := s.text(f.positional)
+		return textinput.Converted{Text: text, Warnings: s.warnings()}, err
+	})
 	if err != nil && !errors.As(err, new(*format.DataError)) {
 		err = refuse("the workbook is damaged ("+err.Error()+")", "fetch or export it again, or repair it in a spreadsheet program")
 	}
-	return text, cmp.Or(ctx.Err(), err)
+	return converted, cmp.Or(ctx.Err(), err)
 }
 
-func (f sheetFormat) convert(ctx context.Context, data []byte) ([]byte, error) {
-	c, err := openContainer(data)
+// readSheet reads the sheet that choose finds in a file. It returns nil if there is none.
+func readSheet(ctx context.Context, file []byte, name string) (*sheet, error) {
+	c, err := openContainer(file)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +80,7 @@ func (f sheetFormat) convert(ctx context.Context, data []byte) ([]byte, error) {
 	if err := w.styles.read(ctx, c); err != nil {
 		return nil, err
 	}
-	part, err := w.choose(ctx, f.sheet)
+	part, err := w.choose(ctx, name)
 	if err != nil || part == "" {
 		return nil, err
 	}
@@ -82,7 +88,7 @@ func (f sheetFormat) convert(ctx context.Context, data []byte) ([]byte, error) {
 	if err := s.read(ctx, part); err != nil {
 		return nil, err
 	}
-	return s.text(f.positional)
+	return s, nil
 }
 
 // follow reads the relationships of a part, or of the package if from is empty.

@@ -58,11 +58,13 @@ func pack(t *testing.T, parts map[string]string, method uint16) []byte {
 	return file.Bytes()
 }
 
-func build(t *testing.T, rows, shared string) []byte { return pack(t, parts(rows, shared), zip.Deflate) }
+func build(t *testing.T, rows, shared string) []byte {
+	return pack(t, parts(rows, shared), zip.Deflate)
+}
 
 func convert(t *testing.T, file []byte) (string, error) {
-	text, err := sheetFormat{cache: &textinput.Cache{}}.Convert(t.Context(), bytes.NewReader(file), int64(len(file)))
-	return string(text), err
+	converted, err := sheetFormat{cache: &textinput.Cache{}}.Convert(t.Context(), bytes.NewReader(file), int64(len(file)))
+	return string(converted.Text), err
 }
 
 const (

@@ -102,6 +102,9 @@ const maxHead = 16 << 20
 func (t text) measure(ctx context.Context, f *file) error {
 	start, whole, err := t.detect(ctx, f)
 	if err == nil {
+		err = t.addConversionWarnings(ctx, f)
+	}
+	if err == nil {
 		t, err = t.in(*f)
 	}
 	for {

@@ -75,6 +75,13 @@ book(["n", "twice", "blank"], [2, "=A2*2", '=""']).save("formulas.xlsx")
 with xlsxwriter.Workbook("placeholder.xlsx") as written:
     written.add_worksheet().write_column(0, 0, ["n", "=1+1"])
 
+with xlsxwriter.Workbook("manual.xlsx") as written:
+    written.set_calc_mode("manual")
+    manual = written.add_worksheet()
+    manual.write_column(0, 0, ["n", "=1+1"])
+    manual.write_array_formula("A3:A4", "{=B1:B2}")
+    manual.write_formula("A5", "=3+4", None, 7)
+
 
 def calculated(name: str, *rows: list[object]) -> None:
     """Saves rows in which a tuple is a formula and its result."""

@@ -9,9 +9,11 @@ import (
 	"io/fs"
 	"math"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/stall"
+	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -77,47 +79,78 @@ func transfer(ctx context.Context, to vfs.File, from io.ReaderAt, size int64) er
 	return to.Sync()
 }
 
-// Recover makes copies of the interrupted downloads that have every byte.
-func (c Copies) Recover() error {
+// partial is an interrupted download.
+type partial struct {
+	path, url string
+	size      int64
+	fullSize  bool // it has the size that the server reported
+	blocked   bool // its URL has a copy
+}
+
+// eachPartial calls visit for each interrupted download.
+func (c Copies) eachPartial(visit func(partial) error) error {
 	names, err := c.walk(c.Dir, "partial")
 	for _, name := range names {
 		version, relative, _ := strings.Cut(strings.TrimPrefix(name, "partial/"), "/")
-		from, to := path.Join(c.Dir, name), c.Path(c.url(relative))
-		info, err := c.FS.Stat(from)
+		p := partial{path: path.Join(c.Dir, name), url: c.url(relative)}
+		info, err := c.FS.Stat(p.path)
 		if err != nil {
 			return err
 		}
-		complete := strings.HasPrefix(version, fmt.Sprintf("%d-", info.Size))
-		if _, err := c.FS.Stat(to); !complete || !errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		f, err := c.FS.OpenAppend(from)
-		if err != nil {
-			return err
-		}
-		var last [1]byte
-		_, err = f.ReadAt(last[:], info.Size-1)
-		if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-			return err
-		}
-		if last[0] == 0 { // a power loss may have kept the size, but not the byte
-			continue
-		}
-		if err := c.move(from, to); err != nil {
+		p.size = info.Size
+		p.fullSize = strings.HasPrefix(version, fmt.Sprintf("%d-", info.Size))
+		_, err = c.FS.Stat(c.Path(p.url))
+		p.blocked = !errors.Is(err, fs.ErrNotExist)
+		if err := visit(p); err != nil {
 			return err
 		}
 	}
 	return err
 }
 
-// Leftovers returns a warning for each incomplete download, and for each copy that is not among urls.
+// Recover makes copies of the interrupted downloads that have every byte.
+func (c Copies) Recover() error {
+	return c.eachPartial(func(p partial) error {
+		if !p.fullSize || p.blocked {
+			return nil
+		}
+		f, err := c.FS.OpenAppend(p.path)
+		if err != nil {
+			return err
+		}
+		torn, err := isTornText(f, p.size)
+		if err := errors.Join(err, f.Sync(), f.Close()); err != nil || torn {
+			return err
+		}
+		return c.move(p.path, c.Path(p.url))
+	})
+}
+
+// isTornText reports whether a file is plain text that ends in a zero byte. A power loss can keep
+// the size but not the last byte, and passthrough would export that zero. Other files may well end
+// in one, and fail when they are read if it is wrong.
+func isTornText(f io.ReaderAt, size int64) (bool, error) {
+	var last [1]byte
+	if _, err := f.ReadAt(last[:], size-1); err != nil || last[0] != 0 {
+		return false, err
+	}
+	start := make([]byte, min(size-1, 4096))
+	_, err := f.ReadAt(start, 0)
+	return textinput.CompressionOf(start) == "" && !slices.Contains(start, 0), err
+}
+
+// Leftovers returns a warning for each download that Recover has left, and for each copy that is not among urls.
 func (c Copies) Leftovers(urls []string) (warnings []string, _ error) {
-	partial, err := c.walk(c.Dir, "partial")
+	err := c.eachPartial(func(p partial) error {
+		if !p.fullSize {
+			warnings = append(warnings, p.path+" is an incomplete download of a file that the server no longer offers; have it sent again, and delete this part")
+		} else if !p.blocked {
+			warnings = append(warnings, p.path+" is the only copy of a download, and ends in a zero byte that a power loss may have left; check that byte, and move the file to "+c.Path(p.url))
+		}
+		return nil
+	})
 	if err != nil {
 		return nil, err
-	}
-	for _, name := range partial {
-		warnings = append(warnings, path.Join(c.Dir, name)+" is an incomplete download of a file that the server no longer offers; have it sent again, and delete this part")
 	}
 	matched := map[string]bool{}
 	for _, url := range urls {

@@ -2,6 +2,7 @@ package sourcefiles
 
 import (
 	"context"
+	"errors"
 	"io"
 	"strings"
 	"syscall"
@@ -51,6 +52,46 @@ func TestCopyIsDurableBeforeTheFileIsClosed(t *testing.T) {
 					t.Fatalf("fault at %d, seed %d, closed %t: the copy is %q, %v", at, seed, h.closed, got, err)
 				}
 			}
+		}
+	}
+}
+
+// stalled sends all of a file, and fails instead of reporting its end.
+type stalled string
+
+func (s stalled) Download(_ context.Context, _ string, save func(io.ReaderAt) error) error {
+	return save(s)
+}
+
+func (s stalled) ReadAt(p []byte, at int64) (int, error) {
+	if n := copy(p, s[at:]); n < len(p) {
+		return n, syscall.ECONNRESET
+	}
+	return len(p), nil
+}
+
+func TestDownloadOfFullSizeIsNotIncomplete(t *testing.T) {
+	for content, recovered := range map[string]bool{
+		delivery:                     true,
+		"\x1f\x8b\x08\x08 gzip\x00":  true,
+		"\x28\xb5\x2f\xfd zstd\x00":  true,
+		"PK\x03\x04\x14\x00 zip\x00": true,
+		"\xff\xfei\x00d\x00\n\x00":   true,
+		"id\n1\n2\x00":               false,
+	} {
+		o := stage.Object{Path: "sftp://u@host/a", Size: int64(len(content))}
+		copies := Copies{FS: vfs.NewMem(0), Dir: "/copies", Scheme: "sftp"}
+		if err := copies.Add(t.Context(), stalled(content), o); !errors.Is(err, syscall.ECONNRESET) {
+			t.Fatalf("%q: got %v", content, err)
+		}
+		if err := copies.Recover(); err != nil {
+			t.Fatal(err)
+		}
+		got, _ := vfs.ReadFile(copies.FS, copies.Path(o.Path))
+		warnings, err := copies.Leftovers([]string{o.Path})
+		asksToMove := len(warnings) == 1 && strings.HasSuffix(warnings[0], "move the file to "+copies.Path(o.Path))
+		if err != nil || (string(got) == content && warnings == nil) != recovered || asksToMove == recovered {
+			t.Errorf("%q: got %q, %q, %v", content, got, warnings, err)
 		}
 	}
 }

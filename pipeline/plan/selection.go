@@ -33,6 +33,8 @@ type Resolved struct {
 
 	// Exact has the text columns that a table stores as another kind, which must keep their values.
 	Exact map[string]columnar.Kind `json:"exact,omitempty"`
+	// ExactScale has the scale of those that a table stores as a decimal with a fixed one.
+	ExactScale map[string]int `json:"exact_scale,omitempty"`
 	// Shapes has the job's own Shape of each sink that the run has given another, by its Sink.To.
 	Shapes map[string]map[string]any `json:"shapes,omitempty"`
 	// Tighten has the edits to make once the rows of a table are replaced, by its Sink.To.

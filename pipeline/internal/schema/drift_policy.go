@@ -56,7 +56,11 @@ func (r *resolution) absent() []string {
 
 // handleDrift plans the edits of a table, and removes from c.Widened what they cover.
 func (r *resolution) handleDrift(ctx context.Context, t *table, columns []columnar.Column, c *Change) error {
-	if t.redefiner == nil || r.rules.text {
+	if r.rules.text {
+		return nil
+	}
+	if t.redefiner == nil {
+		r.protectRetypedText(t, columns)
 		return nil
 	}
 	t.drift = t.findDrift(columns, r.absent(), r.written, r.Plan.Source.Table != "")

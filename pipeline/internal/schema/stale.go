@@ -45,6 +45,7 @@ func (r *resolution) recordWritten(ctx context.Context) (err error) {
 	}
 	for _, t := range r.tables {
 		now.Former = append(now.Former, t.drift.former...)
+		now.Retyped = append(now.Retyped, t.retypedText...)
 		for _, d := range t.drift.differences(t.drift.unfit) {
 			if !p.Follow && isRetyped(r.written, d.source) {
 				now.Retyped = append(now.Retyped, d.Column)

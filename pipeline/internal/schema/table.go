@@ -29,6 +29,8 @@ type table struct {
 	drift      drift
 	edited     []string // the columns whose type the run changes
 	grown      []string // the nested columns that will hold their source once they are altered
+
+	retypedText []string // see protectRetypedText
 }
 
 // describeTables reads the columns of the plan's tables.

@@ -9,7 +9,6 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/features"
-	"github.com/clinkctl/clinkctl/internal/spelling"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -38,16 +37,8 @@ func (r tolerator) plan(t *table, c *Change) error {
 			advice.Warn(r.Log, advice.Textf("column %s is now %s, but its table keeps %s, so a value that does not fit will fail the run; alter the table, or use %s",
 				changed.Column, changed.To, changed.From, advice.Flags("--on-schema-change follow")), "destination", t.sink.To)
 		}
-		// The server would parse any text that it can, and lose its spelling.
-		own, retyped := changed.known.Type.Kind, isRetyped(r.written, changed.source)
-		if changed.From == "numeric" {
-			own = columnar.Decimal
-		}
-		if changed.source.Type.Kind == columnar.String && (spelling.IsNumber(own) || retyped && own != 0) {
-			if p.Resolved.Exact == nil {
-				p.Resolved.Exact = map[string]columnar.Kind{}
-			}
-			p.Resolved.Exact[changed.Column] = own
+		if changed.source.Type.Kind == columnar.String {
+			r.requireExact(changed.source, storedType(changed.From, changed.known.Type))
 		}
 	}
 	return nil

@@ -117,6 +117,35 @@ func (q Query) OrderedComparisons(column string) (conditions []string, other boo
 	return conditions, other
 }
 
+// Filter returns the WHERE condition of a query with a single SELECT, or "". It drops the qualifiers that
+// isColumn does not accept, which name the table.
+func (q Query) Filter(isColumn func(name string) bool) string {
+	var kept []lexer.Token
+	selects, depth, inFilter := 0, 0, false
+	for i, t := range q.body() {
+		switch {
+		case isAny(t, "select"):
+			selects++
+		case t.Value == "(":
+			depth++
+		case t.Value == ")":
+			depth--
+		case depth == 0 && isAny(t, "where", "group", "having", "window", "qualify", "order", "limit", "offset"):
+			inFilter = isAny(t, "where")
+			continue
+		}
+		if t.Value == "." && len(kept) > 0 && inFilter && !isColumn(unquote(q.tokens[i-1].Value)) {
+			kept = kept[:len(kept)-1]
+		} else if inFilter {
+			kept = append(kept, t)
+		}
+	}
+	if selects != 1 {
+		return ""
+	}
+	return Query{append(kept, q.tokens[len(q.tokens)-1])}.String()
+}
+
 // MakesText reports whether the query may convert a value to text.
 func (q Query) MakesText() bool {
 	return slices.ContainsFunc(q.body(), func(t lexer.Token) bool { return isAny(t, "|", "varchar", "text", "string") }) ||

@@ -67,7 +67,12 @@ func (c *compiler) compare(e *sqlparse.Expr, op sqlparse.Op, a, b value) predica
 	}
 	if ordered {
 		if order, checked := c.checkedOrder(a.Type, given...); checked {
-			return testPairs(a, b, func(f *frame, row int, x, y cell) byte { return outcome[order(f, row, x, y)+1] })
+			return testPairs(a, b, func(f *frame, row int, x, y cell) byte {
+				if sign, known := order(f, row, x, y); known {
+					return outcome[sign+1]
+				}
+				return isUnknown
+			})
 		}
 	}
 	order := orderOf(a.Type, ordered, given...)

@@ -188,13 +188,20 @@ func extreme(sign int) implementation {
 		var best []cell
 		given := slices.Clone(args)
 		var order rowOrder
+		beats := func(f *frame, row int, x cell) bool {
+			n, known := order(f, row, x, best[row])
+			if !known { // NULL never wins
+				return n > 0
+			}
+			return n*sign > 0
+		}
 		result := c.choose(e, args, args, func(f *frame, branches []value, vectors []*columnar.Vector, chosen []int) {
 			best = resize(best, f.Rows)
 			for i, branch := range branches {
 				vectors[i] = branch.eval(f)
 				x := cell{vectors[i], f.Batch, 0}
 				for row, valid := range x.Valid {
-					if valid != 0 && (chosen[row] == undecided || order(f, row, x, best[row])*sign > 0) {
+					if valid != 0 && (chosen[row] == undecided || beats(f, row, x)) {
 						chosen[row], best[row] = i, x
 					}
 					x.at += int(valid)

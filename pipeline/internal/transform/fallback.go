@@ -12,7 +12,8 @@ import (
 )
 
 // A column with the trait Fallback is ordered as text. If a number or time in it would be ordered
-// otherwise, the filter or item is evaluated again with that order. The job fails if a row's result changes.
+// otherwise, the filter or item is evaluated again with that order. Beside a number or time literal, a word
+// such as n/a is then NULL. The job fails if a row's result changes.
 
 // TextComparison is an ordered comparison with a column that has the trait Fallback.
 type TextComparison struct {
@@ -64,14 +65,15 @@ func (b *fallback) advice(example []byte) string {
 	return castAdvice(typed, t) + ", or CAST(" + b.name + " AS VARCHAR) to compare text"
 }
 
-// rowOrder is the three-way comparison of two values in a row of a frame.
-type rowOrder func(f *frame, row int, x, y cell) int
+// rowOrder is the three-way comparison of two values in a row of a frame. It is not known if one of them
+// counts as NULL, and then orders that one first.
+type rowOrder func(f *frame, row int, x, y cell) (order int, known bool)
 
 // checkedOrder returns the order of values whose common type is t, and whether it is checked against that
 // of numbers and times.
 func (c *compiler) checkedOrder(t columnar.Type, values ...value) (_ rowOrder, checked bool) {
 	order := orderOf(t, true, values...)
-	unchecked := func(_ *frame, _ int, x, y cell) int { return order(x, y) }
+	unchecked := func(_ *frame, _ int, x, y cell) (int, bool) { return order(x, y), true }
 	at := slices.IndexFunc(values, func(v value) bool { return v.fallback != nil })
 	if at < 0 || !isText(t) {
 		return unchecked, false
@@ -90,29 +92,39 @@ func (c *compiler) checkedOrder(t columnar.Type, values ...value) (_ rowOrder, c
 		Warning: fmt.Sprintf("column %s is read as text, so an expression orders it as text, and the run fails if a number or time gets the wrong result; %s", from.name, from.advice(example))}
 	c.comparisons = append(c.comparisons, comparison)
 	var left, right scalarCache
-	return func(f *frame, row int, x, y cell) int {
+	return func(f *frame, row int, x, y cell) (int, bool) {
 		asText := order(x, y)
-		asTyped, ok := left.parse(x.bytes()).compare(right.parse(y.bytes()))
+		a, b := left.parse(x.bytes()), right.parse(y.bytes())
+		asTyped, ok := a.compare(b)
+		xNull, yNull := a.isNullWord(x.bytes()), b.isNullWord(y.bytes())
+		hasNull := example != nil && (xNull || yNull)
 		switch {
-		case !ok || asTyped == asText:
-			return asText
+		case hasNull && f.typed:
+			return cmp.Compare(truthOf(yNull), truthOf(xNull)), false
+		case !hasNull && (!ok || asTyped == asText):
+			return asText, true
 		case f.typed:
-			return asTyped
+			return asTyped, true
 		}
-		shown := x.bytes()
-		if at > 0 {
-			shown = y.bytes()
+		d := doubt{row: row, from: from, value: x.bytes(), example: example}
+		if yNull || at > 0 && !xNull {
+			d.value = y.bytes()
 		}
-		f.doubts = append(f.doubts, doubt{row, from, shown})
-		return asText
+		if !hasNull {
+			d.example = d.value
+		}
+		f.doubts = append(f.doubts, d)
+		return asText, true
 	}, true
 }
 
-// doubt is a value whose text has another order than its number or time.
+// doubt is a value whose text has another order than its number or time, or that stands for NULL.
 type doubt struct {
 	row   int // from 0
 	from  *fallback
 	value []byte
+	// example shows the type to advise.
+	example []byte
 }
 
 // settleDoubts calls evaluate with the order of numbers and times, and halts at the first row with a doubt
@@ -125,7 +137,7 @@ func (f *frame) settleDoubts(earlier int, evaluate func(), same func(row int) bo
 	if i := slices.IndexFunc(f.doubts, matters); i >= 0 && f.halt == nil {
 		d := f.doubts[i]
 		f.halt = &format.DataError{Offset: format.Unplaced, Row: int64(d.row) + 1, Column: d.from.name, Value: string(d.value),
-			Reason: "gets the wrong result, because the column is read and ordered as text", Advice: d.from.advice(d.value)}
+			Reason: "gets the wrong result, because the column is read and ordered as text", Advice: d.from.advice(d.example)}
 	}
 	f.typed, f.doubts = false, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
 )
 
 // scalar is the number or time that a text stands for.
@@ -68,6 +69,15 @@ func parseMoment(text []byte) scalar {
 		return scalar{kind: columnar.Time, moment: t}
 	}
 	return scalar{}
+}
+
+// isNullWord reports whether the text from which s was parsed is blank, or a word such as n/a.
+func (s scalar) isNullWord(text []byte) bool {
+	if s.kind != 0 {
+		return false
+	}
+	text = bytes.Trim(text, spaces+`"`)
+	return len(text) == 0 || format.IsNullWord(text)
 }
 
 // compare orders two scalars, if they are of one kind.

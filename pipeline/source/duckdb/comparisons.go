@@ -13,40 +13,59 @@ import (
 
 // watchComparisons compiles the query's ordered comparisons between a literal and a column that may have
 // fallen back to text. They are evaluated while the table is copied, because DuckDB cannot check them.
-func (t *table) watchComparisons(p plan.Plan) (err error) {
+func (t *table) watchComparisons(p plan.Plan) error {
 	q, _ := sqlparse.ParseQuery(p.Source.Query) // it was validated with the job
 	watched := plan.Plan{Columns: t.plan.Columns, Vars: p.Vars, Resolved: plan.Resolved{Traits: map[string]string{}}}
 	var items []string
 	for _, c := range t.fallbacks {
 		watched.Resolved.Traits[c.Name] = transform.Fallback
 		conditions, other := q.OrderedComparisons(c.Name)
+		// Whether a word such as n/a matters depends on the other conditions, so only watchFilter checks it.
+		hasDigit := "regexp_matches(CAST(" + sqlparse.QuoteName(c.Name) + " AS VARCHAR), '[0-9]')"
 		for _, condition := range conditions {
-			items = append(items, fmt.Sprintf("%s AS c%d", condition, len(items)))
+			items = append(items, fmt.Sprintf("(%s) AND %s AS c%d", condition, hasDigit, len(items)))
 		}
 		if other && transform.SampledScalars(c) {
 			t.warnings = append(t.warnings, "column "+c.Name+" has numbers or times, but is read as text, so the query orders it as text")
 		}
 	}
 	watched.Select = strings.Join(items, ", ")
-	t.comparisons, err = watched.Program()
-	if t.comparisons == nil {
+	program, err := watched.Program()
+	if program == nil {
 		return err
 	}
-	for _, x := range t.comparisons.TextComparisons {
+	t.comparisons = []*transform.Program{program}
+	for _, x := range program.TextComparisons {
 		if x.Literal && !slices.Contains(t.warnings, x.Warning) {
 			t.warnings = append(t.warnings, x.Warning)
 		}
 	}
+	if len(p.Inputs) == 1 {
+		t.watchFilter(q, watched)
+	}
 	return nil
+}
+
+// watchFilter compiles the filter of a query over one table, unless only DuckDB understands it.
+func (t *table) watchFilter(q sqlparse.Query, watched plan.Plan) {
+	watched.Select = "1 AS c"
+	watched.Where = q.Filter(func(name string) bool {
+		return slices.ContainsFunc(t.schema.Columns, func(c columnar.Column) bool { return strings.EqualFold(c.Name, name) })
+	})
+	if program, err := watched.Program(); err == nil && len(program.TextComparisons) > 0 {
+		t.comparisons = append(t.comparisons, program)
+	}
 }
 
 // checkComparisons fails if a watched comparison is wrong for a row.
 func (t *table) checkComparisons(b *columnar.Batch) error {
-	if t.comparisons == nil {
-		return nil
+	for _, program := range t.comparisons {
+		in := *b
+		in.Data = slices.Clip(in.Data)
+		program.Apply(&in, &columnar.Batch{})
+		if err := program.Halted(); err != nil {
+			return err
+		}
 	}
-	in := *b
-	in.Data = slices.Clip(in.Data)
-	t.comparisons.Apply(&in, &columnar.Batch{})
-	return t.comparisons.Halted()
+	return nil
 }

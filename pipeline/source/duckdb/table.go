@@ -33,8 +33,8 @@ type table struct {
 
 	sampledScales []string // the decimals among them, if the source is text
 
-	fallbacks   []columnar.Column  // that are text, but may hold numbers or times
-	comparisons *transform.Program // of the query with those; it may be nil
+	fallbacks   []columnar.Column    // that are text, but may hold numbers or times
+	comparisons []*transform.Program // of the query with those
 }
 
 // findTable returns a table that the caller must open, and close.

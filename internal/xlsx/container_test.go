@@ -29,6 +29,14 @@ func TestNoFlippedBitChangesTheText(t *testing.T) {
 	}
 }
 
+func TestUnusedSharedStringsMayBeMissing(t *testing.T) {
+	book := parts(dateRow, "")
+	delete(book, "xl/SharedStrings.xml")
+	if got, err := convert(t, pack(t, book, zip.Deflate)); got != format.BOM+"1900-03-01\n" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
 func TestUnreadPartsDoNotCount(t *testing.T) {
 	filler := strings.Repeat(" ", 2*slackBytes)
 	book := parts(dateRow, "")

@@ -106,7 +106,7 @@ func (w *workbook) follow(ctx context.Context, from string) error {
 				return err
 			}
 			return w.follow(ctx, part)
-		case kind == "sharedStrings" && w.strings == nil:
+		case kind == "sharedStrings" && w.strings == nil && w.parts[partKey(part)] != nil: // else a cell that needs one fails
 			return w.elements(ctx, part, w.addString)
 		case kind == "styles":
 			w.styles.lost = w.parts[partKey(part)] == nil && w.parts[stylesPart] == nil

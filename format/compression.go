@@ -13,7 +13,9 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/gunzip"
+	"github.com/clinkctl/clinkctl/internal/textinput"
 )
 
 // Compression is how a whole file of text is compressed.
@@ -27,6 +29,9 @@ const (
 	Zstd         Compression = "zstd"  // RFC 8878, of any number of frames
 	Bzip2        Compression = "bzip2" // of any number of streams
 )
+
+// gzipNoEOF is Gzip, but accepts a bgzip file without its end-of-file marker. It can only be read.
+const gzipNoEOF Compression = textinput.GzipNoEOF
 
 // compressionExts are the extensions of compressed files; the first of each is given to what is written.
 var compressionExts = []struct {
@@ -93,7 +98,7 @@ func (c Compression) NewReader(r io.Reader) (io.ReadCloser, error) {
 		if z, err = zstd.NewReader(source, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow)); err == nil {
 			d.r, d.close = z, z.Close
 		}
-	case Gzip:
+	case Gzip, gzipNoEOF:
 		var z *gunzip.Reader
 		if z, err = gunzip.NewReader(source); err == nil {
 			d.r, d.close = z, sync.OnceFunc(z.Release)
@@ -148,6 +153,9 @@ type decompressor struct {
 func (d *decompressor) Read(p []byte) (int, error) {
 	n, err := d.r.Read(p)
 	d.at += int64(n)
+	if err == gunzip.ErrNoEndMarker && d.as == gzipNoEOF {
+		err = io.EOF
+	}
 	if err != nil && err != io.EOF {
 		err = d.failed(err)
 	}
@@ -163,6 +171,10 @@ func (d *decompressor) failed(err error) error {
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF):
 		e.Reason = fmt.Sprintf("the %s data is truncated", d.as)
+	case errors.Is(err, gunzip.ErrNoEndMarker):
+		e.Reason = "the gzip data is truncated: " + err.Error()
+		e.Advice = advice.Attach(e, advice.Textf("fetch or regenerate the file or, if its writer omits that marker, use %s",
+			advice.Flags("--compression "+string(gzipNoEOF))))
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
 		e.Reason = fmt.Sprintf("the zstd data needs a window of more than %d MiB", maxWindow>>20)
 		e.Advice = "compress it again without --long or --ultra"
@@ -241,6 +253,6 @@ func (p *pooledWriter) Close() error {
 
 // ReadCompression reads the option compression of a format of text. auto, for a file to be written, is none.
 func ReadCompression(o *Options) Compressor {
-	return NewCompressor(Compression(o.Choice("compression", "file compression; auto detects it from a source's extension (.gz, .zst, .bz2) or content, and means none for a sink; bzip2 is read-only",
-		string(ByName), string(Uncompressed), string(Gzip), string(Zstd), string(Bzip2))))
+	return NewCompressor(Compression(o.Choice("compression", "file compression; auto detects it from a source's extension (.gz, .zst, .bz2) or content, and means none for a sink; bzip2 is read-only, as is gzip_no_eof, which accepts bgzip files without an end-of-file marker",
+		string(ByName), string(Uncompressed), string(Gzip), string(Zstd), string(Bzip2), string(gzipNoEOF))))
 }

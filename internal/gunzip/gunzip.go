@@ -6,6 +6,7 @@ package gunzip
 
 import (
 	"encoding/binary"
+	"errors"
 	"hash/crc32"
 	"io"
 	"sync"
@@ -19,7 +20,12 @@ const (
 	overrun = 258 + 32 // the longest match, and what copying whole words adds
 )
 
-// Reader decompresses any number of members. Its errors are those of the gzip and flate libraries.
+// ErrNoEndMarker follows the data of a bgzip file whose last member is not empty. That format (BGZF,
+// in section 4.1 of the SAM specification) ends with an empty member, so that truncation shows.
+var ErrNoEndMarker = errors.New("the bgzip end-of-file marker is missing")
+
+// Reader decompresses any number of members. Its errors are ErrNoEndMarker and those of the gzip and
+// flate libraries.
 type Reader struct {
 	in     input
 	header gzip.Reader // only parses the headers
@@ -41,6 +47,7 @@ var readers = sync.Pool{New: func() any { return new(Reader) }}
 func NewReader(from io.Reader) (*Reader, error) {
 	r := readers.Get().(*Reader)
 	r.in.reset(from)
+	r.size = 0
 	r.err = r.member()
 	return r, r.err
 }
@@ -71,12 +78,28 @@ func (r *Reader) Read(p []byte) (int, error) {
 
 // member begins a member, or returns io.EOF.
 func (r *Reader) member() error {
+	needsMarker := r.size > 0 && isBGZF(r.header.Extra) // of the previous member
 	r.read, r.written, r.sum, r.size = 0, 0, 0, 0
 	r.final, r.step = false, (*Reader).block
-	if !r.in.fill(1) {
-		return r.in.err
+	if r.in.fill(1) {
+		return r.header.Reset(&r.in)
 	}
-	return r.header.Reset(&r.in)
+	if needsMarker && r.in.err == io.EOF {
+		return ErrNoEndMarker
+	}
+	return r.in.err
+}
+
+// isBGZF reports whether a header's extra field has the subfield BC.
+func isBGZF(extra []byte) bool {
+	for len(extra) >= 4 {
+		size := int(binary.LittleEndian.Uint16(extra[2:]))
+		if string(extra[:2]) == "BC" && size == 2 {
+			return true
+		}
+		extra = extra[min(4+size, len(extra)):]
+	}
+	return false
 }
 
 func (r *Reader) trailer() error {

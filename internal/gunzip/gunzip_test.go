@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/bits"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"testing/iotest"
 
@@ -69,6 +70,9 @@ func agreesWithLibrary(t *testing.T, data []byte) {
 		want, wantErr = io.ReadAll(r)
 	}
 	got, err := readAll(bytes.NewReader(data))
+	if err == ErrNoEndMarker { // which the library does not check
+		err = nil
+	}
 	if (err == nil) != (wantErr == nil) || err == nil && !bytes.Equal(got, want) {
 		t.Fatalf("%x: got %d bytes and %v, want %d and %v", data, len(got), err, len(want), wantErr)
 	}
@@ -88,6 +92,36 @@ func TestDamage(t *testing.T) {
 			damaged := bytes.Clone(data)
 			damaged[i] ^= 1 << random.IntN(8)
 			agreesWithLibrary(t, damaged)
+		}
+	}
+}
+
+func TestEndMarker(t *testing.T) {
+	const bgzf = "BC\x02\x00\x00\x00"
+	for _, c := range []struct {
+		extra   string
+		members []string
+		want    error
+	}{
+		{bgzf, []string{"a", "b", ""}, nil},
+		{bgzf, []string{"a", "", "b", ""}, nil},
+		{bgzf, []string{"a"}, ErrNoEndMarker},
+		{bgzf, []string{"a", "", "b"}, ErrNoEndMarker},
+		{"XY\x01\x00z" + bgzf, []string{"a"}, ErrNoEndMarker},
+		{"XY\x06\x00" + bgzf, []string{"a"}, nil},
+		{"XY\xff\x00", []string{"a"}, nil},
+	} {
+		var file bytes.Buffer
+		for _, text := range c.members {
+			w := gzip.NewWriter(&file)
+			w.Extra = []byte(c.extra)
+			_, err := io.WriteString(w, text)
+			if err := errors.Join(err, w.Close()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got, err := readAll(&file); err != c.want || string(got) != strings.Join(c.members, "") {
+			t.Errorf("%q with %q: got %q, %v; want %v", c.members, c.extra, got, err, c.want)
 		}
 	}
 }

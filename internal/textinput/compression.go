@@ -8,6 +8,12 @@ import (
 // MagicBytes is how much of a file CompressionOf needs.
 const MagicBytes = 10
 
+// GzipNoEOF is the compression of bgzip files whose writer omits the end-of-file marker.
+const GzipNoEOF = "gzip_no_eof"
+
+// IsReadOnly reports whether a compression cannot be written.
+func IsReadOnly(compression string) bool { return compression == "bzip2" || compression == GzipNoEOF }
+
 // bzip2Magic includes the start of the first block or trailer, since text may begin with "BZh".
 var bzip2Magic = regexp.MustCompile(`^BZh[1-9](1AY&SY|\x17rE8P)`)
 

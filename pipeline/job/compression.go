@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/textinput"
 	"github.com/clinkctl/clinkctl/setting"
 )
 
@@ -14,7 +15,7 @@ import (
 func outputCodecs(k format.Kind) []string {
 	for _, o := range k.Options() {
 		if o.Path == "compression" {
-			return slices.DeleteFunc(slices.Clone(o.Choices), func(c string) bool { return c == string(format.ByName) || c == string(format.Bzip2) })
+			return slices.DeleteFunc(slices.Clone(o.Choices), func(c string) bool { return c == string(format.ByName) || textinput.IsReadOnly(c) })
 		}
 	}
 	return nil

@@ -104,7 +104,7 @@ func (d *decoding) readingOptions(s *section, src *plan.Source, formatName strin
 			s.problem("encoding", "%v", err)
 		}
 	}
-	compression := s.choice("compression", "auto", "none", "gzip", "zstd", "bzip2")
+	compression := s.choice("compression", "auto", "none", "gzip", "zstd", "bzip2", textinput.GzipNoEOF)
 	if formatName == "parquet" || formatName == textinput.Workbook {
 		if src.Encoding != "" {
 			s.problem("encoding", "applies only to text sources; remove it")

@@ -170,8 +170,8 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 			out.Ext = format.Compression(codec).Ext(out.Ext)
 		}
 	}
-	if t, ok := made.(format.Text); ok && t.Compression() == format.Bzip2 && s.values[name] != nil {
-		s.problem(name, "compression: bzip2 is read-only; use gzip or zstd")
+	if t, ok := made.(format.Text); ok && textinput.IsReadOnly(string(t.Compression())) && s.values[name] != nil {
+		s.problem(name, "compression: %s is read-only; use gzip or zstd", t.Compression())
 	}
 	out.Marker, out.Layout = s.marker(out.Ext), d.layout(s)
 	place := d.destination(s.section, "to", s.target, largest)

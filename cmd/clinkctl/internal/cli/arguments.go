@@ -29,7 +29,7 @@ func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, without []string, mo
 		if strings.HasPrefix(file, "-") {
 			file = "./" + file
 		}
-		words = append(words, quoteLine(file))
+		words = append(words, ui.ShellQuote(file))
 	}
 	names := []string{config.VarFlag, "set"}
 	for _, o := range config.JobOptions() {
@@ -101,10 +101,10 @@ func publicWord(flag, value string, p plan.Plan) string {
 		secret = value == "" || hasPassword(value)
 	}
 	if !secret {
-		return quoteLine(prefix + value)
+		return ui.ShellQuote(prefix + value)
 	}
 	if prefix != "" {
-		prefix = quoteLine(prefix)
+		prefix = ui.ShellQuote(prefix)
 	}
 	return fmt.Sprintf(`%s"${%s:?}"`, prefix, variable)
 }
@@ -135,12 +135,4 @@ func withoutPassword(url string) string {
 		url = passwordParameter.ReplaceAllString(url, "$1")
 	}
 	return strings.TrimRight(strings.Replace(url, "://@", "://", 1), "?&")
-}
-
-// quoteLine is ui.ShellQuote with a result of one line. It writes control characters in $'...' quotes.
-func quoteLine(text string) string {
-	if ui.EscapeLine(text) == text {
-		return ui.ShellQuote(text)
-	}
-	return "$'" + ui.EscapeLine(strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(text)) + "'"
 }

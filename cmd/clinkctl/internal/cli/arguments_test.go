@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"os/exec"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -46,15 +45,6 @@ func TestJobArguments(t *testing.T) {
 		}
 		if got := a.jobArguments(cmd, p, nil, "overwrite", "temporal-api-key"); got != c.want {
 			t.Errorf("%q:\n got %s\nwant %s", c.args, got, c.want)
-		}
-	}
-}
-
-func TestQuoteLine(t *testing.T) {
-	for _, text := range []string{"", "it's $HOME", "SELECT 'a\\n'\r\n\tFROM \"t\" -- é\n", "\x01a\xffb"} {
-		got, err := exec.Command("bash", "-c", "printf %s "+quoteLine(text)).Output()
-		if err != nil || string(got) != text {
-			t.Errorf("bash reads %s as %q, %v", quoteLine(text), got, err)
 		}
 	}
 }

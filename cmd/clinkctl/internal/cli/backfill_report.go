@@ -88,7 +88,7 @@ func (b *backfill) retryCommand() string {
 		keys = strings.Join(given, ",")
 	}
 	arguments := b.app.jobArguments(b.cmd, p, without, flagsExcept(b.cmd.Flags(), keysFlag, "key")...)
-	return fmt.Sprintf("clinkctl run %s --keys=%s%s%s", arguments, quoteLine(keys), overwrite, b.first.session.state.flags)
+	return fmt.Sprintf("clinkctl run %s --keys=%s%s%s", arguments, ui.ShellQuote(keys), overwrite, b.first.session.state.flags)
 }
 
 // printKey prints the results of one key as it ends. A skipped key is only counted.

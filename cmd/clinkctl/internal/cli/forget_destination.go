@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/location"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -37,7 +38,7 @@ func (a *app) refuseDestination(cmd *cobra.Command, e *pipeline.Engine, arg stri
 		if f := cmd.Flags().Lookup(name); f.Changed {
 			next += " --" + name
 			if value := f.Value.String(); value != f.NoOptDefVal {
-				next += "=" + quoteLine(value)
+				next += "=" + ui.ShellQuote(value)
 			}
 		}
 	}

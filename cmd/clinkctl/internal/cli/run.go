@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/manual"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -113,9 +114,9 @@ func (a *app) withRerun(cmd *cobra.Command, o request) plan.Plan {
 			return p
 		}
 	}
-	p.Rerun = fmt.Sprintf("cd %s && clinkctl run %s", quoteLine(dir), a.jobArguments(cmd, p, nil, "again", "overwrite", resyncFlag, ownsFlag))
+	p.Rerun = fmt.Sprintf("cd %s && clinkctl run %s", ui.ShellQuote(dir), a.jobArguments(cmd, p, nil, "again", "overwrite", resyncFlag, ownsFlag))
 	if o.key != "" {
-		p.Rerun += " --key=" + quoteLine(o.key)
+		p.Rerun += " --key=" + ui.ShellQuote(o.key)
 	}
 	return p
 }

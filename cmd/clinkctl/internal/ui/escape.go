@@ -4,29 +4,16 @@ import (
 	"io"
 	"os"
 	"regexp"
-	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"golang.org/x/term"
+
+	"github.com/clinkctl/clinkctl/internal/shell"
 )
 
 // EscapeLine writes control characters, line separators and invalid bytes as Go escapes. Text that
 // includes a file or column name then cannot command a terminal or end a line.
-func EscapeLine(text string) string {
-	var escaped strings.Builder
-	for len(text) > 0 {
-		r, size := utf8.DecodeRuneInString(text)
-		char := text[:size]
-		if unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp) || r == utf8.RuneError && size == 1 || r == 0xfffe || r == 0xffff {
-			char = strings.Trim(strconv.Quote(char), `"`)
-		}
-		escaped.WriteString(char)
-		text = text[size:]
-	}
-	return escaped.String()
-}
+func EscapeLine(text string) string { return shell.Escape(text) }
 
 // EscapeLines is escapeLine for a message of several lines. It indents all but the first, so that a
 // newline in a name cannot forge a message or a suggested command.

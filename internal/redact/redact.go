@@ -2,7 +2,10 @@
 // that no driver has parsed; valid URLs are cleaned by their connector.
 package redact
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
 
 var (
 	// A URL's password may be unescaped, so it extends to the last @. Digits alone are a port.
@@ -29,4 +32,13 @@ func Stable(text string) string {
 	text = parameter.ReplaceAllString(text, "${1}xxxxx")
 	text = inURL.ReplaceAllString(text, "${1}xxxxx@")
 	return inDSN.ReplaceAllString(text, "${1}xxxxx@")
+}
+
+// Key cuts an invalid key after ://. Such a key is a URL that lacks the separator before it, and any
+// part of a URL can be a secret, as the path of a webhook is.
+func Key(key string) string {
+	if start, _, isURL := strings.Cut(key, "://"); isURL {
+		return start + "://..."
+	}
+	return key
 }

@@ -23,7 +23,7 @@ type Problem struct {
 type carrier = advice.Carrier //lint:ignore U1000 it is only embedded
 
 func (p Problem) String() string {
-	at := p.Path
+	at := redact.Key(p.Path)
 	if place := p.Place.String(); place != "" {
 		at = strings.TrimSuffix(place+": "+at, ": ")
 	}

@@ -94,7 +94,7 @@ Create a job file with ` + "`clinkctl init`" + `, or from your data with ` + "`c
 The flags that are not job settings are listed under [Commands](commands.md).
 
 Flags take precedence over environment variables, then the job file, then the defaults. Sink flags apply to the first sink.
-Any setting can be given by its path, with lists indexed from 0: ` + "`--set sinks.1.format=csv`" + `.
+Any setting can be given by its path, with lists indexed from 0: ` + "`--set sinks.1.format=csv`" + `. A string needs no YAML quotes, even if it starts with a brace.
 
 Sizes are in bytes, KiB, MiB, GiB or TiB. Durations need a unit: 500ms, 30s, 1h30m.
 

@@ -2,12 +2,14 @@ package config
 
 import (
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clinkctl/clinkctl/internal/redact"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
 
@@ -23,8 +25,8 @@ func (s *Settings) readSets(flags *pflag.FlagSet) error {
 	given := map[string]bool{}
 	for _, set := range sets {
 		path, text, ok := strings.Cut(set, "=")
-		if !ok || path == "" {
-			return UsageErrorf("--set %s: expected key.path=value", set)
+		if !ok || path == "" || strings.Contains(path, "://") {
+			return UsageErrorf("--set %s: expected key.path=value", redact.Key(set))
 		}
 		if given[strings.ToLower(path)] {
 			return UsageErrorf("--set %s: the setting is given twice", path)
@@ -42,14 +44,16 @@ func (s *Settings) readSets(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// placeSet attributes a setting and everything below it to --set.
+// placeSet attributes a setting and everything below it to --set. A setting that takes only a string
+// gets the text as it was written, even if that is a valid mapping, as {key} is.
 func (s *Settings) placeSet(path, text string, node *yaml.Node) {
 	at, place := strings.ToLower(path), job.Place{Name: "--set " + path}
 	s.clearPlaces(at)
 	l := &positionReader{places: map[string]job.Place{}}
 	if node != nil {
 		l.walk(at, node)
-	} else {
+	}
+	if node == nil || node.Kind == yaml.MappingNode {
 		place.Text = text
 	}
 	s.places[at] = place
@@ -66,7 +70,11 @@ func parseSetValue(text string, depth int) (any, *yaml.Node, error) {
 		return nil, nil, errTooDeep
 	}
 	var doc yaml.Node
-	if err := yaml.Unmarshal([]byte(text), &doc); err != nil || len(doc.Content) == 0 {
+	decoder := yaml.NewDecoder(strings.NewReader(text))
+	if err := decoder.Decode(&doc); err != nil || len(doc.Content) == 0 {
+		return text, nil, nil
+	}
+	if decoder.Decode(new(yaml.Node)) != io.EOF { // as in {key}_{part}.dat
 		return text, nil, nil
 	}
 	n, quoted := doc.Content[0], yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle

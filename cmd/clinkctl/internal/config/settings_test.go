@@ -43,6 +43,8 @@ func TestSets(t *testing.T) {
 		{"a", `\N`, m{"a": `\N`}},
 		{"a", `"1"`, m{"a": "1"}},
 		{"a", "[x, 2]", m{"a": []any{"x", 2}}},
+		{"a", "{key}_{part}.dat", m{"a": "{key}_{part}.dat"}},
+		{"a", "[x]y", m{"a": "[x]y"}},
 		{"a", "{b: true}", m{"a": m{"b": true}}},
 	} {
 		s := &Settings{Values: m{}}

@@ -41,7 +41,7 @@ func (d *decoding) readFileName(s *sink) {
 	s.name = file.name
 }
 
-// naming plans file_name, first_part and a marker with variables.
+// naming plans file_name, first_part and a marker with variables, and checks the output's extension.
 func (d *decoding) naming(s *sink, out *plan.Sink) {
 	n := &out.Naming
 	firstPart := s.whole("first_part", 1, 1, maxFirstPart)
@@ -52,6 +52,7 @@ func (d *decoding) naming(s *sink, out *plan.Sink) {
 		}
 		d.checkFileName(s, *out)
 	}
+	d.checkExtension(s, *out)
 	if out.Numbered() {
 		n.Series, n.FirstPart = d.series(s.fileName), firstPart
 	} else if s.values["first_part"] != nil {

@@ -11,6 +11,7 @@ import (
 
 const (
 	partsJob    = "source: {path: in.csv}\nsinks: [{to: out/, file_name: 'P_{part:4}.csv', marker: 'P_{part:4}.ok'}]\n"
+	plainGPGJob = "source: {path: in.csv}\nsinks: [{to: out/, file_name: 'P_{part}.csv.gpg'}]\n"
 	separateJob = "source: {path: in.csv}\nsinks: [{to: out/, metadata_to: records/}]\ncheckpoint: {rows: 2}\n"
 )
 
@@ -58,5 +59,23 @@ func TestSeparateRecords(t *testing.T) {
 				w.t.Errorf("%s was exported again", file)
 			}
 		})
+	})
+}
+
+// The fourth release wrote plain data under a name that promises encryption, which a job must now
+// confirm. Its run can be finished without that, and its key and counter continue with it.
+func TestPlainDataUnderAnEncryptedName(t *testing.T) {
+	t.Parallel()
+	const confirmed = " --output-compression none"
+	ways := map[string]string{"resume": "resume orders.yaml", "retry": keyedArgs + confirmed, "lost state": retryWithLostState + confirmed}
+	finishing(t, fourth, "plain-gpg-decided", ways, func(w *workspace, finish string) {
+		w.run(64, keyedArgs)
+		w.ok(finish)
+		w.ok("verify orders.yaml --state absent")
+		w.ok(keyedArgs + confirmed)
+		w.ok("run orders.yaml --key next" + confirmed)
+		if got, want := w.glob("out/P_*"), []string{"out/P_1.csv.gpg", "out/P_2.csv.gpg"}; !slices.Equal(got, want) {
+			w.t.Errorf("got the files %v, want %v", got, want)
+		}
 	})
 }

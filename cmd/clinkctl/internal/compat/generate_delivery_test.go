@@ -4,7 +4,7 @@ package compat
 
 // deliveryRecorders builds the fixtures of delivery_test.go.
 func deliveryRecorders() map[string]recorder {
-	return map[string]recorder{
+	all := map[string]recorder{
 		"parts-committed": recordParts(false),
 		"parts-decided":   recordParts(true),
 		"metadata-half-published": func(w *workspace) bool {
@@ -13,6 +13,16 @@ func deliveryRecorders() map[string]recorder {
 			return w.runUntil(keyedArgs, halfPublished)
 		},
 	}
+	if *recording == fourth { // later releases refuse the job
+		all["plain-gpg-decided"] = recordPlainGPG
+	}
+	return all
+}
+
+func recordPlainGPG(w *workspace) bool {
+	w.write("orders.yaml", plainGPGJob)
+	w.write("in.csv", ids(1, 2))
+	return w.killWhen(keyedArgs, func() bool { return len(w.glob("out/.clinkctl/key-*")) == 1 && len(w.glob("out/P_*")) == 0 })
 }
 
 func recordParts(interrupted bool) recorder {

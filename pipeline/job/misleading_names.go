@@ -1,0 +1,45 @@
+package job
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/advice"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// These extensions promise what clinkctl never does to a file. Receivers often dictate names, so the
+// job's author may take them for a setting, as .gz is.
+var (
+	encryptedExtensions = []string{"gpg", "pgp", "age"}
+	// The others are ambiguous, or expose nothing: .asc also stands for plain ASCII.
+	misleadingExtensions = []string{"asc", "enc", "aes", "p7m", "xz", "lzma", "lz4", "br", "z", "7z", "rar", "zip", "tar", "tgz"}
+)
+
+// checkExtension rejects a name that promises encryption, and warns about other misleading ones.
+// compression: none confirms a name.
+func (d *decoding) checkExtension(s *sink, out plan.Sink) {
+	if d.env.Loose || d.env.Existing || s.values["compression"] == string(format.Uncompressed) {
+		return
+	}
+	setting, name := "to", strings.TrimPrefix(s.filled, storeOf(s.filled))
+	if out.Named() {
+		setting, name = "file_name", d.sampleName(out.Naming.File)
+	}
+	ext := format.Extension(name)
+	encrypted := slices.Contains(encryptedExtensions, ext)
+	mayBeArmored := s.name == copied || d.kindOf("x."+out.Ext) == copied
+	const alternative = "To encrypt text, write it to standard output and pipe that, as in --to - | gpg --encrypt"
+	switch isDirectory := !s.isFile() && !out.Named(); {
+	case isDirectory && encrypted && !d.isDirectory(plan.ExpandRun(d.absolute(s.filled), d.next)):
+		s.problem(setting, "%s would be a directory of plain files, because clinkctl does not encrypt. %s. If a directory is intended, add a trailing slash",
+			s.written, alternative)
+	case isDirectory:
+	case encrypted && !mayBeArmored:
+		s.problem(setting, "the extension .%s promises encryption, but clinkctl does not encrypt. %s. To write unencrypted data under this name, set %s",
+			ext, alternative, advice.Value(s.at("compression"), string(format.Uncompressed)))
+	case encrypted || slices.Contains(misleadingExtensions, ext):
+		d.warn(s.at(setting), "the extension .%s has no effect, so clinkctl neither encrypts nor compresses for it; to confirm the name, set compression: none (--output-compression none)", ext)
+	}
+}

@@ -126,6 +126,7 @@ type Notation struct {
 // Sample is what inference found out about a column besides its type.
 type Sample struct {
 	Warning      string // why the type may be unexpected, and the fix; it follows the column's name
+	Example      string // the value that Warning quotes, unless that is only a word for NULL
 	EvenIfCopied bool   // the warning also applies to Parquet passthrough
 	Rare         bool   // hardly any record has the column
 	Integral     bool   // every value is an integer, although some are written like 3.0

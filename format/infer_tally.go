@@ -3,6 +3,7 @@ package format
 import (
 	"bytes"
 	"regexp"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -129,27 +130,31 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 		s.Warning, s.Declare = "is read as string; if its commas are decimal separators", new(Spacious(withCommas))
 		s.DeclareOptions = "decimal=, thousands=."
 	default:
-		s.Warning = advice.Attach(s, t.warning(csv))
+		text, example := t.warning(csv)
+		s.Warning = advice.Attach(s, text)
+		if !IsNullWord([]byte(example)) {
+			s.Example = example
+		}
 	}
 	return s
 }
 
-func (t *Tally) warning(csv bool) advice.Text {
+func (t *Tally) warning(csv bool) (_ advice.Text, example string) {
 	kind := t.typed.Type().Kind
 	if t.commas > 0 && !Few(t.commas+t.others.count, t.fits) {
-		return advice.Text{}
+		return advice.Text{}, ""
 	}
 	cause, fix := t.others, advice.Plain("fix the source, or declare the column's type")
 	switch {
 	case t.shapes != shapeText, t.others.count > 0 && !Few(t.others.count, t.fits):
-		return advice.Text{}
+		return advice.Text{}, ""
 	case t.notated.count > 0:
-		return advice.Textf("is read as string because of values such as %q; %s", t.notated.first, advice.Verbatim(notationAdvice([]byte(t.notated.first))))
+		return advice.Textf("is read as string because of values such as %q; %s", t.notated.first, advice.Verbatim(notationAdvice([]byte(t.notated.first)))), t.notated.first
 	case kind == 0, kind == columnar.String, !csv && !kind.Temporal():
-		return advice.Text{}
+		return advice.Text{}, ""
 	case t.others.count > 0:
 	case t.spaced.count+t.nullWords.count == 0:
-		return advice.Text{}
+		return advice.Text{}, ""
 	case t.spaced.count > 0:
 		if cause = t.spaced; csv {
 			fix = advice.Textf("to ignore the spaces, %s", advice.Option("csv", "trim: true").Set())
@@ -159,7 +164,13 @@ func (t *Tally) warning(csv bool) advice.Text {
 			fix = advice.Textf("if it means NULL, %s", advice.Option("csv", `null: ["", %q]`, cause.first).Set())
 		}
 	}
-	return advice.Textf("is read as string instead of %s because of %d of its sampled values, such as %q; %s", kind, cause.count, cause.first, fix)
+	return advice.Textf("is read as string instead of %s because of %d of its sampled values, such as %q; %s", kind, cause.count, cause.first, fix), cause.first
+}
+
+// WithoutExample returns a sample's warning without the value that it quotes.
+func WithoutExample(s *columnar.Sample) string {
+	example := "such as " + strconv.Quote(s.Example)
+	return strings.NewReplacer("values "+example, "some of its values", ", "+example, "").Replace(s.Warning)
 }
 
 // Few reports whether outliers are rare enough among the rest to suggest a mistake.

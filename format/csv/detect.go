@@ -179,7 +179,7 @@ func (d *detection) detectDecimal() {
 	if d.Passthrough || d.format.given("decimal") || string(d.grid.delimiter) == "," {
 		return
 	}
-	certain, ambiguous := false, ""
+	certain, ambiguous := false, -1
 	for c := range d.grid.width() {
 		values := d.grid.column(c, d.grid.body())
 		if slices.ContainsFunc(values, pointNumber.MatchString) {
@@ -190,7 +190,7 @@ func (d *detection) detectDecimal() {
 		}
 		for _, v := range values {
 			if thousands.MatchString(v) {
-				ambiguous = v
+				ambiguous = c
 			} else if strings.Contains(v, ",") {
 				certain = true
 			}
@@ -201,8 +201,8 @@ func (d *detection) detectDecimal() {
 		if string(d.grid.delimiter) != ";" { // only a semicolon suggests such a locale
 			d.warn(`values such as 1,2 are read as decimal numbers; %s if they are lists, or "," to confirm`, set(`decimal: "."`))
 		}
-	} else if ambiguous != "" && len(d.Columns) == 0 {
-		d.warn(`the comma in %q could separate decimals or thousands, so it is read as text; %s if it is a decimal comma`, ambiguous, set(`decimal: ","`))
+	} else if ambiguous >= 0 && len(d.Columns) == 0 {
+		d.warn(`the comma in field %d could separate decimals or thousands, so it is read as text; %s if it is a decimal comma`, ambiguous+1, set(`decimal: ","`))
 	}
 }
 

@@ -312,7 +312,7 @@ func (d *dialect) unmatched(b []byte, f field, start int) *format.DataError {
 // tooLong makes the error of a field beyond the cap.
 func (d *dialect) tooLong(b []byte, f field, start int) *format.DataError {
 	line, _, _ := bytes.Cut(b[f.open:min(f.open+200, len(b))], lineFeed)
-	e := &format.DataError{Offset: int64(f.open), Start: int64(start), Value: string(line), Reason: fmt.Sprintf("starts a field longer than %d bytes", d.maxField)}
+	e := &format.DataError{Offset: int64(f.open), Start: int64(start), Value: string(line), Reason: fmt.Sprintf("%s %d bytes", format.FieldTooLong, d.maxField)}
 	e.Advice = "shorten the field"
 	if f.quoted {
 		e.Advice = "check for an unmatched quote"

@@ -42,7 +42,7 @@ func (p Plan) CheckRejects(rejected int64, example *format.DataError) error {
 	e := &format.DataError{Offset: format.Unplaced}
 	if example != nil {
 		advice.Summarize(e, text.String())
-		text = advice.Textf("%s; for example, %v", text, example)
+		text = advice.Textf("%s; for example, %v", text, p.MaskedCopy(example))
 	}
 	e.Reason = advice.Attach(e, text)
 	return e

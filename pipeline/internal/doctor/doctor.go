@@ -136,7 +136,7 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	if err == nil && p.Infer {
 		_, err = src.Infer(ctx)
 	}
-	if !x.Try("read", err, "check the source's address, credentials and format") {
+	if !x.Try("read", p.Mask(err), "check the source's address, credentials and format") {
 		return x
 	}
 	var head []byte
@@ -154,10 +154,17 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	for _, w := range examiner.Sinks.Warnings(p) {
 		x.Warn("columns", w, "ignore this if those readers are not used")
 	}
+	checkCursor(&x.Diagnosis, p)
 	if err == nil {
 		d.reviewSource(ctx, &x, p, src)
 	}
 	return x
+}
+
+func checkCursor(d *stage.Diagnosis, p plan.Plan) {
+	if problem, fix := p.ExposedCursor(); problem != "" {
+		d.Warn("masked cursor", problem, fix)
+	}
 }
 
 // reviewSource adds the checks of a source that has been split.

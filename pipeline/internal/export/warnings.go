@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -38,6 +39,11 @@ func (d *draft) warn(ctx context.Context) error {
 		t.resolver.CompareLayouts(ctx, t.Plan, t.Source)
 		return nil
 	})
+	for _, t := range d.tables {
+		if problem, fix := t.Plan.ExposedCursor(); problem != "" && (d.Previous == nil || t.Joins) {
+			d.Log.Warn(problem+"; "+fix, "source", cmp.Or(t.Plan.Source.Table, t.Plan.Source.Path))
+		}
+	}
 	var empty []string
 	for _, f := range req.Files() {
 		if f.Bytes == 0 {

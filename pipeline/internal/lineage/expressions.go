@@ -10,6 +10,7 @@ import (
 // Expressions are a filter and the items of a select list.
 type Expressions struct {
 	Roots      []*sqlparse.Expr
+	items      []sqlparse.Item
 	selectsAll bool // there is no select list
 }
 
@@ -19,8 +20,8 @@ func Parse(where, selectList string) Expressions {
 	if filter, _ := sqlparse.ParseExpr(where); filter != nil {
 		x.Roots = append(x.Roots, filter)
 	}
-	items, _ := sqlparse.ParseItems(selectList)
-	for _, item := range items {
+	x.items, _ = sqlparse.ParseItems(selectList)
+	for _, item := range x.items {
 		x.Roots = append(x.Roots, item.Expr)
 	}
 	return x

@@ -92,7 +92,7 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 	r := &resolution{Resolver: resolver, previous: &previousExport{resolver: resolver, plan: spec}}
 	var err error
 	if r.Plan, r.Source, err = resolver.detect(ctx, spec, src, r.previous); err != nil {
-		return r.Resolution, err
+		return r.Resolution, spec.Mask(err)
 	}
 	r.Plan, err = tableset.Constrain(ctx, r.Plan, resolver.Catalog.Sources(), resolver.Catalog.Backend)
 	if err != nil {
@@ -127,7 +127,7 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 		r.warnAboutJSONLengths()
 		r.warnAboutReaders(ctx)
 	}
-	return r.Resolution, err
+	return r.Resolution, spec.Mask(err)
 }
 
 // checkDeclared resolves a plan that declares all of its columns, or copies records without any.
@@ -267,7 +267,7 @@ func (resolver *Resolver) GuessColumns(ctx context.Context, spec plan.Plan, src 
 	}
 	k, err := resolver.evolution(spec)
 	for i, c := range columns {
-		resolver.warnAboutType(c)
+		resolver.warnAboutType(spec, c)
 		if c.Type.Kind != 0 {
 			columns[i].Type = k.room(c.Type)
 		}

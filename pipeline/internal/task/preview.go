@@ -42,8 +42,12 @@ func Preview(ctx context.Context, p plan.Plan, src source.Source, rows int64, f 
 		return none, err
 	}
 	v := &preview{plan: p, encoder: encoder, wanted: rows}
-	if err := v.read(ctx, src, splits); err != nil {
-		return v.Previewed, err
+	err = v.read(ctx, src, splits)
+	for i, r := range v.Rejected {
+		v.Rejected[i].Err = p.MaskedCopy(r.Err)
+	}
+	if err != nil {
+		return v.Previewed, p.Mask(err)
 	}
 	return v.Previewed, encoder.Close()
 }

@@ -63,7 +63,7 @@ func Run(ctx context.Context, cfg Config, work []Assignment) error {
 	for _, a := range work {
 		group.Go(func() error {
 			s := t.newSubtask(a, cfg.Workers/len(work))
-			err := s.locate(ctx, errors.Join(s.run(ctx), s.discard(ctx)))
+			err := t.Plan.Mask(s.locate(ctx, errors.Join(s.run(ctx), s.discard(ctx))))
 			if s.stopped { // not an error yet, so that the other subtasks finish their units
 				stopped.Store(true)
 			}
@@ -114,7 +114,7 @@ func newTask(cfg Config) (*task, error) {
 	}
 	t := &task{Config: cfg, schema: schema, rejects: -1}
 	t.warnSmallFiles = sync.OnceFunc(func() {
-		cfg.Warn([]string{"more partitions are in use than max_folders allows open, which produces extra small files; increase max_folders (--max-folders), and check that $TMPDIR exists and has room for a checkpoint's rows"})
+		cfg.Warn([]string{"more partitions are in use than max_folders allows open, which produces extra small files; increase max_folders (--max-folders), and check that staging, or else $TMPDIR, is writable and has room for a checkpoint's rows"})
 	})
 	t.rejected.Store(cfg.Rejected)
 	for i, sink := range cfg.Plan.Sinks {

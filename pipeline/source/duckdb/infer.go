@@ -91,7 +91,7 @@ func (t *table) reviewSample(c columnar.Column) {
 	if c.Sample == nil {
 		return
 	}
-	warning, _, _ := strings.Cut(c.Sample.Warning, "; ")
+	warning, _, _ := strings.Cut(format.WithoutExample(c.Sample), "; ") // the query may mask the column
 	switch {
 	case c.Type.Kind == 0 && c.Sample.Rows >= t.plan.SampleLimit():
 		t.guesses = append(t.guesses, guess{c.Name, "has no values in the sample, so it is read as text"})

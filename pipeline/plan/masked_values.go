@@ -1,0 +1,101 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/splitsink"
+	"github.com/clinkctl/clinkctl/pipeline/internal/lineage"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// A source column is masked if the select list leaves it out, or uses it only to compute other values.
+// Logs have other readers than the source, so no message quotes its values.
+
+// Mask removes the value from the data error in err, unless the plan publishes that value. It changes
+// the data error, so that of a rejected record, which stays unmasked, must be copied first.
+func (p Plan) Mask(err error) error {
+	bad, ok := errors.AsType[*format.DataError](err)
+	if !ok || bad.Value == "" || bad.Reason == format.UndeclaredKey || !p.masks(bad) {
+		return err
+	}
+	unmasked := bad.Error()
+	bad.Value, bad.Reason = "", "a masked value "+bad.Reason
+	if text := err.Error(); strings.Contains(text, unmasked) { // a wrapper has formatted it already
+		return maskedError{err, strings.ReplaceAll(text, unmasked, bad.Error())}
+	}
+	return err
+}
+
+// MaskedCopy returns the error of a rejected record as a message may show it.
+func (p Plan) MaskedCopy(rejected *format.DataError) *format.DataError {
+	shown := *rejected
+	_ = p.Mask(&shown) // it returns its argument
+	return &shown
+}
+
+type maskedError struct {
+	error
+	text string
+}
+
+func (e maskedError) Error() string { return e.text }
+func (e maskedError) Unwrap() error { return e.error }
+
+// masks reports whether the value of a data error may be masked. Its column is a source column, a field
+// of one, an output column, or unknown.
+func (p Plan) masks(bad *format.DataError) bool {
+	x := lineage.Parse("", p.Select)
+	masksSome := !x.PublishesAll() || len(p.Selected) > 0
+	declared := !p.Infer && len(p.Columns) > 0 // they may have absorbed a select list
+
+	if bad.Unterminated || strings.HasPrefix(bad.Reason, format.FieldTooLong) { // the value may run on into other columns
+		return masksSome || declared
+	}
+	if bad.Column == "" {
+		return masksSome
+	}
+	columns := slices.Concat(p.Columns, p.Selected) // there are none while they are inferred
+	holders := slices.DeleteFunc(slices.Clone(columns), func(c runstate.Column) bool {
+		return !within(bad.Column, c.Name) && !within(bad.Column, cmp.Or(c.From, c.Name))
+	})
+	if len(holders) > 0 {
+		return slices.ContainsFunc(holders, func(c runstate.Column) bool { return !x.Publishes(c.Name) })
+	}
+	unread := len(columns) > 0
+	mayBeMasked := unread || !x.Publishes(bad.Column)
+	return mayBeMasked && !x.Names(bad.Column)
+}
+
+// within reports whether a path names a column or one of its fields or elements.
+func within(path, column string) bool {
+	return path == column || strings.HasPrefix(path, column+".") || strings.HasPrefix(path, column+"[")
+}
+
+// ExposedCursor describes a cursor that is masked, although a destination records its position, and the
+// fix. Otherwise it returns "".
+func (p Plan) ExposedCursor() (problem, fix string) {
+	if p.Source.Cursor == nil || !slices.ContainsFunc(p.RowSinks(), Sink.holdsRecords) {
+		return "", ""
+	}
+	column := p.Source.Cursor.Column
+	declared := p
+	declared.Select = ""
+	if p.Infer {
+		declared.Columns = nil
+	}
+	if name := declared.ExportedName(column); name != "" && lineage.Parse("", p.Select).Publishes(name) {
+		return "", ""
+	}
+	return "the cursor " + column + " is masked or not exported, but the destination's commit records and manifests have its position, which can be one of its values",
+		"if those are confidential, use another cursor or, for files, set metadata_to; manifest_to moves only the manifests"
+}
+
+// holdsRecords reports whether the commit records are beside the rows. Some backends have their own metadata_to.
+func (s Sink) holdsRecords() bool {
+	const own = "metadata_to"
+	return splitsink.Base(s.Reach).To == "" && s.Reach[own] == nil && s.Shape[own] == nil
+}

@@ -98,6 +98,9 @@ type Place struct {
 	// those names need not contain the run ID.
 	Named bool `json:"-"`
 
+	// TempDir is a local directory for temporary files, which may not exist yet. "" is the system's.
+	TempDir string `json:"-"`
+
 	// Literal lists local directories whose names a Store must not read as globs where a pattern
 	// starts with one.
 	Literal []string `json:"-"`

@@ -128,15 +128,17 @@ func TestWhenFilesEnd(t *testing.T) {
 	temp := t.TempDir()
 	for name, c := range map[string]struct {
 		dir, want string
+		staging   string
 		buffered  int64
 	}{
 		"spilled":      {dir: temp, want: once},
 		"no directory": {dir: filepath.Join(temp, "missing"), want: early},
+		"staging":      {dir: filepath.Join(temp, "missing"), staging: filepath.Join(t.TempDir(), "new"), want: once},
 		"at the limit": {dir: temp, want: early, buffered: maxBuffered},
 	} {
 		t.Setenv("TMPDIR", c.dir)
 		w, f := newWriter(texts, 0, 2)
-		w.buffered = c.buffered
+		w.buffered, w.TempDir = c.buffered, c.staging
 		err := errors.Join(appendPart(w, scattered("y")), appendPart(w, scattered("y")), w.Flush(t.Context()))
 		left, _ := os.ReadDir(temp)
 		if got := fmt.Sprint(f.calls); err != nil || got != c.want || len(left) > 0 {

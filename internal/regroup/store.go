@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 	"sync/atomic"
+
+	"github.com/clinkctl/clinkctl/internal/spill"
 )
 
 // store holds the buffered rows of one part: in memory while the writer has room, and then in a
@@ -14,6 +16,7 @@ type store struct {
 	firstRow int64         // the number of rows in earlier parts
 
 	inMemory, inFile int64
+	dir              string // of file
 	file             *os.File
 	noSpace          bool // the file failed, so the rows are in memory regardless
 }
@@ -47,11 +50,10 @@ func (s *store) add(rows []byte) *run {
 
 func (s *store) spill(rows []byte) (err error) {
 	if s.file == nil {
-		s.file, err = os.CreateTemp("", "clinkctl-partitions-")
+		s.file, err = spill.Create(s.dir, "clinkctl-partitions-")
 		if err != nil {
 			return err
 		}
-		_ = os.Remove(s.file.Name()) // so that a crash leaves nothing; close does it where this fails
 	}
 	_, err = s.file.Write(rows)
 	return err
@@ -59,10 +61,7 @@ func (s *store) spill(rows []byte) (err error) {
 
 // close releases the rows. It may be called again.
 func (s *store) close() {
-	if s.file != nil {
-		_ = s.file.Close() // its content is no longer needed
-		_ = os.Remove(s.file.Name())
-	}
+	spill.Close(s.file)
 	s.room.Add(s.inMemory)
 	s.file, s.inMemory = nil, 0
 }

@@ -50,6 +50,7 @@ type Config struct {
 	Width        int   // files to finish at once
 	// Unbuffered encodes all rows as they arrive, to reproduce the files of runs that did so.
 	Unbuffered bool
+	TempDir    string // see spill.Create
 }
 
 // Writer takes the parts of one checkpoint.
@@ -133,7 +134,7 @@ func (w *Writer) Close() {
 func (w *Writer) newStore() *store {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := &store{room: &w.room}
+	s := &store{room: &w.room, dir: w.TempDir}
 	w.stores = append(w.stores, s)
 	return s
 }

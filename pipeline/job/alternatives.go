@@ -11,7 +11,7 @@ import (
 
 // forbidTableKeys reports the keys of a table or topic in a sink of files, each with an alternative.
 func (s *section) forbidTableKeys() {
-	for _, name := range append([]string{"staging"}, tableKeys...) {
+	for _, name := range tableKeys {
 		if s.values[name] == nil {
 			continue
 		}

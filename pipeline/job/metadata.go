@@ -33,8 +33,9 @@ func (d *decoding) delegateMetadata(s *section, to string) {
 	delete(s.values, metadataTo)
 }
 
-// metadata reads where a file sink keeps its commit records.
+// metadata reads where a file sink keeps what is not output: its temporary files and commit records.
 func (d *decoding) metadata(s *sink, out *plan.Sink) {
+	out.Staging = d.fileStaging(s.section)
 	to, options := s.text(metadataTo, ""), s.section.section(metadataOptions)
 	switch {
 	case to == "":

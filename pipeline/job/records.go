@@ -34,9 +34,6 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		template, options["table"] = cmp.Or(template, "{"+plan.VarTable+"}"), anyTable
 	}
 	key, deleteMissing := s.columnNames("primary_key"), s.truth("delete_missing")
-	if staging := s.text("staging", ""); staging != "" {
-		out.Staging = d.staging(s.at("staging"), staging)
-	}
 	if m := envlocation.Reference.FindStringSubmatch(to); m != nil && d.env.Getenv != nil {
 		out.URLEnv, to = m[1], strings.TrimSpace(d.env.Getenv(m[1]))
 	}
@@ -54,6 +51,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		}
 		return nil
 	}
+	out.Staging = d.staging(s)
 	for _, name := range backend.SinkKeys {
 		if v := s.value(name); v != nil {
 			options[name] = v

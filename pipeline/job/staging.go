@@ -1,8 +1,18 @@
 package job
 
+// fileStaging is staging for a sink of files, which has temporary files but no spool.
+func (d *decoding) fileStaging(s *section) string {
+	dir := d.staging(s)
+	if scheme.MatchString(dir) {
+		s.problem("staging", "must be a local directory, because a destination of files uses it only for temporary files")
+	}
+	return dir
+}
+
 // staging decodes the location of a sink's spool: a local directory or one in a file backend.
-func (d *decoding) staging(at, location string) string {
-	if !d.wellFormed(at, location) {
+func (d *decoding) staging(s *section) string {
+	at, location := s.at("staging"), s.text("staging", "")
+	if location == "" || !d.wellFormed(at, location) {
 		return ""
 	}
 	m := scheme.FindStringSubmatch(location)

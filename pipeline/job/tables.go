@@ -156,7 +156,7 @@ func (d *decoding) root(at string, s plan.Sink) plan.Sink {
 		return plan.Sink{To: place.To, Reach: place.Reach, Shape: place.Shape, Records: &stage.Capabilities{}, Tables: s.Tables,
 			Staging: s.Staging, URL: s.URL, URLEnv: s.URLEnv}
 	}
-	root := plan.Sink{Format: s.Format, Ext: s.Ext, Reach: s.Reach, Shape: s.Shape, ManifestTo: s.ManifestTo}
+	root := plan.Sink{Format: s.Format, Ext: s.Ext, Reach: s.Reach, Shape: s.Shape, ManifestTo: s.ManifestTo, Staging: s.Staging}
 	root.To, _ = cutTables(s.To)
 	if root.Template, root.Tables = cutTables(cmp.Or(s.Template, s.To)); root.Template == root.To {
 		root.Template = ""

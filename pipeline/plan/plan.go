@@ -131,7 +131,7 @@ type Sink struct {
 	MaxFileBytes int64    `json:"max_file_bytes,omitempty"` // size at which a new file starts; 0 is unlimited
 
 	Records *stage.Capabilities `json:"records,omitempty"` // set for a table or topic, which has no Format
-	Staging string              `json:"staging,omitempty"` // its spool directory, if not the default
+	Staging string              `json:"staging,omitempty"` // where its spool and temporary files go, if not the default
 	URLEnv  string              `json:"url_env,omitempty"` // the variable that holds URL
 	URL     string              `json:"-"`                 // as given; it may hold a password
 
@@ -165,7 +165,7 @@ const DefaultMaxFolders = 100
 // Place returns the destination in the form that backends take.
 func (s Sink) Place() stage.Place {
 	at := stage.Place{To: s.To, Reach: s.Reach, Shape: s.Shape, Set: s.Layout == LayoutDir,
-		URL: s.URL, URLEnv: s.URLEnv, Spool: s.Staging, Tables: s.Tables, Under: s.Under, Partitioned: len(s.PartitionBy) > 0, Named: s.Named()}
+		URL: s.URL, URLEnv: s.URLEnv, Spool: s.Staging, TempDir: s.tempDir(), Tables: s.Tables, Under: s.Under, Partitioned: len(s.PartitionBy) > 0, Named: s.Named()}
 	if s.Tables != "" && s.Records == nil {
 		at.File = s.rootFile()
 	}

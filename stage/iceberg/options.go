@@ -34,6 +34,7 @@ type settings struct {
 	table      string
 	mode       string
 	create     bool
+	spillDir   string // for rows that wait for their partition's file
 
 	replaceWhere scope.Scope
 	primaryKey   []string

@@ -117,7 +117,7 @@ func (c connector) settingsOf(at stage.Place) (settings, map[string]any, error) 
 	delete(given, requiredOption)
 	delete(given, keyOption)
 	s, given, err := c.readSettings(to, given)
-	s.required, s.key = required, key
+	s.required, s.key, s.spillDir = required, key, at.TempDir
 	if s.mode == modeUpsert {
 		s.required, s.key = slices.Concat(required, s.primaryKey), s.primaryKey
 	}

@@ -54,7 +54,7 @@ func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *colum
 func (s *sink) writerIn(ctx context.Context, l *layout, dir directory, a runstate.Artifact) *writer {
 	w := &writer{layout: l, ctx: ctx, sink: s, dir: dir, artifact: a, open: map[string]*openFile{}}
 	w.rows = regroup.New(regroup.Config{Files: w, Columns: l.stored.Columns, PieceBytes: s.PartBytes(), MaxFileBytes: l.maxFileBytes,
-		MaxOpen: s.maxOpen, Workers: min(runtime.GOMAXPROCS(0), width), Width: width, Unbuffered: !l.regroup})
+		MaxOpen: s.maxOpen, Workers: min(runtime.GOMAXPROCS(0), width), Width: width, Unbuffered: !l.regroup, TempDir: s.spillDir})
 	return w
 }
 

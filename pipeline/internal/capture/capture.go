@@ -5,6 +5,7 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/logstatus"
+	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/changes"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
@@ -90,6 +92,8 @@ func (c *Tracker) begin(ctx context.Context, j *position.Job, from history.Posit
 		case errors.Is(err, changes.ErrRetry) && attempt < retries:
 			attempt++
 		case errors.Is(err, stage.ErrBusy) && j.WaitFor(ctx, start, j.Wait, process.LockPoll):
+		case spill.Failed(err, c.request.TempDir):
+			return outcome.Fail(outcome.Unavailable, "", spill.Advise(err))
 		case diverged == nil:
 			return logFailure(err)
 		default:
@@ -157,7 +161,7 @@ func (c *Tracker) open(j *position.Job, from history.Position) error {
 	source.Close(j.Source) // its snapshot would hold locks
 	c.request, c.located = requestFor(j.Env, p), true
 	c.request.From, c.request.Inherits = from.Log, j.Inherits
-	c.request.TempDir, c.request.DryRun = j.Ledger.Sinks.LocalSpool(), j.Ledger.ReadOnly
+	c.request.TempDir, c.request.DryRun = cmp.Or(p.TempDir(), j.Ledger.Sinks.LocalSpool()), j.Ledger.ReadOnly
 	return nil
 }
 

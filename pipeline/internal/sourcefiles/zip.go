@@ -50,6 +50,7 @@ func cutEntry(name string) (archive, entry string, ok bool) {
 // Archives is a store that also describes and opens the entries of zip archives.
 type Archives struct {
 	stage.Store
+	TempDir string   // for copies of entries; see spill.Create
 	indexes sync.Map // of *index, by the archive's path
 }
 

@@ -3,6 +3,7 @@ package sourcefiles
 import (
 	"archive/zip"
 	"bufio"
+	"cmp"
 	"compress/flate"
 	"context"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -37,7 +39,7 @@ func (a *Archives) Open(ctx context.Context, name, version string, offset int64)
 	if err != nil {
 		return nil, err
 	}
-	r := &entryReader{name: name, stored: stored, left: int64(f.UncompressedSize64), want: f.CRC32}
+	r := &entryReader{name: name, tempDir: a.TempDir, stored: stored, left: int64(f.UncompressedSize64), want: f.CRC32}
 	if r.data = io.LimitReader(stall.From(ctx).Reader(stored), int64(f.CompressedSize64)); f.Method == zip.Deflate {
 		r.data = flate.NewReader(bufio.NewReaderSize(r.data, 64<<10))
 	}
@@ -51,6 +53,7 @@ func (a *Archives) Open(ctx context.Context, name, version string, offset int64)
 // because callers stop at the size without asking for io.EOF.
 type entryReader struct {
 	name      string
+	tempDir   string
 	stored    io.Closer
 	data      io.Reader
 	left      int64
@@ -77,9 +80,11 @@ func (r *entryReader) Read(p []byte) (int, error) {
 // ReadAt reads from a temporary copy, since compressed data has no random access.
 func (r *entryReader) ReadAt(p []byte, offset int64) (int, error) {
 	r.extract.Do(func() {
-		if r.file, r.err = os.CreateTemp("", "clinkctl-zip-"); r.err == nil {
-			_ = os.Remove(r.file.Name()) // so that a crash leaves nothing; Close does it where this fails
+		if r.file, r.err = spill.Create(r.tempDir, "clinkctl-zip-"); r.err == nil {
 			_, r.err = io.Copy(r.file, r)
+		}
+		if spill.Failed(r.err, cmp.Or(r.tempDir, os.TempDir())) {
+			r.err = spill.Advise(r.err)
 		}
 	})
 	if r.err != nil {
@@ -89,9 +94,6 @@ func (r *entryReader) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 func (r *entryReader) Close() error {
-	if r.file != nil {
-		_ = r.file.Close() // its content is no longer needed
-		_ = os.Remove(r.file.Name())
-	}
+	spill.Close(r.file)
 	return r.stored.Close()
 }

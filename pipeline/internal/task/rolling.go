@@ -62,7 +62,7 @@ func (s *subtask) output(o opener) (output, error) {
 		return nil, err
 	}
 	f.rows = regroup.New(regroup.Config{Files: f, Columns: f.schema.Columns, PieceBytes: s.partBytes, MaxFileBytes: o.limit,
-		MaxOpen: f.maxOpen, Workers: len(s.workers), Width: publish.Width(o.sink), Unbuffered: !s.Plan.Regroup})
+		MaxOpen: f.maxOpen, Workers: len(s.workers), Width: publish.Width(o.sink), Unbuffered: !s.Plan.Regroup, TempDir: s.Plan.TempDir()})
 	return f, nil
 }
 

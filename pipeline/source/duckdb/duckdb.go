@@ -15,6 +15,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -32,7 +33,7 @@ type Env struct {
 // Connector returns the connector that runs Source.Query over Plan.Inputs.
 func Connector(env Env) source.Connector {
 	return source.Connector{Name: plan.ConnectorDuckDB, Check: check, Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
-		removeAbandoned(env.Host, filepath.ToSlash(os.TempDir()))
+		removeAbandoned(env.Host, filepath.ToSlash(tempDir(p)))
 		return &snapshot{Env: env, ctx: ctx, plan: p}, nil
 	}}
 }
@@ -74,9 +75,9 @@ func (s *snapshot) Open(ctx context.Context, _ runstate.Range) (_ source.Reader,
 	query, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
-	dir, err := newWorkDir(s.Host)
+	dir, err := newWorkDir(s.Host, tempDir(s.plan))
 	if err != nil {
-		return nil, fmt.Errorf("create a temporary directory for DuckDB: %w; set TMPDIR to a writable one", err)
+		return nil, spill.Advise(fmt.Errorf("create a temporary directory for DuckDB: %w", err))
 	}
 	defer func() {
 		if err != nil {

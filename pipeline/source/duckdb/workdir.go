@@ -1,6 +1,7 @@
 package duckdb
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
@@ -20,9 +22,15 @@ type workDir struct {
 	lock io.Closer
 }
 
-func newWorkDir(host vfs.Host) (*workDir, error) {
-	temp, err := filepath.Abs(os.TempDir())
+// tempDir returns the directory that holds a plan's workDir.
+func tempDir(p plan.Plan) string { return cmp.Or(p.TempDir(), os.TempDir()) }
+
+func newWorkDir(host vfs.Host, parent string) (*workDir, error) {
+	temp, err := filepath.Abs(parent)
 	if err != nil {
+		return nil, err
+	}
+	if err := os.MkdirAll(temp, 0o700); err != nil {
 		return nil, err
 	}
 	dir, err := os.MkdirTemp(temp, workDirPrefix)

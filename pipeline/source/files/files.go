@@ -277,10 +277,10 @@ func (s Sources) open(ctx context.Context, p plan.Plan) (*fileSource, error) {
 func (s Sources) store(ctx context.Context, p plan.Plan) (*sourcefiles.Archives, error) {
 	if p.Source.DownloadTo != "" {
 		copies, err := s.copies(ctx, p)
-		return &sourcefiles.Archives{Store: copies}, err
+		return &sourcefiles.Archives{Store: copies, TempDir: p.TempDir()}, err
 	}
 	store, err := s.Stores(ctx, p.Source.Place())
-	return &sourcefiles.Archives{Store: store}, err
+	return &sourcefiles.Archives{Store: store, TempDir: p.TempDir()}, err
 }
 
 // over returns a source that reads from a store and has no files yet.

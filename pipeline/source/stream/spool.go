@@ -1,13 +1,13 @@
 package stream
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"math"
 	"os"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
@@ -18,12 +18,12 @@ const spoolMemory = 8 << 20
 type spool struct {
 	r           io.Reader
 	memoryLimit int
-	retainAll   bool // even in Consume
+	dir         string // see spill.Create
+	retainAll   bool   // even in Consume
 
 	mu     sync.Mutex
 	memory []byte
 	file   *os.File // replaces memory
-	linked bool     // file could not be removed while open
 	size   int64    // bytes retained
 	err    error    // why no more can be retained
 	buf    [32 << 10]byte
@@ -69,7 +69,7 @@ func (s *spool) fill(size int64) {
 		var n int
 		n, s.err = s.r.Read(s.buf[:])
 		if err := s.retain(s.buf[:n]); err != nil {
-			s.err = fmt.Errorf("buffer the input: %v; set TMPDIR to a writable directory with free space", err)
+			s.err = spill.Advise(fmt.Errorf("buffer the input: %v", err))
 			return
 		}
 		s.size += int64(n)
@@ -85,23 +85,16 @@ func (s *spool) retain(p []byte) error {
 		s.memory = append(s.memory, p...)
 		return nil
 	}
-	f, err := os.CreateTemp("", "clinkctl-input-")
+	f, err := spill.Create(s.dir, "clinkctl-input-")
 	if err != nil {
 		return err
 	}
-	s.linked = os.Remove(f.Name()) != nil // so that a crash leaves nothing behind
 	_, err = f.Write(append(s.memory, p...))
 	s.file, s.memory = f, nil
 	return err
 }
 
 func (s *spool) Close() error {
-	if s.file == nil {
-		return nil
-	}
-	err := s.file.Close()
-	if s.linked {
-		err = cmp.Or(err, os.Remove(s.file.Name()))
-	}
-	return err
+	spill.Close(s.file)
+	return nil
 }

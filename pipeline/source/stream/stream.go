@@ -42,7 +42,9 @@ func (e Env) open(ctx context.Context, p plan.Plan, from producer) (source.Snaps
 	if text, ok := f.(format.Text); ok {
 		compression = text.Compression()
 	}
-	return &snapshot{files: files.Sources{Formats: e.Formats}, plan: p, in: newInput(ctx, from, compression)}, nil
+	in := newInput(ctx, from, compression)
+	in.spool.dir = p.TempDir()
+	return &snapshot{files: files.Sources{Formats: e.Formats}, plan: p, in: in}, nil
 }
 
 func (s *snapshot) Bind(ctx context.Context, p plan.Plan) (err error) {

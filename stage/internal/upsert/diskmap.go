@@ -8,6 +8,9 @@ import (
 	"hash/maphash"
 	"io"
 	"os"
+
+	"github.com/clinkctl/clinkctl/internal/location"
+	"github.com/clinkctl/clinkctl/internal/spill"
 )
 
 // diskMap maps keys to numbers in bounded memory. It tells keys apart by a 128-bit hash, and keeps the
@@ -97,7 +100,7 @@ func (m *diskMap) grow() {
 		return
 	}
 	old, slots := m.file, m.slots
-	defer removeFile(old)
+	defer spill.Close(old)
 	m.file, m.slots, m.used = file, 8*max(slots, int64(m.limit)), 0
 	m.err = cmp.Or(m.err, file.Truncate(m.slots*slotBytes))
 	var entry [slotBytes]byte
@@ -111,25 +114,20 @@ func (m *diskMap) grow() {
 
 func (m *diskMap) close() {
 	if m != nil {
-		removeFile(m.file)
+		spill.Close(m.file)
 	}
 }
 
-// temporaryFile creates a file in dir, if that is a local directory.
+// temporaryFile creates a file in dir, if that is a usable local directory, and otherwise in the system's.
 func temporaryFile(dir string) (*os.File, error) {
-	f, err := os.CreateTemp(dir, "keys-*.tmp")
-	if err != nil {
-		f, err = os.CreateTemp("", "clinkctl-keys-*.tmp")
+	if location.Server(dir) == "" {
+		if f, err := spill.Create(dir, "keys-*.tmp"); err == nil {
+			return f, nil
+		}
 	}
+	f, err := spill.Create("", "clinkctl-keys-*.tmp")
 	if err != nil {
-		return nil, fmt.Errorf("create a temporary file: %w; set TMPDIR to a writable directory", err)
+		return nil, spill.Advise(fmt.Errorf("create a temporary file: %w", err))
 	}
-	_ = os.Remove(f.Name()) // so that a crash leaves nothing; removeFile tries again
 	return f, nil
-}
-
-func removeFile(f *os.File) {
-	if f != nil {
-		_, _ = f.Close(), os.Remove(f.Name()) // the content no longer matters
-	}
 }

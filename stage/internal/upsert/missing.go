@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
@@ -163,7 +164,7 @@ func (g *graph) failure() error                    { return cmp.Or(g.err, g.node
 func (g *graph) close() {
 	g.nodes.close()
 	g.facts.close()
-	removeFile(g.keys)
+	spill.Close(g.keys)
 }
 
 func (g *graph) addNode(key Tuple) error {

@@ -9,6 +9,8 @@ import (
 	"io"
 	"os"
 	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/spill"
 )
 
 const fanOut = 64
@@ -108,6 +110,6 @@ func (n *netter) replay(partition int, visit func(Op) error) error {
 
 func (n *netter) close() {
 	for _, f := range n.files {
-		removeFile(f)
+		spill.Close(f)
 	}
 }

@@ -61,7 +61,7 @@ func JobKeys() []Option {
 		{"sinks.0.queue", "queue", "With mode upsert, take turns with other runs instead of stopping if a newer one has written to the table"},
 		{"sinks.0.replace_where", "replace-where", "Replace only the rows that match, such as \"day = {key}\" or \"day(created_at) = {key} AND region = 'eu'\""},
 		{"sinks.0.create_table", "create-table", "Create the table or topic if it does not exist"},
-		{"sinks.0.staging", "staging", "Directory or URL for the spool of a table or topic (default: in the state directory)"},
+		{"sinks.0.staging", "staging", "Directory or URL for the spool of a table or topic (default: in the state directory); a local one also takes the temporary files of any job"},
 		{"sinks.0.format", "format", "Output format (default: the source format, or parquet for a database or workbook)"},
 		{"sinks.0.compression", "output-compression", "Compression of the output files; snappy and lz4_raw are for Parquet only (default: zstd for Parquet, otherwise none or as a single file's extension says)"},
 		{"sinks.0.layout", "layout", "Publish files individually, as one atomic directory, or as a single file with any extension"},

@@ -46,6 +46,7 @@ type draft struct {
 	warnings    []string                     // for the request's result
 	overtakenBy func(runstore.Entry) bool    // optional; reports a run that has made the draft obsolete
 	record      *runstate.Begun              // once it is prepared
+	holdsLocks  bool                         // at its source, once it is prepared
 	started     bool                         // the run owns the sinks now
 	fileProbes  sync.Mutex
 	copyWarned  bool // a warning has said that a destination is a copy
@@ -352,7 +353,8 @@ func (d *draft) begin(runs []runstore.Entry) (*run.Active, error) {
 		ar.Sources = append(ar.Sources, t.Input)
 	}
 	sharesSnapshot := d.History.Range.More || d.Continues // with the other ranges of a load
-	if d.req.Plan.Source.URL != "" && !sharesSnapshot {
+	endsLocks := d.holdsLocks && !sharesSnapshot
+	if len(d.members) > 0 || endsLocks {
 		ar.Snapshot = d.req.Source
 	}
 	d.Store.Appended(ar.State(), runstate.Record{At: d.Retry.Now().UTC(), Begun: ar.State().Begun})

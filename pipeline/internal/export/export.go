@@ -266,5 +266,6 @@ func (c *command) beginNew(ctx context.Context) (*outcome.Result, error) {
 	if err := c.guard.Err(); err != nil {
 		return nil, err
 	}
+	d.holdsLocks = yield.Holding(ctx)
 	return c.finishExisting(ctx, d.begin)
 }

@@ -36,11 +36,12 @@ import (
 // client is a connection to one table's catalog and storage. The table need not exist.
 type client struct {
 	settings
-	catalog    catalog.Catalog
-	storage    *storage
-	disconnect func() error
-	catalogs   *clientpool.Pool[catalog.Catalog]
-	loaded     atomic.Pointer[loadedTable]
+	catalog       catalog.Catalog
+	storage       *storage
+	disconnect    func() error
+	catalogs      *clientpool.Pool[catalog.Catalog]
+	loaded        atomic.Pointer[loadedTable]
+	announcements []string // about the table that it has created
 }
 
 // missing is an fs.ErrNotExist with its own message.
@@ -160,7 +161,7 @@ func (c *client) load(ctx context.Context) (t *table.Table, err error) {
 	case errors.Is(err, catalog.ErrNoSuchTable) || errors.Is(err, catalog.ErrNoSuchNamespace):
 		return nil, cause.MissingTable.Mark(missing{advice.Errorf("table %s does not exist; check its name, or use %s", c.table, advice.Flags("--create-table"))})
 	case errors.Is(err, fs.ErrNotExist): // must not look like a missing table
-		return nil, fmt.Errorf("%v; restore the table's metadata file", err)
+		return nil, fmt.Errorf("%v; restore the table's metadata file, or drop the table from the catalog and repeat the command", err)
 	case err != nil:
 		return nil, err
 	}

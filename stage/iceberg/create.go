@@ -34,10 +34,17 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 	// A namespace may exist already, or be beyond our privileges, so only the table's creation counts.
 	name := c.identifier()
 	namespaceErr := c.createNamespaces(ctx, name[:len(name)-1])
-	created := c.createAt(ctx, m, m.Location())
+	location := m.Location()
+	if location != "" && c.location == "" {
+		if location, err = c.unusedLocation(ctx, location, m); err != nil {
+			return nil, err
+		}
+	}
+	created := c.createAt(ctx, m, location)
 	if errors.Is(created, rest.ErrBadRequest) && m.Location() == "" { // Glue does not choose one
 		if parent, _ := c.namespaceLocation(ctx, name[:len(name)-1]); parent != "" {
-			created = c.createAt(ctx, m, parent+"/"+name[len(name)-1])
+			location, _ = c.unusedLocation(ctx, parent+"/"+name[len(name)-1], m) // vended credentials cannot look yet
+			created = c.createAt(ctx, m, location)
 		} else {
 			created = fmt.Errorf("%w; if the catalog needs a location, give the namespace one or set iceberg.location", created)
 		}
@@ -48,6 +55,9 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 	t, err := c.load(ctx)
 	if err != nil {
 		return nil, cmp.Or(created, err)
+	}
+	if created == nil {
+		c.warnIfShared(ctx, t)
 	}
 	return t, nil
 }

@@ -76,6 +76,8 @@ type Sink struct {
 	TableComparer TableComparer
 	Droppable     stage.Droppable
 	Revertible    stage.Revertible
+	Stamper       Stamper
+	FileTable     FileTable
 	Populated     stage.Populated
 	Reviewer      stage.Reviewer
 
@@ -174,6 +176,8 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.TableComparer)
 	resolve(sink, &s.Droppable)
 	resolve(sink, &s.Revertible)
+	resolve(sink, &s.Stamper)
+	resolve(sink, &s.FileTable)
 	resolve(sink, &s.Populated)
 	resolve(sink, &s.Reviewer)
 	resolve(sink, &s.wide)

@@ -3,6 +3,8 @@ package features
 import (
 	"context"
 
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -28,4 +30,11 @@ type Fencer interface {
 func CanMirror(b stage.Backend) bool {
 	at := stage.Place{Shape: map[string]any{"mode": "upsert", "changes": true}}
 	return b.Capabilities != nil && b.Capabilities(at).Mirrors
+}
+
+// Stamper is a mirror that can say which table and columns are behind its names.
+type Stamper interface {
+	// Stamp describes all columns of the table. With the columns of a run whose schema has been checked,
+	// it describes the table as that run will leave it.
+	Stamp(ctx context.Context, columns []columnar.Column) (origin.Stamp, error)
 }

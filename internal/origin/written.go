@@ -9,6 +9,11 @@ type Written struct {
 	Former  []string          `json:"former,omitempty"`  // earlier output columns that a table still has
 	Retyped []string          `json:"retyped,omitempty"` // output columns whose new type a table has not taken
 	Origins []Table           `json:"origins,omitempty"` // of the source columns of a cursor upsert
+
+	Mirrors map[string]Stamp `json:"mirrors,omitempty"` // by the identity of each sink that is one
+	// Populated has the identities of the upserted tables that had rows, to which the run adds. They keep
+	// their identities when they are recreated.
+	Populated []string `json:"populated,omitempty"`
 }
 
 // Migration returns why the values that were written may differ from those of a source with these

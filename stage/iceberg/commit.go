@@ -72,6 +72,9 @@ func (s *sink) publishAll(ctx context.Context, handles []runstate.Handle, mode f
 		if err != nil || done {
 			return err
 		}
+		if err := c.ensureBase(ctx); err != nil {
+			return err
+		}
 		// Only the receipt tells the outcome, whatever the catalog replies.
 		failed := c.attempt(ctx, t)
 		after, done, err := s.receipt(ctx, a.Run, handles...)
@@ -88,9 +91,20 @@ func (s *sink) publishAll(ctx context.Context, handles []runstate.Handle, mode f
 				c.snapshots.refused(ctx)
 			}
 			return fmt.Errorf("%w: %w", errConflict, failed)
+		case isAny(failed, errTableFiles, errManifests):
+			return s.explainDamage(ctx, t, failed)
 		}
 		return failed
 	})
+}
+
+// ensureBase gives every run a base note, which shows later if its receipt was lost; see restored. A
+// replace cannot commit without its own.
+func (c *commit) ensureBase(ctx context.Context) error {
+	if c.mode == modeReplace {
+		return nil
+	}
+	return ignore(c.PutNote(ctx, baseNote(c.run), []byte("{}")), fs.ErrExist)
 }
 
 // receipt loads the table and reports whether a run has committed. If so, it adds the run's
@@ -179,7 +193,7 @@ func (c *commit) attempt(ctx context.Context, t *table.Table) error {
 func (c *commit) change(ctx context.Context, t *table.Table, merge bool) (*table.Transaction, iceberg.Properties, error) {
 	r, err := c.replaced(ctx, t)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, readingTable(err)
 	}
 	schema, err := c.committedSchema(t, r)
 	if err != nil {

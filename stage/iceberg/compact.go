@@ -132,7 +132,7 @@ func (r *rewrite) mergeDeletes(ctx context.Context, f tableFile) error {
 	if err != nil {
 		return err
 	}
-	stem := fmt.Sprintf("%s/deletes-%s-%d", dataDir(r.t.Metadata()), r.ID, r.next())
+	stem := fmt.Sprintf("%s/%s%s-%d", dataDir(r.t.Metadata()), deletesPrefix, r.ID, r.next())
 	if err := r.announce(ctx, stem+".parquet"); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -68,6 +69,9 @@ func (s *sink) openNotes(ctx context.Context, t *table.Table, run runstate.Token
 	s.notes, err = s.storage.directory(ctx, s.dir, create && !recorded)
 	if recorded && errors.Is(err, fs.ErrNotExist) {
 		return stage.Refuse(fmt.Errorf("the commit records of table %s are missing from %s; restore them, or remove the table property %s to forget every key", s.table, s.dir, notesProperty))
+	}
+	if !create && errors.Is(err, fs.ErrNotExist) { // if a run has written to a table of this name, that was another one
+		return cause.MissingTable.Mark(err)
 	}
 	if err != nil && !recorded && s.metadataTo == "" && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w; the commit records go beside the table, so if the credentials cover only the table itself, set iceberg.metadata_to", err)

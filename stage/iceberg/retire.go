@@ -15,7 +15,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// A run's manifest makes its receipt redundant. Each commit removes old receipts, and gc removes all.
+// A run's manifest makes its receipt redundant. Each commit removes old receipts, and gc removes all but
+// the newest, whose absence shows that the catalog was restored.
 
 const (
 	keptReceipts    = 20  // they tell a late replace about newer ones whose snapshots have expired
@@ -68,7 +69,8 @@ func (s *sink) Garbage(ctx context.Context) (found []stage.Found, err error) {
 	}
 	manifests, err := s.Manifests(ctx)
 	slices.Sort(manifests)
-	for _, run := range receiptsOf(t) {
+	runs := receiptsOf(t)
+	for _, run := range runs[min(len(runs), 1):] {
 		if _, ok := slices.BinarySearch(manifests, runstate.ManifestName(run)); ok {
 			found = append(found, stage.Found{Run: run, Name: "table property " + receiptPrefix + string(run), Since: run.Began()})
 		}

@@ -5,6 +5,7 @@ package iceberg
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"strconv"
 	"strings"
 
@@ -30,12 +31,44 @@ func withCommit(run runstate.Token, before table.Metadata) string {
 	return strings.Join(all[:min(len(all), listedCommits)], ",")
 }
 
-// RolledBack implements stage.Revertible for the table as it was opened.
+// RolledBack implements stage.Revertible.
+func (s *sink) RolledBack(ctx context.Context, run runstate.Token) (bool, error) {
+	if leftMainBranch(s.opened, run) {
+		return true, nil
+	}
+	return s.restored(ctx, run)
+}
+
+// restored reports whether the catalog has gone back to before a run's commit, which takes the receipt
+// with it. The run's base note and manifest are outside the catalog, and a receipt is retired only after
+// its base note. So those two without the receipt prove it, whatever has been committed since.
+func (s *sink) restored(ctx context.Context, run runstate.Token) (bool, error) {
+	receipt := receiptPrefix + string(run)
+	hasBase := func() (bool, error) {
+		_, err := s.Note(ctx, baseNote(run))
+		return err == nil, ignore(err, fs.ErrNotExist)
+	}
+	if s.opened.Properties()[receipt] != "" {
+		return false, nil
+	}
+	if found, err := hasBase(); !found {
+		return false, err
+	}
+	if names, err := s.manifestArtifacts(ctx, run); len(names) == 0 {
+		return false, ignore(err, fs.ErrNotExist)
+	}
+	// The run may have committed since the sink was opened, and its receipt may have been retired since.
+	if t, err := s.reload(ctx); err != nil || t.Properties()[receipt] != "" {
+		return false, err
+	}
+	return hasBase()
+}
+
+// leftMainBranch reports whether the main branch was set back to before a run's snapshot.
 //
 // Expiry also cuts snapshots out of the main branch's history. The only proof is therefore an
 // unbroken history that reaches a snapshot older than the run's without passing through it.
-func (s *sink) RolledBack(_ context.Context, run runstate.Token) (bool, error) {
-	m := s.opened
+func leftMainBranch(m table.Metadata, run runstate.Token) bool {
 	sequence := int64(-1) // no snapshot up to this number descends from the run's
 	for _, commit := range lastCommits(m) {
 		number, ok := strings.CutPrefix(commit, string(run)+" ")
@@ -56,21 +89,21 @@ func (s *sink) RolledBack(_ context.Context, run runstate.Token) (bool, error) {
 		}
 	}
 	if m.CurrentSnapshot() == nil {
-		return false, nil
+		return false
 	}
 	for _, id := range lineage(byID, m.CurrentSnapshot().SnapshotID) {
 		switch snapshot, retained := byID[id]; {
 		case summary(snapshot, summaryRun) == string(run):
-			return false, nil
+			return false
 		case ancestors[id]:
-			return true, nil
+			return true
 		case summary(snapshot, summarySource) != "" && (own == "" || summary(snapshot, summarySource) == own):
-			return false, nil // a cherry-pick has restored the run's rows, or may have
+			return false // a cherry-pick has restored the run's rows, or may have
 		case retained && m.Version() > 1 && snapshot.SequenceNumber <= sequence:
-			return true, nil
+			return true
 		}
 	}
-	return false, nil
+	return false
 }
 
 // lineage returns a snapshot's ID and those of its ancestors, up to the first that has expired.

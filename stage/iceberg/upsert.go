@@ -17,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/advice"
 	"github.com/clinkctl/clinkctl/internal/changecolumn"
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -146,4 +147,17 @@ func (s upsertSink) HasRows(ctx context.Context) (bool, error) {
 		}
 	}
 	return false, nil
+}
+
+// Stamp implements features.Stamper with the field IDs.
+func (s upsertSink) Stamp(ctx context.Context, columns []columnar.Column) (origin.Stamp, error) {
+	m, err := s.stagingTable(ctx, s.storedColumns(columns))
+	if err != nil {
+		return origin.Stamp{}, err
+	}
+	stamp := origin.Stamp{Columns: map[string]int{}}
+	for _, f := range m.CurrentSchema().Fields() {
+		stamp.Columns[f.Name] = f.ID
+	}
+	return stamp, nil
 }

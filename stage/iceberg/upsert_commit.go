@@ -38,7 +38,7 @@ func (c *upsertCommit) addSnapshot(ctx context.Context, t *table.Table, m table.
 	}
 	files, truncated, err := c.affected(ctx, t)
 	if err != nil {
-		return nil, err
+		return nil, readingTable(err)
 	}
 	added, rows := buildEntries(t.Metadata(), c.entries)
 	for _, f := range added {
@@ -46,7 +46,7 @@ func (c *upsertCommit) addSnapshot(ctx context.Context, t *table.Table, m table.
 	}
 	oldVectors, err := c.deleteReplaced(ctx, m, files)
 	if err != nil {
-		return nil, err
+		return nil, readingTable(err)
 	}
 	if err := c.apply(ctx, tx, truncated, added, oldVectors); err != nil {
 		return nil, fmt.Errorf("%w: %w", errManifests, err)
@@ -118,7 +118,7 @@ func (c *upsertCommit) deleteFrom(ctx context.Context, m table.Metadata, f table
 	if m.Version() >= 3 {
 		rows.Or(deleted)
 	}
-	return c.writeDeletes(ctx, dataDir(m)+"/deletes-"+rand.Text(), m, f.DataFile(), rows)
+	return c.writeDeletes(ctx, dataDir(m)+"/"+deletesPrefix+rand.Text(), m, f.DataFile(), rows)
 }
 
 // apply adds the run's snapshot. The library cannot remove data files and add delete files in one, so a

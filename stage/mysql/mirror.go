@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -117,4 +118,15 @@ func (t *table) ScanDigests(ctx context.Context, visit func([]byte)) error {
 		visit(t.digest(slices.All(row)))
 		return nil
 	})
+}
+
+// Stamp implements features.Stamper. The server has no IDs that survive OPTIMIZE TABLE.
+func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stamp, error) {
+	rows, err := s.store.query(ctx, "SELECT column_name, ordinal_position FROM information_schema.columns WHERE table_schema = ? AND table_name = ?",
+		s.store.database, s.store.bareName)
+	stamp := origin.Stamp{Columns: map[string]int{}, Ordinal: true}
+	for _, row := range rows {
+		stamp.Columns[row[0]] = integer(row[1])
+	}
+	return stamp, err
 }

@@ -8,7 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/dbconn"
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -117,4 +119,17 @@ func firstValue(visit func([]byte)) func(row [][]byte) error {
 		visit(row[0])
 		return nil
 	}
+}
+
+// Stamp implements features.Stamper. Restoring a dump assigns new OIDs and column numbers, which the OID
+// of the metadata table shows.
+func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stamp, error) {
+	rows, err := s.table.query(ctx, `SELECT to_regclass($2)::oid, attrelid, attname, attnum
+		FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped`, s.table.name, s.table.metadata)
+	stamp := origin.Stamp{Columns: map[string]int{}}
+	for _, row := range rows {
+		stamp.Scope, stamp.Table = row[0], row[1]
+		stamp.Columns[row[2]] = int(dbconn.Integer(row[3]))
+	}
+	return stamp, err
 }

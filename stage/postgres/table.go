@@ -117,6 +117,9 @@ func (r relation) match(ctx context.Context, conn *pgconn.PgConn, source []colum
 		return nil, err
 	}
 	matched, err := upsert.Match(r.name, columns, func(c column) string { return c.name }, source)
+	if err != nil && len(columns) == 0 {
+		err = advice.Errorf("table %s does not exist, or has no columns; create it, or use %s", r.name, advice.Flags("--create-table"))
+	}
 	if err != nil {
 		return nil, permanent{err}
 	}

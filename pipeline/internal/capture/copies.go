@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -92,9 +93,9 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job) error {
 			c.request.Copy[t.Listed.Ref] = true
 		}
 	}
-	var partial map[string]*runstate.State
+	var partial map[string]bool
 	if j.Partial {
-		partial = history.Views(j.Previous)
+		partial = j.Ledger.LostTables(ctx, j.Previous.Begun)
 	}
 	var mu sync.Mutex
 	gaps := map[string]string{}
@@ -105,11 +106,12 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job) error {
 			return nil
 		case at != nil && at.High == "":
 			gap = "it was missing or excluded in an earlier run"
-		case partial[t.Name] != nil:
+		case partial[t.Name]:
 			gap = "run " + string(j.Previous.Begun.Run) + " has lost staged changes"
 		default:
-			loss, lost, err := j.TableLost(ctx, t, at)
-			if !lost {
+			losses, err := tableLosses(ctx, j, t)
+			action, loss := losses.Decide(history.Incremental)
+			if action != history.Refuse {
 				return err
 			}
 			gap = loss.String()
@@ -126,6 +128,18 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job) error {
 		return &changes.Diverged{Tables: gaps}
 	}
 	return err
+}
+
+// tableLosses returns the destinations of a table that no longer have the rows behind its position.
+func tableLosses(ctx context.Context, j *position.Job, t *request.Table) (history.Losses, error) {
+	if at := t.Record.Position; at != nil && at.LastRows != "" {
+		return j.Ledger.MirrorLosses(ctx, t.Plan.RowSinks(), at.Sinks, at.LastRows, t.Record.Written)
+	}
+	if t.Name != "" || j.Previous == nil {
+		return nil, nil
+	}
+	// Reading the position has checked the sinks of a job's only table, apart from their columns.
+	return j.Ledger.AlteredMirrors(ctx, history.LastRows(j.Previous), schema.WrittenBy(j.Previous))
 }
 
 // mayRecopy reports whether the run may copy diverged tables by itself, which it has not tried yet.

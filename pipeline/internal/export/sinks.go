@@ -18,7 +18,7 @@ import (
 
 // prepareSinks probes the table's sinks, and readies them for its columns.
 func (t *table) prepareSinks(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{t.probe, t.recordDrops, t.alter, t.checkSchema, t.checkLimits} {
+	for _, step := range []func(context.Context) error{t.probe, t.recordDrops, t.alter, t.checkSchema, t.stampTables, t.checkLimits} {
 		if err := step(ctx); err != nil {
 			return err
 		}

@@ -24,6 +24,8 @@ const (
 	Unlisted
 	// Displaced means that a later export has written to the file or table that a run without a key replaced.
 	Displaced
+	// Altered means that someone else has changed a table so that it lacks rows or values behind a position.
+	Altered
 	Dropped
 	RolledBack
 	// RolledBackInPart means that some of the export's rows may remain.
@@ -42,6 +44,7 @@ func (s State) String() string {
 		Restored:           "was restored from an older backup",
 		Recreated:          "was restored or recreated",
 		Replaced:           "was deleted or replaced",
+		Altered:            "was changed by someone else",
 		Dropped:            "was dropped or renamed",
 		RolledBack:         "was rolled back",
 		RolledBackInPart:   "was rolled back",
@@ -139,13 +142,21 @@ type Loss struct {
 	Sink  plan.Sink
 	Kind  Kind
 	State State
+	// Detail says what has changed, for the state Altered.
+	Detail string
 }
 
 // Action is Decide for the destination.
 func (l Loss) Action(mode Mode) Action { return Decide(mode, l.Kind, l.State) }
 
 // String returns a clause that says what has happened to the destination.
-func (l Loss) String() string { return "destination " + l.Sink.To + " " + l.State.String() }
+func (l Loss) String() string {
+	text := "destination " + l.Sink.To + " " + l.State.String()
+	if l.Detail != "" {
+		text += " (" + l.Detail + ")"
+	}
+	return text
+}
 
 // Losses is what has become of one run at some destinations. It is empty if they all have the run.
 type Losses []Loss

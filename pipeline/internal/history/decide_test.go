@@ -49,7 +49,9 @@ var situations = []struct {
 		overwrite, moveBack},
 	{"The directory of one of many tables was deleted or replaced", []Kind{Directory, Receiver}, []State{Replaced},
 		cell{Warn, "`--overwrite` exports it again"}, moveBack},
-	{"An Iceberg table was rolled back", []Kind{Table}, []State{RolledBack},
+	{"Someone else has [changed a mirror](change-capture.md#changes-at-the-mirror), or a table lost its earlier rows while a run was unfinished", []Kind{Table}, []State{Altered},
+		cell{}, moveBack},
+	{"An Iceberg table was rolled back, or its catalog was restored", []Kind{Table}, []State{RolledBack},
 		cell{Warn, "`--overwrite` loads it"}, cell{Refuse, "move the position to the last surviving run"}},
 	{"It was rolled back into an export that has several commits", []Kind{Table}, []State{RolledBackInPart},
 		cell{Refuse, "delete the key's remaining rows, and use `--again 1`"}, cell{Refuse, "move the position to the last surviving run"}},
@@ -60,6 +62,9 @@ func describe(t *testing.T, mode Mode, kinds []Kind, states []State, c cell) str
 	t.Helper()
 	if mode == Incremental && states[0] == UnrecordedWithRows { // only a repeated key looks for the rows
 		return "As for a table with a new ID"
+	}
+	if mode == Keyed && states[0] == Altered { // only a position has the evidence
+		return "Not noticed"
 	}
 	var action Action
 	for _, kind := range kinds {

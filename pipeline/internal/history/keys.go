@@ -232,7 +232,17 @@ func (l *Ledger) Holds(ctx context.Context, sink int, runs []KeyRun) (whole *Key
 		if err != nil {
 			return nil, false, outcome.DestinationFailure(l.Plans[sink].To, err)
 		}
-		if has && r.Final {
+		complete := r.Final
+		if has {
+			m, err := readManifest(ctx, l.Open[sink], runstate.ManifestName(r.Run))
+			if err := outcome.IgnoreAbsent(err); err != nil {
+				return nil, false, outcome.DestinationFailure(l.Plans[sink].To, err)
+			}
+			if m != nil && len(m.Lost) > 0 {
+				has, complete = m.Rows > 0, false
+			}
+		}
+		if has && complete {
 			return &r, true, nil
 		}
 		part = part || has

@@ -173,3 +173,32 @@ func (scanner *Scanner) noteAt(ctx context.Context, b *runstate.Begun, id runsta
 	}
 	return sink.Note(ctx, name)
 }
+
+// LostTables returns the tables, named as in Views, of which a partial run has lost rows. Without its
+// manifests, that may be all of them.
+func (scanner *Scanner) LostTables(ctx context.Context, b *runstate.Begun) map[string]bool {
+	if len(b.Streams) == 0 {
+		return map[string]bool{"": true}
+	}
+	lost := map[string]bool{}
+	for _, id := range b.OwnSinks() {
+		if id.Rejects {
+			continue
+		}
+		var m *publish.Manifest
+		data, err := scanner.noteAt(ctx, b, id, runstate.ManifestName(b.Run), false)
+		if err == nil {
+			m, err = publish.ReadManifest(data)
+		}
+		if err != nil {
+			for _, s := range b.Streams {
+				lost[s.Table] = true
+			}
+			return lost
+		}
+		for _, t := range m.Tables {
+			lost[t.Table] = lost[t.Table] || len(t.Lost) > 0
+		}
+	}
+	return lost
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/features"
+	"github.com/clinkctl/clinkctl/internal/origin"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -190,7 +191,13 @@ func (l *Ledger) LostAfter(ctx context.Context, key publish.Key, last *publish.M
 
 // TableLosses looks for a run's rows at the sinks of one of many tables. written has the identities of
 // those that the run wrote to.
-func (l *Ledger) TableLosses(ctx context.Context, rows []plan.Sink, written []string, run runstate.Token) (losses Losses, _ error) {
+func (l *Ledger) TableLosses(ctx context.Context, rows []plan.Sink, written []string, run runstate.Token) (Losses, error) {
+	return l.MirrorLosses(ctx, rows, written, run, nil)
+}
+
+// MirrorLosses is TableLosses that also compares mirrors with the columns that their last commit has
+// written, unless that is nil.
+func (l *Ledger) MirrorLosses(ctx context.Context, rows []plan.Sink, written []string, run runstate.Token, columns *origin.Written) (losses Losses, _ error) {
 	table, err := l.OpenLedger(ctx, rows, l.ReadOnly)
 	defer table.Release()
 	if err != nil {
@@ -207,11 +214,18 @@ func (l *Ledger) TableLosses(ctx context.Context, rows []plan.Sink, written []st
 		if err == nil {
 			err = l.keepEvidence(ctx, sink, run, state == Dropped)
 		}
+		loss := l.lossAt(table.Plans[i], state)
+		if err == nil && state == Present {
+			loss.Detail, err = table.alteration(ctx, i, run, columns)
+		}
 		if err != nil {
 			return nil, outcome.DestinationFailure(table.Plans[i].To, err)
 		}
-		if state != Present {
-			losses = append(losses, l.lossAt(table.Plans[i], state))
+		if loss.Detail != "" {
+			loss.State = Altered
+		}
+		if loss.State != Present {
+			losses = append(losses, loss)
 		}
 	}
 	return losses, nil

@@ -95,7 +95,7 @@ func (s *Site) ReloadedBy(ctx context.Context, run runstate.Token) (runstate.Tok
 		}
 	})
 	by := s.reloads.After(state.Begun, i)
-	if m := s.Manifests[run]; s.Mirrors() && m != nil && len(m.Lost) == 0 { // a dropped mirror gets no changes before a copy
+	if s.Mirrors() { // a mirror that has lost rows gets no changes before a copy
 		by = s.lastLoadAfter(run)
 	}
 	if by == "" {

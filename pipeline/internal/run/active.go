@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/runstore"
@@ -28,6 +29,7 @@ type Active struct {
 	ending        bool             // staging is over, so a full disk may use the journal's reserve
 	Fresh         bool             // this process began the run
 	wasSuspended  bool             // a table has rejected the run before
+	damaged       map[int]bool     // the sinks at which a verdict has met features.ErrDamaged
 	tablesChecked bool             // checkEmptied has passed in this process
 
 	// For a link of a chain.
@@ -38,7 +40,9 @@ type Active struct {
 }
 
 // Attach makes a locked run ready to be driven.
-func (runner *Runner) Attach(l *runstore.Locked) *Active { return &Active{Locked: l, runner: runner} }
+func (runner *Runner) Attach(l *runstore.Locked) *Active {
+	return &Active{Locked: l, runner: runner, damaged: map[int]bool{}}
+}
 
 // Start creates a run and returns it ready to be driven. The arguments are those of begin.
 func (runner *Runner) Start(b runstate.Begun, exportDigest string, runs []runstore.Entry) (*Active, error) {
@@ -99,13 +103,15 @@ func (ar *Active) openSinks(ctx context.Context) error {
 	var opened []*features.Sink
 	for i, id := range ar.State().Begun.Sinks {
 		s, err := ar.runner.Sinks.Reopen(ctx, ar.Plan.Sinks[i].Place().Of(ar.ID()), id)
-		if id.Stream > 0 && ar.Plan.Sinks[i].Records == nil && sinks.Deleted(err) { // its root has opened
-			ar.runner.Log.Warn("a table's directory was deleted or replaced, so it lacks the files of an unfinished run", "run", ar.ID(), "destination", id.To)
-			s, err = sinks.DeletedMember(id, func() bool { return ar.State().Decision == runstate.Commit }), nil
+		if id.Stream > 0 && sinks.Deleted(err) { // its root has opened
+			ar.runner.Log.Warn("a table's destination was deleted or replaced, so it lacks the rows of an unfinished run", "run", ar.ID(), "destination", id.To)
+			s, err = sinks.DeletedMember(ar.Plan.Sinks[i], id, func() bool { return ar.State().Decision == runstate.Commit }), nil
 		}
 		if err != nil {
 			sink := ar.Plan.Sinks[i]
-			if sink.Records != nil && errors.Is(err, stage.ErrElsewhere) {
+			why, _ := errors.AsType[cause.Cause](err)
+			gone := why == cause.MissingTable || errors.Is(err, stage.ErrElsewhere)
+			if sink.Records != nil && gone {
 				return outcome.Failf(outcome.Incomplete, ar.runner.Command("abandon --damaged %s --reason recreated", ar.ID()),
 					"destination %s: %w. If the URL reaches the right server, the run cannot continue: abandon it, and run the job again", id.To, errors.Join(err, sinks.CloseAll(opened)))
 			}

@@ -99,7 +99,7 @@ func (ar *Active) intervention(u *publish.Unfinished, err error) error {
 	}
 	if !ar.Plan.Source.Traits().Rereadable {
 		err = fmt.Errorf("%w\nThe files cannot be rebuilt: %v. Declare them lost, or published if a consumer has taken them", err, source.ErrNotReplayable)
-		if advice := runner.rewindAdvice(ar.State().Begun, lost); advice != "" {
+		if advice := runner.rewindAdvice(ar.State().Begun, lost, ar.lacksEarlierRows); advice != "" {
 			err = fmt.Errorf("%w\nAfter that, %s", err, advice)
 		}
 		return outcome.Fail(outcome.NeedsIntervention, ar.skipCommand(), err)

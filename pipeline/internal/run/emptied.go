@@ -237,5 +237,8 @@ func (ar *Active) checkRestored(ctx context.Context, settler *publish.Settler) e
 	if err != nil {
 		return err
 	}
-	return settler.CheckRestored(ctx, history.Builds(b), lost)
+	if err := settler.CheckRestored(ctx, history.Builds(b), lost); err != nil {
+		return err
+	}
+	return ar.noteGaps(ctx)
 }

@@ -86,7 +86,7 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 	switch {
 	case r.Outcome == runstate.Partial:
 		r.Failed(outcome.Partial(ar.State()))
-		if advice := runner.rewindAdvice(ar.State().Begun, ar.State().Lost()); advice != "" {
+		if advice := runner.rewindAdvice(ar.State().Begun, ar.State().Lost(), ar.lacksEarlierRows); advice != "" {
 			r.Warnings = append(r.Warnings, advice)
 		}
 	case r.Outcome == runstate.Aborted && opts.Abandon && ar.State().Begun.Continues():

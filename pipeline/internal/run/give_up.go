@@ -73,10 +73,11 @@ func (ar *Active) adviseSkipping(err, failure error) error {
 		return failure
 	}
 	for _, p := range u.Problems {
-		if sink := p.Handle.Sink; errors.Is(p.Err, stage.ErrRejected) && ar.Sinks[sink].IsDropped() {
+		stuck := p.Fate == publish.Lost || errors.Is(p.Err, stage.ErrRejected)
+		if sink := p.Handle.Sink; stuck && ar.Sinks[sink].IsDropped() {
 			rest := "its remaining rows"
 			if ar.Plan.ManyTables() {
-				rest += ", also those of the other tables that wait for this one,"
+				rest += ", also those of any tables that wait for this one,"
 			}
 			return outcome.Failf(outcome.NeedsIntervention, ar.skipCommand(), "%s %s, so run %s cannot finish. Skip %s with `%s`, or restore the table and run `%s`%.0w",
 				ar.Plan.Sinks[sink].To, history.Dropped, ar.Export(), rest, ar.skipCommand(), ar.runner.Command("resume %s", ar.Export()), failure)

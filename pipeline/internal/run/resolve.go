@@ -65,6 +65,11 @@ func (ar *Active) resolveStuck(ctx context.Context, settler *publish.Settler, v 
 		if !ok {
 			return err
 		}
+		for _, p := range u.Problems {
+			if errors.Is(p.Err, features.ErrDamaged) {
+				ar.damaged[p.Handle.Sink] = true
+			}
+		}
 		handles = slices.DeleteFunc(ar.State().Outstanding(), func(h runstate.Handle) bool {
 			return !slices.ContainsFunc(u.Problems, func(p publish.Problem) bool {
 				fences := ar.Sinks[h.Sink].Fencer != nil

@@ -194,14 +194,14 @@ func (opener *Opener) OpenAll(ctx context.Context, r runstore.Entry, begun *runs
 			if err != nil {
 				return open, ids, err
 			}
-			sink, err := opener.Open(ctx, s.Place().Of(r.Run), false)
+			sink, err := opener.Reopen(ctx, s.Place().Of(r.Run), id)
+			if id.Stream > 0 && Deleted(err) { // its root has opened
+				sink, err = DeletedMember(s, id, func() bool { return false }), nil
+			}
 			if err != nil {
-				return open, ids, err
+				return open, ids, fmt.Errorf("destination %s: %w", id.To, err)
 			}
 			open, ids = append(open, sink), append(ids, id)
-			if sink.Identity() != id.Identity {
-				return open, ids, fmt.Errorf("destination %s: %w", id.To, stage.ErrElsewhere)
-			}
 		}
 	}
 	return open, ids, err

@@ -24,6 +24,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
+const notRead = "file contents were not read; use --deep to check them"
+
 // storedFile is a file that exists.
 type storedFile struct {
 	store stage.Store
@@ -81,11 +83,14 @@ func (l *listing) locate(ctx context.Context, name string) ([]storedFile, error)
 	return statAll(ctx, l.store, l.dir+name)
 }
 
-func locateIn(locator stage.FileLocator) locateFunc {
+func (v *verifier) locateIn(locator stage.FileLocator) locateFunc {
 	return func(ctx context.Context, name string) ([]storedFile, error) {
 		store, paths, err := locator.Locate(ctx, name)
 		if err != nil {
 			return nil, err
+		}
+		for _, name := range paths {
+			v.located.Store(name, true)
 		}
 		return statAll(ctx, store, paths...)
 	}
@@ -161,7 +166,7 @@ func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locate
 		v.Activity.Begin(fmt.Sprintf("reading run %s in %s", x.Run, x.To), x.Bytes)
 		x.Checked, as = append(x.Checked, "digests"), v.formatOf(x)
 	} else {
-		v.note("file contents were not read; use --deep to check them")
+		v.note(notRead)
 	}
 	if as != nil {
 		x.Checked = append(x.Checked, "row counts")
@@ -215,11 +220,11 @@ func (v *verifier) readArtifact(ctx context.Context, locate locateFunc, name str
 // judge reports the first difference between an artifact and its manifest entry.
 func (v *verifier) judge(x *exportCheck, a publish.ManifestArtifact, c artifactContent, counted bool) {
 	switch {
-	case errors.Is(c.err, stage.ErrUnverifiable) && !v.Deep:
-		x.Checked = slices.DeleteFunc(x.Checked, func(check string) bool { return check == "sizes" })
+	case errors.Is(c.err, stage.ErrUnverifiable) && !x.bySource:
+		x.Checked = slices.DeleteFunc(x.Checked, func(check string) bool { return check != "receipts" })
 		v.note("%s no longer refers to some exported files, so only their commit was checked", x.To)
 	case errors.Is(c.err, stage.ErrUnverifiable):
-		v.fail(foundUnverifiable, x, a.Final(), "%v. Compaction does that; leave out --deep and --source to check only the commit", c.err)
+		v.fail(foundUnverifiable, x, a.Final(), "%v. Compaction does that; leave out --source to check the commit and the current snapshot", c.err)
 	case errors.Is(c.err, fs.ErrNotExist):
 		v.fail(foundMissing, x, a.Final(), "the file with %s does not exist", outcome.Count(a.Rows, "row", "rows"))
 	case c.err != nil:

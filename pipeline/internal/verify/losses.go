@@ -78,3 +78,13 @@ func (v *verifier) checkPopulated(ctx context.Context, s *history.Site, exports 
 		v.note("%s is empty, although rows were committed to it; they have been deleted since", s.At.To)
 	}
 }
+
+// undoneAndReloaded reports whether a run was ended because its table had lost earlier rows, and a later
+// run has loaded the whole table.
+func (v *verifier) undoneAndReloaded(ctx context.Context, s *history.Site, b *runstate.Begun) bool {
+	if r := v.Store.Entry(b.Job, b.Run); r.Open() || !r.View.State.Undone() {
+		return false
+	}
+	by, _ := s.ReloadedBy(ctx, b.Run) // in doubt, the run is reported
+	return by != ""
+}

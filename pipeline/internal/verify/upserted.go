@@ -116,6 +116,14 @@ func (v *tableVerifier) verifyTable(ctx context.Context, t *position.Expected, r
 		t.Skipped, err = "the next run alters it", nil
 	case alters: // its source has not changed
 		kind, differs = foundAltered, true
+	default:
+		if f := v.snapshotDamage(ctx, t); f != nil {
+			kind, differs = damageKind(*f), t.Plan.CapturesChanges() && !f.Index
+			err = fmt.Errorf("the current snapshot needs %s, which %s", f.Location, f.Damage())
+			if !differs {
+				err = fmt.Errorf("%w; %s", err, reloadAdvice)
+			}
+		}
 	}
 	for _, s := range t.Plan.RowSinks() {
 		row := ComparedTable{Table: cmp.Or(t.Name, t.Plan.Source.Table), To: s.To, OK: err == nil, Skipped: t.Skipped}

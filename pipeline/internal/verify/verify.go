@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
@@ -99,6 +100,7 @@ type verifier struct {
 	tableOfFile map[fileAt]string
 	substituted map[*publish.Manifest]bool // the expected manifests that stand in for missing ones
 	noted       map[string]bool
+	located     sync.Map // the paths of the files that the current site's exports have in a table
 }
 
 // exportCheck is one export at one site.
@@ -243,6 +245,15 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 		if err != nil {
 			v.fail(foundUnverifiable, x, "", "%v", err)
 		}
+	}
+	if v.needsSnapshot(exports) {
+		latest := exports[len(exports)-1]
+		if err := v.checkSnapshot(ctx, latest); err != nil {
+			v.fail(foundUnverifiable, latest, "", "%v", err)
+		}
+	}
+	v.located.Clear()
+	for _, x := range exports {
 		x.conclude(v.Problems[earlier:])
 		v.record(x)
 	}
@@ -305,6 +316,9 @@ func (v *verifier) compareCommit(ctx context.Context, s *history.Site, state *ru
 		return false
 	case s.Moved(run) && (v.Marks[run] == nil || s.WentBack(ctx, b)):
 		v.noteMoved(s, b.Export(), history.Restored.String())
+		return false
+	case v.undoneAndReloaded(ctx, s, b):
+		v.note(skippedReloaded, s.At.To)
 		return false
 	case b.MarkKey() == "" && state.Ended != nil: // forget leaves no note of an export without a key
 		return false
@@ -446,7 +460,7 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 		return nil
 	}
 	if locator != nil && !v.upserted(x) {
-		return v.checkFiles(ctx, x, locateIn(locator))
+		return v.checkFiles(ctx, x, v.locateIn(locator))
 	}
 	var err error
 	if x.bySource && locator != nil && x.site.Data.TableComparer != nil {

@@ -30,13 +30,14 @@ func TestDoctorVerifyAndGC(t *testing.T) {
 		f.expect(receipts, "1")
 		f.call(0, "gc", job, "--yes")
 		f.call(0, "run", job, "--key", "k", "--state", f.Path("lost"))
-		f.expect(ids+", "+receipts, allIDs+" 0")
+		f.expect(ids+", "+receipts, allIDs+" 1") // the newest stays
 
 		f.python("t.io.delete(t.scan().plan_files()[0].file.file_path)")
 		f.call(4, "verify", job)
 		f.python("t.delete()")
 		f.call(0, "verify", job)
-		f.call(4, "verify", job, "--deep").Prints("unverifiable")
+		f.call(0, "verify", job, "--deep").Prints("no longer refers to some exported files")
+		f.call(4, "verify", job, "--source").Prints("unverifiable")
 		if out := f.call(0, "verify", job).Out; strings.Contains(out, "sizes") {
 			t.Errorf("verify claims to have checked the sizes of files that are gone:\n%s", out)
 		}

@@ -63,4 +63,5 @@ long:changes-sinks() {
   serve kafka
   MYSQL_BINLOG=full serve mariadb
   integration_long -run '^TestTo' $changes_e2e
+  integration_long -parallel 4 -run 'LostTable$' $changes_e2e -every-fault
 }

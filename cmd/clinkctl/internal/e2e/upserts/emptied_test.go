@@ -29,6 +29,27 @@ func emptied(f *fixture) {
 	}
 }
 
+// dropped removes a table between a run's decision and the end of its commit, and follows the advice.
+func dropped(f *fixture) {
+	f.snapshot("rows", 1, 5)
+	f.WriteFile("rows.ndjson", f.ReadFile("rows.ndjson")+f.record("", key{"a:b", 6}, "last-row"))
+	args := f.args("rows", f.batchRows(2))
+	f.killAt("last-row", args...)
+	f.exec("DROP TABLE @")
+	if f.backend == "cassandra" { // without transactions, the run cannot be sure that it has written nothing
+		f.Env["CASSANDRA_PASSWORD"] = password
+		for _, verb := range []string{"resolve", "run"} {
+			_, next, _ := strings.Cut(f.exits(4, args...).Says("\nnext: clinkctl "+verb).Err, "\nnext: ")
+			command, _, _ := strings.Cut(next, "\n")
+			f.ends(0, f.Start("sh", "-c", command))
+		}
+	} else {
+		f.exits(64, args...).Says("does not exist", "run the same command again")
+	}
+	f.exits(0, args...)
+	f.assertModel()
+}
+
 // emptiedSuite recreates a table that has rejected the fifth of six rows.
 func emptiedSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	backend := server(t).backend

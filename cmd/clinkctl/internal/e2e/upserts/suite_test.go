@@ -48,6 +48,10 @@ func suite(t *testing.T, newTarget func(*testing.T) target) {
 			t.Parallel()
 			emptied(newFixture(t, newTarget(t)))
 		})
+		t.Run("Dropped", func(t *testing.T) {
+			t.Parallel()
+			dropped(newFixture(t, newTarget(t)))
+		})
 	}
 	t.Run("Upgrade", func(t *testing.T) { upgrade(t, newTarget) })
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/position"
@@ -58,6 +59,7 @@ func TestDecide(t *testing.T) {
 		"a rejected row again":      {command: command{result: resultOf(other, "", run.ErrSuspended)}, want: done},
 	} {
 		c.req = &request.Request{Plan: c.plan, Run: own}
+		_, c.guard = yield.New(t.Context(), nil, 0)
 		if c.tracker == nil {
 			c.tracker = position.TrackerOf(plan.Plan{})
 		}

@@ -19,7 +19,7 @@ import (
 // still finish, and the job's next run then reloads those tables or says how to.
 func (ar *Active) noteGaps(ctx context.Context) error {
 	b := ar.State().Begun
-	if b.Position == nil || ar.State().Decision == runstate.Abort {
+	if b.Position == nil || ar.Plan.History == nil || ar.State().Decision == runstate.Abort {
 		return nil
 	}
 	records := map[string]plan.TableRecord{"": {Written: ar.Plan.Resolved.Written}}

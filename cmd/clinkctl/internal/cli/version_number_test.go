@@ -11,7 +11,7 @@ func TestVersionIsTheChangelogs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	number := "v" + string(regexp.MustCompile(`\n## (\S+)`).FindSubmatch(changelog)[1])
+	number := "v" + string(regexp.MustCompile(`\n## (\d\S+)`).FindSubmatch(changelog)[1])
 	for recorded, want := range map[string]string{
 		"(devel)": number,
 		"v1.2.3":  "v1.2.3",

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/attempts"
 	"github.com/clinkctl/clinkctl/pipeline/internal/doctor"
 	"github.com/clinkctl/clinkctl/pipeline/internal/gc"
+	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/retention"
 	"github.com/clinkctl/clinkctl/pipeline/internal/verify"
@@ -43,7 +44,8 @@ func (e *Engine) CheckSets(ctx context.Context, p plan.Plan, key string, again i
 // Position reports the position of an incremental job, and what its plan's Amendment would change.
 // Run commits that change.
 func (e *Engine) Position(ctx context.Context, spec plan.Plan, again int) (PositionReport, error) {
-	return e.parts().ReportPosition(ctx, spec, again)
+	exporter := e.parts()
+	return process.Guarded(ctx, exporter.Env, spec, func(ctx context.Context) (PositionReport, error) { return exporter.ReportPosition(ctx, spec, again) })
 }
 
 // DropLog removes a change capture job's slot from its source if confirmed is set, and describes what that removes.
@@ -60,12 +62,14 @@ func (e *Engine) Preview(ctx context.Context, spec plan.Plan, key string, rows i
 // that would stop it. It modifies nothing. The tables' sources are closed.
 func (e *Engine) InspectTables(ctx context.Context, spec plan.Plan, key string, again int) (Inspection, error) {
 	exporter := e.parts()
-	req, missing, err := exporter.NewRequest(ctx, spec, key, again)
-	if err = cmp.Or(err, missing); err != nil {
-		return Inspection{}, err
-	}
-	defer source.Close(req.Source)
-	return exporter.InspectTables(ctx, req)
+	return process.Guarded(ctx, exporter.Env, spec, func(ctx context.Context) (Inspection, error) {
+		req, missing, err := exporter.NewRequest(ctx, spec, key, again)
+		if err = cmp.Or(err, missing); err != nil {
+			return Inspection{}, err
+		}
+		defer source.Close(req.Source)
+		return exporter.InspectTables(ctx, req)
+	})
 }
 
 // PreviewTables is Preview for a plan with many tables.
@@ -85,8 +89,13 @@ func (e *Engine) Inferred(ctx context.Context, spec plan.Plan, src source.Source
 
 // ResolveSchema is like Inferred, and also says how the columns differ from the plan's tables and its
 // previous export. It modifies nothing.
-func (e *Engine) ResolveSchema(ctx context.Context, spec plan.Plan, src source.Source) (SchemaResolution, error) {
-	return e.parts().Schema.Explain(ctx, spec, src)
+func (e *Engine) ResolveSchema(ctx context.Context, spec plan.Plan, src source.Source) (resolution SchemaResolution, _ error) {
+	exporter := e.parts()
+	err := process.GuardedOnce(ctx, exporter.Env, spec, func(ctx context.Context) (err error) {
+		resolution, err = exporter.Schema.Explain(ctx, spec, src)
+		return err
+	})
+	return resolution, err
 }
 
 // GuessColumns returns column declarations for a source. Columns without values have Kind 0.
@@ -238,5 +247,6 @@ func (e *Engine) GC(ctx context.Context, scope Scope, opts GCOptions, activity *
 
 // Doctor checks everything that a run of the plan would need, and leaves nothing behind.
 func (e *Engine) Doctor(ctx context.Context, spec plan.Plan, key string, again int, activity *Activity) ([]Examined, error) {
-	return (&doctor.Examiner{Exporter: e.parts()}).Doctor(ctx, spec, key, again, activity)
+	examiner := &doctor.Examiner{Exporter: e.parts()}
+	return process.Guarded(ctx, examiner.Env, spec, func(ctx context.Context) ([]Examined, error) { return examiner.Doctor(ctx, spec, key, again, activity) })
 }

@@ -3,11 +3,10 @@ package export
 import (
 	"context"
 	"io"
-	"time"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/streams"
@@ -53,12 +52,7 @@ func (exporter *Exporter) PreviewTables(ctx context.Context, spec plan.Plan, key
 
 // Stream writes all rows of a single table, and then checks them as a run does before it commits.
 func (exporter *Exporter) Stream(ctx context.Context, spec plan.Plan, key string, f format.Writer, out io.Writer) error {
-	ctx, guard := yield.New(ctx, exporter.Log, time.Duration(spec.YieldAfter))
-	err := exporter.stream(ctx, spec, key, f, out)
-	if err != nil && guard.Err() != nil {
-		return outcome.Failf(outcome.Locked, "", "the output is incomplete, because %w; run the command again later", guard.Err())
-	}
-	return err
+	return process.GuardedOnce(ctx, exporter.Env, spec, func(ctx context.Context) error { return exporter.stream(ctx, spec, key, f, out) })
 }
 
 func (exporter *Exporter) stream(ctx context.Context, spec plan.Plan, key string, f format.Writer, out io.Writer) error {

@@ -7,7 +7,32 @@ import (
 	"github.com/clinkctl/clinkctl/internal/stall"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
+
+// Guarded calls attempt under a guard, and again if it has lost its snapshot. attempt must open and close the source.
+func Guarded[T any](ctx context.Context, env *Env, p plan.Plan, attempt func(context.Context) (T, error)) (none T, _ error) {
+	ctx, guard := yield.New(ctx, env.Log, time.Duration(p.YieldAfter))
+	for {
+		result, err := attempt(ctx)
+		if guard.Err() == nil {
+			return result, err
+		}
+		if err := env.StartOver(ctx, guard, err); err != nil {
+			return none, err
+		}
+	}
+}
+
+// GuardedOnce is Guarded for work that cannot be repeated.
+func GuardedOnce(ctx context.Context, env *Env, p plan.Plan, work func(context.Context) error) error {
+	ctx, guard := yield.New(ctx, env.Log, time.Duration(p.YieldAfter))
+	err := work(ctx)
+	if err != nil && guard.Err() != nil {
+		return outcome.Failf(outcome.Locked, "", "the output is incomplete, because %w; run the command again later", guard.Err())
+	}
+	return err
+}
 
 // StartOver pauses after an attempt that has lost its snapshot to guard, and then failed. It returns nil
 // if another attempt may follow, and otherwise the command's failure.

@@ -80,7 +80,8 @@ func (r *entryReader) Read(p []byte) (int, error) {
 // ReadAt reads from a temporary copy, since compressed data has no random access.
 func (r *entryReader) ReadAt(p []byte, offset int64) (int, error) {
 	r.extract.Do(func() {
-		if r.file, r.err = spill.Create(r.tempDir, "clinkctl-zip-"); r.err == nil {
+		r.file, r.err = spill.Create(r.tempDir, "clinkctl-zip-")
+		if r.err == nil {
 			_, r.err = io.Copy(r.file, r)
 		}
 		if spill.Failed(r.err, cmp.Or(r.tempDir, os.TempDir())) {

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/clinkctl/clinkctl/internal/cause"
 	"github.com/clinkctl/clinkctl/internal/features"
@@ -42,7 +41,6 @@ type tableVerifier struct {
 	*export.Exporter
 	Verification
 	activity   *history.Activity
-	guard      *yield.Guard
 	readFailed bool // in the current snapshot
 }
 
@@ -52,20 +50,16 @@ func CompareTables(ctx context.Context, exporter *export.Exporter, spec plan.Pla
 		return Verification{}, outcome.Failf(outcome.Usage, "", "only a mirror or a cursor upsert can be compared with a database, or be described with flags; pass a job file, a job name or a destination")
 	}
 	env := *exporter.Env
-	ctx, guard := yield.New(ctx, env.Log, time.Duration(spec.YieldAfter))
 	exporter.Log = slog.New(slog.DiscardHandler) // its warnings are about what a run does
 	for start := exporter.Retry.Now(); ; {
-		v := &tableVerifier{Exporter: exporter, Verification: newVerification(), activity: activity, guard: guard}
-		err := v.verifyAll(ctx, spec, again)
-		if guard.Err() != nil {
-			if err := env.StartOver(ctx, guard, err); err != nil {
-				return newVerification(), err
-			}
-			continue
-		}
+		found, err := process.Guarded(ctx, &env, spec, func(ctx context.Context) (Verification, error) {
+			v := &tableVerifier{Exporter: exporter, Verification: newVerification(), activity: activity}
+			err := v.verifyAll(ctx, spec, again)
+			return v.Verification, err
+		})
 		busy := outcome.CodeOf(err) == outcome.Locked || outcome.CodeOf(err) == outcome.Incomplete
 		if !busy || !exporter.WaitFor(ctx, start, exporter.Wait, process.LockPoll) {
-			return v.Verification, err
+			return found, err
 		}
 	}
 }
@@ -73,7 +67,8 @@ func CompareTables(ctx context.Context, exporter *export.Exporter, spec plan.Pla
 // verifyAll takes a new snapshot after a read has failed, which may have ended its connection.
 func (v *tableVerifier) verifyAll(ctx context.Context, spec plan.Plan, again int) (err error) {
 	differs := map[string]bool{}
-	for more := true; more && err == nil && v.guard.Err() == nil; {
+	intact := yield.Watch(ctx)
+	for more := true; more && err == nil && intact(); {
 		more, v.readFailed = false, false
 		v.activity.Begin("taking a snapshot of the source", 0)
 		v.Next, err = v.CompareTables(ctx, spec, again, func(t *position.Expected, resolve func() ([]schema.Change, error)) bool {

@@ -30,7 +30,9 @@ func (ar *Active) noteGaps(ctx context.Context) error {
 		if s.Records == nil || s.Tables != "" {
 			continue
 		}
-		if err := ar.noteGap(ctx, i, records[streams.TableOf(b, i)]); err != nil {
+		err := ar.noteGap(ctx, i, records[streams.TableOf(b, i)])
+		isGone := ar.Sinks[i].IsDropped() && errors.Is(err, stage.ErrElsewhere) // along with the place for its notes
+		if err != nil && !isGone {
 			return fmt.Errorf("check the rows of %s: %w", s.To, err)
 		}
 	}

@@ -63,7 +63,11 @@ func Run(ctx context.Context, cfg Config, work []Assignment) error {
 	for _, a := range work {
 		group.Go(func() error {
 			s := t.newSubtask(a, cfg.Workers/len(work))
-			err := t.Plan.Mask(s.locate(ctx, errors.Join(s.run(ctx), s.discard(ctx))))
+			err := s.locate(ctx, errors.Join(s.run(ctx), s.discard(ctx)))
+			cause, isData := errors.AsType[*format.DataError](context.Cause(ctx))
+			if !isData || !errors.Is(err, cause) { // that may be the error of another table, with other columns
+				err = t.Plan.Mask(err)
+			}
 			if s.stopped { // not an error yet, so that the other subtasks finish their units
 				stopped.Store(true)
 			}

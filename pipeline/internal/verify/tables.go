@@ -33,7 +33,7 @@ func (v *verifier) compareMember(ctx context.Context, s, root *history.Site, wan
 	case root.Moved(run) || s.Moved(run):
 		v.noteMoved(root, run, "lost a table")
 		return false
-	case s.RecopiedAfter(run): // its manifests were dropped with it
+	case s.RecopiedAfter(run), lostAndReloaded(ctx, s, root.Manifests[run], want.Table): // the manifest was dropped with it, or never written
 		v.note(skippedReloaded, root.At.To)
 		return false
 	case v.substituted[root.Manifests[run]] || s.Damaged[name] != nil: // that has its own finding
@@ -43,6 +43,17 @@ func (v *verifier) compareMember(ctx context.Context, s, root *history.Site, wan
 		v.reportTable(foundMissing, s, run, want.Table, name, "the export has this table, but its manifest was deleted")
 	}
 	return true
+}
+
+// lostAndReloaded reports whether a run's rows of a table were declared lost, and a later run has loaded all of it.
+func lostAndReloaded(ctx context.Context, s *history.Site, root *publish.Manifest, table string) bool {
+	for _, t := range root.Tables {
+		if t.Table == table && len(t.Lost) > 0 {
+			by, _ := s.ReloadedBy(ctx, root.Run) // in doubt, the run is reported
+			return by != ""
+		}
+	}
+	return false
 }
 
 // checkRoot finds a table whose export has no manifest in the directory above it, and no commit record.

@@ -22,6 +22,7 @@ type decoder struct {
 	table, part string
 	rejects     bool
 	keepsFlawed bool
+	showsFirst  bool // the job publishes the first column, so an error may quote it
 	fields      []Field
 	casters     []*columnar.Caster
 	projection  *plan.Projection
@@ -45,6 +46,7 @@ func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 	n := len(s.selected)
 	d := &decoder{table: s.name(), part: part, rejects: s.plan.RejectsBadRows(), keepsFlawed: s.plan.KeepsFlawed(), fields: s.selected, projection: projection,
 		decoded: make([]columnar.Vector, n), cast: make([]columnar.Vector, n), bad: map[int]*format.DataError{}}
+	d.showsFirst = n > 0 && s.plan.ExportedName(s.selected[0].Name) != ""
 	for i, want := range projection.Read.Columns {
 		from := d.fields[i].Type
 		if from.Kind == columnar.String { // declaring a type for text asks for it to be parsed
@@ -142,7 +144,7 @@ func (d *decoder) reject(row, column int, bad BadValue) {
 
 // identify adds the first column, usually the key, since users cannot look up a row number.
 func (d *decoder) identify(e *format.DataError, row int) error {
-	if len(d.fields) > 0 && e.Column != d.fields[0].Name {
+	if d.showsFirst && e.Column != d.fields[0].Name {
 		e.Reason += fmt.Sprintf(" (in the row with %.100s)", d.rowJSON(row, d.fields[:1]))
 	}
 	return e

@@ -83,7 +83,7 @@ var (
 
 // tableJobs has every kind of job, with the faults that are checked without -every-fault.
 var tableJobs = map[tableJob][]string{
-	mirrorJob:       {"Dropped", "Replaced"},
+	mirrorJob:       {"Dropped", "Replaced", "DroppedWithTheState"},
 	cursorUpsertJob: {"Replaced"},
 	{"CursorAppend", cursorLines, "append", false}:      {"Dropped"},
 	{"KeyedAppend", keyed, "append", false}:             {"Dropped"},
@@ -223,7 +223,11 @@ func (j *tablePair) followAdvice() {
 			j.store.empty("b")
 		}
 		successes = 0
-		pasted := j.paste(next[1]).Exits(0, "")
+		pasted := j.paste(next[1])
+		if first := nextCommand.FindStringSubmatch(pasted.Err); first != nil { // that command has found the unfinished run
+			pasted = j.paste(first[1])
+		}
+		pasted.Exits(0, "")
 		for _, move := range moveCommand.FindAllStringSubmatch(pasted.Err, -1) {
 			j.paste(move[1]).Exits(0, "")
 		}
@@ -256,6 +260,10 @@ var tableFaults = []tableFault{
 		j.store.createLike("b", "old")
 	}},
 	{"DroppedAfterItsCommit", "finished", func(j *tablePair) { j.store.drop("b") }},
+	{"DroppedWithTheState", "decided", func(j *tablePair) {
+		j.store.drop("b")
+		j.LoseState()
+	}},
 	{"RenamedAndLaterRecreated", "decided", func(j *tablePair) {
 		j.store.rename("b", "old")
 		j.run()
@@ -269,6 +277,7 @@ var everyFault = flag.Bool("every-fault", false, "check every kind of job with e
 // a table's identity survives it.
 func lostTableLaw(t *testing.T, open func(*harness.Workspace) tableStore, keepsID bool) {
 	t.Parallel()
+	t.Run("Mirror/Returned", func(t *testing.T) { returningTableLaw(t, open) })
 	for kind, usual := range tableJobs {
 		for _, fault := range tableFaults {
 			// An appended table that is empty looks as if a consumer had taken its rows.
@@ -287,12 +296,27 @@ func lostTableLaw(t *testing.T, open func(*harness.Workspace) tableStore, keepsI
 				fault.inflict(j)
 				j.followAdvice()
 				j.assertRows()
-				if kind.lines == logLines {
+				leftUnfinished := kind.single && fault.name == "DroppedWithTheState" // which verify goes on reporting
+				if kind.lines == logLines && !leftUnfinished {
 					j.verify().Exits(0, "")
 				}
 			})
 		}
 	}
+}
+
+// returningTableLaw checks a mirror whose table comes back after its changes were declared lost.
+func returningTableLaw(t *testing.T, open func(*harness.Workspace) tableStore) {
+	j := newTablePair(t, mirrorJob, open)
+	j.run().Exits(0, "")
+	j.insert()
+	j.interruptAfter("decided")
+	j.store.rename("b", "old")
+	j.paste(nextCommand.FindStringSubmatch(j.run().Err)[1]).Exits(0, "")
+	j.store.rename("old", "b")
+	j.followAdvice()
+	j.assertRows()
+	j.verify().Exits(0, "")
 }
 
 func TestPostgresLostTable(t *testing.T) { lostTableLaw(t, sqlStoreOn(onPostgres), true) }

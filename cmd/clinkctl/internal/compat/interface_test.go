@@ -192,7 +192,8 @@ func TestInterfaceSettings(t *testing.T) {
 			"from=sqlite://shop.db from-table=orders", "from=sqlite://shop.db query=VALUES(1)",
 			"from=sqlite://shop.db from-table=orders incremental=cursor cursor=at lag=5m cursor-zone=UTC")
 		// Neither do these, or they need a table.
-		invalid = append(invalid, "lease", "table", "mode", "primary-key", "delete-missing", "create-table", "staging", "temporal")
+		invalid = append(invalid, "lease", "table", "mode", "primary-key", "delete-missing", "create-table", "temporal")
+		w.run(64, "run orders.yaml --key k", variable("staging=invalid://spool"))
 	}
 	if offers(third) {
 		w.write("dump.tsv", "1\t\\N\n")

@@ -22,9 +22,9 @@ var (
 	release = flag.String("release", "", "released commit to run beside the application, which only shows that the test can fail")
 )
 
-// application writes to four tables and migrates them. By itself it never meets an error: each writer has its
+// liveApplication writes to four tables and migrates them. By itself it never meets an error: each writer has its
 // own rows, and none writes during a migration.
-type application struct {
+type liveApplication struct {
 	*job
 	random     *rand.Rand
 	connect    func() func(statements string) error // returns a session
@@ -63,7 +63,7 @@ func TestApplication(t *testing.T) {
 			if protect != nil {
 				protect(j)
 			}
-			a := &application{job: j, dropsKeys: protect != nil, migrations: []string{
+			a := &liveApplication{job: j, dropsKeys: protect != nil, migrations: []string{
 				"BEGIN; ALTER TABLE @B ADD b# int | ALTER TABLE @A ADD a# int DEFAULT 1; COMMIT",
 				"BEGIN; CREATE INDEX ON @B (n) | ALTER TABLE @A ALTER n TYPE int USING n + 1; COMMIT",
 				"BEGIN; REINDEX TABLE @B | ALTER TABLE @A ADD a# int; UPDATE @A SET n = 0; COMMIT",
@@ -81,7 +81,7 @@ func TestApplication(t *testing.T) {
 func TestBinlogApplication(t *testing.T) {
 	j := newBinlogJob(t, applicationSchema(), toMirror, toFiles)
 	j.writeAll(following)
-	a := &application{job: j, migrations: []string{
+	a := &liveApplication{job: j, migrations: []string{
 		"LOCK TABLES @B WRITE; ALTER TABLE @B ADD b# int | ALTER TABLE @B ADD c# int DEFAULT 1; UNLOCK TABLES; ALTER TABLE @A ADD a# int",
 		"LOCK TABLES @B WRITE | UNLOCK TABLES; RENAME TABLE @B TO skip_swap, @A TO @B, skip_swap TO @A",
 		"ALTER TABLE @B ADD INDEX (n) | ALTER TABLE @A DROP PRIMARY KEY; UPDATE @A SET n = 0; ALTER TABLE @A ADD PRIMARY KEY (id)",
@@ -97,7 +97,7 @@ func TestBinlogApplication(t *testing.T) {
 }
 
 // live runs commands beside the application, and then compares the destinations with the source.
-func (a *application) live() {
+func (a *liveApplication) live() {
 	a.random = rand.New(rand.NewPCG(*seed, 0))
 	a.T.Logf("-seed %d", *seed)
 	stop := a.startWriters()
@@ -118,7 +118,7 @@ func (a *application) live() {
 	a.T.Logf("%d transactions; exit codes: %v", a.commits.Load(), exits)
 }
 
-func (a *application) startWriters() (stop func()) {
+func (a *liveApplication) startWriters() (stop func()) {
 	var stopped atomic.Bool
 	var running sync.WaitGroup
 	for writer := range applicationWriters {
@@ -139,7 +139,7 @@ func (a *application) startWriters() (stop func()) {
 }
 
 // transact changes the writer's rows in two tables.
-func (a *application) transact(exec func(string) error, writer int, random *rand.Rand) error {
+func (a *liveApplication) transact(exec func(string) error, writer int, random *rand.Rand) error {
 	a.migrating.RLock()
 	defer a.migrating.RUnlock()
 	err := exec("SET TRANSACTION ISOLATION LEVEL READ COMMITTED; BEGIN")
@@ -162,7 +162,7 @@ func (a *application) transact(exec func(string) error, writer int, random *rand
 }
 
 // round runs one command. In turn, commands meet only the writers, or also a migration.
-func (a *application) round(round int, exits map[string]int) {
+func (a *liveApplication) round(round int, exits map[string]int) {
 	commands := []string{"run", "export", "resync", "verify", "first copy", "kill"}
 	command := commands[round%len(commands)]
 	migrates := (round+round/len(commands))%2 == 1
@@ -194,7 +194,7 @@ func (a *application) round(round int, exits map[string]int) {
 	}
 }
 
-func (a *application) arguments(command string, round int) []string {
+func (a *liveApplication) arguments(command string, round int) []string {
 	text := map[string]string{
 		"run":        "run JOB SLOT",
 		"kill":       "run JOB SLOT --resync t1",
@@ -216,7 +216,7 @@ func (a *application) arguments(command string, round int) []string {
 }
 
 // migrate calls start before or in the middle of a migration. It returns a migration that must follow.
-func (a *application) migrate(round int, mayDropKey bool, start func()) (restoreKey func()) {
+func (a *liveApplication) migrate(round int, mayDropKey bool, start func()) (restoreKey func()) {
 	exec, tables := a.connect(), a.random.Perm(4)[:2]
 	slices.Sort(tables) // jobs lock them in this order, and migrations in the other
 	names := strings.NewReplacer("@A", fmt.Sprint("t", tables[0]), "@B", fmt.Sprint("t", tables[1]), "#", fmt.Sprint(round))

@@ -31,6 +31,7 @@ type liveApplication struct {
 	migrations []string                             // @A and @B are tables, # is unique, and | is a pause
 	dropsKeys  bool
 
+	migrator  func(statements string) error
 	migrating sync.RWMutex
 	commits   atomic.Int64
 }
@@ -98,7 +99,7 @@ func TestBinlogApplication(t *testing.T) {
 
 // live runs commands beside the application, and then compares the destinations with the source.
 func (a *liveApplication) live() {
-	a.random = rand.New(rand.NewPCG(*seed, 0))
+	a.random, a.migrator = rand.New(rand.NewPCG(*seed, 0)), a.connect()
 	a.T.Logf("-seed %d", *seed)
 	stop := a.startWriters()
 	defer stop()
@@ -217,11 +218,11 @@ func (a *liveApplication) arguments(command string, round int) []string {
 
 // migrate calls start before or in the middle of a migration. It returns a migration that must follow.
 func (a *liveApplication) migrate(round int, mayDropKey bool, start func()) (restoreKey func()) {
-	exec, tables := a.connect(), a.random.Perm(4)[:2]
+	tables := a.random.Perm(4)[:2]
 	slices.Sort(tables) // jobs lock them in this order, and migrations in the other
 	names := strings.NewReplacer("@A", fmt.Sprint("t", tables[0]), "@B", fmt.Sprint("t", tables[1]), "#", fmt.Sprint(round))
 	run := func(statements string) {
-		if err := exec(names.Replace(statements)); err != nil {
+		if err := a.migrator(names.Replace(statements)); err != nil {
 			a.T.Fatalf("round %d: the migration %s has failed: %v", round, names.Replace(statements), err)
 		}
 	}

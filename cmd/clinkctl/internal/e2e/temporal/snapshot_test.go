@@ -252,11 +252,16 @@ func TestSnapshotYieldsOnAllWorkers(t *testing.T) {
 	b.startWorker(1)
 	reached()
 	migration := b.connect().Exec(t.Context(), "BEGIN; LOCK TABLE "+b.bucket+".a, "+b.bucket+".b; COMMIT")
-	b.awaitLog(client, "waits for this command to release table "+b.bucket+".a")
+	b.awaitLog(b.workers[0], "waits for this command to release table "+b.bucket+".a")
+	observer := &bank{cluster: b.cluster, conn: b.connect()} // the transfers wait behind the migration
+	b.await("the coordinator to give way", func() bool {
+		return observer.sql("SELECT count(*) FROM pg_locks WHERE mode = 'AccessShareLock' AND relation = '"+b.bucket+".small'::regclass") == 0
+	})
 	releaseFirst()
 	releaseSecond()
 	must(t, migration.Close())
-	b.wait(client).Exits(0, "").Says("starting over")
+	b.wait(client).Exits(0, "")
+	b.awaitLog(b.workers[0], "starting over")
 	b.assertBalanced(b.csvRows)
 }
 

@@ -34,7 +34,10 @@ func (s *mysqlServer) catchUp(primary *mysqlServer) {
 		"SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos; CHANGE MASTER TO MASTER_USE_GTID = slave_pos")
 	address := ", #_HOST = '127.0.0.1', #_USER = 'clink', #_PASSWORD = 'test-secret', #_PORT = " + strings.Split(primary.host, ":")[1]
 	db.query(connect + strings.ReplaceAll(address, "#", forServer("SOURCE", "MASTER")) + "; START REPLICA")
-	db.expect(fmt.Sprintf("SELECT %s('%s', 60)", forServer("WAIT_FOR_EXECUTED_GTID_SET", "MASTER_GTID_WAIT"), gtids), "0")
+	wait := fmt.Sprintf("SELECT %s('%s', 60)", forServer("WAIT_FOR_EXECUTED_GTID_SET", "MASTER_GTID_WAIT"), gtids)
+	if db.query(wait)[0] != "0" {
+		s.t.Fatalf("the replica has not reached %s: %s\n%s", gtids, db.query("SHOW REPLICA STATUS"), s.sh("tail log.err"))
+	}
 	db.query("STOP REPLICA; RESET REPLICA ALL; SET GLOBAL " + delay + " = @delay")
 }
 

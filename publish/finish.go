@@ -44,11 +44,12 @@ func (s *Settler) publishAll(ctx context.Context) error {
 			announced, groups = true, s.publishGroups(ctx, slices.DeleteFunc(slices.Clone(outstanding), s.atTable))
 			s.commitJoint(ctx, outstanding, groups)
 		}
+		batches := s.batches(outstanding)
 		failed := s.each(ctx, outstanding, func(ctx context.Context, h runstate.Handle) error {
 			if err := groups[h.Sink]; err != nil {
 				return s.groupProblem(ctx, h, err)
 			}
-			return s.publishOne(ctx, h)
+			return s.publishWith(ctx, batches[h.ID()], h)
 		})
 		if failed == nil && len(held) > 0 {
 			continue // another process has applied them

@@ -42,6 +42,9 @@ type Journal struct {
 	dir  string
 	now  func() time.Time
 
+	queue   queue
+	writing chan struct{} // holds a value while a goroutine writes for the others
+
 	mu      sync.Mutex
 	file    vfs.File
 	state   *State
@@ -174,7 +177,7 @@ func install(fsys vfs.FS, dir string, lines []byte, o Options) (*Journal, error)
 		return nil, err
 	}
 	j := &Journal{fsys: fsys, dir: dir, now: o.Now, file: f, state: state, size: c.size(), sum: c.sum(), spent: o.Spent, told: o.Appended}
-	j.marked = markEnd(c)
+	j.marked, j.writing = markEnd(c), make(chan struct{}, 1)
 	if _, err = f.Write(lines); err == nil {
 		err = f.Sync()
 	}
@@ -216,44 +219,6 @@ func fold(at string, data []byte, newest int) (*content, *State, error) {
 		}
 	}
 	return c, state, damage
-}
-
-// Append adds a record, durably, and applies it to the state. A record that breaks the protocol is refused and leaves
-// everything as it was; after a failed write or fsync every further one is.
-func (j *Journal) Append(r Record) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.failed != nil {
-		return fmt.Errorf("%w: %w", ErrRefused, j.failed)
-	}
-	r.At = j.now().UTC()
-	if err := j.state.Check(r); err != nil {
-		return fmt.Errorf("invalid journal record: %w", err)
-	}
-	text, err := r.encode()
-	if err != nil {
-		return err
-	}
-	line, sum := appendLine(nil, j.sum, text)
-	if _, err = j.file.Write(line); err == nil {
-		err = j.file.Sync()
-	}
-	if err != nil {
-		j.failed = err
-		return fmt.Errorf("append to the journal: %w", err)
-	}
-	j.size, j.sum = j.size+int64(len(line)), sum
-	if r.Prepared != nil || r.Dropped != nil {
-		j.marked = j.size
-	}
-	j.state.apply(r)
-	if j.told != nil {
-		j.told(j.state, r)
-	}
-	if err := j.growReserve(); err != nil && !errors.Is(err, syscall.ENOSPC) {
-		return fmt.Errorf("reserve space for the journal: %w", err)
-	}
-	return nil
 }
 
 // State is the fold of the journal. It changes with every Append: whoever appends from several goroutines reads it when

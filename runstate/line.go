@@ -15,7 +15,7 @@ import (
 //	crc     = CRC-32C of json, seeded with the crc of the line before (0 for the first), 8 lower-case hex digits
 //	json    = a Record on one line
 //
-// One append is one line and one fsync. So of all lines only the last can be unacknowledged: if it lacks its LF or has a
+// Of the lines of one write and fsync, only the last can be torn; see Journal.canExtend. So if the journal's last line lacks its LF or has a
 // wrong checksum it was never promised to anybody, and whoever holds the lock may cut it. Anything else that is wrong is
 // damage. A page that a power loss took from the last line shows as wrong bytes in it, never as a further LF.
 

@@ -18,6 +18,8 @@ type Artifact struct {
 	Folder     string // below the destination: dt=2026-11-30/region=eu; "" is the destination itself
 	Ext        string // extension without dot, may be empty
 	As         string // the name under which it is published, where that is not its own; not part of the name
+	// Batched lets Prepare leave the syncs of directories to the caller, which knows that the sink takes them in batches.
+	Batched bool
 }
 
 // Stem is the name without extension: [<folder>/]sub<N>-<run>-<ckpt>[-<part>], ckpt of at least six digits.

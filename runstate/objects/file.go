@@ -129,6 +129,9 @@ func (n *file) Sync() error {
 	return nil
 }
 
+// SyncsAtomically tells the journal that one write may carry any number of records.
+func (*file) SyncsAtomically() {}
+
 // settled says that a file has its object now.
 func (n *file) settled() {
 	n.fsys.mu.Lock()

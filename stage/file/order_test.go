@@ -77,7 +77,7 @@ func TestOrderOfOperations(t *testing.T) {
 	wantOps(t, "staging", ops(t, mem, func() error {
 		h = stageBytes(t, s, artifactA, wholeData)
 		return nil
-	}), "mkdir STAGING", "syncdir .clinkctl", "create STAGED", "write STAGED", "sync STAGED", "syncdir STAGING")
+	}), "mkdir STAGING", "create STAGED", "write STAGED", "sync STAGED", "syncdir .clinkctl", "syncdir STAGING")
 	publish := func() error { return s.Publish(t.Context(), h) }
 	before := mem.Clone()
 	wantOps(t, "publish", ops(t, mem, publish), "link STAGED FINAL", "syncdir TO", "remove STAGED", "syncdir STAGING")

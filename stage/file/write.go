@@ -42,7 +42,8 @@ func (s *sink) Create(ctx context.Context, a runstate.Artifact) (stage.ByteWrite
 	if err != nil {
 		return nil, err
 	}
-	if err := s.makeStagingDir(a.Run); err != nil {
+	// The directory above is not made here: where it is missing, the destination is missing.
+	if err := s.fsys.Mkdir(s.stagingDir(a.Run)); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, err
 	}
 	w := &writer{sink: s, artifact: a, path: s.at(stagedPath(a))}
@@ -55,13 +56,22 @@ func (s *sink) Create(ctx context.Context, a runstate.Artifact) (stage.ByteWrite
 	return w, nil
 }
 
-// makeStagingDir makes a run's staging folder. One that is there may have been made by a process that died before its
-// sync. The folder above is not made here: where it is missing, the destination is missing.
-func (s *sink) makeStagingDir(run runstate.Token) error {
-	if err := s.fsys.Mkdir(s.stagingDir(run)); err != nil && !errors.Is(err, fs.ErrExist) {
+// SyncStaged implements features.Batcher.
+func (s *sink) SyncStaged(ctx context.Context, run runstate.Token) error {
+	leave, err := s.enter(ctx)
+	if err != nil {
 		return err
 	}
-	return s.fsys.SyncDir(s.hidden())
+	defer leave()
+	return s.syncStaged(run)
+}
+
+// syncStaged makes a run's staging directory durable, with its entries. A process that made it may have died before its sync.
+func (s *sink) syncStaged(run runstate.Token) error {
+	if err := s.fsys.SyncDir(s.hidden()); err != nil {
+		return err
+	}
+	return s.fsys.SyncDir(s.stagingDir(run))
 }
 
 // writer stages one artifact.
@@ -144,7 +154,7 @@ func (w *writer) Prepare(ctx context.Context, rows int64, digest string) (runsta
 	return w.handle(info, rows, digest)
 }
 
-// persist makes the staged file and its name durable, and closes it.
+// persist makes the staged file durable, and closes it. Its name is durable too, unless that is left to SyncStaged.
 func (w *writer) persist() (info vfs.Info, err error) {
 	err = w.file.Sync()
 	if err == nil {
@@ -162,7 +172,10 @@ func (w *writer) persist() (info vfs.Info, err error) {
 		return info, fmt.Errorf("staged file %s was replaced or modified: found %d bytes, wrote %d",
 			w.path, named.Size, w.size)
 	}
-	return named, w.sink.fsys.SyncDir(w.sink.stagingDir(w.artifact.Run))
+	if w.artifact.Batched {
+		return named, nil
+	}
+	return named, w.sink.syncStaged(w.artifact.Run)
 }
 
 func (w *writer) handle(info vfs.Info, rows int64, digest string) (runstate.Handle, error) {

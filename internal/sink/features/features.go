@@ -25,6 +25,7 @@ type Sink struct {
 	Grouped     format.Grouped
 	Screener    Screener
 	Sweeper     stage.Sweeper
+	Batcher     Batcher
 
 	// Checks before a run.
 	Prober        stage.Prober
@@ -135,6 +136,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.Grouped)
 	resolve(sink, &s.Screener)
 	resolve(sink, &s.Sweeper)
+	resolve(sink, &s.Batcher)
 	resolve(sink, &s.Prober)
 	resolve(sink, &s.ProbeSharer)
 	resolve(sink, &s.Limited)

@@ -3,6 +3,6 @@ package features
 // Serial returns a copy of a sink that gets one request at a time, so its files are published in order.
 func (s *Sink) Serial() *Sink {
 	c := *s
-	c.wide = nil
+	c.wide, c.Batcher = nil, nil
 	return &c
 }

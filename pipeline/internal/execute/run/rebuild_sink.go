@@ -14,6 +14,7 @@ import (
 // number is the run's for the sink.
 func lostOnly(sink *features.Sink, number int, lost map[runstate.HandleID]runstate.Handle) *features.Sink {
 	c := WithoutAbort(sink)
+	c.Batcher = nil // it may stage nothing
 	if r := (restager{sink, number, lost}); sink.Stager != nil {
 		c.Stager = r
 	} else {

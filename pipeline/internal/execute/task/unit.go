@@ -45,12 +45,10 @@ func (s *subtask) prepare(ctx context.Context) error {
 	s.unit.Checkpoint = s.checkpoint
 	for i := 0; len(s.writers) > 0; i++ {
 		done := stall.Wait(ctx, "complete a checkpoint at destination", s.Plan.Sinks[i].To)
-		handles, err := s.writers[0].Prepare(ctx)
+		err := s.prepareNext(ctx)
 		if done(); err != nil {
 			return err
 		}
-		s.unit.Handles = append(s.unit.Handles, handles...)
-		s.writers = s.writers[1:]
 	}
 	done := stall.Wait(ctx, "check source", s.Plan.Source.Path)
 	warnings, err := s.Source.Check(ctx, s.unit.Ranges)
@@ -67,6 +65,20 @@ func (s *subtask) prepare(ctx context.Context) error {
 		s.unit = unit // certainly not journaled, so discard it
 	}
 	return err // after any other error the unit may be journaled and must be kept
+}
+
+// prepareNext makes the first open output durable, and moves its files to the unit.
+func (s *subtask) prepareNext(ctx context.Context) error {
+	handles, err := s.writers[0].Prepare(ctx)
+	if err != nil {
+		return err
+	}
+	s.unit.Handles = append(s.unit.Handles, handles...)
+	s.writers = s.writers[1:]
+	if len(handles) == 0 || s.Sinks[handles[0].Sink].Batcher == nil {
+		return nil
+	}
+	return s.Sinks[handles[0].Sink].Batcher.SyncStaged(ctx, s.Run)
 }
 
 // discard deletes the current unit's staged data, even if ctx is cancelled.
@@ -99,5 +111,5 @@ func cleanupError(err error) error {
 func (s *subtask) artifact(sink int) runstate.Artifact {
 	to := s.Plan.Sinks[sink]
 	return runstate.Artifact{Run: s.Run, Attempt: s.Attempt, Sink: sink, Subtask: s.number,
-		Checkpoint: s.checkpoint, Ext: to.Ext, As: to.Place().File}
+		Checkpoint: s.checkpoint, Ext: to.Ext, As: to.Place().File, Batched: s.Sinks[sink].Batcher != nil}
 }

@@ -24,6 +24,7 @@ type Scratch struct {
 
 	raw, packed, levels []byte // of the page that is being made
 	spare               []byte // another compressed form of it
+	tried               bool   // packed and spare are its counted and its matched form
 	scratch             []byte
 	prefixes, suffixes  []int32
 	used                []bool
@@ -90,7 +91,9 @@ func (t *Tools) decide(data []byte, unit, huffmanWorth int) (packing, error) {
 		return stored, err
 	}
 	with := len(packed)
-	t.packed, err = t.literals.encode(packed[:0], part, 0)
+	t.packed, t.spare = t.spare, packed
+	t.packed, err = t.literals.encode(t.packed[:0], part, 0)
+	t.tried = len(part) == len(data)
 	without := len(t.packed)
 	switch {
 	case with < without-without/worth:
@@ -106,6 +109,13 @@ const maxFrame = 4 << 20
 
 // compress gives data as it is to be written, until the next call.
 func (t *Tools) compress(data []byte, unit int, how packing) (packed []byte, err error) {
+	if t.tried { // a small page, of which the sample was all
+		t.tried = false
+		if how == matched {
+			return t.spare, nil
+		}
+		return t.packed, nil
+	}
 	if how == smallest {
 		return t.compressBothWays(data, unit)
 	}

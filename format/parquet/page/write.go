@@ -121,6 +121,7 @@ func (c *Chunk) writePage() (values coded, err error) {
 		return values, err
 	}
 	body, packed := t.raw, false
+	t.tried = t.tried && how > stored
 	if how > stored {
 		if body, err = t.compress(t.raw, values.unit, how); err != nil {
 			return values, err

@@ -178,6 +178,15 @@ type Reading struct {
 	// Excludes, if not nil, reports whether no row within some bounds is wanted. These are two rows, with each column's
 	// lower and upper bound, or NULL. A TableReader may then pass such rows, unless one of them would be refused.
 	Excludes func(bounds *columnar.Batch) bool
+	// Filter, if not nil, lets a TableReader leave values of unwanted rows NULL, unless it would refuse them.
+	Filter *RowFilter
+}
+
+// RowFilter decides from some columns which rows are wanted.
+type RowFilter struct {
+	Columns []int // in Reading.Schema
+	// Wanted sets wanted[i] to 1 if row i is, and otherwise to 0. The batch has only those columns filled.
+	Wanted func(b *columnar.Batch, wanted []byte)
 }
 
 // Rejected is a record that was refused and left out of the batch.

@@ -191,7 +191,7 @@ func (t *tableFile) NewReader(r format.Reading, from, to int64) (format.TableRea
 		r.Schema = &columnar.Schema{}
 	}
 	reader := &tableReader{file: t, reject: r.Reject, flawed: r.Flawed, digest: r.Digest, excludes: r.Excludes, columns: r.Schema.Columns, row: from, to: to, room: room{most: maxHeld}}
-	if err := t.guarded(func() error { return reader.open(r.Schema, from) }); err != nil {
+	if err := t.guarded(func() error { return reader.open(r, from) }); err != nil {
 		return nil, err
 	}
 	return reader, nil

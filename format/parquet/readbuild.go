@@ -103,6 +103,10 @@ func (n *node) validFlat(v *columnar.Vector, def []byte) {
 	v.Valid = append(v.Valid, def...)
 	valid := v.Valid[from:]
 	switch {
+	case n.def == 0 && len(n.kids) == 0: // level 1 stands for a value that was not wanted
+		for i := range valid {
+			valid[i] ^= 1
+		}
 	case n.def == 0:
 		repeat(valid, 1)
 		return

@@ -88,6 +88,7 @@ type indexValues struct {
 	dict    *dictionary
 	text    int // where the dictionary's texts are among those of the queue; -1: nowhere
 	indexes [256]uint32
+	window  []uint32 // for readAt
 }
 
 var errIndex = errors.New("dictionary index out of range")

@@ -101,6 +101,21 @@ func (v *values) moveTo(to *columnar.Vector, data *[]byte, n int) {
 	moveFirst(&to.I128, &v.I128, n)
 	moveFirst(&to.F32, &v.F32, n)
 	moveFirst(&to.F64, &v.F64, n)
+	v.copyTexts(to, data, n)
+}
+
+// copyTo is moveTo, except that the values stay usable.
+func (v *values) copyTo(to *columnar.Vector, data *[]byte, n int) {
+	to.Bool = append(to.Bool, v.Bool[:min(n, len(v.Bool))]...)
+	to.I32 = append(to.I32, v.I32[:min(n, len(v.I32))]...)
+	to.I64 = append(to.I64, v.I64[:min(n, len(v.I64))]...)
+	to.I128 = append(to.I128, v.I128[:min(n, len(v.I128))]...)
+	to.F32 = append(to.F32, v.F32[:min(n, len(v.F32))]...)
+	to.F64 = append(to.F64, v.F64[:min(n, len(v.F64))]...)
+	v.copyTexts(to, data, n)
+}
+
+func (v *values) copyTexts(to *columnar.Vector, data *[]byte, n int) {
 	if n < len(v.Str) {
 		for _, s := range v.Str[:n] {
 			to.Str = append(to.Str, columnar.Span{Off: uint32(len(*data)), Len: s.Len})

@@ -41,6 +41,7 @@ type tableReader struct {
 	skipping bool         // the current group
 	checker  *tableReader // of the skipped groups; kept for its buffers
 	checked  []int        // its columns
+	filter   *rowFilter   // may be nil
 
 	native  columnar.Batch // of the columns that are read, with the file's types
 	data    []byte         // of the batch at hand
@@ -61,7 +62,8 @@ type rejection struct{ error }
 
 func (r rejection) Unwrap() error { return r.error }
 
-func (r *tableReader) open(schema *columnar.Schema, from int64) error {
+func (r *tableReader) open(reading format.Reading, from int64) error {
+	schema := reading.Schema
 	if err := r.file.checkExtra(schema); err != nil {
 		return err
 	}
@@ -79,6 +81,7 @@ func (r *tableReader) open(schema *columnar.Schema, from int64) error {
 	}
 	r.native.Reset(natives)
 	r.makeStreams()
+	r.useFilter(reading.Filter)
 	if from < 0 || from > r.to {
 		return fmt.Errorf("invalid row range %d to %d", from, r.to)
 	}
@@ -262,6 +265,11 @@ func (r *tableReader) next(most int64, out *columnar.Batch) (int64, error) {
 
 // fill reads rows of every column, as many as fit a batch, and gives how many.
 func (r *tableReader) fill(most int) (rows int, err error) {
+	if r.filter != nil {
+		if most, err = r.filterRows(most); err != nil {
+			return 0, err
+		}
+	}
 	step := firstStep
 	for rows < most {
 		if r.perRow > 0 {
@@ -350,7 +358,7 @@ func (r *tableReader) takeRefusals(c int, l *stream, rows int) {
 				return
 			}
 		}
-		if int(l.queue.def[i]) < l.most.def {
+		if int(l.queue.def[i]) != l.most.def {
 			continue
 		}
 		if x := list[0]; x.value == value {

@@ -17,9 +17,10 @@ import (
 var validatesText = regexp.MustCompile(`^(DuckDB|Polars)\b`)
 
 // skipsGroup reports whether the filter excludes the current row group, which begins at the given row,
-// and none of its rows is bad. It reads the columns for which the footer cannot show the latter.
+// and none of its rows is bad. It reads the columns for which the footer cannot show the latter,
+// and marks the others as proven.
 func (r *tableReader) skipsGroup(first int64) (bool, error) {
-	if r.excludes == nil {
+	if r.excludes == nil && r.filter == nil {
 		return false, nil
 	}
 	var bounds columnar.Batch
@@ -33,11 +34,15 @@ func (r *tableReader) skipsGroup(first int64) (bool, error) {
 			v.Null()
 			v.Null()
 		}
-		if s.node != nil && !r.provenValid(s, bounded) {
+		proven := s.node == nil || r.provenValid(s, bounded)
+		if !proven {
 			unproven = append(unproven, i)
 		}
+		for _, l := range s.leaves {
+			l.proven = proven
+		}
 	}
-	if !r.excludes(&bounds) {
+	if r.excludes == nil || !r.excludes(&bounds) {
 		return false, nil
 	}
 	return r.valid(unproven, first)

@@ -32,6 +32,11 @@ type stream struct {
 	queue entryQueue
 	raw   values // as they lie in the file
 
+	filter    *rowFilter // nil if all values are wanted
+	positions []uint16
+	proven    bool // no value of the column chunk would be refused
+	picked    picked
+
 	rows    int64 // of the file, that have begun
 	digests pageDigests
 
@@ -143,6 +148,9 @@ func (s *stream) more(rows int) error {
 	}
 	if err := s.take(n); err != nil {
 		return err
+	}
+	if count > 0 && s.skipsValues() {
+		return s.readWanted(n, count)
 	}
 	return s.read(count)
 }
@@ -356,6 +364,8 @@ func (s *stream) read(n int) error {
 
 // pass passes rows of the chunk. The queue must be empty.
 func (s *stream) pass(rows int64) error {
+	defer func(own *rowFilter) { s.filter = own }(s.filter)
+	s.filter = nil // it has not seen these rows
 	for rows > 0 {
 		if s.most.rep == 0 && s.left == 0 && s.at == s.n && s.entries > 0 {
 			n, err := s.passPage(rows)

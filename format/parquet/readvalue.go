@@ -130,7 +130,7 @@ func (p *plainValues) append(v *values, b []byte) {
 
 // splitValues are the first bytes of all values of the page, then the second ones, and so on.
 type splitValues struct {
-	plainValues
+	plain plainValues
 	data  []byte
 	count int // of values in the page
 	at    int
@@ -141,22 +141,25 @@ func newSplitValues(p physical, data []byte) (coding, error) {
 	if len(data)%p.width != 0 {
 		return nil, errEnds
 	}
-	return &splitValues{plainValues: plainValues{physical: p}, data: data, count: len(data) / p.width}, nil
+	return &splitValues{plain: plainValues{physical: p}, data: data, count: len(data) / p.width}, nil
 }
+
+func (s *splitValues) fits(n, size int) int { return s.plain.fits(n, size) }
 
 func (s *splitValues) read(v *values, n int) error {
 	if n > s.count-s.at {
 		return errEnds
 	}
-	s.whole = slices.Grow(s.whole[:0], n*s.width)[:n*s.width]
-	for b := range s.width {
+	width := s.plain.width
+	s.whole = slices.Grow(s.whole[:0], n*width)[:n*width]
+	for b := range width {
 		part := s.data[b*s.count+s.at:][:n]
 		for i, x := range part {
-			s.whole[i*s.width+b] = x
+			s.whole[i*width+b] = x
 		}
 	}
 	s.at += n
-	s.append(v, s.whole)
+	s.plain.append(v, s.whole)
 	return nil
 }
 

@@ -48,6 +48,8 @@ type detected struct {
 	// SkipsGroups allows skipping the row groups that the filter excludes. That moves the boundaries of
 	// output row groups, so it is not done for a run that began without it.
 	SkipsGroups bool `json:"skips_groups,omitempty"`
+	// SkipsValues allows skipping the values of the rows that it drops, which has the same effect.
+	SkipsValues bool `json:"skips_values,omitempty"`
 
 	warnings []advice.Text
 }

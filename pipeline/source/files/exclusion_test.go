@@ -13,7 +13,10 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/format/jsontext"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/task"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/files"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -47,8 +50,9 @@ func groupedFile(t *testing.T, change func(*groupedRow), options ...pq.WriterOpt
 }
 
 type filteredRead struct {
-	ids               []int64
+	rows              []string
 	filtered, skipped int
+	nulls             int // before the filter
 	failure           string
 }
 
@@ -75,7 +79,7 @@ func readFiltered(t *testing.T, data, where string, skips bool, declared ...runs
 	must(err)
 	own := found.Own
 	if !skips {
-		own = bytes.ReplaceAll(own, []byte(`,"skips_groups":true`), nil)
+		own = bytes.ReplaceAll(own, []byte(`,"skips_groups":true,"skips_values":true`), nil)
 	}
 	src, _, err = sources.Reopen(t.Context(), p, own, splits, nil)
 	must(err)
@@ -94,7 +98,8 @@ func readFiltered(t *testing.T, data, where string, skips bool, declared ...runs
 		if err != nil {
 			return filteredRead{failure: err.Error()}
 		}
-		got.ids = append(got.ids, batch.Columns[0].I64...)
+		got.rows = append(got.rows, rowsAsJSON(t, p, &batch)...)
+		got.nulls += countNulls(t, reader, block)
 		got.filtered += decoder.Filtered
 		got.skipped += int(block.Step().Filtered)
 		if blocks%5 == 0 {
@@ -108,10 +113,40 @@ func readFiltered(t *testing.T, data, where string, skips bool, declared ...runs
 	return got
 }
 
+func rowsAsJSON(t *testing.T, p plan.Plan, b *columnar.Batch) (rows []string) {
+	schema, err := p.Schema()
+	cursor := columnar.NewCursor(&columnar.Vector{Valid: slices.Repeat([]byte{1}, b.Rows), Kids: b.Columns}, columnar.Type{Kind: columnar.Struct, Fields: schema.Columns})
+	encoder := jsontext.Encoder{NonFinite: format.NonFiniteString}
+	for i := 0; i < b.Rows && err == nil; i++ {
+		var row []byte
+		row, err = encoder.Append(nil, b, cursor)
+		rows = append(rows, string(row))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return rows
+}
+
+func countNulls(t *testing.T, reader source.Reader, block source.Block) (nulls int) {
+	var b columnar.Batch
+	decoder, err := reader.NewDecoder()
+	if err == nil {
+		_, err = decoder.Decode(t.Context(), block, &b)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, v := range b.Columns {
+		nulls += v.Nulls
+	}
+	return nulls
+}
+
 func skippingChangesNothing(t *testing.T, data, where string, declared ...runstate.Column) filteredRead {
 	t.Helper()
 	got, want := readFiltered(t, data, where, true, declared...), readFiltered(t, data, where, false, declared...)
-	if !slices.Equal(got.ids, want.ids) || got.filtered != want.filtered || got.failure != want.failure || want.skipped > 0 {
+	if !slices.Equal(got.rows, want.rows) || got.filtered != want.filtered || got.failure != want.failure || want.skipped > 0 {
 		t.Fatalf("%s: got %+v, want %+v", where, got, want)
 	}
 	return got
@@ -132,6 +167,38 @@ func TestExcludedRowGroupsAreSkipped(t *testing.T) {
 	old := groupedFile(t, func(*groupedRow) {}, pq.CreatedBy("parquet-mr", "1.7.0", "x"))
 	if got := skippingChangesNothing(t, old, "id > 50"); got.skipped > 0 {
 		t.Error("trusted the statistics of an old writer")
+	}
+}
+
+func TestValuesOfDroppedRowsAreSkipped(t *testing.T) {
+	const where, dropped, nullsOfMaybe = "id % 5 = 2", 80, 8 // in the other rows
+	for name, c := range map[string]struct {
+		options []pq.WriterOption
+		columns int // whose values are skipped
+	}{
+		"unchecked text": {[]pq.WriterOption{pq.DefaultEncoding(&pq.Plain)}, 4},
+		"checked text":   {[]pq.WriterOption{pq.DefaultEncoding(&pq.Plain), pq.CreatedBy("DuckDB", "1", "x")}, 5},
+		"dictionaries":   {[]pq.WriterOption{pq.DefaultEncoding(&pq.RLEDictionary)}, 5},
+		"small pages":    {[]pq.WriterOption{pq.DefaultEncoding(&pq.Plain), pq.PageBufferSize(1)}, 4},
+	} {
+		got := skippingChangesNothing(t, groupedFile(t, func(*groupedRow) {}, c.options...), where)
+		if want := c.columns*dropped + nullsOfMaybe; got.nulls != want || len(got.rows) != 100-dropped {
+			t.Errorf("%s: %d NULLs and %d rows, want %d and %d", name, got.nulls, len(got.rows), want, 100-dropped)
+		}
+	}
+}
+
+func TestSkippingValuesHidesNoBadRow(t *testing.T) {
+	for want, change := range map[string]func(*groupedRow){
+		"UTF-8":     func(r *groupedRow) { r.Name += "\xff" },
+		"years":     func(r *groupedRow) { r.Day = math.MaxInt32 },
+		"12 digits": func(r *groupedRow) { r.Price = 1e13 },
+	} {
+		for _, encoding := range []pq.WriterOption{pq.DefaultEncoding(&pq.Plain), pq.DefaultEncoding(&pq.RLEDictionary)} {
+			if got := skippingChangesNothing(t, groupedFile(t, change, encoding), "id % 2 = 0"); !strings.Contains(got.failure, want) {
+				t.Errorf("got %+v, want an error with %q", got, want)
+			}
+		}
 	}
 }
 

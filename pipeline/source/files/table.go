@@ -28,6 +28,7 @@ const rowUnit = "rows"
 // measure reads only small files: what another says of itself is read when it is needed.
 func (t table) measure(ctx context.Context, f *file) error {
 	f.SkipsGroups = t.plan.Where != ""
+	f.SkipsValues = f.SkipsGroups
 	t.countRowsOfSmall(ctx, f)
 	return nil
 }
@@ -274,11 +275,10 @@ func (t table) openRows(ctx context.Context, f file, r runstate.Range) (*tableRe
 		return nil, errors.Join(err, closer.Close())
 	}
 	reading := format.Reading{Schema: projection.Read, Digest: runstate.DigestOf}
-	reading.Excludes, err = t.exclusion(f, projection)
-	if err != nil {
+	if err := t.pushFilter(&reading, f, projection); err != nil {
 		return nil, errors.Join(err, closer.Close())
 	}
-	reader.f.SkipsGroups = reading.Excludes != nil
+	reader.f.SkipsGroups, reader.f.SkipsValues = reading.Excludes != nil, reading.Filter != nil
 	if t.plan.RejectsBadRows() {
 		reading.Reject = reader.reject
 	}
@@ -326,8 +326,21 @@ func (r *tableReader) take(most int64, b *tableBlock) error {
 	}
 	r.at += n
 	size := r.perRow(n)
-	b.step = source.Step{To: r.at, Bytes: size, Rows: n, Read: size, Size: b.batch.Size(), Filtered: n - int64(b.batch.Rows+len(b.skip))}
+	b.step = source.Step{To: r.at, Bytes: size, Rows: n, Read: size, Size: r.weigh(&b.batch), Filtered: n - int64(b.batch.Rows+len(b.skip))}
 	return nil
+}
+
+// skippedValueBytes is the weight of a value that a filter has made NULL. Parts then span about as many rows
+// as without the filter, and take less memory.
+const skippedValueBytes = 12
+
+// weigh returns the size of a batch for dividing the rows into parts.
+func (r *tableReader) weigh(b *columnar.Batch) int64 {
+	size := b.Size()
+	for i := 0; i < len(b.Columns) && r.f.SkipsValues; i++ {
+		size += skippedValueBytes * int64(b.Columns[i].Nulls)
+	}
+	return size
 }
 
 // most is how many rows the limit lets in.

@@ -188,6 +188,17 @@ func (p *Program) Evaluate(in, out *columnar.Batch) (verdicts []Verdict, filterF
 	return verdicts, filterFailed, f.failed
 }
 
+// Verdicts is the filter's verdicts, or nil if it fails for a row or halts.
+func (p *Program) Verdicts(in *columnar.Batch) []Verdict {
+	f := &p.frame
+	*f = frame{Batch: in}
+	verdicts := p.filter(f)
+	if len(f.failed) > 0 || f.halt != nil {
+		return nil
+	}
+	return verdicts
+}
+
 // PartialVerdicts is the filter's verdicts for rows that may lack values, such as a delete that has only
 // its key: a condition that reads a NULL is Null. It invalidates the verdicts of Evaluate.
 func (p *Program) PartialVerdicts(in *columnar.Batch) []Verdict {

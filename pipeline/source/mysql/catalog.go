@@ -14,7 +14,7 @@ type catalog struct {
 }
 
 func (c *catalog) Attach(m *sqldb.Member) {
-	m.DB = &database{Conn: c.Conn, locks: c.locks, zone: c.zone, wanted: sqldb.WantedBy(m.Plan)}
+	m.DB = &database{Conn: c.Conn, locks: c.locks, zone: c.zone, wanted: sqldb.WantedBy(m.Plan), packs: c.packs}
 }
 
 func (c *catalog) Share(ctx context.Context, members []*sqldb.Member) error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -49,7 +50,7 @@ func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 	}
 	newConn := func() *sqldb.Conn { return &sqldb.Conn{Connect: connect} }
 	session := func() *database {
-		return &database{Conn: newConn(), locks: newSnapshotLocks(newConn), zone: parsed.Zone, wanted: sqldb.WantedBy(p)}
+		return &database{Conn: newConn(), locks: newSnapshotLocks(newConn), zone: parsed.Zone, wanted: sqldb.WantedBy(p), packs: !p.CapturesChanges()}
 	}
 	captured := changerows.Connector{Dialect: sqldb.MySQL, NewLog: func() changes.Log { return &changeLog{ctx: ctx, address: parsed, session: session} }}
 	switch many := len(p.Source.Tables) > 0; {
@@ -73,6 +74,7 @@ type database struct {
 	omitted []string // the invisible columns that the job does not name
 	pending pending
 
+	packs     bool // numbers; not for a copy, whose keys are compared with the log's text
 	postpones bool // the job can do without a table that stays locked
 }
 
@@ -137,6 +139,7 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 			}
 		}
 		out.indexes, list = append(out.indexes, f.Own.(column).index), append(list, expression)
+		out.kinds = append(out.kinds, f.Type.Kind)
 	}
 	if !unchanged {
 		query = r.Select(list...)
@@ -155,7 +158,8 @@ type rows struct {
 	ctx     context.Context // of Read
 	db      *database
 	result  *sqldb.Result
-	indexes []int  // of the fields in the result
+	indexes []int // of the fields in the result
+	kinds   []columnar.Kind
 	text    []byte // never nil, which would be NULL
 	flagged bool   // the result's first column is the condition of ambiguous
 
@@ -173,17 +177,23 @@ func (r *rows) Append(data []byte) ([]byte, error) {
 	if r.flagged && r.result.Values[0] == int64(1) {
 		r.db.pending.add(repeatedHour)
 	}
-	for _, i := range r.indexes {
-		if v := r.result.Values[i]; v == nil {
-			data = sqldb.AppendCell(data, nil)
-		} else if text, _ := v.([]byte); text != nil {
-			data = sqldb.AppendCell(data, text)
-		} else {
-			r.text = sqldb.AppendValue(r.text[:0], v)
-			data = sqldb.AppendCell(data, r.text)
-		}
+	for field, i := range r.indexes {
+		data = r.appendCell(data, r.result.Values[i], r.kinds[field])
 	}
 	return data, nil
+}
+
+func (r *rows) appendCell(data []byte, value driver.Value, kind columnar.Kind) []byte {
+	if text, _ := value.([]byte); text != nil || value == nil {
+		return sqldb.AppendCell(data, text)
+	}
+	if r.db.packs {
+		if packed, ok := appendPacked(data, value, kind); ok {
+			return packed
+		}
+	}
+	r.text = sqldb.AppendValue(r.text[:0], value)
+	return sqldb.AppendCell(data, r.text)
 }
 
 // finish asks the server whether the result was complete.

@@ -38,7 +38,7 @@ func describe(result *sqldb.Result) (fields []sqldb.Field) {
 		if typeName == "DECIMAL" && precision <= columnar.MaxPrecision {
 			t = columnar.Type{Kind: columnar.Decimal, Precision: int(max(precision, scale, 1)), Scale: int(scale)}
 		}
-		f := sqldb.Field{Name: name, Type: t, Decode: sqldb.DecodeText(t),
+		f := sqldb.Field{Name: name, Type: t, Decode: decoderOf(t),
 			Own: column{index: i, scale: int(min(scale, 6)), bits: typeName == "BIT", native: resultType(typeName, precision, scale)}}
 		if t.Kind == columnar.TimestampTZ { // the session's zone is UTC
 			f.Decode = sqldb.DecodeText(columnar.Type{Kind: columnar.Timestamp})

@@ -24,6 +24,7 @@ type decoder struct {
 	keepsFlawed bool
 	showsFirst  bool // the job publishes the first column, so an error may quote it
 	fields      []Field
+	read        []Field // the same, except for those whose cells are passed on as they are
 	casters     []*columnar.Caster
 	projection  *plan.Projection
 	unfit       []unfitValues // by field
@@ -48,7 +49,12 @@ func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 		decoded: make([]columnar.Vector, n), cast: make([]columnar.Vector, n), bad: map[int]*format.DataError{}}
 	d.showsFirst = n > 0 && s.plan.ExportedName(s.selected[0].Name) != ""
 	for i, want := range projection.Read.Columns {
-		from := d.fields[i].Type
+		f := d.fields[i]
+		if s.plan.PassesBinary(f.Name) {
+			f.Type, f.Decode = want.Type, DecodeBytes
+		}
+		d.read = append(d.read, f)
+		from := f.Type
 		if from.Kind == columnar.String { // declaring a type for text asks for it to be parsed
 			want.Cast = max(want.Cast, columnar.CastExact)
 		}
@@ -97,9 +103,9 @@ func (d *decoder) Decode(_ context.Context, next source.Block, out *columnar.Bat
 func (d *decoder) decodeCells() {
 	d.offsets = append(d.offsets[:0], d.starts...)
 	data, offsets := d.batch.Data, d.offsets
-	for i := range d.fields {
-		v, decode := &d.decoded[i], d.fields[i].Decode
-		v.Reset(d.fields[i].Type)
+	for i := range d.read {
+		v, decode := &d.decoded[i], d.read[i].Decode
+		v.Reset(d.read[i].Type)
 		for row, offset := range offsets {
 			cell, at, next := NextCell(data, offset)
 			offsets[row] = next

@@ -1,0 +1,55 @@
+package mysql
+
+import (
+	"database/sql/driver"
+	"encoding/binary"
+	"math"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// Cells are text, as in the log. The driver has already decoded a query's numbers, so the common kinds
+// are packed instead: a zero byte, which starts no number's text, and 64 bits.
+const packedBytes = 9
+
+func isPacked(cell []byte) bool { return len(cell) == packedBytes && cell[0] == 0 }
+
+// appendPacked appends a packed cell if a driver's value is one of a kind.
+func appendPacked(data []byte, value driver.Value, kind columnar.Kind) (_ []byte, ok bool) {
+	var bits uint64
+	switch v := value.(type) {
+	case int64:
+		bits, ok = uint64(v), kind == columnar.Int64 || kind == columnar.Int32 && v == int64(int32(v))
+	case float64:
+		bits, ok = math.Float64bits(v), kind == columnar.Float64
+	}
+	if !ok {
+		return data, false
+	}
+	data = binary.BigEndian.AppendUint32(data, packedBytes)
+	return binary.BigEndian.AppendUint64(append(data, 0), bits), true
+}
+
+// decoderOf is sqldb.DecodeText, but also accepts packed cells.
+func decoderOf(t columnar.Type) sqldb.DecodeFunc {
+	text := sqldb.DecodeText(t)
+	if t.Kind != columnar.Int32 && t.Kind != columnar.Int64 && t.Kind != columnar.Float64 {
+		return text
+	}
+	return func(v *columnar.Vector, cell []byte, at uint32) *sqldb.BadValue {
+		if !isPacked(cell) {
+			return text(v, cell, at)
+		}
+		switch bits := binary.BigEndian.Uint64(cell[1:]); t.Kind {
+		case columnar.Int32:
+			v.I32 = append(v.I32, int32(bits))
+		case columnar.Int64:
+			v.I64 = append(v.I64, int64(bits))
+		default:
+			v.F64 = append(v.F64, math.Float64frombits(bits))
+		}
+		v.Valid = append(v.Valid, 1)
+		return nil
+	}
+}

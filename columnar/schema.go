@@ -113,6 +113,9 @@ type Native struct {
 	Server string // the name of the connector
 	Type   string // that defines a column like it, in SQL; "" if it is unknown or not built in
 	Family string // shared by the types that read each other's text; may be "" if that does not matter
+	// Binary, from a source, offers values in the server's binary form. In a sink's schema, it means
+	// that the column's strings are in that form.
+	Binary bool
 }
 
 // Notation describes how a text source writes a column's dates or numbers.
@@ -146,7 +149,8 @@ type Sample struct {
 	Rows int64 // sampled records of a text source
 	Extent
 
-	carrier //lint:ignore U1000 package advice reaches it through a promoted method
+	carrier        //lint:ignore U1000 package advice reaches it through a promoted method
+	NonFinite bool // the column is a string only because no value is a finite number
 }
 
 // carrier holds the settings in a sample's warning as data, for the command line.

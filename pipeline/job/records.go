@@ -154,7 +154,10 @@ func (d *decoding) serialSinks(p *plan.Plan, checkpoint *section, explicitCommit
 		d.checkNamedSinks(p, checkpoint)
 	}
 	if p.Serial() {
-		p.Subtasks = 1 // workers still parse and encode in parallel
+		if p.Subtasks > 1 && !p.Named() {
+			d.warn("subtasks", "has no effect, because one connection loads the rows in order; remove it (workers still parse and encode in parallel)")
+		}
+		p.Subtasks = 1
 	}
 	if p.SingleUnit() {
 		if !explicitCommit && !p.Named() {

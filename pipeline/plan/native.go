@@ -17,11 +17,17 @@ func (p Plan) parseColumn(c runstate.Column) (columnar.Column, error) {
 	return ParseColumn(c)
 }
 
+// PassesBinary reports whether a verbatim column's strings are its values in the source server's binary
+// form. They are not if a row can be rejected, which shows its values.
+func (p Plan) PassesBinary(column string) bool {
+	return slices.Contains(p.Resolved.Binary, column) && slices.Contains(p.Resolved.Verbatim, column) && !p.Rejects()
+}
+
 // withNative tells the output columns of a database source where they come from.
 func (p Plan) withNative(columns []columnar.Column) []columnar.Column {
 	if p.Source.Format == "" {
 		for i, c := range columns {
-			columns[i].Native = columnar.Native{Server: p.Source.Connector, Type: p.Resolved.Native[c.Name]}
+			columns[i].Native = columnar.Native{Server: p.Source.Connector, Type: p.Resolved.Native[c.Name], Binary: p.PassesBinary(c.Name)}
 		}
 	}
 	return columns

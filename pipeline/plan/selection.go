@@ -20,8 +20,14 @@ type Resolved struct {
 	Numeric  []string `json:"numeric,omitempty"`  // strings for a server to parse, which are bad unless they are numbers
 	Deferred []string `json:"deferred,omitempty"` // source columns without values, which are not exported yet
 
+	// Sampled means that the types come from a sample although the plan has Evolve. After a bad row, the run
+	// is replaced by one that infers them from the whole source.
+	Sampled bool `json:"sampled,omitempty"`
+
 	// Verbatim columns are read as text, whatever their type; see Plan.parseColumn.
 	Verbatim []string `json:"verbatim,omitempty"`
+	// Binary has the verbatim columns that need not be text either; see Plan.PassesBinary.
+	Binary []string `json:"binary,omitempty"`
 	// Native has the columnar.Native.Type of output columns.
 	Native map[string]string `json:"native,omitempty"`
 	// Traits has what expressions must know about source columns besides their types.
@@ -43,9 +49,9 @@ type Resolved struct {
 }
 
 // SampleLimit returns the most records that inference reads. To widen a column for any value,
-// on_schema_change: evolve reads all of a source that can be read again.
+// on_schema_change: evolve reads all of a source that can be read again, unless it first tries a sample.
 func (p Plan) SampleLimit() int64 {
-	if p.Evolve && p.Source.Traits().Rereadable {
+	if p.Evolve && p.Source.Traits().Rereadable && !p.Resolved.Sampled {
 		return math.MaxInt64
 	}
 	return cmp.Or(p.Source.SampleRows, DefaultSampleRows)

@@ -14,9 +14,12 @@ const (
 	binaryHeader  = "PGCOPY\n\xff\r\n\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00"
 	binaryTrailer = "\xff\xff"
 	binaryNull    = "\xff\xff\xff\xff"
+	jsonbVersion  = 1
+	negative      = 0x4000 // the sign of a numeric
 
-	epochDays   = 10957 // from 1970-01-01 to 2000-01-01
-	epochMicros = epochDays * 86400 * 1_000_000
+	microsPerDay = 86400 * 1_000_000
+	epochDays    = 10957 // from 1970-01-01 to 2000-01-01
+	epochMicros  = epochDays * microsPerDay
 )
 
 // special has the binary forms of values that are common enough not to slow a load down, but that
@@ -48,7 +51,7 @@ func (f *field) appendParsed(dst, text []byte) ([]byte, bool) {
 		return append(dst, text...), true
 	case columnar.JSON:
 		if f.base == "jsonb" {
-			dst = append(dst, 1) // format version
+			dst = append(dst, jsonbVersion)
 		}
 		return append(dst, text...), true
 	case columnar.Bool:
@@ -107,7 +110,7 @@ func isZero(number []byte) bool { return !bytes.ContainsAny(number, "123456789")
 func appendNumeric(dst, text []byte) ([]byte, bool) {
 	var sign int
 	if len(text) > 0 && text[0] == '-' {
-		sign, text = 0x4000, text[1:]
+		sign, text = negative, text[1:]
 	}
 	whole, scale := len(text), 0
 	if point := bytes.IndexByte(text, '.'); point >= 0 {

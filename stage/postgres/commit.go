@@ -18,6 +18,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 const (
@@ -137,20 +138,29 @@ func (l *load) commitFile(ctx context.Context, file *spool.Reader) error {
 	return l.finish(ctx, "COMMIT", "")
 }
 
+// sendFile sends a spool file in one COPY. Its tuples become text if the columns no longer have their types.
 func (l *load) sendFile(ctx context.Context, file *spool.Reader) error {
-	var lines []byte
-	for rows, end := int64(0), false; !end; {
-		line, err := file.Next()
+	if l.payload.Types != nil && !l.payload.HasText {
+		columns, err := l.match(ctx, l.conn, upsert.Columns{Values: l.payload.Columns}.All())
+		if err != nil {
+			return err
+		}
+		l.binary = l.payload.Types.suit(columns)
+	}
+	defer func() { l.input = nil }() // a set has a load for each table
+	var records spool.Buffer
+	for end := false; !end; {
+		record, err := file.Next()
 		if end = err == io.EOF; err == nil {
-			lines, rows = append(lines, line...), rows+1
+			records.Add(record)
 		} else if !end {
 			return err
 		}
-		if end || len(lines) >= replayBytes {
-			if err := l.send(ctx, lines, rows, false); err != nil {
+		if end || len(records.Data) >= replayBytes {
+			if err := l.send(ctx, &records); err != nil {
 				return err
 			}
-			lines, rows = lines[:0], 0
+			records.Reset()
 		}
 	}
 	return nil

@@ -21,25 +21,29 @@ type copyStream struct {
 	err    error
 }
 
-func startCopy(conn *pgconn.PgConn, table string, columns []string, binary bool) *copyStream {
+// copyFrom runs a COPY of rows.
+func copyFrom(ctx context.Context, conn *pgconn.PgConn, table string, columns []string, binary bool, rows io.Reader) (pgconn.CommandTag, error) {
 	var names []string
 	for _, name := range columns {
 		names = append(names, dbconn.QuotePostgres(name))
 	}
 	sql := "COPY " + table + " (" + strings.Join(names, ", ") + ") FROM STDIN"
-	reader, writer := io.Pipe()
-	var input io.Reader = reader
 	if binary {
 		sql += " (FORMAT binary)"
-		input = io.MultiReader(strings.NewReader(binaryHeader), reader, strings.NewReader(binaryTrailer))
+		rows = io.MultiReader(strings.NewReader(binaryHeader), rows, strings.NewReader(binaryTrailer))
 	}
+	tag, err := conn.CopyFrom(ctx, rows, sql)
+	return tag, dbconn.Classify(err)
+}
+
+func startCopy(conn *pgconn.PgConn, table string, columns []string, binary bool) *copyStream {
+	reader, writer := io.Pipe()
 	ctx, cancel := context.WithCancel(context.Background())
 	c := &copyStream{binary: binary, pipe: writer, cancel: cancel, done: make(chan struct{})}
 	go func() {
 		defer close(c.done)
 		defer cancel()
-		tag, err := conn.CopyFrom(ctx, input, sql)
-		c.tag, c.err = tag, dbconn.Classify(err)
+		c.tag, c.err = copyFrom(ctx, conn, table, columns, binary, reader)
 		_ = reader.Close() // cannot fail
 	}()
 	return c

@@ -40,7 +40,7 @@ func (f rowFinder) FindRow(ctx context.Context, batches iter.Seq[*columnar.Batch
 		return 0
 	}
 	defer l.close()
-	l.fields, l.needsText = f.failed.fields, true
+	l.fields = f.failed.fields
 	s, err := l.newSifter(ctx)
 	if err != nil || l.committed {
 		return 0

@@ -14,25 +14,31 @@ import (
 
 // payload is the backend's part of a handle.
 type payload struct {
-	ID      string   `json:"id"`      // of the table
-	Receipt string   `json:"receipt"` // shared by rebuilt copies
-	Mode    string   `json:"mode"`
-	Columns []string `json:"columns"`
-	Seq     int64    `json:"seq,omitempty"` // position of the original replace among the receipts
-	Spooled bool     `json:"spooled,omitempty"`
-	Scope   string   `json:"scope,omitempty"`   // of a replace
-	Deleted string   `json:"deleted,omitempty"` // identifies the rows that the original found in Scope
+	ID      string     `json:"id"`      // of the table
+	Receipt string     `json:"receipt"` // shared by rebuilt copies
+	Mode    string     `json:"mode"`
+	Columns []string   `json:"columns"`
+	Types   tupleTypes `json:"types,omitempty"`
+	HasText bool       `json:"has_text,omitempty"` // in some of the tuples
+	Seq     int64      `json:"seq,omitempty"`      // position of the original replace among the receipts
+	Spooled bool       `json:"spooled,omitempty"`
+	Scope   string     `json:"scope,omitempty"`   // of a replace
+	Deleted string     `json:"deleted,omitempty"` // identifies the rows that the original found in Scope
 }
 
-// envelope holds the payload of a scoped replace. A release that would ignore the scope and replace the
-// whole table finds no receipt in it, and refuses the handle.
+// envelope holds a payload that a release would misread: it would ignore the scope and replace the whole
+// table, or take spooled tuples for text. Instead, it finds no receipt, and refuses the handle.
 type envelope struct {
-	Scoped *payload `json:"scoped"`
+	Scoped *payload `json:"scoped,omitempty"`
+	Binary *payload `json:"binary,omitempty"`
 }
 
 func (p payload) encode() ([]byte, error) {
-	if p.Scope != "" {
-		return json.Marshal(envelope{&p})
+	switch {
+	case p.Spooled && p.Types != nil:
+		return json.Marshal(envelope{Binary: &p})
+	case p.Scope != "":
+		return json.Marshal(envelope{Scoped: &p})
 	}
 	return json.Marshal(p)
 }
@@ -52,7 +58,7 @@ func newReceipt(a runstate.Artifact, digest string) string {
 
 func (s *sink) decode(h runstate.Handle) (a runstate.Artifact, p payload, err error) {
 	a, err = runstate.ParseName(h.Name)
-	if err != nil || h.Backend != backendName || json.Unmarshal(h.Payload, &p) != nil || json.Unmarshal(h.Payload, &envelope{&p}) != nil || p.Receipt == "" {
+	if err != nil || h.Backend != backendName || json.Unmarshal(h.Payload, &p) != nil || json.Unmarshal(h.Payload, &envelope{&p, &p}) != nil || p.Receipt == "" {
 		return a, p, fmt.Errorf("%s is not a valid PostgreSQL handle", h.Name)
 	}
 	if p.ID != s.id {

@@ -25,7 +25,7 @@ func (l *load) insert(ctx context.Context, lines []byte) error {
 			line, lines, _ = bytes.Cut(lines, []byte("\n"))
 			sql = append(sql, '(')
 			for value := range bytes.SplitSeq(line, []byte("\t")) {
-				if string(value) == `\N` {
+				if string(value) == textNull {
 					value = nil
 				} else if bytes.IndexByte(value, '\\') >= 0 {
 					value = []byte(copyUnescaper.Replace(string(value)))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
 const (
@@ -27,6 +28,9 @@ type load struct {
 	resumed    bool // an earlier attempt of the run may have been overtaken
 	committed  bool // the receipt already exists, so there is nothing to write
 	superseded bool // a later replace has committed, so only the receipt is written
+
+	binary bool   // the COPY takes tuples; once it cannot, it stays text, so a load has at most two
+	input  []byte // the next rows of the COPY
 
 	sent         bool // only the deferred checks remain
 	copy         *copyStream
@@ -88,23 +92,42 @@ func (l *load) reserve(ctx context.Context) error {
 	return l.checkReplace(ctx, dbconn.Integer(inserted.Value()))
 }
 
-// send copies rows to the table, starting a new COPY if the format changes.
-func (l *load) send(ctx context.Context, data []byte, rows int64, binary bool) error {
-	if l.committed || l.superseded || rows == 0 {
+// send copies records to the table, starting a new COPY if the format changes.
+func (l *load) send(ctx context.Context, records *spool.Buffer) error {
+	if l.committed || l.superseded || records.Records == 0 {
 		return nil
 	}
+	l.setInput(records)
 	if l.rowSecurity {
-		l.rows += rows
-		return l.insert(ctx, data)
+		l.rows += records.Records
+		return l.insert(ctx, l.input)
 	}
-	if l.copy == nil || l.copy.binary != binary {
+	if l.copy == nil || l.copy.binary != l.binary {
 		if err := l.endCopy(ctx); err != nil {
 			return err
 		}
-		l.copy, l.before = startCopy(l.conn, l.name, l.payload.Columns, binary), l.rows
+		l.copy, l.before = startCopy(l.conn, l.name, l.payload.Columns, l.binary), l.rows
 	}
-	l.rows += rows
-	return l.copy.write(ctx, data)
+	l.rows += records.Records
+	return l.copy.write(ctx, l.input)
+}
+
+// setInput converts records to the input of a binary COPY if it can, and of a text COPY otherwise.
+func (l *load) setInput(records *spool.Buffer) {
+	l.binary = l.binary && !l.rowSecurity
+	l.input = l.input[:0]
+	for record := range records.All() {
+		switch {
+		case !l.binary:
+			l.input = l.payload.Types.appendLine(l.input, record)
+		case hasText(record):
+			l.binary = false
+			l.setInput(records)
+			return
+		default:
+			l.input = append(l.input, record...)
+		}
+	}
 }
 
 func (l *load) endCopy(ctx context.Context) error {

@@ -47,6 +47,7 @@ func (m *member) Open(ctx context.Context, a runstate.Artifact, schema *columnar
 		return err
 	})
 	if err == nil {
+		w.types = typesOf(columnsOf(w.fields))
 		w.file, err = m.table.spool.Create(a)
 	}
 	if err != nil {
@@ -88,16 +89,18 @@ func (s *sink) hasReceipt(ctx context.Context, h runstate.Handle) (bool, error) 
 	return receipt != "", err
 }
 
-// spoolWriter stages a member's rows as the input of a text COPY. It needs no connection.
+// spoolWriter stages a member's rows. It needs no connection.
 type spoolWriter struct {
 	*member
 	artifact runstate.Artifact
 	fields   []field
+	types    tupleTypes
+	hasText  bool
 	file     *spool.Writer
 	parts    sync.Pool
 }
 
-func (w *spoolWriter) NewPart() format.Part { return newPart(&w.parts, w.fields, false) }
+func (w *spoolWriter) NewPart() format.Part { return newPart(&w.parts, w.fields, w.types) }
 
 func (w *spoolWriter) Append(_ context.Context, encoded format.Part) error {
 	p := encoded.(*part)
@@ -105,7 +108,8 @@ func (w *spoolWriter) Append(_ context.Context, encoded format.Part) error {
 		return fmt.Errorf("the columns of %s changed during the load", w.table.name)
 	}
 	defer w.parts.Put(p)
-	return w.file.Append(&p.text)
+	w.hasText = w.hasText || p.hasText
+	return w.file.Append(&p.records)
 }
 
 func (w *spoolWriter) Size() int64 { return w.file.Size() }
@@ -116,7 +120,7 @@ func (w *spoolWriter) Prepare(context.Context) (runstate.Handle, error) {
 		return runstate.Handle{}, err
 	}
 	t := w.table
-	p := payload{ID: t.id, Receipt: newReceipt(w.artifact, h.Digest), Mode: t.Mode, Scope: t.ReplaceWhere, Spooled: true}
+	p := payload{ID: t.id, Receipt: newReceipt(w.artifact, h.Digest), Mode: t.Mode, Scope: t.ReplaceWhere, Spooled: true, Types: w.types, HasText: w.hasText}
 	for _, f := range w.fields {
 		p.Columns = append(p.Columns, f.name)
 	}

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -100,7 +99,6 @@ func (s *sink) writtenColumns(h runstate.Handle) ([]string, error) {
 		_, p, err := s.decode(h)
 		return p.Columns, err
 	}
-	var columns upsert.Columns
-	err := json.Unmarshal(h.Payload, &columns)
+	columns, err := upsert.ColumnsOf(h)
 	return slices.Concat(columns.Key, columns.Values), err
 }

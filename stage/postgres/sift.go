@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
 // sifter loads batches under savepoints and leaves out the rows that the server refuses. A batch
@@ -21,7 +22,7 @@ type sifter struct {
 	check  string                                // statements that run the deferred checks
 	stopAt func(row int, e *pgconn.PgError) bool // optional; ends the sifting with e
 	part   part
-	data   []byte
+	tried  spool.Buffer
 }
 
 // candidate is an encoded row of a batch.
@@ -39,7 +40,6 @@ func (w *writer) Sift(ctx context.Context, b *columnar.Batch) (refused []*format
 	}
 	if w.sifter == nil {
 		w.sifter, err = w.newSifter(ctx)
-		w.textOnly.Store(true) // Append needs nothing else
 	}
 	if err == nil {
 		refused, err = w.sifter.sift(ctx, b)
@@ -53,7 +53,7 @@ func (w *writer) Sift(ctx context.Context, b *columnar.Batch) (refused []*format
 // newSifter chooses the constraints to check after each step. Those that the DELETE of a replace has
 // violated for now stay deferred until all rows are loaded.
 func (l *load) newSifter(ctx context.Context) (*sifter, error) {
-	s := &sifter{load: l, part: part{fields: l.fields}}
+	s := &sifter{load: l, part: part{fields: l.fields, tuples: l.payload.Types != nil}}
 	own, err := dbconn.Query(ctx, l.conn, withTree+`SELECT DISTINCT connamespace::regnamespace || '.' || quote_ident(conname)
 		FROM pg_constraint WHERE conrelid IN (TABLE tree) AND condeferrable AND conparentid = 0`, l.name)
 	if err != nil {
@@ -91,13 +91,13 @@ func (s *sifter) attempt(ctx context.Context, check string, f func() error) (ref
 
 // try stores all of rows or none.
 func (s *sifter) try(ctx context.Context, rows []candidate) (*pgconn.PgError, error) {
-	s.data = s.data[:0]
+	s.tried.Reset()
 	for _, r := range rows {
-		s.data = append(s.data, r.data...)
+		s.tried.Add(r.data)
 	}
 	sent, stored := s.rows, s.stored
 	refusal, err := s.attempt(ctx, s.check, func() error {
-		err := s.send(ctx, s.data, int64(len(rows)), s.part.hasBinary)
+		err := s.send(ctx, &s.tried)
 		if ended := s.endCopy(ctx); err == nil {
 			err = ended
 		}
@@ -164,18 +164,16 @@ func (s *sifter) pass(ctx context.Context, rows []candidate) (failed []candidate
 	return failed, nil
 }
 
-// encode returns a batch's rows as input for COPY, and the errors of those that have no such form.
+// encode returns a batch's rows as records, and the errors of those that have none.
 func (s *sifter) encode(b *columnar.Batch) (rows []candidate, refused []*format.DataError) {
 	p := &s.part
-	p.text.Reset()
-	p.binary, p.hasBinary = p.binary[:0], !s.needsText
-	var lines [][]byte // both kinds of slice stay valid if their buffer grows
+	p.records.Reset()
 	cursors := p.cursors(b)
 	for row := range b.Rows {
-		text, binary := len(p.text.Data), len(p.binary)
+		start := len(p.records.Data) + 4 // after the length
 		i, err := p.row(b, cursors)
 		if err == nil {
-			rows, lines = append(rows, candidate{row: row, data: p.binary[binary:]}), append(lines, p.text.Data[text+4:])
+			rows = append(rows, candidate{row: row, data: p.records.Data[start:]}) // it stays valid if the buffer grows
 			continue
 		}
 		err.Row = int64(row) + 1
@@ -186,12 +184,9 @@ func (s *sifter) encode(b *columnar.Batch) (rows []candidate, refused []*format.
 				cursors[i].Skip()
 			}
 		}
-		for _, cursor := range cursors[i+1:] {
-			cursor.Skip()
+		for later := i + 1; later < len(cursors); later++ {
+			cursors[later].Skip()
 		}
-	}
-	for i := 0; i < len(rows) && !p.hasBinary; i++ {
-		rows[i].data = lines[i]
 	}
 	return rows, refused
 }

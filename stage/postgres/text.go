@@ -10,6 +10,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
+const textNull = `\N`
+
 // The character that follows the backslash, for each byte that must be escaped.
 var (
 	copyEscapes  = [256]byte{'\\': '\\', '\t': 't', '\n': 'n', '\r': 'r'}
@@ -50,6 +52,8 @@ func (f *field) appendText(dst []byte, b *columnar.Batch, cursor *columnar.Curso
 		return v.Append(dst, t, i)
 	}
 	switch text := b.Bytes(v.Str[i]); {
+	case f.passed != "":
+		return appendTextOf(dst, f.passed, text), nil
 	case t.Kind == columnar.Binary && f.kind == columnar.Binary:
 		return hex.AppendEncode(append(dst, `\x`...), text), nil
 	case array && bytes.HasPrefix(text, []byte("[")) && json.Valid(text):

@@ -16,7 +16,7 @@ type traits struct {
 	unlogged, selfReferencing bool
 	rowSecurity               bool // for this role
 	notifies                  bool // see triggersNotify
-	needsText                 bool // the load cannot start with a binary COPY
+	needsText                 bool // the load must not risk a change from a binary COPY to a text one
 }
 
 func (s *sink) readTraits(ctx context.Context, conn *pgconn.PgConn) (traits, error) {

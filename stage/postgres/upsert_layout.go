@@ -57,6 +57,9 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 	for _, f := range s.withOptions(newFields(source.Columns, matched)) {
 		fields[f.index] = upsert.Field{Name: f.name, NotNull: f.notNull && !facts.MayFillIn, Encode: f.appendChecked,
 			Verify: func(ctx context.Context, values [][]byte) error { return s.verify(ctx, f.column, values) }}
+		if f.holdsSource() {
+			fields[f.index].EncodeBulk, fields[f.index].BulkType = f.appendBulk, f.base
+		}
 	}
 	l = source.Layout(fields)
 	l.Check = func(op upsert.Op) error {

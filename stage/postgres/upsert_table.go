@@ -21,6 +21,7 @@ type keyedTable struct {
 	key      []keyColumn
 	written  []column // the key, then the values
 	arrays   []array  // for written, and then for Op.From
+	input    []byte   // of the last COPY
 	traits   upsert.Traits
 	separate bool // ON CONFLICT would fail or use up a sequence value
 }

@@ -48,6 +48,7 @@ func (l *memberLoad) identify(ctx context.Context, row int64) string {
 			return ""
 		}
 	}
+	line = l.payload.Types.appendLine(nil, line)
 	first := line[:bytes.IndexAny(line, "\t\n")]
 	return fmt.Sprintf(" (in the row with {%q:%.100q})", l.payload.Columns[0], first)
 }

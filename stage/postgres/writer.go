@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -18,12 +17,11 @@ import (
 // writer stages one artifact.
 type writer struct {
 	*load
-	sifter   *sifter       // set once Sift is loading the rows
-	textOnly atomic.Bool   // once set, it stays set, so a load has at most two COPY statements
-	file     *spool.Writer // nil if the transaction will be prepared
-	digest   *runstate.Hasher
-	handle   runstate.Handle // Digest is preset for a rebuild
-	gid      string          // set once PREPARE TRANSACTION has been sent
+	sifter *sifter       // set once Sift is loading the rows
+	file   *spool.Writer // nil if the transaction will be prepared
+	digest *runstate.Hasher
+	handle runstate.Handle // Digest is preset for a rebuild
+	gid    string          // set once PREPARE TRANSACTION has been sent
 }
 
 var errEnded = errors.New("the transaction has already ended")
@@ -41,7 +39,8 @@ func (s *sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *col
 }
 
 func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, p payload, digest string) (stage.Writer, error) {
-	p.Columns = nil
+	original := p.Types
+	p.Columns, p.Types = nil, nil
 	l, err := s.beginLoad(ctx, a, p)
 	if err != nil {
 		return nil, err
@@ -50,7 +49,10 @@ func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *colum
 		Name: a.Name(), Sink: a.Sink, Attempt: a.Attempt, Subtask: a.Subtask, Checkpoint: a.Checkpoint, Place: s.to, Backend: backendName, Digest: digest}}
 	l.payload.Spooled = !s.prepares || l.notifies
 	err = w.mapColumns(ctx, schema)
-	if w.textOnly.Store(l.needsText); err == nil && l.payload.Spooled {
+	if digest != "" {
+		w.encodeAs(original)
+	}
+	if err == nil && l.payload.Spooled {
 		w.file, err = s.spool.Create(a)
 	}
 	if err != nil {
@@ -64,9 +66,23 @@ func (l *load) mapColumns(ctx context.Context, schema *columnar.Schema) (err err
 	l.fields, err = l.writableFields(ctx, l.conn, schema)
 	for _, f := range l.fields {
 		l.payload.Columns = append(l.payload.Columns, f.name)
-		l.needsText = l.needsText || f.array || f.kind == 0
 	}
+	if !l.needsText {
+		l.payload.Types = typesOf(columnsOf(l.fields))
+	}
+	l.binary = l.payload.Types != nil
 	return err
+}
+
+// encodeAs makes a rebuild produce the records of the original, whose columns may have had other types.
+func (l *load) encodeAs(types tupleTypes) {
+	l.binary = !l.needsText && types.suit(columnsOf(l.fields))
+	l.payload.Types = types
+	for i := range min(len(types), len(l.fields)) {
+		if f := &l.fields[i]; f.base != types[i] {
+			f.base, f.kind, f.direct = types[i], kinds[types[i]], false
+		}
+	}
 }
 
 func (s *sink) writableFields(ctx context.Context, conn *pgconn.PgConn, schema *columnar.Schema) ([]field, error) {
@@ -81,7 +97,7 @@ func (s *sink) writableFields(ctx context.Context, conn *pgconn.PgConn, schema *
 	return fields, nil
 }
 
-func (w *writer) NewPart() format.Part { return newPart(&w.parts, w.fields, !w.textOnly.Load()) }
+func (w *writer) NewPart() format.Part { return newPart(&w.parts, w.fields, w.payload.Types) }
 
 func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 	if w.conn == nil {
@@ -92,22 +108,18 @@ func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 		return w.fail(ctx, fmt.Errorf("the columns of %s changed during the load", w.name))
 	}
 	var err error
-	switch {
-	case w.sifter != nil: // it has loaded these rows
-	case p.hasBinary && !w.textOnly.Load():
-		err = w.send(ctx, p.binary, p.text.Records, true)
-	default:
-		w.textOnly.Store(true)
-		err = w.send(ctx, p.lines(), p.text.Records, false)
+	if w.sifter == nil { // otherwise it has loaded these rows
+		err = w.send(ctx, &p.records)
 	}
 	if err == nil && w.file != nil {
-		err = w.file.Append(&p.text)
+		err = w.file.Append(&p.records)
 	}
 	if err != nil {
 		return w.fail(ctx, err)
 	}
-	_, _ = w.digest.Write(p.text.Data) // cannot fail
-	w.handle.Rows += p.text.Records
+	_, _ = w.digest.Write(p.records.Data) // cannot fail
+	w.payload.HasText = w.payload.HasText || p.hasText
+	w.handle.Rows += p.records.Records
 	w.handle.Bytes += p.Size()
 	w.parts.Put(p)
 	return nil

@@ -55,8 +55,12 @@ func (r *resolution) fitNative(ctx context.Context) error {
 		return err
 	}
 	for _, c := range columns {
-		if !c.used && isNarrower(c.Type) && r.tablesHold(c) {
-			p.Resolved.Verbatim = append(p.Resolved.Verbatim, c.Name)
+		if c.used || !isNarrower(c.Type) || !r.tablesHold(c) {
+			continue
+		}
+		p.Resolved.Verbatim = append(p.Resolved.Verbatim, c.Name)
+		if c.Native.Binary && slices.Equal(c.outputs, []string{c.Name}) {
+			p.Resolved.Binary = append(p.Resolved.Binary, c.Name)
 		}
 	}
 	return nil

@@ -40,8 +40,9 @@ func (db *database) NativeTypes(ctx context.Context, _ sqldb.Relation, fields []
 		Dimensions, Declared int
 	}
 	rows, err := dbconn.Collect[nativeType](db.Query(ctx, nativeTypes, columnArrays(columns)...))
-	for _, row := range rows {
-		t := columnar.Native{Family: row.Family, Type: row.Type}
+	for i, row := range rows {
+		read := fields[i].Own.(wire)
+		t := columnar.Native{Family: row.Family, Type: row.Type, Binary: read.format == binaryFormat && !read.array && row.Type != ""}
 		switch nested := row.Dimensions; {
 		case nested > 1: // the elements are arrays themselves, which takes a domain
 			t = columnar.Native{Family: t.Family + "[]"}

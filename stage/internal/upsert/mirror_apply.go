@@ -30,7 +30,7 @@ func (x *mirrorTx) applyAll(ctx context.Context) error {
 		if !t.copies {
 			continue
 		}
-		if err := t.sink.insertRows(ctx, &t.applier, t.copiedRows(ctx), x.do); err != nil {
+		if err := x.insertCopy(ctx, t); err != nil {
 			return t.blame(err)
 		}
 		_ = x.do(t.close) // it has only read

@@ -84,6 +84,8 @@ func (p *part) encodeChanges(b *columnar.Batch, inputs []input, kinds *columnar.
 	for row := range b.Rows {
 		start := p.out.Begin()
 		p.out.Data, p.unchanged = changes.appendPrefix(p.out.Data, b, row), changes.unchanged
+		p.inBulk = p.allowsBulk && changes.sequence[row] == changecolumn.Copied
+		p.hasBulk = p.hasBulk || p.inBulk
 		i, _ := kinds.Next()
 		if kind := b.Bytes(kinds.Vector().Str[i]); string(kind) == changecolumn.Truncate {
 			p.out.Data = append(p.out.Data, byte(truncateRow), 0)

@@ -21,11 +21,12 @@ type mirrorTable struct {
 	receipt receipt
 	rank    int // parents have a lower one
 
-	shared  SharedTx
-	columns Columns
-	tx      MirrorTx
-	applier applier
-	reduced map[string]SQLTable // without the unchanged columns
+	shared    SharedTx
+	columns   Columns
+	bulkTypes []string // of the copied rows
+	tx        MirrorTx
+	applier   applier
+	reduced   map[string]SQLTable // without the unchanged columns
 
 	file   *spool.Reader // nil once the changes have been read
 	next   change        // valid while file is open
@@ -42,6 +43,8 @@ func (t *mirrorTable) open(ctx context.Context, shared SharedTx) (err error) {
 	if _, t.columns, err = t.sink.decode(t.handle); err != nil {
 		return err
 	}
+	p, _ := decodePayload(t.handle) // it has just been decoded
+	t.bulkTypes = p.BulkTypes
 	table, err := t.sink.store.Table(ctx, t.columns)
 	if err != nil {
 		return err
@@ -92,21 +95,6 @@ func (t *mirrorTable) advance() error {
 			}
 			return nil
 		}
-	}
-}
-
-// copiedRows returns the rows of the table's copy.
-func (t *mirrorTable) copiedRows(ctx context.Context) opSource {
-	return func(visit func(Op) error) error {
-		var seq int64
-		return t.sink.read(ctx, t.handle, 0, func(record []byte) error {
-			c := decodeChange(record)
-			if seq++; c.sequence != changecolumn.Copied {
-				return nil
-			}
-			c.Seq = seq
-			return visit(c.Op)
-		})
 	}
 }
 

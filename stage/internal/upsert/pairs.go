@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
 
@@ -171,8 +170,8 @@ func (p *publisher) readKinds(ctx context.Context, f File, skip int64, visit fun
 
 // marksUpdates reports whether a spool file tells update_after from insert. Older releases' do not.
 func marksUpdates(h runstate.Handle) bool {
-	var p payload
-	return json.Unmarshal(h.Payload, &p) == nil && p.MarksUpdates
+	p, err := decodePayload(h)
+	return err == nil && p.MarksUpdates
 }
 
 var _ stage.Pairer = (*writer)(nil)

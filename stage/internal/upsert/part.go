@@ -38,6 +38,10 @@ type part struct {
 	after     bool // the current row is to be marked
 	hasBefore bool
 	unchanged []byte // for each of the current row's values, 1 if a mirror keeps its own; may be empty
+
+	allowsBulk bool // the rows of a copy take Field.EncodeBulk
+	inBulk     bool // the current row does
+	hasBulk    bool
 }
 
 // input is a field's position in a batch.
@@ -119,8 +123,11 @@ func (p *part) appendRow(b *columnar.Batch, inputs []input, row int, change stag
 				data = append(data, 0)
 			}
 		case !in.IsNull():
-			field := len(data)
-			if data, err = f.Encode(append(data, 0), b, &in.Cursor); err == ErrUnchecked {
+			field, encode := len(data), f.Encode
+			if p.inBulk {
+				encode = f.EncodeBulk
+			}
+			if data, err = encode(append(data, 0), b, &in.Cursor); err == ErrUnchecked {
 				in.remember(data[field+1:], row)
 			} else if err != nil {
 				return badRow(err, f.Name)

@@ -130,13 +130,38 @@ func (s *Sink) keyed() bool { return len(s.cfg.PrimaryKey) > 0 }
 type payload struct {
 	Identity string `json:"identity"`
 	Columns
-	MarksUpdates bool `json:"marks_updates,omitempty"`
+	MarksUpdates bool     `json:"marks_updates,omitempty"`
+	BulkTypes    []string `json:"bulk_types,omitempty"` // of the rows of a mirror's copy
+}
+
+// encode wraps a payload with BulkTypes in an array. A release would take its rows for text, and refuses that.
+func (p payload) encode() []byte {
+	if p.BulkTypes != nil {
+		return marshal([1]payload{p})
+	}
+	return marshal(p)
+}
+
+func decodePayload(h runstate.Handle) (payload, error) {
+	var wrapped [1]payload
+	if json.Unmarshal(h.Payload, &wrapped) == nil {
+		return wrapped[0], nil
+	}
+	var p payload
+	err := json.Unmarshal(h.Payload, &p)
+	return p, err
+}
+
+// ColumnsOf returns the columns that an artifact writes.
+func ColumnsOf(h runstate.Handle) (Columns, error) {
+	p, err := decodePayload(h)
+	return p.Columns, err
 }
 
 func (s *Sink) decode(h runstate.Handle) (runstate.Token, Columns, error) {
-	var p payload
+	p, invalid := decodePayload(h)
 	a, err := runstate.ParseName(h.Name)
-	if err != nil || json.Unmarshal(h.Payload, &p) != nil {
+	if err != nil || invalid != nil {
 		err = fmt.Errorf("%s is not a valid %s handle", h.Name, s.cfg.Backend)
 	} else if p.Identity != s.Identity() {
 		err = stage.ErrElsewhere

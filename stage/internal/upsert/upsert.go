@@ -128,6 +128,10 @@ type Field struct {
 	// Encode appends the cursor's next value, which is not NULL, and advances the cursor. An error
 	// other than ErrUnchecked makes the row a bad row; see BadValue.
 	Encode func(dst []byte, b *columnar.Batch, c *columnar.Cursor) ([]byte, error)
+	// EncodeBulk, if every field has it, replaces Encode for the rows of a mirror's copy. BulkType names
+	// its form; see BulkInserter.
+	EncodeBulk func(dst []byte, b *columnar.Batch, c *columnar.Cursor) ([]byte, error)
+	BulkType   string
 	// Verify asks the server about values for which Encode returned ErrUnchecked. It returns a
 	// BadValue if any of them is invalid.
 	Verify func(ctx context.Context, values [][]byte) error

@@ -121,6 +121,7 @@ func (s *Sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *col
 		return nil, err
 	}
 	w := &writer{ctx: ctx, sink: s, encoding: e, digest: lost.Digest, marks: e.rowKind >= 0 && (lost.Digest == "" || marksUpdates(lost))}
+	w.bulkTypes = bulkTypes(e.fields)
 	if err := s.guarded(ctx, func() (err error) { w.file, err = s.spool.Create(a); return err }); err != nil {
 		return nil, err
 	}
@@ -138,15 +139,17 @@ func (s *Sink) stagingEncoding(ctx context.Context, schema *columnar.Schema) (*e
 
 // writer spools one artifact.
 type writer struct {
-	ctx      context.Context // for Field.Verify, because Part.Encode takes none
-	sink     *Sink
-	encoding *encoding
-	file     *spool.Writer
-	digest   string // that a rebuilt artifact must have
-	marks    bool   // see marksUpdates
-	pairs    pairing
-	tracked  int64 // rows
-	trial    *trial
+	ctx       context.Context // for Field.Verify, because Part.Encode takes none
+	sink      *Sink
+	encoding  *encoding
+	file      *spool.Writer
+	digest    string   // that a rebuilt artifact must have
+	marks     bool     // see marksUpdates
+	bulkTypes []string // for the rows of a copy, if any
+	hasBulk   bool
+	pairs     pairing
+	tracked   int64 // rows
+	trial     *trial
 }
 
 func (w *writer) NewPart() format.Part {
@@ -156,11 +159,13 @@ func (w *writer) NewPart() format.Part {
 	}
 	p.out.Reset()
 	p.ctx, p.encoding, p.marks, p.after, p.hasBefore, p.unchanged = w.ctx, w.encoding, w.marks, false, false, nil
+	p.allowsBulk, p.inBulk, p.hasBulk = w.bulkTypes != nil, false, false
 	return p
 }
 
 func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 	defer w.sink.parts.Put(encoded)
+	w.hasBulk = w.hasBulk || encoded.(*part).hasBulk
 	if err := w.track(encoded.(*part)); err != nil {
 		return err
 	}
@@ -176,7 +181,11 @@ func (w *writer) Prepare(ctx context.Context) (h runstate.Handle, err error) {
 	}
 	s := w.sink
 	err = s.guarded(ctx, func() (err error) { h, err = w.file.Prepare(); return err })
-	h.Place, h.Backend, h.Payload = s.cfg.Place.To, s.cfg.Backend, marshal(payload{s.Identity(), w.encoding.Columns, w.marks})
+	p := payload{Identity: s.Identity(), Columns: w.encoding.Columns, MarksUpdates: w.marks}
+	if w.hasBulk {
+		p.BulkTypes = w.bulkTypes
+	}
+	h.Place, h.Backend, h.Payload = s.cfg.Place.To, s.cfg.Backend, p.encode()
 	return h, err
 }
 

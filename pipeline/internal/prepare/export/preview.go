@@ -81,7 +81,7 @@ func (exporter *Exporter) stream(ctx context.Context, spec plan.Plan, key string
 // preview writes the first rows of a table whose columns are resolved.
 func (t *table) preview(ctx context.Context, rows int64, f format.Writer, out io.Writer) (read task.Previewed, err error) {
 	p := t.Plan
-	p.Copied = false // rows must be decoded to be shown
+	p.Copied, p.Resolved.Binary = false, nil // rows must be decoded to be shown
 	t.Input, err = t.resolver.Bind(ctx, p, t.Source)
 	if err != nil {
 		return read, err

@@ -4,6 +4,7 @@ package pgsink
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
@@ -124,7 +125,8 @@ func TestSetReplaysScopedReplace(t *testing.T) {
 func TestStalledSetReleasesItsLocks(t *testing.T) {
 	t.Parallel()
 	// The process stalls at the second text, once it has sent the first.
-	for name, texts := range map[string][]string{"after the load": {"positions/", "-- ping"}, "in a COPY": {"COPY ", "424242"}} {
+	lateID := string(binary.BigEndian.AppendUint32(nil, 424_242))
+	for name, texts := range map[string][]string{"after the load": {"positions/", "-- ping"}, "in a COPY": {"COPY ", lateID}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := newSetDatabase(t, family)
@@ -149,7 +151,11 @@ func TestStalledSetReleasesItsLocks(t *testing.T) {
 			}
 			run := stalled.stage(rows{}, large, rows{1: 0})
 			go func() { loaded <- stalled.load(run) }()
-			<-reached
+			select {
+			case <-reached:
+			case err := <-loaded:
+				t.Fatalf("the load did not stall: %v", err)
+			}
 			s := other.openSet("parent replace"+brief, "child replace"+brief)
 			newer := s.stage(rows{2: 0}, rows{2: 2})
 			harness.Eventually(t, func() (bool, string) {

@@ -1,0 +1,145 @@
+package postgres
+
+import (
+	"encoding/binary"
+	"math"
+	"time"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/text/spelling"
+)
+
+// field maps a source column to a table column.
+type field struct {
+	column
+	index    int            // in the source
+	zone     *time.Location // see withOptions; usually nil
+	from     columnar.Type
+	native   string        // the source's type in PostgreSQL, or ""
+	passed   string        // set if the source's strings are the binary form of this base type
+	kind     columnar.Kind // of the column's base type; 0 if only the server can parse it
+	verbatim bool          // the source's bytes are the value's text
+	direct   bool          // appendDirect applies
+	exact    func(text []byte) bool
+	localize func(text []byte) []byte // may be nil
+
+	replacesNUL bool
+}
+
+func newFields(source []columnar.Column, matched []column) (fields []field) {
+	for i, to := range matched {
+		if to.generated {
+			continue
+		}
+		from := source[i]
+		f := field{column: to, index: i, from: from.Type, native: nativeType(from.Native), kind: kinds[to.base],
+			exact: sourceExactness(to, from), localize: localizer(to, from)}
+		if from.Native.Binary {
+			f.passed = parseBuiltIn(f.native).base
+		}
+		f.verbatim = f.from.Kind == columnar.String && f.passed == "" && !to.array
+		f.direct = f.storesUnchanged()
+		fields = append(fields, f)
+	}
+	return fields
+}
+
+// storesUnchanged reports whether the column has the source's kind and keeps every value of it, so that
+// nothing needs a value's text.
+func (f *field) storesUnchanged() bool {
+	keepsMicros := f.exact == nil || f.modifier < 0 || f.modifier == maxTimePrecision
+	switch {
+	case f.array || f.kind == 0:
+		return false
+	case f.passed != "":
+		return f.passed == f.base && (f.exact == nil || f.kind != columnar.Decimal && keepsMicros)
+	case f.from.Kind != f.kind || f.kind == columnar.Decimal:
+		return false
+	}
+	return keepsMicros
+}
+
+// appendDirect appends the binary form of a direct field's ith value.
+func (f *field) appendDirect(dst []byte, b *columnar.Batch, v *columnar.Vector, i int) ([]byte, *format.DataError) {
+	order := binary.BigEndian
+	if f.passed != "" {
+		return append(dst, b.Bytes(v.Str[i])...), nil
+	}
+	switch f.kind {
+	case columnar.String, columnar.JSON:
+		text, bad := f.withoutNUL(b.Bytes(v.Str[i]))
+		if f.kind == columnar.JSON && f.base == "jsonb" {
+			dst = append(dst, jsonbVersion)
+		}
+		return append(dst, text...), bad
+	case columnar.Binary:
+		return append(dst, b.Bytes(v.Str[i])...), nil
+	case columnar.Bool:
+		if v.Bool[i] {
+			return append(dst, 1), nil
+		}
+		return append(dst, 0), nil
+	case columnar.Int16:
+		return order.AppendUint16(dst, uint16(v.I32[i])), nil
+	case columnar.Int32:
+		return order.AppendUint32(dst, uint32(v.I32[i])), nil
+	case columnar.Int64:
+		return order.AppendUint64(dst, uint64(v.I64[i])), nil
+	case columnar.Float32:
+		return order.AppendUint32(dst, math.Float32bits(v.F32[i])), nil
+	case columnar.Float64:
+		return order.AppendUint64(dst, math.Float64bits(v.F64[i])), nil
+	case columnar.UUID:
+		return order.AppendUint64(order.AppendUint64(dst, uint64(v.I128[i].Hi)), v.I128[i].Lo), nil
+	case columnar.Date:
+		if days := v.I32[i]; columnar.MinDate <= days && days <= columnar.MaxDate {
+			return order.AppendUint32(dst, uint32(days-epochDays)), nil
+		}
+	case columnar.Time:
+		if micros := v.I64[i]; 0 <= micros && micros < microsPerDay {
+			return order.AppendUint64(dst, uint64(micros)), nil
+		}
+	case columnar.Timestamp, columnar.TimestampTZ:
+		if micros := v.I64[i]; columnar.MinTimestamp <= micros && micros <= columnar.MaxTimestamp {
+			return order.AppendUint64(dst, uint64(micros-epochMicros)), nil
+		}
+	}
+	_, outOfRange := v.Append(nil, f.from, i)
+	return dst, &format.DataError{Reason: outOfRange.Error()}
+}
+
+// checkedText returns the text to store for the cursor's next value, which is not NULL. The text may be in scratch.
+func (f *field) checkedText(scratch *[]byte, b *columnar.Batch, cursor *columnar.Cursor) (text []byte, bad *format.DataError) {
+	if f.verbatim {
+		i, _ := cursor.Next()
+		text = b.Bytes(cursor.Vector().Str[i])
+	} else {
+		var err error
+		if text, err = f.appendText((*scratch)[:0], b, cursor, f.array); err != nil {
+			return nil, &format.DataError{Reason: err.Error()}
+		}
+		*scratch = text
+	}
+	if f.from.Kind.Spans() || f.array {
+		if text, bad = f.withoutNUL(text); bad != nil {
+			return nil, bad
+		}
+	}
+	text = f.trimInteger(text)
+	if f.exact != nil && !f.exact(text) {
+		return nil, &format.DataError{Value: string(text), Reason: "cannot be stored exactly as " + f.declared, Advice: "correct the value or change the column's type"}
+	}
+	if f.localize != nil {
+		text = f.localize(text)
+	}
+	return text, nil
+}
+
+// trimInteger turns 4.0, which the server would refuse for an integer column, into 4.
+func (f *field) trimInteger(text []byte) []byte {
+	if spelling.IsInteger(f.kind) && !f.array {
+		return spelling.TrimZeroFraction(text)
+	}
+	return text
+}

@@ -1,0 +1,98 @@
+package postgres
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+var _ upsert.BulkInserter = mirrorTx{}
+
+// holdsSource reports whether the column has the source's own type and a binary form, so that its values
+// need neither a conversion nor a check.
+func (f *field) holdsSource() bool { return f.direct && f.native == f.declared }
+
+// appendBulk is upsert.Field.EncodeBulk for such a field.
+func (f *field) appendBulk(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) ([]byte, error) {
+	i, _ := cursor.Next()
+	dst, bad := f.appendDirect(dst, b, cursor.Vector(), i)
+	if bad != nil {
+		return nil, bad
+	}
+	return dst, nil
+}
+
+// InsertBulk runs a COPY, which is binary if the rows are and the columns still have their types.
+func (x mirrorTx) InsertBulk(ctx context.Context, ops []upsert.Op, types []string) error {
+	isBinary := tupleTypes(types).suit(x.written)
+	x.input = x.input[:0]
+	for _, op := range ops {
+		if isBinary {
+			x.input = appendBinaryRow(x.input, op, len(types))
+		} else {
+			x.input = appendTextRow(x.input, x.FromBulk(op, types))
+		}
+	}
+	var names []string
+	for _, c := range x.written {
+		names = append(names, c.name)
+	}
+	return x.run(ctx, func(ctx context.Context) error {
+		_, err := copyFrom(ctx, x.conn, x.name, names, isBinary, bytes.NewReader(x.input))
+		return err
+	})
+}
+
+func appendBinaryRow(dst []byte, op upsert.Op, columns int) []byte {
+	dst = binary.BigEndian.AppendUint16(dst, uint16(columns))
+	for _, rest := range [...]upsert.Tuple{op.Key, op.Values} {
+		for len(rest) > 0 {
+			var value []byte
+			if value, rest = rest.Next(); value == nil {
+				dst = append(dst, binaryNull...)
+			} else {
+				dst = append(binary.BigEndian.AppendUint32(dst, uint32(len(value))), value...)
+			}
+		}
+	}
+	return dst
+}
+
+func appendTextRow(dst []byte, op upsert.Op) []byte {
+	for _, values := range [...]upsert.Tuple{op.Key, op.Values} {
+		for _, value := range values.All() {
+			if value == nil {
+				dst = append(dst, textNull+"\t"...)
+			} else {
+				dst = append(appendEscaped(dst, value, &copyEscapes), '\t')
+			}
+		}
+	}
+	dst[len(dst)-1] = '\n'
+	return dst
+}
+
+// FromBulk implements upsert.BulkInserter.
+func (x mirrorTx) FromBulk(op upsert.Op, types []string) upsert.Op {
+	if types == nil {
+		return op
+	}
+	op.Key, op.Values = tupleAsText(op.Key, types), tupleAsText(op.Values, types[len(x.key):])
+	return op
+}
+
+func tupleAsText(values upsert.Tuple, types []string) (texts upsert.Tuple) {
+	texts = slices.Grow(texts, 2*len(values))
+	var scratch [64]byte
+	for i, value := range values.All() {
+		if value != nil {
+			value = appendTextOf(scratch[:0], types[i], value)
+		}
+		texts = texts.Append(value)
+	}
+	return texts
+}

@@ -1,0 +1,62 @@
+package postgres
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// A tuple is a row of a binary COPY: a 16-bit count, and each value after its 32-bit length. A value
+// that only the server can parse is text instead. Its length and the count then have their top bit set.
+const textFlag = 0x80
+
+func hasText(tuple []byte) bool { return tuple[0]&textFlag != 0 }
+
+// tupleTypes has the base type of each value of some tuples. It is nil for lines of text.
+type tupleTypes []string
+
+// typesOf returns the types of the tuples for some columns, or nil if one has no binary form here.
+func typesOf(columns []column) (types tupleTypes) {
+	for _, c := range columns {
+		if c.array || kinds[c.base] == 0 {
+			return nil
+		}
+		types = append(types, c.base)
+	}
+	return types
+}
+
+func columnsOf(fields []field) (columns []column) {
+	for _, f := range fields {
+		columns = append(columns, f.column)
+	}
+	return columns
+}
+
+// suit reports whether a binary COPY into the columns would read the tuples as they were meant.
+func (types tupleTypes) suit(columns []column) bool {
+	return types != nil && slices.Equal(types, typesOf(columns))
+}
+
+// appendLine appends a record as a line of a text COPY.
+func (types tupleTypes) appendLine(dst, record []byte) []byte {
+	if types == nil {
+		return append(dst, record...)
+	}
+	var scratch [64]byte
+	rest := record[2:]
+	for _, base := range types {
+		length := rest[:4]
+		if rest = rest[4:]; string(length) == binaryNull {
+			dst = append(dst, textNull+"\t"...)
+			continue
+		}
+		size := binary.BigEndian.Uint32(length) &^ (textFlag << 24)
+		value := rest[:size]
+		if rest = rest[size:]; length[0]&textFlag == 0 {
+			value = appendTextOf(scratch[:0], base, value)
+		}
+		dst = append(appendEscaped(dst, value, &copyEscapes), '\t')
+	}
+	dst[len(dst)-1] = '\n'
+	return dst
+}

@@ -117,6 +117,7 @@ func (t *Tally) AddNumber(text []byte) {
 func (t *Tally) Sample(csv bool) *columnar.Sample {
 	isDecimal := t.Type().Kind == columnar.Decimal
 	s := &columnar.Sample{Extent: t.Census.Extent(), Integral: isDecimal && t.traits&fractional == 0, Codes: t.codes > t.fits}
+	s.NonFinite = t.shapes == shapeNonFinite
 	if t.shapes == shapeText && 2*t.dates.count > t.notated.count+t.others.count {
 		s.Date = t.dates.first
 	}

@@ -35,6 +35,8 @@ type Resolver struct {
 	Written *origin.Written
 	// Copies means that an incremental run reads the whole table, or all that follows its start.
 	Copies bool
+	// TriesSample means that the caller starts over without it if a plan with Resolved.Sampled meets a bad row.
+	TriesSample bool
 }
 
 // runs returns a job's working set, or all its runs.
@@ -71,6 +73,7 @@ type resolution struct {
 	previous *previousExport
 	tables   []*table          // that exist
 	rows     int64             // sampled from a text source
+	found    []columnar.Column // by inference
 	first    bool              // the job has no earlier columns
 	added    []string          // the columns that its previous export lacked
 	earlier  []runstate.Column // those that it had
@@ -109,7 +112,16 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 		r.written = *resolver.Written
 	}
 	r.warnAboutPolicy()
-	if spec.Infer {
+	if sampled := r.trySample(ctx); sampled != nil {
+		return sampled.Resolution, nil
+	}
+	err = r.resolve(ctx)
+	return r.Resolution, spec.Mask(err)
+}
+
+// resolve is the part of Explain that depends on the source's rows.
+func (r *resolution) resolve(ctx context.Context) (err error) {
+	if r.Plan.Infer {
 		err = r.infer(ctx)
 	} else {
 		err = r.checkDeclared(ctx)
@@ -131,7 +143,7 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 		r.warnAboutJSONLengths()
 		r.warnAboutReaders(ctx)
 	}
-	return r.Resolution, spec.Mask(err)
+	return err
 }
 
 // checkDeclared resolves a plan that declares all of its columns, or copies records without any.
@@ -167,7 +179,7 @@ func (r *resolution) infer(ctx context.Context) error {
 	if err != nil {
 		return outcome.SourceFailure(err)
 	}
-	r.sourceDigest = DigestOfColumns(found)
+	r.found, r.sourceDigest = found, DigestOfColumns(found)
 	for _, c := range found {
 		if c.Sample != nil {
 			r.rows = max(r.rows, c.Sample.Rows)

@@ -39,6 +39,9 @@ func (ar *Active) classify(err error) error {
 		}
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nEarlier checkpoints have already published %s. To continue from there, %s "+
 			"and run the same command again. To leave the export partial, run `%s`", data, outcome.Count(ar.State().Begun.Chain.Rows, "row", "rows"), fix, runner.Command("abandon %s", run))
+	case ended && badData && ar.Plan.Resolved.Sampled:
+		data.Advice = "the run's types came from a sample; run the job again, which widens them if it can"
+		return outcome.Fail(outcome.BadData, "", data)
 	case ended && badData:
 		return outcome.Fail(outcome.BadData, "", tablename.Attribute(data, err))
 	case ended && errors.Is(err, stage.ErrBusy):

@@ -24,13 +24,14 @@ import (
 // draft has the services of one attempt to prepare a run.
 type draft struct {
 	*Exporter
-	index    *history.JobIndex
-	readOnly bool // it only reports what a run would do
+	index       *history.JobIndex
+	readOnly    bool // it only reports what a run would do
+	triesSample bool // see schema.Resolver
 }
 
 // newDraft returns a draft whose index the caller closes.
 func (exporter *Exporter) newDraft(readOnly bool) draft {
-	return draft{exporter, &history.JobIndex{Scanner: exporter.Scanner, ReadOnly: readOnly}, readOnly}
+	return draft{Exporter: exporter, index: &history.JobIndex{Scanner: exporter.Scanner, ReadOnly: readOnly}, readOnly: readOnly}
 }
 
 // prepared is the result of all phases. After a failure, it has what the completed ones have found.

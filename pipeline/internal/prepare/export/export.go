@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -93,6 +94,7 @@ type command struct {
 	compared   []schema.Change          // likewise
 	findings   []health.Finding         // for the request's result
 	mayRetract bool
+	infersAll  bool // a sample has not been enough
 	restarts   int  // in a row
 	reloading  bool // a warning has said that a committed key is exported again
 }
@@ -108,6 +110,7 @@ const (
 	nextPart               // a part of a load or log is committed, and more follows
 	startOver              // the run has released its snapshot, to let the application go first
 	replan                 // some tables are stale or have failed, so a new run copies them or leaves them out
+	inferAll               // a row does not fit the sampled types, which the job may widen
 	redoEmpty              // the key is committed, but its replace had no rows and has kept the old ones
 	restart                // the run has lost a race, or the result is a predecessor's
 	done
@@ -152,6 +155,11 @@ func (c *command) run(ctx context.Context) {
 			c.startOver(ctx)
 		case replan:
 			c.replan(ctx)
+		case inferAll:
+			c.Log.Info("a row does not fit the sampled types, so they are inferred again from the whole source")
+			c.infersAll = true
+			c.log.attempt++
+			c.result, c.err = nil, c.renew(ctx)
 		case redoEmpty:
 			c.req.Again++
 			c.result, c.err = nil, c.renew(ctx)
@@ -188,12 +196,29 @@ func (c *command) decide(ctx context.Context) step {
 		return startOver
 	case errors.Is(c.failure(), errRedoEmpty):
 		return redoEmpty
+	case c.sampleFailed():
+		return inferAll
 	case c.amendExceptions():
 		return replan
 	case c.mustRestart():
 		return restart
 	}
 	return done
+}
+
+// sampleFailed reports whether an attempt whose types came from a sample has met a bad row, and left nothing.
+func (c *command) sampleFailed() bool {
+	if _, badRow := errors.AsType[*format.DataError](c.failure()); !badRow || c.infersAll {
+		return false
+	}
+	if c.result == nil {
+		return c.tables != nil && c.tables.Root.Plan.Resolved.Sampled
+	}
+	if c.result.Outcome != runstate.Aborted {
+		return false
+	}
+	p, err := plan.Decode(c.result.State().Begun.Plan)
+	return err == nil && p.Resolved.Sampled
 }
 
 // amendExceptions reports whether the last attempt calls for other exceptions, and can be taken back.
@@ -295,6 +320,7 @@ func (c *command) beginNew(ctx context.Context) (*outcome.Result, error) {
 	c.req.Env = new(*c.Env)
 	c.req.Log = slog.New(c.log)
 	d := c.newDraft(false)
+	d.triesSample = !c.infersAll
 	p, err := d.prepare(ctx, c.req, c.tracker)
 	defer p.opened.close()
 	defer d.index.Close()

@@ -1,0 +1,97 @@
+package pipeline_test
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate/vfs"
+)
+
+// evolving returns a job on a source of 40,000 rows whose column v has one value, except in the last row.
+func evolving(t *testing.T, usual, last string) (_ *world, _ pipeline.Plan, size int) {
+	w := newWorld(t, *seed, 0)
+	var text strings.Builder
+	text.WriteString("id,v\n")
+	for i := range 39_999 {
+		fmt.Fprintf(&text, "%0100d,%s\n", i, usual)
+	}
+	text.WriteString("0," + last + "\n")
+	must(t, write(w.mem.Outside(), "/src/late.csv", text.String()))
+	p := w.copied()
+	p.Source = pipeline.SourcePlan{Path: "/src/late.csv", Format: "csv", SampleRows: 100}
+	p.Sinks = []pipeline.SinkPlan{{To: outA, Format: "parquet", Ext: "parquet"}}
+	p.Infer, p.Evolve, p.AddColumns = true, true, true
+	p.Subtasks, p.Checkpoint.Bytes = 1, 1<<20
+	return w, p, text.Len()
+}
+
+func TestEvolveReadsOnceIfTheSampleHolds(t *testing.T) {
+	for _, c := range []struct {
+		usual, last, want string
+		passes            int64 // a failed attempt takes two, since it counts the bad row's line
+	}{
+		{"1", "2", "int64", 1},
+		{"a", "2", "string", 1},
+		{"1", "2.5", "decimal(18,4)", 4},
+		{"1", "007", "string", 4},
+		{"2026-01-02", "soon", "string", 4},
+		{"", "2", "int64", 2},
+		{"NaN", "2", "float64", 2},
+	} {
+		t.Run(c.usual+" then "+c.last, func(t *testing.T) {
+			t.Parallel()
+			w, p, size := evolving(t, c.usual, c.last)
+			var read atomic.Int64
+			w.mem.OnOp(func(op vfs.Op) vfs.Fault {
+				if op.Name == vfs.OpRead && op.Path == p.Source.Path {
+					read.Add(int64(op.Bytes))
+				}
+				return vfs.Fault{}
+			})
+			e, _ := w.process()
+			results := e.Run(t.Context(), p, "k", 0)
+			if len(results) != 1 || pipeline.WorstOf(results) != pipeline.Done {
+				t.Fatal(show(results))
+			}
+			state := results[0].State()
+			if got := state.Begun.Columns[1].Type; got != c.want || state.Rows() != 40_000 {
+				t.Errorf("%d rows of the type %s, want %s", state.Rows(), got, c.want)
+			}
+			if passes := read.Load() / int64(size); passes != c.passes {
+				t.Errorf("the source was read %d times, want %d", passes, c.passes)
+			}
+		})
+	}
+}
+
+// A run that was interrupted before it met the row is replaced too.
+func TestInterruptedRunFromASample(t *testing.T) {
+	t.Parallel()
+	w, p, _ := evolving(t, "1", "x")
+	w.mem.OnOp(func(op vfs.Op) vfs.Fault {
+		if op.Name == vfs.OpCreate && strings.Contains(op.Path, "-000003") {
+			return vfs.Die()
+		}
+		return vfs.Fault{}
+	})
+	e, _ := w.process()
+	e.Run(t.Context(), p, "k", 0)
+	w.mem.OnOp(nil)
+	w.mem.ProcessDeath(false)
+
+	resumed := w.fork()
+	e, _ = resumed.process()
+	if r := e.Resume(t.Context(), nil, pipeline.Carry{}); pipeline.WorstOf(r) != pipeline.BadData || !strings.Contains(show(r), "run the job again") {
+		t.Fatal(show(r))
+	}
+	for _, w := range []*world{w, resumed} {
+		e, _ = w.process()
+		results := e.Run(t.Context(), p, "k", 0)
+		if pipeline.WorstOf(results) != pipeline.Done || results[len(results)-1].State().Rows() != 40_000 {
+			t.Fatal(show(results))
+		}
+	}
+}

@@ -5,9 +5,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from ..datasets import Table, parquet_rows, query, write_lines
-from ..harness import OURS, Bench
+from ..harness import OURS, Bench, data_files
 from ..programs import PEERS, Command, Failure, Packages, run
 from ..results import Row, Sample, versus
+from .sources import postgres_with
 
 
 def pyiceberg(b: Bench) -> tuple[str, Command]:
@@ -15,7 +16,7 @@ def pyiceberg(b: Bench) -> tuple[str, Command]:
     return packages.label("pyiceberg"), [packages.python, "-B", PEERS / "iceberg.py", b.out]
 
 
-def export(b: Bench, source: Path) -> Command:
+def export(b: Bench, source: Path | str) -> Command:
     return b.export("--from", source, "--to", f"iceberg+sqlite://{b.out}/catalog.db", "--table=bench.orders", "--create-table", full=True)
 
 
@@ -35,6 +36,23 @@ def load(b: Bench) -> Iterator[Row]:
     samples, task = b.compare(tools, correct, 3, warm_up=True), f"CSV to Iceberg, {data.rows:,} mixed rows"
     yield versus(task, samples, note="Full build; the peer parses with pyarrow", headline="CSV to Iceberg")
     yield Row(f"{task}, unsorted, into 83 partitions", samples["clinkctl by month"], note="Full build; inferred columns")
+
+
+def from_postgres(b: Bench) -> Iterator[Row]:
+    """Shows what the table format costs, by the same export to a directory."""
+    (pg, data), (_, peer), copy = postgres_with(b, [b.size(1_000_000)]), pyiceberg(b), b.scratch / "copy.parquet"
+
+    def correct(tool: str) -> bool:
+        if tool != OURS:
+            return data.matches(data_files(b.out))
+        run(*peer, "scan", copy)
+        return data.matches([copy])
+
+    tools: dict[str, Command] = {
+        OURS: [*export(b, pg.url), "--from-table=t0"],
+        "the same export to a directory": b.export("--from", pg.url, "--from-table=t0", "--to", f"{b.out}/", full=True),
+    }
+    yield versus(f"PostgreSQL {pg.version} to Iceberg, {data.rows:,} mixed rows", b.compare(tools, correct, 5, warm_up=True), note="Full build")
 
 
 def upsert(b: Bench) -> Iterator[Row]:

@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Under evolve and follow, any row may widen a column. Most runs have no such row, so a run first assumes
@@ -47,6 +48,9 @@ func (r *resolution) canStartOver() bool {
 	if len(r.Changes) > 0 || len(r.tables) < len(tables) || len(p.Resolved.Deferred) > 0 {
 		return false
 	}
+	if slices.ContainsFunc(r.tables, (*table).limitsText) {
+		return false
+	}
 	for _, c := range p.Columns {
 		if c.Value != "" || r.declares(c.Name) {
 			continue
@@ -58,6 +62,11 @@ func (r *resolution) canStartOver() bool {
 		}
 	}
 	return true
+}
+
+// limitsText reports whether the server may refuse a longer text, which an upsert learns only after its decision.
+func (t *table) limitsText() bool {
+	return slices.ContainsFunc(t.columns, func(c stage.TableColumn) bool { return c.Length > 0 })
 }
 
 // checksValues reports whether reading a sampled column as a type accepts only what inference would.

@@ -239,6 +239,9 @@ func (ar *Active) abortIfPermanent(ctx context.Context, settler *publish.Settler
 	if !foreign {
 		reason = outcome.WithoutValues(err)
 	}
+	if data && ar.Plan.Resolved.Sampled {
+		reason += " for the types of a sample, which the next run infers again from all rows"
+	}
 	lostSlot := foreign || errors.Is(err, publish.ErrSlotLost)
 	if ar.State().Begun.Continues() {
 		if lostSlot { // the export goes on from the winner's position

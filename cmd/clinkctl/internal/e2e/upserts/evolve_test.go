@@ -49,6 +49,11 @@ func evolveSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		}
 		d.assert("SELECT cast(n AS decimal(9,3)), s FROM t WHERE n > 2 ORDER BY id", "40001.150|long1\n400011.115|long11")
 	})
+	t.Run("LongerTextAfterSample", func(t *testing.T) {
+		d := newDatabase(t, server, "CREATE TABLE t (id varchar(2) PRIMARY KEY, s varchar(2))")
+		d.exits(0, d.job("t", "id", "id,s\na,a\nb,b\nc,long\n", evolve, "--sample-rows=2")...)
+		d.assert("SELECT count(*), max(s) FROM t", "3|long")
+	})
 	t.Run("TwoRunsAddOneColumn", func(t *testing.T) {
 		d := newDatabase(t, server, "CREATE TABLE t (id int)")
 		d.exits(0, d.job("t", "", "id\n1\n")...)

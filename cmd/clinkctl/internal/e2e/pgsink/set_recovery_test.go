@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -153,8 +154,8 @@ func TestStalledSetReleasesItsLocks(t *testing.T) {
 			go func() { loaded <- stalled.load(run) }()
 			select {
 			case <-reached:
-			case err := <-loaded:
-				t.Fatalf("the load did not stall: %v", err)
+			case <-time.After(harness.Timeout):
+				t.Fatal("the request was not sent")
 			}
 			s := other.openSet("parent replace"+brief, "child replace"+brief)
 			newer := s.stage(rows{2: 0}, rows{2: 2})

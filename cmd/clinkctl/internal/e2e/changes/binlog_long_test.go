@@ -58,11 +58,9 @@ func TestBinlogFaultsOfMirrors(t *testing.T) {
 		step:      "128KiB",
 	}
 	life.job = newBinlogJobOn(t, life.primary.host, mysqlBank+cascadingShop, toMirror, toMySQL)
-	// On 9.6.0, REPLACE cascades only at a replica, whose replication then stops.
+	// These cascades stop the server's own replication on 9.6.0, with errors 1452 and 1032.
 	if strings.HasPrefix(life.binlog.query("SELECT version()")[0], "9.6.0") {
-		for i, workload := range life.workloads {
-			life.workloads[i] = strings.ReplaceAll(workload, "REPLACE INTO shops", "INSERT IGNORE INTO shops")
-		}
+		life.faults = binlogFaults
 	}
 	t.Log("the rounds with copies:\n" + strings.Join(life.live(), "\n"))
 }

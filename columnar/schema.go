@@ -143,6 +143,9 @@ type Sample struct {
 	// Alternative, if not nil, is another type in which all the values can be read. It is for a
 	// column that already has a type other than the inferred one.
 	Alternative *Type
+	// Initial, if not nil, is a type with room for values that the source announces but does not have
+	// yet. It is for a column that has no type so far.
+	Initial *Type
 
 	Date string // the first value, if most are dates in a notation that is read as text
 

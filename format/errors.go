@@ -35,12 +35,6 @@ type DataError struct {
 // carrier holds the settings in an error's message as data, for the command line.
 type carrier = advice.Carrier //lint:ignore U1000 it is only embedded
 
-// These reasons show that a Value is not simply one of its Column.
-const (
-	UndeclaredKey = "is an undeclared key"       // it is the name of a JSON key
-	FieldTooLong  = "starts a field longer than" // it may be the rest of a line; the limit follows
-)
-
 // Unplaced is the Offset of an error that is about a value and not about a place, such as one that an encoder cannot write.
 const Unplaced = -1
 

@@ -59,6 +59,9 @@ type (
 	Coordination = cluster.Coordination
 	TaskRef      = cluster.TaskRef
 
+	WaitingSubmission = cluster.Waiting
+	WorkerAnswer      = cluster.Answer
+
 	Scope          = history.Scope
 	Activity       = history.Activity
 	PastExport     = history.Export
@@ -96,6 +99,9 @@ const (
 // ErrInterrupted means that a coordinator was stopped or superseded and should be executed again.
 var ErrInterrupted = cluster.ErrInterrupted
 
+// ErrDeclined means that a worker lacks something, so another should take the submission or task.
+var ErrDeclined = cluster.ErrDeclined
+
 // Worst returns the more severe of two codes.
 func Worst(a, b Code) Code { return outcome.Worst(a, b) }
 
@@ -113,6 +119,7 @@ type (
 	Inspection     = export.Inspection
 	InspectedTable = export.InspectedTable
 	GuessedTable   = export.GuessedTable
+	ListedTable    = export.ListedTable
 	TablePreview   = export.TablePreview
 	TablePosition  = position.TablePosition
 	TableResult    = outcome.TableResult

@@ -274,8 +274,8 @@ func TestWorkerRefusesSubmission(t *testing.T) {
 func TestSubmissionCoversUnencodedSettings(t *testing.T) {
 	handled := []string{
 		"Origin", "Overwrite", "FailOnSourceChange", "Former", "URL", "URLEnv", // in storedSubmission
-		"Amendment",            // position runs locally
-		"OtherSinks", "Strict", // set on local copies of a plan
+		"Amendment",                                // position runs locally
+		"OtherSinks", "Strict", "Views", "Printed", // set on local copies of a plan
 		"Vars", "Only", // set by the coordinator
 		"Env",                           // each worker reads its own
 		"Command", "WorkDir", "Literal", // only in plans that a cluster rejects
@@ -287,4 +287,46 @@ func TestSubmissionCoversUnencodedSettings(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestWorkerDeclinesOnlyWhatItLacks(t *testing.T) {
+	for setting, declines := range map[string]bool{`"future_setting":1`: true, `"connector":"command"`: false} {
+		c := newCluster(t, newWorld(t, 1, 2), "k", nil)
+		name := c.store.Names()[0]
+		request, err := c.store.Get(t.Context(), name)
+		must(t, err)
+		must(t, c.store.Replace(t.Context(), name, []byte(strings.Replace(string(request), `"format":"csv"`, `"format":"csv",`+setting, 1))))
+		_, err = c.worker().Coordinate(t.Context(), pipeline.Coordination{Workflow: runstate.Workflow{Submission: c.id}, MayDecline: true})
+		if errors.Is(err, pipeline.ErrDeclined) != declines || c.worker().SubmissionPending(c.id) != declines {
+			t.Errorf("%s: got %v", setting, err)
+		}
+	}
+}
+
+func TestCoordinatorRunsDeclinedTasks(t *testing.T) {
+	c := newCluster(t, newWorld(t, 1, clusterRows), "k", nil)
+	_, err := c.worker().Coordinate(t.Context(), pipeline.Coordination{Workflow: runstate.Workflow{Submission: c.id}, RunHere: c.runTask,
+		Dispatch: func(context.Context, pipeline.TaskRef) error { return pipeline.ErrDeclined }})
+	must(t, err)
+	c.checkWhole(t, sourceRows(clusterRows))
+}
+
+// No task ends before as many have started as the fleet has slots.
+func TestClusterFillsEverySlot(t *testing.T) {
+	const slots = 100
+	c := newCluster(t, newWorld(t, 1, 2*slots), "k", func(p *plan.Plan) { p.Source.SplitBytes = 1 })
+	var started atomic.Int64
+	full := make(chan struct{})
+	dispatch := func(ctx context.Context, task pipeline.TaskRef) error {
+		if task.Job == "job" { // not a scan
+			if started.Add(1) == slots {
+				close(full)
+			}
+			<-full
+		}
+		return c.runTask(ctx, task)
+	}
+	_, err := c.worker().Coordinate(t.Context(), pipeline.Coordination{Workflow: runstate.Workflow{Submission: c.id}, Dispatch: dispatch, Slots: func() int { return slots }})
+	must(t, err)
+	c.checkWhole(t, sourceRows(2*slots))
 }

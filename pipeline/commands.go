@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/doctor"
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/gc"
@@ -46,7 +47,9 @@ func (e *Engine) CheckSets(ctx context.Context, p plan.Plan, key string, again i
 // Run commits that change.
 func (e *Engine) Position(ctx context.Context, spec plan.Plan, again int) (PositionReport, error) {
 	exporter := e.parts()
-	return process.Guarded(ctx, exporter.Env, spec, func(ctx context.Context) (PositionReport, error) { return exporter.ReportPosition(ctx, spec, again) })
+	return process.Guarded(ctx, exporter.Env, spec, func(ctx context.Context) (PositionReport, error) {
+		return exporter.ReportPosition(ctx, spec, again)
+	})
 }
 
 // CarryOver makes a job continue the keys and part numbers that it has under a former path of the same
@@ -82,6 +85,11 @@ func (e *Engine) InspectTables(ctx context.Context, spec plan.Plan, key string, 
 // PreviewTables is Preview for a plan with many tables.
 func (e *Engine) PreviewTables(ctx context.Context, spec plan.Plan, key string, v TablePreview) ([]source.Rejected, error) {
 	return e.parts().PreviewTables(ctx, spec, key, v)
+}
+
+// ListTables returns the tables and views that the patterns of a plan match, with estimates of their rows.
+func (e *Engine) ListTables(ctx context.Context, spec plan.Plan) ([]ListedTable, error) {
+	return e.parts().ListTables(ctx, spec)
 }
 
 // GuessTables is GuessColumns for a plan with many tables.
@@ -171,8 +179,16 @@ func (e *Engine) Resume(ctx context.Context, names []string, opts ResumeOptions)
 }
 
 // Abandon aborts an undecided run. If the run turns out to have a commit record, it is finished instead.
-// It also dismisses the failed attempt with that ID.
+// It also dismisses the failed attempt with that ID, or stops the submission if it has no run yet.
 func (e *Engine) Abandon(ctx context.Context, id runstate.Token, why string) Result {
+	job, err := e.node().StopWaiting(id)
+	if err != nil {
+		return outcome.FailedResult(err)
+	}
+	if job != "" {
+		e.Log.Info("stopped a submission that had no run", "job", job, "id", id)
+		return Result{Job: job}
+	}
 	return e.attempts().Abandon(id, func() Result { return e.operator().Abandon(ctx, id, why) })
 }
 
@@ -199,39 +215,6 @@ func (e *Engine) FromSink(ctx context.Context, places []stage.Place) ([]FoundRun
 // AbandonFromSink deletes and returns the staged data of a run whose state is lost.
 func (e *Engine) AbandonFromSink(ctx context.Context, lost LostRun) ([]FoundRun, error) {
 	return e.operator().AbandonFromSink(ctx, lost)
-}
-
-// CheckSubmission rejects an export that the workers of a cluster could not run. It does no I/O.
-func (e *Engine) CheckSubmission(s Submission) error { return e.node().CheckSubmission(s) }
-
-// WorkflowID returns a name that is the same for all submissions of one export.
-func (e *Engine) WorkflowID(s Submission) (string, error) { return e.node().WorkflowID(s) }
-
-// Submit stores a request for Coordinate and returns its ID.
-func (e *Engine) Submit(s Submission) (runstate.Token, error) { return e.node().Submit(s) }
-
-// SubmissionDir returns a submission's directory in the state.
-func (e *Engine) SubmissionDir(id runstate.Token) string { return e.node().SubmissionDir(id) }
-
-// SubmissionPending reports whether a submission still awaits a coordinator's result.
-func (e *Engine) SubmissionPending(id runstate.Token) bool {
-	return e.node().SubmissionPending(id)
-}
-
-// SubmissionResults reads the results that Coordinate stored under name.
-func (e *Engine) SubmissionResults(id runstate.Token, name string) ([]Result, error) {
-	return e.node().SubmissionResults(id, name)
-}
-
-// Coordinate runs a submission and returns the name to pass to SubmissionResults. A failed export
-// is a result; after an error, Coordinate can be repeated. It needs an engine of its own.
-func (e *Engine) Coordinate(ctx context.Context, c Coordination) (string, error) {
-	return e.node().Coordinate(ctx, c)
-}
-
-// RunTask executes a task of Coordination.Dispatch, at most once. It needs an engine of its own.
-func (e *Engine) RunTask(ctx context.Context, ref TaskRef) error {
-	return e.node().RunTask(ctx, ref)
 }
 
 // Forget returns a job's exports, newest first, and if do is set deletes those that keep does not
@@ -263,5 +246,13 @@ func (e *Engine) GC(ctx context.Context, scope Scope, opts GCOptions, activity *
 // Doctor checks everything that a run of the plan would need, and leaves nothing behind.
 func (e *Engine) Doctor(ctx context.Context, spec plan.Plan, key string, again int, activity *Activity) ([]Examined, error) {
 	examiner := &doctor.Examiner{Exporter: e.parts()}
-	return process.Guarded(ctx, examiner.Env, spec, func(ctx context.Context) ([]Examined, error) { return examiner.Doctor(ctx, spec, key, again, activity) })
+	return process.Guarded(ctx, examiner.Env, spec, func(ctx context.Context) ([]Examined, error) {
+		return examiner.Doctor(ctx, spec, key, again, activity)
+	})
+}
+
+// CheckKeys fails unless a new run could use the plan's OpenPGP keys. It warns about those that expire soon.
+func (e *Engine) CheckKeys(p plan.Plan) (warnings []string, err error) {
+	_, warnings, err = e.parts().Sinks.WithKeys(p)
+	return warnings, err
 }

@@ -25,25 +25,26 @@ import (
 
 // Engine runs jobs against one state directory. Its fields must not change after first use.
 type Engine struct {
-	FS       vfs.FS
-	State    string // state directory, absolute
-	Home     string // the state location as shown in messages
-	Catalog  Catalog
-	Patience publish.RetryPolicy
-	Random   io.Reader // must be cryptographic in production, so that run IDs never repeat
-	Log      *slog.Logger
-	Stop     <-chan struct{} // closed to request a graceful shutdown
-	Workers  int             // encoding goroutines shared by the subtasks; never affects the output
-	Wait     time.Duration   // how long to wait for a run that another process owns
-	Process  Process
-	Progress *Progress
-	OnRun    func(dir string)                       // optional; called when work on a run starts
-	OnLeft   func(Result)                           // optional; called when it ends, before the lock is released
-	OnRecord func(*runstate.State, runstate.Record) // optional; called after each journal record
-	Flags    string                                 // flags to repeat in suggested commands, such as " --state /x"
-	Getenv   func(string) string                    // optional; resolves env: references and getenv in journaled plans
-	AllowEnv func(name string) error                // optional; an error forbids getenv to read the variable
-	Spool    string                                 // local directory for spool files; required if the state is not local
+	FS        vfs.FS
+	State     string // state directory, absolute
+	Home      string // the state location as shown in messages
+	Catalog   Catalog
+	Patience  publish.RetryPolicy
+	Random    io.Reader // must be cryptographic in production, so that run IDs never repeat
+	Log       *slog.Logger
+	Stop      <-chan struct{} // closed to request a graceful shutdown
+	Workers   int             // encoding goroutines shared by the subtasks; never affects the output
+	Wait      time.Duration   // how long to wait for a run that another process owns
+	Process   Process
+	Progress  *Progress
+	OnRun     func(dir string)                       // optional; called when work on a run starts
+	OnLeft    func(Result)                           // optional; called when it ends, before the lock is released
+	OnRecord  func(*runstate.State, runstate.Record) // optional; called after each journal record
+	Flags     string                                 // flags to repeat in suggested commands, such as " --state /x"
+	Getenv    func(string) string                    // optional; resolves env: references and getenv in journaled plans
+	AllowEnv  func(name string) error                // optional; an error forbids getenv to read the variable
+	AllowKeys func(references []string) error        // likewise, for the env:NAME and file:/path of OpenPGP keys
+	Spool     string                                 // local directory for spool files; required if the state is not local
 
 	connections sync.Map // stage.Place with its password, by plan.Sink.To
 	ended       sync.Map // cache of ended runs: directory to Entry
@@ -53,7 +54,7 @@ type Engine struct {
 // cluster's coordinator can reconfigure its own.
 func (e *Engine) parts() *export.Exporter {
 	env := &process.Env{Catalog: e.Catalog, Retry: e.Patience, Random: e.Random, Log: e.Log, Stop: e.Stop, Workers: e.Workers,
-		Wait: e.Wait, Process: e.Process, Progress: e.Progress, Flags: e.Flags, Getenv: e.Getenv, AllowEnv: e.AllowEnv}
+		Wait: e.Wait, Process: e.Process, Progress: e.Progress, Flags: e.Flags, Getenv: e.Getenv, AllowEnv: e.AllowEnv, AllowKeys: e.AllowKeys}
 	store := &runstore.Store{Env: env, FS: e.FS, Dir: e.State, Home: e.Home, OnRecord: e.OnRecord, Ended: &e.ended}
 	opener := &sinks.Opener{Env: env, Store: store, Spool: e.Spool, Connections: &e.connections}
 	scanner := &history.Scanner{Env: env, Store: store, Sinks: opener}

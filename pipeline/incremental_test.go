@@ -50,6 +50,30 @@ func TestIncrementalFilesSurviveCrashes(t *testing.T) {
 	}
 }
 
+// The run is resumed after another state has taken its slot, and gc has pruned that.
+func TestResumedRunNeverTakesAPrunedSlot(t *testing.T) {
+	w, p := small(t, *seed)
+	p = incremental(p, plan.Incremental{})
+	p.Sinks = p.Sinks[:1]
+	w.run(t, p, "", pipeline.Done)
+	w.arrive(t, smallRows)
+	w.eachCrash(t, p, "", func(_ int, at *world) {
+		at.expect(t, at.other().Run(t.Context(), p, "", 0), pipeline.Done)
+		rows := at.arrive(t, smallRows+1)
+		at.expect(t, at.other().Run(t.Context(), p, "", 0), pipeline.Done)
+		names, err := at.mem.Outside().List(outA + "/.clinkctl")
+		must(t, err)
+		for _, name := range names {
+			if strings.HasPrefix(name, "key-") && !strings.HasSuffix(name, "-000002.json") {
+				must(t, at.mem.Outside().Remove(outA+"/.clinkctl/"+name))
+			}
+		}
+		e, _ := at.process()
+		e.Resume(t.Context(), nil, pipeline.ResumeOptions{})
+		must(t, at.whole(outA, rows))
+	})
+}
+
 func TestConcurrentIncrementalRuns(t *testing.T) {
 	w, p := small(t, *seed)
 	p = incremental(p, plan.Incremental{})

@@ -85,7 +85,8 @@ func TestTakenOver(t *testing.T) {
 	for _, key := range keys {
 		t.Run("key="+key, func(t *testing.T) {
 			fenced := 0
-			sweep(t, func(t *testing.T, k int) bool {
+			// Only about 15 requests can be fenced, and fewer if journal writes share a batch.
+			sweepEvery(t, min(stride, 4), func(t *testing.T, k int) bool {
 				w, store := newWorld(t, *seed, sweepRows), objectstest.New()
 				met, asleep := false, sync.Once{}
 				var other []pipeline.Result

@@ -81,7 +81,7 @@ func TestOverwriteSingleFile(t *testing.T) {
 	p.Sinks[0].Replace = plan.ReplaceNever
 	w.run(t, p, "k", pipeline.Done)
 	rows := w.correct(t)
-	w.run(t, overwriting(p), "another", pipeline.Usage)
+	w.run(t, p, "another", pipeline.Usage)
 	w.eachCrash(t, overwriting(p), "k", func(_ int, at *world) {
 		at.run(t, overwriting(p), "k", pipeline.Done)
 		at.isFile(t, header+strings.Join(rows, ""))

@@ -77,10 +77,13 @@ func runUntil(t *testing.T, w *world, key string, plan func(vfs.Op) vfs.Fault) b
 }
 
 // sweep calls f for every operation, until a run gets through without meeting it.
-func sweep(t *testing.T, f func(t *testing.T, k int) (met bool)) {
-	for k := 1; ; k += stride {
+func sweep(t *testing.T, f func(t *testing.T, k int) (met bool)) { sweepEvery(t, stride, f) }
+
+// sweepEvery is sweep with the given distance between operations.
+func sweepEvery(t *testing.T, step int, f func(t *testing.T, k int) (met bool)) {
+	for k := 1; ; k += step {
 		if !f(t, k) {
-			t.Logf("%d operations, each %d.", k-1, stride)
+			t.Logf("%d operations, each %d.", k-1, step)
 			return
 		}
 		if t.Failed() {

@@ -69,3 +69,22 @@ func (s *Settler) publishBatch(ctx context.Context, b *batch) error {
 	}
 	return s.Journal.AppendAll(records)
 }
+
+// listStaged returns the evidence that listings give of the artifacts at sinks that have many.
+func listStaged(ctx context.Context, sinks []stage.Sink, handles []runstate.Handle) map[runstate.HandleID]stage.Evidence {
+	bySink := map[int][]runstate.Handle{}
+	for _, h := range handles {
+		bySink[h.Sink] = append(bySink[h.Sink], h)
+	}
+	seen := map[runstate.HandleID]stage.Evidence{}
+	for i, own := range bySink {
+		surveyor := features.Of(sinks[i]).Surveyor
+		if surveyor == nil || len(own) < features.ManyFiles {
+			continue
+		}
+		for id := range surveyor.ListStaged(ctx, own) {
+			seen[id] = stage.Evidence{State: stage.Staged}
+		}
+	}
+	return seen
+}

@@ -172,6 +172,9 @@ func (s *Settler) fenceSlot(ctx context.Context) error {
 	if late := features.Of(k.own().home).Late != nil; len(claims) == 0 && !s.Shared && (s.Fresh || !late) {
 		return nil
 	}
+	if pruned, err := s.slotPruned(ctx); pruned || err != nil { // a tombstone there could pass for the last slot
+		return err
+	}
 	own, err := k.own().putFence(ctx, b.Slot, fence{Run: b.Run})
 	if own.mark != nil && own.mark.Run == b.Run {
 		return ErrDecided

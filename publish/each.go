@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clinkctl/clinkctl/internal/message/stall"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -25,11 +26,11 @@ func (s *Settler) all(ctx context.Context, handles []runstate.Handle, do func(co
 	group, within := errgroup.WithContext(ctx)
 	turns := make([]chan struct{}, len(s.Sinks))
 	for i, sink := range s.Sinks {
-		turns[i] = make(chan struct{}, Width(sink))
+		turns[i] = make(chan struct{}, features.Of(sink).WideFor(len(handles)))
 	}
 	halted, members := false, len(s.state().Begun.Streams) > 0
 	if members {
-		group.SetLimit(max(memberWidth, Width(s.Sinks[0])))
+		group.SetLimit(max(memberWidth, cap(turns[0])))
 	}
 	for i, h := range handles {
 		if halted = stopped(); halted || within.Err() != nil {

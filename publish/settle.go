@@ -162,7 +162,14 @@ func (s *Settler) findMark(ctx context.Context) (*Mark, error) {
 		return nil, nil
 	}
 	own, err := s.key().own().read(ctx, b.Slot)
-	if err != nil || own.free() {
+	if err != nil {
+		return nil, err
+	}
+	if own.free() {
+		pruned, err := s.slotPruned(ctx)
+		if pruned {
+			err = ErrSlotLost
+		}
 		return nil, err
 	}
 	mark := own.mark
@@ -253,7 +260,8 @@ func (s *Settler) inspectUnits(ctx context.Context) ([]surveyed, error) {
 // inspectAll inspects handles. Conflicts and failed inspections are returned as *Unfinished.
 func (s *Settler) inspectAll(ctx context.Context, handles []runstate.Handle) (map[runstate.HandleID]stage.Evidence, error) {
 	var mu sync.Mutex
-	seen := map[runstate.HandleID]stage.Evidence{}
+	seen := listStaged(ctx, s.Sinks, handles)
+	handles = slices.DeleteFunc(slices.Clone(handles), func(h runstate.Handle) bool { return seen[h.ID()].State == stage.Staged })
 	err := s.all(ctx, handles, func(ctx context.Context, h runstate.Handle) error {
 		e, err := s.at(h.Sink).inspect(ctx, h)
 		switch {

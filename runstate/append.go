@@ -15,8 +15,8 @@ const pageSize = 4096
 // atomicSyncer is a vfs.File whose Sync stores all of the new data or none of it.
 type atomicSyncer interface{ SyncsAtomically() }
 
-// Append adds a record, durably, and applies it to the state. A record that breaks the protocol is refused and leaves
-// everything as it was; after a failed write or fsync every further one is. Concurrent calls share their writes.
+// Append adds a record, durably, and applies it to the state. A record that breaks the protocol is refused and
+// changes nothing. After a failed write or fsync, every record is refused. Concurrent calls share their writes.
 func (j *Journal) Append(r Record) error { return j.AppendAll([]Record{r}) }
 
 // AppendAll is Append for each of the records, with as few writes as possible. It returns the first error.
@@ -114,7 +114,7 @@ func (j *Journal) write(g *group) error {
 	return nil
 }
 
-// entry is a record on its way into the journal.
+// entry is a record that waits to be written.
 type entry struct {
 	record   Record
 	subjects []any

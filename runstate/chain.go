@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"unicode/utf8"
 )
 
 // Chain makes a run one link of an export that commits per checkpoint. A link commits whatever it
@@ -30,6 +31,7 @@ type Position struct {
 	Cursor string `json:"cursor,omitempty"`
 	Low    string `json:"low,omitempty"`
 	High   string `json:"high,omitempty"`
+	Open   bool   `json:"open,omitempty"` // High is not known until a Unit has a Bookmark
 
 	// The exported files are those in the marks from slot Base to this one. Total counts them.
 	Base  int          `json:"base,omitempty"`
@@ -43,6 +45,12 @@ const TableCursors = "*"
 // LogCursor is the Cursor of a run that reads its source's log of changes. Its plan holds the position.
 const LogCursor = "(log)"
 
+// BookmarkCursor is the Cursor of a run whose source defines its positions, as opaque text.
+const BookmarkCursor = "(bookmark)"
+
+// shownBookmark is the number of characters of a bookmark that Describe shows.
+const shownBookmark = 80
+
 // Describe returns the position as shown to users.
 func (p *Position) Describe() string {
 	switch {
@@ -54,6 +62,10 @@ func (p *Position) Describe() string {
 		return "beginning"
 	case p.Cursor == LogCursor:
 		return "log position " + p.High
+	case p.Cursor == BookmarkCursor && utf8.RuneCountInString(p.High) > shownBookmark:
+		return fmt.Sprintf("bookmark %.*q...", shownBookmark, p.High)
+	case p.Cursor == BookmarkCursor:
+		return fmt.Sprintf("bookmark %q", p.High)
 	}
 	return p.Cursor + " <= " + p.High
 }

@@ -2,6 +2,7 @@ package runstate
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 )
@@ -114,8 +115,13 @@ func (s *State) Tiled() error {
 		r := open[0]
 		return fmt.Errorf("the staged files do not cover the source: [%d, %d) of %s is missing", r.From, r.To, s.Begun.Splits[r.Split].Part)
 	}
+	if s.positionIsOpen() {
+		return errors.New("the source's bookmark is missing")
+	}
 	return nil
 }
+
+func (s *State) positionIsOpen() bool { return s.Begun.Position != nil && s.Begun.Position.Open }
 
 // EverCommittable reports whether the run could commit at any time. If not, no process can have
 // tried to create its mark.

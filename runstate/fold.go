@@ -82,6 +82,11 @@ func (s *State) apply(r Record) {
 			round = *s.round
 		}
 		s.Units = append(s.Units, UnitState{Unit: u, Round: round})
+		if u.Bookmark != nil {
+			s.Begun = new(*s.Begun) // the record stays as it was written
+			s.Begun.Position = new(*s.Begun.Position)
+			s.Begun.Position.High, s.Begun.Position.Open = *u.Bookmark, false
+		}
 	case r.Dropped != nil:
 		u := &s.Units[s.units[r.Dropped.UnitID]]
 		u.Dropped, s.round, s.wasCommittable = true, nil, s.EverCommittable()
@@ -197,6 +202,8 @@ func (s *State) checkPrepared(u *Unit) error {
 		return fmt.Errorf("subtask %d of %d prepared a unit", u.Subtask, s.Attempts[len(s.Attempts)-1].Subtasks)
 	case u.Checkpoint <= s.last[u.Subtask]:
 		return fmt.Errorf("subtask %d prepared checkpoint %d after %d", u.Subtask, u.Checkpoint, s.last[u.Subtask])
+	case u.Bookmark != nil && !s.positionIsOpen():
+		return fmt.Errorf("a unit has a bookmark, but the run's position is not open")
 	case u.Rows < 0 || u.Rejected < 0 || u.Rows+u.Rejected > 0 && len(u.Ranges) == 0:
 		return fmt.Errorf("a unit of %d rows and %d rejected records has %d ranges", u.Rows, u.Rejected, len(u.Ranges))
 	}

@@ -19,10 +19,11 @@ import (
 //	4  a run can commit in a slot other than 0, be part of a chain or supersede others; artifacts
 //	   can be restaged; remote tasks can stage units
 //	5  a run can have streams
+//	6  a run can encrypt and decrypt, and its position can be a bookmark
 //
-// A journal declares format 4 or 5 only if its begun record needs it. A restaged record may follow in a
+// A journal declares a format above 3 only if its begun record needs it. A restaged record may follow in a
 // journal of format 3 too, so that runs of earlier releases can be rebuilt.
-const Format = 5
+const Format = 6
 
 // Record is one line of a journal: when it was written, and exactly one of the others.
 type Record struct {
@@ -68,6 +69,8 @@ type Begun struct {
 	Workflow   *Workflow    `json:"workflow,omitempty"` // set if a cluster began the run
 
 	Streams []Stream `json:"streams,omitempty"` // set if the run exports many tables
+
+	OpenPGP bool `json:"openpgp,omitempty"` // the plan has keys, which a reader must not ignore
 }
 
 // Workflow identifies the workflow that drives a run on a cluster.
@@ -78,6 +81,9 @@ type Workflow struct {
 
 // format returns the oldest journal format that can hold the record.
 func (b *Begun) format() int {
+	if b.OpenPGP || b.Position != nil && b.Position.Cursor == BookmarkCursor {
+		return 6
+	}
 	if len(b.Streams) > 0 {
 		return 5
 	}
@@ -176,6 +182,8 @@ type Unit struct {
 	// Assigned is set in the first unit of a remote task, and holds all of that task's ranges. Such
 	// a task has a subtask number of its own, beyond Attempt.Subtasks.
 	Assigned []Range `json:"assigned,omitempty"`
+	// Bookmark is set in the last unit of a run whose position is open, and becomes that position's High.
+	Bookmark *string `json:"bookmark,omitempty"`
 }
 
 // Range is positions [From, To) of a split, with the digest of the source's bytes there.

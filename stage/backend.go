@@ -51,6 +51,8 @@ type Backend struct {
 	NoCreate, NoAlter string
 	// TypedColumns means that no server parses text, so the table's types always apply.
 	TypedColumns bool
+	// Maintains means that its tables may need maintenance even when they receive no rows.
+	Maintains bool
 	// Capabilities is set only for record sinks. Their Expand also receives the sink's table, mode
 	// and create_table settings as options, and a URL that may hold a password. It returns a To that
 	// holds none and is unique to the table or topic.
@@ -92,6 +94,9 @@ type Place struct {
 	// DataOnly means that the directory holds no commit records. Its server then needs no conditional
 	// writes, provided that the names of its files are unique to a run.
 	DataOnly bool `json:"-"`
+	// Bare means that the directory takes no file of the sink's own, not even an ID. It implies Cleaned
+	// and DataOnly. Only S3 supports it.
+	Bare bool `json:"-"`
 	// ID, if set, is the ID that a new directory gets instead of a random one: 32 hex digits.
 	ID string `json:"-"`
 
@@ -112,6 +117,7 @@ type Place struct {
 	// For record sinks.
 	URL    string // as given, possibly with a password; never stored, so use To if it is empty
 	URLEnv string // the environment variable that URL comes from
+	Route  string // see Server
 	// Schema returns the columns of a new run, for an Open that has to create the table. It may be nil.
 	Schema func(ctx context.Context) (*columnar.Schema, error) `json:"-"`
 	Spool  string                                              // directory or URL for spool files; it may not exist yet

@@ -38,7 +38,10 @@ func (f *formatted) Open(ctx context.Context, a runstate.Artifact, schema *colum
 		return nil, fmt.Errorf("stage %s: %w", a.Name(), err)
 	}
 	w := &formattedWriter{bytes: bw, format: f.format, schema: schema, name: a.Name()}
-	w.out = &counted{to: bw, digest: runstate.NewHasher()}
+	w.out = &counted{to: bw}
+	if w.transcoder, _ = bw.(Transcoder); w.transcoder == nil {
+		w.out.digest = runstate.NewHasher()
+	}
 	meta := [][2]string{{"clinkctl.run", string(a.Run)}, {"clinkctl.artifact", a.Name()}}
 	w.encoder, err = f.format.NewEncoder(w.out, format.Target{Schema: schema, Head: f.head, Meta: meta})
 	if err != nil {
@@ -50,13 +53,15 @@ func (f *formatted) Open(ctx context.Context, a runstate.Artifact, schema *colum
 // counted counts and hashes the bytes written through it.
 type counted struct {
 	to     io.Writer
-	digest *runstate.Hasher
+	digest *runstate.Hasher // nil for a Transcoder
 	size   int64
 }
 
 func (c *counted) Write(p []byte) (int, error) {
 	n, err := c.to.Write(p)
-	_, _ = c.digest.Write(p[:n]) // cannot fail
+	if c.digest != nil {
+		_, _ = c.digest.Write(p[:n]) // cannot fail
+	}
 	c.size += int64(n)
 	if err == nil && n < len(p) {
 		err = io.ErrShortWrite
@@ -65,13 +70,14 @@ func (c *counted) Write(p []byte) (int, error) {
 }
 
 type formattedWriter struct {
-	encoder format.Encoder
-	out     *counted
-	bytes   ByteWriter
-	format  format.Writer
-	schema  *columnar.Schema
-	name    string
-	rows    int64
+	encoder    format.Encoder
+	out        *counted
+	bytes      ByteWriter
+	transcoder Transcoder // bytes, if it is one
+	format     format.Writer
+	schema     *columnar.Schema
+	name       string
+	rows       int64
 }
 
 // formattedPart counts the rows of a part.
@@ -115,15 +121,23 @@ func (w *formattedWriter) Prepare(ctx context.Context) (runstate.Handle, error) 
 	if err := w.check(); err != nil {
 		return runstate.Handle{}, fmt.Errorf("read %s back: %w", w.name, err)
 	}
-	h, err := w.bytes.Prepare(ctx, w.rows, w.out.digest.Digest())
+	var digest string
+	if w.transcoder == nil {
+		digest = w.out.digest.Digest()
+	}
+	h, err := w.bytes.Prepare(ctx, w.rows, digest)
 	if err != nil {
 		return runstate.Handle{}, fmt.Errorf("prepare %s: %w", w.name, err)
 	}
 	if counter, ok := w.encoder.(format.Counter); ok {
 		h.Nulled = counter.Nulled()
 	}
-	if h.Bytes != w.out.size {
-		return runstate.Handle{}, fmt.Errorf("prepare %s: %d bytes were staged of %d written", w.name, h.Bytes, w.out.size)
+	written := w.out.size
+	if w.transcoder != nil {
+		written = w.transcoder.Staged()
+	}
+	if h.Bytes != written {
+		return runstate.Handle{}, fmt.Errorf("prepare %s: %d bytes were staged of %d written", w.name, h.Bytes, written)
 	}
 	return h, nil
 }

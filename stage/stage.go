@@ -72,6 +72,13 @@ type ReadBack interface {
 	ReadBack() (r io.ReaderAt, size int64, err error)
 }
 
+// Transcoder is a ByteWriter that stages other bytes than it is given, as encryption does. Prepare gets no
+// digest, and its handle describes the staged bytes.
+type Transcoder interface {
+	// Staged returns the number of staged bytes. It is called after Prepare.
+	Staged() int64
+}
+
 // State is the observed state of an artifact.
 type State int
 

@@ -25,10 +25,24 @@ func dateAs(kind columnar.Kind, text []byte) []byte {
 func parses[V any](_ V, err error) bool { return err == nil }
 
 // cellTally counts the kinds of cells in a sheet's column. Midnight counts as a date.
-type cellTally struct{ values, texts, formulas, dates, timestamps int }
+type cellTally struct {
+	values, texts, formulas, dates, timestamps int
+	places                                     int // the most that their formats show
+}
 
-func (t *cellTally) add(text []byte, mark byte) {
+// UsePlaces gives the decimal places of the cell formats in each field of the next sheet.
+func (s *sampler) UsePlaces(places []int) { s.places = places }
+
+func (s *sampler) placesOf(field int) int {
+	if field >= len(s.places) {
+		return 0
+	}
+	return s.places[field]
+}
+
+func (t *cellTally) add(text []byte, mark byte, places int) {
 	t.values++
+	t.places = max(t.places, places)
 	switch {
 	case mark == textinput.TextMark:
 		t.texts++
@@ -52,6 +66,8 @@ func (t cellTally) retype(c *columnar.Column) {
 		c.Type, c.Sample.Warning = columnar.Type{Kind: columnar.String}, ""
 	case 2*t.formulas >= t.values && c.Type.Scale > 0: // no scale is sure to hold the next results
 		c.Type.Kind = columnar.Float64
+	case t.places > c.Type.Scale && (c.Type.Kind == columnar.Int64 || c.Type.Kind == columnar.Decimal):
+		c.Sample.Initial = t.formatted(c.Sample.Extent)
 	case t.dates == t.values && c.Type.Kind == columnar.Date:
 		c.Sample.Alternative = &columnar.Type{Kind: columnar.Timestamp}
 	case t.dates+t.timestamps == t.values:
@@ -60,4 +76,19 @@ func (t cellTally) retype(c *columnar.Column) {
 		}
 		c.Type, c.Sample.Warning = columnar.Type{Kind: columnar.Timestamp}, ""
 	}
+}
+
+// formatted returns the type for numbers whose format shows more decimal places than they have, or nil.
+func (t cellTally) formatted(e columnar.Extent) *columnar.Type {
+	if 2*t.formulas >= t.values {
+		return &columnar.Type{Kind: columnar.Float64}
+	}
+	precision := t.places
+	for n := e.Numbers; n != nil; n = n.Next {
+		precision = max(precision, n.Whole+t.places)
+	}
+	if precision > columnar.MaxPrecision {
+		return nil
+	}
+	return &columnar.Type{Kind: columnar.Decimal, Precision: precision, Scale: t.places}
 }

@@ -53,7 +53,7 @@ func (f *Format) Detect(s textinput.Sample) textinput.Dialect {
 	}
 	if len(d.grid.rows) > 0 {
 		d.detectUnquoted()
-		d.checkPreamble(f.skip + skip)
+		isDoubtful := d.checkMergedHeader(f.skip+skip) || d.checkHeader(f.skip+skip)
 		skip += d.grid.titleLines()
 		d.checkTitle()
 		d.detectQuoting()
@@ -61,7 +61,9 @@ func (f *Format) Detect(s textinput.Sample) textinput.Dialect {
 		d.checkPoints()
 		d.detectEmptyRows(skip > 0)
 		d.detectTrailingDelimiter()
-		d.checkBelowHeader()
+		if !isDoubtful {
+			d.checkBelowHeader()
+		}
 		d.checkRepeatedHeader()
 		d.checkFooter()
 		d.checkSkippedRows(skippedFooter)
@@ -249,10 +251,6 @@ func (d *detection) checkShape() {
 	}
 	if i := strings.IndexAny(names[0], ",;\t|"); len(names) == 1 && i >= 0 && string(g.delimiter) != "," {
 		d.warn("the header has no %q, so the file is read as the single column %q; if the delimiter is wrong, %s", g.delimiter, names[0], set("delimiter: %q", names[0][i:i+1]))
-	}
-	mayBeTitle := len(names) > 2 || f.cells && len(names) == 2 && names[0] != "" // a sheet pads its short rows
-	if mayBeTitle && g.header().filled() == 1 && !f.given("skip") && !f.given("header") {
-		d.warn("the header has only one name and may be a title; if so, %s", set("skip: %d", bytes.Count(g.text[:g.header().end], lineFeed)))
 	}
 	padded := func(name string) bool { return strings.Trim(name, " ") != name }
 	if i := slices.IndexFunc(names, padded); i >= 0 && !d.Passthrough && !f.given("trim") {

@@ -190,6 +190,28 @@ func (r gridRow) filled() int {
 	return countFunc(r.cells, func(cell string) bool { return strings.TrimSpace(cell) != "" })
 }
 
+// firstFilled returns the first field that has a value, or -1.
+func (r gridRow) firstFilled() int {
+	return slices.IndexFunc(r.cells, func(cell string) bool { return strings.TrimSpace(cell) != "" })
+}
+
+// isSeparatedFrom reports whether a blank line or an empty row precedes r. above is the previous row.
+func (r gridRow) isSeparatedFrom(above gridRow) bool { return above.empty || above.end < r.start }
+
+// usualFill returns how many cells most rows fill, among those that fill several. Without any, it is 1.
+func usualFill(rows []gridRow) int {
+	counts, usual := map[int]int{}, 0
+	for _, r := range rows {
+		if n := r.filled(); n > 1 {
+			counts[n]++
+			if counts[n] > counts[usual] || counts[n] == counts[usual] && n > usual {
+				usual = n
+			}
+		}
+	}
+	return max(1, usual)
+}
+
 // matches counts the declared columns that the row names.
 func (r gridRow) matches(declared []string) int {
 	if len(declared) == 0 {

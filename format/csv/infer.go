@@ -32,6 +32,7 @@ type sampler struct {
 	inOrder bool // the file at hand has no names
 	hints   sampleHints
 	found   []columnar.Span // see sampleInBulk
+	places  []int           // see UsePlaces
 }
 
 // guessed is a column.
@@ -66,7 +67,7 @@ func (s *sampler) AddHead(head []byte) error {
 // behind the first one.
 func (d *dialect) doubtful(h header) error {
 	for i, name := range h.names {
-		if d.usualHeader && isValue(name) && (i == 0 || len(name) > 4 || strings.Trim(name, "0123456789") != "") {
+		if d.usualHeader && isUnlikelyName(i, name) {
 			return h.refuse(name, "is in the header, but looks like a value", advice.Textf("%s if the file has no header, or %s if it does", set("header: false"), option("header: true")))
 		}
 	}
@@ -179,7 +180,7 @@ func (s *sampler) record(b []byte, start int) *format.DataError {
 			c, text := &s.columns[s.fields[k]], s.withPoint(s.text(b, f))
 			c.guess.Add(text)
 			if s.cells {
-				c.cells.add(text, f.mark)
+				c.cells.add(text, f.mark, s.placesOf(k))
 			}
 		}
 		i = next

@@ -8,59 +8,14 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
 // This file recognizes lines that are probably not records. It only advises: dropping them takes
 // an option.
 
-// maxFooter is the most lines that are suggested as a footer.
-const maxFooter = 10
-
-var (
-	// rowCount matches the last line of psql, sqlcmd, SQL*Plus, Db2 and the like.
-	rowCount  = regexp.MustCompile(`^(?i)\s*(\(\d+ [^\d,;|\t]+\)|(\d+|no) (rows?|record\(s\)) (selected|affected|in set)\b.*)\s*$`)
-	totalRow  = regexp.MustCompile(`^(?i)[\s",;|]*(grand )?(totals?|sum)[: ]*"?[,;\t|]`)
-	underline = regexp.MustCompile(`^[-=+ ]+$`)
-)
+var underline = regexp.MustCompile(`^[-=+ ]+$`)
 
 var adviceRepeated = advice.Textf("%s to drop repeated headers", set("repeated_headers: skip"))
-
-// footer returns how many of the last lines of text look like a row count or a total.
-func footer(text []byte) (lines int) {
-	for n := 1; n <= maxFooter && len(text) > 0; n++ {
-		at, _ := textinput.FooterStart(text, 1)
-		line := bytes.TrimRight(text[at:], "\r\n")
-		switch {
-		case rowCount.Match(line), totalRow.Match(line):
-			lines = n
-		case len(bytes.Trim(line, " \t,;|")) > 0:
-			return lines
-		}
-		text = text[:at]
-	}
-	return lines
-}
-
-func (d *dialect) adviseFooter(lines int) advice.Text {
-	return advice.Textf("%s to drop it", set("skip_footer: %d", d.skipFooter+lines))
-}
-
-// checkFooter warns about a row count or total at the end of the file.
-func (d *detection) checkFooter() {
-	f := d.format
-	lines := footer(d.End)
-	if f.cells {
-		lines = max(lines, f.sheetFooter(d.End))
-	}
-	switch {
-	case lines == 0 || len(d.grid.body()) == 0:
-	case f.skipFooter > 0:
-		d.warn("the footer seems to be longer than the lines that are skipped; %s", f.adviseFooter(lines))
-	case !f.given("skip_footer"):
-		d.warn("the file seems to end with a footer, such as a row count or a total; %s, or %s if it is data", f.adviseFooter(lines), set("skip_footer: 0"))
-	}
-}
 
 // checkBelowHeader warns about an underline or a row of units.
 func (d *detection) checkBelowHeader() {
@@ -96,41 +51,6 @@ func (d *detection) checkRepeatedHeader() {
 	in.head.rows = [][]string{g.header().cells}
 	if slices.ContainsFunc(g.body(), func(r gridRow) bool { return in.repeatedHeader(g.text, r.start) > 0 }) {
 		d.warn("a record equals the header; %s, or %s if it is data", adviceRepeated, set("repeated_headers: keep"))
-	}
-}
-
-// preamble returns how many lines precede a plausible header that is wider than the rows above it,
-// and as wide as most of those below it. It returns -1 if there is none.
-func (g grid) preamble(rows []gridRow, width int) int {
-	for i, r := range rows[:min(len(rows), maxTitleRows)] {
-		if len(r.cells) <= width {
-			continue
-		}
-		below := rows[i+1:]
-		if r.malformed || 2*fitting(below, len(r.cells)) <= len(below) || r.filled() <= width || isValue(r.cells[0]) || slices.ContainsFunc(r.cells, isNoName) {
-			break
-		}
-		return bytes.Count(g.text[:r.start], lineFeed)
-	}
-	return -1
-}
-
-func advisePreamble(lines int) advice.Text {
-	return advice.Textf("if the header is on line %d, %s", lines+1, set("skip: %d", lines))
-}
-
-// checkPreamble warns if the line that is read as the header may be above the real one. skipped is
-// the number of lines before the grid.
-func (d *detection) checkPreamble(skipped int) {
-	g, f := d.grid, d.format
-	if !f.hasHeader || f.given("skip") || len(g.body()) == 0 || g.header().matches(d.Columns) > 0 {
-		return
-	}
-	next := g.body()[0]
-	if lines := g.preamble(g.body(), g.width()); lines >= 0 {
-		d.warn("most records have more fields than the header; %s", advisePreamble(skipped+lines))
-	} else if strings.HasPrefix(g.header().cells[0], "# ") && !f.given("header") && !slices.ContainsFunc(next.cells, isValue) {
-		d.warn("the header looks like a comment; %s, or %s to confirm", advisePreamble(skipped+bytes.Count(g.text[:next.start], lineFeed)), set("skip: %d", skipped+g.titleLines()))
 	}
 }
 
@@ -174,7 +94,7 @@ func (d *dialect) explain(e *format.DataError, chunk []byte, at int64, width int
 	case e.Unterminated:
 	case !d.given("repeated_headers") && d.repeatedHeader(chunk, start) > 0:
 		advise(e, advice.Textf("the record equals the header; %s", adviceRepeated))
-	case (!more || end == len(chunk)) && footer(chunk[start:]) == lines && lines > 0:
+	case (!more || end == len(chunk)) && d.notes(chunk[start:]) == lines && lines > 0:
 		advise(e, advice.Textf("if this is the file's footer, %s", d.adviseFooter(lines)))
 	case len(d.head.rows) > 0 && at == int64(d.head.size) && start < maxHead && e.Column == "" && e.Value == "":
 		d.explainWidth(e, chunk, width)
@@ -189,7 +109,7 @@ func (d *dialect) explainWidth(e *format.DataError, chunk []byte, width int) {
 	}
 	end, _ := skipLines(chunk, int(e.Start), maxTitleRows)
 	g := parseGrid(*d, chunk[e.Start:end])
-	if lines := g.preamble(g.rows, width); lines >= 0 {
-		advise(e, advice.Textf("%s; otherwise quote fields that contain a delimiter", advisePreamble(d.head.lines+above+lines)))
+	if r, ok := widerHeader(g.rows, width); ok {
+		advise(e, advice.Textf("%s; otherwise quote fields that contain a delimiter", g.adviseHeader(r, d.head.lines+above)))
 	}
 }

@@ -19,14 +19,17 @@ type sampleHints struct {
 // detectionBytes is the size of the sample in which detection looks for repeated headers.
 const detectionBytes = 64 << 10
 
+// maxBlankEnd is the most bytes of blank lines after a record that counts as a chunk's last.
+const maxBlankEnd = 10
+
 // notice examines the unparsed record chunk[start:end]. The chunk is at offset at of its file.
 func (s *sampler) notice(chunk []byte, start, end int, at int64) {
 	h := &s.hints
 	if h.records++; !h.repeated && s.repeatedHeader(chunk, start) > 0 && !s.given("repeated_headers") {
 		h.repeated, h.late = true, h.records >= gridRows || at+int64(end) > detectionBytes
 	}
-	if len(chunk)-end <= maxFooter && s.skipBlank(chunk, end) == len(chunk) && !s.given("skip_footer") {
-		h.footer = footer(chunk[start:])
+	if len(chunk)-end <= maxBlankEnd && s.skipBlank(chunk, end) == len(chunk) && !s.given("skip_footer") {
+		h.footer = s.notes(chunk[start:])
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
@@ -312,7 +313,7 @@ func (d *dialect) unmatched(b []byte, f field, start int) *format.DataError {
 // tooLong makes the error of a field beyond the cap.
 func (d *dialect) tooLong(b []byte, f field, start int) *format.DataError {
 	line, _, _ := bytes.Cut(b[f.open:min(f.open+200, len(b))], lineFeed)
-	e := &format.DataError{Offset: int64(f.open), Start: int64(start), Value: string(line), Reason: fmt.Sprintf("%s %d bytes", format.FieldTooLong, d.maxField)}
+	e := &format.DataError{Offset: int64(f.open), Start: int64(start), Value: string(line), Reason: fmt.Sprintf("%s %d bytes", cause.FieldTooLong, d.maxField)}
 	e.Advice = "shorten the field"
 	if f.quoted {
 		e.Advice = "check for an unmatched quote"

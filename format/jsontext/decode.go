@@ -7,6 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 )
 
 // Decoder reads values into the columns of a batch. It is used by one goroutine at a time.
@@ -272,7 +273,7 @@ func (d *Decoder) extra(at int, key text) fault {
 	if d.policy.Closed {
 		fix = advice.Textf("if it first appears after the sample, increase %s or use %s; otherwise declare it", advice.Key("sample_rows"), advice.Value("on_schema_change", "evolve"))
 	}
-	return advise(&format.DataError{Offset: int64(at), Value: string(name), Reason: format.UndeclaredKey},
+	return advise(&format.DataError{Offset: int64(at), Value: string(name), Reason: cause.UndeclaredKey},
 		d.policy.advise(fix, "skip undeclared keys", "extra: ignore"))
 }
 

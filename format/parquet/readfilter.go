@@ -80,7 +80,8 @@ func (r *tableReader) filterRows(most int) (int, error) {
 		s.node.validFlat(v, s.leaves[0].queue.def[:rows])
 	}
 	f.batch.Data = slices.Grow(f.batch.Data, format.Slack)
-	f.wanted, f.n = slices.Grow(f.wanted[:0], rows)[:rows], 0
+	f.wanted = slices.Grow(f.wanted[:0], rows)[:rows]
+	f.n = 0 // so that positions does not reuse its last result
 	f.Wanted(&f.batch, f.wanted)
 	return rows, nil
 }

@@ -60,6 +60,15 @@ type Finding struct {
 	Evidence string `json:"-"`
 }
 
+// Failure returns the finding for an error. next is the command to suggest, or "".
+func Failure(job, cause, next string) Finding {
+	f := Finding{Kind: Error, Job: job, Count: 1, Cause: cause}
+	if next != "" {
+		f.Remedy = "Run `" + next + "`"
+	}
+	return f
+}
+
 // shownKeys limits the keys that Subject names.
 const shownKeys = 10
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// State is the gist of a Verdict.
+// State summarizes a Verdict.
 type State string
 
 // The states.
@@ -20,7 +20,7 @@ const (
 type Verdict struct {
 	State    State     `json:"state"`
 	Findings []Finding `json:"findings"`                // the most urgent first
-	Rejected int64     `json:"rejected_rows,omitempty"` // by the job's own choice, so they are no finding
+	Rejected int64     `json:"rejected_rows,omitempty"` // by the job's own choice, so they are not a finding
 }
 
 // Of returns the verdict for some findings.
@@ -31,7 +31,8 @@ func (v Verdict) With(findings ...Finding) Verdict {
 	all, seen := []Finding{}, map[[3]string]bool{}
 	for _, f := range slices.Concat(v.Findings, findings) {
 		if id := [3]string{string(f.Kind), f.Job, f.Brief()}; !seen[id] {
-			all, seen[id] = append(all, f), true
+			seen[id] = true
+			all = append(all, f)
 		}
 	}
 	kinds := Kinds()
@@ -60,7 +61,7 @@ func (v Verdict) Headline() string {
 	return line
 }
 
-// Label introduces one of the verdict's findings that is no failure.
+// Label introduces one of the verdict's findings that is not a failure.
 func (v Verdict) Label(f Finding) string {
 	label := "incomplete: "
 	if v.State == Failed {
@@ -93,4 +94,26 @@ type Open struct {
 	Findings []Finding
 	Accepted []Finding // those of the job as a whole that its destinations still show
 	Fails    bool      // the job has on_incomplete: fail
+}
+
+// FailsCheck reports whether one of the findings fails status --check. Two kinds do so under any policy.
+func (o Open) FailsCheck(f Finding) bool {
+	return o.Fails || f.Kind == MissedRows || f.Kind == PostponedTable
+}
+
+// WithStored adds the findings in a job's state to those of its destinations: those of one key, or all
+// if that is "". Where both have a finding, the stored one counts, since its remedy has an ID to accept.
+func (o Open) WithStored(stored Open, key string) Open {
+	o.Findings = slices.DeleteFunc(o.Findings, func(f Finding) bool {
+		return slices.ContainsFunc(stored.Accepted, f.Repeats) || slices.ContainsFunc(stored.Findings, f.Repeats)
+	})
+	for _, f := range stored.Findings {
+		if key == "" || slices.Contains(f.Keys, key) {
+			o.Findings = append(o.Findings, f)
+		}
+	}
+	if len(stored.Findings) > 0 || stored.Fails { // the state may be newer than the last commit
+		o.Fails = stored.Fails
+	}
+	return o
 }

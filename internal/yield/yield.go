@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// Attempts limits how often in a row a command releases its snapshot.
-	Attempts = 5
+	// maxAttempts limits how often in a row a command releases its snapshot.
+	maxAttempts = 5
 	// briefWait is the longest that a destination's server may wait for a lock during a snapshot. It
 	// allows for the locks that a server takes by itself, as when it extends a table.
 	briefWait = 500 * time.Millisecond
@@ -218,8 +218,8 @@ func (g *Guard) StartOver() (pause time.Duration, _ error) {
 		return pause, nil
 	}
 	g.releases++
-	if g.releases == Attempts {
-		return 0, fmt.Errorf("gave up after %d attempts: %w; run the command again later", Attempts, r.err)
+	if g.releases == maxAttempts {
+		return 0, fmt.Errorf("gave up after %d attempts: %w; run the command again later", maxAttempts, r.err)
 	}
 	if r.reason == yielded { // a deployment often has several migrations
 		pause = max(g.after, time.Second) << (g.releases - 1)

@@ -49,7 +49,7 @@ func TestYieldsABoundedNumberOfTimes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, g := New(t.Context(), slog.New(slog.DiscardHandler), 8*time.Second)
 		var pauses []time.Duration
-		for range 2 * Attempts {
+		for range 2 * maxAttempts {
 			locks := &wantedLocks{}
 			held := Hold(ctx, locks)
 			reading, done := Interruptible(ctx)

@@ -10,9 +10,9 @@ import (
 )
 
 // forbidTableKeys reports the keys of a table or topic in a sink of files, each with an alternative.
-func (s *section) forbidTableKeys() {
+func (s *sink) forbidTableKeys() {
 	for _, name := range tableKeys {
-		if s.values[name] == nil {
+		if s.values[name] == nil || name == "mode" && s.replacesFile() {
 			continue
 		}
 		var advice string

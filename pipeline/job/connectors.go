@@ -132,7 +132,7 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 	if src.Path, err = c.Resolve(src.URL, d.cwd); err != nil && !d.env.Loose {
 		s.problem("path", "%v", err)
 	}
-	d.warnAboutURL(s.at("path"), src.URL, c.ParseURL)
+	d.describeURL(s.at("path"), src.URL, c.ParseURL)
 	template, _ := c.Resolve(at, d.cwd) // fails if a variable is in the host name
 	d.identify(p, cmp.Or(src.Table, "query"), cmp.Or(template, src.Path), src.Table, src.Query)
 	if d.many {
@@ -145,18 +145,22 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 	d.queryParams(src)
 }
 
-// warnAboutURL passes on the warnings of a connector's parser, which may be nil.
-func (d *decoding) warnAboutURL(at, url string, parse func(string) (stage.Server, error)) {
-	if parse == nil || d.env.Warn == nil {
-		return
+// describeURL applies a connector's parser, which may be nil, and passes on its warnings.
+func (d *decoding) describeURL(at, url string, parse func(string) (stage.Server, error)) (server stage.Server) {
+	if parse == nil {
+		return server
+	}
+	server, _ = parse(url) // the caller reports an invalid URL
+	if d.env.Warn == nil {
+		return server
 	}
 	if variableInURL.MatchString(url) {
 		d.warn(at, "$ is not expanded in a URL; put the whole URL in a variable and use env:NAME, or write a literal $ as %%24")
 	}
-	server, _ := parse(url) // the caller reports an invalid URL
 	for _, w := range server.Warnings {
 		d.env.Warn(at + ": " + w)
 	}
+	return server
 }
 
 // queryParams records the user-defined variables of a query. The connector reports unknown ones,

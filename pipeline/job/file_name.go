@@ -35,8 +35,9 @@ func (d *decoding) readFileName(s *sink) {
 	if s.fileName == "" || s.isFile() {
 		return
 	}
-	file := sink{section: s.section, name: s.name, target: target{filled: s.fileName, kind: d.fileKind(s.fileName)}}
-	d.formatByExtension(&file, s.fileName)
+	plain := s.plainName(s.fileName)
+	file := sink{section: s.section, name: s.name, target: target{filled: plain, kind: d.fileKind(plain)}}
+	d.formatByExtension(&file, plain)
 	file.goByName()
 	s.name = file.name
 }
@@ -119,7 +120,7 @@ func (d *decoding) formatKey(at, form string) string {
 func (d *decoding) sampleName(t filename.Template) string { return plan.ExpandRun(t.Name(1), d.next) }
 
 func (d *decoding) checkFileName(s *sink, out plan.Sink) {
-	_, implied := format.CutCompression(s.fileName)
+	_, implied := format.CutCompression(s.plainName(s.fileName))
 	_, actual := format.CutCompression("x." + out.Ext)
 	hasRun := strings.Contains(s.fileName, "{run}")
 	switch {

@@ -160,19 +160,20 @@ func (d *decoding) kindOf(name string) string {
 func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs bool) {
 	found := map[string]bool{}
 	for _, at := range src.Paths() {
-		names, reason := []string{strings.TrimSuffix(at, "/")}, "the path has no extension"
-		if ext := path.Ext(at); ext != "" {
-			reason = "the extension ." + cmp.Or(format.Extension(at), ext[1:]) + " is not recognized"
+		plain := src.PlainName(at)
+		names, reason := []string{strings.TrimSuffix(plain, "/")}, "the path has no extension"
+		if ext := path.Ext(plain); ext != "" {
+			reason = "the extension ." + cmp.Or(format.Extension(plain), ext[1:]) + " is not recognized"
 		}
-		if textinput.IsWorkbook(format.Extension(at)) && d.allowsWorkbook(s, src, at) {
+		if textinput.IsWorkbook(format.Extension(plain)) && d.allowsWorkbook(s, src, at) {
 			found[textinput.Workbook] = true
 			continue
 		}
-		if slices.Contains([]string{"xls", "xlsb", "ods"}, format.Extension(at)) && s.values["csv"] == nil && !d.env.Loose {
+		if slices.Contains([]string{"xls", "xlsb", "ods"}, format.Extension(plain)) && s.values["csv"] == nil && !d.env.Loose {
 			s.problem("path", "is a spreadsheet in a format that cannot be read; save it as .xlsx or CSV")
 			return "", false
 		}
-		if at = plan.ExpandRun(at, d.next); d.kindOf(names[0]) == "" && (d.isDirectory(at) || strings.HasSuffix(at, "*") || sourcefiles.IsArchive(at)) {
+		if at = plan.ExpandRun(at, d.next); d.kindOf(names[0]) == "" && (d.isDirectory(at) || strings.HasSuffix(plain, "*") || sourcefiles.IsArchive(at)) {
 			var emptyExport bool
 			if names, reason, emptyExport = d.listFiles(src, at); emptyExport {
 				continue
@@ -180,6 +181,7 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		}
 		kinds := map[string]bool{}
 		for _, name := range names {
+			name = src.PlainName(name)
 			kinds[d.kindOf(name)] = true
 			if textinput.IsWorkbook(format.Extension(name)) {
 				reason = "workbooks in a directory or archive are read only if the format is xlsx"
@@ -193,7 +195,7 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 			kinds = map[string]bool{implied: true}
 		}
 		if len(kinds) == 0 {
-			if !d.env.Loose && d.failed == nil && !d.offerConversion(s, src, names) { // recovery has the format in its journal
+			if !d.env.Loose && d.failed == nil && !s.offerDecryption(src, names) && !d.offerConversion(s, src, names) && !d.offerSQLite(s, src, at) { // recovery has the format in its journal
 				s.problem("format", "is missing and %s; use one of %s", reason, d.formatsThat(isRead))
 			}
 			return "", false

@@ -2,7 +2,9 @@ package job
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/decode"
@@ -13,15 +15,16 @@ import (
 
 // The values of incremental.
 const (
-	byFiles   = "files"
-	byCursor  = "cursor"
-	byChanges = "changes"
+	byFiles    = "files"
+	byCursor   = "cursor"
+	byChanges  = "changes"
+	byBookmark = "bookmark"
 )
 
 // incremental decodes the settings of an incremental job. Plan.CheckModes checks them against the
 // key and the sinks.
 func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
-	modes := []string{byFiles, byCursor, byChanges}
+	modes := []string{byFiles, byCursor, byChanges, byBookmark}
 	mode := decode.Get(top.mapping(), setting.Key{Path: "incremental", Choices: modes}, "", func(v any) (string, error) {
 		mode, err := decode.Choice(modes...)(v)
 		if err != nil && database {
@@ -58,8 +61,8 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 	onlyFor(byCursor, "cursor", "lag", "cursor_zone")
 	onlyFor(byFiles, "min_age", "on_changed_file")
 	onlyFor(byChanges, "slot", "create_slot", "step_bytes", "set_replica_identity", "keep_dropped_partitions")
-	if mode != byFiles && mode != byCursor {
-		onlyFor("files or cursor", "start_from")
+	if mode != byFiles && mode != byCursor && mode != byBookmark {
+		onlyFor("files, cursor or bookmark", "start_from")
 	}
 	switch mode {
 	case byFiles:
@@ -70,6 +73,34 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 	case byChanges:
 		p.Incremental, d.captures = &plan.Incremental{Changes: changes}, true
 		d.checkCapturedSource(top, p)
+	case byBookmark:
+		p.Incremental = &plan.Incremental{Start: inc.Start, Bookmark: true}
+		d.bookmarkedCommand(top, p)
+	}
+}
+
+// bookmarkedCommand identifies a command by the job's name and variables, so that its text can be edited.
+func (d *decoding) bookmarkedCommand(top *section, p *plan.Plan) {
+	if err := plan.CheckBookmark(p.Incremental.Start); err != nil {
+		top.problem("start_from", "%v", err)
+	}
+	for name := range d.own {
+		if strings.EqualFold(name, "bookmark") || strings.EqualFold(name, "bookmark_file") {
+			top.problem("incremental", "bookmark sets the command's variable %s itself; rename yours", name)
+		}
+	}
+	switch {
+	case p.Source.Connector != plan.ConnectorCommand:
+		top.problem("incremental", "bookmark needs %s, which writes the bookmark", advice.Key("source.command"))
+	case d.named == "":
+		top.problem("incremental", "bookmark needs %s, under which the job keeps its position when the command is edited", advice.Key("name"))
+	default:
+		p.Source.Path = "command:" + d.named
+		if len(d.own) > 0 {
+			sum := sha256.Sum256(fmt.Appendf(nil, "%q", d.own))
+			p.Source.Path += fmt.Sprintf(":%x", sum[:4])
+		}
+		d.identify(p, "command", p.Source.Path)
 	}
 }
 

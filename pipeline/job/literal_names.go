@@ -1,14 +1,15 @@
 package job
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -43,17 +44,25 @@ func (d *decoding) checkShellVariable(at, written, fix string) {
 	}
 }
 
-// These look like the extension of a single output file, but do not select one.
-var (
-	otherFormatExtensions = []string{"json", "tsv", "tab", "psv", "xls", "xlsx", "ods", "xml", "avro", "orc", "arrow", "pq", "sql", "sqlite", "zip"}
-	neutralExtensions     = []string{"dat", "asc", "dsv", "edi"}
-)
+// likeFile matches a path whose last extension starts with a letter.
+var likeFile = regexp.MustCompile(`[^/]\.(\pL[\pL\pN]*)$`)
 
-// warnAboutDirectory warns about a new directory that is named like a file.
-func (d *decoding) warnAboutDirectory(at string, t target) {
-	ext := format.Extension(strings.TrimPrefix(t.filled, storeOf(t.filled)))
-	likeFile := slices.Contains(otherFormatExtensions, ext) || slices.Contains(neutralExtensions, ext)
-	if likeFile && !d.env.Existing && !d.isDirectory(d.absolute(t.filled)) {
-		d.warn(at, "%s will be a directory; add a trailing slash if that is intended, or write a single file with layout: file (--layout file)", t.written)
+// warnAboutDirectory warns about a new directory that is named like a file. name is the sink's format.
+func (d *decoding) warnAboutDirectory(s *sink, name string) {
+	at := strings.TrimPrefix(s.filled, storeOf(s.filled))
+	m := likeFile.FindStringSubmatch(at)
+	if m == nil || s.isFile() || d.many || d.env.Existing || !likeFile.MatchString(s.written) || d.isDirectory(d.absolute(s.filled)) {
+		return
+	}
+	ext := cmp.Or(format.Extension(at), m[1])
+	const text = "%s will be a directory; add a trailing slash if that is intended"
+	switch implied := textinput.FormatOf(ext); {
+	case s.name != "", textinput.TabSeparated(ext):
+		d.warn(s.at("to"), text+", or remove it and write a single file with layout: file (--layout file)", s.written)
+	case implied != ext && implied != textinput.Workbook:
+		d.warn(s.at("to"), text+", or remove it and write a single file with layout: file and format: %s (--layout file --format %[2]s)", s.written, implied)
+	case name != "":
+		d.warn(s.at("to"), text+". For a single file, remove it, and note that .%s is not an output format: use the extension of one of %s, or write %s under this name with layout: file and that format (--layout file --format %[4]s)",
+			s.written, ext, d.writers(), name)
 	}
 }

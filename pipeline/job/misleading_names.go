@@ -9,7 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// These extensions promise what clinkctl never does to a file. Receivers often dictate names, so the
+// These extensions promise what a name alone never does to a file. Receivers often dictate names, so the
 // job's author may take them for a setting, as .gz is.
 var (
 	encryptedExtensions = []string{"gpg", "pgp", "age"}
@@ -27,17 +27,17 @@ func (d *decoding) checkExtension(s *sink, out plan.Sink) {
 	if out.Named() {
 		setting, name = "file_name", d.sampleName(out.Naming.File)
 	}
-	ext := format.Extension(name)
+	ext := format.Extension(s.plainName(name))
 	encrypted := slices.Contains(encryptedExtensions, ext)
 	mayBeArmored := s.name == copied || d.kindOf("x."+out.Ext) == copied
-	const alternative = "To encrypt text, write it to standard output and pipe that, as in --to - | gpg --encrypt"
+	alternative := advice.Textf("To encrypt with OpenPGP, set %s in a job file", advice.Key(s.at("pgp.encrypt_to")))
 	switch isDirectory := !s.isFile() && !out.Named(); {
 	case isDirectory && encrypted && !d.isDirectory(plan.ExpandRun(d.absolute(s.filled), d.next)):
-		s.problem(setting, "%s would be a directory of plain files, because clinkctl does not encrypt. %s. If a directory is intended, add a trailing slash",
+		s.problem(setting, "%s would be a directory of plain files, because a name does not turn encryption on. %s. If a directory is intended, add a trailing slash",
 			s.written, alternative)
 	case isDirectory:
 	case encrypted && !mayBeArmored:
-		s.problem(setting, "the extension .%s promises encryption, but clinkctl does not encrypt. %s. To write unencrypted data under this name, set %s",
+		s.problem(setting, "the extension .%s promises encryption, but a name does not turn it on. %s. To write unencrypted data under this name, set %s",
 			ext, alternative, advice.Value(s.at("compression"), string(format.Uncompressed)))
 	case encrypted || slices.Contains(misleadingExtensions, ext):
 		d.warn(s.at(setting), "the extension .%s has no effect, so clinkctl neither encrypts nor compresses for it; to confirm the name, set compression: none (--output-compression none)", ext)

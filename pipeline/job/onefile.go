@@ -27,6 +27,9 @@ const statTimeout = 30 * time.Second
 
 func (t target) isFile() bool { return t.declaredFile || t.kind != "" }
 
+// replacesFile reports whether the sink spells replace: ours as a table would.
+func (s *sink) replacesFile() bool { return s.isFile() && s.values["mode"] == "replace" }
+
 // declareFile applies layout: file.
 func (d *decoding) declareFile(s *sink) {
 	if s.filled == "" {
@@ -41,8 +44,11 @@ func (d *decoding) declareFile(s *sink) {
 		s.problem("to", "%v; choose another", err)
 	}
 	s.declaredFile = true
-	d.formatByExtension(s, name)
+	d.formatByExtension(s, s.plainName(name))
 }
+
+// otherFormatExtensions promise a format that is not written, unless the job names one.
+var otherFormatExtensions = []string{"json", "tsv", "tab", "psv", "xls", "xlsx", "ods", "xml", "avro", "orc", "arrow", "pq", "sql", "sqlite", "zip"}
 
 // formatByExtension handles the extensions that imply a format but are not those of a format.Kind.
 func (d *decoding) formatByExtension(s *sink, name string) {
@@ -110,7 +116,7 @@ func (s *sink) goByName() {
 	if s.name == "" {
 		s.name = s.kind
 	}
-	_, compression := format.CutCompression(s.filled)
+	_, compression := format.CutCompression(s.plainName(s.filled))
 	switch {
 	case compression == format.Uncompressed:
 	case s.name != "":
@@ -139,6 +145,9 @@ func (s *sink) defaultOption(name, value string) {
 // oneFile plans a destination of one file, or refuses it. name is the format of what is written to it.
 func (d *decoding) oneFile(s *sink, name string, out *plan.Sink) {
 	replace := s.choice("replace", "never", string(plan.ReplaceOurs))
+	if s.replacesFile() {
+		replace = string(plan.ReplaceOurs)
+	}
 	if !s.isFile() || out.To == "" {
 		if replace != "never" && out.To != "" {
 			s.problem("replace", "requires a single-file destination, such as orders.csv; files in a directory are never replaced")
@@ -146,7 +155,7 @@ func (d *decoding) oneFile(s *sink, name string, out *plan.Sink) {
 		return
 	}
 	out.File = true
-	_, said := format.CutCompression(s.filled)
+	_, said := format.CutCompression(s.plainName(s.filled))
 	_, is := format.CutCompression("x." + out.Ext)
 	switch {
 	case s.declaredFile && said == format.Uncompressed: // the settings win over the extension

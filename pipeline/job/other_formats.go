@@ -55,3 +55,14 @@ func (d *decoding) offerConversion(s *section, src plan.Source, names []string) 
 		c.from, c.pythonPackage, note, c.to, shell.Quote(command))
 	return true
 }
+
+// offerSQLite reports a problem, and returns true, if a local path is a SQLite database.
+func (d *decoding) offerSQLite(s *section, src plan.Source, at string) bool {
+	const signature = "SQLite format 3\x00"
+	if scheme.MatchString(at) || d.isDirectory(at) || d.env.firstBytes(src, at, len(signature)) != signature {
+		return false
+	}
+	url := shell.Quote("sqlite://" + at)
+	s.problem("path", "is a SQLite database; write it as %s, and list its tables with `clinkctl preview %[1]s`", url)
+	return true
+}

@@ -3,6 +3,7 @@ package job
 import (
 	"cmp"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -20,7 +21,7 @@ import (
 var tableKeys = []string{"table", "mode", "create_table", "primary_key", "delete_missing", "version_column", "queue", "replace_where"}
 
 // fileKeys are the sink keys that apply only to files.
-var fileKeys = []string{"format", "compression", "layout", "marker", "file_name", "first_part", "manifest_to", metadataTo, metadataOptions, "partition_by", "max_folders", "max_file_bytes", "replace"}
+var fileKeys = []string{"format", "compression", "pgp", "layout", "marker", "file_name", "first_part", "manifest_to", metadataTo, metadataOptions, "partition_by", "max_folders", "max_file_bytes", "replace"}
 
 // recordSink decodes a sink that is a table or topic, even an invalid one. It returns nil for files.
 func (d *decoding) recordSink(s *section, to string) *plan.Sink {
@@ -46,9 +47,6 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		return out
 	}
 	if backend == nil {
-		if d.hasBackend(to) { // otherwise the scheme is the problem
-			s.forbidTableKeys()
-		}
 		return nil
 	}
 	out.Staging = d.staging(s)
@@ -88,7 +86,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		}
 		return out
 	}
-	d.warnAboutURL(s.at("to"), out.URL, backend.ParseURL)
+	out.Route = d.describeURL(s.at("to"), out.URL, backend.ParseURL).Route
 	out.To, out.Reach, out.Shape, out.Records = place.To, place.Reach, place.Shape, new(backend.Capabilities(place))
 	d.expanded.addURL(out.To, to+" "+table, d.own)
 	if d.many {
@@ -96,7 +94,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		d.checkTableSet(s, backend, out, template)
 	}
 	if d.many || out.URL != to || table != "" && options["table"] != table { // the default job name is the same for every key
-		d.written[out.To] = redact.Stable(to) + " " + table
+		d.written[out.To] = redact.Stable(withoutRoute(to, out)) + " " + table
 	}
 	return out
 }
@@ -165,4 +163,18 @@ func (d *decoding) serialSinks(p *plan.Plan, checkpoint *section, explicitCommit
 		}
 		p.Checkpoint = plan.Checkpoint{}
 	}
+}
+
+// withoutRoute removes those parameters from a sink's URL, as it is written, that do not identify it.
+func withoutRoute(written string, s *plan.Sink) string {
+	route, _ := url.ParseQuery(s.Route) // the backend has encoded it
+	at := strings.LastIndexByte(written, '?')
+	if len(route) == 0 || at < 0 {
+		return written
+	}
+	kept := slices.DeleteFunc(strings.Split(written[at+1:], "&"), func(pair string) bool {
+		name, _, _ := strings.Cut(pair, "=")
+		return route.Has(name) && !strings.Contains(s.To, name+"=")
+	})
+	return strings.TrimSuffix(written[:at+1]+strings.Join(kept, "&"), "?")
 }

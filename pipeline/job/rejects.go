@@ -45,10 +45,14 @@ func (d *decoding) rejects(top *section, p *plan.Plan, violations bool) {
 		}
 		switch {
 		case s.To == "" || at == "":
+		case s.PGP != nil && (at == s.Place().To || inside(at, s.Place().To) && !s.File):
+			d.problem("rejects_to", "would put unencrypted rows in the encrypted destination %s; use a separate directory", s.To)
 		case inside(at, s.To):
 			d.problem("rejects_to", "is inside %s, so readers of %s would see rejected rows; use a separate directory", sinkPath(i), s.To)
 		case inside(s.To, at):
 			d.problem("rejects_to", "contains %s, which would mix exported and rejected rows; use a separate directory", sinkPath(i))
+		case s.PGP != nil && strings.HasPrefix(at, "sftp://") && location.Server(at) == location.Server(s.To):
+			d.warn("rejects_to", "rejected rows are not encrypted, and go to the server of %s", sinkPath(i))
 		}
 	}
 	p.Sinks = append(p.Sinks, plan.Sink{To: at, Reach: place.Reach, Shape: place.Shape, Format: plan.RejectsFormat, Ext: plan.RejectsExt, Rejects: true})

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
@@ -65,6 +66,7 @@ type sink struct {
 	fileName   string
 	manifestTo string
 	partition  dividing
+	pgp        *pgp.Settings
 	records    *plan.Sink // set for a table or topic
 }
 
@@ -75,6 +77,7 @@ func (d *decoding) readSink(s *section) *sink {
 	}
 	k := &sink{section: s, target: d.target(s.at("to"), to), name: s.text("format", ""), manifestTo: s.text("manifest_to", ""),
 		partition: s.dividing()}
+	d.readPGP(k)
 	if s.values["layout"] == layoutFile {
 		d.declareFile(k)
 	} else if d.env.Existing && !k.isFile() {
@@ -82,8 +85,9 @@ func (d *decoding) readSink(s *section) *sink {
 	}
 	if k.isFile() {
 		k.goByName()
-	} else {
-		d.warnAboutDirectory(s.at("to"), k.target)
+	}
+	if d.hasBackend(to) { // otherwise the scheme is the problem
+		k.forbidTableKeys()
 	}
 	d.readFileName(k)
 	return k
@@ -144,6 +148,7 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 	if name == "" {
 		name = from.name
 	}
+	d.warnAboutDirectory(s, name)
 	codec := s.applyCompression(name)
 	if from.typed && !from.declared && name == from.name {
 		s.likeSource(from)
@@ -178,6 +183,10 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 	out.To, out.Reach, out.Shape = place.To, place.Reach, place.Shape
 	d.oneFile(s, name, &out)
 	d.naming(s, &out)
+	out.PGP = s.pgp
+	if s.pgp != nil {
+		out.Ext += pgp.Extension
+	}
 	d.metadata(s, &out)
 	out.Template = d.template(out.To, s.written)
 	s.close()

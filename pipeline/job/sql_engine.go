@@ -62,7 +62,7 @@ func (b *binder) departure(s *sqlparse.Select, targets []columnar.Column) *sqlpa
 	}
 	if call := transform.FormerlyExternal(s, from.Columns); call != nil {
 		b.portable = true
-		return sqlparse.Errorf(call.Pos, "%s runs there only in --select, --where and incremental jobs", call.Text)
+		return sqlparse.Errorf(call.Pos, "%s runs there only in --select, --where and incremental jobs", cmp.Or(call.Text, call.String()))
 	}
 	return nil
 }

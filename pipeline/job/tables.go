@@ -50,7 +50,7 @@ func (s *section) tablePatterns(name string) (texts []string) {
 	return texts
 }
 
-// onTableError reads that setting.
+// onTableError reads on_table_error.
 func (d *decoding) onTableError(top *section, p *plan.Plan) {
 	p.PostponeTables = top.choice("on_table_error", "fail", "postpone") == "postpone"
 	switch {
@@ -166,9 +166,9 @@ func (d *decoding) root(at string, s plan.Sink) plan.Sink {
 		}
 		place, _ := backend.TableSets.Root(s.Place(), s.Tables) // checkTableSet has tried it
 		return plan.Sink{To: place.To, Reach: place.Reach, Shape: place.Shape, Records: &stage.Capabilities{}, Tables: s.Tables,
-			Staging: s.Staging, URL: s.URL, URLEnv: s.URLEnv}
+			Staging: s.Staging, URL: s.URL, URLEnv: s.URLEnv, Route: s.Route}
 	}
-	root := plan.Sink{Format: s.Format, Ext: s.Ext, Reach: s.Reach, Shape: s.Shape, ManifestTo: s.ManifestTo, Staging: s.Staging}
+	root := plan.Sink{Format: s.Format, Ext: s.Ext, Reach: s.Reach, Shape: s.Shape, ManifestTo: s.ManifestTo, Staging: s.Staging, PGP: s.PGP}
 	root.To, _ = cutTables(s.To)
 	if root.Template, root.Tables = cutTables(cmp.Or(s.Template, s.To)); root.Template == root.To {
 		root.Template = ""

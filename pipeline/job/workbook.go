@@ -27,33 +27,41 @@ func (d *decoding) allowsWorkbook(s *section, src plan.Source, at string) bool {
 			return false
 		}
 	}
-	return len(given) == 0 || src.DownloadTo != "" || !d.env.startsAsText(src, plan.ExpandRun(at, d.next))
+	return len(given) == 0 || src.DownloadTo != "" || src.PGP != nil || !d.env.startsAsText(src, plan.ExpandRun(at, d.next))
 }
 
 // startsAsText reports whether the first file at a location can be read, and is no container.
 func (e Env) startsAsText(src plan.Source, at string) bool {
+	start := e.firstBytes(src, at, 4)
+	return start != "" && start != "PK\x03\x04" && start != "\xd0\xcf\x11\xe0"
+}
+
+// firstBytes returns the start of the first file at a location, or "" if that much cannot be read.
+func (e Env) firstBytes(src plan.Source, at string, n int) string {
 	i := e.storeIndex(at)
 	if i < 0 {
-		return false
+		return ""
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), listTimeout)
 	defer cancel()
 	store, err := e.Backends[i].Store(ctx, src.Place())
-	if err != nil {
-		return false
+	if err != nil || store == nil {
+		return ""
 	}
 	names, _ := store.List(ctx, at) // reading the source reports the errors
 	if len(names) == 0 || strings.HasPrefix(path.Base(names[0]), "~$") {
-		return false
+		return ""
 	}
 	file, err := store.Open(ctx, names[0], "", 0)
 	if err != nil {
-		return false
+		return ""
 	}
 	defer file.Close()
-	start := make([]byte, 4)
-	_, err = io.ReadFull(file, start)
-	return err == nil && !slices.Contains([]string{"PK\x03\x04", "\xd0\xcf\x11\xe0"}, string(start))
+	start := make([]byte, n)
+	if _, err := io.ReadFull(file, start); err != nil {
+		return ""
+	}
+	return string(start)
 }
 
 // shareCSVOptions moves the csv options of a workbook source to its own section, so that flags such

@@ -81,9 +81,11 @@ func IsShared(location string) bool {
 // Indivisible returns why a cluster must run the plan on one worker, or "" if it can fan out.
 func (p Plan) Indivisible() string {
 	snapshot := !p.Source.Traits().Rereadable
-	postgresTables := p.Source.Connector == "postgres" && p.Source.Query == "" && !p.CapturesChanges()
+	postgresTables := p.Source.Connector == "postgres" && p.Source.Query == ""
 	records, _ := p.Records()
 	switch {
+	case p.CapturesChanges():
+		return "change capture reads the log, and copies its tables, in one process"
 	case snapshot && (!postgresTables || records.Spools):
 		return "the source is one database snapshot"
 	case p.File():

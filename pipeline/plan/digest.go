@@ -20,16 +20,21 @@ func (p Plan) Digest() (string, error) {
 	if p.Infer {
 		p.Columns, p.Copied = nil, false
 	}
-	p.OnPending, p.CommitWait, p.ExactlyOnce, p.MaxRejects, p.MaxRun, p.MaxDowntime = "", 0, false, 0, 0, 0
-	p.Revision, p.Regroup, p.ExpectRows, p.MinRows, p.YieldAfter = 0, false, nil, 0, 0
-	p.FailIncomplete, p.AcceptsEmpty = false, false
-	p = p.withoutTables().withoutConnections().withoutDetection().withoutOwnership()
+	p = p.withoutRunSettings().withoutTables().withoutConnections().withoutDetection().withoutOwnership()
 	slices.SortFunc(p.Sinks, func(a, b Sink) int { return cmp.Compare(a.To, b.To) })
 	text, err := json.Marshal(p)
 	if err != nil {
 		return "", fmt.Errorf("encode the plan: %w", err)
 	}
 	return runstate.DigestOf(text), nil
+}
+
+// withoutRunSettings returns a copy of p without the limits, checks and policies that do not identify an export.
+func (p Plan) withoutRunSettings() Plan {
+	p.OnPending, p.CommitWait, p.ExactlyOnce, p.MaxRejects, p.MaxRun, p.MaxDowntime = "", 0, false, 0, 0, 0
+	p.Revision, p.Regroup, p.ExpectRows, p.MinRows, p.YieldAfter = 0, false, nil, 0, 0
+	p.FailIncomplete, p.AcceptsEmpty = false, false
+	return p
 }
 
 // SameExport reports whether two plans deliver the same rows in the same format to the same
@@ -71,14 +76,18 @@ func (p Plan) withoutTuning() Plan {
 // WithConnections returns a copy of p with the connection options of o, for the same addresses.
 func (p Plan) WithConnections(o Plan) Plan {
 	if p.Source.Path == o.Source.Path {
-		p.Source.Reach = o.Source.Reach
+		p.Source.Reach, p.Source.PGP = o.Source.Reach, cmp.Or(o.Source.PGP, p.Source.PGP)
 		p.Source.DownloadTo = cmp.Or(o.Source.DownloadTo, p.Source.DownloadTo)
 	}
 	p.Sinks = slices.Clone(p.Sinks)
 	for _, s := range o.Sinks {
 		var before map[string]any // a root precedes its members
 		for i := range p.Sinks {
-			if ours := &p.Sinks[i]; ours.To == s.To {
+			ours := &p.Sinks[i]
+			if ours.PGP != nil && s.PGP != nil && (ours.To == s.To || ours.Under == s.To) {
+				ours.PGP = s.PGP
+			}
+			if ours.To == s.To {
 				before, ours.Reach, ours.ManifestTo = ours.Reach, s.Reach, s.ManifestTo
 			} else if ours.Under == s.To {
 				ours.Reach = withChanges(ours.Reach, before, s.Reach)
@@ -100,13 +109,13 @@ func withChanges(member, before, after map[string]any) map[string]any {
 	return changed
 }
 
-// withoutConnections returns a copy of p without connection options and resource limits.
+// withoutConnections returns a copy of p without connection options, keys and resource limits.
 func (p Plan) withoutConnections() Plan {
-	p.Source.Reach, p.Source.DownloadTo = nil, ""
+	p.Source.Reach, p.Source.DownloadTo, p.Source.PGP, p.KeySets = nil, "", nil, nil
 	p.Sinks = slices.Clone(p.Sinks)
 	for i := range p.Sinks {
-		p.Sinks[i].Reach, p.Sinks[i].MaxFolders = nil, 0
-		p.Sinks[i].Records, p.Sinks[i].Staging, p.Sinks[i].URLEnv = nil, "", ""
+		p.Sinks[i].Reach, p.Sinks[i].PGP, p.Sinks[i].MaxFolders = nil, nil, 0
+		p.Sinks[i].Records, p.Sinks[i].Staging, p.Sinks[i].URLEnv, p.Sinks[i].Route = nil, "", "", ""
 		if at := p.Sinks[i].ManifestTo; at != nil {
 			p.Sinks[i].ManifestTo = &Location{To: at.To, Shape: at.Shape}
 		}
@@ -122,8 +131,7 @@ func (p Plan) Differences(o Plan) []string {
 	}
 	p.EnvDigests, o.EnvDigests = nil, nil
 	p, o = p.withoutTables().withoutDetection().withoutOwnership(), p.AsMoved(o).withoutTables().withoutDetection().withoutOwnership()
-	p.Revision, p.Regroup, p.ExpectRows, p.MinRows, p.YieldAfter = o.Revision, o.Regroup, o.ExpectRows, o.MinRows, o.YieldAfter
-	p.OnPending, p.CommitWait, p.ExactlyOnce, p.MaxRejects, p.MaxRun, p.MaxDowntime = o.OnPending, o.CommitWait, o.ExactlyOnce, o.MaxRejects, o.MaxRun, o.MaxDowntime
+	p, o = p.withoutRunSettings(), o.withoutRunSettings()
 	if p.Infer && o.Infer {
 		p.Columns, p.Copied = o.Columns, o.Copied
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -19,7 +20,7 @@ import (
 // the data error, so that of a rejected record, which stays unmasked, must be copied first.
 func (p Plan) Mask(err error) error {
 	bad, ok := errors.AsType[*format.DataError](err)
-	if !ok || bad.Value == "" || bad.Reason == format.UndeclaredKey || !p.masks(bad) {
+	if !ok || bad.Value == "" || bad.Reason == cause.UndeclaredKey || !p.masks(bad) {
 		return err
 	}
 	unmasked := bad.Error()
@@ -52,7 +53,7 @@ func (p Plan) masks(bad *format.DataError) bool {
 	masksSome := !x.PublishesAll() || len(p.Selected) > 0
 	declared := !p.Infer && len(p.Columns) > 0 // they may have absorbed a select list
 
-	if bad.Unterminated || strings.HasPrefix(bad.Reason, format.FieldTooLong) { // the value may run on into other columns
+	if bad.Unterminated || strings.HasPrefix(bad.Reason, cause.FieldTooLong) { // the value may run on into other columns
 		return masksSome || declared
 	}
 	if bad.Column == "" {

@@ -58,14 +58,14 @@ func (p Plan) CheckModes(key string, again int) error {
 		{slices.ContainsFunc(p.Sinks, Sink.Scoped) && (p.CommitCheckpoints || incremental), advice.Textf("%s deletes the matching rows at every commit, so it cannot be incremental or commit per checkpoint; use --key and %s", advice.Key("replace_where"), advice.Value("commit", "run"))},
 		{records.Replaces && (p.CommitCheckpoints || incremental), advice.Textf("%s deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint", advice.Value("mode", "replace"))},
 		{p.Overwrite && incremental, advice.Plain("--overwrite does not apply to an incremental job; use clinkctl position to export rows again")},
-		{p.Overwrite && key == "" && p.AppendsRows(), advice.Plain("--overwrite cannot delete rows that were appended to a table or topic; delete them yourself, and use --again N")},
+		{p.Overwrite && key == "" && p.AppendsRows(), advice.Textf("--overwrite cannot delete rows that were appended to a table or topic; to replace every row of a table, use %s instead, or delete them yourself and use --again N", advice.Value("mode", "replace"))},
 		{p.Overwrite && !p.OnlyScopedTables() && !p.ManyTables() && again > 0, p.overwriteRefusal()},
 		{p.Overwrite && again > 0, advice.Plain("--overwrite replaces every copy of the key; remove --again")},
 		{p.Overwrite && p.CommitCheckpoints, advice.Plain("--overwrite must commit all at once, so that a failure leaves the old data; change it to commit: run")},
 		{p.PostponeTables && !p.catchesUp(key), advice.Textf("%s would leave a table without this key's rows for good; use an incremental job, or replace the tables", advice.Value("on_table_error", "postpone"))},
 		{incremental && key != "", advice.Plain("an incremental job tracks its own position; remove --key")},
 		{incremental && (atomic || templated), advice.Textf("an incremental job adds files to one fixed directory, so it cannot use a single file, %s, {run} or {date}; use %s instead, or name the files with the setting file_name", advice.Value("layout", "dir"), advice.Key("partition_by"))},
-		{incremental && p.Source.Cursor == nil && !p.Source.Traits().Files && !p.ManyTables() && !p.CapturesChanges(), advice.Textf("%s needs a file source; for a database, use %s", advice.Value("incremental", "files"), advice.Value("incremental", "cursor"))},
+		{incremental && p.Source.Cursor == nil && !p.Source.Traits().Files && !p.ManyTables() && !p.CapturesChanges() && !p.Bookmarks(), advice.Textf("%s needs a file source; for a database, use %s, and for a command, %s", advice.Value("incremental", "files"), advice.Value("incremental", "cursor"), advice.Value("incremental", "bookmark"))},
 	} {
 		if rule.broken {
 			return advice.Errorf("%s", rule.text)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/names/filename"
+	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -83,6 +84,9 @@ type Plan struct {
 	EnvDigests map[string]string `json:"getenv,omitempty"`
 	Env        map[string]string `json:"-"`
 
+	// KeySets has the pgp.SetID of each encrypted sink. It is set when a run begins, and does not affect digests.
+	KeySets []string `json:"key_sets,omitempty"`
+
 	Rules []TableRule `json:"tables,omitempty"` // set if the source has Tables
 
 	// These decide which exports the job may delete. They do not affect digests.
@@ -128,6 +132,8 @@ type Sink struct {
 
 	Naming filename.Naming `json:"naming,omitzero"` // file_name, and a marker with variables
 
+	PGP *pgp.Settings `json:"pgp,omitempty"` // it affects digests only through Ext
+
 	ManifestTo *Location `json:"manifest_to,omitempty"` // nil means the destination itself
 	// Template is To before {key} was expanded, or "" if that is the same. It does not affect digests.
 	Template string `json:"template,omitempty"`
@@ -139,6 +145,7 @@ type Sink struct {
 	Records *stage.Capabilities `json:"records,omitempty"` // set for a table or topic, which has no Format
 	Staging string              `json:"staging,omitempty"` // where its spool and temporary files go, if not the default
 	URLEnv  string              `json:"url_env,omitempty"` // the variable that holds URL
+	Route   string              `json:"route,omitempty"`   // see stage.Server
 	URL     string              `json:"-"`                 // as given; it may hold a password
 
 	// In a job of many tables, these are as in stage.Place.
@@ -171,7 +178,7 @@ const DefaultMaxFolders = 100
 // Place returns the destination in the form that backends take.
 func (s Sink) Place() stage.Place {
 	at := stage.Place{To: s.To, Reach: s.Reach, Shape: s.Shape, Set: s.Layout == LayoutDir,
-		URL: s.URL, URLEnv: s.URLEnv, Spool: s.Staging, TempDir: s.tempDir(), Tables: s.Tables, Under: s.Under, Partitioned: len(s.PartitionBy) > 0, Named: s.Named()}
+		URL: s.URL, URLEnv: s.URLEnv, Route: s.Route, Spool: s.Staging, TempDir: s.tempDir(), Tables: s.Tables, Under: s.Under, Partitioned: len(s.PartitionBy) > 0, Named: s.Named()}
 	if s.Tables != "" && s.Records == nil {
 		at.File = s.rootFile()
 	}

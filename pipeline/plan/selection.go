@@ -23,6 +23,10 @@ type Resolved struct {
 	// Sampled means that the types come from a sample although the plan has Evolve. After a bad row, the run
 	// is replaced by one that infers them from the whole source.
 	Sampled bool `json:"sampled,omitempty"`
+	// Provisional means the same for a plan without Evolve, whose run is the first to give some columns a type.
+	Provisional bool `json:"provisional,omitempty"`
+	// InferredFromAll means that such a plan's sample is the whole source.
+	InferredFromAll bool `json:"inferred_from_all,omitempty"`
 
 	// Verbatim columns are read as text, whatever their type; see Plan.parseColumn.
 	Verbatim []string `json:"verbatim,omitempty"`
@@ -51,7 +55,8 @@ type Resolved struct {
 // SampleLimit returns the most records that inference reads. To widen a column for any value,
 // on_schema_change: evolve reads all of a source that can be read again, unless it first tries a sample.
 func (p Plan) SampleLimit() int64 {
-	if p.Evolve && p.Source.Traits().Rereadable && !p.Resolved.Sampled {
+	widensForAnyValue := p.Evolve && p.Source.Traits().Rereadable && !p.Resolved.Sampled
+	if widensForAnyValue || p.Resolved.InferredFromAll {
 		return math.MaxInt64
 	}
 	return cmp.Or(p.Source.SampleRows, DefaultSampleRows)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/table/access"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -25,6 +26,8 @@ type Source struct {
 	// Tables holds the patterns that select many tables, instead of Table or Query.
 	Tables        []string `json:"tables,omitempty"`
 	ExcludeTables []string `json:"exclude_tables,omitempty"`
+	// Views makes wildcards select views too. It is only for listing them.
+	Views bool `json:"-"`
 	// Params holds the variables for a query or command, except those that derive from the run ID.
 	Params map[string]string `json:"params,omitempty"`
 	Cursor *Cursor           `json:"cursor,omitempty"`
@@ -57,6 +60,11 @@ type Source struct {
 	// DownloadTo is the local directory for copies of files that can be read only once. It does not
 	// affect digests.
 	DownloadTo string `json:"download_to,omitempty"`
+
+	// PGP is set if the files are OpenPGP messages. It does not affect digests.
+	PGP *pgp.Settings `json:"pgp,omitempty"`
+	// Printed means that the rows go to standard output, from which they cannot be taken back.
+	Printed bool `json:"-"`
 
 	// Only, if not nil, replaces the files that Path matches.
 	Only []string `json:"-"`
@@ -153,7 +161,8 @@ type Incremental struct {
 	Start     string    `json:"start,omitempty"`
 	MinAge    Duration  `json:"min_age,omitempty"` // more recently modified files wait for a later run
 	OnChanged OnChanged `json:"on_changed,omitempty"`
-	Changes   *Changes  `json:"changes,omitempty"` // set if the rows come from the source's log
+	Changes   *Changes  `json:"changes,omitempty"`  // set if the rows come from the source's log
+	Bookmark  bool      `json:"bookmark,omitempty"` // the source's command keeps the position
 }
 
 // Special values of Incremental.Start.

@@ -73,6 +73,16 @@ type Windowed interface {
 	Count(ctx context.Context, low, high string) (int64, error)
 }
 
+// Bookmarked is a Snapshot that keeps the position of an incremental job itself, as opaque text.
+type Bookmarked interface {
+	// Start is called before any other method, with "" at the beginning. It reports whether any record follows the
+	// bookmark, and may err towards true.
+	Start(ctx context.Context, bookmark string) (hasRecords bool, err error)
+	// Bookmark returns the position after the last record, or "" if the source has named none. It is called
+	// once Start has returned false, or all records have been read.
+	Bookmark() (string, error)
+}
+
 // ErrNotReplayable is returned for an attempt to read a Snapshot's source again.
 var ErrNotReplayable = errors.New("a database snapshot or pipe cannot be read again")
 

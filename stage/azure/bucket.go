@@ -87,6 +87,9 @@ func (b *bucket) List(ctx context.Context, q blob.Query, visit func(blob.Object)
 			if o.Metadata[metaDirectory] == "true" {
 				continue
 			}
+			if etag := strings.Trim(string(value(p.ETag)), `"`); etag != "" { // only a header has the quotes
+				o.Version = blob.Version(`"` + etag + `"`)
+			}
 			if err := visit(o); err != nil {
 				return err
 			}

@@ -46,6 +46,9 @@ func (s *sink) PublishBatch(ctx context.Context, handles []runstate.Handle) erro
 		if finals[i] == ours {
 			continue
 		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		cause := unmade
 		if cause == nil {
 			cause = s.giveFinalName(p, finals[i])

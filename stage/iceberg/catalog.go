@@ -53,7 +53,7 @@ func (missing) Is(target error) bool { return target == fs.ErrNotExist || target
 func (c connector) newClient(at stage.Place) (*client, error) {
 	s, given, err := c.settingsOf(at)
 	files := newStorage(c.files, given)
-	files.passive, files.under = at.Passive, clientpool.Root(at)
+	files.passive, files.under, files.tableBucket = at.Passive, clientpool.Root(at), s.tableBucket()
 	client := &client{settings: s, storage: files, catalogs: c.catalogs, disconnect: func() error { return nil }}
 	files.vending.renew = func(ctx context.Context) error {
 		_, err := client.load(ctx)
@@ -190,6 +190,25 @@ func (c *client) CommitTable(ctx context.Context, name table.Identifier, require
 	return c.catalog.CommitTable(ctx, name, requirements, updates)
 }
 
+// commitUpdates is CommitTable for updates of m. As a transaction would, it deletes the metadata files
+// that they push out of the table's log.
+func (c *client) commitUpdates(ctx context.Context, m table.Metadata, requirements []table.Requirement, updates ...table.Update) (table.Metadata, error) {
+	after, _, err := c.CommitTable(ctx, c.identifier(), requirements, updates)
+	if err != nil || after == nil || !after.Properties().GetBool(table.MetadataDeleteAfterCommitEnabledKey, false) {
+		return after, err
+	}
+	logged := map[string]bool{}
+	for previous := range after.PreviousFiles() {
+		logged[previous.MetadataFile] = true
+	}
+	for previous := range m.PreviousFiles() {
+		if !logged[previous.MetadataFile] && below(m.Location(), previous.MetadataFile) != "" {
+			_ = fileIO{ctx, c.storage}.Remove(previous.MetadataFile) // the next expiry finds it otherwise
+		}
+	}
+	return after, nil
+}
+
 // conflictPolicy repeats a commit that returns errConflict. Its jitter separates writers that started
 // together.
 func conflictPolicy() retry.Policy {
@@ -213,7 +232,7 @@ func (c *client) setProperties(ctx context.Context, m table.Metadata, changes ic
 	}
 	return conflictPolicy().Do(ctx, func() error {
 		failed := c.request(ctx, "update the properties of table "+c.table, func(ctx context.Context) error {
-			_, _, err := c.CommitTable(ctx, c.identifier(), []table.Requirement{table.AssertTableUUID(m.TableUUID())}, updates)
+			_, err := c.commitUpdates(ctx, m, []table.Requirement{table.AssertTableUUID(m.TableUUID())}, updates...)
 			return err
 		})
 		if !errors.Is(failed, table.ErrCommitFailed) {

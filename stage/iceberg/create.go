@@ -25,6 +25,9 @@ import (
 // createdForProperty is "upsert" on a table that an upsert job has created.
 const createdForProperty = "clinkctl.created-for"
 
+// previousVersions is the number of old metadata files that a new table keeps. Each lists every snapshot.
+const previousVersions = "10"
+
 // createTable creates the table and its namespaces, or loads it if another process was faster.
 func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*table.Table, error) {
 	m, err := c.planTable(columns)
@@ -49,6 +52,11 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 			created = fmt.Errorf("%w; if the catalog needs a location, give the namespace one or set iceberg.location", created)
 		}
 	}
+	if c.location == "" && overlaps(created) {
+		if parent, _ := c.namespaceLocation(ctx, name[:len(name)-1]); parent != "" {
+			created = c.createAt(ctx, m, withSuffix(parent+"/"+name[len(name)-1], m))
+		}
+	}
 	if errors.Is(created, catalog.ErrNoSuchNamespace) && namespaceErr != nil {
 		return nil, namespaceErr
 	}
@@ -56,14 +64,18 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 	if err != nil {
 		return nil, cmp.Or(created, err)
 	}
-	if created == nil {
+	if created == nil && !c.tableBucket() {
 		c.warnIfShared(ctx, t)
 	}
 	return t, nil
 }
 
 func (c *client) createAt(ctx context.Context, m table.Metadata, location string) error {
-	properties := iceberg.Properties{table.PropertyFormatVersion: strconv.Itoa(m.Version()), table.MetadataDeleteAfterCommitEnabledKey: "true"}
+	properties := iceberg.Properties{table.PropertyFormatVersion: strconv.Itoa(m.Version())}
+	if !c.amazonTables() {
+		properties[table.MetadataDeleteAfterCommitEnabledKey] = "true"
+		properties[table.MetadataPreviousVersionsMaxKey] = previousVersions
+	}
 	if c.mode == modeUpsert {
 		properties[createdForProperty] = modeUpsert
 	}

@@ -39,7 +39,7 @@ func (s *sink) explainDamage(ctx context.Context, t *table.Table, failed error) 
 	if now, err := s.reload(ctx); damaged == nil || err != nil || now.MetadataLocation() != t.MetadataLocation() {
 		return failed
 	}
-	remedy := "drop or rename the table, resolve the run as lost, and load the table's rows again"
+	remedy := "drop the table, resolve the run as lost, and load the table's rows again"
 	if s.changes && !damaged.Index {
 		remedy = "resolve the run as lost, after which the job copies the table again"
 	}
@@ -97,9 +97,9 @@ func tableFileOf(f iceberg.DataFile) features.TableFile {
 	file := features.TableFile{Location: f.FilePath(), Size: f.FileSizeBytes()}
 	if f.FileFormat() == iceberg.ParquetFile {
 		name := path.Base(f.FilePath())
-		_, foreign := runstate.ParseName(name)
+		_, err := runstate.ParseName(name)
 		file.Rows = f.Count()
-		file.Own = foreign == nil || strings.HasPrefix(name, deletesPrefix)
+		file.Own = err == nil || strings.HasPrefix(name, deletesPrefix)
 	}
 	return file
 }

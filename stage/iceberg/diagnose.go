@@ -26,6 +26,10 @@ func (c connector) diagnose(ctx context.Context, at stage.Place, schema *columna
 	defer client.close()
 	if err == nil {
 		err = client.dial(ctx, false)
+		d.Condition = client.commitCondition()
+		if d.Condition != "" {
+			d.Warn("concurrent commits", "a table bucket outside Amazon, such as SeaweedFS's, may keep only one of two", "give each table one writer")
+		}
 	}
 	if at.Tables != "" {
 		if d.Try("catalog", ignore(err, fs.ErrNotExist), "check the catalog's URL and credentials") {
@@ -68,7 +72,7 @@ func (c *client) diagnoseTable(ctx context.Context, d *stage.Diagnosis, m table.
 		err := c.checkColumns(m, schema.Columns)
 		d.Try("columns and partitions", errors.Join(err, c.checkSpec(m), c.checkScope(m)), "change the job or the table")
 	}
-	if !c.sqlite() { // a commit without updates changes nothing
+	if !c.sqlite() && d.Condition == "" { // a commit without updates changes nothing, unless it can replace another
 		d.Try("commit privilege", c.setProperties(ctx, m, nil), "allow this user to write the table's data and properties")
 	}
 }
@@ -107,6 +111,10 @@ func (c *client) rehearse(ctx context.Context, d *stage.Diagnosis, name, locatio
 	backend, at, err := c.storage.resolve(location)
 	if err != nil {
 		d.Fail(name, err.Error(), "choose another location")
+		return stage.Limits{}
+	}
+	if c.storage.isBare(location) {
+		d.Warn(name, "not tested, because a table bucket takes no test file", "try a small export")
 		return stage.Limits{}
 	}
 	if c.storage.grantFor(location) != nil { // a rehearsal needs the job's own credentials

@@ -36,7 +36,7 @@ func metadataVersion(name string, fallback int) int {
 // delete them. A commit misses those of killed and refused ones, and those from before the property.
 func (m *maintainer) removeOldMetadata(ctx context.Context, t *table.Table) error {
 	dir := metadataDir(t.Metadata())
-	if !t.Properties().GetBool(table.MetadataDeleteAfterCommitEnabledKey, false) || below(t.Location(), dir) == "" {
+	if !t.Properties().GetBool(table.MetadataDeleteAfterCommitEnabledKey, false) || below(t.Location(), dir) == "" || m.storage.isBare(dir) {
 		return nil
 	}
 	oldest := metadataVersion(path.Base(t.MetadataLocation()), 0)

@@ -38,7 +38,14 @@ type dataFile struct {
 	artifact *payload
 }
 
-func (f dataFile) location() string { return f.artifact.Dir + "/" + f.Name }
+func (f dataFile) dir() string {
+	if f.isKeyFile() {
+		return f.artifact.keysDir()
+	}
+	return f.artifact.Dir
+}
+
+func (f dataFile) location() string { return f.dir() + "/" + f.Name }
 
 // enter starts a call that concerns the given handles, and returns their files.
 func (s *sink) enter(ctx context.Context, handles ...runstate.Handle) (files []dataFile, leave func(), err error) {
@@ -75,11 +82,11 @@ func (s *sink) payloads(handles []runstate.Handle) ([]payload, error) {
 // eachFile calls do concurrently. It returns ErrRestage if a file's directory has been cleaned out.
 func (s *sink) eachFile(ctx context.Context, files []dataFile, do func(directory, runstate.Handle) error) error {
 	return parallel(len(files), func(i int) error {
-		dir, err := s.storage.directory(ctx, files[i].artifact.Dir, !s.storage.passive) // cleanup may have deleted only its ID
+		dir, err := s.storage.directory(ctx, files[i].dir(), !s.storage.passive) // cleanup may have deleted only its ID
 		if err == nil {
 			err = do(dir, files[i].Handle)
 		}
-		if s.storage.lostID(files[i].artifact.Dir, err) {
+		if s.storage.lostID(files[i].dir(), err) {
 			return fmt.Errorf("%v: %w", err, stage.ErrRestage)
 		}
 		return err
@@ -157,11 +164,15 @@ func (s *sink) Sweep(ctx context.Context, run runstate.Token, live []runstate.Ha
 		return err
 	}
 	defer leave()
-	var keep []runstate.Handle
+	kept := map[string][]runstate.Handle{s.dir: nil, metadataDir(s.opened): nil, dataDir(s.opened): nil}
 	for _, f := range files {
-		keep = append(keep, f.Handle)
+		location := dataDir(s.opened)
+		if f.dir() == s.dir {
+			location = s.dir
+		}
+		kept[location] = append(kept[location], f.Handle)
 	}
-	for location, keep := range map[string][]runstate.Handle{s.dir: nil, metadataDir(s.opened): nil, dataDir(s.opened): keep} {
+	for location, keep := range kept {
 		dir, err := s.storage.directory(ctx, location, false)
 		if err == nil {
 			err = dir.Sweep(ctx, run, keep)

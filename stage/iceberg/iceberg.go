@@ -57,6 +57,7 @@ func Backend(backends []stage.Backend, random io.Reader) stage.Backend {
 		Options:      options.Known(knownOptions(), defaults()),
 		SinkKeys:     keys,
 		TypedColumns: true,
+		Maintains:    true,
 		Expand:       c.expand,
 		Open:         c.open,
 		Tables:       c,
@@ -179,7 +180,7 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 // Limits combines the lifetime of staged files with that of the marks.
 func (s *sink) Limits(ctx context.Context) (stage.Limits, error) {
 	var all [2]stage.Limits
-	for i, location := range []string{dataDir(s.opened), s.dir} {
+	for i, location := range []string{s.workDir(dataDir(s.opened)), s.dir} {
 		var err error
 		if all[i], err = s.limits(ctx, location); err != nil {
 			return stage.Limits{}, err
@@ -189,8 +190,12 @@ func (s *sink) Limits(ctx context.Context) (stage.Limits, error) {
 }
 
 func (s settings) withOrphanAge(l stage.Limits) stage.Limits {
-	if s.orphanAge > 0 && (l.Hold == 0 || s.orphanAge < l.Hold) {
-		l.Hold, l.HoldBy = s.orphanAge, "the orphan_age option"
+	age, by := s.orphanAge, "the orphan_age option"
+	if age == 0 && s.amazonTables() {
+		age, by = amazonOrphanAge, "Amazon's default removal of unreferenced files; set orphan_age if yours differs"
+	}
+	if age > 0 && (l.Hold == 0 || age < l.Hold) {
+		l.Hold, l.HoldBy = age, by
 	}
 	return l
 }

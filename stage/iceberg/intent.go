@@ -19,7 +19,7 @@ import (
 // an intent before it creates a file and before it expires snapshots. Whoever finds the intent later
 // deletes those of its files that the table does not use.
 
-const intentPrefix = stage.Hidden + "/maintenance-" // in the metadata directory
+const intentPrefix = stage.Hidden + "/maintenance-" // in the metadata directory, or its workDir
 
 type intent struct {
 	Table string         `json:"table"` // its UUID; tables can share a location
@@ -46,7 +46,7 @@ func (in intent) pending(t *table.Table) bool {
 }
 
 func (m *maintainer) intentDir(ctx context.Context) (directory, error) {
-	return m.storage.directory(ctx, metadataDir(m.opened), !m.DryRun)
+	return m.storage.directory(ctx, m.workDir(metadataDir(m.opened)), !m.DryRun)
 }
 
 func (m *maintainer) recordIntent(ctx context.Context, base *baseSnapshot, files ...sizedFile) (intent, error) {
@@ -85,7 +85,8 @@ func (m *maintainer) closeIntents(ctx context.Context, intents ...intent) error 
 
 // storedIntents also removes the half-written metadata files of killed processes.
 func (m *maintainer) storedIntents(ctx context.Context) (intents []intent, _ error) {
-	entries, err := m.walk(ctx, metadataDir(m.opened), stage.Hidden)
+	location := m.workDir(metadataDir(m.opened))
+	entries, err := m.walk(ctx, location, stage.Hidden)
 	if err != nil || len(entries) == 0 {
 		return nil, err
 	}
@@ -93,7 +94,7 @@ func (m *maintainer) storedIntents(ctx context.Context) (intents []intent, _ err
 	if err != nil {
 		return nil, err
 	}
-	notes := noteStore{dir, metadataDir(m.opened)}
+	notes := noteStore{dir, location}
 	for _, e := range entries {
 		in := intent{note: e.Name}
 		abandoned := strings.HasPrefix(e.Name, stage.Hidden+"/tmp-") && m.Now.Sub(e.ModTime) > stage.ScratchAge

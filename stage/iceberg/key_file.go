@@ -4,6 +4,7 @@ package iceberg
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -31,11 +32,14 @@ const (
 // keyFile is the part of a payload that describes an upsert's key file.
 type keyFile struct {
 	runstate.Handle
-	Fields    []int `json:"field_ids"`           // of the primary key; a mirror may have none
-	Truncates int   `json:"truncates,omitempty"` // number of such records
+	Fields    []int  `json:"field_ids"`           // of the primary key; a mirror may have none
+	Truncates int    `json:"truncates,omitempty"` // number of such records
+	Dir       string `json:"dir,omitempty"`       // if it is not beside the data files
 }
 
 func (f dataFile) isKeyFile() bool { return f.artifact.Keys != nil && f.Name == f.artifact.Keys.Name }
+
+func (p payload) keysDir() string { return cmp.Or(p.Keys.Dir, p.Dir) }
 
 func appendRecord(dst []byte, kind byte, value []byte) []byte {
 	return append(binary.AppendUvarint(append(dst, kind), uint64(len(value))), value...)
@@ -43,7 +47,7 @@ func appendRecord(dst []byte, kind byte, value []byte) []byte {
 
 // readKeyFile visits the records of a published key file. It may detect damage only after the last.
 func (s *sink) readKeyFile(ctx context.Context, a payload, visit func(kind byte, value []byte) error) error {
-	store, dir, err := s.storage.store(ctx, a.Dir)
+	store, dir, err := s.storage.store(ctx, a.keysDir())
 	if err != nil {
 		return err
 	}
@@ -88,7 +92,7 @@ func splitRecords(data []byte, _ bool) (advance int, record []byte, _ error) {
 }
 
 func (p payload) damagedKeys() error {
-	return fmt.Errorf("%w: %s/%s is damaged; delete it and resume, which writes it again", stage.ErrRejected, p.Dir, p.Keys.Name)
+	return fmt.Errorf("%w: %s/%s is damaged; delete it and resume, which writes it again", stage.ErrRejected, p.keysDir(), p.Keys.Name)
 }
 
 // rowKeys encodes the keys of a batch that has only the key's columns, in the table's types.

@@ -38,10 +38,13 @@ func (s *sink) Maintain(ctx context.Context, request features.Maintenance) ([]fe
 	if err != nil {
 		return nil, err
 	}
-	if !mayDelete(t) { // a compaction would only add files
-		return []features.MaintenanceStep{{Kind: "snapshots", Name: "all", Skipped: "the table has gc.enabled=false"}}, nil
+	if s.amazonTables() {
+		return []features.MaintenanceStep{{Kind: "snapshots", Name: "all", Skipped: "Amazon S3 Tables maintains the table"}}, nil
 	}
 	m := &maintainer{sink: s, Maintenance: request}
+	if !mayDelete(t) {
+		return m.withoutDeleting(ctx, t)
+	}
 	// Orphans go first, or a compaction that is killed every time would keep adding to them. Its
 	// commit then makes orphans of what killed ones have written for the same snapshot.
 	waiting, orphansErr := m.removeOrphans(ctx)
@@ -51,6 +54,18 @@ func (s *sink) Maintain(ctx context.Context, request features.Maintenance) ([]fe
 	}
 	err = errors.Join(orphansErr, compactErr, m.expire(ctx, t))
 	return m.steps, err
+}
+
+// withoutDeleting does nothing, since a compaction would only add files. It warns if one is due.
+func (m *maintainer) withoutDeleting(ctx context.Context, t *table.Table) ([]features.MaintenanceStep, error) {
+	const reason = "the table has gc.enabled=false"
+	m.DryRun = true
+	_, err := m.compact(ctx, t)
+	for i := range m.steps {
+		m.steps[i].Warn = true
+		m.steps[i].Skipped = "a compaction is due, but " + reason + "; set that to true or, if something else maintains the table, set iceberg.maintain to false"
+	}
+	return append(m.steps, features.MaintenanceStep{Kind: "snapshots", Name: "all", Skipped: reason}), err
 }
 
 func readMaintain(s *settings, v any) error {
@@ -114,7 +129,7 @@ func (m *maintainer) send(ctx context.Context, t *table.Table, applied func(*tab
 	for name, ref := range t.Metadata().Refs() {
 		requirements = append(requirements, table.AssertRefSnapshotID(name, &ref.SnapshotID))
 	}
-	_, _, failed := m.CommitTable(ctx, m.identifier(), requirements, updates)
+	_, failed := m.commitUpdates(ctx, t.Metadata(), requirements, updates...)
 	after, err := m.reload(ctx)
 	switch {
 	case err != nil:

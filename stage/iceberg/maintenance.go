@@ -21,7 +21,7 @@ import (
 
 // Found lists the staged data files of all runs.
 func (s *sink) Found(ctx context.Context) ([]stage.Found, error) {
-	dir, err := s.storage.directory(ctx, dataDir(s.opened), false)
+	dir, err := s.storage.directory(ctx, s.workDir(dataDir(s.opened)), false)
 	if err != nil {
 		return nil, ignore(err, fs.ErrNotExist)
 	}

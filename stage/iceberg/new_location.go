@@ -4,6 +4,7 @@ package iceberg
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/apache/iceberg-go/catalog/rest"
 	"github.com/apache/iceberg-go/table"
 )
 
@@ -24,7 +26,16 @@ func (c *client) unusedLocation(ctx context.Context, location string, m table.Me
 	if len(others) == 0 {
 		return location, err
 	}
-	return fmt.Sprintf("%s-%.8s", location, m.TableUUID()), nil
+	return withSuffix(location, m), nil
+}
+
+func withSuffix(location string, m table.Metadata) string {
+	return fmt.Sprintf("%s-%.8s", location, m.TableUUID())
+}
+
+// overlaps reports whether a catalog has refused a new table in another's directory, as Polaris does.
+func overlaps(err error) bool {
+	return errors.Is(err, rest.ErrForbidden) && strings.Contains(err.Error(), "conflicts with existing table")
 }
 
 // warnIfShared announces that a table which was just created has another's directory.

@@ -34,6 +34,8 @@ func (c *client) notesDir(m table.Metadata) (string, error) {
 	switch {
 	case !isRecorded && c.metadataTo == "" && strings.HasSuffix(parent, ":/"):
 		return "", stage.Refuse(fmt.Errorf("table %s fills its bucket; set iceberg.metadata_to to a directory elsewhere", c.table))
+	case !isRecorded && c.tableBucket() && bucketOf(base) != "" && bucketOf(base) == bucketOf(location):
+		return "", stage.Refuse(fmt.Errorf("%s is in a table bucket, which takes only Iceberg's own files; set iceberg.metadata_to to a directory in an ordinary bucket", base))
 	case !isRecorded:
 		recorded = base
 	case c.metadataTo == "", c.storage.under != "": // a table set may include tables that other jobs have loaded
@@ -103,6 +105,11 @@ func (s *noteStore) PutNote(ctx context.Context, name string, data []byte) error
 
 func (s *noteStore) Note(ctx context.Context, name string) ([]byte, error) {
 	return s.notes.Note(ctx, name)
+}
+
+// PruneNote implements features.NotePruner.
+func (s *noteStore) PruneNote(ctx context.Context, name string) error {
+	return s.notes.Remove(ctx, name)
 }
 
 func (s *noteStore) Manifests(ctx context.Context) ([]string, error) { return s.notes.Manifests(ctx) }

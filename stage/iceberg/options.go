@@ -88,7 +88,7 @@ func knownOptions() []options.Option[settings] {
 			Read: options.Text(func(s *settings) *string { return &s.oauthURL }, options.CheckURL)},
 		{Name: "scope", Help: "OAuth2 scope; Polaris needs PRINCIPAL_ROLE:ALL",
 			Read: options.Text(func(s *settings) *string { return &s.scope }, nil)},
-		{Name: "sigv4", Help: "Sign requests with AWS credentials for this service, such as glue or execute-api",
+		{Name: "sigv4", Help: "Sign requests with AWS credentials for this service, such as glue, s3tables or execute-api",
 			Read: options.Text(func(s *settings) *string { return &s.sigv4 }, nil)},
 		{Name: "region", Help: "Region for sigv4; default: AWS_REGION or the profile's region",
 			Read: options.Text(func(s *settings) *string { return &s.region }, nil)},
@@ -275,6 +275,7 @@ func (s settings) validate(given map[string]any) error {
 	}{
 		{"token credential oauth_url scope sigv4 region ca_file headers vended_credentials", s.sqlite(), "applies only to a REST catalog; remove it"},
 		{"vended_credentials", s.vended && s.metadataTo == "", "covers only the table's own files; set iceberg.metadata_to to a directory for the commit records, which the job's own credentials can write"},
+		{"sigv4", s.tableBucket() && s.metadataTo == "", "selects a table bucket, which takes only Iceberg's own files; set iceberg.metadata_to to a directory in an ordinary bucket"},
 		{"replace_where", s.mode != modeReplace, advice.Textf("requires %s", advice.Value("mode", "replace"))},
 		{"delete_missing", true, advice.Textf("is not supported for Iceberg; use %s, which leaves the same rows", advice.Value("mode", "replace"))},
 		{"catalog_name", !s.sqlite(), "applies only to a SQLite catalog; use warehouse"},

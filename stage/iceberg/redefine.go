@@ -98,7 +98,7 @@ func (c *client) setSchema(ctx context.Context, t *table.Table, schema *iceberg.
 	for _, earlier := range m.Schemas() {
 		if sameSchema(earlier, schema) {
 			requirements := []table.Requirement{table.AssertTableUUID(m.TableUUID()), table.AssertCurrentSchemaID(t.Schema().ID)}
-			_, _, err := c.CommitTable(ctx, c.identifier(), requirements, []table.Update{table.NewSetCurrentSchemaUpdate(earlier.ID)})
+			_, err := c.commitUpdates(ctx, m, requirements, table.NewSetCurrentSchemaUpdate(earlier.ID))
 			return err
 		}
 	}
@@ -163,6 +163,5 @@ func (c *client) addSchema(ctx context.Context, t *table.Table, schema *iceberg.
 	requirements := []table.Requirement{
 		table.AssertTableUUID(m.TableUUID()), table.AssertCurrentSchemaID(t.Schema().ID), table.AssertLastAssignedFieldID(m.LastColumnID()),
 	}
-	after, _, err := c.CommitTable(ctx, c.identifier(), requirements, append([]table.Update{table.NewAddSchemaUpdate(schema)}, then...))
-	return after, err
+	return c.commitUpdates(ctx, m, requirements, append([]table.Update{table.NewAddSchemaUpdate(schema)}, then...)...)
 }

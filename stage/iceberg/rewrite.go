@@ -15,6 +15,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
+	"github.com/google/uuid"
 )
 
 // rewrite builds a snapshot that has the same rows as its parent in other files. The library's
@@ -22,7 +23,8 @@ import (
 type rewrite struct {
 	*maintainer
 	t       *table.Table
-	id      int64 // of the new snapshot
+	id      int64     // of the new snapshot
+	uuid    uuid.UUID // in the names of its files, which a table bucket checks
 	added   []iceberg.DataFile
 	intents []intent
 	counts  map[string]int64 // for the snapshot's summary
@@ -30,7 +32,7 @@ type rewrite struct {
 
 func (m *maintainer) newRewrite(t *table.Table) *rewrite {
 	digest := sha256.Sum256(fmt.Append(nil, m.ID, m.next()))
-	return &rewrite{maintainer: m, t: t, id: int64(binary.BigEndian.Uint64(digest[:]) >> 1), counts: map[string]int64{}}
+	return &rewrite{maintainer: m, uuid: uuid.New(), t: t, id: int64(binary.BigEndian.Uint64(digest[:]) >> 1), counts: map[string]int64{}}
 }
 
 // announce must precede the creation of a file.
@@ -180,7 +182,7 @@ func (r *rewrite) writeManifest(ctx context.Context, kind manifestKind, entries 
 	if err := w.Close(); err != nil {
 		return nil, err
 	}
-	location := fmt.Sprintf("%s/%s-m%d.avro", metadataDir(meta), r.ID, r.next())
+	location := fmt.Sprintf("%s/%s-m%d.avro", metadataDir(meta), r.uuid, r.next())
 	if err := r.writeFile(ctx, location, data.Bytes()); err != nil {
 		return nil, err
 	}
@@ -214,7 +216,7 @@ func (r *rewrite) snapshot(ctx context.Context, manifests []iceberg.ManifestFile
 		ParentSnapshotID: currentSnapshot(r.t),
 		SequenceNumber:   meta.LastSequenceNumber() + 1,
 		TimestampMs:      time.Now().UnixMilli(), // the library's clock, which dates all other snapshots
-		ManifestList:     fmt.Sprintf("%s/snap-%d-%s.avro", metadataDir(meta), r.id, r.ID),
+		ManifestList:     fmt.Sprintf("%s/snap-%d-0-%s.avro", metadataDir(meta), r.id, r.uuid),
 		Summary:          &table.Summary{Operation: table.OpReplace, Properties: properties},
 		SchemaID:         new(meta.CurrentSchema().ID),
 	}

@@ -91,7 +91,7 @@ func (e *schemaEditor) sortsBy(id int) bool {
 
 // refusePartitioned returns the error for a partition's source field that would need a new ID.
 func (s settings) refusePartitioned(f iceberg.NestedField, wanted iceberg.Type) error {
-	return stage.Refuse(advice.Errorf("%s, and the table has partitions by it; rename the table, and repeat the command with %s to get a new one",
+	return stage.Refuse(advice.Errorf("%s, and the table has partitions by it; drop the table or, if its catalog can, rename it, and repeat the command with %s to get a new one",
 		s.cannotChange(f, wanted), advice.Flags("--create-table")))
 }
 

@@ -39,6 +39,8 @@ type storage struct {
 	passive  bool           // see stage.Place
 	under    string         // the root of the table set whose clients it uses, if any
 
+	tableBucket bool // see settings.tableBucket
+
 	notesDir  string                   // of the open table; write.data.path may contain it
 	tableDirs atomic.Pointer[[]string] // as of the last load
 	vending   vending
@@ -102,6 +104,7 @@ func (s *storage) directory(ctx context.Context, location string, create bool) (
 	return cached(ctx, s, s.directories, location, func(ctx context.Context, b stage.Backend, at stage.Place) (directory, error) {
 		at.Passive, at.Cleaned = s.passive && !create, s.inTable(location)
 		at.DataOnly = at.Cleaned && location != s.notesDir
+		at.Bare = s.isBare(location)
 		sink, err := b.Open(ctx, at, create)
 		if err == nil && at.Passive && !stage.HasID(sink) {
 			return nil, errors.Join(fmt.Errorf("%s/%s: %w", location, stage.IDNote, fs.ErrNotExist), sink.Close())
@@ -110,7 +113,10 @@ func (s *storage) directory(ctx context.Context, location string, create bool) (
 		if err == nil && !ok {
 			err = errors.Join(stage.Refuse(fmt.Errorf("backend %s cannot store Iceberg tables", b.Name)), sink.Close())
 		}
-		return dir, err
+		if err == nil && at.Bare {
+			return bareDirectory{dir}, nil
+		}
+		return dir, s.suspectTableBucket(location, err)
 	})
 }
 

@@ -56,6 +56,8 @@ func (s settings) keyFields(m table.Metadata, columns []columnar.Column) (key []
 		return nil, nil
 	case m.Version() < 2:
 		return nil, errors.New("format version 1 cannot delete rows; set the table property format-version to 2")
+	case m.Version() >= 3 && s.tableBucket() && !s.amazonTables():
+		return nil, errors.New("SeaweedFS's table buckets refuse the Puffin files that upserts need in format version 3; use a table of version 2")
 	case strings.EqualFold(m.Properties()["write.merge.mode"], "copy-on-write"):
 		return nil, errors.New("write.merge.mode is copy-on-write, but upserts write delete files; set that property to merge-on-read if the table's readers support them")
 	}

@@ -31,7 +31,11 @@ func (s upsertSink) RestageRows(ctx context.Context, a runstate.Artifact, schema
 		}
 	}
 	a.Ext = data.extension("keys")
-	w.keyFile.ByteWriter, err = data.dir.Create(ctx, a)
+	w.keyFile.dir = data.dir
+	if location := s.workDir(dataDir(s.opened)); location != dataDir(s.opened) {
+		w.keyFile.dir, w.keysDir = s.notes, location
+	}
+	w.keyFile.ByteWriter, err = w.keyFile.dir.Create(ctx, a)
 	if err != nil {
 		return nil, fmt.Errorf("stage %s: %w", a.Name(), err)
 	}
@@ -44,6 +48,7 @@ type upsertWriter struct {
 	columns   *changeColumns
 	lost      payload // of the artifact that is rebuilt
 	keyFile   *openFile
+	keysDir   string // see keyFile.Dir
 	truncates int
 	skipped   bool // a row is in no data file
 	inPair    bool
@@ -91,7 +96,7 @@ func (w *upsertWriter) Prepare(ctx context.Context) (runstate.Handle, error) {
 	if err := w.finish(ctx, w.keyFile); err != nil {
 		return runstate.Handle{}, err
 	}
-	keys := &keyFile{Handle: w.keyFile.staged.Handle, Fields: fieldIDs(w.keyFields), Truncates: w.truncates}
+	keys := &keyFile{Handle: w.keyFile.staged.Handle, Fields: fieldIDs(w.keyFields), Truncates: w.truncates, Dir: w.keysDir}
 	h, err := w.prepare(ctx, keys)
 	h.Rows = keys.Rows
 	return h, w.unlocated(err)

@@ -78,6 +78,7 @@ type writer struct {
 // openFile counts and hashes what its encoder writes.
 type openFile struct {
 	stage.ByteWriter // nil once the file is finished
+	dir              directory
 	staged           dataFile
 	encoder          format.Encoder
 	hasher           *runstate.Hasher
@@ -152,8 +153,17 @@ func (w *writer) fileFor(ctx context.Context, p *regroup.Piece) (*openFile, erro
 	return w.create(p)
 }
 
+// completesEarly reports whether a directory's files are completed before they are journaled, because an
+// unfinished upload could not be found again.
+func (w *writer) completesEarly(dir directory) bool {
+	_, bare := dir.(bareDirectory)
+	return bare || w.sink.vended
+}
+
 func (w *writer) extension(plain string) string {
-	if w.digest != "" { // files of the lost copy may have the plain names
+	// Files of the lost copy, or those that a killed attempt has completed, may have the plain names.
+	mayHaveCompleted := w.artifact.Attempt > 1 && w.completesEarly(w.dir)
+	if w.digest != "" || mayHaveCompleted {
 		return fmt.Sprintf("r%d.%s", w.artifact.Attempt, plain)
 	}
 	return plain
@@ -166,7 +176,10 @@ func (w *writer) create(p *regroup.Piece) (_ *openFile, err error) {
 	if a.Folder, err = w.folder(values); err != nil {
 		return nil, err
 	}
-	f := &openFile{staged: dataFile{Partition: values}, hasher: runstate.NewHasher(), key: p.Key, index: len(w.files)}
+	if w.sink.tableBucket() { // it may refuse an escaped name, and readers find partitions in the manifests
+		a.Folder = ""
+	}
+	f := &openFile{dir: w.dir, staged: dataFile{Partition: values}, hasher: runstate.NewHasher(), key: p.Key, index: len(w.files)}
 	if f.ByteWriter, err = w.dir.Create(w.ctx, a); err != nil {
 		return nil, fmt.Errorf("stage %s: %w", a.Name(), err)
 	}
@@ -185,13 +198,13 @@ func (w *writer) finish(ctx context.Context, f *openFile) error {
 	if err == nil {
 		h, err = f.Prepare(ctx, f.rows, f.hasher.Digest())
 	}
-	if err == nil && w.sink.vended { // such credentials may not be able to find an unfinished upload again
-		err = w.dir.Publish(ctx, h)
+	if err == nil && w.completesEarly(f.dir) {
+		err = f.dir.Publish(ctx, h)
 	}
 	if err != nil {
 		return fmt.Errorf("prepare %s: %w", w.artifact.Name(), err)
 	}
-	*f = openFile{staged: dataFile{Handle: h, Partition: f.staged.Partition}} // releases its buffers
+	*f = openFile{dir: f.dir, staged: dataFile{Handle: h, Partition: f.staged.Partition}} // releases its buffers
 	return nil
 }
 
@@ -239,7 +252,7 @@ func (w *writer) discard(ctx context.Context, f *openFile) error {
 	if f.ByteWriter != nil {
 		return f.Discard(ctx)
 	}
-	return ignore(w.dir.Abort(ctx, f.staged.Handle), stage.ErrPublished)
+	return ignore(f.dir.Abort(ctx, f.staged.Handle), stage.ErrPublished)
 }
 
 // width is how many files are worked on at once.

@@ -6,6 +6,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -149,13 +150,22 @@ func (p *pool) describeServer(ctx context.Context) error {
 func (p *pool) deadline(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+p.key.lockTimeout)
 	done := yield.During(ctx, p.isWaiting)
-	return ctx, func() { done(); cancel() }
+	return ctx, func() {
+		done()
+		cancel()
+	}
 }
 
 // isWaiting reports whether one of the user's sessions is known to wait for a metadata or table lock.
-func (p *pool) isWaiting(ctx context.Context) (waiting bool) {
-	const query = `SELECT COUNT(*) > 0 FROM information_schema.PROCESSLIST WHERE USER = SUBSTRING_INDEX(USER(), '@', 1) AND STATE LIKE 'Waiting for %lock'`
-	return p.db.QueryRowContext(ctx, query).Scan(&waiting) == nil && waiting
+func (p *pool) isWaiting(ctx context.Context) bool {
+	user, err := p.read(ctx, "SELECT SUBSTRING_INDEX(USER(), '@', 1)")
+	if err != nil {
+		return false
+	}
+	all, _ := dbconn.CollectSubset[dbconn.MySQLProcess](p.read(ctx, "SHOW PROCESSLIST"))
+	return slices.ContainsFunc(all, func(s dbconn.MySQLProcess) bool {
+		return s.User == user.Value() && strings.HasPrefix(s.State, "Waiting for ") && strings.HasSuffix(s.State, "lock")
+	})
 }
 
 // request is deadline for a statement outside a transaction, once it is that statement's turn.

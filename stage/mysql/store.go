@@ -49,7 +49,7 @@ type store struct {
 	name, metadata     string         // qualified and quoted
 	zone               *time.Location // of the session; nil for UTC
 	otherZone          string         // a warning from Layout
-	lostScales         string         // another
+	lostScales         string         // a warning from Layout; see scaleWarning
 	closed             sync.Once
 }
 
@@ -65,8 +65,11 @@ const (
 func connect(ctx context.Context, shared *pools, at stage.Place) (*store, error) {
 	s := &store{settings: defaults, to: at.To}
 	_, s.settings.Table = upsert.CutTable(at.To)
-	connection, _ := upsert.CutTable(cmp.Or(at.URL, at.To))
-	var err error
+	to, err := dbconn.Connection(at)
+	if err != nil {
+		return nil, stage.Refuse(err)
+	}
+	connection, _ := upsert.CutTable(to)
 	s.database, s.bareName, err = splitName(s.settings.Table)
 	if err = errors.Join(err, options.Read(backendName, placeOptions, options.Join(at.Reach, at.Shape), &s.settings)); err != nil {
 		return nil, stage.Refuse(err)
@@ -126,9 +129,14 @@ func (p *pool) scan(ctx context.Context, statement string, visit func(row [][]by
 }
 
 // query returns a small result.
-func (p *pool) query(ctx context.Context, statement string, args ...any) (result dbconn.Result, err error) {
+func (p *pool) query(ctx context.Context, statement string, args ...any) (dbconn.Result, error) {
 	ctx, cancel := p.request(ctx)
 	defer cancel()
+	return p.read(ctx, statement, args...)
+}
+
+// read is query without a turn or a deadline.
+func (p *pool) read(ctx context.Context, statement string, args ...any) (result dbconn.Result, err error) {
 	rows, err := p.db.QueryContext(ctx, statement, args...)
 	if err != nil {
 		return result, dbconn.Classify(err)

@@ -2,13 +2,11 @@
 package options
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -261,24 +259,7 @@ func CheckURL(v string) error {
 }
 
 // CheckReference refuses a secret that is written out: it would be journaled.
-func CheckReference(v string) error {
-	if strings.HasPrefix(v, "env:") || strings.HasPrefix(v, "file:/") {
-		return nil
-	}
-	return errors.New("must be env:NAME or file:/path, because a literal secret would be journaled")
-}
+func CheckReference(v string) error { return secret.CheckReference(v) }
 
 // Secret reads a secret from where a reference says that it is.
-func Secret(reference string) ([]byte, error) {
-	if name, ok := strings.CutPrefix(reference, "env:"); ok {
-		if v := os.Getenv(name); v != "" {
-			return []byte(v), nil
-		}
-		return nil, secret.ErrUnset
-	}
-	data, err := os.ReadFile(strings.TrimPrefix(reference, "file:"))
-	if err == nil && len(bytes.TrimSpace(data)) == 0 {
-		err = errors.New("the file is empty")
-	}
-	return data, err
-}
+func Secret(reference string) ([]byte, error) { return secret.Read(reference) }

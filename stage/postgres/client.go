@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -35,7 +34,11 @@ func (b *backend) newClient(at stage.Place) (*client, error) {
 	if err != nil {
 		return nil, err
 	}
-	connection, _ := upsert.CutTable(cmp.Or(at.URL, at.To))
+	to, err := dbconn.Connection(at)
+	if err != nil {
+		return nil, stage.Refuse(err)
+	}
+	connection, _ := upsert.CutTable(to)
 	p, err := b.pools.join(connection, !s.member)
 	return &client{settings: s, pool: p}, stage.Refuse(err)
 }

@@ -26,8 +26,8 @@ type payload struct {
 	Deleted string     `json:"deleted,omitempty"` // identifies the rows that the original found in Scope
 }
 
-// envelope holds a payload that a release would misread: it would ignore the scope and replace the whole
-// table, or take spooled tuples for text. Instead, it finds no receipt, and refuses the handle.
+// envelope holds a payload that an earlier release would misread: it would ignore the scope and replace the
+// whole table, or take spooled tuples for text. Instead, it finds no receipt, and refuses the handle.
 type envelope struct {
 	Scoped *payload `json:"scoped,omitempty"`
 	Binary *payload `json:"binary,omitempty"`

@@ -52,7 +52,8 @@ func appendBinaryRow(dst []byte, op upsert.Op, columns int) []byte {
 	for _, rest := range [...]upsert.Tuple{op.Key, op.Values} {
 		for len(rest) > 0 {
 			var value []byte
-			if value, rest = rest.Next(); value == nil {
+			value, rest = rest.Next()
+			if value == nil {
 				dst = append(dst, binaryNull...)
 			} else {
 				dst = append(binary.BigEndian.AppendUint32(dst, uint32(len(value))), value...)

@@ -32,7 +32,7 @@ type pool struct {
 	*pools
 	url    string
 	turns  chan struct{} // limits the short requests; a load or a scan does not count
-	config *pgconn.Config
+	config *dbconn.PostgresConfig
 	users  int
 	idle   []idleConn
 	expiry *time.Timer

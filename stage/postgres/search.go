@@ -144,7 +144,8 @@ func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byt
 			}
 			a.add(value)
 		}
-		params, oids = append(params, a.data), append(oids, arrayTypes[a.kind].array)
+		params = append(params, a.data)
+		oids = append(oids, arrayTypes[a.kind].array)
 	}
 	return s.execute(ctx, s.sql, params, oids, visit)
 }

@@ -46,13 +46,15 @@ func (types tupleTypes) appendLine(dst, record []byte) []byte {
 	rest := record[2:]
 	for _, base := range types {
 		length := rest[:4]
-		if rest = rest[4:]; string(length) == binaryNull {
+		rest = rest[4:]
+		if string(length) == binaryNull {
 			dst = append(dst, textNull+"\t"...)
 			continue
 		}
 		size := binary.BigEndian.Uint32(length) &^ (textFlag << 24)
 		value := rest[:size]
-		if rest = rest[size:]; length[0]&textFlag == 0 {
+		rest = rest[size:]
+		if length[0]&textFlag == 0 {
 			value = appendTextOf(scratch[:0], base, value)
 		}
 		dst = append(appendEscaped(dst, value, &copyEscapes), '\t')

@@ -80,7 +80,9 @@ func (l *load) encodeAs(types tupleTypes) {
 	l.payload.Types = types
 	for i := range min(len(types), len(l.fields)) {
 		if f := &l.fields[i]; f.base != types[i] {
-			f.base, f.kind, f.direct = types[i], kinds[types[i]], false
+			f.base = types[i]
+			f.kind = kinds[f.base]
+			f.direct = false
 		}
 	}
 }

@@ -35,10 +35,9 @@ import (
 
 // Time limits of what is not a request to the store itself.
 const (
-	imdsTimeout    = 2 * time.Second // of the machine's own credentials: where there are none, nobody answers
-	dialTimeout    = 10 * time.Second
-	defaultRegion  = "us-east-1" // of stores that have none
-	idleKeptPerTry = 64
+	imdsTimeout   = 2 * time.Second // of the machine's own credentials: where there are none, nobody answers
+	dialTimeout   = 10 * time.Second
+	defaultRegion = "us-east-1" // of stores that have none
 )
 
 // client is a client of the store with the settings that it was made with.
@@ -161,7 +160,7 @@ func (s settings) transport() (http.RoundTripper, error) {
 	}
 	return awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
 		t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
-		t.MaxIdleConnsPerHost = max(idleKeptPerTry, 2*s.parallel)
+		t.MaxIdleConnsPerHost = max(maxRequests, 2*s.parallel)
 		t.MaxIdleConns = 2 * t.MaxIdleConnsPerHost
 		t.ResponseHeaderTimeout = s.timeout
 		t.ForceAttemptHTTP2 = false

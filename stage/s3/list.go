@@ -55,6 +55,10 @@ func (s *sink) listUploads(ctx context.Context, prefix string, encoding types.En
 		RequestPayer: c.payer(), ExpectedBucketOwner: optional(c.owner)}
 	for {
 		page, err := c.ListMultipartUploads(ctx, in)
+		if in.UploadIdMarker != nil && isCode(err, "InvalidArgument") { // versitygw rejects the marker that it has returned
+			in.UploadIdMarker = nil
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -98,7 +98,9 @@ func (o objects) List(ctx context.Context, q blob.Query, visit func(blob.Object)
 			if err := decodeKey(item.Key, page.EncodingType); err != nil {
 				return err
 			}
-			if err := visit(blob.Object{Key: aws.ToString(item.Key), Size: aws.ToInt64(item.Size), Modified: aws.ToTime(item.LastModified)}); err != nil {
+			listed := blob.Object{Key: aws.ToString(item.Key), Size: aws.ToInt64(item.Size), Modified: aws.ToTime(item.LastModified),
+				Version: blob.Version(aws.ToString(item.ETag))}
+			if err := visit(listed); err != nil {
 				return err
 			}
 		}

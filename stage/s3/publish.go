@@ -25,7 +25,7 @@ func (s *sink) Publish(ctx context.Context, h runstate.Handle) error {
 		return err
 	}
 	defer leave()
-	final, err := s.finalOf(ctx, p)
+	final, err := s.beforePublish(ctx, p)
 	if err != nil || final == ours {
 		return err
 	}

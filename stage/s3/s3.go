@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/connector/clientpool"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
@@ -93,6 +94,8 @@ type sink struct {
 	touchedMu sync.Mutex
 	touched   map[string]bool   // keys that this process has seen to be of a run
 	versions  map[string]string // of artifacts that were seen published, by key
+
+	surveyed sync.Map // the uploads that ListStaged has found, until their first Publish
 }
 
 var (
@@ -109,12 +112,18 @@ var (
 	_ stage.Finder     = (*sink)(nil)
 	_ stage.Remover    = (*sink)(nil)
 	_ stage.Tree       = (*sink)(nil)
+
+	_ features.Surveyor = (*sink)(nil)
 )
 
 func (c *connector) open(ctx context.Context, at stage.Place, create bool) (*sink, error) {
 	s, err := c.connect(ctx, at)
 	if err != nil {
 		return nil, err
+	}
+	if at.Bare {
+		s.id = bareID
+		return s, nil
 	}
 	if s.id, err = s.History.OpenID(ctx, c.env.Random, create, at.Passive); errors.Is(err, errNoBucket) && !create {
 		err = errors.Join(fs.ErrNotExist, err)
@@ -170,6 +179,9 @@ func (c *client) chosen() checksum {
 
 const idNote = stage.IDNote
 
+// bareID stands for the ID of a directory that stores none.
+const bareID = "00000000000000000000000000000000"
+
 func (s *sink) token() (string, error) { return blob.NewToken(s.env.Random) }
 
 func (s *sink) Identity() string { return s.place.Identity(scheme + ":" + s.id) }
@@ -186,6 +198,11 @@ const defaultLate = 10 * time.Second
 
 // Wide is how many artifacts are finished at once: nothing of that is work for this machine.
 func (s *sink) Wide() int { return 16 }
+
+// Widest is Wide for the largest runs. It stays below Amazon's 3,500 writes a second to one prefix.
+func (s *sink) Widest() int { return maxRequests }
+
+const maxRequests = 256
 
 // touch notes a key of a run, for the sweep of stores that list uploads by their exact keys only.
 func (s *sink) touch(key string) {

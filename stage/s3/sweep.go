@@ -8,7 +8,9 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -69,17 +71,30 @@ func (s *sink) uploadsOf(ctx context.Context, run runstate.Token) ([]types.Multi
 		return nil, err
 	}
 	if s.client.lists.Load() == listsByKey {
-		for _, key := range s.keysOf(run) {
-			some, err := s.uploads(ctx, key)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, some...)
+		some, err := s.uploadsAt(ctx, s.keysOf(run))
+		if err != nil {
+			return nil, err
 		}
+		all = append(all, some...)
 	}
 	probe := stage.Hidden + "/" + probePrefix + string(run) // a process that died may have left one
 	return slices.DeleteFunc(all, func(u types.MultipartUpload) bool {
 		name, ok := s.at.name(aws.ToString(u.Key))
 		return !ok || runOf(name) != run && name != probe
 	}), nil
+}
+
+// uploadsAt lists the open uploads of each of some keys.
+func (s *sink) uploadsAt(ctx context.Context, keys []string) ([]types.MultipartUpload, error) {
+	found := make([][]types.MultipartUpload, len(keys))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(features.Of(s).WideFor(len(keys)))
+	for i, key := range keys {
+		group.Go(func() (err error) {
+			found[i], err = s.uploads(ctx, key)
+			return err
+		})
+	}
+	err := group.Wait()
+	return slices.Concat(found...), err
 }

@@ -44,7 +44,7 @@ func connect(ctx context.Context, l login, around func(io.WriteCloser) io.WriteC
 	if err != nil {
 		return nil, err
 	}
-	c := &conn{ssh: client, timeout: l.timeout, closed: make(chan struct{})}
+	c := &conn{ssh: client, timeout: l.Timeout, closed: make(chan struct{})}
 	if err := c.guard(ctx, func() error { return c.startSession(around) }); err != nil {
 		c.fail(err)
 		return nil, fmt.Errorf("start SFTP on %s: %w", l.at.host, err)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/connector/sshlogin"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
@@ -57,26 +58,25 @@ const (
 )
 
 func defaults() settings {
-	return settings{login: login{timeout: 2 * time.Minute}, tempName: ".*.tmp", upload: uploadRename}
+	return settings{login: login{Login: sshlogin.Login{Timeout: 2 * time.Minute, Prefix: sshlogin.SFTP}}, tempName: ".*.tmp", upload: uploadRename}
 }
 
 func knownOptions() []options.Option[settings] {
 	return []options.Option[settings]{
 		{Name: "key_file", Resource: setting.File, Help: "Private key, as a path or env:NAME; default, without password: ~/.ssh/id_* and ssh-agent",
-			Read: options.Text(func(s *settings) *string { return &s.keyFile }, checkKey)},
+			Read: options.Text(func(s *settings) *string { return &s.KeyFile }, sshlogin.CheckKey)},
 		{Name: "key_passphrase", Resource: setting.Secret, Help: "Where to read the key's passphrase, as env:NAME or file:/path",
-			Read: options.Text(func(s *settings) *string { return &s.passphrase }, options.CheckReference)},
+			Read: options.Text(func(s *settings) *string { return &s.Passphrase }, options.CheckReference)},
 		{Name: "password", Resource: setting.Secret, Help: "Where to read the password, as env:NAME or file:/path",
-			Read: options.Text(func(s *settings) *string { return &s.password }, options.CheckReference)},
+			Read: options.Text(func(s *settings) *string { return &s.Password }, options.CheckReference)},
 		{Name: "known_hosts", Resource: setting.File, Help: "File of trusted host keys; default: ~/.ssh/known_hosts and /etc/ssh/ssh_known_hosts",
-			Read: options.Text(func(s *settings) *string { return &s.knownHosts }, checkPath)},
+			Read: options.Text(func(s *settings) *string { return &s.KnownHosts }, sshlogin.CheckPath)},
 		{Name: "host_key", Help: "Trusted fingerprint, as SHA256:..., or several separated by commas; replaces known_hosts",
-			Read: options.Text(func(s *settings) *string { return &s.hostKey }, matching(`^(SHA256:[A-Za-z0-9+/]{43}=?(, *|$))+$`,
-				"must be a fingerprint as ssh-keygen -l prints it: SHA256: and 43 characters"))},
+			Read: options.Text(func(s *settings) *string { return &s.HostKey }, sshlogin.CheckHostKey)},
 		{Name: "legacy_algorithms", Help: "Also offer weak algorithms, such as CBC ciphers, for an old server",
-			Read: options.Truth(func(s *settings) *bool { return &s.legacy })},
+			Read: options.Truth(func(s *settings) *bool { return &s.Legacy })},
 		{Name: "timeout", Help: "How long to wait for a server that sends nothing",
-			Read: options.Duration(func(s *settings) *time.Duration { return &s.timeout })},
+			Read: options.Duration(func(s *settings) *time.Duration { return &s.Timeout })},
 		{Name: "metadata_to", Resource: setting.URL, Help: "Full path or URL of a durable directory for commit records and manifests; default: the destination",
 			Read: options.Text(func(s *settings) *string { return &s.metadataTo }, checkRecords)},
 		{Name: "temp_name", Help: "Name of a file during its upload, in which * stands for a unique part",
@@ -95,25 +95,8 @@ func matching(pattern, problem string) func(string) error {
 	}
 }
 
-func checkPath(name string) error {
-	switch {
-	case strings.HasPrefix(name, "~"):
-		return errors.New("starts with ~, which is not expanded; use the full path")
-	case strings.ContainsAny(name, "{}"):
-		return errors.New("cannot use variables; use a fixed path")
-	}
-	return location.Check(name)
-}
-
-func checkKey(name string) error {
-	if isVariable(name) {
-		return matching(`^env:\w+$`, "must have a variable's name after env:, not its value")(name)
-	}
-	return checkPath(name)
-}
-
 func checkRecords(name string) error {
-	if err := checkPath(name); err != nil || location.IsURL(location.Local(name)) || filepath.IsAbs(location.Local(name)) {
+	if err := sshlogin.CheckPath(name); err != nil || location.IsURL(location.Local(name)) || filepath.IsAbs(location.Local(name)) {
 		return err
 	}
 	return errors.New("is relative, so a run from another directory would deliver everything again; use the full path")
@@ -129,7 +112,7 @@ func checkTempName(name string) error {
 func readSettings(url string, given map[string]any) (settings, error) {
 	s := defaults()
 	optionErr := options.Read(scheme, knownOptions(), given, &s)
-	if s.hostKey != "" && s.knownHosts != "" {
+	if s.HostKey != "" && s.KnownHosts != "" {
 		optionErr = errors.Join(optionErr, options.Errorf(scheme, "known_hosts", "is not read if host_key is set; remove one of them"))
 	}
 	if s.upload == uploadDirect && s.metadataTo == "" {
@@ -140,6 +123,7 @@ func readSettings(url string, given map[string]any) (settings, error) {
 	}
 	var err error
 	s.at, err = parseAddress(url)
+	s.User, s.Host = s.at.user, s.at.host
 	return s, errors.Join(err, optionErr)
 }
 
@@ -150,7 +134,7 @@ func (c connector) expand(url string, given map[string]any, _ int64) (stage.Plac
 	}
 	at := stage.Place{To: s.at.String(), Reach: maps.Clone(given)}
 	for _, name := range []string{"key_file", "known_hosts", "metadata_to"} { // a run may be resumed from another directory
-		if file, _ := given[name].(string); file != "" && !isVariable(file) && !location.IsURL(location.Local(file)) {
+		if file, _ := given[name].(string); file != "" && !sshlogin.IsVariable(file) && !location.IsURL(location.Local(file)) {
 			if at.Reach[name], err = filepath.Abs(location.Local(file)); err != nil {
 				return stage.Place{}, err
 			}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/clientpool"
+	"github.com/clinkctl/clinkctl/internal/connector/sshlogin"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/namenode"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -41,7 +42,7 @@ type connector struct {
 	Env
 	pool     *clientpool.Pool[*client]
 	refusals *sync.Map // the latest refusal of each login
-	secrets  *secrets
+	secrets  *sshlogin.Secrets
 }
 
 // Backend returns the SFTP backend.
@@ -49,7 +50,7 @@ func Backend(env Env) stage.Backend { return newConnector(env).backend() }
 
 func newConnector(env Env) connector {
 	env.Random, env.Others = stage.Locked(env.Random), slices.Clone(env.Others)
-	return connector{env, &clientpool.Pool[*client]{}, &sync.Map{}, &secrets{}}
+	return connector{env, &clientpool.Pool[*client]{}, &sync.Map{}, &sshlogin.Secrets{}}
 }
 
 func (c connector) backend() stage.Backend {
@@ -99,7 +100,7 @@ func (c connector) borrow(at stage.Place) (session, error) {
 	if err != nil {
 		return session{}, stage.Refuse(err)
 	}
-	s.secrets = c.secrets
+	s.Secrets = c.secrets
 	shared, release, err := c.pool.Get(at, s.at.account(), func() (*client, func() error, error) {
 		created := &client{login: s.login, env: c.Env, refusals: c.refusals}
 		return created, created.disconnect, nil

@@ -20,7 +20,7 @@ import (
 
 const cleartextParam = "enable-cleartext-plugin"
 
-var mysqlParams = []string{"socket", "connect-timeout", "ssl-mode", "ssl-ca", "ssl-cert", "ssl-key", "charset", cleartextParam}
+var mysqlParams = append([]string{"socket", "connect-timeout", "ssl-mode", "ssl-ca", "ssl-cert", "ssl-key", "charset", cleartextParam}, routeParams...)
 
 // Temporary errors that share the SQLSTATE of a bad query.
 const (
@@ -38,24 +38,15 @@ func MySQL(url string) (driver.Connector, error) {
 	if err != nil {
 		return nil, err
 	}
-	return mysqlConnector(a, nil)
-}
-
-// mysqlConnector uses the driver's dialer if dial is nil.
-func mysqlConnector(a address, dial DialFunc) (driver.Connector, error) {
 	cfg, err := mysqlConfig(a)
-	if err != nil {
-		return nil, err
-	}
-	cfg.DialFunc = dial
-	connector, err := mysql.NewConnector(cfg)
-	return timedConnector{connector, cfg.Timeout}, err
+	return mysqlConnector{cfg, a.route}, err
 }
 
 func mysqlConfig(a address) (*mysql.Config, error) {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Passwd, cfg.DBName = cmp.Or(a.user, os.Getenv("USER")), cmp.Or(a.password, os.Getenv("MYSQL_PWD")), a.database
 	cfg.Logger, cfg.Timeout = &mysql.NopLogger{}, connectTimeout
+	cfg.DialFunc = a.route.dialer()
 	cfg.Params = map[string]string{"time_zone": "'+00:00'"}
 	if err := cfg.Apply(mysql.Charset("utf8mb4", "")); err != nil {
 		return nil, err
@@ -100,16 +91,33 @@ func allowCleartext(cfg *mysql.Config, params url.Values) (err error) {
 	return nil
 }
 
-// timedConnector limits the whole handshake; the driver's own timeout covers only dialing.
-type timedConnector struct {
-	driver.Connector
-	timeout time.Duration
+// mysqlConnector implements driver.Connector.
+type mysqlConnector struct {
+	cfg   *mysql.Config
+	route route
 }
 
-func (c timedConnector) Connect(ctx context.Context) (driver.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+func (mysqlConnector) Driver() driver.Driver { return mysql.MySQLDriver{} }
+
+func (c mysqlConnector) Connect(ctx context.Context) (conn driver.Conn, err error) {
+	err = c.route.logIn(ctx, c.cfg.Passwd, func(password string) error {
+		cfg := c.cfg.Clone()
+		cfg.Passwd = password
+		conn, err = connectMySQL(ctx, cfg)
+		return err
+	})
+	return conn, err
+}
+
+// connectMySQL limits the whole handshake; the driver's own timeout covers only dialing.
+func connectMySQL(ctx context.Context, cfg *mysql.Config) (driver.Conn, error) {
+	connector, err := mysql.NewConnector(cfg)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, cfg.Timeout)
 	defer cancel()
-	conn, err := c.Connector.Connect(ctx)
+	conn, err := connector.Connect(ctx)
 	if errors.Is(err, mysql.ErrCleartextPassword) {
 		err = configError("the server asks for the password in cleartext, as for an IAM, PAM or LDAP login; add " + cleartextParam + "=true to the URL")
 	}

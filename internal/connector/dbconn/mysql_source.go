@@ -1,6 +1,7 @@
 package dbconn
 
 import (
+	"context"
 	"database/sql/driver"
 	"net"
 	"regexp"
@@ -47,11 +48,27 @@ func (s MySQLSource) Redacted() string { return s.address.redacted() }
 
 // Connector is like MySQL. Its sessions start in UTC.
 func (s MySQLSource) Connector() (driver.Connector, error) {
-	return mysqlConnector(s.address, Paced(new(net.Dialer).DialContext, ResultPause))
+	cfg, err := s.Config()
+	if err != nil {
+		return nil, err
+	}
+	cfg.DialFunc = Paced(cfg.DialFunc, ResultPause)
+	return mysqlConnector{cfg, s.address.route}, nil
 }
 
-// Config returns the settings of Connector, for a client other than the driver.
-func (s MySQLSource) Config() (*mysql.Config, error) { return mysqlConfig(s.address) }
+// Config returns the settings of Connector, with a DialFunc, for a client other than the driver.
+func (s MySQLSource) Config() (*mysql.Config, error) {
+	cfg, err := mysqlConfig(s.address)
+	if err == nil && cfg.DialFunc == nil {
+		cfg.DialFunc = new(net.Dialer).DialContext
+	}
+	return cfg, err
+}
+
+// LogIn calls login with the password for a new connection of such a client.
+func (s MySQLSource) LogIn(ctx context.Context, cfg *mysql.Config, login func(password string) error) error {
+	return s.address.route.logIn(ctx, cfg.Passwd, login)
+}
 
 // MySQLSourceServer describes the URL of a source.
 func MySQLSourceServer(url string) (stage.Server, error) {

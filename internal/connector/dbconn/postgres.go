@@ -14,18 +14,18 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/secret"
 )
 
-var postgresParams = []string{
+var postgresParams = append([]string{
 	"host", "port", "dbname", "passfile", "service", "servicefile", "connect_timeout", "options",
 	"application_name", "search_path", "timezone", "target_session_attrs", "require_auth", "channel_binding",
 	"ssl", "sslmode", "sslrootcert", "sslcert", "sslcertmode", "sslkey", "sslpassword", "sslsni", "sslnegotiation",
-}
+}, routeParams...)
 
 // RedactPostgres validates a PostgreSQL URL and returns it without its secrets.
 func RedactPostgres(url string) (string, error) { return redact(url, postgresParams) }
 
 // Postgres returns the connection settings for a URL. Like libpq, it takes missing ones from the
 // service file, PG* variables and password file.
-func Postgres(url string) (*pgconn.Config, error) {
+func Postgres(url string) (*PostgresConfig, error) {
 	a, err := parse(url, postgresParams)
 	if err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func Postgres(url string) (*pgconn.Config, error) {
 	if password := a.params.Get("sslpassword"); password != "" {
 		options.GetSSLPassword = func(context.Context) string { return password }
 	}
-	cfg, err := pgconn.ParseConfigWithOptions(a.redacted(), options) // its errors quote the URL
+	cfg, err := pgconn.ParseConfigWithOptions(a.forDriver(), options) // its errors quote the URL
 	if err != nil {
 		err = cmp.Or(secret.CheckPathVariables("PGSSLKEY", "PGSSLCERT", "PGSSLROOTCERT", "PGSERVICEFILE"), err)
 		return nil, configError(err.Error())
@@ -48,7 +48,11 @@ func Postgres(url string) (*pgconn.Config, error) {
 	// PgBouncer rejects most other startup parameters; use SET LOCAL for those.
 	cfg.RuntimeParams["client_encoding"] = "UTF8"
 	cfg.RuntimeParams["application_name"] = cmp.Or(cfg.RuntimeParams["application_name"], "clinkctl")
-	return cfg, nil
+	if dial := a.route.dialer(); dial != nil {
+		cfg.DialFunc = dial
+		cfg.LookupFunc = func(_ context.Context, host string) ([]string, error) { return []string{host}, nil } // the bastion resolves it
+	}
+	return &PostgresConfig{cfg, a.route}, nil
 }
 
 // defaultSockets are the directories in which the driver looks for a local server.

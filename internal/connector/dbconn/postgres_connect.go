@@ -8,9 +8,29 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// ConnectPostgres is pgconn.ConnectConfig. If a server has rejected the login, the error omits that it
+// PostgresConfig has the settings of a URL.
+type PostgresConfig struct {
+	*pgconn.Config
+	route route
+}
+
+// Copy returns a deep copy.
+func (c *PostgresConfig) Copy() *PostgresConfig { return &PostgresConfig{c.Config.Copy(), c.route} }
+
+// ConnectPostgres opens a connection.
+func ConnectPostgres(ctx context.Context, shared *PostgresConfig) (conn *pgconn.PgConn, err error) {
+	err = shared.route.logIn(ctx, shared.Password, func(password string) error {
+		cfg := shared.Config.Copy()
+		cfg.Password = password
+		conn, err = connectPostgres(ctx, cfg)
+		return err
+	})
+	return conn, err
+}
+
+// connectPostgres is pgconn.ConnectConfig. If a server has rejected the login, the error omits that it
 // had declined TLS before, which sslmode=prefer allows.
-func ConnectPostgres(ctx context.Context, cfg *pgconn.Config) (*pgconn.PgConn, error) {
+func connectPostgres(ctx context.Context, cfg *pgconn.Config) (*pgconn.PgConn, error) {
 	conn, err := pgconn.ConnectConfig(ctx, cfg)
 	if _, rejected := errors.AsType[*pgconn.PgError](err); rejected {
 		return nil, Classify(loginError{err})

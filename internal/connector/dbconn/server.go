@@ -2,6 +2,7 @@ package dbconn
 
 import (
 	"maps"
+	neturl "net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -43,6 +44,15 @@ func describe(url, scheme string, known []string) (stage.Server, error) {
 		return stage.Server{}, err
 	}
 	s := stage.Server{Address: a.location, HasSecret: a.password != "" || a.params.Get("sslpassword") != ""}
+	s.Route = encode(neturl.Values(a.route))
+	s.Resources = a.route.resources()
+	if a.route.hasUnusualCommand() {
+		s.Warnings = append(s.Warnings, "for a destination, resume, verify and gc run this password_command only if they get the job itself; "+
+			"to let them work from its name, end the variable's name in PASSWORD_COMMAND or TOKEN_COMMAND")
+	}
+	if bastion := a.identifyingBastion(); bastion != "" {
+		a.locators = append(a.locators, sshHost+"="+bastion)
+	}
 	if len(a.locators) > 0 {
 		s.Address += "?" + strings.Join(slices.Sorted(slices.Values(a.locators)), "&")
 	}

@@ -49,7 +49,7 @@ func Permanent(err error) bool {
 		}
 	}
 	_, ok := errors.AsType[configError](err)
-	return ok
+	return ok || isRouteRefused(err)
 }
 
 // address is a parsed URL.
@@ -57,12 +57,14 @@ type address struct {
 	scheme, user, password, database string
 	hosts                            string // comma-separated HOST:PORT pairs, still percent-encoded
 	params                           url.Values
+	route                            route
 	location                         string   // the hosts and the database, as given
 	locators                         []string // the NAME=VALUE pairs that match locator, as given
 }
 
 var (
-	hostPort = regexp.MustCompile(`^(\[[\w:.%]+\]|[\w.%-]*)(:\d{1,5})?$`)
+	hostPort      = regexp.MustCompile(`^(\[[\w:.%]+\]|[\w.%-]*)(:\d{1,5})?$`)
+	userInBastion = regexp.MustCompile(`[?&]ssh_host=[^&]*$`)
 	// ambiguous matches credentials that could also be the start of a URL whose last @ is in the
 	// database name or a parameter. A wrong guess would send the password to the wrong host.
 	ambiguous = regexp.MustCompile(`^\[|^[^:]*[/?]|^[^:]*:\d+(,.*)?/|@[\w.%:,\[\]-]*/|\?[\w-]+=`)
@@ -76,6 +78,9 @@ func parse(raw string, known []string) (a address, err error) {
 	}
 	a.scheme, a.params = strings.ToLower(scheme), url.Values{}
 	if at := strings.LastIndexByte(rest, '@'); at >= 0 {
+		if userInBastion.MatchString(rest[:at]) {
+			return a, configError("the URL parameter ssh_host must be HOST or HOST:PORT; give the user as ssh_user")
+		}
 		if ambiguous.MatchString(rest[:at]) {
 			return a, invalidURL("cannot determine where the credentials end")
 		}
@@ -115,7 +120,8 @@ func parse(raw string, known []string) (a address, err error) {
 			return a, invalidURL("parameters must be separated by &")
 		}
 	}
-	return a, nil
+	err = a.takeRoute()
+	return a, err
 }
 
 // unescape decodes percent-encoding, or returns s if it is not validly encoded.
@@ -126,8 +132,17 @@ func unescape(s string) string {
 	return s
 }
 
-// redacted returns the URL without its secrets.
+// redacted returns the URL without its secrets and its route. It identifies the database.
 func (a address) redacted() string {
+	if bastion := a.identifyingBastion(); bastion != "" {
+		a.params = maps.Clone(a.params)
+		a.params.Set(sshHost, bastion)
+	}
+	return a.forDriver()
+}
+
+// forDriver is like redacted, but never has a parameter of the route.
+func (a address) forDriver() string {
 	s := a.scheme + "://"
 	if a.user != "" {
 		s += url.User(a.user).String() + "@"
@@ -139,9 +154,13 @@ func (a address) redacted() string {
 	params := maps.Clone(a.params)
 	params.Del("sslpassword")
 	if len(params) > 0 {
-		s += "?" + strings.NewReplacer("+", "%20", "%2F", "/").Replace(params.Encode())
+		s += "?" + encode(params)
 	}
 	return s
+}
+
+func encode(params url.Values) string {
+	return strings.NewReplacer("+", "%20", "%2F", "/").Replace(params.Encode())
 }
 
 func redact(raw string, known []string) (string, error) {

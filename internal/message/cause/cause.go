@@ -31,6 +31,8 @@ const (
 	Returned        Cause = "a table is back in the source, and may have other rows"
 	MovedPath       Cause = "the path of a destination has changed"
 	Unwritable      Cause = "the job's publication makes the application's writes fail"
+	Abandoned       Cause = "the export was stopped by clinkctl abandon"
+	NoWorker        Cause = "no worker can use the state; check that it exists, and their credentials, endpoint and --allow"
 )
 
 func (c Cause) Error() string { return string(c) }

@@ -14,6 +14,8 @@ type Search struct {
 	Underscores bool
 	// Skipped is for whoever lists the source to report the data files that were left out.
 	Skipped []string
+	// Encrypted is like Skipped, for a directory's OpenPGP messages whose names do not show the source's format.
+	Encrypted []string
 
 	noticed atomic.Bool
 }

@@ -26,6 +26,7 @@ type Sink struct {
 	Screener    Screener
 	Sweeper     stage.Sweeper
 	Batcher     Batcher
+	Surveyor    Surveyor
 
 	// Checks before a run.
 	Prober        stage.Prober
@@ -71,6 +72,7 @@ type Sink struct {
 	Unmaker        stage.Unmaker
 	Collector      stage.Collector
 	Maintainer     Maintainer
+	NotePruner     NotePruner
 
 	// Verifying.
 	SpaceReporter stage.SpaceReporter
@@ -84,7 +86,8 @@ type Sink struct {
 	Populated     stage.Populated
 	Reviewer      stage.Reviewer
 
-	wide interface{ Wide() int }
+	wide   interface{ Wide() int }
+	widest interface{ Widest() int }
 }
 
 // Screener is a stage.Stager that can tell in advance which rows it cannot store. Its writers must
@@ -137,6 +140,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.Screener)
 	resolve(sink, &s.Sweeper)
 	resolve(sink, &s.Batcher)
+	resolve(sink, &s.Surveyor)
 	resolve(sink, &s.Prober)
 	resolve(sink, &s.ProbeSharer)
 	resolve(sink, &s.Limited)
@@ -176,6 +180,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.Unmaker)
 	resolve(sink, &s.Collector)
 	resolve(sink, &s.Maintainer)
+	resolve(sink, &s.NotePruner)
 	resolve(sink, &s.SpaceReporter)
 	resolve(sink, &s.FileLocator)
 	resolve(sink, &s.RowComparer)
@@ -187,6 +192,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.Populated)
 	resolve(sink, &s.Reviewer)
 	resolve(sink, &s.wide)
+	resolve(sink, &s.widest)
 	return s
 }
 

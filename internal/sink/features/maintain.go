@@ -33,3 +33,9 @@ type MaintenanceStep struct {
 	Skipped string // why it was not done
 	Warn    bool   // about Skipped
 }
+
+// NotePruner is a table, or a root of tables, whose old commit records can be deleted.
+type NotePruner interface {
+	// PruneNote deletes a note if it exists.
+	PruneNote(ctx context.Context, name string) error
+}

@@ -3,6 +3,6 @@ package features
 // Serial returns a copy of a sink that gets one request at a time, so its files are published in order.
 func (s *Sink) Serial() *Sink {
 	c := *s
-	c.wide, c.Batcher = nil, nil
+	c.wide, c.widest, c.Batcher = nil, nil, nil
 	return &c
 }

@@ -47,7 +47,6 @@ var readers = sync.Pool{New: func() any { return new(Reader) }}
 func NewReader(from io.Reader) (*Reader, error) {
 	r := readers.Get().(*Reader)
 	r.in.reset(from)
-	r.size = 0
 	r.err = r.member()
 	return r, r.err
 }
@@ -78,16 +77,28 @@ func (r *Reader) Read(p []byte) (int, error) {
 
 // member begins a member, or returns io.EOF.
 func (r *Reader) member() error {
-	needsMarker := r.size > 0 && isBGZF(r.header.Extra) // of the previous member
 	r.read, r.written, r.sum, r.size = 0, 0, 0, 0
 	r.final, r.step = false, (*Reader).block
 	if r.in.fill(1) {
 		return r.header.Reset(&r.in)
 	}
-	if needsMarker && r.in.err == io.EOF {
+	return r.in.err
+}
+
+// next follows a member. Zeros up to the end are padding, as tape and block devices add it.
+func (r *Reader) next() error {
+	padded := false
+	for r.in.fill(1) && r.in.buf[r.in.bit/8] == 0 {
+		r.in.bit += 8
+		padded = true
+	}
+	switch more := r.in.fill(1); {
+	case more && padded:
+		return gzip.ErrHeader
+	case !more && r.in.err == io.EOF && r.size > 0 && isBGZF(r.header.Extra):
 		return ErrNoEndMarker
 	}
-	return r.in.err
+	return r.member()
 }
 
 // isBGZF reports whether a header's extra field has the subfield BC.
@@ -110,6 +121,6 @@ func (r *Reader) trailer() error {
 	if binary.LittleEndian.Uint32(trailer[:]) != r.sum || binary.LittleEndian.Uint32(trailer[4:]) != r.size {
 		return gzip.ErrChecksum
 	}
-	r.step = (*Reader).member
+	r.step = (*Reader).next
 	return nil
 }

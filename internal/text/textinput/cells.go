@@ -26,6 +26,11 @@ type Converter interface {
 type Converted struct {
 	Text     []byte
 	Warnings []advice.Text
+	Places   []int // by field, the decimal places of its cells' format
+	// TotalsLine is the line that the file declares as a table's totals, counted from the end and from 1.
+	TotalsLine int
+	// Revised means that Text lacks hidden values that earlier releases read, so their positions are not valid in it.
+	Revised bool
 }
 
 // A sheet is converted to CSV with backslash escapes. Line breaks in cells are escaped, so that line

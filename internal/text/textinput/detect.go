@@ -10,7 +10,9 @@ type Sample struct {
 	Start       []byte   // the start of the text
 	Whole       bool     // Start is all of it
 	End         []byte   // the end of the text, if known
+	TotalsLine  int      // as in Converted
 	Columns     []string // declared source columns
+	Filtered    bool     // the job has a filter
 	Passthrough bool     // records will be copied without parsing
 }
 

@@ -15,22 +15,26 @@ const RecordsOption = "records"
 const (
 	maxKeyBytes  = 4096
 	maxKeysShown = 12
+
+	nullableSuffix = "[]?" // as in jq
 )
 
 // Records converts JSON documents to one line per element of the array at path, in constant memory.
-// The path has keys joined by dots, or is "." if the documents are arrays. Invalid input, such as a
-// document without that array, is an *Error.
+// The path has keys joined by dots, or is "." if the documents are arrays. With the suffix []?, null
+// stands for an empty array. Invalid input, such as a document without that array, is an *Error.
 func Records(path string) transform.Transformer {
-	return &documents{path: strings.TrimPrefix(strings.TrimSuffix(path, "[]"), ".")}
+	path, nullable := strings.CutSuffix(path, nullableSuffix)
+	return &documents{path: strings.TrimPrefix(strings.TrimSuffix(path, "[]"), "."), nullable: nullable}
 }
 
 // documents checks only that the strings and brackets around the records are closed.
 type documents struct {
 	transform.NopResetter
-	path    string
-	count   int       // of documents begun
-	records jsonLines // reads the array
-	inArray bool
+	path     string
+	nullable bool
+	count    int       // of documents begun
+	records  jsonLines // reads the array
+	inArray  bool
 
 	depth int
 	rests []string // for each open object on the path, the part of the path below it
@@ -100,6 +104,11 @@ func (t *documents) token(c byte) error {
 		}
 		t.found, t.inArray = true, true
 		t.records = jsonLines{expect: firstElement, embedded: true, objects: t.records.objects}
+	case c == 'n' && onPath && t.rest == "":
+		t.found = true
+		if !t.nullable {
+			return t.invalid(fmt.Sprintf("has null at %q instead of an array", t.path), fmt.Sprintf("if that is an empty page, give the path of the records as '%s'", t.path+nullableSuffix))
+		}
 	case c == '{' || c == '[':
 		t.depth++
 		if c == '{' && onPath && t.rest != "" {

@@ -1,6 +1,7 @@
 package textinput
 
 import (
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -37,7 +38,7 @@ func TestRecords(t *testing.T) {
 func TestRecordsRejectsOtherDocuments(t *testing.T) {
 	for text, want := range map[string]string{
 		" \n":                     "empty",
-		`{"a":{"b":null}}`:        `no array at "a.b" (its keys include "a", "a.b")`,
+		`{"a":{"b":null}}`:        `has null at "a.b"`,
 		`{"a":{"b":{"n":1}}}`:     "no array",
 		`{"a":{"b":{"":[{}]}}}`:   "no array",
 		`{"a":[{"b":[{}]}]}`:      "no array",
@@ -64,20 +65,24 @@ func TestRecordsRejectsEveryTruncation(t *testing.T) {
 	}
 }
 
-func TestWrappedRecords(t *testing.T) {
+func TestWrapperOf(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"links":[{}],"a":{"orders":[ {},{}]}}`: "a.orders",
-		`{"total":9,"orders":[{"note":"cut`:      "orders",
-		`{"data":[{}]}{"data":[{}]}`:             "data",
-		`{"data":[]}`:                            "data",
-		`{"items":[{}]}{"items":[{}]}`:           "",
-		`{"id":1,"items":[{}]}`:                  "",
-		`{"data":[1,2]}`:                         "",
-		`[{"data":[{}]}]`:                        "",
-		`{"data":[,`:                             "",
+		`{"links":[{}],"a":{"orders":[ {},{}]}}`:          "{[{a.orders 2} {links 1}] false false}",
+		`{"schema":{"fields":[{},{},{}]},"data":[{},{}]}`: "{[{data 2} {schema.fields 3}] false false}",
+		`{"total":9,"orders":[{"note":"cut`:               "{[{orders 1}] false true}",
+		`{"data":[{}]}{"data":[{}]}`:                      "{[{data 1}] false false}",
+		`{"id":"req-7","data":[{}]}`:                      "{[{data 1}] false false}",
+		`{"data":[]}`:                                     "{[{data 0}] false false}",
+		`{"n":2,"data":[[1,2],[3,4]]}`:                    "{[] true false}",
+		`{"a":{"0":1,"1":2},"b":{"0":3,"1":4}}`:           "{[] true false}",
+		`{"items":[{}]}{"items":[{}]}`:                    "{[] false false}",
+		`{"id":1,"data":[{}]}{"id":2}`:                    "{[] false false}",
+		`{"data":[1,2]}`:                                  "{[] false false}",
+		`[{"data":[{}]}]`:                                 "{[] false false}",
+		`{"data":[,`:                                      "{[] false true}",
 	} {
-		if got := WrappedRecords([]byte(text), "json"); got != want {
-			t.Errorf("%s: got %q, want %q", text, got, want)
+		if got := fmt.Sprint(WrapperOf([]byte(text), "json")); got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package textinput
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"regexp"
 	"slices"
@@ -10,61 +11,92 @@ import (
 // usualWrapper matches the paths at which APIs put their records, and records seldom have a list.
 var usualWrapper = regexp.MustCompile(`(?i)(^|\.)(data|results?|records|rows|value|hits)$`)
 
-// WrappedRecords returns the path of the largest array of objects in the first object of a file, if
-// that object looks like a wrapper and not like a record. Otherwise it returns "". start may end
-// anywhere, and ext is as in Sample.
-func WrappedRecords(start []byte, ext string) string {
-	w := wrapper{Decoder: json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(start, []byte("\ufeff"))))}
+// Wrapper describes a JSON object that seems to hold records rather than to be one.
+type Wrapper struct {
+	Arrays  []Array // of objects, the likeliest first
+	Tabular bool    // it has rows as arrays, or consists of columns
+	Cut     bool    // the text ends before the object does
+}
+
+// Array is an array in a JSON object.
+type Array struct {
+	Path   string
+	Length int
+}
+
+// WrapperOf examines the first object of a file. start may end anywhere, and ext is as in Sample. If the
+// file may have several objects, only an array with a usual name counts.
+func WrapperOf(start []byte, ext string) Wrapper {
+	w := wrapperReader{Decoder: json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(start, []byte("\ufeff"))))}
 	if first, _ := w.Token(); first != json.Delim('{') {
-		return ""
+		return Wrapper{}
 	}
-	hasOthers := w.object("") && w.More() || ext == "ndjson" || ext == "jsonl"
-	if w.hasID || hasOthers && !usualWrapper.MatchString(w.path) {
-		return ""
+	sizes, ended := w.object("")
+	w.Cut = !ended
+	hasColumns := len(sizes) > 1 && sizes[0] > 1 && slices.Min(sizes) == slices.Max(sizes)
+	w.Tabular = w.Tabular || hasColumns
+	isUnusual := func(a Array) bool { return !usualWrapper.MatchString(a.Path) }
+	mayHaveOthers := ended && w.More() || ext == "ndjson" || ext == "jsonl"
+	if mayHaveOthers {
+		w.Arrays = slices.DeleteFunc(w.Arrays, func(a Array) bool { return w.hasID || isUnusual(a) })
+		w.Tabular = false
 	}
-	return w.path
+	slices.SortStableFunc(w.Arrays, func(a, b Array) int {
+		if isUnusual(a) == isUnusual(b) {
+			return cmp.Compare(b.Length, a.Length)
+		} else if isUnusual(a) {
+			return 1
+		}
+		return -1
+	})
+	return w.Wrapper
 }
 
-// wrapper is the state of WrappedRecords. Its methods read a value after its opening bracket, and
+// wrapperReader is the state of WrapperOf. Its methods read a value after its opening bracket, and
 // report whether they reached its end.
-type wrapper struct {
+type wrapperReader struct {
 	*json.Decoder
-	hasID   bool
-	path    string
-	objects int // in the array at path
+	Wrapper
+	hasID bool
 }
 
-func (w *wrapper) object(prefix string) bool {
+// object also returns the number of entries of each member, which is 0 for a scalar.
+func (w *wrapperReader) object(prefix string) (sizes []int, ended bool) {
 	for w.More() {
 		token, _ := w.Token() // the next call fails too
 		key, _ := token.(string)
 		w.hasID = w.hasID || slices.Contains([]string{"id", "Id", "ID", "_id"}, prefix+key)
-		switch value, err := w.Token(); {
-		case err != nil,
-			value == json.Delim('{') && !w.object(prefix+key+"."),
-			value == json.Delim('[') && !w.array(prefix+key):
-			return false
+		value, err := w.Token()
+		size, ok := 0, err == nil
+		switch value {
+		case json.Delim('{'):
+			var members []int
+			members, ok = w.object(prefix + key + ".")
+			size = len(members)
+		case json.Delim('['):
+			size, ok = w.array(prefix + key)
 		}
+		if !ok {
+			return nil, false
+		}
+		sizes = append(sizes, size)
 	}
 	_, err := w.Token()
-	return err == nil
+	return sizes, err == nil
 }
 
-func (w *wrapper) array(path string) bool {
+func (w *wrapperReader) array(path string) (length int, ended bool) {
 	var first [1]byte
 	if w.More() {
 		_, _ = w.Buffered().Read(first[:]) // More has buffered it
-	} else if w.path == "" && usualWrapper.MatchString(path) {
-		w.path = path
 	}
-	for n := 1; w.More(); n++ {
-		if first[0] == '{' && n > w.objects {
-			w.path, w.objects = path, n
-		}
-		if w.Decode(new(json.RawMessage)) != nil {
-			return false
-		}
+	for ended = true; ended && w.More(); length++ {
+		ended = w.Decode(new(json.RawMessage)) == nil
 	}
+	if first[0] == '{' || length == 0 && usualWrapper.MatchString(path) {
+		w.Arrays = append(w.Arrays, Array{path, length})
+	}
+	w.Tabular = w.Tabular || first[0] == '[' && length > 1
 	_, err := w.Token()
-	return err == nil
+	return length, ended && err == nil
 }

@@ -85,6 +85,10 @@ func (s *sheet) field(e xml.StartElement, c content) (string, error) {
 		return textField(value), nil
 	}
 	n, err := s.styles.format(cmp.Or(attribute(e, "s"), "0"))
+	if s.decimals[s.at.column] == nil {
+		s.decimals[s.at.column] = &decimals{}
+	}
+	s.decimals[s.at.column].add(n)
 	if !c.hasFormula || n.date || n.clock || n.elapsed {
 		return n.field(value, s.Properties.Date1904), err
 	}

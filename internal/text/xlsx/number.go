@@ -15,11 +15,33 @@ import (
 type numberFormat struct {
 	date, clock, elapsed bool
 	mask                 string // of an identifier, such as 00000 or 000-00-0000
+	places               int    // decimal places that it shows, counting two for a percentage
+}
+
+// decimals tallies the formats of a column's numbers.
+type decimals struct{ numbers, withPlaces, most int }
+
+func (d *decimals) add(n numberFormat) {
+	d.numbers++
+	d.withPlaces += min(n.places, 1)
+	d.most = max(d.most, n.places)
+}
+
+// usual returns the most decimal places, if at least half of the numbers have any. d may be nil.
+func (d *decimals) usual() int {
+	if d == nil || 2*d.withPlaces < d.numbers {
+		return 0
+	}
+	return d.most
 }
 
 // builtinFormat covers the formats of section 18.8.30, including the East Asian and Thai ones.
 func builtinFormat(id int) numberFormat {
 	switch id {
+	case 2, 4, 7, 8, 9, 39, 40, 43, 44:
+		return numberFormat{places: 2}
+	case 10:
+		return numberFormat{places: 4}
 	case 14, 15, 16, 17, 27, 28, 29, 30, 31, 34, 35, 36, 50, 51, 52, 53, 54, 55, 56, 57, 58, 71, 72, 73, 74, 81:
 		return numberFormat{date: true}
 	case 18, 19, 20, 21, 32, 33, 45, 47, 75, 76, 78, 80:
@@ -50,12 +72,22 @@ func parseFormat(code string) numberFormat {
 	}
 	code = bracketed.ReplaceAllString(code, "")
 	if whole, _, _ := strings.Cut(code, "s.0"); strings.ContainsAny(whole, "0#?") {
-		return numberFormat{} // any letters are a unit, as in 0.00 USD
+		return numberFormat{places: placesOf(code)} // any letters are a unit, as in 0.00 USD
 	}
 	clock := strings.ContainsAny(code, "hs")
 	month := !clock && strings.Contains(code, "m")
 	weekday := strings.Contains(code, "aaa")
 	return numberFormat{date: strings.ContainsAny(code, "yd") || month || weekday, clock: clock}
+}
+
+var fractionDigits = regexp.MustCompile(`\.[0#?]+`)
+
+// placesOf returns the decimal places of a numeric format code without literals.
+func placesOf(code string) int {
+	if strings.Contains(code, "e+") || strings.Contains(code, "e-") {
+		return 0
+	}
+	return max(0, len(fractionDigits.FindString(code))-1) + 2*strings.Count(code, "%")
 }
 
 // field returns the CSV field for a numeric cell's stored value.

@@ -1,6 +1,7 @@
 package xlsx
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -37,6 +38,10 @@ func parseRange(ref string) (first, last position) {
 	first, _ = parsePosition(from)
 	last, _ = parsePosition(to)
 	return first, last
+}
+
+func (p position) compare(o position) int {
+	return cmp.Or(cmp.Compare(p.row, o.row), cmp.Compare(p.column, o.column))
 }
 
 func (p position) String() string {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
 type cell struct {
@@ -21,12 +22,15 @@ type sheet struct {
 	firstOnly bool // stop at the first such cell
 	at        position
 	cells     []cell
-	merged    map[position]int32 // the last row of each merged range, by its first cell
+	merged    merges
+	decimals  map[int32]*decimals // by column
+	hasTables bool
+	totalsRow int32 // the last of its tables, or 0
 	results
 }
 
 func (s *sheet) read(ctx context.Context, part string) error {
-	s.merged = map[position]int32{}
+	s.merged.last, s.decimals = map[position]position{}, map[int32]*decimals{}
 	s.results = results{stale: s.Calculation.isStale(), arrays: map[position]position{}, zeros: map[position]bool{}}
 	walk := s.elements
 	if s.firstOnly {
@@ -43,7 +47,11 @@ func (s *sheet) read(ctx context.Context, part string) error {
 			return s.addCell(d, e)
 		case "mergeCell":
 			first, last := parseRange(attribute(e, "ref"))
-			s.merged[first] = last.row
+			if first.row > 0 {
+				s.merged.last[first] = last
+			}
+		case "tablePart":
+			s.hasTables = true
 		}
 		return nil
 	})
@@ -105,10 +113,43 @@ func (s *sheet) columns(positional bool) (columns []int32) {
 	return columns
 }
 
+// findTotalsRow reads the tables of the sheet in a part. They only inform a warning, so damage is ignored.
+func (s *sheet) findTotalsRow(ctx context.Context, part string) {
+	_ = s.relationships(ctx, part, func(_ xml.StartElement, kind, table string) error {
+		if kind != "table" {
+			return nil
+		}
+		return s.search(ctx, table, func(_ *xml.Decoder, e xml.StartElement) error {
+			if attribute(e, "totalsRowCount") == "1" {
+				_, last := parseRange(attribute(e, "ref"))
+				s.totalsRow = max(s.totalsRow, last.row)
+			}
+			return io.EOF
+		})
+	})
+}
+
+// convert returns the sheet's text, and what else is known about it.
+func (s *sheet) convert(f sheetFormat) (c textinput.Converted, err error) {
+	columns := s.columns(f.positional)
+	s.cells, c.Revised = s.merged.dropHidden(s.cells)
+	if n := len(s.cells); n > 0 && s.totalsRow > 0 {
+		c.TotalsLine = int(s.cells[n-1].row - s.totalsRow + 1)
+	}
+	for _, column := range columns {
+		c.Places = append(c.Places, s.decimals[column].usual())
+	}
+	c.Text, err = s.text(columns, f.merged != mergedFirst)
+	c.Warnings = s.warnings()
+	if f.merged == "" {
+		c.Warnings = append(c.Warnings, s.merged.warnings()...)
+	}
+	return c, err
+}
+
 // text returns a line for each row up to the last one with a value. An empty row is a blank line.
-func (s *sheet) text(positional bool) ([]byte, error) {
-	columns := s.columns(positional)
-	above := make([]cell, len(columns))     // each column's latest value, with the last row that it covers
+func (s *sheet) text(columns []int32, repeatsMerged bool) ([]byte, error) {
+	above := make([]cell, len(columns))     // each column's latest value
 	arrayEnd := make([]int32, len(columns)) // the last row that an uncalculated array formula fills
 	text := []byte(format.BOM)              // keeps the first cell from being taken for a file signature
 	for row, cells := int32(1), s.cells; len(cells) > 0; row++ {
@@ -119,13 +160,16 @@ func (s *sheet) text(positional bool) ([]byte, error) {
 			at := position{row, column}
 			if len(cells) > 0 && cells[0].position == at {
 				above[i], cells = cells[0], cells[1:]
-				above[i].row = max(row, s.merged[at])
 				last := s.arrays[at]
 				for j := i; j < len(columns) && columns[j] <= last.column; j++ {
 					arrayEnd[j] = last.row
 				}
 			}
-			hasValue := above[i].row >= row
+			isRepeated := repeatsMerged && above[i].row < row && s.merged.last[above[i].position].row >= row
+			if isRepeated && s.merged.repeated.row == 0 && isNumber(above[i].field) {
+				s.merged.repeated = above[i].position
+			}
+			hasValue := above[i].row == row || isRepeated
 			switch {
 			case arrayEnd[i] >= row && (!hasValue || s.zeros[at]):
 				text = append(text, uncached(at)...)

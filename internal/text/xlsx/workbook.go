@@ -52,14 +52,13 @@ func (f sheetFormat) Convert(ctx context.Context, file io.Reader, size int64) (t
 	if _, err := data.ReadFrom(io.LimitReader(file, size)); err != nil {
 		return textinput.Converted{}, err
 	}
-	key := fmt.Sprintf("%x %t %s", sha256.Sum256(data.Bytes()), f.positional, f.sheet)
+	key := fmt.Sprintf("%x %t %q %s", sha256.Sum256(data.Bytes()), f.positional, f.merged, f.sheet)
 	converted, err := f.cache.Get(key, func() (textinput.Converted, error) {
 		s, err := readSheet(ctx, data.Bytes(), f.sheet)
 		if s == nil {
 			return textinput.Converted{}, err
 		}
-		text, err := s.text(f.positional)
-		return textinput.Converted{Text: text, Warnings: s.warnings()}, err
+		return s.convert(f)
 	})
 	if err != nil && !errors.As(err, new(*format.DataError)) {
 		err = refuse("the workbook is damaged ("+err.Error()+")", "fetch or export it again, or repair it in a spreadsheet program")
@@ -88,11 +87,14 @@ func readSheet(ctx context.Context, file []byte, name string) (*sheet, error) {
 	if err := s.read(ctx, part); err != nil {
 		return nil, err
 	}
+	if s.hasTables {
+		s.findTotalsRow(ctx, part)
+	}
 	return s, nil
 }
 
-// follow reads the relationships of a part, or of the package if from is empty.
-func (w *workbook) follow(ctx context.Context, from string) error {
+// relationships visits those of a part, or of the package if from is empty.
+func (w *workbook) relationships(ctx context.Context, from string, visit func(e xml.StartElement, kind, part string) error) error {
 	dir, name := path.Split(from)
 	return w.elements(ctx, dir+"_rels/"+name+".rels", func(_ *xml.Decoder, e xml.StartElement) error {
 		target := attribute(e, "Target")
@@ -100,7 +102,14 @@ func (w *workbook) follow(ctx context.Context, from string) error {
 		if !absolute {
 			part = path.Join(dir, target)
 		}
-		switch kind := path.Base(attribute(e, "Type")); {
+		return visit(e, path.Base(attribute(e, "Type")), part)
+	})
+}
+
+// follow reads the parts that all sheets need, starting from a part or the package.
+func (w *workbook) follow(ctx context.Context, from string) error {
+	return w.relationships(ctx, from, func(e xml.StartElement, kind, part string) error {
+		switch {
 		case kind == "officeDocument" && from == "" && part != "" && len(w.sheets) == 0:
 			if err := w.elements(ctx, part, w.readIndex); err != nil {
 				return err

@@ -39,7 +39,8 @@ type sheetFormat struct {
 	csvReader
 	cache      *textinput.Cache // by content and options, since a run opens its source several times
 	sheet      string
-	positional bool // the sheet has no header, so empty columns count
+	merged     string // the option, or "" if it is not given
+	positional bool   // the sheet has no header, so empty columns count
 }
 
 func (sheetFormat) Name() string { return textinput.Workbook }
@@ -51,6 +52,7 @@ var sharedOptions = []string{"header", "skip", "skip_after_header", "skip_footer
 
 func read(o *format.Options, cache *textinput.Cache) format.Format {
 	sheet := o.String("sheet", "name of the sheet to read; defaults to the only visible sheet with data", "")
+	merged := o.Said("merged", "repeat (the default) gives a merged cell's value to each of its rows; first leaves the others NULL", mergedRepeat, mergedFirst)
 	// Setting the dialect keeps detection from guessing it.
 	options := map[string]any{"delimiter": ",", "quote": "none", "escape": `\`, "decimal": ".", "dump": "none", "compression": "none",
 		"blank_lines": "skip", "empty_rows": "skip", "trailing_delimiter": false, textinput.MixedLineEnds: false}
@@ -68,5 +70,5 @@ func read(o *format.Options, cache *textinput.Cache) format.Format {
 		o.Refuse(invalid.Name, invalid.Err.Error())
 	}
 	header := options["header"]
-	return sheetFormat{csvReader: text.Cells(), cache: cache, sheet: sheet, positional: header != nil && header != true && header != "true"}
+	return sheetFormat{csvReader: text.Cells(), cache: cache, sheet: sheet, merged: merged, positional: header != nil && header != true && header != "true"}
 }

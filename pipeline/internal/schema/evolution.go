@@ -66,7 +66,15 @@ func (k evolution) typeOf(c columnar.Column) columnar.Type {
 	if k.jsonAsText && c.Type.Kind == columnar.JSON {
 		return columnar.Type{Kind: columnar.String}
 	}
-	return k.withHeadroom(k.withoutDeferred(c.Type))
+	return k.withHeadroom(k.withoutDeferred(k.initialType(c)))
+}
+
+// initialType returns the inferred type of a column that has none so far.
+func (k evolution) initialType(c columnar.Column) columnar.Type {
+	if _, exact := fixed(c.Type); !k.text || !exact || c.Sample == nil || c.Sample.Initial == nil {
+		return c.Type
+	}
+	return *c.Sample.Initial
 }
 
 // fresh returns columns that have no history.

@@ -44,7 +44,7 @@ func (r *resolution) fitTables(ctx context.Context, columns []columnar.Column) e
 	return nil
 }
 
-// fitting is one table on its way from the facts to a Change.
+// fitting is the state of planning the Change of one table.
 type fitting struct {
 	r      *resolution
 	table  *table

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -33,7 +34,7 @@ func (resolver *Resolver) CompareLayouts(ctx context.Context, spec plan.Plan, sr
 		}
 		resolver.comparePartitions(ctx, spec, s, x)
 		resolver.compareTypes(ctx, spec, s, x)
-		if len(spec.Columns)+len(x.Manifest.Columns) == 0 && spec.Source.Traits().Files {
+		if len(spec.Columns)+len(x.Manifest.Columns) == 0 && spec.Source.Traits().Files && !strings.HasSuffix(x.Manifest.Artifacts[0].Name, pgp.Extension) {
 			resolver.compareHeaders(ctx, spec, src, x)
 		}
 	}

@@ -20,16 +20,14 @@ func (r *resolution) trySample(ctx context.Context) *resolution {
 	p := r.Plan
 	readsAll := p.Infer && r.rules.text && p.Evolve && p.Source.Traits().Rereadable
 	stopsAtBadRow := !p.Rejects() && p.Source.Options["extra"] == nil
-	if !r.TriesSample || !readsAll || !stopsAtBadRow || p.CommitCheckpoints {
+	if r.Sampling != TrySample || !readsAll || !stopsAtBadRow || p.CommitCheckpoints {
 		return nil
 	}
-	log := heldLog{to: r.Log.Handler(), pending: new([]func())}
-	trial := *r
-	trial.Resolver = r.withLog(slog.New(log))
+	trial, log := r.trial()
 	trial.Plan.Resolved.Sampled = true
 	var err error
 	trial.Source, err = trial.Bind(ctx, trial.Plan, r.Source)
-	if err != nil || trial.resolve(ctx) != nil { // the whole source gets the last word
+	if err != nil || trial.resolve(ctx) != nil { // inference from the whole source decides
 		return nil
 	}
 	sawAll := trial.rows < trial.Plan.SampleLimit()
@@ -38,7 +36,15 @@ func (r *resolution) trySample(ctx context.Context) *resolution {
 	}
 	trial.Plan.Resolved.Sampled = !sawAll
 	log.release()
-	return &trial
+	return trial
+}
+
+// trial returns a copy of r that logs only once it is accepted.
+func (r *resolution) trial() (*resolution, heldLog) {
+	log := heldLog{to: r.Log.Handler(), pending: new([]func())}
+	trial := *r
+	trial.Resolver = r.withLog(slog.New(log))
+	return &trial, log
 }
 
 // canStartOver reports whether a row that the sample does not cover would stop the run, and leave no trace.

@@ -34,9 +34,8 @@ type Resolver struct {
 	// Written is what the table's previous commit has written, or nil.
 	Written *origin.Written
 	// Copies means that an incremental run reads the whole table, or all that follows its start.
-	Copies bool
-	// TriesSample means that the caller starts over without it if a plan with Resolved.Sampled meets a bad row.
-	TriesSample bool
+	Copies   bool
+	Sampling Sampling
 }
 
 // runs returns a job's working set, or all its runs.
@@ -115,7 +114,7 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 	if sampled := r.trySample(ctx); sampled != nil {
 		return sampled.Resolution, nil
 	}
-	err = r.resolve(ctx)
+	err = r.resolveFirstTypes(ctx)
 	return r.Resolution, spec.Mask(err)
 }
 
@@ -285,7 +284,7 @@ func (resolver *Resolver) GuessColumns(ctx context.Context, spec plan.Plan, src 
 	for i, c := range columns {
 		resolver.warnAboutType(spec, c)
 		if c.Type.Kind != 0 {
-			columns[i].Type = k.withHeadroom(c.Type)
+			columns[i].Type = k.withHeadroom(k.initialType(c))
 		}
 	}
 	return columns, err

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -22,11 +24,12 @@ import (
 func (s *fileSource) Check(ctx context.Context, ranges []runstate.Range) (warnings []string, err error) {
 	touched := s.byFile(ranges)
 	files := make([]int, 0, len(touched))
-	for i, f := range s.print.Files {
-		if touched[f.Path] != nil {
+	for path := range touched {
+		if i, ok := s.place(path); ok {
 			files = append(files, i)
 		}
 	}
+	slices.Sort(files)
 	return s.lookAt(ctx, files, touched, map[int]stage.Object{})
 }
 
@@ -36,8 +39,17 @@ func (s *fileSource) lookAt(ctx context.Context, files []int, ranges map[string]
 		now      stage.Object
 		warnings []string
 	}
+	paths := make([]string, len(files))
+	for n, i := range files {
+		paths[n] = s.print.Files[i].Path
+	}
+	listed := features.StatAll(ctx, s.store.Store, paths)
 	err = inOrder(s.plan, files, func(i int) (l looked, err error) {
 		f := s.print.Files[i]
+		if now, ok := listed[f.Path]; ok && same(now, s.base(i)) {
+			s.versions.LoadOrStore(f.Path, now.Version)
+			return looked{now: now}, nil
+		}
 		l.now, l.warnings, err = s.look(ctx, f, s.base(i), ranges[f.Path])
 		return l, err
 	}, func(n int, l looked) error {
@@ -169,7 +181,7 @@ func (s *fileSource) inFile(path string, err error) error {
 // located adds to a data error the file, and the lines of the spot and of its record, which are counted by reading the
 // file up to them. Other errors pass unchanged.
 func (t text) located(ctx context.Context, f file, err error) error {
-	err = t.inFile(f.Path, err)
+	err = t.inFile(f.Path, t.orDamage(ctx, f, err))
 	e, ok := errors.AsType[*format.DataError](err)
 	if !ok || e.Line > 0 || e.Offset == format.Unplaced {
 		return err

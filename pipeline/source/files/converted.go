@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -27,11 +28,11 @@ func (c *conversions) forget(path string) {
 
 func (s *fileSource) convert(ctx context.Context, f file) (textinput.Converted, error) {
 	return s.converted.byPath.Get(f.Path, func() (textinput.Converted, error) {
-		r, err := s.openPeeked(ctx, f, 0)
+		r, size, err := s.openWhole(ctx, f)
 		if err != nil {
 			return textinput.Converted{}, err
 		}
-		converted, err := s.converted.converter.Convert(ctx, stall.From(ctx).Reader(r), f.Size)
+		converted, err := s.converted.converter.Convert(ctx, stall.From(ctx).Reader(r), size)
 		if err = errors.Join(err, r.Close()); err != nil {
 			return textinput.Converted{}, s.inFile(f.Path, err)
 		}
@@ -48,14 +49,30 @@ func (s *fileSource) convertedStream(ctx context.Context, f file, from int64) (*
 	if from > int64(len(converted.Text)) {
 		return nil, fmt.Errorf("%w: %s has lost rows", source.ErrChanged, f.Path)
 	}
+	if from > int64(f.Head) && converted.Revised && !f.Revised {
+		return nil, fmt.Errorf("%w: the run began with a release that read the values that merged cells hide in %s", source.ErrChanged, f.Path)
+	}
 	r := io.NopCloser(stall.From(ctx).Reader(bytes.NewReader(converted.Text[from:])))
 	return &stream{ReadCloser: r, kept: r, unreported: f.Size}, nil
 }
 
-// convertedEnd returns the end of a converted file's text, for detection.
-func (s *fileSource) convertedEnd(ctx context.Context, f file) ([]byte, error) {
+// describeConverted completes the sample of a converted file.
+func (s *fileSource) describeConverted(ctx context.Context, f file, sample *textinput.Sample) error {
 	converted, err := s.convert(ctx, f)
-	return converted.Text[max(0, len(converted.Text)-glanceBytes):], err
+	sample.End = converted.Text[max(0, len(converted.Text)-sampleBytes):]
+	sample.TotalsLine = converted.TotalsLine
+	return err
+}
+
+// addFormats tells a sampler about the cell formats of the file that it reads next, if that is converted.
+func (s *fileSource) addFormats(ctx context.Context, f file, sampler format.Sampler) error {
+	cells, ok := sampler.(interface{ UsePlaces([]int) })
+	if !ok || s.converted == nil {
+		return nil
+	}
+	converted, err := s.convert(ctx, f)
+	cells.UsePlaces(converted.Places)
+	return err
 }
 
 // addConversionWarnings adds those of a converted file to the warnings of detection.
@@ -65,5 +82,6 @@ func (s *fileSource) addConversionWarnings(ctx context.Context, f *file) error {
 	}
 	converted, err := s.convert(ctx, *f)
 	f.warnings = append(f.warnings, converted.Warnings...)
+	f.Revised = converted.Revised
 	return err
 }

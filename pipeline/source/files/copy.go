@@ -34,42 +34,61 @@ func (t table) copies(ctx context.Context) (bool, error) {
 	if !ok {
 		return false, nil
 	}
-	var head []byte
-	var groups, bytes int64
-	type footer struct {
-		head   []byte
-		groups []format.Group
-	}
-	err := inOrder(t.plan, t.withColumns(), func(f file) (footer, error) {
-		c, err := t.openCopy(ctx, f)
-		if err != nil || c == nil {
-			return footer{}, cmp.Or(err, errMustDecode)
-		}
-		if err := c.closer.Close(); err != nil {
-			return footer{}, err
-		}
-		if p, ok := c.copied.(format.Portable); ok && !p.Portable() {
-			return footer{}, errMustDecode
-		}
-		return footer{c.copied.Head(), c.groups}, nil
-	}, func(_ int, f footer) error {
-		for _, g := range f.groups {
-			if most := t.plan.Checkpoint.Bytes; most > 0 && g.Bytes > most { // it is to be cut
-				return errMustDecode
-			}
-			groups, bytes = groups+1, bytes+g.Bytes
-		}
-		if head == nil {
-			head = f.head
-		} else if head, ok = joiner.Join(head, f.head); !ok {
-			return errMustDecode
-		}
-		return nil
-	})
+	var all footers
+	err := inGroups(ctx, t.fileSource, stepCopies, t.withColumns(), opensEach, func(_ group, more footers) error { return all.add(joiner, more) })
 	if err != nil && err != errMustDecode {
 		return false, err
 	}
-	return err == nil && (groups <= manyGroups || bytes/groups >= smallGroup), nil
+	return err == nil && (all.Groups <= manyGroups || all.Bytes/all.Groups >= smallGroup), nil
+}
+
+// footers describes the row groups of some files that can be copied.
+type footers struct {
+	Head   []byte `json:"head"`
+	Groups int64  `json:"groups"`
+	Bytes  int64  `json:"bytes"`
+}
+
+func (f *footers) add(joiner format.Joiner, more footers) error {
+	if f.Head != nil {
+		var ok bool
+		if more.Head, ok = joiner.Join(f.Head, more.Head); !ok {
+			return errMustDecode
+		}
+	}
+	*f = footers{more.Head, f.Groups + more.Groups, f.Bytes + more.Bytes}
+	return nil
+}
+
+func (t table) groupFooters(ctx context.Context, files []file) (all footers, err error) {
+	joiner, ok := t.format.(format.Joiner)
+	if !ok {
+		return all, errMustDecode
+	}
+	read := func(f file) (footers, error) { return t.footer(ctx, f) }
+	err = inOrder(t.plan, files, read, func(_ int, more footers) error { return all.add(joiner, more) })
+	return all, err
+}
+
+func (t table) footer(ctx context.Context, f file) (footers, error) {
+	c, err := t.openCopy(ctx, f)
+	if err != nil || c == nil {
+		return footers{}, cmp.Or(err, errMustDecode)
+	}
+	if err := c.closer.Close(); err != nil {
+		return footers{}, err
+	}
+	if p, ok := c.copied.(format.Portable); ok && !p.Portable() {
+		return footers{}, errMustDecode
+	}
+	own := footers{Head: c.copied.Head(), Groups: int64(len(c.groups))}
+	for _, g := range c.groups {
+		if most := t.plan.Checkpoint.Bytes; most > 0 && g.Bytes > most { // it is to be cut
+			return footers{}, errMustDecode
+		}
+		own.Bytes += g.Bytes
+	}
+	return own, nil
 }
 
 var errMustDecode = errors.New("the row groups cannot be copied")

@@ -40,7 +40,8 @@ type detected struct {
 	Framing  textinput.Framing `json:"framing,omitempty"`
 	Records  string            `json:"records,omitempty"` // see textinput.Records
 	Dialect  map[string]string `json:"dialect,omitempty"`
-	Blank    bool              `json:"blank,omitempty"` // it has neither a header nor a record
+	Blank    bool              `json:"blank,omitempty"`   // it has neither a header nor a record
+	Revised  bool              `json:"revised,omitempty"` // see textinput.Converted
 
 	// Compression is set if only the content shows it.
 	Compression format.Compression `json:"compression,omitempty"`
@@ -83,6 +84,9 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 	if start, whole, err = t.start(ctx, *f, size); err != nil {
 		return nil, false, err
 	}
+	if err := t.checkPlain(*f, start); err != nil {
+		return nil, false, err
+	}
 	if c := textinput.CompressionOf(start); c != "" && t.piped == nil && t.format.Compression() == format.ByName && t.compression(*f) == format.Uncompressed {
 		f.Compression = format.Compression(c)
 		if start, whole, err = t.start(ctx, *f, size); err != nil {
@@ -99,8 +103,8 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 	if f.Records != "" {
 		return t.start(ctx, *f, size)
 	}
-	f.warnings = t.wrapperWarnings(*f, start)
-	ext := format.Extension(f.Path)
+	f.warnings = t.wrapperWarnings(ctx, *f, start, whole)
+	ext := format.Extension(t.plainName(*f))
 	if src.Detected.Off {
 		if hasDialect && textinput.TabSeparated(ext) && src.Options["delimiter"] == nil && !t.passthrough() {
 			f.Dialect = map[string]string{"delimiter": "\t"}
@@ -116,11 +120,11 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 	if err != nil || !hasDialect {
 		return start, whole, err
 	}
-	sample := textinput.Sample{Ext: ext, Start: start, Whole: whole, Columns: t.declared(), Passthrough: t.passthrough()}
-	if whole {
+	sample := textinput.Sample{Ext: ext, Start: start, Whole: whole, Columns: t.declared(), Filtered: t.plan.Where != "", Passthrough: t.passthrough()}
+	if t.converted != nil {
+		err = t.describeConverted(ctx, *f, &sample)
+	} else if whole {
 		sample.End = start
-	} else if t.converted != nil {
-		sample.End, err = t.convertedEnd(ctx, *f)
 	} else if t.seekable(*f) && f.Last != "" { // only where fingerprints read the last block anyway
 		sample.End, err = t.bytes(ctx, f.Path, max(0, f.Size-glanceBytes), f.Size)
 	}
@@ -188,7 +192,7 @@ func sameDialect(a, b file) bool {
 
 // seekable reports whether positions in a file's text are also positions in the stored file.
 func (t text) seekable(f file) bool {
-	return t.converted == nil && t.compression(f) == format.Uncompressed && f.isNormal() && !sourcefiles.IsEntry(f.Path)
+	return t.converted == nil && !t.encrypted() && t.compression(f) == format.Uncompressed && f.isNormal() && !sourcefiles.IsEntry(f.Path)
 }
 
 // isNormal reports whether normalize has nothing to do.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/remote"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -29,16 +28,4 @@ func (s *fileSource) Subset(splits []runstate.Split) (json.RawMessage, error) {
 		subset.Files = append(subset.Files, f)
 	}
 	return json.Marshal(subset)
-}
-
-// splitRemotely has another process find the record boundaries of one of several files, or returns nil.
-func (s *fileSource) splitRemotely(ctx context.Context, f file, piece int64) []runstate.Split {
-	own, err := json.Marshal(print{Files: []file{f}})
-	if err != nil || len(s.print.Files) == 1 {
-		return nil
-	}
-	if found := remote.TryScan(ctx, s.plan, remote.Scan{Split: own, SplitBytes: piece}); found != nil {
-		return found.Splits
-	}
-	return nil
 }

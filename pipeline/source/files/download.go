@@ -120,7 +120,7 @@ func listUnopened(ctx context.Context, store stage.Store, p plan.Plan) (names []
 			return nil, err
 		}
 		if below != "" {
-			found, _ = dataFiles(found, p.Source.Format)
+			found, _ = dataFiles(found, p.Source)
 		}
 		names = append(names, found...)
 	}

@@ -10,11 +10,10 @@ import (
 	"slices"
 	"sync"
 	"time"
-	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
+	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
@@ -55,6 +54,8 @@ type file struct {
 	peeked []byte             // its start, while it is being measured or sampled
 	empty  *sourcefiles.Empty // set by measure if it has no records
 	rows   int64              // of a small table, if measure has counted them
+
+	verifyFirst bool // none of a message's text may be read before its end is verified
 }
 
 // fileSource is files in one format. layout is what depends on the format's kind.
@@ -76,7 +77,8 @@ type fileSource struct {
 	versions   sync.Map                // of files that are read, by path: what they have now, and was compared with what was read of them before
 	starts     map[string][]byte       // what peek returned for the first files, by path
 	buffers    buffers
-	converted  *conversions // nil unless the format is a textinput.Converter
+	decrypter  func() (*pgp.Decrypter, error) // loads the keys once they are needed
+	converted  *conversions                   // nil unless the format is a textinput.Converter
 	layout
 
 	partitionColumns func() []column // inferPartitions, cached
@@ -88,6 +90,8 @@ type layout interface {
 	measure(ctx context.Context, f *file) error
 	// split cuts a file into pieces of about so many bytes; 0: not at all.
 	split(ctx context.Context, f file, piece int64) ([]runstate.Split, error)
+	// splitCost is the costFunc of split.
+	splitCost(f file, piece int64) (opens bool, bytes int64)
 	// heads gives what stands before the first record of all the files, and checks that the plan's columns are there.
 	heads(ctx context.Context, files []file) ([]byte, error)
 	// copied gives what of a head is written above records that are copied unparsed.
@@ -126,22 +130,7 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 	for _, name := range names { // detection treats the first file differently
 		src.print.Files = append(src.print.Files, file{Object: stage.Object{Path: name}})
 	}
-	src.starts = map[string][]byte{}
-	examine := func(name string) (file, error) {
-		f, err := src.examine(ctx, name)
-		return f, src.store.CheckWithdrawn(ctx, name, names, err)
-	}
-	err = inOrder(p, names, examine, func(i int, f file) error {
-		if found.Bytes < keptStarts && f.peeked != nil {
-			src.starts[f.Path] = f.peeked
-		}
-		f.peeked = nil
-		src.print.Files[i] = f
-		src.print.compact(i)
-		found.Bytes += f.Size
-		return nil
-	})
-	if err != nil {
+	if found.Bytes, err = src.examineAll(ctx); err != nil {
 		return nil, found, err
 	}
 	if err := twice(src.print.Files); err != nil {
@@ -155,20 +144,6 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 	}
 	found.Digest, found.Content = src.print.digest(true), src.print.digest(false)
 	return src, found, nil
-}
-
-// examine fingerprints and measures a file.
-func (s *fileSource) examine(ctx context.Context, name string) (f file, err error) {
-	if !utf8.ValidString(name) { // the journal is JSON
-		return f, &pipeline.Failure{Code: pipeline.Usage, Err: fmt.Errorf("source %q: the file name is not valid UTF-8; rename the file", name)}
-	}
-	if f.Object, f.peeked, err = s.peek(ctx, name); err != nil {
-		return f, fmt.Errorf("source %s: %w", name, err)
-	}
-	stall.From(ctx).Advance()
-	s.setVersion(name, f.Version)
-	err = s.measure(ctx, &f)
-	return f, err
 }
 
 // twice refuses a file that would be read under two names.
@@ -296,6 +271,7 @@ func (s Sources) over(store *sourcefiles.Archives, p plan.Plan) (*fileSource, er
 		return nil, &pipeline.Failure{Code: pipeline.Usage, Err: err}
 	}
 	src := &fileSource{store: store, plan: p, formats: s.Formats}
+	src.decrypter = sync.OnceValues(p.Source.PGP.Decrypter)
 	src.fileRows = sync.OnceValue(src.countRows)
 	src.partitionColumns = sync.OnceValue(src.inferPartitions)
 	if src.projection, err = newProjection(p); err != nil {

@@ -1,7 +1,6 @@
 package files
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clinkctl/clinkctl/internal/message/stall"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/remote"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -51,9 +50,14 @@ func (s Sources) List(ctx context.Context, p plan.Plan) ([]source.File, error) {
 		return nil, err
 	}
 	files := make([]source.File, len(names))
+	listed := features.StatAll(ctx, store.Store, names)
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(concurrentReads)
 	for i, name := range names {
+		if o, ok := listed[name]; ok {
+			files[i].SourceFile = describe(o)
+			continue
+		}
 		group.Go(func() error {
 			o, err := store.Stat(ctx, name)
 			if stall.From(ctx).Advance(); err == nil {
@@ -77,18 +81,30 @@ func (s Sources) Hash(ctx context.Context, p plan.Plan, files []runstate.SourceF
 	if err != nil {
 		return err
 	}
-	names := make([]string, len(files))
-	for i, f := range files {
-		names[i] = f.Path
+	src := &fileSource{store: store, plan: p}
+	for _, f := range files {
+		src.print.Files = append(src.print.Files, file{Object: stage.Object{Path: f.Path, Size: f.Bytes, Version: f.Version}})
 	}
-	rest := hashRemotely(ctx, p, files)
-	return inOrder(p, rest, func(f *runstate.SourceFile) (string, error) {
-		digest, err := hashFile(ctx, store, *f)
-		return digest, store.CheckWithdrawn(ctx, f.Path, names, err)
-	}, func(i int, digest string) error {
-		rest[i].Digest = digest
+	whole := func(f file) (bool, int64) { return true, f.Size }
+	return inGroups(ctx, src, stepHash, src.print.Files, whole, func(g group, digests []string) error {
+		for i, digest := range digests {
+			files[g.offset+i].Digest = digest
+		}
 		return nil
 	})
+}
+
+func (s *fileSource) hashGroup(ctx context.Context, files []file) (digests []string, err error) {
+	paths := s.paths()
+	hash := func(f file) (string, error) {
+		digest, err := hashFile(ctx, s.store, describe(f.Object))
+		return digest, s.store.CheckWithdrawn(ctx, f.Path, paths, err)
+	}
+	err = inOrder(s.plan, files, hash, func(_ int, digest string) error {
+		digests = append(digests, digest)
+		return nil
+	})
+	return digests, err
 }
 
 func hashFile(ctx context.Context, store stage.Store, f runstate.SourceFile) (string, error) {
@@ -102,33 +118,4 @@ func hashFile(ctx context.Context, store stage.Store, f runstate.SourceFile) (st
 		return "", fmt.Errorf("source %s: %w", f.Path, err)
 	}
 	return hash.Digest(), nil
-}
-
-// hashRemotely offers groups of files to other processes, and returns the files that remain.
-func hashRemotely(ctx context.Context, p plan.Plan, files []runstate.SourceFile) (rest []*runstate.SourceFile) {
-	var groups [][]runstate.SourceFile
-	first, bytes := 0, int64(0)
-	for i, f := range files {
-		bytes += f.Bytes
-		if bytes >= cmp.Or(p.Source.SplitBytes, remote.MinTaskBytes) || i == len(files)-1 {
-			groups = append(groups, files[first:i+1])
-			first, bytes = i+1, 0
-		}
-	}
-	_ = inOrder(p, groups, func(group []runstate.SourceFile) (*remote.Scanned, error) { // neither function fails
-		if len(groups) == 1 {
-			return nil, nil
-		}
-		return remote.TryScan(ctx, p, remote.Scan{Hash: group}), nil
-	}, func(n int, found *remote.Scanned) error {
-		for i := range groups[n] {
-			if found != nil && i < len(found.Digests) {
-				groups[n][i].Digest = found.Digests[i]
-			} else {
-				rest = append(rest, &groups[n][i])
-			}
-		}
-		return nil
-	})
-	return rest
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
+	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -21,8 +22,14 @@ import (
 // list is listPaths. If ctx has a glob.Search, it also sets that search's Skipped.
 func list(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, refuseTables bool) (names, skipped []string, err error) {
 	names, skipped, err = listPaths(ctx, store, p, refuseTables)
-	if search := glob.From(ctx); search.Noticed() {
+	search := glob.From(ctx)
+	if search.Noticed() {
 		search.Skipped = underscoreFiles(ctx, store, p, names)
+	}
+	for _, name := range skipped {
+		if _, encrypted := pgp.CutExtension(name); encrypted && search != nil {
+			search.Encrypted = append(search.Encrypted, name)
+		}
 	}
 	return names, skipped, err
 }
@@ -68,7 +75,7 @@ func listPaths(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, re
 		case below == "":
 			found, others, err = openArchives(ctx, store, p, found)
 		default:
-			if found, others = dataFiles(found, p.Source.Format); len(found) == 0 {
+			if found, others = dataFiles(found, p.Source); len(found) == 0 {
 				err = fmt.Errorf("source %s has no %s files; select files such as %s with a glob: %w", pattern, p.Source.Format, path.Base(others[0]), stage.ErrNoMatch)
 			}
 		}
@@ -80,7 +87,7 @@ func listPaths(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, re
 		names, skipped = append(names, found...), append(skipped, others...)
 	}
 	if len(names) == 0 {
-		return nil, nil, unmatched
+		return nil, skipped, unmatched
 	}
 	return names, skipped, nil
 }
@@ -129,7 +136,7 @@ func openArchives(ctx context.Context, store *sourcefiles.Archives, p plan.Plan,
 		} else if err != nil {
 			return nil, nil, err
 		}
-		data, others := dataFiles(entries, p.Source.Format)
+		data, others := dataFiles(entries, p.Source)
 		if len(data) == 0 && len(others) == 1 { // such as export.dat
 			data, others = others, nil
 		}
@@ -156,8 +163,9 @@ func (s *fileSource) tableWarnings(ctx context.Context) (warnings []string) {
 
 // dataFiles selects the files with an extension of the format or, if there are none, those without
 // an extension, as Hive and Trino write them.
-func dataFiles(names []string, formatName string) (data, others []string) {
-	formatOf := func(name string) string { return textinput.FormatOf(format.Extension(name)) }
+func dataFiles(names []string, src plan.Source) (data, others []string) {
+	formatName := src.Format
+	formatOf := func(name string) string { return textinput.FormatOf(format.Extension(src.PlainName(name))) }
 	if !slices.ContainsFunc(names, func(name string) bool { return formatOf(name) == formatName }) {
 		formatName = ""
 	}

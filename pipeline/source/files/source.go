@@ -23,22 +23,10 @@ const minSplit = 1 << 20
 // Split cuts the files. With one subtask files are read whole; otherwise a file is cut into pieces of about the share of
 // one subtask.
 func (s *fileSource) Split(ctx context.Context) ([]runstate.Split, error) {
-	piece := s.plan.Source.SplitBytes
-	if piece == 0 && s.plan.Subtasks > 1 {
-		var total int64
-		for _, f := range s.print.Files {
-			total += f.Size
-		}
-		piece = max(minSplit, (total+int64(s.plan.Subtasks)-1)/int64(s.plan.Subtasks))
-	}
 	s.splits, s.fileRows = nil, sync.OnceValue(s.countRows)
-	split := func(f file) ([]runstate.Split, error) {
-		if f.Ignored {
-			return []runstate.Split{s.emptySplit(f)}, nil
-		}
-		return s.split(ctx, f, piece)
-	}
-	err := inOrder(s.plan, s.print.Files, split, func(_ int, splits []runstate.Split) error {
+	piece := s.pieceBytes()
+	cost := func(f file) (bool, int64) { return s.splitCost(f, piece) }
+	err := inGroups(ctx, s, stepSplit, s.print.Files, cost, func(_ group, splits []runstate.Split) error {
 		s.splits = append(s.splits, splits...)
 		return nil
 	})
@@ -46,6 +34,33 @@ func (s *fileSource) Split(ctx context.Context) ([]runstate.Split, error) {
 		return nil, err
 	}
 	return s.splits, nil
+}
+
+// pieceBytes returns the size of a split, or 0 if files are read whole.
+func (s *fileSource) pieceBytes() int64 {
+	if s.plan.Source.SplitBytes != 0 || s.plan.Subtasks <= 1 {
+		return s.plan.Source.SplitBytes
+	}
+	var total int64
+	for _, f := range s.print.Files {
+		total += f.Size
+	}
+	return max(minSplit, (total+int64(s.plan.Subtasks)-1)/int64(s.plan.Subtasks))
+}
+
+func (s *fileSource) splitGroup(ctx context.Context, files []file) (all []runstate.Split, err error) {
+	piece := s.pieceBytes()
+	split := func(f file) ([]runstate.Split, error) {
+		if f.Ignored {
+			return []runstate.Split{s.emptySplit(f)}, nil
+		}
+		return s.split(ctx, f, piece)
+	}
+	err = inOrder(s.plan, files, split, func(_ int, splits []runstate.Split) error {
+		all = append(all, splits...)
+		return nil
+	})
+	return all, err
 }
 
 // Head gives the head of the files, and refuses files that lack columns, or whose heads say something else.
@@ -104,6 +119,7 @@ func (s *fileSource) Open(ctx context.Context, r runstate.Range) (source.Reader,
 	if f.Ignored {
 		return emptyReader{}, nil
 	}
+	f.verifyFirst = s.encrypted() && (s.plan.CommitCheckpoints || s.plan.Source.Printed)
 	return s.open(ctx, f, r)
 }
 

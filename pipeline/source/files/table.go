@@ -35,7 +35,7 @@ func (t table) measure(ctx context.Context, f *file) error {
 
 // openTable opens a file. Whoever gets it closes it.
 func (t table) openTable(ctx context.Context, f file) (format.TableFile, io.Closer, error) {
-	r, err := t.openBytes(ctx, f.Path, 0)
+	r, size, err := t.openWhole(ctx, f)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -44,7 +44,7 @@ func (t table) openTable(ctx context.Context, f file) (format.TableFile, io.Clos
 		err = errors.New("this format needs random access, which the source does not support")
 		return nil, nil, errors.Join(t.inFile(f.Path, err), r.Close())
 	}
-	opened, err := t.format.OpenTable(at, f.Size)
+	opened, err := t.format.OpenTable(at, size)
 	if err != nil {
 		return nil, nil, errors.Join(t.changedWhileRead(ctx, f.Path, t.inFile(f.Path, err)), r.Close())
 	}
@@ -60,7 +60,7 @@ func rowsOf(opened format.TableFile) (rows int64) {
 
 // split cuts a file between its groups.
 func (t table) split(ctx context.Context, f file, piece int64) (splits []runstate.Split, err error) {
-	if f.rows > 0 && (piece <= 0 || f.Size <= piece) {
+	if opens, _ := t.splitCost(f, piece); !opens {
 		return []runstate.Split{{Part: f.Path, Unit: rowUnit, To: f.rows}}, nil
 	}
 	opened, closer, err := t.openTable(ctx, f)
@@ -81,19 +81,36 @@ func (t table) split(ctx context.Context, f file, piece int64) (splits []runstat
 	return append(splits, sp), nil
 }
 
+func (table) splitCost(f file, piece int64) (opens bool, bytes int64) {
+	return f.rows == 0 || piece > 0 && f.Size > piece, 0
+}
+
 func (t table) heads(ctx context.Context, files []file) (joined []byte, err error) {
-	err = inOrder(t.plan, files, func(f file) ([]byte, error) { return t.head(ctx, f) }, func(i int, head []byte) error {
-		ok := true
-		if t.plan.Copied && joined != nil {
-			head, ok = t.format.(format.Joiner).Join(joined, head)
-		}
-		if !ok {
-			return fmt.Errorf("%w: %s no longer has the same columns as %s", source.ErrChanged, files[i].Path, files[0].Path)
-		}
-		joined = head
-		return nil
+	err = inGroups(ctx, t.fileSource, stepHeads, files, opensEach, func(g group, head []byte) (err error) {
+		joined, err = t.joinHeads(joined, head, files[0], g.files[0])
+		return err
 	})
 	return joined, err
+}
+
+func (t table) groupHead(ctx context.Context, files []file) (joined []byte, err error) {
+	err = inOrder(t.plan, files, func(f file) ([]byte, error) { return t.head(ctx, f) }, func(i int, head []byte) (err error) {
+		joined, err = t.joinHeads(joined, head, files[0], files[i])
+		return err
+	})
+	return joined, err
+}
+
+// joinHeads adds the head of the file next to that of the files from first on, which may be nil.
+func (t table) joinHeads(joined, head []byte, first, next file) ([]byte, error) {
+	if !t.plan.Copied || joined == nil {
+		return head, nil
+	}
+	head, ok := t.format.(format.Joiner).Join(joined, head)
+	if !ok {
+		return nil, fmt.Errorf("%w: %s no longer has the same columns as %s", source.ErrChanged, next.Path, first.Path)
+	}
+	return head, nil
 }
 
 // head checks that a file has the plan's columns. There is nothing before the first row, unless groups are copied.
@@ -142,7 +159,13 @@ func share(n, rows, size int64) int64 {
 // tomorrow's. The type of a column that has none there is that of the first file that has one.
 func (t table) infer(ctx context.Context) (columns []columnar.Column, err error) {
 	untyped := func(c columnar.Column) bool { return c.Type.Kind == 0 }
-	for i, f := range t.withColumns() {
+	files := t.withColumns()
+	if t.unites() {
+		if files, err = t.distinctSchemas(ctx, files); err != nil {
+			return nil, err
+		}
+	}
+	for i, f := range files {
 		in, err := t.inferFile(ctx, f)
 		if err != nil {
 			return nil, err

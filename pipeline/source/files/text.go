@@ -8,11 +8,13 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
+	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -28,7 +30,7 @@ func (t text) compression(f file) format.Compression {
 	if t.piped != nil {
 		return format.Uncompressed
 	}
-	return cmp.Or(f.Compression, t.format.Compression().Of(f.Path))
+	return cmp.Or(f.Compression, t.format.Compression().Of(t.plainName(f)))
 }
 
 // stream reads the text of a file from a position on, up to the end that the file had when it was found.
@@ -50,7 +52,13 @@ func (t text) stream(ctx context.Context, f file, from int64) (*stream, error) {
 	if c != format.Uncompressed {
 		stored, s.release = t.buffers.reader(stored)
 	}
-	if s.ReadCloser, err = c.NewReader(stored); err == nil {
+	if t.encrypted() {
+		stored, err = t.decryptStream(ctx, f, s, stored)
+	}
+	if err == nil {
+		s.ReadCloser, err = c.NewReader(stored)
+	}
+	if err == nil {
 		s.ReadCloser, err = f.normalize(s.ReadCloser)
 	}
 	if err == nil {
@@ -80,6 +88,8 @@ type stream struct {
 	begin   int64
 	release func() // returns the decompressor's input buffer; may be nil
 
+	verified *os.File // the plaintext of a message, or nil
+
 	unreported int64 // the size of a converted file, until progress has counted it
 }
 
@@ -88,6 +98,7 @@ func (s *stream) passed() int64 { return s.begin - s.limited.N }
 
 func (s *stream) Close() error {
 	err := errors.Join(s.ReadCloser.Close(), s.kept.Close())
+	spill.Close(s.verified)
 	if s.release != nil {
 		s.release()
 		s.release = nil
@@ -141,7 +152,7 @@ func (t text) start(ctx context.Context, f file, size int64) (start []byte, whol
 	if t.piped != nil { // its size is unknown
 		return start[:min(int64(len(start)), size)], whole, nil
 	}
-	if whole && r.limited.N > 0 && t.compression(f) == format.Uncompressed {
+	if whole && r.limited.N > 0 && t.compression(f) == format.Uncompressed && !t.encrypted() {
 		return nil, false, fmt.Errorf("%w: %s was truncated at byte %d", source.ErrChanged, f.Path, len(start))
 	}
 	return start[:min(int64(len(start)), size)], whole, nil
@@ -160,9 +171,6 @@ func (t text) split(ctx context.Context, f file, piece int64) (splits []runstate
 	}
 	if piece <= 0 || sp.To-sp.From <= piece {
 		return []runstate.Split{sp}, nil
-	}
-	if splits := t.splitRemotely(ctx, f, piece); splits != nil {
-		return splits, nil
 	}
 	if t, _, err = t.body(ctx, f); err != nil {
 		return nil, err
@@ -192,6 +200,16 @@ func (t text) split(ctx context.Context, f file, piece int64) (splits []runstate
 			return nil, err
 		}
 	}
+}
+
+func (t text) splitCost(f file, piece int64) (opens bool, bytes int64) {
+	if t.piped != nil || !t.seekable(f) {
+		return false, 0
+	}
+	if piece > 0 && f.Size > piece {
+		return true, f.Size
+	}
+	return t.footerLines() > 0, 0
 }
 
 // heads reads only the files whose header or dialect differs from that of the one before.
@@ -318,6 +336,9 @@ func (t text) sample(ctx context.Context, f file, sampler format.Sampler, rows i
 	}
 	if s, ok := sampler.(interface{ Use(format.Text) }); ok {
 		s.Use(t.format)
+	}
+	if err := t.addFormats(ctx, f, sampler); err != nil {
+		return 0, err
 	}
 	if err := sampler.AddHead(head); err != nil {
 		return 0, t.located(ctx, f, err)

@@ -1,13 +1,17 @@
 package files
 
 import (
+	"context"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/widen"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // readingOptions returns the options of the source's format. A job that accepts new columns also
@@ -25,6 +29,34 @@ func readingOptions(p plan.Plan) map[string]any {
 func (t table) unites() bool {
 	options := readingOptions(t.plan)
 	return options["missing"] == "null" && options["extra"] != "ignore"
+}
+
+// distinctSchemas returns the files whose columns differ from those of all earlier ones.
+func (t table) distinctSchemas(ctx context.Context, files []file) (distinct []file, err error) {
+	if len(files) < features.ManyFiles {
+		return files, nil
+	}
+	seen := map[string]bool{}
+	err = inGroups(ctx, t.fileSource, stepSchemas, files, opensEach, func(g group, digests []string) error {
+		for i, digest := range digests {
+			if !seen[digest] {
+				seen[digest] = true
+				distinct = append(distinct, g.files[i])
+			}
+		}
+		return nil
+	})
+	return distinct, err
+}
+
+// groupSchemas returns the digest of each file's columns.
+func (t table) groupSchemas(ctx context.Context, files []file) (digests []string, err error) {
+	err = inOrder(t.plan, files, func(f file) ([]column, error) { return t.inferFile(ctx, f) }, func(_ int, columns []column) error {
+		text, err := json.Marshal(columns)
+		digests = append(digests, runstate.DigestOf(text))
+		return err
+	})
+	return digests, err
 }
 
 // union adds the columns and struct fields that only more has. Types are those of columns,

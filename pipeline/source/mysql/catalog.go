@@ -40,7 +40,8 @@ func (c *catalog) takeSnapshot(ctx context.Context, members []*sqldb.Member) err
 	start := "START TRANSACTION READ ONLY"
 	var relations []sqldb.Relation
 	for _, m := range members {
-		relations, c.postpones = append(relations, m.Relation), m.Plan.PostponeTables
+		relations = append(relations, m.Relation)
+		c.postpones = m.Plan.PostponeTables
 		if c.engines[m.Table.Name] != "InnoDB" {
 			start = startSnapshot
 		}

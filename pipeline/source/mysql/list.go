@@ -19,7 +19,7 @@ import (
 const (
 	allNames = "SELECT TABLE_SCHEMA, TABLE_NAME, COALESCE(DATABASE(), '') AS current_db FROM information_schema.TABLES"
 
-	schemaTables = `SELECT TABLE_NAME, TABLE_TYPE, t.ENGINE, DATA_LENGTH, e.TRANSACTIONS
+	schemaTables = `SELECT TABLE_NAME, TABLE_TYPE, t.ENGINE, DATA_LENGTH, TABLE_ROWS, e.TRANSACTIONS
 		FROM information_schema.TABLES t LEFT JOIN information_schema.ENGINES e ON e.ENGINE = t.ENGINE WHERE TABLE_SCHEMA = ?`
 	schemaColumns = `SELECT TABLE_NAME, COLUMN_NAME, IS_NULLABLE, PRIVILEGES, DATA_TYPE, EXTRA FROM information_schema.COLUMNS
 		WHERE TABLE_SCHEMA = ? ORDER BY ORDINAL_POSITION`
@@ -32,7 +32,7 @@ type (
 	nameRow  struct{ TableSchema, TableName, CurrentDB string }
 	tableRow struct {
 		TableName, TableType, Engine string
-		DataLength                   string // NULL for a view, and may exceed an int64
+		DataLength, TableRows        string // NULL for a view, and may exceed an int64
 		Transactions                 string // "NO" only if the engine is known to have none
 	}
 	columnRow struct {
@@ -95,11 +95,13 @@ func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema stri
 		if !s.Choose(e).Selected() {
 			continue
 		}
-		t := &tableset.Table{Name: e.Name, Ref: sqldb.Ref(schema, e.Table), MayFilter: row.TableType == "VIEW"}
+		isView := row.TableType == "VIEW"
+		t := &tableset.Table{Name: e.Name, Ref: sqldb.Ref(schema, e.Table), IsView: isView, MayFilter: isView}
 		if current {
 			t.Ref = sqldb.Ref(e.Table)
 		}
 		t.Bytes = dbconn.Integer(row.DataLength)
+		t.Rows = dbconn.Integer(row.TableRows)
 		tables[e.Table] = t
 		c.engines[e.Name] = row.Engine
 		if row.Transactions == "NO" {

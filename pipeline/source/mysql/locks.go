@@ -44,12 +44,14 @@ func (db *database) beginLocked(ctx context.Context, relations []sqldb.Relation,
 		if err := db.End(ctx); err != nil {
 			return err
 		}
-		if expired, failure := db.lockWaitExpired(ctx, start); failure != nil {
-			return failure
-		} else if expired {
+		blocked := err
+		expired, err := db.lockWaitExpired(ctx, start)
+		if err != nil {
 			return err
 		}
-		blocked := err
+		if expired {
+			return blocked
+		}
 		first, err = db.awaitLock(ctx, busy)
 		if db.postpones && errorNumber(err) == errLockTimeout {
 			return tablename.Attribute(fmt.Errorf("table %s: %w", busy.Table, tableset.ErrLocked), blocked)
@@ -71,7 +73,8 @@ func (db *database) tryLocks(ctx context.Context, relations []sqldb.Relation, us
 		return failed, err
 	}
 	for i := 0; i < len(relations) && err == nil; i++ {
-		failed, err = relations[i], use(i)
+		failed = relations[i]
+		err = use(i)
 	}
 	if restoring := db.Exec(ctx, normalLockWait); err == nil {
 		err = restoring
@@ -95,7 +98,8 @@ func (db *database) awaitLock(ctx context.Context, r sqldb.Relation) (table stri
 		return "", err
 	}
 	if isTable {
-		table, err = r.Table, db.lockTable(ctx, r.Table)
+		table = r.Table
+		err = db.lockTable(ctx, table)
 	} else {
 		err = retry.Sleep(ctx, lockPause)
 	}

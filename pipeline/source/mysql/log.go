@@ -101,7 +101,9 @@ func (l *changeLog) connect(ctx context.Context) (err error) {
 	if err != nil {
 		return errors.Join(err, db.Close())
 	}
-	l.control, l.account, l.charsets = db, user.Value(), map[string]*charset{}
+	l.control = db
+	l.account = user.Value()
+	l.charsets = map[string]*charset{}
 	return nil
 }
 

@@ -41,7 +41,8 @@ func actingKeys(schema string, created tokens) (keys []foreignKey) {
 		clause.accept("REFERENCES")
 		parent := clause.tableName(schema)
 		clause.accept("(")
-		key.Database, key.Parent, key.Referenced = parent.Schema, parent.Table, clause.columnNames()
+		key.Database, key.Parent = parent.Schema, parent.Table
+		key.Referenced = clause.columnNames()
 		key.OnDelete, key.OnUpdate = actionOn("DELETE", clause), actionOn("UPDATE", clause)
 		acts := key.OnDelete != changerows.NoAction || key.OnUpdate != changerows.NoAction
 		if acts && !key.isAmong(keys) {
@@ -147,7 +148,9 @@ func (d *decoding) newParentLayout(ctx context.Context, name tablename.Name, e *
 			format = func(dst []byte, value any) ([]byte, error) { return fmt.Append(dst, value), nil } // which shows a change
 		}
 		if format != nil {
-			p.columns, p.indexes, p.formats = append(p.columns, column), append(p.indexes, i), append(p.formats, format)
+			p.columns = append(p.columns, column)
+			p.indexes = append(p.indexes, i)
+			p.formats = append(p.formats, format)
 		}
 	}
 	return p

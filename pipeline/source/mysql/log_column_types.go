@@ -54,7 +54,10 @@ func parseType(ts *tokens) (c columnType) {
 	case strings.Contains(c.base, "time"):
 		c.scale = numbers[0]
 	default:
-		c.size, c.scale = numbers[0], append(numbers, 0)[1]
+		c.size = numbers[0]
+		if len(numbers) > 1 {
+			c.scale = numbers[1]
+		}
 	}
 	attributes := ts.outsideParentheses()
 	c.zerofill = attributes.contains("ZEROFILL")
@@ -76,7 +79,8 @@ func typeOf(column columnState, table definition) columnType {
 	ts := tokenize(column.Type, true)
 	c := parseType(&ts)
 	c.charset = charsetOf(column.Collation)
-	c.notNull, c.automatic = slices.Contains(table.NotNull, column.Name), table.Automatic == column.Name
+	c.notNull = slices.Contains(table.NotNull, column.Name)
+	c.automatic = table.Automatic == column.Name
 	return c
 }
 

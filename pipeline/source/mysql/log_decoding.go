@@ -64,7 +64,8 @@ func newDecoding(b *batch, rows *changerows.Builder, from, end place, tables []*
 
 // windowDecoding prepares to read the whole window.
 func (b *batch) windowDecoding() *decoding {
-	d := newDecoding(b, b.rows, b.state.end, b.state.end, slices.DeleteFunc(slices.Clone(b.tables), func(t *followed) bool { return !t.follows }))
+	following := slices.DeleteFunc(slices.Clone(b.tables), func(t *followed) bool { return !t.follows })
+	d := newDecoding(b, b.rows, b.state.end, b.state.end, following)
 	if b.continues() {
 		d.to.place, d.to.GTIDs = b.from.place, b.from.GTIDs
 		maps.Copy(d.to.Prepared, b.from.Prepared)

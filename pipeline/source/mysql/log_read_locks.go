@@ -62,9 +62,11 @@ func (r *readLocks) while(ctx context.Context, f func() error) (locked map[table
 	err := f()
 	each(func(i int) error { return sessions[i].Exec(ctx, "UNLOCK TABLES") }) // a reply proves that the lock has lasted
 
-	locked, r.failures = map[tablename.Name]bool{}, map[tablename.Name]string{}
+	locked = map[tablename.Name]bool{}
+	r.failures = map[tablename.Name]string{}
 	for i, table := range r.tables {
-		locked[table], r.failures[table] = errs[i] == nil, r.explain(table, errs[i])
+		locked[table] = errs[i] == nil
+		r.failures[table] = r.explain(table, errs[i])
 	}
 	return locked, cmp.Or(ctx.Err(), err)
 }

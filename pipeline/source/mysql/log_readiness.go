@@ -24,8 +24,8 @@ func (b *batch) List(ctx context.Context, s *sqldb.Selector) (tableset.Listing, 
 	return listing, b.log.checkReadiness(ctx, changerows.Unreadable(listing))
 }
 
-// checkReadiness leaves unreadable tables to later checks, unless the server has other problems too. So it
-// does with missing privileges, if they are the only problem.
+// checkReadiness returns everything that the server lacks. If only tables are unreadable, or only the
+// privileges for the log are missing, it leaves that to later checks.
 func (l *changeLog) checkReadiness(ctx context.Context, unreadable []error) error {
 	if err := l.connect(ctx); err != nil {
 		return err
@@ -59,8 +59,8 @@ func (l *changeLog) checkReadiness(ctx context.Context, unreadable []error) erro
 // checkDestinations refuses to write to a table that the job reads. A table's first write is a copy, so
 // a window without one needs no check.
 func (b *batch) checkDestinations(ctx context.Context, members []*sqldb.Member) error {
-	follows := !slices.ContainsFunc(b.tables, func(t *followed) bool { return !t.follows })
-	if b.request.Compare || b.continues() && follows {
+	hasCopy := !b.continues() || slices.ContainsFunc(b.tables, func(t *followed) bool { return !t.follows })
+	if b.request.Compare || !hasCopy {
 		return nil
 	}
 	for url, names := range changerows.Destinations(members, "mysql") {

@@ -58,7 +58,9 @@ func (d *decoding) newLayout(ctx context.Context, name tablename.Name, e *replic
 	if t == nil {
 		return l
 	}
-	l.table, l.rows, l.formats = t, changerows.NewLayout(t.Captured, l.columns), make([]formatFunc, n)
+	l.table = t
+	l.rows = changerows.NewLayout(t.Captured, l.columns)
+	l.formats = make([]formatFunc, n)
 	l.old, l.new = make([]changerows.Cell, n), make([]changerows.Cell, n)
 	for i, column := range l.columns {
 		if state, exists := t.state.column(column); exists && l.rows.Uses(i) {

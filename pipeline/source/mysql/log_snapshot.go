@@ -43,7 +43,8 @@ func (b *batch) startCopies(ctx context.Context) error {
 		relations = append(relations, t.Relation)
 	}
 	begin := func() error { return b.startSnapshot(ctx, copied) }
-	return b.beginLocked(ctx, relations, begin, func(i int) error { return tablename.Blame(copied[i].Table.Ref, b.openCopy(ctx, copied[i])) })
+	open := func(i int) error { return tablename.Blame(copied[i].Table.Ref, b.openCopy(ctx, copied[i])) }
+	return b.beginLocked(ctx, relations, begin, open)
 }
 
 // openCopy locks a table's definition, and makes sure that it is the one that the snapshot has.

@@ -76,7 +76,7 @@ func (l *changeLog) dump(ctx context.Context, from place) (_ *stream, err error)
 }
 
 // login opens a connection like the control session's, which ends with ctx.
-func (l *changeLog) login(ctx context.Context) (_ *client.Conn, closeConn func(), _ error) {
+func (l *changeLog) login(ctx context.Context) (conn *client.Conn, closeConn func(), err error) {
 	cfg, err := l.address.Config()
 	if err != nil {
 		return nil, nil, err
@@ -89,7 +89,17 @@ func (l *changeLog) login(ctx context.Context) (_ *client.Conn, closeConn func()
 			cfg.TLS = nil
 		}
 	}
-	socket, err := (&net.Dialer{Timeout: cfg.Timeout}).DialContext(ctx, cfg.Net, cfg.Addr)
+	err = l.address.LogIn(ctx, cfg, func(password string) error {
+		conn, closeConn, err = connectClient(ctx, cfg, password)
+		return err
+	})
+	return conn, closeConn, err
+}
+
+func connectClient(ctx context.Context, cfg *mysql.Config, password string) (_ *client.Conn, closeConn func(), _ error) {
+	dialing, cancel := context.WithTimeout(ctx, cfg.Timeout)
+	defer cancel()
+	socket, err := cfg.DialFunc(dialing, cfg.Net, cfg.Addr)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -97,7 +107,7 @@ func (l *changeLog) login(ctx context.Context) (_ *client.Conn, closeConn func()
 	context.AfterFunc(ctx, func() { _ = socket.Close() })
 	defer time.AfterFunc(cfg.Timeout, closeConn).Stop()
 	dialed := func(context.Context, string, string) (net.Conn, error) { return socket, nil }
-	conn, err := client.ConnectWithDialer(ctx, cfg.Net, cfg.Addr, cfg.User, cfg.Passwd, "", dialed, func(c *client.Conn) error {
+	conn, err := client.ConnectWithDialer(ctx, cfg.Net, cfg.Addr, cfg.User, password, "", dialed, func(c *client.Conn) error {
 		c.SetTLSConfig(cfg.TLS)
 		return c.SetCollation("utf8mb4_general_ci")
 	})

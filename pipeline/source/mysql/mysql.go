@@ -61,7 +61,7 @@ func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 	case p.CapturesChanges():
 		return captured.Open(ctx, p, session())
 	}
-	return sqldb.Open(ctx, p, sqldb.MySQL, session())
+	return sqldb.Open(ctx, p, sqldb.MySQL, session(), func() sqldb.Catalog { return &catalog{database: session()} })
 }
 
 type database struct {
@@ -74,7 +74,7 @@ type database struct {
 	omitted []string // the invisible columns that the job does not name
 	pending pending
 
-	packs     bool // numbers; not for a copy, whose keys are compared with the log's text
+	packs     bool // see appendPacked; false for a copy, whose keys are compared with the log's text
 	postpones bool // the job can do without a table that stays locked
 }
 

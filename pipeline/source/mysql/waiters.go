@@ -1,9 +1,13 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
@@ -125,17 +129,32 @@ func (l *snapshotLocks) probe(ctx context.Context, r sqldb.Relation) error {
 	return err
 }
 
-// longestWaiter prefers a statement that mentions a table. Those that queue behind it have waited less.
-const longestWaiter = `SELECT ID FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for table%'
-	AND INFO REGEXP '(^|[^a-z_])(alter|create|drop|rename|truncate|lock|flush|optimize)[[:space:]]' ORDER BY LOCATE(?, INFO) = 0, TIME DESC, ID LIMIT 1`
+var migration = regexp.MustCompile(`(?i)(^|[^a-z_])(alter|create|drop|rename|truncate|lock|flush|optimize)\s`)
 
-// findWaiter names the session that waits for a table, if the user may see it.
+// findWaiter names the session that waits for a table, if the user may see it. It prefers a statement that
+// mentions the table, and then the oldest, because those that queue behind it have waited less.
 func (l *snapshotLocks) findWaiter(ctx context.Context, table string) (string, error) {
-	rows, err := l.monitor.Query(ctx, longestWaiter, table)
-	if rows.Empty() {
+	all, err := dbconn.CollectSubset[dbconn.MySQLProcess](l.monitor.Unprepared(ctx, "SHOW FULL PROCESSLIST"))
+	var waiting, mentioning []dbconn.MySQLProcess
+	for _, p := range all {
+		if !strings.HasPrefix(p.State, "Waiting for table") || !migration.MatchString(p.Info) {
+			continue
+		}
+		waiting = append(waiting, p)
+		if strings.Contains(strings.ToLower(p.Info), strings.ToLower(table)) {
+			mentioning = append(mentioning, p)
+		}
+	}
+	if len(waiting) == 0 {
 		return "another user's connection (the privilege PROCESS would show which)", err
 	}
-	return "connection " + rows.Value(), nil
+	if len(mentioning) > 0 {
+		waiting = mentioning
+	}
+	oldest := slices.MinFunc(waiting, func(a, b dbconn.MySQLProcess) int {
+		return cmp.Or(cmp.Compare(b.Time, a.Time), cmp.Compare(a.ID, b.ID))
+	})
+	return fmt.Sprint("connection ", oldest.ID), nil
 }
 
 // Release implements yield.Locks. The user lock makes sure that a load balancer has led to the same server.

@@ -142,7 +142,8 @@ func (c *catalog) awaitOne(ctx context.Context, members []*sqldb.Member) error {
 	if err != nil || busy.Empty() {
 		return err
 	}
-	m, begin := byOID[busy.Value()], "BEGIN"
+	m := byOID[busy.Value()]
+	begin := "BEGIN"
 	if m.Plan.PostponeTables {
 		begin += fmt.Sprintf(`; SELECT set_config(name, least(nullif(setting::int, 0), %d)::text, true)
 			FROM pg_catalog.pg_settings WHERE name = 'lock_timeout'`, tableset.LockLimit.Milliseconds())

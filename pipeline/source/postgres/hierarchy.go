@@ -18,13 +18,13 @@ const (
 // relation is a row of the catalog, and its place in the export.
 type relation struct {
 	sqldb.Entry
-	oid, kind string
-	partition bool
-	parents   []*relation
-	bytes     int64
-	granted   bool // the role may select from the whole table
-	lockable  bool // by LOCK TABLE
-	secured   bool // a row-level security policy applies
+	oid, kind   string
+	partition   bool
+	parents     []*relation
+	bytes, rows int64 // estimates
+	granted     bool  // the role may select from the whole table
+	lockable    bool  // by LOCK TABLE
+	secured     bool  // a row-level security policy applies
 
 	choice  sqldb.Choice
 	stores  []*relation // the relations whose rows it exports, itself included; nil unless it is exported

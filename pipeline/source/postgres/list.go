@@ -27,6 +27,7 @@ const allRelations = `WITH members AS (SELECT classid, objid FROM pg_catalog.pg_
 				AND c.oid IN (SELECT inhrelid FROM pg_catalog.pg_inherits) AS is_system,
 		greatest((c.relpages::int8 + coalesce(toast.relpages, 0)) * current_setting('block_size')::int,
 			pg_stat_get_live_tuples(c.oid) * (28 + 4 * c.relnatts)) AS bytes,
+		CASE WHEN c.relkind = 'p' THEN 0 WHEN c.reltuples > 0 THEN c.reltuples::int8 ELSE pg_stat_get_live_tuples(c.oid) END AS tuples,
 		has_table_privilege(c.oid, 'SELECT') AS granted,
 		c.relkind IN ('r', 'p') AND (NOT c.relhassubclass OR current_setting('server_version_num')::int >= 130000) AS lockable,
 		row_security_active(c.oid) AS secured
@@ -39,7 +40,7 @@ type relationRow struct {
 	OID, Schema, Name, Kind        string
 	IsPartition, Visible, IsSystem bool
 	Granted, Lockable, Secured     bool
-	Bytes                          int64
+	Bytes, Tuples                  int64
 }
 
 // inheritance omits a partition that is being detached, which its parent no longer shows. That column
@@ -56,7 +57,7 @@ func (db *database) exported(ctx context.Context, s *sqldb.Selector) (tables []*
 	all, byOID := make([]*relation, len(rows)), map[string]*relation{}
 	for i, row := range rows {
 		r := &relation{Entry: sqldb.Entry{Name: tablename.Name{Schema: row.Schema, Table: row.Name}, Visible: row.Visible},
-			oid: row.OID, kind: row.Kind, partition: row.IsPartition, bytes: row.Bytes,
+			oid: row.OID, kind: row.Kind, partition: row.IsPartition, bytes: row.Bytes, rows: row.Tuples,
 			granted: row.Granted, lockable: row.Granted && row.Lockable, secured: row.Secured}
 		if row.IsSystem {
 			r.Class = sqldb.System
@@ -174,9 +175,10 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 		return l, err
 	}
 	for i, r := range tables {
-		t := tableset.Table{Name: r.Name, Ref: r.ref(), ID: r.oid, Unreadable: r.unreadable(rows[i]), MayFilter: r.secured || r.kind == plainView}
+		t := tableset.Table{Name: r.Name, Ref: r.ref(), ID: r.oid, IsView: r.kind == plainView, Unreadable: r.unreadable(rows[i]), MayFilter: r.secured || r.kind == plainView}
 		for _, s := range r.stores {
 			t.Bytes += s.bytes
+			t.Rows += s.rows
 		}
 		l.Tables, l.Warnings = append(l.Tables, t), append(l.Warnings, r.warnings()...)
 	}

@@ -28,7 +28,7 @@ func isLockFailure(err error) bool {
 
 // locks implements yield.Locks for all connections that read one database.
 type locks struct {
-	cfg     *pgconn.Config
+	cfg     *dbconn.PostgresConfig
 	monitor *pgconn.PgConn // opened by the first call of Waiters
 
 	mu      sync.Mutex

@@ -146,7 +146,8 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 	required, optional := l.publish(p, name, r.Owner, b.tables)
 	optional = b.keepPostponed(optional)
 	setup := strings.Join(b.describeSetup(identities, statementsOf(required), slot), " ")
-	if manual := "have an administrator run, one by one: " + setup; l.options.Create && b.lacksOwnership(p) {
+	manual := "have an administrator run, one by one: " + setup
+	if l.options.Create && b.lacksOwnership(p) {
 		b.window.Diagnosis.Fail("slot", "the role may not publish the tables, for which it must own them and the publication, or have CREATE on the database for a new one", manual)
 	} else if setup != "" && l.options.Create {
 		b.window.Diagnosis.Warn("slot", "the next run sets up the server, for which its role must own the tables and may create publications", "otherwise "+manual)

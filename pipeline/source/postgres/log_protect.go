@@ -68,7 +68,7 @@ func (l *changeLog) makeWritable(ctx context.Context, p plan.Plan, r changes.Req
 	err := l.editPublication(ctx, publicationEdit{statement: unpublish(publication, leaf.Name)})
 	if err == nil {
 		r.Logger.Warn("removed a table from the publication, which made its updates and deletes fail; it needs a new copy once it can be published again", "table", leaf.Name)
-	} else if errorCode(err) != insufficientPrivilege && !isNoMember(err) {
+	} else if !denied(err) && !isNoMember(err) {
 		r.Logger.Warn("could not remove a table from the publication", "table", leaf.Name, "error", err)
 	}
 	return err == nil || isNoMember(err)

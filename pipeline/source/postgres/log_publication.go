@@ -165,7 +165,7 @@ func (b *batch) applyEdits(ctx context.Context, isNew bool, required, optional [
 	l := b.log
 	for i, e := range required {
 		switch err := l.editPublication(ctx, e); {
-		case errorCode(err) == insufficientPrivilege:
+		case denied(err):
 			if !isNew { // a new publication is removed again
 				required = required[i:]
 			}
@@ -182,7 +182,7 @@ func (b *batch) applyEdits(ctx context.Context, isNew bool, required, optional [
 	}
 	for _, e := range optional {
 		err := l.lockAlone(ctx, publishTimeout, e.statement, nil)
-		canWait := errorCode(err) == insufficientPrivilege || isLockFailure(err) || isNoMember(err)
+		canWait := denied(err) || isLockFailure(err) || isNoMember(err)
 		if err != nil && !canWait {
 			return fmt.Errorf("unpublish a table: %w", err)
 		}
@@ -194,7 +194,7 @@ func (b *batch) applyEdits(ctx context.Context, isNew bool, required, optional [
 func (b *batch) checkPublishable(p *publicationInfo) error {
 	var problems []error
 	for _, t := range b.tables {
-		mayPublish := b.log.options.Create && p.Owned && allOwned(t.leaves)
+		mayPublish := b.log.options.Create && b.log.mayPublish(p, t)
 		if mayPublish || !t.Plan.Follow {
 			continue
 		}

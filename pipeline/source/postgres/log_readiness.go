@@ -44,7 +44,8 @@ func (b *batch) checkReadiness(ctx context.Context, listing tableset.Listing) er
 		return nil
 	}
 	publishing, publishesNone, err := l.publishingProblems(ctx, at.Slot, listing)
-	if err != nil || len(problems) == 0 && !publishesNone {
+	canStart := len(problems) == 0 && !publishesNone
+	if err != nil || canStart {
 		return err
 	}
 	return changerows.NotReady(slices.Concat(problems, publishing, unreadable))
@@ -89,7 +90,8 @@ func (l *changeLog) publishingProblems(ctx context.Context, name string, listing
 	if err != nil {
 		return nil, false, err
 	}
-	ownedOIDs, publishable := owned.Values(), 0
+	ownedOIDs := owned.Values()
+	publishable := 0
 	for _, t := range listing.Tables {
 		if !slices.Contains(ownedOIDs, t.ID) {
 			foreign = append(foreign, t.Ref)

@@ -53,7 +53,7 @@ type relationInfo struct {
 	Full            bool     // REPLICA IDENTITY FULL
 	Identity        []string // otherwise its columns; none if updates could not be published
 	Keyed           bool     // it has a primary key
-	Deferrable      bool     // that is
+	Deferrable      bool     // its primary key is deferrable
 	Toasts          bool
 	Filtered        bool   // the publication has a row filter or column list for it
 	AgainstFull     string // another publication that FULL would make its updates fail in

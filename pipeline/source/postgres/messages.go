@@ -65,7 +65,7 @@ func (m *messages) take(kind byte) (body []byte, ok bool) {
 const messagesKey = "messages"
 
 // dial opens a connection for which messagesOf works.
-func dial(ctx context.Context, shared *pgconn.Config) (*pgconn.PgConn, error) {
+func dial(ctx context.Context, shared *dbconn.PostgresConfig) (*pgconn.PgConn, error) {
 	var m *messages
 	cfg := shared.Copy()
 	pause := dbconn.ResultPause

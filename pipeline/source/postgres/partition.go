@@ -12,16 +12,20 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// storage lists a table and its descendants: the OID, the size in pages, and whether a range of
-// pages can be scanned, which needs a heap table and PostgreSQL 14.
+// storage lists a table and its descendants: the OID, the size in pages, that in bytes with TOAST, and
+// whether a range of pages can be scanned, which needs a heap table and PostgreSQL 14.
 const storage = `WITH RECURSIVE tree(oid) AS (
 		SELECT $1::regclass::oid UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = tree.oid)
 	SELECT c.oid, pg_relation_size(c.oid) / current_setting('block_size')::int AS pages,
+		pg_relation_size(c.oid) + coalesce(pg_relation_size(nullif(c.reltoastrelid, 0)), 0) AS bytes,
 		a.amname = 'heap' AND current_setting('server_version_num')::int >= 140000 AS divisible
 	FROM tree JOIN pg_catalog.pg_class c USING (oid) LEFT JOIN pg_catalog.pg_am a ON a.oid = c.relam
 	WHERE c.relkind <> 'p'`
 
 func (db *database) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
+	if n == 1 {
+		return db.undivided(ctx, r)
+	}
 	parts, err := db.divide(ctx, r, n)
 	if err == nil && len(parts) > 1 {
 		err = db.exportSnapshot(ctx)
@@ -37,21 +41,35 @@ func (db *database) exportSnapshot(ctx context.Context) error {
 	return err
 }
 
+// undivided returns the only part of a relation that one connection reads, so that its size does not matter.
+func (db *database) undivided(ctx context.Context, r sqldb.Relation) ([]sqldb.Part, error) {
+	whole, err := db.estimate(ctx, r)
+	return []sqldb.Part{whole}, err
+}
+
 // divide divides a table by page number. A partitioned table is read through its parent, whose
 // privileges and row security apply, so each part takes the same pages of every partition.
 func (db *database) divide(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
 	whole, err := db.estimate(ctx, r)
-	if err != nil || r.Table == "" || n == 1 {
+	if err != nil || r.Table == "" {
 		return []sqldb.Part{whole}, err
 	}
 	type storedTable struct {
-		OID       string
-		Pages     int64
-		Divisible bool
+		OID          string
+		Pages, Bytes int64
+		Divisible    bool
 	}
 	tables, err := dbconn.Collect[storedTable](db.Query(ctx, storage, r.Table))
 	if err != nil {
 		return nil, err
+	}
+	var bytes int64
+	for _, t := range tables {
+		bytes += t.Bytes
+	}
+	whole.RowBytes, err = db.rowBytes(ctx, r, whole, bytes)
+	if err != nil || n == 1 {
+		return []sqldb.Part{whole}, err
 	}
 	var oids []string
 	var pages []int64
@@ -77,9 +95,18 @@ func (db *database) divide(ctx context.Context, r sqldb.Relation, n int) ([]sqld
 		if i < len(cuts) {
 			where += fmt.Sprintf(" AND ctid < '(%d,0)'", cuts[i])
 		}
-		parts[i] = sqldb.Part{Where: where, Rows: whole.Rows/int64(len(parts)) + 1}
+		parts[i] = sqldb.Part{Where: where, Rows: whole.Rows/int64(len(parts)) + 1, RowBytes: whole.RowBytes}
 	}
 	return parts, nil
+}
+
+// rowBytes returns the average size of a row in a table of so many bytes. selected is the estimate of r.
+func (db *database) rowBytes(ctx context.Context, r sqldb.Relation, selected sqldb.Part, bytes int64) (_ int64, err error) {
+	all := selected
+	if r.Filter != "" {
+		all, err = db.estimate(ctx, sqldb.Relation{Table: r.Table, Only: r.Only})
+	}
+	return bytes / max(1, all.Rows), err
 }
 
 // arrayOf returns the text of an array of numbers.

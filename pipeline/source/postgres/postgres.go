@@ -34,14 +34,14 @@ func Connector() source.Connector {
 				return sqldb.OpenTables(ctx, p, sqldb.Postgres, newCatalog(p.Source.URL, readers), readers)
 			}
 			db := &database{url: p.Source.URL, idle: make(chan *pgconn.PgConn, max(1, p.Subtasks)), security: rowSecurityFor(p)}
-			return sqldb.Open(ctx, p, sqldb.Postgres, db)
+			return sqldb.Open(ctx, p, sqldb.Postgres, db, func() sqldb.Catalog { return newCatalog(p.Source.URL, 1) })
 		},
 	}
 }
 
 type database struct {
 	url      string
-	cfg      *pgconn.Config
+	cfg      *dbconn.PostgresConfig
 	leader   *pgconn.PgConn      // takes the snapshot
 	snapshot string              // its exported name, if there are several parts
 	idle     chan *pgconn.PgConn // connections in the snapshot that are not reading

@@ -23,7 +23,8 @@ func (db *database) takeSnapshot(ctx context.Context, lockAll, awaitOne func() e
 	start, pauses := time.Now(), retry.Exponential(10*time.Millisecond, time.Second)()
 	for rewrites := 0; rewrites < sqldb.SnapshotAttempts; {
 		complete, lockErr := db.trySnapshot(ctx, lockAll)
-		if complete || lockErr != nil && !isLockFailure(lockErr) {
+		isFatal := lockErr != nil && !isLockFailure(lockErr)
+		if complete || isFatal {
 			return lockErr
 		}
 		if err := db.End(ctx); err != nil {

@@ -61,7 +61,7 @@ func (t *table) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb
 		return nil, err
 	}
 	if t.catalog.pool.size == 1 {
-		n = 1
+		return t.undivided(ctx, r)
 	}
 	return t.divide(ctx, r, n)
 }

@@ -64,7 +64,7 @@ func (c catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listin
 
 // inspect describes a selected table.
 func (c catalog) inspect(ctx context.Context, name tablename.Name, kind string) tableset.Table {
-	t := tableset.Table{Name: name, Ref: sqldb.Ref(name.Table)}
+	t := tableset.Table{Name: name, Ref: sqldb.Ref(name.Table), IsView: kind == "view"}
 	type column struct {
 		Name           string
 		InKey, NotNull bool
@@ -86,7 +86,8 @@ func (c catalog) inspect(ctx context.Context, name tablename.Name, kind string) 
 	if kind == "table" {
 		const typicalCellBytes = 16
 		parts, _ := c.Partition(ctx, sqldb.Relation{Table: sqldb.SQLite.Quote(name.Table)}, 1) // fails only if ctx has ended
-		t.Bytes = parts[0].Rows * int64(len(rows)) * typicalCellBytes
+		t.Rows = parts[0].Rows
+		t.Bytes = t.Rows * int64(len(rows)) * typicalCellBytes
 	}
 	return t
 }

@@ -32,11 +32,13 @@ func Connector() source.Connector {
 		Name: "sqlite", Schemes: []string{"sqlite"}, Resolve: resolve,
 		Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 			path := plan.Expand(strings.TrimPrefix(p.Source.Path, prefix), func(name string) string { return p.Vars[name] })
-			db := &database{Conn: &sqldb.Conn{Connect: func(context.Context) (driver.Conn, error) { return open(path) }}, plan: p}
-			if len(p.Source.Tables) > 0 {
-				return sqldb.OpenTables(ctx, p, sqldb.SQLite, catalog{db}, 1)
+			session := func() *database {
+				return &database{Conn: &sqldb.Conn{Connect: func(context.Context) (driver.Conn, error) { return open(path) }}, plan: p}
 			}
-			return sqldb.Open(ctx, p, sqldb.SQLite, db)
+			if len(p.Source.Tables) > 0 {
+				return sqldb.OpenTables(ctx, p, sqldb.SQLite, catalog{session()}, 1)
+			}
+			return sqldb.Open(ctx, p, sqldb.SQLite, session(), func() sqldb.Catalog { return catalog{session()} })
 		},
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/subprocess"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/stage"
@@ -27,9 +28,21 @@ func Command(env Env) source.Connector {
 		if len(p.Source.Command) == 0 { // a stored plan has no command
 			return nil, source.ErrNotReplayable
 		}
-		return env.open(ctx, p, producer{stoppable: true, copyTo: func(ctx context.Context, w io.Writer) error {
-			return run(ctx, env.command(p), w)
+		runCommand, marks := run, &bookmarks{}
+		if p.Bookmarks() {
+			runCommand = marks.run
+			if p.Incremental.Start != plan.StartBeginning { // for a preview, which has no position
+				marks.last = p.Incremental.Start
+			}
+		}
+		s, err := env.open(ctx, p, producer{stoppable: true, copyTo: func(ctx context.Context, w io.Writer) error {
+			return runCommand(ctx, env.command(p), w)
 		}})
+		if err != nil {
+			return nil, err
+		}
+		s.(*snapshot).bookmarks = marks
+		return s, nil
 	}}
 }
 
@@ -45,7 +58,7 @@ func (e Env) command(p plan.Plan) *exec.Cmd {
 			cmd.Env = append(cmd.Env, varPrefix+strings.ToUpper(name)+"="+value)
 		}
 	}
-	isolate(cmd)
+	subprocess.Isolate(cmd)
 	return cmd
 }
 
@@ -65,7 +78,7 @@ func run(ctx context.Context, cmd *exec.Cmd, w io.Writer) error {
 		return errors.Join(stage.Refuse(fmt.Errorf("cannot start the command: %v", err)), output.Close())
 	}
 	kill := func() {
-		killTree(cmd.Process)
+		subprocess.KillTree(cmd.Process)
 		_ = output.Close() // a daemon may still hold the other end
 	}
 	defer kill()

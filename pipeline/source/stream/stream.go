@@ -31,6 +31,8 @@ type snapshot struct {
 	files files.Sources
 	plan  plan.Plan
 	in    *input
+
+	bookmarks *bookmarks // of a command
 }
 
 func (e Env) open(ctx context.Context, p plan.Plan, from producer) (source.Snapshot, error) {
@@ -129,6 +131,9 @@ func Rewindable(connectors []source.Connector) (_ []source.Connector, release fu
 	connectors = slices.Clone(connectors)
 	for i, c := range connectors {
 		connectors[i].Open = func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
+			if c.Name == plan.ConnectorCommand && p.Incremental == nil && p.Vars["bookmark"] == "" { // it may expect a bookmark
+				p.Incremental = &plan.Incremental{Bookmark: true}
+			}
 			opened, err := c.Open(ctx, p)
 			if s, ok := opened.(*snapshot); ok && shared == nil {
 				shared, s.in.spool.retainAll = s.in, true

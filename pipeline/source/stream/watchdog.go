@@ -4,6 +4,8 @@ import (
 	"os/exec"
 	"runtime"
 	"strconv"
+
+	"github.com/clinkctl/clinkctl/internal/subprocess"
 )
 
 // RunAttached runs a command from CommandContext. If this process dies first, even by SIGKILL, the
@@ -20,7 +22,7 @@ func RunAttached(cmd *exec.Cmd) error {
 // Linux's parent-death signal would reach only a launcher, such as the one that pip installs.
 func watchGroup(group int) (stop func()) {
 	watchdog := exec.Command("/bin/sh", "-c", `read -r line; kill -s KILL -- "-$1"`, "clinkctl-watchdog", strconv.Itoa(group))
-	isolate(watchdog) // to survive a signal to this process's group
+	subprocess.Isolate(watchdog) // to survive a signal to this process's group
 	if runtime.GOOS == "windows" {
 		return func() {}
 	}

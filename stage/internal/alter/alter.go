@@ -53,7 +53,8 @@ func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err erro
 			continue
 		}
 		i := find(columns, change.Name)
-		if i < 0 || t.CaseSensitive && change.New && columns[i].Name != change.Name {
+		isOther := i >= 0 && t.CaseSensitive && change.New && columns[i].Name != change.Name
+		if i < 0 || isOther {
 			changed, native[len(columns)] = append(changed, len(columns)), change.Native
 			columns = append(columns, stage.TableColumn{Name: change.Name, Declared: change.Type.String(), Type: change.Type, Length: change.Length})
 			continue

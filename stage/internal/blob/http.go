@@ -17,7 +17,7 @@ import (
 // could forward credentials, and returns objects as stored, without decompressing them.
 func (s Settings) HTTPClient() (*http.Client, error) {
 	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.MaxIdleConnsPerHost, t.DisableCompression = s.Parallel+concurrentCommits, true
+	t.MaxIdleConnsPerHost, t.DisableCompression = s.Parallel+maxConcurrentCommits, true
 	if s.CA != "" {
 		roots, err := options.Roots("the ca option", s.CA)
 		if err != nil {

@@ -17,7 +17,9 @@ const (
 	StagingPrefix = stage.Hidden + "/staged/"
 
 	concurrentCommits = 16
-	lateCommit        = 10 * time.Second // how long a dead process's request may still take effect
+	// maxConcurrentCommits is for large runs. A new bucket of Cloud Storage takes about 1,000 writes a second.
+	maxConcurrentCommits = 64
+	lateCommit           = 10 * time.Second // how long a dead process's request may still take effect
 )
 
 // sink is an open destination.
@@ -73,6 +75,7 @@ func (s *sink) Close() error { return errors.Join(s.Destination.Close(), s.relea
 func (s *sink) Identity() string    { return s.place.Identity(s.backend + ":" + s.id) }
 func (s *sink) Late() time.Duration { return lateCommit }
 func (s *sink) Wide() int           { return concurrentCommits }
+func (s *sink) Widest() int         { return maxConcurrentCommits }
 
 func (s *sink) Limits(ctx context.Context) (stage.Limits, error) {
 	return query(ctx, s.Destination, nil, func() (stage.Limits, error) {

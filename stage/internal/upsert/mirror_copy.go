@@ -68,7 +68,8 @@ func (t *mirrorTable) copiedRows(ctx context.Context) opSource {
 		var seq int64
 		return t.sink.read(ctx, t.handle, 0, func(record []byte) error {
 			c := decodeChange(record)
-			if seq++; c.sequence != changecolumn.Copied {
+			seq++
+			if c.sequence != changecolumn.Copied {
 				return nil
 			}
 			c.Seq = seq

@@ -127,7 +127,8 @@ func (p *part) appendRow(b *columnar.Batch, inputs []input, row int, change stag
 			if p.inBulk {
 				encode = f.EncodeBulk
 			}
-			if data, err = encode(append(data, 0), b, &in.Cursor); err == ErrUnchecked {
+			data, err = encode(append(data, 0), b, &in.Cursor)
+			if err == ErrUnchecked {
 				in.remember(data[field+1:], row)
 			} else if err != nil {
 				return badRow(err, f.Name)

@@ -134,7 +134,8 @@ type payload struct {
 	BulkTypes    []string `json:"bulk_types,omitempty"` // of the rows of a mirror's copy
 }
 
-// encode wraps a payload with BulkTypes in an array. A release would take its rows for text, and refuses that.
+// encode wraps a payload with BulkTypes in an array, so that an earlier release refuses the handle instead
+// of taking its rows for text.
 func (p payload) encode() []byte {
 	if p.BulkTypes != nil {
 		return marshal([1]payload{p})

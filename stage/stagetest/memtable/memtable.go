@@ -8,7 +8,6 @@ package memtable
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -75,9 +74,6 @@ func (db *Database) hasFault(name string, f Fault) bool {
 	defer db.mu.Unlock()
 	return db.faults[name]&f != 0
 }
-
-// Names returns the names of the tables, sorted.
-func (db *Database) Names() []string { return slices.Sorted(maps.Keys(db.committed().tables)) }
 
 // Table returns a copy of a table as it is committed.
 func (db *Database) Table(name string) (_ Table, exists bool) {

@@ -3,13 +3,13 @@
 package allowlist
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/secret"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/setting"
@@ -19,7 +19,7 @@ import (
 // List is a set of entries, each of which must match exactly.
 type List map[string]bool
 
-var validEntry = regexp.MustCompile(`^((env|file|profile|account):\S+|sftp://[^/:?]+@[^/@?]+/?|[a-z][a-z0-9+]*://([^/@?]*/?|\?(host|port|socket|service)=.*))$`)
+var validEntry = regexp.MustCompile(`^((env|file|profile|account|command):\S+|(sftp|ssh)://[^/:?]+@[^/@?]+/?|[a-z][a-z0-9+]*://([^/@?]*/?|\?(host|port|socket|service)=.*))$`)
 
 // Parse reads entries that are separated by commas or white space. Its error quotes none, since a
 // URL may hold a password.
@@ -27,7 +27,7 @@ func Parse(text string) (List, error) {
 	list := List{}
 	for i, entry := range strings.Fields(strings.ReplaceAll(text, ",", " ")) {
 		if !validEntry.MatchString(entry) {
-			return nil, fmt.Errorf("entry %d is invalid; use SCHEME://HOST[:PORT] without a user or path, sftp://USER@HOST[:PORT], env:NAME, file:/path, profile:NAME or account:NAME", i+1)
+			return nil, fmt.Errorf("entry %d is invalid; use SCHEME://HOST[:PORT] without a user or path, sftp://USER@HOST[:PORT], ssh://USER@HOST[:PORT], env:NAME, command:NAME, file:/path, profile:NAME or account:NAME", i+1)
 		}
 		if location.IsURL(entry) && !strings.Contains(entry, "?") {
 			entry = location.Server(entry)
@@ -51,7 +51,7 @@ func (l List) check(entries []string) error {
 }
 
 func refuse(entries string) error {
-	return stage.Refuse(fmt.Errorf("this worker does not allow %s; correct the job, or extend the worker's --allow", entries))
+	return stage.Refuse(cause.Unequipped(fmt.Errorf("this worker does not allow %s; correct the job, or extend the worker's --allow", entries)))
 }
 
 // CheckEnv returns a stage.ErrRefused error unless an environment variable is listed.
@@ -60,6 +60,32 @@ func (l List) CheckEnv(name string) error {
 		return nil
 	}
 	return refuse("env:" + name)
+}
+
+// CheckSecrets returns a stage.ErrRefused error if the list limits servers and lacks an env:NAME or file:/path.
+func (l List) CheckSecrets(references []string) error {
+	if !l.LimitsServers() {
+		return nil
+	}
+	return l.check(references)
+}
+
+// CheckCommand returns a stage.ErrRefused error unless the variable of a password command is listed.
+func (l List) CheckCommand(variable string) error {
+	if l["command:"+variable] {
+		return nil
+	}
+	return refuse("command:" + strings.TrimPrefix(secret.Display("env:"+variable), "env:"))
+}
+
+// LimitsServers reports whether the list has more than commands. Otherwise any server is allowed.
+func (l List) LimitsServers() bool {
+	for entry := range l {
+		if !strings.HasPrefix(entry, "command:") {
+			return true
+		}
+	}
+	return false
 }
 
 // locationEntry returns the entry for a URL or a local path.
@@ -76,14 +102,15 @@ func urlEntries(at stage.Place, getenv func(string) string, parse func(string) (
 	if parse == nil {
 		return nil, stage.Refuse(errors.New("this worker does not allow local sources"))
 	}
-	given, err := parse(cmp.Or(at.URL, at.To))
+	given, err := parse(at.Connection())
 	if err != nil {
 		return nil, stage.Refuse(err)
 	}
 	stored, err := parse(at.To)
 	// A backend may connect to either URL, but it reads only the files of the given one.
 	entries := slices.DeleteFunc(stored.Resources, func(entry string) bool {
-		return slices.Contains(given.Resources, entry) || strings.HasPrefix(entry, "file:")
+		isBastion := strings.HasPrefix(entry, "ssh://") // at.To omits the bastion's user, so no entry could match
+		return isBastion || strings.HasPrefix(entry, "file:") || slices.Contains(given.Resources, entry)
 	})
 	if at.URLEnv != "" {
 		entries = append(entries, "env:"+at.URLEnv)

@@ -122,6 +122,13 @@ func (s guardedStore) Peek(ctx context.Context, path string, n int64) (stage.Obj
 	return features.Peek(ctx, s.store, path, n)
 }
 
+func (s guardedStore) StatAll(ctx context.Context, paths []string) map[string]stage.Object {
+	if slices.ContainsFunc(paths, func(path string) bool { return s.check(path) != nil }) {
+		return nil
+	}
+	return features.StatAll(ctx, s.store, paths)
+}
+
 func (s guardedStore) Open(ctx context.Context, path, version string, offset int64) (io.ReadCloser, error) {
 	if err := s.check(path); err != nil {
 		return nil, err

@@ -100,6 +100,11 @@ func writeSharedFlags(page *strings.Builder, uses []*flagUse) {
 		}
 	}
 	fmt.Fprintf(page, "\n## Shared flags\n\n*Job* stands for the commands that take a whole job: `%s`.\n", strings.Join(jobCommands, "`, `"))
+	page.WriteString("They also take the flags in the [job file reference](job-file.md), and `guess` takes those that describe the source.\n")
+	uses = slices.DeleteFunc(uses, func(u *flagUse) bool {
+		isSetting := slices.ContainsFunc(config.JobKeys(), func(o config.Option) bool { return o.Flag != config.FileOnly && o.Name() == u.Name })
+		return isSetting && strings.TrimSuffix(u.takenBy(jobCommands), ", guess") == "*job*"
+	})
 	section := func(title string, names []string) {
 		header := "\n### " + title + "\n\n| Flag | Commands | Description |\n|---|---|---|\n"
 		for _, name := range names {

@@ -23,7 +23,7 @@ func newDoctorCommand(a *app) *cobra.Command {
 		Use:   "doctor [JOB.yaml]",
 		Short: "Check that a job can run and keep its guarantee",
 		Long: "Test the source, the state and every destination, and report each problem with its fix. It takes " +
-			"the same arguments as run. Test files are hidden and removed again.\n\n" +
+			"the same arguments as run. Test files are hidden and removed again. With --temporal, the workers try to open the job too.\n\n" +
 			"For each destination it shows the guarantee, and whether staged data lasts longer than " +
 			"run time + downtime + recovery. The exit code is 0 if there are at most warnings, and 4 otherwise.",
 		Example: "  clinkctl doctor orders.yaml --key '{date-1}'\n  clinkctl doctor --from 'orders-*.csv' --to out/",
@@ -62,6 +62,10 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 		offers = advice.Collect(ctx)
 		if all, err = e.Doctor(offers, o.job.Plan, o.key, o.again, activity); err == nil {
 			diagnoseState(ctx, a, o, &all[1].Diagnosis)
+		}
+		if err == nil && o.temporal != nil {
+			activity.Begin("asking the workers", 0)
+			all = append(all, examineCluster(ctx, a, e, o))
 		}
 	})
 	if err != nil {

@@ -23,8 +23,8 @@ func newGCCommand(a *app) *cobra.Command {
 		Short: "Remove what finished runs have left behind",
 		Long: "List leftover staged files, uploads, probes, spool files and a job's old journals. Without " +
 			"--yes, this is a dry run.\n\n" +
-			"It is safe while the job runs. It never removes published data, commit records or anything " +
-			"that an incomplete run may need. To delete old exports, use `clinkctl forget`.\n\n" +
+			"It is safe while the job runs. It never removes published data or anything " +
+			"that an incomplete run may need, and commit records only with --prune. To delete old exports, use `clinkctl forget`.\n\n" +
 			"With --maintain, it also compacts Iceberg tables, expires their old snapshots and deletes the " +
 			"files that only those use. That changes no row, but ends time travel to those snapshots.",
 		Example: "  clinkctl gc out/\n  clinkctl gc orders.yaml --keep-journals 7d --yes",
@@ -41,7 +41,7 @@ func newGCCommand(a *app) *cobra.Command {
 	addScopeFlags(cmd)
 	cmd.Flags().BoolVar(&opts.Remove, "yes", false, "Remove the leftovers (default: dry run)")
 	cmd.Flags().StringVar(&keep, "keep-journals", "30d", "Keep the journals of runs that ended within this `duration`")
-	cmd.Flags().BoolVar(&opts.Prune, "prune", false, "Also remove superseded position lists, and journals in an object store, once they are older than --keep-journals")
+	cmd.Flags().BoolVar(&opts.Prune, "prune", false, "Also remove superseded position lists, an Iceberg mirror's commit records, and journals in an object store, once they are older than --keep-journals")
 	cmd.Flags().BoolVar(&opts.Maintain, "maintain", false, "Also compact Iceberg tables, expire their old snapshots and delete the files that only those use")
 	return cmd
 }

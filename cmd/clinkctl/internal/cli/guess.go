@@ -21,6 +21,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/csv"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
+	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -126,11 +127,24 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 	if paths, ok := section["path"].([]any); ok {
 		from = flowYAML(paths)
 	}
-	if src := j.Plan.Source; src.Format == "" && !strings.HasPrefix(from, "env:") && from != src.Path && strings.ContainsAny(from, "@=") {
+	src := j.Plan.Source
+	isDatabaseURL := src.Format == "" && !strings.HasPrefix(from, "env:")
+	if isDatabaseURL && from != src.Path && strings.ContainsAny(from, "@=") && mayHaveSecret(env, src) {
 		from, section["path"] = src.Path, src.Path
 		a.log.Warn("the job file omits the URL's password and may omit its options; to use the full URL, put it in a variable and set path: env:NAME")
 	}
 	return ui.WriteAll(a.streams.Out, renderGuessedJob(cmp.Or(from, "a command"), s.Values, guess))
+}
+
+// mayHaveSecret reports whether the URL of a database source must not be written to a job file.
+func mayHaveSecret(env job.Env, src plan.Source) bool {
+	for _, c := range env.Connectors {
+		if c.Name == src.Connector && c.ParseURL != nil {
+			server, err := c.ParseURL(src.URL)
+			return err != nil || server.HasSecret
+		}
+	}
+	return true
 }
 
 // takesRecords reports whether a destination is a table or topic, and not files.
@@ -226,6 +240,7 @@ func guessFormat(ctx context.Context, a *app, env job.Env, values, source map[st
 
 // formatByName returns the format for a file's extension, or "".
 func formatByName(a *app, name string) string {
+	name, _ = pgp.CutExtension(name)
 	name, _ = format.CutCompression(name)
 	for _, k := range a.wiring.Formats {
 		if slices.ContainsFunc(k.Exts, func(ext string) bool { return strings.HasSuffix(strings.ToLower(name), "."+ext) }) {

@@ -18,6 +18,7 @@ const rootExamples = `  # Look at a file, convert it, or describe the job in a j
 // runExamples begins with the two lines that -h shows.
 const runExamples = `  clinkctl run orders.yaml --key '{date-1}'
   clinkctl run --from orders.csv --to orders.parquet
+  clinkctl run --from orders.csv --format parquet --to - > copy.parquet
 
   # With DB=postgres://user@host/shop: load a table, print a query, mirror all
   clinkctl run --from orders.csv --to env:DB --table orders --create-table

@@ -5,6 +5,7 @@ package cli
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"slices"
@@ -107,7 +108,8 @@ func jobFilePage(w wiring.Wiring) string {
 	page.WriteString(jobFileIntro)
 	keys := config.DescribedKeys(w)
 	for _, section := range []struct{ at, title string }{
-		{"", "Top level"}, {"checkpoint", "`checkpoint`"}, {"source", "`source`"}, {"source.columns.0", "`source.columns[]`"}, {"sinks.0", "`sinks[]`"},
+		{"", "Top level"}, {"checkpoint", "`checkpoint`"}, {"source", "`source`"}, {"source.columns.0", "`source.columns[]`"},
+		{"source.pgp", "`source.pgp`"}, {"sinks.0", "`sinks[]`"}, {"sinks.0.pgp", "`sinks[].pgp`"},
 	} {
 		fmt.Fprintf(&page, "\n## %s\n\n| Setting | Flag and variable | Type | Default | Description |\n|---|---|---|---|---|\n", section.title)
 		for _, o := range config.JobKeys() {
@@ -121,10 +123,24 @@ func jobFilePage(w wiring.Wiring) string {
 			}
 		}
 	}
+	described := map[string]string{} // the first section that has each row
 	for _, p := range config.Sections(w) {
 		fmt.Fprintf(&page, "\n## Options of `%s`\n\n| Option | Type | Default | Description |\n|---|---|---|---|\n", p.Name)
+		shared := map[string][]string{}
 		for _, k := range p.Options {
-			fmt.Fprintf(&page, "| `%s` | %s | %s | %s |\n", k.Path, takes(k), code(k.Default), inTable(k.Help))
+			row := fmt.Sprintf("| `%s` | %s | %s | %s |\n", k.Path, takes(k), code(k.Default), inTable(k.Help))
+			if k.Help == "as for csv" {
+				described[row] = "csv"
+			}
+			if other, ok := described[row]; ok && len(p.Options) > 1 {
+				shared[other] = append(shared[other], code(k.Path))
+				continue
+			}
+			described[row] = p.Name
+			page.WriteString(row)
+		}
+		for _, other := range slices.Sorted(maps.Keys(shared)) {
+			fmt.Fprintf(&page, "\n[As for `%s`](#options-of-%[1]s): %s.\n", other, strings.Join(shared[other], ", "))
 		}
 	}
 	return page.String()

@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -60,7 +62,8 @@ type planReport struct {
 	Bytes       int64                   `json:"bytes"`            // of all files
 	Memory      []sinkMemory            `json:"memory,omitempty"` // of the sinks' buffers
 	Warnings    []string                `json:"warnings,omitempty"`
-	Execution   string                  `json:"execution,omitempty"` // with --temporal
+	Unencrypted []string                `json:"unencrypted,omitempty"` // where a job with OpenPGP may still put plain rows
+	Execution   string                  `json:"execution,omitempty"`   // with --temporal
 
 	unverified bool // a destination could not be checked for an earlier export
 }
@@ -114,17 +117,31 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 
 // displayedPlan returns a copy of p without the names of unset variables, which may be secrets.
 func displayedPlan(p plan.Plan) plan.Plan {
-	p.Source.Reach = secret.DisplayOptions(p.Source.Reach)
+	p.Source.Reach, p.Source.PGP = secret.DisplayOptions(p.Source.Reach), p.Source.PGP.Displayed()
 	p.Sinks = slices.Clone(p.Sinks)
 	for i := range p.Sinks {
 		s := &p.Sinks[i]
-		s.Reach = secret.DisplayOptions(s.Reach)
+		s.Reach, s.PGP = secret.DisplayOptions(s.Reach), s.PGP.Displayed()
 		s.Shape = secret.DisplayOptions(s.Shape)
+		s.Route = displayedRoute(s.Route)
 		if m := s.ManifestTo; m != nil {
 			s.ManifestTo = &plan.Location{To: m.To, Reach: secret.DisplayOptions(m.Reach), Shape: secret.DisplayOptions(m.Shape)}
 		}
 	}
 	return p
+}
+
+// displayedRoute applies secret.Display to each value of a query string.
+func displayedRoute(route string) string {
+	pairs := strings.Split(route, "&")
+	for i, pair := range pairs {
+		name, encoded, _ := strings.Cut(pair, "=")
+		value, _ := url.QueryUnescape(encoded) // the backend has encoded it
+		if shown := secret.Display(value); shown != value {
+			pairs[i] = name + "=" + shown
+		}
+	}
+	return strings.Join(pairs, "&")
 }
 
 // buildPlanReport builds the report. If the run already exists, a missing or invalid source is only a
@@ -165,7 +182,10 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 	} else if err != nil {
 		return p, err
 	}
-	if err = missing; err == nil {
+	keyWarnings, err := e.CheckKeys(plan)
+	p.Warnings = append(p.Warnings, keyWarnings...)
+	p.Unencrypted = plan.Unencrypted()
+	if err = cmp.Or(err, missing); err == nil {
 		err = p.addSource(ctx, a, o, plan, src, found)
 	}
 	if err != nil && p.Standing != nil {

@@ -60,6 +60,7 @@ func (p planReport) summary(s ui.Screen) string {
 			line("DDL", statement)
 		}
 	}
+	line("Plain text", strings.Join(p.Unencrypted, "; "))
 	line("State", p.State)
 	line("Execution", p.Execution)
 	line("Guarantee", p.Guarantee)

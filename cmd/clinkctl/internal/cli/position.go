@@ -46,7 +46,7 @@ func newPositionCommand(a *app) *cobra.Command {
 		f.Hidden = !slices.Contains([]string{"state", "json", config.VarFlag, ownsFlag}, f.Name)
 	})
 	addQuiet(cmd)
-	cmd.Flags().StringVar(&opts.moveTo, "move-to", "", "Continue after this `position`: a run ID, beginning, a cursor value, current to accept known losses or, for files, now or a time")
+	cmd.Flags().StringVar(&opts.moveTo, "move-to", "", "Continue after this `position`: a run ID, beginning, a cursor value or bookmark, current to accept known losses or, for files, now or a time")
 	cmd.Flags().StringArrayVar(&opts.tables, forTableFlag, nil, "With --move-to and --from-tables, move only the tables that match this `pattern`; repeat it for several")
 	cmd.Flags().StringVar(&opts.records, "records", "", "A former `destination` of the job: with --move-to RUN, the one that has the run's commit record; alone, a path under the same metadata_to whose position, keys and part numbers to carry over")
 	cmd.Flags().StringArrayVar(&opts.skip, "skip-file", nil, "Treat this source `file` as exported; repeat it for several")

@@ -75,7 +75,8 @@ func (a *app) formerSink(to string, p plan.Plan) (*plan.Sink, error) {
 	values := [][2]string{{"name", "position"}, {"source.path", "-"}, {"source.format", "csv"}}
 	if m := tableParameter.FindStringSubmatch(to); m != nil {
 		table, _ := url.QueryUnescape(m[2]) // an invalid name is reported as missing
-		to, values = strings.TrimRight(tableParameter.ReplaceAllString(to, "$1"), "?&"), append(values, [2]string{"sinks.0.table", table})
+		to = strings.TrimRight(tableParameter.ReplaceAllString(to, "$1"), "?&")
+		values = append(values, [2]string{"sinks.0.table", table})
 	}
 	s.Attribute("sinks.0.to", "--records")
 	for _, v := range append(values, [2]string{"sinks.0.to", to}) {

@@ -27,14 +27,16 @@ type previewFlags struct {
 func newPreviewCommand(a *app) *cobra.Command {
 	var opts previewFlags
 	cmd := &cobra.Command{
-		Use:   "preview [FILE|JOB.yaml]",
+		Use:   "preview [FILE|DATABASE|JOB.yaml]",
 		Short: "Print the first rows of the output without exporting",
 		Long: "Print the first rows of a data file or another source. To print all, use `clinkctl run --to -`.\n\n" +
 			"If the job has destinations, rows appear as they would be written to the first, including partition" +
 			" columns. Binary formats are shown as NDJSON. Nothing is written to the destination or the" +
-			" state. On a terminal, control characters are escaped.\n\nWith --from-tables, each table's rows follow a line with its name, unless there is only one.",
+			" state. On a terminal, control characters are escaped.\n\nWith --from-tables, each table's rows follow a line with its name, unless there is only one." +
+			" For a database without a table, it lists the tables and views, with estimates of their rows.",
 		Example: "  clinkctl preview orders-1.csv\n" +
 			"  clinkctl preview orders.yaml\n" +
+			"  clinkctl preview sqlite://shop.db\n" +
 			"  clinkctl preview --from 'orders-*.csv' --format ndjson -n 3",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runPreview(a, cmd, opts, args) },
@@ -49,9 +51,12 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 	if opts.rows < 1 {
 		return config.UsageErrorf("--rows must be 1 or more")
 	}
-	o, err := a.parsePreview(cmd, args)
+	o, lists, err := a.parsePreview(cmd, args)
 	if err != nil {
 		return err
+	}
+	if lists {
+		return listTables(a, o)
 	}
 	if err := checkForTable(opts.tables, o.job.Plan); err != nil {
 		return err
@@ -83,22 +88,29 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 }
 
 // parsePreview is parseRequest for a job that may have no destination, and its source as the argument.
-func (a *app) parsePreview(cmd *cobra.Command, args []string) (request, error) {
+// It reports whether that is a database without a table, whose tables are then listed.
+func (a *app) parsePreview(cmd *cobra.Command, args []string) (o request, lists bool, err error) {
 	if len(args) > 0 && a.isData(cmd, args[0]) {
 		if err := cmd.Flags().Set("from", args[0]); err != nil {
-			return request{}, err
+			return o, false, err
 		}
 		args = nil
 		_ = cmd.Flags().Parse([]string{"--"}) // clears the arguments, which suggested commands take for job files
 	}
 	s, w, err := a.readRequest(cmd, args)
 	if err != nil {
-		return request{}, err
+		return o, false, err
 	}
-	if toStdout(s) || config.ValueAt(s.Values, firstDestination) == nil {
-		return a.decodePrinted(cmd, s, w)
+	if !toStdout(s) && config.ValueAt(s.Values, firstDestination) != nil {
+		o, err = a.decodeRequest(cmd, s, w)
+		return o, false, err
 	}
-	return a.decodeRequest(cmd, s, w)
+	lists = namesOnlyDatabase(a, s)
+	if lists {
+		_ = s.Set("source.tables", "*.*") // source is a mapping
+	}
+	o, err = a.decodePrinted(cmd, s, w)
+	return o, lists, err
 }
 
 // isData reports whether an argument is a source. A job file may have any name, such as job.json or

@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -79,7 +80,13 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	defer stop()
 	defer onDeadline(o.session.deadline, a.wiring.Now, stop)()
 	submit := func() (wiring.Workflow, error) {
-		return scheduler.Start(ctx, id, func() (wiring.Export, error) { return submitExport(a, e, o) })
+		w, err := scheduler.Start(ctx, id, func() (wiring.Export, error) { return submitExport(a, e, o) })
+		if err == nil && !w.Attached {
+			if err := e.NoteSubmitted(o.job.Plan.Name, pipeline.WaitingSubmission{Workflow: w.Workflow, Key: o.key}); err != nil {
+				a.log.Warn("cannot record this submission for status", "error", err)
+			}
+		}
+		return w, err
 	}
 	w, err := submit()
 	if err != nil {
@@ -124,7 +131,14 @@ func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, s
 		err = errors.New("stopped by a signal or --timeout; the workflow continues on Temporal")
 	}
 	if err != nil {
-		results = []pipeline.Result{unfinished(e, o, err)}
+		r := unfinished(e, o, err)
+		r.Reason = unfinishedReason(e, r.Job, w, err, ctx.Err() != nil)
+		results = []pipeline.Result{r}
+	}
+	if errors.Is(err, pipeline.ErrDeclined) {
+		if err := e.RecordDeclined(w.Submission, o.submission()); err != nil {
+			a.log.Warn("cannot record this attempt for status", "error", err)
+		}
 	}
 	unfollow(results[len(results)-1])
 	return results
@@ -133,6 +147,20 @@ func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, s
 func unfinished(e *pipeline.Engine, o request, err error) pipeline.Result {
 	return pipeline.Result{Job: o.job.Plan.Name, Key: o.key, Code: pipeline.Incomplete, Next: "clinkctl status" + e.Flags,
 		Error: fmt.Sprintf("%v\nRepeat the command to continue. If Temporal is gone for good, use `clinkctl resume%s`", err, e.Flags)}
+}
+
+// unfinishedReason says for an alert why a client has no result. Unlike err, it quotes no server.
+func unfinishedReason(e *pipeline.Engine, job string, w wiring.Workflow, err error, stopped bool) string {
+	isOwn := func(s pipeline.WaitingSubmission) bool { return s.Submission == w.Submission }
+	switch {
+	case errors.Is(err, pipeline.ErrDeclined):
+		return string(cause.NoWorker)
+	case !stopped:
+		return "the workflow ended without a result, or Temporal is unreachable"
+	case slices.ContainsFunc(e.WaitingSubmissions(job), isOwn):
+		return "the command was stopped or timed out before any worker began the export"
+	}
+	return "the command was stopped or timed out; the export continues on Temporal"
 }
 
 // mergeResults appends the results of a repeated request. If that found nothing left to do, only its

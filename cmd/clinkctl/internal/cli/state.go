@@ -118,13 +118,14 @@ func (h stateLocation) probe(silent pipeline.Code) error {
 		return nil
 	}
 	err := store.Probe(".probe")
+	if err == nil {
+		return nil
+	}
+	code := silent
 	if errors.Is(err, objects.ErrRefused) {
-		return &pipeline.Failure{Code: pipeline.Usage, Err: fmt.Errorf("state %s: %w%.0w", h.name, err, errStateUnusable)}
+		code = pipeline.Usage
 	}
-	if err != nil {
-		return &pipeline.Failure{Code: silent, Err: fmt.Errorf("state %s: %w%.0w", h.name, err, errStateUnusable)}
-	}
-	return nil
+	return &pipeline.Failure{Code: code, Err: fmt.Errorf("state %s: %w%.0w", h.name, err, errStateUnusable)}
 }
 
 // ephemeralWarning returns a warning if the state directory is on ephemeral storage, or "".

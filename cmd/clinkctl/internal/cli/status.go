@@ -144,7 +144,8 @@ func examineJobs(a *app, groups []runGroup, opts statusFlags, exports groupExpor
 				return nil, status.Health{}, config.UsageErrorf("no job or run %q in %s", name, g.session.state.name)
 			}
 		}
-		runs, scopes = append(runs, listed.Runs...), append(scopes, status.Scope{Engine: e, Names: g.names, Listing: listed})
+		runs = append(runs, listed.Runs...)
+		scopes = append(scopes, status.Scope{Engine: e, Names: g.names, Listing: listed})
 	}
 	h, err := status.Check(scopes, status.Limits{MaxAge: opts.maxAge, FailedKeys: opts.failedKeys})
 	return runs, h, err

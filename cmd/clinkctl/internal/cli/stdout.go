@@ -97,8 +97,8 @@ func runToStdout(a *app, cmd *cobra.Command, s *config.Settings, w session) erro
 	if err != nil {
 		return err
 	}
-	if _, isText := f.(format.Text); !isText {
-		return config.UsageErrorf("%s cannot be written to standard output; use --format csv, ndjson or lines, or export to a file", f.Name())
+	if _, isText := f.(format.Text); !isText && ui.IsTerminal(a.streams.Out) {
+		return config.UsageErrorf("%s cannot be written to a terminal; redirect the output, or use --format csv, ndjson or lines", f.Name())
 	}
 	a.log.Info("standard output has no delivery guarantee; it is complete only if the exit code is 0")
 	ctx, stop := samplingContext(p.Source.Command != nil)

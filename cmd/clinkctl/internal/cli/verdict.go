@@ -27,7 +27,8 @@ func (a *app) conclude(w session, results []pipeline.Result, took time.Duration)
 		return
 	}
 	e := a.engine(w.state)
-	a.code, a.verdict = pipeline.Worst(a.code, pipeline.WorstOf(results)), withResults(a.verdict, results)
+	a.code = pipeline.Worst(a.code, pipeline.WorstOf(results))
+	a.verdict = withResults(a.verdict, results)
 	codes := map[string]pipeline.Code{} // that each job's findings call for
 	for _, r := range results {
 		if _, done := codes[r.Job]; !done && r.Job != "" {
@@ -40,7 +41,7 @@ func (a *app) conclude(w session, results []pipeline.Result, took time.Duration)
 	}
 }
 
-// openFindings returns those of a job, as the state has them after some results.
+// openFindings returns a job's open findings, as the state has them after the command's results.
 func (a *app) openFindings(e *pipeline.Engine, q pipeline.AttemptQuery, results []pipeline.Result) health.Open {
 	var attempts []pipeline.Attempt
 	var err error
@@ -55,7 +56,8 @@ func (a *app) openFindings(e *pipeline.Engine, q pipeline.AttemptQuery, results 
 	})
 	open := e.OpenFindings(q, attempts)
 	if n := len(results); n > 0 && results[n-1].Job == q.Job { // the state may not have been able to keep its findings
-		own := slices.DeleteFunc(slices.Clone(results[n-1].Findings), func(f health.Finding) bool { return health.Count(open.Findings, f.Job, f.Kind) > 0 })
+		isStored := func(f health.Finding) bool { return health.Count(open.Findings, f.Job, f.Kind) > 0 }
+		own := slices.DeleteFunc(slices.Clone(results[n-1].Findings), isStored)
 		open.Findings = append(open.Findings, own...)
 	}
 	return open
@@ -86,10 +88,11 @@ func withResults(v health.Verdict, results []pipeline.Result) health.Verdict {
 		if r.Completed() {
 			continue
 		}
-		f := health.Finding{Kind: health.Error, Job: r.Job, Count: 1, Cause: causeOf(r), Remedy: suggest(r.Next)}
+		f := health.Failure(r.Job, causeOf(r), r.Next)
 		i := slices.IndexFunc(failures, func(o health.Finding) bool { return o.Job == f.Job && o.Cause == f.Cause })
 		if i < 0 {
-			i, failures = len(failures), append(failures, f)
+			i = len(failures)
+			failures = append(failures, f)
 		}
 		if r.Key != "" {
 			failures[i].Keys = append(failures[i].Keys, r.Key)
@@ -97,13 +100,6 @@ func withResults(v health.Verdict, results []pipeline.Result) health.Verdict {
 		}
 	}
 	return v.With(failures...)
-}
-
-func suggest(command string) string {
-	if command == "" {
-		return ""
-	}
-	return "Run `" + command + "`"
 }
 
 // codeMeanings stands in for the errors that have no Reason.
@@ -177,7 +173,7 @@ func (c *console) warnOfFindings(printed []pipeline.Result) {
 // maxListedFindings limits the findings in a summary.
 const maxListedFindings = 10
 
-// verdictText returns the end of a summary. It is "" if the verdict is ok, or if errors have said it all.
+// verdictText returns the end of a summary. It is "" if the verdict has no findings but failures.
 func (c *console) verdictText() string {
 	var lines []string
 	for _, f := range c.verdict.Findings {

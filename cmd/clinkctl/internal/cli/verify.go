@@ -76,26 +76,10 @@ func runVerify(a *app, cmd *cobra.Command, arg, key string, opts pipeline.Verify
 		return err
 	}
 	if scope.Job != "" {
-		v.Open = a.withStoredFindings(v.Open, w, pipeline.AttemptQuery{Job: scope.Job, Plan: scope.Plan}, scope.Key)
+		stored := a.openFindings(a.engine(w.state), pipeline.AttemptQuery{Job: scope.Job, Plan: scope.Plan}, nil)
+		v.Open = v.Open.WithStored(stored, scope.Key)
 	}
 	return printVerification(a, cmd, v)
-}
-
-// withStoredFindings adds the findings that only the state has: of one key, or all if that is "".
-func (a *app) withStoredFindings(found health.Open, w session, q pipeline.AttemptQuery, key string) health.Open {
-	stored := a.openFindings(a.engine(w.state), q, nil)
-	found.Findings = slices.DeleteFunc(found.Findings, func(f health.Finding) bool { // the state's have their IDs
-		return slices.ContainsFunc(stored.Accepted, f.Repeats) || slices.ContainsFunc(stored.Findings, f.Repeats)
-	})
-	for _, f := range stored.Findings {
-		if key == "" || slices.Contains(f.Keys, key) {
-			found.Findings = append(found.Findings, f)
-		}
-	}
-	if len(stored.Findings) > 0 || stored.Fails { // its records may be newer than the last commit
-		found.Fails = stored.Fails
-	}
-	return found
 }
 
 func printVerification(a *app, cmd *cobra.Command, v pipeline.Verification) error {

@@ -53,11 +53,13 @@ func compareTables(a *app, cmd *cobra.Command, args []string) error {
 	})
 	code := exitCode(err)
 	if err == nil {
-		v.Open = a.withStoredFindings(v.Open, w, pipeline.AttemptQuery{Job: o.job.Plan.Name, Plan: w.plan, Running: true}, "")
+		stored := a.openFindings(a.engine(w.state), pipeline.AttemptQuery{Job: o.job.Plan.Name, Plan: w.plan, Running: true}, nil)
+		v.Open = v.Open.WithStored(stored, "")
 		err = printVerification(a, cmd, v)
 		code, a.next = a.code, v.Next
 	} else {
-		v.Tables, a.verdict = nil, withResults(a.verdict, []pipeline.Result{failedCommand(a.jobName, err)})
+		v.Tables = nil
+		a.verdict = withResults(a.verdict, []pipeline.Result{failedCommand(a.jobName, err)})
 	}
 	if w.metrics != "" {
 		telemetry.WriteVerifyMetrics(a.engine(w.state), w.metrics, o.job.Plan.Name, code, a.verdict, v.Tables)

@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/passwordcmd"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -80,7 +81,8 @@ func runWorker(a *app, cmd *cobra.Command) error {
 	if w.allowed, err = allowlist.Parse(s.Text(allowOption())); err != nil {
 		return config.UsageErrorf("--allow: %w", err)
 	}
-	if len(w.allowed) == 0 {
+	passwordcmd.Restrict(w.allowed.CheckCommand)
+	if !w.allowed.LimitsServers() {
 		a.log.Warn("any job can make this worker send its credentials, files and environment variables to any server; restrict that with --allow")
 	}
 	scheduler, err := dialTemporal(a, *options)
@@ -100,7 +102,7 @@ func runWorker(a *app, cmd *cobra.Command) error {
 type worker struct {
 	*app
 	taskThreads int
-	allowed     allowlist.List // empty allows everything but getenv
+	allowed     allowlist.List // empty allows everything but getenv and commands
 }
 
 func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c pipeline.Coordination) (string, error) {
@@ -142,7 +144,7 @@ func (w worker) runTask(ctx, stop context.Context, export wiring.Export, task pi
 // newEngine opens an export's state. release must be called even after an error.
 func (w worker) newEngine(stop context.Context, export wiring.Export) (_ *pipeline.Engine, release func(), err error) {
 	a := *w.app
-	if len(w.allowed) > 0 {
+	if w.allowed.LimitsServers() {
 		a.wiring = w.allowed.Restrict(a.wiring)
 	}
 	a.wiring, release = closingStores(a.wiring.StopSourcesWith(stop))
@@ -155,7 +157,7 @@ func (w worker) newEngine(stop context.Context, export wiring.Export) (_ *pipeli
 		return nil, release, err
 	}
 	e := a.engine(state)
-	e.Stop, e.AllowEnv = stop.Done(), w.allowed.CheckEnv
+	e.Stop, e.AllowEnv, e.AllowKeys = stop.Done(), w.allowed.CheckEnv, w.allowed.CheckSecrets
 	return e, release, nil
 }
 

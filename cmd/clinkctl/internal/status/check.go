@@ -14,7 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
-// Problem is something that fails --check.
+// Problem is one reason for --check to fail.
 type Problem struct {
 	Code pipeline.Code
 	Text string
@@ -44,7 +44,8 @@ type Limits struct {
 func Check(scopes []Scope, limits Limits) (Health, error) {
 	var all Listing
 	for _, s := range scopes {
-		all.Runs, all.Open = append(all.Runs, s.Runs...), append(all.Open, s.Open...)
+		all.Runs = append(all.Runs, s.Runs...)
+		all.Open = append(all.Open, s.Open...)
 	}
 	if len(scopes[0].Names) == 0 {
 		all.Runs = withoutFalseStarts(all.Runs)
@@ -56,11 +57,7 @@ func Check(scopes []Scope, limits Limits) (Health, error) {
 	slices.SortStableFunc(problems, worstFirst)
 	found := all.Findings()
 	for _, p := range problems {
-		f := health.Finding{Kind: health.Error, Count: 1, Cause: p.Text}
-		if p.Next != "" {
-			f.Remedy = "Run `" + p.Next + "`"
-		}
-		found = append(found, f)
+		found = append(found, health.Failure("", p.Text, p.Next))
 	}
 	for _, s := range scopes {
 		problems = append(problems, s.findingProblems()...)
@@ -91,12 +88,13 @@ func failures(scopes []Scope, runs []Run, maxAge time.Duration) ([]Problem, erro
 	return problems, nil
 }
 
-// findingProblems returns the findings that fail the check. Two kinds do so under any policy.
+// findingProblems returns the findings that fail the check.
 func (s Scope) findingProblems() (problems []Problem) {
 	for _, open := range s.Open {
 		for _, f := range open.Findings {
-			if open.Fails || f.Kind == health.MissedRows || f.Kind == health.PostponedTable {
-				problems = append(problems, Problem{pipeline.NeedsIntervention, ui.OneLine(f.Job + ": incomplete: " + f.String()), "clinkctl status " + f.Job + s.Engine.Flags})
+			if open.FailsCheck(f) {
+				text := ui.OneLine(f.Job + ": incomplete: " + f.String())
+				problems = append(problems, Problem{pipeline.NeedsIntervention, text, "clinkctl status " + f.Job + s.Engine.Flags})
 			}
 		}
 	}
@@ -172,6 +170,10 @@ func runProblems(runs []Run) (problems []Problem) {
 		}
 		if r.Live && r.Progress.Stuck() {
 			problems = append(problems, stallProblem(r.Job+" "+r.keyText(), r.Progress))
+			continue
+		}
+		if r.State == stateSubmitted {
+			problems = append(problems, r.submissionProblem())
 			continue
 		}
 		if r.State == stateFailed {

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"path"
 	"sync"
+	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -19,7 +20,8 @@ import (
 type clusterStatus struct {
 	Runs     []string          `json:"runs"` // directories; the last is the current one
 	Progress pipeline.Snapshot `json:"progress"`
-	Warnings [][]string        `json:"warnings"` // each a message, then keys and values
+	Warnings [][]string        `json:"warnings"`       // each a message, then keys and values
+	Alive    time.Time         `json:"alive,omitzero"` // the last minute in which there was a coordinator
 }
 
 const maxRelayedWarnings = 100
@@ -78,7 +80,7 @@ func Publish(ctx context.Context, e *pipeline.Engine, submission runstate.Token)
 	save := func() {
 		progress := watch.Snapshot()
 		relay.mu.Lock()
-		relay.status.Progress = progress
+		relay.status.Progress, relay.status.Alive = progress, e.Patience.Now().Truncate(time.Minute)
 		text, _ := json.Marshal(relay.status) // cannot fail
 		relay.mu.Unlock()
 		if !bytes.Equal(text, saved) && e.FS.(ui.ObjectStore).Replace(statusPath(e, submission), text) == nil {

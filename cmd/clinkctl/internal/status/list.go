@@ -91,8 +91,9 @@ func List(e *pipeline.Engine, q Query) (l Listing, _ error) {
 		for i, r := range all {
 			all[i].inFuture = clockskew.InFuture(r.Ended, e.Patience.Now())
 		}
-		all = withUpToDate(e, job, all, upToDate)
+		all = withSubmissions(e, job, withUpToDate(e, job, all, upToDate))
 		slices.SortStableFunc(all, Run.compare)
+		markRestarts(e, all)
 		l.Runs = append(l.Runs, q.requested(job, all, entries, found)...)
 		if len(q.Names) == 0 || slices.Contains(q.Names, job) {
 			earlier := slices.DeleteFunc(attempts, func(a pipeline.Attempt) bool { return a.Latest }) // that is the job's failure

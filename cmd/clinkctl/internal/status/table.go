@@ -121,6 +121,7 @@ func (s Run) keyText() string {
 func (s Run) stateText() string {
 	p := s.Progress
 	switch {
+	case s.State == stateSubmitted:
 	case s.Live && p.Stall != nil:
 		return "stalled (" + s.State + ")"
 	case s.Live && s.State == stateReading && p.Sized():
@@ -137,7 +138,10 @@ func (s Run) stateText() string {
 
 // nextText returns the suggested command, or a note on why there is none.
 func (s Run) nextText() string {
-	if s.Next == "" && s.awaitsWorker {
+	if s.State == stateSubmitted {
+		return "(" + cmp.Or(s.reasonText(), "waiting for a Temporal worker to begin a run") + ")"
+	}
+	if s.Next == "" && s.awaitsWorker && !s.Finished() {
 		return "(waiting for a Temporal worker to take over)"
 	}
 	if s.Next == "" && s.Reason != "" {

@@ -159,7 +159,7 @@ func (s *scheduler) watch(ctx context.Context, w wiring.Workflow) error {
 		if info.GetCloseTime() != nil || len(pending) > 0 && pending[0].GetState() != enums.PENDING_ACTIVITY_STATE_SCHEDULED {
 			idle = 0
 		} else if idle++; idle%int(time.Minute/checkPeriod) == 1 {
-			s.Log.Warn("no worker is polling the task queue, or all are at --max-exports; waiting", "task_queue", info.GetTaskQueue())
+			s.Log.Warn("no worker has taken the export; check that one is running, below --max-exports and able to run it", "task_queue", info.GetTaskQueue())
 		}
 	}
 	return nil
@@ -173,6 +173,9 @@ func (s *scheduler) result(ctx context.Context, id, runID string, value any) err
 			return failed.Details(value)
 		}
 		if failed, ok := errors.AsType[*temporal.WorkflowExecutionError](err); ok {
+			if isDecline(failed) {
+				return fmt.Errorf("workflow %s: %s%.0w", id, reason(failed), pipeline.ErrDeclined)
+			}
 			return fmt.Errorf("workflow %s: %s", id, reason(failed))
 		}
 		if _, gone := errors.AsType[*serviceerror.NotFound](err); err == nil || gone {

@@ -5,7 +5,6 @@ package temporal
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -34,12 +33,12 @@ func (s *scheduler) Serve(ctx context.Context, stop <-chan struct{}, w wiring.Wo
 	newWorker := func(suffix string, slots int) worker.Worker {
 		return worker.New(s.client, s.TaskQueue+suffix, worker.Options{
 			LocalActivityWorkerOnly: slots == 0, DisableWorkflowWorker: slots > 0, MaxConcurrentActivityExecutionSize: slots,
-			BackgroundActivityContext: ctx, WorkerStopTimeout: activityLimit, OnFatalError: func(err error) { fatal <- err },
+			Identity: identity(w.MaxTasks), BackgroundActivityContext: ctx, WorkerStopTimeout: activityLimit, OnFatalError: func(err error) { fatal <- err },
 			// Encoding can keep every core busy, and these histories are cheap to replay elsewhere.
 			DeadlockDetectionTimeout: time.Minute, StickyScheduleToStartTimeout: time.Second,
 		})
 	}
-	a := activities{s, w, draining}
+	a := activities{s, w, draining, &sync.Map{}}
 	workflows, coordinators, tasks := newWorker("", 0), newWorker(coordinateQueue, w.MaxExports), newWorker(stageQueue, w.MaxTasks)
 	registerWorkflows(workflows)
 	coordinators.RegisterActivityWithOptions(a.coordinate, activity.RegisterOptions{Name: coordinateType})
@@ -75,26 +74,40 @@ type activities struct {
 	*scheduler
 	worker   wiring.Worker
 	draining context.Context
+	declined *sync.Map // the errors of recently declined submissions
+}
+
+// unlessDeclined calls work, unless this worker has declined the export within its lease. That spares
+// the job's servers a failed login for each offer.
+func (a activities) unlessDeclined(export wiring.Export, work func() error) error {
+	if earlier, ok := a.declined.Load(export.Submission); ok {
+		return earlier.(error)
+	}
+	err := work()
+	if errors.Is(err, pipeline.ErrDeclined) {
+		err = temporal.NewApplicationError(err.Error(), declineType)
+		a.declined.Store(export.Submission, err)
+		time.AfterFunc(export.Lease, func() { a.declined.Delete(export.Submission) })
+	}
+	return err
 }
 
 func (a activities) coordinate(ctx context.Context, export wiring.Export, retry bool) (results string, err error) {
-	info := activity.GetInfo(ctx)
+	if !export.MayDecline { // the last offer must store its result
+		a.declined.Delete(export.Submission)
+	}
 	var failed wiring.ExportError
-	err = a.heartbeating(ctx, func(ctx, stop context.Context) (err error) {
-		results, err = a.worker.Coordinate(ctx, stop, export, pipeline.Coordination{
-			Workflow: runstate.Workflow{ID: info.WorkflowExecution.ID, Submission: export.Submission},
-			Retry:    retry || info.Attempt > 1,
-			Dispatch: func(wanted context.Context, task pipeline.TaskRef) error {
-				return a.dispatch(ctx, wanted, export, task)
-			},
+	err = a.unlessDeclined(export, func() error {
+		return a.heartbeating(ctx, func(ctx, stop context.Context) (err error) {
+			results, err = a.worker.Coordinate(ctx, stop, export, a.coordination(ctx, stop, export, retry))
+			switch {
+			case errors.As(err, &failed):
+				return nil
+			case err == nil || errors.Is(err, pipeline.ErrInterrupted) || errors.Is(err, pipeline.ErrDeclined):
+				return err
+			}
+			return temporal.NewApplicationError("the workers cannot use the state; check their credentials and endpoint: "+err.Error(), declineType)
 		})
-		if errors.As(err, &failed) {
-			return nil
-		}
-		if err != nil && !errors.Is(err, pipeline.ErrInterrupted) {
-			return temporal.NewApplicationError("the workers cannot use the state; check their credentials and endpoint: "+err.Error(), stateFailure)
-		}
-		return err
 	})
 	if failed != "" {
 		return "", temporal.NewNonRetryableApplicationError(failed.Error(), exportFailure, nil, results)
@@ -102,27 +115,34 @@ func (a activities) coordinate(ctx context.Context, export wiring.Export, retry 
 	return results, err
 }
 
-func (a activities) stage(ctx context.Context, export wiring.Export, task pipeline.TaskRef) error {
-	return a.heartbeating(ctx, func(ctx, stop context.Context) error { return a.worker.RunTask(ctx, stop, export, task) })
+// outageLeases is how long a coordinator waits for a server that is down.
+const outageLeases = 5
+
+func (a activities) coordination(ctx, stop context.Context, export wiring.Export, retry bool) pipeline.Coordination {
+	info := activity.GetInfo(ctx)
+	return pipeline.Coordination{
+		Workflow:    runstate.Workflow{ID: info.WorkflowExecution.ID, Submission: export.Submission},
+		Retry:       retry || info.Attempt > 1,
+		MayDecline:  export.MayDecline,
+		OutageLimit: outageLeases * export.Lease,
+		Slots:       a.slotCounter(ctx),
+		Dispatch: func(wanted context.Context, task pipeline.TaskRef) error {
+			return a.dispatch(ctx, wanted, export, task)
+		},
+		RunHere: func(wanted context.Context, task pipeline.TaskRef) error {
+			stop, cancel := context.WithCancel(stop)
+			defer cancel()
+			defer context.AfterFunc(wanted, cancel)()
+			return a.worker.RunTask(ctx, stop, export, task)
+		},
+	}
 }
 
-// dispatch runs a task's workflow. Once wanted ends, it cancels the workflow and waits for at most a
-// lease, so that the task's last checkpoint is kept and a cleanup finds all of its files.
-func (a activities) dispatch(ctx, wanted context.Context, export wiring.Export, task pipeline.TaskRef) error {
-	id := fmt.Sprintf("clinkctl-%s-%s-%d", task.Job, task.Run, task.Subtask)
-	run, err := a.client.ExecuteWorkflow(ctx, a.startOptions(id, export), taskType, export, task)
-	if err != nil {
-		return a.explain("start a task", err)
+func (a activities) stage(ctx context.Context, export wiring.Export, task pipeline.TaskRef) error {
+	run := func() error {
+		return a.heartbeating(ctx, func(ctx, stop context.Context) error { return a.worker.RunTask(ctx, stop, export, task) })
 	}
-	if err := a.result(wanted, id, run.GetRunID(), nil); err == nil || wanted.Err() == nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, export.Lease)
-	defer cancel()
-	if err := a.client.CancelWorkflow(ctx, id, run.GetRunID()); err != nil {
-		return err // the task stops by itself when the run's lease is released
-	}
-	return a.result(ctx, id, run.GetRunID(), nil)
+	return a.unlessDeclined(export, run)
 }
 
 // heartbeating runs the body of an activity. Cancellation and draining end stop. ctx ends if the

@@ -39,9 +39,11 @@ const (
 	activityLimit = 365 * 24 * time.Hour
 	// maxInterruptions ends an export that keeps losing its coordinator, perhaps by exhausting memory.
 	maxInterruptions = 100
-	// maxStateFailures ends an export whose state the workers cannot use.
-	maxStateFailures = 4
-	stateFailure     = "StateUnavailable"
+	// declineType is the error type of a worker that lacks something, such as access to the state. An
+	// export is offered again for declineLeases, and at least minOffers times as in the workflows of 0.4.0.
+	declineType   = "StateUnavailable"
+	declineLeases = 2
+	minOffers     = 4
 	// exportFailure is the error type of a failed export. Its detail is the name of the results.
 	exportFailure = "ExportFailed"
 )
@@ -59,15 +61,27 @@ func registerWorkflows(r registry) {
 // exportFailure, and is not retried.
 func exportWorkflow(ctx workflow.Context, export wiring.Export) (results string, err error) {
 	ctx = withActivity(ctx, coordinateQueue, export.Lease, maxInterruptions)
-	for try := 1; ; try++ {
-		err := workflow.ExecuteActivity(ctx, coordinateType, export, try > 1).Get(ctx, &results)
-		if failure, ok := errors.AsType[*temporal.ApplicationError](err); !ok || failure.Type() != stateFailure || try == maxStateFailures {
+	var waited time.Duration
+	for offer := 1; ; offer++ {
+		export.MayDecline = offer < minOffers || waited < declineLeases*export.Lease
+		err := workflow.ExecuteActivity(ctx, coordinateType, export, offer > 1).Get(ctx, &results)
+		if !isDecline(err) || !export.MayDecline {
 			return results, err
 		}
-		if err := workflow.Sleep(ctx, time.Duration(try)*export.Lease/10); err != nil {
+		if offer == minOffers && workflow.GetVersion(ctx, "more-offers", workflow.DefaultVersion, 1) == workflow.DefaultVersion {
+			return results, err
+		}
+		pause := max(time.Second, time.Duration(offer)*export.Lease/200) // about 30 offers with any long lease
+		if err := workflow.Sleep(ctx, pause); err != nil {
 			return "", err
 		}
+		waited += pause
 	}
+}
+
+func isDecline(err error) bool {
+	failure, ok := errors.AsType[*temporal.ApplicationError](err)
+	return ok && failure.Type() == declineType
 }
 
 // taskWorkflow executes a task once. The coordinator retries under a new subtask number.
@@ -82,6 +96,6 @@ func withActivity(ctx workflow.Context, queue string, lease time.Duration, attem
 		HeartbeatTimeout:    lease,
 		WaitForCancellation: true,
 		RetryPolicy: &temporal.RetryPolicy{InitialInterval: time.Second, BackoffCoefficient: 1, MaximumAttempts: attempts,
-			NonRetryableErrorTypes: []string{stateFailure}},
+			NonRetryableErrorTypes: []string{declineType}},
 	})
 }

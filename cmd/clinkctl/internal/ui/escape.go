@@ -15,7 +15,7 @@ import (
 // includes a file or column name then cannot command a terminal or end a line.
 func EscapeLine(text string) string { return shell.Escape(text) }
 
-// EscapeLines is escapeLine for a message of several lines. It indents all but the first, so that a
+// EscapeLines is EscapeLine for a message of several lines. It indents all but the first, so that a
 // newline in a name cannot forge a message or a suggested command.
 func EscapeLines(text string) string {
 	lines := strings.Split(text, "\n")

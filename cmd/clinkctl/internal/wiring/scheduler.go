@@ -18,6 +18,10 @@ type Scheduler interface {
 	Start(ctx context.Context, id string, submit func() (Export, error)) (Workflow, error)
 	// Wait returns the result of Worker.Coordinate, even after an ExportError. Ending ctx does not affect the workflow.
 	Wait(ctx context.Context, w Workflow) (string, error)
+	// Dispatch has some worker call Worker.RunTask, and waits for it. Ending ctx withdraws the task.
+	Dispatch(ctx context.Context, export Export, task pipeline.TaskRef) error
+	// Workers returns the number of tasks that each polling worker can run at once, or 0 if it does not say.
+	Workers(ctx context.Context) ([]int, error)
 	// Serve runs a worker until stop closes and its work has drained, or ctx ends.
 	Serve(ctx context.Context, stop <-chan struct{}, w Worker) error
 	Close()
@@ -38,6 +42,8 @@ type Export struct {
 	// FailWorkflow makes a failed export fail its workflow. Released clients do not set it, because
 	// they read results only from a completed one.
 	FailWorkflow bool `json:"fail_workflow,omitempty"`
+	// MayDecline is set by a workflow that will offer the export again. See pipeline.Coordination.
+	MayDecline bool `json:"may_decline,omitempty"`
 }
 
 // ExportError is the error of Worker.Coordinate for an export that has results, but failed. The
@@ -54,7 +60,7 @@ type Workflow struct {
 }
 
 // Worker is what a worker process does. Both functions end gracefully when stop does, and at once
-// when ctx does.
+// when ctx does. Either may return pipeline.ErrDeclined.
 type Worker struct {
 	Coordinate func(ctx, stop context.Context, export Export, c pipeline.Coordination) (string, error)
 	RunTask    func(ctx, stop context.Context, export Export, task pipeline.TaskRef) error

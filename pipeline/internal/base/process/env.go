@@ -22,18 +22,19 @@ import (
 
 // Env is a command's connectors, clock, log and limits. pipeline.Engine documents the fields.
 type Env struct {
-	Catalog  Catalog
-	Retry    publish.RetryPolicy
-	Random   io.Reader
-	Log      *slog.Logger
-	Stop     <-chan struct{}
-	Workers  int
-	Wait     time.Duration
-	Process  Identity
-	Progress *outcome.Progress
-	Flags    string
-	Getenv   func(string) string
-	AllowEnv func(name string) error
+	Catalog   Catalog
+	Retry     publish.RetryPolicy
+	Random    io.Reader
+	Log       *slog.Logger
+	Stop      <-chan struct{}
+	Workers   int
+	Wait      time.Duration
+	Process   Identity
+	Progress  *outcome.Progress
+	Flags     string
+	Getenv    func(string) string
+	AllowEnv  func(name string) error
+	AllowKeys func(references []string) error
 }
 
 // LockPoll is the interval between attempts to take a lock.

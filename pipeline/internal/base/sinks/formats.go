@@ -66,7 +66,12 @@ func (opener *Opener) WithStagers(p plan.Plan, run runstate.Token, open []*featu
 				return nil, fmt.Errorf("run %s was started by a newer clinkctl: resume it with that version", run)
 			}
 		}
-		all[i] = open[i].Formatted(w, head)
+		if s.PGP != nil {
+			if all[i], err = opener.encrypting(p, s, open[i]); err != nil {
+				return nil, err
+			}
+		}
+		all[i] = all[i].Formatted(w, head)
 	}
 	return all, nil
 }

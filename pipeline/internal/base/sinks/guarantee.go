@@ -88,10 +88,11 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 	return text, nil
 }
 
-// CheckCondition fails if the job requires exactly_once and the server of a file destination provides
-// it only under a condition.
+// CheckCondition fails if the job requires exactly_once and a destination's server provides it only
+// under a condition. Of a table's conditions, only a risk counts, and not a time limit.
 func CheckCondition(p plan.Plan, s plan.Sink, condition string) error {
-	if !p.ExactlyOnce || condition == "" || s.Records != nil {
+	counts := s.Records == nil || strings.HasPrefix(condition, "barring ")
+	if !p.ExactlyOnce || condition == "" || !counts {
 		return nil
 	}
 	return outcome.Failf(outcome.Usage, "", "destination %s provides %s %s, but the job requires guarantee: %[2]s; remove that setting, or see clinkctl doctor for the cause", s.To, LabelKeyed, condition)

@@ -2,8 +2,10 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -76,8 +78,8 @@ func (c connection) decode(s server, getenv func(string) string, worker string) 
 		url = strings.TrimSpace(getenv(s.Env))
 	}
 	if parsed, err := c.parseURL(url); err != nil || parsed.Address != s.Address {
-		return outcome.Failf(outcome.Usage, "", "the environment variable %s on worker %s is unset or names another server; set it to a URL of %s",
-			s.Env, worker, s.Address)
+		err := fmt.Errorf("the environment variable %s on worker %s is unset or names another server; set it to a URL of %s", s.Env, worker, s.Address)
+		return outcome.Fail(outcome.Usage, "", cause.Unequipped(err))
 	}
 	*c.url = url
 	return nil

@@ -2,6 +2,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -42,6 +44,17 @@ type Coordination struct {
 	// ctx ends, it asks the task to stop and waits a bounded time. After an error, the task may
 	// still be running.
 	Dispatch func(ctx context.Context, task TaskRef) error
+
+	// The other fields are optional.
+
+	// RunHere calls RunTask on another engine of this process, for a task that no worker has taken.
+	RunHere func(ctx context.Context, task TaskRef) error
+	// Slots returns the number of tasks that all workers together can run at once. It is called often.
+	Slots func() int
+	// MayDecline returns ErrDeclined instead of a result if this worker lacks something, such as a variable.
+	MayDecline bool
+	// OutageLimit is how long to wait for a server that cannot be reached.
+	OutageLimit time.Duration
 }
 
 // coordination is the state of Coordinate, and the executor that stages through remote tasks.
@@ -51,9 +64,12 @@ type coordination struct {
 	bound   int   // number of run-<n> files
 	bindErr error // this execution could not record a run, so it must not report a result
 
-	plan     plan.Plan    // the submission's
-	lastTask atomic.Int64 // highest subtask number in use
-	running  atomic.Int64 // staging tasks
+	plan     plan.Plan     // the submission's
+	lastTask atomic.Int64  // highest subtask number in use
+	running  atomic.Int64  // staging tasks
+	window   window        // limits the tasks in flight
+	idle     chan struct{} // holds a token unless the coordinator is reading
+	declines sync.Map      // the reasons that have been logged
 }
 
 // binding records that a run belongs to a submission. Without it, a repeated coordinator would
@@ -66,6 +82,13 @@ type binding struct {
 // ErrInterrupted means that a coordinator was stopped or superseded and should be executed again.
 var ErrInterrupted = errors.New("the coordinator was interrupted")
 
+// ErrDeclined means that this worker lacks something, so another should take the submission or task.
+var ErrDeclined = errors.New("handed the work back")
+
+func (node *Node) decline(err error) error {
+	return fmt.Errorf("worker %s %w: %s", node.Process.Host, ErrDeclined, cmp.Or(outcome.Cause(err), "it lacks credentials"))
+}
+
 // clusterPoll is how often the processes of a cluster exchange progress and check whether to stop.
 const clusterPoll = 2 * time.Second
 
@@ -75,7 +98,14 @@ func (node *Node) Coordinate(ctx context.Context, c Coordination) (string, error
 	id := c.Workflow.Submission
 	s, err := node.loadSubmission(id)
 	conclude := func(results []outcome.Result) (string, error) {
-		attempts.Log{Store: node.Store}.Requested(attempts.Request{Plan: s.Plan, Key: s.Key, Again: s.Again}, id.Began(), results)
+		log, own := attempts.Log{Store: node.Store}, results[len(results)-1]
+		if c.MayDecline && !own.Completed() && cause.OfProcess(own.Err()) {
+			log.Resumed(results[:len(results)-1])
+			err := node.decline(own.Err())
+			node.Log.Warn("waiting for another worker", "reason", err)
+			return "", err
+		}
+		log.Requested(s.request(), id.Began(), results)
 		return node.storeResults(id, results)
 	}
 	if _, refused := errors.AsType[*outcome.Failure](err); refused {
@@ -84,33 +114,40 @@ func (node *Node) Coordinate(ctx context.Context, c Coordination) (string, error
 	if err != nil {
 		return "", err
 	}
-	executor := &coordination{Coordination: c, node: node, plan: s.Plan}
+	executor := &coordination{Coordination: c, node: node, plan: s.Plan, idle: make(chan struct{}, 1)}
+	executor.idle <- struct{}{}
 	node.Runner.Executor, node.Runner.Workflow, node.Runner.OnBind, node.Wait = executor, &executor.Workflow, executor.bindRun, time.Duration(s.Wait)
 	if c.Retry {
 		node.Wait = math.MaxInt64
 	}
-	abandoned := func() bool {
-		_, err := node.Store.FS.Stat(path.Join(node.SubmissionDir(id), "stop"))
-		return err == nil // the next poll tries again, and an aborted run stays aborted
-	}
-	defer node.stopWhen(abandoned)()
+	defer node.stopWhen(executor.abandoned)()
 	results, err := executor.runSubmission(remote.WithScanner(ctx, executor.scan), s)
 	if err != nil {
 		return "", err
 	}
 	switch own := &results[len(results)-1]; {
 	case own.Code == outcome.Done || own.Code == outcome.BadData:
-	case abandoned():
+	case executor.abandoned():
 		code := outcome.Unavailable
 		if _, published := own.PublishedRows(); published || own.State() != nil && own.State().Decision == runstate.Commit {
 			code = outcome.Incomplete
 		}
-		*own = s.failure(outcome.Failf(code, "", "the export was stopped by `clinkctl abandon`"))
+		*own = s.failure(outcome.Failf(code, "", "the export was stopped by `clinkctl abandon`").Because(cause.Abandoned))
 		return node.storeResults(id, results)
 	case node.Stopped() || ctx.Err() != nil || errors.Is(own.Err(), vfs.ErrFenced) || executor.bindErr != nil:
 		return "", ErrInterrupted
 	}
 	return conclude(results)
+}
+
+// abandoned reports whether abandon has asked the coordinator to stop.
+func (c *coordination) abandoned() bool {
+	_, err := c.node.Store.FS.Stat(path.Join(c.node.SubmissionDir(c.Workflow.Submission), stopFile))
+	return err == nil // the next poll tries again, and an aborted run stays aborted
+}
+
+func (s Submission) request() attempts.Request {
+	return attempts.Request{Plan: s.Plan, Key: s.Key, Again: s.Again}
 }
 
 func (s Submission) failure(err error) outcome.Result {
@@ -133,25 +170,14 @@ func (c *coordination) runSubmission(ctx context.Context, s Submission) ([]outco
 			return []outcome.Result{r}, nil
 		}
 	}
+	if c.abandoned() {
+		return []outcome.Result{s.failure(cause.Abandoned)}, nil
+	}
 	s.Plan, err = node.WithEnv(s.Plan)
 	if err != nil {
 		return []outcome.Result{s.failure(outcome.Fail(outcome.Usage, "", err))}, nil
 	}
 	return c.runRestarting(ctx, s), nil
-}
-
-// runRestarting calls Run, and repeats that if a job that fans out has lost its snapshot.
-func (c *coordination) runRestarting(ctx context.Context, s Submission) (results []outcome.Result) {
-	for restarts := 0; ; restarts++ {
-		results = append(results, c.node.Run(ctx, s.Plan, s.Key, s.Again)...)
-		own := results[len(results)-1]
-		lost := own.Code == outcome.Unavailable && own.Outcome == runstate.Aborted && errors.Is(own.Err(), remote.ErrDisconnected)
-		if !lost || s.Plan.Indivisible() != "" || restarts == maxSnapshotRestarts || c.node.Stopped() {
-			return results
-		}
-		c.node.Log.Warn("the connection to the source was lost; starting over with a new snapshot", "run", own.Run)
-		results = results[:len(results)-1]
-	}
 }
 
 func (c *coordination) nextBinding() string {
@@ -170,6 +196,9 @@ func (c *coordination) lastBinding() (last binding, err error) {
 
 // bindRun records the submission's run. Of concurrent executions, only one succeeds.
 func (c *coordination) bindRun(id runstate.Token, line []byte) error {
+	if c.abandoned() { // a new run would outlive the abandon, and the job's next run would finish it
+		return cause.Abandoned
+	}
 	if c.bindErr = c.node.putJSON(c.nextBinding(), binding{id, string(line)}); c.bindErr == nil {
 		c.bound++
 	}
@@ -221,7 +250,7 @@ func (node *Node) StopCoordinator(ctx context.Context, r runstore.Entry) (runsto
 		return r, nil
 	}
 	node.Log.Info("stopping the run's workflow", "workflow", s.Workflow().ID)
-	if err := node.putJSON(path.Join(node.SubmissionDir(s.Workflow().Submission), "stop"), true); err != nil {
+	if err := node.stopSubmission(s.Workflow().Submission); err != nil {
 		return r, err
 	}
 	for start := node.Retry.Now(); r.Open(); {

@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"io/fs"
 	"path"
 	"slices"
 	"strconv"
@@ -30,7 +27,7 @@ import (
 
 // The size and number of remote tasks.
 const (
-	minFanOut     = 64      // tasks in flight, unless the plan has more subtasks
+	tasksPerSlot  = 10      // so that the slowest of the last ones does not set the time
 	minSplitBytes = 1 << 20 // however many subtasks the plan has
 	maxTaskBytes  = 1 << 30 // unless one split is larger
 	maxTaskRanges = 256
@@ -43,19 +40,17 @@ const (
 	pollsPerSecond = 8 // progress requests of all tasks together
 )
 
-func fanOut(p plan.Plan) int { return max(minFanOut, p.Subtasks) }
-
 // clusterSplitBytes returns the split size for a source of total bytes. Splitting a text file means
 // reading it, so files are left whole if there are enough of them.
-func clusterSplitBytes(p plan.Plan, total int64) int64 {
+func clusterSplitBytes(p plan.Plan, total int64, tasks int) int64 {
 	least := min(remote.MinTaskBytes, total/int64(max(1, p.Subtasks))+1)
-	return cmp.Or(p.Source.SplitBytes, max(least, total/int64(fanOut(p))+1, minSplitBytes))
+	return cmp.Or(p.Source.SplitBytes, max(least, total/int64(tasks)+1, minSplitBytes))
 }
 
 // groupTasks divides ranges into tasks of consecutive ranges.
-func groupTasks(s *streams.Stream, open []runstate.Range) (tasks [][]runstate.Range) {
-	total := s.Size(open)
-	target := min(maxTaskBytes, max(clusterSplitBytes(s.Plan, total), total/maxSmallTasks))
+func (c *coordination) groupTasks(s *streams.Stream, open []runstate.Range) (tasks [][]runstate.Range) {
+	total, wanted := s.Size(open), max(c.fanOut(), tasksPerSlot*c.slots())
+	target := min(maxTaskBytes, max(clusterSplitBytes(s.Plan, total, wanted), total/int64(max(maxSmallTasks, wanted))))
 	var bytes int64
 	for _, r := range open {
 		last, size := len(tasks)-1, s.Source.Size(r)
@@ -91,7 +86,7 @@ func (c *coordination) Split(ctx context.Context, s *streams.Stream, bytes int64
 		}
 	}
 	if d := divisible(s); d != nil {
-		return d.SplitAt(ctx, clusterSplitBytes(s.Plan, bytes))
+		return d.SplitAt(ctx, clusterSplitBytes(s.Plan, bytes, c.fanOut()))
 	}
 	if e := c.exporter(s); e != nil {
 		return c.splitSnapshot(ctx, s, e)
@@ -123,6 +118,9 @@ func (c *coordination) Stage(ctx context.Context, ar *run.Active, all []*streams
 			return err
 		}
 	}
+	if c.abandoned() { // since the last poll
+		return publish.ErrStopped
+	}
 	return nil
 }
 
@@ -136,9 +134,14 @@ func (c *coordination) dispatch(ctx context.Context, ar *run.Active, s *streams.
 	c.node.Progress.Combine()
 	c.node.Progress.Assign(0, s.Size(open))
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(fanOut(s.Plan))
-	for _, ranges := range groupTasks(s, open) {
-		group.Go(func() error { return d.stage(ctx, ranges) })
+	for _, ranges := range c.groupTasks(s, open) {
+		if err := c.window.acquire(ctx, c.fanOut); err != nil {
+			return cmp.Or(group.Wait(), err)
+		}
+		group.Go(func() error {
+			defer c.window.release()
+			return d.stage(ctx, ranges)
+		})
 	}
 	return group.Wait()
 }
@@ -184,6 +187,7 @@ func (c *coordination) newDispatcher(ctx context.Context, ar *run.Active, stream
 // stage dispatches tasks until the ranges are covered. Each continues after the last one's units.
 func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 	node := d.node
+	var delay time.Duration // before the workers are asked again
 	for failures, losses := 0, 0; len(ranges) > 0; {
 		if node.Stopped() {
 			return publish.ErrStopped
@@ -195,11 +199,15 @@ func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 		if err != nil {
 			return err
 		}
-		if err := t.execute(ctx); err != nil {
+		if err := t.execute(ctx, delay); err != nil {
 			return err
 		}
 		if ranges = t.rest; t.units > 0 {
 			failures, losses = 0, 0
+		}
+		if t.wasDeclined {
+			delay = longerDelay(delay)
+			continue
 		}
 		if err = t.result.err(); err != nil {
 			failures++
@@ -216,133 +224,6 @@ func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 		if err != nil && len(ranges) > 0 && ctx.Err() == nil && !node.Stopped() {
 			node.Log.Warn("a task failed; scheduling the rest of its work again", "run", d.active.ID(), "error", err)
 			_ = node.Retry.Sleep(ctx, time.Second<<failures/2) // the loop checks ctx
-		}
-	}
-	return nil
-}
-
-// remoteTask is the coordinator's view of one task.
-type remoteTask struct {
-	*dispatcher
-	ref      TaskRef
-	assigned []runstate.Range
-	rest     []runstate.Range // not journaled yet
-	units    int              // journaled
-	rows     int64            // in those units
-	shown    outcome.Share    // added to the command's progress
-	result   taskResult
-	lost     error // why there is no result
-}
-
-func (d *dispatcher) newTask(ranges []runstate.Range) (_ *remoteTask, err error) {
-	b, spec := d.active.State().Begun, d.template
-	spec.Ranges, spec.Rejected = ranges, d.rejected.Load()
-	spec.Splits = d.stream.Splits[ranges[0].Split : ranges[len(ranges)-1].Split+1]
-	if d.exported != nil {
-		spec.Snapshot = d.exported[ranges[0].Split]
-	} else if spec.Source, err = divisible(d.stream).Subset(spec.Splits); err != nil {
-		return nil, err
-	}
-	ref, err := d.putTask(b.Job, b.Run, spec)
-	return &remoteTask{dispatcher: d, ref: ref, assigned: ranges, rest: slices.Clone(ranges)}, err
-}
-
-// putTask stores a task under a subtask number that no process has used.
-func (c *coordination) putTask(job string, id runstate.Token, spec taskSpec) (TaskRef, error) {
-	for {
-		ref := TaskRef{Job: job, Run: id, Subtask: int(c.lastTask.Add(1))}
-		if err := c.node.putJSON(c.node.taskFile(ref, "task"), spec); !errors.Is(err, fs.ErrExist) {
-			return ref, err
-		}
-	}
-}
-
-// execute dispatches the task and journals its units. It returns only the coordinator's own errors.
-// Units that the task stores after execute has returned are never used.
-func (t *remoteTask) execute(ctx context.Context) error {
-	node := t.node
-	dispatchErr, err := t.wait(ctx)
-	if err != nil {
-		return err
-	}
-	found, err := node.findJSON(node.taskFile(t.ref, "result"), &t.result)
-	if err != nil {
-		return err
-	}
-	if !found {
-		t.lost = cmp.Or(dispatchErr, errors.New("the task left no result"))
-	}
-	for _, w := range t.result.Warnings {
-		if _, repeated := t.warned.LoadOrStore(w, true); !repeated {
-			node.Log.Warn(w)
-		}
-	}
-	err = t.collect()
-	t.show(outcome.Share{Bytes: t.stream.Size(t.assigned) - t.stream.Size(t.rest), Rows: t.rows})
-	return err
-}
-
-// wait follows the task until Dispatch returns.
-func (t *remoteTask) wait(ctx context.Context) (dispatchErr, err error) {
-	node := t.node
-	t.running.Add(1)
-	defer t.running.Add(-1)
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	done := make(chan error)
-	go func() { done <- t.Dispatch(ctx, t.ref) }()
-	for err == nil && !node.Stopped() {
-		select {
-		case dispatchErr = <-done:
-			return dispatchErr, nil
-		case <-node.Stop:
-		case <-time.After(max(clusterPoll, time.Duration(t.running.Load())*time.Second/pollsPerSecond)):
-			var progress outcome.Share
-			if node.getJSON(node.taskFile(t.ref, "progress"), &progress) != nil {
-				continue // it is advisory, and absent while the task is queued
-			}
-			if t.show(progress); progress.Units > int64(t.units) {
-				err = t.collect()
-			}
-		}
-	}
-	cancel()
-	return <-done, err
-}
-
-func (t *remoteTask) show(now outcome.Share) {
-	t.node.Progress.Read(t.stream.FirstSplit, now.Bytes-t.shown.Bytes, now.Rows-t.shown.Rows)
-	t.shown = now
-}
-
-// collect journals the units that the task has stored since the last call.
-func (t *remoteTask) collect() error {
-	// A query may return its rows in another order each time, so no task could continue this one.
-	if t.exported != nil && !t.result.SplitRead {
-		return nil
-	}
-	for len(t.rest) > 0 {
-		var u runstate.Unit
-		if found, err := t.node.findJSON(t.node.taskFile(t.ref, unitFile(t.units+1)), &u); !found {
-			return err
-		}
-		if t.units == 0 {
-			u.Assigned = t.assigned
-		}
-		for _, r := range u.Ranges {
-			if len(t.rest) == 0 || r.Split != t.rest[0].Split || r.From != t.rest[0].From {
-				return fmt.Errorf("task %d staged a range that it was not assigned", t.ref.Subtask)
-			}
-			if t.rest[0].From = r.To; r.End || r.To == t.rest[0].To {
-				t.rest = t.rest[1:]
-			}
-		}
-		if err := t.active.Journal.Append(runstate.Record{Prepared: new(t.stream.ForJournal(u))}); err != nil {
-			return err
-		}
-		t.units, t.rows = t.units+1, t.rows+u.Rows
-		if err := t.stream.Plan.CheckRejects(t.rejected.Add(u.Rejected), nil); err != nil {
-			return err
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"time"
 
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/remote"
@@ -12,26 +13,30 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
-// scan is a remote.Scanner. No run exists yet, so the task's files are in the submission's directory.
-func (c *coordination) scan(ctx context.Context, p plan.Plan, scan remote.Scan) *remote.Scanned {
+// scan is a remote.Scanner. No run may exist yet, so the task's files are in the submission's directory.
+func (c *coordination) scan(ctx context.Context, p plan.Plan, scan remote.Scan) json.RawMessage {
+	ctx, cancel := c.node.untilStopped(ctx)
+	defer cancel()
 	text, err := json.Marshal(p)
-	if err != nil || c.node.Stopped() {
+	if err != nil || c.node.Stopped() || c.window.acquire(ctx, c.fanOut) != nil {
 		return nil
 	}
+	defer c.window.release()
 	id := c.Workflow.Submission
-	ref, err := c.putTask(SubmissionsDir, id, taskSpec{Submission: id, Plan: text, Scan: &scan})
-	if err == nil {
-		wanted, cancel := c.node.untilStopped(ctx)
-		defer cancel()
-		err = c.Dispatch(wanted, ref)
+	spec := taskSpec{Submission: id, Plan: text, Scan: &scan}
+	ref, err := c.putTask(SubmissionsDir, id, spec)
+	for delay := time.Duration(0); err == nil; delay = longerDelay(delay) {
+		if err = c.place(ctx, ref, delay); !c.declined(ctx, ref, err) {
+			break
+		}
+		ref, err = c.putTask(SubmissionsDir, id, spec)
 	}
 	var result taskResult
 	if err == nil {
 		err = c.node.getJSON(c.node.taskFile(ref, "result"), &result)
 	}
-	if err != nil || result.Scanned == nil {
+	if result.Scanned == nil && ctx.Err() == nil {
 		c.node.Log.Info("a worker did not scan its source files, so the coordinator will", "task", ref.Subtask, "error", cmp.Or(err, result.err()))
-		return nil
 	}
 	stall.From(ctx).Advance()
 	return result.Scanned
@@ -51,27 +56,20 @@ func (node *Node) untilStopped(ctx context.Context) (context.Context, context.Ca
 }
 
 // scanTask executes a task that has a Scan.
-func (node *Node) scanTask(ctx context.Context, spec taskSpec) (*remote.Scanned, error) {
+func (node *Node) scanTask(ctx context.Context, spec taskSpec) (json.RawMessage, error) {
 	ctx, cancel := node.untilStopped(ctx)
 	defer cancel()
 	p, err := decodeSharedPlan(spec.Plan)
+	if err == nil {
+		p, err = node.WithEnv(p)
+	}
 	if err != nil {
 		return nil, err
 	}
-	var found remote.Scanned
-	if inventory := source.InventoryOf(node.Catalog.Sources()); inventory != nil && spec.Scan.Hash != nil {
-		err = inventory.Hash(ctx, p, spec.Scan.Hash)
-		for _, f := range spec.Scan.Hash {
-			found.Digests = append(found.Digests, f.Digest)
-		}
-		return &found, err
+	files, ok := source.InventoryOf(node.Catalog.Sources()).(remote.Scannable)
+	if !ok {
+		return nil, errors.ErrUnsupported
 	}
 	p.Vars = p.RunVars("", spec.Submission) // no row is decoded, so any values will do
-	src, _, err := node.Catalog.Sources().Reopen(ctx, p, spec.Scan.Split, nil, nil)
-	d, ok := src.(source.Divisible)
-	if err != nil || !ok {
-		return nil, cmp.Or(err, errors.ErrUnsupported)
-	}
-	found.Splits, err = d.SplitAt(ctx, spec.Scan.SplitBytes)
-	return &found, err
+	return files.Scan(ctx, p, *spec.Scan)
 }

@@ -26,10 +26,8 @@ import (
 // coordinator, on the connection that holds the snapshot, and remote tasks take its large splits from
 // one queue. Then the coordinator stages whatever is left, as a local run would.
 
-const (
-	splitsPerConnection = 4 // at most; they let a fast worker take more of a table
-	maxSnapshotRestarts = 3
-)
+// splitsPerConnection is an upper limit. More than one lets a fast worker take more of a table.
+const splitsPerConnection = 4
 
 // exporter returns a stream's source if remote tasks may be able to join its snapshot, and otherwise nil.
 func (c *coordination) exporter(s *streams.Stream) remote.Exporter {
@@ -128,7 +126,9 @@ func (c *coordination) stageExported(ctx context.Context, ar *run.Active, splits
 	var failed atomic.Int64
 	tasks, stageHere := int64(c.plan.Subtasks-1), ar.RangeStager()
 	group, ctx := errgroup.WithContext(ctx)
+	<-c.idle
 	group.Go(func() error {
+		defer func() { c.idle <- struct{}{} }()
 		for s, ok := splits[0], true; ok && failed.Load() < tasks; s, ok = <-queue {
 			if err := stageHere(ctx, s.stream, s.whole); err != nil {
 				return err

@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -35,6 +37,7 @@ type clusterState interface {
 	Put(name string, data []byte) error
 	Replace(name string, data []byte) error
 	Lease(dir string) (int, error)
+	Delete(ctx context.Context, name string) error
 }
 
 // Submission holds the arguments of an export, and the time to wait for its lock.
@@ -136,14 +139,14 @@ func (node *Node) loadSubmission(id runstate.Token) (s Submission, err error) {
 // export the wrong data, so unknown fields are an error.
 func decodeSharedPlan(text []byte) (plan.Plan, error) {
 	p, err := plan.Decode(text)
-	return p, cmp.Or(err, decodeStrict(text, &plan.Plan{}), p.CheckShared())
+	return p, cmp.Or(decodeStrict(text, &plan.Plan{}), err, p.CheckShared())
 }
 
 func decodeStrict(text []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
-		return fmt.Errorf("%w; use the same clinkctl version for clients and workers", err)
+		return cause.Unequipped(fmt.Errorf("%w; use the same clinkctl version for clients and workers", err))
 	}
 	return nil
 }
@@ -177,7 +180,19 @@ func (node *Node) storeResults(id runstate.Token, results []outcome.Result) (str
 // SubmissionPending reports whether a submission is known to have neither ended nor been abandoned.
 func (node *Node) SubmissionPending(id runstate.Token) bool {
 	names, err := node.Store.List(node.SubmissionDir(id))
-	return err == nil && len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return name == "stop" || strings.HasPrefix(name, resultPrefix) })
+	return err == nil && len(names) > 0 && !slices.ContainsFunc(names, endsSubmission)
+}
+
+// stopFile, in a submission's directory, asks its coordinator to stop.
+const stopFile = "stop"
+
+func (node *Node) stopSubmission(id runstate.Token) error {
+	return node.putJSON(path.Join(node.SubmissionDir(id), stopFile), true)
+}
+
+// endsSubmission reports whether a submission with a file of that name needs no coordinator.
+func endsSubmission(name string) bool {
+	return name == stopFile || strings.HasPrefix(name, resultPrefix)
 }
 
 // SubmissionResults reads the results that Coordinate stored under name.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
@@ -43,6 +44,9 @@ type TaskRef struct {
 	Subtask int            `json:"subtask"`
 }
 
+// errTaskTaken is the error of RunTask for a task that another execution has claimed.
+var errTaskTaken = errors.New("has already been started")
+
 func (node *Node) taskFile(ref TaskRef, name string) string {
 	return path.Join(node.Store.Dir, ref.Job, string(ref.Run), TasksDir, strconv.Itoa(ref.Subtask), name)
 }
@@ -67,6 +71,7 @@ type taskSpec struct {
 	// A worker of a release that lacks these fields refuses the task, and the coordinator does its work.
 	Snapshot json.RawMessage `json:"snapshot,omitempty"` // in place of Source, for remote.Importer
 	Scan     *remote.Scan    `json:"scan,omitempty"`     // in place of staging
+	Check    bool            `json:"check,omitempty"`    // likewise; see AskWorker
 }
 
 // taskResult carries a task's error to the coordinator, with what determines its exit code.
@@ -78,7 +83,7 @@ type taskResult struct {
 	Causes   []string          `json:"causes,omitempty"` // keys of permanentErrors
 
 	SplitRead bool            `json:"split_read,omitempty"` // the units cover taskSpec.Snapshot
-	Scanned   *remote.Scanned `json:"scanned,omitempty"`
+	Scanned   json.RawMessage `json:"scanned,omitempty"`
 }
 
 // permanentErrors are the errors, besides bad data, that another worker would meet too.
@@ -125,7 +130,7 @@ func (e *taskError) Is(target error) bool {
 
 // RunTask executes a task of Coordination.Dispatch, at most once. When Stop closes, it ends after
 // the current checkpoint. Staging errors go to the coordinator through the state, so the returned
-// error never quotes a row.
+// error never quotes a row. It is ErrDeclined if another worker might succeed.
 func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 	state, err := node.clusterState()
 	if err != nil {
@@ -133,21 +138,25 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 	}
 	var spec taskSpec
 	if err := node.getJSON(node.taskFile(ref, "task"), &spec); err != nil {
-		return err
+		return fmt.Errorf("worker %s: %w", node.Process.Host, err)
 	}
 	claim := fmt.Sprintf("%s %d %s", node.Process.Host, node.Process.PID, rand.Text())
 	if err := node.putJSON(node.taskFile(ref, "claim"), claim); errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("task %d of run %s has already been started", ref.Subtask, ref.Run)
+		return fmt.Errorf("task %d of run %s %w", ref.Subtask, ref.Run, errTaskTaken)
 	} else if err != nil {
 		return err
 	}
 	var result taskResult
-	if spec.Scan != nil {
-		result.Scanned, err = node.scanTask(ctx, spec)
+	if spec.Check || spec.Scan != nil {
+		if spec.Check {
+			err = node.checkTask(ctx, spec)
+		} else {
+			result.Scanned, err = node.scanTask(ctx, spec)
+		}
 		if err != nil {
 			result = taskResult{Error: outcome.WithoutValues(err)}
 		}
-		return node.putJSON(node.taskFile(ref, "result"), result)
+		return node.endTask(ref, result, err)
 	}
 	defer node.stopWhen(func() bool {
 		if progress := node.Progress.Snapshot().Share; progress != (outcome.Share{}) {
@@ -174,7 +183,15 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 	if err != nil && !stopped {
 		result.setError(fmt.Errorf("worker %s: %w", node.Process.Host, err))
 	}
-	return node.putJSON(node.taskFile(ref, "result"), result)
+	return node.endTask(ref, result, err)
+}
+
+// endTask stores the result of a task that has ended with failure, which may be nil.
+func (node *Node) endTask(ref TaskRef, result taskResult, failure error) error {
+	if err := node.putJSON(node.taskFile(ref, "result"), result); err != nil || !cause.OfProcess(failure) {
+		return err
+	}
+	return node.decline(failure)
 }
 
 func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, warn func([]string)) (err error) {

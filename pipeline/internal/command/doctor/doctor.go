@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/diskspace"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/names/location"
+	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/sink/rehearse"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
@@ -39,7 +40,7 @@ type Examiner struct{ *export.Exporter }
 // Examined is Doctor's result for the source, the state or one destination.
 type Examined struct {
 	stage.Diagnosis
-	Role      string // source, state, sink, staging or manifests
+	Role      string // source, state, sink, staging, manifests or keys
 	At        string
 	Guarantee string  // of a sink
 	Timing    *Timing // of a sink whose limits are known
@@ -81,6 +82,10 @@ func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string
 		return nil, err
 	}
 	d := &doctor{examiner: examiner, Request: *req}
+	keys := d.checkKeys()
+	if keys.Failed() { // the source has not been opened
+		return []Examined{keys, d.checkState(ctx)}, ctx.Err()
+	}
 	all := []Examined{d.checkSource(ctx, missing)}
 	if spec.CapturesChanges() && missing == nil {
 		d.checkLog(ctx, &all[0], spec, again)
@@ -107,7 +112,33 @@ func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string
 			all = append(all, x)
 		}
 	}
+	if len(keys.Checks) > 0 {
+		all = append(all, keys)
+	}
 	return all, ctx.Err()
+}
+
+// checkKeys reports the OpenPGP keys of the source and of all sinks.
+func (d *doctor) checkKeys() Examined {
+	x := Examined{Role: "keys", At: "OpenPGP"}
+	all := []*pgp.Settings{d.Plan.Source.PGP}
+	for _, s := range d.Plan.Sinks {
+		all = append(all, s.PGP)
+	}
+	for _, settings := range slices.DeleteFunc(all, func(s *pgp.Settings) bool { return s == nil }) {
+		keys, err := settings.Check(d.Retry.Now())
+		if err != nil {
+			x.Fail("keys", err.Error(), "correct that, and run doctor again for the remaining checks")
+		}
+		for _, k := range keys {
+			if detail, soon := k.Expiry(); soon {
+				x.Warn(k.Setting, detail, k.Renewal)
+			} else {
+				x.Pass(k.Setting, k.Name)
+			}
+		}
+	}
+	return x
 }
 
 func (d *doctor) checkSource(ctx context.Context, err error) Examined {

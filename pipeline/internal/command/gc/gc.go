@@ -27,13 +27,13 @@ import (
 type GCOptions struct {
 	Remove       bool          // otherwise only list
 	KeepJournals time.Duration // how long the journal of a finished run stays
-	Prune        bool          // also remove superseded position lists, and journals in an object store
+	Prune        bool          // also remove superseded position lists, a mirror's old commit records, and journals in an object store
 	Maintain     bool          // also compact Iceberg tables and expire their snapshots
 }
 
 // Leftover is something that runs have left behind.
 type Leftover struct {
-	Kind    string         `json:"kind"` // staged, spool, probe, temporary, bookkeeping, position, journal, compaction, snapshots or orphans
+	Kind    string         `json:"kind"` // staged, spool, probe, temporary, bookkeeping, position, records, journal, compaction, snapshots or orphans
 	In      string         `json:"in"`   // a destination or local directory
 	Name    string         `json:"name"` // a run ID or file name
 	Run     runstate.Token `json:"run,omitempty"`
@@ -101,6 +101,9 @@ func GC(ctx context.Context, scanner *history.Scanner, scope history.Scope, opts
 		if s.Err != nil {
 			c.errs = append(c.errs, fmt.Errorf("destination %s: %w", s.At.To, s.Err))
 		}
+	}
+	for i := 0; i < len(c.Sites) && len(c.errs) == 0; i++ {
+		c.commitRecords(ctx, c.Sites[i])
 	}
 	if d := scope.Destination; d != nil && len(c.errs)+len(c.found) == 0 && !slices.ContainsFunc(c.Sites, (*history.Site).Exists) {
 		c.Log.Warn("nothing has been exported to this destination; check its address, or --state if you meant a job", "destination", d.To)

@@ -65,13 +65,13 @@ func (c *collector) collectJournals(ctx context.Context) {
 			why = "only --prune removes a journal from an object store"
 		case err != nil || r.Open() || recent(r):
 			why = "the same export has a recent or incomplete run"
-		case c.Store.SharedState() && c.Marks[r.Run] == nil && !c.Fenced[r.Run] && !r.View.State.Yielded():
+		case c.Store.SharedState() && c.Marks[r.Run] == nil && !c.Fenced[r.Run] && !c.Pruned[r.Run] && !r.View.State.Yielded():
 			why = "no commit record fences the run's stalled processes"
 		case needed[r.Run]:
 			why = "status and the next run rely on it"
 		case latest && r.View.State.Decision == runstate.Commit:
 			why = "the latest record of its source and destinations"
-		default:
+		case !c.Pruned[r.Run]:
 			why = c.journalNeeded(ctx, r.View.State, p)
 		}
 		kept[journalGroup(b)] = cmp.Or(kept[journalGroup(b)], why)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/table/multiset"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -168,12 +169,21 @@ func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locate
 	} else {
 		v.note(notRead)
 	}
-	if as != nil {
+	decrypter, lacksKey, err := v.decrypterOf(x)
+	if err != nil {
+		return err
+	}
+	if lacksKey {
+		as = nil
+		v.note("the files in %s are encrypted, so their sizes and digests were checked, but not their rows; for that, set pgp.decrypt_with in the sink to the private key of a recipient", x.To)
+	} else if as != nil {
 		x.Checked = append(x.Checked, "row counts")
 	} else if v.Deep && len(x.artifacts) > 0 {
 		v.note("rows in %s were not counted, because the format options are unknown; pass the job file", x.To)
 	}
-	if x.bySource && !x.last().Rejects {
+	if x.bySource && lacksKey {
+		v.fail(foundUnverifiable, x, "", "cannot compare with the source without pgp.decrypt_with")
+	} else if x.bySource && !x.last().Rejects {
 		rows = multiset.New()
 	}
 	contents := make([]artifactContent, len(x.artifacts))
@@ -181,7 +191,7 @@ func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locate
 	group.SetLimit(max(v.Workers, 1))
 	for i, a := range x.artifacts {
 		group.Go(func() error {
-			how := readback.File{Name: a.Name, Format: as, Progress: v.Activity.Advance, Row: rowsInto(rows, multiset.Actual, a.Name)}
+			how := readback.File{Name: a.Name, Format: as, Decrypter: decrypter, Progress: v.Activity.Advance, Row: rowsInto(rows, multiset.Actual, a.Name)}
 			contents[i].err = v.readArtifact(ctx, locate, a.Final(), how, &contents[i])
 			return nil
 		})
@@ -198,6 +208,20 @@ func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locate
 		return nil
 	}
 	return v.compareFiles(ctx, x, expected, rows)
+}
+
+// decrypterOf returns what reads the rows of an export's files, if they are encrypted and are to be read.
+// The key is always the job file's.
+func (v *verifier) decrypterOf(x *exportCheck) (d *pgp.Decrypter, lacksKey bool, err error) {
+	if !v.Deep || len(x.artifacts) == 0 || !strings.HasSuffix(x.artifacts[0].Name, pgp.Extension) {
+		return nil, false, nil
+	}
+	settings := cmp.Or(x.site.Root(x.Run), x.site).PGP
+	if v.Plan == nil || settings == nil || len(settings.DecryptWith) == 0 {
+		return nil, true, nil
+	}
+	d, err = settings.Decrypter()
+	return d, false, err
 }
 
 func (v *verifier) readArtifact(ctx context.Context, locate locateFunc, name string, how readback.File, c *artifactContent) error {
@@ -234,6 +258,9 @@ func (v *verifier) judge(x *exportCheck, a publish.ManifestArtifact, c artifactC
 	case !v.Deep:
 	case c.Digest != a.Digest:
 		v.fail(foundAltered, x, a.Final(), "its digest is %s, expected %s", c.Digest, a.Digest)
+	case pgp.IsForOthers(c.Invalid) && !x.bySource:
+		x.Checked = slices.DeleteFunc(x.Checked, func(check string) bool { return check == "row counts" })
+		v.note("some files in %s are not encrypted to a key of pgp.decrypt_with, so their rows were not checked", x.To)
 	case c.Invalid != nil:
 		v.fail(foundUnverifiable, x, a.Final(), "its digest matches, but its rows cannot be read: %v", c.Invalid)
 	case counted && c.Rows != a.Rows:

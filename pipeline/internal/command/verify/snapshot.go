@@ -121,7 +121,7 @@ func (v *verifier) repairAdvice(x *exportCheck, f features.TableFile) string {
 }
 
 // reloadAdvice is for a table that cannot take a new copy of its rows.
-const reloadAdvice = "restore it, or drop or rename the table and run the job"
+const reloadAdvice = "restore it, or drop the table and run the job"
 
 // snapshotDamage returns a file that explains why a table could not be compared with its source, or nil.
 func (v *tableVerifier) snapshotDamage(ctx context.Context, t *position.Expected) (damaged *features.TableFile) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/names/location"
+	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/multiset"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -85,7 +86,7 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 	case m.Export != "" && !m.Final:
 		return nil, errors.New("the export is incomplete")
 	case i >= 0 && v.Plan != nil:
-		p.Source.Reach = v.Plan.Source.Reach
+		p.Source.Reach, p.Source.PGP = v.Plan.Source.Reach, cmp.Or(v.Plan.Source.PGP, p.Source.PGP)
 	}
 	// An address that only the destination supplies is never opened with our credentials.
 	_, journaled := v.Journaled[m.Run]
@@ -95,6 +96,7 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 	}
 	sink := p.Sinks[i]
 	sink.File, sink.MaxFileBytes = false, 0
+	sink.Ext = strings.TrimSuffix(sink.Ext, pgp.Extension) // the expected files are plain
 	p.OtherSinks = p.RowSinks()
 	p.Sinks = append([]plan.Sink{sink}, slices.DeleteFunc(p.Sinks, func(s plan.Sink) bool { return !s.Rejects })...)
 	p.CommitCheckpoints, p.Checkpoint, p.MaxRejects = false, plan.Checkpoint{Bytes: replayBytes}, math.MaxInt64

@@ -418,6 +418,7 @@ func (v *verifier) checkManifests(x *exportCheck) {
 			v.fail(foundGap, x, "", "checkpoint %d has no manifest; the next is number %d", next, m.Checkpoint)
 		case mark == nil && m.Key != "" && (!history.OfTables(m) || x.site.SetOf(m.Run) != nil):
 			v.note("some keys have no commit record in %s; it is at another destination of the job, or was deleted", x.To)
+		case mark != nil && v.FollowsPruned(mark.Begun):
 		case mark != nil && (mark.Begun.Continues() || m.Position != "") && mark.Begun.Follows > v.Since && v.Marks[mark.Begun.Follows] == nil:
 			v.fail(foundGap, x, "", "the commit record of the preceding run %s is missing", mark.Begun.Follows)
 		}

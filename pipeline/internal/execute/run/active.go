@@ -29,7 +29,7 @@ type Active struct {
 	ending        bool             // staging is over, so a full disk may use the journal's reserve
 	Fresh         bool             // this process began the run
 	wasSuspended  bool             // a table has rejected the run before
-	damaged       map[int]bool     // the sinks at which a verdict has met features.ErrDamaged
+	damaged       map[int]bool     // the sinks at which resolveStuck has met features.ErrDamaged
 	deleted       []string         // the destinations of its tables that are gone
 	tablesChecked bool             // checkEmptied has passed in this process
 
@@ -118,7 +118,7 @@ func (ar *Active) openSinks(ctx context.Context) error {
 					"destination %s: %w. If the URL reaches the right server, the run cannot continue: abandon it, and run the job again", id.To, errors.Join(err, sinks.CloseAll(opened)))
 			}
 			if sink.Records != nil && ar.runner.Sinks.Localize(sink.Place()).URL == "" {
-				err = fmt.Errorf("%w; a password in the URL is not stored, so repeat the original command if it had one", err)
+				err = fmt.Errorf("%w; this is the stored URL, so if it had a password or has changed, repeat the job's own command", err)
 			}
 			err = errors.Join(err, sinks.CloseAll(opened))
 			return outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()), "destination %s: %w%s", id.To, err, ar.runner.Sinks.MissingSinkHint(ar.ID(), err))

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -93,16 +94,20 @@ func (ar *Active) intervention(u *publish.Unfinished, err error) error {
 	if len(lost) == 0 {
 		return outcome.Fail(outcome.NeedsIntervention, runner.Command("resume %s", run), err).Because(cause.LostFiles)
 	}
+	var unrepeatable error
+	for _, h := range lost {
+		unrepeatable = cmp.Or(unrepeatable, ar.whyNotRebuilt(h))
+	}
 	if slices.ContainsFunc(u.Problems, publish.Problem.InDoubt) {
 		otherwise := runner.Command("resume %s --rebuild", run)
-		if !ar.Plan.Source.Traits().Rereadable && !slices.ContainsFunc(u.Problems, ar.canResend) {
+		if unrepeatable != nil && !slices.ContainsFunc(u.Problems, ar.canResend) {
 			otherwise = ar.skipCommand()
 		}
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nNothing is sent again until you decide. If the receiver has the files, run `%s`. If not, run `%s`",
 			err, runner.Command("resolve %s --all --as published --reason '...'", run), otherwise).Because(cause.LostFiles)
 	}
-	if !ar.Plan.Source.Traits().Rereadable {
-		err = fmt.Errorf("%w\nThe files cannot be rebuilt: %v. Declare them lost, or published if a consumer has taken them", err, source.ErrNotReplayable)
+	if unrepeatable != nil {
+		err = fmt.Errorf("%w\nThe files cannot be rebuilt: %v. Declare them lost, or published if a consumer has taken them", err, unrepeatable)
 		if advice := runner.rewindAdvice(ar.State().Begun, lost, ar.lacksEarlierRows); advice != "" {
 			err = fmt.Errorf("%w\nAfter that, %s", err, advice)
 		}

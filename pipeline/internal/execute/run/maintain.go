@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
 // maintain looks after the tables of a run that this process has just completed, one at a time. It
@@ -16,27 +18,29 @@ func (ar *Active) maintain(ctx context.Context) (warnings []string) {
 		if sink.Maintainer == nil || ctx.Err() != nil {
 			continue
 		}
-		if err := ar.maintainTable(ctx, i); err != nil {
-			warnings = append(warnings, fmt.Sprintf("the maintenance of %s is incomplete, and the next run tries again: %v", ar.Plan.Sinks[i].To, err))
-		}
+		warnings = append(warnings, ar.runner.Maintain(ctx, ar.Plan, ar.Plan.Sinks[i].To, sink.Maintainer)...)
 	}
 	return warnings
 }
 
-func (ar *Active) maintainTable(ctx context.Context, sink int) error {
-	defer process.WaitOnSinks(ctx, "maintain the table at", ar.Plan)()
-	request, err := sinks.NewMaintenance(ar.Plan, ar.runner.Retry.Now(), ar.runner.Random)
-	if err != nil {
-		return err
+// Maintain does the maintenance that a job of p owes a table, and returns a warning if it is incomplete.
+func (runner *Runner) Maintain(ctx context.Context, p plan.Plan, to string, table features.Maintainer) []string {
+	defer process.WaitOnSinks(ctx, "maintain the table at", p)()
+	var steps []features.MaintenanceStep
+	request, err := sinks.NewMaintenance(p, runner.Retry.Now(), runner.Random)
+	if err == nil {
+		request.AfterRun = true
+		steps, err = table.Maintain(ctx, request)
 	}
-	request.AfterRun = true
-	steps, err := ar.Sinks[sink].Maintainer.Maintain(ctx, request)
 	for _, step := range steps {
 		if step.Warn {
 			err = errors.Join(err, errors.New(step.Skipped))
 		} else if step.Skipped == "" {
-			ar.runner.Log.Info("maintained the table", "destination", ar.Plan.Sinks[sink].To, step.Kind, step.Name, "files", step.Files, "bytes", step.Bytes)
+			runner.Log.Info("maintained the table", "destination", to, step.Kind, step.Name, "files", step.Files, "bytes", step.Bytes)
 		}
 	}
-	return err
+	if err != nil {
+		return []string{fmt.Sprintf("the maintenance of %s is incomplete, and the next run tries again: %v", to, err)}
+	}
+	return nil
 }

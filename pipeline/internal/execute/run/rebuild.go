@@ -38,7 +38,7 @@ func (ar *Active) publishAll(ctx context.Context, settler *publish.Settler, opts
 					return err
 				}
 				resend = true
-			case (requested || p.NeverPublished()) && ar.Plan.Source.Traits().Rereadable:
+			case (requested || p.NeverPublished()) && ar.whyNotRebuilt(p.Handle) == nil:
 				lost[p.Handle.ID()] = p.Handle
 			}
 		}
@@ -59,6 +59,17 @@ func (ar *Active) publishAll(ctx context.Context, settler *publish.Settler, opts
 			return fmt.Errorf("rebuild lost files: %w", err)
 		}
 	}
+}
+
+// whyNotRebuilt returns the reason why the bytes of an artifact cannot be made again, or nil.
+func (ar *Active) whyNotRebuilt(h runstate.Handle) error {
+	if !ar.Plan.Source.Traits().Rereadable {
+		return source.ErrNotReplayable
+	}
+	if h.Sink < len(ar.Plan.Sinks) && ar.Plan.Sinks[h.Sink].PGP != nil {
+		return errors.New("encryption gives other bytes each time")
+	}
+	return nil
 }
 
 // canResend reports whether a file in doubt can be sent again without the source.

@@ -51,5 +51,9 @@ func (ar *Active) readSnapshot(ctx context.Context, all []*streams.Stream, opts 
 	if err != nil {
 		return err
 	}
-	return ar.runner.Executor.Stage(ctx, ar, lackingEmptyFile(ar.Plan, ar.State(), all), nil)
+	err = ar.runner.Executor.Stage(ctx, ar, lackingEmptyFile(ar.Plan, ar.State(), all), nil)
+	if err != nil || len(all) != 1 {
+		return err
+	}
+	return ar.closePosition(all[0].Source)
 }

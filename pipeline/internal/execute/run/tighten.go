@@ -8,7 +8,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// tighten gives the tables whose rows the run has replaced the definitions of their sources.
+// tighten applies the edits that wait for the run's rows: a replaced table gets its source's
+// definition, and a mirror loses the columns that its source has dropped.
 func (ar *Active) tighten(ctx context.Context) error {
 	if len(ar.State().Lost()) > 0 {
 		return nil

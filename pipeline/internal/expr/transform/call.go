@@ -49,6 +49,9 @@ func double(name string) parameter {
 	}}
 }
 
+// interval leaves its argument to the implementation, since an INTERVAL is not a value.
+func interval(name string) parameter { return parameter{name: name} }
+
 func anything(name string) parameter {
 	return parameter{name, func(_ *compiler, _, _ *sqlparse.Expr, v value) value { return v }}
 }
@@ -155,9 +158,12 @@ func (c *compiler) call(e *sqlparse.Expr) value {
 	if f == nil {
 		return value{}
 	}
-	args := c.operands(e.Args)
+	args := make([]value, len(e.Args))
 	for i, arg := range e.Args {
-		args[i] = f.parameters[min(i, len(f.parameters)-1)].accept(c, e, arg, args[i])
+		args[i] = null(stringType)
+		if accept := f.parameters[min(i, len(f.parameters)-1)].accept; accept != nil {
+			args[i] = accept(c, e, arg, c.operand(arg))
+		}
 	}
 	if anyInvalid(args...) {
 		return value{}

@@ -101,13 +101,14 @@ func (c *compiler) refuseTextOrder(e *sqlparse.Expr, v, other value) bool {
 	if !isText(v.Type) || v.untyped || !isScalar {
 		return false
 	}
-	t := other.Type
+	t, otherForms := other.Type, ""
 	if isExact(t) {
 		t = unknownNumber
 	} else if HasDate(t) {
 		t = columnar.Type{Kind: columnar.TimestampTZ}
+		otherForms = "; for dates such as 12/31/2025, declare the column as a date with its format"
 	}
-	c.fail(e, "cannot compare %s with %s; %s", sqlparse.TypeName(v.Type), sqlparse.TypeName(other.Type), castAdvice(asVarchar(v.expr, v.Type), t))
+	c.fail(e, "cannot compare %s with %s; %s%s", sqlparse.TypeName(v.Type), sqlparse.TypeName(other.Type), castAdvice(asVarchar(v.expr, v.Type), t), otherForms)
 	return true
 }
 

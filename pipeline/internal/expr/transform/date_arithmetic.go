@@ -9,7 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 )
 
-// dateArithmetic compiles + and - for a date and a number of days, and the days between two dates.
+// dateArithmetic compiles + and - for a date and a number of days, the days between two dates, and a date plus a time.
 func (c *compiler) dateArithmetic(e *sqlparse.Expr, a, b value) value {
 	if e.Op == "+" && !HasDate(a.Type) {
 		a, b = b, a
@@ -27,11 +27,17 @@ func (c *compiler) dateArithmetic(e *sqlparse.Expr, a, b value) value {
 		return value{}
 	case e.Op == "-" && a.Type.Kind == columnar.Date && b.Type.Kind == columnar.Date:
 		return c.strict(e, bigintType, []value{a, b}, exactKernel(bigintType, subtract, false))
+	case e.Op == "+" && a.Type.Kind == columnar.Date && b.Type.Kind == columnar.Time:
+		return c.strict(e, microsType, []value{c.micros(e, a), b}, rowwise(func(r *row) { r.putTimestamp(r.integer(0) + r.integer(1)) }))
 	case (e.Op == "+" || e.Op == "-") && a.Type.Kind == columnar.Date && isInteger(b.Type):
 		return c.strict(e, dateType, []value{a, b}, exactKernel(columnar.Type{Kind: columnar.Int32}, exactOperations[e.Op], false))
 	}
 	return c.fail(e, "%.80s is not defined for %.80s and %.80s; add or subtract an INTERVAL, or use date_diff('second', from, to)",
 		e, sqlparse.TypeName(a.Type), sqlparse.TypeName(b.Type))
+}
+
+func dateAdd(c *compiler, e *sqlparse.Expr, _ []value) value {
+	return c.binary(&sqlparse.Expr{Pos: e.Pos, Op: "+", Args: e.Args})
 }
 
 // addInterval compiles e, which adds an interval to a date or timestamp, or subtracts it.

@@ -154,6 +154,41 @@ func dateTrunc(c *compiler, e *sqlparse.Expr, args []value) value {
 	}))
 }
 
+func timeBucket(c *compiler, e *sqlparse.Expr, args []value) value {
+	if e.Args[0].Op != sqlparse.Interval {
+		return c.fail(e.Args[0], "time_bucket needs an INTERVAL, as in time_bucket(INTERVAL 15 MINUTES, created_at)")
+	}
+	times, u := c.interval(e.Args[0])
+	n, ok := c.constantInteger(e.Args[0], times)
+	if !ok {
+		return value{}
+	}
+	length := float64(n) * float64(u.months*31*microsPerDay+u.micros)
+	if length <= 0 || length > columnar.MaxTimestamp || u.months != 0 && u.micros != 0 {
+		return c.fail(e.Args[0], "the width of a bucket must be positive, and either months or a shorter unit")
+	}
+	const originMonths, originMicros = 2000 * 12, 10959 * microsPerDay
+	v := c.timestamp(e, e.Args[1], args[1])
+	start := c.strict(e, v.Type, []value{v}, rowwise(func(r *row) {
+		if x := r.integer(0); u.months == 0 {
+			r.putTimestamp(x - floorMod(x-originMicros, n*u.micros))
+		} else {
+			months, _ := monthsOf(x)
+			r.putTimestamp(firstDayOf(months-floorMod(months-originMonths, n*u.months)) * microsPerDay)
+		}
+	}))
+	if args[1].Type.Kind == columnar.Date {
+		return toDate(c, e, []value{start})
+	}
+	return start
+}
+
+func monthName(c *compiler, e *sqlparse.Expr, args []value) value {
+	return c.strict(e, stringType, []value{c.timestamp(e, e.Args[0], args[0])}, rowwise(func(r *row) {
+		r.putText(append(r.Data, r.time(0).Month().String()...))
+	}))
+}
+
 func dateDiff(c *compiler, e *sqlparse.Expr, args []value) value {
 	u, ok := c.unitArgument(e, args)
 	ends := []value{c.timestamp(e, e.Args[1], args[1]), c.timestamp(e, e.Args[2], args[2])}
@@ -174,7 +209,7 @@ func dateDiff(c *compiler, e *sqlparse.Expr, args []value) value {
 	}))
 }
 
-var knownSpecifier = regexp.MustCompile(`%([YymdjHIMSfpaAbB%]|-[mdH])`)
+var knownSpecifier = regexp.MustCompile(`%([YymdjGVHIMSfpaAbB%]|-[mdH])`)
 
 func formatMoment(c *compiler, e *sqlparse.Expr, args []value) value {
 	if !c.isFixed(e.Args[1], args[1]) {
@@ -182,7 +217,7 @@ func formatMoment(c *compiler, e *sqlparse.Expr, args []value) value {
 	}
 	layout := args[1].text()
 	if _, rest, unknown := strings.Cut(knownSpecifier.ReplaceAllString(layout, ""), "%"); unknown {
-		return c.fail(e.Args[1], "unsupported specifier %%%.1s; use %%Y %%y %%m %%d %%j %%H %%I %%M %%S %%f %%p %%a %%A %%b or %%B", rest)
+		return c.fail(e.Args[1], "unsupported specifier %%%.1s; use %%Y %%y %%m %%d %%j %%G %%V %%H %%I %%M %%S %%f %%p %%a %%A %%b or %%B", rest)
 	}
 	return c.strict(e, stringType, []value{c.timestamp(e, e.Args[0], args[0])}, rowwise(func(r *row) {
 		r.putText(strftime.AppendFormat(r.Data, layout, r.time(0)))

@@ -65,7 +65,7 @@ var grammar = map[byte][2]string{
 		`regexp_replace($S, $R, '[\0]');regexp_replace($S, '(\w)(b)?', '\2\1\\', 'g');regexp_replace($S, $R, '-', 'gi');regexp_extract($S, $R);regexp_extract($S, '(a)|(\d+)', 2);` +
 		"$L[$K];repeat($S, $K);CAST(to_json($L) AS VARCHAR);(j ->> 'a');" +
 		"($S || $A);concat($A, $A);concat_ws($S, $A, $A);coalesce($S, $S);nullif($S, $S);least($S, $S);CASE WHEN $B THEN $S WHEN $B THEN $S END;" +
-		"strftime($T, '%Y %y-%m-%d %j %H %I:%M:%S.%f %p %a %A %b %B %-m %-d %-H %%')"},
+		"strftime($T, '%Y %y-%m-%d %j %G %V %H %I:%M:%S.%f %p %a %A %b %B %-m %-d %-H %%')"},
 	'Y': {"d;d;DATE '2026-03-31'", "date($T);last_day($T);make_date(2024, $K, 28 + $K);($Y + $K);($K + $Y);($Y - $K);TRY_CAST(w AS DATE);coalesce($Y, '2026-01-01')"},
 	'T': {"ts;ts;tz;$Y", "($T AT TIME ZONE z);epoch_ms($K);to_timestamp(d4);($T + $V);($T - $V);($V + $T);date_trunc($U, $T);coalesce($T, $T);greatest($T, $T);TRY_CAST(w AS TIMESTAMP);TRY_CAST(w AS TIMESTAMPTZ);$Y"},
 	'B': {"b;b;k > 0", "($N < $N);($N = $I);($F >= $X);($S <= $S);($T > $T);($T > '2026-01-31');(ts < '2026-03-31 13:14');($A IS NULL);($B IS TRUE);($B IS NOT FALSE);" +
@@ -90,6 +90,12 @@ var fixedExpressions = strings.Split(`lt AT TIME ZONE z;timezone(z, lt::TIMESTAM
 	try_strptime(p, '%d.%m.%Y');try_strptime(p, '%A %B %H:%M:%S.%f%z');
 	to_json(s);to_json(d4);to_json(d4::DECIMAL(15,3));to_json(d4::DECIMAL(16,3));to_json(d38);to_json(u64);to_json(nullif(f, 'NaN'));to_json(d4 / 7e6);
 	to_json(b);to_json(d);to_json(ts);to_json(tz);to_json(tm);to_json(string_split(s, u));string_split(s, u) ->> 1;string_split(s, u)[k];
+	sqrt(g);sqrt(d18);sqrt(i32);ln(g);ln(d4);ln(d18);ln(d38);ln(i64);ln(u8 / 7);ln(1 + k / 1e9);sign(g);sign(d38);sign(i64);sign(f);translate(s, u, 'xé');translate(s, 'aab😀', u);
+	printf('%d|%5d|%-5d|%05d|%+d|%x|%04x%%', i32, i8, i8, i8, i64, u32, i8);printf('%f|%.2f|%8.0f|%+09.3f|%e|%.1e', d4, d18, d4, d4, d38, d4);printf('%.2f|%e', g, g);
+	printf('%s|%6s|%-6s|', s, u, u);printf('a');monthname(d);monthname(tz);strftime(ts, '%G-%V');strftime(d, '%G-%V');d + tm;tm + d;
+	date_add(d, INTERVAL (k) MONTH);date_add(tz, INTERVAL 1 DAY);date_add(d, k);make_timestamp(2024, 2, 28 + k, 21 + k, 0, 0);make_timestamp(2026, 1, 1, 0, 57 + k, d4);
+	time_bucket(INTERVAL 7 MINUTES, ts);time_bucket(INTERVAL 2 WEEKS, d);time_bucket(INTERVAL '5 months', d);time_bucket(INTERVAL 1 YEAR, tz);time_bucket(INTERVAL '1 day 1 hour', d);
+	array_to_string(string_split(s, u), '-');array_to_string(string_split(s, ','), '');
 	list_contains(string_split(s, ''), u)`, ";")
 
 var (

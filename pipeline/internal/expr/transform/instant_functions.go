@@ -91,6 +91,19 @@ func makeDate(r *row) {
 	}
 }
 
+func makeTimestamp(r *row) {
+	days, ok := civilDays(r.integer(0), r.integer(1), r.integer(2))
+	hour, minute, seconds := r.integer(3), r.integer(4), r.float(5)
+	isClock := 0 <= hour && hour < 24 && 0 <= minute && minute < 60 && 0 <= seconds && seconds <= 60
+	isMidnight := hour == 24 && minute == 0 && seconds == 0
+	if !ok || !isClock && !isMidnight {
+		r.fail("is not a valid date and time in the years 1 to 9999")
+		return
+	}
+	whole, fraction := math.Modf(seconds)
+	r.putTimestamp(days*microsPerDay + (hour*3600+minute*60+int64(whole))*microsPerSecond + int64(math.Round(fraction*microsPerSecond)))
+}
+
 func lastDay(c *compiler, e *sqlparse.Expr, args []value) value {
 	return c.strict(e, dateType, []value{c.timestamp(e, e.Args[0], args[0])}, rowwise(func(r *row) {
 		months, _ := monthsOf(r.integer(0))

@@ -116,3 +116,32 @@ func stringSplit(c *compiler, e *sqlparse.Expr, args []value) value {
 		r.out.Len = append(r.out.Len, uint32(parts.Rows()-before))
 	}))
 }
+
+func joinList(c *compiler, e *sqlparse.Expr, args []value) value {
+	if element := args[0].Type.Fields[0].Type; !hasPlainText(element) || element.Kind.Nested() || element.Kind == columnar.Binary || element.Kind == columnar.Decimal {
+		return c.fail(e.Args[0], "%s needs a list of text, integers or dates, but %.80s is %.80s; use to_json", e.Text, e.Args[0], sqlparse.TypeName(args[0].Type))
+	}
+	texts := c.cast(e, args[0], columnar.Column{Type: columnar.ListOf(stringType), Cast: columnar.CastLossy}, false)
+	return c.strict(e, stringType, []value{texts, args[1]}, func(r *row) {
+		elements, next, at := &r.args[0].Kids[0], 0, 0 // among all elements, and among those that are not NULL
+		for r.at = 0; r.at < r.n; r.at++ {
+			data, first, size := r.Data, at, int(r.args[0].Len[r.at])
+			for _, valid := range elements.Valid[next:][:size] {
+				if valid == 0 {
+					continue
+				}
+				if at > first {
+					data = append(data, r.text(1)...)
+				}
+				data = append(data, r.Bytes(elements.Str[at])...)
+				at++
+			}
+			next += size
+			if size > 0 && at == first {
+				r.putNull()
+			} else {
+				r.putText(data)
+			}
+		}
+	})
+}

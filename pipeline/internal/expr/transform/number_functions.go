@@ -102,3 +102,19 @@ func roundFloat(x float64, digits int) float64 {
 	}
 	return rounded / power
 }
+
+func floatFunction(operate func(float64) float64) implementation {
+	return func(c *compiler, e *sqlparse.Expr, args []value) value { return c.mapFloat(e, args[0], operate) }
+}
+
+func sign(c *compiler, e *sqlparse.Expr, args []value) value {
+	return c.strict(e, columnar.Type{Kind: columnar.Int8}, []value{c.toFloat(e, args[0], doubleType)}, rowwise(func(r *row) {
+		var n int32 // also for NaN
+		if x := r.float(0); x > 0 {
+			n = 1
+		} else if x < 0 {
+			n = -1
+		}
+		r.out.I32 = append(r.out.I32, n)
+	}))
+}

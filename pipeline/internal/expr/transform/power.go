@@ -33,6 +33,25 @@ func power(x, y float64) float64 {
 	return math.Copysign(result.hi, estimate)
 }
 
+// logarithm returns the float nearest to the natural logarithm. Like math.Pow, math.Log is often one off.
+func logarithm(x float64) float64 {
+	if !(x > 0) || math.IsInf(x, 0) {
+		return math.Log(x)
+	}
+	m, exponent := math.Frexp(x)
+	if m < math.Sqrt2/2 {
+		m, exponent = 2*m, exponent-1
+	}
+	// ln m = 2 (s + s³/3 + s⁵/5 + ...), where s = (m - 1) / (m + 1).
+	s := doubleDouble{hi: m - 1}.times(exactSum(1, m).reciprocal())
+	square, series := s.times(s), doubleDouble{}
+	for n := 29.0; n > 0; n -= 2 {
+		series = series.times(square).plus(doubleDouble{hi: n / 2}.reciprocal())
+	}
+	ln2 := doubleDouble{math.Ln2, 2.3190468138462996e-17}
+	return ln2.times(doubleDouble{hi: float64(exponent)}).plus(series.times(s)).hi
+}
+
 // doubleDouble is the exact sum of a float and its rounding error. The conversions to float64 below keep
 // the compiler from fusing operations.
 type doubleDouble struct{ hi, lo float64 }
@@ -52,7 +71,24 @@ func (a doubleDouble) sqrt() doubleDouble {
 	return exactSum(root, (math.FMA(-root, root, a.hi)+a.lo)/(2*root))
 }
 
+func (a doubleDouble) plus(b doubleDouble) doubleDouble {
+	if math.Abs(a.hi) < math.Abs(b.hi) {
+		a, b = b, a
+	}
+	sum := exactSum(a.hi, b.hi)
+	return exactSum(sum.hi, sum.lo+a.lo+b.lo)
+}
+
 func (a doubleDouble) inverse() float64 {
 	q := 1 / a.hi
-	return math.FMA(q, math.FMA(-q, a.hi, 1)-float64(q*a.lo), q)
+	return math.FMA(q, a.residue(q), q)
 }
+
+// reciprocal is inverse with its rounding error.
+func (a doubleDouble) reciprocal() doubleDouble {
+	q := 1 / a.hi
+	return exactSum(q, float64(q*a.residue(q)))
+}
+
+// residue returns 1 - q times a.
+func (a doubleDouble) residue(q float64) float64 { return math.FMA(-q, a.hi, 1) - float64(q*a.lo) }

@@ -1,6 +1,7 @@
 package transform
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -20,12 +21,16 @@ var releasedFunctions = strings.Fields(`coalesce ifnull nullif if greatest least
 // if its table does not declare them.
 func FormerlyExternal(s *sqlparse.Select, columns []columnar.Column) (call *sqlparse.Expr) {
 	visit := func(e *sqlparse.Expr) {
+		if call == nil && addsTime(e, columns) {
+			call = e
+		}
 		if call != nil || e.Op != sqlparse.Call {
 			return
 		}
 		isLength := functionsByName()[e.Text] == functionsByName()["length"] && len(e.Args) == 1 && len(columns) > 0
 		ofList := isLength && isList(newCompiler(Scope{Columns: columns}).value(e.Args[0]).Type)
-		if ofList || !slices.Contains(releasedFunctions, e.Text) {
+		hasISOWeek := e.Text == "strftime" && len(e.Args) == 2 && isoWeek.MatchString(strings.ReplaceAll(e.Args[1].Text, "%%", ""))
+		if ofList || hasISOWeek || !slices.Contains(releasedFunctions, e.Text) {
 			call = e
 		}
 	}
@@ -34,4 +39,13 @@ func FormerlyExternal(s *sqlparse.Select, columns []columnar.Column) (call *sqlp
 	}
 	s.Where.Walk(visit)
 	return call
+}
+
+var isoWeek = regexp.MustCompile(`%[GV]`)
+
+// addsTime reports whether e adds a time to a date.
+func addsTime(e *sqlparse.Expr, columns []columnar.Column) bool {
+	return e.Op == "+" && slices.ContainsFunc(e.Args, func(arg *sqlparse.Expr) bool {
+		return newCompiler(Scope{Columns: columns}).value(arg).Type.Kind == columnar.Time
+	})
 }

@@ -194,6 +194,19 @@ func replace(r *row) {
 	}
 }
 
+func translate(r *row) {
+	data, from, to := r.Data, r.text(1), r.text(2)
+	for _, c := range string(r.text(0)) {
+		if at := bytes.IndexRune(from, c); at < 0 {
+			data = utf8.AppendRune(data, c)
+		} else {
+			n := int64(utf8.RuneCount(from[:at]))
+			data = append(data, characters(to, n, n+1)...)
+		}
+	}
+	r.putText(data)
+}
+
 func digest(newHash func() hash.Hash) implementation {
 	return func(c *compiler, e *sqlparse.Expr, args []value) value {
 		if args[0].Type.Kind != columnar.Binary {

@@ -150,14 +150,6 @@ func (c *compiler) operand(e *sqlparse.Expr) value {
 	return v
 }
 
-func (c *compiler) operands(args []*sqlparse.Expr) []value {
-	values := make([]value, len(args))
-	for i, arg := range args {
-		values[i] = c.operand(arg)
-	}
-	return values
-}
-
 // numberType returns the type of a numeric literal.
 func numberType(text string) columnar.Type {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n == int64(int32(n)) {

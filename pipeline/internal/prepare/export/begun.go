@@ -81,6 +81,7 @@ func (o *opened) begun() (_ *runstate.Begun, err error) {
 	b.Run, b.Job, b.Origin, b.Key, b.Again = req.Run, p.Name, p.Origin, req.Key, req.Again
 	b.Source, b.Fingerprint, b.Content = req.Found.Own, req.Found.Digest, req.Found.Content
 	b.PlanDigest, b.Columns, b.Made = req.Digest, p.OutputColumns(), o.Process.Versions
+	b.OpenPGP = p.Encrypts() || p.Source.PGP != nil
 	label, deadline := o.root.guarantee, o.root.deadline
 	for i, t := range o.members {
 		label, deadline = withCondition(label, t.guarantee), earliest(deadline, t.deadline)

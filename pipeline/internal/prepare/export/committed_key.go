@@ -2,6 +2,7 @@ package export
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // lookUpKey opens a request's ledger and returns its key's commit record, or nil. The caller releases the
@@ -147,7 +149,7 @@ func overwriteCommand(req *request.Request) string {
 // warnAboutKey reports what has become of the source and the manifests of a committed key. A consumer
 // may take manifests, so those are a finding only if a whole destination or the commit record is gone too.
 func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *runstate.Begun, r *outcome.Result, hasMark bool) {
-	if c.req.Found == nil {
+	if c.req.Found == nil && !errors.Is(c.missing, stage.ErrRefused) {
 		r.Warnings = append(r.Warnings, notice.Prefix+"this key was already exported, and the source no longer exists")
 	}
 	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)

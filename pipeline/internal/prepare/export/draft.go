@@ -24,9 +24,9 @@ import (
 // draft has the services of one attempt to prepare a run.
 type draft struct {
 	*Exporter
-	index       *history.JobIndex
-	readOnly    bool // it only reports what a run would do
-	triesSample bool // see schema.Resolver
+	index    *history.JobIndex
+	readOnly bool // it only reports what a run would do
+	sampling schema.Sampling
 }
 
 // newDraft returns a draft whose index the caller closes.

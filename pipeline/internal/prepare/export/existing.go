@@ -126,7 +126,7 @@ func (c *command) lockOwn(r runstore.Entry) (acquisition, error) {
 		r.Err = err
 		return acquisition{}, c.Store.Unreadable(r)
 	}
-	if s := l.State(); policyOf(c.req).commits().once && c.req.SamePlan(s.Begun) && s.Decision != runstate.Abort && !abortsPending(c.req.Plan, s) {
+	if s := l.State(); policyOf(c.req).commits().once && c.req.SamePlan(s.Begun) && s.Decision != runstate.Abort && whyAbort(c.req, s) == "" {
 		if err := c.Runner.BindRun(r.Run, nil); err != nil {
 			return acquisition{}, errors.Join(err, l.Release())
 		}
@@ -174,11 +174,8 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 	req := c.req
 	c.tried[ar.ID()] = nil
 	c.Log.Debug("resuming an interrupted run", "run", ar.ID(), "handles", len(ar.State().Outstanding()))
-	opts := run.ResumeOptions{}
-	if abortsPending(req.Plan, ar.State()) {
-		opts = run.ResumeOptions{Abandon: true, Why: "on_pending: abort"}
-	}
-	r := c.Runner.Finish(ctx, ar, opts)
+	why := whyAbort(req, ar.State())
+	r := c.Runner.Finish(ctx, ar, run.ResumeOptions{Abandon: why != "", Why: why})
 	if r.State() != nil {
 		c.tried[r.State().Begun.Run] = nil // a later link of its chain
 	}
@@ -192,9 +189,13 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 		return &r, nil
 	}
 	completed := r.Outcome == runstate.Done && !r.Already
-	if errors.Is(r.Err(), source.ErrChanged) {
-		c.leaveToStatus(r)
-	} else if r.Code != outcome.Done || completed {
+	switch {
+	case errors.Is(r.Err(), source.ErrChanged):
+		c.leaveToStatus(r, "its source has changed")
+	case why != "" && r.Outcome == runstate.Aborted && r.Code == outcome.Done:
+		r.Failed(outcome.Failf(outcome.Unavailable, "", "the run was interrupted, and then aborted (%s)", why))
+		c.leaveToStatus(r, why)
+	case r.Code != outcome.Done || completed:
 		c.others = append(c.others, r)
 	}
 	if u, ok := errors.AsType[*publish.Unfinished](r.Err()); ok && r.State() != nil && slices.ContainsFunc(u.Problems, publish.Problem.InDoubt) {
@@ -209,12 +210,11 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 	return nil, nil
 }
 
-// leaveToStatus keeps the failure of another export, whose source has changed, out of the exit code. No
-// retry of the request would help it.
-func (c *command) leaveToStatus(r outcome.Result) {
+// leaveToStatus keeps the failure of another export out of the exit code. No retry of the request would help it.
+func (c *command) leaveToStatus(r outcome.Result, why string) {
 	attempts.Log{Store: c.Store}.Resumed([]outcome.Result{r})
 	if r.Outcome == runstate.Aborted {
-		c.Log.Warn("aborted an interrupted run, because its source has changed; it had published nothing, so it can be run again", "run", r.Run, "key", r.Key)
+		c.Log.Warn("aborted an interrupted run ("+why+"); it had published nothing, so it can be run again", "run", r.Run, "key", r.Key)
 		return
 	}
 	c.Log.Warn("an interrupted run cannot be finished", "run", r.Run, "key", r.Key, "error", r.Err(), "next", r.Next)
@@ -262,7 +262,11 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 	}
 	opts, err := policyOf(req).takeOver(s)
 	if outcome.CodeOf(err) == outcome.Usage {
-		err = outcome.Fail(outcome.Usage, c.Command("abandon %s", b.Export()), err)
+		way := "abandon"
+		if s.Decision == runstate.Commit {
+			way = "resume"
+		}
+		err = outcome.Fail(outcome.Usage, c.Command("%s %s", way, b.Export()), err)
 	}
 	if err != nil {
 		return nil, errors.Join(err, ar.Close())
@@ -295,8 +299,21 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 	return &r, nil
 }
 
-// abortsPending reports whether `on_pending: abort` applies to a run. It never does to a chain, whose
-// earlier checkpoints may be published.
-func abortsPending(p plan.Plan, s *runstate.State) bool {
-	return p.OnPending == plan.PendingAbort && s.Decision == runstate.Undecided && s.Begun.Chain == nil
+const whyOtherKeys = "the job now encrypts its files, or has other OpenPGP keys"
+
+// whyAbort returns the reason to abort an interrupted run of the request's job instead of finishing it, or "".
+// `on_pending: abort` never applies to a chain, whose earlier checkpoints may be published.
+func whyAbort(req *request.Request, s *runstate.State) string {
+	switch p := req.Plan; {
+	case s.Decision != runstate.Undecided:
+	case p.OnPending == plan.PendingAbort && s.Begun.Chain == nil:
+		return "on_pending: abort"
+	case p.Encrypts():
+		then := req.Compare(s.Begun)
+		otherKeys := p.KeySets != nil && !slices.Equal(then.Plan.KeySets, p.KeySets) // they are unknown if one is unavailable
+		if then.SameJob && (otherKeys || !then.Plan.Encrypts()) {
+			return whyOtherKeys
+		}
+	}
+	return ""
 }

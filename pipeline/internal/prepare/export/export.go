@@ -8,10 +8,12 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
@@ -56,7 +58,8 @@ func (exporter *Exporter) Run(ctx context.Context, spec plan.Plan, key string, a
 		c.tracker = tracker
 	}
 	c.log = newWarningFilter(exporter.Log.Handler())
-	c.exceptions.BacksOff = spec.PostponeTables && !(spec.CapturesChanges() && spec.Incremental.Changes.Resync != nil)
+	resyncs := spec.CapturesChanges() && spec.Incremental.Changes.Resync != nil
+	c.exceptions.BacksOff = spec.PostponeTables && !resyncs
 	c.spec, c.err = exporter.followMoves(ctx, spec, key, again)
 	if c.err == nil {
 		c.req, c.missing, c.err = exporter.NewRequest(ctx, c.spec, key, again)
@@ -65,6 +68,7 @@ func (exporter *Exporter) Run(ctx context.Context, spec plan.Plan, key string, a
 		return []outcome.Result{outcome.FailedExport(spec.Name, key, c.err)}
 	}
 	defer func() { source.Close(c.req.Source) }()
+	exporter.Warn(c.req.KeyWarnings)
 	c.run(ctx)
 	c.recordPaths(ctx, spec)
 	return c.results(ctx)
@@ -110,7 +114,7 @@ const (
 	nextPart               // a part of a load or log is committed, and more follows
 	startOver              // the run has released its snapshot, to let the application go first
 	replan                 // some tables are stale or have failed, so a new run copies them or leaves them out
-	inferAll               // a row does not fit the sampled types, which the job may widen
+	inferAll               // a row does not fit the sampled types, which the job may still change
 	redoEmpty              // the key is committed, but its replace had no rows and has kept the old ones
 	restart                // the run has lost a race, or the result is a predecessor's
 	done
@@ -208,24 +212,28 @@ func (c *command) decide(ctx context.Context) step {
 
 // sampleFailed reports whether an attempt whose types came from a sample has met a bad row, and left nothing.
 func (c *command) sampleFailed() bool {
-	if _, badRow := errors.AsType[*format.DataError](c.failure()); !badRow || c.infersAll {
+	bad, isBadRow := errors.AsType[*format.DataError](c.failure())
+	if !isBadRow || c.infersAll {
 		return false
 	}
-	if c.result == nil {
-		return c.tables != nil && c.tables.Root.Plan.Resolved.Sampled
+	var p plan.Plan
+	if c.result == nil && c.tables != nil {
+		p = c.tables.Root.Plan
+	} else if c.result != nil && c.result.Outcome == runstate.Aborted {
+		p, _ = plan.Decode(c.result.State().Begun.Plan) // an unreadable plan is not repeated
 	}
-	if c.result.Outcome != runstate.Aborted {
-		return false
-	}
-	p, err := plan.Decode(c.result.State().Begun.Plan)
-	return err == nil && p.Resolved.Sampled
+	isDeclared := !p.Infers(bad.Column) || slices.ContainsFunc(p.Types, func(c runstate.Column) bool { return c.Name == bad.Column })
+	isOfColumn := bad.Column != "" || bad.Reason == cause.UndeclaredKey
+	hasProvisionalType := p.Resolved.Provisional && isOfColumn && !isDeclared
+	return p.Resolved.Sampled || hasProvisionalType
 }
 
 // amendExceptions reports whether the last attempt calls for other exceptions, and can be taken back.
 func (c *command) amendExceptions() (changed bool) {
 	suspended := errors.Is(c.failure(), run.ErrSuspended) && c.spec.PostponeTables
 	leftNothing := c.result == nil || c.result.Outcome == runstate.Aborted
-	if c.tables == nil || !leftNothing && !suspended {
+	mayTakeBack := leftNothing || suspended
+	if c.tables == nil || !mayTakeBack {
 		return false
 	}
 	var reading time.Duration
@@ -244,7 +252,8 @@ func (c *command) replan(ctx context.Context) {
 	c.guard.Reset()
 	err := c.renew(ctx)
 	if suspended {
-		if runs, _ := c.Store.WorkingSet(c.spec.Name); err != nil || !c.retractCorrected(ctx, runs, true) {
+		runs, _ := c.Store.WorkingSet(c.spec.Name)
+		if err != nil || !c.retractCorrected(ctx, runs, true) {
 			return
 		}
 	}
@@ -299,6 +308,9 @@ func (c *command) finishInterrupted(ctx context.Context) (*outcome.Result, error
 		c.Store.LogRecovered(runs)
 		c.locateOpen(ctx, c.req, runs)
 		c.retractCorrected(ctx, runs, false)
+		if err := checkBookmarkKept(c.req, runs); err != nil {
+			return nil, err
+		}
 	}
 	return c.finishExisting(ctx, nil)
 }
@@ -316,11 +328,15 @@ func (c *command) renew(ctx context.Context) error {
 
 // beginNew begins and finishes a new run, unless the destinations show that none is needed.
 func (c *command) beginNew(ctx context.Context) (*outcome.Result, error) {
-	c.readSource, c.req.Exceptions = true, c.exceptions
+	c.readSource = true
+	c.req.Exceptions = c.exceptions
 	c.req.Env = new(*c.Env)
 	c.req.Log = slog.New(c.log)
 	d := c.newDraft(false)
-	d.triesSample = !c.infersAll
+	d.sampling = schema.TrySample
+	if c.infersAll {
+		d.sampling = schema.InferAll
+	}
 	p, err := d.prepare(ctx, c.req, c.tracker)
 	defer p.opened.close()
 	defer d.index.Close()

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -58,6 +61,21 @@ func (incremental) reserve(ctx context.Context, o *opened, tracker position.Trac
 		o.Placement, err = tracker.Reserve(ctx, o.Scanner, o.Placement)
 	}
 	return nil, err
+}
+
+// checkBookmarkKept refuses a command without a key or bookmark under the name of a job that has a bookmark
+// at the same destination. It would export everything again.
+func checkBookmarkKept(req *request.Request, runs []runstore.Entry) error {
+	if req.Plan.Source.Connector != plan.ConnectorCommand || req.Plan.Bookmarks() || req.Key != "" {
+		return nil
+	}
+	for _, r := range runs {
+		if b := r.Begun(); r.Committed() && b.Position != nil && req.SharesSink(b) {
+			return outcome.Failf(outcome.Usage, "", "this job has a bookmark, so without it the command would repeat the rows of run %s; add %s, or use another name",
+				b.Run, advice.Value("incremental", "bookmark"))
+		}
+	}
+	return nil
 }
 
 // amendment is the mode that changes a position. It commits like any incremental run, so a concurrent

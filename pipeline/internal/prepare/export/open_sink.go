@@ -68,7 +68,9 @@ func (d draft) inferSchema(ctx context.Context, req *request.Request, p plan.Pla
 		req.Log.Warn("no source file has records yet, so the table is not created", "source", p.Source.Path)
 		return nil, position.ErrUpToDate
 	}
-	p, _, err = d.Schema.Resolve(ctx, p.Of(req.Run), src)
+	resolver := *d.Schema
+	resolver.Sampling = d.sampling
+	p, _, err = resolver.Resolve(ctx, p.Of(req.Run), src)
 	if err != nil {
 		return nil, err
 	}

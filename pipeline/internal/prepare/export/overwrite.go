@@ -34,7 +34,7 @@ func (req overwrite) takeOver(s *runstate.State) (run.ResumeOptions, error) {
 	case !req.satisfiedBy(s):
 		return run.ResumeOptions{Abandon: true, Why: "replaced by --overwrite"}, nil
 	}
-	return resumeOrAbort(req.Plan, s), nil
+	return resumeOrAbort(req.Request, s), nil
 }
 
 // satisfiedBy also accepts an interrupted overwrite of the same data, unless that was replaced.
@@ -54,9 +54,7 @@ func (req overwrite) place(ctx context.Context, pl *placer, _ position.Tracker) 
 	}
 	pl.reviewIndex(ctx)
 	err := pl.withLedger(ctx, func() error { return pl.planOverwrite(ctx) })
-	if len(pl.Supersedes) > 0 {
-		req.Plan = replacingFiles(req.Plan)
-	}
+	req.Plan = replacingFiles(req.Plan)
 	return nil, err
 }
 

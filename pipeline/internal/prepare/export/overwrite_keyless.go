@@ -70,9 +70,7 @@ func (req keylessOverwrite) place(ctx context.Context, pl *placer, _ position.Tr
 		pl.ledger.Plans = req.Expanded().RowSinks()
 		return req.supersedeLatest(ctx, pl)
 	})
-	if len(pl.Supersedes) > 0 {
-		req.Plan = replacingFiles(req.Plan)
-	}
+	req.Plan = replacingFiles(req.Plan)
 	return nil, err
 }
 
@@ -86,6 +84,9 @@ func (req keylessOverwrite) supersedeLatest(ctx context.Context, pl *placer) (er
 		}
 	}
 	latest := req.latest(pl, slices.Concat(bySink...))
+	if latest == "" {
+		return req.warnAboutKept(ctx, pl)
+	}
 	for i, manifests := range bySink {
 		for _, m := range manifests {
 			if cmp.Or(m.Export, m.Run) == latest {
@@ -107,7 +108,6 @@ func (req keylessOverwrite) supersedeLatest(ctx context.Context, pl *placer) (er
 
 // latest returns the last of some exports that is of the request's source, or "".
 func (req keylessOverwrite) latest(pl *placer, manifests []*publish.Manifest) runstate.Token {
-	var kept runstate.Token
 	slices.SortFunc(manifests, func(a, b *publish.Manifest) int { return cmp.Compare(a.Run, b.Run) })
 	for _, m := range slices.Backward(manifests) {
 		x := history.Describe(m, req.Plan.Sinks[0].To)
@@ -120,12 +120,30 @@ func (req keylessOverwrite) latest(pl *placer, manifests []*publish.Manifest) ru
 		if req.ofSource(x) {
 			return x.Run
 		}
-		if m.Origin == req.Plan.Origin {
-			kept = cmp.Or(kept, x.Run)
-		}
-	}
-	if kept != "" {
-		pl.Log.Warn("--overwrite keeps an earlier export, because it has other files, another filter or other variables, or is another job's", "run", kept)
 	}
 	return ""
+}
+
+// warnAboutKept names the exports that stay in the directories of an overwrite that replaces nothing.
+func (req keylessOverwrite) warnAboutKept(ctx context.Context, pl *placer) error {
+	for _, s := range pl.ledger.Plans {
+		if s.File || s.Records != nil {
+			continue
+		}
+		manifests, err := pl.ledger.Manifests(ctx, s)
+		if err != nil {
+			return err
+		}
+		var kept []string
+		for _, m := range manifests {
+			kept = append(kept, string(cmp.Or(m.Export, m.Run)))
+		}
+		slices.Sort(kept)
+		kept = slices.Compact(kept)
+		if len(kept) > 0 {
+			pl.Log.Warn("--overwrite keeps an earlier export, because it has a key, other files, another filter or other variables, or is another job's; "+
+				"the directory will hold both", "destination", s.To, "runs", outcome.Abbreviate(kept))
+		}
+	}
+	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -80,13 +79,15 @@ func takeOverSamePlan(req *request.Request, s *runstate.State) (run.ResumeOption
 	if !req.SamePlan(s.Begun) {
 		return run.ResumeOptions{}, run.PlanMismatch(req.Plan, req.Located(s.Begun), run.OpenKey, run.OpenWays)
 	}
-	return resumeOrAbort(req.Plan, s), nil
+	return resumeOrAbort(req, s), nil
 }
 
-// resumeOrAbort applies on_pending to the request's own run.
-func resumeOrAbort(p plan.Plan, s *runstate.State) run.ResumeOptions {
-	if abortsPending(p, s) && len(s.Attempts) > 0 {
-		return run.ResumeOptions{Abandon: true, Why: "on_pending: abort"}
+// resumeOrAbort applies whyAbort to the request's own run.
+func resumeOrAbort(req *request.Request, s *runstate.State) run.ResumeOptions {
+	why := whyAbort(req, s)
+	abortsStarted := why != "" && len(s.Attempts) > 0
+	if why == whyOtherKeys || abortsStarted {
+		return run.ResumeOptions{Abandon: true, Why: why}
 	}
-	return run.OptionsFor(p)
+	return run.OptionsFor(req.Plan)
 }

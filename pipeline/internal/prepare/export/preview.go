@@ -11,6 +11,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/task"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -52,12 +54,16 @@ func (exporter *Exporter) PreviewTables(ctx context.Context, spec plan.Plan, key
 
 // Stream writes all rows of a single table, and then checks them as a run does before it commits.
 func (exporter *Exporter) Stream(ctx context.Context, spec plan.Plan, key string, f format.Writer, out io.Writer) error {
+	spec.Source.Printed = true
 	return process.GuardedOnce(ctx, exporter.Env, spec, func(ctx context.Context) error { return exporter.stream(ctx, spec, key, f, out) })
 }
 
 func (exporter *Exporter) stream(ctx context.Context, spec plan.Plan, key string, f format.Writer, out io.Writer) error {
 	return exporter.withTables(ctx, spec, key, nil, func(tables []*table) error {
 		t := tables[0]
+		if sourceBytes(t) <= maxReadTwice {
+			t.resolver.Sampling = schema.InferAll
+		}
 		if err := resolveColumns(ctx, t); err != nil {
 			return err
 		}
@@ -78,6 +84,17 @@ func (exporter *Exporter) stream(ctx context.Context, spec plan.Plan, key string
 	})
 }
 
+// maxReadTwice is the largest source of which Stream infers the types from all rows. It cannot take rows
+// back, but a larger source would delay the first of them for too long.
+const maxReadTwice = 256 << 20
+
+func sourceBytes(t *table) (bytes int64) {
+	for _, f := range t.Files() {
+		bytes += f.Bytes
+	}
+	return bytes
+}
+
 // preview writes the first rows of a table whose columns are resolved.
 func (t *table) preview(ctx context.Context, rows int64, f format.Writer, out io.Writer) (read task.Previewed, err error) {
 	p := t.Plan
@@ -91,4 +108,25 @@ func (t *table) preview(ctx context.Context, rows int64, f format.Writer, out io
 		return read, outcome.SourceFailure(err)
 	}
 	return read, nil
+}
+
+// ListedTable describes a table or view of a database.
+type ListedTable struct {
+	Name       string // as in plan.Source.Table
+	IsView     bool
+	Rows       int64 // an estimate; 0 if unknown
+	Columns    int
+	Unreadable error // why the role cannot read it, or nil
+}
+
+// ListTables returns the tables and views that a plan's patterns match. It reads only the catalog.
+func (exporter *Exporter) ListTables(ctx context.Context, spec plan.Plan) (listed []ListedTable, _ error) {
+	tables, err := tableset.All(ctx, spec, exporter.Catalog.Sources())
+	if err != nil {
+		return nil, outcome.SourceFailure(err)
+	}
+	for _, t := range tables {
+		listed = append(listed, ListedTable{t.Ref, t.IsView, t.Rows, len(t.Columns), t.Unreadable})
+	}
+	return listed, nil
 }

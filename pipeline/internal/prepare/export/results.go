@@ -47,6 +47,7 @@ func (c *command) results(ctx context.Context) []outcome.Result {
 	}
 	c.tracker.Close(ctx, req, r)
 	c.addFindings(ctx, r)
+	c.maintainIdle(ctx, r)
 	if r.Outcome == runstate.Done && !r.Already {
 		c.Runner.Reassess(ctx, c.others)
 	}

@@ -46,7 +46,7 @@ func resolveColumns(ctx context.Context, t *table) error {
 // resolveTable is resolveColumns for a run, which also compares a member's constraints with its record.
 func (r *resolved) resolveTable(ctx context.Context, t *table) error {
 	t.resolver.Relaxed = slices.DeleteFunc(slices.Clone(t.Record.NotNull), func(name string) bool { return slices.Contains(t.Listed.NotNull, name) })
-	t.resolver.Absent, t.resolver.TriesSample = t.Record.Absent, r.triesSample
+	t.resolver.Absent, t.resolver.Sampling = t.Record.Absent, r.sampling
 	t.resolver.Written, t.resolver.Copies = r.lastWritten(t), t.Joins || t.Copied
 	if err := resolveColumns(ctx, t); err != nil {
 		return err

@@ -126,7 +126,8 @@ func offerToSkip(req *request.Request, last *runstate.Begun) string {
 	if cursorOf(req.Plan) == "" {
 		return fmt.Sprintf("\n  to skip all files that the source has now, delivered or not: `%s`", req.MoveCommand("", plan.StartNow))
 	}
-	if c := req.Plan.Source.Cursor; c == nil || last.Position.Cursor != c.Column || last.Position.High == "" {
+	hasValue := req.Plan.Source.Cursor != nil || req.Plan.Bookmarks()
+	if !hasValue || last.Position.Cursor != cursorOf(req.Plan) || last.Position.High == "" {
 		return ""
 	}
 	return fmt.Sprintf("\n  to continue after the last delivery that the state knows: `%s`", req.MoveCommand("", last.Position.High))

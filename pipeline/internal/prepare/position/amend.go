@@ -130,6 +130,12 @@ func checkCursorValue(ctx context.Context, req *request.Request, value string) (
 	if value == "" {
 		return "", nil
 	}
+	if req.Plan.Bookmarks() {
+		if err := plan.CheckBookmark(value); err != nil {
+			return "", outcome.Failf(outcome.Usage, "", "the bookmark %w", err)
+		}
+		return "", nil
+	}
 	p := req.Expanded()
 	p.Source.Cursor = &plan.Cursor{Column: p.Source.Cursor.Column, Zone: p.Source.Cursor.Zone}
 	src, _, err := req.Catalog.Sources().Find(ctx, p)

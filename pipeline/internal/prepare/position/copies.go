@@ -9,12 +9,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
-
-// RewindCommand returns the command after which a cursor's table is read from its beginning.
-func RewindCommand(t *request.Table) string { return t.MoveCommand(t.Name, plan.StartBeginning) }
 
 // rewind moves the cursor of a job's only table back to its start, if it is to be copied.
 func (j *Job) rewind(at history.Position) history.Position {

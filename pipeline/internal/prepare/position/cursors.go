@@ -81,7 +81,8 @@ func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error 
 // A member's position is stored in its record, and that of a job's only table is the job's own.
 
 func loadCursor(t *request.Table, from Start) *cursor {
-	if at := from.At; t.Name == "" {
+	if t.Name == "" {
+		at := from.At
 		t.Record.Position = &plan.TablePosition{Cursor: at.Cursor, High: at.High, Accepted: at.Accepted, Losses: at.Losses}
 		if at.Last != nil {
 			last := cmp.Or(plan.HistoryOf(at.Last.Begun), &plan.History{})

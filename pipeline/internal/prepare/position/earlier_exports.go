@@ -131,8 +131,13 @@ func (j *Job) mayOwn(b *runstate.Begun) bool {
 		return false
 	}
 	sameOrigin := p.Origin != "" && b.Origin == p.Origin
-	sameCursor := b.Position != nil && b.Position.Cursor != "" && b.Position.Cursor == cursorOf(p) && p.Incremental.Start == ""
-	return b.Job == p.Name || sameOrigin || similar.SameSource || sameCursor
+	if b.Job == p.Name || sameOrigin || similar.SameSource {
+		return true
+	}
+	sameCursor := b.Position != nil && b.Position.Cursor != "" && b.Position.Cursor == cursorOf(p)
+	mayBeRenamed := sameCursor && p.Bookmarks() && b.Position.Start == p.Incremental.Start // a command has no other identity
+	mayContinue := sameCursor && p.Incremental.Start == ""
+	return mayBeRenamed || mayContinue
 }
 
 // mayOwnManifest is mayOwn for an export whose commit record is not at these destinations. A manifest

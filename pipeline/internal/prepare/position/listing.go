@@ -35,6 +35,9 @@ func (j *Job) list(ctx context.Context) ([]source.File, error) {
 		return nil, outcome.SourceFailure(err)
 	}
 	j.Warn(sourcefiles.UnderscoreWarnings(search.Skipped))
+	if len(search.Encrypted) > 0 {
+		j.Log.Warn("skipped encrypted files; to read them, set source.pgp and select them with a glob", "files", len(search.Encrypted), "first", search.Encrypted[0])
+	}
 	j.listed, j.byName = listed, map[string][]runstate.SourceFile{}
 	for _, f := range listed {
 		j.byName[path.Base(f.Path)] = append(j.byName[path.Base(f.Path)], f.SourceFile)

@@ -125,7 +125,7 @@ func (c *cursor) noteRegression(behind cursorcheck.Regression) {
 	case highest != at.Highest:
 		if at.Highest == "" && hadIDs && isBelow(highest, c.lastRange().Low) { // a table that was loaded anew looks the same
 			c.Log.Warn("the rows of several runs are gone from the source; if its cursor was restarted, the rows that it has now are not exported, so run `"+
-				RewindCommand(c.Table)+"`, which duplicates the rows that are not upserted", "highest", highest, "position", at.High)
+				c.MoveCommand(c.Name, plan.StartBeginning)+"`, which duplicates the rows that are not upserted", "highest", highest, "position", at.High)
 		} else {
 			c.Log.Info("the source's newest rows are gone; a later run reports a loss if their cursor values are used again", "highest", highest, "position", at.High)
 		}

@@ -98,6 +98,8 @@ func TrackerOf(p plan.Plan) Tracker {
 	switch {
 	case p.Source.DownloadTo != "":
 		return &downloads{}
+	case p.Bookmarks():
+		return bookmarks{}
 	case p.Incremental != nil && cursorOf(p) == "":
 		return &files{}
 	case p.CommitsRanges() && p.Amendment == nil:
@@ -122,6 +124,8 @@ func cursorOf(p plan.Plan) string {
 	switch {
 	case p.CapturesChanges():
 		return runstate.LogCursor
+	case p.Bookmarks():
+		return runstate.BookmarkCursor
 	case p.ManyTables():
 		return runstate.TableCursors
 	case p.Source.Cursor != nil:

@@ -43,6 +43,7 @@ type Step struct {
 
 	Found   bool // there is data to read
 	Changed bool // To must be committed even without any
+	Open    bool // the High of To is known only after reading
 
 	Low     string                // the value of the cursor or log after which the run reads
 	Added   []runstate.SourceFile // the files that it adds to the position
@@ -115,7 +116,7 @@ func SlotAfter(tail publish.Tail) (slot int, follows runstate.Token) {
 func (j *Job) place(from Start, step Step) Placement {
 	to, h := step.To, step.History
 	h.Partial, h.LastRows, h.Tables, h.Log = to.Partial, to.LastRows, to.Tables, to.Log
-	p := &runstate.Position{Start: to.Start, Cursor: to.Cursor, Low: step.Low, High: to.High, Total: len(to.Files), Files: step.Added}
+	p := &runstate.Position{Start: to.Start, Cursor: to.Cursor, Low: step.Low, High: to.High, Open: step.Open, Total: len(to.Files), Files: step.Added}
 	switch {
 	case to.Cursor != "":
 	case to.Last != nil:

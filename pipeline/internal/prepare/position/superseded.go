@@ -16,8 +16,8 @@ type prefixReader interface {
 	WasEmpty(ctx context.Context, p plan.Plan, earlier runstate.SourceFile) bool
 }
 
-// superseded returns the paths of the changed files whose recorded version had no records. Where the
-// record is not marked, as none of 0.4.0 is, the file's start or the commit that read it must prove that.
+// superseded returns the paths of the changed files whose recorded version had no records. Releases
+// up to 0.4.0 did not mark those, so the file's start or the commit that read it can also prove that.
 func (j *Job) superseded(ctx context.Context, from Start, candidates []runstate.SourceFile) (paths []string, _ error) {
 	policy := j.Plan.Incremental.OnChanged
 	reader, canRead := j.Inventory().(prefixReader)

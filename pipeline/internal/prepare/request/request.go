@@ -29,6 +29,7 @@ type Request struct {
 	Source       source.Source
 	Found        *source.Fingerprint // nil if the source is missing
 	Exceptions   Exceptions
+	KeyWarnings  []string // about OpenPGP keys that expire soon
 	*Findings
 
 	ctx   context.Context          // bounds CheckUser, as it does Source
@@ -57,8 +58,8 @@ func Described(env *process.Env, p plan.Plan, key string, again int, found *sour
 		ctx: context.Background(), users: map[runstate.Token]error{}}, err
 }
 
-// New checks a plan and opens its source, which the caller closes. A source error is returned as
-// missing, because it matters only if the request turns out to need a new run.
+// New checks a plan and opens its source, which the caller closes. An error of the source or of an
+// OpenPGP key is returned as missing, because it matters only if the request turns out to need a new run.
 func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, again int) (req *Request, missing, err error) {
 	if spec, err = WithSourceKey(ctx, env, spec); err != nil {
 		return nil, nil, err
@@ -80,8 +81,9 @@ func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, agai
 		return nil, nil, err
 	}
 	req.Plan.Vars = spec.RunVars(key, req.Run)
-	if req.SelectsFiles() {
-		return req, nil, nil
+	req.Plan, req.KeyWarnings, missing = env.WithKeys(req.Plan)
+	if missing != nil || req.SelectsFiles() {
+		return req, missing, nil
 	}
 	defer stall.Wait(ctx, "open source", spec.Source.Path)()
 	if missing = req.OpenSource(ctx); missing != nil {

@@ -77,7 +77,8 @@ func (v *review) run() error {
 		}
 		for _, key := range all {
 			f.Keys, f.Count = []string{key}, 1
-			byKey[key], keys = append(byKey[key], f), append(keys, key)
+			byKey[key] = append(byKey[key], f)
+			keys = append(keys, key)
 		}
 	}
 	slices.Sort(keys)
@@ -184,7 +185,8 @@ func (a *Attempt) content() string {
 func (d *directory) findingsAt(series, key string) (*Attempt, entry, error) {
 	name := digest(key)
 	for _, e := range slices.Backward(d.entries) {
-		if e.key != name || e.series != series+staleSuffix && e.series != series+acceptedSuffix {
+		hasFindings := e.series == series+staleSuffix || e.series == series+acceptedSuffix
+		if e.key != name || !hasFindings {
 			continue
 		}
 		if a, err := d.read(e.name()); a != nil || err != nil {

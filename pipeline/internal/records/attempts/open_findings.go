@@ -18,16 +18,18 @@ import (
 func (l Log) Open(q Query, found []Attempt) health.Open {
 	found = slices.DeleteFunc(slices.Clone(found), func(a Attempt) bool {
 		otherValues := q.Running && seriesOf(a.Identity.Variables) != seriesOf(cmp.Or(q.Plan.Identity, noIdentity).Variables)
-		return otherValues || !a.Stale && !a.Uncommitted && len(a.Losses) == 0
+		hasFindings := a.Stale || a.Uncommitted || len(a.Losses) > 0
+		return otherValues || !hasFindings
 	})
+	fails := q.Plan != nil && q.Plan.FailIncomplete
 	if len(found) == 0 {
-		return health.Open{Fails: q.Plan != nil && q.Plan.FailIncomplete}
+		return health.Open{Fails: fails}
 	}
 	p := l.currentPlan(q, found)
 	if history.CatchesUp(p) {
 		found = slices.DeleteFunc(found, func(a Attempt) bool { return !a.Stale && a.Uncommitted })
 	}
-	open := health.Open{Findings: l.findingsOf(found), Fails: p.FailIncomplete || q.Plan != nil && q.Plan.FailIncomplete}
+	open := health.Open{Findings: l.findingsOf(found), Fails: fails || p.FailIncomplete}
 	if p.AcceptsEmpty {
 		open.Findings = slices.DeleteFunc(open.Findings, func(f health.Finding) bool { return f.Kind == health.KeptRows })
 	}
@@ -77,7 +79,9 @@ func (l Log) findingsOf(records []Attempt) (all []health.Finding) {
 			f.Variables = a.Identity.Variables
 			i := slices.IndexFunc(all, func(o health.Finding) bool { return differOnlyInKeys(f, o) })
 			if i < 0 {
-				i, all, ids = len(all), append(all, f), append(ids, nil)
+				i = len(all)
+				all = append(all, f)
+				ids = append(ids, nil)
 			} else if !slices.Contains(all[i].Keys, f.Keys[0]) {
 				all[i].Keys = slices.Concat(all[i].Keys, f.Keys)
 				all[i].Count++

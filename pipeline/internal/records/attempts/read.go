@@ -83,7 +83,8 @@ func (d *directory) failures(onlyLatest bool) (found []Attempt, err error) {
 		seen[id] = true
 		reading.Go(func() (err error) {
 			if read[i], err = d.read(e.name()); read[i] != nil {
-				read[i].Latest, read[i].Uncommitted = latest[e.series] == e && !read[i].Stale, read[i].Key != ""
+				read[i].Latest = latest[e.series] == e && !read[i].Stale
+				read[i].Uncommitted = read[i].Key != ""
 			}
 			return err
 		})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -115,7 +116,8 @@ func (scanner *Scanner) latestIn(ctx context.Context, p plan.Plan, s plan.Sink, 
 
 // HasFilesFor reports whether a manifest lists files of rows in a sink's format.
 func HasFilesFor(m *publish.Manifest, s plan.Sink) bool {
-	return !m.Rejects && len(m.Artifacts) > 0 && format.Extension(m.Artifacts[0].Name) == format.Extension("."+s.Ext)
+	formatOf := func(name string) string { return format.Extension(strings.TrimSuffix(name, pgp.Extension)) }
+	return !m.Rejects && len(m.Artifacts) > 0 && formatOf(m.Artifacts[0].Name) == formatOf("."+s.Ext)
 }
 
 // latestManifests returns manifest names, newest first. Run IDs have a resolution of one second, so

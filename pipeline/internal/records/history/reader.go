@@ -94,6 +94,7 @@ func decodeManifest(name string, text []byte) StoredManifest {
 // storedSlot is a commit record, a tombstone or a claim.
 type storedSlot struct {
 	Name   string
+	Bytes  int64
 	Commit *runstate.State // nil unless it is a commit record
 	Fenced runstate.Token  // the run that a tombstone keeps from committing
 	Damage error
@@ -122,7 +123,7 @@ func slotNames(ctx context.Context, sink *features.Sink) (names []string, err er
 
 func decodeSlot(name string, text []byte) storedSlot {
 	mark, fenced, err := publish.ReadSlot(name, text)
-	slot := storedSlot{Name: name, Fenced: fenced, Damage: err}
+	slot := storedSlot{Name: name, Bytes: int64(len(text)), Fenced: fenced, Damage: err}
 	if mark != nil {
 		slot.Commit = mark.State()
 	}

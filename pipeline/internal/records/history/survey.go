@@ -49,6 +49,7 @@ type Survey struct {
 
 	Marks     map[runstate.Token]*runstate.State // the commit records of all sites
 	Fenced    map[runstate.Token]bool
+	Pruned    map[runstate.Token]bool            // the journaled runs whose records gc has pruned
 	Journaled map[runstate.Token]runstore.Entry  // the committed runs among Journals and Claimed
 	Commits   map[runstate.Token]*runstate.State // of Journaled, or else Marks
 
@@ -64,6 +65,7 @@ type Survey struct {
 	moves        map[runstate.Token]map[string]bool
 	sequences    map[string][]*runstate.Begun // of Commits, by the key of their commit records
 	runsByName   map[string][]runstate.Token  // of Commits, by the IDs and addresses of their sinks
+	firstKept    map[string]*runstate.Begun   // of each mirror, by the key of its commit records
 	sets         map[rootOfRun]*Set
 	belowRoots   []plan.Sink // directories that a search has found, to be added unless they are members
 
@@ -74,6 +76,7 @@ type Survey struct {
 
 func (scanner *Scanner) newSurvey(scope Scope, activity *Activity) *Survey {
 	return &Survey{Scanner: scanner, Scope: scope, Activity: activity, Marks: map[runstate.Token]*runstate.State{}, Fenced: map[runstate.Token]bool{},
+		Pruned:  map[runstate.Token]bool{},
 		foreign: map[runstate.Token]bool{}, byAddress: map[string]*Site{}, byID: map[string][]*Site{}, sets: map[rootOfRun]*Set{}}
 }
 
@@ -126,6 +129,7 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 	default:
 		v.addPlanned(ctx)
 	}
+	v.dropPruned()
 	v.indexCommits()
 	v.findCopies(ctx)
 	roots := len(v.Sites)

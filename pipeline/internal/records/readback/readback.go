@@ -8,9 +8,12 @@ import (
 	"io"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/pgp"
+	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/internal/table/multiset"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -27,6 +30,9 @@ type File struct {
 	Size     int64
 	Format   format.Format // nil computes only the digest
 	Progress func(bytes int64)
+
+	// Decrypter, if set, reads the rows from a file that is an OpenPGP message.
+	Decrypter *pgp.Decrypter
 
 	// Row, if set, receives each row in a form that is equal for equal rows.
 	Row func([]byte)
@@ -45,11 +51,10 @@ type Result struct {
 // Read reads the whole file.
 func (f File) Read(ctx context.Context) (r Result, err error) {
 	in := &hashingReader{ctx: ctx, file: f, hash: runstate.NewHasher()}
-	switch as := f.Format.(type) {
-	case format.Text:
-		err = f.readText(as, in, &r)
-	case format.Table:
-		err = f.readTable(ctx, as, &r)
+	if f.Decrypter != nil {
+		err = f.readMessage(ctx, in, &r)
+	} else {
+		err = f.readRows(ctx, in, &r)
 	}
 	if _, invalid := errors.AsType[*format.DataError](err); invalid {
 		r.Invalid, err = err, nil
@@ -61,6 +66,34 @@ func (f File) Read(ctx context.Context) (r Result, err error) {
 		}
 	}
 	return r, err
+}
+
+// readRows reads text from in, and a table from f.Reader.
+func (f File) readRows(ctx context.Context, in io.Reader, r *Result) error {
+	switch as := f.Format.(type) {
+	case format.Text:
+		return f.readText(as, in, r)
+	case format.Table:
+		return f.readTable(ctx, as, r)
+	}
+	return nil
+}
+
+func (f File) readMessage(ctx context.Context, in io.Reader, r *Result) error {
+	plaintext, err := f.Decrypter.NewReader(in, time.Now())
+	if err != nil {
+		return err
+	}
+	f.Name, _ = pgp.CutExtension(f.Name)
+	if _, isTable := f.Format.(format.Table); isTable {
+		copied, size, err := pgp.Spill(plaintext, "")
+		if err != nil {
+			return err
+		}
+		defer spill.Close(copied)
+		f.Reader, f.Size = copied, size
+	}
+	return f.readRows(ctx, plaintext, r)
 }
 
 type hashingReader struct {

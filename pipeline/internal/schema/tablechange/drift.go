@@ -79,7 +79,7 @@ func (f *driftFinder) compareType(at int, c columnar.Column) {
 // compareNullability takes -1 for a column that the run will add.
 func (f *driftFinder) compareNullability(at int, c columnar.Column) {
 	t := f.Table
-	if !t.created() || !f.Job.FromTable || t.Sink.Appends() {
+	if !t.created() || !f.Job.fromTable || t.Sink.Appends() {
 		return
 	}
 	required := c.Required || slices.Contains(t.NotNull, c.Name) || slices.Contains(t.Key, c.Name)

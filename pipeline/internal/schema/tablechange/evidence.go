@@ -24,7 +24,7 @@ func (j Job) ChangedValues(sinks []plan.Sink, before origin.Written, columns []r
 		if !known {
 			return "column " + c.Name + " is new"
 		}
-		from, _ := columnar.ParseType(was) // an invalid type is no number
+		from, _ := columnar.ParseType(was) // an invalid type is not a number
 		to, _ := columnar.ParseType(c.Type)
 		// An interrupted run may have set the column aside, after which the table shows no difference.
 		keepsValues := IsWidening(from, to) && !slices.ContainsFunc(sinks, j.setsAside)

@@ -77,15 +77,15 @@ type Job struct {
 	Policy    Policy
 	Position  Position
 	Copies    bool // this run reads the rows behind the position again
-	Postpones bool // on_table_error
-	FromTable bool // the source is a table, and so has constraints
+	postpones bool // on_table_error
+	fromTable bool // the source is a table, and so has constraints
 
-	OnlyMirrors, OnlyUpserts bool
+	onlyMirrors, onlyUpserts bool
 }
 
 // JobOf describes the plan of one table.
 func JobOf(p plan.Plan, copies bool) Job {
-	j := Job{Copies: copies, Postpones: p.PostponeTables, FromTable: p.Source.Table != "", OnlyMirrors: p.OnlyMirrors(), OnlyUpserts: p.OnlyUpserts()}
+	j := Job{Copies: copies, postpones: p.PostponeTables, fromTable: p.Source.Table != "", onlyMirrors: p.OnlyMirrors(), onlyUpserts: p.OnlyUpserts()}
 	switch {
 	case p.Follow:
 		j.Policy = Follow

@@ -58,9 +58,9 @@ func (p *planner) repairRows(reason string) {
 func (j Job) MayCopy() bool {
 	switch j.Position {
 	case Log:
-		return j.OnlyMirrors || j.Policy == Follow
+		return j.onlyMirrors || j.Policy == Follow
 	case Cursor:
-		return j.OnlyUpserts
+		return j.onlyUpserts
 	}
 	return false
 }
@@ -216,7 +216,7 @@ func (p *planner) dropFromMirror(d drift) {
 }
 
 // DropsAtOnce reports whether a column leaves the job's mirrors without a copy.
-func (j Job) DropsAtOnce() bool { return j.Policy == Follow && j.OnlyMirrors }
+func (j Job) DropsAtOnce() bool { return j.Policy == Follow && j.onlyMirrors }
 
 // checkKey refuses to upsert by a key that is new, or whose values may have changed with its type, since
 // the table would keep each row under both.
@@ -308,7 +308,7 @@ func Recover(job Job, f Failure) Action {
 		return Copy
 	case f.Alone:
 		return Refuse
-	case job.Postpones, followsLog && f.New: // a later run copies a new table anyway
+	case job.postpones, followsLog && f.New: // a later run copies a new table anyway
 		return Postpone
 	}
 	return Refuse

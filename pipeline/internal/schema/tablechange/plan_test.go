@@ -40,7 +40,7 @@ var (
 func unchanged(policy Policy, l load) Input {
 	sink := plan.Sink{Under: "root", Reach: map[string]any{"create_table": true}, Records: &l.records}
 	in := Input{
-		Job:     Job{Policy: policy, Position: l.position, FromTable: true, OnlyMirrors: sink.Mirrors(), OnlyUpserts: sink.Upserts()},
+		Job:     Job{Policy: policy, Position: l.position, fromTable: true, onlyMirrors: sink.Mirrors(), onlyUpserts: sink.Upserts()},
 		Table:   Table{Sink: sink},
 		Source:  []columnar.Column{{Name: "id", Type: int32Type, Required: true}, {Name: "n", Type: int32Type, Required: true}, {Name: "s", Type: stringType}},
 		Written: origin.Written{Types: map[string]string{}},
@@ -176,7 +176,7 @@ func TestStaleRowsWithoutATable(t *testing.T) {
 		{"no position", Input{Job: Job{Policy: Follow}, Evidence: "converted"}, Keep, false},
 		{"other columns in change files", Input{Job: Job{Policy: Follow, Position: Log}, Conflict: "n is text"}, Copy, true},
 		{"the same during a copy", Input{Job: Job{Policy: Follow, Position: Log, Copies: true}, Conflict: "n is text"}, Refuse, false},
-		{"the same in a mirror that only evolves", Input{Job: Job{Policy: Evolve, Position: Log, OnlyMirrors: true}, Conflict: "n is text"}, Refuse, false},
+		{"the same in a mirror that only evolves", Input{Job: Job{Policy: Evolve, Position: Log, onlyMirrors: true}, Conflict: "n is text"}, Refuse, false},
 	} {
 		if v := Plan(test.in); v.Action != test.want || (v.Stale != "") != test.stale {
 			t.Errorf("%s: %+v", test.name, v)
@@ -261,7 +261,7 @@ func TestUsersTableKeepsItsDefinition(t *testing.T) {
 
 func TestDroppedColumnBesideChangeFiles(t *testing.T) {
 	in := inputFor(Follow, mirrored, changes[1])
-	in.Job.OnlyMirrors = false
+	in.Job.onlyMirrors = false
 	if v := Plan(in); v.Action != Copy || v.After.Drop != nil {
 		t.Errorf("%+v", v)
 	}
@@ -269,7 +269,7 @@ func TestDroppedColumnBesideChangeFiles(t *testing.T) {
 
 func TestRecover(t *testing.T) {
 	log := Job{Policy: Follow, Position: Log}
-	postpones := func(j Job) Job { j.Postpones = true; return j }
+	postpones := func(j Job) Job { j.postpones = true; return j }
 	copies := func(j Job) Job { j.Copies = true; return j }
 	for _, test := range []struct {
 		name    string

@@ -28,7 +28,7 @@ type Verdict struct {
 	// or Refuse, they stay so.
 	Stale string
 
-	Before, After    features.Edits // the load
+	Before, After    features.Edits // applied before and after the load
 	BeforeIsOptional bool           // the run goes on if the server refuses those edits
 	Pending          features.Edits // what the table needs, but the job may not do
 	Replaces         bool           // the table takes the source's definition along with its rows

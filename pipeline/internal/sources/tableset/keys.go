@@ -31,10 +31,10 @@ func (t Table) chooseKey(p plan.Plan, was keyHistory) []string {
 	if isUsable(t.PrimaryKey) {
 		return t.PrimaryKey
 	}
+	canMirror := p.CapturesChanges() && slices.ContainsFunc(p.Sinks, awaitsKey) && !p.Source.NullZeroDates
 	var first []string
 	for _, unique := range t.Unique {
 		key := unique.Columns
-		canMirror := p.CapturesChanges() && slices.ContainsFunc(p.Sinks, awaitsKey) && !p.Source.NullZeroDates
 		switch {
 		case !canMirror || !isUsable(key):
 		case sameSet(exportedNames(key, p), was.key):

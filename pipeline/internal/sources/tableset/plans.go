@@ -210,7 +210,7 @@ func (p Planner) member(root, s plan.Sink, t stage.SourceTable) (plan.Sink, erro
 		if err != nil {
 			return s, err
 		}
-		s.URL, s.URLEnv = root.URL, root.URLEnv
+		s.URL, s.URLEnv, s.Route = root.URL, root.URLEnv, root.Route
 		return Member(backend, s, root.Tables, t)
 	}
 	values := map[string]string{plan.VarSchema: escape(t.Schema), plan.VarTable: escape(t.Name)}

@@ -63,6 +63,12 @@ func lookUp(ctx context.Context, p plan.Plan, sources source.Opener) (Table, err
 	return tables[0], nil
 }
 
+// All returns the tables and views of the database that a plan of many tables reads.
+func All(ctx context.Context, p plan.Plan, sources source.Opener) ([]Table, error) {
+	p.Source.Views = true
+	return list(ctx, p, sources)
+}
+
 func list(ctx context.Context, p plan.Plan, sources source.Opener) ([]Table, error) {
 	src, _, err := sources.Find(ctx, p)
 	if err != nil {

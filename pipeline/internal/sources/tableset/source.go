@@ -18,8 +18,10 @@ type Table struct {
 	// Ref is the value of plan.Source.Table that reads it. It is shown to users and identifies the table
 	// from run to run, so it depends only on the name and the URL.
 	Ref        string
-	ID         string      // survives renaming; "" if the server has none
-	Bytes      int64       // an estimate of its size, for comparison with the others; 0 if unknown
+	ID         string // survives renaming; "" if the server has none
+	Bytes      int64  // an estimate of its size, for comparison with the others; 0 if unknown
+	Rows       int64  // an estimate; 0 if unknown
+	IsView     bool
 	PrimaryKey []string    // in key order
 	Unique     []UniqueKey // those that a log can use besides the primary key, the best first
 	NotNull    []string

@@ -38,7 +38,7 @@ type Layout struct {
 	key     []int // indexes of the columns whose previous values the job needs
 
 	before, insertsOnly bool // see changes.Needs
-	lacksColumns        bool // the table has gained one that the job reads
+	lacksColumns        bool // the logged rows lack a column that the job reads
 }
 
 // NewLayout matches the columns of a change with the table's fields, by name.
@@ -46,7 +46,8 @@ func NewLayout(t *Captured, columns []string) *Layout {
 	l := &Layout{table: t, before: t.Needs.Before(), insertsOnly: t.Needs.InsertsOnly()}
 	var identifying []string
 	if t.correction != nil {
-		identifying, l.before = t.correction.key, true
+		identifying = t.correction.key
+		l.before = true
 	}
 	for _, f := range t.Fields {
 		at := -1

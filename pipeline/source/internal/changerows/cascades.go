@@ -147,7 +147,8 @@ func (c *Cascades) followUpdate(ctx context.Context, l *link, before, after Valu
 	var texts [][]byte
 	for i, referenced := range l.Referenced {
 		if mayDiffer(before, after, referenced) {
-			columns, texts = append(columns, l.Columns[i]), append(texts, after.text(referenced))
+			columns = append(columns, l.Columns[i])
+			texts = append(texts, after.text(referenced))
 		}
 	}
 	return c.update(ctx, l, children, columns, texts)
@@ -185,7 +186,7 @@ func (d doubt) Error() string { return string(d) }
 
 func (doubt) Is(target error) bool { return target == features.ErrUnsearchable }
 
-// settle turns the failure to follow a key into copies, if that is what they are for.
+// settle marks the tables behind a key for a copy if err is features.ErrUnsearchable. It returns any other error.
 func (c *Cascades) settle(l *link, t trigger, err error) error {
 	if !errors.Is(err, features.ErrUnsearchable) {
 		return err

@@ -96,14 +96,6 @@ func (c *correction) rows() (rows [][]Cell) {
 	return rows
 }
 
-// withoutKeys is the rows of a snapshot that a correction does not replace.
-type withoutKeys struct {
-	sqldb.Rows
-	replaced map[string][]Cell
-	columns  []int // the indexes of the key's cells in a row
-	key      []byte
-}
-
 // fieldsToRead adds the key to the fields of a copy if they lack it, and returns where it is.
 func (c *correction) fieldsToRead(fields, all []sqldb.Field) (_ []sqldb.Field, columns []int) {
 	for _, name := range c.key {
@@ -114,6 +106,14 @@ func (c *correction) fieldsToRead(fields, all []sqldb.Field) (_ []sqldb.Field, c
 		columns = append(columns, slices.IndexFunc(fields, hasName))
 	}
 	return fields, columns
+}
+
+// withoutKeys is the rows of a snapshot that a correction does not replace.
+type withoutKeys struct {
+	sqldb.Rows
+	replaced map[string][]Cell
+	columns  []int // the indexes of the key's cells in a row
+	key      []byte
 }
 
 func (r *withoutKeys) Append(data []byte) ([]byte, error) {

@@ -25,10 +25,10 @@ type link struct {
 	find changes.FindFunc
 
 	shared     []string // the child's columns that another key has too
-	referenced []string // and those that a key refers to
+	referenced []string // the child's columns that a key refers to
 
-	changed    map[string][]string // the identities of the rows to which the window has given a value, by match
-	hasUnknown error               // from one of them
+	changed  map[string][]string // the identities of the rows to which the window has given a value, by match
+	matchErr error               // why the match of one of those rows is not known
 }
 
 func newLink(key ForeignKey, rows *mirroredRows, all []ForeignKey) *link {
@@ -75,7 +75,8 @@ func hasAll(known, needed []string) error {
 // result may depend on the order in which the server applies its keys.
 func (l *link) checkUpdate(columns []string, clears bool) error {
 	for _, name := range columns {
-		if indexOf(l.shared, name) >= 0 || clears && indexOf(l.referenced, name) >= 0 {
+		clearsReferenced := clears && indexOf(l.referenced, name) >= 0
+		if indexOf(l.shared, name) >= 0 || clearsReferenced {
 			return doubt("another foreign key uses the column " + name)
 		}
 	}
@@ -112,7 +113,7 @@ func (l *link) match(row Values, columns []string) (_ string, values [][]byte, _
 func (l *link) note(identity string, row Values) {
 	match, _, err := l.match(row, l.Columns)
 	if err != nil {
-		l.hasUnknown = err
+		l.matchErr = err
 	}
 	if match != "" {
 		l.changed[match] = append(l.changed[match], identity)
@@ -130,8 +131,8 @@ func (l *link) children(ctx context.Context, parents []Values) ([]Values, error)
 	if err := l.rows.catchUp(); err != nil {
 		return nil, err
 	}
-	if l.hasUnknown != nil {
-		return nil, l.hasUnknown
+	if l.matchErr != nil {
+		return nil, l.matchErr
 	}
 	found := &childSet{link: l, wanted: map[string]bool{}, seen: map[string]bool{}}
 	var keys [][][]byte
@@ -143,7 +144,8 @@ func (l *link) children(ctx context.Context, parents []Values) ([]Values, error)
 		if match == "" || found.wanted[match] {
 			continue
 		}
-		found.wanted[match], keys = true, append(keys, key)
+		found.wanted[match] = true
+		keys = append(keys, key)
 		if err := found.addChanged(match); err != nil {
 			return nil, err
 		}
@@ -192,7 +194,8 @@ type childSet struct {
 func (s *childSet) add(identity string, row Values) error {
 	match, _, err := s.link.match(row, s.link.Columns)
 	if err == nil && s.wanted[match] && !s.seen[identity] {
-		s.seen[identity], s.rows = true, append(s.rows, row)
+		s.seen[identity] = true
+		s.rows = append(s.rows, row)
 	}
 	return err
 }

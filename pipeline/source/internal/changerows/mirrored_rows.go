@@ -58,10 +58,12 @@ func newMirroredRows(b *Builder, t *Captured, name tablename.Name, keys []Foreig
 		if at < 0 || slices.Contains(m.fields, at) || !t.Needs.Verbatim(all[at]) || !canSearch(t.Fields[at].Type.Kind) {
 			continue
 		}
-		m.columns, m.fields = append(m.columns, all[at]), append(m.fields, at)
+		m.columns = append(m.columns, all[at])
+		m.fields = append(m.fields, at)
 		m.collations = append(m.collations, collation(t, all[at]))
 	}
-	m.layout, m.identifies = NewLayout(t, all), len(identifying)
+	m.layout = NewLayout(t, all)
+	m.identifies = len(identifying)
 	switch why := t.Needs.Unsearchable(); {
 	case why != "":
 		m.problem = doubt(why)

@@ -1,6 +1,7 @@
 package changerows
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"regexp"
@@ -50,10 +51,7 @@ func Destinations(members []*sqldb.Member, scheme string) map[string][]string {
 			if parameter == nil || !strings.HasPrefix(s.To, scheme+"://") {
 				continue
 			}
-			connection := s.URL
-			if connection == "" {
-				connection = s.To
-			}
+			connection := cmp.Or(s.URL, s.To)
 			if tableParameter.MatchString(connection) {
 				connection = strings.TrimRight(tableParameter.ReplaceAllString(connection, "$1"), "?&")
 			}

@@ -39,7 +39,8 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 	}
 	own, key := c.fieldsToRead(own, db.own)
 	all, err := db.Database.Read(ctx, r.Where(db.CopyWhere), own)
-	rows.copy, rows.corrected = &withoutKeys{Rows: all, replaced: c.last, columns: key}, c.rows()
+	rows.copy = &withoutKeys{Rows: all, replaced: c.last, columns: key}
+	rows.corrected = c.rows()
 	return rows, err
 }
 

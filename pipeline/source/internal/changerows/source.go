@@ -12,15 +12,15 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// WindowCatalog is the catalog of one window, whose Share reads the log and serves the tables.
-type WindowCatalog interface {
+// windowCatalog is the catalog of one window, whose Share reads the log and serves the tables.
+type windowCatalog interface {
 	sqldb.Catalog
 	Window() changes.Window
 }
 
 type batch struct {
 	tableset.Source
-	window WindowCatalog
+	window windowCatalog
 }
 
 func (b batch) Window() changes.Window { return b.window.Window() }
@@ -34,7 +34,7 @@ func AsSet(p plan.Plan) plan.Plan {
 }
 
 // OpenBatch is sqldb.OpenTables for a window.
-func OpenBatch(ctx context.Context, p plan.Plan, d sqldb.Dialect, w WindowCatalog, readers int) (changes.Batch, error) {
+func OpenBatch(ctx context.Context, p plan.Plan, d sqldb.Dialect, w windowCatalog, readers int) (changes.Batch, error) {
 	tables, err := sqldb.OpenTables(ctx, AsSet(p), d, w, readers)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func (c Connector) Log() changes.Log { return c.NewLog() }
 
 // Open is like sqldb.Open.
 func (c Connector) Open(ctx context.Context, p plan.Plan, db sqldb.Database) (source.Snapshot, error) {
-	table, err := sqldb.Open(ctx, p, c.Dialect, c.preview(&sqldb.Member{Request: tableset.Request{Plan: p}, DB: db}))
+	table, err := sqldb.Open(ctx, p, c.Dialect, c.preview(&sqldb.Member{Request: tableset.Request{Plan: p}, DB: db}), nil)
 	return struct {
 		source.Snapshot
 		locator

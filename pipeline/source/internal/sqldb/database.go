@@ -44,8 +44,9 @@ type Sampler interface {
 
 // Part is a subset of a relation's rows.
 type Part struct {
-	Where string // "" selects all rows
-	Rows  int64  // estimate; 0 if unknown
+	Where    string // "" selects all rows
+	Rows     int64  // estimate; 0 if unknown
+	RowBytes int64  // the average that the server stores; 0 if unknown
 }
 
 // Rows is a running query.

@@ -23,6 +23,7 @@ type exportedPart struct {
 	Only     bool            `json:"only,omitempty"`
 	Filter   string          `json:"filter,omitempty"`
 	Rows     int64           `json:"rows"`
+	RowBytes int64           `json:"row_bytes,omitempty"`
 }
 
 // Export implements remote.Exporter.
@@ -38,7 +39,7 @@ func (s *snapshot) Export(ctx context.Context) ([]json.RawMessage, error) {
 	splits := make([]json.RawMessage, len(s.parts))
 	for i, part := range s.parts {
 		r := s.relation.Where(s.window).Where(part.Where)
-		splits[i], err = json.Marshal(exportedPart{Snapshot: exported, Name: s.partName(i), Only: r.Only, Filter: r.Filter, Rows: part.Rows})
+		splits[i], err = json.Marshal(exportedPart{Snapshot: exported, Name: s.partName(i), Only: r.Only, Filter: r.Filter, Rows: part.Rows, RowBytes: part.RowBytes})
 		if err != nil {
 			return nil, err
 		}
@@ -57,7 +58,7 @@ func (s *snapshot) Import(ctx context.Context, split json.RawMessage) error {
 		return err
 	}
 	s.relation.Only, s.relation.Filter = part.Only, part.Filter
-	s.parts, s.importedName = []Part{{Rows: part.Rows}}, part.Name
+	s.parts, s.importedName = []Part{{Rows: part.Rows, RowBytes: part.RowBytes}}, part.Name
 	fields, err := db.Import(ctx, s.relation, part.Snapshot)
 	if err != nil {
 		return s.failed(err)

@@ -34,7 +34,8 @@ func (r *cursorRange) Split(ctx context.Context) ([]runstate.Split, error) {
 				return nil, r.failed(err)
 			}
 		}
-		r.parts[i], from = Part{Where: r.cursor.between(from, to), Rows: share}, to
+		r.parts[i].Where, r.parts[i].Rows = r.cursor.between(from, to), share
+		from = to
 	}
 	return splits, nil
 }

@@ -50,6 +50,8 @@ type Selector struct {
 	include, exclude []tablename.Pattern
 	matched          []bool   // by pattern
 	passedOver       []string // by pattern, a relation that it matches but cannot select, and why
+	views            bool     // see plan.Source
+	seen             []Entry  // all that Choose was given
 }
 
 // NewSelector returns the selector of a source with many tables.
@@ -59,7 +61,7 @@ func NewSelector(s plan.Source) (*Selector, error) {
 		return nil, err
 	}
 	exclude, err := tablename.ParseAll(s.ExcludeTables)
-	return &Selector{include, exclude, make([]bool, len(include)), make([]string, len(include))}, err
+	return &Selector{include: include, exclude: exclude, matched: make([]bool, len(include)), passedOver: make([]string, len(include)), views: s.Views}, err
 }
 
 func reaches(p tablename.Pattern, e Entry) bool {
@@ -73,6 +75,7 @@ func (s *Selector) Considers(e Entry) bool {
 
 // Choose applies the patterns to a relation.
 func (s *Selector) Choose(e Entry) (choice Choice) {
+	s.seen = append(s.seen, e)
 	for i, p := range s.include {
 		switch {
 		case !reaches(p, e):
@@ -80,7 +83,7 @@ func (s *Selector) Choose(e Entry) (choice Choice) {
 			s.passedOver[i] = Ref(e.Schema, e.Table) + ", but clinkctl's own tables are never exported"
 		case p.Names(e.Name), p.Literal() && e.Class != System:
 			s.matched[i], choice = true, Named
-		case e.Class == Ordinary:
+		case e.Class == Ordinary, e.Class == Derived && s.views:
 			s.matched[i], choice = true, max(choice, Matched)
 		default:
 			if choice = max(choice, Skipped); e.Class == Derived {

@@ -29,6 +29,8 @@ type snapshot struct {
 	order    string // see Relation.Order
 	granted  bool   // the role is known to have the privilege on every column
 
+	newCatalog func() Catalog // see Open
+
 	importedName string // of the only part, if it is another process's
 
 	cursor *cursor
@@ -36,9 +38,10 @@ type snapshot struct {
 	settlement
 }
 
-// Open returns a snapshot of the plan's table or query. It does not connect.
-func Open(ctx context.Context, p plan.Plan, d Dialect, db Database) (_ source.Snapshot, err error) {
-	s := &snapshot{ctx: ctx, db: db, dialect: d, plan: p}
+// Open returns a snapshot of the plan's table or query. It does not connect. newCatalog, which may
+// be nil, is for suggesting other tables.
+func Open(ctx context.Context, p plan.Plan, d Dialect, db Database, newCatalog func() Catalog) (_ source.Snapshot, err error) {
+	s := &snapshot{ctx: ctx, db: db, dialect: d, plan: p, newCatalog: newCatalog}
 	if p.Source.Query != "" {
 		s.relation, err = d.query(p.Source.Query, p.Vars)
 	} else {
@@ -68,7 +71,7 @@ func (s *snapshot) failed(err error) error {
 	if db, ok := s.db.(Adviser); ok {
 		err = db.Advise(err)
 	}
-	return fmt.Errorf("read %s from %s: %w", s.name(), s.plan.Source.Path, dbconn.Refuse(err))
+	return fmt.Errorf("read %s from %s: %w", s.name(), s.plan.Source.Path, dbconn.Refuse(s.withNearest(s.ctx, err)))
 }
 
 // begin takes the snapshot if there is none.
@@ -196,7 +199,8 @@ func (s *snapshot) Size(r runstate.Range) int64 {
 		r.To = runstate.Endless
 	}
 	const typicalCellBytes = 16
-	return max(0, min(r.To, part.Rows)-r.From) * typicalCellBytes * int64(max(1, len(s.selected)))
+	rowBytes := cmp.Or(part.RowBytes, typicalCellBytes*int64(max(1, len(s.selected))))
+	return max(0, min(r.To, part.Rows)-r.From) * rowBytes
 }
 
 func (s *snapshot) Head(context.Context) ([]byte, error) { return nil, nil }

@@ -82,7 +82,7 @@ func TestBinlogCopyBesideWriters(t *testing.T) {
 	t.Parallel()
 	host := os.Getenv("CLINKCTL_TEST_MYSQL")
 	if !isMariaDB() { // the delay is between a transaction's entry in the log and its visibility
-		host = newMySQLServer(t, "--binlog-group-commit-sync-delay=20000", "--enforce-gtid-consistency").host
+		host = newMySQLServer(t, "--binlog-group-commit-sync-delay=20000", "--gtid-mode=OFF", "--enforce-gtid-consistency").host
 	}
 	j := newBinlogJobOn(t, host, copiedTables, toMirror, toFiles)
 	user := j.source.name

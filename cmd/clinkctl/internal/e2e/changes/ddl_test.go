@@ -106,7 +106,9 @@ func TestWidenedColumnNamesItsRemedy(t *testing.T) {
 func TestTypeAdviceIsForOneTable(t *testing.T) {
 	j := newJob(t, plain+`CREATE TABLE prices (id int PRIMARY KEY, price numeric(8, 2)); ALTER TABLE prices REPLICA IDENTITY FULL;
 		INSERT INTO prices VALUES (1, 'NaN')`, toFiles)
-	j.write(`tables: "public.*"`, "tables: [{match: public.prices, "+strings.Split(j.run().Says("`types: ").Err, "`")[1]+"}]")
+	_, advised, _ := strings.Cut(j.run().Says("`types: ").Err, "`types: ")
+	types, _, _ := strings.Cut(advised, "`")
+	j.write(`tables: "public.*"`, "tables: [{match: public.prices, types: "+types+"}]")
 	j.run().Exits(0, "")
 	if rows := j.replay("prices"); len(rows) != 1 || rows[0] != `id=1 price="NaN"` {
 		t.Errorf("the lake has %q", rows)

@@ -139,9 +139,11 @@ func TestApplicationHistory(t *testing.T) {
 			}
 			began := time.Now()
 			r := j.Wait(j.Start("clinkctl", command...))
-			if _, accept, found := strings.Cut(r.Err, "To accept this, run `"); found && r.Code == 4 { // the migration has dropped a table
-				accept, _, _ = strings.Cut(accept, "`")
-				j.shell(accept).Exits(0, "")
+			if findings := strings.Split(r.Err, "To accept this, run `")[1:]; len(findings) > 0 && r.Code == 4 {
+				for _, finding := range findings { // one for each table that the migration has dropped
+					accept, _, _ := strings.Cut(finding, "`")
+					j.shell(accept).Exits(0, "")
+				}
 				r = j.Wait(j.Start("clinkctl", command...))
 			}
 			if r.Code != 0 {

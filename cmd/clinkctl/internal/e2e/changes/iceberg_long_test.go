@@ -3,9 +3,11 @@
 package changes_test
 
 import (
+	"flag"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
@@ -202,4 +204,24 @@ sinks: [{to: "env:COPY", table: shop.t, create_table: true, mode: upsert, primar
 	if r := call("verify --source", "b"); r.Code != 4 || !strings.Contains(r.Out+r.Err, "key 2 should have been deleted") {
 		t.Errorf("exit %d: %s%s", r.Code, r.Out, r.Err)
 	}
+}
+
+var growthRuns = flag.Int("growth-runs", 200, "runs of TestIcebergGrowth")
+
+// TestIcebergGrowth reports the size of a mirror with the default settings, of which each run changes a few rows.
+func TestIcebergGrowth(t *testing.T) {
+	c := newIcebergCopier(t, mirroringWholeRows, `CREATE TABLE t (id int PRIMARY KEY, n int, note text);
+		INSERT INTO t SELECT i, i, md5(i::text) FROM generate_series(1, 10000) i`)
+	c.run().Exits(0, "")
+	for n := 1; n <= *growthRuns; n++ {
+		start := time.Now()
+		c.change()
+		if n%200 == 0 {
+			t.Log(n, "runs; the last took", time.Since(start).Round(time.Millisecond), "{files bytes}:", c.usage())
+		}
+	}
+	if n := c.usage()["json"].files; n != 11 {
+		t.Errorf("the table has %d metadata files", n)
+	}
+	c.assertFollowed()
 }

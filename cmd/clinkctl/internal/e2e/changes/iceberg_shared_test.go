@@ -113,9 +113,9 @@ func TestIcebergDamagedMirror(t *testing.T) {
 
 	// Even a copy needs the manifests.
 	must(t, os.Remove(lake.liveFile(true)))
-	j.verify().Exits(4, "").Prints("drop or rename the table")
+	j.verify().Exits(4, "").Prints("drop the table")
 	j.insert()
-	j.run().Says("does not exist", "drop or rename the table")
+	j.run().Says("does not exist", "drop the table")
 	lake.rename("b", "old")
 	j.followAdvice()
 	j.assertRows()
@@ -130,7 +130,7 @@ func TestIcebergDamagedCursorUpsert(t *testing.T) {
 	j.run().Exits(0, "")
 	must(t, os.Remove(lake.liveFile(false)))
 	j.source.query("UPDATE b SET v = 99 WHERE id = 1")
-	resolved := j.paste(nextCommand.FindStringSubmatch(j.run().Says("drop or rename the table").Err)[1]).Exits(0, "")
+	resolved := j.paste(nextCommand.FindStringSubmatch(j.run().Says("drop the table").Err)[1]).Exits(0, "")
 	lake.drop("b")
 	j.paste(moveCommand.FindStringSubmatch(resolved.Err)[1]).Exits(0, "")
 	j.run().Exits(0, "")

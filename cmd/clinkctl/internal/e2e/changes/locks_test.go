@@ -4,6 +4,8 @@ package changes_test
 
 import (
 	"context"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -60,6 +62,19 @@ func (s side) await(query string) {
 	harness.Eventually(s.t, func() (bool, string) { return len(s.query(query)) > 0, "no row: " + query })
 }
 
+// awaitSession waits for a row of a PostgreSQL query, or for a MySQL session of the database in some state.
+func (s side) awaitSession(postgresQuery, mysqlState string) {
+	s.t.Helper()
+	if s.kind == onPostgres {
+		s.await(postgresQuery)
+		return
+	}
+	inState := regexp.MustCompile(" " + s.query("SELECT DATABASE()")[0] + ` \w+ \d+ ` + mysqlState)
+	harness.Eventually(s.t, func() (bool, string) {
+		return slices.ContainsFunc(s.query("SHOW PROCESSLIST"), inState.MatchString), "no session in state " + mysqlState
+	})
+}
+
 func awaitLog(t *testing.T, p *harness.Process, text string) {
 	t.Helper()
 	harness.Eventually(t, func() (bool, string) {
@@ -76,6 +91,9 @@ const (
 	atGate    = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'"
 )
 
+// While a statement with this character runs, MySQL 9 fails every query of information_schema.PROCESSLIST.
+const emoji = "\U0001F527"
+
 const twoPlainTables = "CREATE TABLE a (id int PRIMARY KEY, n int); INSERT INTO a VALUES (1, 1); CREATE TABLE b (id int PRIMARY KEY, n int); INSERT INTO b VALUES (2, 2)"
 
 // slowExport starts a command that keeps its snapshot of table a until finish is called.
@@ -86,7 +104,7 @@ func slowExport(t *testing.T, kind string, flags ...string) (c *copier, p *harne
 	gate := c.from.session()
 	gate.run(c.from.choose(closeGate, "DO GET_LOCK(DATABASE(), 0)"))
 	p = c.Start("clinkctl", append([]string{"run", "--from", "env:SOURCE"}, flags...)...)
-	c.from.await(c.from.choose(atGate, "SELECT 1 FROM information_schema.processlist WHERE db = DATABASE() AND state = 'User lock'"))
+	c.from.awaitSession(atGate, "User lock")
 	return c, p, func() { gate.run(c.from.choose(openGate, "DO RELEASE_ALL_LOCKS()")) }
 }
 
@@ -95,7 +113,7 @@ func TestBinlogMigrationWaits(t *testing.T) { testMigrationWaits(t, onMariaDB) }
 
 func testMigrationWaits(t *testing.T, kind string) {
 	t.Parallel()
-	const migration = "ALTER TABLE a ADD x int DEFAULT 5"
+	const migration = "ALTER TABLE a /* " + emoji + " */ ADD x int DEFAULT 5"
 	tables := strings.Fields("--from-tables a,slow --to env:COPY --table {table} --create-table --mode replace")
 	query := []string{"--query", "SELECT id, slow.n FROM a, slow"}
 	t.Run("warning", func(t *testing.T) {
@@ -125,36 +143,48 @@ func testMigrationWaits(t *testing.T, kind string) {
 
 func TestDestinationIsLocked(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct{ kind, lock, unlock, only string }{
-		"table":       {onPostgres, "BEGIN; LOCK TABLE b", "COMMIT", ""},
-		"row":         {onPostgres, "BEGIN; UPDATE b SET n = 0", "COMMIT", "b"},
-		"mysql table": {onMariaDB, "LOCK TABLES b WRITE", "UNLOCK TABLES", ""},
+	for name, test := range map[string]struct{ lock, only string }{
+		"table": {"BEGIN; LOCK TABLE b", ""},
+		"row":   {"BEGIN; UPDATE b SET n = 0", "b"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newCopier(t, onPostgres, test.kind, replacing, twoPlainTables)
+			c := newCopier(t, onPostgres, onPostgres, replacing, twoPlainTables)
 			if test.only != "" {
 				c.only(test.only, "")
 			}
 			c.run().Exits(0, "")
 			other := c.to.session()
 			other.run(test.lock)
-			if test.kind == onPostgres {
-				flags := c.flags
-				c.flags += " --set sinks.0.postgres.lock_timeout=1s"
-				c.run().Exits(5, "").Says("raise postgres.lock_timeout")
-				c.flags = flags
-			}
-			c.night++
-			p := c.Start("clinkctl", c.arguments("run")...)
-			c.to.await(c.to.choose("SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'",
-				"SELECT 1 FROM information_schema.processlist WHERE state LIKE 'Waiting for table%' AND db = DATABASE()"))
-			c.from.query("SET lock_timeout = '15s'; ALTER TABLE b ADD x int DEFAULT 5") // less than the job waits
-			other.run(test.unlock)
-			c.Wait(p).Exits(0, "")
-			c.run().Exits(0, "")
-			c.to.expect("SELECT * FROM b", "2 2 5")
+			flags := c.flags
+			c.flags += " --set sinks.0.postgres.lock_timeout=1s"
+			c.run().Exits(5, "").Says("raise postgres.lock_timeout")
+			c.flags = flags
+			c.migrateWhileBlocked(func() { other.run("COMMIT") })
 		})
 	}
+}
+
+func TestBinlogDestinationIsLocked(t *testing.T) {
+	c := newCopier(t, onPostgres, onMariaDB, replacing, twoPlainTables)
+	c.run().Exits(0, "")
+	other := c.to.session()
+	other.run("LOCK TABLES b WRITE")
+	other.run("DO GET_LOCK(DATABASE(), 0)")
+	defer c.to.session().start("DO GET_LOCK(DATABASE(), 600), '" + emoji + "'")()
+	defer other.run("DO RELEASE_ALL_LOCKS()")
+	c.migrateWhileBlocked(func() { other.run("UNLOCK TABLES") })
+}
+
+// migrateWhileBlocked alters the source's table b while a run waits for a lock at its destination.
+func (c *copier) migrateWhileBlocked(unlock func()) {
+	c.night++
+	p := c.Start("clinkctl", c.arguments("run")...)
+	c.to.awaitSession("SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'", "Waiting for table")
+	c.from.query("SET lock_timeout = '15s'; ALTER TABLE b ADD x int DEFAULT 5") // less than the job waits
+	unlock()
+	c.Wait(p).Exits(0, "")
+	c.run().Exits(0, "")
+	c.to.expect("SELECT * FROM b", "2 2 5")
 }
 
 // The ranges of a load share a snapshot, which is therefore open while one of them commits.

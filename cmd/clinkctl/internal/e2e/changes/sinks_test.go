@@ -97,7 +97,7 @@ func TestToIcebergFollows(t *testing.T) {
 	// The source of a partition field cannot be set aside.
 	python(`t.update_spec().add_identity("price").commit()`)
 	j.source.exec("ALTER TABLE u ALTER price TYPE numeric(12, 5)", "UPDATE u SET price = 1.23456")
-	j.run(follow...).Exits(64, "").Says("rename the table")
+	j.run(follow...).Exits(64, "").Says("if its catalog can, rename it")
 	python(`catalog.rename_table(name, "shop.u_old")`)
 	j.sync(follow...)
 

@@ -165,14 +165,14 @@ func TestOpenTransactionAndSecondProcess(t *testing.T) {
 func TestInvalidJobs(t *testing.T) {
 	j := newJob(t, plain, toMirror)
 	for problem, flags := range map[string][]string{
-		"it would delete":  {"--delete-missing"},
-		"is a mirror":      {"--on-bad-row", "reject", "--rejects-to", j.Path("rejects")},
-		"set step_bytes":   {"--commit", "checkpoint"},
-		"files or cursor":  {"--start-from", "now"},
-		"lowercase":        {"--slot", "a'b"},
-		"matches none":     {"--resync", "nothing"},
-		"mode: replace":    {"--mode", "replace"},
-		"the source's ord": {"--version-column", "n"},
+		"it would delete":           {"--delete-missing"},
+		"is a mirror":               {"--on-bad-row", "reject", "--rejects-to", j.Path("rejects")},
+		"set step_bytes":            {"--commit", "checkpoint"},
+		"files, cursor or bookmark": {"--start-from", "now"},
+		"lowercase":                 {"--slot", "a'b"},
+		"matches none":              {"--resync", "nothing"},
+		"mode: replace":             {"--mode", "replace"},
+		"the source's ord":          {"--version-column", "n"},
 	} {
 		j.run(flags...).Exits(64, "").Says(problem)
 	}

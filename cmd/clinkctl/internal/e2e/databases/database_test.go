@@ -42,7 +42,7 @@ type session func(statement string) error
 func suite(t *testing.T, create func(*testing.T) *database) {
 	for name, test := range map[string]func(*testing.T, *database){
 		"Relations": testRelations, "Variables": testVariables, "Columns": testColumns,
-		"BadRows": testBadRows, "Empty": testEmpty, "Commands": testCommands, "Mistakes": testMistakes,
+		"BadRows": testBadRows, "Empty": testEmpty, "Commands": testCommands, "Mistakes": testMistakes, "Listing": testListing,
 		"Snapshot": testSnapshot, "Kills": testKills, "Incremental": testIncremental,
 		"IntegerCursor": testIntegerCursor, "TimeCursor": testTimeCursor, "BadCursor": testBadCursor,
 		"UpsertOrder": testUpsertOrder, "AcceptKeepsNewRows": testAcceptKeepsNewRows,

@@ -80,6 +80,20 @@ func testMistakes(t *testing.T, db *database) {
 	contains(t, db.export("--from-table", "t"), "name 1")
 }
 
+func testListing(t *testing.T, db *database) {
+	db.fill(3)
+	db.exec("CREATE VIEW recent AS SELECT id FROM t")
+	if db.connector.Name == "mysql" {
+		db.exec("ANALYZE TABLE t")
+	} else {
+		db.exec("ANALYZE t")
+	}
+	listed := strings.Join(strings.Fields(db.call(0, "preview", db.url).Out), " ")
+	contains(t, listed, "recent 1 (view)")
+	contains(t, listed, "t 3 3")
+	db.fails(64, "did you mean recent?", "--from-table", "recnet")
+}
+
 func testSnapshot(t *testing.T, db *database) {
 	db.fill(2000)
 	s := db.open(nil)

@@ -30,8 +30,8 @@ func newFragmented(t *testing.T, kind string) *fixture {
 
 // gcCommand maintains the table for a job that needs no history.
 func (f *fixture) gcCommand(flags ...string) []string {
-	f.WriteFile("hasty.yaml", fmt.Sprintf("name: job\nmax_run: 1ns\nmax_downtime: 1ns\nsource: {path: %q}\nsinks: [{to: %q, table: %s, s3: {endpoint: %q}}]\n",
-		f.Path("orders.csv"), f.to, f.name, variable(f.T, "S3")))
+	f.WriteFile("hasty.yaml", fmt.Sprintf("name: job\nmax_run: 1ns\nmax_downtime: 1ns\nsource: {path: %q}\nsinks: [{to: %q, table: %s, %s}]\n",
+		f.Path("orders.csv"), f.to, f.name, f.sink))
 	return append([]string{"gc", f.Path("hasty.yaml"), "--maintain"}, flags...)
 }
 
@@ -82,6 +82,14 @@ func TestGCMaintains(t *testing.T) {
 		}
 		f.expect(operations, "replace append replace")
 	})
+}
+
+func TestMaintenanceWarnsIfItCannotDelete(t *testing.T) {
+	t.Parallel()
+	f := newFragmented(t, "sqlite")
+	f.python(`t.transaction().set_properties({"gc.enabled": "false"}).commit_transaction()`)
+	f.run(0, "--key", "next", "--set", "sinks.0.iceberg.maintain=true").Says("a compaction is due, but the table has gc.enabled=false")
+	f.expect("len(t.snapshots())", "2")
 }
 
 func TestGCMaintainsManyTables(t *testing.T) {

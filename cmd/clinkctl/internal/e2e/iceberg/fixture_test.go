@@ -65,6 +65,7 @@ type fixture struct {
 	to, name   string
 	flags      []string
 	mustExist  bool
+	sink       string            // further settings in a job file
 	properties map[string]string // of the catalog, for pyiceberg
 	intercept  atomic.Pointer[interceptor]
 }
@@ -73,7 +74,11 @@ type fixture struct {
 type interceptor func(w http.ResponseWriter, r *http.Request, next http.Handler)
 
 func eachCatalog(t *testing.T, test func(t *testing.T, kind string)) {
-	for _, kind := range []string{"rest", "sqlite", "s3"} {
+	kinds := []string{"rest", "sqlite", "s3"}
+	if *tableBucket {
+		kinds = []string{"bucket"}
+	}
+	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) { test(t, kind) })
 	}
 }
@@ -82,10 +87,13 @@ func newFixture(t *testing.T, kind string) *fixture {
 	id := strings.ToLower(cryptorand.Text())
 	f := &fixture{Workspace: harness.NewWorkspace(t), name: "shop.t" + id}
 	f.to, f.properties = "iceberg+sqlite://"+f.Path("catalog.db"), map[string]string{"uri": "sqlite:///" + f.Path("catalog.db")}
+	f.sink = fmt.Sprintf("s3: {endpoint: %q}", variable(t, "S3"))
 	switch kind {
 	case "rest":
 		f.properties["uri"] = "http://" + variable(t, "ICEBERG")
 		f.serveProxy(httptest.NewServer)
+	case "bucket":
+		f.useTableBucket()
 	case "s3":
 		endpoint := variable(t, "S3")
 		r := httptest.NewRequest(http.MethodPut, endpoint+"/"+id, nil)

@@ -355,7 +355,7 @@ func TestFollowPartitionedAndSorted(t *testing.T) {
 	m.run(0)
 	m.expect(contents, textTable)
 
-	m.migrate("id text, zip text", "('01', 'a')").run(64).Says("partitions by it", "rename the table", "--create-table")
+	m.migrate("id text, zip text", "('01', 'a')").run(64).Says("partitions by it", "if its catalog can, rename it", "--create-table")
 	m.python(`catalog.rename_table(name, name + "_old")`)
 	m.run(0)
 	m.expect(contents, "id:string zip:string 01|a")

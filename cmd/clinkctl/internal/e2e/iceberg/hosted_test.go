@@ -175,3 +175,19 @@ func TestVendedCredentials(t *testing.T) {
 		t.Errorf("a secret was stored or logged: %s%s", found, output)
 	}
 }
+
+// Like Polaris, the proxy refuses the default location, which a renamed table still has.
+func TestCatalogRefusesOverlap(t *testing.T) {
+	f := newFixture(t, "rest")
+	f.name = strings.Replace(f.name, "shop.", "", 1) + ".orders"
+	f.python(fmt.Sprintf(`catalog.create_namespace(name.split(".")[0], {"location": %q})`, "file://"+f.Path("namespace")))
+	f.intercept.Store(new(interceptor(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if strings.HasSuffix(r.URL.Path, "/tables") && !bytes.Contains(peek(r), []byte("/orders-")) {
+			http.Error(w, `{"error": {"message": "Unable to create table at location because it conflicts with existing table or namespace"}}`, http.StatusForbidden)
+		} else {
+			next.ServeHTTP(w, r)
+		}
+	})))
+	f.run(0)
+	f.expect("t.location()[:-8]", "file://"+f.Path("namespace/orders-"))
+}

@@ -119,7 +119,7 @@ func TestKills(t *testing.T) {
 			}
 			stopGC := f.CollectGarbage(f.jobFile())
 			finishers := []*harness.Process{f.Start("clinkctl", f.command()...)}
-			if round%2 == 0 && !overwrites { // of two overwrites, one may give up
+			if round%2 == 0 && !overwrites && !*tableBucket { // of two overwrites, one may give up
 				finishers = append(finishers, f.Start("clinkctl", f.command("--state", f.Path("rival"))...))
 				raced++
 			}

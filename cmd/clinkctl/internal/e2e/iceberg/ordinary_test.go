@@ -47,9 +47,10 @@ func TestReceiptsAreBounded(t *testing.T) {
 	}
 	f.expect(receipts, "21")
 	f.call(0, "run", job, "--key", "0", "--state", f.Path("lost"))
-	before := f.python("print(len(t.metadata.metadata_log) + 1)")
+	const version = `int(t.metadata_location.split("/")[-1][:5])`
+	before := f.python("print(" + version + " + 1)")
 	f.call(0, "gc", job, "--yes")
-	f.expect(receipts+", len(t.metadata.metadata_log), len(t.scan().to_arrow())", fmt.Sprint("1 ", before, " ", loads))
+	f.expect(receipts+", "+version+", len(t.scan().to_arrow())", fmt.Sprint("1 ", before, " ", loads))
 }
 
 // The catalog answers 400 when a commit to another branch has taken the sequence number.

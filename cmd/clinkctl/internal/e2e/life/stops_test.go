@@ -24,7 +24,7 @@ var choices = []struct {
 	{"belongs to run .* of another job|no table matches .* apart from the excluded", []string{"single-table job"}},
 	{"was missing from the source in run .* and is back with", []string{"removed table"}},
 	{"the records of the files that this job exported before run .* were deleted", []string{"early cleanup"}},
-	{"LOST: ", append([]string{"consumer", "forget"}, damage...)},
+	{"LOST: |rows were declared lost", append([]string{"consumer", "forget"}, damage...)},
 	{"so it lacks|is partial|exported in part|has lost its commit records|removed or recreated|was quarantined|was dropped|42P01|emptied or recreated", damage},
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
@@ -73,4 +74,12 @@ func TestSelectKeepsText(t *testing.T) {
 		d.load(0, name, fmt.Sprint(i), "--select=id, v, at AS t", "--where=id > 0")
 	}
 	d.assert("SELECT DISTINCT * FROM orders ORDER BY id", "1|3.1|2026-01-01T10:00:00+02:00\n2|4.10|2026-01-01T11:00:00+02:00")
+}
+
+func TestCreatedTableHoldsLateRows(t *testing.T) {
+	t.Parallel()
+	d := newDatabase(t, "POSTGRES_STOCK", "SELECT")
+	d.WriteFile("late.csv", "price\n"+strings.Repeat("20\n", 25_000)+"19.99\n")
+	d.load(0, "late.csv", "a", "--create-table")
+	d.assert("SELECT count(*), min(price) = 19.99 FROM orders", "25001|t")
 }

@@ -85,8 +85,8 @@ func TestAbandonWhatIsGone(t *testing.T) {
 	}
 }
 
-// A store whose list of uploads ends after a page: the end is told to be unclean, and the run is done.
-func TestListOfUploadsEndsEarly(t *testing.T) {
+// If a store refuses its own upload marker, the listing continues from the key marker.
+func TestListOfUploadsWithoutMarker(t *testing.T) {
 	t.Parallel()
 	w := newS3World(t)
 	w.decided()
@@ -94,7 +94,9 @@ func TestListOfUploadsEndsEarly(t *testing.T) {
 		w.strangersUpload(fmt.Sprintf("sub%d.csv", i+10))
 	}
 	w.set(s3test.RefuseUploadMarker, s3test.On{})
-	w.resume().Exits(0, "").Says("list the uploads")
+	if r := w.resume().Exits(0, ""); strings.Contains(r.Err, "list the uploads") || w.store.Fired(s3test.RefuseUploadMarker) == 0 {
+		t.Errorf("the listing has failed, or needed no marker: %s", r.Err)
+	}
 	w.unset()
 	if got := w.store.Uploads(bucket); len(got) != 1001 {
 		t.Errorf("of 1001 uploads of others %d are left", len(got))

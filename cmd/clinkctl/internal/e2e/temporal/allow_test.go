@@ -18,12 +18,10 @@ func TestWorkerOpensOnlyWhatItAllows(t *testing.T) {
 	defer other.Close()
 	c := newCluster(t, 0)
 	c.WriteFile("token", "secret")
-	c.Env["CLINKCTL_ALLOW"] = "s3://" + c.bucket
-	c.startWorker(0)
-	delete(c.Env, "CLINKCTL_ALLOW")
-	c.run("k", "--to=gs://lake/out", "--set=sinks.0.gcs.endpoint="+other.URL, "--set=sinks.0.gcs.token=file:"+c.Path("token")).
+	c.startAllowing(0, "s3://"+c.bucket)
+	c.run("k", shortLease, "--to=gs://lake/out", "--set=sinks.0.gcs.endpoint="+other.URL, "--set=sinks.0.gcs.token=file:"+c.Path("token")).
 		Exits(64, "").Says("does not allow file:" + c.Path("token") + ",gs://lake," + other.URL)
-	c.clinkctl("run", "--from=postgres://etl@"+other.Listener.Addr().String()+"/shop", "--from-table=t", "--to", c.url("out/db/")).
+	c.clinkctl("run", shortLease, "--from=postgres://etl@"+other.Listener.Addr().String()+"/shop", "--from-table=t", "--to", c.url("out/db/")).
 		Exits(64, "").Says("does not allow postgres://")
 	c.run("k").Exits(0, "")
 	c.assertExported("k")
@@ -35,10 +33,9 @@ func TestWorkerOpensOnlyWhatItAllows(t *testing.T) {
 func TestWorkerRefusesStateThatItDoesNotAllow(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
-	c.Env["CLINKCTL_ALLOW"] = "s3://another"
-	c.startWorker(0)
-	delete(c.Env, "CLINKCTL_ALLOW")
-	c.run("k").Exits(3, "clinkctl status --state "+c.url("state")).Says("does not allow s3://" + c.bucket)
+	c.startAllowing(0, "s3://another")
+	c.run("k", shortLease).Exits(3, "clinkctl status --state "+c.url("state")).Says("does not allow s3://" + c.bucket)
+	c.clinkctl("status").Exits(0, "").Prints("failed", "no worker can use the state")
 	c.assertNothingWritten()
 }
 

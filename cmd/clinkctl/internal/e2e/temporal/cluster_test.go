@@ -64,8 +64,8 @@ type cluster struct {
 	bucket  string
 	s3      *s3.Client
 	workers []*harness.Process
-	// onRequest is called before each S3 request of a worker.
-	onRequest atomic.Pointer[func(worker int, r *http.Request)]
+	// onRequest is called before each S3 request of a worker, and beforeRequest before that.
+	onRequest, beforeRequest atomic.Pointer[func(worker int, r *http.Request)]
 }
 
 // newCluster returns a cluster whose job has six tasks of two checkpoints each.
@@ -99,6 +99,9 @@ func (c *cluster) startWorker(i int) {
 	forward := httputil.NewSingleHostReverseProxy(target)
 	forward.ErrorLog = harness.DiscardLog()
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if hook := c.beforeRequest.Load(); hook != nil {
+			(*hook)(i, r)
+		}
 		if hook := c.onRequest.Load(); hook != nil {
 			(*hook)(i, r)
 		}

@@ -160,13 +160,19 @@ func TestWorkerUsesItsOwnCredentials(t *testing.T) {
 	c.Env["AWS_SECRET_ACCESS_KEY"] = "wrong"
 	c.startWorker(0)
 	delete(c.Env, "AWS_SECRET_ACCESS_KEY")
-	c.run("k", "--lease=5s").Exits(3, "clinkctl status --state "+c.url("state")).Says("the workers cannot use the state")
+	c.run("k", shortLease).Exits(3, "clinkctl status --state "+c.url("state")).Says("the workers cannot use the state")
 }
 
 func TestAbandonStopsWorkflow(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
-	reached, release := c.hold(nthPut(2, "/unit-1"))
+	var first atomic.Pointer[string] // the first task goes to a worker; the coordinator may take a later one
+	reached, release := c.hold(func(r *http.Request) bool {
+		if task, ok := strings.CutSuffix(r.URL.Path, "/claim"); ok && r.Method == http.MethodPut {
+			first.CompareAndSwap(nil, &task)
+		}
+		return r.Method == http.MethodPut && first.Load() != nil && r.URL.Path == *first.Load()+"/unit-1"
+	})
 	client := c.startRun("k", "--lease=18s")
 	reached()
 	abandon := c.Start("clinkctl", "abandon", c.runID())

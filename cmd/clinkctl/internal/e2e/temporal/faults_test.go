@@ -25,7 +25,7 @@ const lease = 3 * time.Second
 func TestFaults(t *testing.T) {
 	c, random := newCluster(t, 3), rand.New(rand.NewPCG(*seed, 0))
 	c.Env["CLINKCTL_LEASE"] = lease.String()
-	// Each export makes at least n writes to these paths.
+	// An export makes about n writes to these paths. If batching saves some, its last write takes the fault.
 	writes := []struct {
 		path string
 		n    int
@@ -36,8 +36,8 @@ func TestFaults(t *testing.T) {
 		key, kind, write := fmt.Sprint("k", i), kinds[i%len(kinds)], writes[random.IntN(len(writes))]
 		n := 1 + random.IntN(write.n)
 		t.Logf("seed %d, %s: %s at write %d to %s", *seed, key, kind, n, write.path)
-		match := nthPut(n, write.path)
-		reached, release := c.hold(func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/"+key+"/") && match(r) })
+		match, last := nthPut(n, write.path), nthPut(1, "/result-")
+		reached, release := c.hold(func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/"+key+"/") && (match(r) || last(r)) })
 		c.Env["CLINKCTL_STATE"] = c.url("state/" + key)
 		client := c.startRun(key)
 		victim := reached()

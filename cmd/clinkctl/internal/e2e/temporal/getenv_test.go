@@ -11,12 +11,10 @@ func TestWorkerReadsOnlyAllowedVariables(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
 	c.Env["SALT"], c.Env["OTHER"] = "PEPPER", "PEPPER"
-	c.Env["CLINKCTL_ALLOW"] = "s3://" + c.bucket + ",env:SALT"
-	c.startWorker(0)
-	delete(c.Env, "CLINKCTL_ALLOW")
-	c.run("k", "--where=getenv('OTHER') <> ''").Exits(64, "").Says("does not allow env:OTHER")
+	c.startAllowing(0, "s3://"+c.bucket+",env:SALT")
+	c.run("k", shortLease, "--where=getenv('OTHER') <> ''").Exits(64, "").Says("does not allow env:OTHER")
 	c.Env["SALT"] = "changed"
-	c.run("k", "--where=getenv('SALT') <> ''").Exits(64, "").Says("has another value")
+	c.run("k", shortLease, "--where=getenv('SALT') <> ''").Exits(64, "").Says("has another value")
 	c.Env["SALT"] = "PEPPER"
 	c.run("k", "--where=length(getenv('SALT')) = 6").Exits(0, "")
 	c.assertExported("k")
@@ -30,6 +28,6 @@ func TestUnrestrictedWorkerRefusesGetenv(t *testing.T) {
 	c := newCluster(t, 0)
 	c.Env["SALT"] = "PEPPER"
 	c.startWorker(0)
-	c.run("k", "--where=getenv('SALT') <> ''").Exits(64, "").Says("does not allow env:SALT")
+	c.run("k", shortLease, "--where=getenv('SALT') <> ''").Exits(64, "").Says("does not allow env:SALT")
 	c.assertNothingWritten()
 }

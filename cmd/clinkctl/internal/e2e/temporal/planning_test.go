@@ -52,7 +52,7 @@ func TestWorkersScanFilesForPlanning(t *testing.T) {
 	for _, name := range c.list("state/.submissions/", "/result") {
 		results += c.get(name)
 	}
-	if strings.Count(results, `"digests"`) != 2 || strings.Count(results, `"splits"`) != 2 {
+	if strings.Count(results, `"scanned":["`) != 2 || strings.Count(results, `"scanned":[{"part"`) != 2 {
 		t.Errorf("want a digest and the splits of each file, got %s", results)
 	}
 	for _, name := range c.list("in/", "") {

@@ -147,14 +147,27 @@ func (b *bank) assertFannedOut(r harness.Result) {
 	}
 }
 
-// startApart returns an export whose coordinator is worker 0 and whose first task waits there until
-// release is called. That leaves the second task to another worker.
+// startApart returns an export whose coordinator is worker 0. Its own range and the task in its only slot
+// wait until release is called, which leaves the second task to another worker.
 func (b *bank) startApart(start func(...string) *harness.Process, args ...string) (client *harness.Process, release func()) {
 	b.startWorker(0)
-	reached, release := b.transact(nthPut(1, "/claim"))
+	b.transact(never)
+	var held atomic.Bool
+	released := make(chan struct{})
+	b.beforeRequest.Store(new(func(worker int, r *http.Request) {
+		claims := r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/claim")
+		uploads := r.Method == http.MethodPost && strings.Contains(r.URL.Path, "/sub")
+		if worker == 0 && (claims || uploads) {
+			held.CompareAndSwap(false, claims)
+			select {
+			case <-released:
+			case <-b.T.Context().Done():
+			}
+		}
+	}))
 	client = start(args...)
-	reached()
-	return client, release
+	b.await("a claim", held.Load)
+	return client, sync.OnceFunc(func() { close(released) })
 }
 
 func TestSnapshotFansOut(t *testing.T) {
@@ -210,6 +223,10 @@ func TestSnapshotSurvivesFailures(t *testing.T) {
 			if b.runs() != test.runs {
 				t.Errorf("the export took %d runs, want %d", b.runs(), test.runs)
 			}
+			listed := b.clinkctl("status").Exits(0, "").Out
+			if strings.Contains(listed, "run the export again") || strings.Count(listed, "started over as run") != test.runs-1 {
+				t.Errorf("status says:\n%s", listed)
+			}
 		})
 	}
 }
@@ -217,8 +234,7 @@ func TestSnapshotSurvivesFailures(t *testing.T) {
 func TestCoordinatorReadsWhatAWorkerCannot(t *testing.T) {
 	t.Parallel()
 	for reason, hinder := range map[string]func(*bank){
-		"session differs":             func(b *bank) { b.Env["PGTZ"] = "Asia/Tokyo" },
-		"does not allow env:DATABASE": func(b *bank) { b.Env["CLINKCTL_ALLOW"] = "s3://" + b.bucket },
+		"session differs": func(b *bank) { b.Env["PGTZ"] = "Asia/Tokyo" },
 		"lock timeout": func(b *bank) {
 			table := b.bucket + ".a"
 			b.connect().Exec(b.T.Context(), "ALTER TABLE "+table+" ADD note text") // it waits for the coordinator
@@ -230,10 +246,8 @@ func TestCoordinatorReadsWhatAWorkerCannot(t *testing.T) {
 		t.Run(reason, func(t *testing.T) {
 			t.Parallel()
 			b := newBank(t)
-			b.startWorker(0)
-			reached, release := b.hold(nthPut(1, "/claim"))
-			client := b.startOne()
-			reached()
+			client, release := b.startApart(b.startOne)
+			b.onRequest.Store(nil) // the transfers would wait behind a migration
 			hinder(b)
 			b.startWorker(1)
 			b.awaitLog(client, fellBack)

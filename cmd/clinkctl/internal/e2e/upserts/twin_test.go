@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
@@ -47,7 +45,7 @@ func (d *database) connect() func(string) ([][]string, error) {
 		config, err := dbconn.Postgres(d.to)
 		assertEqual(d.T, nil, err)
 		config.RuntimeParams["search_path"], config.RuntimeParams["synchronous_commit"] = d.schema, "off"
-		conn, err := pgconn.ConnectConfig(ctx, config)
+		conn, err := dbconn.ConnectPostgres(ctx, config)
 		assertEqual(d.T, nil, err)
 		d.T.Cleanup(func() { dbconn.Disconnect(ctx, conn) })
 		return func(statement string) ([][]string, error) {

@@ -6,6 +6,7 @@ from datetime import date, datetime, time, timedelta
 import xlsxwriter
 from openpyxl import Workbook
 from openpyxl.utils.datetime import CALENDAR_MAC_1904
+from openpyxl.worksheet.table import Table
 
 DAY = date(2026, 11, 30)
 MOMENT = datetime.fromisoformat("2026-11-30 23:59:58.250")
@@ -103,5 +104,26 @@ book(NAMES, ["1", 4, MOMENT, DAY]).save("night3.xlsx")
 calculated("due1.xlsx", ["due"], [("=1000.1-1000", 1000.1 - 1000)])
 calculated("due2.xlsx", ["due"], [("=1/3", 1 / 3)])
 book([], ["Vendors"], ["name", "city"], ["a", "b"]).save("title.xlsx")
-book(["id", "n"], ["a", 1], ["Total Q4", 1], [], ["By Ann"]).save("note.xlsx")
+book(["id", "n"], ["a", 1], ["b", 2], ["Total Q4", 3], [], ["By Ann"]).save("note.xlsx")
 calculated("sum.xlsx", ["id", "n"], ["a", 1], ["b", 2], [None, ("=SUM(B2:B3)", 3)])
+
+merged = book(["item", "freight", "tax"], ["a", 50, 1], ["b", None, 7], ["c", 99, 2], ["d", 5, 6])
+merged.active.merged_cells.add("B2:B4")
+merged.active.merged_cells.add("B5:C5")
+merged.save("merged.xlsx")
+stacked = book(["region", "sales", None], [None, "q1", "q2"], ["North", 1, 2], ["South", 3, 4])
+stacked.active.merge_cells("A1:A2")
+stacked.active.merge_cells("B1:C1")
+stacked.save("stacked.xlsx")
+
+counted = book(["name", "age"], ["Ann", 30], ["Bob", 41], ["Mean", 35.5])
+counted.active.add_table(Table(displayName="People", ref="A1:B4", totalsRowCount=1))
+counted.save("table.xlsx")
+book(["Sales"], ["Thousands"], ["region", 2024, 2025], ["North", 1, 2], ["South", 3, 4]).save("years.xlsx")
+book(["Sales"], ["Period", "January"], [], ["id", "day", "eur"], [1, "Mon", 5], [2, "Tue", 6]).save("label.xlsx")
+book(["id", "name"], [1, "Ann"], [2, "Bob"], [], ["Source: ledger"]).save("source.xlsx")
+
+for key, price, code in (1, 20, "0.00"), (2, 19.99, "0.00"), (3, 21, "General"):
+    prices = book(["id", "price"], [key, price])
+    prices.active["B2"].number_format = code
+    prices.save(f"price{key}.xlsx")

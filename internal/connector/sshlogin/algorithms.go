@@ -1,4 +1,4 @@
-package sftp
+package sshlogin
 
 import (
 	"slices"
@@ -9,9 +9,9 @@ import (
 
 // algorithms returns what a login offers, in order of preference. Three SHA-1 algorithms need no
 // option, because existing jobs rely on them.
-func (l login) algorithms() ssh.Algorithms {
+func (l Login) algorithms() ssh.Algorithms {
 	weak := ssh.Algorithms{KeyExchanges: []string{ssh.InsecureKeyExchangeDH14SHA1}, MACs: []string{ssh.InsecureHMACSHA196}, HostKeys: []string{ssh.KeyAlgoRSA}}
-	if l.legacy {
+	if l.Legacy {
 		weak = ssh.InsecureAlgorithms()
 	}
 	secure := ssh.SupportedAlgorithms()
@@ -24,13 +24,13 @@ func (l login) algorithms() ssh.Algorithms {
 }
 
 // incompatible names the legacy option only if it would help.
-func (l login) incompatible(e *ssh.AlgorithmNegotiationError) error {
+func (l Login) incompatible(e *ssh.AlgorithmNegotiationError) error {
 	fix := "ask its owner to enable one of " + strings.Join(e.SupportedAlgorithms, ", ")
 	weak := ssh.InsecureAlgorithms()
 	for _, name := range slices.Concat(weak.KeyExchanges, weak.Ciphers, weak.MACs, weak.HostKeys) {
-		if slices.Contains(e.RequestedAlgorithms, name) {
+		if l.Prefix == SFTP && slices.Contains(e.RequestedAlgorithms, name) {
 			fix = "ask its owner for a secure one, or accept weak algorithms with the option sftp.legacy_algorithms=true"
 		}
 	}
-	return misconfigured("no common algorithm for the %s: %s offers only %s; %s", e.What, l.at.host, strings.Join(e.RequestedAlgorithms, ", "), fix)
+	return refuse("no common algorithm for the %s: %s offers only %s; %s", e.What, l.Host, strings.Join(e.RequestedAlgorithms, ", "), fix)
 }

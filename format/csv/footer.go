@@ -1,0 +1,178 @@
+package csv
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/textinput"
+)
+
+// This file recognizes the totals and notes that end a report, by comparing them with the records above.
+
+const (
+	maxFooter     = 50  // the most lines that are suggested as a footer
+	maxBelowTotal = 3   // rows, such as a tax or an average, that look like records but follow a total
+	tailLines     = 200 // examined at the end of a file that exceeds the sample
+)
+
+// rowCount matches the last line of psql, sqlcmd, SQL*Plus and the like. Below a single column, only its
+// text distinguishes it from a record.
+var rowCount = regexp.MustCompile(`^(?i)\s*(\(\d+ [^\d,;|\t]+\)|(\d+|no) (rows?|record\(s\)) (selected|affected|in set)\b.*)\s*$`)
+
+// phrase matches words after a number or a colon, as in "(3 rows)" and "Source: ledger".
+var phrase = regexp.MustCompile(`[\d:] +\pL`)
+
+// ending is the last rows of a file.
+type ending struct {
+	grid
+	first      []gridRow // the sample's records, unless rows has all
+	totalsLine int       // as in textinput.Converted
+	usual      int       // cells that a record fills
+}
+
+// ending parses the end of the text that is read, followed by some lines of the skipped footer.
+func (d *detection) ending(skipped []byte) ending {
+	body := d.grid.body()
+	e := ending{usual: usualFill(body)}
+	text := d.grid.text[body[0].start:]
+	if !d.Whole || len(d.grid.rows) == gridRows {
+		start, found := textinput.FooterStart(d.End, tailLines)
+		if !found { // the first line may be incomplete
+			start, _ = skipLines(d.End, 0, 1)
+		}
+		e.first, text = body, lineEnded(d.End[start:])
+	}
+	e.grid = parseGrid(*d.grid.dialect, slices.Concat(text, skipped))
+	e.comma = e.comma || d.Options["decimal"] == ","
+	e.totalsLine = d.TotalsLine - d.format.skipFooter + bytes.Count(skipped, lineFeed)
+	return e
+}
+
+// lines counts the lines from the start of a row to the end.
+func (e ending) lines(r gridRow) int { return bytes.Count(e.text[r.start:], lineFeed) }
+
+// footer returns how many of the last lines are totals and notes.
+func (e ending) footer() (lines int) {
+	records := len(e.rows)
+	for records > 0 && e.isSparse(e.rows[records-1]) {
+		records--
+	}
+	passed := 0 // rows that look like records
+	for i, r := range slices.Backward(e.rows) {
+		switch {
+		case e.lines(r) > maxFooter || passed > maxBelowTotal:
+			return lines
+		case passed > 0:
+			passed++
+			if e.isGrandTotal(i) {
+				lines = e.lines(r)
+			}
+		case r.empty:
+			if lines > 0 && lines == e.lines(e.rows[i+1]) {
+				lines = e.lines(r)
+			}
+		case e.isTotal(i), rowCount.Match(e.text[r.start:r.end]), e.isSparse(r) && e.isNote(i, e.rows[:min(i, records)]):
+			lines = e.lines(r)
+		case !e.isSparse(r):
+			passed++
+		}
+	}
+	return lines
+}
+
+// isSparse reports whether a row fills one cell where records fill several, or few where they fill many.
+func (e ending) isSparse(r gridRow) bool {
+	return r.filled() < e.usual && r.filled() <= max(1, e.usual/2)
+}
+
+// isNote reports whether sparse row i is more than a record with NULLs: a blank row precedes it, or its
+// first cell is unlike those of the records.
+func (e ending) isNote(i int, records []gridRow) bool {
+	r, c := e.rows[i], e.rows[i].firstFilled()
+	if i == 0 || c < 0 || isValue(r.cells[c]) {
+		return false
+	}
+	return r.isSeparatedFrom(e.rows[i-1]) || standsOut(r.cells[c], e.column(c, slices.Concat(e.first, records)), 2)
+}
+
+// standsOut reports whether a text differs in shape from a column's values: they are numbers or dates,
+// lack its punctuation, or have some words fewer.
+func standsOut(text string, values []string, extraWords int) bool {
+	const ofNotes = ":*()[]©†"
+	words := len(strings.Fields(text))
+	return len(values) > 0 && (every(values, isValue) ||
+		strings.ContainsAny(text, ofNotes) && every(values, func(v string) bool { return !strings.ContainsAny(v, ofNotes) }) ||
+		every(values, func(v string) bool { return len(strings.Fields(v))+extraWords <= words }))
+}
+
+// notes returns how many of the last lines of text are totals by their label, or phrases in one cell. It
+// explains a failure, where the records are not available.
+func (d *dialect) notes(text []byte) (lines int) {
+	start, _ := textinput.FooterStart(text, maxFooter)
+	e := ending{grid: parseGrid(*d, lineEnded(text[start:]))}
+	for _, r := range slices.Backward(e.rows) {
+		isPhrase := r.filled() == 1 && e.text[r.start] != d.quote && phrase.MatchString(r.cells[r.firstFilled()]) && !slices.ContainsFunc(r.cells, isValue)
+		if isPhrase || r.hasTotalLabel() {
+			lines = e.lines(r)
+		} else if !r.empty {
+			break
+		}
+	}
+	return lines
+}
+
+func (d *dialect) adviseFooter(lines int) advice.Text {
+	return advice.Textf("%s to drop it", set("skip_footer: %d", d.skipFooter+lines))
+}
+
+// checkFooter warns about totals and notes at the end of the file.
+func (d *detection) checkFooter() {
+	f := d.format
+	if len(d.grid.body()) == 0 || f.given("skip_footer") && f.skipFooter == 0 {
+		return
+	}
+	e := d.ending(nil)
+	lines := e.footer()
+	d.checkSubtotals(e, lines)
+	switch {
+	case lines == 0:
+	case f.skipFooter > 0:
+		d.warn("the footer seems to be longer than the lines that are skipped; %s", f.adviseFooter(lines))
+	default:
+		d.warn("the file seems to end with a footer, such as a total or a note; %s, or %s if it is data", f.adviseFooter(lines), set("skip_footer: 0"))
+	}
+}
+
+// checkSubtotals warns about a total above the footer, unless the job has a filter, which may drop it.
+func (d *detection) checkSubtotals(e ending, footer int) {
+	if d.Filtered {
+		return
+	}
+	const maxExamined = 10
+	examined := 0
+	for i, r := range e.rows {
+		if r.saysTotal() {
+			examined++
+		}
+		if examined <= maxExamined && e.isSubtotal(i) && e.lines(r) > footer {
+			d.warn("the record %.60q looks like a total of other records; drop such rows with %s, or %s if they are data",
+				strings.Join(r.cells, string(e.delimiter)), advice.Key("where"), set("skip_footer: 0"))
+			return
+		}
+	}
+}
+
+// checkSkippedRows warns if the rows that skip_footer drops from a sheet start with what may be data.
+func (d *detection) checkSkippedRows(skipped []byte) {
+	end, _ := skipLines(skipped, 0, 1)
+	if !d.format.cells || end <= len(lineFeed) || len(d.grid.body()) == 0 {
+		return
+	}
+	e := d.ending(skipped[:end])
+	if last := len(e.rows) - 1; last >= 0 && e.rows[last].filled() > 1 && !e.isSparse(e.rows[last]) && !e.isTotal(last) {
+		d.warn("a row that is skipped as the footer looks like data; if it is, %s", set("skip_footer: %d", d.format.skipFooter-1))
+	}
+}

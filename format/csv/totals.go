@@ -1,0 +1,154 @@
+package csv
+
+import (
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/clinkctl/clinkctl/internal/text/textinput"
+)
+
+var (
+	// sumFormula matches a sheet's row that sums a column.
+	sumFormula = regexp.MustCompile(`(^|,)\\[` + string(textinput.TotalMark) + `]`)
+	// totalLabel covers the totals that no sum confirms: averages, and those of rows beyond the sample.
+	totalLabel = regexp.MustCompile(`^(?i)\s*(grand |sub)?(totals?|sum)[: ]*$`)
+)
+
+func (r gridRow) hasTotalLabel() bool {
+	c := r.firstFilled()
+	return c >= 0 && len(r.cells) > 1 && totalLabel.MatchString(r.cells[c])
+}
+
+func (e ending) hasSumFormula(r gridRow) bool {
+	return e.cells && sumFormula.Match(e.text[r.start:r.end])
+}
+
+// isTotal reports whether the file marks row i as a total, or a number in it sums the rows above.
+func (e ending) isTotal(i int) bool {
+	r, above := e.rows[i], e.rows[:i]
+	if e.lines(r) == e.totalsLine || r.hasTotalLabel() || e.hasSumFormula(r) {
+		return true
+	}
+	if isValue(r.cells[0]) { // an ID or a date, unless the first column has a total too
+		return e.sums(r, 0, above, false)
+	}
+	return !slices.Contains(e.labels(i), r.cells[0]) && e.hasSum(i, e.hasUnusualLabel(i))
+}
+
+// isGrandTotal is isTotal for a row that others follow, where both its label and a sum must show it.
+func (e ending) isGrandTotal(i int) bool {
+	return e.first == nil && !isValue(e.rows[i].cells[0]) && e.hasUnusualLabel(i) && e.hasSum(i, false)
+}
+
+// isSubtotal reports whether row i, which may be anywhere, says that it is a total and sums other rows.
+func (e ending) isSubtotal(i int) bool {
+	r := e.rows[i]
+	switch {
+	case e.hasSumFormula(r):
+		return true
+	case !r.saysTotal():
+		return false
+	case i == 0 && e.first == nil: // it may sum those below
+		e.rows = append(slices.Clone(e.rows[1:]), r)
+		return e.hasSum(len(e.rows)-1, false)
+	}
+	return e.first == nil && e.hasSum(i, true)
+}
+
+func (r gridRow) saysTotal() bool {
+	c := r.firstFilled()
+	return r.hasTotalLabel() || c >= 0 && strings.Contains(strings.ToLower(r.cells[c]), "total")
+}
+
+// labels returns the first fields of the records above row i.
+func (e ending) labels(i int) []string { return e.column(0, slices.Concat(e.first, e.rows[:i])) }
+
+func (e ending) hasUnusualLabel(i int) bool {
+	label, labels := e.rows[i].cells[0], e.labels(i)
+	if strings.TrimSpace(label) == "" && len(labels) == len(e.first)+i {
+		return true
+	}
+	return e.rows[i].saysTotal() || label != "" && standsOut(label, labels, 1)
+}
+
+// hasSum applies sums to each field after the label of row i.
+func (e ending) hasSum(i int, unusual bool) bool {
+	for c := 1; c < len(e.rows[i].cells); c++ {
+		if e.sums(e.rows[i], c, e.rows[:i], unusual) {
+			return true
+		}
+	}
+	return false
+}
+
+// minAddends is how many values a total must exceed at either end of a file that is not sampled whole.
+const minAddends = 10
+
+// sums reports whether field c of r is the sum of that of the rows above. Less is needed if the row's
+// label is unusual: it may also sum the last group, or follow subtotals.
+func (e ending) sums(r gridRow, c int, above []gridRow, unusual bool) bool {
+	total, ok := e.amount(r.cells[c])
+	if !ok || total == 0 {
+		return false
+	}
+	addends := e.amounts(c, above)
+	sum := 0.0
+	for n, x := range slices.Backward(addends) {
+		sum += x
+		if unusual && n < len(addends)-1 && isRounded(total, sum) {
+			return true
+		}
+	}
+	switch {
+	case e.first != nil:
+		return exceeds(total, addends) && exceeds(total, e.amounts(c, e.first))
+	case len(addends) < 2:
+		return false
+	case len(addends) == 2 && (isRounded(addends[1], 2*addends[0]) || math.Abs(total) < 10): // as in 1, 2, 3
+		return false
+	}
+	return isRounded(total, sum) || unusual && isRounded(2*total, sum)
+}
+
+// isRounded reports whether a total equals a sum, apart from the rounding of its addends.
+func isRounded(total, sum float64) bool { return math.Abs(total-sum) <= math.Abs(total)/900 }
+
+func exceeds(total float64, addends []float64) bool {
+	total = math.Abs(total)
+	for _, x := range addends {
+		total -= math.Abs(x)
+	}
+	return total >= 0 && len(addends) >= minAddends
+}
+
+// amounts returns the numbers other than zero in field c.
+func (g grid) amounts(c int, rows []gridRow) (numbers []float64) {
+	for _, text := range g.column(c, rows) {
+		if x, ok := g.amount(text); ok && x != 0 {
+			numbers = append(numbers, x)
+		}
+	}
+	return numbers
+}
+
+// amount parses a number, which may have a currency sign and grouped digits.
+func (d *dialect) amount(text string) (float64, bool) {
+	group, point := ',', '.'
+	if d.comma {
+		group, point = point, group
+	}
+	x, err := strconv.ParseFloat(strings.Map(func(c rune) rune {
+		switch {
+		case c == point:
+			return '.'
+		case c == group || c == '\\' || unicode.IsSpace(c) || unicode.Is(unicode.Sc, c):
+			return -1
+		}
+		return c
+	}, text), 64)
+	return x, err == nil && !math.IsInf(x, 0) && !math.IsNaN(x)
+}

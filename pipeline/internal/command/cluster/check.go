@@ -1,0 +1,106 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Answer is a worker's reply to the question whether it could run a submission.
+type Answer struct {
+	Worker  string // its host and process ID; "" if it could not read the question
+	Problem string // "" if it has none
+}
+
+// AskWorker stores a task that opens a submission's source and destinations without modifying them, and
+// has dispatch execute it. It then deletes the submission.
+func (node *Node) AskWorker(ctx context.Context, id runstate.Token, dispatch func(context.Context, TaskRef) error) (Answer, error) {
+	ref := TaskRef{Job: SubmissionsDir, Run: id, Subtask: 1}
+	defer node.discardCheck(ctx, ref)
+	if err := node.putJSON(node.taskFile(ref, "task"), taskSpec{Submission: id, Check: true}); err != nil {
+		return Answer{}, err
+	}
+	dispatchErr := dispatch(ctx, ref)
+	var claim string
+	var result taskResult
+	found, err := node.findJSON(node.taskFile(ref, "result"), &result)
+	if found {
+		err = node.getJSON(node.taskFile(ref, "claim"), &claim)
+	}
+	switch {
+	case found:
+		fields := strings.Fields(claim)
+		return Answer{Worker: strings.Join(fields[:max(0, len(fields)-1)], ":"), Problem: result.Error}, err
+	case err == nil && ctx.Err() == nil && dispatchErr != nil:
+		_, reason, _ := strings.Cut(dispatchErr.Error(), ": ")
+		return Answer{Problem: reason}, nil
+	}
+	return Answer{}, cmp.Or(err, ctx.Err(), errors.New("the task left no result"))
+}
+
+// discardCheck ignores errors, because a state need not allow deletions and nothing reads these files again.
+func (node *Node) discardCheck(ctx context.Context, ref TaskRef) {
+	state, err := node.clusterState()
+	if err != nil {
+		return
+	}
+	request := path.Join(node.SubmissionDir(ref.Run), "request")
+	for _, name := range []string{node.taskFile(ref, "task"), node.taskFile(ref, "claim"), node.taskFile(ref, "result"), request} {
+		_ = state.Delete(context.WithoutCancel(ctx), name)
+	}
+}
+
+// checkTask executes the task of AskWorker.
+func (node *Node) checkTask(ctx context.Context, spec taskSpec) error {
+	s, err := node.loadSubmission(spec.Submission)
+	if err == nil {
+		s.Plan, err = node.WithEnv(s.Plan)
+	}
+	if err != nil {
+		return err
+	}
+	req, missing, err := node.NewRequest(ctx, s.Plan, s.Key, s.Again)
+	if err != nil {
+		return err
+	}
+	defer source.Close(req.Source)
+	if missing == nil {
+		missing = node.readSource(ctx, req)
+	}
+	if missing != nil && !errors.Is(missing, stage.ErrNoMatch) {
+		return missing
+	}
+	for _, sink := range req.Plan.Of(req.Run).Sinks {
+		at := sink.Place()
+		at.Passive = true
+		opened, err := node.Sinks.Open(ctx, at, false)
+		if err == nil {
+			err = opened.Close()
+		}
+		if outcome.IgnoreAbsent(err) != nil {
+			return outcome.DestinationFailure(sink.To, err)
+		}
+	}
+	return nil
+}
+
+// readSource contacts a source that a request has opened lazily, or not at all.
+func (node *Node) readSource(ctx context.Context, req *request.Request) (err error) {
+	switch {
+	case req.Plan.ManyTables():
+		_, err = node.InspectTables(ctx, req)
+	case req.Source == nil:
+		_, err = source.InventoryOf(node.Catalog.Sources()).List(ctx, req.Plan)
+	case !req.Plan.Source.Traits().Files:
+		_, err = req.Source.Infer(ctx)
+	}
+	return err
+}

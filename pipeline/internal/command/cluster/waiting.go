@@ -1,0 +1,67 @@
+package cluster
+
+import (
+	"encoding/json"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/records/attempts"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// Waiting is a submission that has neither a run nor a result.
+type Waiting struct {
+	runstate.Workflow
+	Key string `json:"key,omitempty"`
+}
+
+// waitingFile lists a job's submissions that were waiting when the last one was made. It spares status
+// from reading all submissions. It is advisory: concurrent clients can lose each other's entries.
+func (node *Node) waitingFile(job string) string {
+	return path.Join(node.Store.Dir, job, "monitoring", "submitted")
+}
+
+// NoteSubmitted records for status that a job's workflow has been started.
+func (node *Node) NoteSubmitted(job string, w Waiting) error {
+	state, err := node.clusterState()
+	if err != nil {
+		return err
+	}
+	others := slices.DeleteFunc(node.WaitingSubmissions(job), func(o Waiting) bool { return o.ID == w.ID })
+	text, _ := json.Marshal(append(others, w)) // cannot fail
+	return state.Replace(node.waitingFile(job), text)
+}
+
+// WaitingSubmissions returns those of a job that are known to wait, oldest first.
+func (node *Node) WaitingSubmissions(job string) (all []Waiting) {
+	if !node.Store.SharedState() || node.getJSON(node.waitingFile(job), &all) != nil {
+		return nil
+	}
+	return slices.DeleteFunc(all, func(w Waiting) bool { return !node.isWaiting(w.Submission) })
+}
+
+func (node *Node) isWaiting(id runstate.Token) bool {
+	names, _ := node.Store.List(node.SubmissionDir(id)) // none after an error
+	return len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return endsSubmission(name) || strings.HasPrefix(name, "run-") })
+}
+
+// StopWaiting withdraws the submission with an ID if it is waiting, and returns its job. Otherwise it returns "".
+func (node *Node) StopWaiting(id runstate.Token) (job string, _ error) {
+	if _, err := runstate.ParseToken(string(id)); err != nil || !node.Store.SharedState() || !node.isWaiting(id) {
+		return "", nil
+	}
+	s, _ := node.loadSubmission(id) // only its name is needed, not the workers' variables
+	return s.Plan.Name, node.stopSubmission(id)
+}
+
+// RecordDeclined ends a submission whose workflow has failed because no worker could use the state. Only
+// a client can record that.
+func (node *Node) RecordDeclined(id runstate.Token, s Submission) error {
+	results := []outcome.Result{s.failure(outcome.Fail(outcome.Incomplete, "", cause.NoWorker))}
+	attempts.Log{Store: node.Store}.Requested(s.request(), id.Began(), results)
+	_, err := node.storeResults(id, results)
+	return err
+}

@@ -1,0 +1,56 @@
+package schema
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// A type that a run has only just inferred binds nothing, so a later row that contradicts it is no reason
+// to stop. The run starts over or, if it could not take back what it has done, reads all rows beforehand.
+
+// Sampling says what the caller does about a row that contradicts the sample.
+type Sampling int
+
+// The kinds of Sampling.
+const (
+	KeepSample Sampling = iota // it fails, or reads only the first rows
+	TrySample                  // it starts over with InferAll if the plan has Resolved.Sampled or Provisional
+	InferAll                   // it cannot start over
+)
+
+// resolveFirstTypes is resolve, and reads beyond the sample where the types of new columns require it.
+func (r *resolution) resolveFirstTypes(ctx context.Context) error {
+	p := r.Plan
+	stopsAtLateRow := p.Infer && r.rules.text && p.Source.Traits().Rereadable && !p.Evolve && !p.Rejects() && !p.CommitCheckpoints
+	limitsSample := p.SampleLimit() != plan.DefaultSampleRows
+	if r.Sampling == KeepSample || !stopsAtLateRow || limitsSample {
+		return r.resolve(ctx)
+	}
+	trial, log := r.trial()
+	err := trial.resolve(ctx)
+	provisional := err == nil && trial.rows >= p.SampleLimit() && (trial.first || len(trial.added) > 0 || trial.altersTables())
+	mayStartOver := r.Sampling == TrySample && !trial.altersTables()
+	if !provisional || mayStartOver {
+		log.release()
+		r.Resolution = trial.Resolution
+		r.Plan.Resolved.Provisional = provisional
+		return err
+	}
+	r.Plan.Resolved.InferredFromAll = true
+	r.Source, err = r.Bind(ctx, r.Plan, r.Source)
+	if err != nil {
+		return err
+	}
+	return r.resolve(ctx)
+}
+
+// altersTables reports whether the run creates or alters a table before it reads its rows.
+func (r *resolution) altersTables() bool {
+	isMissing := func(s plan.Sink) bool {
+		return tablechange.Creates(s) && !slices.ContainsFunc(r.tables, func(t *table) bool { return t.sink.To == s.To })
+	}
+	return slices.ContainsFunc(r.Plan.RowSinks(), isMissing) || slices.ContainsFunc(r.Changes, func(c Change) bool { return len(c.alter) > 0 })
+}

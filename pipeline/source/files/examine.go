@@ -1,0 +1,93 @@
+package files
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/clinkctl/clinkctl/internal/message/stall"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
+)
+
+// examined is a file with those of its fields that a journal does not store.
+type examined struct {
+	File     file               `json:"file"`
+	Start    []byte             `json:"start,omitempty"` // if inference may need it
+	Empty    *sourcefiles.Empty `json:"empty,omitempty"`
+	Rows     int64              `json:"rows,omitempty"`
+	Warnings []string           `json:"warnings,omitempty"` // only their text
+}
+
+// examineAll completes the print, which has only paths, and returns the source's size in bytes.
+func (s *fileSource) examineAll(ctx context.Context) (bytes int64, err error) {
+	s.starts = map[string][]byte{}
+	warned := map[string]bool{}
+	isNew := func(warning string) bool { return !warned[warning] && len(warned) < maxWarnings }
+	err = inGroups(ctx, s, stepExamine, s.print.Files, opensEach, func(g group, all []examined) (err error) {
+		for i, e := range all {
+			f := e.File
+			f.empty, f.rows = e.Empty, e.Rows
+			if f.warnings == nil && slices.ContainsFunc(e.Warnings, isNew) { // another process cannot pass on their advice
+				if f, err = s.examine(ctx, f.Path); err != nil {
+					return err
+				}
+			}
+			for _, w := range e.Warnings {
+				if isNew(w) {
+					warned[w] = true
+				}
+			}
+			if bytes < keptStarts && e.Start != nil && f.Version == e.File.Version {
+				s.starts[f.Path] = e.Start
+			}
+			f.peeked = nil
+			s.setVersion(f.Path, f.Version)
+			s.print.Files[g.offset+i] = f
+			s.print.compact(g.offset + i)
+			bytes += f.Size
+		}
+		return nil
+	})
+	return bytes, err
+}
+
+func (s *fileSource) examineGroup(ctx context.Context, g group) ([]examined, error) {
+	all, paths := make([]examined, len(g.files)), s.paths()
+	examine := func(listed file) (file, error) {
+		f, err := s.examine(ctx, listed.Path)
+		return f, s.store.CheckWithdrawn(ctx, listed.Path, paths, err)
+	}
+	err := inOrder(s.plan, g.files, examine, func(i int, f file) error {
+		e := examined{Empty: f.empty, Rows: f.rows}
+		if f.Size*int64(g.offset+i) < keptStarts || g.offset == 0 { // the earlier files are likely to have a similar size
+			e.Start = f.peeked
+		}
+		for _, w := range f.warnings {
+			e.Warnings = append(e.Warnings, w.String())
+		}
+		f.peeked = nil
+		e.File = f
+		all[i] = e
+		return nil
+	})
+	return all, err
+}
+
+// examine fingerprints and measures a file.
+func (s *fileSource) examine(ctx context.Context, name string) (f file, err error) {
+	if !utf8.ValidString(name) { // the journal is JSON
+		return f, &pipeline.Failure{Code: pipeline.Usage, Err: fmt.Errorf("source %q: the file name is not valid UTF-8; rename the file", name)}
+	}
+	if f.Object, f.peeked, err = s.peek(ctx, name); err != nil {
+		return f, fmt.Errorf("source %s: %w", name, err)
+	}
+	stall.From(ctx).Advance()
+	s.setVersion(name, f.Version)
+	if err := s.checkReadable(ctx, f); err != nil {
+		return f, err
+	}
+	err = s.measure(ctx, &f)
+	return f, err
+}

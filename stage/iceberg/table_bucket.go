@@ -1,0 +1,80 @@
+//go:build !slim
+
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+	"time"
+
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// A table bucket, as in Amazon S3 Tables or SeaweedFS, is storage that its catalog manages. It takes only
+// Iceberg's own files, and cannot be listed. Data files are therefore completed at each checkpoint, and
+// key files and intents are kept in metadata_to.
+
+// tableBucket reports whether the catalog's tables are in a table bucket. Glue's endpoint names that as
+// the warehouse.
+func (s settings) tableBucket() bool {
+	return s.sigv4 == "s3tables" || strings.Contains(s.warehouse, ":s3tablescatalog/")
+}
+
+// amazonTables reports whether Amazon maintains the tables, and lets nobody else delete their files.
+func (s settings) amazonTables() bool {
+	return s.tableBucket() && strings.Contains(s.catalogURL.Hostname()+".", ".amazonaws.com.")
+}
+
+// amazonOrphanAge is the default age at which Amazon S3 Tables removes unreferenced files.
+const amazonOrphanAge = 72 * time.Hour
+
+// isBare reports whether a directory is in a table bucket.
+func (s *storage) isBare(location string) bool {
+	return s.tableBucket && s3Location.MatchString(location) && s.inTable(location)
+}
+
+// bareDirectory hides the optional interfaces of a directory, all of which list it or write test files.
+type bareDirectory struct{ directory }
+
+// Found finds nothing, because no file stays staged.
+func (bareDirectory) Found(context.Context) ([]stage.Found, error) { return nil, nil }
+
+// Sweep leaves the files of aborted runs to the catalog's orphan cleanup.
+func (bareDirectory) Sweep(context.Context, runstate.Token, []runstate.Handle) error { return nil }
+
+// workDir returns the directory for clinkctl's own files that belong in one of the table's.
+func (s *sink) workDir(location string) string {
+	if s.storage.isBare(location) {
+		return s.dir
+	}
+	return location
+}
+
+// commitCondition returns what limits the guarantee, or "". SeaweedFS 4.18 can accept two commits on one
+// snapshot and keep only the second, and a catalog does not tell which software it is.
+func (s settings) commitCondition() string {
+	if s.tableBucket() && !s.amazonTables() {
+		return "barring another writer's concurrent commit to the table"
+	}
+	return ""
+}
+
+// Condition implements stage.Conditional.
+func (s *sink) Condition() string { return s.commitCondition() }
+
+// suspectTableBucket adds a fix to the error of opening a directory, since a table bucket denies access to
+// the directory's ID.
+func (s *storage) suspectTableBucket(location string, err error) error {
+	switch {
+	case !errors.Is(err, fs.ErrPermission) || !s3Location.MatchString(location):
+	case s.tableBucket && !s.inTable(location):
+		return fmt.Errorf("%w; iceberg.metadata_to must be outside the table bucket", err)
+	case !s.tableBucket:
+		return fmt.Errorf("%w; if this is a table bucket, set iceberg.sigv4 to s3tables", err)
+	}
+	return err
+}

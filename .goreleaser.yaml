@@ -20,9 +20,13 @@ builds:
     goos: [linux, darwin, windows]
     goarch: [amd64, arm64]
     mod_timestamp: "{{ .CommitTimestamp }}"
+    hooks:
+      post: go run ./scripts/wheel clinkctl {{ .Version }} {{ .Os }}_{{ .Arch }} {{ .CommitTimestamp }} {{ .Path }} dist LICENSE .cache/release/LICENSES.modules
   - <<: *build
     id: slim
     tags: [slim]
+    hooks:
+      post: go run ./scripts/wheel clinkctl-slim {{ .Version }} {{ .Os }}_{{ .Arch }} {{ .CommitTimestamp }} {{ .Path }} dist LICENSE .cache/release/LICENSES.modules
 
 archives:
   - &archive
@@ -117,6 +121,8 @@ sboms:
 checksum:
   name_template: SHA256SUMS
   algorithm: sha256
+  extra_files:
+    - glob: dist/*.whl
 
 changelog:
   disable: true # CHANGELOG.md is written by hand

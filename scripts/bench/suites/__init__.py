@@ -8,11 +8,13 @@ from ..results import Row
 from . import (
     binlog,
     changes,
+    coordinator,
     everyday,
     files,
     iceberg,
     loads,
     memory,
+    pgp,
     sources,
     sql,
     startup,
@@ -37,6 +39,7 @@ RELEASE: dict[str, Benchmark] = {
     "partitions": partial(everyday.compare, everyday.PARTITIONS),
     "sql": sql.queries,
     "postgres-parquet": sources.postgres_parquet,
+    "postgres-bastion": sources.postgres_bastion,
     "postgres-postgres": sources.postgres_postgres,
     "postgres-replace": sources.postgres_replace,
     "mariadb-parquet": sources.mariadb_parquet,
@@ -56,6 +59,7 @@ RELEASE: dict[str, Benchmark] = {
     "iceberg-upsert": iceberg.upsert,
     "s3": uploads.s3,
     "sftp": uploads.sftp,
+    "pgp": pgp.encrypt,
     "hdfs": uploads.hdfs,
     "startup": startup.version,
 }
@@ -77,6 +81,7 @@ EXTRAS: dict[str, Benchmark] = {
     "temporal-files": partial(temporal.small_files, rows=50),
     "temporal-larger-files": partial(temporal.small_files, rows=2000),
     "temporal-coordinator": temporal.coordinator,
+    "temporal-scale": coordinator.scale,
     "memory": memory.growth,
     "many-files": memory.many_files,
 }

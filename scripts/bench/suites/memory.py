@@ -5,6 +5,7 @@ import json
 from collections.abc import Iterator
 from pathlib import Path
 from statistics import median
+from tempfile import TemporaryDirectory
 
 import pyarrow as pa
 from pyarrow import compute, csv, parquet
@@ -88,15 +89,26 @@ def growth(b: Bench) -> Iterator[Row]:
             path.unlink()
 
 
+MANY_FILES_PEAK, STARTUP_PEAK, BYTES_PER_FILE = 256 * MIB, 56 * MIB, 2200
+
+
 def many_files(b: Bench) -> Iterator[Row]:
-    count, bound = b.size(100_000), 272 * MIB
-    (b.work / "in").mkdir()
+    """Bounds the peak of a run of one file, what each further file adds, and their sum."""
+    count = b.size(100_000)
+    # Memory grows with the length of the paths, which must therefore not depend on TMPDIR.
+    (b.work / "in").symlink_to(b.enter_context(TemporaryDirectory(dir="/tmp")))
     for i in range(count):
         (b.work / f"in/{i:06d}.csv").write_text(f"id,name\n{i},n{i}\n")
     limited = ["sh", "-c", 'ulimit -v 4000000 && exec "$@"', "sh"]
-    command: Command = [*limited, b.binary(), "run", "--from=in/*.csv", "--to", f"{b.out}/", "--format=parquet", "--state", b.state, "--quiet"]
-    tools = {"without a key": command, "with a key": [*command, "--key=1"]}
+    command: Command = [*limited, b.binary(), "run", "--to", f"{b.out}/", "--format=parquet", "--state", b.state, "--quiet"]
+    startup = b.compare({"one": [*command, "--from=in/000000.csv"]}, lambda _: parquet_rows(data_files(b.out)) == 1, 1)["one"][0].peak
+    if startup > STARTUP_PEAK:
+        raise Failure(f"the export of one file needed {startup / MIB:.0f} MiB")
+    tools = {"without a key": [*command, "--from=in/*.csv"], "with a key": [*command, "--from=in/*.csv", "--key=1"]}
     for name, samples in b.compare(tools, lambda _: parquet_rows(data_files(b.out)) == count, 1).items():
-        if max(sample.peak for sample in samples) > bound:
-            raise Failure(f"the export {name} needed more than {bound // MIB} MiB")
-        yield Row(f"{count:,} one-row CSV files to Parquet, {name}", samples)
+        peak = max(sample.peak for sample in samples)
+        per_file = (peak - startup) / count
+        note = f"{per_file:,.0f} bytes per file above the {startup / MIB:.0f} MiB of one"
+        if peak > MANY_FILES_PEAK or (b.options.scale >= 1 and per_file > BYTES_PER_FILE):
+            raise Failure(f"the export {name} needed {peak / MIB:.0f} MiB, which is {note}")
+        yield Row(f"{count:,} one-row CSV files to Parquet, {name}", samples, note=note)

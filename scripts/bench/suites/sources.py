@@ -2,6 +2,8 @@
 
 import shlex
 from collections.abc import Iterator
+from pathlib import Path
+from urllib.parse import urlsplit
 
 from ..databases import MySQL, Postgres
 from ..datasets import Table, write_lines
@@ -44,6 +46,23 @@ def postgres_parquet(b: Bench) -> Iterator[Row]:
     task = f"PostgreSQL {pg.version} to Parquet, {data.rows:,} mixed rows"
     yield versus(task, samples, headline="PostgreSQL to Parquet")
     yield versus(f"{task}, `--subtasks 2`", samples, "clinkctl --subtasks 2")
+
+
+def postgres_bastion(b: Bench) -> Iterator[Row]:
+    """The peer is the same job through a tunnel of OpenSSH that is already open."""
+    (pg, data), bastion = postgres_with(b, [b.size(1_000_000)]), b.server("bastion")
+    key, known, user = f"{bastion['BASTION_DIR']}/id_ed25519", f"{bastion['BASTION_DIR']}/known_hosts", bastion["BASTION_USER"]
+    database, local = urlsplit(pg.url).netloc.partition("@")[2], f"127.0.0.1:{run(Path(__file__).parents[2] / 'services/ports', '1')}"
+    ssh: Command = ["ssh", "-F", "/dev/null", "-S", b.work / "ssh", "-o", f"UserKnownHostsFile={known}", "-i", key, f"ssh://{user}@{bastion['BASTION']}"]
+    run("sh", "-c", '"$@" >/dev/null 2>&1', "-", *ssh, "-fMN", "-o", "ExitOnForwardFailure=yes", "-L", f"{local}:{database}")
+    b.callback(run, *ssh, "-O", "exit")
+    urls = {
+        OURS: f"{pg.url}&ssh_host={bastion['BASTION']}&ssh_user={user}&ssh_key_file={key}&ssh_known_hosts={known}",
+        "The same job through `ssh -L`": pg.url.replace(database, local),
+    }
+    tools = {name: b.export("--from", url, "--from-table=t0", "--to", f"{b.out}/") for name, url in urls.items()}
+    samples = b.compare(tools, lambda _: data.matches(data_files(b.out)), 5)
+    yield versus(f"PostgreSQL to Parquet through a bastion, {data.rows:,} mixed rows", samples, note="The peer's CPU omits `ssh`")
 
 
 def postgres_postgres(b: Bench) -> Iterator[Row]:

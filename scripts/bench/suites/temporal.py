@@ -5,7 +5,7 @@ import re
 import shutil
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from statistics import median
 
@@ -17,30 +17,36 @@ from .sources import postgres_with
 from .uploads import start_s3
 
 
+def start_worker(b: Bench, address: str, name: str, *, prefix: Command = (), flags: Command = (), env: Mapping[str, str] | None = None) -> int:
+    log = b.work / f"worker-{name}.log"
+    command = [*prefix, b.binary(full=True), "worker", "--temporal", address, *flags]
+    process = b.enter_context(subprocess.Popen(command, stderr=b.enter_context(log.open("w")), env={**b.env, **(env or {})}))
+    b.callback(process.terminate)
+    while "worker started" not in log.read_text():
+        if process.poll() is not None:
+            raise Failure(log.read_text())
+        time.sleep(0.1)
+    return process.pid
+
+
+def upload(b: Bench, bucket: Path, source: Path, copies: int) -> None:
+    """Fills the directory in/ of the bucket."""
+    env, folder = b.env, bucket / "in"
+    shutil.rmtree(folder, ignore_errors=True)
+    signing = ["--aws-sigv4", "aws:amz:us-east-1:s3", "-u", f"{env['AWS_ACCESS_KEY_ID']}:{env['AWS_SECRET_ACCESS_KEY']}"]
+    run("curl", "-fsS", *signing, "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-T", source, f"{env['AWS_ENDPOINT_URL']}/bench/in/0.csv")
+    for i in range(1, copies):
+        os.link(folder / "0.csv", folder / f"{i}.csv")
+
+
 class Cluster:
     def __init__(self, b: Bench) -> None:
         self.b, self.bucket, self.address = b, start_s3(b), b.server("temporal")["TEMPORAL"]
         self.cores = [str(core) for core in sorted(os.sched_getaffinity(0))[:2]]
-        self.workers = [self.start_worker(core) for core in self.cores]
-
-    def start_worker(self, core: str) -> int:
-        b, log = self.b, self.b.work / f"worker-{core}.log"
-        command = ["taskset", "-c", core, b.binary(full=True), "worker", "--temporal", self.address]
-        process = b.enter_context(subprocess.Popen(command, stderr=b.enter_context(log.open("w")), env=b.env))
-        b.callback(process.terminate)
-        while "worker started" not in log.read_text():
-            if process.poll() is not None:
-                raise Failure(log.read_text())
-            time.sleep(0.1)
-        return process.pid
+        self.workers = [start_worker(b, self.address, core, prefix=["taskset", "-c", core]) for core in self.cores]
 
     def upload(self, source: Path, copies: int) -> None:
-        env, folder = self.b.env, self.bucket / "in"
-        shutil.rmtree(folder, ignore_errors=True)
-        signing = ["--aws-sigv4", "aws:amz:us-east-1:s3", "-u", f"{env['AWS_ACCESS_KEY_ID']}:{env['AWS_SECRET_ACCESS_KEY']}"]
-        run("curl", "-fsS", *signing, "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-T", source, f"{env['AWS_ENDPOINT_URL']}/bench/in/0.csv")
-        for i in range(1, copies):
-            os.link(folder / "0.csv", folder / f"{i}.csv")
+        upload(self.b, self.bucket, source, copies)
 
     def compare(self, task: str, flags: list[str], rows: int, rounds: int, local: bool = False, source: str = "s3://bench/in/*.csv") -> Row:
         """The row's CPU time and memory are those of the submitting command. Its note has the workers' memory."""

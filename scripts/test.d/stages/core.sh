@@ -22,12 +22,16 @@ default:race() {
   gotest -race -run InParallel ./format/parquet
 }
 
-# race_postgres PATTERN runs the matching tests of PostgreSQL. They kill most of the processes that they
-# start, so an exit code cannot report a race. Files do.
-race_postgres() {
-  local status=0 e2e=./cmd/clinkctl/internal/e2e
+# The tests on servers kill most of the processes that they start, so an exit code cannot report a race. Files do.
+log_races() {
   need gcc build-essential
   export CGO_ENABLED=1 GORACE="log_path=${work:?}/race atexit_sleep_ms=0"
+}
+
+# race_postgres PATTERN runs the matching tests of PostgreSQL.
+race_postgres() {
+  local status=0 e2e=./cmd/clinkctl/internal/e2e
+  log_races
   share postgres
   share mariadb # the second mirror of change capture
   integration -race -parallel 4 -run "$1" -skip '^TestUpgrade|^TestBinlog' $e2e/changes || status=1
@@ -59,6 +63,17 @@ long:race() {
 }
 
 long:race-postgres() { race_postgres '.*'; }
+
+long:race-mysql() {
+  local status=0 e2e=./cmd/clinkctl/internal/e2e
+  log_races
+  share postgres
+  MYSQL_BINLOG=full MYSQL_VERSION=8.4 serve mysql
+  integration -race -timeout 1h -parallel 4 -run '^TestBinlog' $e2e/changes || status=1
+  integration -race -timeout 1h -parallel 4 -run '^Test(MySQL|Postgres)' $e2e/upserts || status=1
+  if cat "$work"/race.* 2>/dev/null; then status=1; fi
+  return $status
+}
 
 long:sweep() { integration_long ./pipeline -long; }
 

@@ -11,9 +11,35 @@ serve_iceberg() {
 
 default:iceberg() {
   serve_iceberg
-  integration -skip '^TestKilledMaintenance$' ./stage/iceberg $iceberg_e2e
+  integration -skip '^Test(KilledMaintenance|Bucket)$' ./stage/iceberg $iceberg_e2e
   share postgres
-  integration -parallel 4 -run '^TestIceberg(Mirror|MirrorUpgrade|Migrations|Keys|Postpones.*|LostTable|ChangedMirror|Restored.*|Damaged.*)$|^TestMirrorFlag$/iceberg' ./cmd/clinkctl/internal/e2e/changes
+  integration -parallel 4 -run '^TestIceberg(Mirror|MirrorUpgrade|MirrorStaysSmall|MirrorPrunes|Migrations|Keys|Postpones.*|LostTable|ChangedMirror|Restored.*|Damaged.*)$|^TestMirrorFlag$/iceberg' ./cmd/clinkctl/internal/e2e/changes
+}
+
+serve_table_bucket() {
+  full_build
+  use_python scripts/judges/iceberg-requirements.txt
+  serve seaweedfs
+}
+
+conda:table-bucket() {
+  serve_table_bucket
+  integration -run '^Test(Bucket|UpsertKills)$' $iceberg_e2e -table-bucket -kills 1
+  share postgres
+  integration -run '^TestMirrorInTableBucket$' ./cmd/clinkctl/internal/e2e/changes
+}
+
+long:kill-table-bucket() {
+  serve_table_bucket
+  integration_long -run '^TestKills$' $iceberg_e2e -table-bucket -kills "${kills:-50}"
+  integration_long -run '^TestUpsertKills$' $iceberg_e2e -table-bucket -kills $((6 * ${kills:-50})) # its share is a sixth
+}
+
+long:growth-iceberg() {
+  full_build
+  use_python scripts/judges/iceberg-requirements.txt
+  share postgres
+  integration_long -run '^TestIcebergGrowth$' ./cmd/clinkctl/internal/e2e/changes -growth-runs "${runs:-2000}"
 }
 
 long:kill-iceberg() {

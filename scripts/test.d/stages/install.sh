@@ -28,7 +28,7 @@ long:install() {
   bin/clinkctl "${to_iceberg[@]}" | grep '2 rows'
 }
 
-# Builds HEAD's packages for this machine, installs each deb into an empty root, and uses it.
+# Builds HEAD's packages for this machine, installs each deb and wheel, and uses it.
 long:package() {
   need man man-db
   git clone --quiet . "${work:?}/clone"
@@ -36,6 +36,8 @@ long:package() {
   (cd "$work/clone/dist" && sha256sum --check SHA256SUMS)
   check_package clinkctl clinkctl-slim
   check_package clinkctl-slim clinkctl
+  check_wheel clinkctl
+  check_wheel clinkctl-slim
   "$work/clinkctl/usr/bin/clinkctl" backends | grep '^iceberg'
   if "$work/clinkctl-slim/usr/bin/clinkctl" backends | grep '^iceberg'; then return 1; fi
 }
@@ -69,4 +71,27 @@ check_package() (
   clinkctl run --from 'lake/orders/dt=2026-11-30/*.parquet' --to back/ --format csv --key k
   # Timestamps are written in another style, so compare the ID, customer and zip code.
   diff <(cut -d, -f1,3,4 configs/data/daily/2026-11-30.csv) <(cut -d, -f1,3,4 back/*.csv)
+)
+
+# check_wheel PACKAGE installs a wheel offline, with pip and with uv, and exports outside the checkout.
+check_wheel() (
+  local dist=$work/clone/dist venv=$work/venv-$1 status=0 pid
+  use_python scripts/test.d/uv-requirements.txt
+  export XDG_STATE_HOME=$venv/state UV_CACHE_DIR=$venv/uv UV_OFFLINE=1 UV_NO_CONFIG=1
+  python3 -m venv "$venv"
+  cd "$venv" || return
+  bin/pip install --quiet --disable-pip-version-check --no-index --find-links "$dist" "$1"
+  cmp bin/clinkctl "$work/$1/usr/bin/clinkctl"
+  if python3 -m zipfile --list "$dist/${1/-/_}"-*.whl | grep '\.py '; then return 1; fi
+  printf 'id\n1\n2\n' >in.csv
+  bin/clinkctl run --from in.csv --to out/ --format parquet --key k | grep '2 rows'
+  uvx --no-index --find-links "$dist" --from "$1" clinkctl verify out/ --key k --deep
+  uvx --no-index --find-links "$dist" --from "$1" clinkctl run --from in.csv 2>/dev/null || status=$?
+  [ $status = 64 ]
+
+  bin/clinkctl run --from-command 'touch started; sleep 600' --from-format csv --to stopped/ --grace 1s &
+  pid=$!
+  until [ -e started ]; do sleep 0.1; done
+  kill -TERM $pid
+  if wait $pid; then return 1; fi
 )

@@ -6,6 +6,7 @@ release:application() { rounds=36 long:application; }
 release:bench() { scale=0.02 long:bench; }
 release:cross() { long:cross darwin/arm64 windows/amd64; } # every system and architecture once
 release:fuzz() { FUZZTIME=5s long:fuzz; }
+release:growth-iceberg() { runs=200 long:growth-iceberg; }
 release:hdfs() { step=11 long:hdfs; }
 release:kill-retraction() { RETRACTION_STEP=17 long:kill-retraction; }
 release:memory() { scale=0.25 repetitions=1 long:memory; }

@@ -3,6 +3,7 @@
 sftp_e2e=./cmd/clinkctl/internal/e2e/sftp
 
 default:sftp() {
+  need gpg gnupg
   serve sftp
   integration -parallel 8 -skip '^TestConformance$/^(rclone|ProFTPD)$|^TestKillFixedName$' ./stage/sftp $sftp_e2e
 }
@@ -14,12 +15,14 @@ default:verdicts() {
 }
 
 long:sftp() {
+  need gpg gnupg
   serve sftp
   integration -parallel 8 ./stage/sftp
   integration -parallel 8 -timeout 1h -skip '^TestKillFixedName$' $sftp_e2e -long
 }
 
 long:kill-sftp() {
+  need gpg gnupg
   serve sftp
-  integration_long -run '^TestKill(FixedName)?$' -parallel 10 $sftp_e2e -kills "${kills:-50}"
+  integration_long -run '^TestKill(FixedName|Encrypted)?$' -parallel 10 $sftp_e2e -kills "${kills:-50}"
 }

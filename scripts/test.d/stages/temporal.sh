@@ -8,6 +8,7 @@ conda:temporal() {
   share versitygw
   share postgres-sink
   share kafka
+  serve bastion
   use_python scripts/judges/iceberg-requirements.txt
   ICEBERG_S3=1 serve iceberg
   integration -parallel 4 ./cmd/clinkctl/internal/temporal $temporal_e2e

@@ -41,6 +41,7 @@ func (runner *Runner) clearClaim(ctx context.Context, b *runstate.Begun, sinks [
 	if !holder.Dead {
 		return holder.Run, nil, nil
 	}
+	runner.Log.Debug("the run that has claimed a table makes no progress", "run", holder.Run, "destination", b.Sinks[sink].To)
 	r, err := runner.settleOwner(ctx, *holder, sinks, func(theirs *runstate.Begun) bool { return runner.Sinks.ShareConnections(theirs, b) })
 	switch {
 	case errors.Is(err, publish.ErrSlotElsewhere):

@@ -98,20 +98,29 @@ func manyTablesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		m.assertMirrored()
 	})
 	t.Run("RejectedRow", func(t *testing.T) { rejectedRowSuite(t, server) })
-	t.Run("DeadClaims", func(t *testing.T) {
-		var tables, rows, counts []string
-		for i := range 24 {
-			tables = append(tables, fmt.Sprintf("CREATE TABLE t%d (id int PRIMARY KEY, v text)", i))
-			rows, counts = append(rows, fmt.Sprintf("INSERT INTO t%d VALUES (1, 'row-%[1]d-')", i)), append(counts, fmt.Sprintf("(SELECT count(*) FROM t%d)", i))
-		}
-		m := newMirror(t, server, strings.Join(tables, ";"), strings.Join(rows, ";"))
-		m.sql(map[string]string{"mysql": "ALTER USER " + m.schema + " WITH MAX_USER_CONNECTIONS 12", "postgres": "ALTER ROLE " + m.schema + " CONNECTION LIMIT 12"}[m.backend])
-		m.killAt("row-1-", m.command("1", "mode: upsert, staging: "+m.Path("spool"), "")...)
-		m.loseState()
-		// Watching each claim for three seconds would exceed the time limit of a command.
-		m.exits(0, m.command("2", "mode: upsert, staging: "+m.Path("spool"), "")...).Says("finishing a committed run")
-		m.assert("SELECT "+strings.Join(counts, " + "), "24")
-	})
+	t.Run("DeadClaimsOfTheJob", func(t *testing.T) { testDeadClaims(t, server, "mirror", 0) })
+	t.Run("DeadClaimsOfAnotherJob", func(t *testing.T) { testDeadClaims(t, server, "other", 1) })
+}
+
+// testDeadClaims runs a job on the tables that a killed run has claimed. It must watch that run at most
+// once, and not for each claim.
+func testDeadClaims(t *testing.T, server func(*testing.T) sqlServer, job string, wantWaits int) {
+	var tables, rows, counts []string
+	for i := range 14 { // more than the role has connections
+		tables = append(tables, fmt.Sprintf("CREATE TABLE t%d (id int PRIMARY KEY, v text)", i))
+		rows = append(rows, fmt.Sprintf("INSERT INTO t%d VALUES (1, 'row-%[1]d-')", i))
+		counts = append(counts, fmt.Sprintf("(SELECT count(*) FROM t%d)", i))
+	}
+	m := newMirror(t, server, strings.Join(tables, ";"), strings.Join(rows, ";"))
+	m.sql(map[string]string{"mysql": "ALTER USER " + m.schema + " WITH MAX_USER_CONNECTIONS 12", "postgres": "ALTER ROLE " + m.schema + " CONNECTION LIMIT 12"}[m.backend])
+	sink := "mode: upsert, staging: " + m.Path("spool")
+	m.killAt("row-1-", m.command("1", sink, "")...)
+	m.loseState()
+	r := m.exits(0, append(m.command("2", sink, ""), "--name", job, "--verbose")...).Says("finishing a committed run")
+	if waits := strings.Count(r.Err, "makes no progress"); waits != wantWaits {
+		t.Errorf("the dead run was watched %d times, want %d:\n%s", waits, wantWaits, r.Err)
+	}
+	m.assert("SELECT "+strings.Join(counts, " + "), "14")
 }
 
 // rejectedRowSuite tests the ways out of a job that upserts some tables and appends to audit.

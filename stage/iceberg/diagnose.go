@@ -26,9 +26,8 @@ func (c connector) diagnose(ctx context.Context, at stage.Place, schema *columna
 	defer client.close()
 	if err == nil {
 		err = client.dial(ctx, false)
-		d.Condition = client.commitCondition()
-		if d.Condition != "" {
-			d.Warn("concurrent commits", "a table bucket outside Amazon, such as SeaweedFS's, may keep only one of two", "give each table one writer")
+		if client.commitCondition() != "" {
+			d.Warn("concurrent commits", "a table bucket outside Amazon, such as SeaweedFS's, may accept two commits at once and keep only one", "give each table one writer")
 		}
 	}
 	if at.Tables != "" {
@@ -72,7 +71,7 @@ func (c *client) diagnoseTable(ctx context.Context, d *stage.Diagnosis, m table.
 		err := c.checkColumns(m, schema.Columns)
 		d.Try("columns and partitions", errors.Join(err, c.checkSpec(m), c.checkScope(m)), "change the job or the table")
 	}
-	if !c.sqlite() && d.Condition == "" { // a commit without updates changes nothing, unless it can replace another
+	if !c.sqlite() && c.commitCondition() == "" { // a commit without updates changes nothing, unless it can replace another
 		d.Try("commit privilege", c.setProperties(ctx, m, nil), "allow this user to write the table's data and properties")
 	}
 }

@@ -64,20 +64,22 @@ func Backend(backends []stage.Backend, random io.Reader) stage.Backend {
 		TableSets:    c,
 		ParseURL:     parseURL,
 		Diagnose:     c.diagnose,
-		Capabilities: capabilities,
+		Capabilities: c.capabilities,
 	}
 }
 
-func capabilities(at stage.Place) stage.Capabilities {
+func (c connector) capabilities(at stage.Place) stage.Capabilities {
 	scope, _ := at.Shape["replace_where"].(string)
-	c := stage.Capabilities{Replaces: at.Shape["mode"] == modeReplace, Scope: scope, Modes: []string{modeAppend, modeReplace, modeUpsert}}
+	can := stage.Capabilities{Replaces: at.Shape["mode"] == modeReplace, Scope: scope, Modes: []string{modeAppend, modeReplace, modeUpsert}}
 	if at.Shape["mode"] == modeUpsert {
-		c.PrimaryKey, _ = decode.Strings(at.Shape["primary_key"])
-		c.Ordered, c.WholeRows = true, true
-		c.Mirrors = at.Shape["changes"] == true
-		c.SingleUnit = c.Mirrors
+		can.PrimaryKey, _ = decode.Strings(at.Shape["primary_key"])
+		can.Ordered, can.WholeRows = true, true
+		can.Mirrors = at.Shape["changes"] == true
+		can.SingleUnit = can.Mirrors
 	}
-	return c
+	s, _, _ := c.settingsOf(at) // Expand reports an error
+	can.Condition = s.commitCondition()
+	return can
 }
 
 type connector struct {

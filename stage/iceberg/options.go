@@ -291,7 +291,7 @@ func (s settings) validate(given map[string]any) error {
 			}
 		}
 	}
-	return nil
+	return s.checkBucketName()
 }
 
 // warehouseDir returns the directory of the catalog's namespaces, or "" if only the catalog knows it.

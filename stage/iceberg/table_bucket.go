@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"regexp"
 	"strings"
 	"time"
 
@@ -63,8 +64,28 @@ func (s settings) commitCondition() string {
 	return ""
 }
 
-// Condition implements stage.Conditional.
-func (s *sink) Condition() string { return s.commitCondition() }
+// bucketName matches the names that a table bucket allows for namespaces and tables.
+var bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9_]*$`)
+
+// checkBucketName fails if a table bucket would refuse the table's name, or those from its template.
+func (s settings) checkBucketName() error {
+	variables := strings.NewReplacer("{schema}", "x", "{table}", "x")
+	for _, part := range s.identifier() {
+		if s.tableBucket() && !bucketName.MatchString(variables.Replace(part)) {
+			return fmt.Errorf("a table bucket refuses the name %q; use only lower-case letters, digits and _, and start with a letter or digit", part)
+		}
+	}
+	return nil
+}
+
+// memberName returns what stands for the name of a source's schema or table in that of its Iceberg table.
+func (s settings) memberName(name string) string {
+	name = escapeName(name)
+	if !s.tableBucket() {
+		return name
+	}
+	return strings.TrimLeft(strings.ReplaceAll(strings.ToLower(name), "-", "_"), "_")
+}
 
 // suspectTableBucket adds a fix to the error of opening a directory, since a table bucket denies access to
 // the directory's ID.

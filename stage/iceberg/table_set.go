@@ -40,10 +40,15 @@ func (c connector) Root(at stage.Place, template string) (stage.Place, error) {
 
 // Member implements stage.TableSets.
 func (c connector) Member(at stage.Place, template string, source stage.SourceTable) (stage.Place, error) {
-	member := at
-	name := strings.NewReplacer("{schema}", escapeName(source.Schema), "{table}", escapeName(source.Name)).Replace(template)
+	root, member := at, at
+	root.Tables = template
+	s, _, err := c.settingsOf(root)
+	if err != nil {
+		return stage.Place{}, err
+	}
+	name := strings.NewReplacer("{schema}", s.memberName(source.Schema), "{table}", s.memberName(source.Name)).Replace(template)
 	member.To, member.Under = withTable(at.To, "table", name), withTable(at.To, rootParameter, template)
-	switch want := capabilities(at); {
+	switch want := c.capabilities(at); {
 	case at.Shape["mode"] != modeUpsert || len(want.PrimaryKey) > 0:
 	case len(source.PrimaryKey) > 0:
 		member.Shape = options.Join(at.Shape, map[string]any{"primary_key": list(source.PrimaryKey)})

@@ -100,6 +100,9 @@ func CheckCondition(p plan.Plan, s plan.Sink, condition string) error {
 
 // qualify adds the conditions of a table or topic to a guarantee.
 func qualify(label string, p plan.Plan, s plan.Sink) (string, error) {
+	if err := CheckCondition(p, s, s.Records.Condition); err != nil {
+		return "", err
+	}
 	conditions := []string{s.Records.Condition}
 	if s.Records.Spools && s.Staging == "" && !p.Source.Traits().Rereadable {
 		if p.ExactlyOnce {

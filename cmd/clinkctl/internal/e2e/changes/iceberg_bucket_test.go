@@ -53,5 +53,18 @@ func TestMirrorInTableBucket(t *testing.T) {
 			}
 		}
 	}
+
+	c.from.query(`CREATE TABLE "_Order-Items" (id int PRIMARY KEY); INSERT INTO "_Order-Items" VALUES (7)`)
+	c.Wait(start("run")).Exits(0, "")
+	if got, err := harness.PyIceberg(reader, "mirror.order_items", `print(t.scan().to_arrow().to_pylist())`); got != "[{'id': 7}]" || err != nil {
+		t.Errorf("the table whose name the bucket would refuse has %s: %v", got, err)
+	}
 	assertSettled(t, c.Wait(start("verify --source --json")).Exits(0, ""))
+
+	const condition = "barring another writer's concurrent commit"
+	c.Wait(start("plan")).Exits(0, "").Prints(condition)
+	c.Wait(start("run --set guarantee=exactly_once")).Exits(64, "").Says(condition)
+
+	c.from.query(`CREATE TABLE "U" (id int PRIMARY KEY); INSERT INTO "U" VALUES (8)`)
+	c.Wait(start("run")).Exits(4, "").Says("1 table is postponed: public.U", "the same destination as public.u")
 }

@@ -45,6 +45,7 @@ func (f *fixture) useTableBucket() {
 func TestBucket(t *testing.T) {
 	f := newFixture(t, "bucket")
 	f.call(64, "run", "--from", f.Path("orders.csv"), "--to", f.to, "--table", f.name, "--create-table", "--set", "sinks.0.iceberg.sigv4=s3tables").Says("metadata_to")
+	f.run(64, "--table", "shop.Orders").Says(`refuses the name "Orders"`)
 	const condition = "barring another writer's concurrent commit"
 	f.run(0, "--partition-by", "name").Prints(condition)
 	f.expect(ids, allIDs)

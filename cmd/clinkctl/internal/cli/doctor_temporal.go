@@ -69,7 +69,7 @@ func askWorkers(ctx context.Context, a *app, e *pipeline.Engine, o request, sche
 
 // addAnswers fails only if no worker can run the job, since the others hand it back.
 func addAnswers(d *stage.Diagnosis, answers map[string]string) {
-	const fix = "correct any failure above, and give that worker the variables, credentials, --allow list and version that the job needs"
+	const fix = "give that worker the variables, credentials, --allow list and version that the job needs"
 	someCan := slices.Contains(slices.Collect(maps.Values(answers)), "")
 	for _, worker := range slices.Sorted(maps.Keys(answers)) {
 		name := strings.TrimSpace("worker " + worker)
@@ -79,7 +79,7 @@ func addAnswers(d *stage.Diagnosis, answers map[string]string) {
 		case someCan:
 			d.Warn(name, problem, fix)
 		default:
-			d.Fail(name, problem, fix)
+			d.Fail(name, problem, "correct any failure above, and "+fix)
 		}
 	}
 }

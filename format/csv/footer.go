@@ -67,7 +67,7 @@ func (e ending) footer() (lines int) {
 			return lines
 		case passed > 0:
 			passed++
-			if e.isGrandTotal(i) {
+			if e.isGrandTotal(i) && !e.precedesGroup(i) {
 				lines = e.lines(r)
 			}
 		case r.empty:

@@ -3,6 +3,7 @@ package csv
 import (
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -100,5 +101,27 @@ func TestSuggestedHeader(t *testing.T) {
 func TestTotalAboveItsRecords(t *testing.T) {
 	if got := suggested(t, "a,n\nTotal,51\nv,8\nw,12\nx,5\ny,17\nz,9\n", "skip_footer", nil); got != "0" {
 		t.Errorf("the warning offers skip_footer: %q", got)
+	}
+}
+
+// No suggested footer may reach up to a subtotal, however few records the last group has.
+func TestFooterKeepsTheLastGroup(t *testing.T) {
+	for _, item := range []struct{ header, record, total string }{{"", "", ""}, {"item,", "pen,", ","}} {
+		for records := 1; records <= 5; records++ {
+			for grandTotals := range 2 {
+				text := fmt.Sprintf("region,%seur\nEast,%[2]s10\nEast,%[2]s27\nEast,%[2]s31\nEast Total,%s68\n", item.header, item.record, item.total)
+				sum := 0
+				for i := range records {
+					text += fmt.Sprintf("West,%s%d\n", item.record, 5+7*i*i)
+					sum += 5 + 7*i*i
+				}
+				text += fmt.Sprintf("West Total,%s%d\n", item.total, sum)
+				text += strings.Repeat(fmt.Sprintf("Grand Total,%s%d\n", item.total, 68+sum), grandTotals)
+				got := suggested(t, text, "skip_footer", nil)
+				if lines, err := strconv.Atoi(got); err != nil || lines > 1+grandTotals {
+					t.Errorf("skip_footer is %q for\n%s", got, text)
+				}
+			}
+		}
 	}
 }

@@ -44,6 +44,28 @@ func (e ending) isGrandTotal(i int) bool {
 	return e.first == nil && !isValue(e.rows[i].cells[0]) && e.hasUnusualLabel(i) && e.hasSum(i, false)
 }
 
+// precedesGroup reports whether more records follow the total in row i, and not a tax or an average: the
+// next row fills more cells, or a later one sums just the rows in between.
+func (e ending) precedesGroup(i int) bool {
+	below := e.rows[i+1:]
+	if below[0].filled() > e.rows[i].filled() {
+		return true
+	}
+	for n, r := range below {
+		for c, cell := range r.cells {
+			total, _ := e.amount(cell) // 0 unless it is a number
+			sum := 0.0
+			for _, x := range e.amounts(c, below[:n]) {
+				sum += x
+			}
+			if total != 0 && isRounded(total, sum) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // isSubtotal reports whether row i, which may be anywhere, says that it is a total and sums other rows.
 func (e ending) isSubtotal(i int) bool {
 	r := e.rows[i]

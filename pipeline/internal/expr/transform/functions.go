@@ -48,7 +48,7 @@ func functionTable() []functionGroup {
 			{"concat_ws", parameters{text("separator"), anything("value...")}, concatWith, "The same, with a separator between them", "concat_ws('-', 'a', NULL, 1)"},
 			{"replace", parameters{s, text("old"), text("new")}, perRow(stringType, replace), "With `new` for every `old`", "replace('a-b-c', '-', '')"},
 			{"translate", parameters{s, text("from"), text("to")}, perRow(stringType, translate), "With each character of `from` replaced by that of `to`, or removed if `to` is shorter", "translate('a-b.c', '-.', '_')"},
-			{"printf", parameters{text("format"), anything("[value]...")}, printf, "The values in a literal `format`, with `%s`, `%d`, `%x`, `%f` or `%e`, and their flags, width and precision", "printf('%05d: %.1f', 42, 2.5)"},
+			{"printf", parameters{text("format"), anything("[value]...")}, printf, "The values in a literal `format`, with `%s`, `%d`, `%x`, `%f` or `%e`. Each takes flags and a width, and the last two a precision", "printf('%05d: %.1f', 42, 2.5)"},
 			{"regexp_replace", parameters{s, text("pattern"), text("new"), text("[options]")}, regexpReplace, "With `new` for the first match, or for all with the option `g`. `\\1` is a group, and `\\0` the match", `regexp_replace('a1b22', '\d+', '#', 'g')`},
 			{"regexp_matches", parameters{s, text("pattern"), text("[options]")}, regexpMatches, "Whether any part matches", "regexp_matches('Hello', '^h', 'i')"},
 			{"regexp_extract", parameters{s, text("pattern"), integer("[group]")}, regexpExtract, "The first match or one of its groups, or an empty text", `regexp_extract('id=42', '=(\d+)', 1)`},

@@ -16,6 +16,13 @@ func (s *sink) Dropped() bool { return !s.exists }
 // Dropped implements stage.Droppable.
 func (s status) Dropped() bool { return s.table.Dropped() }
 
+// neverWritten returns a row if neither a table nor its descendants have a page, and so any row. It needs
+// no privilege.
+const neverWritten = `WITH RECURSIVE tree(oid) AS (
+		SELECT to_regclass($1)::oid UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = tree.oid)
+	SELECT 1 FROM tree JOIN pg_catalog.pg_class c USING (oid) LEFT JOIN pg_catalog.pg_am a ON a.oid = c.relam
+	HAVING bool_and(relkind = 'p' OR relkind = 'r' AND amname = 'heap' AND pg_relation_size(c.oid) = 0)`
+
 // HasRows implements stage.Populated. Row-level security could make a full table look empty.
 func (s *sink) HasRows(ctx context.Context) (found bool, err error) {
 	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
@@ -30,6 +37,10 @@ func (s *sink) HasRows(ctx context.Context) (found bool, err error) {
 			if found = !rows.Empty(); err != nil || found || !access[0].Filtered {
 				return err
 			}
+		}
+		unwritten, err := dbconn.Query(ctx, conn, neverWritten, s.name)
+		if err != nil || !unwritten.Empty() {
+			return err
 		}
 		return fmt.Errorf("the role may not read every row of %s, so its contents %w", s.name, stage.ErrUnverifiable)
 	})

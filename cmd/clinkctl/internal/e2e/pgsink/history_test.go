@@ -91,6 +91,25 @@ func TestRestoredDump(t *testing.T) {
 	})
 }
 
+func TestRecreatedTableThatTheRoleCannotRead(t *testing.T) {
+	t.Parallel()
+	const partitioned = "CREATE TABLE orders (id int, name text) PARTITION BY LIST (id); CREATE TABLE rest PARTITION OF orders DEFAULT"
+	for _, create := range []string{unconstrained, partitioned} {
+		d := newDatabase(t, "POSTGRES", create)
+		d.asRole("GRANT CREATE ON SCHEMA %[1]s TO %[1]s; GRANT INSERT ON orders TO %[1]s")
+		d.load(0, "orders.csv", "a")
+		d.sql("ALTER TABLE orders RENAME TO away")
+		d.load(4, "orders.csv", "a")
+		d.sql("ALTER TABLE away RENAME TO orders")
+		d.load(0, "orders.csv", "a")
+
+		d.sql("DROP TABLE orders")
+		d.load(4, "orders.csv", "a")
+		d.sql(create + "; GRANT INSERT ON orders TO " + d.user)
+		d.load(4, "orders.csv", "a").Says("was dropped")
+	}
+}
+
 func TestAnotherURL(t *testing.T) {
 	bothServers(t, unconstrained, func(_ *testing.T, d *database, _ bool) {
 		args := d.args("orders.csv", "a")

@@ -157,8 +157,12 @@ func (l Login) untrusted(key ssh.PublicKey, known bool) error {
 	if known {
 		problem = "is not the trusted one, so the key has changed or the connection is being intercepted"
 	}
-	return refuse("the %s host key of %s %s. Only if the server's owner confirms its fingerprint, trust it with the option %shost_key=%s",
-		key.Type(), l.Host, problem, l.Prefix, ssh.FingerprintSHA256(key))
+	option := l.Prefix + "host_key=" + ssh.FingerprintSHA256(key)
+	if l.KnownHosts != "" { // a job cannot have both
+		option += " in place of " + l.Prefix + "known_hosts"
+	}
+	return refuse("the %s host key of %s %s. Only if the server's owner confirms its fingerprint, trust it with the option %s",
+		key.Type(), l.Host, problem, option)
 }
 
 // userFiles returns the files in ~/.ssh that match a pattern.

@@ -44,7 +44,7 @@ func TestErrorsNameTheHop(t *testing.T) {
 				t.Errorf("%s: exit %d, want %d: %s", c.url, r.Code, c.code, r.Err)
 			}
 		}
-		unknown := w.run(preview(replace(`ssh_known_hosts=[^&]*`, "ssh_known_hosts="+w.Path("empty")))...).Exits(64, "")
+		unknown := w.run(preview(replace(`ssh_known_hosts=[^&]*`, "ssh_known_hosts="+w.Path("empty")))...).Exits(64, "").Says("in place of ssh_known_hosts")
 		pinned := regexp.MustCompile(`ssh_host_key=SHA256:\S{43}`).FindString(unknown.Err)
 		w.run(preview(replace(`ssh_known_hosts=[^&]*`, pinned))...).Exits(0, "").Prints("42")
 	})

@@ -118,8 +118,12 @@ func (r *reader) unarmor() (io.Reader, error) {
 	if len(start) > 0 && start[0]&0x80 != 0 && !isText {
 		return r.buffer, nil
 	}
+	if len(start) == 0 {
+		return nil, cmp.Or(r.stored.err, damaged())
+	}
 	if !isText {
-		return nil, cmp.Or(r.stored.err, invalid("the file is not an OpenPGP message", "narrow the source's path to the encrypted files"))
+		const fix = "have the sender encrypt it, or narrow the source's path to the encrypted files"
+		return nil, cmp.Or(r.stored.err, invalid("the file is not an OpenPGP message", fix))
 	}
 	block, err := armor.Decode(r.buffer) // it adopts the buffer, which therefore keeps what follows
 	if err != nil {

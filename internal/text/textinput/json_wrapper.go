@@ -27,7 +27,8 @@ type Array struct {
 // WrapperOf examines the first object of a file. start may end anywhere, and ext is as in Sample. If the
 // file may have several objects, only an array with a usual name counts.
 func WrapperOf(start []byte, ext string) Wrapper {
-	w := wrapperReader{Decoder: json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(start, []byte("\ufeff"))))}
+	text := bytes.TrimPrefix(start, []byte("\ufeff"))
+	w := wrapperReader{Decoder: json.NewDecoder(bytes.NewReader(text)), text: text}
 	if first, _ := w.Token(); first != json.Delim('{') {
 		return Wrapper{}
 	}
@@ -57,6 +58,7 @@ func WrapperOf(start []byte, ext string) Wrapper {
 type wrapperReader struct {
 	*json.Decoder
 	Wrapper
+	text  []byte
 	hasID bool
 }
 
@@ -86,17 +88,14 @@ func (w *wrapperReader) object(prefix string) (sizes []int, ended bool) {
 }
 
 func (w *wrapperReader) array(path string) (length int, ended bool) {
-	var first [1]byte
-	if w.More() {
-		_, _ = w.Buffered().Read(first[:]) // More has buffered it
-	}
+	elements := bytes.TrimLeft(w.text[w.InputOffset():], jsonSpace)
 	for ended = true; ended && w.More(); length++ {
 		ended = w.Decode(new(json.RawMessage)) == nil
 	}
-	if first[0] == '{' || length == 0 && usualWrapper.MatchString(path) {
+	if bytes.HasPrefix(elements, []byte("{")) || length == 0 && usualWrapper.MatchString(path) {
 		w.Arrays = append(w.Arrays, Array{path, length})
 	}
-	w.Tabular = w.Tabular || first[0] == '[' && length > 1
+	w.Tabular = w.Tabular || bytes.HasPrefix(elements, []byte("[")) && length > 1
 	_, err := w.Token()
 	return length, ended && err == nil
 }

@@ -39,7 +39,8 @@ func (f *formatted) Open(ctx context.Context, a runstate.Artifact, schema *colum
 	}
 	w := &formattedWriter{bytes: bw, format: f.format, schema: schema, name: a.Name()}
 	w.out = &counted{to: bw}
-	if w.transcoder, _ = bw.(Transcoder); w.transcoder == nil {
+	w.transcoder, _ = bw.(Transcoder)
+	if w.transcoder == nil {
 		w.out.digest = runstate.NewHasher()
 	}
 	meta := [][2]string{{"clinkctl.run", string(a.Run)}, {"clinkctl.artifact", a.Name()}}

@@ -52,7 +52,8 @@ type footers struct {
 func (f *footers) add(joiner format.Joiner, more footers) error {
 	if f.Head != nil {
 		var ok bool
-		if more.Head, ok = joiner.Join(f.Head, more.Head); !ok {
+		more.Head, ok = joiner.Join(f.Head, more.Head)
+		if !ok {
 			return errMustDecode
 		}
 	}

@@ -80,7 +80,8 @@ func (s *fileSource) examine(ctx context.Context, name string) (f file, err erro
 	if !utf8.ValidString(name) { // the journal is JSON
 		return f, &pipeline.Failure{Code: pipeline.Usage, Err: fmt.Errorf("source %q: the file name is not valid UTF-8; rename the file", name)}
 	}
-	if f.Object, f.peeked, err = s.peek(ctx, name); err != nil {
+	f.Object, f.peeked, err = s.peek(ctx, name)
+	if err != nil {
 		return f, fmt.Errorf("source %s: %w", name, err)
 	}
 	stall.From(ctx).Advance()

@@ -130,7 +130,8 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 	for _, name := range names { // detection treats the first file differently
 		src.print.Files = append(src.print.Files, file{Object: stage.Object{Path: name}})
 	}
-	if found.Bytes, err = src.examineAll(ctx); err != nil {
+	found.Bytes, err = src.examineAll(ctx)
+	if err != nil {
 		return nil, found, err
 	}
 	if err := twice(src.print.Files); err != nil {

@@ -62,7 +62,8 @@ func (s Sources) Scan(ctx context.Context, p plan.Plan, scan remote.Scan) (json.
 	if err != nil {
 		return nil, err
 	}
-	if src.print, err = decodePrint(scan.Files); err != nil {
+	src.print, err = decodePrint(scan.Files)
+	if err != nil {
 		return nil, err
 	}
 	for _, f := range src.print.Files {

@@ -34,8 +34,11 @@ func (d *dispatcher) newTask(ranges []runstate.Range) (_ *remoteTask, err error)
 	spec.Splits = d.stream.Splits[ranges[0].Split : ranges[len(ranges)-1].Split+1]
 	if d.exported != nil {
 		spec.Snapshot = d.exported[ranges[0].Split]
-	} else if spec.Source, err = divisible(d.stream).Subset(spec.Splits); err != nil {
-		return nil, err
+	} else {
+		spec.Source, err = divisible(d.stream).Subset(spec.Splits)
+		if err != nil {
+			return nil, err
+		}
 	}
 	ref, err := d.putTask(b.Job, b.Run, spec)
 	return &remoteTask{dispatcher: d, ref: ref, assigned: ranges, rest: slices.Clone(ranges)}, err
@@ -128,7 +131,8 @@ func (t *remoteTask) collect() error {
 			if len(t.rest) == 0 || r.Split != t.rest[0].Split || r.From != t.rest[0].From {
 				return fmt.Errorf("task %d staged a range that it was not assigned", t.ref.Subtask)
 			}
-			if t.rest[0].From = r.To; r.End || r.To == t.rest[0].To {
+			t.rest[0].From = r.To
+			if r.End || r.To == t.rest[0].To {
 				t.rest = t.rest[1:]
 			}
 		}

@@ -2,7 +2,7 @@ module github.com/clinkctl/clinkctl
 
 go 1.26.0
 
-toolchain go1.26.12
+toolchain go1.27.3
 
 require (
 	cloud.google.com/go/auth v0.24.4

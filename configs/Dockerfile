@@ -2,7 +2,7 @@
 #
 #   docker build -t clinkctl .
 #   docker build -t clinkctl --build-arg TAGS=slim .
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 ARG TAGS=disable_grpc_modules
 WORKDIR /src
 COPY . .

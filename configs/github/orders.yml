@@ -16,7 +16,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
-        with: {go-version: "1.26", cache: false}
+        with: {go-version: "1.27", cache: false}
       # Replace latest with a commit that you have tested. For the full build, remove -tags slim.
       - name: Install clinkctl
         run: go install -tags slim github.com/clinkctl/clinkctl/cmd/clinkctl@latest

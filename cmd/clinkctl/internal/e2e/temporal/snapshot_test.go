@@ -75,8 +75,9 @@ func (b *bank) transact(match func(*http.Request) bool) (reached func() int, rel
 	return b.hold(func(r *http.Request) bool {
 		if r.Method == http.MethodPut {
 			statements := "SELECT count(*)" + b.sessions()
-			for table, amount := range map[string]int{"a": -10_101, "b": 10_000, "c": 100, "small": 1} {
-				statements += fmt.Sprintf("; UPDATE %s SET balance = balance + %d WHERE id = %d", table, amount, 1+rand.N(accounts[table]))
+			amounts := map[string]int{"a": -10_101, "b": 10_000, "c": 100, "small": 1}
+			for _, table := range []string{"a", "b", "c", "small"} { // a migration's order, or the two could deadlock
+				statements += fmt.Sprintf("; UPDATE %s SET balance = balance + %d WHERE id = %d", table, amounts[table], 1+rand.N(accounts[table]))
 			}
 			if n := b.sql(statements); n > b.readers.Load() {
 				b.readers.Store(n)

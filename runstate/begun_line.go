@@ -3,6 +3,7 @@ package runstate
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 )
 
@@ -22,6 +23,9 @@ func begunLine(r Record) ([]byte, error) {
 	if source == nil {
 		source = []byte("null")
 	}
+	if !json.Valid(source) {
+		return nil, errors.New("encode record: the source's fingerprint is not valid JSON")
+	}
 	b.Source, r.Begun = []byte(sourceStandIn), &b
 	text, err := r.encode()
 	if err != nil {
@@ -29,14 +33,27 @@ func begunLine(r Record) ([]byte, error) {
 	}
 	const key = `"source":`
 	at := bytes.LastIndex(text, []byte(key+sourceStandIn)) + len(key)
-	line := bytes.NewBuffer(make([]byte, crcLen+1, crcLen+2+len(text)+len(source)))
-	line.Write(text[:at])
-	if err := json.Compact(line, source); err != nil {
-		return nil, fmt.Errorf("encode record: %w", err)
+	line := make([]byte, crcLen+1, crcLen+2+len(text)+len(source))
+	line = append(line, text[:at]...)
+	line = appendCompact(line, source)
+	line = append(line, text[at+len(sourceStandIn):]...)
+	copy(line, fmt.Sprintf("%08x ", chain(0, line[crcLen+1:])))
+	return append(line, '\n'), nil
+}
+
+// appendCompact is json.Compact for valid text, without the copy that it makes since Go 1.27.
+func appendCompact(dst, text []byte) []byte {
+	var inString, escaped bool
+	for _, c := range text {
+		if inString || c > ' ' {
+			dst = append(dst, c)
+		}
+		if c == '"' && !escaped {
+			inString = !inString
+		}
+		escaped = c == '\\' && !escaped
 	}
-	line.Write(text[at+len(sourceStandIn):])
-	copy(line.Bytes(), fmt.Sprintf("%08x ", chain(0, line.Bytes()[crcLen+1:])))
-	return append(line.Bytes(), '\n'), nil
+	return dst
 }
 
 // sourceSpan finds a large Begun.Source in the text that is being decoded, without copying it.

@@ -10,7 +10,7 @@ import (
 
 func TestBegunLineMatchesThePlainEncoding(t *testing.T) {
 	large := `{"files":["` + strings.Repeat(`\u003c`, largeSource) + `"]}`
-	for _, source := range [][]byte{nil, []byte("{ }\n"), []byte(large)} {
+	for _, source := range [][]byte{nil, []byte("{ }\n"), []byte(`[ "a b", "\" c", "\\", "\\\" d" ]`), []byte(large)} {
 		for _, plan := range []string{`{"source":` + sourceStandIn + `}`, large} {
 			r := Record{At: time.Unix(1, 0).UTC(), Begun: &Begun{Journal: Format, Plan: []byte(plan), Source: source, Guarantee: `"source":` + sourceStandIn}}
 			text, err := r.encode()
@@ -30,5 +30,11 @@ func TestBegunLineMatchesThePlainEncoding(t *testing.T) {
 				t.Fatal("an unknown field was accepted")
 			}
 		}
+	}
+}
+
+func TestBegunLineRejectsAnInvalidSource(t *testing.T) {
+	if line, err := begunLine(Record{Begun: &Begun{Journal: Format, Source: []byte(`[1 2]`)}}); err == nil {
+		t.Fatalf("encoded as %s", line)
 	}
 }

@@ -157,6 +157,10 @@ func (db *database) exec(statements ...string) {
 func (db *database) number(query string) int {
 	db.Helper()
 	text, err := db.admin(query)
+	// MySQL 9 cannot read information_schema.PROCESSLIST while another test's statement has an emoji.
+	for err != nil && strings.Contains(query, "PROCESSLIST") && strings.HasPrefix(err.Error(), "Error 3854 ") {
+		text, err = db.admin(query)
+	}
 	db.check(err)
 	n, err := strconv.Atoi(text)
 	db.check(err)

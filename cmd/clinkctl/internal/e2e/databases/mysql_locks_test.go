@@ -24,9 +24,8 @@ func TestMySQLWaitsWithoutLocks(t *testing.T) {
 			args[3] = strings.Replace(args[3], "OUT", db.Path("out"), 1)
 			job := db.Start("clinkctl", append([]string{"run", "--from", db.url, "--format", "ndjson"}, args...)...)
 			// On MariaDB, the job does not wait for a view, but pauses. It is then the third idle session.
-			waiting := `SELECT sum(state LIKE 'Waiting for table%') > 0 /*M! OR sum(command = 'Sleep' AND time_ms > 50) = 3 */
-				FROM information_schema.processlist WHERE db = database()`
-			eventually(t, func() bool { return db.client(waiting) == "1" })
+			paused := "SELECT 0 /*M! OR sum(command = 'Sleep' AND time_ms > 50) = 3 FROM information_schema.processlist WHERE db = database() */"
+			eventually(t, func() bool { return db.mysqlSession("Waiting for table") != "" || db.client(paused) == "1" })
 			db.exec("LOCK TABLES t WRITE", "UNLOCK TABLES") // on MySQL, ALTER TABLE would itself need the view's other table
 			check(t, blocker("UNLOCK TABLES"))
 			db.Wait(job).Exits(0, "").Prints("row")

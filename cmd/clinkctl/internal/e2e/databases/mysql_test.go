@@ -27,6 +27,17 @@ func newMySQL(t *testing.T) *database {
 	return db
 }
 
+// mysqlSession returns the ID of a session whose state or statement starts with prefix, or "".
+// See dbconn.MySQLProcess for why it does not use information_schema.
+func (db *database) mysqlSession(prefix string) (id string) {
+	for row := range strings.Lines(db.client("SHOW PROCESSLIST")) {
+		if strings.Contains(row, "\t"+db.name+"\t") && strings.Contains(row, "\t"+prefix) {
+			id, _, _ = strings.Cut(row, "\t")
+		}
+	}
+	return id
+}
+
 func TestMySQL(t *testing.T) { suite(t, newMySQL) }
 
 func TestMySQLTypes(t *testing.T) {
@@ -83,7 +94,7 @@ func TestMySQLInterrupted(t *testing.T) {
 	db.fill(30_000)
 	for _, kill := range []string{"KILL QUERY ", "KILL CONNECTION "} {
 		db.checkInterrupted(func() {
-			db.exec(kill + db.client("SELECT id FROM information_schema.processlist WHERE db = database() AND info LIKE 'SELECT a.id%'"))
+			db.exec(kill + db.mysqlSession("SELECT a.id"))
 		})
 	}
 	db.checkCutConnection(server(t, "MYSQL"), "?ssl-mode=DISABLED")

@@ -116,7 +116,8 @@ func (l *life) export(j *job, f *file) {
 		return
 	}
 	// A directory that lacks a key's commit record may have been consumed, so the run only warns.
-	mayOverwrite := l.sinks[0].deletes() && strings.Contains(r.text, "--overwrite")
+	isLost := strings.Contains(r.text, "incomplete: key "+f.name+": a destination has lost the exported rows")
+	mayOverwrite := (l.sinks[0].deletes() || isLost) && strings.Contains(r.text, "--overwrite")
 	if r.Code == 0 && mayOverwrite && slices.ContainsFunc(l.sinks, func(s *sink) bool { return s.least[f.rows[1-j.region]] == 0 }) {
 		l.overwrite(j, f)
 	} else if r.Code == 0 && !f.stale {

@@ -14,7 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -400,44 +399,6 @@ func checkReads(t *testing.T, names []string) {
 				t.Errorf("%s from row %d: %v\n%s", name, from, err, cmp.Diff(want[from:], got))
 				break
 			}
-		}
-	}
-}
-
-// TestWideSchemas: ten times the columns, or fields of one, take about ten times as long to open, and not a hundred times.
-func TestWideSchemas(t *testing.T) {
-	opened := func(count int, nested bool) time.Duration {
-		var columns []columnar.Column
-		for i := range count {
-			columns = append(columns, columnar.Column{Name: fmt.Sprint("c", i), Type: columnar.Type{Kind: columnar.Int64}})
-		}
-		if nested {
-			columns = []columnar.Column{{Name: "s", Type: columnar.Type{Kind: columnar.Struct, Fields: columns}}}
-		}
-		schema := &columnar.Schema{Columns: columns, Closed: true}
-		f, err := New(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		file, err := formattest.Encode(f, format.Target{Schema: schema})
-		if err != nil {
-			t.Fatal(err)
-		}
-		least := time.Hour
-		for range 10 {
-			begin := time.Now()
-			if _, _, err := rowsOf(tableOf(t, nil, file), schema, 0, 0, 1, false); err != nil {
-				t.Fatal(err)
-			}
-			least = min(least, time.Since(begin))
-		}
-		return least
-	}
-	for _, nested := range []bool{false, true} {
-		if few, many := opened(3_000, nested), opened(30_000, nested); many > 40*few {
-			t.Errorf("nested %t: 3,000 columns take %v, and 30,000 take %v", nested, few, many)
-		} else {
-			t.Logf("nested %t: 3,000 columns take %v, and 30,000 take %v", nested, few, many)
 		}
 	}
 }

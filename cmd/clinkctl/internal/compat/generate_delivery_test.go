@@ -39,3 +39,11 @@ func recordParts(interrupted bool) recorder {
 		return true
 	}
 }
+
+// recordEncrypted builds the fixture of encrypted_test.go.
+func recordEncrypted(w *workspace) bool {
+	w.writeKey()
+	w.write("orders.yaml", encryptedJob)
+	w.write("in.csv", ids(1, 8))
+	return w.runUntil(keyedArgs, halfPublished)
+}

@@ -4,6 +4,7 @@ package compat
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -92,4 +93,32 @@ func recordLargePages(w *workspace) bool {
 	w.write("in.csv", notes())
 	w.write("orders.yaml", fmt.Sprintf("source: {path: in.csv}\nsinks: [%s]\ncheckpoint: {rows: %d}\n", localTable, notesPerFile))
 	return w.runUntil(keyedArgs, halfPublished)
+}
+
+// bookmarkRecorders builds the fixtures of bookmarks_test.go.
+func bookmarkRecorders() map[string]recorder {
+	record := func(until phase) recorder {
+		return func(w *workspace) bool {
+			w.write("orders.yaml", bookmarkJob)
+			w.write("after-.csv", ids(1, 8))
+			return w.runUntil("run orders.yaml", until)
+		}
+	}
+	return map[string]recorder{"bookmark-committed": record(committed), "bookmark-half-published": record(halfPublished)}
+}
+
+// recordFindings builds the fixture of findings_test.go.
+func recordFindings(w *workspace) bool {
+	w.write("orders.yaml", "source: {path: '{key}.csv'}\nsinks: [{to: 'out/{key}/'}]\non_incomplete: fail\n")
+	for _, key := range []string{"accepted", "open"} {
+		w.write(key+".csv", ids(1, 2))
+		w.ok("run orders.yaml --key " + key)
+
+		w.write(key+".csv", ids(1, 4))
+		_, advice := w.run(4, "run orders.yaml --key "+key)
+		if key == "accepted" {
+			w.ok(regexp.MustCompile(`abandon \w+`).FindString(advice))
+		}
+	}
+	return true
 }

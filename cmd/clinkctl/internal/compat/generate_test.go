@@ -42,6 +42,11 @@ func recorders() map[string]recorder {
 		maps.Copy(all, sourceRecorders())
 		maps.Copy(all, icebergUpsertRecorders())
 	}
+	if offers(fifth) {
+		maps.Copy(all, bookmarkRecorders())
+		all["findings"] = recordFindings
+		all["encrypted-half-published"] = recordEncrypted
+	}
 	return all
 }
 

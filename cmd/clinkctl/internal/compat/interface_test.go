@@ -289,6 +289,12 @@ func TestInterfacePlanDigests(t *testing.T) {
 			"source: {path: in.csv}, sinks: [{to: out/, file_name: 'P_{key}_{part:4}.dat', first_part: 7, marker: 'P_{part:4}.ok'}]",
 			"source: {path: in.csv}, sinks: [{to: 'out/dt={key}/', metadata_to: records/}]")
 	}
+	if offers(fifth) {
+		w.writeKey()
+		jobs = append(jobs,
+			"source: {path: in.csv}, sinks: [{to: out/, pgp: {encrypt_to: test.key}}]",
+			"source: {path: in.csv}, sinks: [{to: out/}], on_incomplete: fail")
+	}
 	for _, job := range jobs {
 		w.write("orders.yaml", "{"+job+"}")
 		file := "orders.yaml"

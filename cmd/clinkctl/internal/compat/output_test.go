@@ -232,6 +232,13 @@ func TestInterfaceOutput(t *testing.T) {
 			observe(1, "status --check --failed-keys")
 		})
 	}
+	if offers(fifth) {
+		t.Run("findings", func(t *testing.T) {
+			w = restore(t, fifth, "findings")
+			observe(4, "run orders.yaml --key open")
+			observe(4, "status --check")
+		})
+	}
 	if !t.Failed() {
 		f.require(t, "output")
 	}

@@ -30,6 +30,7 @@ const (
 	second = "641c604"
 	third  = "b5b4660e"
 	fourth = "f522b220"
+	fifth  = "828b0d27"
 )
 
 // offers reports whether the binary under test has the features of a release.
@@ -154,7 +155,7 @@ func (w *workspace) command(args string, env ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, strings.Fields(args)...)
 	cmd.Dir = w.dir
 	cmd.Env = append([]string{
-		"HOME=" + w.dir, "CLINKCTL_STATE=state", "CLINKCTL_TEST_BEAT=100ms",
+		"HOME=" + w.dir, "PATH=/usr/bin:/bin", "CLINKCTL_STATE=state", "CLINKCTL_TEST_BEAT=100ms",
 		"AWS_ENDPOINT_URL=" + w.store.url, "AWS_REGION=us-east-1", "AWS_EC2_METADATA_DISABLED=true",
 		"AWS_ACCESS_KEY_ID=test-access-key", "AWS_SECRET_ACCESS_KEY=test-secret-key",
 	}, env...)

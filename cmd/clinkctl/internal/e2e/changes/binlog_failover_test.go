@@ -50,15 +50,17 @@ func (j *job) moveTo(s *mysqlServer) {
 
 func TestBinlogFailover(t *testing.T) {
 	t.Parallel()
-	harness.OnlyRelease(t, harness.Version040, harness.Slim, failOver)
+	harness.EachReleaseSince(t, harness.Version040, harness.Slim, failOver)
 }
 
-// failOver moves a job back and forth between two servers. A release that stores no GTIDs has started it.
+// failOver moves a job back and forth between two servers. A release has started it.
 func failOver(t *testing.T, release harness.Release) {
 	a, b := newPeer(t, 1), newPeer(t, 2)
 	j := newBinlogJobOn(t, a.host, twoTables, toMirror, toFiles)
 	j.Using(release, func() { j.Wait(j.Start("clinkctl", "run", j.file)).Exits(0, "") })
-	j.run().Exits(0, "") // it adds the GTIDs, although no row has changed
+	if release.Commit == harness.Version040 { // which stores no GTIDs, so a run adds them although no row has changed
+		j.run().Exits(0, "")
+	}
 
 	// The replica is ahead of the job, and its log has lower numbers.
 	j.change("FLUSH BINARY LOGS; FLUSH BINARY LOGS; UPDATE u SET n = 2")

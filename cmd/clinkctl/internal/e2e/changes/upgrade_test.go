@@ -222,3 +222,43 @@ func TestCursorUpgrade(t *testing.T) {
 		c.assertFollowed()
 	})
 }
+
+func TestUpgradeWithAPostponedTable(t *testing.T) {
+	t.Parallel()
+	harness.EachReleaseSince(t, harness.Version050, harness.Slim, func(t *testing.T, release harness.Release) {
+		j := newReleasedJob(t, release)
+		j.write(`tables: "public.*"`, following, "on_table_error: postpone")
+		j.mirror.exec("ALTER TABLE u ADD CONSTRAINT small CHECK (n < 2)")
+		j.Wait(j.startRelease()).Exits(4, "").Says("postponed")
+
+		j.LoseState()
+		j.mirror.exec("ALTER TABLE u DROP CONSTRAINT small")
+		j.sync().Says("it was postponed")
+	})
+}
+
+// The spool of a copy has its rows in the server's binary form.
+func TestUpgradeDuringACopy(t *testing.T) {
+	t.Parallel()
+	harness.EachReleaseSince(t, harness.Version050, harness.Slim, func(t *testing.T, release harness.Release) {
+		const commit = "Q\x00\x00\x00\x0bCOMMIT"
+		j := newReleasedJob(t, release)
+		j.source.exec("CREATE TABLE v (id int PRIMARY KEY, at timestamptz, price numeric(5, 2)); INSERT INTO v VALUES (1, now(), 1.5)")
+		j.killReleaseAt(hex.EncodeToString([]byte(`"journal"`)), commit, commit)
+
+		j.requireUnfinished(2)
+		j.shell("grep -rq bulk_types "+j.Path("state")).Exits(0, "")
+		j.requireContinued()
+	})
+}
+
+// The release did not note that its own changes had left a mirror empty.
+func TestUpgradeWithAnEmptyMirror(t *testing.T) {
+	t.Parallel()
+	harness.OnlyRelease(t, harness.Version050, harness.Slim, func(t *testing.T, release harness.Release) {
+		j := newReleasedJob(t, release)
+		j.source.exec("DELETE FROM u")
+		j.Wait(j.startRelease()).Exits(0, "")
+		j.requireContinued()
+	})
+}

@@ -29,6 +29,7 @@ const (
 	Version020 = "641c604"
 	Version030 = "b5b4660e"
 	Version040 = "f522b220"
+	Version050 = "828b0d27"
 )
 
 // EachRelease runs a test for each release that can export to servers. The binaries are built from

@@ -51,7 +51,9 @@ func (d *Decrypter) NewReader(message io.Reader, now time.Time) (io.Reader, erro
 	}
 	r := &reader{stored: storedReader{Reader: message}, senders: senders}
 	r.buffer = bufio.NewReaderSize(&r.stored, chunkBytes)
-	body, err := r.unarmor()
+	start, _ := r.buffer.Peek(SniffBytes) // r.stored has the error
+	start = bytes.Clone(start)
+	body, err := r.unarmor(start)
 	if err != nil {
 		return nil, err
 	}
@@ -60,13 +62,13 @@ func (d *Decrypter) NewReader(message io.Reader, now time.Time) (io.Reader, erro
 	case r.stored.err != nil:
 		return nil, r.stored.err
 	case errors.Is(err, pgperrors.ErrKeyIncorrect):
-		return nil, invalid(otherRecipient, "have the sender use your current public key")
+		return nil, cmp.Or(CheckKind(start), invalid(otherRecipient, "have the sender use your current public key"))
 	case err != nil && strings.Contains(err.Error(), "not integrity protected"):
 		return nil, invalid("the message has no integrity protection, so a change could go unnoticed", "have the sender turn on modification detection (MDC)")
 	case err != nil:
 		return nil, damaged()
 	case !r.details.IsEncrypted:
-		return nil, invalid("the message is not encrypted", "have the sender encrypt it to your public key")
+		return nil, notEncrypted(r.details.IsSigned)
 	}
 	return r, r.checkSigner()
 }
@@ -110,9 +112,8 @@ type reader struct {
 	end     error // io.EOF or the failure, once the message has ended
 }
 
-// unarmor returns the packets of the message.
-func (r *reader) unarmor() (io.Reader, error) {
-	start, _ := r.buffer.Peek(4096) // r.stored has the error
+// unarmor returns the packets of the message, given its first bytes.
+func (r *reader) unarmor(start []byte) (io.Reader, error) {
 	// Decoding armor would skip whatever precedes it, such as another message.
 	isText := startsWithArmor(start)
 	if len(start) > 0 && start[0]&0x80 != 0 && !isText {
@@ -123,7 +124,7 @@ func (r *reader) unarmor() (io.Reader, error) {
 	}
 	if !isText {
 		const fix = "have the sender encrypt it, or narrow the source's path to the encrypted files"
-		return nil, cmp.Or(r.stored.err, invalid("the file is not an OpenPGP message", fix))
+		return nil, cmp.Or(r.stored.err, CheckKind(start), invalid("the file is not an OpenPGP message", fix))
 	}
 	block, err := armor.Decode(r.buffer) // it adopts the buffer, which therefore keeps what follows
 	if err != nil {

@@ -85,9 +85,6 @@ const (
 	armorStart  = "-----BEGIN PGP "
 )
 
-// SniffBytes is the length of the start of a file that IsEncrypted needs.
-const SniffBytes = 64
-
 // IsEncrypted reports whether a file starts as an encrypted message does: with its armor, or with the
 // packet of a session key, whose version byte does not occur in text.
 func IsEncrypted(start []byte) bool {

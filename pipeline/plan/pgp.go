@@ -49,5 +49,8 @@ func (p Plan) Unencrypted() (places []string) {
 	if p.Encrypts() {
 		places = append(places, "file names, partition values and manifests")
 	}
+	if p.Encrypts() && p.Incremental != nil && !p.Source.Traits().Files && !p.CapturesChanges() {
+		places = append(places, "values of the cursor or bookmark, in manifests, commit records and the state")
+	}
 	return append(places, "local temporary files, if the input, its changes or its partitions need them")
 }

@@ -34,6 +34,9 @@ func (s *fileSource) checkReadable(ctx context.Context, f file) error {
 		return nil
 	}
 	start, _ := s.bytes(ctx, f.Path, 0, min(f.Size, pgp.SniffBytes)) // reading the rows reports an error
+	if err := pgp.CheckKind(start); err != nil && s.plan.Source.Format != "lines" {
+		return s.inFile(f.Path, err)
+	}
 	return s.checkPlain(f, start)
 }
 
@@ -44,6 +47,9 @@ func (s *fileSource) checkPlain(f file, start []byte) error {
 	}
 	if s.encrypted() {
 		return &format.DataError{File: f.Path, Offset: format.Unplaced, Reason: "the file is encrypted twice", Advice: "have the sender encrypt it once"}
+	}
+	if err := pgp.CheckKind(start); err != nil {
+		return s.inFile(f.Path, err)
 	}
 	err := advice.Errorf("source %s is encrypted with OpenPGP; to read it, %s with your private key", f.Path, advice.Value("source.pgp.decrypt_with", "KEY_FILE").Set())
 	return &pipeline.Failure{Code: pipeline.Usage, Err: err}
@@ -77,7 +83,7 @@ func (s *fileSource) openWhole(ctx context.Context, f file) (_ io.ReadCloser, si
 	if err != nil {
 		return nil, 0, s.inFile(f.Path, err)
 	}
-	copied, size, err := pgp.Spill(cancelable{ctx, r}, s.plan.TempDir())
+	copied, size, err := s.spillPlaintext(ctx, f, r)
 	if err != nil {
 		return nil, 0, s.inFile(f.Path, err)
 	}
@@ -90,7 +96,7 @@ func (s *fileSource) decryptStream(ctx context.Context, f file, text *stream, st
 	if err != nil || !f.verifyFirst {
 		return r, err
 	}
-	text.verified, _, err = pgp.Spill(cancelable{ctx, r}, s.plan.TempDir())
+	text.verified, _, err = s.spillPlaintext(ctx, f, r)
 	return text.verified, err
 }
 
@@ -107,9 +113,6 @@ func (r cancelable) Read(p []byte) (int, error) {
 	stall.From(r.ctx).Advance()
 	return r.Reader.Read(p)
 }
-
-// maxExpansion bounds the search for damage, as a multiple of a message's size.
-const maxExpansion = 100
 
 // orDamage returns the damage of a message in place of an error in its rows, which that may have caused.
 func (s *fileSource) orDamage(ctx context.Context, f file, refused error) error {

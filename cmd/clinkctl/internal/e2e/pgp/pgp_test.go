@@ -106,3 +106,36 @@ func TestDamageCommitsNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestTemporaryCopyIsBounded(t *testing.T) {
+	w, keys := newWorkspace(t)
+	for _, c := range []struct{ name, start, want string }{
+		{"a.parquet.pgp", "", "does not have the format parquet"},
+		{"a.xlsx.pgp", "", "does not have the format xlsx"},
+		{"b.parquet.pgp", "PAR1", "the message expands to more than"},
+		{"b.xlsx.pgp", "PK\x03\x04", "the message expands to more than"},
+	} {
+		message := keys.Run(append([]byte(c.start), make([]byte, 32<<20)...), "--encrypt", "-r", "ours@example.com")
+		w.WriteFile(c.name, string(message))
+		w.Wait(w.Start("clinkctl", "run", "--from", w.Path(c.name), "--to", w.Path("out")+"/", "--set", "source.pgp.decrypt_with="+keys.Path("ours.key"))).
+			Exits(65, "").Says(c.name, c.want)
+	}
+}
+
+func TestOtherKindsOfMessagesAreNamed(t *testing.T) {
+	w, keys := newWorkspace(t)
+	w.WriteSource(20_000, 1000, 20)
+	const symmetric = "--symmetric --pinentry-mode loopback --passphrase secret --s2k-count 65536"
+
+	for options, want := range map[string]string{
+		"--sign": "signed, but not encrypted", "--sign --armor": "signed, but not encrypted",
+		"--sign -z 0": "signed, but not encrypted", "--clearsign": "signed, but not encrypted",
+		symmetric: "encrypted with a passphrase", symmetric + " --armor": "encrypted with a passphrase",
+	} {
+		w.WriteFile("in.csv.pgp", string(keys.Run([]byte(w.ReadFile("orders.csv")), strings.Fields(options)...)))
+		run := []string{"run", "--from", w.Path("in.csv.pgp"), "--to", w.Path("out") + "/"}
+
+		w.Wait(w.Start("clinkctl", run...)).Exits(65, "").Says(want)
+		w.Wait(w.Start("clinkctl", append(run, "--set", "source.pgp.decrypt_with="+keys.Path("ours.key"))...)).Exits(65, "").Says(want)
+	}
+}

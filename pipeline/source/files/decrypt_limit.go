@@ -1,0 +1,62 @@
+package files
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/pgp"
+	"github.com/clinkctl/clinkctl/internal/text/textinput"
+	"github.com/clinkctl/clinkctl/setting"
+)
+
+// A message may be compressed, so a small one could fill the disk. Its temporary copy may not exceed
+// maxExpansion times its size plus expansionSlack, which is also the rule for the parts of a workbook.
+const (
+	maxExpansion   = 100
+	expansionSlack = 16 << 20
+)
+
+// maxUnrecognized is the limit for content that does not start as its format does. Up to that size, the
+// format's own reader gets to say what the file is instead.
+const maxUnrecognized = 1 << 20
+
+// spillPlaintext is pgp.Spill within those limits.
+func (s *fileSource) spillPlaintext(ctx context.Context, f file, plaintext io.Reader) (*os.File, int64, error) {
+	buffered := bufio.NewReader(cancelable{ctx, plaintext})
+	limit := maxExpansion*f.Size + expansionSlack
+	bounded := &boundedReader{Reader: buffered, left: limit, exceeded: &format.DataError{
+		Offset: format.Unplaced,
+		Reason: fmt.Sprintf("the message expands to more than %s, the limit for a file of its size", setting.Bytes(limit>>20<<20)),
+		Advice: "have the sender encrypt it without compression, as with gpg -z 0",
+	}}
+
+	magic := map[string]string{"parquet": "PAR", textinput.Workbook: "PK"}[s.plan.Source.Format]
+	start, _ := buffered.Peek(len(magic)) // the next read repeats an error
+	if string(start) != magic {
+		bounded.left = maxUnrecognized
+		bounded.exceeded.Reason = "the decrypted file does not have the format " + s.plan.Source.Format
+		bounded.exceeded.Advice = "check the source's format, or have the file sent again"
+	}
+
+	return pgp.Spill(bounded, s.plan.TempDir())
+}
+
+// boundedReader fails once it has read more than a number of bytes.
+type boundedReader struct {
+	io.Reader
+	left     int64
+	exceeded *format.DataError
+}
+
+func (r *boundedReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	r.left -= int64(n)
+	if r.left < 0 {
+		return 0, r.exceeded
+	}
+	return n, err
+}

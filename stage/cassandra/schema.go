@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/retry"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -172,7 +173,11 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 	}
 	fields := make([]upsert.Field, len(matched))
 	for i, c := range matched {
-		fields[i] = s.field(c, c.inPartitionKey() && len(filter(all, (*column).inPartitionKey)) == 1, keepsScale && source.Columns[i].Type.Kind.Spans())
+		e := s.encoder
+		if from := source.Columns[i]; features.IsDecimalText(from) && !from.Type.Kind.Nested() {
+			e.from = columnar.Decimal
+		}
+		fields[i] = e.field(c, c.inPartitionKey() && len(filter(all, (*column).inPartitionKey)) == 1, keepsScale && source.Columns[i].Type.Kind.Spans())
 	}
 	l = source.Layout(fields)
 	l.Check = checkSize

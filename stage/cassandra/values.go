@@ -38,7 +38,7 @@ func (e encoder) field(c *column, notEmpty, keepScale bool) upsert.Field {
 	// As partition keys, 1.5 and 1.50 differ, and the scale of a typed value may change with its type.
 	normalize := c.inKey() && c.info.Type() == gocql.TypeDecimal && !(keepScale && c.inPartitionKey())
 	return upsert.Field{Name: c.name, Encode: func(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) (_ []byte, err error) {
-		start, e := len(dst), encoder{e.truncate, exactKind(cursor.Type())}
+		start, e := len(dst), encoder{e.truncate, cmp.Or(e.from, exactKind(cursor.Type()))}
 		switch from := cursor.Type().Kind; {
 		case from.Nested():
 			dst, err = (&jsontext.Encoder{NonFinite: format.NonFiniteString}).Append(dst, b, cursor)

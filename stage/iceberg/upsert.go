@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -136,6 +137,16 @@ func (s upsertSink) HasRows(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
+	// Every run asks, and the snapshot's totals usually answer without reading a manifest.
+	if current := t.CurrentSnapshot(); current != nil {
+		records, errRecords := strconv.ParseInt(summary(*current, "total-records"), 10, 64)
+		deletes, errDeletes := strconv.ParseInt(summary(*current, "total-position-deletes"), 10, 64)
+		if errRecords == nil && errDeletes == nil && records > deletes {
+			return true, nil
+		}
+	}
+
 	files, _, err := s.tableFiles(ctx, t)
 	if err != nil {
 		return false, err

@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -64,6 +65,8 @@ func (p *pool) readForeignKeys(ctx context.Context, condition, database string) 
 				OnDelete: actions[rules.DeleteRule],
 				OnUpdate: actions[rules.UpdateRule],
 			}
+			key.Root = upsert.TableName{Qualified: key.Child, Schema: quoteName(row.TableSchema), Bare: row.TableName}
+			key.Drop = fmt.Sprintf("ALTER TABLE %s DROP FOREIGN KEY %s;", key.Child, quoteName(row.ConstraintName))
 			keys = append(keys, foreignKey{ForeignKey: key, database: row.TableSchema, table: row.TableName, name: row.ConstraintName})
 		}
 		fk := &keys[len(keys)-1]

@@ -136,7 +136,7 @@ func open(ctx context.Context, shared *pools, at stage.Place, create bool, rando
 			return nil, errors.Join(dbconn.Refuse(err), s.Close())
 		}
 	}
-	core, err := upsert.Open(ctx, upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: "db:mysql:", Atomic: true, Random: random}, s, create)
+	core, err := upsert.Open(ctx, upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: identityPrefix, Atomic: true, Random: random}, s, create)
 	if err != nil {
 		return nil, dbconn.Refuse(err)
 	}

@@ -43,10 +43,11 @@ type column struct {
 	inferred   bool // see features.InferredComment
 	indexWidth int  // the columns of the widest index that has all of its value; see findIndexes
 
-	fromMySQL  bool // the values come from another MySQL or MariaDB server,
-	ownType    bool // and from a column of this very type
-	fromEnum   bool // or from any ENUM
-	signedZero bool // a float keeps -0
+	fromMySQL   bool // the values come from another MySQL or MariaDB server,
+	ownType     bool // and from a column of this very type
+	fromDecimal bool // its strings are numbers at the source
+	fromEnum    bool // or from any ENUM
+	signedZero  bool // a float keeps -0
 }
 
 func integer(text string) int {
@@ -222,6 +223,7 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 		case i >= 0:
 			native := source.Columns[i].Native
 			c.fromMySQL, c.ownType = native.Server == backendName, parseNative(native).String() == c.declared
+			c.fromDecimal = features.IsDecimalText(source.Columns[i])
 			c.fromEnum = parseNative(native).base == "enum"
 			c.signedZero = c.fromMySQL && c.isFloat() && !slices.Contains(source.Key, i)
 			fields[i] = upsert.Field{Name: c.name, NotNull: needsValue, Encode: c.encode,

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -56,7 +57,8 @@ func (t *table) statement(op operation, rows int) string {
 	all := slices.Concat(t.key, t.values)
 	sameKey := upsert.Join(t.key, " AND ", func(_ int, c *column) string { return quoteName(c.name) + " = " + c.operand() })
 	anyKey := repeat(sameKey, " OR ", rows)
-	if len(t.key) == 1 {
+	// MySQL compares a TIME with a list as text, and casting the parameters misses some values too.
+	if len(t.key) == 1 && t.key[0].kind != columnar.Time {
 		anyKey = columnList(t.key) + " IN (" + repeat(t.key[0].operand(), ",", rows) + ")"
 	}
 	each := func(format string, args ...any) string {

@@ -19,6 +19,7 @@ import (
 )
 
 const (
+	identityPrefix = "db:mysql:"
 	metadataTable  = "clinkctl_metadata"
 	requestTimeout = time.Minute // in addition to the lock timeout
 	driverPacket   = 64 << 20    // the driver's own limit

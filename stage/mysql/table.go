@@ -53,6 +53,9 @@ func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, 
 		}
 		t.traits = upsert.TraitsOf(t.catalogName(), values, respelled, keys)
 		t.traits.RowByRow = false // InnoDB cascades after each row
+		for _, c := range matched {
+			t.traits.Columns = append(t.traits.Columns, quoteName(c.name))
+		}
 	}
 	if t.traits.SelfReferences, err = t.selfReferences(ctx); err != nil {
 		return nil, err
@@ -139,13 +142,15 @@ func (t *table) Scan(ctx context.Context, visit func(upsert.Tuple) error) error 
 	return t.scan(ctx, query, func(row [][]byte) error { return visit(t.storedKey(row)) })
 }
 
+// keyOutput is the outputList of the key, in a query that gives the table an alias.
+func (t *table) keyOutput(alias string) string {
+	return upsert.Join(t.key, ", ", func(_ int, c *column) string {
+		return strings.Replace(c.output(), quoteName(c.name), alias+"."+quoteName(c.name), 1)
+	})
+}
+
 func (t *table) ScanReferences(ctx context.Context, chain upsert.Chain, visit func(child, parent upsert.Tuple) error) error {
-	keyOf := func(alias string) string {
-		return upsert.Join(t.key, ", ", func(_ int, c *column) string {
-			return strings.Replace(c.output(), quoteName(c.name), alias+"."+quoteName(c.name), 1)
-		})
-	}
-	rows, err := t.db.QueryContext(ctx, "SELECT "+keyOf("c")+", "+keyOf("t")+chain.From())
+	rows, err := t.db.QueryContext(ctx, "SELECT "+t.keyOutput("c")+", "+t.keyOutput("t")+chain.From())
 	if err != nil {
 		return dbconn.Refuse(err)
 	}

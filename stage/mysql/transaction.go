@@ -87,6 +87,12 @@ func classify(err error) error {
 // send executes an operation for all of ops. visit, unless it is nil, receives each result row and the
 // position of the statement's first operation.
 func (t *table) send(ctx context.Context, on session, op operation, ops []upsert.Op, visit func(first int, row [][]byte)) error {
+	_, err := t.sendCounting(ctx, on, op, ops, visit)
+	return err
+}
+
+// sendCounting is send, and also returns how many rows the statements have changed.
+func (t *table) sendCounting(ctx context.Context, on session, op operation, ops []upsert.Op, visit func(first int, row [][]byte)) (changed int64, _ error) {
 	next := func(first int) (int, error) {
 		ctx, cancel := t.deadline(ctx)
 		defer cancel()
@@ -100,7 +106,12 @@ func (t *table) send(ctx context.Context, on session, op operation, ops []upsert
 		}
 		if visit == nil {
 			return n, leniently(ctx, on, t.emptyEnums(ops[first:first+n]), func() error {
-				_, err := statement.ExecContext(ctx, t.args...)
+				result, err := statement.ExecContext(ctx, t.args...)
+				if err != nil {
+					return err
+				}
+				rows, err := result.RowsAffected()
+				changed += rows
 				return err
 			})
 		}
@@ -113,10 +124,10 @@ func (t *table) send(ctx context.Context, on session, op operation, ops []upsert
 	for done := 0; done < len(ops); {
 		n, err := next(done)
 		if done += n; err != nil {
-			return dbconn.Classify(err)
+			return changed, dbconn.Classify(err)
 		}
 	}
-	return nil
+	return changed, nil
 }
 
 // Exec observes the deadline, unlike the methods of sql.Tx that end a transaction.
@@ -137,8 +148,9 @@ func (x transaction) Swap(ctx context.Context, swap upsert.Swap) error {
 	return classify(x.swapOn(ctx, x.tx, swap))
 }
 
-func (x transaction) Delete(ctx context.Context, ops []upsert.Op) error {
-	return classify(x.send(ctx, x.tx, deleteRows, ops, nil))
+func (x transaction) Delete(ctx context.Context, ops []upsert.Op) (int64, error) {
+	deleted, err := x.sendCounting(ctx, x.tx, deleteRows, ops, nil)
+	return deleted, classify(err)
 }
 
 func (x transaction) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) error {

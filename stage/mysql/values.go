@@ -73,6 +73,9 @@ func (c *column) fitsFloat(text []byte, from columnar.Kind) bool {
 			return false
 		}
 	}
+	if c.fromDecimal {
+		from = columnar.Decimal
+	}
 	return upsert.FitsFloat(text, bits, from)
 }
 

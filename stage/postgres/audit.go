@@ -47,5 +47,13 @@ func (s *sink) HasRows(ctx context.Context) (found bool, err error) {
 	return found, err
 }
 
-// HasRows implements stage.Populated.
-func (s status) HasRows(ctx context.Context) (bool, error) { return s.table.HasRows(ctx) }
+// HasRows implements stage.Populated. Every run asks, so the usual answer takes one round trip.
+func (s status) HasRows(ctx context.Context) (bool, error) {
+	if s.table.exists {
+		rows, err := s.table.read(ctx, "SELECT 1 FROM "+s.table.name+" LIMIT 1")
+		if !rows.Empty() || sqlState(err) == lockNotAvailable {
+			return !rows.Empty(), err
+		}
+	}
+	return s.table.HasRows(ctx)
+}

@@ -9,12 +9,17 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 // sourceExactness is exactness for a column that may come from PostgreSQL. A type holds its own values,
 // except that the decimal places of money depend on the locale.
 func sourceExactness(to column, from columnar.Column) func(text []byte) bool {
+	if features.IsDecimalText(from) {
+		from.Type = columnar.Type{Kind: columnar.Decimal}
+	}
+
 	exact := exactness(to, from.Type)
 	switch {
 	case nativeType(from.Native) != to.declared:

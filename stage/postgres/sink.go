@@ -215,7 +215,9 @@ func (s *sink) read(ctx context.Context, sql string, args ...any) (result dbconn
 	return result, err
 }
 
-func (s *sink) Identity() string { return "db:postgres:" + s.id }
+const identityPrefix = "db:postgres:"
+
+func (s *sink) Identity() string { return identityPrefix + s.id }
 
 // Close ends the open transactions. Prepared transactions and spool files remain.
 func (s *sink) Close() error {

@@ -26,7 +26,7 @@ type upsertSink struct {
 type status struct{ table *sink }
 
 func (s *sink) upserts(ctx context.Context, at stage.Place) (stage.Sink, error) {
-	cfg := upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: "db:postgres:", Atomic: true, Watch: 3 * s.env.Heartbeat}
+	cfg := upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: identityPrefix, Atomic: true, Watch: 3 * s.env.Heartbeat}
 	core, err := upsert.Open(ctx, cfg, store{s}, false)
 	if err != nil {
 		return nil, err

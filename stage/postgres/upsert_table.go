@@ -75,15 +75,20 @@ func (t *keyedTable) bind(ops []upsert.Op, width int) bool {
 	return true
 }
 
-// execute runs a statement on the first width columns of ops, and visits its rows unless visit is nil.
-func (t *keyedTable) execute(ctx context.Context, conn *pgconn.PgConn, sql string, ops []upsert.Op, width int, visit func(row [][]byte) error) (err error) {
+// start sends a statement on the first width columns of ops.
+func (t *keyedTable) start(ctx context.Context, conn *pgconn.PgConn, sql string, ops []upsert.Op, width int) *pgconn.ResultReader {
 	for !t.bind(ops, width) { // each failure turns one array into text
 	}
 	params, oids := make([][]byte, width), make([]uint32, width)
 	for i := range width {
 		params[i], oids[i] = t.arrays[i].data, arrayTypes[t.arrays[i].kind].array
 	}
-	result := conn.ExecParams(ctx, sql, params, oids, []int16{1}, nil)
+	return conn.ExecParams(ctx, sql, params, oids, []int16{1}, nil)
+}
+
+// execute runs such a statement, and visits its rows unless visit is nil.
+func (t *keyedTable) execute(ctx context.Context, conn *pgconn.PgConn, sql string, ops []upsert.Op, width int, visit func(row [][]byte) error) (err error) {
+	result := t.start(ctx, conn, sql, ops, width)
 	for visit != nil && err == nil && result.NextRow() {
 		err = visit(result.Values())
 	}

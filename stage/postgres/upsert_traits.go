@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -41,12 +42,11 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 	}
 	t.traits = upsert.TraitsOf(t.name, values, respelled, keys)
 	t.traits.Keyed = len(t.key) > 0
+	for _, c := range t.written {
+		t.traits.Columns = append(t.traits.Columns, dbconn.QuotePostgres(c.name))
+	}
 	if t.member || t.Changes {
-		var written []string
-		for _, c := range t.written {
-			written = append(written, dbconn.QuotePostgres(c.name))
-		}
-		t.traits.SelfReferences = upsert.SelfReferencesOf(t.name, written, keys)
+		t.traits.SelfReferences = upsert.SelfReferencesOf(t.name, t.traits.Columns, keys)
 	}
 	t.traits.Version, err = t.Version(names)
 	return err
@@ -58,26 +58,43 @@ func (t *keyedTable) foreignKeys(ctx context.Context, conn *pgconn.PgConn) (keys
 	type columnPair struct {
 		OID, Child, Parent, ChildColumn, ParentColumn string
 		OnUpdate, OnDelete                            string
-		IsDeferrable                                  bool
+		Name, Root, RootSchema, RootName              string
+		IsDeferrable, IsKeptOnDelete, IsInherited     bool
 	}
 	rows, err := dbconn.Collect[columnPair](dbconn.QueryCatalog(ctx, conn, `WITH RECURSIVE below (id) AS (
 			SELECT $1::regclass::oid UNION SELECT conrelid FROM pg_constraint JOIN below ON confrelid = id),
 		named AS (SELECT id, format('%I.%I', nspname, relname) name FROM below JOIN pg_class c ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace)
 		SELECT k.oid, child.name AS child, parent.name AS parent, a.attname AS child_column, r.attname AS parent_column,
+			quote_ident(conname) AS name, conparentid <> 0 AS is_inherited,
+			format('%s.%I', root.relnamespace::regnamespace, root.relname) AS root, root.relnamespace::regnamespace AS root_schema, root.relname AS root_name,
+			coalesce(NOT nullif(to_jsonb(k) -> 'confdelsetcols', 'null') @> to_jsonb(own), false) AS is_kept_on_delete,
 			condeferrable AS is_deferrable, confupdtype AS on_update,
 			CASE WHEN confdeltype = 'a' AND condeferrable AND (SELECT count(*) FROM pg_index WHERE indrelid = $1::regclass AND indisunique) > 1
 				THEN 't' ELSE confdeltype::text END AS on_delete
 		FROM pg_constraint k JOIN named child ON child.id = conrelid JOIN named parent ON parent.id = confrelid
+			JOIN pg_class root ON root.oid = coalesce(pg_partition_root(conrelid), conrelid)
 			CROSS JOIN unnest(conkey, confkey) u (own, referenced)
 			JOIN pg_attribute a ON a.attrelid = conrelid AND a.attnum = own JOIN pg_attribute r ON r.attrelid = confrelid AND r.attnum = referenced
 		ORDER BY 1`, t.name))
 	actions := map[string]upsert.Action{"t": upsert.Tolerate, "c": upsert.Cascade, "n": upsert.Overwrite, "d": upsert.Overwrite}
 	for i, row := range rows {
 		if i == 0 || row.OID != rows[i-1].OID {
-			keys = append(keys, upsert.ForeignKey{Child: row.Child, Parent: row.Parent,
-				OnUpdate: actions[row.OnUpdate], OnDelete: actions[row.OnDelete], Deferrable: row.IsDeferrable})
+			keys = append(keys, upsert.ForeignKey{
+				Child:      row.Child,
+				Parent:     row.Parent,
+				OnUpdate:   actions[row.OnUpdate],
+				OnDelete:   actions[row.OnDelete],
+				Deferrable: row.IsDeferrable,
+				Inherited:  row.IsInherited,
+				Root:       upsert.TableName{Qualified: row.Root, Schema: row.RootSchema, Bare: row.RootName},
+				Drop:       fmt.Sprintf("ALTER TABLE %s DROP CONSTRAINT %s;", row.Child, row.Name),
+			})
 		}
+
 		fk := &keys[len(keys)-1]
+		if row.IsKeptOnDelete {
+			fk.KeptOnDelete = append(fk.KeptOnDelete, dbconn.QuotePostgres(row.ChildColumn))
+		}
 		fk.Columns, fk.Referenced = append(fk.Columns, dbconn.QuotePostgres(row.ChildColumn)), append(fk.Referenced, dbconn.QuotePostgres(row.ParentColumn))
 	}
 	return keys, err

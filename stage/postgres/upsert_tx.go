@@ -122,8 +122,13 @@ func (x keyedTx) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) 
 	return x.query(ctx, x.upsertSQL(), ops, len(x.written), nil)
 }
 
-func (x keyedTx) Delete(ctx context.Context, ops []upsert.Op) error {
-	return x.query(ctx, x.deleteSQL(), ops, len(x.key), nil)
+func (x keyedTx) Delete(ctx context.Context, ops []upsert.Op) (deleted int64, err error) {
+	err = x.run(ctx, func(ctx context.Context) error {
+		tag, err := x.start(ctx, x.conn, x.deleteSQL(), ops, len(x.key)).Close()
+		deleted = tag.RowsAffected()
+		return dbconn.Classify(err)
+	})
+	return deleted, err
 }
 
 func (x keyedTx) Move(ctx context.Context, ops []upsert.Op) ([]upsert.Op, error) {

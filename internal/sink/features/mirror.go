@@ -15,6 +15,9 @@ type Mirror interface {
 	// LoadAll and CommitAll are as in JointLoader, and receive all those mirrors.
 	LoadAll(ctx context.Context, loads []TableLoad) error
 	CommitAll(ctx context.Context, loads []TableLoad) error
+	// Protect takes the identities of all of the job's mirrors, including those that the run does not write.
+	// A later load fails if a foreign key would change a row of one that the run's own changes leave alone.
+	Protect(identities map[string]bool)
 	// Referrers returns the table's name in its database, and those of the tables whose foreign keys
 	// forbid deleting and inserting its rows again in one transaction, or would act on that.
 	Referrers(ctx context.Context) (table string, referrers []string, err error)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/scope"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -38,7 +39,8 @@ func (r *resolution) fitNative(ctx context.Context) error {
 		return err != nil || backend.Name != p.Source.Connector
 	})
 	startsFiles := r.first && slices.ContainsFunc(sinks, func(s plan.Sink) bool { return s.Records == nil })
-	if len(own) == 0 && !startsFiles {
+	_, toTables := p.Records()
+	if !toTables && !startsFiles {
 		return r.fitOutput(ctx)
 	}
 	columns, err := r.nativeColumns(ctx)
@@ -50,6 +52,9 @@ func (r *resolution) fitNative(ctx context.Context) error {
 	}
 	if len(own) > 0 {
 		p.Resolved.Native = outputTypes(columns)
+	} else if toTables { // other servers only need to know which strings they must not round
+		isOther := func(c nativeColumn) bool { return !features.IsDecimalText(c.Column) }
+		p.Resolved.Native = outputTypes(slices.DeleteFunc(slices.Clone(columns), isOther))
 	}
 	if err := r.fitOutput(ctx); err != nil || len(own) < len(sinks) { // it compares the exported types
 		return err

@@ -43,7 +43,7 @@ type applier struct {
 	Traits
 	table  SQLTable
 	tx     Tx
-	counts stage.Changes // corrections for the outdated operations
+	counts stage.Changes // corrections for the operations that had no effect
 }
 
 func isViolation(err error) bool {
@@ -245,7 +245,7 @@ func (a *applier) write(ctx context.Context, ops []Op, form Form) (err error) {
 	}
 	switch {
 	case ops[0].Delete:
-		return a.tx.Delete(ctx, ops)
+		return a.delete(ctx, ops)
 	case !changesKey(ops[0]):
 		return a.tx.Upsert(ctx, ops, form)
 	}
@@ -256,4 +256,19 @@ func (a *applier) write(ctx context.Context, ops []Op, form Form) (err error) {
 		ops[i].From = nil
 	}
 	return a.write(ctx, ops, form)
+}
+
+// delete executes deletes. Of missing keys, only those count that the server has deleted.
+func (a *applier) delete(ctx context.Context, ops []Op) error {
+	deleted, err := a.tx.Delete(ctx, ops)
+	if err != nil {
+		return err
+	}
+
+	areMissingKeys := !slices.ContainsFunc(ops, func(op Op) bool { return op.Seq != 0 })
+	mayCascade := len(a.Chains) > 0 // from one of these rows to another, which the count would omit
+	if areMissingKeys && !mayCascade {
+		a.counts.Missing -= int64(len(ops)) - deleted
+	}
+	return nil
 }

@@ -79,8 +79,9 @@ type Mirror struct {
 	mirrorBase
 	sink *Sink
 
-	mu   sync.Mutex // held while open is in use
-	open *mirrorTx  // awaits the decision
+	mu        sync.Mutex      // held while open is in use
+	open      *mirrorTx       // awaits the decision
+	protected map[string]bool // see Protect
 }
 
 var _ interface {
@@ -92,6 +93,13 @@ var _ interface {
 func NewMirror(s *Sink) *Mirror { return &Mirror{mirrorBase: s, sink: s} }
 
 func (m *Mirror) core() *Sink { return m.sink }
+
+// Protect implements features.Mirror.
+func (m *Mirror) Protect(identities map[string]bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.protected = identities
+}
 
 // LoadAll implements features.Mirror.
 func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error {
@@ -148,7 +156,7 @@ func (m *Mirror) load(ctx context.Context, loads []features.TableLoad) error {
 		}
 		m.open = &mirrorTx{shared: shared, files: filesOf(loads), tables: tables}
 		m.open.keepAlive(ctx)
-		if err = m.open.write(ctx); err != nil {
+		if err = m.open.write(ctx, m.protected); err != nil {
 			m.rollBack()
 		}
 		return err
@@ -232,7 +240,8 @@ type mirrorTx struct {
 	shared    SharedTx
 	files     []File
 	tables    []*mirrorTable // parents first, once they are open
-	busy      sync.Mutex     // held during statements
+	guard     *actionGuard
+	busy      sync.Mutex // held during statements
 	stopPings func()
 }
 
@@ -252,11 +261,12 @@ func (x *mirrorTx) do(statements func() error) error {
 	return statements()
 }
 
-// write does everything but commit.
-func (x *mirrorTx) write(ctx context.Context) error {
+// write does everything but commit. protected is as for Mirror.Protect.
+func (x *mirrorTx) write(ctx context.Context, protected map[string]bool) error {
 	defer func() {
 		for _, t := range x.tables {
 			_ = x.do(t.close) // it has only read
+			t.marks.reset()
 		}
 	}()
 	// Processes lock the receipts in one order, so they cannot deadlock.
@@ -266,6 +276,8 @@ func (x *mirrorTx) write(ctx context.Context) error {
 			return t.blame(err)
 		}
 	}
+
+	x.guard = newActionGuard(x.tables, protected)
 	if err := x.applyAll(ctx); err != nil {
 		return err
 	}

@@ -23,9 +23,16 @@ func (x *mirrorTx) applyAll(ctx context.Context) error {
 	if err := x.clearCopied(ctx); err != nil {
 		return err
 	}
+
 	if err := x.applyChanges(ctx); err != nil {
 		return err
 	}
+	for _, t := range x.tables {
+		if err := t.marks.check(); err != nil {
+			return err
+		}
+	}
+
 	for _, t := range x.tables {
 		if !t.copies {
 			continue
@@ -66,22 +73,38 @@ func (x *mirrorTx) clearCopied(ctx context.Context) error {
 	cleared := slices.DeleteFunc(slices.Clone(x.tables), func(t *mirrorTable) bool { return t.file == nil || t.next.sequence != changecolumn.BeforeCopy })
 	for _, t := range cleared {
 		for _, fk := range t.applier.Referrers {
-			if fk.OnDelete >= Cascade && !slices.ContainsFunc(cleared, func(child *mirrorTable) bool { return child.applier.Name == fk.Child }) {
-				return t.blame(&stage.Violation{Err: fmt.Errorf("%w: copying it again would change %s through a foreign key; copy that table too, or remove the key's ON DELETE action", stage.ErrRejected, fk.Child)})
+			if fk.OnDelete >= Cascade && !slices.ContainsFunc(cleared, func(child *mirrorTable) bool { return child.applier.Name == fk.Root.Qualified }) {
+				return t.blame(&stage.Violation{Err: fmt.Errorf("%w: copying it again would change %s through a foreign key; copy that table too, or have its owner run: %s", stage.ErrRejected, fk.Child, fk.Drop)})
 			}
 		}
 		if err := t.advance(); err != nil {
 			return t.blame(err)
 		}
 	}
-	return x.clear(ctx, cleared)
+	return x.childrenFirst(cleared, func(t *mirrorTable) error {
+		_, err := t.tx.Clear(ctx)
+		return err
+	})
 }
 
-// clear empties tables, children first.
-func (x *mirrorTx) clear(ctx context.Context, tables []*mirrorTable) error {
+// truncate applies the log's truncates of some tables.
+func (x *mirrorTx) truncate(ctx context.Context, tables []*mirrorTable) error {
+	return x.childrenFirst(tables, func(t *mirrorTable) error {
+		if err := x.guard.beforeClear(ctx, t); err != nil {
+			return err
+		}
+
+		t.marks.reset()
+		_, err := t.tx.Clear(ctx)
+		return err
+	})
+}
+
+// childrenFirst runs statements on some tables, in an order in which they can be emptied.
+func (x *mirrorTx) childrenFirst(tables []*mirrorTable, statements func(*mirrorTable) error) error {
 	slices.SortFunc(tables, func(a, b *mirrorTable) int { return b.rank - a.rank })
 	for _, t := range tables {
-		if err := x.do(func() error { _, err := t.tx.Clear(ctx); return err }); err != nil {
+		if err := x.do(func() error { return statements(t) }); err != nil {
 			return t.blame(err)
 		}
 	}
@@ -150,7 +173,7 @@ func (x *mirrorTx) add(ctx context.Context, b *changeBatch, t *mirrorTable) erro
 }
 
 func (x *mirrorTx) flush(ctx context.Context, b *changeBatch) error {
-	err := x.clear(ctx, b.truncated)
+	err := x.truncate(ctx, b.truncated)
 	if err == nil && len(b.ops) > 0 {
 		err = x.do(func() error { return x.bisect(ctx, b, 0, len(b.ops)) })
 	}
@@ -186,7 +209,7 @@ func (x *mirrorTx) writeTables(ctx context.Context, b *changeBatch, from, to int
 	}
 	slices.SortFunc(tables, func(a, b *mirrorTable) int { return a.rank - b.rank })
 	for _, t := range tables {
-		if err := t.write(ctx, ops[t], unchanged[t]); err != nil {
+		if err := t.write(ctx, x.guard, ops[t], unchanged[t]); err != nil {
 			return t.blame(err)
 		}
 		if t.file == nil {

@@ -27,6 +27,7 @@ type mirrorTable struct {
 	tx        MirrorTx
 	applier   applier
 	reduced   map[string]SQLTable // without the unchanged columns
+	marks     rowMarks
 
 	file   *spool.Reader // nil once the changes have been read
 	next   change        // valid while file is open
@@ -100,25 +101,42 @@ func (t *mirrorTable) advance() error {
 
 // write applies changes, of which only those of one key must keep their order. unchanged has an entry
 // for each of ops.
-func (t *mirrorTable) write(ctx context.Context, ops []Op, unchanged []string) error {
+func (t *mirrorTable) write(ctx context.Context, guard *actionGuard, ops []Op, unchanged []string) error {
 	a := &t.applier
 	if err := a.number(ctx, ops); err != nil {
 		return err
 	}
+
+	moved := formerKeys(ops) // netting may turn these into deletes
 	for _, group := range groupByColumns(ops, unchanged, a.Ordered) {
 		for _, step := range a.quickSteps(group.ops) {
-			var err error
-			if group.unchanged == "" {
-				err = a.write(ctx, step, Fastest)
-			} else if len(step) > 0 {
-				err = t.update(ctx, step, group.unchanged)
-			}
-			if err != nil {
+			if err := t.writeStep(ctx, guard, step, group.unchanged); err != nil {
 				return err
 			}
 		}
 	}
-	return nil
+	return t.unmark(ctx, moved, rowMoved)
+}
+
+// writeStep applies operations of one kind.
+func (t *mirrorTable) writeStep(ctx context.Context, guard *actionGuard, step []Op, unchanged string) (err error) {
+	if len(step) == 0 {
+		return nil
+	}
+	if err := guard.beforeWrite(ctx, t, step, unchanged); err != nil {
+		return err
+	}
+
+	if unchanged == "" {
+		err = t.applier.write(ctx, step, Fastest)
+	} else {
+		err = t.update(ctx, step, unchanged)
+	}
+	if err != nil {
+		return err
+	}
+
+	return t.unmark(ctx, step, rowChanged)
 }
 
 // columnGroup is operations that leave the same columns unchanged.

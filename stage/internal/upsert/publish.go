@@ -283,6 +283,7 @@ func (p *publisher) wait() error {
 func addCounts(c *stage.Changes, more stage.Changes) {
 	c.Upserts, c.Deletes, c.Netted, c.Skipped = c.Upserts+more.Upserts, c.Deletes+more.Deletes, c.Netted+more.Netted, c.Skipped+more.Skipped
 	c.Reinserted += more.Reinserted
+	c.Missing += more.Missing
 }
 
 // readBatches visits the handles' operations in non-empty batches. With net, a batch has only the last

@@ -32,7 +32,8 @@ type Tx interface {
 	Swap(ctx context.Context, s Swap) error
 
 	Upsert(ctx context.Context, ops []Op, form Form) error
-	Delete(ctx context.Context, ops []Op) error
+	// Delete returns how many rows the server has deleted, without those that foreign keys have.
+	Delete(ctx context.Context, ops []Op) (int64, error)
 	// Move updates the row with the key From of each operation, and returns those that have none.
 	Move(ctx context.Context, ops []Op) (absent []Op, err error)
 	// Outdated reports for each operation whether its key's row has a higher version. NULL is the
@@ -73,6 +74,8 @@ type Traits struct {
 	Chains          []Chain // along which a delete removes, or is prevented by, another row of the table
 
 	Referrers []ForeignKey // of other tables to this one
+	Keys      []ForeignKey // at least all that lead to the table, directly or not
+	Columns   []string     // the quoted names of the fields of Op.Key, and then of Op.Values
 }
 
 // Action is the effect of a foreign key when the referenced row changes.
@@ -92,6 +95,18 @@ type ForeignKey struct {
 	Columns, Referenced []string
 	OnDelete, OnUpdate  Action
 	Deferrable          bool
+	Inherited           bool // it is a partition's copy of another key
+
+	Root         TableName // of Child or, if that is a partition, of its whole table
+	KeptOnDelete []string  // those of Columns that OnDelete does not overwrite
+	Drop         string    // the statement that removes the key
+}
+
+// TableName is a table's name in the forms that find its metadata records.
+type TableName struct {
+	Qualified string // as in Traits.Name
+	Schema    string // quoted
+	Bare      string // unquoted
 }
 
 // Chain is a path of foreign keys. The child of each is the parent of the next.
@@ -116,7 +131,7 @@ func (c Chain) From() string {
 // TraitsOf examines the foreign keys that lead to a table, directly or not. An upsert may change
 // the columns in values, and the spelling of those in respelled.
 func TraitsOf(table string, values, respelled []string, keys []ForeignKey) (t Traits) {
-	t.Name = table
+	t.Name, t.Keys = table, keys
 	acts := func(fk ForeignKey) bool { return max(fk.OnDelete, fk.OnUpdate) >= Cascade }
 	affects := leadingTo(table, keys, acts)
 	for _, fk := range keys {

@@ -130,8 +130,18 @@ func (x tableTx) Upsert(ctx context.Context, ops []upsert.Op, _ upsert.Form) err
 	})
 }
 
-func (x tableTx) Delete(ctx context.Context, ops []upsert.Op) error {
-	return x.writeRows(ctx, "delete", ops, func(t *table, op upsert.Op) {
+func (x tableTx) Delete(ctx context.Context, ops []upsert.Op) (deleted int64, _ error) {
+	before, err := x.table(x.name)
+	if err != nil {
+		return 0, err
+	}
+	for _, op := range ops {
+		if before.find(x.columns.Key, op.Key) >= 0 {
+			deleted++
+		}
+	}
+
+	return deleted, x.writeRows(ctx, "delete", ops, func(t *table, op upsert.Op) {
 		if at := t.find(x.columns.Key, op.Key); at >= 0 {
 			t.Rows = slices.Delete(t.Rows, at, at+1)
 		}

@@ -71,16 +71,17 @@ func TestUpsertThenReplace(t *testing.T) {
 	}
 }
 
-// Each type is both a part of the key and a partition, which a delete file must repeat.
+// Each type is a part of the key, and most are also a partition, which a delete file must repeat.
 func TestUpsertKeyTypes(t *testing.T) {
-	const header = "id,b,d,ts,m,u,s,n\n"
+	const header = "id,b,d,ts,m,u,s,tm,tz,bin,n\n"
+	const columns = "id:int32,b:bool,d:date,ts:timestamp,m:decimal(9,2),u:uuid,s:string,tm:time,tz:timestamptz,bin:binary,n:int32"
 	row := func(id, n int) string {
-		return fmt.Sprintf("%d,true,1969-01-02,2020-01-02 03:04:05,-1.50,f47ac10b-58cc-4372-a567-0e02b2c3d479,%s,%d\n", id, strings.Repeat("é", 70), n)
+		return fmt.Sprintf("%d,true,1969-01-02,2020-01-02 03:04:05,-1.50,f47ac10b-58cc-4372-a567-0e02b2c3d479,%s,02:00:00,2020-01-02T03:04:05Z,/w==,%d\n", id, strings.Repeat("é", 70), n)
 	}
 	for version := 2; version <= 3; version++ {
 		f := newUpsertFixture(t, "sqlite", version)
-		f.flags = append(f.flags, "--primary-key", "s,id,b,d,ts,m,u", "--partition-by", "b,d,day(ts),ts,m,u,truncate(1,s)",
-			"--columns", "id:int32,b:bool,d:date,ts:timestamp,m:decimal(9,2),u:uuid,s:string,n:int32")
+		f.flags = append(f.flags, "--primary-key", "s,id,b,d,ts,m,u,tm,tz,bin", "--partition-by", "b,d,day(ts),ts,m,u,truncate(1,s)",
+			"--columns", columns)
 		f.run(0, f.batch("a", header+row(-300, 1)+row(2, 2)+row(300, 3))...)
 		f.run(0, f.batch("b", header+row(-300, 4)+row(-300, 5))...)
 		if version == 2 { // pyiceberg cannot write version 3
@@ -88,6 +89,11 @@ func TestUpsertKeyTypes(t *testing.T) {
 		}
 		f.run(0, f.batch("c", header+row(300, 6))...)
 		f.expect(`[sorted(rows["n"].to_pylist()) for rows in (t.scan().to_arrow(), duckdb_rows(t))]`, "[[2, 5, 6], [2, 5, 6]]")
+
+		changes := "delete," + row(-300, 5) + "delete," + row(300, 6) + "update_before," + row(2, 2) + "update_after," + row(3, 7)
+		f.flags[len(f.flags)-1] = "__row_kind:string," + columns
+		f.run(0, f.batch("d", "__row_kind,"+header+changes)...)
+		f.expect(`t.scan().to_arrow()["n"].to_pylist()`, "[7]")
 	}
 }
 

@@ -41,7 +41,7 @@ var declaredKeys = map[string][2]string{
 	"map<string,int32>": {`{"a":1}`, `{"A":1}`},
 }
 
-// createdKeys loads a new table whose key has columns of the given types, and then updates one row and deletes the other.
+// createdKeys loads a new table whose key has columns of the given types, and then updates, moves and deletes its rows.
 func createdKeys(t *testing.T, at target, types ...string) {
 	f := newFixture(t, at)
 	var key, columns []string
@@ -54,9 +54,14 @@ func createdKeys(t *testing.T, at target, types ...string) {
 			fields[row] += fmt.Sprintf("%q:%s,", name, value)
 		}
 	}
+
+	creation := ", create_table: true"
+	if at.backend == "redis" {
+		creation = ", redis: {value: hash}"
+	}
 	f.WriteFile("job.yaml", fmt.Sprintf(`source: {path: %q, columns: "%s,id:int64"}
-sinks: [{to: %q, table: %s, mode: upsert, primary_key: [%s], create_table: true, delete_missing: true}]`,
-		f.Path("in.ndjson"), strings.Join(columns, ","), f.url(f.address), f.names[0], strings.Join(key, ",")))
+sinks: [{to: %q, table: %q, mode: upsert, primary_key: [%s]%s, delete_missing: true}]`,
+		f.Path("in.ndjson"), strings.Join(columns, ","), f.url(f.address), f.names[0], strings.Join(key, ","), creation))
 	for run, ids := range [][]int64{{1, 2}, {3}} {
 		var text string
 		for row, id := range ids {
@@ -67,6 +72,24 @@ sinks: [{to: %q, table: %s, mode: upsert, primary_key: [%s], create_table: true,
 		assertEqual(t, ids, slices.Sorted(slices.Values(f.ids())))
 	}
 	f.Verify(f.Path("job.yaml"), "--source", "--key", "1")
+
+	changelog := strings.NewReplacer(", delete_missing: true", "", "id:int64", "id:int64,__row_kind:string")
+	f.WriteFile("job.yaml", changelog.Replace(f.ReadFile("job.yaml")))
+	change := func(kind string, row, id int) string {
+		return fmt.Sprintf("{%s\"id\":%d,\"__row_kind\":%q}\n", fields[row], id, kind)
+	}
+	for run, step := range []struct {
+		changes string
+		want    []int64
+	}{
+		{change("update_before", 0, 3) + change("update_after", 1, 4), []int64{4}},
+		{change("insert", 0, 5), []int64{4, 5}},
+		{change("delete", 0, 5) + change("delete", 1, 4), nil},
+	} {
+		f.WriteFile("in.ndjson", step.changes)
+		f.Call(production.Wiring(), "run", f.Path("job.yaml"), "--key", fmt.Sprint(2+run)).Exits(0, "")
+		assertEqual(t, step.want, slices.Sorted(slices.Values(f.ids())))
+	}
 }
 
 func everyKeyType(t *testing.T, newTarget func(*testing.T) target) {
@@ -93,6 +116,27 @@ func TestMySQLKeyTypes(t *testing.T) {
 
 func TestCassandraKeyTypes(t *testing.T) {
 	everyKeyType(t, func(t *testing.T) target { return newCassandraTable(t).target() })
+}
+
+func TestRedisKeyTypes(t *testing.T) {
+	everyKeyType(t, func(t *testing.T) target {
+		r := newRedisTable(t)
+		at := r.target("hash")
+		at.ids = func() (ids []int64) {
+			for _, key := range r.Keys(t.Context(), r.id+"*").Val() {
+				ids = append(ids, integers(t, []string{r.do("HGET", key, "id")})...)
+			}
+			return ids
+		}
+		return at
+	})
+}
+
+func TestPostgresCountsTheKeysThatItDeletes(t *testing.T) {
+	d := newDatabase(t, postgres, `CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2), (3), (4);
+		CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+		CREATE TRIGGER keep BEFORE DELETE ON t FOR EACH ROW WHEN (OLD.id = 2) EXECUTE FUNCTION keep()`)
+	d.exits(0, d.job("t", "id", "id\n1\n", "--delete-missing")...).Prints("2 missing keys")
 }
 
 // A copy of a MySQL table has the types of its source.

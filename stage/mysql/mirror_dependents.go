@@ -1,0 +1,95 @@
+package mysql
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+var _ upsert.DependentFinder = transaction{}
+
+// FindDependents has no deadline, because a row can have any number of them.
+func (x transaction) FindDependents(ctx context.Context, q upsert.Dependents, visit func(upsert.Tuple) error) error {
+	if q.Ops == nil {
+		return x.queryDependents(ctx, q, "TRUE", nil, visit)
+	}
+
+	for ops := range slices.Chunk(q.Ops, maxRows[deleteRows]) {
+		condition, args := x.matchParents(ops, q.Changing)
+		if err := x.queryDependents(ctx, q, condition, args, visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (x transaction) queryDependents(ctx context.Context, q upsert.Dependents, condition string, args []any, visit func(upsert.Tuple) error) error {
+	from := q.Chain.From() + " WHERE " + condition
+	query := "SELECT 1" + from + " LIMIT 1"
+	child, wantsKeys := q.Child.(*table)
+	if wantsKeys {
+		query = "SELECT " + child.keyOutput("c") + from
+	}
+
+	rows, err := x.tx.QueryContext(ctx, query, args...)
+	if err != nil {
+		return classify(err)
+	}
+
+	return visitRows(rows, func(row [][]byte) error {
+		if !wantsKeys {
+			return visit(nil)
+		}
+		return visit(child.storedKey(row))
+	})
+}
+
+// matchParents returns the condition for the rows of the table t that some operations write. changing is as
+// in upsert.Dependents.
+func (t *table) matchParents(ops []upsert.Op, changing string) (condition string, args []any) {
+	columns := slices.Concat(t.key, t.values)
+	changed := slices.Index(t.traits.Columns, changing)
+
+	condition = upsert.Join(t.key, " AND ", func(_ int, c *column) string { return "t." + quoteName(c.name) + " = " + c.operand() })
+	switch {
+	case changed < 0:
+	case columns[changed].collation != "": // to InnoDB, another spelling is a change
+		condition += " AND NOT (CAST(CONVERT(t." + changing + " USING utf8mb4) AS binary) <=> CAST(? AS binary))"
+	default:
+		condition += " AND NOT (t." + changing + " <=> " + columns[changed].operand() + ")"
+	}
+
+	for _, op := range ops {
+		key := op.Key
+		if len(op.From) > 0 {
+			key = op.From
+		}
+		for i, value := range key.All() {
+			args = append(args, t.key[i].argument(value))
+		}
+
+		if changed >= 0 {
+			args = append(args, columns[changed].argument(slices.Concat(op.Key, op.Values).Field(changed)))
+		}
+	}
+	return repeat(condition, " OR ", len(ops)), args
+}
+
+func (x transaction) IdentityOf(ctx context.Context, table upsert.TableName) (string, error) {
+	target := table.Bare
+	if x.foldsNames {
+		target = strings.ToLower(target)
+	}
+
+	ids, err := x.query(ctx, "SELECT lower(hex(data)) FROM "+table.Schema+"."+metadataTable+" WHERE target = ? AND name = ?", target, stage.IDNote)
+	if errorNumber(err) == noSuchTable || denied(err) { // so the job does not write there
+		return "", nil
+	}
+	if ids.Empty() {
+		return "", err
+	}
+	return identityPrefix + ids.Value(), nil
+}

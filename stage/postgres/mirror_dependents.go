@@ -1,0 +1,69 @@
+package postgres
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+var _ upsert.DependentFinder = mirrorTx{}
+
+// FindDependents has no deadline, because a row can have any number of them.
+func (x mirrorTx) FindDependents(ctx context.Context, q upsert.Dependents, visit func(upsert.Tuple) error) error {
+	selected, limit := "", " LIMIT 1"
+	if child, ok := q.Child.(*keyedTable); ok {
+		selected = upsert.Join(child.key, ", ", func(_ int, k keyColumn) string { return "c." + dbconn.QuotePostgres(k.name) })
+		limit = ""
+
+		if !child.ExactKeys() {
+			if err := x.Exec(ctx, exactOutput); err != nil {
+				return err
+			}
+		}
+	}
+
+	join, width := x.joinParents(q)
+	var key upsert.Tuple
+	err := x.execute(ctx, x.conn, "SELECT "+selected+q.Chain.From()+join+limit, q.Ops, width, func(row [][]byte) error {
+		key = key[:0].Append(row...)
+		return visit(key)
+	})
+	return x.classify(x.noteLockTimeout(ctx, err))
+}
+
+// joinParents returns the clause that limits the table t to the rows of q, and how many arrays it uses.
+func (t *keyedTable) joinParents(q upsert.Dependents) (clause string, width int) {
+	if q.Ops == nil {
+		return "", 0
+	}
+
+	keyStart := 0
+	if len(q.Ops[0].From) > 0 {
+		keyStart = len(t.written)
+	}
+	width = keyStart + len(t.key)
+	condition := upsert.Join(t.key, " AND ", func(i int, k keyColumn) string { return storedKey(i, k) + " = " + typedKey(keyStart+i, k) })
+
+	if i := slices.Index(t.traits.Columns, q.Changing); i >= 0 {
+		condition += " AND t." + q.Changing + " IS DISTINCT FROM " + typed(i, t.written[i])
+		width = max(width, i+1)
+	}
+	return " JOIN " + t.batch(width, false) + " ON " + condition, width
+}
+
+// IdentityOf uses another connection, since an error would end the transaction.
+func (x mirrorTx) IdentityOf(ctx context.Context, table upsert.TableName) (string, error) {
+	const undefinedTable = "42P01"
+
+	ids, err := x.list(ctx, "SELECT encode(data, 'hex') FROM "+table.Schema+".clinkctl_metadata WHERE target = $1 AND name = $2", table.Bare, stage.IDNote)
+	if sqlState(err) == undefinedTable || sqlState(err) == insufficientPrivilege { // so the job does not write there
+		return "", nil
+	}
+	if len(ids) == 0 {
+		return "", err
+	}
+	return identityPrefix + ids[0], nil
+}

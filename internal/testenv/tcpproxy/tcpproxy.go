@@ -19,7 +19,7 @@ const (
 	DropReply          // the server executes it, but the client receives no reply
 )
 
-// Proxy forwards connections to one server.
+// Proxy forwards connections to a server.
 type Proxy struct {
 	Addr string // where it listens
 	rule atomic.Pointer[func([]byte) Action]
@@ -27,6 +27,12 @@ type Proxy struct {
 
 // Start listens on listen, such as "127.0.0.1:0", until the test ends.
 func Start(t testing.TB, listen, server string) *Proxy {
+	t.Helper()
+	return StartRouter(t, listen, func() string { return server })
+}
+
+// StartRouter is Start for several servers. route chooses one for each connection, in their order.
+func StartRouter(t testing.TB, listen string, route func() (server string)) *Proxy {
 	t.Helper()
 	l, err := net.Listen("tcp", listen)
 	if err != nil {
@@ -37,6 +43,7 @@ func Start(t testing.TB, listen, server string) *Proxy {
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
+			server := route()
 			wg.Go(func() { p.serve(ctx, client, server) })
 		}
 	})

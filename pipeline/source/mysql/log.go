@@ -32,7 +32,8 @@ type position struct {
 	Commit  int64     `json:"commit"`          // the highest changerows.Commit position so far
 	GTIDs   *history  `json:"gtids,omitempty"` // nil if the server has none
 
-	LogsCascades bool `json:"logs_cascades,omitempty"`
+	// UnreliableUntil is a later place, up to which the server may have skipped the actions of foreign keys.
+	UnreliableUntil place `json:"unreliable_until,omitzero"`
 	// Prepared has the tables of the XA transactions that are prepared, by XID.
 	Prepared map[string][]tablename.Name `json:"prepared,omitempty"`
 	Tables   map[string]tableState       `json:"tables"` // by Ref
@@ -69,7 +70,8 @@ func (p place) canResume() bool { return p.Offset <= math.MaxUint32 }
 type changeLog struct {
 	ctx     context.Context // bounds every use of the server
 	address dbconn.MySQLSource
-	session func() *database // returns one that has not connected
+	session func() *database // returns one that has not connected; see pinnedSession
+	pin     serverPin
 
 	control  *database // has no transaction; its session holds the lock
 	server   server
@@ -86,7 +88,7 @@ func (l *changeLog) connect(ctx context.Context) (err error) {
 	if l.control != nil {
 		return nil
 	}
-	db := l.session()
+	db := l.pinnedSession()
 	err = db.configure(ctx)
 	if err == nil { // some modes change what SHOW CREATE TABLE prints
 		err = db.Exec(ctx, noIdleTimeout+", autocommit = 1, sql_mode = '', sql_quote_show_create = 1")

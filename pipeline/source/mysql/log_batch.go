@@ -23,20 +23,28 @@ import (
 // changes. They may be newer: a later window then finds the statement that has altered them.
 type batch struct {
 	*catalog
-	log     *changeLog
-	request changes.Request
-	from    position
-	state   logState
-	tables  []*followed
-	byName  map[tablename.Name]*followed // by their folded names
-	created map[tablename.Name]tokens    // SHOW CREATE TABLE of those, and of the parents of keys
-	keys    []actingKey
-	rows    *changerows.Builder
-	window  changes.Window
+	log         *changeLog
+	request     changes.Request
+	from        position
+	state       logState
+	tables      []*followed
+	byName      map[tablename.Name]*followed // by their folded names
+	created     map[tablename.Name]tokens    // SHOW CREATE TABLE of those, and of the parents of keys
+	keys        []actingKey
+	hidden      []tablename.Name // the parents whose own keys the job cannot follow
+	isRelocated bool             // the position was that of another server
+	rows        *changerows.Builder
+	window      changes.Window
 }
 
 func (l *changeLog) Next(p plan.Plan, r changes.Request) (changes.Batch, error) {
-	b := &batch{catalog: &catalog{database: l.session()}, log: l, request: r, rows: changerows.NewBuilder(r)}
+	if l.pin.isBroken { // the first connection may have been the odd one, so start over with none
+		_ = l.Close() // at worst, the server ends the session
+		l.pin = serverPin{}
+		l.present = place{}
+	}
+
+	b := &batch{catalog: &catalog{database: l.pinnedSession()}, log: l, request: r, rows: changerows.NewBuilder(r)}
 	return changerows.OpenBatch(l.ctx, p, sqldb.MySQL, b, 1)
 }
 
@@ -103,7 +111,7 @@ func (b *batch) read(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	to, err := b.windowDecoding().read(ctx)
+	to, err := b.windowDecoding(inspected.end).read(ctx)
 	if err != nil {
 		return err
 	}
@@ -140,6 +148,7 @@ func (b *batch) checkLog(ctx context.Context) (err error) {
 	if b.from.Server != l.server.identity() {
 		b.from, err = l.relocate(ctx, b.from, b.state.end)
 		if err == nil {
+			b.isRelocated = true
 			b.window.Noteworthy = true
 			b.window.Warnings = append(b.window.Warnings, "the source is another server than in the last run. It has all that the job has read, so the job continues at "+b.from.place.String())
 		}
@@ -163,7 +172,9 @@ func (b *batch) review(ctx context.Context) error {
 		w.Diagnosis.Warn("log", "the binary log omits a TRUNCATE or ALTER TABLE from a session whose default database it filters out", "remove binlog-do-db and binlog-ignore-db")
 	}
 	doubtful := changerows.NewBuilder(b.request) // it gets no rows, so it need not be closed
-	b.newCascades(doubtful, b.tables, true).DivergeDoubtful()
+	if !s.logsCascades() {
+		b.newCascades(doubtful, b.tables, true).DivergeDoubtful()
+	}
 	var children []string
 	for _, t := range b.tables {
 		if doubtful.HasDiverged(t.Captured) {
@@ -189,7 +200,7 @@ func (b *batch) describeWindow(to position) (err error) {
 	l.present = cmp.Or(l.present, b.state.end)
 	end := to.nextCommit(to.place, to.Time.UnixMicro())
 	// An idle job must not depend on a file that the server will purge.
-	w.Noteworthy = w.Noteworthy || to.File != b.from.File || len(b.tables) != len(b.from.Tables) || to.LogsCascades != b.from.LogsCascades
+	w.Noteworthy = w.Noteworthy || to.File != b.from.File || len(b.tables) != len(b.from.Tables)
 	w.Changed, to.Tables = map[string]bool{}, map[string]tableState{}
 	for _, t := range b.tables {
 		old := b.from.Tables[t.Table.Ref]

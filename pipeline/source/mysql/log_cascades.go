@@ -129,10 +129,13 @@ type parentLayout struct {
 	columns []string
 	indexes []int
 	formats []formatFunc
+
+	isVersioned bool // the table is system-versioned
 }
 
 // newParentLayout reads each column as a child's column that refers to it, since the table may not be captured.
 func (d *decoding) newParentLayout(ctx context.Context, name tablename.Name, e *replication.TableMapEvent) (p parentLayout) {
+	p.isVersioned = d.created[name].contains("WITH", "SYSTEM", "VERSIONING")
 	for i, column := range e.ColumnNameString() {
 		var format formatFunc
 		for _, key := range d.keys {
@@ -156,12 +159,36 @@ func (d *decoding) newParentLayout(ctx context.Context, name tablename.Name, e *
 	return p
 }
 
-// keysOf returns the referenced values of an event's rows, or nil if those set off no foreign key.
-func (p parentLayout) keysOf(e *replication.RowsEvent) (rows []changerows.Values, err error) {
-	const noForeignKeyChecks = 1 << 1
-	if p.columns == nil || e.Flags&noForeignKeyChecks != 0 || e.Type() == replication.EnumRowsEventTypeInsert {
+// hidesActions reports whether an event may have set off foreign keys whose actions the log lacks. That
+// depends on the server that first ran the statement, so a replica's log can have events of both kinds.
+func (d *decoding) hidesActions(e *replication.RowsEvent) bool {
+	const (
+		noForeignKeyChecks = 1 << 1 // NO_FOREIGN_KEY_CHECKS_F
+		logsActions        = 1 << 4 // USE_SQL_FOREIGN_KEY_F
+	)
+
+	if e.Type() == replication.EnumRowsEventTypeInsert || e.Flags&noForeignKeyChecks != 0 {
+		return false
+	}
+	return e.Flags&logsActions == 0 || d.log.server.isMariaDB()
+}
+
+// actingRows returns the referenced values of an event's rows, or nil if they have no actions to repeat.
+func (d *decoding) actingRows(l *layout, e *replication.RowsEvent) ([]changerows.Values, error) {
+	if l.parent.columns == nil || !d.hidesActions(e) {
 		return nil, nil
 	}
+
+	// The log shows a delete from such a table as an update, and the removal of its history as a delete.
+	if l.parent.isVersioned {
+		d.cascades.Suspect(l.name)
+		return nil, nil
+	}
+	return l.parent.keysOf(e)
+}
+
+// keysOf returns the referenced values of an event's rows.
+func (p parentLayout) keysOf(e *replication.RowsEvent) (rows []changerows.Values, err error) {
 	for _, values := range e.Rows {
 		texts := make([][]byte, len(p.columns))
 		for i, at := range p.indexes {

@@ -26,7 +26,8 @@ type decoding struct {
 	stream   *stream
 	to       position
 	end      place
-	hasSteps bool // the window may end early
+	hasSteps bool  // the window may end early
+	opened   place // where the log ended once the job had opened all tables
 
 	followed map[tablename.Name]*followed // by their folded names, like all names here
 	layouts  map[tablename.Name]*layout
@@ -62,14 +63,21 @@ func newDecoding(b *batch, rows *changerows.Builder, from, end place, tables []*
 	return d
 }
 
-// windowDecoding prepares to read the whole window.
-func (b *batch) windowDecoding() *decoding {
+// windowDecoding prepares to read the whole window. The job had opened all tables before the place opened.
+func (b *batch) windowDecoding(opened place) *decoding {
 	following := slices.DeleteFunc(slices.Clone(b.tables), func(t *followed) bool { return !t.follows })
 	d := newDecoding(b, b.rows, b.state.end, b.state.end, following)
 	if b.continues() {
 		d.to.place, d.to.GTIDs = b.from.place, b.from.GTIDs
 		maps.Copy(d.to.Prepared, b.from.Prepared)
+		d.to.UnreliableUntil = b.from.UnreliableUntil
 	}
+
+	d.opened = opened
+	if b.isRelocated { // the job has not seen when this server started
+		d.noteRestart()
+	}
+
 	for name := range d.followed {
 		d.defined[name] = b.storedDefinition(name)
 	}
@@ -92,7 +100,9 @@ func (d *decoding) read(ctx context.Context) (position, error) {
 		d.to.Prepared[xid] = tables
 		d.suspectAll(tables, "an XA transaction that changes it is prepared, but not committed")
 	}
-	d.to.LogsCascades = d.log.server.logsCascades() && (d.from.LogsCascades || d.to.place == d.end)
+	if !d.to.before(d.to.UnreliableUntil) {
+		d.to.UnreliableUntil = place{}
+	}
 	return d.to, d.rows.Check()
 }
 
@@ -124,7 +134,16 @@ func (d *decoding) event(ctx context.Context, event *replication.BinlogEvent) er
 	switch e := event.Event.(type) {
 	case *replication.TableMapEvent:
 		d.mapTable(ctx, e, event.RawData)
+	case *replication.FormatDescriptionEvent:
+		if e.CreateTimestamp != 0 { // only in the first file after a start
+			d.noteRestart()
+		}
 	case *replication.RowsEvent:
+		if d.hidesActions(e) {
+			for _, parent := range d.hidden {
+				d.cascades.Suspect(parent)
+			}
+		}
 		if l := d.mapped[e.TableID]; l != nil {
 			return d.change(ctx, l, e)
 		}
@@ -164,6 +183,12 @@ func (d *decoding) begin(micros int64) error {
 	}
 	d.abandon()
 	clear(d.mapped)
+
+	d.cascades.HasChildren = nil
+	if d.stream.at.before(d.to.UnreliableUntil) {
+		d.cascades.HasChildren = d.hasChildren
+	}
+
 	d.rows.Begin(d.to.nextCommit(d.stream.at, micros))
 	return nil
 }

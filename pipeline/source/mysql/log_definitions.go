@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // A position has each table's definition as it was exactly there, so that the next window can judge the
@@ -52,9 +53,7 @@ func (b *batch) readDefinition(ctx context.Context, name tablename.Name) error {
 		return err
 	}
 	b.created[name] = tokenize(created, true)
-	if l.server.logsCascades() && (b.from.LogsCascades || !b.continues()) {
-		return nil
-	}
+
 	present := actingKeys(name.Schema, b.created[name])
 	var stored []foreignKey
 	if was := b.storedDefinition(name); was != nil {
@@ -66,9 +65,14 @@ func (b *batch) readDefinition(ctx context.Context, name tablename.Name) error {
 		parent := l.server.fold(tablename.Name{Schema: key.Database, Table: key.Parent})
 		b.keys = append(b.keys, actingKey{
 			ForeignKey: changerows.ForeignKey{Child: name, Columns: key.Columns, Parent: parent, Referenced: key.Referenced, OnDelete: key.OnDelete, OnUpdate: key.OnUpdate},
-			isSettled:  key.isAmong(present) && key.isAmong(stored) && !l.server.logsCascades(), // or the log may have its rows
+			isSettled:  key.isAmong(present) && key.isAmong(stored),
 		})
-		if err := b.readDefinition(ctx, parent); err != nil && errorNumber(err) != errNoSuchTable { // a key may outlive its parent
+
+		switch err := b.readDefinition(ctx, parent); {
+		case err == nil, errorNumber(err) == errNoSuchTable: // a key may outlive its parent
+		case errors.Is(err, stage.ErrRefused) && l.server.logsCascades(): // which rarely needs the parent
+			b.hidden = append(b.hidden, parent)
+		default:
 			problems = append(problems, err)
 		}
 	}

@@ -50,7 +50,7 @@ func (r *readLocks) while(ctx context.Context, f func() error) (locked map[table
 		running.Wait()
 	}
 	for i := range sessions {
-		sessions[i] = r.log.session()
+		sessions[i] = r.log.pinnedSession()
 		defer sessions[i].Close()
 	}
 	each(func(i int) error { // the idle timeout frees the table if this process stalls

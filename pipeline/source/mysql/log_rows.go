@@ -77,7 +77,7 @@ func (d *decoding) change(ctx context.Context, l *layout, e *replication.RowsEve
 		d.suspect(l.name, "the log does not have its whole rows, as when a session has another binlog_row_image or binlog_row_value_options")
 		return nil
 	}
-	keys, err := l.parent.keysOf(e)
+	keys, err := d.actingRows(l, e)
 	if err != nil {
 		return fmt.Errorf("table %s: the log at %s: %w", l.name.Table, d.stream.at, err)
 	}

@@ -53,7 +53,8 @@ func (s server) replicaUpdates() (setting string, isOn bool) {
 	return setting, s[setting] == "ON"
 }
 
-// logsCascades reports whether the log has the rows that foreign keys change, as from MySQL 9.6.
+// logsCascades reports whether the server logs the rows that foreign keys change, as from MySQL 9.6. That
+// does not cover what it replicates from an older one; see hidesActions.
 func (s server) logsCascades() bool { return s["innodb_native_foreign_keys"] == "OFF" }
 
 // retention is 0 if the server does not purge by age.

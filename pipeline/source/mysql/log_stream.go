@@ -57,6 +57,9 @@ func (l *changeLog) dump(ctx context.Context, from place) (_ *stream, err error)
 	s.parser.SetVerifyChecksum(true)
 	_, err = conn.Execute("SET @master_binlog_checksum = 'NONE', @source_binlog_checksum = 'NONE', @mariadb_slave_capability = 4, net_write_timeout = 3600")
 	if err == nil {
+		err = l.checkStreamServer(conn)
+	}
+	if err == nil {
 		command := binary.LittleEndian.AppendUint32([]byte{4: protocol.COM_BINLOG_DUMP}, uint32(from.Offset))
 		command = binary.LittleEndian.AppendUint16(command, replication.BINLOG_DUMP_NON_BLOCK)
 		command = binary.LittleEndian.AppendUint32(command, 0) // no server ID, so that no replica is displaced

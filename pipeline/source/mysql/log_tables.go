@@ -106,7 +106,8 @@ func (b *batch) inspect(ctx context.Context) error {
 		}
 	}
 	var problems []error
-	b.created, b.keys = map[tablename.Name]tokens{}, nil
+	b.created = map[tablename.Name]tokens{}
+	b.keys, b.hidden = nil, nil
 	for _, t := range b.tables {
 		if err := t.open(ctx, b.log.control.Conn); isDenied(err) {
 			problems = append(problems, tablename.Wrap(t.Table.Ref, b.log.needsGrant("read the whole table", "SELECT ON "+quoteTable(t.Table.Name))))

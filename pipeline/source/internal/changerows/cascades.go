@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -48,6 +49,10 @@ func (v Values) text(column string) []byte { return v.Texts[indexOf(v.Columns, c
 
 // Cascades follows the foreign keys of one window.
 type Cascades struct {
+	// HasChildren is set while the server may have skipped actions. It reports whether the source now has a
+	// row that refers through a key to one of some parents, each given as its values of the key's columns.
+	HasChildren func(ctx context.Context, key ForeignKey, parents [][][]byte) (bool, error)
+
 	builder *Builder
 	links   map[tablename.Name][]*link // by their parent
 	tables  map[tablename.Name]*Captured
@@ -89,6 +94,10 @@ func (c *Cascades) followDeletes(ctx context.Context, l *link, parents []Values)
 	if err != nil {
 		return err
 	}
+	if err := c.confirmDeletes(ctx, l, children); err != nil {
+		return err
+	}
+
 	if l.OnDelete == SetNull {
 		return c.update(ctx, l, children, l.Columns, nil)
 	}
@@ -98,6 +107,37 @@ func (c *Cascades) followDeletes(ctx context.Context, l *link, parents []Values)
 	}
 	for _, child := range children { // after their own, in case the mirrors have foreign keys too
 		l.rows.delete(child)
+	}
+	return nil
+}
+
+const mayHaveSkipped = doubt("the server may have skipped that action after a restart")
+
+// confirmDeletes returns a doubt if the source has kept children of deleted rows. If it has kept one only
+// for a while, the change that has ended that is in the log, and corrects the mirror.
+func (c *Cascades) confirmDeletes(ctx context.Context, l *link, children []Values) error {
+	const parentsPerQuery = 256
+	if c.HasChildren == nil {
+		return nil
+	}
+
+	parents := map[string][][]byte{}
+	for _, child := range children {
+		match, values, err := l.match(child, l.Columns)
+		if err != nil {
+			return err
+		}
+		parents[match] = values
+	}
+
+	for some := range slices.Chunk(slices.Collect(maps.Values(parents)), parentsPerQuery) {
+		kept, err := c.HasChildren(ctx, l.ForeignKey, some)
+		if err != nil {
+			return err
+		}
+		if kept {
+			return mayHaveSkipped
+		}
 	}
 	return nil
 }
@@ -129,6 +169,9 @@ func (c *Cascades) followUpdate(ctx context.Context, l *link, before, after Valu
 	children, err := l.children(ctx, []Values{before})
 	if err != nil || len(children) == 0 {
 		return err
+	}
+	if c.HasChildren != nil { // a wrong guess could leave a child under a key that no later change names
+		return mayHaveSkipped
 	}
 	if parent := c.tables[l.Parent]; parent != nil {
 		// No order of the updates satisfies a key that does not act, and one that does would make them twice.

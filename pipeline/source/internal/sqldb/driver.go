@@ -16,6 +16,7 @@ import (
 // pooling and conversions a snapshot does not need.
 type Conn struct {
 	Connect func(context.Context) (driver.Conn, error)
+	Verify  func(context.Context) error // optional; it may use the new connection, which is closed if it fails
 	conn    driver.Conn
 }
 
@@ -34,14 +35,30 @@ func (r *Result) TypeName(i int) string {
 	return r.Rows.(driver.RowsColumnTypeDatabaseTypeName).ColumnTypeDatabaseTypeName(i)
 }
 
+func (c *Conn) connect(ctx context.Context) error {
+	conn, err := c.Connect(ctx)
+	if err != nil {
+		return err
+	}
+
+	c.conn = conn
+	if c.Verify == nil {
+		return nil
+	}
+
+	if err := c.Verify(ctx); err != nil {
+		c.conn = nil
+		return errors.Join(err, conn.Close())
+	}
+	return nil
+}
+
 // Exec connects if necessary and runs statements that return no rows.
 func (c *Conn) Exec(ctx context.Context, statements ...string) error {
 	if c.conn == nil {
-		conn, err := c.Connect(ctx)
-		if err != nil {
+		if err := c.connect(ctx); err != nil {
 			return err
 		}
-		c.conn = conn
 	}
 	for _, s := range statements {
 		if _, err := c.conn.(driver.ExecerContext).ExecContext(ctx, s, nil); err != nil {

@@ -1,0 +1,57 @@
+package mysql
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/table/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// After a restart, MySQL loads a table's foreign keys when a session first opens it. Meanwhile, another
+// session can change a parent without any effect on the children, and the log looks the same either way.
+// So from a restart until the job has opened the tables itself, each action is confirmed at the source.
+
+// noteRestart starts such a period. MariaDB has none.
+func (d *decoding) noteRestart() {
+	if !d.log.server.isMariaDB() {
+		d.to.UnreliableUntil = d.opened
+	}
+}
+
+// hasChildren implements changerows.Cascades.HasChildren.
+func (d *decoding) hasChildren(ctx context.Context, key changerows.ForeignKey, parents [][][]byte) (bool, error) {
+	var comparisons []string
+	isBinary := make([]bool, len(key.Columns))
+	for i, column := range key.Columns {
+		operand := "?"
+		isBinary[i] = strings.HasSuffix(baseType(d.created[key.Child], column), "binary")
+		if isBinary[i] {
+			operand = "UNHEX(?)"
+		}
+		comparisons = append(comparisons, sqldb.MySQL.Quote(column)+" = "+operand)
+	}
+
+	var conditions, args []string
+	for _, values := range parents {
+		conditions = append(conditions, strings.Join(comparisons, " AND "))
+		for i, value := range values {
+			if isBinary[i] {
+				value = hex.AppendEncode(nil, value)
+			}
+			args = append(args, string(value))
+		}
+	}
+
+	// The job may hold the locks of a copy, so it does not queue behind a migration.
+	const query = "SELECT /*+ SET_VAR(lock_wait_timeout = 1) */ 1 FROM %s WHERE %s LIMIT 1"
+	rows, err := d.log.control.Query(ctx, fmt.Sprintf(query, quoteTable(key.Child), strings.Join(conditions, " OR ")), args...)
+	if errorNumber(err) == errLockTimeout {
+		return false, tablename.Wrap(d.tableAt(key.Child).Table.Ref, changes.ErrInUse)
+	}
+	return !rows.Empty(), err
+}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
@@ -197,7 +198,7 @@ func (w *mirrorWorld) followAdvice() {
 		case strings.Contains(last.Next, "--as lost"):
 			w.declareLost(last)
 		case strings.Contains(last.Next, "--move-to beginning"):
-			w.moveToBeginning()
+			w.moveTo(plan.StartBeginning)
 		case strings.Contains(last.Next, "--resync"):
 			w.expect(w.try("*"), pipeline.Done)
 		default:

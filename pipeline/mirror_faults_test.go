@@ -73,15 +73,15 @@ func (w *mirrorWorld) declareLost(stopped pipeline.Result) {
 		}
 	})
 	if w.job["cursor"] != nil {
-		w.moveToBeginning()
+		w.moveTo(plan.StartBeginning)
 	}
 }
 
-// moveToBeginning makes the next run of a cursor job export all rows.
-func (w *mirrorWorld) moveToBeginning() {
+// moveTo sets the position of a cursor job.
+func (w *mirrorWorld) moveTo(position string) {
 	w.t.Helper()
 	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
-		p.Amendment = &plan.Amendment{MoveTo: plan.StartBeginning}
+		p.Amendment = &plan.Amendment{MoveTo: position}
 		w.expect(e.Run(w.t.Context(), p, "", 0), pipeline.Done)
 	})
 }

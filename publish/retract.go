@@ -21,7 +21,7 @@ import (
 //  3. The mark is replaced by a tombstone, so that the key or position is as it was before the run.
 
 // ErrRetracted reports that a run's decision was taken back. A new run can export its rows.
-var ErrRetracted = errors.New(runstate.WhyRetracted)
+var ErrRetracted = errors.New("a table rejected the run or its staged rows were lost, so its commit was retracted")
 
 // Table is a sink at which a decided run is applied in steps.
 type Table struct {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"encoding/json"
 
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
@@ -24,13 +25,18 @@ type History struct {
 	From     runstate.Token `json:"from,omitempty"`      // to that of this run
 
 	// For a cursor.
-	Losses   []cursorcheck.Loss `json:"losses,omitempty"`   // found since an operator last set the position
-	Accepted string             `json:"accepted,omitempty"` // see cursorcheck.Position
-	Highest  string             `json:"highest,omitempty"`  // the source's highest value while that is below the position, or "none"
-	Lowest   string             `json:"lowest,omitempty"`   // the source's lowest integer when the position last advanced
-	Range    CursorRange        `json:"range,omitzero"`
+	Losses   []cursorcheck.Loss   `json:"losses,omitempty"`   // found since an operator last set the position
+	Accepted string               `json:"accepted,omitempty"` // see cursorcheck.Position
+	Highest  string               `json:"highest,omitempty"`  // the source's highest value while that is below the position, or "none"
+	Lowest   string               `json:"lowest,omitempty"`   // the source's lowest integer when the position last advanced
+	Identity cursorcheck.Identity `json:"identity,omitzero"`  // of the source table
+	Range    CursorRange          `json:"range,omitzero"`
 
 	Log json.RawMessage `json:"log,omitempty"` // the position of a change capture job, which only its source can read
+
+	// Recopied has the tables whose first record is not a row, but only empties their mirrors before a copy.
+	// A job's only table has the name "".
+	Recopied []string `json:"recopied,omitempty"`
 
 	Tables []TableRecord `json:"tables,omitempty"` // for a job of many tables, sorted
 }
@@ -48,6 +54,19 @@ func HistoryOf(b *runstate.Begun) *History {
 		return nil
 	}
 	return p.History
+}
+
+// RecopiedTables returns the Recopied of a run's History.
+func RecopiedTables(b *runstate.Begun) []string {
+	if b.Position == nil || b.Position.Cursor != runstate.LogCursor {
+		return nil
+	}
+	return cmp.Or(HistoryOf(b), &History{}).Recopied
+}
+
+// ReportedRows returns how many of a run's records are rows or changes of its source.
+func ReportedRows(b *runstate.Begun, records int64) int64 {
+	return max(0, records-int64(len(RecopiedTables(b))))
 }
 
 // CurrentPosition is the Amendment.MoveTo that keeps the position, and so only accepts its losses.

@@ -180,11 +180,12 @@ type TablePosition struct {
 	// Sinks holds the identities of the sinks that LastRows wrote to.
 	Sinks []string `json:"sinks,omitempty"`
 	// These are as in History.
-	LastRows runstate.Token     `json:"last_rows,omitempty"`
-	Losses   []cursorcheck.Loss `json:"losses,omitempty"`
-	Accepted string             `json:"accepted,omitempty"`
-	Highest  string             `json:"highest,omitempty"`
-	Lowest   string             `json:"lowest,omitempty"`
+	LastRows runstate.Token       `json:"last_rows,omitempty"`
+	Losses   []cursorcheck.Loss   `json:"losses,omitempty"`
+	Accepted string               `json:"accepted,omitempty"`
+	Highest  string               `json:"highest,omitempty"`
+	Lowest   string               `json:"lowest,omitempty"`
+	Identity cursorcheck.Identity `json:"identity,omitzero"`
 }
 
 // ExportedName returns the name under which the plan exports a source column unchanged, or "" if it

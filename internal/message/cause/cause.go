@@ -15,6 +15,7 @@ const (
 	Columns         Cause = "the columns have changed or do not match"
 	Refused         Cause = "connection refused"
 	NoPosition      Cause = "the job has no position, but its destinations have earlier exports"
+	SharedTable     Cause = "a table at the destination belongs to another job"
 	RowSecurity     Cause = "a new row-level security policy would hide rows"
 	Postponed       Cause = "some tables are postponed"
 	ChangedFiles    Cause = "source files have changed since they were read"

@@ -5,6 +5,7 @@ import (
 	"path"
 	"strings"
 	"sync/atomic"
+	"time"
 )
 
 // Search is the state of one listing, which reaches the stores through its context. It notices
@@ -14,8 +15,10 @@ type Search struct {
 	Underscores bool
 	// Skipped is for whoever lists the source to report the data files that were left out.
 	Skipped []string
-	// Encrypted is like Skipped, for a directory's OpenPGP messages whose names do not show the source's format.
-	Encrypted []string
+	// Others is like Skipped, for a directory's files whose names do not show the source's format.
+	Others []string
+	// Empty is like Skipped, for the zero-byte files that were not downloaded. It has their modification times.
+	Empty map[string]time.Time
 
 	noticed atomic.Bool
 }
@@ -35,6 +38,18 @@ func From(ctx context.Context) *Search {
 
 // Noticed reports whether a search with Underscores could find more.
 func (s *Search) Noticed() bool { return s != nil && s.noticed.Load() }
+
+// AddEmpty adds a file to Empty.
+func (s *Search) AddEmpty(name string, modified time.Time) {
+	if s == nil {
+		return
+	}
+
+	if s.Empty == nil {
+		s.Empty = map[string]time.Time{}
+	}
+	s.Empty[name] = modified
+}
 
 // MatchSegment is like the function of that name.
 func (s *Search) MatchSegment(segment, name string) bool {

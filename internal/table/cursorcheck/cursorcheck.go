@@ -53,6 +53,10 @@ const (
 	AheadOfClock Kind = "ahead_of_clock" // the position was later than the server's time
 	LostFiles    Kind = "lost_files"     // a restored destination lacks source files that are gone too
 	StaleRows    Kind = "stale_rows"     // a migration has changed the values of rows that the position has passed
+
+	Emptied        Kind = "emptied"         // an upserted table was emptied or recreated
+	DeclaredLost   Kind = "declared_lost"   // an operator has given up the staged rows of a committed run
+	ReplacedSource Kind = "replaced_source" // another table has taken the source's name
 )
 
 // Loss is a range After < cursor <= Through of which a job has missed rows, or may have.
@@ -65,4 +69,5 @@ type Loss struct {
 	Highest string `json:"highest,omitempty"` // as in Regression
 	Files   string `json:"files,omitempty"`   // names the first of LostFiles, whose Through is a run
 	Change  string `json:"change,omitempty"`  // that has caused StaleRows
+	To      string `json:"to,omitempty"`      // the destination that was Emptied
 }

@@ -41,17 +41,27 @@ func (l Loss) String() string {
 		return fmt.Sprintf("the destination was restored to before run %s, and lacks the rows of files that the source no longer had: %s", l.Through, l.Files)
 	case StaleRows:
 		return "they keep their earlier values, although " + l.Change
+	case Emptied:
+		return "destination " + l.To + " was found without any of the rows that had been exported to it"
+	case DeclaredLost:
+		return "a destination lacks some or all of the rows " + l.span()
+	case ReplacedSource:
+		return "the new table's rows up to the position " + l.Through + " are not exported"
 	case AheadOfClock:
 		return fmt.Sprintf("the position %s was ahead of the server's clock, so new rows up to it are not exported; check the clock and the cursor's time zone", l.Through)
 	}
-	rows, span := fmt.Sprintf("%d rows", l.Rows), "up to "+l.Through
+	rows := fmt.Sprintf("%d rows", l.Rows)
 	if l.Rows == 1 {
 		rows = "1 row"
 	}
-	if l.After != "" {
-		span = "after " + l.After + " and " + span
+	return fmt.Sprintf("the job has missed at least %s with a cursor value %s, committed later than the lag allows", rows, l.span())
+}
+
+func (l Loss) span() string {
+	if l.After == "" {
+		return "up to " + l.Through
 	}
-	return fmt.Sprintf("the job has missed at least %s with a cursor value %s, committed later than the lag allows", rows, span)
+	return "after " + l.After + " and up to " + l.Through
 }
 
 // Cause describes the loss without any value of the cursor.
@@ -63,6 +73,12 @@ func (l Loss) Cause() string {
 		return "a restored destination lacks files that the source no longer has"
 	case StaleRows:
 		return "a migration has changed rows that the job has passed"
+	case Emptied:
+		return "a destination was emptied or recreated, so it lacks the earlier rows"
+	case DeclaredLost:
+		return "rows that the job has passed were declared lost"
+	case ReplacedSource:
+		return "another table has taken the source's name, so its first rows are skipped"
 	case AheadOfClock:
 		return "the position was ahead of the server's clock, so new rows are skipped"
 	}

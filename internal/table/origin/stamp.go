@@ -23,6 +23,10 @@ type Stamp struct {
 
 	// Extends means that the run applies changes, and is not a copy.
 	Extends bool `json:"extends,omitempty"`
+	// Takeovers is how often the table had passed from one job to another.
+	Takeovers int `json:"takeovers,omitempty"`
+	// Run has taken the stamp. Releases up to 0.5.0 did not record it.
+	Run string `json:"run,omitempty"`
 }
 
 // StampOf returns the stamp of the sink with an identity. Commits of earlier releases have only the

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
+	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -82,7 +83,7 @@ func (s Sources) Fetch(ctx context.Context, p plan.Plan) (waiting bool, leftover
 				return fmt.Errorf("download %s: %w", name, err)
 			}
 		}
-		if names, err = listUnopened(ctx, copies, p); err == nil {
+		if names, err = listUnopened(glob.WithSearch(ctx, nil), copies, p); err == nil {
 			leftovers, err = copies.Leftovers(names)
 		}
 		return err
@@ -99,6 +100,9 @@ func (s Sources) downloadIfReady(ctx context.Context, p plan.Plan, server stage.
 	o, err := server.Stat(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) { // withdrawn since the listing
 		return nil
+	}
+	if err == nil && o.Size == 0 {
+		glob.From(ctx).AddEmpty(name, o.ModTime)
 	}
 	if err != nil || !s.isReady(p, o) {
 		return err
@@ -120,7 +124,11 @@ func listUnopened(ctx context.Context, store stage.Store, p plan.Plan) (names []
 			return nil, err
 		}
 		if below != "" {
-			found, _ = dataFiles(found, p.Source)
+			var others []string
+			found, others = dataFiles(found, p.Source)
+			if search := glob.From(ctx); search != nil {
+				search.Others = append(search.Others, others...)
+			}
 		}
 		names = append(names, found...)
 	}

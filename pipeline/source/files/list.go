@@ -12,24 +12,21 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
-	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// list is listPaths. If ctx has a glob.Search, it also sets that search's Skipped.
+// list is listPaths. If ctx has a glob.Search, it also sets that search's Skipped and Others.
 func list(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, refuseTables bool) (names, skipped []string, err error) {
 	names, skipped, err = listPaths(ctx, store, p, refuseTables)
 	search := glob.From(ctx)
 	if search.Noticed() {
 		search.Skipped = underscoreFiles(ctx, store, p, names)
 	}
-	for _, name := range skipped {
-		if _, encrypted := pgp.CutExtension(name); encrypted && search != nil {
-			search.Encrypted = append(search.Encrypted, name)
-		}
+	if search != nil {
+		search.Others = skipped
 	}
 	return names, skipped, err
 }

@@ -16,9 +16,9 @@ import (
 // integer column, and fails on any other.
 
 var (
-	selectStatement = regexp.MustCompile(`^SELECT (.+?) FROM (\S+)(?: WHERE (.+?))?(?: GROUP BY (.+) HAVING count\(\*\) > 1)? LIMIT ([01])$`)
+	selectStatement = regexp.MustCompile(`^SELECT (.+?) FROM (\S+)(?: WHERE (.+?))?(?: GROUP BY (.+) HAVING count\(\*\) > 1)? LIMIT (\d+)$`)
 	aggregate       = regexp.MustCompile(`^(min|max)\("(.+)"\)$`)
-	comparison      = regexp.MustCompile(`^"(.+)" (>|>=|<=) (-?\d+)$`)
+	comparison      = regexp.MustCompile(`^"(.+)" (=|>|>=|<=) (-?\d+)$`)
 	nullTest        = regexp.MustCompile(`^(NOT \()?"(.+)" IS NULL$`)
 )
 
@@ -43,10 +43,26 @@ func (s *session) Query(ctx context.Context, query string, _ ...string) (result 
 	if err != nil || limit == "0" {
 		return result, err
 	}
+	if limit != "1" {
+		return project(strings.Split(expression, ", "), found), nil
+	}
 	if groupBy != "" {
 		found = repeated(found, strings.Split(groupBy, ", "), expression)
 	}
 	return dbconn.Result{Columns: []string{expression}, Rows: evaluate(expression, found)}, nil
+}
+
+// project returns some quoted columns of all rows.
+func project(columns []string, rows []Row) dbconn.Result {
+	result := dbconn.Result{Columns: columns}
+	for _, row := range rows {
+		var values []string
+		for _, column := range columns {
+			values = append(values, row[unquote(column)])
+		}
+		result.Rows = append(result.Rows, values)
+	}
+	return result
 }
 
 func unquote(name string) string { return strings.Trim(name, `"`) }
@@ -141,6 +157,8 @@ func parseCondition(text string) (func(Row) bool, error) {
 
 func compares(value int64, operator string, bound int64) bool {
 	switch operator {
+	case "=":
+		return value == bound
 	case ">":
 		return value > bound
 	case ">=":

@@ -13,7 +13,7 @@ default:iceberg() {
   serve_iceberg
   integration -skip '^Test(KilledMaintenance|Bucket)$' ./stage/iceberg $iceberg_e2e
   share postgres
-  integration -parallel 4 -run '^TestIceberg(Mirror|MirrorUpgrade|MirrorStaysSmall|MirrorPrunes|Migrations|Keys|Postpones.*|LostTable|ChangedMirror|Restored.*|Damaged.*)$|^TestMirrorFlag$/iceberg' ./cmd/clinkctl/internal/e2e/changes
+  integration -parallel 4 -run '^TestIceberg(Mirror|MirrorUpgrade|MirrorStaysSmall|MirrorPrunes|Migrations|Keys|Postpones.*|LostTable|ChangedMirror|Restored.*|Damaged.*)$|^TestMirror(Flag|Owner.*)$/iceberg' ./cmd/clinkctl/internal/e2e/changes
 }
 
 serve_table_bucket() {

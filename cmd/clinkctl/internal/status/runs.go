@@ -17,6 +17,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -226,6 +228,7 @@ func (s *Run) fill(state *runstate.State) {
 		s.Variables = recorded.Identity.Variables
 	}
 	total := state.Totals()
+	total.Rows = plan.ReportedRows(b, total.Rows)
 	s.Rows, s.Rejected, s.Artifacts = total.Rows, total.Rejected, total.Files
 	s.Pending, s.Attempts, s.Workflow = len(state.Outstanding()), len(state.Attempts), state.Workflow()
 	s.Reason, s.yielded = failureReason(state), state.Yielded()
@@ -249,7 +252,7 @@ func (s *Run) fill(state *runstate.State) {
 	case state.Ended != nil && state.Undone():
 		s.State, s.Reason, s.Position, s.Rows, s.Artifacts, s.Pending = string(runstate.Aborted), runstate.WhyUndone, "", 0, 0, 0
 		if state.Retracted() {
-			s.Reason = runstate.WhyRetracted
+			s.Reason = publish.ErrRetracted.Error()
 		}
 	case state.Ended != nil:
 		s.State, s.Pending = string(state.Ended.Outcome), 0

@@ -89,6 +89,7 @@ func (r *Result) Fill(s *runstate.State) {
 	r.state = s
 	r.Run, r.Job, r.Key, r.Label = b.Export(), b.Job, b.Key, b.Guarantee
 	total := s.Totals()
+	total.Rows = plan.ReportedRows(b, total.Rows)
 	r.Rows, r.Pending, r.Handles, r.Bytes, r.Sinks = total.Rows, len(s.Outstanding()), total.Files, total.Bytes, nil
 	for _, sink := range b.OwnSinks() {
 		if sink.Rejects {

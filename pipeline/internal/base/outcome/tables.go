@@ -2,8 +2,10 @@ package outcome
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -20,8 +22,13 @@ type TableResult struct {
 
 // TablesOf returns what a run has staged of each of its tables, or nil if it is not a run of many.
 func TablesOf(s *runstate.State) (tables []TableResult) {
+	recopied := plan.RecopiedTables(s.Begun)
 	for i, view := range s.ByStream() {
 		total := view.Totals()
+		if slices.Contains(recopied, s.Begun.Streams[i].Table) {
+			total.Rows = max(0, total.Rows-1)
+		}
+
 		t := TableResult{Table: s.Begun.Streams[i].Table, Rows: total.Rows, Bytes: total.Bytes, Rejected: total.Rejected, Filtered: total.Filtered}
 		if p := view.Begun.Position; p != nil {
 			t.Position = p.Describe()

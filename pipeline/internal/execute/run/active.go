@@ -139,7 +139,15 @@ func (ar *Active) settler() *publish.Settler {
 	p := runner.Retry
 	p.Wait = time.Duration(ar.Plan.CommitWait)
 	return &publish.Settler{Journal: ar.Journal, Sinks: ar.publishers(), Endings: ar.endings(), Here: ar.CheckOwner, Patience: p, Log: runner.Log, Stop: runner.Stop,
-		Fresh: ar.Fresh, Shared: runner.Store.SharedState(), BeforeMark: ar.reserveParts, BeforeManifests: ar.tighten, BeforeEnd: ar.beginSuccessor}
+		Fresh: ar.Fresh, Shared: runner.Store.SharedState(), BeforeMark: ar.reserveParts, BeforeManifests: ar.completeTables, BeforeEnd: ar.beginSuccessor}
+}
+
+// completeTables does the work on the run's tables that has to follow their rows.
+func (ar *Active) completeTables(ctx context.Context) error {
+	if err := ar.noteEmptyTables(ctx); err != nil {
+		return err
+	}
+	return ar.tighten(ctx)
 }
 
 // endings returns each sink's manifest location and success marker.

@@ -59,6 +59,7 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		return err
 	}
 	defer process.WaitOnSinks(ctx, "check the run's staged data at", ar.Plan)()
+	ar.protectMirrors()
 	settler := ar.settler()
 	if err := ar.checkRestored(ctx, settler); err != nil {
 		return err
@@ -90,6 +91,9 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 	// Decide: create the mark and journal the decision. This is the commit point.
 	if ar.State().Decision == runstate.Undecided {
 		defer process.WaitOnSinks(ctx, "record the commit at", ar.Plan)()
+		if err := ar.noteGaps(ctx); err != nil {
+			return err
+		}
 		if err := ar.claimTables(ctx, settler); err != nil || ar.State().Ended != nil {
 			return err
 		}
@@ -116,6 +120,9 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 	err := ar.prepareTables(ctx, settler, opts)
 	if err == nil {
 		err = ar.publishAll(ctx, settler, opts)
+	}
+	if table, found := ar.lostUpserts(settler, err); found {
+		return ar.retractLost(ctx, settler, table, err)
 	}
 	if err != nil {
 		return ar.adviseSkipping(err, ar.suspendAfter(ctx, settler, err))

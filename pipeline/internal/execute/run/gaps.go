@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -15,28 +17,46 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// noteGaps records the tables that have lost their earlier rows while the run was interrupted. The run can
-// still finish, and the job's next run then reloads those tables or says how to.
+// noteGaps records the tables that have lost their earlier rows since the run was prepared, which its own
+// rows would hide. The run can still finish, and the job's next run then reloads those tables or says how to.
 func (ar *Active) noteGaps(ctx context.Context) error {
 	b := ar.State().Begun
 	if b.Position == nil || ar.Plan.History == nil || ar.State().Decision == runstate.Abort {
 		return nil
 	}
+
 	records := map[string]plan.TableRecord{"": {Written: ar.Plan.Resolved.Written}}
 	for _, r := range ar.Plan.History.Tables {
 		records[r.Table] = r
 	}
+
+	return ar.checkTables(func(sink int) error {
+		err := ar.noteGap(ctx, sink, records[streams.TableOf(b, sink)])
+		if ar.Sinks[sink].IsDropped() && errors.Is(err, stage.ErrElsewhere) { // the place for its notes is gone too
+			return nil
+		}
+		return err
+	})
+}
+
+// checkTables calls check concurrently with the index of each of the run's tables.
+func (ar *Active) checkTables(check func(sink int) error) error {
+	const concurrency = 8
+
+	var group errgroup.Group
+	group.SetLimit(concurrency)
 	for i, s := range ar.Plan.Sinks {
 		if s.Records == nil || s.Tables != "" {
 			continue
 		}
-		err := ar.noteGap(ctx, i, records[streams.TableOf(b, i)])
-		isGone := ar.Sinks[i].IsDropped() && errors.Is(err, stage.ErrElsewhere) // along with the place for its notes
-		if err != nil && !isGone {
-			return fmt.Errorf("check the rows of %s: %w", s.To, err)
-		}
+		group.Go(func() error {
+			if err := check(i); err != nil {
+				return fmt.Errorf("check the rows of %s: %w", s.To, err)
+			}
+			return nil
+		})
 	}
-	return nil
+	return group.Wait()
 }
 
 func (ar *Active) noteGap(ctx context.Context, sink int, record plan.TableRecord) error {
@@ -45,7 +65,7 @@ func (ar *Active) noteGap(ctx context.Context, sink int, record plan.TableRecord
 	if ar.Plan.CapturesChanges() && !written.Mirrors[table.Identity()].Extends { // it may be the copy that repairs the loss
 		return nil
 	}
-	if at := record.Position; at != nil {
+	if at := record.Position; at != nil && !ar.Fresh {
 		if err := history.CarryLoss(ctx, table, at.LastRows, ar.ID()); err != nil {
 			return err
 		}
@@ -60,8 +80,46 @@ func (ar *Active) noteGap(ctx context.Context, sink int, record plan.TableRecord
 	if populated || errors.Is(err, stage.ErrUnverifiable) {
 		return nil
 	}
+	if err != nil && ar.Fresh {
+		return nil // the load meets the same lock or outage, and reports it as this table's failure
+	}
 	if err != nil {
 		return err
 	}
 	return history.NoteAltered(ctx, table, ar.ID(), "it was emptied or recreated while run "+string(ar.ID())+" was unfinished")
+}
+
+// noteEmptyTables records the tables from which an incremental run has deleted the last row, so that the
+// next run does not take them for emptied by someone else. It follows the run's rows.
+func (ar *Active) noteEmptyTables(ctx context.Context) error {
+	// Anyone may have emptied a mirror while the run was interrupted. Without a note, a copy settles that.
+	inDoubt := !ar.Fresh && history.HasOnlyMirrors(ar.Plan)
+	if ar.State().Begun.Position == nil || inDoubt {
+		return nil
+	}
+
+	return ar.checkTables(func(sink int) error {
+		table := ar.Sinks[sink]
+		if !ar.appliesChangelog(sink) || table.Populated == nil || table.IsDropped() {
+			return nil
+		}
+
+		// The rows are committed, so a failed check must not stop the run. At worst, it causes a false alarm.
+		if populated, err := table.Populated.HasRows(ctx); populated || err != nil {
+			return nil
+		}
+		return history.NoteLeftEmpty(ctx, table, ar.ID())
+	})
+}
+
+// appliesChangelog reports whether the run's rows for a sink may include deletes and changes of keys.
+func (ar *Active) appliesChangelog(sink int) bool {
+	b := ar.State().Begun
+	columns := b.Columns
+	if stream := b.Sinks[sink].Stream; stream > 0 {
+		columns = b.Streams[stream-1].Columns
+	}
+
+	hasRowKind := slices.ContainsFunc(columns, func(c runstate.Column) bool { return c.Name == stage.RowKind })
+	return hasRowKind && ar.Plan.Sinks[sink].Upserts()
 }

@@ -51,6 +51,9 @@ type Tracker struct {
 	tables  *request.Tables // of the current run
 	mirrors *mirrors        // the same as in the request
 
+	foreign []*foreignMirror // that the command has left to their owners
+	lostLog string           // why the source no longer has the log after the committed position, or ""
+
 	warnedUnwritable bool
 }
 
@@ -70,6 +73,9 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, from position.St
 	c.recordTables(tables, step.Low)
 	for _, t := range tables.All {
 		t.Copied = c.request.Copy[t.Listed.Ref]
+		if t.Copied && t.Plan.OnlyMirrors() {
+			step.History.Recopied = append(step.History.Recopied, t.Name)
+		}
 	}
 	tables.LeaveOut(func(t *request.Table) bool { return !w.Changed[t.Listed.Ref] })
 	step.To.Tables, step.Found = tables.Records(), len(tables.All) > 0
@@ -203,6 +209,8 @@ func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Re
 		return
 	}
 	r.Log, _ = c.log.Status(ctx, c.request) // it is only reported
+	c.reportLostLog(req, r)
+
 	// Warn once the slot has used up more than half of what the server allows it.
 	if s := r.Log; s != nil && !s.Lost && s.Margin != nil && *s.Margin < s.Retained {
 		r.Warnings = append(r.Warnings, s.String()+"; run the job more often, or raise the server's limit")

@@ -10,10 +10,10 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
-	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -64,60 +64,52 @@ func (c *Tracker) recordTables(tables *request.Tables, low string) {
 }
 
 // chooseCopies adds the tables of --resync to the request, and checks that the destinations of the
-// others have all earlier changes.
+// others belong to the job and have all earlier changes.
 func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from position.Start) error {
-	patterns, err := tablename.ParseAll(j.Plan.Incremental.Changes.Resync)
+	resynced, err := c.resyncedTables(j)
 	if err != nil {
-		return outcome.Fail(outcome.Usage, "", err)
-	}
-	for _, pattern := range patterns {
-		matched := false
-		for _, t := range c.tables.All {
-			if pattern.Match(t.Listed.Name) {
-				c.request.Copy[t.Listed.Ref], matched = true, true
-			}
-		}
-		if !matched && len(j.Exceptions.Postponed) == 0 { // otherwise it may match a table that is left out
-			return outcome.Failf(outcome.Usage, "", "--resync %s matches none of the job's tables", pattern)
-		}
+		return err
 	}
 	for _, t := range c.tables.All {
-		if j.Exceptions.Copies[t.Name] {
+		if resynced[t] || j.Exceptions.Copies[t.Name] {
 			c.request.Copy[t.Listed.Ref] = true
 		}
 	}
+
 	var partial map[string]bool
 	if from.Partial {
 		partial = j.Ledger.LostTables(ctx, from.Previous.Begun)
 	}
+
 	var mu sync.Mutex
 	gaps := map[string]string{}
 	err = request.Each(ctx, c.tables.All, func(ctx context.Context, t *request.Table) error {
-		var gap string
-		switch at := t.Record.Position; {
-		case c.request.Copy[t.Listed.Ref]:
-			return nil
-		case at != nil && at.High == "" && c.tables.Known[t.Name].Postponed != nil:
-			gap = "it was postponed"
-		case at != nil && at.High == "" && c.tables.Known[t.Name].Position == nil:
-			gap = "its destinations have the rows of the table that it succeeds"
-		case at != nil && at.High == "":
-			gap = "it was missing or excluded in an earlier run"
-		case partial[t.Name]:
-			gap = "run " + string(from.Previous.Begun.Run) + " has lost staged changes"
-		default:
-			losses, err := tableLosses(ctx, j, t, from.Previous)
-			action, loss := losses.Decide(history.Incremental)
-			if action != history.Refuse {
-				return err
-			}
-			gap = loss.String()
+		check := tableCheck{
+			Table:    t,
+			known:    c.tables.Known[t.Name],
+			previous: from.Previous,
+			resynced: resynced[t],
+			copied:   c.request.Copy[t.Listed.Ref],
+			partial:  partial[t.Name],
 		}
+		gap, err := check.run(ctx, j.Ledger)
+
 		mu.Lock()
 		defer mu.Unlock()
-		gaps[t.Listed.Ref] = gap
-		return nil
+		if gap != "" {
+			gaps[t.Listed.Ref] = gap
+		}
+		if foreign, ok := errors.AsType[*foreignMirror](err); ok {
+			c.foreign = append(c.foreign, foreign)
+		}
+		return err
 	})
+
+	// Postponing is no help to a new job, since the remedy changes the names of all its tables.
+	if len(c.foreign) > 0 && c.request.From == nil {
+		return c.refuseFirstRun(ctx, j)
+	}
+
 	if err == nil && len(c.request.Copy) > 0 {
 		err = c.addReferrers(ctx, j, gaps)
 	}
@@ -127,16 +119,27 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from positi
 	return err
 }
 
-// tableLosses returns the destinations of a table that no longer have the rows behind its position.
-func tableLosses(ctx context.Context, j *position.Job, t *request.Table, previous *runstate.State) (history.Losses, error) {
-	if at := t.Record.Position; at != nil && at.LastRows != "" {
-		return j.Ledger.MirrorLosses(ctx, t.Plan.RowSinks(), at.Sinks, at.LastRows, t.Record.Written)
+// resyncedTables returns the tables that --resync matches.
+func (c *Tracker) resyncedTables(j *position.Job) (map[*request.Table]bool, error) {
+	patterns, err := tablename.ParseAll(j.Plan.Incremental.Changes.Resync)
+	if err != nil {
+		return nil, outcome.Fail(outcome.Usage, "", err)
 	}
-	if t.Name != "" || previous == nil {
-		return nil, nil
+
+	resynced := map[*request.Table]bool{}
+	for _, pattern := range patterns {
+		matched := false
+		for _, t := range c.tables.All {
+			if pattern.Match(t.Listed.Name) {
+				resynced[t] = true
+				matched = true
+			}
+		}
+		if !matched && len(j.Exceptions.Postponed) == 0 { // otherwise it may match a table that is left out
+			return nil, outcome.Failf(outcome.Usage, "", "--resync %s matches none of the job's tables", pattern)
+		}
 	}
-	// Reading the position has checked the sinks of a job's only table, apart from their columns.
-	return j.Ledger.AlteredMirrors(ctx, history.LastRows(previous), schema.WrittenBy(previous))
+	return resynced, nil
 }
 
 // planCopies returns request.NeedCopies for the diverged tables, or the failure if the job may not copy them.
@@ -184,18 +187,39 @@ func (c *Tracker) resyncCommand(req *request.Request, tables ...string) string {
 
 // divergence returns the failure for tables that need a new copy.
 func (c *Tracker) divergence(j *position.Job, d *changes.Diverged) error {
-	next := position.ResyncCommand(j.Env)
+	next, effect := c.restartCommand(j.Env)
 	if d.Log == "" {
 		next = c.resyncCommand(&j.Request, slices.Collect(maps.Keys(d.Tables))...)
-	} else if c.subscription != nil {
-		next += c.subscription.RestartFlags()
+		effect = position.ResyncEffect
 	}
-	return outcome.Failf(outcome.NeedsIntervention, next, "%w\nNothing was exported, because the log no longer leads to the source's rows. %s", d, position.ResyncEffect).Because(cause.NeedsCopy)
+	return outcome.Failf(outcome.NeedsIntervention, next, "%w\nNothing was exported, because the log no longer leads to the source's rows. %s", d, effect).Because(cause.NeedsCopy)
+}
+
+// restartCommand returns the command that starts again after a gap in the log, and says what it replaces.
+func (c *Tracker) restartCommand(env *process.Env) (command, effect string) {
+	command = position.ResyncCommand(env)
+	if c.subscription != nil {
+		command += c.subscription.RestartFlags()
+	}
+
+	effect = position.ResyncEffect
+	if len(c.foreign) > 0 {
+		effect += ". It also takes over these tables and deletes their rows, unless you exclude them first: " + describeForeign(c.foreign)
+	}
+	return command, effect
 }
 
 // Reserve fails if the destination of a table's first copy has rows that the copy would not replace.
+// Otherwise it takes over the mirrors of other jobs that the run is going to replace.
 func (c *Tracker) Reserve(ctx context.Context, records *history.Scanner, at position.Placement) (position.Placement, error) {
-	return at, request.Each(ctx, at.Tables.All, func(ctx context.Context, t *request.Table) error {
+	if err := c.checkFirstCopies(ctx, records, at.Tables.All); err != nil {
+		return at, err
+	}
+	return at, request.Each(ctx, at.Tables.All, takeOver)
+}
+
+func (c *Tracker) checkFirstCopies(ctx context.Context, records *history.Scanner, tables []*request.Table) error {
+	return request.Each(ctx, tables, func(ctx context.Context, t *request.Table) error {
 		if !t.Joins || c.request.Copy[t.Listed.Ref] {
 			return nil
 		}

@@ -3,9 +3,11 @@ package capture
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -53,4 +55,29 @@ func (c *Tracker) sourceHolds(t *request.Table, data *format.DataError) bool {
 	defer cancel()
 	holds, _ := c.log.Holds(ctx, t.Listed.Name, data.Column, data.Value) // the advice for an unknown answer states its condition
 	return holds
+}
+
+// reportLostLog adds a finding if the source has discarded its log during a command that has succeeded,
+// as can happen during a long copy. The rows are right, but no later run can continue from them.
+func (c *Tracker) reportLostLog(req *request.Request, r *outcome.Result) {
+	detail := c.lostLog
+	if detail == "" && r.Log != nil && r.Log.Lost {
+		detail = r.Log.String()
+	}
+	if detail == "" || r.Code != outcome.Done {
+		return
+	}
+
+	limit := "max_slot_wal_keep_size"
+	if c.subscription == nil {
+		limit = "binlog_expire_logs_seconds"
+	}
+
+	command, effect := c.restartCommand(req.Env)
+	r.Findings = append(r.Findings, health.Finding{
+		Kind:   health.MissedRows,
+		Count:  1,
+		Cause:  "the source has discarded its log during the run, so later changes cannot be exported",
+		Remedy: fmt.Sprintf("In detail, %s. Raise the server's %s so that the log outlasts a copy, and run `%s`. %s", detail, limit, command, effect),
+	})
 }

@@ -2,11 +2,13 @@ package capture
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 )
 
 // acknowledge lets the source discard the window that has committed.
@@ -14,7 +16,11 @@ func (c *Tracker) acknowledge(ctx context.Context, r *outcome.Result) {
 	if c.subscription == nil {
 		return
 	}
-	if err := c.subscription.Acknowledge(ctx, c.window.Position); err != nil {
+
+	err := c.subscription.Acknowledge(ctx, c.window.Position)
+	if diverged, ok := errors.AsType[*changes.Diverged](err); ok {
+		c.lostLog = diverged.Log
+	} else if err != nil {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the source keeps the exported part of its log until the next run: %v", err))
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -42,6 +43,8 @@ func (t *openTable) stamp(ctx context.Context, sink int, written *origin.Written
 	}
 	now, err := mirror.Stamper.Stamp(ctx, schema.Columns)
 	stamp := written.Restrict(now)
+	stamp.Run = string(t.Run)
+	stamp.Takeovers = t.Claims[mirror.Identity()].Takeovers
 	if err != nil || t.resolver.Copies {
 		return stamp, err
 	}
@@ -64,6 +67,10 @@ func (t *openTable) extendsRows(ctx context.Context, sink int) (bool, error) {
 	if !checked || t.resolver.Copies || table.Droppable == nil || table.Populated == nil {
 		return false, nil
 	}
+	if slices.Contains(t.Populated, table.Identity()) {
+		return true, nil
+	}
+
 	populated, err := table.Populated.HasRows(ctx)
 	if errors.Is(err, stage.ErrUnverifiable) {
 		return false, nil

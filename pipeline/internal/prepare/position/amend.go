@@ -47,6 +47,9 @@ func (s *search) amend(ctx context.Context) (_ Step, paths []string, err error) 
 	a := &amendment{s, s.Stay(Start{})}
 	if s.Plan.Amendment.MoveTo != "" { // which drops the losses
 		a.step.To, err = a.move(ctx)
+		if err == nil && s.Plan.Amendment.MoveTo == plan.CurrentPosition {
+			err = s.acceptEmptied(ctx, &a.step.To)
+		}
 		a.step.History.Moved, a.step.Low = true, a.step.To.High
 	} else {
 		paths, err = a.changeFiles(ctx)

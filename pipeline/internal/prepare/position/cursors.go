@@ -87,10 +87,11 @@ func loadCursor(t *request.Table, from Start) *cursor {
 		if at.Last != nil {
 			last := cmp.Or(plan.HistoryOf(at.Last.Begun), &plan.History{})
 			t.Record.Position.Highest, t.Record.Position.Lowest = last.Highest, last.Lowest
+			t.Record.Position.Identity = last.Identity
 		}
 		return &cursor{Table: t, last: rangeOf(at.Last), chosen: from.Previous == nil || t.Exceptions.Copies[""]}
 	}
-	c := &cursor{Table: t, chosen: t.Joins}
+	c := &cursor{Table: t, chosen: t.Joins, changed: t.HasNewLoss}
 	if p := t.Record.Position; p != nil && !t.Joins {
 		c.last = &committedRange{run: p.Run, low: p.Low, high: p.High, from: p.Low, read: p.Read}
 	}
@@ -108,6 +109,7 @@ func (c *cursor) store(step *Step) {
 		h := &step.History
 		step.Low, step.To.High = c.Range.Low, c.Range.High
 		h.Losses, h.Accepted, h.Highest, h.Lowest = p.Losses, p.Accepted, p.Highest, p.Lowest
+		h.Identity = p.Identity
 	}
 }
 
@@ -127,6 +129,9 @@ func (c *cursor) advance(ctx context.Context) error {
 	}
 	low := at.High
 	high, err := c.window(ctx, windowed)
+	if err == nil {
+		err = c.checkIdentity(ctx, windowed, high)
+	}
 	if err != nil {
 		return outcome.SourceFailure(err)
 	}
@@ -166,12 +171,18 @@ func (j *Job) ListTables(ctx context.Context, tables *request.Tables, from Start
 		if j.Exceptions.Copies[t.Name] {
 			rewindMember(t)
 		}
-		loss, lost, err := j.TableLost(ctx, t, t.Record.Position)
-		if !lost {
+
+		at := t.Record.Position
+		rows, err := j.checkMember(ctx, t, at)
+		t.Populated = rows.Populated
+		if !j.Exceptions.Copies[t.Name] {
+			at.Losses, t.HasNewLoss = addEmptied(at.Losses, rows.RowCheck)
+		}
+		if rows.lost == nil {
 			return err
 		}
 		return outcome.Failf(outcome.NeedsIntervention, t.MoveCommand(t.Name, plan.StartBeginning), "%s, so it lacks rows that this job has already exported. None of its rows were exported. "+
-			"To continue without them, run `%s`. Otherwise empty the table's destinations, unless they are upserted, and move its position back", loss, t.MoveCommand(t.Name, plan.CurrentPosition)).Because(cause.LostRows)
+			"To continue without them, run `%s`. Otherwise empty the table's destinations, unless they are upserted, and move its position back", rows.lost, t.MoveCommand(t.Name, plan.CurrentPosition)).Because(cause.LostRows)
 	})
 }
 

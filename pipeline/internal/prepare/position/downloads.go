@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -46,7 +47,7 @@ func (t *downloads) Advance(ctx context.Context, j *Job, from Start) (Step, erro
 	t.recorded = false
 	catchingUp := t.commits == 1 && t.waiting // only once, so that the command ends
 	if t.commits == 0 || catchingUp {
-		if err := t.download(ctx, j, copies); err != nil {
+		if err := t.download(ctx, j, copies, from.At); err != nil {
 			return step, outcome.SourceFailure(err)
 		}
 	} else if len(from.At.Partial) == 0 {
@@ -88,7 +89,7 @@ func (t *downloads) release(ctx context.Context, j *Job, copies downloader, from
 	return err
 }
 
-func (t *downloads) download(ctx context.Context, j *Job, copies downloader) error {
+func (t *downloads) download(ctx context.Context, j *Job, copies downloader, at history.Position) error {
 	if !j.Ledger.ReadOnly { // release has taken the lock
 		if err := supersedeCopies(ctx, &j.Request, copies); err != nil {
 			return err
@@ -99,7 +100,8 @@ func (t *downloads) download(ctx context.Context, j *Job, copies downloader) err
 	if search.Noticed() {
 		j.Log.Warn("wildcards skip names that start with _, so some files stay on the server; name them in the source's path")
 	}
-	t.waiting, t.leftovers = waiting, leftovers
+	t.waiting = waiting
+	t.leftovers = append(leftovers, j.reportPassedOver(at, search.Others, search.Empty)...)
 	return err
 }
 

@@ -7,8 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -29,6 +32,9 @@ func (j *Job) findEarlier(ctx context.Context) (earlier earlierExports, _ error)
 		return earlier, err
 	}
 	if _, err := j.list(ctx); err != nil {
+		return earlier, err
+	}
+	if err := j.listTableNames(ctx, commits); err != nil {
 		return earlier, err
 	}
 	if err := j.addSequences(ctx, &earlier, commits); err != nil {
@@ -136,8 +142,41 @@ func (j *Job) mayOwn(b *runstate.Begun) bool {
 	}
 	sameCursor := b.Position != nil && b.Position.Cursor != "" && b.Position.Cursor == cursorOf(p)
 	mayBeRenamed := sameCursor && p.Bookmarks() && b.Position.Start == p.Incremental.Start // a command has no other identity
-	mayContinue := sameCursor && p.Incremental.Start == ""
+	mayContinue := sameCursor && p.Incremental.Start == "" && j.mayContinueTables(b)
 	return mayBeRenamed || mayContinue
+}
+
+// mayContinueTables reports whether the job may write to the same tables as a run that has another name
+// and another source. Mirrors do not count, since each of those is checked for its owner later.
+func (j *Job) mayContinueTables(b *runstate.Begun) bool {
+	if history.HasOnlyMirrors(j.Plan) {
+		return false
+	}
+
+	h := plan.HistoryOf(b)
+	if j.tableNames == nil || h == nil {
+		return true
+	}
+	return slices.ContainsFunc(h.Tables, func(r plan.TableRecord) bool { return j.tableNames[strings.ToLower(r.Name)] })
+}
+
+// listTableNames sets tableNames if mayContinueTables needs them for some commits.
+func (j *Job) listTableNames(ctx context.Context, commits history.Commits) error {
+	src, hasTables := j.Source.(tableset.Source)
+	if !hasTables || len(commits) == 0 || history.HasOnlyMirrors(j.Plan) {
+		return nil
+	}
+
+	listing, err := src.List(ctx)
+	if err != nil {
+		return outcome.SourceFailure(err)
+	}
+
+	j.tableNames = map[string]bool{}
+	for _, t := range listing.Tables {
+		j.tableNames[strings.ToLower(t.Name.Table)] = true
+	}
+	return nil
 }
 
 // mayOwnManifest is mayOwn for an export whose commit record is not at these destinations. A manifest
@@ -151,7 +190,8 @@ func (j *Job) mayOwnManifest(m *publish.Manifest) bool {
 		}
 	}
 	sameCursor := cursorOf(p) != "" && p.Incremental.Start == "" && strings.HasPrefix(m.Position, cursorOf(p)+" ")
-	return m.Job == p.Name || m.Origin == p.Origin || sameCursor
+	mayContinue := sameCursor && !history.HasOnlyMirrors(p)
+	return m.Job == p.Name || m.Origin == p.Origin || mayContinue
 }
 
 // sharesFile reports whether the source has one of some files, by path or else by base name and digest.

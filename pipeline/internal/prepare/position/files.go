@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -24,7 +25,8 @@ import (
 // files is the tracker of a file source, whose position is the list of exported files.
 type files struct {
 	singleRun
-	remainders bool // the run exports the rest of partial files
+	remainders bool             // the run exports the rest of partial files
+	passedOver []health.Finding // about the files that no run will export
 }
 
 // Advance opens the files that the job has not exported or, if there are none, the remainders.
@@ -38,6 +40,8 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 		return step, err
 	}
 	j.noteLostFiles(&step, from)
+	t.passedOver = j.reportPassedOver(from.At, j.others, j.emptyFiles())
+
 	now := j.Retry.Now()
 	candidates := j.candidates(from.At, now)
 	if err := j.hash(ctx, candidates); err != nil {
@@ -67,6 +71,11 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	j.warnUnterminated(ctx, step.Source, now)
 	passEmpty(ctx, &step, from)
 	return step, nil
+}
+
+// Close reports the files that were passed over.
+func (t *files) Close(_ context.Context, _ *request.Request, r *outcome.Result) {
+	r.Findings = append(r.Findings, t.passedOver...)
 }
 
 // candidates returns the listed files that are ready, and that a position may not have passed.

@@ -20,6 +20,7 @@ import (
 // listing caches the files of an incremental source for one run.
 type listing struct {
 	listed      []source.File
+	others      []string                         // the files of its directories that have another format
 	byName      map[string][]runstate.SourceFile // by base name; nil until they are listed
 	rebasedFrom string                           // the earlier source path, if the position's paths were moved from there
 }
@@ -35,9 +36,7 @@ func (j *Job) list(ctx context.Context) ([]source.File, error) {
 		return nil, outcome.SourceFailure(err)
 	}
 	j.Warn(sourcefiles.UnderscoreWarnings(search.Skipped))
-	if len(search.Encrypted) > 0 {
-		j.Log.Warn("skipped encrypted files; to read them, set source.pgp and select them with a glob", "files", len(search.Encrypted), "first", search.Encrypted[0])
-	}
+	j.others = search.Others
 	j.listed, j.byName = listed, map[string][]runstate.SourceFile{}
 	for _, f := range listed {
 		j.byName[path.Base(f.Path)] = append(j.byName[path.Base(f.Path)], f.SourceFile)

@@ -18,6 +18,9 @@ func (a *amendment) moveMembers(ctx context.Context) (history.Position, error) {
 	if a.own.open() {
 		at.Tables = history.TablesAfter(a.own.Mark.State())
 	}
+	if a.Partial { // the tables that are not moved keep their losses
+		a.addLostRun(ctx, &at, a.Previous)
+	}
 	var earlier map[string]*plan.TablePosition // if the amendment names a run
 	if export, notRun := runstate.ParseToken(change.MoveTo); notRun == nil {
 		then, err := a.moveToRun(ctx, export)
@@ -94,11 +97,12 @@ func (j *Job) moveMember(ctx context.Context, t *request.Table, earlier map[stri
 		if from.Cursor != at.Cursor {
 			return outcome.Failf(outcome.Usage, "", "that position is a value of cursor %q, not of %q; set a value of the new one with `%s`", from.Cursor, at.Cursor, t.MoveCommand(t.Name, "VALUE"))
 		}
-		_, lost, err := j.TableLost(ctx, t, from)
+		rows, err := j.checkMember(ctx, t, from)
 		if err != nil {
 			return err
 		}
 		at.High = from.High
+		lost := rows.lost != nil || len(rows.Emptied) > 0
 		if accepted := lost && to == plan.CurrentPosition; !accepted { // it still relies on those rows
 			at.LastRows, at.Sinks = from.LastRows, from.Sinks
 		}

@@ -28,6 +28,7 @@ type Job struct {
 	Finish func(context.Context, *publish.Mark, history.Presence) (outcome.Result, error)
 
 	listing
+	tableNames  map[string]bool            // of a source of many tables, in lower case and without their schemas
 	lastInState map[string]*runstate.Begun // the state's latest commit in each of the job's sequences
 }
 
@@ -38,8 +39,15 @@ func (j *Job) Next(ctx context.Context, tracker Tracker) (Placement, *publish.Ma
 	if mark != nil || err != nil {
 		return Unplaced(&j.Request), mark, err
 	}
+	if from.Partial && j.addLostRun(ctx, &from.At, from.Previous) {
+		from.Changed = true
+	}
 	from.At = j.rewind(from.At)
+
 	step, err := tracker.Advance(ctx, j, from)
+	if err == nil {
+		err = j.checkOnlyTable(ctx, &step)
+	}
 	if !j.Ledger.ReadOnly {
 		if err := step.To.Lists.Maintain(ctx, j.Retry.Now(), step.Found); err != nil { // the next run tries again
 			j.Log.Warn("cannot merge the records of the exported files", "error", err)

@@ -8,7 +8,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
-	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -25,16 +24,6 @@ func refusal(losses history.Losses) (_ history.Loss, refused bool) {
 func (j *Job) lost(ctx context.Context, commit *runstate.State) (_ history.Loss, refused bool, _ error) {
 	presence, err := j.Ledger.Presence(ctx, commit)
 	loss, refused := refusal(presence.Losses)
-	return loss, refused, err
-}
-
-// TableLost is refusal for the rows that the position of one of many tables relies on.
-func (j *Job) TableLost(ctx context.Context, t *request.Table, at *plan.TablePosition) (_ history.Loss, refused bool, _ error) {
-	if at == nil || at.LastRows == "" {
-		return history.Loss{}, false, nil
-	}
-	losses, err := j.Ledger.TableLosses(ctx, t.Plan.RowSinks(), at.Sinks, at.LastRows)
-	loss, refused := refusal(losses)
 	return loss, refused, err
 }
 

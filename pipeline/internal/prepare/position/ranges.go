@@ -63,7 +63,8 @@ func (l *load) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	if step.Continues {
 		previous := rangeOf(at.Last)
 		h.Range.SharedLow, h.Range.SharedRecords = previous.from, previous.read
-		h.Lowest = plan.HistoryOf(at.Last.Begun).Lowest
+		last := plan.HistoryOf(at.Last.Begun)
+		h.Lowest, h.Identity = last.Lowest, last.Identity
 		step.Source, *step.Findings = l.source, *l.findings
 		step.Low, step.To.High, step.Found = at.High, l.bound, true
 		return step, nil

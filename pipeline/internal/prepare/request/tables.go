@@ -37,6 +37,19 @@ type Table struct {
 	Copied bool               // the run reads the rows before its position again
 	Input  source.Source      // what the run reads of Source, once the columns are resolved
 	Open   []*features.Sink   // its sinks, once they are opened
+
+	// Populated has the identities of the sinks that had rows when the position was checked.
+	Populated []string
+	// HasNewLoss means that this check has added a loss to the position, which must then be committed.
+	HasNewLoss bool
+	// Claims says how the job comes to own each of its mirrors, by identity.
+	Claims map[string]Claim
+}
+
+// Claim is a job's ownership of a mirror.
+type Claim struct {
+	Takeovers int    // how often the mirror has passed from one job to another, including in this run
+	TakenFrom string // the job from which this run takes it over, or ""
 }
 
 // Member returns the name of one of many tables, or "".

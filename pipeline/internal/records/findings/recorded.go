@@ -97,7 +97,7 @@ func ofLosses(env *process.Env, member string, losses []cursorcheck.Loss) (found
 func repairFrom(losses []cursorcheck.Loss) string {
 	// The position has only advanced since the first was found, but a later one can reach further back.
 	if slices.ContainsFunc(losses[1:], func(l cursorcheck.Loss) bool {
-		return l.Kind == cursorcheck.Regressed || l.Kind == cursorcheck.StaleRows
+		return l.Kind == cursorcheck.Regressed || l.After == ""
 	}) {
 		return plan.StartBeginning
 	}

@@ -24,7 +24,7 @@ func NoteAltered(ctx context.Context, table *features.Sink, run runstate.Token, 
 	return sinks.PutNote(ctx, table, alteredNote(run), detail)
 }
 
-// AlteredMirrors is the part of MirrorLosses that finds the state Altered, for the ledger's own sinks.
+// AlteredMirrors is the part of MemberLosses that finds the state Altered, for the ledger's own sinks.
 func (l *Ledger) AlteredMirrors(ctx context.Context, run runstate.Token, columns *origin.Written) (losses Losses, _ error) {
 	for i, s := range l.Plans {
 		detail, err := l.alteration(ctx, i, run, columns)

@@ -214,6 +214,7 @@ func (v *Survey) merge(ctx context.Context, id runstate.Token, parts []*part) Ex
 	described := Describe(m, last.site.To)
 	if state := v.Commits[m.Run]; state != nil {
 		described = ownership.Recorded(state.Begun)
+		x.Rows = plan.ReportedRows(state.Begun, x.Rows)
 	}
 	x.Variables = v.Owner.Variables(described)
 	return x

@@ -192,21 +192,23 @@ func (l *Ledger) LostAfter(ctx context.Context, key publish.Key, last *publish.M
 // TableLosses looks for a run's rows at the sinks of one of many tables. written has the identities of
 // those that the run wrote to.
 func (l *Ledger) TableLosses(ctx context.Context, rows []plan.Sink, written []string, run runstate.Token) (Losses, error) {
-	return l.MirrorLosses(ctx, rows, written, run, nil)
-}
-
-// MirrorLosses is TableLosses that also compares mirrors with the columns that their last commit has
-// written, unless that is nil.
-func (l *Ledger) MirrorLosses(ctx context.Context, rows []plan.Sink, written []string, run runstate.Token, columns *origin.Written) (losses Losses, _ error) {
 	table, err := l.OpenLedger(ctx, rows, l.ReadOnly)
 	defer table.Release()
 	if err != nil {
 		return nil, err
 	}
-	for _, s := range table.Absent {
+
+	return table.MemberLosses(ctx, written, run, nil)
+}
+
+// MemberLosses is TableLosses for a ledger that has the table's sinks. Unless columns is nil, it also
+// compares mirrors with the columns that their last commit has written.
+func (l *Ledger) MemberLosses(ctx context.Context, written []string, run runstate.Token, columns *origin.Written) (losses Losses, err error) {
+	for _, s := range l.Absent {
 		losses = append(losses, l.lossAt(s, Replaced))
 	}
-	for i, sink := range table.Open {
+
+	for i, sink := range l.Open {
 		state := Replaced
 		if slices.Contains(written, sink.Identity()) {
 			state, err = tableState(ctx, sink, run)
@@ -214,13 +216,15 @@ func (l *Ledger) MirrorLosses(ctx context.Context, rows []plan.Sink, written []s
 		if err == nil {
 			err = l.keepEvidence(ctx, sink, run, state == Dropped)
 		}
-		loss := l.lossAt(table.Plans[i], state)
+
+		loss := l.lossAt(l.Plans[i], state)
 		if err == nil && state == Present {
-			loss.Detail, err = table.alteration(ctx, i, run, columns)
+			loss.Detail, err = l.alteration(ctx, i, run, columns)
 		}
 		if err != nil {
-			return nil, outcome.DestinationFailure(table.Plans[i].To, err)
+			return nil, outcome.DestinationFailure(l.Plans[i].To, err)
 		}
+
 		if loss.Detail != "" {
 			loss.State = Altered
 		}

@@ -62,5 +62,10 @@ func TestBinlogFaultsOfMirrors(t *testing.T) {
 	if strings.HasPrefix(life.binlog.query("SELECT version()")[0], "9.6.0") {
 		life.faults = binlogFaults
 	}
+	defer func() {
+		if t.Failed() { // the workloads leave none of these, so the server has skipped a cascade
+			t.Log("items without an order at the source:", life.binlog.query("SELECT o, n FROM items WHERE o NOT IN (SELECT id FROM orders)"))
+		}
+	}()
 	t.Log("the rounds with copies:\n" + strings.Join(life.live(), "\n"))
 }

@@ -104,7 +104,7 @@ var scenarios = []scenario{
 		repair: wayOut{"Remove the cause", inTarget("ALTER TABLE b DROP CONSTRAINT small")}, accept: excluding,
 	},
 	{
-		kind: health.MissedRows, meaning: "An incremental job has a [known loss](../guides/cursors.md#known-losses)", subject: "public.a", isFoundAgain: true,
+		kind: health.MissedRows, meaning: "An incremental job has a [known loss](../guides/cursors.md#known-losses), or has [lost its log](change-capture.md#gaps-in-the-log) during a run", subject: "public.a", isFoundAgain: true,
 		setUp: cursorJob("id", upserted), cause: inSource("INSERT INTO a VALUES (2)"),
 		repair: wayOut{"Move the position back", pasting(0)}, accept: byMoving,
 	},
@@ -118,17 +118,17 @@ var scenarios = []scenario{
 		repair: wayOut{"Export it with `--overwrite`", pasting(0)}, accept: wayOut{byAbandon, pasting(1)},
 	},
 	{
-		kind: health.MissingFile, meaning: "A file of a [mailbox](../connectors/sftp.md) was not downloaded whole, or cannot be exported", subject: "b.csv", isFoundAgain: true,
+		kind: health.MissingFile, meaning: "An incremental job [passes over](positions.md#files-that-are-passed-over) a file, or one of a [mailbox](../connectors/sftp.md) was not downloaded whole", subject: "b.csv", isFoundAgain: true,
 		setUp: mailboxJob,
 		cause: func(j *job) {
 			must(j.T, os.MkdirAll(filepath.Dir(j.Path(j.Env["PART"])), 0o755))
 			j.WriteFile(j.Env["PART"], "id\n")
 		},
-		repair: wayOut{"Have it sent again, and delete the part", func(j *job) {
+		repair: wayOut{"Have it sent again, and delete any part", func(j *job) {
 			j.undo()
 			must(j.T, os.Remove(j.Path(j.Env["PART"])))
 		}},
-		accept: wayOut{"Delete the part", func(j *job) { must(j.T, os.Remove(j.remedy[strings.LastIndexByte(j.remedy, ' ')+1:])) }},
+		accept: wayOut{"Delete the file or its part", func(j *job) { must(j.T, os.Remove(j.remedy[strings.LastIndexByte(j.remedy, ' ')+1:])) }},
 	},
 	{
 		kind: health.MissingTable, meaning: "A table has [left the source](many-tables.md#renamed-and-dropped-tables), or the role cannot see it", subject: "public.b", isFoundAgain: true,

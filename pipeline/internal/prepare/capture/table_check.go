@@ -1,0 +1,111 @@
+package capture
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/clinkctl/clinkctl/internal/table/origin"
+	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// tableCheck examines the destinations of one table before the log is read.
+type tableCheck struct {
+	*request.Table
+	known    plan.TableRecord // as the previous commit has it
+	previous *runstate.State  // that commit, or nil
+
+	resynced bool // --resync names the table
+	copied   bool // the run copies it again, for that or another reason
+	partial  bool // the previous commit has lost its staged changes
+}
+
+// run returns why the log cannot bring the table's destinations up to date, or "". It fails if one of
+// them is the mirror of another job. root is the ledger of the job's own sinks.
+func (t tableCheck) run(ctx context.Context, root *history.Ledger) (gap string, err error) {
+	ledger := root
+	if t.Name != "" {
+		ledger, err = root.OpenLedger(ctx, t.Plan.RowSinks(), root.ReadOnly)
+		defer ledger.Release()
+		if err != nil {
+			return "", err
+		}
+	}
+
+	changedOwner, err := t.claimMirrors(ctx, ledger)
+	if err != nil || t.copied {
+		return "", err
+	}
+
+	wasLeftOut := t.Record.Position != nil && t.Record.Position.High == ""
+	switch {
+	case wasLeftOut && t.known.Postponed != nil:
+		return "it was postponed", nil
+	case wasLeftOut && t.known.Position == nil:
+		return "its destinations have the rows of the table that it succeeds", nil
+	case wasLeftOut:
+		return "it was missing or excluded in an earlier run", nil
+	case t.partial:
+		return "run " + string(t.previous.Begun.Run) + " has lost staged changes", nil
+	case changedOwner:
+		return "another job has written to its mirror", nil
+	}
+
+	losses, err := t.losses(ctx, ledger)
+	if action, loss := losses.Decide(history.Incremental); action == history.Refuse {
+		return loss.String(), nil
+	}
+	return "", err
+}
+
+// written returns what the table's last commit has written, or nil.
+func (t tableCheck) written() *origin.Written {
+	if t.Name == "" {
+		return schema.WrittenBy(t.previous)
+	}
+	return t.Record.Written
+}
+
+// stamps returns those of the mirrors that the job has written to, by identity.
+func (t tableCheck) stamps() map[string]origin.Stamp {
+	return cmp.Or(t.written(), &origin.Written{}).Mirrors
+}
+
+// losses returns the destinations that no longer have the rows behind the table's position.
+func (t tableCheck) losses(ctx context.Context, ledger *history.Ledger) (losses history.Losses, err error) {
+	var lastRows runstate.Token
+	switch at := t.Record.Position; {
+	case at != nil && at.LastRows != "":
+		lastRows = at.LastRows
+		losses, err = ledger.MemberLosses(ctx, at.Sinks, lastRows, t.written())
+	case t.Name == "" && t.previous != nil:
+		// Reading the position has checked the sinks of a job's only table, apart from their contents.
+		lastRows = history.LastRows(t.previous)
+		losses, err = ledger.AlteredMirrors(ctx, lastRows, t.written())
+	}
+	if err != nil || len(losses) > 0 {
+		return losses, err
+	}
+
+	rows, err := ledger.CheckRows(ctx, lastRows)
+	t.Populated = rows.Populated
+
+	// Releases up to 0.5.0 did not note that a run had left a mirror empty. A copy settles that doubt,
+	// but must not be forced on destinations other than mirrors.
+	if !t.Plan.OnlyMirrors() && !t.isStampedBy(lastRows) {
+		return nil, err
+	}
+	return rows.Emptied, err
+}
+
+func (t tableCheck) isStampedBy(run runstate.Token) bool {
+	for _, stamp := range t.stamps() {
+		if stamp.Run == string(run) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,64 @@
+package position
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+)
+
+// checkIdentity records a loss if another table has taken the source's name, and has rows that an integer
+// cursor has already passed. It then stores the table's identity with the position, which advances to high.
+func (c *cursor) checkIdentity(ctx context.Context, windowed source.Windowed, high string) error {
+	table, canIdentify := windowed.(cursorcheck.Identifier)
+	followsMigrations := c.Plan.Follow && slices.ContainsFunc(c.Plan.Sinks, plan.Sink.Upserts) // and so reads a new table again
+	if !canIdentify || followsMigrations || !isInteger(high) {
+		return nil
+	}
+
+	at := c.Record.Position
+	id, err := table.TableID(ctx)
+	if err != nil || id.Value == "" {
+		return err
+	}
+
+	hasNewID := at.Identity.Table != "" && at.Identity.Table != id.Value
+	if hasNewID && !c.chosen {
+		replaced, err := c.hasOtherRows(ctx, windowed, table, id)
+		if err != nil {
+			return err
+		}
+		if replaced {
+			c.addLoss(cursorcheck.Loss{Kind: cursorcheck.ReplacedSource, Through: at.High})
+		}
+	}
+
+	// A table that is read again from its start may have other values in the same row.
+	if at.Identity.Table == id.Value && at.Identity.At == high && !c.chosen {
+		return nil
+	}
+	sample, err := table.Sample(ctx, high)
+	at.Identity = cursorcheck.Identity{Table: id.Value, At: high, Sample: sample}
+	return err
+}
+
+// hasOtherRows reports whether a table with a new ID has other rows behind the position than the exported
+// ones. One that was only rebuilt, restored or altered still has the last exported row.
+func (c *cursor) hasOtherRows(ctx context.Context, windowed source.Windowed, table cursorcheck.Identifier, id cursorcheck.TableID) (bool, error) {
+	at := c.Record.Position
+	now, err := table.Sample(ctx, at.Identity.At)
+	if err != nil || now == at.Identity.Sample {
+		return false, err
+	}
+
+	// If ALTER TABLE changes the ID too, only a different row with the same columns is evidence.
+	isComparable := now.Columns == at.Identity.Columns && now.Rows != ""
+	if !id.SurvivesAlter && !isComparable {
+		return false, nil
+	}
+
+	behind, err := windowed.Count(ctx, "", at.High)
+	return behind > 0, err
+}

@@ -1,0 +1,83 @@
+package sqldb
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
+)
+
+var (
+	_ cursorcheck.Identifier = (*snapshot)(nil)
+	_ cursorcheck.Identifier = (*table)(nil)
+)
+
+// maxSampleRows bounds the sample of a cursor whose values are not unique.
+const maxSampleRows = 100
+
+func (s *snapshot) TableID(ctx context.Context) (cursorcheck.TableID, error) {
+	if s.relation.Table == "" || s.cursor == nil {
+		return cursorcheck.TableID{}, nil
+	}
+
+	tables, err := s.Origins(ctx)
+	if err != nil || len(tables) != 1 {
+		return cursorcheck.TableID{}, err
+	}
+
+	// A server that identifies a table's storage separately keeps the table's ID when it rewrites the rows.
+	return cursorcheck.TableID{Value: tables[0].ID, SurvivesAlter: tables[0].Storage != ""}, nil
+}
+
+func (s *snapshot) Sample(ctx context.Context, value string) (cursorcheck.Sample, error) {
+	at, err := s.cursor.parse(value)
+	if err != nil {
+		return cursorcheck.Sample{}, err
+	}
+
+	// Masked and omitted columns stay out, since even a checksum says something about their values.
+	selected := []string{s.cursor.Expression}
+	var columns []string
+	for _, f := range s.fields {
+		if s.plan.ExportedName(f.Name) != "" {
+			selected = append(selected, s.dialect.Quote(f.Name))
+			columns = append(columns, f.Name+" "+f.Type.String())
+		}
+	}
+
+	query := s.relation.Where(s.cursor.compare("=", at)).Select(strings.Join(selected, ", "))
+	result, err := s.db.Query(ctx, fmt.Sprintf("%s LIMIT %d", query, maxSampleRows+1), s.relation.Args...)
+	if err != nil {
+		return cursorcheck.Sample{}, s.failed(err)
+	}
+
+	var rows []string
+	for _, row := range result.Rows {
+		rows = append(rows, fmt.Sprintf("%q", row))
+	}
+	slices.Sort(rows)
+
+	sample := cursorcheck.Sample{Columns: checksum(columns)}
+	switch {
+	case len(rows) > maxSampleRows: // the server may return any of them
+		sample.Rows = "many"
+	case len(rows) > 0:
+		sample.Rows = checksum(rows)
+	}
+	return sample, nil
+}
+
+func checksum(texts []string) string {
+	return fmt.Sprintf("%.4x", sha256.Sum256(fmt.Appendf(nil, "%q", texts)))
+}
+
+func (t *table) TableID(ctx context.Context) (cursorcheck.TableID, error) {
+	return alone(ctx, t.set, t.s.TableID)
+}
+
+func (t *table) Sample(ctx context.Context, value string) (cursorcheck.Sample, error) {
+	return alone(ctx, t.set, func(ctx context.Context) (cursorcheck.Sample, error) { return t.s.Sample(ctx, value) })
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -21,7 +22,7 @@ import (
 //  3. The mark is replaced by a tombstone, so that the key or position is as it was before the run.
 
 // ErrRetracted reports that a run's decision was taken back. A new run can export its rows.
-var ErrRetracted = errors.New("a table rejected the run or its staged rows were lost, so its commit was retracted")
+var ErrRetracted = errors.New(string(cause.Retracted))
 
 // Table is a sink at which a decided run is applied in steps.
 type Table struct {

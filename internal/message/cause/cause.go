@@ -27,6 +27,7 @@ const (
 	NeedsCopy       Cause = "the source's log no longer leads to its rows, so tables need a new copy"
 	Overtaken       Cause = "a newer run has written to the same table"
 	Rejected        Cause = "a table has rejected a row"
+	Retracted       Cause = "a table rejected the run or its staged rows were lost, so its commit was retracted"
 	Occupied        Cause = "a destination has files that are in the way"
 	Damaged         Cause = "a journal or commit record is damaged, outdated or too new"
 	Returned        Cause = "a table is back in the source, and may have other rows"

@@ -46,7 +46,7 @@ func (l Loss) String() string {
 	case DeclaredLost:
 		return "a destination lacks some or all of the rows " + l.span()
 	case ReplacedSource:
-		return "the new table's rows up to the position " + l.Through + " are not exported"
+		return "the table has a new ID and its last exported row differs, so the rows up to " + l.Through + " may be new ones. If it was only altered or rebuilt, nothing is missing"
 	case AheadOfClock:
 		return fmt.Sprintf("the position %s was ahead of the server's clock, so new rows up to it are not exported; check the clock and the cursor's time zone", l.Through)
 	}
@@ -78,7 +78,7 @@ func (l Loss) Cause() string {
 	case DeclaredLost:
 		return "rows that the job has passed were declared lost"
 	case ReplacedSource:
-		return "another table has taken the source's name, so its first rows are skipped"
+		return "the source table seems to have been replaced, so its first rows are skipped"
 	case AheadOfClock:
 		return "the position was ahead of the server's clock, so new rows are skipped"
 	}

@@ -14,11 +14,11 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/clockskew"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -252,7 +252,7 @@ func (s *Run) fill(state *runstate.State) {
 	case state.Ended != nil && state.Undone():
 		s.State, s.Reason, s.Position, s.Rows, s.Artifacts, s.Pending = string(runstate.Aborted), runstate.WhyUndone, "", 0, 0, 0
 		if state.Retracted() {
-			s.Reason = publish.ErrRetracted.Error()
+			s.Reason = string(cause.Retracted)
 		}
 	case state.Ended != nil:
 		s.State, s.Pending = string(state.Ended.Outcome), 0

@@ -3,6 +3,7 @@ package capture
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -41,6 +42,7 @@ func (t tableCheck) run(ctx context.Context, root *history.Ledger) (gap string, 
 	}
 
 	wasLeftOut := t.Record.Position != nil && t.Record.Position.High == ""
+	hasMoved := t.known.Position != nil && !strings.EqualFold(t.known.Schema, t.Listed.Name.Schema)
 	switch {
 	case wasLeftOut && t.known.Postponed != nil:
 		return "it was postponed", nil
@@ -50,6 +52,8 @@ func (t tableCheck) run(ctx context.Context, root *history.Ledger) (gap string, 
 		return "it was missing or excluded in an earlier run", nil
 	case t.partial:
 		return "run " + string(t.previous.Begun.Run) + " has lost staged changes", nil
+	case hasMoved: // all databases of a MySQL server share one log, so the position fits any of them
+		return "its destinations have the rows of another database, " + t.known.Schema, nil
 	case changedOwner:
 		return "another job has written to its mirror", nil
 	}

@@ -32,6 +32,8 @@ func (c *cursor) checkIdentity(ctx context.Context, windowed source.Windowed, hi
 		}
 		if replaced {
 			c.addLoss(cursorcheck.Loss{Kind: cursorcheck.ReplacedSource, Through: at.High})
+		} else if high == at.High {
+			return nil // the new table may yet be filled below the position, so later runs compare it too
 		}
 	}
 

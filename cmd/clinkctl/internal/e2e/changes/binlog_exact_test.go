@@ -132,3 +132,13 @@ func TestBinlogKeyTypes(t *testing.T) {
 	}
 	assertSettled(t, j.verify().Exits(0, ""))
 }
+
+func TestBinlogJobMovesToAnotherDatabase(t *testing.T) {
+	j := newBinlogJob(t, twoTables, toMirror)
+	other := newBinlogJobOn(t, j.source.host, twoTables+"; UPDATE t SET note = 'other'")
+	j.sync()
+
+	j.binlog = other.binlog
+	j.Env["SOURCE"] = other.binlog.url
+	j.night("INSERT INTO u VALUES (2, 2)", "t", "u")
+}

@@ -65,11 +65,14 @@ func TestAppendFromAReplacedTable(t *testing.T) {
 		replace("old")
 		c.run().Exits(0, "").Prints("up to date")
 
+		// A run finds the new table still empty, and the next finds it past the position.
+		c.from.query("DELETE FROM t")
 		replace("new")
-		c.from.query("INSERT INTO t VALUES (4, 'new', 4)")
+		c.run().Exits(0, "")
+		c.from.query("INSERT INTO t VALUES (1, 'new', 1), (2, 'new', 2), (3, 'new', 3), (4, 'new', 4)")
 		c.run().Exits(4, "")
 		c.LoseState()
-		pasteContaining(c.Workspace, c.run().Exits(4, "").Says("another table has taken the source's name"), "current")
+		pasteContaining(c.Workspace, c.run().Exits(4, "").Says("seems to have been replaced"), "current")
 		c.run().Exits(0, "")
 	})
 }

@@ -12,6 +12,7 @@ import (
 )
 
 const shopUsers = `CREATE TABLE users (id int PRIMARY KEY, name text); INSERT INTO users VALUES (1, 'shop'), (2, 'shop');
+	ALTER TABLE users REPLICA IDENTITY FULL;
 	CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1)`
 
 func newShopJob(t *testing.T) *job { return newJob(t, shopUsers) }
@@ -40,7 +41,7 @@ func pasteContaining(w *harness.Workspace, r harness.Result, text string) {
 func TestMirrorOwnerIsNamed(t *testing.T) {
 	eachMirror(t, newShopJob, func(j *job, _, _ string) {
 		j.shop("run", "--mirror").Exits(0, "")
-		_, crm := j.addCRM("CREATE TABLE users (id int PRIMARY KEY, mail text); INSERT INTO users VALUES (7, 'crm'); CREATE TABLE leads (id int PRIMARY KEY)")
+		_, crm := j.addCRM("CREATE TABLE users (id int PRIMARY KEY, mail text); INSERT INTO users VALUES (7, 'crm'); ALTER TABLE users REPLICA IDENTITY FULL; CREATE TABLE leads (id int PRIMARY KEY)")
 
 		refusal := crm("run", "--mirror").Exits(64, "").Says("public.users (job shop)")
 		if strings.Contains(refusal.Err, "--resync") {
@@ -60,7 +61,7 @@ func TestMirrorOwnerReportsATakeover(t *testing.T) {
 		source, crm := j.addCRM("CREATE TABLE leads (id int PRIMARY KEY); INSERT INTO leads VALUES (1)")
 		crm("run", "--mirror").Exits(0, "")
 
-		source.exec("CREATE TABLE users (id int PRIMARY KEY, name text); INSERT INTO users VALUES (7, 'crm')")
+		source.exec("CREATE TABLE users (id int PRIMARY KEY, name text); INSERT INTO users VALUES (7, 'crm'); ALTER TABLE users REPLICA IDENTITY FULL")
 		pasteContaining(j.Workspace, crm("run", "--mirror").Exits(4, "").Says("belongs to job shop"), "--resync")
 
 		// The former owner leaves that table alone, and keeps its other one current.

@@ -189,7 +189,7 @@ func TestJobsDivideTheTablesOfOneDestination(t *testing.T) {
 		}
 		j.assertEqual("--name", "t", "--from-tables", "t")
 	}
-	j.run("--name", "both").Exits(64, "").Says("already has rows")
+	j.run("--name", "both").Exits(64, "").Says("public.t (job t), public.u (job u)")
 	if slots := strings.Fields(j.slots()); len(slots) != 2 {
 		t.Errorf("the source has the slots %q", slots)
 	}

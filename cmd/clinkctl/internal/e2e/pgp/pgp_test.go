@@ -133,7 +133,7 @@ func TestOtherKindsOfMessagesAreNamed(t *testing.T) {
 		symmetric: "encrypted with a passphrase", symmetric + " --armor": "encrypted with a passphrase",
 	} {
 		w.WriteFile("in.csv.pgp", string(keys.Run([]byte(w.ReadFile("orders.csv")), strings.Fields(options)...)))
-		run := []string{"run", "--from", w.Path("in.csv.pgp"), "--to", w.Path("out") + "/"}
+		run := []string{"run", "--from", w.Path("in.csv.pgp"), "--from-format", "csv", "--to", w.Path("out") + "/"}
 
 		w.Wait(w.Start("clinkctl", run...)).Exits(65, "").Says(want)
 		w.Wait(w.Start("clinkctl", append(run, "--set", "source.pgp.decrypt_with="+keys.Path("ours.key"))...)).Exits(65, "").Says(want)

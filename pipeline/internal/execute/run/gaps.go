@@ -100,7 +100,7 @@ func (ar *Active) noteEmptyTables(ctx context.Context) error {
 
 	return ar.checkTables(func(sink int) error {
 		table := ar.Sinks[sink]
-		if !ar.appliesChangelog(sink) || table.Populated == nil || table.IsDropped() {
+		if !ar.appliesChangelog(sink) || table.Populated == nil {
 			return nil
 		}
 
@@ -108,7 +108,12 @@ func (ar *Active) noteEmptyTables(ctx context.Context) error {
 		if populated, err := table.Populated.HasRows(ctx); populated || err != nil {
 			return nil
 		}
-		return history.NoteLeftEmpty(ctx, table, ar.ID())
+
+		err := history.NoteLeftEmpty(ctx, table, ar.ID())
+		if table.IsDropped() && errors.Is(err, stage.ErrElsewhere) { // the place for its notes is gone too
+			return nil
+		}
+		return err
 	})
 }
 

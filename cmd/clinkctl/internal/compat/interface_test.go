@@ -39,7 +39,7 @@ func (f facts) golden(t *testing.T, name string) (all []string) {
 			all = append(all, strings.FieldsFunc(string(data), func(r rune) bool { return r == '\n' })...)
 		}
 	}
-	return slices.DeleteFunc(all, regexp.MustCompile(omitted).MatchString)
+	return all
 }
 
 // require checks that every fact of the releases still holds. New facts are allowed.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -57,11 +58,28 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// binary returns the program under test.
-var binary = sync.OnceValues(func() (string, error) {
+// The programs under test. The slim build starts several times faster, so the other serves only the
+// tests that match needsEveryConnector.
+var (
+	slimBinary = sync.OnceValues(func() (string, error) { return build("slim", "-tags=slim") })
+	fullBinary = sync.OnceValues(func() (string, error) { return build("full") })
+
+	needsEveryConnector = regexp.MustCompile(`^Test(Iceberg|Interface(CommandsAndFlags|Variables|JobKeys|Output))`)
+)
+
+// binary returns the program for a test.
+func binary(t *testing.T) (string, error) {
 	if *recording != "" {
 		return *releasedBinary, nil
 	}
+	if needsEveryConnector.MatchString(t.Name()) {
+		return fullBinary()
+	}
+	return slimBinary()
+}
+
+// build compiles the working tree, and returns the path of the program.
+func build(variant string, flags ...string) (string, error) {
 	// The test cache cannot see what a child process reads. Listing the source directories makes
 	// the cached result depend on them.
 	const root = "../../../.."
@@ -74,12 +92,14 @@ var binary = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	name := filepath.Join(buildDir, "clinkctl")
-	if out, err := exec.Command("go", "build", "-tags="+buildTags, "-ldflags=-s -w", "-o", name, "../..").CombinedOutput(); err != nil {
+
+	name := filepath.Join(buildDir, variant, "clinkctl")
+	args := slices.Concat([]string{"build", "-ldflags=-s -w", "-o", name}, flags, []string{"../.."})
+	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}
 	return name, nil
-})
+}
 
 // workspace is a working directory and an object store in which the binary runs.
 type workspace struct {
@@ -148,7 +168,7 @@ func (w *workspace) read(name string) string {
 
 // command prepares the binary with space-separated arguments and none of the caller's environment.
 func (w *workspace) command(args string, env ...string) *exec.Cmd {
-	name, err := binary()
+	name, err := binary(w.t)
 	check(w.t, err)
 	ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Minute)
 	w.t.Cleanup(cancel)

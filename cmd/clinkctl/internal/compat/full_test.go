@@ -1,5 +1,0 @@
-//go:build linux && !slim
-
-package compat
-
-const buildTags, omitted = "", `^$`

@@ -28,10 +28,14 @@ var Long = flag.Bool("long", false, "inject a fault at every request, not at a s
 // Main is the body of a suite's TestMain. It puts clinkctl, clinkctl-faulty, clinkctl-clock and the
 // given programs on the PATH.
 func Main(m *testing.M, programs map[string]func()) {
+	testscript.Main(m, allPrograms(programs))
+}
+
+func allPrograms(programs map[string]func()) map[string]func() {
 	all := map[string]func(){"clinkctl": func() { Exec(production.Wiring()) }, "clinkctl-faulty": mainFaulty, "clinkctl-clock": mainClock}
 	all["clinkctl-split"] = mainSplit
 	maps.Copy(all, programs)
-	testscript.Main(m, all)
+	return all
 }
 
 // Exec runs the process's command line with w and exits.

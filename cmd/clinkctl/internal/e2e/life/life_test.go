@@ -24,7 +24,7 @@ var (
 const stepsPerLife = 30
 
 func TestMain(m *testing.M) {
-	harness.Main(m, map[string]func(){"clinkctl-mortal": mainMortal})
+	harness.MainSlim(m, map[string]func(){"clinkctl-mortal": mainMortal})
 }
 
 func TestFiles(t *testing.T) { play(t, newDirectory, "") }

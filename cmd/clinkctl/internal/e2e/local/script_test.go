@@ -15,7 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage/s3/s3test"
 )
 
-func TestMain(m *testing.M) { harness.Main(m, nil) }
+func TestMain(m *testing.M) { harness.MainSlim(m, nil) }
 
 // TestScripts runs the command line as users do.
 func TestScripts(t *testing.T) { runScripts(t, "testdata") }

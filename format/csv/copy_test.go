@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -220,9 +219,11 @@ type lineReader struct {
 	first, line []byte
 	left        int
 	at          int
+	reads       int
 }
 
 func (r *lineReader) Read(p []byte) (int, error) {
+	r.reads++
 	if len(r.first) > 0 {
 		n := copy(p, r.first)
 		r.first = r.first[n:]
@@ -248,7 +249,6 @@ func TestUnmatchedQuoteIsFoundFast(t *testing.T) {
 		"quoted line ends":    "12345,\"some\ntext\",2026-11-30\n",
 	} {
 		t.Run(name, func(t *testing.T) {
-			begun := time.Now()
 			f := mustNew(t, nil)
 			first := "1,a,2026-11-30\n2,\"b,2026-11-30\n"
 			r := &lineReader{first: []byte(first), line: []byte(line), left: 200 << 20}
@@ -271,8 +271,9 @@ func TestUnmatchedQuoteIsFoundFast(t *testing.T) {
 			if e.Offset != 17 && name != "quoted line ends" {
 				t.Errorf("offset %d, want 17: %v", e.Offset, e)
 			}
-			if spent := time.Since(begun); spent > 20*time.Second {
-				t.Errorf("took %v", spent)
+			// The chunker scans its whole buffer after each read, so the buffer must grow exponentially.
+			if r.reads > 20 {
+				t.Errorf("%d reads, want at most 20", r.reads)
 			}
 		})
 	}

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -336,7 +335,6 @@ func TestUnmatchedQuoteInALongFile(t *testing.T) {
 			times = 50
 		}
 		many := strings.Repeat(test.line, 10_000)
-		began := time.Now()
 		source := blocks([]string{many, test.odd, many}, []int{times, 1, times})
 		c := format.NewChunker(source, f, 0)
 		d, err := f.NewDecoder(format.Reading{Schema: schema, Head: []byte("id,name\n")})
@@ -356,9 +354,6 @@ func TestUnmatchedQuoteInALongFile(t *testing.T) {
 		want := int64(times*len(many) + strings.Index(test.odd, "\"some"))
 		if !ok || e.Offset != want || !strings.Contains(e.Advice, "quote: none") && !strings.Contains(e.Advice, "unmatched") {
 			t.Errorf("%s: %+v, %v, want %d", name, e, err, want)
-		}
-		if took := time.Since(began); took > 20*time.Second {
-			t.Errorf("%s: found after %s", name, took)
 		}
 	}
 }

@@ -6,6 +6,7 @@ files the very values.
 """
 
 import argparse
+import contextlib
 import glob
 import os
 import shutil
@@ -113,6 +114,10 @@ class Look:
         self.values += len(got) * len(truth.NAMES)
 
 
+class TooLate(Failure):
+    """The export was decided before this process had its turn to stop it, as on a busy machine."""
+
+
 def stop_staged(round_, key, units):
     """Starts an export and stops it when it has prepared some units and is not decided; gives the process."""
     before = set(journal.find(round_.state))
@@ -129,7 +134,7 @@ def stop_staged(round_, key, units):
             return process
         product.kill(process)
         if "decided" in said:
-            raise Failure("the export was decided before it could be stopped: give more --rows")
+            raise TooLate("the export was decided before it could be stopped: give more --rows")
     raise Failure("the export could not be stopped while it was staged")
 
 
@@ -148,7 +153,7 @@ def would_be_seen(dest, ext, seeds, rows):
 
 def judge(args, work, ext, subtasks, look):
     """One format: a committed export, a staged one beside it, both committed. A destination that has none is looked at, too."""
-    at = os.path.join(work, f"{ext}-{subtasks}")
+    at = os.path.join(tempfile.mkdtemp(dir=work), f"{ext}-{subtasks}")
     shape = rounds.Shape(FORMATS[ext], args.rows, args.seed, 1, subtasks, "first")
     round_ = rounds.Round(args.binary, at, shape)
     round_.make_source()
@@ -172,6 +177,14 @@ def judge(args, work, ext, subtasks, look):
     round_.remove()
 
 
+def judge_in_time(args: argparse.Namespace, work: str, ext: str, subtasks: int, look: Look) -> None:
+    """Repeats judge in a new folder until it has stopped its exports before their decisions."""
+    for _ in range(TRIES - 1):
+        with contextlib.suppress(TooLate):
+            return judge(args, work, ext, subtasks, look)
+    return judge(args, work, ext, subtasks, look)
+
+
 def main():
     parser = argparse.ArgumentParser(prog="readers.py", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--binary", required=True)
@@ -184,7 +197,7 @@ def main():
     try:
         for ext in args.formats.split(","):
             for subtasks in (1, 3):
-                judge(args, work, ext, subtasks, look)
+                judge_in_time(args, work, ext, subtasks, look)
         if wrong := hive.judge(args.binary, work):
             raise Failure(wrong)
     except Failure as failure:

@@ -170,7 +170,7 @@ func (db *database) number(query string) int {
 // await waits until a query returns a positive number.
 func (db *database) await(query string) {
 	db.Helper()
-	for deadline := time.Now().Add(30 * time.Second); db.number(query) == 0; time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(3 * time.Minute); db.number(query) == 0; time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			db.Fatalf("timed out waiting for %s", query)
 		}
@@ -199,7 +199,7 @@ type export struct {
 // list takes patterns, of which those that start with a minus sign exclude.
 func (db *database) list(patterns ...string) *export {
 	db.Helper()
-	ctx, cancel := context.WithTimeout(db.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(db.Context(), 5*time.Minute)
 	db.Cleanup(cancel)
 	p := plan.Plan{Infer: true, Subtasks: db.readers, Source: plan.Source{Connector: db.connector.Name, URL: db.url, Path: db.url}}
 	for _, pattern := range patterns {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -142,10 +143,7 @@ func cursors(db *database) {
 			db.Error(err)
 		}
 	}), nil))
-	e, began := db.list("*"), time.Now()
-	if e.begin(); time.Since(began) < lag || time.Since(began) >= 4*lag {
-		db.Errorf("five cursors with a lag of %s waited for %s", lag, time.Since(began))
-	}
+	e := db.list("*").begin()
 	db.equal(strings.Count(strings.Join(logged, ""), "waiting for the lag"), 1)
 
 	db.exec("INSERT INTO behind VALUES (100)", "INSERT INTO b VALUES (19)", "DELETE FROM e") // none of the calls below may see these
@@ -164,6 +162,20 @@ func cursors(db *database) {
 	db.check(err)
 	db.equal(count, 2)
 	db.equal(e.read(), "map[a:[1] b:[20 21] behind:[] c:[3] d:[4] e:[5] full1:[6 60] idle:[]]")
+}
+
+// SQLite has no clock of its own, so the wait that all databases share can run in simulated time.
+func TestSQLiteCursorsWaitTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const lag = 10 * time.Second
+		db := newSQLite(t)
+		db.create("a", "b", "c")
+		db.adjust = withCursor(lag, map[string]string{"a": "", "b": "", "c": ""})
+
+		began := time.Now()
+		db.list("*").begin()
+		db.equal(time.Since(began), lag)
+	})
 }
 
 // openWriter checks that a transaction which has written to one table holds back only its cursor.

@@ -10,12 +10,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+	"github.com/clinkctl/clinkctl/internal/testenv/tcpproxy"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/postgres"
 )
@@ -151,20 +153,33 @@ func TestPostgresConcurrentReload(t *testing.T) {
 func TestPostgresQueuedAlterDoesNotDeadlock(t *testing.T) {
 	db := newPostgres(t)
 	db.fill(2000)
+	proxy := tcpproxy.Start(t, "127.0.0.1:0", server(t, "POSTGRES"))
+	db.url = strings.Replace(db.url, server(t, "POSTGRES"), proxy.Addr, 1) + "?sslmode=disable"
 	s := db.open(nil)
 	ranges := s.split()
 	first, err := s.Open(t.Context(), ranges[0])
 	check(t, err)
+
 	altered, opened := make(chan error, 1), make(chan error, 1)
 	go func() { altered <- db.session("ALTER TABLE t ADD x int") }()
 	const waiting = "SELECT count(*) FROM pg_locks WHERE NOT granted AND relation = 't'::regclass"
 	eventually(t, func() bool { return db.client(waiting) == "1" })
+
+	// The second connection waits too briefly to be found in pg_locks, so watch it join the snapshot.
+	var joining atomic.Bool
+	proxy.Intercept(func(request []byte) tcpproxy.Action {
+		if strings.Contains(string(request), "SET TRANSACTION SNAPSHOT") {
+			joining.Store(true)
+		}
+		return tcpproxy.Forward
+	})
 	var second source.Reader
 	go func() {
 		second, err = s.Open(t.Context(), ranges[1])
 		opened <- err
 	}()
-	eventually(t, func() bool { return db.client(waiting) == "2" })
+	eventually(t, joining.Load)
+
 	last := slices.Max(s.drain(first))
 	check(t, <-opened)
 	equal(t, slices.Min(s.drain(second)), last+1)

@@ -46,8 +46,9 @@ func RunScripts(t *testing.T, p testscript.Params) {
 	testscript.Run(t, p)
 }
 
-// Timeout bounds every wait for an expected event.
-const Timeout = 20 * time.Second
+// Timeout bounds every wait for an expected event. It only ends a test that hangs, so it is far
+// longer than a busy machine needs.
+const Timeout = 3 * time.Minute
 
 // cmdExits runs a command and checks its exit code, or "kill" for SIGKILL: exits 64 clinkctl
 // run.

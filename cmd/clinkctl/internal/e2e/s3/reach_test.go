@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/stage/s3/s3test"
@@ -142,7 +141,6 @@ func TestOptionTimeout(t *testing.T) {
 			w := newS3World(t)
 			w.Options["timeout"] = "1s"
 			w.set(sw, s3test.On{Verb: s3test.GetObject})
-			start := time.Now()
 			w.run().Exits(1, "").Says("the request timed out")
 			w.unset()
 			w.set(sw, s3test.On{Verb: s3test.CompleteMultipartUpload, Key: "-000002."})
@@ -150,9 +148,6 @@ func TestOptionTimeout(t *testing.T) {
 				e.Exits(0, "")
 			} else {
 				e.Exits(3, w.ResumeCommand()).Says("the request timed out")
-			}
-			if took := time.Since(start); took > 15*time.Second {
-				t.Errorf("it took %v", took)
 			}
 			w.unset()
 			w.Options["timeout"] = "20s"

@@ -46,6 +46,7 @@ archives:
       - {src: README.md, info: *file}
       - {src: CHANGELOG.md, info: *file}
       - {src: CONTRIBUTING.md, info: *file}
+      - {src: SECURITY.md, info: *file}
       - {src: ARCHITECTURE.md, info: *file}
       - {src: docs, info: *file}
       - {src: model/README.md, info: *file}
@@ -90,6 +91,7 @@ nfpms:
       - {src: README.md, dst: /usr/share/doc/clinkctl/README.md}
       - {src: CHANGELOG.md, dst: /usr/share/doc/clinkctl/CHANGELOG.md}
       - {src: CONTRIBUTING.md, dst: /usr/share/doc/clinkctl/CONTRIBUTING.md}
+      - {src: SECURITY.md, dst: /usr/share/doc/clinkctl/SECURITY.md}
       - {src: ARCHITECTURE.md, dst: /usr/share/doc/clinkctl/ARCHITECTURE.md}
       - {src: LICENSE, dst: /usr/share/doc/clinkctl/LICENSE} # the README links to it
       - {src: .cache/release/docs, dst: /usr/share/doc/clinkctl/docs, type: tree}

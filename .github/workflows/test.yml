@@ -1,0 +1,58 @@
+name: Test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call: # from release.yml
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    # The stages install their servers from Debian 12's packages. The init process reaps the servers
+    # that tests kill.
+    container:
+      image: buildpack-deps:bookworm
+      options: --init --shm-size 1g
+    timeout-minutes: 90 # scripts/test stops itself after 80, and names the slow stage
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the compatibility tests build released commits
+          persist-credentials: false
+      - name: Let the container's user read the checkout
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod # its toolchain line is the version that builds releases
+      - uses: actions/setup-node@v5 # for the Azure emulator
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/clinkctl-test
+            ~/.cache/staticcheck
+            /var/cache/clinkctl-test
+          key: tools-${{ hashFiles('go.mod', 'scripts/services/**', 'scripts/**/*requirements.txt', '**/releases.txt') }}
+      - run: scripts/test all conda
+
+  vulnerabilities:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+          cache: false # this job ends first, and would save a cache without the compiled tests
+      - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...

@@ -12,15 +12,6 @@ if [ "$(id -u)" = 0 ]; then
   cache=/var/cache/clinkctl-test
 fi
 
-# use_conda NAME PACKAGE... installs conda-forge packages and puts them first on the PATH.
-use_conda() {
-  if [ ! -e "$cache/$1/ready" ]; then
-    micromamba create --quiet --yes --prefix "$cache/$1" --override-channels -c conda-forge "${@:2}" >&2
-    touch "$cache/$1/ready"
-  fi
-  PATH=$cache/$1/bin:$PATH
-}
-
 run() { (cd "$data" && "${unprivileged[@]}" "$@") >>"$dir/log" 2>&1; }
 
 spawn() {
@@ -30,7 +21,7 @@ spawn() {
 
 # await COMMAND... retries a command while the latest server is running.
 await() {
-  for _ in $(seq 450); do
+  for _ in $(seq 1500); do
     if "$@" >/dev/null 2>&1; then return; fi
     kill -0 "$(tail -n 1 "$dir/pids")" || break
     sleep 0.2
@@ -85,8 +76,8 @@ main() {
   case $#:${1:-} in
   2:start)
     mkdir -p "$dir"
-    # DIR may be private to root, or too long for a socket path.
-    data=$("${unprivileged[@]}" mktemp -d /tmp/clinkctl-db-XXXXXX)
+    # DIR may be private to root, or too long for a socket path. CLINKCTL_TEST_DATA must be neither.
+    data=$("${unprivileged[@]}" mktemp -d "${CLINKCTL_TEST_DATA:-/tmp}/clinkctl-db-XXXXXX")
     ln -sn "$data" "$dir/data"
     trap 'stop; echo "The server did not start:" >&2; tail -n 50 "$dir/log" >&2' EXIT
     start

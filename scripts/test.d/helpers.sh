@@ -10,48 +10,76 @@ build_tag=slim
 # full_build makes the rest of a stage test the build with every connector, as it is released.
 full_build() { build_tag=disable_grpc_modules; }
 
-# integration ARG... runs tests that use a server or tool, which the test cache cannot track.
-integration() { gotest -count=1 -tags "integration,$build_tag" "$@"; }
+# release_only prints a -skip pattern for each test that release-only.txt lists for the current stage.
+release_only() {
+  [[ ${current_stage:?} =~ ^(default|conda): ]] || return 0
+  awk -v stage="${current_stage#*:}" '
+    /^\[/ { applies = $0 ~ "[[ ]" stage "[] ]" }
+    /^Test/ && applies { gsub("/", "$/^", $1); print "^" $1 "$" }
+  ' scripts/test.d/release-only.txt
+}
+
+# integration [-skip PATTERN] ARG... runs tests that use a server or tool, which the test cache cannot track.
+integration() {
+  local skip
+  skip=$(release_only | paste -sd'|')
+  if [ "$1" = -skip ]; then # go test uses only its last -skip
+    skip=$2${skip:+|$skip}
+    shift 2
+  fi
+  gotest -count=1 -tags "integration,$build_tag" -skip "$skip" "$@"
+}
 
 # integration_long ARG... adds the tests tagged long, and prints the results that they log.
 integration_long() { gotest -count=1 -tags "integration,long,$build_tag" -timeout 3h -v "$@"; }
 
-# start_server NAME DIR starts scripts/services/NAME in DIR, unless it has been started there, and
-# exports its variables.
-start_server() {
-  local variables
-  if [ ! -e "$2.env" ]; then
-    mkdir -p "$2"
-    echo "$1" >"$2.name"
-    need curl
-    need python3
-    variables=$("scripts/services/$1" start "$2")
-    echo "$variables" >"$2.env"
-  fi
-  # shellcheck source=/dev/null
-  . "$2.env"
+disk_tmpdir=${TMPDIR:-/tmp}
+
+# keep_data_in_memory moves the temporary files of tests and servers to /dev/shm, where fsync costs
+# nothing. That must have 8 GiB free, allow programs, and store the extended attributes of versitygw.
+keep_data_in_memory() {
+  python3 - 2>/dev/null <<'END' || return 0
+import os, tempfile
+stat = os.statvfs("/dev/shm")
+assert stat.f_bavail * stat.f_frsize >= 8 << 30 and not stat.f_flag & os.ST_NOEXEC
+with tempfile.TemporaryFile(dir="/dev/shm") as probe:
+    os.setxattr(probe.fileno(), "user.probe", b"1")
+END
+  export TMPDIR=/dev/shm CLINKCTL_TEST_DATA=/dev/shm
 }
+
+# on_disk makes the rest of a stage keep its temporary files on a real file system.
+on_disk() { export TMPDIR=$disk_tmpdir; }
+
+# serve NAME starts scripts/services/NAME and exports its variables. The server stops with the stage.
+serve() {
+  local dir
+  dir=$(mktemp -d "${work:?}/server-XXXXXX")
+  echo "$1" >"$dir.name"
+  need curl
+  need python3
+
+  exclusively "scripts/services/$1" start "$dir" >"$dir.env" # its first start installs it
+  # shellcheck source=/dev/null
+  . "$dir.env"
+}
+
+# serve_postgres starts a PostgreSQL server that allows change capture.
+serve_postgres() { POSTGRES_WAL_LEVEL=logical serve postgres; }
 
 # stop_servers DIR stops the servers that were started directly below DIR.
 stop_servers() {
   local file
   for file in "$1"/server-*.name; do
-    [ ! -e "$file" ] || "scripts/services/$(cat "$file")" stop "${file%.name}" || true
+    [ -e "$file" ] || continue
+    "scripts/services/$(cat "$file")" stop "${file%.name}" || true
+    rm -f "$file"
   done
-}
-
-# serve NAME starts a server for this stage alone.
-serve() { start_server "$1" "$(mktemp -d "${work:?}/server-XXXXXX")"; }
-
-# share NAME uses the server that all stages of this run have in common, with one for each version.
-# A stage that leaves a server stopped or reconfigured, or that reads its files, uses serve instead.
-share() {
-  POSTGRES_WAL_LEVEL=logical start_server "$1" "${temp:?}/server-$1${POSTGRES_VERSION:-}${KAFKA_TRANSACTION_VERSION:-}"
 }
 
 # with_binary SCRIPT ARG... runs a script that checks clinkctl with independent Python readers.
 with_binary() {
   use_python scripts/judges/requirements.txt
-  go build -o "${work:?}/clinkctl" ./cmd/clinkctl
+  go build -tags "$build_tag" -ldflags='-s -w' -o "${work:?}/clinkctl" ./cmd/clinkctl
   "$1" --binary "$work/clinkctl" "${@:2}"
 }

@@ -3,6 +3,21 @@
 
 cache=${CLINKCTL_TEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/clinkctl-test}
 
+# exclusively COMMAND... runs a command or function that may install something, while no other stage
+# does. The command does not inherit the lock's descriptor, because it may leave a server running.
+exclusively() (
+  if [ -z "${CLINKCTL_TEST_HAS_LOCK:-}" ]; then
+    mkdir -p "$cache"
+    exec 9>"$cache/install.lock"
+    flock 9
+  fi
+  (
+    exec 9>&-
+    CLINKCTL_TEST_HAS_LOCK=1 "$@"
+  )
+  exit # as the last command, the subshell above could replace the one that holds the lock
+)
+
 # go_tool PACKAGE@VERSION ARG... runs a Go program at a pinned version.
 go_tool() {
   local name=${1##*/} dir
@@ -13,23 +28,43 @@ go_tool() {
 
 apt_install() {
   local sudo=()
-  [ "$(id -u)" = 0 ] || sudo=(sudo)
+  if [ "$(id -u)" != 0 ]; then
+    sudo=(sudo --non-interactive) # a stage cannot read from the terminal
+    if ! "${sudo[@]}" true; then
+      echo "Installing packages needs a password ($*). Run sudo -v, and repeat the command." >&2
+      return 1
+    fi
+  fi
+
   "${sudo[@]}" apt-get update -qq
   "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends "$@" >/dev/null
 }
 
 # need COMMAND [PACKAGE] installs a Debian package unless the command exists.
-need() { command -v "$1" >/dev/null || apt_install "${2:-$1}"; }
+need() { command -v "$1" >/dev/null || exclusively apt_install "${2:-$1}"; }
+
+# create_venv DIR REQUIREMENTS
+create_venv() {
+  [ ! -e "$1/ready" ] || return 0 # another stage has created it meanwhile
+  python3 -c 'import ensurepip' 2>/dev/null || apt_install python3-venv
+  python3 -m venv --clear "$1"
+  "$1/bin/pip" install --quiet --disable-pip-version-check -r "$2"
+  touch "$1/ready"
+}
 
 # use_python REQUIREMENTS puts a virtual environment with these packages first on the PATH.
 use_python() {
   local venv
   venv=$cache/venv-$(cksum <"$1" | cut -d' ' -f1)
-  if [ ! -e "$venv/ready" ]; then
-    python3 -c 'import ensurepip' 2>/dev/null || apt_install python3-venv
-    python3 -m venv --clear "$venv"
-    "$venv/bin/pip" install --quiet --disable-pip-version-check -r "$1"
-    touch "$venv/ready"
-  fi
+  [ -e "$venv/ready" ] || exclusively create_venv "$venv" "$1"
   export PATH=$venv/bin:$PATH CLINKCTL_TEST_PYTHON=$venv/bin/python
+}
+
+# use_conda NAME PACKAGE... installs conda-forge packages and puts them first on the PATH.
+use_conda() {
+  if [ ! -e "$cache/$1/ready" ]; then
+    micromamba create --quiet --yes --prefix "$cache/$1" --override-channels -c conda-forge "${@:2}" >&2
+    touch "$cache/$1/ready"
+  fi
+  PATH=$cache/$1/bin:$PATH
 }

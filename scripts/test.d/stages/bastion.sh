@@ -3,7 +3,7 @@
 bastion_e2e=./cmd/clinkctl/internal/e2e/bastion
 
 serve_bastion() {
-  share postgres
+  serve_postgres
   MYSQL_BINLOG=full serve mariadb
   serve bastion
 }

@@ -4,7 +4,7 @@
 chains_e2e=(-parallel 6 ./cmd/clinkctl/internal/e2e/chains)
 
 default:chains() {
-  [ -n "${CLINKCTL_TEST_S3:-}" ] || share versitygw
+  [ -n "${CLINKCTL_TEST_S3:-}" ] || serve versitygw
   integration "${chains_e2e[@]}"
 }
 

@@ -3,13 +3,13 @@
 changes_e2e=./cmd/clinkctl/internal/e2e/changes
 
 default:changes() {
-  share postgres
-  share mariadb
-  integration -parallel 4 -skip '^TestBinlog' $changes_e2e
+  serve_postgres
+  serve mariadb
+  integration -skip '^TestBinlog' -parallel 4 $changes_e2e
 }
 
 binlog_suite() {
-  share postgres
+  serve_postgres
   MYSQL_BINLOG=full serve "$1"
   integration -parallel 4 -run '^TestBinlog' $changes_e2e
 }
@@ -33,7 +33,7 @@ long:kill-binlog-mariadb() { binlog_kills mariadb; }
 long:kill-binlog-mysql() { MYSQL_VERSION=8.4 binlog_kills mysql; }
 
 long:application() {
-  POSTGRES_WAL_LEVEL=logical serve postgres
+  serve_postgres
   integration_long -parallel 3 -run '^TestApplication$' $changes_e2e -rounds "${rounds:-120}"
   MYSQL_BINLOG=full serve mariadb
   integration_long -run '^TestBinlogApplication$' $changes_e2e -rounds "${rounds:-120}"
@@ -44,7 +44,7 @@ long:application() {
 long:changes-18() { POSTGRES_VERSION=18 default:changes; }
 
 long:kill-changes() {
-  POSTGRES_WAL_LEVEL=logical serve postgres
+  serve_postgres
   integration_long -run '^TestFaults$' $changes_e2e -faults "${kills:-100}"
 }
 
@@ -52,14 +52,14 @@ long:kill-changes-18() { POSTGRES_VERSION=18 long:kill-changes; }
 
 long:migrations() {
   use_python $changes_e2e/testdata/requirements.txt
-  POSTGRES_WAL_LEVEL=logical serve postgres
+  serve_postgres
   integration_long -run '^TestApplicationHistory$' $changes_e2e -nights "${nights:-1000}"
 }
 
 long:changes-sinks() {
   full_build
   use_python scripts/judges/iceberg-requirements.txt
-  POSTGRES_WAL_LEVEL=logical serve postgres
+  serve_postgres
   serve kafka
   MYSQL_BINLOG=full serve mariadb
   integration_long -run '^TestTo|^TestBinlogMirrorFlag$/iceberg' $changes_e2e

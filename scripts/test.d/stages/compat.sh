@@ -25,7 +25,6 @@ long:api() {
 }
 
 default:compat() {
-  gotest -tags slim $compat
-  gotest -run '^Test(Iceberg|Interface)' $compat # which cover the connectors that slim omits
+  gotest -parallel 4 $compat
   gotest -run '^TestReplay$' ./cmd/clinkctl/internal/temporal
 }

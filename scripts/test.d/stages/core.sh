@@ -1,14 +1,30 @@
 # shellcheck shell=bash
 
-default:quick() {
+check_format() {
   if gofmt -l . | grep .; then
     echo "Run gofmt -w on these files." >&2
     return 1
   fi
+}
+
+# Compiling first also keeps the stages that run at once from compiling the same packages.
+default:build() {
+  export GOGC=400 # as in gotest
+  check_format
+  go build ./...
+  go build -tags slim ./cmd/...
+}
+
+default:quick() {
+  is_selected default:build || check_format
+
   # The stages compat, s3 and webhdfs run these slower suites in full.
   local packages others='/(compat|(e2e|stage)/(s3|webhdfs)(/.*)?)$'
-  # In a full run, the stage unit runs these without -short.
-  [ -z "${background:-}" ] || others+='|/clinkctl/((pipeline|format)(/.*)?|publish|runstate|columnar)$'
+  if is_selected default:unit; then others+='|/clinkctl/((pipeline|format)(/.*)?|publish|runstate|columnar)$'; fi
+  if is_selected default:cli; then others+='|/internal/(allowlist|cli|production)$'; fi
+  if is_selected default:chains; then others+='|/e2e/chains$'; fi
+  if is_selected default:file; then others+='|/(stage/file|runstate/vfs)$'; else on_disk; fi
+
   mapfile -t packages < <(go list -e -tags slim ./... | grep -vE "$others")
   gotest -short -tags slim "${packages[@]}"
 }
@@ -28,32 +44,18 @@ log_races() {
   export CGO_ENABLED=1 GORACE="log_path=${work:?}/race atexit_sleep_ms=0"
 }
 
-# race_postgres PATTERN runs the matching tests of PostgreSQL.
-race_postgres() {
-  local status=0 e2e=./cmd/clinkctl/internal/e2e
-  log_races
-  share postgres
-  share mariadb # the second mirror of change capture
-  integration -race -parallel 4 -run "$1" -skip '^TestUpgrade|^TestBinlog' $e2e/changes || status=1
-  serve pgbouncer
-  integration -race -run "^TestPostgres.*($1)" $e2e/databases || status=1
-  share postgres-sink
-  serve pgbouncer
-  integration -race -run "$1" -skip '^TestUpgrade' $e2e/pgsink || status=1
-  if cat "$work"/race.* 2>/dev/null; then status=1; fi
-  return $status
-}
-
-# The tests of connection pools, joint loads, parallel reads and the log's reader.
-default:race-postgres() {
-  race_postgres 'Connections|Ranges|Dump|DoesNotDeadlock|TestSet|TestMirrorByUpserts|TestFromDatabase|EveryKindOfChange|Backlog|OpenTransaction'
-}
-
 default:unit() { gotest ./pipeline/... ./publish ./runstate ./format/... ./columnar; }
 
 default:model() { go test -C model -json ./... | go run ./scripts/gotest; }
 
 long:unit() { gotest -tags long -timeout 1h ./...; }
+
+# Runs `go test ./...` on a clone of HEAD as a newcomer does: with no flags, and with Go's own timeout.
+long:go-test() {
+  git clone --quiet . "${work:?}/clone"
+  cd "$work/clone" || return
+  env -u CGO_ENABLED GOFLAGS=-count=1 GOMAXPROCS=2 go test ./...
+}
 
 long:race() {
   need gcc build-essential
@@ -62,12 +64,25 @@ long:race() {
   gotest -race -short -timeout 1h -tags slim ./cmd/... # each start of the full build would take most of a second
 }
 
-long:race-postgres() { race_postgres '.*'; }
+long:race-postgres() {
+  local status=0 e2e=./cmd/clinkctl/internal/e2e
+  log_races
+  serve_postgres
+  serve mariadb # the second mirror of change capture
+  integration -skip '^TestUpgrade|^TestBinlog' -race -timeout 1h -parallel 4 $e2e/changes || status=1
+  serve pgbouncer
+  integration -race -run '^TestPostgres' $e2e/databases || status=1
+  serve postgres-sink
+  serve pgbouncer
+  integration -skip '^TestUpgrade' -race $e2e/pgsink || status=1
+  if cat "$work"/race.* 2>/dev/null; then status=1; fi
+  return $status
+}
 
 long:race-mysql() {
   local status=0 e2e=./cmd/clinkctl/internal/e2e
   log_races
-  share postgres
+  serve_postgres
   MYSQL_BINLOG=full MYSQL_VERSION=8.4 serve mysql
   integration -race -timeout 1h -parallel 4 -run '^TestBinlog' $e2e/changes || status=1
   integration -race -timeout 1h -parallel 4 -run '^Test(MySQL|Postgres)' $e2e/upserts || status=1

@@ -4,7 +4,7 @@ databases_e2e=./cmd/clinkctl/internal/e2e/databases
 database_sources=./pipeline/source/internal/sqldb
 
 default:postgres() {
-  share postgres
+  serve_postgres
   serve pgbouncer
   integration -run '^TestPostgres' $databases_e2e $database_sources
 }
@@ -15,8 +15,8 @@ mysql_suite() {
 }
 
 default:mariadb() {
-  share postgres # the source of one test
-  share mariadb
+  serve_postgres # the source of one test
+  serve mariadb
   integration -run '^TestMySQL|FromPostgresToMySQL$' $databases_e2e $database_sources
 }
 

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 
 default:formats() {
+  on_disk
   if [ -n "${CLINKCTL_TEST_PARQUET_CORPUS:-}" ]; then
     gotest -count=1 -tags corpus -run Corpus ./format/parquet
   else
@@ -8,9 +9,11 @@ default:formats() {
   fi
   need zstd
   gotest -count=1 -tags integration -run Libzstd ./format/parquet/...
-  with_binary scripts/judges/readers
+  with_binary scripts/judges/readers --rows 4000
   with_binary scripts/judges/values
 }
+
+long:readers() { with_binary scripts/judges/readers; }
 
 long:values() { with_binary scripts/judges/values --all --table; }
 

@@ -4,12 +4,12 @@ hdfs_e2e=./cmd/clinkctl/internal/e2e/hdfs
 webhdfs_e2e=./cmd/clinkctl/internal/e2e/webhdfs
 
 default:hdfs() {
-  [ -n "${CLINKCTL_TEST_HDFS:-}" ] || share hdfs
+  [ -n "${CLINKCTL_TEST_HDFS:-}" ] || serve hdfs
   integration -parallel 8 ./stage/hdfs $hdfs_e2e
 }
 
 default:webhdfs() {
-  [ -n "${CLINKCTL_TEST_WEBHDFS:-}" ] || share hdfs
+  [ -n "${CLINKCTL_TEST_WEBHDFS:-}" ] || serve hdfs
   integration -parallel 8 ./stage/webhdfs/... $webhdfs_e2e
 }
 

@@ -6,13 +6,13 @@ serve_iceberg() {
   full_build
   use_python scripts/judges/iceberg-requirements.txt
   serve iceberg
-  share versitygw
+  serve versitygw
 }
 
 default:iceberg() {
   serve_iceberg
   integration -skip '^Test(KilledMaintenance|Bucket)$' ./stage/iceberg $iceberg_e2e
-  share postgres
+  serve_postgres
   integration -parallel 4 -run '^TestIceberg(Mirror|MirrorUpgrade|MirrorStaysSmall|MirrorPrunes|Migrations|Keys|Postpones.*|LostTable|ChangedMirror|Restored.*|Damaged.*)$|^TestMirror(Flag|Owner.*)$/iceberg' ./cmd/clinkctl/internal/e2e/changes
 }
 
@@ -25,7 +25,7 @@ serve_table_bucket() {
 conda:table-bucket() {
   serve_table_bucket
   integration -run '^Test(Bucket|UpsertKills)$' $iceberg_e2e -table-bucket -kills 1
-  share postgres
+  serve_postgres
   integration -run '^TestMirrorInTableBucket$' ./cmd/clinkctl/internal/e2e/changes
 }
 
@@ -38,7 +38,7 @@ long:kill-table-bucket() {
 long:growth-iceberg() {
   full_build
   use_python scripts/judges/iceberg-requirements.txt
-  share postgres
+  serve_postgres
   integration_long -run '^TestIcebergGrowth$' ./cmd/clinkctl/internal/e2e/changes -growth-runs "${runs:-2000}"
 }
 

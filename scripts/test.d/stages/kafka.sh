@@ -3,7 +3,7 @@
 kafka_e2e=./cmd/clinkctl/internal/e2e/kafka
 
 default:kafka() {
-  share kafka
+  serve kafka
   integration -parallel 4 $kafka_e2e
 }
 

@@ -31,8 +31,14 @@ default:lint-scripts() {
   use_python scripts/test.d/lint-requirements.txt
   ruff check --no-cache "${python[@]}"
   for file in "${typed[@]}"; do # separately, because scripts may share a module name
-    mypy --disallow-untyped-defs --ignore-missing-imports --follow-imports silent --cache-dir "${work:?}" "$file"
+    mypy --disallow-untyped-defs --ignore-missing-imports --follow-imports silent --cache-dir "${cache:?}/mypy" "$file"
   done
+}
+
+conda:lint-workflows() {
+  need shellcheck # for their scripts
+  use_conda actionlint-1.7.12 actionlint=1.7.12
+  actionlint .github/workflows/*.yml configs/github/*.yml
 }
 
 default:licenses() { scripts/release licenses >/dev/null; }

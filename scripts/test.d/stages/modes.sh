@@ -3,7 +3,7 @@
 # mode_cells ARG... runs the selected columns of docs/reference/modes.md. Each captures changes from PostgreSQL.
 mode_cells() {
   full_build
-  POSTGRES_WAL_LEVEL=logical serve postgres
+  serve_postgres
   integration_long -parallel 4 ./cmd/clinkctl/internal/e2e/modes "$@"
 }
 

@@ -18,7 +18,7 @@ long:history() {
 # Storage, memory and CPU time of four kinds of job after 100 and $runs runs. Never fails on time.
 long:growth() {
   need /usr/bin/time time
-  POSTGRES_WAL_LEVEL=logical serve postgres
+  serve_postgres
   go build -o "${work:?}/clinkctl" ./cmd/clinkctl
   integration_long ./cmd/clinkctl/internal/e2e/growth -binary "$work/clinkctl" -runs "${runs:-10000}"
 }

@@ -3,7 +3,7 @@
 pgsink_e2e=./cmd/clinkctl/internal/e2e/pgsink
 
 default:postgres-sink() {
-  share postgres-sink
+  serve postgres-sink
   serve pgbouncer
   integration $pgsink_e2e
 }

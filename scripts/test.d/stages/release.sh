@@ -22,6 +22,15 @@ release:sweep() { # every single fault, but only a second sample of the pairs of
 release:twins() { schemas=40 long:twins; }
 release:two() { times=30 long:two; }
 
+# Each stage of CI that uses a server is also a long stage, complete-NAME. In that tier, it includes the
+# tests of release-only.txt and upgrades from every release.
+define_complete_stages() {
+  local stage serverless=':(api|build|cli|compat|file|formats|licenses|lint.*|model|pgp|quick|race|unit|xlsx)$'
+  for stage in $(compgen -A function | grep -E '^(default|conda):' | grep -vE "$serverless"); do
+    eval "long:complete-${stage#*:}() { $stage; }"
+  done
+}
+
 define_release_stages() {
   local qualifying stage
   qualifying=$(for stage in $(compgen -A function qualify:); do declare -f "$stage"; done | grep -o 'long:[a-z0-9-]*')

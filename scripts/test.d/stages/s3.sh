@@ -3,7 +3,7 @@
 s3_e2e=./cmd/clinkctl/internal/e2e/s3
 
 default:s3() {
-  [ -n "${CLINKCTL_TEST_S3:-}" ] || share versitygw
+  [ -n "${CLINKCTL_TEST_S3:-}" ] || serve versitygw
   integration ./stage/s3/... ./runstate/objects/... $s3_e2e
 }
 

@@ -5,11 +5,11 @@ sftp_e2e=./cmd/clinkctl/internal/e2e/sftp
 default:sftp() {
   need gpg gnupg
   serve sftp
-  integration -parallel 8 -skip '^TestConformance$/^(rclone|ProFTPD)$|^TestKillFixedName$' ./stage/sftp $sftp_e2e
+  integration -skip '^TestConformance$/^(rclone|ProFTPD)$|^TestKillFixedName$' -parallel 8 ./stage/sftp $sftp_e2e
 }
 
 default:verdicts() {
-  share postgres
+  serve_postgres
   serve sftp
   integration -parallel 4 ./cmd/clinkctl/internal/e2e/verdicts
 }

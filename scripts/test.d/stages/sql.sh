@@ -3,9 +3,8 @@
 sql_e2e=./cmd/clinkctl/internal/e2e/sql
 
 default:sql() {
-  full_build
   use_python scripts/test.d/duckdb-requirements.txt
-  share postgres
+  serve_postgres
   integration -run '^TestDuckDB' $sql_e2e ./pipeline/internal/expr/transform
 }
 

@@ -5,9 +5,9 @@ temporal_e2e=./cmd/clinkctl/internal/e2e/temporal
 conda:temporal() {
   full_build
   serve temporal
-  share versitygw
-  share postgres-sink
-  share kafka
+  serve versitygw
+  serve postgres-sink
+  serve kafka
   serve bastion
   use_python scripts/judges/iceberg-requirements.txt
   ICEBERG_S3=1 serve iceberg

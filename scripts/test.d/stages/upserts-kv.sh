@@ -2,7 +2,7 @@
 
 default:redis() { upsert_suite redis TestRedis; }
 default:cassandra() {
-  serve cassandra # no other stage needs it, and it is never idle
+  serve cassandra
   integration -parallel 6 -run ^TestCassandra ./cmd/clinkctl/internal/e2e/upserts
   integration ./stage/cassandra
 }

@@ -2,7 +2,7 @@
 
 # upsert_suite SERVICE TEST runs a connector's tests. They mostly wait, so many run at once.
 upsert_suite() {
-  share "$1"
+  serve "$1"
   integration -parallel 6 -run "^$2" ./cmd/clinkctl/internal/e2e/upserts
 }
 
@@ -17,10 +17,14 @@ default:upsert-mariadb() {
   upsert_suite mariadb 'Test(MySQL|MariaDB)'
   integration ./stage/mysql
 }
-conda:upsert-mysql() {
+
+upsert_mysql() {
   upsert_suite mysql TestMySQL
   integration ./stage/mysql
 }
+
+conda:upsert-mysql() { MYSQL_VERSION=8.4 upsert_mysql; }
+long:upsert-mysql-9() { upsert_mysql; }
 
 long:kill-upsert-postgres() { upsert_kills postgres TestPostgres; }
 long:kill-upsert-mariadb() { upsert_kills mariadb 'TestMySQL(Replaces|AtomicAppends)?'; }

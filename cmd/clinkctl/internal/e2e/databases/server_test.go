@@ -44,6 +44,7 @@ func (db *database) client(query string) string {
 		cmd = exec.Command(server(db.T, "POSTGRES_CLIENT"), "-XAt", "-F\t", "-d", db.url, "-c", query)
 	case "mysql":
 		cmd = exec.Command(server(db.T, "MYSQL_CLIENT"), "--no-defaults", "-BNr", "-uroot", "--default-character-set=utf8mb4",
+			"--ssl-ca="+server(db.T, "MYSQL_DIR")+"/ca.pem", // loading the system's certificates takes longer than a query
 			"-S", server(db.T, "MYSQL_DIR")+"/primary.sock", db.name, "-e", "SET time_zone = '+00:00'; "+query)
 	default:
 		cmd = exec.Command("sqlite3", "-tabs", strings.TrimPrefix(db.url, "sqlite://"), query)

@@ -1,9 +1,10 @@
 package harness
 
 import (
+	"os"
 	"os/exec"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/compat"
@@ -21,9 +22,6 @@ const (
 	Full Build = ""
 )
 
-// building keeps parallel tests from compiling the same release twice.
-var building sync.Mutex
-
 // The commits of the releases that can export to servers.
 const (
 	Version020 = "641c604"
@@ -33,7 +31,8 @@ const (
 )
 
 // EachRelease runs a test for each release that can export to servers. The binaries are built from
-// the Git history on first use, and cached.
+// the Git history on first use, and cached. With CLINKCTL_TEST_LATEST_RELEASE_ONLY, which CI sets,
+// it runs the test only for the latest release.
 func EachRelease(t *testing.T, build Build, test func(*testing.T, Release)) {
 	EachReleaseSince(t, Version020, build, test)
 }
@@ -49,14 +48,23 @@ func OnlyRelease(t *testing.T, commit string, build Build, test func(*testing.T,
 }
 
 func runReleases(t *testing.T, commits []string, build Build, test func(*testing.T, Release)) {
+	all := compat.Releases()
+	latest := all[len(all)-1]
+	latestOnly := os.Getenv("CLINKCTL_TEST_LATEST_RELEASE_ONLY") != ""
+	if latestOnly && slices.Contains(commits, latest) {
+		commits = []string{latest}
+	}
+
 	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
+			if latestOnly && commit != latest {
+				t.Skip("needs an earlier release; list this test in scripts/test.d/release-only.txt")
+			}
+
 			var stderr strings.Builder
 			cmd := exec.Command("../../../../../scripts/compat-binary", commit, string(build))
 			cmd.Stderr = &stderr
-			building.Lock()
 			path, err := cmd.Output()
-			building.Unlock()
 			if err != nil {
 				t.Fatalf("build release %s: %v\n%s", commit, err, &stderr)
 			}

@@ -16,6 +16,7 @@ func mysql(t *testing.T) sqlServer {
 		return "mysql://clink:" + password + "@" + address + "/" + schema + "?ssl-mode=DISABLED"
 	}}
 	return newSQLServer(t, at, schema, "USE ", service(t, "MYSQL_CLIENT"), "--no-defaults", "-uroot", "-S", service(t, "MYSQL_DIR")+"/primary.sock",
+		"--ssl-ca="+service(t, "MYSQL_DIR")+"/ca.pem", // loading the system's certificates takes longer than a query
 		"--default-character-set=utf8mb4", "-NBre")
 }
 

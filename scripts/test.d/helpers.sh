@@ -33,23 +33,13 @@ integration() {
 # integration_long ARG... adds the tests tagged long, and prints the results that they log.
 integration_long() { gotest -count=1 -tags "integration,long,$build_tag" -timeout 3h -v "$@"; }
 
-disk_tmpdir=${TMPDIR:-/tmp}
-
-# keep_data_in_memory moves the temporary files of tests and servers to /dev/shm, where fsync costs
-# nothing. That must have 8 GiB free, allow programs, and store the extended attributes of versitygw.
-keep_data_in_memory() {
-  python3 - 2>/dev/null <<'END' || return 0
-import os, tempfile
-stat = os.statvfs("/dev/shm")
-assert stat.f_bavail * stat.f_frsize >= 8 << 30 and not stat.f_flag & os.ST_NOEXEC
-with tempfile.TemporaryFile(dir="/dev/shm") as probe:
-    os.setxattr(probe.fileno(), "user.probe", b"1")
-END
-  export TMPDIR=/dev/shm CLINKCTL_TEST_DATA=/dev/shm
+# keep_databases_in_memory moves the data of database servers to /dev/shm, if that has 8 GiB free.
+# The tests' own files stay on disk, because clinkctl treats a destination in memory differently.
+keep_databases_in_memory() {
+  local free_kib
+  free_kib=$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $4 }') || return 0
+  if [ "$free_kib" -ge $((8 << 20)) ]; then export CLINKCTL_TEST_DATA=/dev/shm; fi
 }
-
-# on_disk makes the rest of a stage keep its temporary files on a real file system.
-on_disk() { export TMPDIR=$disk_tmpdir; }
 
 # serve NAME starts scripts/services/NAME and exports its variables. The server stops with the stage.
 serve() {

@@ -13,6 +13,5 @@ default:cli() {
   integration -run '^TestDocumentedCommandsWithTools$' ./cmd/clinkctl/internal/e2e/local
   gotest -short ./cmd/clinkctl/internal/{allowlist,cli,production} # with the connectors that the quick tier leaves out
 
-  on_disk # the crash demo needs the time of its writes to kill the export
   scripts/quickstart-check "${work:?}"
 }

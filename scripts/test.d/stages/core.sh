@@ -11,8 +11,8 @@ check_format() {
 default:build() {
   export GOGC=400 # as in gotest
   check_format
-  go build ./...
-  go build -tags slim ./cmd/...
+  go list -export ./... >/dev/null # go build would also link every program
+  go list -export -tags slim ./cmd/clinkctl/... >/dev/null
 }
 
 default:quick() {
@@ -23,7 +23,7 @@ default:quick() {
   if is_selected default:unit; then others+='|/clinkctl/((pipeline|format)(/.*)?|publish|runstate|columnar)$'; fi
   if is_selected default:cli; then others+='|/internal/(allowlist|cli|production)$'; fi
   if is_selected default:chains; then others+='|/e2e/chains$'; fi
-  if is_selected default:file; then others+='|/(stage/file|runstate/vfs)$'; else on_disk; fi
+  if is_selected default:file; then others+='|/(stage/file|runstate/vfs)$'; fi
 
   mapfile -t packages < <(go list -e -tags slim ./... | grep -vE "$others")
   gotest -short -tags slim "${packages[@]}"

@@ -8,7 +8,6 @@ kill_loop() {
 }
 
 default:file() {
-  on_disk
   gotest -short ./stage/file ./runstate/vfs
   use_python scripts/judges/requirements.txt
   python scripts/oracle selftest

@@ -1,7 +1,6 @@
 # shellcheck shell=bash
 
 default:formats() {
-  on_disk
   if [ -n "${CLINKCTL_TEST_PARQUET_CORPUS:-}" ]; then
     gotest -count=1 -tags corpus -run Corpus ./format/parquet
   else

@@ -182,9 +182,14 @@ func (j *job) run(flags ...string) harness.Result {
 // sync runs the job, and checks its destinations.
 func (j *job) sync(flags ...string) harness.Result {
 	j.T.Helper()
-	if j.synced && j.hasMirror() && len(flags) == 0 { // the changes since then are no difference
+
+	// The changes since the last run must not count as differences. Checking that costs as much as a
+	// run, so CI leaves it to the tests of verify.
+	canVerify := j.synced && j.hasMirror() && len(flags) == 0
+	if canVerify && !harness.Brief() {
 		j.verify().Exits(0, "")
 	}
+
 	r := j.run(flags...).Exits(0, "")
 	j.assertEqual()
 	j.synced = true

@@ -25,6 +25,9 @@ import (
 // Long is the -long flag, which widens fault sweeps.
 var Long = flag.Bool("long", false, "inject a fault at every request, not at a sample")
 
+// Brief reports whether the tests run in a stage of CI, which leaves repetitions to the long stages.
+func Brief() bool { return os.Getenv("CLINKCTL_TEST_BRIEF") != "" }
+
 // Main is the body of a suite's TestMain. It puts clinkctl, clinkctl-faulty, clinkctl-clock and the
 // given programs on the PATH.
 func Main(m *testing.M, programs map[string]func()) {

@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -31,8 +30,7 @@ const (
 )
 
 // EachRelease runs a test for each release that can export to servers. The binaries are built from
-// the Git history on first use, and cached. With CLINKCTL_TEST_LATEST_RELEASE_ONLY, which CI sets,
-// it runs the test only for the latest release.
+// the Git history on first use, and cached. If Brief, it uses only the latest release.
 func EachRelease(t *testing.T, build Build, test func(*testing.T, Release)) {
 	EachReleaseSince(t, Version020, build, test)
 }
@@ -50,14 +48,13 @@ func OnlyRelease(t *testing.T, commit string, build Build, test func(*testing.T,
 func runReleases(t *testing.T, commits []string, build Build, test func(*testing.T, Release)) {
 	all := compat.Releases()
 	latest := all[len(all)-1]
-	latestOnly := os.Getenv("CLINKCTL_TEST_LATEST_RELEASE_ONLY") != ""
-	if latestOnly && slices.Contains(commits, latest) {
+	if Brief() && slices.Contains(commits, latest) {
 		commits = []string{latest}
 	}
 
 	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
-			if latestOnly && commit != latest {
+			if Brief() && commit != latest {
 				t.Skip("needs an earlier release; list this test in scripts/test.d/release-only.txt")
 			}
 

@@ -37,6 +37,7 @@ func RunScripts(t *testing.T, p testscript.Params) {
 		env.Setenv("CLINKCTL_STATE", filepath.Join(env.WorkDir, "state"))
 		env.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 		env.Setenv("GORACE", os.Getenv("GORACE")+" atexit_sleep_ms=0") // or the race detector delays every exit by a second
+		env.Setenv("GOGC", "400")                                      // as the real binary sets it for its start
 		env.Values[processKey{}] = map[string]*Process{}
 		if setup == nil {
 			return nil

@@ -58,6 +58,7 @@ stop_stages() {
   for group in "${!running_names[@]}"; do
     kill -TERM -- "-$group" 2>/dev/null || true
     wait "$group" 2>/dev/null || true
+    kill -KILL -- "-$group" 2>/dev/null || true # a worker would first finish its tasks
     report_stage "$group" STOP
   done
 

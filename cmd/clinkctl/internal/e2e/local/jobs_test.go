@@ -17,17 +17,22 @@ import (
 // TestJobs runs the examples in configs/ from their crontab lines, through crashes and retries.
 // In these scripts clinkctl injects the faults in $FAULTS.
 func TestJobs(t *testing.T) {
+	// This precedes the parallel scripts. A process that one of them forks would inherit the open
+	// file, and executing it would then fail with "text file busy".
+	bin := t.TempDir()
+	if err := os.WriteFile(filepath.Join(bin, "clinkctl"), []byte("#!/bin/sh\nexec clinkctl-faulty \"$@\"\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+
 	harness.RunScripts(t, testscript.Params{
 		Dir: "testdata/jobs",
 		Setup: func(env *testscript.Env) error {
-			bin := filepath.Join(env.WorkDir, ".tmp", "bin")
 			for k, v := range map[string]string{"HOME": env.WorkDir, "DIR": env.WorkDir, "CLINKCTL_STATE": filepath.Join(env.WorkDir, "state"),
 				"GORACE": "atexit_sleep_ms=0", "PATH": bin + string(os.PathListSeparator) + env.Getenv("PATH")} {
 				env.Setenv(k, v)
 			}
 			keys := []string{"1", "2", "3", "k", "p1", "s2", "s4", "2026-11-28"} // used with nightly.yaml
-			return errors.Join(copyExamples(env.WorkDir, keys...), os.MkdirAll(bin, 0o755),
-				os.WriteFile(filepath.Join(bin, "clinkctl"), []byte("#!/bin/sh\nexec clinkctl-faulty \"$@\"\n"), 0o755))
+			return copyExamples(env.WorkDir, keys...)
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"cron": cmdCron,

@@ -166,12 +166,13 @@ func cursors(db *database) {
 
 // SQLite has no clock of its own, so the wait that all databases share can run in simulated time.
 func TestSQLiteCursorsWaitTogether(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const lag = 10 * time.Second
-		db := newSQLite(t)
-		db.create("a", "b", "c")
-		db.adjust = withCursor(lag, map[string]string{"a": "", "b": "", "c": ""})
+	const lag = 10 * time.Second
+	db := newSQLite(t)
+	db.create("a", "b", "c")
+	db.adjust = withCursor(lag, map[string]string{"a": "", "b": "", "c": ""})
 
+	synctest.Test(t, func(t *testing.T) {
+		db.T = t // so that the export is opened and closed in simulated time
 		began := time.Now()
 		db.list("*").begin()
 		db.equal(time.Since(began), lag)

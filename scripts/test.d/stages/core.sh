@@ -20,7 +20,7 @@ default:quick() {
 
   # The stages compat, s3 and webhdfs run these slower suites in full.
   local packages others='/(compat|(e2e|stage)/(s3|webhdfs)(/.*)?)$'
-  if is_selected default:unit; then others+='|/clinkctl/((pipeline|format)(/.*)?|publish|runstate|columnar)$'; fi
+  if is_selected default:unit; then others+='|/clinkctl/(pipeline(/.*)?|publish)$'; fi
   if is_selected default:cli; then others+='|/internal/(allowlist|cli|production)$'; fi
   if is_selected default:chains; then others+='|/e2e/chains$'; fi
   if is_selected default:file; then others+='|/(stage/file|runstate/vfs)$'; fi
@@ -44,7 +44,8 @@ log_races() {
   export CGO_ENABLED=1 GORACE="log_path=${work:?}/race atexit_sleep_ms=0"
 }
 
-default:unit() { gotest ./pipeline/... ./publish ./runstate ./format/... ./columnar; }
+# The coordinator's rules get wider sweeps than those of the stage quick. --long unit widens all.
+default:unit() { gotest ./pipeline/... ./publish; }
 
 default:model() { go test -C model -json ./... | go run ./scripts/gotest; }
 
@@ -68,9 +69,9 @@ long:race-postgres() {
   local status=0 e2e=./cmd/clinkctl/internal/e2e
   log_races
   serve_postgres
+  serve pgbouncer
   serve mariadb # the second mirror of change capture
   integration -skip '^TestUpgrade|^TestBinlog' -race -timeout 1h -parallel 4 $e2e/changes || status=1
-  serve pgbouncer
   integration -race -run '^TestPostgres' $e2e/databases || status=1
   serve postgres-sink
   serve pgbouncer

@@ -52,7 +52,7 @@ func (w *workspace) requireRange(got []string, low, high int) {
 func finishing(t *testing.T, release, name string, ways map[string]string, test func(w *workspace, finish string)) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
-		for way, args := range ways {
+		for way, args := range waysFor(release, ways) {
 			t.Run(way, func(t *testing.T) { test(restore(t, release, name), args) })
 		}
 	})

@@ -145,16 +145,19 @@ func TestStoredRuns(t *testing.T) {
 		for _, f := range fixtures {
 			t.Run(f.name, func(t *testing.T) {
 				t.Parallel()
-				t.Run("resume", func(t *testing.T) {
-					w := restore(t, release, f.name)
-					w.requireExport("journal check "+w.runID()+f.stateFlag(), "resume"+f.stateFlag(), "status --check"+f.stateFlag())
-				})
-				t.Run("retry", func(t *testing.T) { restore(t, release, f.name).requireExport(f.runArgs(), f.runArgs()) })
-				if f.key != "" && f.phase != undecided {
-					t.Run("retry with lost state", func(t *testing.T) {
-						restore(t, release, f.name).requireExport("run orders.yaml --state new-state --key " + f.key)
-					})
+				ways := map[string]func(*workspace){
+					"resume": func(w *workspace) {
+						w.requireExport("journal check "+w.runID()+f.stateFlag(), "resume"+f.stateFlag(), "status --check"+f.stateFlag())
+					},
+					"retry": func(w *workspace) { w.requireExport(f.runArgs(), f.runArgs()) },
 				}
+				if f.key != "" && f.phase != undecided {
+					ways["retry with lost state"] = func(w *workspace) { w.requireExport(retryWithLostState) }
+				}
+				for name, way := range waysFor(release, ways) {
+					t.Run(name, func(t *testing.T) { way(restore(t, release, f.name)) })
+				}
+
 				if f.phase == undecided {
 					t.Run("abandon", func(t *testing.T) {
 						w := restore(t, release, f.name)

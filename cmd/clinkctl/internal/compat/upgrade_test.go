@@ -67,7 +67,8 @@ func TestUpgradeRebuildsLostFiles(t *testing.T) {
 	eachRelease(t, first, func(t *testing.T, release string) {
 		for _, f := range fixtures {
 			// On S3, resume first waits to rule out a late completion.
-			if f.phase != halfPublished || testing.Short() && f.state == s3State {
+			includesS3 := *long || !testing.Short() && len(Since(release)) == 1
+			if f.phase != halfPublished || f.state == s3State && !includesS3 {
 				continue
 			}
 			t.Run(f.name, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,6 +23,7 @@ import (
 
 var (
 	recording      = flag.String("record", "", "record the test data of this release")
+	long           = flag.Bool("long", false, "continue the fixtures of every release in every way")
 	releasedBinary = flag.String("binary", "", "the binary of the release to record")
 )
 
@@ -45,6 +47,19 @@ func eachRelease(t *testing.T, since string, test func(t *testing.T, release str
 	for _, release := range Since(since) {
 		t.Run(release, func(t *testing.T) { test(t, release) })
 	}
+}
+
+// waysFor chooses among the ways to continue a fixture: all for the latest release or with -long, and
+// otherwise one, so that the suite grows little with each release. Releases take turns at the ways.
+func waysFor[T any](release string, ways map[string]T) map[string]T {
+	age := len(Since(release)) - 1
+	if age == 0 || *long {
+		return ways
+	}
+
+	names := slices.Sorted(maps.Keys(ways))
+	chosen := names[age%len(names)]
+	return map[string]T{chosen: ways[chosen]}
 }
 
 var buildDir string

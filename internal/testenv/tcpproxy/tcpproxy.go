@@ -1,4 +1,5 @@
-// Package tcpproxy is a loopback TCP proxy that loses chosen requests or replies, for tests.
+// Package tcpproxy is a loopback TCP proxy for tests. It delays and counts traffic, loses chosen
+// requests or replies, and fails like a real network.
 package tcpproxy
 
 import (
@@ -7,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 // Action is what happens to a request.
@@ -23,6 +25,21 @@ const (
 type Proxy struct {
 	Addr string // where it listens
 	rule atomic.Pointer[func([]byte) Action]
+
+	roundTrip atomic.Int64 // a time.Duration
+
+	mu      sync.Mutex
+	open    map[*link]bool
+	counts  Counts
+	refuses bool
+	pending *plannedFault
+}
+
+// Counts describes the traffic so far.
+type Counts struct {
+	Connections, Peak int // in all, and open at once
+	Requests          int // reads from clients
+	Bytes             int // in both directions
 }
 
 // Start listens on listen, such as "127.0.0.1:0", until the test ends.
@@ -38,7 +55,7 @@ func StartRouter(t testing.TB, listen string, route func() (server string)) *Pro
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Proxy{Addr: l.Addr().String()}
+	p := &Proxy{Addr: l.Addr().String(), open: map[*link]bool{}}
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -71,17 +88,40 @@ func (p *Proxy) Once(action Action, match func(request []byte) bool) (fired func
 	return done.Load
 }
 
+// Delay sets the round-trip time of new connections.
+func (p *Proxy) Delay(roundTrip time.Duration) { p.roundTrip.Store(int64(roundTrip)) }
+
+// Counts returns the traffic so far.
+func (p *Proxy) Counts() Counts {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.counts
+}
+
 func (p *Proxy) serve(ctx context.Context, client net.Conn, address string) {
 	defer client.Close()
 	server, err := net.Dial("tcp", address)
 	if err != nil {
 		return
 	}
-	defer context.AfterFunc(ctx, func() { server.Close() })()
+
+	l := &link{client: client.(*net.TCPConn), server: server.(*net.TCPConn), delay: time.Duration(p.roundTrip.Load()) / 2}
+	defer l.close()
+	defer context.AfterFunc(ctx, l.close)()
+	if !p.admit(l) {
+		return
+	}
+
 	var dropReply atomic.Bool
 	var wg sync.WaitGroup
-	wg.Go(func() { relay(client, server, func([]byte) bool { return !dropReply.Load() }) })
-	relay(server, client, func(request []byte) bool {
+	wg.Go(func() {
+		l.relay(client, server, func() {}, func(reply []byte) bool {
+			p.count(0, reply)
+			return !dropReply.Load()
+		})
+	})
+	l.relay(server, client, func() { p.forget(l) }, func(request []byte) bool {
+		p.count(1, request)
 		action := Forward
 		if rule := p.rule.Load(); rule != nil && *rule != nil {
 			action = (*rule)(request)
@@ -92,20 +132,28 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, address string) {
 		return action != DropRequest
 	})
 	wg.Wait()
+
+	if l.isStuck.Load() {
+		<-ctx.Done()
+	}
 }
 
-// relay copies until pass refuses or either side fails, and then closes both.
-func relay(to, from net.Conn, pass func([]byte) bool) {
-	defer to.Close()
-	defer from.Close()
-	buf := make([]byte, 64<<10)
-	for {
-		n, err := from.Read(buf)
-		if err != nil || !pass(buf[:n]) {
-			return
-		}
-		if _, err := to.Write(buf[:n]); err != nil {
-			return
-		}
+// admit registers a new connection, unless there is an outage.
+func (p *Proxy) admit(l *link) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.refuses {
+		return false
 	}
+
+	p.open[l] = true
+	p.counts.Connections++
+	p.counts.Peak = max(p.counts.Peak, len(p.open))
+	return true
+}
+
+func (p *Proxy) forget(l *link) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.open, l)
 }

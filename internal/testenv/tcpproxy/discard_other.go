@@ -1,0 +1,7 @@
+//go:build !linux
+
+package tcpproxy
+
+import "net"
+
+func discardPackets(*net.TCPConn) { panic("tcpproxy: LostHost needs Linux") }

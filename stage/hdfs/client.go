@@ -25,13 +25,14 @@ import (
 // client speaks with the NameNodes of one cluster, over several clients of the library: one of those makes one call at a time.
 type client struct {
 	settings
-	at    namenode.Address
-	env   Env
-	nodes []string
-	umask fs.FileMode
-	whose string          // where the user's name is from, for people
-	login *kerberos.Login // nil where there is none
-	heard atomic.Bool     // a NameNode has answered: it is one, and lets us in
+	server *retry.Server // nil if the job sets retries
+	at     namenode.Address
+	env    Env
+	nodes  []string
+	umask  fs.FileMode
+	whose  string          // where the user's name is from, for people
+	login  *kerberos.Login // nil where there is none
+	heard  atomic.Bool     // a NameNode has answered: it is one, and lets us in
 
 	mu     sync.Mutex
 	idle   []*session
@@ -56,6 +57,9 @@ func connect(env Env, at stage.Place) (*client, error) {
 		return nil, err
 	}
 	c := &client{settings: set, at: address, env: env}
+	if !set.limitsRetries {
+		c.server = env.servers.At(address.Host)
+	}
 	return c, c.configure()
 }
 
@@ -143,12 +147,12 @@ func (c *client) call(ctx context.Context, method, name string, do func(s *sessi
 
 // again repeats what fails in a way that passes.
 func (c *client) again(ctx context.Context, method, name string, passes func(error) bool, do func() error) error {
-	err := retry.Policy{
+	err := c.server.Do(ctx, retry.Policy{
 		Backoff:   retry.Exponential(100*time.Millisecond, 5*time.Second),
 		Attempts:  c.retries,
 		Retryable: passes,
 		Sleep:     c.env.Sleep,
-	}.Do(ctx, do)
+	}, do)
 	if err != nil {
 		return advice.Errorf("%s %s: %w%s", method, name, err, c.advice(err))
 	}

@@ -34,15 +34,16 @@ const (
 // settings are the options of a destination, read.
 type settings struct {
 	// How NameNodes are reached: nothing of this changes what is written.
-	namenodes []string
-	conf      string // folder of Hadoop's configuration files
-	user      string
-	checksum  bool
-	retries   int           // tries of a call
-	timeout   time.Duration // of a read or write on a connection
-	kerberos  kerberos.Options
-	principal string // of the NameNodes
-	transfer  string // how what goes to DataNodes is protected
+	namenodes     []string
+	conf          string // folder of Hadoop's configuration files
+	user          string
+	checksum      bool
+	retries       int           // tries of a call
+	limitsRetries bool          // the job sets retries
+	timeout       time.Duration // of a read or write on a connection
+	kerberos      kerberos.Options
+	principal     string // of the NameNodes
+	transfer      string // how what goes to DataNodes is protected
 	// What files are.
 	block       int64 // bytes
 	replication int   // 0: the NameNode's
@@ -59,7 +60,7 @@ func knownOptions() []options.Option[settings] {
 		{Name: "conf", Resource: setting.File, Help: "Directory with core-site.xml and hdfs-site.xml; default: HADOOP_CONF_DIR, then HADOOP_HOME/conf", Read: options.Text(func(s *settings) *string { return &s.conf }, nil)},
 		{Name: "user", Help: "User name for simple authentication; default: HADOOP_USER_NAME, then your login name", Read: options.Text(func(s *settings) *string { return &s.user }, nil)},
 		{Name: "checksum", Help: "Verify each upload against its HDFS checksum; length and fileId are always verified", Read: options.Truth(func(s *settings) *bool { return &s.checksum })},
-		{Name: "retries", Help: "Maximum attempts per request", Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},
+		{Name: "retries", Help: "Maximum attempts per request; unless it is set, an outage in mid-run is retried for 40 seconds", Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},
 		{Name: "timeout", Help: "Maximum wait for a response or for a stalled transfer", Read: options.Duration(func(s *settings) *time.Duration { return &s.timeout })},
 		{Name: "block_size", Help: "HDFS block size of output files", Shape: true, Read: options.Size(func(s *settings) *int64 { return &s.block }, namenode.ParseBlock)},
 		{Name: "replication", Help: "Replication factor of output files; default: the server's", Shape: true, Read: options.Whole(func(s *settings) *int { return &s.replication }, 1, 512)},
@@ -91,6 +92,7 @@ func defaults() settings {
 // read reads options, all that is wrong with them at once.
 func read(given map[string]any) (settings, error) {
 	s := defaults()
+	s.limitsRetries = given["retries"] != nil
 	err := options.Read(scheme, knownOptions(), given, &s)
 	return s, errors.Join(err, s.check())
 }

@@ -44,6 +44,7 @@ const (
 type client struct {
 	*s3.Client
 	settings
+	outages
 	key     []byte // of customerKey; nil where there is none
 	creds   aws.CredentialsProvider
 	custom  bool // the endpoint is not AWS's own
@@ -120,7 +121,7 @@ func (c *client) configure(o *s3.Options, transport http.RoundTripper, wrap func
 		r.RateLimiter = ratelimit.None // the default budget is shared by all requests and would override retries
 	}), c.creds}
 	o.Credentials = typedCredentials{c.creds}
-	o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
+	o.APIOptions = append(o.APIOptions, c.addOutageRetries, func(stack *middleware.Stack) error {
 		return errors.Join(stack.Initialize.Add(middleware.InitializeMiddlewareFunc("clinkctl:timeout", c.limited), middleware.After),
 			stack.Initialize.Add(middleware.InitializeMiddlewareFunc("clinkctl:permissions", c.explainDenial), middleware.After),
 			stack.Deserialize.Add(middleware.DeserializeMiddlewareFunc("clinkctl:discreet", discreet), middleware.Before))

@@ -25,6 +25,16 @@ func (s *sink) Publish(ctx context.Context, h runstate.Handle) error {
 		return err
 	}
 	defer leave()
+
+	// A completion is not repeated blindly, but the check after a failed one waits out an outage.
+	err = s.publish(ctx, h, p)
+	if isOutage(err) && s.client.server.IsUp() {
+		err = s.publish(ctx, h, p)
+	}
+	return err
+}
+
+func (s *sink) publish(ctx context.Context, h runstate.Handle, p promise) error {
 	final, err := s.beforePublish(ctx, p)
 	if err != nil || final == ours {
 		return err

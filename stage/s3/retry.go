@@ -11,7 +11,10 @@ import (
 
 // once makes a call one try: whoever makes it looks for itself what has become of it. Only a try that was refused because
 // credentials have expired has done nothing, for certain, and is made again with new ones.
-func (c *client) once(o *s3.Options) { o.Retryer = &refreshing{oneTry{}, c.creds} }
+func (c *client) once(o *s3.Options) {
+	o.Retryer = &refreshing{oneTry{}, c.creds}
+	o.APIOptions = append(o.APIOptions, removeOutageRetries)
+}
 
 // oneTry has room for a second try, and never asks for it.
 type oneTry struct{ aws.NopRetryer }

@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/connector/clientpool"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -63,6 +64,7 @@ func Backend(env Env) stage.Backend {
 type connector struct {
 	env     Env
 	clients clientpool.Pool[*client]
+	servers retry.Servers
 }
 
 // client returns a client for a place. It stays usable after release.
@@ -70,6 +72,9 @@ func (c *connector) client(ctx context.Context, at stage.Place, set settings) (_
 	bucket, _, _ := strings.Cut(strings.TrimPrefix(at.To, scheme+"://"), "/")
 	return c.clients.Get(at, bucket, func() (*client, func() error, error) {
 		client, err := newClient(ctx, set, c.env.Around)
+		if err == nil && !set.limitsRetries {
+			client.outages = outages{c.servers.At(client.endpoint + "/" + client.Options().Region), c.env.Sleep}
+		}
 		return client, nil, stage.Refuse(err) // nobody was asked yet
 	})
 }

@@ -29,6 +29,7 @@ const (
 // client speaks WebHDFS with the NameNodes of one cluster.
 type client struct {
 	settings
+	server *retry.Server // nil if the job sets retries
 	at     namenode.Address
 	env    Env
 	http   *http.Client
@@ -59,6 +60,9 @@ func connect(env Env, at stage.Place) (*client, error) {
 		return nil, err
 	}
 	c := &client{settings: set, at: address, env: env}
+	if !set.limitsRetries {
+		c.server = env.servers.At(address.Host)
+	}
 	if err := c.readSecrets(); err != nil {
 		return nil, err
 	}
@@ -186,13 +190,13 @@ func (c *client) askOnce(ctx context.Context, method, name, op string, params ..
 
 // again repeats what fails in a way that may pass. There is no pause before another NameNode is asked for the first time.
 func (c *client) again(ctx context.Context, do func() error) error {
-	err := retry.Policy{
+	err := c.server.Do(ctx, retry.Policy{
 		Backoff:   retry.Exponential(100*time.Millisecond, 5*time.Second),
 		Attempts:  max(c.retries, len(c.bases)),
 		Retryable: passing,
 		Immediate: func(attempt int, err error) bool { return elsewhere(err) && attempt < len(c.bases) },
 		Sleep:     c.env.Sleep,
-	}.Do(ctx, do)
+	}, do)
 	if e, ok := errors.AsType[*remoteError](err); ok && e.Elsewhere() && len(c.bases) == 1 {
 		return fmt.Errorf("%w; this NameNode is on standby, so list all NameNodes in the namenodes option", err)
 	}

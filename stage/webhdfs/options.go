@@ -45,6 +45,7 @@ type settings struct {
 	hosts           map[string]string
 	checksum        bool
 	retries         int           // tries of a request
+	limitsRetries   bool          // the job sets retries
 	timeout         time.Duration // of a call, and of an upload that does not move
 	// What files are.
 	block                   int64 // bytes
@@ -63,7 +64,7 @@ func knownOptions() []options.Option[settings] {
 		{Name: "delegation_token", Resource: setting.Secret, Help: "Delegation token, as env:NAME or file:/path", Read: options.Text(func(s *settings) *string { return &s.delegationToken }, options.CheckReference)},
 		{Name: "host_map", Resource: setting.Host, Help: "Address overrides for DataNodes, such as [dn1.internal=10.0.0.5, dn2:9864=localhost:19864]", Read: options.Pairs(func(s *settings) *map[string]string { return &s.hosts }, "[dn1.internal=10.0.0.5, dn2:9864=localhost:19864]")},
 		{Name: "checksum", Help: "Verify each upload against its HDFS checksum; set to false for encryption zones and erasure coding. Length and fileId are always verified", Read: options.Truth(func(s *settings) *bool { return &s.checksum })},
-		{Name: "retries", Help: "Maximum attempts per request", Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},
+		{Name: "retries", Help: "Maximum attempts per request; unless it is set, an outage in mid-run is retried for 40 seconds", Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},
 		{Name: "timeout", Help: "Maximum wait for a response or for a stalled transfer", Read: options.Duration(func(s *settings) *time.Duration { return &s.timeout })},
 		{Name: "block_size", Help: "HDFS block size of output files", Shape: true, Read: options.Size(func(s *settings) *int64 { return &s.block }, namenode.ParseBlock)},
 		{Name: "replication", Help: "Replication factor of output files; default: the server's", Shape: true, Read: options.As(setting.Whole, func(s *settings, v any) error {
@@ -108,6 +109,7 @@ func defaults() settings {
 // read reads options, all that is wrong with them at once.
 func read(given map[string]any) (settings, error) {
 	s := defaults()
+	s.limitsRetries = given["retries"] != nil
 	err := options.Read(scheme, knownOptions(), given, &s)
 	return s, errors.Join(err, s.check())
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/connector/clientpool"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/namenode"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -26,11 +27,14 @@ type Env struct {
 	Sleep  func(ctx context.Context, d time.Duration) error
 	// Around, which may be nil, is laid around every request, for tests.
 	Around func(http.RoundTripper) http.RoundTripper
+
+	servers *retry.Servers // set by Backend
 }
 
 // Backend is HDFS over WebHDFS as a backend.
 func Backend(env Env) stage.Backend {
 	env.Random = stage.Locked(env.Random)
+	env.servers = &retry.Servers{}
 	pool := &clientpool.Pool[*client]{}
 	return stage.Backend{
 		Name: scheme, Scheme: scheme, Options: options.Known(knownOptions(), defaults()), Expand: expand, Memory: memory, Keeps: namenode.NoReplace,

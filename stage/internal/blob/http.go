@@ -32,7 +32,7 @@ func (s Settings) HTTPClient() (*http.Client, error) {
 		}
 		t.Proxy = http.ProxyURL(proxy)
 	}
-	return &http.Client{Transport: timeoutTransport{t, s.Timeout},
+	return &http.Client{Transport: outageTransport{timeoutTransport{t, s.Timeout}, s.outages},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}, nil
 }
 

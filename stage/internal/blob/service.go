@@ -42,6 +42,7 @@ type Service[S any] struct {
 	Connect func(ctx context.Context, s S, bucket string) (Bucket, error)
 
 	clients *clientpool.Pool[*client]
+	outages *outages
 }
 
 // client is what the sinks of a table set share. It needs no closing.
@@ -55,6 +56,7 @@ type client struct {
 func (v Service[S]) Backend(env Env) stage.Backend {
 	env.Random = stage.Locked(env.Random)
 	v.Options, v.clients = append(v.Options, commonOptions(v.Common)...), &clientpool.Pool[*client]{}
+	v.outages = &outages{sleep: env.Sleep}
 	return stage.Backend{
 		Name: v.Name, Scheme: v.Scheme, Options: options.Known(v.Options, v.defaults()),
 		Expand: v.expand, Memory: v.memory,
@@ -87,6 +89,9 @@ func (v Service[S]) defaults() (s S) {
 
 func (v Service[S]) read(given map[string]any) (S, error) {
 	s := v.defaults()
+	if given["retries"] == nil {
+		v.Common(&s).outages = v.outages
+	}
 	err := options.Read(v.Name, v.Options, given, &s)
 	return s, errors.Join(err, v.Common(&s).check(v.Name), v.Check(s))
 }

@@ -84,7 +84,7 @@ func (h *Held) isActive() bool {
 	return h.guard.holds[h]
 }
 
-// check warns about each new waiter, and releases the locks once one has waited too long.
+// check warns about each new waiter, and releases the locks once one has held up others too long.
 func (h *Held) check(ctx context.Context) {
 	if !h.isActive() {
 		return
@@ -107,7 +107,7 @@ func (h *Held) check(ctx context.Context) {
 			g.warn(w)
 		}
 		h.since[w] = since
-		if g.after > 0 && now.Sub(since) >= g.after {
+		if w.Queues && g.after > 0 && now.Sub(since) >= g.after {
 			g.letGo(release{reason: yielded, err: advice.Errorf("%s had waited for %s as long as %s allows (%s)", w.Session, w.Table, advice.Key("yield_after"), g.after)})
 			return
 		}
@@ -119,7 +119,7 @@ func (g *Guard) warn(w Waiter) {
 	if w.Queues {
 		text = advice.Textf("%s, and all other statements on that table wait behind it", text)
 	}
-	if g.after == 0 {
+	if w.Queues && g.after == 0 {
 		text = advice.Textf("%s; set %s to let the job give way", text, advice.Key("yield_after"))
 	}
 	advice.Warn(g.log, text)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -42,7 +43,19 @@ func Classify(err error) error {
 		code := fmt.Sprintf("error %d, SQLSTATE %s", e.Number, bytes.Trim(e.SQLState[:], "\x00"))
 		return cause.Reply{Err: err, Cause: mysqlCauses[e.Number], Code: code}
 	}
+	if err == mysql.ErrInvalidConn { // the driver discards the cause
+		return fmt.Errorf("the connection to the server was lost, or was silent for its %s%.0w%.0w", networkTimeout, err, cause.ErrOutage)
+	}
 	return err
+}
+
+// IsFull reports whether a login has failed because the server or the user has too many connections.
+func IsFull(err error) bool {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return e.Code == "53300"
+	}
+	e, ok := errors.AsType[*mysql.MySQLError](err)
+	return ok && slices.Contains([]uint16{mysqlServerFull, mysqlTooManyConnections, mysqlUserLimit}, e.Number)
 }
 
 // Refuse is Classify, and also marks an error that a retry cannot fix.

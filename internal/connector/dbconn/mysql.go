@@ -22,8 +22,9 @@ const cleartextParam = "enable-cleartext-plugin"
 
 var mysqlParams = append([]string{"socket", "connect-timeout", "ssl-mode", "ssl-ca", "ssl-cert", "ssl-key", "charset", cleartextParam}, routeParams...)
 
-// Temporary errors that share the SQLSTATE of a bad query.
+// Temporary errors, of which the last two share the SQLSTATE of a bad query.
 const (
+	mysqlServerFull         = 1040
 	mysqlTooManyConnections = 1203
 	mysqlUserLimit          = 1226
 )
@@ -39,14 +40,26 @@ func MySQL(url string) (driver.Connector, error) {
 		return nil, err
 	}
 	cfg, err := mysqlConfig(a)
-	return mysqlConnector{cfg, a.route}, err
+	if err != nil {
+		return nil, err
+	}
+	return mysqlConnector{cfg, a.route}.watched(), nil
+}
+
+// MySQLTimeout returns the network_timeout of a URL that MySQL has accepted.
+func MySQLTimeout(url string) time.Duration {
+	a, _ := parse(url, mysqlParams)
+	return a.route.timeout()
 }
 
 func mysqlConfig(a address) (*mysql.Config, error) {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Passwd, cfg.DBName = cmp.Or(a.user, os.Getenv("USER")), cmp.Or(a.password, os.Getenv("MYSQL_PWD")), a.database
 	cfg.Logger, cfg.Timeout = &mysql.NopLogger{}, connectTimeout
-	cfg.DialFunc = a.route.dialer()
+	cfg.DialFunc = new(net.Dialer).DialContext
+	if dial := a.route.dialer(); dial != nil {
+		cfg.DialFunc = dial
+	}
 	cfg.Params = map[string]string{"time_zone": "'+00:00'"}
 	if err := cfg.Apply(mysql.Charset("utf8mb4", "")); err != nil {
 		return nil, err

@@ -3,9 +3,9 @@ package dbconn
 import (
 	"context"
 	"database/sql/driver"
-	"net"
 	"regexp"
 	"slices"
+	"strconv"
 
 	"github.com/go-sql-driver/mysql"
 
@@ -46,23 +46,36 @@ func ParseMySQLSource(url string) (s MySQLSource, err error) {
 // keeps its keys and its position.
 func (s MySQLSource) Redacted() string { return s.address.redacted() }
 
-// Connector is like MySQL. Its sessions start in UTC.
-func (s MySQLSource) Connector() (driver.Connector, error) {
-	cfg, err := s.Config()
+// Connect opens a session like those of MySQL, which starts in UTC. The server ends it unless the
+// caller sends a request, or reads a good part of a pending result, once per heartbeat of the Link.
+func (s MySQLSource) Connect(ctx context.Context) (driver.Conn, *Link, error) {
+	cfg, err := mysqlConfig(s.address)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	// The server is idle from the moment that it has sent a result's end, and a slow client then
+	// still has to empty the sockets' buffers.
+	seconds := int(s.address.route.timeout().Seconds())
+	cfg.Params["net_write_timeout"] = strconv.Itoa(seconds)
+	cfg.Params["wait_timeout"] = strconv.Itoa(seconds * 5 / 3)
+	cfg.DialFunc = Paced(cfg.DialFunc, ResultPause)
+
+	conn, socket, err := mysqlConnector{cfg, s.address.route}.connectWithSocket(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	socket.watch()
+	return conn, socket.link, nil
+}
+
+// Config returns the URL's settings, with a DialFunc, for a client other than the driver.
+func (s MySQLSource) Config() (*mysql.Config, error) {
+	cfg, err := mysqlConfig(s.address)
 	if err != nil {
 		return nil, err
 	}
-	cfg.DialFunc = Paced(cfg.DialFunc, ResultPause)
-	return mysqlConnector{cfg, s.address.route}, nil
-}
-
-// Config returns the settings of Connector, with a DialFunc, for a client other than the driver.
-func (s MySQLSource) Config() (*mysql.Config, error) {
-	cfg, err := mysqlConfig(s.address)
-	if err == nil && cfg.DialFunc == nil {
-		cfg.DialFunc = new(net.Dialer).DialContext
-	}
-	return cfg, err
+	return mysqlConnector{cfg, s.address.route}.watched().cfg, nil
 }
 
 // LogIn calls login with the password for a new connection of such a client.

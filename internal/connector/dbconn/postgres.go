@@ -52,7 +52,7 @@ func Postgres(url string) (*PostgresConfig, error) {
 		cfg.DialFunc = dial
 		cfg.LookupFunc = func(_ context.Context, host string) ([]string, error) { return []string{host}, nil } // the bastion resolves it
 	}
-	return &PostgresConfig{cfg, a.route}, nil
+	return &PostgresConfig{Config: cfg, route: a.route}, nil
 }
 
 // defaultSockets are the directories in which the driver looks for a local server.

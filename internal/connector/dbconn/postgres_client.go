@@ -22,8 +22,13 @@ func Query(ctx context.Context, conn *pgconn.PgConn, sql string, args ...any) (R
 // QueryCatalog is Query for a statement whose cost the server overestimates, and would spend seconds
 // compiling. JIT stays off until the end of the transaction, if there is one.
 func QueryCatalog(ctx context.Context, conn *pgconn.PgConn, sql string, args ...any) (Result, error) {
+	return QueryWith(ctx, conn, "SELECT set_config('jit', 'off', true)", sql, args...)
+}
+
+// QueryWith is Query after a statement that makes local settings, in the same transaction and round trip.
+func QueryWith(ctx context.Context, conn *pgconn.PgConn, settings, sql string, args ...any) (Result, error) {
 	var batch pgconn.Batch
-	batch.ExecParams("SELECT set_config('jit', 'off', true)", nil, nil, nil, nil)
+	batch.ExecParams(settings, nil, nil, nil, nil)
 	batch.ExecParams(sql, textParams(args), nil, nil, nil)
 	return lastResult(conn.ExecBatch(ctx, &batch))
 }
@@ -85,16 +90,6 @@ func readResult(reader *pgconn.ResultReader) (Result, error) {
 func Integer(text string) int64 {
 	n, _ := strconv.ParseInt(text, 10, 64)
 	return n
-}
-
-// Disconnect closes a connection. Until ctx ends, it also waits for pgconn to cancel an interrupted
-// statement, which may hold locks.
-func Disconnect(ctx context.Context, conn *pgconn.PgConn) {
-	_ = conn.Close(ctx) // the socket is closed even after an error
-	select {
-	case <-conn.CleanupDone():
-	case <-ctx.Done():
-	}
 }
 
 // QuotePostgres quotes a PostgreSQL identifier.

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clinkctl/clinkctl/internal/connector/sshlogin"
 	"github.com/clinkctl/clinkctl/internal/connector/tunnel"
@@ -31,9 +32,10 @@ const (
 	sshKnownHosts   = "ssh_known_hosts"
 	sshHostKey      = "ssh_host_key"
 	passwordCommand = "password_command"
+	networkTimeout  = "network_timeout"
 )
 
-var routeParams = []string{sshHost, sshUser, sshKeyFile, sshPassphrase, sshKnownHosts, sshHostKey, passwordCommand}
+var routeParams = []string{sshHost, sshUser, sshKeyFile, sshPassphrase, sshKnownHosts, sshHostKey, passwordCommand, networkTimeout}
 
 // route has the parameters of a URL that say how to get to its database, but not which one that is. They
 // hold no secret.
@@ -65,8 +67,19 @@ func checkRouteParam(name, value string) error {
 		return sshlogin.CheckHostKey(value)
 	case name == passwordCommand && !variableReference.MatchString(value):
 		return errors.New("must be env:NAME, where that variable holds the command")
+	case name == networkTimeout:
+		timeout, err := time.ParseDuration(value)
+		if err != nil || timeout < minNetworkTimeout || timeout > maxNetworkTimeout {
+			return errors.New("must be a duration from 2s to 24h, such as 5m")
+		}
 	}
 	return nil
+}
+
+// timeout returns how long each end of a connection waits for a sign of life from the other.
+func (r route) timeout() time.Duration {
+	timeout, _ := time.ParseDuration(r.get(networkTimeout)) // it is valid or absent
+	return cmp.Or(timeout, defaultNetworkTimeout)
 }
 
 // takeRoute moves the parameters of the route out of the others, and validates them.

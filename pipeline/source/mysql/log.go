@@ -81,9 +81,6 @@ type changeLog struct {
 	charsets map[string]*charset
 }
 
-// noIdleTimeout keeps a session while others work.
-const noIdleTimeout = "SET SESSION wait_timeout = 604800"
-
 func (l *changeLog) connect(ctx context.Context) (err error) {
 	if l.control != nil {
 		return nil
@@ -91,7 +88,7 @@ func (l *changeLog) connect(ctx context.Context) (err error) {
 	db := l.pinnedSession()
 	err = db.configure(ctx)
 	if err == nil { // some modes change what SHOW CREATE TABLE prints
-		err = db.Exec(ctx, noIdleTimeout+", autocommit = 1, sql_mode = '', sql_quote_show_create = 1")
+		err = db.Exec(ctx, "SET SESSION autocommit = 1, sql_mode = '', sql_quote_show_create = 1")
 	}
 	if err == nil {
 		l.server, err = readServer(ctx, db)

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -13,13 +15,27 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// A read lock that waits holds up nobody, since writers go first. Each table has a session of its own, so
+// A read lock that waits holds up nobody, if writers go first. Each table has a session of its own, so
 // the server sees no deadlock, and all give up sooner than any of the application's lock timeouts can expire.
 
 const (
 	maxReadLocks    = 16
 	readLockTimeout = 250 * time.Millisecond
 )
+
+// readerPriority returns the setting that lets a waiting read lock go before writers, or "" if none does.
+func (s server) readerPriority() string {
+	if s["low_priority_updates"] == "ON" {
+		return "low_priority_updates"
+	}
+
+	// The default is the largest integer of the server's platform.
+	count, err := strconv.ParseUint(s["max_write_lock_count"], 10, 64)
+	if err == nil && count < math.MaxUint32 {
+		return "max_write_lock_count"
+	}
+	return ""
+}
 
 // readLocks is the tables whose writers are stopped while a snapshot starts, as far as that is possible.
 type readLocks struct {
@@ -39,6 +55,14 @@ func (r *readLocks) while(ctx context.Context, f func() error) (locked map[table
 	if len(r.tables) > maxReadLocks {
 		return nil, f()
 	}
+	if setting := r.log.server.readerPriority(); setting != "" {
+		r.failures = map[tablename.Name]string{}
+		for _, table := range r.tables {
+			r.failures[table] = ", and under the server's " + setting + " a lock could deadlock them"
+		}
+		return nil, f()
+	}
+
 	sessions, errs := make([]*database, len(r.tables)), make([]error, len(r.tables))
 	each := func(step func(i int) error) { // a session stops at its first error
 		var running sync.WaitGroup

@@ -102,11 +102,11 @@ func (b *batch) tableNamed(database, name string) *followed {
 // locate returns the default database of a URL, and whether it reaches the source's server. Only that
 // server knows a lock that the control session holds.
 func (l *changeLog) locate(ctx context.Context, url string) (database string, isSource bool, err error) {
-	connector, err := dbconn.MySQL(url)
+	destination, err := dbconn.ParseMySQLSource(url)
 	if err != nil {
 		return "", false, err
 	}
-	conn := &sqldb.Conn{Connect: connector.Connect}
+	conn := &sqldb.Conn{Connect: destination.Connect}
 	if err := conn.Exec(ctx); err != nil { // which connects
 		return "", false, err
 	}

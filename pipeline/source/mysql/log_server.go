@@ -24,7 +24,7 @@ type server map[string]string
 func readServer(ctx context.Context, db *database) (server, error) {
 	return db.showVariables(ctx, `SHOW GLOBAL VARIABLES WHERE Variable_name LIKE '%binlog%' OR Variable_name IN ('version', 'server_uuid', 'server_id',
 		'log_bin', 'log_slave_updates', 'log_replica_updates', 'expire_logs_days', 'lower_case_table_names', 'wsrep_on', 'gtid_mode',
-		'innodb_native_foreign_keys', 'innodb_flush_log_at_trx_commit')`)
+		'innodb_native_foreign_keys', 'innodb_flush_log_at_trx_commit', 'low_priority_updates', 'max_write_lock_count')`)
 }
 
 // showVariables runs SHOW VARIABLES or SHOW STATUS, and returns the values by their names in lower case.

@@ -35,9 +35,6 @@ func (b *batch) startCopies(ctx context.Context) error {
 	if len(copied) == 0 {
 		return nil
 	}
-	if err := b.Exec(ctx, noIdleTimeout); err != nil {
-		return err
-	}
 	var relations []sqldb.Relation
 	for _, t := range copied {
 		relations = append(relations, t.Relation)

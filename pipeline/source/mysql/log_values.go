@@ -11,7 +11,7 @@ import (
 	protocol "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 
-	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
 // Values from the log are converted to the text that a query returns, so that one decoder serves both.
@@ -71,7 +71,7 @@ func appendPlain(dst []byte, value any) ([]byte, error) {
 	if v := reflect.ValueOf(value); v.CanInt() {
 		return strconv.AppendInt(dst, v.Int(), 10), nil
 	}
-	return sqldb.AppendValue(dst, value), nil
+	return dbconn.AppendValue(dst, value), nil
 }
 
 var integerBits = map[byte]int{protocol.MYSQL_TYPE_TINY: 8, protocol.MYSQL_TYPE_SHORT: 16, protocol.MYSQL_TYPE_INT24: 24,

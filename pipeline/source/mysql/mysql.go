@@ -38,15 +38,11 @@ func Connector() source.Connector {
 
 func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 	parsed, invalid := dbconn.ParseMySQLSource(p.Source.URL)
-	connect := func(ctx context.Context) (driver.Conn, error) {
+	connect := func(ctx context.Context) (driver.Conn, *dbconn.Link, error) {
 		if invalid != nil {
-			return nil, invalid
+			return nil, nil, invalid
 		}
-		connector, err := parsed.Connector()
-		if err != nil {
-			return nil, err
-		}
-		return connector.Connect(ctx)
+		return parsed.Connect(ctx)
 	}
 	newConn := func() *sqldb.Conn { return &sqldb.Conn{Connect: connect} }
 	session := func() *database {
@@ -148,7 +144,10 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 		}
 	}
 	out.result, err = db.Start(ctx, query, r.Args...)
-	return out, err
+	if err != nil {
+		return nil, err
+	}
+	return sqldb.ReadAhead(ctx, out, db.Link()), nil
 }
 
 // orderBy matches a query that ends with an ORDER BY of plain columns, and so has no LIMIT.
@@ -167,9 +166,7 @@ type rows struct {
 }
 
 func (r *rows) Append(data []byte) ([]byte, error) {
-	if err := r.result.Next(r.result.Values); errors.Is(err, mysql.ErrInvalidConn) {
-		return data, errors.New("the connection to the server was lost")
-	} else if err == io.EOF {
+	if err := r.result.Next(r.result.Values); err == io.EOF {
 		return data, cmp.Or(r.finish(), io.EOF)
 	} else if err != nil {
 		return data, dbconn.Classify(err)
@@ -192,7 +189,7 @@ func (r *rows) appendCell(data []byte, value driver.Value, kind columnar.Kind) [
 			return packed
 		}
 	}
-	r.text = sqldb.AppendValue(r.text[:0], value)
+	r.text = dbconn.AppendValue(r.text[:0], value)
 	return sqldb.AppendCell(data, r.text)
 }
 

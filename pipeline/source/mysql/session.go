@@ -11,12 +11,12 @@ import (
 
 // sessionSettings override the server's defaults that would change or truncate a result:
 //
-//   - A slow sink can exceed the default write timeout, and counts toward a statement's time limit.
+//   - A slow sink counts toward a statement's time limit.
 //   - Notes and divisions by zero, which are NULL either way, would fill the list of warnings.
 //     TRADITIONAL would add that mode again; the others that it stands for are also listed.
 //
 // The rest of sql_mode stays, because it decides what the user's query means.
-const sessionSettings = `SET SESSION sql_select_limit = 18446744073709551615, net_write_timeout = 86400, sql_notes = 0,
+const sessionSettings = `SET SESSION sql_select_limit = 18446744073709551615, sql_notes = 0,
 	sql_mode = REPLACE(REPLACE(REPLACE(@@sql_mode, 'PAD_CHAR_TO_FULL_LENGTH', ''), 'ERROR_FOR_DIVISION_BY_ZERO', ''), 'TRADITIONAL', '')` + dbconn.MySQLNoTimeLimit
 
 // configure connects and sets up the session.

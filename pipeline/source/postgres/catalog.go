@@ -143,7 +143,7 @@ func (c *catalog) awaitOne(ctx context.Context, members []*sqldb.Member) error {
 		return err
 	}
 	m := byOID[busy.Value()]
-	begin := "BEGIN"
+	begin := "BEGIN" + dbconn.LocalLimits(c.leader)
 	if m.Plan.PostponeTables {
 		begin += fmt.Sprintf(`; SELECT set_config(name, least(nullif(setting::int, 0), %d)::text, true)
 			FROM pg_catalog.pg_settings WHERE name = 'lock_timeout'`, tableset.LockLimit.Milliseconds())

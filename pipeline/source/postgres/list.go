@@ -17,11 +17,13 @@ import (
 
 // allRelations lists what can be selected from. Sizes come from statistics, because pg_relation_size
 // waits for locks. An extension owns its member tables, and the child tables in its schemas, which is
-// where TimescaleDB stores rows. Before version 13, LOCK TABLE needs a privilege on each descendant.
+// where TimescaleDB stores rows. pg_repack has work tables in its schema while it runs.
+// Before version 13, LOCK TABLE needs a privilege on each descendant.
 const allRelations = `WITH members AS (SELECT classid, objid FROM pg_catalog.pg_depend WHERE deptype = 'e')
 	SELECT c.oid, n.nspname AS schema, c.relname AS name, c.relkind AS kind, c.relispartition AS is_partition,
 		pg_table_is_visible(c.oid) AS visible,
 		n.nspname LIKE 'pg\_%' OR n.nspname = 'information_schema'
+			OR n.nspname = 'repack' AND EXISTS (SELECT FROM pg_catalog.pg_extension WHERE extname = 'pg_repack')
 			OR c.oid IN (SELECT objid FROM members WHERE classid = 'pg_catalog.pg_class'::regclass)
 			OR n.oid IN (SELECT objid FROM members WHERE classid = 'pg_catalog.pg_namespace'::regclass)
 				AND c.oid IN (SELECT inhrelid FROM pg_catalog.pg_inherits) AS is_system,

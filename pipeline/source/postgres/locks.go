@@ -103,9 +103,12 @@ func (l *locks) noteFailure(err error) {
 }
 
 // waitersQuery lists the sessions that wait for the backends $1, and the tables that they need. A concurrent
-// index build waits for a transaction instead, and has only a weak lock on its table.
+// index build waits for a transaction instead, and has only a weak lock on its table. Writers queue only
+// if a session that needs a strong one waits for that build.
 const waitersQuery = `WITH l AS (SELECT * FROM pg_catalog.pg_locks)
-	SELECT json_build_object('pid', w.pid, 'queues', w.relation IS NOT NULL, 'table', (
+	SELECT json_build_object('pid', w.pid, 'queues', w.relation IS NOT NULL OR EXISTS (
+		SELECT FROM l WHERE CASE WHEN NOT l.granted AND l.relation IS NOT NULL AND l.mode <> 'ShareUpdateExclusiveLock'
+			THEN w.pid = ANY (pg_blocking_pids(l.pid)) END), 'table', (
 		SELECT min(c.relnamespace::regnamespace || '.' || quote_ident(relname)) FROM l JOIN pg_catalog.pg_class c
 			ON c.oid = coalesce((SELECT indrelid FROM pg_catalog.pg_index WHERE indexrelid = l.relation), l.relation)
 		WHERE l.pid = w.pid AND (NOT l.granted OR w.relation IS NULL AND l.mode = 'ShareUpdateExclusiveLock')))

@@ -61,9 +61,9 @@ type changeLog struct {
 	options plan.Changes
 	present pglogrepl.LSN // where the log ended when the first window was read
 
-	control  *database // has no transaction; its session holds the lock
+	control  *database // has no transaction between calls
 	version  int
-	locked   string
+	lock     slotLock
 	settings string  // statements for a replication connection
 	seen     witness // the latest in this session, which a restore would have ended
 	created  struct{ slot, publication string }
@@ -73,19 +73,20 @@ type changeLog struct {
 	anyStandby     bool   // synchronous_standby_names accepts every replication connection
 }
 
+// controlSettings start each transaction of the control connection, whose session may be a pooler's.
+// A marker need not wait for standbys.
+const controlSettings = `SELECT set_config('lock_timeout', '30s', true), set_config('synchronous_commit', 'local', true), set_config('jit', 'off', true)`
+
 func (l *changeLog) connect(ctx context.Context) error {
 	if l.control != nil {
 		return nil
 	}
-	db := &database{url: l.url, idle: make(chan *pgconn.PgConn, 1)}
+	db := &database{url: l.url, idle: make(chan *pgconn.PgConn, 1), settings: controlSettings}
 	if err := db.connect(ctx); err != nil {
 		return err
 	}
 	l.control = db
-	// The keepalive frees the lock if this host disappears. A marker need not wait for standbys.
-	version, err := dbconn.QueryLast(ctx, db.leader, `SET tcp_keepalives_idle = 60; SET lock_timeout = '30s'; SET synchronous_commit = local; SET jit = off;
-		SET default_transaction_read_only = off; SELECT set_config(name, '0', false) FROM pg_catalog.pg_settings WHERE name = 'idle_session_timeout';
-		SHOW server_version_num`)
+	version, err := dbconn.QueryLast(ctx, db.leader, "SHOW server_version_num")
 	if err == nil {
 		l.version = int(dbconn.Integer(version.Value()))
 	}
@@ -118,15 +119,10 @@ func (l *changeLog) open(ctx context.Context, r changes.Request) (at position, e
 		}
 		at.Slot = slotName(database.Value(), r.Job)
 	}
-	if l.locked == at.Slot || r.DryRun {
+	if r.DryRun {
 		return at, nil
 	}
-	locked, err := l.control.Query(ctx, "SELECT pg_try_advisory_lock(hashtext('clinkctl slot'), hashtext($1))", at.Slot)
-	if err == nil && locked.Value() != "t" {
-		return at, fmt.Errorf("another process is reading the slot %s%.0w", at.Slot, stage.ErrBusy)
-	}
-	l.locked = at.Slot
-	return at, err
+	return at, l.lockSlot(ctx, at.Slot)
 }
 
 var notInSlotName = regexp.MustCompile(`[^a-z0-9]`)
@@ -215,7 +211,7 @@ func (l *changeLog) Drop(ctx context.Context, r changes.Request) (dropped []stri
 	}
 	if err == nil && p != nil {
 		if dropped = append(dropped, "publication "+at.Slot); !r.DryRun {
-			if err = l.exec(ctx, "DROP PUBLICATION "+sqldb.Postgres.Quote(at.Slot)); errorCode(err) == insufficientPrivilege {
+			if err = l.dropPublication(ctx, at.Slot); errorCode(err) == insufficientPrivilege {
 				err = sqldb.Refusef("the slot is gone, but the role does not own the publication; have its owner run: DROP PUBLICATION %s;", at.Slot)
 			}
 		}
@@ -225,6 +221,25 @@ func (l *changeLog) Drop(ctx context.Context, r changes.Request) (dropped []stri
 
 func (l *changeLog) exec(ctx context.Context, statements string) error {
 	return withHint(dbconn.Exec(ctx, l.control.leader, statements))
+}
+
+// transact runs statements, and then check unless that is nil, in a transaction that may write.
+func (l *changeLog) transact(ctx context.Context, statements string, check func() error) error {
+	begin := "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE" + dbconn.LocalLimits(l.control.leader)
+	err := l.exec(ctx, begin+"; "+controlSettings+"; "+statements)
+	if err == nil && check != nil {
+		err = check()
+	}
+
+	if err != nil {
+		_ = l.exec(ctx, "ROLLBACK") // it fails only with the connection
+		return err
+	}
+	return l.exec(ctx, "COMMIT")
+}
+
+func (l *changeLog) dropPublication(ctx context.Context, name string) error {
+	return l.transact(ctx, "DROP PUBLICATION "+sqldb.Postgres.Quote(name), nil)
 }
 
 func (l *changeLog) dropSlot(ctx context.Context, name string) error {
@@ -252,13 +267,17 @@ func (l *changeLog) Created() string {
 	return ""
 }
 
-// Undo is safe because it uses the session that has held the lock since the slot was created.
+// Undo is safe only if the lock has been held since the slot was created.
 func (l *changeLog) Undo(ctx context.Context) (err error) {
+	if err := l.lock.check(ctx); err != nil {
+		return err
+	}
+
 	if l.created.slot != "" {
 		err = l.dropSlot(ctx, l.created.slot)
 	}
 	if l.created.publication != "" && err == nil {
-		err = l.exec(ctx, "DROP PUBLICATION "+sqldb.Postgres.Quote(l.created.publication))
+		err = l.dropPublication(ctx, l.created.publication)
 	}
 	return err
 }
@@ -269,8 +288,8 @@ func (l *changeLog) Close() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	err := l.exec(ctx, "SELECT pg_advisory_unlock_all()") // before the next process can ask for it
+	err := l.unlockSlot(ctx)
 	dbconn.Disconnect(ctx, l.control.leader)
-	l.control, l.locked = nil, ""
+	l.control = nil
 	return err
 }

@@ -243,9 +243,6 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 		for _, t := range b.tables {
 			unread[t.Member] = len(t.copied) == 0 && !b.request.Compare
 		}
-		if err := dbconn.Exec(ctx, b.leader, noIdleTimeout); err != nil {
-			return err
-		}
 		exporter, err := b.log.replicate(ctx)
 		if err != nil {
 			return err

@@ -147,17 +147,9 @@ func (l *changeLog) editPublication(ctx context.Context, e publicationEdit) erro
 // index build waits for this transaction even though that has no lock. Within such a time, either this session finds
 // the deadlock first, or it has given up before the other one looks.
 func (l *changeLog) lockAlone(ctx context.Context, limit time.Duration, statement string, check func() error) error {
-	const begin = `BEGIN ISOLATION LEVEL READ COMMITTED; SELECT set_config('lock_timeout', least(setting::int * 1.2, %d)::int::text, true)
+	const limited = `SELECT set_config('lock_timeout', least(setting::int * 1.2, %d)::int::text, true)
 		FROM pg_catalog.pg_settings WHERE name = 'deadlock_timeout'; %s`
-	err := l.exec(ctx, fmt.Sprintf(begin, limit.Milliseconds(), statement)+briefWait)
-	if err == nil && check != nil {
-		err = check()
-	}
-	if err != nil {
-		_ = l.exec(ctx, "ROLLBACK") // it fails only with the connection
-		return err
-	}
-	return l.exec(ctx, "COMMIT")
+	return l.transact(ctx, fmt.Sprintf(limited, limit.Milliseconds(), statement)+briefWait, check)
 }
 
 // applyEdits makes the edits of publish. isNew means that the first one creates the publication.

@@ -32,14 +32,13 @@ const (
 	invalidColumnReference = "42P10"
 )
 
-// noIdleTimeout is for a connection that waits while another creates a slot.
-const noIdleTimeout = "SET idle_session_timeout = 0"
-
 // replication is a connection to a walsender.
 type replication struct {
 	conn    *pgconn.PgConn
 	system  pglogrepl.IdentifySystemResult
 	warning error // with which the server skips changes, or holds them back
+
+	hasStreamed bool // it no longer takes queries, and the server's wal_sender_timeout applies
 }
 
 // replicate opens a connection that writes values as a snapshot's does.
@@ -53,7 +52,7 @@ func (l *changeLog) replicate(ctx context.Context) (r *replication, err error) {
 			settings += plainMoney
 		}
 		// The lock timeout limits the wait of a new slot for open transactions.
-		l.settings = strings.ReplaceAll(settings, "SET LOCAL", "SET") + "; SET lock_timeout = '2min'; SET statement_timeout = 0; SET client_min_messages = warning; " + noIdleTimeout
+		l.settings = settings + "; SET lock_timeout = '2min'; SET statement_timeout = 0; SET client_min_messages = warning"
 	}
 	r = &replication{}
 	cfg := db.cfg.Copy()
@@ -68,8 +67,11 @@ func (l *changeLog) replicate(ctx context.Context) (r *replication, err error) {
 	if r.conn, err = dial(ctx, cfg); err != nil {
 		return nil, fmt.Errorf("open a replication connection, which cannot pass through a pooler: %w", err)
 	}
-	if err = dbconn.Exec(ctx, r.conn, l.settings); err == nil {
-		r.system, err = pglogrepl.IdentifySystem(ctx, r.conn)
+
+	// Only a walsender understands this command, which shows that the session is not a pooled one.
+	r.system, err = pglogrepl.IdentifySystem(ctx, r.conn)
+	if err == nil {
+		err = dbconn.Exec(ctx, r.conn, strings.ReplaceAll(l.settings+dbconn.LocalLimits(r.conn), "SET LOCAL", "SET"))
 	}
 	if err != nil {
 		r.close()
@@ -81,7 +83,12 @@ func (l *changeLog) replicate(ctx context.Context) (r *replication, err error) {
 func (r *replication) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	_ = r.conn.Close(ctx) // the server releases the slot in any case
+
+	// Behind a stuck tunnel, the server would never see a close. Disconnect ends a session that does not answer.
+	if !r.hasStreamed {
+		_ = dbconn.Exec(ctx, r.conn, "SELECT 1")
+	}
+	dbconn.Disconnect(ctx, r.conn)
 }
 
 // checkPosition makes sure that a position is in this server's log, and that the slot, which may be nil, has kept it.
@@ -181,6 +188,7 @@ func whileActive(ctx context.Context, f func() error) error {
 
 // start begins to stream. Values come as text, because only the server can format those of most types.
 func (r *replication) start(ctx context.Context, slot string, from pglogrepl.LSN) error {
+	r.hasStreamed = true
 	quoted := sqldb.Postgres.Quote(slot)
 	return whileActive(ctx, func() error {
 		err := pglogrepl.StartReplication(ctx, r.conn, quoted, from, pglogrepl.StartReplicationOptions{
@@ -199,7 +207,7 @@ func (r *replication) confirm(ctx context.Context, lsn pglogrepl.LSN) error {
 	return pglogrepl.SendStandbyStatusUpdate(ctx, r.conn, pglogrepl.StandbyStatusUpdate{WALWritePosition: lsn, WALFlushPosition: lsn, WALApplyPosition: lsn})
 }
 
-// Acknowledge does not use pg_replication_slot_advance, which would decode the window again.
+// Acknowledge lets the server remove the log that the run after a position does not need.
 func (l *changeLog) Acknowledge(ctx context.Context, stored json.RawMessage) error {
 	at, err := l.open(ctx, changes.Request{From: stored})
 	if err != nil {
@@ -224,8 +232,26 @@ func (l *changeLog) Acknowledge(ctx context.Context, stored json.RawMessage) err
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { _ = r.conn.Conn().Close() })() // the library ignores the context
-	_, err = pglogrepl.SendStandbyCopyDone(ctx, r.conn)
-	return dbconn.Classify(err)
+	if _, err := pglogrepl.SendStandbyCopyDone(ctx, r.conn); err != nil {
+		return dbconn.Classify(err)
+	}
+	return l.freeLog(ctx, at)
+}
+
+// safeAdvance has the first release of each major version whose pg_replication_slot_advance does not
+// let vacuum remove catalog rows that decoding still needs. Later major versions never did.
+var safeAdvance = map[int]int{14: 140018, 15: 150013, 16: 160009, 17: 170005}
+
+// freeLog follows a confirmation, which moves the start of a slot's log only to the first possible
+// point. The server finds the last one by skimming the confirmed log, as the next run would otherwise.
+func (l *changeLog) freeLog(ctx context.Context, at position) error {
+	if l.version < safeAdvance[l.version/10000] {
+		return nil
+	}
+
+	defer stall.Wait(ctx, "advance the replication slot", at.Slot)()
+	advance := fmt.Sprintf("SET LOCAL statement_timeout = 0; SELECT pg_replication_slot_advance(%s, '%s')", literal(at.Slot), at.retained())
+	return whileActive(ctx, func() error { return l.exec(ctx, advance) })
 }
 
 // read passes the messages after its position to d, until that is done.

@@ -68,6 +68,7 @@ const messagesKey = "messages"
 func dial(ctx context.Context, shared *dbconn.PostgresConfig) (*pgconn.PgConn, error) {
 	var m *messages
 	cfg := shared.Copy()
+	cfg.MayIdle = true
 	pause := dbconn.ResultPause
 	if cfg.RuntimeParams["replication"] != "" {
 		pause = dbconn.LogPause

@@ -47,6 +47,7 @@ type database struct {
 	idle     chan *pgconn.PgConn // connections in the snapshot that are not reading
 	begin    string              // starts a transaction with the leader's settings
 	imported string              // the name of a snapshot that the leader takes over
+	settings string              // optional; makes the local settings of each query outside a transaction
 	security rowSecurity
 	locks    *locks // nil until it has connected
 }
@@ -158,6 +159,9 @@ func (db *database) Query(ctx context.Context, query string, args ...string) (db
 	values := make([]any, len(args))
 	for i, arg := range args {
 		values[i] = arg
+	}
+	if db.settings != "" && db.leader.TxStatus() == 'I' {
+		return dbconn.QueryWith(ctx, db.leader, db.settings, query, values...)
 	}
 	return dbconn.Query(ctx, db.leader, query, values...)
 }

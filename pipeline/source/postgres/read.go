@@ -22,7 +22,7 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 }
 
 // startRows starts a query. Closing the result calls release.
-func startRows(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relation, fields []sqldb.Field, release func()) *rows {
+func startRows(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relation, fields []sqldb.Field, release func()) sqldb.Rows {
 	var list []string
 	var formats []int16
 	for _, f := range fields {
@@ -32,12 +32,13 @@ func startRows(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relation, field
 		}
 		list, formats = append(list, sqldb.Postgres.Quote(f.Name)+w.cast), append(formats, w.format)
 	}
-	return &rows{release, conn, messagesOf(conn), start(ctx, conn, r.Select(list...), r.Args, formats)}
+	result := &rows{release, conn, messagesOf(conn), start(ctx, conn, r.Select(list...), r.Args, formats)}
+	return sqldb.ReadAhead(ctx, result, dbconn.PostgresLink(conn))
 }
 
 // join returns the statements that start a transaction in the leader's snapshot.
 func (db *database) join() string {
-	return db.begin + briefWait + "; SET TRANSACTION SNAPSHOT " + db.snapshot
+	return db.begin + dbconn.LocalLimits(db.leader) + briefWait + "; SET TRANSACTION SNAPSHOT " + db.snapshot
 }
 
 // acquire returns a new connection in the snapshot, or one whose part has ended, whichever comes

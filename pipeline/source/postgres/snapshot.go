@@ -55,7 +55,7 @@ func (db *database) takeSnapshot(ctx context.Context, lockAll, awaitOne func() e
 
 // trySnapshot is one attempt, which leaves its transaction open. It reports whether the snapshot has all rows.
 func (db *database) trySnapshot(ctx context.Context, lockAll func() error) (complete bool, _ error) {
-	begin := db.begin + briefWait
+	begin := db.begin + dbconn.LocalLimits(db.leader) + briefWait
 	if db.imported != "" {
 		begin += "; SET TRANSACTION SNAPSHOT '" + db.imported + "'"
 	}

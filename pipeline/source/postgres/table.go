@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -120,8 +119,7 @@ func (t *table) prepare(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relati
 		}
 		statements, c.queries = toSavepoint+"; "+lock, 0
 	}
-	name := "E'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(r.Table) + "'"
-	same, err := dbconn.QueryLast(ctx, conn, statements+t.settings+"; "+fmt.Sprintf(unchanged, name, t.relation.oid, t.relation.oids()))
+	same, err := dbconn.QueryLast(ctx, conn, statements+t.settings+"; "+fmt.Sprintf(unchanged, literal(r.Table), t.relation.oid, t.relation.oids()))
 	if code := errorCode(err); code == undefinedTable || code == undefinedSchema {
 		return sqldb.Vanished(err)
 	}

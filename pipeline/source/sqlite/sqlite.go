@@ -16,6 +16,7 @@ import (
 	"modernc.org/sqlite"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -32,8 +33,12 @@ func Connector() source.Connector {
 		Name: "sqlite", Schemes: []string{"sqlite"}, Resolve: resolve,
 		Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 			path := plan.Expand(strings.TrimPrefix(p.Source.Path, prefix), func(name string) string { return p.Vars[name] })
+			connect := func(context.Context) (driver.Conn, *dbconn.Link, error) {
+				conn, err := open(path)
+				return conn, nil, err
+			}
 			session := func() *database {
-				return &database{Conn: &sqldb.Conn{Connect: func(context.Context) (driver.Conn, error) { return open(path) }}, plan: p}
+				return &database{Conn: &sqldb.Conn{Connect: connect}, plan: p}
 			}
 			if len(p.Source.Tables) > 0 {
 				return sqldb.OpenTables(ctx, p, sqldb.SQLite, catalog{session()}, 1)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
@@ -27,7 +28,7 @@ var classNames = [...]string{"INTEGER", "REAL", "TEXT", "BLOB"}
 
 // encode returns the cell for a non-NULL value, reusing buffer.
 func encode(buffer []byte, value driver.Value) []byte {
-	cell := sqldb.AppendValue(append(buffer[:0], classText), value)
+	cell := dbconn.AppendValue(append(buffer[:0], classText), value)
 	switch value.(type) {
 	case int64:
 		cell[0] = classInteger

@@ -4,31 +4,39 @@ import (
 	"context"
 	"database/sql/driver"
 	"errors"
-	"fmt"
-	"io"
-	"strconv"
 
-	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
 // Conn implements part of Database on one driver connection. It bypasses database/sql, whose
 // pooling and conversions a snapshot does not need.
 type Conn struct {
-	Connect func(context.Context) (driver.Conn, error)
+	// Connect returns a Link if the server ends a session that is not used.
+	Connect func(context.Context) (driver.Conn, *dbconn.Link, error)
 	Verify  func(context.Context) error // optional; it may use the new connection, which is closed if it fails
-	conn    driver.Conn
+
+	conn  driver.Conn
+	link  *dbconn.Link
+	pings pinger
 }
+
+// Link returns what Connect has returned.
+func (c *Conn) Link() *dbconn.Link { return c.link }
 
 // Result is a running statement.
 type Result struct {
 	driver.Rows
-	Values    []driver.Value // a buffer for Next
-	statement driver.Stmt
+	Values      []driver.Value // a buffer for Next
+	statement   driver.Stmt
+	resumePings func()
 }
 
 // Close releases the statement. Any error that matters was returned by Next.
-func (r *Result) Close() { _, _ = r.Rows.Close(), r.statement.Close() }
+func (r *Result) Close() {
+	_ = r.Rows.Close()
+	_ = r.statement.Close()
+	r.resumePings()
+}
 
 // TypeName returns the database's name for the type of a column.
 func (r *Result) TypeName(i int) string {
@@ -36,19 +44,22 @@ func (r *Result) TypeName(i int) string {
 }
 
 func (c *Conn) connect(ctx context.Context) error {
-	conn, err := c.Connect(ctx)
+	conn, link, err := c.Connect(ctx)
 	if err != nil {
 		return err
 	}
 
 	c.conn = conn
-	if c.Verify == nil {
-		return nil
+	c.link = link
+	if c.Verify != nil {
+		if err := c.Verify(ctx); err != nil {
+			c.conn = nil
+			return errors.Join(err, conn.Close())
+		}
 	}
 
-	if err := c.Verify(ctx); err != nil {
-		c.conn = nil
-		return errors.Join(err, conn.Close())
+	if link != nil {
+		c.pings.start(conn.(driver.Pinger), link.Heartbeat())
 	}
 	return nil
 }
@@ -60,6 +71,8 @@ func (c *Conn) Exec(ctx context.Context, statements ...string) error {
 			return err
 		}
 	}
+
+	defer c.pings.pause(ctx)()
 	for _, s := range statements {
 		if _, err := c.conn.(driver.ExecerContext).ExecContext(ctx, s, nil); err != nil {
 			return dbconn.Classify(err)
@@ -71,6 +84,7 @@ func (c *Conn) Exec(ctx context.Context, statements ...string) error {
 // Start runs a query, after Exec has connected. It always prepares it, because MySQL's text
 // protocol rounds floats.
 func (c *Conn) Start(ctx context.Context, query string, args ...string) (*Result, error) {
+	defer c.pings.pause(ctx)()
 	statement, err := c.conn.(driver.ConnPrepareContext).PrepareContext(ctx, query)
 	if err != nil {
 		return nil, dbconn.Classify(err)
@@ -83,11 +97,12 @@ func (c *Conn) Start(ctx context.Context, query string, args ...string) (*Result
 	if err != nil {
 		return nil, errors.Join(dbconn.Classify(err), statement.Close())
 	}
-	return &Result{rows, make([]driver.Value, len(rows.Columns())), statement}, nil
+	return &Result{rows, make([]driver.Value, len(rows.Columns())), statement, c.pings.pause(ctx)}, nil
 }
 
 // Prepare has the server check a query, which it does not run.
 func (c *Conn) Prepare(ctx context.Context, query string) error {
+	defer c.pings.pause(ctx)()
 	statement, err := c.conn.(driver.ConnPrepareContext).PrepareContext(ctx, query)
 	if err != nil {
 		return dbconn.Classify(err)
@@ -102,34 +117,13 @@ func (c *Conn) Query(ctx context.Context, query string, args ...string) (dbconn.
 		return dbconn.Result{}, err
 	}
 	defer result.Close()
-	return readAll(result.Rows)
+	return dbconn.ReadRows(result.Rows)
 }
 
 // Unprepared is Query for a statement that cannot be prepared.
 func (c *Conn) Unprepared(ctx context.Context, statement string) (dbconn.Result, error) {
-	result, err := c.conn.(driver.QueryerContext).QueryContext(ctx, statement, nil)
-	if err != nil {
-		return dbconn.Result{}, dbconn.Classify(err)
-	}
-	defer result.Close()
-	return readAll(result)
-}
-
-func readAll(rows driver.Rows) (dbconn.Result, error) {
-	result := dbconn.Result{Columns: rows.Columns()}
-	values := make([]driver.Value, len(result.Columns))
-	for {
-		if err := rows.Next(values); err == io.EOF {
-			return result, nil
-		} else if err != nil {
-			return dbconn.Result{}, dbconn.Classify(err)
-		}
-		var row []string
-		for _, v := range values {
-			row = append(row, string(AppendValue(nil, v)))
-		}
-		result.Rows = append(result.Rows, row)
-	}
+	defer c.pings.pause(ctx)()
+	return dbconn.QueryUnprepared(ctx, c.conn, statement)
 }
 
 // End implements Database.
@@ -140,24 +134,6 @@ func (c *Conn) Close() error {
 	if c.conn == nil {
 		return nil
 	}
+	c.pings.stop()
 	return c.conn.Close()
-}
-
-// AppendValue appends the exact text of a driver value, or nothing for NULL.
-func AppendValue(text []byte, value driver.Value) []byte {
-	switch v := value.(type) {
-	case nil:
-		return text
-	case []byte:
-		return append(text, v...)
-	case string:
-		return append(text, v...)
-	case int64:
-		return strconv.AppendInt(text, v, 10)
-	case float32:
-		return columnar.AppendFloat32(text, v)
-	case float64:
-		return columnar.AppendFloat64(text, v)
-	}
-	return fmt.Append(text, value)
 }

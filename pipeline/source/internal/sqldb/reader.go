@@ -43,7 +43,7 @@ func (s *snapshot) Open(ctx context.Context, r runstate.Range) (source.Reader, e
 	if r.From != 0 {
 		return nil, source.ErrNotReplayable
 	}
-	running, cancel := context.WithCancel(s.ctx)
+	running, cancel := context.WithCancel(context.WithValue(s.ctx, tempDirKey{}, s.plan.TempDir()))
 	defer context.AfterFunc(ctx, cancel)()
 	part := s.relation.Where(s.window).Where(s.parts[r.Split].Where)
 	part.Order = s.order

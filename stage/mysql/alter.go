@@ -107,8 +107,8 @@ func (s *store) whileAltering(ctx context.Context, attempt func(*sql.Conn) error
 	return err
 }
 
-// alter makes the changes that the table still needs. It has no deadline, because the server may have
-// to copy the table. The named lock keeps it from narrowing a column that another run has just widened.
+// alter makes the changes that the table still needs. The named lock keeps it from narrowing
+// a column that another run has just widened.
 func (s *store) alter(ctx context.Context, conn *sql.Conn, changes []stage.ColumnChange) ([]string, error) {
 	var locked sql.NullBool
 	name := fmt.Sprintf("clinkctl:%.16x", sha256.Sum256([]byte(strings.ToLower(s.name))))

@@ -21,13 +21,12 @@ type jointTx struct {
 
 // startTransaction is beginJoint without the pings.
 func (p *pool) startTransaction(ctx context.Context) (*jointTx, error) {
-	request, cancel := p.deadline(ctx)
-	defer cancel()
-	conn, err := p.db.Conn(request)
+	defer p.supervise(ctx)()
+	conn, err := p.db.Conn(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := conn.ExecContext(request, "START TRANSACTION"); err != nil {
+	if _, err := conn.ExecContext(ctx, "START TRANSACTION"); err != nil {
 		discard(conn)
 		return nil, dbconn.Classify(err)
 	}
@@ -47,16 +46,14 @@ func (p *pool) beginJoint(ctx context.Context) (*jointTx, error) {
 func (x *jointTx) ping(ctx context.Context) {
 	x.reading.Lock()
 	defer x.reading.Unlock()
-	request, cancel := x.pool.deadline(context.WithoutCancel(ctx)) // cancelling it would close the connection
-	defer cancel()
-	_ = x.conn.PingContext(request) // the next statement reports a lost one
+	ctx = context.WithoutCancel(ctx) // cancelling it would close the connection
+	_ = x.conn.PingContext(ctx)      // the next statement reports a lost one
 }
 
 // end executes COMMIT or ROLLBACK, and gives up the connection.
 func (x *jointTx) end(ctx context.Context, statement string) error {
 	x.stop()
-	ctx, cancel := x.pool.deadline(ctx)
-	defer cancel()
+	defer x.pool.supervise(ctx)()
 	if _, err := x.conn.ExecContext(ctx, statement); err != nil {
 		discard(x.conn)
 		return dbconn.Classify(err)

@@ -72,8 +72,7 @@ type sharedTx struct{ tx *jointTx }
 func (x sharedTx) On(table upsert.SQLTable) upsert.MirrorTx { return x.tx.Rows(table).(transaction) }
 
 func (x sharedTx) Ping(ctx context.Context) error {
-	ctx, cancel := x.tx.pool.deadline(ctx)
-	defer cancel()
+	defer x.tx.pool.supervise(ctx)()
 	return dbconn.Classify(x.tx.conn.PingContext(ctx))
 }
 

@@ -11,7 +11,6 @@ import (
 
 var _ upsert.DependentFinder = transaction{}
 
-// FindDependents has no deadline, because a row can have any number of them.
 func (x transaction) FindDependents(ctx context.Context, q upsert.Dependents, visit func(upsert.Tuple) error) error {
 	if q.Ops == nil {
 		return x.queryDependents(ctx, q, "TRUE", nil, visit)

@@ -34,6 +34,7 @@ type pool struct {
 	db       *sql.DB
 	key      poolKey
 	requests chan struct{}
+	probe    yield.Probe[bool]
 	altering sync.Mutex
 	catalog  catalog
 
@@ -98,7 +99,8 @@ func (p *pool) expire() {
 // idleLimit is the session's wait_timeout, which ends a stalled process's transaction before those
 // that wait for its locks give up.
 func (key poolKey) idleLimit() time.Duration {
-	return max(time.Second, (key.lockTimeout / 2).Truncate(time.Second))
+	limit := min(key.lockTimeout/2, dbconn.MySQLTimeout(key.url))
+	return max(time.Second, limit.Truncate(time.Second))
 }
 
 func openPool(ctx context.Context, key poolKey) (*pool, error) {
@@ -146,14 +148,10 @@ func (p *pool) describeServer(ctx context.Context) error {
 	return nil
 }
 
-// deadline bounds one statement.
-func (p *pool) deadline(ctx context.Context) (context.Context, func()) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout+p.key.lockTimeout)
-	done := yield.During(ctx, p.isWaiting)
-	return ctx, func() {
-		done()
-		cancel()
-	}
+// supervise releases the source's locks if a statement waits for a lock before done is called.
+// Statements need no deadline: the session has lock timeouts, and its connection ends if it is silent.
+func (p *pool) supervise(ctx context.Context) (done func()) {
+	return yield.During(ctx, func(ctx context.Context) bool { return p.probe.Ask(ctx, p.isWaiting) })
 }
 
 // isWaiting reports whether one of the user's sessions is known to wait for a metadata or table lock.
@@ -168,14 +166,18 @@ func (p *pool) isWaiting(ctx context.Context) bool {
 	})
 }
 
-// request is deadline for a statement outside a transaction, once it is that statement's turn.
-func (p *pool) request(ctx context.Context) (context.Context, func()) {
+// request is supervise for a statement outside a transaction, once it is that statement's turn.
+func (p *pool) request(ctx context.Context) (done func()) {
 	select {
 	case p.requests <- struct{}{}:
-		ctx, cancel := p.deadline(ctx)
-		return ctx, func() { cancel(); <-p.requests }
 	case <-ctx.Done():
-		return ctx, func() {}
+		return func() {}
+	}
+
+	ended := p.supervise(ctx)
+	return func() {
+		ended()
+		<-p.requests
 	}
 }
 

@@ -163,7 +163,6 @@ func (x transaction) Clear(ctx context.Context) (int64, error) {
 	return 0, advice.Errorf("%v; MySQL cannot defer a foreign key, so use %s for rows that others refer to%.0w", classify(err), instead, stage.ErrRejected)
 }
 
-// delete has no deadline, because its duration depends on the size of the table.
 func (r removal) delete(ctx context.Context, tx session) (removed int64, err error) {
 	exec := func(verb string) (int64, error) {
 		result, err := tx.ExecContext(ctx, verb+r.from, r.args...)

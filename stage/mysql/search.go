@@ -13,7 +13,6 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -96,7 +95,6 @@ func (s *search) AddIndex(ctx context.Context) error {
 	return upsert.UnsearchableIfRefused(err)
 }
 
-// Find has no deadline, which a large table would exceed.
 func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byte) error) error {
 	var args []any
 	conditions := upsert.Join(s.by, " AND ", func(i int, c *column) string {
@@ -105,7 +103,7 @@ func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byt
 		}
 		return quoteName(c.name) + " IN (" + repeat(c.operand(), ",", len(values[i])) + ")"
 	})
-	defer yield.During(ctx, s.store.isWaiting)()
+	defer s.store.supervise(ctx)()
 	rows, err := s.store.db.QueryContext(ctx, "SELECT "+outputList(s.columns)+" FROM "+s.store.name+" WHERE "+conditions, args...)
 	switch {
 	case s.store.IsBusy(err):

@@ -21,8 +21,7 @@ import (
 const (
 	identityPrefix = "db:mysql:"
 	metadataTable  = "clinkctl_metadata"
-	requestTimeout = time.Minute // in addition to the lock timeout
-	driverPacket   = 64 << 20    // the driver's own limit
+	driverPacket   = 64 << 20 // the driver's own limit
 
 	noSuchDatabase   = 1049
 	duplicateKey     = 1062
@@ -120,7 +119,7 @@ func visitRows(rows *sql.Rows, visit func(row [][]byte) error) error {
 	return cmp.Or(err, dbconn.Classify(rows.Err()))
 }
 
-// scan visits the rows of a query. It has no deadline, which a large table would exceed.
+// scan visits the rows of a query. It takes no turn, because it may last long.
 func (p *pool) scan(ctx context.Context, statement string, visit func(row [][]byte) error) error {
 	rows, err := p.db.QueryContext(ctx, statement)
 	if err != nil {
@@ -131,12 +130,11 @@ func (p *pool) scan(ctx context.Context, statement string, visit func(row [][]by
 
 // query returns a small result.
 func (p *pool) query(ctx context.Context, statement string, args ...any) (dbconn.Result, error) {
-	ctx, cancel := p.request(ctx)
-	defer cancel()
+	defer p.request(ctx)()
 	return p.read(ctx, statement, args...)
 }
 
-// read is query without a turn or a deadline.
+// read is query without a turn.
 func (p *pool) read(ctx context.Context, statement string, args ...any) (result dbconn.Result, err error) {
 	rows, err := p.db.QueryContext(ctx, statement, args...)
 	if err != nil {
@@ -161,8 +159,7 @@ func (s *store) exec(ctx context.Context, statement string) error {
 
 // check has the server validate a statement and its privileges without running it.
 func (s *store) check(ctx context.Context, statement string) error {
-	ctx, cancel := s.request(ctx)
-	defer cancel()
+	defer s.request(ctx)()
 	prepared, err := s.db.PrepareContext(ctx, statement)
 	if err != nil {
 		return dbconn.Refuse(err)
@@ -222,8 +219,7 @@ func (s *store) List(ctx context.Context, prefix string) ([]string, error) {
 }
 
 func (s *store) Swap(ctx context.Context, swap upsert.Swap) error {
-	ctx, cancel := s.request(ctx)
-	defer cancel()
+	defer s.request(ctx)()
 	return s.swapOn(ctx, s.db, swap)
 }
 

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-sql-driver/mysql"
 
@@ -33,14 +34,13 @@ type transaction struct {
 }
 
 func (t *table) Begin(ctx context.Context, trial bool) (upsert.Tx, error) {
-	// database/sql ends a transaction with its context, so the deadline must apply only to this call.
+	// database/sql ends a transaction with its context, so ctx must apply only to this call.
 	lifetime, stop := context.WithCancel(context.WithoutCancel(ctx))
-	ctx, cancel := t.deadline(ctx)
-	defer cancel()
+	defer t.supervise(ctx)()
 	defer context.AfterFunc(ctx, stop)()
 	tx, err := t.db.BeginTx(lifetime, nil)
 	if err == nil && trial {
-		_, err = tx.ExecContext(ctx, "SET @clinkctl_wait = @@wait_timeout, wait_timeout = 2147483")
+		_, err = tx.ExecContext(ctx, fmt.Sprint("SET @clinkctl_wait = @@wait_timeout, wait_timeout = ", int(t.trialLimit().Seconds())))
 	}
 	if err != nil {
 		stop()
@@ -48,6 +48,14 @@ func (t *table) Begin(ctx context.Context, trial bool) (upsert.Tx, error) {
 	}
 	return transaction{t, tx, trial, func() { _ = tx.Rollback(); stop() }}, nil
 }
+
+// trialLimit is how long a trial's session may be idle.
+func (p *pool) trialLimit() time.Duration { return dbconn.MySQLTimeout(p.key.url) }
+
+var _ upsert.ExpiringTx = transaction{}
+
+// Heartbeat implements upsert.ExpiringTx.
+func (x transaction) Heartbeat() time.Duration { return x.trialLimit() / 4 }
 
 // Rollback ignores errors, because they mean that the connection and its transaction are gone.
 func (x transaction) Rollback() {
@@ -94,8 +102,7 @@ func (t *table) send(ctx context.Context, on session, op operation, ops []upsert
 // sendCounting is send, and also returns how many rows the statements have changed.
 func (t *table) sendCounting(ctx context.Context, on session, op operation, ops []upsert.Op, visit func(first int, row [][]byte)) (changed int64, _ error) {
 	next := func(first int) (int, error) {
-		ctx, cancel := t.deadline(ctx)
-		defer cancel()
+		defer t.supervise(ctx)()
 		statement, n, err := t.bind(ctx, op, ops[first:])
 		if err != nil {
 			return 0, err
@@ -130,10 +137,9 @@ func (t *table) sendCounting(ctx context.Context, on session, op operation, ops 
 	return changed, nil
 }
 
-// Exec observes the deadline, unlike the methods of sql.Tx that end a transaction.
+// Exec observes the context, unlike the methods of sql.Tx that end a transaction.
 func (x transaction) Exec(ctx context.Context, statement string) error {
-	ctx, cancel := x.deadline(ctx)
-	defer cancel()
+	defer x.supervise(ctx)()
 	_, err := x.tx.ExecContext(ctx, statement)
 	return classify(err)
 }
@@ -143,8 +149,7 @@ func (x transaction) Check(context.Context) error { return nil } // no constrain
 func (x transaction) Commit(ctx context.Context, _ []upsert.File) error { return x.Exec(ctx, "COMMIT") }
 
 func (x transaction) Swap(ctx context.Context, swap upsert.Swap) error {
-	ctx, cancel := x.deadline(ctx)
-	defer cancel()
+	defer x.supervise(ctx)()
 	return classify(x.swapOn(ctx, x.tx, swap))
 }
 

@@ -115,10 +115,10 @@ func explainAlter(table string, err error, statements []string) error {
 	return err
 }
 
-// alterTables locks tables and runs the statements that they still need. It has no deadline, because the
-// server may have to rewrite them.
+// alterTables locks tables and runs the statements that they still need.
 func (c *client) alterTables(ctx context.Context, names []string, addresses map[string]string, plan alterPlan) ([]string, error) {
-	defer c.pool.awaitTurn(ctx)()
+	ctx, done := c.pool.awaitTurn(ctx)
+	defer done()
 	conn, err := c.acquire(ctx)
 	if err != nil {
 		return nil, err

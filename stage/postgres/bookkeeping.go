@@ -52,7 +52,7 @@ func (s *sink) createSchema(ctx context.Context) error {
 			return err
 		}
 		role = rows.Value()
-		return dbconn.Exec(ctx, conn, "CREATE SCHEMA "+s.schema)
+		return s.commitAtOnce(ctx, conn, "CREATE SCHEMA "+s.schema)
 	})
 	switch state := sqlState(err); {
 	case err == nil || state == duplicateSchema || state == uniqueViolation:
@@ -63,6 +63,10 @@ func (s *sink) createSchema(ctx context.Context) error {
 	return fmt.Errorf("create schema %s: %w", s.schema, err)
 }
 
+// lockBookkeeping serializes CREATE TABLE IF NOT EXISTS, which fails if it runs concurrently. The key is
+// "clinkctl" in ASCII.
+const lockBookkeeping = `SELECT pg_advisory_xact_lock(x'636c696e6b63746c'::bigint);`
+
 func (s *sink) createBookkeeping(ctx context.Context, conn *pgconn.PgConn, role string) error {
 	risk, err := s.publicationRisk(ctx, conn)
 	if err != nil {
@@ -71,7 +75,7 @@ func (s *sink) createBookkeeping(ctx context.Context, conn *pgconn.PgConn, role 
 	if risk != "" {
 		s.announcements = []string{risk + "; " + s.subscriberAdvice(conn)}
 	}
-	err = dbconn.Exec(ctx, conn, lockDDL+s.bookkeepingDDL())
+	err = s.commitAtOnce(ctx, conn, lockBookkeeping+s.bookkeepingDDL())
 	if sqlState(err) == insufficientPrivilege {
 		return fmt.Errorf("create %s and %s: %w; grant the CREATE privilege on the schema, or have an administrator run: %s", s.metadata, s.commits, err, s.setupSQL(role))
 	} else if err != nil {

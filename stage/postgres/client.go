@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	requestTimeout = time.Minute // in addition to the lock timeout; it does not apply to a load
+	requestTimeout = time.Minute // for what takes the same time however large the data is
 	closeTimeout   = 5 * time.Second
 )
 
@@ -73,35 +73,33 @@ func (c *client) close() error {
 	return err
 }
 
-// request runs f on a pooled connection, with a deadline.
-func (c *client) request(ctx context.Context, f func(context.Context, *pgconn.PgConn) error) error {
+// withConnection runs f on a pooled connection, once it is its turn.
+func (c *client) withConnection(ctx context.Context, f func(context.Context, *pgconn.PgConn) error) error {
 	leave, err := c.gate.Enter(ctx)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	defer c.pool.awaitTurn(ctx)()
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout+c.lockTimeout)
-	defer cancel()
+
+	ctx, done := c.pool.awaitTurn(ctx)
+	defer done()
 	conn, err := c.acquire(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.pool.put(ctx, conn)
-	defer yield.During(ctx, c.isWaiting)() // outside a transaction, there is no lock timeout
+
 	return c.noteLockTimeout(ctx, dbconn.Classify(f(ctx, conn)))
 }
 
-// isWaiting reports whether a session like the client's is known to wait for a table. A pooler hides which it is.
-func (c *client) isWaiting(ctx context.Context) bool {
-	conn, err := c.acquire(ctx)
-	if err != nil {
-		return false
-	}
-	defer c.release(conn)
-	rows, _ := dbconn.Query(ctx, conn, `SELECT 1 FROM pg_stat_activity WHERE wait_event = 'relation' AND usename = session_user
-		AND datname = current_database() AND application_name = current_setting('application_name')`)
-	return !rows.Empty()
+// request runs short statements outside a transaction. No lock timeout applies there, so it has a deadline.
+func (c *client) request(ctx context.Context, f func(context.Context, *pgconn.PgConn) error) error {
+	return c.withConnection(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout+c.lockTimeout)
+		defer cancel()
+		defer yield.During(ctx, c.pool.isWaitingForTable)()
+		return f(ctx, conn)
+	})
 }
 
 // noteLockTimeout returns err. If that is a lock timeout which begin has shortened, the run releases its source.
@@ -120,7 +118,16 @@ func (c *client) begin(ctx context.Context, conn *pgconn.PgConn) error {
 		SET LOCAL array_nulls = on; SET LOCAL xmloption = content;
 		SELECT set_config('transaction_timeout', '0', true) WHERE current_setting('transaction_timeout', true) <> '0';
 		SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`,
-		milliseconds(yield.LockTimeout(ctx, c.lockTimeout))))
+		milliseconds(yield.LockTimeout(ctx, c.lockTimeout)))+dbconn.LocalLimits(conn))
+}
+
+// commitAtOnce runs statements, commits the transaction in the same round trip, and begins another.
+// Their locks therefore do not last longer if the network is slow.
+func (c *client) commitAtOnce(ctx context.Context, conn *pgconn.PgConn, statements string) error {
+	if err := dbconn.Exec(ctx, conn, statements+"; COMMIT"); err != nil {
+		return err
+	}
+	return c.begin(ctx, conn)
 }
 
 // milliseconds converts a timeout for a server setting.
@@ -128,7 +135,7 @@ func milliseconds(d time.Duration) int64 { return min(max(1, d.Milliseconds()), 
 
 // transact runs f in a short transaction.
 func (c *client) transact(ctx context.Context, f func(context.Context, *pgconn.PgConn) error) error {
-	return c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+	return c.withConnection(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		if err := c.begin(ctx, conn); err != nil {
 			return err
 		}
@@ -141,7 +148,13 @@ func (c *client) transact(ctx context.Context, f func(context.Context, *pgconn.P
 
 // finish runs a command that ends a transaction. It checks the command tag, because COMMIT and
 // PREPARE TRANSACTION roll a failed transaction back without reporting an error.
+//
+// It has a deadline, since the server would wait forever for a synchronous standby. Check deferred
+// constraints beforehand.
 func finish(ctx context.Context, conn *pgconn.PgConn, command, gid string) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+
 	sql := command
 	if gid != "" {
 		sql += " E'" + strings.NewReplacer(`\`, `\\`, "'", "''").Replace(gid) + "'"

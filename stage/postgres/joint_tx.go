@@ -118,8 +118,6 @@ func (tx *jointTx) fill(ctx context.Context, l *memberLoad) error {
 func (tx *jointTx) commit(ctx context.Context) error {
 	defer tx.close()
 	tx.stopKeepAlive()
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	return finish(ctx, tx.conn, "COMMIT", "")
 }
 

@@ -163,8 +163,6 @@ func (l *load) fillReceipt(ctx context.Context) error {
 // finish commits or prepares the transaction and releases the connection.
 func (l *load) finish(ctx context.Context, command, gid string) error {
 	defer l.close()
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	return finish(ctx, l.conn, command, gid)
 }
 

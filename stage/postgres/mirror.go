@@ -85,8 +85,6 @@ func (x mirrorTx) Check(ctx context.Context) error {
 }
 
 func (x sharedTx) Ping(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	return dbconn.Classify(x.conn.Ping(ctx))
 }
 
@@ -95,8 +93,6 @@ func (x sharedTx) End(ctx context.Context, commit bool) error {
 	if !commit {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	return finish(ctx, x.conn, "COMMIT", "")
 }
 
@@ -104,8 +100,7 @@ func (x keyedTx) Update(ctx context.Context, ops []upsert.Op) ([]upsert.Op, erro
 	return x.update(ctx, x.updateSQL(), ops, len(x.written))
 }
 
-// Clear has no deadline, because its duration depends on the size of the table. Unlike TRUNCATE, it
-// lets readers see the old rows until the transaction commits.
+// Clear, unlike TRUNCATE, lets readers see the old rows until the transaction commits.
 func (x keyedTx) Clear(ctx context.Context) (int64, error) {
 	removed, err := deleteAll(ctx, x.conn, x.name)
 	if err = x.classify(err); err != nil {

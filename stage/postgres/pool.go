@@ -10,13 +10,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/yield"
 )
 
 const (
-	poolSize = 4
-	// queueTimeout is how long a request waits for its turn before it takes an extra connection. The
-	// requests ahead of it may be waiting for a lock that only it can release.
-	queueTimeout = 2 * time.Second
+	// fullTimeout is how long a request waits for a connection after the server has refused it a new one.
+	fullTimeout = 15 * time.Second
 	// recently is how long a table set trusts an idle connection, and keeps it after the last Close.
 	recently = time.Second
 )
@@ -30,12 +29,14 @@ type pools struct {
 // pool is shared by all tables of a database. It keeps no session state, so it works through PgBouncer.
 type pool struct {
 	*pools
-	url    string
-	turns  chan struct{} // limits the short requests; a load or a scan does not count
-	config *dbconn.PostgresConfig
-	users  int
-	idle   []idleConn
-	expiry *time.Timer
+	url      string
+	turns    chan struct{}       // limits the short requests; a load or a scan does not count
+	released chan *pgconn.PgConn // passes a connection to a caller for whom the server has no new one
+	config   *dbconn.PostgresConfig
+	probe    yield.Probe[lockWaits]
+	users    int
+	idle     []idleConn
+	expiry   *time.Timer
 }
 
 type idleConn struct {
@@ -49,7 +50,7 @@ func (all *pools) join(url string, reload bool) (*pool, error) {
 	defer all.mu.Unlock()
 	p := all.byURL[url]
 	if p == nil {
-		p = &pool{pools: all, url: url, turns: make(chan struct{}, poolSize)}
+		p = &pool{pools: all, url: url, turns: make(chan struct{}, maxRequests), released: make(chan *pgconn.PgConn)}
 	}
 	if reload || p.config == nil {
 		config, err := dbconn.Postgres(url)
@@ -90,28 +91,49 @@ func (p *pool) closeUnused() {
 	}
 }
 
-// awaitTurn delays a request while poolSize others are running.
-func (p *pool) awaitTurn(ctx context.Context) (done func()) {
-	select {
-	case p.turns <- struct{}{}:
-		return func() { <-p.turns }
-	case <-time.After(queueTimeout):
-	case <-ctx.Done():
+// get returns an idle connection or a new one. It tests one that has been idle for longer than trusted.
+// If the server allows no more connections, it waits a while for one of the pool's own.
+func (p *pool) get(ctx context.Context, trusted time.Duration) (*pgconn.PgConn, error) {
+	conn, err := p.reuseOrConnect(ctx, trusted)
+	if !dbconn.IsFull(err) {
+		return conn, err
 	}
-	return func() {}
+
+	ctx, cancel := context.WithTimeout(ctx, fullTimeout)
+	defer cancel()
+	for ctx.Err() == nil {
+		if idle := p.takeIdle(); idle.PgConn != nil {
+			return idle.PgConn, nil
+		}
+
+		select {
+		case conn := <-p.released:
+			return conn, nil
+		case <-time.After(pollInterval):
+		}
+	}
+	return nil, err
 }
 
-// get returns an idle connection or a new one. It tests one that has been idle for longer than trusted.
-func (p *pool) get(ctx context.Context, trusted time.Duration) (*pgconn.PgConn, error) {
+// takeIdle returns the connection that was used last, or the zero value.
+func (p *pool) takeIdle() (conn idleConn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if last := len(p.idle) - 1; last >= 0 {
+		conn = p.idle[last]
+		p.idle = p.idle[:last]
+	}
+	return conn
+}
+
+func (p *pool) reuseOrConnect(ctx context.Context, trusted time.Duration) (*pgconn.PgConn, error) {
 	for {
-		var conn idleConn
-		p.mu.Lock()
-		config := p.config
-		if last := len(p.idle) - 1; last >= 0 {
-			conn, p.idle = p.idle[last], p.idle[:last]
-		}
-		p.mu.Unlock()
+		conn := p.takeIdle()
 		if conn.PgConn == nil {
+			p.mu.Lock()
+			config := p.config
+			p.mu.Unlock()
+
 			conn, err := dbconn.ConnectPostgres(ctx, config)
 			if errors.Is(err, fs.ErrNotExist) { // a missing Unix socket must not pass for an absent note
 				err = errors.New(err.Error())
@@ -128,8 +150,16 @@ func (p *pool) get(ctx context.Context, trusted time.Duration) (*pgconn.PgConn, 
 // put rolls back any open transaction and keeps or closes the connection.
 func (p *pool) put(ctx context.Context, conn *pgconn.PgConn) {
 	usable := !conn.IsClosed() && (conn.TxStatus() == 'I' || dbconn.Exec(ctx, conn, "ROLLBACK") == nil)
+	if usable {
+		select {
+		case p.released <- conn:
+			return
+		default:
+		}
+	}
+
 	p.mu.Lock()
-	keep := usable && p.users > 0 && len(p.idle) < poolSize
+	keep := usable && p.users > 0 && len(p.idle) < maxRequests
 	if keep {
 		p.idle = append(p.idle, idleConn{conn, time.Now()})
 	}

@@ -58,10 +58,6 @@ var _ interface {
 	stage.Announcer
 } = (*sink)(nil)
 
-// lockDDL serializes CREATE TABLE IF NOT EXISTS, which fails if it runs concurrently. The key is
-// "clinkctl" in ASCII.
-const lockDDL = `SELECT pg_advisory_xact_lock(x'636c696e6b63746c'::bigint);`
-
 func (b *backend) open(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
 	c, err := b.newClient(at)
 	if err != nil {
@@ -200,7 +196,7 @@ func (s *sink) read(ctx context.Context, sql string, args ...any) (result dbconn
 	add(s.selectID(), s.bareName, stage.IDNote)
 	add(sql, args...)
 	add("COMMIT")
-	err = s.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+	err = s.withConnection(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		results, err := dbconn.ReadResults(conn.ExecBatch(ctx, &batch))
 		if err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 
@@ -204,6 +205,16 @@ func (s *sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
 	}))
 }
 
+// lockCreation returns a statement that waits for others who are creating the same table. It also covers
+// tables that would compete for the name of an index or array type, which the server derives by
+// shortening the table's name or prefixing underscores.
+func (r relation) lockCreation() string {
+	const keptBytes = maxName - len("_pkey99")
+	stem := strings.TrimLeft(r.bareName, "_")
+	stem = stem[:min(len(stem), keptBytes)]
+	return fmt.Sprintf("SELECT pg_advisory_xact_lock(x'636c696e%08x'::bigint);", crc32.ChecksumIEEE([]byte(r.schema+"."+stem)))
+}
+
 func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar.Schema) error {
 	if !s.CreateTable {
 		return s.missing()
@@ -228,7 +239,7 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 	if key := s.CreatedKey(); len(key) > 0 {
 		definitions = append(definitions, "PRIMARY KEY ("+upsert.Join(key, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) })+")")
 	}
-	if err := dbconn.Exec(ctx, conn, lockDDL+"CREATE TABLE IF NOT EXISTS "+s.name+" ("+strings.Join(definitions, ", ")+")"); err != nil {
+	if err := dbconn.Exec(ctx, conn, s.lockCreation()+"CREATE TABLE IF NOT EXISTS "+s.name+" ("+strings.Join(definitions, ", ")+")"); err != nil {
 		return fmt.Errorf("create table %s: %w", s.name, err)
 	}
 	if comments == nil {

@@ -253,7 +253,7 @@ func (t *keyedTable) ScanReferences(ctx context.Context, chain upsert.Chain, vis
 }
 
 func (t *keyedTable) scan(ctx context.Context, sql string, visit func(row [][]byte) error) error {
-	conn, err := t.acquire(ctx) // not through request, whose deadline a large table would exceed
+	conn, err := t.acquire(ctx) // a scan lasts too long to take a turn
 	if err != nil {
 		return err
 	}

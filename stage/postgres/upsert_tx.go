@@ -30,8 +30,6 @@ func (t *keyedTable) Begin(ctx context.Context, _ bool) (upsert.Tx, error) {
 }
 
 func (s store) beginDeferred(ctx context.Context) (*pgconn.PgConn, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout+s.lockTimeout)
-	defer cancel()
 	conn, err := s.acquire(ctx)
 	if err != nil {
 		return nil, err
@@ -50,10 +48,8 @@ func (x keyedTx) Rollback() { x.release(x.conn) }
 
 const notNullViolation = "23502"
 
-// run gives f a deadline, and classifies its error.
+// run calls f, and classifies its error.
 func (x keyedTx) run(ctx context.Context, f func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout+x.lockTimeout)
-	defer cancel()
 	return x.classify(x.noteLockTimeout(ctx, f(ctx)))
 }
 
@@ -203,6 +199,9 @@ func (t *keyedTable) canonicalKey(key upsert.Tuple) (id upsert.Tuple, certain bo
 
 func (x keyedTx) Commit(ctx context.Context, completed []upsert.File) error {
 	if err := x.Record(ctx, completed); err != nil {
+		return err
+	}
+	if err := x.Check(ctx); err != nil {
 		return err
 	}
 	return x.run(ctx, func(ctx context.Context) error { return finish(ctx, x.conn, "COMMIT", "") })

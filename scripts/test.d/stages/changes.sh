@@ -4,6 +4,7 @@ changes_e2e=./cmd/clinkctl/internal/e2e/changes
 
 default:changes() {
   serve_postgres
+  serve pgbouncer
   serve mariadb
   integration -skip '^TestBinlog' -parallel 4 $changes_e2e
 }

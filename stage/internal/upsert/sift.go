@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -19,6 +22,9 @@ type trial struct {
 	applier
 	pairs pairing
 	seq   int64 // of the latest row
+
+	busy      sync.Mutex // held during statements, once pings have started
+	stopPings func()
 
 	// undecided has the update_before rows that may still be paired, by Seq, as far as they fit. They
 	// have not been applied.
@@ -73,7 +79,7 @@ func (w *writer) beginTrial(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t := &trial{applier: applier{Traits: table.Traits(), table: table, tx: tx}, undecided: map[int64]Op{}}
+	t := &trial{applier: applier{Traits: table.Traits(), table: table, tx: tx}, undecided: map[int64]Op{}, stopPings: func() {}}
 	t.RowByRow = t.RowByRow || t.SelfReferencing // one statement might accept a child before its parent
 	t.pairs, w.trial = pairing{waiting: w.sink.newDiskMap(), decide: t.decide}, t
 	if clearer, ok := tx.(Clearer); ok && w.sink.replaces() {
@@ -81,11 +87,33 @@ func (w *writer) beginTrial(ctx context.Context) error {
 			return err
 		}
 	}
+	defer t.keepAlive()
 	return tx.Check(ctx)
+}
+
+// ExpiringTx is a Tx whose server ends a trial that stays idle, in case its host is lost.
+type ExpiringTx interface {
+	// Heartbeat returns how often the transaction needs a statement.
+	Heartbeat() time.Duration
+}
+
+// keepAlive lets the transaction wait for a slow source.
+func (t *trial) keepAlive() {
+	expiring, ok := t.tx.(ExpiringTx)
+	if !ok {
+		return
+	}
+
+	t.stopPings = retry.Every(context.Background(), expiring.Heartbeat(), func(ctx context.Context) {
+		t.busy.Lock()
+		defer t.busy.Unlock()
+		_ = t.tx.Exec(context.WithoutCancel(ctx), "SELECT 1") // the next statement reports a lost connection
+	})
 }
 
 func (t *trial) end() {
 	if t != nil {
+		t.stopPings()
 		t.tx.Rollback()
 		t.pairs.waiting.close()
 	}
@@ -124,6 +152,9 @@ func (t *trial) collect(ctx context.Context, rows []Op, kinds []rowKind) error {
 func bySeq(a, b Op) int { return cmp.Compare(a.Seq, b.Seq) }
 
 func (t *trial) sift(ctx context.Context, rows []Op, kinds []rowKind) (refused []*format.DataError, err error) {
+	t.busy.Lock()
+	defer t.busy.Unlock()
+
 	if err := t.collect(ctx, rows, kinds); err != nil {
 		return nil, err
 	}

@@ -83,6 +83,25 @@ func TestCommandsLeavePooledSessionsAlone(t *testing.T) {
 	}
 }
 
+// Some proxies announce process IDs of their own, like a pooler, but pass replication connections on.
+func TestChangeCaptureWithoutADirectSession(t *testing.T) {
+	j := newJob(t, plain+"CREATE FUNCTION public.pg_backend_pid() RETURNS int RETURN 0", toMirror)
+	j.source.exec("ALTER DATABASE " + j.source.name + " SET search_path = public, pg_catalog")
+	j.Env["SOURCE"] += "&options=-c%20default_transaction_read_only=on"
+	j.run().Exits(0, "")
+
+	other := side{t: t, kind: onPostgres, pg: j.source}.session()
+	other.run("SELECT pg_advisory_lock(hashtext('clinkctl slot'), hashtext('" + j.slots() + "'))")
+	j.run().Exits(5, "").Says("another process")
+	other.run("UPDATE t SET n = 0; SELECT pg_advisory_unlock_all()")
+	j.sync()
+
+	j.call("position", "--drop-slot", "--yes").Exits(0, "")
+	if slots := j.slots(); slots != "" {
+		t.Errorf("the slot %s remains", slots)
+	}
+}
+
 func TestRunFreesTheLogThatItHasCommitted(t *testing.T) {
 	t.Parallel()
 	j := newJobOn(t, newServer(t).host, plain, toMirror)

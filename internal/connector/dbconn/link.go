@@ -29,6 +29,9 @@ const (
 	writeChunk = 1 << 20
 )
 
+// LostHolder continues the message about a lock that another process has.
+const LostHolder = "if that process has lost its host or connection, retry in three minutes"
+
 // Link observes the traffic of one connection. It is safe for concurrent use.
 type Link struct {
 	timeout time.Duration

@@ -131,6 +131,9 @@ func connectMySQL(ctx context.Context, cfg *mysql.Config) (driver.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, cfg.Timeout)
 	defer cancel()
 	conn, err := connector.Connect(ctx)
+	if err == context.DeadlineExceeded {
+		err = fmt.Errorf("log in at %s: the server has not answered: %w", cfg.Addr, err)
+	}
 	if errors.Is(err, mysql.ErrCleartextPassword) {
 		err = configError("the server asks for the password in cleartext, as for an IAM, PAM or LDAP login; add " + cleartextParam + "=true to the URL")
 	}

@@ -2,8 +2,7 @@ package tcpproxy
 
 import (
 	"net"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 )
 
 // discardPackets makes the kernel ignore all that arrives for a socket, unless that is closed already.
@@ -13,9 +12,10 @@ func discardPackets(conn *net.TCPConn) {
 		return
 	}
 
-	acceptNothing := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
+	acceptNothing := []syscall.SockFilter{{Code: syscall.BPF_RET | syscall.BPF_K}}
 	_ = raw.Control(func(fd uintptr) {
-		if err := unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &acceptNothing); err != nil {
+		//lint:ignore SA1019 its replacement only assembles filters, and cannot attach one to a TCP socket
+		if err := syscall.AttachLsf(int(fd), acceptNothing); err != nil {
 			panic("tcpproxy: attach a socket filter: " + err.Error())
 		}
 	})

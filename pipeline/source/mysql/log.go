@@ -126,7 +126,7 @@ func (l *changeLog) open(ctx context.Context, r changes.Request) (at position, _
 		return at, err
 	}
 	if !lock.Acquired {
-		return at, fmt.Errorf("another process is running this job, on the server's connection %s%.0w", lock.Holder, stage.ErrBusy)
+		return at, fmt.Errorf("another process is running this job, on the server's connection %s; %s%.0w", lock.Holder, dbconn.LostHolder, stage.ErrBusy)
 	}
 	l.locked = at.Lock
 	return at, nil

@@ -43,7 +43,7 @@ func (l *changeLog) lockSlot(ctx context.Context, slot string) (err error) {
 		return err
 	}
 	if granted.Value() != "t" {
-		return fmt.Errorf("another process is reading the slot %s%.0w", slot, stage.ErrBusy)
+		return fmt.Errorf("another process is reading the slot %s; %s%.0w", slot, dbconn.LostHolder, stage.ErrBusy)
 	}
 
 	l.lock.slot = slot

@@ -50,7 +50,7 @@ type postgresLimit struct {
 	value int64
 }
 
-// limits returns the settings that the server's version has, except those in the URL's options.
+// limits returns the settings that the server's version has. The URL's options override those about TCP.
 func (s *postgresSession) limits() (limits []postgresLimit) {
 	var version int
 	_, _ = fmt.Sscanf(s.conn.ParameterStatus("server_version"), "%d", &version) // an unknown one gets no limits
@@ -70,8 +70,8 @@ func (s *postgresSession) limits() (limits []postgresLimit) {
 	add(12, "tcp_user_timeout", timeout.Milliseconds())
 	add(14, checkInterval, timeout.Milliseconds()/9)
 
-	if s.config.MayIdle {
-		add(14, "idle_session_timeout", 0)
+	if s.config.MayIdle && version >= 14 {
+		limits = append(limits, postgresLimit{"idle_session_timeout", 0})
 	}
 	return limits
 }

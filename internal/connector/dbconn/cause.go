@@ -43,8 +43,10 @@ func Classify(err error) error {
 		code := fmt.Sprintf("error %d, SQLSTATE %s", e.Number, bytes.Trim(e.SQLState[:], "\x00"))
 		return cause.Reply{Err: err, Cause: mysqlCauses[e.Number], Code: code}
 	}
-	if err == mysql.ErrInvalidConn { // the driver discards the cause
-		return fmt.Errorf("the connection to the server was lost, or was silent for its %s%.0w%.0w", networkTimeout, err, cause.ErrOutage)
+
+	lacksCause := errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, pgconn.ErrConnClosed) // the drivers discard it
+	if lacksCause && !errors.Is(err, cause.ErrOutage) {
+		return fmt.Errorf("%w: the connection to the server was lost, or was silent for its %s%.0w", err, networkTimeout, cause.ErrOutage)
 	}
 	return err
 }

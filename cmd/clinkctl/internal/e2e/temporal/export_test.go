@@ -179,6 +179,9 @@ func TestAbandonStopsWorkflow(t *testing.T) {
 	c.await("the cancellation of a task", func() bool {
 		return strings.Contains(c.temporal("workflow", "list", "--query", "TaskQueue='"+c.bucket+"'"), "Canceled")
 	})
+
+	// The coordinator also cancels the tasks that it takes over, so only this shows that it cannot commit.
+	c.awaitLog(c.workers[0], "export ended")
 	release()
 	c.wait(abandon).Exits(0, "").Prints("was aborted")
 	c.wait(client).Exits(1, "").Says("abandon")

@@ -50,6 +50,14 @@ func (x *jointTx) ping(ctx context.Context) {
 	_ = x.conn.PingContext(ctx)      // the next statement reports a lost one
 }
 
+// Commit implements opentx.Tx.
+func (x *jointTx) Commit(ctx context.Context) error { return x.end(ctx, "COMMIT") }
+
+// Rollback implements opentx.Tx.
+func (x *jointTx) Rollback() {
+	_ = x.end(context.Background(), "ROLLBACK") // after an error, end closes the connection instead
+}
+
 // end executes COMMIT or ROLLBACK, and gives up the connection.
 func (x *jointTx) end(ctx context.Context, statement string) error {
 	x.stop()

@@ -7,11 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/opentx"
 )
 
 // memberLoad is one table's share of a joint transaction.
@@ -24,10 +24,10 @@ type memberLoad struct {
 // memberLoads decodes the artifacts of the appended and replaced members.
 func memberLoads(tables []features.TableLoad) (loads []*memberLoad, _ error) {
 	for _, t := range tables {
-		m, joint := features.Of(t.Table).Sink.(*member)
-		if !joint || len(t.Handles) == 0 {
+		if len(t.Handles) == 0 {
 			continue
 		}
+		m := features.Of(t.Table).Sink.(*member)
 		if len(t.Handles) > 1 {
 			return nil, fmt.Errorf("%s has %d artifacts, but a load takes one", m.table.name, len(t.Handles))
 		}
@@ -42,58 +42,55 @@ func memberLoads(tables []features.TableLoad) (loads []*memberLoad, _ error) {
 
 // LoadAll implements features.JointLoader.
 func (r *root) LoadAll(ctx context.Context, tables []features.TableLoad) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.rollBack()
-	tx, err := r.transaction(ctx, tables, func(l *memberLoad) { l.payload.Receipt = "" })
-	if err != nil || tx == nil {
-		return err
-	}
-	tx.keepAlive()
-	if err := r.savePositions(ctx, tx); err != nil {
-		tx.close()
-		return err
-	}
-	r.open = tx
-	return nil
+	return r.open.Load(ctx, opentx.TablesOfType[*member](tables), r.load)
 }
 
 // CommitAll implements features.JointLoader.
 func (r *root) CommitAll(ctx context.Context, tables []features.TableLoad) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	loads, err := memberLoads(tables)
-	if err != nil {
+	if err := r.open.Commit(ctx, opentx.TablesOfType[*member](tables), r.replay); err != nil {
 		return err
-	}
-	// A failed commit does not matter, because replay looks for the receipts.
-	committed := r.open != nil && r.open.holds(loads) && r.open.commit(ctx) == nil
-	if r.rollBack(); !committed && len(loads) > 0 {
-		if err := r.replay(ctx, tables, loads); err != nil {
-			return err
-		}
 	}
 	return r.advanceSequences(ctx, tables)
 }
 
-// replay repeats and commits a transaction that was lost, unless it has committed.
-func (r *root) replay(ctx context.Context, tables []features.TableLoad, loads []*memberLoad) error {
-	if done, err := haveReceipts(ctx, loads); err != nil || done {
-		return err
+// load is the opentx.LoadFunc that runs before the commit decision.
+func (r *root) load(ctx context.Context, tables []features.TableLoad) (opentx.Tx, error) {
+	tx, err := r.transaction(ctx, tables, func(l *memberLoad) { l.payload.Receipt = "" })
+	if err != nil || tx == nil {
+		return nil, err
 	}
+
+	tx.keepAlive()
+	if err := r.savePositions(ctx, tx); err != nil {
+		tx.Rollback()
+		return nil, err
+	}
+	return tx, nil
+}
+
+// replay is the opentx.LoadFunc that repeats a lost transaction after the commit decision.
+func (r *root) replay(ctx context.Context, tables []features.TableLoad) (opentx.Tx, error) {
+	loads, err := memberLoads(tables)
+	if err != nil || len(loads) == 0 {
+		return nil, err
+	}
+	if committed, err := haveReceipts(ctx, loads); err != nil || committed {
+		return nil, err
+	}
+
 	positions := map[string]position{}
 	data, err := r.Note(ctx, positionsNote(loads[0].artifact.Run))
 	if err == nil {
 		err = json.Unmarshal(data, &positions)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // without a position, every other commit counts as later
-		return err
+		return nil, err
 	}
 	tx, err := r.transaction(ctx, tables, func(l *memberLoad) { l.payload.Seq, l.payload.Deleted = positions[l.id].Seq, positions[l.id].Deleted })
 	if err != nil {
-		return afterDecision(err)
+		return nil, afterDecision(err)
 	}
-	return tx.commit(ctx)
+	return tx, nil
 }
 
 func haveReceipts(ctx context.Context, loads []*memberLoad) (bool, error) {
@@ -155,9 +152,4 @@ func (r *root) transaction(ctx context.Context, tables []features.TableLoad, adj
 			return nil, err
 		}
 	}
-}
-
-// holds reports whether the transaction has written exactly these artifacts.
-func (tx *jointTx) holds(loads []*memberLoad) bool {
-	return slices.EqualFunc(tx.loads, loads, func(a, b *memberLoad) bool { return a.id == b.id && a.receipt == b.receipt })
 }

@@ -18,7 +18,7 @@ import (
 // jointTx is the transaction that runs the loads of a set's members.
 type jointTx struct {
 	root      *sink
-	conn      *pgconn.PgConn // nil after close
+	conn      *pgconn.PgConn // nil after Commit or Rollback
 	run       runstate.Token
 	loads     []*memberLoad // in the caller's order
 	current   *memberLoad   // the one to blame for an error, if any
@@ -114,16 +114,16 @@ func (tx *jointTx) fill(ctx context.Context, l *memberLoad) error {
 	return l.fillReceipt(ctx)
 }
 
-// commit also closes the transaction.
-func (tx *jointTx) commit(ctx context.Context) error {
-	defer tx.close()
+// Commit implements opentx.Tx.
+func (tx *jointTx) Commit(ctx context.Context) error {
+	defer tx.Rollback() // releases the connection
 	tx.stopKeepAlive()
 	return finish(ctx, tx.conn, "COMMIT", "")
 }
 
 // fail rolls back, explains err, and attributes it to a table if it can.
 func (tx *jointTx) fail(ctx context.Context, err error) error {
-	tx.close()
+	tx.Rollback()
 	explained := tx.explain(ctx, err)
 	if at := tx.culprit(ctx, err); at != nil {
 		return at.blame(explained)
@@ -171,8 +171,9 @@ func (tx *jointTx) explain(ctx context.Context, err error) error {
 	return err
 }
 
-// close rolls back the transaction if it is still open. It is idempotent.
-func (tx *jointTx) close() {
+// Rollback releases the connection, which rolls back the transaction if it is still open.
+// It is idempotent.
+func (tx *jointTx) Rollback() {
 	if tx.conn == nil {
 		return
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"sync"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/opentx"
 )
 
 // ledger is the part of a sink that only uses the bookkeeping tables.
@@ -29,8 +29,7 @@ type root struct {
 	ledger
 	notes *sink // the same value
 
-	mu   sync.Mutex // held while the transaction is in use
-	open *jointTx   // awaits the decision
+	open opentx.Holder
 }
 
 var _ interface {
@@ -91,27 +90,13 @@ func (r *root) Found(context.Context) ([]stage.Found, error) { return nil, nil }
 func (r *root) Warnings() []string { return r.notes.Warnings() }
 
 func (r *root) Sweep(_ context.Context, run runstate.Token, _ []runstate.Handle) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.open != nil && r.open.run == run {
-		r.rollBack()
-	}
+	r.open.RollbackRun(run)
 	return nil
 }
 
 func (r *root) Close() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.rollBack()
+	r.open.Rollback()
 	return r.notes.Close()
-}
-
-// rollBack is for a caller that holds mu.
-func (r *root) rollBack() {
-	if r.open != nil {
-		r.open.close()
-		r.open = nil
-	}
 }
 
 // tableOf returns the table behind an open member, in any mode.

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/opentx"
 )
 
 // The appended and replaced tables of a table set are loaded in one transaction, which also inserts
@@ -47,6 +48,7 @@ func (l Load) Committed(ctx context.Context) (bool, error) {
 
 // JointTx is the transaction of a joint load.
 type JointTx interface {
+	opentx.Tx
 	// Records returns a Tx that can only swap the records of a store and clear its table.
 	Records(store Store) Tx
 	// Rows returns a Tx on a table, which is valid until the next call.
@@ -79,10 +81,10 @@ type jointTable struct {
 	receipt
 }
 
-// LoadJointly writes tables that are not Committed, given parents first, and leaves the transaction
+// loadJointly writes tables that are not Committed, given parents first, and leaves the transaction
 // open. After ErrConflict, the caller rolls back and starts over. Before the decision, a newer
 // replace makes it return stage.ErrSuperseded; after it, that table keeps the newer rows.
-func LoadJointly(ctx context.Context, tx JointTx, loads []Load, decided bool) error {
+func loadJointly(ctx context.Context, tx JointTx, loads []Load, decided bool) error {
 	var tables []*jointTable
 	for _, load := range loads {
 		tables = append(tables, &jointTable{Load: load})

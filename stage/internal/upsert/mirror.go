@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/opentx"
 )
 
 // A run's captured changes are applied to all its tables in one transaction, which also inserts their
@@ -79,8 +80,9 @@ type Mirror struct {
 	mirrorBase
 	sink *Sink
 
-	mu        sync.Mutex      // held while open is in use
-	open      *mirrorTx       // awaits the decision
+	open opentx.Holder
+
+	mu        sync.Mutex      // guards protected
 	protected map[string]bool // see Protect
 }
 
@@ -103,9 +105,7 @@ func (m *Mirror) Protect(identities map[string]bool) {
 
 // LoadAll implements features.Mirror.
 func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	switch err := m.load(ctx, loads); {
+	switch err := m.open.Load(ctx, loads, m.load); {
 	case isViolation(err):
 		return tablename.Attribute(&format.DataError{Offset: format.Unplaced, Reason: err.Error()}, err)
 	case errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrRefused): // no row is at fault
@@ -119,48 +119,43 @@ func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error 
 
 // CommitAll implements features.Mirror.
 func (m *Mirror) CommitAll(ctx context.Context, loads []features.TableLoad) error {
+	return m.open.Commit(ctx, loads, m.replay)
+}
+
+// replay is the opentx.LoadFunc that repeats a lost transaction after the commit decision.
+func (m *Mirror) replay(ctx context.Context, loads []features.TableLoad) (opentx.Tx, error) {
+	tx, err := m.load(ctx, loads)
+	return tx, afterDecision(err)
+}
+
+// load returns an open transaction that has applied the changes, or nil if they are committed.
+func (m *Mirror) load(ctx context.Context, loads []features.TableLoad) (opentx.Tx, error) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	// If this commit fails, the receipts show whether it took effect.
-	if m.open != nil && slices.Equal(m.open.files, filesOf(loads)) && m.end(ctx, true) == nil {
-		return nil
-	}
-	if err := m.load(ctx, loads); errors.Is(err, stage.ErrRefused) {
-		return advice.Errorf("%w: %v", stage.ErrRejected, err)
-	} else if err != nil {
-		return err
-	}
-	return m.end(ctx, true)
-}
+	protected := m.protected
+	m.mu.Unlock()
 
-func filesOf(loads []features.TableLoad) (files []File) {
-	for _, load := range loads {
-		for _, h := range load.Handles {
-			files = append(files, fileOf(h))
-		}
-	}
-	return files
-}
-
-// load replaces the open transaction with one that has applied the changes, unless they are committed.
-func (m *Mirror) load(ctx context.Context, loads []features.TableLoad) error {
-	return untilSwapped(func() error {
-		m.rollBack()
+	var loaded opentx.Tx
+	err := untilSwapped(func() error {
 		tables, err := unapplied(ctx, loads)
 		if err != nil || len(tables) == 0 {
 			return err
 		}
+
 		shared, err := m.sink.store.(MirrorStore).BeginShared(ctx)
 		if err != nil {
 			return err
 		}
-		m.open = &mirrorTx{shared: shared, files: filesOf(loads), tables: tables}
-		m.open.keepAlive(ctx)
-		if err = m.open.write(ctx, m.protected); err != nil {
-			m.rollBack()
+		tx := &mirrorTx{shared: shared, tables: tables}
+		tx.keepAlive(ctx)
+		if err := tx.write(ctx, protected); err != nil {
+			tx.Rollback()
+			return err
 		}
-		return err
+
+		loaded = tx
+		return nil
 	})
+	return loaded, err
 }
 
 var errFenced = fmt.Errorf("%w: some of the run's changes were declared lost, so none of them can be applied", stage.ErrRejected)
@@ -206,43 +201,37 @@ func (m *Mirror) Fence(ctx context.Context, h runstate.Handle) error {
 	return ignoreConflict(m.sink.swap(ctx, r.advance()))
 }
 
-func (m *Mirror) end(ctx context.Context, commit bool) error {
-	x := m.open
-	if m.open = nil; x == nil {
-		return nil
-	}
-	x.stopPings()
-	return x.shared.End(ctx, commit)
-}
-
-func (m *Mirror) rollBack() { _ = m.end(context.Background(), false) } // closing the connection has the same effect
-
 // Sweep implements stage.Sweeper.
 func (m *Mirror) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {
-	m.mu.Lock()
-	if m.open != nil && m.open.tables[0].receipt.run == run {
-		m.rollBack()
-	}
-	m.mu.Unlock()
+	m.open.RollbackRun(run)
 	return m.sink.Sweep(ctx, run, live)
 }
 
 // Close implements stage.Sink.
 func (m *Mirror) Close() error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.rollBack()
+	m.open.Rollback()
 	return m.sink.Close()
 }
 
 // mirrorTx is the transaction of a run.
 type mirrorTx struct {
 	shared    SharedTx
-	files     []File
 	tables    []*mirrorTable // parents first, once they are open
 	guard     *actionGuard
 	busy      sync.Mutex // held during statements
 	stopPings func()
+}
+
+// Commit implements opentx.Tx.
+func (x *mirrorTx) Commit(ctx context.Context) error {
+	x.stopPings()
+	return x.shared.End(ctx, true)
+}
+
+// Rollback implements opentx.Tx.
+func (x *mirrorTx) Rollback() {
+	x.stopPings()
+	_ = x.shared.End(context.Background(), false) // closing the connection has the same effect
 }
 
 // keepAlive lets the transaction wait for spools and for the decision. If the process stalls, the server

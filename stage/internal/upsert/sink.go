@@ -101,9 +101,6 @@ func Open(ctx context.Context, cfg Config, store Store, create bool) (*Sink, err
 // Identity implements stage.Sink.
 func (s *Sink) Identity() string { return s.cfg.Prefix + hex.EncodeToString(s.id) }
 
-// Store returns the store that the sink was opened with.
-func (s *Sink) Store() Store { return s.store }
-
 // Close implements stage.Sink.
 func (s *Sink) Close() error { return errors.Join(s.gate.Close(), s.store.Close()) }
 

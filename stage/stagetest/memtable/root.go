@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -14,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/loadorder"
+	"github.com/clinkctl/clinkctl/stage/internal/opentx"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -22,9 +22,7 @@ type root struct {
 	upsert.Member
 	client *client
 
-	mu        sync.Mutex
-	open      *transaction // between LoadAll and CommitAll
-	artifacts []string     // that it has loaded
+	open opentx.Holder
 }
 
 var _ features.JointLoader = (*root)(nil)
@@ -53,9 +51,7 @@ func (r *root) Order(ctx context.Context, tables []stage.Sink) ([]int, error) {
 }
 
 func (r *root) LoadAll(ctx context.Context, loads []features.TableLoad) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	err := r.load(ctx, loads, false)
+	err := r.open.Load(ctx, opentx.TablesOfType[jointSink](loads), r.loader().Load)
 	_, isViolation := errors.AsType[*stage.Violation](err)
 	switch {
 	case isViolation:
@@ -69,100 +65,36 @@ func (r *root) LoadAll(ctx context.Context, loads []features.TableLoad) error {
 }
 
 func (r *root) CommitAll(ctx context.Context, loads []features.TableLoad) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	isLoaded := r.open != nil && slices.Equal(r.artifacts, artifactsOf(loads))
-	if isLoaded && r.end(ctx, true) == nil { // otherwise the receipts show whether it took effect
-		return nil
-	}
-	err := r.load(ctx, loads, true)
-	if errors.Is(err, stage.ErrRefused) {
-		return fmt.Errorf("%w: %v", stage.ErrRejected, err)
-	}
-	if err != nil {
-		return err
-	}
-	return r.end(ctx, true)
+	return r.open.Commit(ctx, opentx.TablesOfType[jointSink](loads), r.loader().Replay)
 }
 
-func artifactsOf(loads []features.TableLoad) (all []string) {
-	for _, load := range loads {
-		for _, h := range load.Handles {
-			all = append(all, h.Place, h.Name, h.Digest)
-		}
-	}
-	return all
-}
-
-// load replaces the open transaction with one that has loaded the tables that lack their receipts.
-func (r *root) load(ctx context.Context, loads []features.TableLoad, decided bool) error {
-	for {
-		r.rollback()
-		pending, err := r.pending(ctx, loads)
-		if err != nil || len(pending) == 0 {
-			return err
-		}
-		r.open = r.client.begin()
-		r.artifacts = artifactsOf(loads)
-		err = upsert.LoadJointly(ctx, r.open, pending, decided)
-		if err != nil {
-			r.rollback()
-		}
-		if !errors.Is(err, upsert.ErrConflict) {
-			return err
-		}
+// loader returns the loader of the appended and replaced members.
+func (r *root) loader() upsert.JointLoader {
+	return upsert.JointLoader{
+		SinkOf: func(table stage.Sink) *upsert.Sink {
+			return features.Of(table).Sink.(jointSink).Member.(*upsert.Sink)
+		},
+		Order: r.Order,
+		Begin: func(context.Context, upsert.Store) (upsert.JointTx, error) {
+			return jointTx{r.client.begin()}, nil
+		},
 	}
 }
 
-// pending returns the appended and replaced members that have artifacts without a receipt, parents first.
-func (r *root) pending(ctx context.Context, loads []features.TableLoad) (pending []upsert.Load, _ error) {
-	var tables []stage.Sink
-	for _, load := range loads {
-		tables = append(tables, load.Table)
-	}
-	order, err := r.Order(ctx, tables)
-	if err != nil {
-		return nil, err
-	}
-	for _, i := range order {
-		member, isJoint := features.Of(tables[i]).Sink.(jointSink)
-		if !isJoint || len(loads[i].Handles) == 0 {
-			continue
-		}
-		load := upsert.Load{Sink: member.Member.(*upsert.Sink), Handles: loads[i].Handles}
-		committed, err := load.Committed(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if !committed {
-			pending = append(pending, load)
-		}
-	}
-	return pending, nil
-}
+// jointTx implements upsert.JointTx.
+type jointTx struct{ *transaction }
 
-func (r *root) end(ctx context.Context, commit bool) error {
-	x := r.open
-	r.open = nil
-	if x == nil {
-		return nil
-	}
-	return x.End(ctx, commit)
-}
+func (x jointTx) Commit(ctx context.Context) error { return x.End(ctx, true) }
 
-func (r *root) rollback() { _ = r.end(context.Background(), false) } // which cannot fail
+func (x jointTx) Rollback() { x.rollback() }
 
 // Sweep rolls back the open transaction. A root has no spool files.
 func (r *root) Sweep(context.Context, runstate.Token, []runstate.Handle) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.rollback()
+	r.open.Rollback()
 	return nil
 }
 
 func (r *root) Close() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.rollback()
+	r.open.Rollback()
 	return r.Member.Close()
 }

@@ -38,10 +38,7 @@ type savepoint struct {
 	statements int
 }
 
-var _ interface {
-	upsert.SharedTx
-	upsert.JointTx
-} = (*transaction)(nil)
+var _ upsert.SharedTx = (*transaction)(nil)
 
 func (c *client) begin() *transaction { return &transaction{client: c, ended: make(chan struct{})} }
 

@@ -1,29 +1,17 @@
 package export
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
-	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
-	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
 )
-
-// endless is a tracker whose every run is followed by another.
-type endless struct{ position.Tracker }
-
-func (endless) Committed(context.Context, *request.Request, *outcome.Result) bool { return true }
 
 func resultOf(id runstate.Token, ended runstate.Outcome, err error) *outcome.Result {
 	s := runstate.NewState()
@@ -34,39 +22,6 @@ func resultOf(id runstate.Token, ended runstate.Outcome, err error) *outcome.Res
 		r.Failed(err)
 	}
 	return r
-}
-
-func TestDecide(t *testing.T) {
-	const own, other = "own", "other"
-	failed := errors.New("failed")
-	incremental := plan.Plan{Incremental: &plan.Incremental{}}
-	for name, c := range map[string]struct {
-		command
-		plan plan.Plan
-		want step
-	}{
-		"no run":                    {want: beginRun},
-		"no run and no source":      {command: command{missing: failed}, want: followKey},
-		"an error":                  {command: command{err: failed, mayRetract: true}, want: done},
-		"its own commit":            {command: command{result: resultOf(own, runstate.Done, nil)}, plan: incremental, want: done},
-		"an earlier commit":         {command: command{result: resultOf(other, runstate.Done, nil)}, want: done},
-		"a predecessor's commit":    {command: command{result: resultOf(other, runstate.Done, nil), tracker: endless{}}, plan: incremental, want: restart},
-		"one of several parts":      {command: command{result: resultOf(own, runstate.Done, nil), tracker: endless{}}, plan: incremental, want: nextPart},
-		"a lost slot":               {command: command{result: resultOf(own, runstate.Aborted, publish.ErrSlotLost)}, want: restart},
-		"bad data":                  {command: command{result: resultOf(own, runstate.Aborted, failed)}, want: done},
-		"overtaken before it began": {command: command{err: stage.ErrOvertaken}, want: restart},
-		"a rejected row":            {command: command{result: resultOf(other, "", run.ErrSuspended), mayRetract: true}, want: retract},
-		"a rejected row again":      {command: command{result: resultOf(other, "", run.ErrSuspended)}, want: done},
-	} {
-		c.req = &request.Request{Plan: c.plan, Run: own}
-		_, c.guard = yield.New(t.Context(), nil, 0)
-		if c.tracker == nil {
-			c.tracker = position.TrackerOf(plan.Plan{})
-		}
-		if got := c.decide(t.Context()); got != c.want {
-			t.Errorf("%s: got step %d, want %d", name, got, c.want)
-		}
-	}
 }
 
 func TestEarlierPartsAreReported(t *testing.T) {

@@ -127,8 +127,7 @@ func (exporter *Exporter) carryOverCommand(former plan.Sink, key string) string 
 
 // recordPaths notes the paths of a job whose request has succeeded.
 func (c *command) recordPaths(ctx context.Context, p plan.Plan) {
-	succeeded := c.result != nil && c.result.Code == outcome.Done
-	if !succeeded || !reliesOnRecords(p, c.req.Key) {
+	if !reliesOnRecords(p, c.req.Key) {
 		return
 	}
 	if err := c.pathsOf(p).Record(ctx); err != nil { // the export stands, and the next run tries again

@@ -15,10 +15,10 @@ import (
 )
 
 // results returns those of the job's other runs, and then that of the request.
-func (c *command) results(ctx context.Context) []outcome.Result {
-	req, r := c.req, c.result
+func (c *command) results(ctx context.Context, last ending) []outcome.Result {
+	req, r := c.req, last.result
 	if r == nil {
-		r = new(outcome.FailedExport(c.spec.Name, req.Key, c.err))
+		r = new(outcome.FailedExport(c.spec.Name, req.Key, last.err))
 	}
 	if r.Code == outcome.Done && r.Outcome == runstate.Done && r.Run != req.Run {
 		c.compareWithCommitted(ctx, r)

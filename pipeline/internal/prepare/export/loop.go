@@ -1,0 +1,91 @@
+package export
+
+import (
+	"context"
+	"errors"
+)
+
+// loop takes steps until the request has its final result or error. Each step returns how it has
+// ended, and nextStep chooses the following step from that value alone.
+//
+// An ordinary export takes one step, beginRun. The steps in retries.go remove an obstacle and
+// return neither a result nor an error, which leads to beginRun again.
+func (c *command) loop(ctx context.Context, last ending) ending {
+	for {
+		switch nextStep(last) {
+		case beginRun:
+			last = c.beginRun(ctx, last)
+		case findCommit:
+			last = c.findCommit(ctx)
+		case retract:
+			last = c.retract(ctx, last)
+		case nextPart:
+			last = c.nextPart(ctx, last)
+		case startOver:
+			last = c.startOver(ctx, last)
+		case redoEmpty:
+			last = c.redoEmpty(ctx)
+		case inferAll:
+			last = c.inferAll(ctx)
+		case replan:
+			last = c.replan(ctx, last)
+		case restart:
+			last = c.restart(ctx, last)
+		case giveUp:
+			return c.giveUp(last)
+		case done:
+			return last
+		}
+	}
+}
+
+// step is what a command does next. The method of the same name carries it out.
+type step string
+
+const (
+	beginRun   step = "begin a run and finish it"
+	findCommit step = "look for a commit that satisfies the request"
+	retract    step = "take back a run that a table has rejected"
+	nextPart   step = "continue after a committed part"
+	startOver  step = "wait for the application, and take a new snapshot"
+	redoEmpty  step = "export an empty key again"
+	inferAll   step = "infer the types from the whole source"
+	replan     step = "copy or postpone single tables"
+	restart    step = "try again after another run"
+	giveUp     step = "fail because other runs have come first"
+	done       step = "report the result"
+)
+
+// nextStep chooses the step that follows an ending. It is a pure function.
+//
+// The order of the cases matters. For example, releasing the snapshot makes the reading of a table
+// fail. That calls for a new snapshot, and must not postpone the table.
+func nextStep(last ending) step {
+	if last.needsRun() {
+		if last.sourceMissing {
+			return findCommit
+		}
+		return beginRun
+	}
+
+	failure := last.failure()
+	switch {
+	case last.isSuspended() && last.mayRetract:
+		return retract
+	case last.hasMoreParts:
+		return nextPart
+	case failure != nil && last.snapshotReleased:
+		return startOver
+	case errors.Is(failure, errRedoEmpty):
+		return redoEmpty
+	case last.sampleFailed:
+		return inferAll
+	case last.mayReplan:
+		return replan
+	case last.needsRestart() && last.mayRestart:
+		return restart
+	case last.needsRestart():
+		return giveUp
+	}
+	return done
+}

@@ -1,0 +1,166 @@
+package export
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// This file has the steps of command.loop that come between two attempts. A step that has cleared
+// the way returns an ending without a result or an error, and the loop then begins a new run.
+
+var errStoppedLoad = errors.New("the load was stopped between two ranges")
+
+// retract takes back an earlier run that a table has rejected, so that a new run can replace it.
+// If that is impossible, the last failure stands. It is tried once: the new ending lacks mayRetract.
+func (c *command) retract(ctx context.Context, last ending) ending {
+	if retracted := c.retractSuspended(ctx); !retracted {
+		return c.endingOf(last.result, last.err)
+	}
+	return c.endingOf(nil, nil)
+}
+
+// retractSuspended retracts the rejected runs that the current request can replace, and reports
+// whether there were any.
+func (c *command) retractSuspended(ctx context.Context) bool {
+	runs, _ := c.Store.WorkingSet(c.spec.Name) // without the list, the rejection is reported
+	return c.retractCorrected(ctx, runs, true)
+}
+
+// nextPart continues an export that takes several commits, such as the ranges of a first load or
+// the steps of a long log.
+func (c *command) nextPart(ctx context.Context, last ending) ending {
+	c.total = c.withEarlierParts(*last.result)
+	c.exceptions.Copies = nil // the committed part has made them
+	c.restarts = 0
+
+	if c.guard.Err() != nil {
+		return c.waitAndRenew(ctx, ending{err: errStoppedLoad})
+	}
+	if c.Stopped() {
+		return c.endingOf(nil, errStoppedLoad)
+	}
+
+	c.guard.Reset()
+	return c.renew(ctx)
+}
+
+// startOver repeats an attempt that failed because it released its snapshot of the source.
+func (c *command) startOver(ctx context.Context, last ending) ending {
+	c.log.attempt++
+	return c.waitAndRenew(ctx, last)
+}
+
+// waitAndRenew pauses after the snapshot was released, so that the source's application can go
+// first, and then renews the request. It fails once the guard allows no further attempt.
+func (c *command) waitAndRenew(ctx context.Context, last ending) ending {
+	err := c.StartOver(ctx, c.guard, last.failure())
+	if err == nil {
+		return c.renew(ctx)
+	}
+	if last.result == nil {
+		return c.endingOf(nil, err)
+	}
+
+	// An aborted run reports why it is not repeated. An unfinished run keeps its own failure.
+	if last.isAborted() {
+		last.result.Code = outcome.CodeOf(err)
+		last.result.Failed(err)
+	}
+	return c.endingOf(last.result, nil)
+}
+
+// redoEmpty exports a committed key again, as --again would. The key's replace had no rows and so
+// kept the old ones, which the job now asks to remove.
+func (c *command) redoEmpty(ctx context.Context) ending {
+	c.req.Again++
+	return c.renew(ctx)
+}
+
+// inferAll repeats an attempt with column types from the whole source instead of a sample.
+func (c *command) inferAll(ctx context.Context) ending {
+	c.Log.Info("a row does not fit the sampled types, so they are inferred again from the whole source")
+	c.sampling = schema.InferAll
+	c.log.attempt++
+	return c.renew(ctx)
+}
+
+// replan repeats a failed attempt with exceptions for single tables: a table is copied in full, or
+// postponed so that the others can commit. If no new exception applies, the failure stands.
+func (c *command) replan(ctx context.Context, last ending) ending {
+	// The time that the failed run has wasted determines how long a table is postponed.
+	var wasted time.Duration
+	if last.result != nil {
+		wasted = c.Retry.Now().Sub(c.req.Run.Began())
+	}
+
+	exceptions, changed := c.tables.Replan(last.failure(), wasted)
+	c.exceptions = exceptions
+	if !changed {
+		last.mayReplan = false
+		return last
+	}
+
+	c.log.attempt++
+	c.guard.Reset()
+	renewed := c.renew(ctx)
+	if !last.isSuspended() {
+		return renewed
+	}
+
+	// A suspended run must be retracted first, or its failure stands. The upserts that it has
+	// applied stay, and the next run applies them again.
+	if renewed.err != nil {
+		return c.endingOf(last.result, last.err)
+	}
+	return c.retract(ctx, last)
+}
+
+// restart makes another attempt after a different run has come first.
+func (c *command) restart(ctx context.Context, last ending) ending {
+	c.reportPredecessor(last.result)
+	c.restarts++
+	c.exceptions.Copies = nil // the other run may have made them
+	return c.renew(ctx)
+}
+
+// giveUp fails a request that needs a restart but has had too many, or cannot read its pipe again.
+func (c *command) giveUp(last ending) ending {
+	c.reportPredecessor(last.result)
+	if last.err != nil {
+		return ending{err: last.err}
+	}
+	return ending{err: outcome.Failf(outcome.Locked, "",
+		"another process committed to the same destination first; run the command again")}
+}
+
+// reportPredecessor adds a run that did not satisfy the request to the command's other results, if
+// this command has completed the run and its output is still current. r may be nil.
+func (c *command) reportPredecessor(r *outcome.Result) {
+	completedNow := r != nil && r.Outcome == runstate.Done && !r.Already
+	if completedNow && !r.State().Ended.Superseded {
+		c.others = append(c.others, *r)
+	}
+}
+
+// renew replaces the request by one with a new run ID and a new view of the source. Unlike in the
+// first attempt, a source that cannot be opened is always a failure.
+func (c *command) renew(ctx context.Context) ending {
+	source.Close(c.req.Source)
+	c.req.Source = nil
+	c.missing = nil
+	c.tables = nil
+
+	req, missing, err := c.NewRequest(ctx, c.spec, c.req.Key, c.req.Again)
+	if err != nil {
+		return c.endingOf(nil, err)
+	}
+
+	c.req = req
+	return c.endingOf(nil, missing)
+}

@@ -68,7 +68,9 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, from position.St
 		c.warned = true
 		j.Warn(w.Warnings)
 	}
-	step.Low, step.To.High, step.To.Log = from.At.High, w.Text, w.Position
+	step.Low = from.At.High
+	step.To.High = w.Text
+	step.To.Log = w.Position
 	step.Changed = step.Changed || w.Noteworthy || w.Skipped > idleBytes || w.Age > idleAge
 	c.recordTables(tables, step.Low)
 	for _, t := range tables.All {
@@ -78,23 +80,33 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, from position.St
 		}
 	}
 	tables.LeaveOut(func(t *request.Table) bool { return !w.Changed[t.Listed.Ref] })
-	step.To.Tables, step.Found = tables.Records(), len(tables.All) > 0
+	step.To.Tables = tables.Records()
+	step.Found = len(tables.All) > 0
 	return step, nil
 }
 
 // read reads a window. It returns request.NeedCopies if the log cannot bring some tables up to date.
 func (c *Tracker) read(ctx context.Context, j *position.Job, from position.Start) (position.Step, error) {
 	start := j.Retry.Now()
-	for attempt := 0; ; {
+	attempt := 0
+	for {
 		step := j.Stay(from)
-		err := c.try(ctx, j, from, step.Tables)
+		err := c.tryRead(ctx, j, from, step.Tables)
+		if err == nil || errors.Is(err, changes.ErrDryRun) {
+			return step, err
+		}
+		if errors.Is(err, changes.ErrRetry) && attempt < retries {
+			attempt++
+			continue
+		}
+		if errors.Is(err, stage.ErrBusy) {
+			mayRetry := j.WaitFor(ctx, start, j.Wait, process.LockPoll)
+			if mayRetry {
+				continue
+			}
+		}
 		diverged, _ := errors.AsType[*changes.Diverged](err)
 		switch {
-		case err == nil || errors.Is(err, changes.ErrDryRun):
-			return step, err
-		case errors.Is(err, changes.ErrRetry) && attempt < retries:
-			attempt++
-		case errors.Is(err, stage.ErrBusy) && j.WaitFor(ctx, start, j.Wait, process.LockPoll):
 		case spill.Failed(err, c.request.TempDir):
 			return step, outcome.Fail(outcome.Unavailable, "", spill.Advise(err))
 		case diverged == nil:
@@ -105,34 +117,36 @@ func (c *Tracker) read(ctx context.Context, j *position.Job, from position.Start
 	}
 }
 
-func (c *Tracker) try(ctx context.Context, j *position.Job, from position.Start, tables *request.Tables) error {
+func (c *Tracker) tryRead(ctx context.Context, j *position.Job, from position.Start, tables *request.Tables) error {
 	if err := c.open(j, from); err != nil {
 		return err
 	}
 	if !c.request.DryRun {
 		c.protectAndWarn(ctx, j.Plan)
 	}
-	if err := c.next(ctx, from, tables); err != nil {
+	if err := c.nextBatch(ctx, from, tables); err != nil {
 		return err
 	}
 	if err := c.chooseCopies(ctx, j, from); err != nil {
 		return err
 	}
 	defer stall.Wait(ctx, "read the changes of source", j.Plan.Source.Path)()
-	defer c.mirrors.use(tables)()
+	releaseMirrors := c.mirrors.use(tables)
+	defer releaseMirrors()
 	err := tables.Begin(ctx, c.batch)
 	c.window = c.batch.Window()
 	return err
 }
 
 // next makes the request's batch the source of some tables, and lists them.
-func (c *Tracker) next(ctx context.Context, from position.Start, tables *request.Tables) error {
+func (c *Tracker) nextBatch(ctx context.Context, from position.Start, tables *request.Tables) error {
 	batch, err := c.log.Next(tables.Root.Expanded(), c.request)
 	if err != nil {
 		return err
 	}
 	c.batch, c.tables = batch, tables
-	tables.Root.Source, tables.SourceHolds = batch, c.sourceHolds
+	tables.Root.Source = batch
+	tables.SourceHolds = c.sourceHolds
 	return c.listTables(ctx, from)
 }
 
@@ -144,9 +158,13 @@ func (c *Tracker) open(j *position.Job, from position.Start) error {
 		return outcome.Failf(outcome.Usage, "", "the %s source has no log of changes; use %s", p.Source.Connector, advice.Value("incremental", "cursor"))
 	}
 	source.Close(j.Source) // its snapshot would hold locks
-	c.request, c.located = requestFor(j.Env, p), true
-	c.request.From, c.request.Inherits, c.request.Copy = from.At.Log, from.Inherits, map[string]bool{}
-	c.request.TempDir, c.request.DryRun = cmp.Or(p.TempDir(), j.Ledger.Sinks.LocalSpool()), j.Ledger.ReadOnly
+	c.request = requestFor(j.Env, p)
+	c.located = true
+	c.request.From = from.At.Log
+	c.request.Inherits = from.Inherits
+	c.request.Copy = map[string]bool{}
+	c.request.TempDir = cmp.Or(p.TempDir(), j.Ledger.Sinks.LocalSpool())
+	c.request.DryRun = j.Ledger.ReadOnly
 	c.mirrors = &mirrors{job: j, readOnly: j.Ledger.ReadOnly}
 	c.request.Mirrors = c.mirrors
 	return nil
@@ -168,8 +186,13 @@ func requestFor(env *process.Env, p plan.Plan) changes.Request {
 		addresses = append(addresses, s.To)
 	}
 	slices.Sort(addresses)
-	return changes.Request{StepBytes: p.Incremental.Changes.StepBytes, Job: p.Name, Owner: runstate.DigestOf(fmt.Appendf(nil, "%q", addresses)),
-		Restart: p.ResyncsAll(), Logger: env.Log}
+	return changes.Request{
+		StepBytes: p.Incremental.Changes.StepBytes,
+		Job:       p.Name,
+		Owner:     runstate.DigestOf(fmt.Appendf(nil, "%q", addresses)),
+		Restart:   p.ResyncsAll(),
+		Logger:    env.Log,
+	}
 }
 
 // Committed acknowledges a run's window, and reports whether there is more of the log to export.
@@ -212,8 +235,10 @@ func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Re
 	c.reportLostLog(req, r)
 
 	// Warn once the slot has used up more than half of what the server allows it.
-	if s := r.Log; s != nil && !s.Lost && s.Margin != nil && *s.Margin < s.Retained {
-		r.Warnings = append(r.Warnings, s.String()+"; run the job more often, or raise the server's limit")
+	status := r.Log
+	nearsLimit := status != nil && !status.Lost && status.Margin != nil && *status.Margin < status.Retained
+	if nearsLimit {
+		r.Warnings = append(r.Warnings, status.String()+"; run the job more often, or raise the server's limit")
 	}
 }
 
@@ -258,7 +283,12 @@ func (c *Tracker) Inspect(ctx context.Context, j *position.Job, from position.St
 		problem = nil
 	}
 	status, err := c.log.Status(ctx, c.request)
-	return Report{Status: status, Checks: append(c.checkWritable(ctx, j.Plan), c.window.Diagnosis.Checks...), Warnings: c.window.Warnings, Problem: problem}, logFailure(err)
+	return Report{
+		Status:   status,
+		Checks:   append(c.checkWritable(ctx, j.Plan), c.window.Diagnosis.Checks...),
+		Warnings: c.window.Warnings,
+		Problem:  problem,
+	}, logFailure(err)
 }
 
 // logFailure assigns an exit code to an error of the log, which may be nil.

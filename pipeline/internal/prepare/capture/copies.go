@@ -158,12 +158,12 @@ func (c *Tracker) planCopies(ctx context.Context, j *position.Job, from position
 		}
 		job := tablechange.JobOf(t.Plan, j.Exceptions.Copies[t.Name]) // a copy that diverges is not repeated
 		if tablechange.Plan(tablechange.Input{Job: job, Evidence: reason}).Action != tablechange.Copy {
-			return c.divergence(j, d)
+			return c.divergenceError(j, d)
 		}
 		stale = append(stale, t.Name)
 	}
 	if len(stale) == 0 {
-		return c.divergence(j, d)
+		return c.divergenceError(j, d)
 	}
 	copying := "copying a table again"
 	if j.Ledger.ReadOnly {
@@ -186,7 +186,7 @@ func (c *Tracker) resyncCommand(req *request.Request, tables ...string) string {
 }
 
 // divergence returns the failure for tables that need a new copy.
-func (c *Tracker) divergence(j *position.Job, d *changes.Diverged) error {
+func (c *Tracker) divergenceError(j *position.Job, d *changes.Diverged) error {
 	next, effect := c.restartCommand(j.Env)
 	if d.Log == "" {
 		next = c.resyncCommand(&j.Request, slices.Collect(maps.Keys(d.Tables))...)

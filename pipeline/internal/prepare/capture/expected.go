@@ -16,7 +16,8 @@ import (
 func (c *Tracker) Expect(ctx context.Context, j *position.Job, from position.Start) (*request.Tables, []*position.Expected, error) {
 	skipped := map[string]string{}
 	exceptions := j.Exceptions
-	for attempt := 0; ; {
+	attempt := 0
+	for {
 		tables := j.Stay(from).Tables
 		tables.Root.Exceptions = exceptions
 		all, err := c.tryExpect(ctx, j, from, tables, skipped)
@@ -30,21 +31,24 @@ func (c *Tracker) Expect(ctx context.Context, j *position.Job, from position.Sta
 		case diverged == nil:
 			return tables, all, logFailure(err)
 		case diverged.Log != "":
-			return nil, nil, c.divergence(j, diverged)
+			return nil, nil, c.divergenceError(j, diverged)
 		default:
 			maps.Copy(skipped, diverged.Tables)
 		}
 	}
 }
 
-func (c *Tracker) tryExpect(ctx context.Context, j *position.Job, from position.Start, tables *request.Tables, skipped map[string]string) (all []*position.Expected, err error) {
+func (c *Tracker) tryExpect(
+	ctx context.Context, j *position.Job, from position.Start, tables *request.Tables, skipped map[string]string,
+) (all []*position.Expected, err error) {
 	if err := c.open(j, from); err != nil {
 		return nil, err
 	}
 	c.request.DryRun, c.request.Compare = false, true
 	c.mirrors.readOnly = true
-	defer c.mirrors.use(tables)()
-	if err := c.next(ctx, from, tables); err != nil {
+	releaseMirrors := c.mirrors.use(tables)
+	defer releaseMirrors()
+	if err := c.nextBatch(ctx, from, tables); err != nil {
 		return nil, err
 	}
 	listed := slices.Clone(tables.All)

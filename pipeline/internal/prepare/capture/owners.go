@@ -146,14 +146,17 @@ var notInIdentifier = regexp.MustCompile(`[^a-z0-9]+`)
 
 // separateName returns a value of --table that includes the job's name.
 func (c *Tracker) separateName(p plan.Plan) string {
-	identifier := func(text string) string { return notInIdentifier.ReplaceAllString(strings.ToLower(text), "_") }
+	identifier := func(text string) string {
+		return notInIdentifier.ReplaceAllString(strings.ToLower(text), "_")
+	}
 	job := identifier(p.Name)
 	first := c.tables.All[0].Listed.Name
 	if !p.ManyTables() {
 		return job + "_" + identifier(first.Table)
 	}
 
-	template := p.Sinks[slices.IndexFunc(p.Sinks, func(s plan.Sink) bool { return s.Records != nil })].Tables
+	tableSink := slices.IndexFunc(p.Sinks, func(s plan.Sink) bool { return s.Records != nil })
+	template := p.Sinks[tableSink].Tables
 	hasManySchemas := slices.ContainsFunc(c.tables.All, func(t *request.Table) bool { return t.Listed.Name.Schema != first.Schema })
 	if template == "{schema}.{table}" && !hasManySchemas {
 		return job + ".{table}"

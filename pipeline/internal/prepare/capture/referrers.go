@@ -29,7 +29,8 @@ func (c *Tracker) addReferrers(ctx context.Context, j *position.Job, reasons map
 	var parents []string
 	for _, t := range c.tables.Members() {
 		if isCopied(t.Name) {
-			copied, parents = append(copied, t), append(parents, t.Name)
+			copied = append(copied, t)
+			parents = append(parents, t.Name)
 		} else if request.IsFollowed(t.Record) {
 			others = append(others, t)
 		}

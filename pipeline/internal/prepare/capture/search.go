@@ -39,16 +39,17 @@ func (m *mirrors) use(tables *request.Tables) (release func()) {
 	}
 }
 
-func (m *mirrors) of(ctx context.Context, ref string) (_ *history.Ledger, err error) {
+func (m *mirrors) ledgerOf(ctx context.Context, ref string) (_ *history.Ledger, err error) {
 	if m.open[ref] == nil {
-		t := m.tables.All[slices.IndexFunc(m.tables.All, func(t *request.Table) bool { return t.Listed.Ref == ref })]
+		i := slices.IndexFunc(m.tables.All, func(t *request.Table) bool { return t.Listed.Ref == ref })
+		t := m.tables.All[i]
 		m.open[ref], err = m.job.Ledger.OpenLedger(ctx, t.Plan.RowSinks(), true)
 	}
 	return m.open[ref], tablename.Blame(ref, err)
 }
 
 func (m *mirrors) HasReferrers(ctx context.Context, ref string) (bool, error) {
-	ledger, err := m.of(ctx, ref)
+	ledger, err := m.ledgerOf(ctx, ref)
 	if err != nil {
 		return false, err
 	}
@@ -65,7 +66,7 @@ func (m *mirrors) HasReferrers(ctx context.Context, ref string) (bool, error) {
 
 // Search uses the first mirror that can answer the query.
 func (m *mirrors) Search(ctx context.Context, ref string, q features.Query) (changes.FindFunc, error) {
-	ledger, err := m.of(ctx, ref)
+	ledger, err := m.ledgerOf(ctx, ref)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +119,7 @@ func searchFailure(ref string, sink plan.Sink, err error) error {
 	switch {
 	case err == nil, errors.Is(err, features.ErrUnsearchable):
 		return err
-	case errors.Is(err, stage.ErrBusy): // which from a log would mean that another process runs the job
+	case errors.Is(err, stage.ErrBusy):
 		return tablename.Wrap(ref, fmt.Errorf("search %s: %v%.0w", sink.To, err, changes.ErrInUse))
 	}
 	return outcome.DestinationFailure(sink.To, tablename.Wrap(ref, err))

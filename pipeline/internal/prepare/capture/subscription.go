@@ -27,10 +27,17 @@ func (c *Tracker) acknowledge(ctx context.Context, r *outcome.Result) {
 
 // undoSetup removes what a failed command has created on the source, unless a commit relies on it.
 func (c *Tracker) undoSetup(ctx context.Context, req *request.Request) {
-	if s := c.subscription; s != nil && s.Created() != "" && (c.kept || s.Undo(ctx) != nil) {
-		req.Log.Warn("the source keeps its log for this job from now on; finish the job's first run, or remove what it has created with `"+
-			req.Command("position %s --drop-slot", req.Job())+"`", "created", s.Created())
+	s := c.subscription
+	if s == nil || s.Created() == "" {
+		return
 	}
+	if !c.kept {
+		if err := s.Undo(ctx); err == nil {
+			return
+		}
+	}
+	req.Log.Warn("the source keeps its log for this job from now on; finish the job's first run, or remove what it has created with `"+
+		req.Command("position %s --drop-slot", req.Job())+"`", "created", s.Created())
 }
 
 // Drop describes what the job has on its source, and removes that if confirmed is set.

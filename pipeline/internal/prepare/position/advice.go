@@ -68,7 +68,7 @@ func (j *Job) refuseToStart(ctx context.Context, own sequence, earlier earlierEx
 
 // offers lists the commands that give the job a position, for its most likely sequences first.
 func (j *Job) offers(ctx context.Context, sequences []history.Sequence) (text string) {
-	const most = 4
+	const maxOffers = 4
 	current := slices.DeleteFunc(slices.Clone(sequences), func(q history.Sequence) bool { return q.Moved && !q.Displaced })
 	if len(current) == 0 {
 		current = sequences
@@ -81,7 +81,7 @@ func (j *Job) offers(ctx context.Context, sequences []history.Sequence) (text st
 			others = append(others, last)
 		}
 	}
-	for _, last := range slices.Concat(related, others)[:min(len(current), most)] {
+	for _, last := range slices.Concat(related, others)[:min(len(current), maxOffers)] {
 		if last.Begun.Position.Cursor == cursorOf(j.Plan) {
 			text += j.offerToContinue(ctx, last)
 		}
@@ -101,7 +101,7 @@ func offerToStartOver(req *request.Request) string {
 func (j *Job) offerToContinue(ctx context.Context, last *runstate.State) string {
 	b, similar := last.Begun, j.Compare(last.Begun)
 	target, remark := string(b.Export()), ""
-	loss, lost, err := j.lost(ctx, last)
+	loss, lost, err := j.findLoss(ctx, last)
 	if lost && err == nil {
 		target, err = j.latestPresent(ctx, b.Run)
 		remark = ", from before the rows that " + loss.Sink.To + " has lost"
@@ -135,5 +135,6 @@ func offerToSkip(req *request.Request, last *runstate.Begun) string {
 
 // latestInState returns the state's latest commit in any of the job's sequences. There must be one.
 func (j *Job) latestInState() *runstate.Begun {
-	return slices.MaxFunc(slices.Collect(maps.Values(j.lastInState)), func(a, b *runstate.Begun) int { return cmp.Compare(a.Run, b.Run) })
+	commits := slices.Collect(maps.Values(j.lastInState))
+	return slices.MaxFunc(commits, func(a, b *runstate.Begun) int { return cmp.Compare(a.Run, b.Run) })
 }

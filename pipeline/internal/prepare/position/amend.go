@@ -44,13 +44,14 @@ func (j *Job) Amend(ctx context.Context) (Placement, error) {
 
 // amend returns the step of the request's amendment, and the files that it exports.
 func (s *search) amend(ctx context.Context) (_ Step, paths []string, err error) {
-	a := &amendment{s, s.Stay(Start{})}
-	if s.Plan.Amendment.MoveTo != "" { // which drops the losses
+	a := &amendment{search: s, step: s.Stay(Start{})}
+	if s.Plan.Amendment.MoveTo != "" {
 		a.step.To, err = a.move(ctx)
 		if err == nil && s.Plan.Amendment.MoveTo == plan.CurrentPosition {
 			err = s.acceptEmptied(ctx, &a.step.To)
 		}
-		a.step.History.Moved, a.step.Low = true, a.step.To.High
+		a.step.History.Moved = true
+		a.step.Low = a.step.To.High
 	} else {
 		paths, err = a.changeFiles(ctx)
 	}
@@ -90,13 +91,15 @@ func (a *amendment) changeFiles(ctx context.Context) (paths []string, _ error) {
 // move returns the position that --move-to names.
 func (a *amendment) move(ctx context.Context) (at history.Position, err error) {
 	change := a.Plan.Amendment
-	export, notRun := runstate.ParseToken(change.MoveTo)
-	wholeRun := notRun == nil && change.Tables == nil
+	export, parseErr := runstate.ParseToken(change.MoveTo)
+	namesRun := parseErr == nil
+	wholeRun := namesRun && change.Tables == nil
 	if a.Plan.CapturesChanges() && !wholeRun {
 		return at, outcome.Failf(outcome.Usage, "", "a position in a log can only be taken over from a run, for all tables; to export rows again, run `%s`", ResyncCommand(a.Env))
 	}
-	members := cursorOf(a.Plan) == runstate.TableCursors
-	if change.MoveTo == plan.CurrentPosition && cursorOf(a.Plan) != "" && !members {
+	manyTables := cursorOf(a.Plan) == runstate.TableCursors
+	singleCursor := cursorOf(a.Plan) != "" && !manyTables
+	if change.MoveTo == plan.CurrentPosition && singleCursor {
 		at, _, err = a.current(ctx)
 		if err != nil {
 			return at, err
@@ -105,21 +108,21 @@ func (a *amendment) move(ctx context.Context) (at history.Position, err error) {
 		at.High = cmp.Or(highest, at.High)
 		return at, err
 	}
-	if a.own.open() {
+	if a.own.holdsPosition() {
 		if err := a.finishIfPresent(ctx, a.own.Key, a.own.Mark); err != nil {
 			return at, err
 		}
 	}
-	if members {
+	if manyTables {
 		return a.moveMembers(ctx)
 	}
-	if notRun == nil {
+	if namesRun {
 		return a.moveToRun(ctx, export)
 	}
 	if change.MoveTo == plan.CurrentPosition {
 		return a.remainingFiles(ctx)
 	}
-	at, err = a.at(ctx, change.MoveTo)
+	at, err = a.startingPosition(ctx, change.MoveTo)
 	if err == nil {
 		a.step.History.Accepted, err = checkCursorValue(ctx, &a.Request, at.High)
 	}
@@ -183,12 +186,12 @@ func (a *amendment) moveToRun(ctx context.Context, export runstate.Token) (at hi
 	if err != nil {
 		return at, err
 	}
-	_, lost, err := a.lost(ctx, mark.State())
+	_, lost, err := a.findLoss(ctx, mark.State())
 	if err != nil {
 		return at, err
 	}
 	if lost {
-		at.LastRows = "" // the operator accepts the loss
+		at.LastRows = ""
 	}
 	a.step.History.From = b.Run
 	at.Start = cmp.Or(a.Plan.Incremental.Start, at.Start)
@@ -214,7 +217,8 @@ func (j *Job) findCommit(ctx context.Context, export runstate.Token) (key publis
 	if err != nil {
 		return key, nil, err
 	}
-	links, found := commits.Links(export), false
+	links := commits.Links(export) // the latest first
+	found := false
 	if len(links) > 0 {
 		key, found = publish.KeyAt(links[0].Begun, j.Ledger.Reachable())
 	}
@@ -223,7 +227,7 @@ func (j *Job) findCommit(ctx context.Context, export runstate.Token) (key publis
 	}
 	slot := links[0].Begun.Slot
 	for _, s := range links {
-		_, lost, err := j.lost(ctx, s)
+		_, lost, err := j.findLoss(ctx, s)
 		if err != nil {
 			return key, nil, err
 		}

@@ -15,7 +15,10 @@ import (
 // rewind moves the cursor of a job's only table back to its start, if it is to be copied.
 func (j *Job) rewind(at history.Position) history.Position {
 	if j.Exceptions.Copies[""] && j.Plan.Source.Cursor != nil {
-		at.High, at.Last, at.Losses, at.Accepted = cursorValue(j.Plan.Incremental.Start), nil, nil, ""
+		at.High = cursorValue(j.Plan.Incremental.Start)
+		at.Last = nil
+		at.Losses = nil
+		at.Accepted = ""
 	}
 	return at
 }
@@ -23,14 +26,17 @@ func (j *Job) rewind(at history.Position) history.Position {
 // rewindMember is rewind for one of many tables.
 func rewindMember(t *request.Table) {
 	at, start := t.Record.Position, cursorValue(t.Plan.Incremental.Start)
-	at.Low, at.High, at.Losses, at.Accepted = start, start, nil, ""
+	at.Low, at.High = start, start
+	at.Losses = nil
+	at.Accepted = ""
 	t.Joins = true
 }
 
 // mayBeStale reports whether a table without new rows still needs a verdict, because its source has other
 // columns or origins than at its last commit. previous is the job's.
 func mayBeStale(ctx context.Context, t *request.Table, previous *runstate.State) (bool, error) {
-	written, job := t.Record.Written, tablechange.JobOf(t.Plan, false)
+	written := t.Record.Written
+	job := tablechange.JobOf(t.Plan, false)
 	if t.Name == "" {
 		written = schema.WrittenBy(previous)
 	}

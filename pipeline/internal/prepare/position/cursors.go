@@ -57,8 +57,10 @@ func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error 
 	}
 	idle := map[*request.Table]bool{}
 	for _, t := range tables.All {
-		t.Copied = j.Exceptions.Copies[t.Name] || t.Range != nil && t.Range.Low == ""
-		if t.Range == nil || t.Range.Low != t.Range.High || t.Joins {
+		readsFromBeginning := t.Range != nil && t.Range.Low == ""
+		t.Copied = j.Exceptions.Copies[t.Name] || readsFromBeginning
+		hasEmptyRange := t.Range != nil && t.Range.Low == t.Range.High
+		if !hasEmptyRange || t.Joins {
 			continue
 		}
 		changed, err := mayBeStale(ctx, t, from.Previous)
@@ -74,7 +76,8 @@ func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error 
 	for _, t := range tables.Left {
 		t.WarnAboutSource()
 	}
-	step.To.Tables, step.Found = tables.Records(), len(tables.All) > 0
+	step.To.Tables = tables.Records()
+	step.Found = len(tables.All) > 0
 	return nil
 }
 
@@ -108,7 +111,9 @@ func (c *cursor) store(step *Step) {
 	if c.Name == "" {
 		h := &step.History
 		step.Low, step.To.High = c.Range.Low, c.Range.High
-		h.Losses, h.Accepted, h.Highest, h.Lowest = p.Losses, p.Accepted, p.Highest, p.Lowest
+		h.Losses = p.Losses
+		h.Accepted = p.Accepted
+		h.Highest, h.Lowest = p.Highest, p.Lowest
 		h.Identity = p.Identity
 	}
 }
@@ -141,12 +146,15 @@ func (c *cursor) advance(ctx context.Context) error {
 		at.Accepted, at.Highest = "", ""
 	}
 	if found || c.Joins || c.changed {
-		at.Low, at.High, at.Run, at.Read = low, high, c.Run, 0
+		at.Low, at.High = low, high
+		at.Run = c.Run
+		at.Read = 0
 	}
-	fits := same || found // an empty table may yet be filled below its position
-	if c.Record.Missing != "" && fits {
+	canContinue := same || found
+	if c.Record.Missing != "" && canContinue {
 		c.Log.Warn("the table is back in the source, and continues after its position", "cursor", at.Cursor, "position", low)
-		c.Record.Missing, c.changed = "", true
+		c.Record.Missing = ""
+		c.changed = true
 	}
 	return nil
 }
@@ -193,8 +201,9 @@ func (j *Job) join(ctx context.Context, t *request.Table) error {
 	t.Record.Position = &plan.TablePosition{Cursor: column, Low: cursorValue(start), High: cursorValue(start)}
 	t.Joins = true
 	type lastExport struct { // with rows, at one sink
-		to, value string
-		run       runstate.Token
+		to    string // the destination
+		value string // the cursor value that the export reached
+		run   runstate.Token
 	}
 	var ahead, behind lastExport
 	for _, s := range t.Plan.RowSinks() {

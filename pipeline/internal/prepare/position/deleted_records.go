@@ -44,7 +44,7 @@ func beganAfter(run runstate.Token, t time.Time) bool {
 
 // deletedRecords returns the failure for such a position. A modification time does not prove that a
 // file was exported, so an operator decides.
-func (j *Job) deletedRecords(ctx context.Context, at history.Position) error {
+func (j *Job) deletedRecordsError(ctx context.Context, at history.Position) error {
 	passed, err := j.passUnrecorded(ctx, &at)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (j *Job) deletedRecords(ctx context.Context, at history.Position) error {
 
 // remainingFiles returns the position that --move-to current names for files.
 func (s *search) remainingFiles(ctx context.Context) (history.Position, error) {
-	if !s.own.open() {
+	if !s.own.holdsPosition() {
 		return history.Position{}, outcome.Failf(outcome.Usage, "", "this job has no current position; use a run ID, %s, %s or a time", plan.StartBeginning, plan.StartNow)
 	}
 	at, err := s.Ledger.PositionAt(ctx, s.own.Key, s.own.Mark.State())

@@ -45,7 +45,7 @@ func (t *downloads) Advance(ctx context.Context, j *Job, from Start) (Step, erro
 		return step, outcome.SourceFailure(err)
 	}
 	t.recorded = false
-	catchingUp := t.commits == 1 && t.waiting // only once, so that the command ends
+	catchingUp := t.commits == 1 && t.waiting
 	if t.commits == 0 || catchingUp {
 		if err := t.download(ctx, j, copies, from.At); err != nil {
 			return step, outcome.SourceFailure(err)

@@ -119,7 +119,7 @@ func (j *Job) stillPresent(ctx context.Context, s *runstate.State) (bool, error)
 	if s.Begun.MarkKey() == "" {
 		return true, nil
 	}
-	loss, lost, err := j.lost(ctx, s)
+	loss, lost, err := j.findLoss(ctx, s)
 	if lost && err == nil {
 		j.Log.Warn(loss.String()+", so the source of an earlier export does not count as exported", "run", s.Begun.Export(), "key", s.Begun.Key)
 	}
@@ -130,7 +130,9 @@ func (j *Job) stillPresent(ctx context.Context, s *runstate.State) (bool, error)
 // value of a variable in its source has not.
 func (j *Job) mayOwn(b *runstate.Begun) bool {
 	p, similar := j.Plan, j.Compare(b)
-	if similar.OtherValue && !similar.SameSource && request.SourceSequence(similar.Plan) != request.SourceSequence(p.Of(b.Export())) {
+	hasOtherSource := similar.OtherValue && !similar.SameSource &&
+		request.SourceSequence(similar.Plan) != request.SourceSequence(p.Of(b.Export()))
+	if hasOtherSource {
 		return false
 	}
 	if similar.OtherTables && b.Job != p.Name { // a first copy looks at each table's destination
@@ -141,7 +143,7 @@ func (j *Job) mayOwn(b *runstate.Begun) bool {
 		return true
 	}
 	sameCursor := b.Position != nil && b.Position.Cursor != "" && b.Position.Cursor == cursorOf(p)
-	mayBeRenamed := sameCursor && p.Bookmarks() && b.Position.Start == p.Incremental.Start // a command has no other identity
+	mayBeRenamed := sameCursor && p.Bookmarks() && b.Position.Start == p.Incremental.Start
 	mayContinue := sameCursor && p.Incremental.Start == "" && j.mayContinueTables(b)
 	return mayBeRenamed || mayContinue
 }

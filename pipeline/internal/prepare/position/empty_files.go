@@ -29,7 +29,7 @@ type emptySource interface {
 }
 
 // passEmpty marks the files without records among those that a step reads, and has their columns ignored.
-func passEmpty(ctx context.Context, step *Step, from Start) {
+func markEmptyFiles(ctx context.Context, step *Step, from Start) {
 	src, ok := step.Source.(emptySource)
 	if !ok {
 		return

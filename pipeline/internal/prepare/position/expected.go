@@ -66,17 +66,18 @@ func (CursorExpecter) Expect(ctx context.Context, j *Job, from Start) (_ *reques
 	skipped := map[*request.Table]bool{}
 	for _, t := range tables.All {
 		e := &Expected{Table: loadCursor(t, from).Table, KeepsRows: true}
-		if err := bound(ctx, e, from.Previous); err != nil {
+		if err := restrictToExported(ctx, e, from.Previous); err != nil {
 			return nil, nil, streams.Named(t.Name, outcome.SourceFailure(err))
 		}
-		all, skipped[t] = append(all, e), e.Skipped != ""
+		all = append(all, e)
+		skipped[t] = e.Skipped != ""
 	}
 	tables.LeaveOut(func(t *request.Table) bool { return skipped[t] })
 	return tables, all, nil
 }
 
 // bound restricts a table's source to the rows that its position has passed, or skips the table.
-func bound(ctx context.Context, e *Expected, previous *runstate.State) error {
+func restrictToExported(ctx context.Context, e *Expected, previous *runstate.State) error {
 	at, column := e.Record.Position, e.Plan.Source.Cursor
 	src, ok := e.Source.(boundedSource)
 	switch {

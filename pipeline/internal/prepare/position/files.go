@@ -69,7 +69,7 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 		return step, err
 	}
 	j.warnUnterminated(ctx, step.Source, now)
-	passEmpty(ctx, &step, from)
+	markEmptyFiles(ctx, &step, from)
 	return step, nil
 }
 
@@ -84,11 +84,13 @@ func (j *Job) candidates(at history.Position, now time.Time) (found []runstate.S
 	downloaded := j.Plan.Source.DownloadTo != "" // min_age was applied on the server
 	for _, f := range j.listed {
 		// A position may have passed an archive as a whole, before its entries could be read.
-		if whole, ok := at.Files[sourcefiles.ArchiveOf(f.Path)]; ok && whole.ModTime.Equal(f.ModTime) && whole.Version == f.Version {
+		archive, ok := at.Files[sourcefiles.ArchiveOf(f.Path)]
+		if ok && archive.ModTime.Equal(f.ModTime) && archive.Version == f.Version {
 			continue
 		}
 		young := minAge > 0 && !downloaded && now.Sub(f.ModTime) < minAge
-		if f.Bytes > 0 && !young && !sameMetadata(f.SourceFile, at.Files[f.Path]) && !at.IsPartial(f.Path) {
+		ready := f.Bytes > 0 && !young
+		if ready && !sameMetadata(f.SourceFile, at.Files[f.Path]) && !at.IsPartial(f.Path) {
 			found = append(found, f.SourceFile)
 		}
 	}
@@ -152,7 +154,7 @@ func (j *Job) selectFiles(step *Step, candidates []runstate.SourceFile) (paths [
 		step.Added = append(step.Added, f)
 	}
 	if len(changed) > 0 && policy != plan.ChangedSkip {
-		return nil, j.changedFiles(changed)
+		return nil, j.changedFilesError(changed)
 	}
 	if len(changed) > 0 {
 		j.Log.Warn("skipping files that changed after they were exported", "files", outcome.Abbreviate(changed))
@@ -162,7 +164,7 @@ func (j *Job) selectFiles(step *Step, candidates []runstate.SourceFile) (paths [
 
 // changedFiles offers a command for each cause. None is the next command, because only the user can
 // tell a new delivery from a correction.
-func (j *Job) changedFiles(changed []string) error {
+func (j *Job) changedFilesError(changed []string) error {
 	deliver := j.Command("run %s --on-changed-file export", j.Job("on_changed_file"))
 	correct := "delete the files' earlier rows from the destinations yourself, and then run the command above once"
 	if _, tables := j.Plan.Records(); !tables {
@@ -211,8 +213,12 @@ func (j *Job) readRemainders(ctx context.Context, step *Step) error {
 		paths = append(paths, f.Path)
 	}
 	p := &step.Plan
-	p.CommitCheckpoints, p.Subtasks, p.Source.SplitBytes = false, 1, 0
-	p.ExpectRows, p.MinRows, p.OnEmpty = nil, 0, plan.EmptySkip
+	p.CommitCheckpoints = false
+	p.Subtasks = 1
+	p.Source.SplitBytes = 0
+	p.ExpectRows = nil
+	p.MinRows = 0
+	p.OnEmpty = plan.EmptySkip
 	step.Narrow = func(ctx context.Context, src source.Source, splits []runstate.Split) (remaining []runstate.Split, _ error) {
 		for _, f := range partial {
 			rest, err := run.Remainder(ctx, src, splits, f)
@@ -264,7 +270,8 @@ func (j *Job) rebase(ctx context.Context, from history.Position, then plan.Sourc
 	rebased := from.Rebased(then.Path, now)
 	moved := matches(rebased) || !hasFileBelow(from, history.SourceRoot(now))
 	if moved && !matches(from) {
-		from, j.rebasedFrom = rebased, then.Path
+		from = rebased
+		j.rebasedFrom = then.Path
 	}
 	differs := false
 	for _, f := range listed {
@@ -278,7 +285,8 @@ func (j *Job) rebase(ctx context.Context, from history.Position, then plan.Sourc
 		}
 		if equal {
 			f.Digest = old.Digest
-			from.Files[f.Path], same = f.SourceFile, true
+			from.Files[f.Path] = f.SourceFile
+			same = true
 		} else if !from.IsPartial(f.Path) && !isMarkedEmpty(old) {
 			differs = true
 		}
@@ -305,7 +313,8 @@ func (j *Job) absorb(at *history.Position, exports []*runstate.State) {
 			}
 			if _, seen := at.Files[f.Path]; !seen {
 				at.Files[f.Path] = f.SourceFile
-				at.Last, at.LastRows = nil, max(at.LastRows, history.LastRows(s))
+				at.Last = nil // the next commit must list all files
+				at.LastRows = max(at.LastRows, history.LastRows(s))
 			}
 		}
 	}

@@ -21,8 +21,8 @@ func (s *search) first(ctx context.Context) (at history.Position, _ error) {
 		if err != nil {
 			return at, err
 		}
-		if loss, refused := refusal(losses); refused {
-			return at, s.lostRows(ctx, nil, loss)
+		if loss, refused := blockingLoss(losses); refused {
+			return at, s.lostRowsError(ctx, nil, loss)
 		}
 	}
 	earlier, err := s.findEarlier(ctx)
@@ -33,29 +33,30 @@ func (s *search) first(ctx context.Context) (at history.Position, _ error) {
 	usable := !earlier.startUsed || s.Again > 0
 	if start != "" && usable {
 		s.Changed = true // so that the starting position is not needed again
-		return s.at(ctx, start)
+		return s.startingPosition(ctx, start)
 	}
 	if at, moved, err := s.continueEarlier(ctx, earlier.sequences); moved || err != nil {
 		return at, err
 	}
-	at, err = s.at(ctx, "")
+	at, err = s.startingPosition(ctx, "")
 	if err != nil {
 		return at, err
 	}
 	// A cursor cannot tell which rows another kind of export covered.
 	uncovered := at.Cursor != "" && len(earlier.complete) > 0
-	if uncovered || len(earlier.sequences)+len(earlier.unknown) > 0 || earlier.startUsed || s.own.taken != nil {
+	hasUnclearExports := len(earlier.sequences) > 0 || len(earlier.unknown) > 0
+	if uncovered || hasUnclearExports || earlier.startUsed || s.own.taken != nil {
 		return at, s.refuseToStart(ctx, s.own, earlier)
 	}
 	s.absorb(&at, earlier.complete)
 	if len(s.lastInState) > 0 {
-		return at, s.startOver(ctx)
+		return at, s.checkStartOver(ctx)
 	}
 	return at, nil
 }
 
 // at returns the position that a value of start_from stands for.
-func (j *Job) at(ctx context.Context, start string) (history.Position, error) {
+func (j *Job) startingPosition(ctx context.Context, start string) (history.Position, error) {
 	switch column := cursorOf(j.Plan); column {
 	case "":
 		return j.filesBefore(ctx, start)
@@ -83,7 +84,8 @@ func (s *search) predecessors(ctx context.Context, sequences []history.Sequence)
 		sourceMoved := similar.SameJob && similar.SameFilter
 		renamedOrEdited := similar.SameSource && similar.Related()
 		plausible := sourceMoved || renamedOrEdited
-		if q.Moved || q.Again != s.own.Again || !q.SameSinks(s.own.Key) || !plausible {
+		canContinue := !q.Moved && q.Again == s.own.Again && q.SameSinks(s.own.Key)
+		if !canContinue || !plausible {
 			continue
 		}
 		candidate, same, err := s.positionFrom(ctx, q.Key, last)
@@ -132,7 +134,7 @@ func (s *search) positionFrom(ctx context.Context, key publish.Key, commit *runs
 		same = true
 	case cursorOf(s.Plan) == "":
 		at, same, err = s.rebase(ctx, at, similar.Plan.Source)
-	default: // a cursor value fits any table, whereas the source checks a position in its log
+	default:
 		same = s.Plan.CapturesChanges() && at.Cursor == runstate.LogCursor
 	}
 	if err == nil {

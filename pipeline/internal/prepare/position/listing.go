@@ -79,8 +79,8 @@ func (j *Job) recordFiles(ctx context.Context, step *Step, paths []string) error
 		}
 	}
 	var err error
-	// The copy of a skipped file must be kept, and a digest would show that it was exported.
-	if j.Plan.Source.DownloadTo == "" || len(step.History.Skipped) == 0 {
+	skipsDownloads := j.Plan.Source.DownloadTo != "" && len(step.History.Skipped) > 0
+	if !skipsDownloads {
 		err = j.hash(ctx, current)
 	}
 	for _, f := range current {
@@ -114,7 +114,8 @@ func (j *Job) checkSourceExists(ctx context.Context, at history.Position) error 
 		dir := history.SourceRoot(pattern)
 		backend, err := j.Catalog.Backend(pattern)
 		hasDirectories := backend.Scheme == "" || backend.Delivers
-		if err != nil || !hasDirectories || backend.Store == nil || dir == "" || !hasFileBelow(at, dir) {
+		canCheck := err == nil && hasDirectories && backend.Store != nil && dir != ""
+		if !canCheck || !hasFileBelow(at, dir) {
 			continue
 		}
 		store, err := backend.Store(ctx, src.Place())

@@ -13,7 +13,11 @@ import (
 // longer has. The run exports the others again.
 func (j *Job) noteLostFiles(step *Step, from Start) {
 	if lost := j.lostFiles(from); len(lost) > 0 {
-		loss := cursorcheck.Loss{Kind: cursorcheck.LostFiles, Through: string(j.lastInState[from.Sequence].Export()), Files: outcome.Abbreviate(lost)}
+		loss := cursorcheck.Loss{
+			Kind:    cursorcheck.LostFiles,
+			Through: string(j.lastInState[from.Sequence].Export()),
+			Files:   outcome.Abbreviate(lost),
+		}
 		step.History.Losses, _ = cursorcheck.Add(step.History.Losses, loss)
 		step.Changed = true
 	}

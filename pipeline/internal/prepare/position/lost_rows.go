@@ -36,7 +36,7 @@ func (j *Job) checkMember(ctx context.Context, t *request.Table, at *plan.TableP
 	if err != nil {
 		return memberRows{}, err
 	}
-	if loss, refused := refusal(losses); refused {
+	if loss, refused := blockingLoss(losses); refused {
 		return memberRows{lost: &loss}, nil
 	}
 
@@ -90,7 +90,8 @@ func (j *Job) addLostRun(ctx context.Context, at *history.Position, commit *runs
 		return false
 	}
 
-	if read := commit.Begun.Position; at.Cursor != runstate.TableCursors {
+	if at.Cursor != runstate.TableCursors {
+		read := commit.Begun.Position
 		at.Losses, added = cursorcheck.Add(at.Losses, cursorcheck.Loss{Kind: cursorcheck.DeclaredLost, After: read.Low, Through: read.High})
 		return added
 	}

@@ -18,9 +18,10 @@ import (
 
 // committedRange is the range low < cursor <= high of a commit. Its snapshot had read records after from.
 type committedRange struct {
-	run             runstate.Token
-	low, high, from string
-	read            int64
+	run       runstate.Token
+	low, high string
+	from      string
+	read      int64
 }
 
 // rangeOf returns the range of a commit of one table, which may be nil.
@@ -79,7 +80,7 @@ func (c *cursor) window(ctx context.Context, windowed source.Windowed) (high str
 	}
 	switch {
 	case c.held == nil:
-	case c.held.Overdue && c.held.Rows > 0: // it is a finding
+	case c.held.Overdue && c.held.Rows > 0:
 	case c.held.Overdue:
 		advice.Warn(c.Log, advice.Textf("the position cannot advance further: %s; end that transaction, or increase %s if such transactions are normal", c.held.Reason, advice.Flags("--lag")))
 	default:
@@ -129,7 +130,8 @@ func (c *cursor) noteRegression(behind cursorcheck.Regression) {
 		} else {
 			c.Log.Info("the source's newest rows are gone; a later run reports a loss if their cursor values are used again", "highest", highest, "position", at.High)
 		}
-		at.Highest, c.changed = highest, true
+		at.Highest = highest
+		c.changed = true
 	}
 }
 

@@ -15,14 +15,14 @@ import (
 // moveMembers moves the positions of the members that the amendment names, or of all.
 func (a *amendment) moveMembers(ctx context.Context) (history.Position, error) {
 	change, at := a.Plan.Amendment, history.Position{Cursor: runstate.TableCursors}
-	if a.own.open() {
+	if a.own.holdsPosition() {
 		at.Tables = history.TablesAfter(a.own.Mark.State())
 	}
 	if a.Partial { // the tables that are not moved keep their losses
 		a.addLostRun(ctx, &at, a.Previous)
 	}
 	var earlier map[string]*plan.TablePosition // if the amendment names a run
-	if export, notRun := runstate.ParseToken(change.MoveTo); notRun == nil {
+	if export, parseErr := runstate.ParseToken(change.MoveTo); parseErr == nil {
 		then, err := a.moveToRun(ctx, export)
 		if err != nil {
 			return at, err
@@ -30,7 +30,7 @@ func (a *amendment) moveMembers(ctx context.Context) (history.Position, error) {
 		if change.Records != nil && change.Records.Tables != "" { // their rows stay at the former path
 			then.Tables = withoutRows(then.Tables)
 		}
-		if change.Tables == nil && !a.own.open() {
+		if change.Tables == nil && !a.own.holdsPosition() {
 			return then, nil
 		}
 		earlier = map[string]*plan.TablePosition{}
@@ -83,7 +83,8 @@ func (j *Job) moveMember(ctx context.Context, t *request.Table, earlier map[stri
 	inherits := true
 	switch {
 	case earlier != nil:
-		from, to = earlier[t.Name], cmp.Or(t.Plan.Incremental.Start, plan.StartBeginning)
+		from = earlier[t.Name]
+		to = cmp.Or(t.Plan.Incremental.Start, plan.StartBeginning) // applies if the run lacked the table
 	case to == plan.CurrentPosition:
 		from = t.Record.Position
 	default:
@@ -103,7 +104,8 @@ func (j *Job) moveMember(ctx context.Context, t *request.Table, earlier map[stri
 		}
 		at.High = from.High
 		lost := rows.lost != nil || len(rows.Emptied) > 0
-		if accepted := lost && to == plan.CurrentPosition; !accepted { // it still relies on those rows
+		acceptsLoss := lost && to == plan.CurrentPosition
+		if !acceptsLoss {
 			at.LastRows, at.Sinks = from.LastRows, from.Sinks
 		}
 	}

@@ -49,16 +49,17 @@ func (j *Job) Next(ctx context.Context, tracker Tracker) (Placement, *publish.Ma
 		err = j.checkOnlyTable(ctx, &step)
 	}
 	if !j.Ledger.ReadOnly {
-		if err := step.To.Lists.Maintain(ctx, j.Retry.Now(), step.Found); err != nil { // the next run tries again
+		if err := step.To.Lists.Maintain(ctx, j.Retry.Now(), step.Found); err != nil {
 			j.Log.Warn("cannot merge the records of the exported files", "error", err)
 		}
 	}
-	switch {
-	case err != nil, step.Found:
-	case step.Changed || step.Tables.ChangesPostponements() || j.needsRenewal(ctx, from.own):
-		err = j.readNothing(ctx, &step, from.Previous)
-	default:
-		err = ErrUpToDate
+	if err == nil && !step.Found {
+		mustCommit := step.Changed || step.Tables.ChangesPostponements() || j.needsRenewal(ctx, from.own)
+		if mustCommit {
+			err = j.readNothing(ctx, &step, from.Previous)
+		} else {
+			err = ErrUpToDate
+		}
 	}
 	if err != nil {
 		return Placement{Tables: step.Tables}, nil, err
@@ -69,7 +70,7 @@ func (j *Job) Next(ctx context.Context, tracker Tracker) (Placement, *publish.Ma
 // Current returns the job's position. With an error, that is the last one recorded, if it can be read.
 func (j *Job) Current(ctx context.Context) (Start, error) {
 	from, _, err := j.find(ctx)
-	if err != nil && from.own.open() {
+	if err != nil && from.own.holdsPosition() {
 		from.At, _ = j.Ledger.PositionAt(ctx, from.own.Key, from.own.Mark.State())
 	}
 	return from, err
@@ -78,7 +79,7 @@ func (j *Job) Current(ctx context.Context) (Start, error) {
 // LastCommit returns the first record of the commit that holds the job's position, or nil if it has none.
 func (j *Job) LastCommit(ctx context.Context) (*runstate.Begun, error) {
 	own, err := j.chooseSequence(ctx)
-	if err != nil || !own.open() {
+	if err != nil || !own.holdsPosition() {
 		return nil, err
 	}
 	return own.Mark.State().Begun, nil

@@ -15,15 +15,15 @@ import (
 )
 
 // refusal applies history.Decide, and returns the loss that keeps a position from relying on a commit.
-func refusal(losses history.Losses) (_ history.Loss, refused bool) {
+func blockingLoss(losses history.Losses) (_ history.Loss, refused bool) {
 	action, loss := losses.Decide(history.Incremental)
 	return loss, action == history.Refuse
 }
 
 // lost is refusal for a commit at the job's sinks.
-func (j *Job) lost(ctx context.Context, commit *runstate.State) (_ history.Loss, refused bool, _ error) {
+func (j *Job) findLoss(ctx context.Context, commit *runstate.State) (_ history.Loss, refused bool, _ error) {
 	presence, err := j.Ledger.Presence(ctx, commit)
-	loss, refused := refusal(presence.Losses)
+	loss, refused := blockingLoss(presence.Losses)
 	return loss, refused, err
 }
 
@@ -34,8 +34,8 @@ func (s *search) finishLast(ctx context.Context, key publish.Key, last *publish.
 	if err != nil {
 		return false, err
 	}
-	if loss, refused := refusal(presence.Losses); refused {
-		return false, s.lostRows(ctx, last, loss)
+	if loss, refused := blockingLoss(presence.Losses); refused {
+		return false, s.lostRowsError(ctx, last, loss)
 	}
 	unfinished, err = s.finish(ctx, key, last, presence)
 	if err != nil || s.Plan.Source.Cursor == nil || !slices.ContainsFunc(s.Plan.Sinks, plan.Sink.Upserts) {
@@ -43,7 +43,7 @@ func (s *search) finishLast(ctx context.Context, key publish.Key, last *publish.
 	}
 	// Finishing may have found that a table has lost all earlier rows, so no commit is left to move back to.
 	losses, err := s.Ledger.AlteredMirrors(ctx, history.LastRows(last.State()), nil)
-	if loss, refused := refusal(losses); refused {
+	if loss, refused := blockingLoss(losses); refused {
 		return false, outcome.Failf(outcome.NeedsIntervention, s.moveCommand(plan.StartBeginning),
 			"%s, so it lacks rows that this job has already exported. Nothing was exported. Move the position back, and the next run exports them again", loss).Because(cause.LostRows)
 	}
@@ -54,7 +54,7 @@ func (s *search) finishLast(ctx context.Context, key publish.Key, last *publish.
 func (s *search) finishIfPresent(ctx context.Context, key publish.Key, mark *publish.Mark) error {
 	s.Previous = mark.State()
 	presence, err := s.Ledger.Presence(ctx, mark.State())
-	if _, refused := refusal(presence.Losses); refused || err != nil {
+	if _, refused := blockingLoss(presence.Losses); refused || err != nil {
 		return err
 	}
 	_, err = s.finish(ctx, key, mark, presence)
@@ -79,7 +79,7 @@ func (s *search) finish(ctx context.Context, key publish.Key, mark *publish.Mark
 
 // lostRows returns the failure for a sink that lacks rows which the position has passed. It suggests
 // a move to the latest commit up to last, which may be nil, that every sink still has.
-func (j *Job) lostRows(ctx context.Context, last *publish.Mark, loss history.Loss) error {
+func (j *Job) lostRowsError(ctx context.Context, last *publish.Mark, loss history.Loss) error {
 	text := loss.String() + ", so it lacks rows that this job has already exported. Nothing was exported"
 	if j.Plan.CapturesChanges() {
 		return outcome.Failf(outcome.NeedsIntervention, ResyncCommand(j.Env), "%s. %s", text, ResyncEffect).Because(cause.LostRows)
@@ -112,33 +112,34 @@ func (j *Job) latestPresent(ctx context.Context, last runstate.Token) (string, e
 	if err != nil {
 		return "", err
 	}
-	target, move := plan.StartBeginning, ""
+	fallback := plan.StartBeginning
+	candidate := ""
 	for _, s := range commits.Lineage(last) {
 		if start := s.Begun.Position.Start; start != "" && start != plan.StartNow {
-			target = start
+			fallback = start
 		}
 		if h := plan.HistoryOf(s.Begun); h != nil && h.From != "" {
 			continue // it stands for that run
 		}
-		_, lost, err := j.lost(ctx, s)
+		_, lost, err := j.findLoss(ctx, s)
 		if err != nil {
 			return "", err
 		}
 		if lost {
-			move = ""
+			candidate = ""
 			continue
 		}
 		// A commit that relies on no rows, as after a move to a value, counts unless earlier ones are lost.
-		move = cmp.Or(move, string(s.Begun.Export()))
+		candidate = cmp.Or(candidate, string(s.Begun.Export()))
 		if history.LastRows(s) != "" {
 			break
 		}
 	}
-	return cmp.Or(move, target), nil
+	return cmp.Or(candidate, fallback), nil
 }
 
 // startOver decides about a job whose commits only the state knows.
-func (j *Job) startOver(ctx context.Context) error {
+func (j *Job) checkStartOver(ctx context.Context) error {
 	if loss := j.Ledger.Unrecorded(j.Plan); loss.Action(history.Incremental) == history.Refuse {
 		return outcome.Failf(outcome.NeedsIntervention, "", "this job has exported before, but the commit records of %s hold no position for it. Nothing was delivered. "+
 			"Restore the job's settings and its records, or choose a position:%s%s", loss.Sink.To, offerToSkip(&j.Request, j.latestInState()), offerToStartOver(&j.Request)).Because(cause.LostPosition)
@@ -149,7 +150,8 @@ func (j *Job) startOver(ctx context.Context) error {
 
 // checkDeliveries decides about the commits after the last recorded one that only the state knows.
 func (j *Job) checkDeliveries(last *runstate.Begun) error {
-	known, loss := j.lastInState[last.Sequence], j.Ledger.RecordsRestored(j.Plan)
+	known := j.lastInState[last.Sequence]
+	loss := j.Ledger.RecordsRestored(j.Plan)
 	ahead := known != nil && known.Again == last.Again && known.Slot > last.Slot
 	if j.Plan.Amendment != nil || !ahead || loss.Action(history.Incremental) != history.Refuse {
 		return nil

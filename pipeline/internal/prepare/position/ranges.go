@@ -50,7 +50,8 @@ type load struct {
 func (l *load) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	step, at := j.Stay(from), from.At
 	p, h := &step.Plan, &step.History
-	h.Range, l.limit = totalsAfter(at.Last), p.Checkpoint
+	h.Range = totalsAfter(at.Last)
+	l.limit = p.Checkpoint
 	p.CommitCheckpoints, p.Checkpoint.Rows = false, 0 // a tie must not start another file
 	if p.SingleUnit() {
 		p.Checkpoint = plan.Checkpoint{}
@@ -65,8 +66,10 @@ func (l *load) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 		h.Range.SharedLow, h.Range.SharedRecords = previous.from, previous.read
 		last := plan.HistoryOf(at.Last.Begun)
 		h.Lowest, h.Identity = last.Lowest, last.Identity
-		step.Source, *step.Findings = l.source, *l.findings
-		step.Low, step.To.High, step.Found = at.High, l.bound, true
+		step.Source = l.source
+		*step.Findings = *l.findings
+		step.Low, step.To.High = at.High, l.bound
+		step.Found = true
 		return step, nil
 	}
 	if h.Range.Records() > 0 {
@@ -80,7 +83,9 @@ func (l *load) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 // open takes a snapshot that outlives the request, and settles its window.
 func (l *load) open(ctx context.Context, j *Job, step *Step, from Start) error {
 	source.Close(l.source)
-	l.source, l.last, l.intact = nil, "", yield.Watch(ctx)
+	l.source = nil
+	l.last = ""
+	l.intact = yield.Watch(ctx)
 	p := step.Plan
 	src, _, err := j.Catalog.Sources().Find(ctx, step.Expanded())
 	if err != nil {
@@ -91,7 +96,9 @@ func (l *load) open(ctx context.Context, j *Job, step *Step, from Start) error {
 		source.Close(src)
 		return outcome.Failf(outcome.Usage, "", "the %s source cannot be read in ranges; use %s", p.Source.Connector, advice.Value("commit", "run"))
 	}
-	step.Source, l.source, l.findings = src, ranged, j.Findings
+	step.Source = src
+	l.source = ranged
+	l.findings = j.Findings
 	if err := j.advanceCursors(ctx, step, from); err != nil || !step.Found {
 		return err
 	}
@@ -100,7 +107,8 @@ func (l *load) open(ctx context.Context, j *Job, step *Step, from Start) error {
 	if err != nil {
 		return outcome.SourceFailure(err)
 	}
-	l.bound, l.records = step.To.High, step.History.Range.Records()+rows
+	l.bound = step.To.High
+	l.records = step.History.Range.Records() + rows
 	// Fail before the first commit if the load would fail even with all of these rows.
 	p.History = &step.History
 	if err := run.CheckRowCount(p, runstate.Chain{Rows: rows}, false); err != nil {
@@ -121,13 +129,14 @@ func (l *load) Reserve(ctx context.Context, _ *history.Scanner, at Placement) (P
 		return at, outcome.SourceFailure(err)
 	}
 	at.Tables.All[0].Input = src
-	at.Position.High, at.History.Range.More = high, high != l.bound
+	at.Position.High = high
+	at.History.Range.More = high != l.bound
 	if !at.History.Range.More {
 		return at, nil
 	}
 	p.Sinks = slices.Clone(p.Sinks)
 	for i := range p.Sinks {
-		p.Sinks[i].Marker = "" // it announces the whole load
+		p.Sinks[i].Marker = ""
 		if naming := &p.Sinks[i].Naming; !naming.Trigger.Numbered() {
 			naming.Trigger = ""
 		}

@@ -51,7 +51,9 @@ func (a *amendment) redo(ctx context.Context, at history.Position, paths []strin
 		return nil, outcome.Failf(outcome.NeedsIntervention, "", "the output to replace also has the rows of files that are no longer in the source: %s. Restore them and repeat the command", outcome.Abbreviate(missing))
 	}
 	p := &a.step.Plan
-	p.CommitCheckpoints, p.ExpectRows, p.MinRows = false, nil, 0
+	p.CommitCheckpoints = false
+	p.ExpectRows = nil
+	p.MinRows = 0
 	slices.Sort(paths)
 	return paths, nil
 }

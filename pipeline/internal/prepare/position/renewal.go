@@ -20,7 +20,7 @@ const renewals = 4
 // needsRenewal reports whether an idle job must commit its position again, because a lifecycle rule
 // is going to delete the last commit's records.
 func (j *Job) needsRenewal(ctx context.Context, own sequence) bool {
-	if !own.open() {
+	if !own.holdsPosition() {
 		return false
 	}
 	age := j.Retry.Now().Sub(own.Mark.Run.Began())

@@ -13,7 +13,7 @@ import (
 // cursor has already passed. It then stores the table's identity with the position, which advances to high.
 func (c *cursor) checkIdentity(ctx context.Context, windowed source.Windowed, high string) error {
 	table, canIdentify := windowed.(cursorcheck.Identifier)
-	followsMigrations := c.Plan.Follow && slices.ContainsFunc(c.Plan.Sinks, plan.Sink.Upserts) // and so reads a new table again
+	followsMigrations := c.Plan.Follow && slices.ContainsFunc(c.Plan.Sinks, plan.Sink.Upserts)
 	if !canIdentify || followsMigrations || !isInteger(high) {
 		return nil
 	}

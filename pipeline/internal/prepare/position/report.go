@@ -84,7 +84,7 @@ func (j *Job) Describe(ctx context.Context, report *Report) error {
 		if outcome.CodeOf(err) == outcome.Unavailable {
 			return err
 		}
-		if s.own.open() {
+		if s.own.holdsPosition() {
 			s.Previous = s.own.Mark.State()
 			s.At, err = j.Ledger.PositionAt(ctx, s.own.Key, s.Previous)
 			if err != nil && !errors.Is(err, publish.ErrMarkMissing) {
@@ -103,7 +103,9 @@ func (j *Job) Describe(ctx context.Context, report *Report) error {
 	if err != nil {
 		return err
 	}
-	report.Amended, report.Exports, report.Problem, report.Next = j.summary(ctx, step.To), paths, "", ""
+	report.Amended = j.summary(ctx, step.To)
+	report.Exports = paths
+	report.Problem, report.Next = "", ""
 	for _, old := range step.Supersedes {
 		report.Replaces = append(report.Replaces, old.Run)
 	}
@@ -126,8 +128,15 @@ func DescribeAmendment(a *plan.Amendment) *Summary {
 func TablePositions(records []plan.TableRecord, amendment runstate.Token) (all []TablePosition) {
 	for _, r := range records {
 		if at := r.Position; at != nil && at.Cursor != runstate.LogCursor {
-			all = append(all, TablePosition{Table: r.Table, Text: history.Position{Cursor: at.Cursor, High: at.High}.Describe(), Cursor: at.Cursor, Value: at.High,
-				Losses: at.Losses, Missing: r.Missing != "", Moved: amendment != "" && at.Run == amendment})
+			all = append(all, TablePosition{
+				Table:   r.Table,
+				Text:    history.Position{Cursor: at.Cursor, High: at.High}.Describe(),
+				Cursor:  at.Cursor,
+				Value:   at.High,
+				Losses:  at.Losses,
+				Missing: r.Missing != "",
+				Moved:   amendment != "" && at.Run == amendment,
+			})
 		}
 	}
 	return all
@@ -137,7 +146,13 @@ func (j *Job) summary(ctx context.Context, at history.Position) *Summary {
 	if at.Cursor == runstate.TableCursors {
 		return &Summary{Text: at.Describe(), Tables: TablePositions(at.Tables, j.Run), Stale: j.StaleTables(at.Tables)}
 	}
-	s := &Summary{Text: at.Describe(), Cursor: at.Cursor, Value: at.High, Files: slices.Sorted(maps.Keys(at.Files)), Stale: j.StaleTables(at.Tables)}
+	s := &Summary{
+		Text:   at.Describe(),
+		Cursor: at.Cursor,
+		Value:  at.High,
+		Files:  slices.Sorted(maps.Keys(at.Files)),
+		Stale:  j.StaleTables(at.Tables),
+	}
 	for _, f := range at.Partial {
 		s.Partial = append(s.Partial, f.Path)
 	}

@@ -34,7 +34,8 @@ func (j *Job) find(ctx context.Context) (Start, *publish.Mark, error) {
 func (j *Job) newSearch(ctx context.Context) (*search, error) {
 	own, err := j.chooseSequence(ctx)
 	slot, follows := SlotAfter(own.Tail)
-	return &search{j, Start{own: own, Sequence: own.Name, Slot: slot, Follows: follows}}, err
+	start := Start{own: own, Sequence: own.Name, Slot: slot, Follows: follows}
+	return &search{Job: j, Start: start}, err
 }
 
 // current returns how far the job has come, or the mark of a chain that must be finished first.
@@ -43,17 +44,19 @@ func (s *search) current(ctx context.Context) (at history.Position, _ *publish.M
 		at, err = s.restart(ctx)
 		return at, nil, err
 	}
-	if !s.own.open() {
+	if !s.own.holdsPosition() {
 		at, err = s.first(ctx)
 		if s.own.Mark == nil && outcome.CodeOf(err) == outcome.Usage {
-			if tail, _ := s.own.Key.Tail(ctx); tail.Mark != nil { // the earlier export was a concurrent first run
+			if tail, _ := s.own.Key.Tail(ctx); tail.Mark != nil {
 				err = stage.ErrOvertaken
 			}
 		}
 		return at, nil, err
 	}
 	last := s.own.Mark.State()
-	if err := cmp.Or(s.checkDeliveries(last.Begun), s.compareSettings(last.Begun)); err != nil {
+	deliveriesErr := s.checkDeliveries(last.Begun)
+	settingsErr := s.compareSettings(last.Begun)
+	if err := cmp.Or(deliveriesErr, settingsErr); err != nil {
 		return at, nil, err
 	}
 	unfinished, err := s.finishLast(ctx, s.own.Key, s.own.Mark)
@@ -65,7 +68,7 @@ func (s *search) current(ctx context.Context) (at history.Position, _ *publish.M
 	}
 	at, err = s.Ledger.PositionAt(ctx, s.own.Key, last)
 	if lacksEarlyRecords(at, err) {
-		return at, nil, s.deletedRecords(ctx, at)
+		return at, nil, s.deletedRecordsError(ctx, at)
 	}
 	if err == nil {
 		err = s.absorbIndexed(ctx, &at, last)
@@ -78,12 +81,15 @@ func (s *search) current(ctx context.Context) (at history.Position, _ *publish.M
 func (s *search) restart(ctx context.Context) (history.Position, error) {
 	none := history.Position{Cursor: runstate.LogCursor}
 	s.Inherits = s.own.Mark != nil || s.own.taken != nil
-	if !s.own.open() {
+	if !s.own.holdsPosition() {
 		return s.restartMoved(ctx)
 	}
 	last := s.own.Mark.State()
-	if err := s.finishIfPresent(ctx, s.own.Key, s.own.Mark); err != nil || last.Begun.Position.Cursor != runstate.LogCursor {
+	if err := s.finishIfPresent(ctx, s.own.Key, s.own.Mark); err != nil {
 		return none, err
+	}
+	if last.Begun.Position.Cursor != runstate.LogCursor {
+		return none, nil
 	}
 	return s.Ledger.PositionAt(ctx, s.own.Key, last)
 }
@@ -99,7 +105,9 @@ func (s *search) restartMoved(ctx context.Context) (history.Position, error) {
 	if err != nil {
 		return none, err
 	}
-	sequences = slices.DeleteFunc(sequences, func(q history.Sequence) bool { return q.Mark.State().Begun.Position.Cursor != runstate.LogCursor })
+	sequences = slices.DeleteFunc(sequences, func(q history.Sequence) bool {
+		return q.Mark.State().Begun.Position.Cursor != runstate.LogCursor
+	})
 	found, at, err := s.predecessors(ctx, sequences)
 	if len(found) == 0 {
 		return none, err

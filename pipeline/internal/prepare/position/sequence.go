@@ -22,7 +22,7 @@ type sequence struct {
 }
 
 // open reports whether the sequence holds a position.
-func (q sequence) open() bool { return q.Mark != nil && q.Successor == nil }
+func (q sequence) holdsPosition() bool { return q.Mark != nil && q.Successor == nil }
 
 // chooseSequence chooses between the source's sequence and the job's.
 func (j *Job) chooseSequence(ctx context.Context) (sequence, error) {
@@ -34,19 +34,19 @@ func (j *Job) chooseSequence(ctx context.Context) (sequence, error) {
 	if own.Mark != nil {
 		similar = j.Compare(own.Mark.State().Begun)
 	}
-	if !similar.SameJob || !own.open() {
+	if !similar.SameJob || !own.holdsPosition() {
 		job, err := j.readSequence(ctx, jobSequence(j.Plan, own.Key))
 		if err != nil {
 			return own, err
 		}
 		job.taken = own.taken
 		ofAnotherJob := own.Mark != nil && !similar.Related()
-		bothClosed := job.Mark != nil && !own.open()
-		if job.open() || own.taken != nil || ofAnotherJob || bothClosed {
+		bothClosed := job.Mark != nil && !own.holdsPosition()
+		if job.holdsPosition() || own.taken != nil || ofAnotherJob || bothClosed {
 			own = job
 		}
 	}
-	if !own.open() && !j.Plan.Source.Traits().Files {
+	if !own.holdsPosition() && !j.Plan.Source.Traits().Files {
 		own, err = j.underOtherUser(ctx, own)
 		if err != nil {
 			return own, err
@@ -75,8 +75,13 @@ func (j *Job) readSequence(ctx context.Context, name string) (sequence, error) {
 		j.lastInState = map[string]*runstate.Begun{}
 	}
 	for _, r := range runs {
-		if b := r.Begun(); b != nil && b.Sequence == name && r.View.State.Decision == runstate.Commit && !r.View.State.Retracted() {
-			q.Hint, j.lastInState[name] = b.Slot, b
+		b := r.Begun()
+		if b == nil || b.Sequence != name {
+			continue
+		}
+		if r.View.State.Decision == runstate.Commit && !r.View.State.Retracted() {
+			q.Hint = b.Slot
+			j.lastInState[name] = b
 		}
 	}
 	if j.Ledger.ReadOnly {

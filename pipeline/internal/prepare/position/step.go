@@ -62,16 +62,28 @@ type Narrower func(context.Context, source.Source, []runstate.Split) ([]runstate
 func (j *Job) Stay(from Start) Step {
 	tables := request.TablesOf(&j.Request)
 	tables.Root.Plan.Source.Access = cmp.Or(from.access, j.Plan.Source.Access)
-	return Step{Request: tables.Root, Tables: tables, To: from.At, Changed: from.Changed, History: plan.History{Losses: from.At.Losses}}
+	return Step{
+		Request: tables.Root,
+		Tables:  tables,
+		To:      from.At,
+		Changed: from.Changed,
+		History: plan.History{Losses: from.At.Losses},
+	}
 }
 
 // readNothing makes a step an empty one, which only commits a position. previous may be nil.
 func (j *Job) readNothing(ctx context.Context, step *Step, previous *runstate.State) error {
 	p := &step.Plan
-	p.OnEmpty, p.MinRows, p.ExpectRows, p.CommitCheckpoints = plan.EmptySkip, 0, nil, false
+	p.OnEmpty = plan.EmptySkip
+	p.MinRows = 0
+	p.ExpectRows = nil
+	p.CommitCheckpoints = false
 	if previous != nil && p.Infer { // the next run compares its columns with this one's
 		then, _ := plan.Decode(previous.Begun.Plan) // reading the mark has checked it
-		p.Columns, p.Types, p.Resolved, p.Source.Detected = then.Columns, then.Types, then.Resolved, then.Source.Detected
+		p.Columns = then.Columns
+		p.Types = then.Types
+		p.Resolved = then.Resolved
+		p.Source.Detected = then.Source.Detected
 	}
 	if !p.Source.Traits().Files {
 		return nil
@@ -115,15 +127,39 @@ func SlotAfter(tail publish.Tail) (slot int, follows runstate.Token) {
 // place returns the placement of a run that takes a step.
 func (j *Job) place(from Start, step Step) Placement {
 	to, h := step.To, step.History
-	h.Partial, h.LastRows, h.Tables, h.Log = to.Partial, to.LastRows, to.Tables, to.Log
-	p := &runstate.Position{Start: to.Start, Cursor: to.Cursor, Low: step.Low, High: to.High, Open: step.Open, Total: len(to.Files), Files: step.Added}
-	switch {
-	case to.Cursor != "":
-	case to.Last != nil:
-		p.Base = to.Last.Begun.Position.Base
-	default:
-		p.Base, p.Files = from.Slot, history.SortedFiles(to.Files)
+	h.Partial = to.Partial
+	h.LastRows = to.LastRows
+	h.Tables = to.Tables
+	h.Log = to.Log
+	p := &runstate.Position{
+		Start:  to.Start,
+		Cursor: to.Cursor,
+		Low:    step.Low,
+		High:   to.High,
+		Open:   step.Open,
+		Total:  len(to.Files),
+		Files:  step.Added,
 	}
-	return Placement{Tables: step.Tables, Sequence: from.Sequence, Slot: from.Slot, Follows: from.Follows, Position: p, Supersedes: step.Supersedes,
-		History: h, Previous: from.Previous, Empty: !step.Found, Continues: step.Continues, Narrow: step.Narrow, lastInState: j.lastInState[from.Sequence]}
+	if to.Cursor == "" {
+		if to.Last != nil {
+			p.Base = to.Last.Begun.Position.Base
+		} else {
+			p.Base = from.Slot
+			p.Files = history.SortedFiles(to.Files)
+		}
+	}
+	return Placement{
+		Tables:      step.Tables,
+		Sequence:    from.Sequence,
+		Slot:        from.Slot,
+		Follows:     from.Follows,
+		Position:    p,
+		Supersedes:  step.Supersedes,
+		History:     h,
+		Previous:    from.Previous,
+		Empty:       !step.Found,
+		Continues:   step.Continues,
+		Narrow:      step.Narrow,
+		lastInState: j.lastInState[from.Sequence],
+	}
 }

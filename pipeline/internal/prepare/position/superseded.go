@@ -32,11 +32,11 @@ func (j *Job) superseded(ctx context.Context, from Start, candidates []runstate.
 		case old.Bytes > sourcefiles.MaxEmptyBytes:
 		case canRead && reader.WasEmpty(ctx, j.Expanded(), old):
 			paths = append(paths, f.Path)
-		case policy != plan.ChangedSkip: // which would search the commits in every run
+		case policy != plan.ChangedSkip:
 			unproven[versionOf(old)] = append(unproven[versionOf(old)], f.Path)
 		}
 	}
-	if len(unproven) == 0 || !from.own.open() {
+	if len(unproven) == 0 || !from.own.holdsPosition() {
 		return paths, nil
 	}
 	proven, err := from.own.committedAsEmpty(ctx, unproven)
@@ -73,7 +73,8 @@ func (q sequence) committedAsEmpty(ctx context.Context, unproven map[version][]s
 
 func leavesRemainders(last *runstate.State) bool {
 	h := plan.HistoryOf(last.Begun)
-	return !last.Final() || h != nil && len(h.Partial) > 0
+	hasPartialFiles := h != nil && len(h.Partial) > 0
+	return !last.Final() || hasPartialFiles
 }
 
 // version identifies a file's content, even after its directory has moved.
@@ -87,7 +88,7 @@ func versionsRead(s *runstate.State) map[version]bool {
 	if b.Position == nil {
 		return nil
 	}
-	nothing := s.Final() && totals.Rows+totals.Rejected+totals.Filtered == 0
+	readNoRecords := s.Final() && totals.Rows+totals.Rejected+totals.Filtered == 0
 	endsAtStart := map[int]bool{} // the splits of compressed files end where their reader found
 	for _, r := range s.Staged() {
 		if r.End && r.To == b.Splits[r.Split].From {
@@ -96,7 +97,7 @@ func versionsRead(s *runstate.State) map[version]bool {
 	}
 	hasData := map[string]bool{}
 	for i, split := range b.Splits {
-		empty := nothing || split.To == split.From || endsAtStart[i]
+		empty := readNoRecords || split.To == split.From || endsAtStart[i]
 		hasData[split.Part] = hasData[split.Part] || !empty
 	}
 	read := map[version]bool{}

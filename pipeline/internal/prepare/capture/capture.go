@@ -1,7 +1,3 @@
-// Package capture tracks a position in a source's log of changes.
-//
-// A command commits one window after another until it has reached the moment at which it began, and
-// acknowledges each once every sink has it. model/README.md has the rules.
 package capture
 
 import (
@@ -27,7 +23,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// An idle run commits its position only to let the source free this much log.
+// A run without changes still commits its position once the log has advanced by this many bytes or
+// this much time, so that the source can discard that part of the log.
 const (
 	idleBytes = 64 << 20
 	idleAge   = time.Hour
@@ -36,25 +33,26 @@ const (
 // retries limits the attempts after changes.ErrRetry.
 const retries = 5
 
-// Tracker is the position.Tracker of a change capture job.
+// Tracker is the position.Tracker of a change capture job. Each run exports one window, which is
+// the part of the source's log between two positions. The zero value is ready to use.
 type Tracker struct {
 	log          changes.Log          // nil until it is needed
-	subscription changes.Subscription // the same, or nil
-	request      changes.Request
-	located      bool          // the request has the job's position
-	batch        changes.Batch // of the current run
-	window       changes.Window
-	warned       bool  // of the first window's warnings
-	rows         int64 // in the windows that another has followed
-	kept         bool  // a commit relies on what the log has created
+	subscription changes.Subscription // log, if the server stores something for the job; otherwise nil
+	request      changes.Request      // what to read from the log
+	located      bool                 // the request has the job's position
+	batch        changes.Batch        // the source of the current run's rows
+	window       changes.Window       // what the batch has read
+	warned       bool                 // the first window's warnings have been logged
+	rows         int64                // the rows committed so far, for progress messages
+	kept         bool                 // a commit may rely on what this command has created at the source
 
-	tables  *request.Tables // of the current run
-	mirrors *mirrors        // the same as in the request
+	tables  *request.Tables // the tables of the current run
+	mirrors *mirrors        // the value of request.Mirrors
 
-	foreign []*foreignMirror // that the command has left to their owners
+	foreign []*foreignMirror // the mirrors that were left alone because other jobs own them
 	lostLog string           // why the source no longer has the log after the committed position, or ""
 
-	warnedUnwritable bool
+	warnedUnwritable bool // the warning of protectAndWarn has been logged
 }
 
 // Advance reads the next window, and leaves out the tables without changes.
@@ -63,15 +61,18 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, from position.St
 	if err != nil {
 		return step, err
 	}
+
 	w, tables := c.window, step.Tables
 	if !c.warned {
 		c.warned = true
 		j.Warn(w.Warnings)
 	}
+
 	step.Low = from.At.High
 	step.To.High = w.Text
 	step.To.Log = w.Position
 	step.Changed = step.Changed || w.Noteworthy || w.Skipped > idleBytes || w.Age > idleAge
+
 	c.recordTables(tables, step.Low)
 	for _, t := range tables.All {
 		t.Copied = c.request.Copy[t.Listed.Ref]
@@ -79,13 +80,15 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, from position.St
 			step.History.Recopied = append(step.History.Recopied, t.Name)
 		}
 	}
+
 	tables.LeaveOut(func(t *request.Table) bool { return !w.Changed[t.Listed.Ref] })
 	step.To.Tables = tables.Records()
 	step.Found = len(tables.All) > 0
 	return step, nil
 }
 
-// read reads a window. It returns request.NeedCopies if the log cannot bring some tables up to date.
+// read reads the window after a position, and retries after temporary failures. It returns
+// request.NeedCopies if the log cannot bring some tables up to date, and they may be copied again.
 func (c *Tracker) read(ctx context.Context, j *position.Job, from position.Start) (position.Step, error) {
 	start := j.Retry.Now()
 	attempt := 0
@@ -95,16 +98,21 @@ func (c *Tracker) read(ctx context.Context, j *position.Job, from position.Start
 		if err == nil || errors.Is(err, changes.ErrDryRun) {
 			return step, err
 		}
+
+		// A table was altered while the run started.
 		if errors.Is(err, changes.ErrRetry) && attempt < retries {
 			attempt++
 			continue
 		}
+
+		// Another process is running the job. Wait for as long as --wait allows.
 		if errors.Is(err, stage.ErrBusy) {
 			mayRetry := j.WaitFor(ctx, start, j.Wait, process.LockPoll)
 			if mayRetry {
 				continue
 			}
 		}
+
 		diverged, _ := errors.AsType[*changes.Diverged](err)
 		switch {
 		case spill.Failed(err, c.request.TempDir):
@@ -117,6 +125,7 @@ func (c *Tracker) read(ctx context.Context, j *position.Job, from position.Start
 	}
 }
 
+// tryRead makes one attempt to read the window after a position into c.batch and c.window.
 func (c *Tracker) tryRead(ctx context.Context, j *position.Job, from position.Start, tables *request.Tables) error {
 	if err := c.open(j, from); err != nil {
 		return err
@@ -124,21 +133,25 @@ func (c *Tracker) tryRead(ctx context.Context, j *position.Job, from position.St
 	if !c.request.DryRun {
 		c.protectAndWarn(ctx, j.Plan)
 	}
+
 	if err := c.nextBatch(ctx, from, tables); err != nil {
 		return err
 	}
 	if err := c.chooseCopies(ctx, j, from); err != nil {
 		return err
 	}
+
 	defer stall.Wait(ctx, "read the changes of source", j.Plan.Source.Path)()
 	releaseMirrors := c.mirrors.use(tables)
 	defer releaseMirrors()
+
 	err := tables.Begin(ctx, c.batch)
 	c.window = c.batch.Window()
 	return err
 }
 
-// next makes the request's batch the source of some tables, and lists them.
+// nextBatch asks the log for a batch for the current request, makes that batch the source of
+// tables, and lists them. It does not read the changes yet.
 func (c *Tracker) nextBatch(ctx context.Context, from position.Start, tables *request.Tables) error {
 	batch, err := c.log.Next(tables.Root.Expanded(), c.request)
 	if err != nil {
@@ -150,14 +163,16 @@ func (c *Tracker) nextBatch(ctx context.Context, from position.Start, tables *re
 	return c.listTables(ctx, from)
 }
 
-// open prepares the log and the request for a position.
+// open closes the previous batch, and builds a new request for the window after a position. It
+// fails if the source has no log.
 func (c *Tracker) open(j *position.Job, from position.Start) error {
 	p := j.Plan
 	c.closeBatch()
 	if !c.useLog(j.Source) {
 		return outcome.Failf(outcome.Usage, "", "the %s source has no log of changes; use %s", p.Source.Connector, advice.Value("incremental", "cursor"))
 	}
-	source.Close(j.Source) // its snapshot would hold locks
+	source.Close(j.Source) // the source's own snapshot would hold locks
+
 	c.request = requestFor(j.Env, p)
 	c.located = true
 	c.request.From = from.At.Log
@@ -170,7 +185,8 @@ func (c *Tracker) open(j *position.Job, from position.Start) error {
 	return nil
 }
 
-// useLog takes a source's log unless the tracker has one, and reports whether it then has.
+// useLog adopts the log of src, unless the tracker already has a log. It reports whether the
+// tracker has one afterwards.
 func (c *Tracker) useLog(src source.Source) bool {
 	if logged, ok := src.(changes.Source); ok && c.log == nil {
 		c.log = logged.Log()
@@ -186,6 +202,7 @@ func requestFor(env *process.Env, p plan.Plan) changes.Request {
 		addresses = append(addresses, s.To)
 	}
 	slices.Sort(addresses)
+
 	return changes.Request{
 		StepBytes: p.Incremental.Changes.StepBytes,
 		Job:       p.Name,
@@ -195,33 +212,41 @@ func requestFor(env *process.Env, p plan.Plan) changes.Request {
 	}
 }
 
-// Committed acknowledges a run's window, and reports whether there is more of the log to export.
+// Committed acknowledges the window if the request's own run has finished, which lets the source
+// discard that part of its log. It reports whether there is more of the log to export.
 func (c *Tracker) Committed(ctx context.Context, req *request.Request, r *outcome.Result) bool {
 	if !c.located {
 		return false
 	}
+
 	c.kept = c.kept || r.Outcome != runstate.Aborted
 	if r.Outcome != runstate.Done || r.State().Begun.Run != req.Run {
 		return false
 	}
+
 	c.closeBatch()
 	c.request.From = c.window.Position
 	c.acknowledge(ctx, r)
 	if !c.window.More || r.Code != outcome.Done {
 		return false
 	}
+
 	c.rows += r.Rows
 	req.Log.Info("committed a step", "run", r.Run, "position", c.window.Text, "rows", c.rows)
 	return true
 }
 
-// Close undoes the setup of a first run that has failed, and adds the state of the log to the result.
+// Close undoes the setup of a first run that has failed, checks that the application can write to
+// the source's tables, and adds the state of the log to the result. It then releases the source.
 func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Result) {
 	defer c.Release()
 	if c.log == nil {
 		return
 	}
+
 	c.closeBatch()
+
+	// Clean up even if the command was cancelled.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
 	if r.Code != outcome.Done {
@@ -231,10 +256,11 @@ func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Re
 	if !c.located {
 		return
 	}
-	r.Log, _ = c.log.Status(ctx, c.request) // it is only reported
+
+	r.Log, _ = c.log.Status(ctx, c.request) // the status is only informative
 	c.reportLostLog(req, r)
 
-	// Warn once the slot has used up more than half of what the server allows it.
+	// Warn once the replication slot retains more than half of the log that the server allows it.
 	status := r.Log
 	nearsLimit := status != nil && !status.Lost && status.Margin != nil && *status.Margin < status.Retained
 	if nearsLimit {
@@ -263,25 +289,29 @@ type Report struct {
 	Problem  error // why a run would fail
 }
 
-// Inspect makes the checks of a run from a position, unless problem already stops it. The job's ledger
-// must be read-only.
+// Inspect reports the state of the log, and makes the checks that a run from the given position
+// would make. problem is an already known reason why that run would fail, or nil; if it is set, the
+// run is not tried. The job's ledger must be read-only.
 func (c *Tracker) Inspect(ctx context.Context, j *position.Job, from position.Start, problem error) (Report, error) {
 	if err := c.open(j, from); err != nil {
 		return Report{}, err
 	}
+
+	// Like a real run, start over whenever tables turn out to need a new copy.
 	for problem == nil {
 		var step position.Step
 		step, problem = c.read(ctx, j, from)
 		if _, stale := errors.AsType[request.NeedCopies](problem); !stale {
 			break
 		}
-		j = new(*j)
+		j = new(*j) // a copy, so that the caller's job keeps its exceptions
 		j.Exceptions, _ = step.Tables.Replan(problem, 0)
 		problem = nil
 	}
 	if errors.Is(problem, changes.ErrDryRun) {
 		problem = nil
 	}
+
 	status, err := c.log.Status(ctx, c.request)
 	return Report{
 		Status:   status,
@@ -291,7 +321,7 @@ func (c *Tracker) Inspect(ctx context.Context, j *position.Job, from position.St
 	}, logFailure(err)
 }
 
-// logFailure assigns an exit code to an error of the log, which may be nil.
+// logFailure assigns an exit code to an error from the source's log. It returns nil for nil.
 func logFailure(err error) error {
 	switch {
 	case err == nil:

@@ -22,40 +22,50 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// The log cannot be read twice, so whatever a destination lacks is repaired by a new copy of the table.
-// The High of a member's position is where it was first copied, or "" once a commit has passed it over.
+// The log cannot be read twice, so whatever a destination lacks is repaired by a new copy of the
+// table. A table that needs such a copy has diverged.
+//
+// In a job of many tables, each table (member) has a position of its own beside the job's. Its High
+// is the place in the log where the table was first copied, or "" once a commit has left the table
+// out and so has skipped its changes.
 
 // listTables finds the tables of the current batch.
 func (c *Tracker) listTables(ctx context.Context, from position.Start) error {
 	if err := c.tables.List(ctx, from.At.Tables, from.Previous); err != nil || len(c.tables.Members()) > 0 {
 		return err
 	}
+
+	// A single-table job has no members, so its table must be looked up in the batch.
 	listing, err := c.batch.List(ctx)
 	if err != nil {
 		return err
 	}
 	if len(listing.Tables) != 1 {
-		return cause.MissingTable.Mark(outcome.Failf(outcome.Usage, "", "cannot find the table %s; check its name, and add its schema", c.tables.Root.Plan.Source.Table))
+		return cause.MissingTable.Mark(outcome.Failf(outcome.Usage, "", "cannot find the table %s; check its name, and add its schema",
+			c.tables.Root.Plan.Source.Table))
 	}
 	if unreadable := listing.Tables[0].Unreadable; unreadable != nil {
 		return outcome.Fail(outcome.Usage, "", unreadable)
 	}
+
 	only := c.tables.All[0]
 	only.Listed = listing.Tables[0]
 	only.Joins = c.request.From == nil && !c.request.Restart
 	return nil
 }
 
-// recordTables updates the members' positions for the current window.
+// recordTables updates the members' positions for the current window, which begins after low.
 func (c *Tracker) recordTables(tables *request.Tables, low string) {
 	for _, t := range tables.Members() {
 		t.Joins = t.Record.Position == nil
 		if t.Joins || t.Record.Position.High == "" {
 			t.Record.Position = &plan.TablePosition{Cursor: runstate.LogCursor, High: c.window.Text, Run: t.Run}
-			t.Plan.OnEmpty = plan.EmptyWrite // its schema
+			t.Plan.OnEmpty = plan.EmptyWrite // write the table's schema even if it has no rows
 		}
 		t.Range = &runstate.Position{Cursor: runstate.LogCursor, Low: low, High: c.window.Text}
 	}
+
+	// Absent tables miss this window. Clear their High, so that they are copied when they return.
 	for i, r := range tables.Absent {
 		if r.Position != nil {
 			tables.Absent[i].Position = &plan.TablePosition{Cursor: runstate.LogCursor}
@@ -63,8 +73,9 @@ func (c *Tracker) recordTables(tables *request.Tables, low string) {
 	}
 }
 
-// chooseCopies adds the tables of --resync to the request, and checks that the destinations of the
-// others belong to the job and have all earlier changes.
+// chooseCopies adds to the request the tables that --resync or an earlier attempt wants copied. It
+// checks that the destinations belong to the job, and returns *changes.Diverged if further tables
+// need a copy, for example because their destinations lack earlier changes.
 func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from position.Start) error {
 	resynced, err := c.resyncedTables(j)
 	if err != nil {
@@ -81,8 +92,8 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from positi
 		partial = j.Ledger.LostTables(ctx, from.Previous.Begun)
 	}
 
-	var mu sync.Mutex
-	gaps := map[string]string{}
+	var mu sync.Mutex           // guards gaps and c.foreign
+	gaps := map[string]string{} // why a table needs a copy, by Ref
 	err = request.Each(ctx, c.tables.All, func(ctx context.Context, t *request.Table) error {
 		check := tableCheck{
 			Table:    t,
@@ -105,7 +116,8 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from positi
 		return err
 	})
 
-	// Postponing is no help to a new job, since the remedy changes the names of all its tables.
+	// If other jobs own some mirrors, stop a new job as a whole. Postponing those tables is no help,
+	// since the remedy changes the names of all its tables.
 	if len(c.foreign) > 0 && c.request.From == nil {
 		return c.refuseFirstRun(ctx, j)
 	}
@@ -135,21 +147,25 @@ func (c *Tracker) resyncedTables(j *position.Job) (map[*request.Table]bool, erro
 				matched = true
 			}
 		}
-		if !matched && len(j.Exceptions.Postponed) == 0 { // otherwise it may match a table that is left out
+		if !matched && len(j.Exceptions.Postponed) == 0 { // the pattern might match a postponed table
 			return nil, outcome.Failf(outcome.Usage, "", "--resync %s matches none of the job's tables", pattern)
 		}
 	}
 	return resynced, nil
 }
 
-// planCopies returns request.NeedCopies for the diverged tables, or the failure if the job may not copy them.
+// planCopies returns request.NeedCopies for the diverged tables, which makes the command start over
+// and copy them. If the job may not copy them by itself, it returns a failure that asks for
+// --resync.
 func (c *Tracker) planCopies(ctx context.Context, j *position.Job, from position.Start, d *changes.Diverged) error {
+	// The tables may only seem to have diverged, because another process has committed meanwhile.
 	if err := j.CheckOvertaken(ctx, from); err != nil {
 		return err
 	}
 	if err := c.addReferrers(ctx, j, d.Tables); err != nil {
 		return err
 	}
+
 	var stale request.NeedCopies
 	for _, t := range c.tables.All {
 		reason := d.Tables[t.Listed.Ref]
@@ -165,6 +181,7 @@ func (c *Tracker) planCopies(ctx context.Context, j *position.Job, from position
 	if len(stale) == 0 {
 		return c.divergenceError(j, d)
 	}
+
 	copying := "copying a table again"
 	if j.Ledger.ReadOnly {
 		copying = "the next run copies a table again"
@@ -180,19 +197,23 @@ func (c *Tracker) resyncCommand(req *request.Request, tables ...string) string {
 	if !req.Plan.ManyTables() {
 		return position.ResyncCommand(req.Env)
 	}
+
 	tables = slices.AppendSeq(tables, maps.Keys(c.request.Copy))
 	slices.Sort(tables)
 	return position.ResyncCommand(req.Env, slices.Compact(tables)...)
 }
 
-// divergence returns the failure for tables that need a new copy.
+// divergenceError returns the failure that asks the user to copy the diverged tables again, or all
+// tables if the log as a whole is unusable.
 func (c *Tracker) divergenceError(j *position.Job, d *changes.Diverged) error {
 	next, effect := c.restartCommand(j.Env)
 	if d.Log == "" {
 		next = c.resyncCommand(&j.Request, slices.Collect(maps.Keys(d.Tables))...)
 		effect = position.ResyncEffect
 	}
-	return outcome.Failf(outcome.NeedsIntervention, next, "%w\nNothing was exported, because the log no longer leads to the source's rows. %s", d, effect).Because(cause.NeedsCopy)
+	return outcome.Failf(outcome.NeedsIntervention, next,
+		"%w\nNothing was exported, because the log no longer leads to the source's rows. %s",
+		d, effect).Because(cause.NeedsCopy)
 }
 
 // restartCommand returns the command that starts again after a gap in the log, and says what it replaces.
@@ -218,27 +239,33 @@ func (c *Tracker) Reserve(ctx context.Context, records *history.Scanner, at posi
 	return at, request.Each(ctx, at.Tables.All, takeOver)
 }
 
+// checkFirstCopies fails if a table that is new to the job has a destination that already has rows,
+// or may have. Unlike a copy that was asked for, a first copy does not remove earlier rows.
 func (c *Tracker) checkFirstCopies(ctx context.Context, records *history.Scanner, tables []*request.Table) error {
 	return request.Each(ctx, tables, func(ctx context.Context, t *request.Table) error {
 		if !t.Joins || c.request.Copy[t.Listed.Ref] {
 			return nil
 		}
+
 		resync := position.ResyncCommand(t.Env, t.Listed.Ref)
-		if c.request.From == nil { // the other tables are likely to need it too
+		if c.request.From == nil { // in a first run, the other tables are likely to need --resync too
 			resync = position.ResyncCommand(t.Env)
 		}
+
 		for i, s := range t.Plan.RowSinks() {
 			var populated bool
 			var err error
 			if s.Mirrors() {
 				populated, err = t.Open[i].Populated.HasRows(ctx)
-			} else if t.Name != "" { // the job's own sinks were checked when it had no position
+			} else if t.Name != "" { // a single-table job's sinks were checked in the search for its position
 				var manifests []*publish.Manifest
 				manifests, err = (&history.Ledger{Scanner: records}).Manifests(ctx, s)
 				populated = slices.ContainsFunc(manifests, func(m *publish.Manifest) bool { return m.Rows > 0 })
 			}
+
 			if populated || errors.Is(err, stage.ErrUnverifiable) {
-				return outcome.Failf(outcome.Usage, "", "%s already has rows, which the log cannot bring up to date. Choose another destination, or start with `%s`. %s",
+				return outcome.Failf(outcome.Usage, "",
+					"%s already has rows, which the log cannot bring up to date. Choose another destination, or start with `%s`. %s",
 					s.To, resync, position.ResyncEffect)
 			}
 			if err != nil {

@@ -20,13 +20,17 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// Jobs can share a database or catalog, but each mirror in it belongs to one of them. A job takes over
-// the mirror of another only if --resync asks for that, or if the table has been dropped.
+// A mirror is a destination table that is kept equal to its source table. Jobs can share a database
+// or catalog, but each mirror in it belongs to one of them. A job takes over the mirror of another
+// only if --resync asks for that, or if the table has been dropped.
+//
+// Each takeover leaves a numbered note at the mirror. A job's commits store a stamp for each
+// mirror, which includes the number of takeovers that the job has seen.
 
 // foreignMirror is the error for a mirror that belongs to another job.
 type foreignMirror struct {
-	table string // at the source
-	to    string
+	table string // the table's name at the source
+	to    string // the mirror's URL
 	owner history.MirrorOwner
 }
 
@@ -75,12 +79,16 @@ func (t tableCheck) otherOwner(ctx context.Context, mirror *features.Sink) (*his
 		return nil, 0, err
 	}
 
-	// Releases up to 0.5.0 took tables over without a note, which --resync is the time to make up for.
+	// Releases up to 0.5.0 took tables over without a note. With --resync, look for the real owner,
+	// so that the missing note is written.
 	mayLackNote := t.resynced && takeovers == 0
+
+	// A mirror that the job has written to is still its own if nobody has taken it over since.
 	if t.hasWritten(mirror) && takeovers == seen && !mayLackNote {
 		return nil, takeovers, nil
 	}
 
+	// A mirror that was never taken over belongs to the job that last wrote to it.
 	if owner == nil {
 		owner, err = history.LastMirrorWriter(ctx, mirror)
 	}
@@ -108,11 +116,13 @@ func (t tableCheck) hasWritten(mirror *features.Sink) bool {
 	return neverHadRows || slices.Contains(at.Sinks, mirror.Identity())
 }
 
-// refuse returns the failure of one table of a job that has a position.
+// refuse returns the failure for a table whose mirror belongs to another job, with advice for a job
+// that already has a position. wasOwn means that this job has written to the mirror before.
 func (t tableCheck) refuse(foreign *foreignMirror, wasOwn bool) error {
 	separate := advice.Textf("choose another name with %s", advice.Flags("--table"))
 	if t.Name != "" {
-		separate = advice.Textf("add %s to --exclude-tables, and mirror it to another name with a job of its own", shell.Quote(tablename.Exact(t.Name)))
+		separate = advice.Textf("add %s to --exclude-tables, and mirror it to another name with a job of its own",
+			shell.Quote(tablename.Exact(t.Name)))
 	}
 	remedy := advice.Textf("To leave it to that job, %s. To take it over, which deletes that job's rows, run `%s`",
 		separate, position.ResyncCommand(t.Env, t.Listed.Ref))
@@ -129,11 +139,14 @@ func (c *Tracker) refuseFirstRun(ctx context.Context, j *position.Job) error {
 	first := slices.MinFunc(c.foreign, func(a, b *foreignMirror) int { return cmp.Compare(a.table, b.table) })
 	ways := advice.Textf("\n  to keep the jobs apart, use %s", advice.Flags("--table "+shell.Quote(c.separateName(j.Plan))))
 
-	commits, _ := j.Ledger.Commits(ctx) // only this hint depends on them
+	// The owner may be this same job under its former name, so offer to continue its position. Errors
+	// are ignored, because only this hint depends on the commits.
+	commits, _ := j.Ledger.Commits(ctx)
 	sequences, _ := j.Ledger.Sequences(ctx, commits)
 	for _, q := range sequences {
 		if last := q.Mark.State().Begun; last.Job == first.owner.Job && !q.Moved {
-			ways = advice.Textf("%s\n  if this is job %s with a new name and address, continue it: `%s`", ways, last.Job, j.MoveCommand("", string(last.Run)))
+			ways = advice.Textf("%s\n  if this is job %s with a new name and address, continue it: `%s`",
+				ways, last.Job, j.MoveCommand("", string(last.Run)))
 			break
 		}
 	}
@@ -144,11 +157,13 @@ func (c *Tracker) refuseFirstRun(ctx context.Context, j *position.Job) error {
 
 var notInIdentifier = regexp.MustCompile(`[^a-z0-9]+`)
 
-// separateName returns a value of --table that includes the job's name.
+// separateName suggests a value of --table that keeps the job's mirrors apart from those of other
+// jobs by including its name, such as "shop_orders", "shop_{table}" or "shop.{table}".
 func (c *Tracker) separateName(p plan.Plan) string {
 	identifier := func(text string) string {
 		return notInIdentifier.ReplaceAllString(strings.ToLower(text), "_")
 	}
+
 	job := identifier(p.Name)
 	first := c.tables.All[0].Listed.Name
 	if !p.ManyTables() {
@@ -164,6 +179,7 @@ func (c *Tracker) separateName(p plan.Plan) string {
 	return strings.Replace(template, "{table}", job+"_{table}", 1)
 }
 
+// describeForeign lists tables and their owners for a message, as in "orders (job shop)".
 func describeForeign(mirrors []*foreignMirror) string {
 	var names []string
 	for _, f := range mirrors {

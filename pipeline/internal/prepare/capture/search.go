@@ -18,18 +18,22 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// maxScans is how often a query may read a whole mirror in one window, before a copy is cheaper.
+// maxScans is how often a query may read a whole mirror in one window of the log. Beyond that,
+// copying the table again is cheaper.
 const maxScans = 20
 
-// mirrors implements changes.Mirrors while a window is read. It opens a table's mirrors when they are needed.
+// mirrors implements changes.Mirrors. Some logs omit the changes that foreign keys make, such as
+// cascading deletes. Their readers find the affected rows by searching the mirrors, the destination
+// tables that have the source's rows as of the job's position.
 type mirrors struct {
 	job      *position.Job
 	tables   *request.Tables
-	readOnly bool
-	open     map[string]*history.Ledger // by Ref
+	readOnly bool                       // no index may be added
+	open     map[string]*history.Ledger // the destinations opened so far, by their table's Ref
 }
 
-// use gives the mirrors the tables of a window, until the returned function is called.
+// use sets the tables whose mirrors can be searched while one window of the log is read. The
+// returned function closes the mirrors that were opened in the meantime.
 func (m *mirrors) use(tables *request.Tables) (release func()) {
 	m.tables, m.open = tables, map[string]*history.Ledger{}
 	return func() {
@@ -39,6 +43,8 @@ func (m *mirrors) use(tables *request.Tables) (release func()) {
 	}
 }
 
+// ledgerOf returns the destinations of the table ref, which it opens on first use. The table must
+// be among those given to use.
 func (m *mirrors) ledgerOf(ctx context.Context, ref string) (_ *history.Ledger, err error) {
 	if m.open[ref] == nil {
 		i := slices.IndexFunc(m.tables.All, func(t *request.Table) bool { return t.Listed.Ref == ref })
@@ -48,11 +54,14 @@ func (m *mirrors) ledgerOf(ctx context.Context, ref string) (_ *history.Ledger, 
 	return m.open[ref], tablename.Blame(ref, err)
 }
 
+// HasReferrers reports whether a mirror of the table ref is the target of foreign keys that would
+// forbid deleting and reinserting its rows, or would act on the deletion.
 func (m *mirrors) HasReferrers(ctx context.Context, ref string) (bool, error) {
 	ledger, err := m.ledgerOf(ctx, ref)
 	if err != nil {
 		return false, err
 	}
+
 	for i, sink := range ledger.Open {
 		if sink.Mirror == nil {
 			continue
@@ -64,17 +73,20 @@ func (m *mirrors) HasReferrers(ctx context.Context, ref string) (bool, error) {
 	return false, nil
 }
 
-// Search uses the first mirror that can answer the query.
+// Search prepares a query at the first mirror of the table ref that can answer it. It returns
+// features.ErrUnsearchable if none can.
 func (m *mirrors) Search(ctx context.Context, ref string, q features.Query) (changes.FindFunc, error) {
 	ledger, err := m.ledgerOf(ctx, ref)
 	if err != nil {
 		return nil, err
 	}
+
 	err = features.ErrUnsearchable
 	for i, sink := range ledger.Open {
 		if sink.Searcher == nil {
 			continue
 		}
+
 		var search features.Search
 		search, err = sink.Searcher.Search(ctx, q)
 		if err == nil {
@@ -92,6 +104,7 @@ func (m *mirrors) addIndex(ctx context.Context, sink plan.Sink, search features.
 	if search.MissingIndex() == "" || m.readOnly || !tablechange.Creates(sink) {
 		return nil
 	}
+
 	m.job.Log.Info("adding an index to follow a foreign key", "statement", search.MissingIndex())
 	err := search.AddIndex(ctx)
 	if errors.Is(err, features.ErrUnsearchable) {
@@ -101,6 +114,8 @@ func (m *mirrors) addIndex(ctx context.Context, sink plan.Sink, search features.
 	return err
 }
 
+// limitScans returns the function that runs a search. Without an index, each call reads the whole
+// mirror, so the function fails with features.ErrUnsearchable after maxScans such calls.
 func limitScans(ref string, sink plan.Sink, search features.Search) changes.FindFunc {
 	scans := 0
 	return func(ctx context.Context, values [][][]byte, visit func([][]byte) error) error {
@@ -120,6 +135,8 @@ func searchFailure(ref string, sink plan.Sink, err error) error {
 	case err == nil, errors.Is(err, features.ErrUnsearchable):
 		return err
 	case errors.Is(err, stage.ErrBusy):
+		// Coming from a log, ErrBusy would mean that another process is running the job, so it is
+		// replaced by ErrInUse. The verb %.0w wraps that error without printing it.
 		return tablename.Wrap(ref, fmt.Errorf("search %s: %v%.0w", sink.To, err, changes.ErrInUse))
 	}
 	return outcome.DestinationFailure(sink.To, tablename.Wrap(ref, err))

@@ -11,7 +11,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 )
 
-// acknowledge lets the source discard the window that has committed.
+// acknowledge lets the source discard the part of its log that the run has committed. An error does
+// not fail the run: a lost log is noted for reportLostLog, and anything else becomes a warning.
 func (c *Tracker) acknowledge(ctx context.Context, r *outcome.Result) {
 	if c.subscription == nil {
 		return
@@ -25,26 +26,31 @@ func (c *Tracker) acknowledge(ctx context.Context, r *outcome.Result) {
 	}
 }
 
-// undoSetup removes what a failed command has created on the source, unless a commit relies on it.
+// undoSetup removes what a failed command has created on the source, such as a replication slot,
+// unless a commit relies on it. If anything stays, it warns that the source now retains its log.
 func (c *Tracker) undoSetup(ctx context.Context, req *request.Request) {
 	s := c.subscription
 	if s == nil || s.Created() == "" {
 		return
 	}
+
 	if !c.kept {
 		if err := s.Undo(ctx); err == nil {
 			return
 		}
 	}
+
 	req.Log.Warn("the source keeps its log for this job from now on; finish the job's first run, or remove what it has created with `"+
 		req.Command("position %s --drop-slot", req.Job())+"`", "created", s.Created())
 }
 
-// Drop describes what the job has on its source, and removes that if confirmed is set.
+// Drop lists what the source stores for the job, such as a replication slot, and removes it if
+// confirmed is set.
 func (c *Tracker) Drop(ctx context.Context, j *position.Job, from position.Start, confirmed bool) ([]string, error) {
 	if err := c.open(j, from); err != nil || c.subscription == nil {
 		return nil, err
 	}
+
 	c.request.DryRun = !confirmed
 	dropped, err := c.subscription.Drop(ctx, c.request)
 	return dropped, logFailure(err)

@@ -16,17 +16,18 @@ import (
 // tableCheck examines the destinations of one table before the log is read.
 type tableCheck struct {
 	*request.Table
-	known    plan.TableRecord // as the previous commit has it
-	previous *runstate.State  // that commit, or nil
+	known    plan.TableRecord // the table's record in the previous commit
+	previous *runstate.State  // the job's previous commit, or nil
 
 	resynced bool // --resync names the table
-	copied   bool // the run copies it again, for that or another reason
-	partial  bool // the previous commit has lost its staged changes
+	copied   bool // the run copies the table again, for --resync or another reason
+	partial  bool // the previous commit has lost the table's staged changes
 }
 
 // run returns why the log cannot bring the table's destinations up to date, or "". It fails if one of
 // them is the mirror of another job. root is the ledger of the job's own sinks.
 func (t tableCheck) run(ctx context.Context, root *history.Ledger) (gap string, err error) {
+	// A job's only table, whose name is "", uses the job's sinks. One of many has its own.
 	ledger := root
 	if t.Name != "" {
 		ledger, err = root.OpenLedger(ctx, t.Plan.RowSinks(), root.ReadOnly)
@@ -41,6 +42,7 @@ func (t tableCheck) run(ctx context.Context, root *history.Ledger) (gap string, 
 		return "", err
 	}
 
+	// A commit that leaves a table out, and so skips its changes, clears the High of its position.
 	wasLeftOut := t.Record.Position != nil && t.Record.Position.High == ""
 	hasMoved := t.known.Position != nil && !strings.EqualFold(t.known.Schema, t.Listed.Name.Schema)
 	switch {
@@ -73,7 +75,8 @@ func (t tableCheck) written() *origin.Written {
 	return t.Record.Written
 }
 
-// stamps returns those of the mirrors that the job has written to, by identity.
+// stamps returns what the table's last commit recorded about each mirror that the job has written
+// to, by the mirror's identity. It is nil if there is no such record.
 func (t tableCheck) stamps() map[string]origin.Stamp {
 	return cmp.Or(t.written(), &origin.Written{}).Mirrors
 }
@@ -105,6 +108,7 @@ func (t tableCheck) losses(ctx context.Context, ledger *history.Ledger) (losses 
 	return rows.Emptied, err
 }
 
+// isStampedBy reports whether the stamp of any of the table's mirrors names the given run.
 func (t tableCheck) isStampedBy(run runstate.Token) bool {
 	for _, stamp := range t.stamps() {
 		if stamp.Run == string(run) {

@@ -16,18 +16,21 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// amendment is a search that moves the position by a step of the operator's.
+// amendment applies an operator's change to a job's position: --move-to, --skip-file or
+// --redo-file. The change is committed by a run, like any other advance of the position.
 type amendment struct {
 	*search
-	step Step
+	step Step // the step of that run, which the methods fill in
 }
 
-// Amend is Next for a plan with an Amendment.
+// Amend returns the placement of the run that commits the plan's Amendment. It takes the place of
+// Next for such a plan.
 func (j *Job) Amend(ctx context.Context) (Placement, error) {
 	s, err := j.newSearch(ctx)
 	if err != nil {
 		return Unplaced(&j.Request), err
 	}
+
 	step, paths, err := s.amend(ctx)
 	switch {
 	case err != nil:
@@ -39,13 +42,16 @@ func (j *Job) Amend(ctx context.Context) (Placement, error) {
 	if err != nil {
 		return Placement{Tables: step.Tables}, err
 	}
+
 	return j.place(s.Start, step), nil
 }
 
-// amend returns the step of the request's amendment, and the files that it exports.
+// amend returns the step that carries out the plan's amendment, and the paths of the files that the
+// step exports. Only --redo-file exports any.
 func (s *search) amend(ctx context.Context) (_ Step, paths []string, err error) {
 	a := &amendment{search: s, step: s.Stay(Start{})}
 	if s.Plan.Amendment.MoveTo != "" {
+		// A move clears the recorded losses, so they are not copied to the step's history.
 		a.step.To, err = a.move(ctx)
 		if err == nil && s.Plan.Amendment.MoveTo == plan.CurrentPosition {
 			err = s.acceptEmptied(ctx, &a.step.To)
@@ -55,12 +61,14 @@ func (s *search) amend(ctx context.Context) (_ Step, paths []string, err error) 
 	} else {
 		paths, err = a.changeFiles(ctx)
 	}
+
 	a.step.Found = len(paths) > 0
 	a.step.Plan.Source.Access = cmp.Or(s.access, s.Plan.Source.Access)
 	return a.step, paths, err
 }
 
-// changeFiles skips files or has them exported again, and returns those to export.
+// changeFiles applies --skip-file or --redo-file to the current position, and returns the paths of
+// the files to export.
 func (a *amendment) changeFiles(ctx context.Context) (paths []string, _ error) {
 	change := a.Plan.Amendment
 	at, _, err := a.current(ctx)
@@ -70,17 +78,22 @@ func (a *amendment) changeFiles(ctx context.Context) (paths []string, _ error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// The files must be in the source, except that the rest of a partly exported file can be skipped
+	// even if the file is gone.
 	for _, name := range slices.Concat(change.Skip, change.Redo) {
 		skipsRemainder := at.IsPartial(name) && len(change.Skip) > 0
 		if !a.isListed(name) && !skipsRemainder {
 			return nil, outcome.Failf(outcome.Usage, "", "%s is not a file of the source %s", name, a.Plan.Source.Path)
 		}
 	}
+
 	a.step.To, a.step.History.Losses = at, at.Losses
 	if len(change.Skip) > 0 {
 		a.step.History.Skipped = change.Skip
 		return nil, a.recordFiles(ctx, &a.step, change.Skip)
 	}
+
 	paths, err = a.redo(ctx, at, change.Redo)
 	if err != nil {
 		return nil, err
@@ -88,15 +101,20 @@ func (a *amendment) changeFiles(ctx context.Context) (paths []string, _ error) {
 	return paths, a.recordFiles(ctx, &a.step, paths)
 }
 
-// move returns the position that --move-to names.
+// move returns the position that --move-to names. Its value is a run ID, "current", or a value that
+// start_from would accept.
 func (a *amendment) move(ctx context.Context) (at history.Position, err error) {
 	change := a.Plan.Amendment
 	export, parseErr := runstate.ParseToken(change.MoveTo)
 	namesRun := parseErr == nil
 	wholeRun := namesRun && change.Tables == nil
 	if a.Plan.CapturesChanges() && !wholeRun {
-		return at, outcome.Failf(outcome.Usage, "", "a position in a log can only be taken over from a run, for all tables; to export rows again, run `%s`", ResyncCommand(a.Env))
+		return at, outcome.Failf(outcome.Usage, "",
+			"a position in a log can only be taken over from a run, for all tables; to export rows again, run `%s`",
+			ResyncCommand(a.Env))
 	}
+
+	// "current" keeps the value of a cursor, but lowers it if the source has fallen behind it.
 	manyTables := cursorOf(a.Plan) == runstate.TableCursors
 	singleCursor := cursorOf(a.Plan) != "" && !manyTables
 	if change.MoveTo == plan.CurrentPosition && singleCursor {
@@ -108,11 +126,14 @@ func (a *amendment) move(ctx context.Context) (at history.Position, err error) {
 		at.High = cmp.Or(highest, at.High)
 		return at, err
 	}
+
+	// Finish the job's last run before its position is replaced.
 	if a.own.holdsPosition() {
 		if err := a.finishIfPresent(ctx, a.own.Key, a.own.Mark); err != nil {
 			return at, err
 		}
 	}
+
 	if manyTables {
 		return a.moveMembers(ctx)
 	}
@@ -122,6 +143,9 @@ func (a *amendment) move(ctx context.Context) (at history.Position, err error) {
 	if change.MoveTo == plan.CurrentPosition {
 		return a.remainingFiles(ctx)
 	}
+
+	// The value is a starting position. If the source is still below it, record the source's highest
+	// value as accepted, so that the next run does not report a loss.
 	at, err = a.startingPosition(ctx, change.MoveTo)
 	if err == nil {
 		a.step.History.Accepted, err = checkCursorValue(ctx, &a.Request, at.High)
@@ -130,18 +154,21 @@ func (a *amendment) move(ctx context.Context) (at history.Position, err error) {
 	return at, err
 }
 
-// checkCursorValue has the source parse a value, without waiting for the lag. If the source is below
-// the value, it returns the source's highest.
+// checkCursorValue checks that value is valid for the request's cursor or bookmark. If the source
+// has not reached the value, it returns the source's highest value, and otherwise "".
 func checkCursorValue(ctx context.Context, req *request.Request, value string) (highest string, _ error) {
 	if value == "" {
 		return "", nil
 	}
+
 	if req.Plan.Bookmarks() {
 		if err := plan.CheckBookmark(value); err != nil {
 			return "", outcome.Failf(outcome.Usage, "", "the bookmark %w", err)
 		}
 		return "", nil
 	}
+
+	// Only the source can parse the value. Open it without the cursor's lag, to avoid waiting.
 	p := req.Expanded()
 	p.Source.Cursor = &plan.Cursor{Column: p.Source.Cursor.Column, Zone: p.Source.Cursor.Zone}
 	src, _, err := req.Catalog.Sources().Find(ctx, p)
@@ -149,6 +176,7 @@ func checkCursorValue(ctx context.Context, req *request.Request, value string) (
 		return "", outcome.SourceFailure(err)
 	}
 	defer source.Close(src)
+
 	var behind *cursorcheck.Regression
 	switch src := src.(type) {
 	case cursorcheck.Checker:
@@ -159,14 +187,16 @@ func checkCursorValue(ctx context.Context, req *request.Request, value string) (
 	if err != nil {
 		return "", outcome.SourceFailure(err)
 	}
+
 	if behind == nil {
 		return "", nil
 	}
 	return behind.Highest, nil
 }
 
-// moveToRun returns the position after an export. If that is in an earlier sequence of the job, it
-// closes that sequence. Another job's stays open.
+// moveToRun returns the position that an export reached. If the export is in a sequence of commits
+// that the job used earlier, moveToRun closes that sequence in favour of the current one. The
+// sequence of another job stays open.
 func (a *amendment) moveToRun(ctx context.Context, export runstate.Token) (at history.Position, _ error) {
 	key, mark, err := a.findCommit(ctx, export)
 	if err != nil {
@@ -174,18 +204,25 @@ func (a *amendment) moveToRun(ctx context.Context, export runstate.Token) (at hi
 	}
 	b := mark.State().Begun
 	if b.Position == nil || b.Position.Cursor != cursorOf(a.Plan) {
-		return at, outcome.Failf(outcome.Usage, "", "run %s has no position of this kind; choose another run from `%s`, or a value", export, a.Command("history %s", a.Env.Job()))
+		return at, outcome.Failf(outcome.Usage, "", "run %s has no position of this kind; choose another run from `%s`, or a value",
+			export, a.Command("history %s", a.Env.Job()))
 	}
+
 	if err := a.finishIfPresent(ctx, key, mark); err != nil {
 		return at, err
 	}
 	at, _, err = a.positionFrom(ctx, key, mark.State())
 	if errors.Is(err, publish.ErrMarkMissing) {
-		return at, outcome.Failf(outcome.Usage, "", "the position of run %s is no longer known, because records that it needs were pruned or deleted; move to a later run, to %s or to a time", export, plan.CurrentPosition)
+		return at, outcome.Failf(outcome.Usage, "",
+			"the position of run %s is no longer known, because records that it needs were pruned or deleted; move to a later run, to %s or to a time",
+			export, plan.CurrentPosition)
 	}
 	if err != nil {
 		return at, err
 	}
+
+	// By moving to a commit whose rows a destination has lost, the operator accepts the loss. The
+	// position then stops relying on those rows.
 	_, lost, err := a.findLoss(ctx, mark.State())
 	if err != nil {
 		return at, err
@@ -193,8 +230,12 @@ func (a *amendment) moveToRun(ctx context.Context, export runstate.Token) (at hi
 	if lost {
 		at.LastRows = ""
 	}
+
 	a.step.History.From = b.Run
 	at.Start = cmp.Or(a.Plan.Incremental.Start, at.Start)
+
+	// Close the export's sequence, unless the job is using it, its position has already moved on, or
+	// it belongs to another job.
 	tail, err := key.Tail(ctx)
 	if err != nil || key.ID() == a.own.ID() {
 		return at, err
@@ -206,13 +247,16 @@ func (a *amendment) moveToRun(ctx context.Context, export runstate.Token) (at hi
 	return at, a.takeOver(ctx, key, tail)
 }
 
-// findCommit returns the last commit of an export that every sink still has, or else its last.
+// findCommit returns a commit record of an export, and the key of the sequence that holds it. An
+// export may consist of several commits. findCommit chooses the latest one that every destination
+// still has or, failing that, the latest of all.
 func (j *Job) findCommit(ctx context.Context, export runstate.Token) (key publish.Key, _ *publish.Mark, _ error) {
 	if former := j.Plan.Amendment.Records; former != nil {
 		if err := j.Ledger.AddFormer(ctx, *former); err != nil {
 			return key, nil, err
 		}
 	}
+
 	commits, err := j.Ledger.Commits(ctx)
 	if err != nil {
 		return key, nil, err
@@ -223,8 +267,10 @@ func (j *Job) findCommit(ctx context.Context, export runstate.Token) (key publis
 		key, found = publish.KeyAt(links[0].Begun, j.Ledger.Reachable())
 	}
 	if !found {
-		return key, nil, outcome.Failf(outcome.Usage, "", "the job's destinations have no commit record of run %s; if a former destination has it, name that with --records", export)
+		return key, nil, outcome.Failf(outcome.Usage, "",
+			"the job's destinations have no commit record of run %s; if a former destination has it, name that with --records", export)
 	}
+
 	slot := links[0].Begun.Slot
 	for _, s := range links {
 		_, lost, err := j.findLoss(ctx, s)
@@ -236,6 +282,7 @@ func (j *Job) findCommit(ctx context.Context, export runstate.Token) (key publis
 			break
 		}
 	}
+
 	mark, err := key.MarkAt(ctx, slot)
 	if mark == nil && err == nil {
 		err = publish.ErrMarkMissing

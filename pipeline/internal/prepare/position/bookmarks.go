@@ -7,16 +7,19 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
-// bookmarks is the tracker of a command, which alone knows what its position means.
+// bookmarks is the Tracker for a source that is an external command. The position is a bookmark: a
+// string that the command reports, and whose meaning only the command knows.
 type bookmarks struct{ singleRun }
 
-// Advance starts the command. If it has records, the run learns its position only when it has read them all.
+// Advance starts the command from the saved bookmark, except in a dry run. If the command has
+// records, the step is left Open: the run learns the new bookmark only after reading them all.
 func (bookmarks) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	step := j.Stay(from)
 	step.Low, step.Found = from.At.High, true
 	if j.Ledger.ReadOnly {
 		return step, nil
 	}
+
 	command := j.Source.(source.Bookmarked)
 	found, err := command.Start(ctx, from.At.High)
 	if err != nil {
@@ -26,6 +29,8 @@ func (bookmarks) Advance(ctx context.Context, j *Job, from Start) (Step, error) 
 	if found {
 		return step, nil
 	}
+
+	// A command without records may still report a new bookmark, which must be committed.
 	next, err := command.Bookmark()
 	if next != "" && next != from.At.High {
 		step.To.High, step.Changed = next, true

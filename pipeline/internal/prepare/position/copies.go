@@ -12,7 +12,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// rewind moves the cursor of a job's only table back to its start, if it is to be copied.
+// rewind returns the position from which a single-table job reads. That is at, unless the table is
+// to be copied again: its cursor then goes back to start_from, and its losses are cleared.
 func (j *Job) rewind(at history.Position) history.Position {
 	if j.Exceptions.Copies[""] && j.Plan.Source.Cursor != nil {
 		at.High = cursorValue(j.Plan.Incremental.Start)
@@ -23,7 +24,8 @@ func (j *Job) rewind(at history.Position) history.Position {
 	return at
 }
 
-// rewindMember is rewind for one of many tables.
+// rewindMember moves the cursor of one of many tables back to its start_from and clears its losses,
+// so that the run copies the table as if it were new to the job.
 func rewindMember(t *request.Table) {
 	at, start := t.Record.Position, cursorValue(t.Plan.Incremental.Start)
 	at.Low, at.High = start, start
@@ -32,8 +34,9 @@ func rewindMember(t *request.Table) {
 	t.Joins = true
 }
 
-// mayBeStale reports whether a table without new rows still needs a verdict, because its source has other
-// columns or origins than at its last commit. previous is the job's.
+// mayBeStale reports whether the exported rows of a table may be out of date, because the source
+// table has been altered since its last commit. Package tablechange must then decide whether to
+// copy the table again, even if it has no new rows. previous is the job's last commit.
 func mayBeStale(ctx context.Context, t *request.Table, previous *runstate.State) (bool, error) {
 	written := t.Record.Written
 	job := tablechange.JobOf(t.Plan, false)
@@ -43,6 +46,8 @@ func mayBeStale(ctx context.Context, t *request.Table, previous *runstate.State)
 	if written == nil || !job.MayCopy() {
 		return false, nil
 	}
+
+	// Origins reveal migrations that leave the columns looking the same, such as a rewritten table.
 	if src, ok := t.Source.(origin.Source); ok {
 		origins, err := src.Origins(ctx)
 		if err != nil {
@@ -52,6 +57,7 @@ func mayBeStale(ctx context.Context, t *request.Table, previous *runstate.State)
 			return true, nil
 		}
 	}
+
 	if written.Source == "" {
 		return false, nil
 	}

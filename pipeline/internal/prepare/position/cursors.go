@@ -16,26 +16,29 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// cursors is the tracker of a database source: each table's position is the highest exported value of a
-// column. A member without a cursor is exported whole by every run.
+// cursors is the Tracker for a database source. Each table's position is the highest exported value
+// of its cursor column. In a job of many tables, the tables are called members, and a member
+// without a cursor is exported whole by every run.
 type cursors struct{ singleRun }
 
-// cursor is one table while its position advances.
+// cursor is the state of one table while its position advances.
 type cursor struct {
 	*request.Table
-	last    *committedRange // that ends at the position, or nil
-	chosen  bool            // the user has set the position
-	held    *cursorcheck.Hold
-	changed bool // its position must be committed even without new rows
+	last    *committedRange   // the range that ends at the position, or nil
+	chosen  bool              // the position is a starting point that the user has chosen
+	held    *cursorcheck.Hold // the rows that cannot be exported yet, or nil
+	changed bool              // the position must be committed even without new rows
 }
 
-// Advance takes the snapshot, and leaves out the tables that have no new rows.
+// Advance takes a snapshot of the source, and returns the step that reads each table's new rows.
 func (cursors) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	step := j.Stay(from)
 	err := j.advanceCursors(ctx, &step, from)
 	return step, err
 }
 
+// advanceCursors takes a snapshot of the source, finds each table's range of new rows, and stores
+// the new positions in step. It leaves the tables that have nothing to do out of the run.
 func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error {
 	tables := step.Tables
 	if err := j.ListTables(ctx, tables, from); err != nil {
@@ -44,6 +47,7 @@ func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error 
 	if err := tables.TakeSnapshot(ctx); err != nil {
 		return err
 	}
+
 	var all []*cursor
 	for _, t := range tables.All {
 		all = append(all, loadCursor(t, from))
@@ -51,14 +55,18 @@ func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error 
 	if err := request.Each(ctx, all, func(ctx context.Context, c *cursor) error { return c.advance(ctx) }); err != nil {
 		return err
 	}
+
 	step.Changed = step.Changed || len(j.Missing) > 0
 	for _, c := range all {
 		c.store(step)
 	}
+
+	// Leave out the tables without new rows, unless they are new to the job or have been altered.
 	idle := map[*request.Table]bool{}
 	for _, t := range tables.All {
 		readsFromBeginning := t.Range != nil && t.Range.Low == ""
 		t.Copied = j.Exceptions.Copies[t.Name] || readsFromBeginning
+
 		hasEmptyRange := t.Range != nil && t.Range.Low == t.Range.High
 		if !hasEmptyRange || t.Joins {
 			continue
@@ -68,7 +76,10 @@ func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error 
 			return err
 		}
 		idle[t] = !changed
-		if changed { // the next run counts the rows of this one's range
+
+		// An altered table stays in the run. Record the run's empty range, because the next run
+		// compares the rows in the recorded range with the number that this run has read.
+		if changed {
 			t.Record.Position.Low, t.Record.Position.Run = t.Range.Low, j.Run
 		}
 	}
@@ -76,13 +87,16 @@ func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error 
 	for _, t := range tables.Left {
 		t.WarnAboutSource()
 	}
+
 	step.To.Tables = tables.Records()
 	step.Found = len(tables.All) > 0
 	return nil
 }
 
-// A member's position is stored in its record, and that of a job's only table is the job's own.
-
+// loadCursor returns the cursor of a table at the position from.
+//
+// A member's position is already in t.Record. The position of a job's only table, whose name is "",
+// is stored as the job's own. loadCursor copies it to t.Record, so that both advance alike.
 func loadCursor(t *request.Table, from Start) *cursor {
 	if t.Name == "" {
 		at := from.At
@@ -94,6 +108,7 @@ func loadCursor(t *request.Table, from Start) *cursor {
 		}
 		return &cursor{Table: t, last: rangeOf(at.Last), chosen: from.Previous == nil || t.Exceptions.Copies[""]}
 	}
+
 	c := &cursor{Table: t, chosen: t.Joins, changed: t.HasNewLoss}
 	if p := t.Record.Position; p != nil && !t.Joins {
 		c.last = &committedRange{run: p.Run, low: p.Low, high: p.High, from: p.Low, read: p.Read}
@@ -101,11 +116,14 @@ func loadCursor(t *request.Table, from Start) *cursor {
 	return c
 }
 
+// store adds the cursor's findings to a step. For a job's only table, it also copies the advanced
+// position back from the table's record, reversing loadCursor.
 func (c *cursor) store(step *Step) {
 	p := c.Record.Position
 	if p == nil {
 		return
 	}
+
 	step.Changed = step.Changed || c.changed
 	step.Cursors[c.Name] = request.CursorFindings{Losses: p.Losses, Held: c.held}
 	if c.Name == "" {
@@ -118,12 +136,14 @@ func (c *cursor) store(step *Step) {
 	}
 }
 
-// advance restricts the table's snapshot to the rows after its position.
+// advance restricts the table's snapshot to the rows after its position, and moves the position in
+// the table's record past those rows. It does nothing for a table without a cursor.
 func (c *cursor) advance(ctx context.Context) error {
 	at := c.Record.Position
 	if at == nil {
 		return nil
 	}
+
 	same, err := CheckReturned(ctx, c.Table)
 	if err != nil {
 		return err
@@ -132,6 +152,7 @@ func (c *cursor) advance(ctx context.Context) error {
 	if !ok {
 		return outcome.Failf(outcome.Usage, "", "%s needs a database source", advice.Value("incremental", "cursor"))
 	}
+
 	low := at.High
 	high, err := c.window(ctx, windowed)
 	if err == nil {
@@ -140,9 +161,11 @@ func (c *cursor) advance(ctx context.Context) error {
 	if err != nil {
 		return outcome.SourceFailure(err)
 	}
+
 	c.Range = &runstate.Position{Cursor: at.Cursor, Low: low, High: high}
 	found := high != low
 	if found {
+		// These fields describe a source that is behind the position, which no longer applies.
 		at.Accepted, at.Highest = "", ""
 	}
 	if found || c.Joins || c.changed {
@@ -150,6 +173,9 @@ func (c *cursor) advance(ctx context.Context) error {
 		at.Run = c.Run
 		at.Read = 0
 	}
+
+	// A table that was missing counts as back once it has the exported rows or new ones. An empty
+	// table may yet be filled below its position, so later runs must check it again.
 	canContinue := same || found
 	if c.Record.Missing != "" && canContinue {
 		c.Log.Warn("the table is back in the source, and continues after its position", "cursor", at.Cursor, "position", low)
@@ -159,8 +185,8 @@ func (c *cursor) advance(ctx context.Context) error {
 	return nil
 }
 
-// ListTables lists the job's tables, and makes sure that each member can continue from its position, or
-// gives it its first.
+// ListTables lists the job's tables, and checks that each member can continue from its position. A
+// member that has a cursor but no position yet gets its starting position.
 func (j *Job) ListTables(ctx context.Context, tables *request.Tables, from Start) error {
 	if err := tables.List(ctx, from.At.Tables, from.Previous); err != nil {
 		return err
@@ -173,13 +199,16 @@ func (j *Job) ListTables(ctx context.Context, tables *request.Tables, from Start
 		case at == nil:
 			return j.join(ctx, t)
 		case at.Cursor != column.Column:
-			return outcome.Failf(outcome.Usage, "", "it is exported by cursor %q, which cannot change to %q; restore it, or set a value of the new one with `%s`",
+			return outcome.Failf(outcome.Usage, "",
+				"it is exported by cursor %q, which cannot change to %q; restore it, or set a value of the new one with `%s`",
 				at.Cursor, column.Column, t.MoveCommand(t.Name, "VALUE"))
 		}
+
 		if j.Exceptions.Copies[t.Name] {
 			rewindMember(t)
 		}
 
+		// Check that the destinations still have the rows that the position has passed.
 		at := t.Record.Position
 		rows, err := j.checkMember(ctx, t, at)
 		t.Populated = rows.Populated
@@ -189,18 +218,23 @@ func (j *Job) ListTables(ctx context.Context, tables *request.Tables, from Start
 		if rows.lost == nil {
 			return err
 		}
-		return outcome.Failf(outcome.NeedsIntervention, t.MoveCommand(t.Name, plan.StartBeginning), "%s, so it lacks rows that this job has already exported. None of its rows were exported. "+
-			"To continue without them, run `%s`. Otherwise empty the table's destinations, unless they are upserted, and move its position back", rows.lost, t.MoveCommand(t.Name, plan.CurrentPosition)).Because(cause.LostRows)
+		return outcome.Failf(outcome.NeedsIntervention, t.MoveCommand(t.Name, plan.StartBeginning),
+			"%s, so it lacks rows that this job has already exported. None of its rows were exported. "+
+				"To continue without them, run `%s`. Otherwise empty the table's destinations, unless they are upserted, and move its position back",
+			rows.lost, t.MoveCommand(t.Name, plan.CurrentPosition)).Because(cause.LostRows)
 	})
 }
 
-// join starts a member at its start_from. Without one, its destinations must not have rows that it
-// would add again.
+// join gives a member its first position, which is its start_from. Without a start_from, the whole
+// table is exported, so join fails if that would duplicate earlier exports at a destination.
 func (j *Job) join(ctx context.Context, t *request.Table) error {
 	column, start := t.Plan.Source.Cursor.Column, t.Plan.Incremental.Start
 	t.Record.Position = &plan.TablePosition{Cursor: column, Low: cursorValue(start), High: cursorValue(start)}
 	t.Joins = true
-	type lastExport struct { // with rows, at one sink
+
+	// Find the last export with rows at each destination that appends. ahead is the newest of those
+	// exports, and behind is the oldest.
+	type lastExport struct {
 		to    string // the destination
 		value string // the cursor value that the export reached
 		run   runstate.Token
@@ -210,6 +244,7 @@ func (j *Job) join(ctx context.Context, t *request.Table) error {
 		if s.Upserts() || start != "" {
 			continue
 		}
+
 		manifests, err := j.Ledger.Manifests(ctx, s)
 		if err != nil {
 			return err
@@ -230,22 +265,26 @@ func (j *Job) join(ctx context.Context, t *request.Table) error {
 	if ahead.run == "" {
 		return nil
 	}
+
 	gap := ""
 	if behind.run != ahead.run {
 		gap = ", which may leave " + behind.to + " without the earlier rows"
 	}
-	return outcome.Failf(outcome.Usage, "", "it has no position, but %s has earlier exports, such as run %s. To continue after their last cursor value%s, run `%s`. "+
-		"To export everything, which duplicates the rows that are there, run `%s`",
+	return outcome.Failf(outcome.Usage, "",
+		"it has no position, but %s has earlier exports, such as run %s. To continue after their last cursor value%s, run `%s`. "+
+			"To export everything, which duplicates the rows that are there, run `%s`",
 		ahead.to, ahead.run, gap, t.MoveCommand(t.Name, ahead.value), t.MoveCommand(t.Name, plan.StartBeginning))
 }
 
-// CheckReturned fails if a table that was missing has rows up to its position that may not be the
-// exported ones. It reports whether it has found those rows.
+// CheckReturned checks a table that is back in the source after it was missing. It fails if the
+// table has rows up to its position that may not be the exported ones, since the cursor would skip
+// them. same is true if it has recognized the exported rows.
 func CheckReturned(ctx context.Context, t *request.Table) (same bool, _ error) {
 	windowed, ok := t.Source.(source.Windowed)
 	if t.Record.Missing == "" || !ok {
 		return false, nil
 	}
+
 	defer stall.Wait(ctx, "count the exported rows of source", t.Plan.Source.Path)()
 	at := t.Record.Position
 	behind, err := windowed.Count(ctx, "", at.High)
@@ -255,7 +294,9 @@ func CheckReturned(ctx context.Context, t *request.Table) (same bool, _ error) {
 	if behind == 0 {
 		return false, nil
 	}
-	// A new table numbers its rows as the old one did, so only a count of times is evidence.
+
+	// Recognize the table by the number of rows in its last range. That is evidence only for a time
+	// cursor, because a new table numbers its rows as the old one did.
 	if !isInteger(at.High) && at.Read > 0 {
 		rows, err := windowed.Count(ctx, at.Low, at.High)
 		if err != nil {
@@ -265,7 +306,8 @@ func CheckReturned(ctx context.Context, t *request.Table) (same bool, _ error) {
 			return true, nil
 		}
 	}
-	return false, outcome.Failf(outcome.NeedsIntervention, "", "it was missing from the source in run %s, and is back with %s up to its position, %s <= %s, which may not be the exported ones. None of its rows were exported. "+
-		"To export all its rows, which duplicates those that a destination has unless they are upserted, run `%s`. To continue after the position, if it is the same table, run `%s`",
+	return false, outcome.Failf(outcome.NeedsIntervention, "",
+		"it was missing from the source in run %s, and is back with %s up to its position, %s <= %s, which may not be the exported ones. None of its rows were exported. "+
+			"To export all its rows, which duplicates those that a destination has unless they are upserted, run `%s`. To continue after the position, if it is the same table, run `%s`",
 		t.Record.Missing, outcome.Count(behind, "row", "rows"), at.Cursor, at.High, t.MoveCommand(t.Name, plan.StartBeginning), t.MoveCommand(t.Name, plan.CurrentPosition)).Because(cause.Returned)
 }

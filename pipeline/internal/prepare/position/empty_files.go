@@ -11,10 +11,12 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// A file without records joins the position like any other, so that no later run reads it. Its
-// record is marked, and any later file of its name supersedes it.
+// A file without records, such as a CSV file with only a header, is added to the position like any
+// other, so that no later run reads it. Its entry is marked as empty, so that a later file of the
+// same name counts as new instead of changed.
 
-// emptyMark precedes the digest of such a file. Released versions would reject a field of its own.
+// emptyMark precedes the recorded digest of a file without records. It is not a separate field,
+// because released versions reject unknown fields.
 const emptyMark = "empty-"
 
 func isMarkedEmpty(f runstate.SourceFile) bool { return strings.HasPrefix(f.Digest, emptyMark) }
@@ -28,7 +30,8 @@ type emptySource interface {
 	IgnoreEmpty(ctx context.Context, earlier []string)
 }
 
-// passEmpty marks the files without records among those that a step reads, and has their columns ignored.
+// markEmptyFiles marks the files without records in a step's position, and tells the source to
+// ignore their columns.
 func markEmptyFiles(ctx context.Context, step *Step, from Start) {
 	src, ok := step.Source.(emptySource)
 	if !ok {
@@ -38,6 +41,7 @@ func markEmptyFiles(ctx context.Context, step *Step, from Start) {
 	if len(paths) == 0 {
 		return
 	}
+
 	for _, name := range paths {
 		f := step.To.Files[name]
 		f.Digest = emptyMark + f.Digest
@@ -46,30 +50,36 @@ func markEmptyFiles(ctx context.Context, step *Step, from Start) {
 	for i, f := range step.Added {
 		step.Added[i] = step.To.Files[f.Path]
 	}
+
+	// If all files are empty and on_empty asks for output anyway, their columns are still needed.
 	writesHeader := all && step.Plan.OnEmpty == plan.EmptyWrite
 	if !writesHeader {
 		src.IgnoreEmpty(ctx, columnNames(from.Previous))
 	}
 }
 
-// AwaitsRows reports whether a job is up to date although its table cannot be created yet, because
-// no file of src has records. A starting position cannot wait: "now" would pass the first rows.
+// AwaitsRows reports whether a job may count as up to date although its table cannot be created
+// yet, because no file of src has records. A job that starts from "now" cannot wait: a later run
+// would take a later "now", and skip the first rows.
 func AwaitsRows(p plan.Plan, src source.Source) bool {
 	files, ok := src.(emptySource)
 	if !ok {
 		return false
 	}
+
 	_, all := files.Empty()
 	acceptsEmpty := p.OnEmpty == plan.EmptySkip && p.MinRows == 0 && p.ExpectRows == nil
 	return all && acceptsEmpty && p.Amendment == nil && p.Incremental.Start != plan.StartNow
 }
 
-// columnNames returns the names in the source of a commit's columns. commit may be nil.
+// columnNames returns the names that a commit's columns have in the source files. It leaves out
+// computed columns and partition columns. commit may be nil.
 func columnNames(commit *runstate.State) (names []string) {
 	if commit == nil {
 		return nil
 	}
-	p, _ := plan.Decode(commit.Begun.Plan) // reading the mark has checked it
+
+	p, _ := plan.Decode(commit.Begun.Plan) // the plan was validated when its commit record was read
 	for _, c := range p.Columns {
 		if c.Value == "" && !slices.Contains(p.Source.Detected.Partitions, c.Name) {
 			names = append(names, cmp.Or(c.From, c.Name))

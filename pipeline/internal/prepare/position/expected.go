@@ -16,31 +16,41 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Expecter reads the rows that a job's upserted tables should have at its position. It modifies nothing.
+// Expecter reads the rows that a job's upserted tables should have at its position, so that verify
+// --source can compare them. It modifies nothing.
 type Expecter interface {
-	// Expect takes a snapshot, and describes all tables. The skipped ones are left out of the first result.
+	// Expect takes a snapshot of the source. It returns the tables that can be compared, and a
+	// description of every table, including the skipped ones.
 	Expect(ctx context.Context, j *Job, from Start) (*request.Tables, []*Expected, error)
-	// Repair returns the command that has some tables exported again.
+
+	// Repair returns the command that makes the job export the given tables again.
 	Repair(j *Job, tables []*request.Table) string
+
+	// Release frees whatever Expect still holds at the source.
 	Release()
 }
 
-// Expected is a table whose source has the rows for a features.Comparison.
+// Expected is a table whose source yields the rows that its destinations should have. The rows go
+// to a features.Comparison.
 type Expected struct {
 	*request.Table
-	Skipped   string // why it cannot be compared now, or ""
-	Exempt    bool   // it is skipped because it has no rows behind a position
-	Pending   bool   // the next run exports to it
+	Skipped   string // why the table cannot be compared now, or ""
+	Exempt    bool   // the table is skipped because no position covers any of its rows
+	Pending   bool   // the next run has rows to export for the table
 	KeepsRows bool   // its destinations keep rows that the source no longer has
-	// ReadPending, unless it is nil, switches the source to the rows whose keys are to be set aside.
+
+	// ReadPending switches the source to the rows that the next run will export, whose keys the
+	// comparison must skip. It may be nil.
 	ReadPending func(context.Context) error
 }
 
-// CheckUnmoved fails if a run has committed since a Start was found.
+// CheckUnmoved fails if a run has committed since the position from was read, which invalidates a
+// comparison at that position.
 func (j *Job) CheckUnmoved(ctx context.Context, from Start) error {
 	tail, err := j.Ledger.Key(from.Sequence, j.Again).Tail(ctx)
 	if err == nil && tail.Mark != nil && tail.Mark.Run != from.Previous.Begun.Run {
-		return outcome.Failf(outcome.Locked, "", "run %s has changed the tables during the comparison; repeat it between two runs", tail.Mark.Run)
+		return outcome.Failf(outcome.Locked, "", "run %s has changed the tables during the comparison; repeat it between two runs",
+			tail.Mark.Run)
 	}
 	return err
 }
@@ -50,7 +60,8 @@ type CursorExpecter struct{}
 
 // boundedSource is a snapshot that can be read for one range of its cursor after another.
 type boundedSource interface {
-	// Between restricts it to low < cursor <= high, where "" is no bound, and reports whether that has rows.
+	// Between restricts the snapshot to low < cursor <= high, and reports whether that range has
+	// rows. An empty string means no bound.
 	Between(ctx context.Context, low, high string) (bool, error)
 }
 
@@ -63,6 +74,7 @@ func (CursorExpecter) Expect(ctx context.Context, j *Job, from Start) (_ *reques
 	if err := tables.TakeSnapshotNow(ctx); err != nil {
 		return nil, nil, err
 	}
+
 	skipped := map[*request.Table]bool{}
 	for _, t := range tables.All {
 		e := &Expected{Table: loadCursor(t, from).Table, KeepsRows: true}
@@ -72,11 +84,13 @@ func (CursorExpecter) Expect(ctx context.Context, j *Job, from Start) (_ *reques
 		all = append(all, e)
 		skipped[t] = e.Skipped != ""
 	}
+
 	tables.LeaveOut(func(t *request.Table) bool { return skipped[t] })
 	return tables, all, nil
 }
 
-// bound restricts a table's source to the rows that its position has passed, or skips the table.
+// restrictToExported restricts a table's source to the rows that its position has passed, and fills
+// in e. It sets e.Skipped if the table cannot be compared. previous is the job's last commit.
 func restrictToExported(ctx context.Context, e *Expected, previous *runstate.State) error {
 	at, column := e.Record.Position, e.Plan.Source.Cursor
 	src, ok := e.Source.(boundedSource)
@@ -88,11 +102,14 @@ func restrictToExported(ctx context.Context, e *Expected, previous *runstate.Sta
 		e.Skipped, e.Exempt = "its cursor has passed no rows", true
 		return nil
 	}
+
 	migrated, err := mayBeStale(ctx, e.Table, previous)
 	if migrated || err != nil {
 		e.Skipped = "its columns have changed since the last run"
 		return err
 	}
+
+	// The rows after the position are pending.
 	e.Pending, err = src.Between(ctx, at.High, "")
 	if err != nil {
 		return err
@@ -101,13 +118,16 @@ func restrictToExported(ctx context.Context, e *Expected, previous *runstate.Sta
 		_, err := src.Between(ctx, at.High, "")
 		return err
 	}
+
+	// Each call of Between replaces the range, so the exported range must be selected last.
 	_, err = src.Between(ctx, cursorValue(e.Plan.Incremental.Start), at.High)
 	return err
 }
 
-// Repair implements Expecter.
+// Repair returns the command that moves the tables back to their starting positions. It chains
+// several commands if those positions differ.
 func (CursorExpecter) Repair(j *Job, tables []*request.Table) string {
-	flags := map[string]string{} // by starting position
+	flags := map[string]string{} // the --for-table flags, by starting position
 	for _, t := range tables {
 		start := cmp.Or(t.Plan.Incremental.Start, plan.StartBeginning)
 		if t.Name == "" {
@@ -115,6 +135,7 @@ func (CursorExpecter) Repair(j *Job, tables []*request.Table) string {
 		}
 		flags[start] += "--for-table " + shell.Quote(tablename.Exact(t.Name)) + " "
 	}
+
 	var commands []string
 	for _, start := range slices.Sorted(maps.Keys(flags)) {
 		commands = append(commands, j.AmendCommand(flags[start]+"--move-to", start))

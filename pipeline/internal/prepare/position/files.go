@@ -22,14 +22,17 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// files is the tracker of a file source, whose position is the list of exported files.
+// files is the Tracker for a file source. The position is the list of exported files. A file is
+// partial if an abandoned export has published only some of its rows; the other rows are its
+// remainder.
 type files struct {
 	singleRun
-	remainders bool             // the run exports the rest of partial files
-	passedOver []health.Finding // about the files that no run will export
+	remainders bool             // the current run exports the remainders of partial files
+	passedOver []health.Finding // findings about the files that no run will export
 }
 
-// Advance opens the files that the job has not exported or, if there are none, the remainders.
+// Advance opens the files that the job has not exported or, if there are none, the remainders of
+// partial files.
 func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	step := j.Stay(from)
 	_, err := j.list(ctx)
@@ -39,6 +42,7 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	if err != nil {
 		return step, err
 	}
+
 	j.noteLostFiles(&step, from)
 	t.passedOver = j.reportPassedOver(from.At, j.others, j.emptyFiles())
 
@@ -48,6 +52,8 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 		return step, err
 	}
 	j.warnRenamed(candidates, from.At)
+
+	// A file that replaces a version without records counts as new, so forget that version.
 	superseded, err := j.superseded(ctx, from, candidates)
 	if err != nil {
 		return step, err
@@ -55,16 +61,20 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	for _, name := range superseded {
 		delete(step.To.Files, name)
 	}
+
 	paths, err := j.selectFiles(&step, candidates)
 	if err != nil {
 		return step, err
 	}
+
+	// Remainders get a run of their own, once there are no new files.
 	t.remainders = len(paths) == 0 && len(from.At.Partial) > 0
 	step.Found = len(paths) > 0 || t.remainders
 	if t.remainders {
 		err = j.readRemainders(ctx, &step)
 		return step, err
 	}
+
 	if err := j.readFiles(ctx, &step, paths); err != nil {
 		return step, err
 	}
@@ -78,7 +88,9 @@ func (t *files) Close(_ context.Context, _ *request.Request, r *outcome.Result) 
 	r.Findings = append(r.Findings, t.passedOver...)
 }
 
-// candidates returns the listed files that are ready, and that a position may not have passed.
+// candidates returns the listed files that are ready to be read, and that either are new or have
+// other metadata than the position records. Only a digest can tell whether the latter have really
+// changed. Partial files are not candidates.
 func (j *Job) candidates(at history.Position, now time.Time) (found []runstate.SourceFile) {
 	minAge := time.Duration(j.Plan.Incremental.MinAge)
 	downloaded := j.Plan.Source.DownloadTo != "" // min_age was applied on the server
@@ -88,6 +100,7 @@ func (j *Job) candidates(at history.Position, now time.Time) (found []runstate.S
 		if ok && archive.ModTime.Equal(f.ModTime) && archive.Version == f.Version {
 			continue
 		}
+
 		young := minAge > 0 && !downloaded && now.Sub(f.ModTime) < minAge
 		ready := f.Bytes > 0 && !young
 		if ready && !sameMetadata(f.SourceFile, at.Files[f.Path]) && !at.IsPartial(f.Path) {
@@ -102,15 +115,18 @@ const writingPause = time.Minute
 
 // lineSource is a source whose files may consist of lines.
 type lineSource interface {
+	// Unterminated returns the files that were modified after a time and have no final newline.
 	Unterminated(ctx context.Context, after time.Time) (paths []string)
 }
 
-// warnUnterminated warns about files that look unfinished, unless the job has its own rule for that.
+// warnUnterminated warns about files that seem to be still being written. It says nothing if the
+// job has its own rule for when a file is complete, through min_age or download_to.
 func (j *Job) warnUnterminated(ctx context.Context, opened source.Source, now time.Time) {
 	src, ok := opened.(lineSource)
 	if !ok || j.Plan.Incremental.MinAge > 0 || j.Plan.Source.DownloadTo != "" {
 		return
 	}
+
 	if paths := src.Unterminated(ctx, now.Add(-writingPause)); len(paths) > 0 {
 		advice.Warn(j.Log, advice.Textf("source files were modified within the last minute and have no final newline, so their last rows may be cut off; set %s to wait for files that are still being written",
 			advice.Key("min_age")), "files", outcome.Abbreviate(paths))
@@ -123,26 +139,32 @@ func (t *files) Advise(req *request.Request, err error) error {
 	if !ok || data.File == "" || outcome.CodeOf(err) != outcome.BadData {
 		return err
 	}
+
 	code := outcome.BadData
 	if t.remainders {
 		code = outcome.NeedsIntervention
 		err = fmt.Errorf("an abandoned export published a part of this file, and the rest cannot be exported: %w", err)
 	}
-	return outcome.Failf(code, "", "%w\nCorrect the file, or leave its remaining rows out with `%s`", err, req.AmendCommand("--skip-file", data.File))
+	return outcome.Failf(code, "", "%w\nCorrect the file, or leave its remaining rows out with `%s`",
+		err, req.AmendCommand("--skip-file", data.File))
 }
 
+// sameMetadata reports whether two files have the same size, modification time and version.
 func sameMetadata(a, b runstate.SourceFile) bool {
 	return a.Bytes == b.Bytes && a.ModTime.Equal(b.ModTime) && a.Version == b.Version
 }
 
-// selectFiles returns the candidates to export, and records them in the step's
-// position. A file that was only touched is recorded too, so that it is not hashed again.
+// selectFiles returns the paths of the candidates to export, and records them in the step's
+// position. It applies on_changed_file to the files whose content has changed since their export.
+// The candidates must have their digests.
 func (j *Job) selectFiles(step *Step, candidates []runstate.SourceFile) (paths []string, _ error) {
 	policy, exported := j.Plan.Incremental.OnChanged, step.To.Files
 	var changed []string
 	for _, f := range candidates {
 		switch old, seen := exported[f.Path]; {
 		case seen && digestOf(old) == f.Digest:
+			// The file was only touched. Record its new metadata, so that it is not hashed again, but
+			// keep the old digest, which may be marked as empty.
 			f.Digest = old.Digest
 		case seen && policy != plan.ChangedExport:
 			changed = append(changed, f.Path)
@@ -153,6 +175,7 @@ func (j *Job) selectFiles(step *Step, candidates []runstate.SourceFile) (paths [
 		exported[f.Path] = f
 		step.Added = append(step.Added, f)
 	}
+
 	if len(changed) > 0 && policy != plan.ChangedSkip {
 		return nil, j.changedFilesError(changed)
 	}
@@ -162,8 +185,9 @@ func (j *Job) selectFiles(step *Step, candidates []runstate.SourceFile) (paths [
 	return paths, nil
 }
 
-// changedFiles offers a command for each cause. None is the next command, because only the user can
-// tell a new delivery from a correction.
+// changedFilesError returns the failure for files that have changed since they were exported. It
+// offers a remedy for each possible cause, but recommends none as the next command, because only
+// the user can tell a new delivery from a correction.
 func (j *Job) changedFilesError(changed []string) error {
 	deliver := j.Command("run %s --on-changed-file export", j.Job("on_changed_file"))
 	correct := "delete the files' earlier rows from the destinations yourself, and then run the command above once"
@@ -171,23 +195,27 @@ func (j *Job) changedFilesError(changed []string) error {
 		correct = fmt.Sprintf("delete every row that was exported under these names, including earlier deliveries, and export the files again (starts with a dry run): `%s`",
 			j.AmendCommand("--redo-file", changed[:min(len(changed), 5)]...))
 	}
-	return outcome.Failf(outcome.NeedsIntervention, "", "source files changed after they were exported: %s. Nothing was exported. Choose by the cause:"+
-		"\n  for a new delivery under the same name, keep the earlier rows and append or upsert every row of the files: `%s`"+
-		"\n  for a correction, %s"+
-		"\n  to ignore the changes, set %s", outcome.Abbreviate(changed), deliver, correct, advice.Value("on_changed_file", "skip")).Because(cause.ChangedFiles)
+
+	return outcome.Failf(outcome.NeedsIntervention, "",
+		"source files changed after they were exported: %s. Nothing was exported. Choose by the cause:"+
+			"\n  for a new delivery under the same name, keep the earlier rows and append or upsert every row of the files: `%s`"+
+			"\n  for a correction, %s"+
+			"\n  to ignore the changes, set %s", outcome.Abbreviate(changed), deliver, correct, advice.Value("on_changed_file", "skip")).Because(cause.ChangedFiles)
 }
 
-// warnRenamed warns about new files with the content of exported ones that are no longer there.
+// warnRenamed warns about new files that have the content of exported files which are gone. If they
+// were only renamed, their rows are about to be exported twice.
 func (j *Job) warnRenamed(candidates []runstate.SourceFile, at history.Position) {
 	if len(at.Files) == 0 {
 		return
 	}
-	fresh := map[string]string{}
+	fresh := map[string]string{} // the paths of the new files, by digest
 	for _, f := range candidates {
 		if _, seen := at.Files[f.Path]; !seen {
 			fresh[f.Digest] = f.Path
 		}
 	}
+
 	var renamed []string
 	for _, old := range at.Files {
 		if name := fresh[old.Digest]; name != "" && !j.isListed(old.Path) {
@@ -195,23 +223,28 @@ func (j *Job) warnRenamed(candidates []runstate.SourceFile, at history.Position)
 			delete(fresh, old.Digest)
 		}
 	}
+
 	if len(renamed) > 0 {
 		slices.Sort(renamed)
-		j.Log.Warn("new files have the content of exported ones that are gone; if they were only renamed, their rows are exported twice", "files", outcome.Abbreviate(renamed))
+		j.Log.Warn("new files have the content of exported ones that are gone; if they were only renamed, their rows are exported twice",
+			"files", outcome.Abbreviate(renamed))
 	}
 }
 
-// readRemainders makes the run export the rest of the partial files, all at once.
+// readRemainders makes the step export the remainders of all partial files, in one commit.
 func (j *Job) readRemainders(ctx context.Context, step *Step) error {
 	partial := step.To.Partial
 	var paths []string
 	for _, f := range partial {
 		if !j.isListed(f.Path) {
-			return outcome.Failf(outcome.NeedsIntervention, "", "an abandoned export published a part of %s, which is no longer in the source. "+
-				"Restore it, or leave its remaining rows out with `%s`", f.Path, j.AmendCommand("--skip-file", f.Path)).Because(cause.Partial)
+			return outcome.Failf(outcome.NeedsIntervention, "",
+				"an abandoned export published a part of %s, which is no longer in the source. "+
+					"Restore it, or leave its remaining rows out with `%s`", f.Path, j.AmendCommand("--skip-file", f.Path)).Because(cause.Partial)
 		}
 		paths = append(paths, f.Path)
 	}
+
+	// Read the files without splitting them, and accept any number of rows.
 	p := &step.Plan
 	p.CommitCheckpoints = false
 	p.Subtasks = 1
@@ -219,17 +252,21 @@ func (j *Job) readRemainders(ctx context.Context, step *Step) error {
 	p.ExpectRows = nil
 	p.MinRows = 0
 	p.OnEmpty = plan.EmptySkip
+
+	// Once the source's splits are known, remove the parts that are already published.
 	step.Narrow = func(ctx context.Context, src source.Source, splits []runstate.Split) (remaining []runstate.Split, _ error) {
 		for _, f := range partial {
 			rest, err := run.Remainder(ctx, src, splits, f)
 			if err != nil {
-				return nil, outcome.Failf(outcome.NeedsIntervention, "", "%w. Restore the file, replace its published rows with `%s`, or leave the rest out with `%s`",
+				return nil, outcome.Failf(outcome.NeedsIntervention, "",
+					"%w. Restore the file, replace its published rows with `%s`, or leave the rest out with `%s`",
 					err, j.AmendCommand("--redo-file", f.Path), j.AmendCommand("--skip-file", f.Path)).Because(cause.Partial)
 			}
 			remaining = append(remaining, rest...)
 		}
 		return remaining, nil
 	}
+
 	j.Log.Warn("exporting the rest of files that an abandoned export published in part", "files", outcome.Abbreviate(paths))
 	if err := j.recordFiles(ctx, step, paths); err != nil {
 		return err
@@ -237,19 +274,24 @@ func (j *Job) readRemainders(ctx context.Context, step *Step) error {
 	return j.readFiles(ctx, step, paths)
 }
 
-// filesBefore returns the position that has passed the files older than a value of start_from.
+// filesBefore returns the starting position of a file source, in which the files that are older
+// than start count as exported. start is "" or "beginning" for no files, "now" for all files, a
+// date or a time.
 func (j *Job) filesBefore(ctx context.Context, start string) (history.Position, error) {
 	at := history.Position{Start: start, Files: map[string]runstate.SourceFile{}}
 	if start == "" || start == plan.StartBeginning {
 		return at, nil
 	}
+
 	limit, err := time.Parse(time.RFC3339, start)
 	if err != nil {
 		limit, err = time.Parse(time.DateOnly, start)
 	}
 	if err != nil && start != plan.StartNow {
-		return at, outcome.Failf(outcome.Usage, "", "invalid position %q: use a run ID, beginning, now, a date or a time such as 2026-12-24T00:00:00Z", start)
+		return at, outcome.Failf(outcome.Usage, "",
+			"invalid position %q: use a run ID, beginning, now, a date or a time such as 2026-12-24T00:00:00Z", start)
 	}
+
 	listed, err := j.list(ctx)
 	for _, f := range listed {
 		if start == plan.StartNow || f.ModTime.Before(limit) {
@@ -259,26 +301,32 @@ func (j *Job) filesBefore(ctx context.Context, start string) (history.Position, 
 	return at, err
 }
 
-// rebase moves the paths of another source's position to this one's directory, unless some still match.
-// The source is the same if it has some of the files and none of them differs.
+// rebase adapts a position that was recorded for another source, then, to the job's present source,
+// whose directory may have moved. same reports whether both are provably the same source: the
+// present one has some of the position's files, and none of them differs.
 func (j *Job) rebase(ctx context.Context, from history.Position, then plan.Source) (_ history.Position, same bool, _ error) {
 	listed, err := j.list(ctx)
 	now := j.Expanded().Source.Path
 	matches := func(p history.Position) bool {
 		return slices.ContainsFunc(listed, func(f source.File) bool { return p.Files[f.Path].Path != "" })
 	}
+
+	// Move the recorded paths to the present directory, unless some of them still match.
 	rebased := from.Rebased(then.Path, now)
 	moved := matches(rebased) || !hasFileBelow(from, history.SourceRoot(now))
 	if moved && !matches(from) {
 		from = rebased
 		j.rebasedFrom = then.Path
 	}
+
+	// Compare the files that both have. Where they are equal, record the present metadata.
 	differs := false
 	for _, f := range listed {
 		old, seen := from.Files[f.Path]
 		if !seen || err != nil {
 			continue
 		}
+
 		equal := old.Bytes == f.Bytes
 		if equal && old.Digest != "" && !sameMetadata(old, f.SourceFile) {
 			equal, err = j.hasDigest(ctx, f.SourceFile, digestOf(old))
@@ -294,6 +342,7 @@ func (j *Job) rebase(ctx context.Context, from history.Position, then plan.Sourc
 	return from, same && !differs, err
 }
 
+// hasFileBelow reports whether a position has a file in dir or in one of its subdirectories.
 func hasFileBelow(p history.Position, dir string) bool {
 	for name := range p.Files {
 		if strings.HasPrefix(name, dir+"/") {
@@ -303,8 +352,9 @@ func hasFileBelow(p history.Position, dir string) bool {
 	return false
 }
 
-// absorb adds the files of complete exports that were not incremental to a position. It never replaces
-// a file that an incremental run has recorded, since that has a digest.
+// absorb adds the source files of complete, non-incremental exports to a position, so that they are
+// not exported again. It never replaces the entry of a file that an incremental run has recorded,
+// since that entry has a digest.
 func (j *Job) absorb(at *history.Position, exports []*runstate.State) {
 	for _, s := range slices.Backward(exports) {
 		for _, f := range j.Inventory().Files(s.Begun.Source) {

@@ -20,7 +20,8 @@ type memberRows struct {
 	lost *history.Loss // a destination that was dropped or rolled back, which stops the table; or nil
 }
 
-// checkMember looks for the rows behind a member's position.
+// checkMember checks whether the destinations of one of many tables still have the rows that its
+// position has passed.
 func (j *Job) checkMember(ctx context.Context, t *request.Table, at *plan.TablePosition) (memberRows, error) {
 	if at.LastRows == "" {
 		return memberRows{}, nil
@@ -65,7 +66,8 @@ func (j *Job) checkOnlyTable(ctx context.Context, step *Step) error {
 	return nil
 }
 
-// addEmptied adds a loss if a check has found an emptied table, and reports whether that is news.
+// addEmptied adds a loss if a check has found an emptied table. added is false if there is no such
+// table, or if the loss was already recorded.
 func addEmptied(losses []cursorcheck.Loss, check history.RowCheck) (_ []cursorcheck.Loss, added bool) {
 	if len(check.Emptied) == 0 {
 		return losses, false
@@ -83,8 +85,9 @@ func (j *Job) acceptEmptied(ctx context.Context, at *history.Position) error {
 	return err
 }
 
-// addLostRun adds to the position of a partial commit the ranges of a cursor or bookmark whose rows were
-// declared lost. It reports whether there are any.
+// addLostRun records a loss in the position of a commit whose staged rows were declared lost. The
+// loss is the range of the cursor or bookmark that the commit read, for each affected table. It
+// reports whether it has added any. Positions of files and logs are left unchanged.
 func (j *Job) addLostRun(ctx context.Context, at *history.Position, commit *runstate.State) (added bool) {
 	if at.Cursor == "" || at.Cursor == runstate.LogCursor {
 		return false

@@ -13,22 +13,28 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// The evidence for missed rows disappears as the source and the position move on. So the run that finds
-// some commits that, even without new rows, and each commit copies it until an operator moves the position.
+// A cursor misses rows that appear with values which its position has already passed. The evidence
+// disappears as the source and the position move on. So a run that finds missed rows commits a
+// loss, even without new rows, and each later commit copies the loss until an operator moves the
+// position.
 
-// committedRange is the range low < cursor <= high of a commit. Its snapshot had read records after from.
+// committedRange is the range low < cursor <= high that a commit has exported.
 type committedRange struct {
 	run       runstate.Token
 	low, high string
-	from      string
-	read      int64
+
+	// read is how many records the commit's snapshot had in from < cursor <= high. from equals low,
+	// unless earlier commits of the same load shared the snapshot.
+	from string
+	read int64
 }
 
-// rangeOf returns the range of a commit of one table, which may be nil.
+// rangeOf returns the range of a single-table job's commit, or nil if commit is nil.
 func rangeOf(commit *runstate.State) *committedRange {
 	if commit == nil {
 		return nil
 	}
+
 	b := commit.Begun
 	r := &committedRange{run: b.Run, low: b.Position.Low, high: b.Position.High, from: b.Position.Low}
 	r.read = commit.Rows() + commit.Rejected() + commit.Filtered()
@@ -39,9 +45,12 @@ func rangeOf(commit *runstate.State) *committedRange {
 	return r
 }
 
-// window returns the end of the rows after the position, and looks for rows that it has missed.
+// window restricts the source to the rows after the position, and returns the cursor value at which
+// they end. It also records losses for the rows that the position has missed, and reports the rows
+// that must wait for a later run.
 func (c *cursor) window(ctx context.Context, windowed source.Windowed) (high string, err error) {
 	defer stall.Wait(ctx, "find the new rows of source", c.Plan.Source.Path)()
+
 	checker, checks := windowed.(cursorcheck.Checker)
 	var behind *cursorcheck.Regression
 	if checks {
@@ -51,10 +60,13 @@ func (c *cursor) window(ctx context.Context, windowed source.Windowed) (high str
 			return "", err
 		}
 	}
+
 	high, err = windowed.Window(ctx, c.Record.Position.High)
 	if err != nil {
 		return "", err
 	}
+
+	// Look for signs that the source assigns cursor values a second time.
 	if err := c.checkReuse(ctx, windowed); err != nil {
 		return "", err
 	}
@@ -66,6 +78,8 @@ func (c *cursor) window(ctx context.Context, windowed source.Windowed) (high str
 	if behind != nil {
 		c.noteRegression(*behind)
 	}
+
+	// If the last range has more rows now than its commit read, the extra rows arrived too late.
 	if last := c.last; last != nil && last.low != last.high {
 		rows, err := windowed.Count(ctx, last.from, last.high)
 		if err != nil {
@@ -75,26 +89,33 @@ func (c *cursor) window(ctx context.Context, windowed source.Windowed) (high str
 			c.addLoss(cursorcheck.Loss{Kind: cursorcheck.LateRows, Rows: late, After: last.from, Through: last.high})
 		}
 	}
+
 	if checks {
 		c.held = checker.Held()
 	}
 	switch {
 	case c.held == nil:
 	case c.held.Overdue && c.held.Rows > 0:
+	// This becomes a finding in the result, so it is not logged.
 	case c.held.Overdue:
-		advice.Warn(c.Log, advice.Textf("the position cannot advance further: %s; end that transaction, or increase %s if such transactions are normal", c.held.Reason, advice.Flags("--lag")))
+		advice.Warn(c.Log, advice.Textf("the position cannot advance further: %s; end that transaction, or increase %s if such transactions are normal",
+			c.held.Reason, advice.Flags("--lag")))
 	default:
 		c.Log.Info("rows are held back for a later run: "+c.held.Reason, "held_back_rows", c.held.Rows)
 	}
+
 	return high, nil
 }
 
+// addLoss records a loss in the table's position. A new loss forces a commit.
 func (c *cursor) addLoss(loss cursorcheck.Loss) {
 	losses, added := cursorcheck.Add(c.Record.Position.Losses, loss)
 	c.Record.Position.Losses = losses
 	c.changed = c.changed || added
 }
 
+// lastRange returns the last committed range, in the form that the source checks. Without such a
+// commit, it returns an empty range at the position.
 func (c *cursor) lastRange() cursorcheck.Position {
 	at := c.Record.Position
 	last := cursorcheck.Position{Low: at.High, High: at.High, Accepted: at.Accepted}
@@ -107,46 +128,59 @@ func (c *cursor) lastRange() cursorcheck.Position {
 // noRows is the Highest of a position whose source was found empty.
 const noRows = "none"
 
-// noteRegression handles a source that is behind the position. Deleting the newest rows loses nothing, so
-// unless their values are known to be assigned again, it only records the highest one for checkReuse.
+// noteRegression handles a source whose highest cursor value, or whose clock, is behind the
+// position. That is a loss only if new rows get values that the position has passed. Deleting the
+// newest rows loses nothing, so in doubt it only records the highest remaining value, which
+// checkReuse watches in later runs.
 func (c *cursor) noteRegression(behind cursorcheck.Regression) {
 	at := c.Record.Position
 	highest := cmp.Or(behind.Highest, noRows)
 	hasRowsAgain := at.Highest == noRows && highest != noRows
-	hadIDs := isInteger(at.High) && c.lastRange().Low != at.High
+	hadIDs := isInteger(at.High) && c.lastRange().Low != at.High // the last commit has read integer IDs
+
 	switch {
 	case highest == noRows && !hadIDs:
+	// An empty source matters only if its IDs could restart.
 	case c.chosen:
-		c.Log.Warn("the starting position is above the source's highest cursor value or its clock, so new rows up to it will not be exported", "highest", behind.Highest, "position", at.High)
+		c.Log.Warn("the starting position is above the source's highest cursor value or its clock, so new rows up to it will not be exported",
+			"highest", behind.Highest, "position", at.High)
 		at.Accepted = behind.Highest
 	case behind.Kind == cursorcheck.AheadOfClock:
 		c.addLoss(cursorcheck.Loss{Kind: behind.Kind, After: c.lastRange().Low, Through: at.High, Highest: highest})
 	case behind.Reused || hasRowsAgain:
 		c.addLoss(cursorcheck.Loss{Kind: behind.Kind, Through: at.High, Highest: highest})
 	case highest != at.Highest:
-		if at.Highest == "" && hadIDs && isBelow(highest, c.lastRange().Low) { // a table that was loaded anew looks the same
+		// More than the last range may be gone. A table that was loaded anew looks the same, so that
+		// deserves a warning.
+		if at.Highest == "" && hadIDs && isBelow(highest, c.lastRange().Low) {
 			c.Log.Warn("the rows of several runs are gone from the source; if its cursor was restarted, the rows that it has now are not exported, so run `"+
-				c.MoveCommand(c.Name, plan.StartBeginning)+"`, which duplicates the rows that are not upserted", "highest", highest, "position", at.High)
+				c.MoveCommand(c.Name, plan.StartBeginning)+"`, which duplicates the rows that are not upserted",
+				"highest", highest, "position", at.High)
 		} else {
-			c.Log.Info("the source's newest rows are gone; a later run reports a loss if their cursor values are used again", "highest", highest, "position", at.High)
+			c.Log.Info("the source's newest rows are gone; a later run reports a loss if their cursor values are used again",
+				"highest", highest, "position", at.High)
 		}
 		at.Highest = highest
 		c.changed = true
 	}
 }
 
-// checkLowest records the source's lowest value with a position that advances to high. Deleting rows cannot
-// lower it, so a source that is behind the position and has a lower one has been filled again.
+// checkLowest detects a table that was emptied and filled again. Deleting rows cannot lower the
+// lowest cursor value, so it sets behind.Reused if that value has dropped. behind is nil unless the
+// source is behind the position. If the position advances to high, checkLowest records the lowest
+// value for later runs.
 func (c *cursor) checkLowest(ctx context.Context, checker cursorcheck.Checker, behind *cursorcheck.Regression, high string) error {
 	at := c.Record.Position
 	advances := high != at.High
 	if behind == nil && !advances {
 		return nil
 	}
+
 	lowest, err := checker.Lowest(ctx)
 	if err != nil {
 		return err
 	}
+
 	if behind != nil && isBelow(lowest, at.Lowest) {
 		behind.Reused = true
 	}
@@ -156,17 +190,21 @@ func (c *cursor) checkLowest(ctx context.Context, checker cursorcheck.Checker, b
 	return nil
 }
 
-// checkReuse records a loss if rows have taken the values of deleted ones. A counter may have restarted
-// below those, so its loss has no lower bound.
+// checkReuse records a loss if new rows have taken the cursor values of deleted rows. Such rows lie
+// between the highest remaining value, which noteRegression recorded in an earlier run, and the
+// position.
 func (c *cursor) checkReuse(ctx context.Context, windowed source.Windowed) error {
 	at := c.Record.Position
 	if at.Highest == "" || at.Highest == noRows {
 		return nil
 	}
+
 	rows, err := windowed.Count(ctx, at.Highest, cmp.Or(at.Accepted, at.High))
 	if rows == 0 {
 		return err
 	}
+
+	// An integer counter may have restarted at any lower value, so its loss has no lower bound.
 	loss := cursorcheck.Loss{Kind: cursorcheck.Regressed, Through: at.High, Highest: at.Highest}
 	if !isInteger(at.High) {
 		loss.After = at.Highest

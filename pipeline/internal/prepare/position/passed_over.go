@@ -18,20 +18,22 @@ import (
 // maxEmptyAge is how long a zero-byte file may wait for its content before it counts as a failed delivery.
 const maxEmptyAge = 24 * time.Hour
 
-// reportPassedOver returns findings for the files that look like deliveries, but that no run will export,
-// and warns about the rest. others have another format's name, and empty has the zero-byte files.
+// reportPassedOver returns findings for the files that look like deliveries, but that no run will
+// export, and warns about other skipped files. others has the files whose extension does not match
+// the source's format. empty has the modification times of the zero-byte files, by path.
 func (j *Job) reportPassedOver(at history.Position, others []string, empty map[string]time.Time) (findings []health.Finding) {
 	var encrypted, unrelated []string
 	for _, name := range others {
 		if j.isEncryptedDelivery(at, name) {
 			encrypted = append(encrypted, name)
-		} else if !sourcefiles.IsEntry(name) { // a glob cannot select among those of an archive
+		} else if !sourcefiles.IsEntry(name) { // a glob cannot select among the entries of an archive
 			unrelated = append(unrelated, name)
 		}
 	}
 
 	if len(unrelated) > 0 {
-		j.Log.Warn(fmt.Sprintf("skipped files without a %s extension (%d, such as %s); select the source's files with a glob", j.Plan.Source.Format, len(unrelated), unrelated[0]))
+		j.Log.Warn(fmt.Sprintf("skipped files without a %s extension (%d, such as %s); select the source's files with a glob",
+			j.Plan.Source.Format, len(unrelated), unrelated[0]))
 	}
 	if len(encrypted) > 0 {
 		findings = append(findings, missingFiles(encrypted, "it is encrypted, so the job skips it",
@@ -54,7 +56,7 @@ func (j *Job) isEncryptedDelivery(at history.Position, name string) bool {
 	extension := format.Extension(plain)
 	mayHaveRows := extension == "" || textinput.FormatOf(extension) == j.Plan.Source.Format
 
-	// Beside the plain file, it is that file's signature, or the original from which it was decrypted.
+	// Next to b.csv, a file b.csv.pgp is its signature, or the original from which it was decrypted.
 	_, isExported := at.Files[plain]
 	return isMessage && mayHaveRows && !isExported && !j.isListed(plain)
 }
@@ -63,14 +65,15 @@ func (j *Job) isEncryptedDelivery(at history.Position, name string) bool {
 func (j *Job) emptyFiles() map[string]time.Time {
 	empty := map[string]time.Time{}
 	for _, f := range j.listed {
-		if f.Bytes == 0 && !sourcefiles.IsEntry(f.Path) { // an archive has arrived whole
+		if f.Bytes == 0 && !sourcefiles.IsEntry(f.Path) { // an archive's entry is not waiting for content
 			empty[f.Path] = f.ModTime
 		}
 	}
 	return empty
 }
 
-// staleEmptyFiles returns those of some zero-byte files that have waited too long, and that a position has not passed.
+// staleEmptyFiles returns the sorted paths of the zero-byte files that have waited too long for
+// their content, except those that the position has passed. empty has their modification times.
 func (j *Job) staleEmptyFiles(at history.Position, empty map[string]time.Time) (stale []string) {
 	limit := max(maxEmptyAge, time.Duration(j.Plan.Incremental.MinAge))
 	for _, name := range slices.Sorted(maps.Keys(empty)) {

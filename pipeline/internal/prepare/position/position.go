@@ -1,7 +1,3 @@
-// Package position decides what the next run of an incremental job exports. Start reading at Job.Next.
-//
-// Such a job is an endless sequence of runs. Each commit record holds the position that its run
-// reached, so the position advances atomically with the commit and survives the loss of the state.
 package position
 
 import (
@@ -16,29 +12,35 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// ErrUpToDate ends an incremental request that finds nothing new. It takes no slot.
+// ErrUpToDate ends an incremental request that finds nothing new. Nothing is committed.
 var ErrUpToDate = errors.New("no new data")
 
-// Job is an incremental job as one attempt finds it. Its methods return their results, and change only its caches.
+// Job is an incremental job during one attempt to begin a run. Its methods return the positions
+// that they find, and store only caches in the Job.
 type Job struct {
 	request.Request
-	Ledger *history.Ledger
-	Index  *history.JobIndex
+	Ledger *history.Ledger   // reads the commits at the job's destinations
+	Index  *history.JobIndex // lists the job's sequences and keyed runs, which saves a scan
+
 	// Finish makes sure that the run of an earlier commit has ended.
 	Finish func(context.Context, *publish.Mark, history.Presence) (outcome.Result, error)
 
 	listing
-	tableNames  map[string]bool            // of a source of many tables, in lower case and without their schemas
+	tableNames  map[string]bool            // the source's tables, in lower case and without their schemas
 	lastInState map[string]*runstate.Begun // the state's latest commit in each of the job's sequences
 }
 
-// Next finds the job's position and advances it. It returns a mark instead if that run's chain must be
-// finished first, and ErrUpToDate if there is nothing to commit. The placement always has Tables.
+// Next finds the job's position, lets tracker advance it, and returns the placement of the next
+// run. It returns ErrUpToDate if there is nothing to commit.
+//
+// If the last commit belongs to an export of several commits that must be finished first, Next
+// returns its mark (commit record) instead. The placement has Tables in every case.
 func (j *Job) Next(ctx context.Context, tracker Tracker) (Placement, *publish.Mark, error) {
 	from, mark, err := j.find(ctx)
 	if mark != nil || err != nil {
 		return Unplaced(&j.Request), mark, err
 	}
+
 	if from.Partial && j.addLostRun(ctx, &from.At, from.Previous) {
 		from.Changed = true
 	}
@@ -48,11 +50,16 @@ func (j *Job) Next(ctx context.Context, tracker Tracker) (Placement, *publish.Ma
 	if err == nil {
 		err = j.checkOnlyTable(ctx, &step)
 	}
+
+	// Merge the records of the exported files, if that is due. After a failure, the next run tries
+	// again.
 	if !j.Ledger.ReadOnly {
 		if err := step.To.Lists.Maintain(ctx, j.Retry.Now(), step.Found); err != nil {
 			j.Log.Warn("cannot merge the records of the exported files", "error", err)
 		}
 	}
+
+	// Without new data, a run is needed only if the position itself must be committed.
 	if err == nil && !step.Found {
 		mustCommit := step.Changed || step.Tables.ChangesPostponements() || j.needsRenewal(ctx, from.own)
 		if mustCommit {
@@ -64,10 +71,12 @@ func (j *Job) Next(ctx context.Context, tracker Tracker) (Placement, *publish.Ma
 	if err != nil {
 		return Placement{Tables: step.Tables}, nil, err
 	}
+
 	return j.place(from, step), nil, nil
 }
 
-// Current returns the job's position. With an error, that is the last one recorded, if it can be read.
+// Current returns the job's position without advancing it. Beside an error, it still returns the
+// last recorded position, if that can be read.
 func (j *Job) Current(ctx context.Context) (Start, error) {
 	from, _, err := j.find(ctx)
 	if err != nil && from.own.holdsPosition() {
@@ -87,18 +96,23 @@ func (j *Job) LastCommit(ctx context.Context) (*runstate.Begun, error) {
 
 // Tracker moves one kind of position. It serves all runs of one command, one after another.
 type Tracker interface {
-	// Advance returns the step past the data that follows a position. It begins with Job.Stay, and returns
-	// that step even with an error, for which its Tables are the context.
+	// Advance returns the step that reads the data after a position. It must build the step with
+	// Job.Stay, and return it even with an error, because the caller needs the step's Tables to
+	// handle the error.
 	Advance(ctx context.Context, j *Job, from Start) (Step, error)
-	// Reserve is called for a run that has data, once its columns are resolved and its sinks are open. It may
-	// narrow the run.
+
+	// Reserve is called for a run that has data, once its columns are resolved and its sinks are
+	// open. It may reduce what the run reads.
 	Reserve(ctx context.Context, records *history.Scanner, at Placement) (Placement, error)
+
 	// Committed is called with the result of each run that the command has begun. It reports whether
-	// another must follow.
+	// another run must follow.
 	Committed(ctx context.Context, req *request.Request, r *outcome.Result) (more bool)
+
 	// Advise adds remedies to the command's failure.
 	Advise(req *request.Request, err error) error
-	// Close is called once, with the command's result, to which it may add.
+
+	// Close is called once, with the command's result, to which it may add findings and warnings.
 	Close(ctx context.Context, req *request.Request, r *outcome.Result)
 }
 
@@ -117,7 +131,8 @@ func TrackerOf(p plan.Plan) Tracker {
 	return cursors{}
 }
 
-// singleRun implements the optional methods of a Tracker whose commands need one run.
+// singleRun provides every Tracker method except Advance as a no-op. Trackers that need only one
+// run per command embed it.
 type singleRun struct{}
 
 func (singleRun) Reserve(_ context.Context, _ *history.Scanner, at Placement) (Placement, error) {
@@ -128,7 +143,8 @@ func (singleRun) Committed(context.Context, *request.Request, *outcome.Result) b
 func (singleRun) Advise(_ *request.Request, err error) error                        { return err }
 func (singleRun) Close(context.Context, *request.Request, *outcome.Result)          {}
 
-// cursorOf returns the Cursor of a plan's positions, which is "" for files.
+// cursorOf returns the Cursor field of a plan's positions, which identifies their kind. It is the
+// cursor column for a single table, "" for files, and a reserved name for the other kinds.
 func cursorOf(p plan.Plan) string {
 	switch {
 	case p.CapturesChanges():

@@ -9,9 +9,11 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
-// checkIdentity records a loss if another table has taken the source's name, and has rows that an integer
-// cursor has already passed. It then stores the table's identity with the position, which advances to high.
+// checkIdentity records a loss if another table has taken the source's name, and has rows that an
+// integer cursor has already passed. For the next run's check, it then stores the table's ID and a
+// sample of the row at high, the new position.
 func (c *cursor) checkIdentity(ctx context.Context, windowed source.Windowed, high string) error {
+	// An upsert that follows migrations needs no check, because it reads a new table from its start.
 	table, canIdentify := windowed.(cursorcheck.Identifier)
 	followsMigrations := c.Plan.Follow && slices.ContainsFunc(c.Plan.Sinks, plan.Sink.Upserts)
 	if !canIdentify || followsMigrations || !isInteger(high) {
@@ -37,17 +39,20 @@ func (c *cursor) checkIdentity(ctx context.Context, windowed source.Windowed, hi
 		}
 	}
 
-	// A table that is read again from its start may have other values in the same row.
+	// Keep the stored sample if it is of the same table and row. The exception is a table that is
+	// read again from its start, which may have other values in that row.
 	if at.Identity.Table == id.Value && at.Identity.At == high && !c.chosen {
 		return nil
 	}
+
 	sample, err := table.Sample(ctx, high)
 	at.Identity = cursorcheck.Identity{Table: id.Value, At: high, Sample: sample}
 	return err
 }
 
-// hasOtherRows reports whether a table with a new ID has other rows behind the position than the exported
-// ones. One that was only rebuilt, restored or altered still has the last exported row.
+// hasOtherRows reports whether a table with a new ID has rows up to the position that are not the
+// exported ones. A table that was only rebuilt, restored or altered is recognized by still having
+// the last exported row.
 func (c *cursor) hasOtherRows(ctx context.Context, windowed source.Windowed, table cursorcheck.Identifier, id cursorcheck.TableID) (bool, error) {
 	at := c.Record.Position
 	now, err := table.Sample(ctx, at.Identity.At)

@@ -22,27 +22,27 @@ import (
 type Report struct {
 	Job      string           `json:"job"`
 	Position *Summary         `json:"position"`           // nil if the job has none
-	Amended  *Summary         `json:"amended,omitempty"`  // what the plan's amendment would make it
-	Replaces []runstate.Token `json:"replaces,omitempty"` // the runs whose output that would delete
-	Exports  []string         `json:"exports,omitempty"`  // the files that it would export
+	Amended  *Summary         `json:"amended,omitempty"`  // the position after the plan's amendment
+	Replaces []runstate.Token `json:"replaces,omitempty"` // the runs whose output the amendment would delete
+	Exports  []string         `json:"exports,omitempty"`  // the files that the amendment would export
 	Problem  string           `json:"problem,omitempty"`  // why a run would fail
 	Next     string           `json:"next,omitempty"`     // suggested command
 
-	Log *logstatus.Status `json:"log,omitempty"` // of a change capture job
+	Log *logstatus.Status `json:"log,omitempty"` // the state of a change capture job's log
 }
 
-// Summary is one position.
+// Summary describes one position for the user.
 type Summary struct {
 	Text    string         `json:"text"`
-	Run     runstate.Token `json:"run,omitempty"` // that committed it
+	Run     runstate.Token `json:"run,omitempty"` // the run that committed the position
 	Cursor  string         `json:"cursor,omitempty"`
 	Value   string         `json:"value,omitempty"`
-	Files   []string       `json:"files,omitempty"`
-	Partial []string       `json:"partial,omitempty"` // those of Files that have a remainder
-	Pending []string       `json:"pending,omitempty"` // the source's files that are not among them
+	Files   []string       `json:"files,omitempty"`   // the files that the position has passed
+	Partial []string       `json:"partial,omitempty"` // those of Files that are only partly exported
+	Pending []string       `json:"pending,omitempty"` // the source's files that are still to be exported
 	Changed []string       `json:"changed,omitempty"` // those of Files whose content differs now
 
-	Tables []TablePosition `json:"tables,omitempty"` // of a job of many tables: those that have a cursor
+	Tables []TablePosition `json:"tables,omitempty"` // in a job of many tables, the tables that have a cursor
 
 	Stale []outcome.StaleTable `json:"stale_tables,omitempty"`
 }
@@ -55,10 +55,11 @@ type TablePosition struct {
 	Value   string             `json:"value,omitempty"`
 	Losses  []cursorcheck.Loss `json:"losses,omitempty"`
 	Missing bool               `json:"missing,omitempty"` // the source no longer has the table
-	Moved   bool               `json:"moved,omitempty"`   // by the amendment
+	Moved   bool               `json:"moved,omitempty"`   // the amendment moves this position
 }
 
-// SetProblem records why a run would fail. It is not a method, because package pipeline exports Report.
+// SetProblem records why a run would fail. It is not a method, because package pipeline exports
+// Report, and a method would become public API.
 func SetProblem(r *Report, err error) {
 	failure := outcome.FailedResult(err)
 	r.Problem, r.Next = failure.Error, failure.Next
@@ -71,6 +72,7 @@ func (j *Job) Describe(ctx context.Context, report *Report) error {
 	if err != nil {
 		return err
 	}
+
 	s.At, _, err = s.current(ctx)
 	if err == nil && s.At.Cursor == runstate.TableCursors && j.Plan.Amendment == nil {
 		err = j.ListTables(ctx, j.Stay(s.Start).Tables, s.Start)
@@ -79,6 +81,8 @@ func (j *Job) Describe(ctx context.Context, report *Report) error {
 			err = nil
 		}
 	}
+
+	// If a run would fail, report why, and still show the last recorded position.
 	if err != nil {
 		SetProblem(report, err)
 		if outcome.CodeOf(err) == outcome.Unavailable {
@@ -92,10 +96,12 @@ func (j *Job) Describe(ctx context.Context, report *Report) error {
 			}
 		}
 	}
+
 	if s.Previous != nil {
 		report.Position = j.summary(ctx, s.At)
 		report.Position.Run = s.Previous.Begun.Export()
 	}
+
 	if j.Plan.Amendment == nil {
 		return nil
 	}
@@ -103,6 +109,7 @@ func (j *Job) Describe(ctx context.Context, report *Report) error {
 	if err != nil {
 		return err
 	}
+
 	report.Amended = j.summary(ctx, step.To)
 	report.Exports = paths
 	report.Problem, report.Next = "", ""
@@ -112,11 +119,13 @@ func (j *Job) Describe(ctx context.Context, report *Report) error {
 	return nil
 }
 
-// DescribeAmendment returns the effect of an amendment, which may be nil, on a job without destinations.
+// DescribeAmendment summarizes an amendment from its flags alone, for a job that has no
+// destinations to read a position from. It returns nil if a is nil.
 func DescribeAmendment(a *plan.Amendment) *Summary {
 	if a == nil {
 		return nil
 	}
+
 	text := cmp.Or(a.MoveTo, "source files: "+strconv.Itoa(len(a.Skip)+len(a.Redo)))
 	if a.Tables != nil {
 		text += " for " + strings.Join(a.Tables, ", ")
@@ -124,7 +133,9 @@ func DescribeAmendment(a *plan.Amendment) *Summary {
 	return &Summary{Text: text}
 }
 
-// TablePositions describes the positions in a commit's records. amendment is the run that may have moved some.
+// TablePositions describes the cursor positions in a commit's table records. amendment is the ID of
+// the run that amends the position, or "". The positions which that run has set are marked as
+// moved.
 func TablePositions(records []plan.TableRecord, amendment runstate.Token) (all []TablePosition) {
 	for _, r := range records {
 		if at := r.Position; at != nil && at.Cursor != runstate.LogCursor {
@@ -142,10 +153,13 @@ func TablePositions(records []plan.TableRecord, amendment runstate.Token) (all [
 	return all
 }
 
+// summary describes a position. For a file source, it also finds the pending and changed files, and
+// only warns if the source cannot be read.
 func (j *Job) summary(ctx context.Context, at history.Position) *Summary {
 	if at.Cursor == runstate.TableCursors {
 		return &Summary{Text: at.Describe(), Tables: TablePositions(at.Tables, j.Run), Stale: j.StaleTables(at.Tables)}
 	}
+
 	s := &Summary{
 		Text:   at.Describe(),
 		Cursor: at.Cursor,
@@ -156,6 +170,8 @@ func (j *Job) summary(ctx context.Context, at history.Position) *Summary {
 	for _, f := range at.Partial {
 		s.Partial = append(s.Partial, f.Path)
 	}
+
+	// Find the new files, and hash the exported files whose metadata has changed.
 	listed, err := j.list(ctx)
 	var touched []runstate.SourceFile
 	for _, f := range listed {
@@ -172,6 +188,9 @@ func (j *Job) summary(ctx context.Context, at history.Position) *Summary {
 		j.Log.Warn("cannot read the source", "error", err)
 		return s
 	}
+
+	// A file with other content has changed, unless its recorded version had no records: it then
+	// counts as new.
 	for _, f := range touched {
 		switch old := at.Files[f.Path]; {
 		case f.Digest == digestOf(old):

@@ -13,7 +13,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// sequence is the slots in which an incremental request commits.
+// sequence is the commit history of an incremental job: a series of numbered slots at a
+// destination, each of which takes one mark (commit record). Key names the sequence, and Tail is
+// its end.
 type sequence struct {
 	publish.Key
 	publish.Tail
@@ -21,10 +23,13 @@ type sequence struct {
 	otherUser error                  // why the job's position under another database user does not apply
 }
 
-// open reports whether the sequence holds a position.
+// holdsPosition reports whether the sequence has a commit, and has not been closed in favour of
+// another sequence.
 func (q sequence) holdsPosition() bool { return q.Mark != nil && q.Successor == nil }
 
-// chooseSequence chooses between the source's sequence and the job's.
+// chooseSequence returns the sequence in which the job commits. That is normally the sequence named
+// after its source, which survives renaming the job. If the job cannot use that one, it gets a
+// sequence with its own name; see jobSequence.
 func (j *Job) chooseSequence(ctx context.Context) (sequence, error) {
 	own, err := j.readSequence(ctx, request.SourceSequence(j.Plan))
 	if err != nil {
@@ -34,11 +39,14 @@ func (j *Job) chooseSequence(ctx context.Context) (sequence, error) {
 	if own.Mark != nil {
 		similar = j.Compare(own.Mark.State().Begun)
 	}
+
+	// Unless the source's sequence holds this very job's position, consider the job's sequence.
 	if !similar.SameJob || !own.holdsPosition() {
 		job, err := j.readSequence(ctx, jobSequence(j.Plan, own.Key))
 		if err != nil {
 			return own, err
 		}
+
 		job.taken = own.taken
 		ofAnotherJob := own.Mark != nil && !similar.Related()
 		bothClosed := job.Mark != nil && !own.holdsPosition()
@@ -46,6 +54,8 @@ func (j *Job) chooseSequence(ctx context.Context) (sequence, error) {
 			own = job
 		}
 	}
+
+	// A database job may have a position from before its user was changed.
 	if !own.holdsPosition() && !j.Plan.Source.Traits().Files {
 		own, err = j.underOtherUser(ctx, own)
 		if err != nil {
@@ -65,12 +75,16 @@ func jobSequence(p plan.Plan, ofSource publish.Key) string {
 	return ofSource.Name + " " + runstate.DigestOf(fmt.Appendf(nil, "%q %q %s", p.Name, variables, ofSource.ID()))
 }
 
+// readSequence reads the end of the named sequence, and notes the state's latest commit in it in
+// lastInState. If other sinks have claimed the sequence, it sets taken instead of failing.
 func (j *Job) readSequence(ctx context.Context, name string) (sequence, error) {
 	q := sequence{Key: j.Ledger.Key(name, j.Again)}
 	runs, err := j.Ledger.Store.WorkingSet(j.Plan.Name)
 	if err != nil {
 		return q, err
 	}
+
+	// The state's latest commit is also a hint for where to look for the end.
 	if j.lastInState == nil {
 		j.lastInState = map[string]*runstate.Begun{}
 	}
@@ -84,6 +98,7 @@ func (j *Job) readSequence(ctx context.Context, name string) (sequence, error) {
 			j.lastInState[name] = b
 		}
 	}
+
 	if j.Ledger.ReadOnly {
 		q.Tail, err = q.Key.Tail(ctx)
 	} else {
@@ -95,11 +110,13 @@ func (j *Job) readSequence(ctx context.Context, name string) (sequence, error) {
 	return q, err
 }
 
-// CheckOvertaken fails if another process has committed since a Start was found.
+// CheckOvertaken fails if another process has committed since the position from was read. If the
+// sequence cannot be read, the check passes.
 func (j *Job) CheckOvertaken(ctx context.Context, from Start) error {
 	if j.Ledger.ReadOnly {
 		return nil
 	}
+
 	tail, err := j.Ledger.Key(from.Sequence, j.Again).Tail(ctx)
 	if err == nil && tail.Mark != nil && tail.Mark.Run != from.Follows && tail.Next > from.Slot {
 		return outcome.Fail(outcome.Locked, "", overtaken{publish.ErrSlotLost})
@@ -107,16 +124,20 @@ func (j *Job) CheckOvertaken(ctx context.Context, from Start) error {
 	return nil
 }
 
-// overtaken is an error after which the request starts over.
+// overtaken wraps an error so that it matches stage.ErrOvertaken, which makes the request start
+// over.
 type overtaken struct{ error }
 
 func (overtaken) Is(target error) bool { return target == stage.ErrOvertaken }
 
-// takeOver closes another sequence in favour of the run's.
+// takeOver closes the sequence from, whose end is tail, and names the job's sequence as its
+// successor. It updates the slot in which the run commits. In a dry run it does nothing.
 func (s *search) takeOver(ctx context.Context, from publish.Key, tail publish.Tail) error {
 	if s.Ledger.ReadOnly {
 		return nil
 	}
+
+	// The request must start over if another process has been first to use either sequence.
 	target, err := from.MoveTo(ctx, tail, s.own.Key, s.Ledger.Reachable())
 	unchanged := target.Mark == nil
 	if target.Mark != nil && s.own.Mark != nil {
@@ -126,6 +147,7 @@ func (s *search) takeOver(ctx context.Context, from publish.Key, tail publish.Ta
 	if committedSince || errors.Is(err, publish.ErrMoveLost) || errors.Is(err, publish.ErrMoved) {
 		return outcome.Fail(outcome.Locked, "", overtaken{publish.ErrMoveLost})
 	}
+
 	s.Slot = target.Next
 	if from.Home().Identity() == s.own.Home().Identity() {
 		s.Follows = tail.Mark.Run
@@ -133,28 +155,38 @@ func (s *search) takeOver(ctx context.Context, from publish.Key, tail publish.Ta
 	return err
 }
 
-// compareSettings checks the request against the last commit of the position that it continues.
+// compareSettings checks the request against last, the commit whose position it continues. It fails
+// if the position does not apply to the new settings, and warns about a changed start_from or
+// filter. It also keeps the commit's record of database access for the new run.
 func (s *search) compareSettings(last *runstate.Begun) error {
 	p, similar := s.Plan, s.Compare(last)
 	if p.CapturesChanges() && last.Position.Cursor != runstate.LogCursor {
-		return outcome.Failf(outcome.Usage, "", "this source is exported by a cursor, whose position does not apply to its log; restore that, or start again with `%s`. %s", ResyncCommand(s.Env), ResyncEffect)
+		return outcome.Failf(outcome.Usage, "",
+			"this source is exported by a cursor, whose position does not apply to its log; restore that, or start again with `%s`. %s",
+			ResyncCommand(s.Env), ResyncEffect)
 	}
 	if column := cursorOf(p); last.Position.Cursor != column {
-		return outcome.Failf(outcome.Usage, "", "this source is exported by cursor %q, which cannot change to %q; restore it, or set a value of the new one with `%s`",
+		return outcome.Failf(outcome.Usage, "",
+			"this source is exported by cursor %q, which cannot change to %q; restore it, or set a value of the new one with `%s`",
 			last.Position.Cursor, column, s.moveCommand("VALUE"))
 	}
 	if differs := s.OtherDatabase(last); differs != "" {
-		return outcome.Failf(outcome.Usage, "", "%s, so its position does not apply. Name each database in its URL or, if it has only moved, run `%s`",
+		return outcome.Failf(outcome.Usage, "",
+			"%s, so its position does not apply. Name each database in its URL or, if it has only moved, run `%s`",
 			differs, s.moveCommand(string(last.Export())))
 	}
 	if changed := p.ChangedEnv(similar.Plan); changed != nil {
-		return outcome.Failf(outcome.Usage, "", "getenv('%s') has another value than in run %s, so new rows would not match the earlier ones; restore it or, to continue with the new value, run `%s`",
+		return outcome.Failf(outcome.Usage, "",
+			"getenv('%s') has another value than in run %s, so new rows would not match the earlier ones; restore it or, to continue with the new value, run `%s`",
 			changed[0], last.Export(), s.moveCommand(string(last.Export())))
 	}
+
 	s.access = similar.Plan.Source.Access
 	if start := p.Incremental.Start; start != "" && start != last.Position.Start {
-		s.Log.Warn("ignoring --start-from, which applies only to a job's first run; use clinkctl position to move it", "position", last.Position.Describe())
+		s.Log.Warn("ignoring --start-from, which applies only to a job's first run; use clinkctl position to move it",
+			"position", last.Position.Describe())
 	}
+
 	if similar.SameFilter {
 		return nil
 	}

@@ -8,13 +8,16 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 )
 
-// SupersedeCopies frees the names that downloads without records hold, for a job that must read its
-// source before its tracker does. It leaves them to another command that is exporting the copies.
+// SupersedeCopies moves aside the downloaded files without records whose names the server offers
+// again, so that the later files can be downloaded. It is for a job that must read its source
+// before its tracker does. It does nothing while another command is exporting the downloads.
 func SupersedeCopies(ctx context.Context, req *request.Request) error {
 	copies, ok := req.Inventory().(downloader)
 	if !ok || req.Plan.Source.DownloadTo == "" {
 		return nil
 	}
+
+	// With an expired context, the lock is tried once, without waiting.
 	once, cancel := context.WithTimeout(ctx, 0)
 	defer cancel()
 	lock, err := copies.LockCopies(once, req.Plan)
@@ -24,10 +27,12 @@ func SupersedeCopies(ctx context.Context, req *request.Request) error {
 	if err != nil {
 		return err
 	}
+
 	return errors.Join(supersedeCopies(ctx, req, copies), lock.Close())
 }
 
-// supersedeCopies requires the lock of the copies.
+// supersedeCopies moves aside the downloads without records that later files replace, and logs
+// where they are kept. The caller must hold the lock from LockCopies.
 func supersedeCopies(ctx context.Context, req *request.Request, copies downloader) error {
 	kept, err := copies.Supersede(ctx, req.Expanded())
 	if len(kept) > 0 {

@@ -1,0 +1,24 @@
+// Package position decides what the next run of an incremental job exports.
+//
+// Such a job is an endless sequence of runs. Each commit record holds the position that its run
+// reached, so the position advances atomically with the commit and survives the loss of the job's
+// state, where the journals are. A position is a list of exported files, a cursor value for each
+// table, a command's bookmark, or a place in a log of changes.
+//
+// Start reading at Job.Next. It finds the job's Start (search.go, and first_run.go for a job without
+// a position), has a Tracker take a Step from there, and returns the new run's Placement (step.go).
+// The trackers are in files.go, downloads.go, cursors.go, ranges.go and bookmarks.go, and the tracker
+// of a log is in package capture. Job.Amend changes a position for an operator, and Job.Describe
+// reports it.
+//
+// The package uses these terms:
+//
+//   - A mark is a commit record. It occupies a numbered slot, which only one run can take.
+//   - A sequence is the slots of one job, in commit order. It is closed when its position moves to
+//     another sequence, as after a change of the source's path.
+//   - A chain is an export that consists of several commits, its links.
+//   - A member is one table of a job of many tables. A job's only table has the name "".
+//   - A position has passed the rows and files that the job will not read again.
+//   - A loss records that a destination lacks rows which the position has passed.
+//   - A remainder is the rest of a file that an abandoned export has published in part.
+package position

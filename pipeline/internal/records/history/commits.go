@@ -60,7 +60,8 @@ func (c Commits) Lineage(run runstate.Token) (lineage []*runstate.State) {
 	seen := map[runstate.Token]bool{}
 	for queue := []runstate.Token{run}; len(queue) > 0; queue = queue[1:] {
 		for s := c[queue[0]]; s != nil && !seen[s.Begun.Run]; s = c[s.Begun.Follows] {
-			seen[s.Begun.Run], lineage = true, append(lineage, s)
+			seen[s.Begun.Run] = true
+			lineage = append(lineage, s)
 			if h := plan.HistoryOf(s.Begun); h != nil && h.From != "" {
 				queue = append(queue, h.From)
 			}
@@ -106,7 +107,9 @@ func (l *Ledger) Sequences(ctx context.Context, c Commits) (all []Sequence, err 
 
 func (c Commits) continues(run runstate.Token) bool {
 	for _, s := range c {
-		if h := plan.HistoryOf(s.Begun); s.Begun.Follows == run || h != nil && h.From == run {
+		h := plan.HistoryOf(s.Begun)
+		movedToRun := h != nil && h.From == run
+		if s.Begun.Follows == run || movedToRun {
 			return true
 		}
 	}
@@ -137,7 +140,8 @@ func (l *Ledger) AddUnrecorded(ctx context.Context, job string, commits Commits)
 			continue
 		}
 		if r.Open() {
-			return nil, outcome.Failf(outcome.Incomplete, l.Command("resume %s", b.Export()), "run %s must be finished or abandoned before the job can become incremental", b.Export())
+			return nil, outcome.Failf(outcome.Incomplete, l.Command("resume %s", b.Export()),
+				"run %s must be finished or abandoned before the job can become incremental", b.Export())
 		}
 		if b.MarkKey() == "" || manifests[b.Run] != nil || commits[b.Run] != nil {
 			commits[b.Run] = r.View.State

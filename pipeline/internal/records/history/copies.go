@@ -46,13 +46,18 @@ func (v *Survey) findCopies(ctx context.Context) {
 		for _, id := range b.Sinks {
 			for _, s := range v.byID[stage.FolderOf(id.Identity)] {
 				at := visit{s, directoryOf(id)}
-				if seen[at] || s.Records != nil || at.dir != s.At.To && s.records(b.Run) {
+				if seen[at] || s.Records != nil {
+					continue
+				}
+				otherAddress := at.dir != s.At.To
+				if otherAddress && s.hasRecordOf(b.Run) {
 					continue
 				}
 				seen[at] = true
-				if then, err := sinks.SinkOf(b, id); err == nil && at.dir != s.At.To {
-					gone, copied := v.compare(ctx, then, s)
-					s.copies[at.dir] = copied || gone && seen[visit{s, s.At.To}]
+				if recorded, err := sinks.SinkOf(b, id); err == nil && otherAddress {
+					gone, copied := v.compareDirectory(ctx, recorded, s)
+					siteUsedEarlier := seen[visit{s, s.At.To}]
+					s.copies[at.dir] = copied || (gone && siteUsedEarlier)
 				}
 			}
 		}
@@ -61,10 +66,11 @@ func (v *Survey) findCopies(ctx context.Context) {
 
 // compare reports whether the directory at another address no longer has a site's ID, or is a copy
 // of the site. It is neither if it is the same directory, or cannot be read.
-func (v *Survey) compare(ctx context.Context, other plan.Sink, s *Site) (gone, copied bool) {
+func (v *Survey) compareDirectory(ctx context.Context, other plan.Sink, s *Site) (gone, copied bool) {
 	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)
 	defer cancel()
 	o := v.open(ctx, other, true)
 	defer o.close()
-	return o.Err == nil && (!o.Exists() || o.Data.Identity() != s.Data.Identity()), o.isCopyOf(s)
+	gone = o.Err == nil && (!o.Exists() || o.Data.Identity() != s.Data.Identity())
+	return gone, o.isCopyOf(s)
 }

@@ -107,13 +107,15 @@ func (s *Site) parts(ctx context.Context) (parts []*part, err error) {
 	}
 	parts = slices.DeleteFunc(parts, func(p *part) bool { return p.manifest.Rejects || !s.survey.Selects(s, p.manifest) })
 	var group errgroup.Group
-	if group.SetLimit(1); s.Data != nil {
+	group.SetLimit(1)
+	if s.Data != nil {
 		group.SetLimit(s.Data.Wide())
 	}
 	for _, p := range parts {
 		group.Go(func() (err error) {
 			p.member = s.Root(p.manifest.Run) != nil
-			if p.state, err = p.findState(ctx); !p.member {
+			p.state, err = p.findState(ctx)
+			if !p.member {
 				p.ended = p.findEnd(ctx)
 			}
 			return err
@@ -123,12 +125,14 @@ func (s *Site) parts(ctx context.Context) (parts []*part, err error) {
 }
 
 func (p *part) findState(ctx context.Context) (string, error) {
-	s, v, run := p.site, p.site.survey, p.manifest.Run
+	s, v := p.site, p.site.survey
+	run := p.manifest.Run
 	if p.stored {
 		loss, deleted, err := s.Loss(ctx, run)
 		if deleted {
 			return StateDeleted, nil
-		} else if loss != Present {
+		}
+		if loss != Present {
 			if by, err := s.ReloadedBy(ctx, run); by == "" {
 				return StateLost, err
 			}
@@ -136,9 +140,10 @@ func (p *part) findState(ctx context.Context) (string, error) {
 		return string(p.manifest.Outcome), err
 	}
 	state := v.Commits[run]
-	_, same := s.IndexIn(state.Begun)
-	switch root := s.Root(run); {
-	case root != nil && !same && root.Manifests[run] != nil && !root.Deleted(ctx, run):
+	_, sameID := s.IndexIn(state.Begun)
+	root := s.Root(run)
+	switch {
+	case root != nil && !sameID && root.Manifests[run] != nil && !root.Deleted(ctx, run):
 		return StateLost, nil
 	case root != nil:
 		return string(runstate.Done), nil // the root's state applies
@@ -150,7 +155,7 @@ func (p *part) findState(ctx context.Context) (string, error) {
 		return StateLost, nil
 	case state.Ended == nil:
 		return StateIncomplete, nil
-	case !same || v.Marks[run] == nil:
+	case !sameID || v.Marks[run] == nil:
 		return StateLost, nil
 	}
 	return string(state.Ended.Outcome), nil // a release that wrote no done note
@@ -190,7 +195,8 @@ func (v *Survey) merge(ctx context.Context, id runstate.Token, parts []*part) Ex
 		if !slices.Contains(x.To, p.site.At.To) {
 			x.To = append(x.To, p.site.At.To)
 		}
-		if cmp.Or(p.manifest.Checkpoint-last.manifest.Checkpoint, p.ended.Compare(last.ended)) > 0 {
+		order := cmp.Or(p.manifest.Checkpoint-last.manifest.Checkpoint, p.ended.Compare(last.ended))
+		if order > 0 {
 			last = p
 		}
 		rows[p.manifest.Run] = max(rows[p.manifest.Run], p.manifest.Rows)
@@ -199,12 +205,16 @@ func (v *Survey) merge(ctx context.Context, id runstate.Token, parts []*part) Ex
 		x.Rows += n
 	}
 	m := last.manifest
-	x.Job, x.Key, x.Again, x.Position = m.Job, m.Key, m.Again, m.Position
+	x.Job = m.Job
+	x.Key, x.Again = m.Key, m.Again
+	x.Position = m.Position
 	if OfTables(m) {
 		x.Rows, x.Tables = v.totals(ctx, parts)
 	}
-	if m.Export != "" && !m.Final && x.State == string(runstate.Done) {
-		if x.State = StateIncomplete; v.abandoned(last.site, m) {
+	lacksFinalCheckpoint := m.Export != "" && !m.Final
+	if lacksFinalCheckpoint && x.State == string(runstate.Done) {
+		x.State = StateIncomplete
+		if v.abandoned(last.site, m) {
 			x.State = string(runstate.Partial)
 		}
 	}
@@ -226,7 +236,7 @@ func (v *Survey) totals(ctx context.Context, parts []*part) (rows int64, tables 
 	if state := v.Commits[first.manifest.Run]; state != nil && first.manifest.Outcome == runstate.Done {
 		return state.Rows(), len(state.Begun.Streams)
 	}
-	if whole := v.enclosing(ctx, first.site, first.manifest); whole != nil {
+	if whole := v.enclosingManifest(ctx, first.site, first.manifest); whole != nil {
 		return whole.Rows, len(whole.Tables)
 	}
 	byTable := map[string]int64{}
@@ -249,5 +259,5 @@ func (v *Survey) abandoned(s *Site, m *publish.Manifest) bool {
 		}
 	}
 	state := v.Commits[m.Run]
-	return state != nil && s.later(state.Begun, func(o *runstate.Begun) bool { return o.Again == m.Again })
+	return state != nil && s.hasLaterExport(state.Begun, func(o *runstate.Begun) bool { return o.Again == m.Again })
 }

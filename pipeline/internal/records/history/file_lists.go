@@ -56,7 +56,14 @@ type fileList struct {
 }
 
 func listOf(key publish.Key, b *runstate.Begun) fileList {
-	return fileList{Files: b.Position.Files, Commits: 1, First: b.Run, Slot: b.Slot, Follows: b.Follows, note: slotname.At(key.ID(), b.Slot)}
+	return fileList{
+		Files:   b.Position.Files,
+		Commits: 1,
+		First:   b.Run,
+		Slot:    b.Slot,
+		Follows: b.Follows,
+		note:    slotname.At(key.ID(), b.Slot),
+	}
 }
 
 // FileLists is the records that a position of files was read from.
@@ -116,7 +123,9 @@ func readList(ctx context.Context, home stage.Notes, run runstate.Token) (fileLi
 		return fileList{}, nil
 	}
 	if list.Format > listFormat {
-		return fileList{}, outcome.Failf(outcome.NeedsIntervention, "", "position list %s has format %d, but this clinkctl supports up to %d; upgrade clinkctl", list.note, list.Format, listFormat)
+		return fileList{}, outcome.Failf(outcome.NeedsIntervention, "",
+			"position list %s has format %d, but this clinkctl supports up to %d; upgrade clinkctl",
+			list.note, list.Format, listFormat)
 	}
 	return list, nil
 }
@@ -212,7 +221,13 @@ func (all FileLists) renew(ctx context.Context) error {
 // merge stores the latest lists as one, unless another process was first.
 func (all FileLists) merge(ctx context.Context, lists []fileList) (created bool, _ error) {
 	first := lists[len(lists)-1]
-	merged := fileList{Format: listFormat, Files: SortedFiles(filesIn(lists)), First: first.First, Slot: first.Slot, Follows: first.Follows}
+	merged := fileList{
+		Format:  listFormat,
+		Files:   SortedFiles(filesIn(lists)),
+		First:   first.First,
+		Slot:    first.Slot,
+		Follows: first.Follows,
+	}
 	for _, list := range lists {
 		merged.Commits += list.Commits
 	}

@@ -98,7 +98,8 @@ func (x index) Add(ctx context.Context, note IndexNote) error {
 // Since returns the keyed runs that an incremental commit may not have accounted for, given the last
 // note. current reports that it accounts for every note.
 func (x index) Since(ctx context.Context, note IndexNote, commit *runstate.Begun) (runs []IndexedRun, current bool, err error) {
-	for current = true; note.Number > 0; {
+	current = true
+	for note.Number > 0 {
 		for _, r := range note.Runs {
 			if !slices.ContainsFunc(runs, func(o IndexedRun) bool { return o.Run == r.Run }) {
 				runs = append(runs, r)
@@ -107,7 +108,8 @@ func (x index) Since(ctx context.Context, note IndexNote, commit *runstate.Begun
 		if note.Sequence == commit.Sequence && note.Run <= commit.Run {
 			return runs, current, nil
 		}
-		if current = current && note.Sequence != ""; note.Number == 1 {
+		current = current && note.Sequence != ""
+		if note.Number == 1 {
 			break
 		}
 		if note, err = x.Read(ctx, note.Number-1); err != nil {
@@ -200,7 +202,8 @@ func (x *JobIndex) Announce(ctx context.Context, p plan.Plan, b *runstate.Begun,
 	if x.root == nil {
 		x.root, err = x.Sinks.Open(ctx, at, true)
 	}
-	for notes := (index{x.root, p.Name}); err == nil; {
+	notes := index{x.root, p.Name}
+	for err == nil {
 		err = notes.Add(ctx, x.Last.with(b))
 		if !errors.Is(err, fs.ErrExist) || b.Position != nil {
 			break // an incremental run has not accounted for the note that won
@@ -209,7 +212,8 @@ func (x *JobIndex) Announce(ctx context.Context, p plan.Plan, b *runstate.Begun,
 	}
 	h.Index = x.Last.Number + 1
 	if err != nil && !errors.Is(err, fs.ErrExist) {
-		x.Log.Warn("cannot write the job's index, so a run with another state may overlook this one; allow writing to "+stage.Hidden+" there", "directory", at.To, "error", err)
+		x.Log.Warn("cannot write the job's index, so a run with another state may overlook this one; allow writing to "+stage.Hidden+" there",
+			"directory", at.To, "error", err)
 	}
 }
 

@@ -27,12 +27,12 @@ func (l *Ledger) OfKeyless(ctx context.Context, s *runstate.State, unrecorded []
 		if err != nil {
 			return nil, outcome.DestinationFailure(sink.To, err)
 		}
-		switch hasFiles := state == Present && sink.Records == nil && s.Rows() > 0; {
-		case !slices.Contains(unrecorded, sink.To):
-		case hasFiles:
-			state = Unlisted
-		default:
+		hasFiles := state == Present && sink.Records == nil && s.Rows() > 0
+		if slices.Contains(unrecorded, sink.To) {
 			state = Unrecorded
+			if hasFiles {
+				state = Unlisted
+			}
 		}
 		if state != Present {
 			losses = append(losses, l.lossAt(sink, state))
@@ -49,7 +49,8 @@ func (l *Ledger) keylessState(ctx context.Context, i int, s *runstate.State) (St
 	}
 	if sink.Records != nil {
 		state, err := tableState(ctx, open, LastRows(s))
-		return state, cmp.Or(err, l.keepEvidence(ctx, open, LastRows(s), state == Dropped))
+		noteErr := l.keepEvidence(ctx, open, LastRows(s), state == Dropped)
+		return state, cmp.Or(err, noteErr)
 	}
 	if open.Remover == nil || l.lossAt(sink, Present).Kind == Receiver { // which always takes the files
 		return Present, nil
@@ -101,8 +102,11 @@ func writesTo(m *publish.Manifest, sink plan.Sink) bool {
 	if m.Rejects || len(m.Artifacts) == 0 {
 		return len(m.Tables) > 0
 	}
-	theirs, _ := scope.Parse(m.ReplaceWhere) // none is the whole table
-	return sink.Tables != "" || m.SingleFile() == sink.Place().File && theirs.Overlaps(sink.ReplaceWhere())
+	theirs, _ := scope.Parse(m.ReplaceWhere) // an empty scope is the whole table
+	if sink.Tables != "" {
+		return true // the sink is the root of many tables
+	}
+	return m.SingleFile() == sink.Place().File && theirs.Overlaps(sink.ReplaceWhere())
 }
 
 // KeylessManifests returns the manifests of the exports to a sink that have neither a key nor a position.

@@ -91,7 +91,7 @@ func (l *Ledger) WithoutRecord(ctx context.Context, key publish.Key, s *runstate
 		}
 		if state != Present {
 			losses = Losses{l.lossAt(l.Plans[i], state)}
-			losses.inPart() // only the commit record could show that all of it was undone
+			losses.markRollbacksPartial() // only the commit record could show that all of it was undone
 			return losses, nil
 		}
 		if trace == publish.NoTrace {
@@ -165,7 +165,7 @@ func (l *Ledger) RunsOfKey(ctx context.Context, job, key string) (runs []KeyRun,
 			continue
 		}
 		if s := r.View.State; s.Decision == runstate.Commit && s.Totals().Rows > 0 {
-			runs = append(runs, KeyRun{b.Run, b.Export(), b.Job, s.Totals().Rows, s.Final()})
+			runs = append(runs, KeyRun{Run: b.Run, Export: b.Export(), Job: b.Job, Rows: s.Totals().Rows, Final: s.Final()})
 		}
 	}
 	for i := range l.Open {
@@ -175,7 +175,13 @@ func (l *Ledger) RunsOfKey(ctx context.Context, job, key string) (runs []KeyRun,
 		}
 		for _, m := range manifests {
 			if m.Rows > 0 || m.Checkpoint > 1 {
-				runs = append(runs, KeyRun{m.Run, cmp.Or(m.Export, m.Run), m.Job, m.Rows, m.Export == "" || m.Final})
+				runs = append(runs, KeyRun{
+					Run:    m.Run,
+					Export: cmp.Or(m.Export, m.Run),
+					Job:    m.Job,
+					Rows:   m.Rows,
+					Final:  m.Export == "" || m.Final,
+				})
 			}
 		}
 	}

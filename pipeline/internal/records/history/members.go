@@ -54,7 +54,8 @@ func (v *Survey) addMembers(ctx context.Context, set *Set) {
 			v.include(opened[i])
 		}
 		site := v.byAddress[v.addressOf(m.sink)]
-		site.memberOf[set.Run], set.Members = m.membership, append(set.Members, site)
+		site.memberOf[set.Run] = m.membership
+		set.Members = append(set.Members, site)
 	}
 }
 
@@ -70,10 +71,15 @@ func (v *Survey) recordedMembers(set *Set) (members []foundMember, _ error) {
 		}
 		seen[dir] = true
 		s, err := sinks.SinkOf(b, b.Sinks[i])
-		if err == nil && set.Root.Records != nil {
+		if err != nil {
+			return nil, err
+		}
+		if set.Root.Records != nil {
 			s, err = set.Root.memberTable(s, recordedRoot)
-		} else if err == nil {
-			s, err = set.Root.memberDirectory(s, strings.TrimPrefix(dir, strings.TrimSuffix(recordedRoot, "/")+"/"), strings.TrimPrefix(fileOf(b.Sinks[i]), "/"))
+		} else {
+			relativeDir := strings.TrimPrefix(dir, strings.TrimSuffix(recordedRoot, "/")+"/")
+			file := strings.TrimPrefix(fileOf(b.Sinks[i]), "/")
+			s, err = set.Root.memberDirectory(s, relativeDir, file)
 		}
 		if err != nil {
 			return nil, err
@@ -94,10 +100,15 @@ func (v *Survey) listedMembers(set *Set) (members []foundMember, err error) {
 		m := byAddress[t.To]
 		if m == nil {
 			m = new(*set.listed)
-			m.Table, m.Position, m.Tables, m.Artifacts, m.Lost, m.Rows, m.Bytes = t.Table, t.Position, nil, nil, nil, 0, 0
+			m.Table, m.Position = t.Table, t.Position
+			m.Tables = nil
+			m.Artifacts, m.Lost = nil, nil
+			m.Rows, m.Bytes = 0, 0
 			s := rule
 			if set.Root.Records != nil {
-				s.To, s.Shape, s.Records = t.To, set.Root.Shape, cmp.Or(s.Records, set.Root.Records)
+				s.To = t.To
+				s.Shape = set.Root.Shape
+				s.Records = cmp.Or(s.Records, set.Root.Records)
 				s, err = set.Root.memberTable(s, "")
 			} else {
 				s, err = set.Root.memberDirectory(s, t.To, singleFile(t))
@@ -105,12 +116,18 @@ func (v *Survey) listedMembers(set *Set) (members []foundMember, err error) {
 			if err != nil {
 				return nil, err
 			}
-			byAddress[t.To], members = m, append(members, foundMember{membership{set, -1, m}, s})
+			byAddress[t.To] = m
+			members = append(members, foundMember{membership{set: set, index: -1, listed: m}, s})
 		} else {
 			t.To = "."
-			m.Tables, m.Table, m.Position = append(TablesOf(m), t), "", set.listed.Position
+			m.Tables = append(TablesOf(m), t)
+			m.Table = ""
+			m.Position = set.listed.Position
 		}
-		m.Artifacts, m.Lost, m.Rows, m.Bytes = append(m.Artifacts, t.Artifacts...), append(m.Lost, t.Lost...), m.Rows+t.Rows, m.Bytes+t.Bytes
+		m.Artifacts = append(m.Artifacts, t.Artifacts...)
+		m.Lost = append(m.Lost, t.Lost...)
+		m.Rows += t.Rows
+		m.Bytes += t.Bytes
 	}
 	return members, nil
 }
@@ -134,10 +151,15 @@ func (s *Site) memberDirectory(member plan.Sink, dir, file string) (plan.Sink, e
 	if !fs.ValidPath(dir) || strings.Contains(file, "/") {
 		return member, fmt.Errorf("it names a table outside the destination, in %s", dir)
 	}
-	member.To, member.Under, member.Template, member.Reach, member.ManifestTo = below(s.At.To, dir), s.At.To, "", s.Reach, nil
-	if member.File = file != ""; member.File {
+	member.To = below(s.At.To, dir)
+	member.Under = s.At.To
+	member.Template = ""
+	member.Reach = s.Reach
+	member.File = file != ""
+	if member.File {
 		member.To = below(member.To, file)
 	}
+	member.ManifestTo = nil
 	if s.ManifestTo != nil {
 		member.ManifestTo = new(*s.ManifestTo)
 		member.ManifestTo.To = below(s.ManifestTo.To, dir)
@@ -156,7 +178,11 @@ func (s *Site) memberTable(member plan.Sink, recordedRoot string) (plan.Sink, er
 		return member, fmt.Errorf("it names a table outside the destination, %s", member.To)
 	}
 	member.To = serverOf(s.To) + strings.TrimPrefix(member.To, server)
-	member.Under, member.Tables, member.Reach, member.Staging, member.URL, member.URLEnv = s.To, "", s.Reach, s.Staging, s.URL, s.URLEnv
+	member.Under = s.To
+	member.Tables = ""
+	member.Reach = s.Reach
+	member.Staging = s.Staging
+	member.URL, member.URLEnv = s.URL, s.URLEnv
 	return member, nil
 }
 

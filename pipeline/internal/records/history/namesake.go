@@ -21,7 +21,9 @@ func OwnRuns(p plan.Plan, runs []runstore.Entry) []runstore.Entry {
 		}
 		for _, s := range p.ForKey(b.Key).Of(b.Export()).RowSinks() {
 			for _, id := range b.Sinks {
-				if numbers.ReplaceAllString(access.WithoutUser(id.To), "0") == numbers.ReplaceAllString(access.WithoutUser(s.To), "0") {
+				recorded := numbers.ReplaceAllString(access.WithoutUser(id.To), "0")
+				planned := numbers.ReplaceAllString(access.WithoutUser(s.To), "0")
+				if recorded == planned {
 					return false
 				}
 			}

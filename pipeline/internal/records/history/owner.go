@@ -31,7 +31,8 @@ func latestPlan(runs []runstore.Entry) plan.Plan {
 		}
 		if x := ownership.Recorded(r.Begun()); x.Identity != nil {
 			p := *x.Plan
-			p.Origin, p.Owns = x.Origin, nil // a claim may have been meant for one command
+			p.Origin = x.Origin
+			p.Owns = nil // a claim may have been meant for one command
 			for name := range p.Identity.Variables {
 				p.Identity.Variables[name] = ""
 			}
@@ -55,7 +56,8 @@ func (v *Survey) SinksOf(b *runstate.Begun) (reached []plan.Sink) {
 			continue
 		}
 		if site := v.siteOf(b, i); site != nil && s.Records == nil {
-			if s.To = site.At.To; s.File {
+			s.To = site.At.To
+			if s.File {
 				s.To += fileOf(b.Sinks[i])
 			}
 		}
@@ -86,7 +88,8 @@ func (v *Survey) learnOwner() {
 	var seen []ownership.Export
 	for _, r := range v.Journals {
 		if b := r.Begun(); b != nil && v.Job != "" && len(v.SinksOf(b)) > 0 {
-			v.Owner.Origins[b.Origin], seen = true, append(seen, possibleRival(b))
+			v.Owner.Origins[b.Origin] = true
+			seen = append(seen, possibleRival(b))
 		}
 	}
 	if v.Plan == nil { // a name alone stands for every job that has it
@@ -111,30 +114,45 @@ func (v *Survey) learnOwner() {
 // plan only a database source, to recognize a rotated user.
 func possibleRival(b *runstate.Begun) ownership.Export {
 	x := ownership.Recorded(b)
-	switch {
-	case x.Identity == nil || x.Plan == nil:
-	case x.Plan.Source.Traits().Files:
-		x.Plan = nil
-	default:
-		source := x.Plan.Source
-		source.Access = ownership.AccessOf(*x.Plan)
-		x.Plan = &plan.Plan{Source: source}
+	if x.Identity == nil || x.Plan == nil {
+		return x
 	}
+	if x.Plan.Source.Traits().Files {
+		x.Plan = nil
+		return x
+	}
+	source := x.Plan.Source
+	source.Access = ownership.AccessOf(*x.Plan)
+	x.Plan = &plan.Plan{Source: source}
 	return x
 }
 
 // Describe returns what a manifest at a destination says about its export's job.
 func Describe(m *publish.Manifest, to string) ownership.Export {
-	return ownership.Export{Run: cmp.Or(m.Export, m.Run), Key: m.Key, Name: m.Job, Origin: m.Origin, Identity: m.Identity,
-		Sources: m.Sources, Columns: m.Columns, To: []string{to}}
+	return ownership.Export{
+		Run:      cmp.Or(m.Export, m.Run),
+		Key:      m.Key,
+		Name:     m.Job,
+		Origin:   m.Origin,
+		Identity: m.Identity,
+		Sources:  m.Sources,
+		Columns:  m.Columns,
+		To:       []string{to},
+	}
 }
 
 // Selects reports whether the export of a site's manifest is in the scope.
 func (v *Survey) Selects(s *Site, m *publish.Manifest) bool {
-	if d := v.Destination; d != nil && d.File && !slices.ContainsFunc(m.Artifacts, func(a publish.ManifestArtifact) bool { return a.As == d.Place().File }) {
+	if d := v.Destination; d != nil && d.File {
+		isDestination := func(a publish.ManifestArtifact) bool { return a.As == d.Place().File }
+		if !slices.ContainsFunc(m.Artifacts, isDestination) {
+			return false
+		}
+	}
+	if v.Key != "" && m.Key != v.Key {
 		return false
 	}
-	return (v.Key == "" || m.Key == v.Key) && !v.isForeign(m.Run, func() ownership.Export { return Describe(m, s.To) })
+	return !v.isForeign(m.Run, func() ownership.Export { return Describe(m, s.To) })
 }
 
 // IsForeign reports whether a run is known to be another job's. b is its journal's first record, or nil.

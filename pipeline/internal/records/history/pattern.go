@@ -38,13 +38,15 @@ func patternOf(s plan.Sink) (p pattern) {
 		seg := segment{prefix: text, literal: len(names) == 0}
 		for i, name := range names {
 			var before string
-			if before, text, _ = strings.Cut(text, "{"+name+"}"); i == 0 {
+			before, text, _ = strings.Cut(text, "{"+name+"}")
+			if i == 0 {
 				seg.prefix = before
 			}
 			seg.expr += regexp.QuoteMeta(before) + "(" + valuesOf(name) + ")"
 		}
 		seg.expr += regexp.QuoteMeta(text)
-		p.segments, p.names = append(p.segments, seg), append(p.names, names...)
+		p.segments = append(p.segments, seg)
+		p.names = append(p.names, names...)
 	}
 	return p
 }
@@ -64,7 +66,7 @@ func valuesOf(name string) string {
 }
 
 // root returns the number of segments before the first variable, or -1 if there is none.
-func (p pattern) root() int {
+func (p pattern) firstVariable() int {
 	return slices.IndexFunc(p.segments, func(s segment) bool { return !s.literal })
 }
 
@@ -135,7 +137,7 @@ type search struct {
 // It lists only those that lead to one, and at most listings of them unless that is negative.
 func (scanner *Scanner) eachDirectory(ctx context.Context, s plan.Sink, listings int, visit func(plan.Sink) error) error {
 	w := search{pattern: patternOf(s), sink: s, listings: listings, visit: visit}
-	first := w.pattern.root()
+	first := w.pattern.firstVariable()
 	if first < 0 || s.Records != nil {
 		return nil
 	}
@@ -145,10 +147,12 @@ func (scanner *Scanner) eachDirectory(ctx context.Context, s plan.Sink, listings
 		return err
 	}
 	defer root.Close() // read-only
-	if w.root, w.browser = strings.TrimSuffix(at.To, "/"), root.Browser; w.browser == nil {
+	w.root = strings.TrimSuffix(at.To, "/")
+	w.browser = root.Browser
+	if w.browser == nil {
 		return errors.ErrUnsupported
 	}
-	if err = w.below(ctx, "", w.segments[first:]); errors.Is(err, errEnough) {
+	if err = w.walk(ctx, "", w.segments[first:]); errors.Is(err, errEnough) {
 		return nil
 	}
 	return err
@@ -162,14 +166,14 @@ func rootOf(s plan.Sink) stage.Place {
 	return at
 }
 
-func (w *search) below(ctx context.Context, dir string, rest []segment) error {
+func (w *search) walk(ctx context.Context, dir string, rest []segment) error {
 	if len(rest) == 0 {
-		return w.visit(w.at(w.root + "/" + dir))
+		return w.visit(w.sinkAt(w.root + "/" + dir))
 	}
 	names, err := w.candidates(ctx, dir, rest[0], len(rest) == 1)
 	for _, name := range names {
 		if err == nil {
-			err = w.below(ctx, path.Join(dir, name), rest[1:])
+			err = w.walk(ctx, path.Join(dir, name), rest[1:])
 		}
 	}
 	return err
@@ -207,11 +211,12 @@ func longestFirst(a, b string) int { return cmp.Or(len(b)-len(a), cmp.Compare(b,
 const setPrefix = "set-"
 
 // at returns the sink as it was when it wrote to dir.
-func (w *search) at(dir string) plan.Sink {
+func (w *search) sinkAt(dir string) plan.Sink {
 	s := w.sink
 	values, _ := w.match(dir)
 	fill := func(text string) string { return plan.Expand(text, func(name string) string { return values[name] }) }
-	if s.To = dir; s.File {
+	s.To = dir
+	if s.File {
 		s.To += "/" + fill(w.sink.Place().File)
 	}
 	if s.ManifestTo != nil {

@@ -43,10 +43,19 @@ func (p Position) Describe() string {
 // With publish.ErrMarkMissing, it returns the files of the later commits, if those are known.
 func (scanner *Scanner) PositionAt(ctx context.Context, key publish.Key, last *runstate.State) (_ Position, err error) {
 	b := last.Begun
-	p := Position{Start: b.Position.Start, Cursor: b.Position.Cursor, High: b.Position.High, Files: map[string]runstate.SourceFile{},
-		Last: last, LastRows: LastRows(last)}
+	p := Position{
+		Start:    b.Position.Start,
+		Cursor:   b.Position.Cursor,
+		High:     b.Position.High,
+		Files:    map[string]runstate.SourceFile{},
+		Last:     last,
+		LastRows: LastRows(last),
+	}
 	if h := plan.HistoryOf(b); h != nil {
-		p.Partial, p.Losses, p.Accepted, p.Log = h.Partial, h.Losses, h.Accepted, h.Log
+		p.Partial = h.Partial
+		p.Losses = h.Losses
+		p.Accepted = h.Accepted
+		p.Log = h.Log
 	}
 	p.Tables = TablesAfter(last)
 	if p.Cursor == runstate.TableCursors || p.Tables != nil {
@@ -131,7 +140,9 @@ func (p Position) Rebased(from, to string) Position {
 		f.Path = Rebase(f.Path, from, to)
 		files[f.Path] = f
 	}
-	p.Files, p.Partial, p.Last = files, slices.Clone(p.Partial), nil
+	p.Files = files
+	p.Last = nil
+	p.Partial = slices.Clone(p.Partial)
 	for i, f := range p.Partial {
 		p.Partial[i].Path = Rebase(f.Path, from, to)
 	}

@@ -39,7 +39,8 @@ func Builds(b *runstate.Begun) bool {
 
 // LastRows returns the latest run with rows that a commit's output or position relies on, or "".
 func LastRows(s *runstate.State) runstate.Token {
-	switch h := plan.HistoryOf(s.Begun); {
+	h := plan.HistoryOf(s.Begun)
+	switch {
 	case s.Rows() > 0:
 		return s.Begun.Run
 	case s.Totals().Rows > 0 || h == nil:
@@ -86,13 +87,13 @@ func (l *Ledger) Presence(ctx context.Context, s *runstate.State) (p Presence, e
 		}
 	}
 	if p.Interrupted || !s.Final() {
-		p.Losses.inPart()
+		p.Losses.markRollbacksPartial()
 	}
 	return p, nil
 }
 
 // inPart records that a rollback may have left some of the export's rows.
-func (all Losses) inPart() {
+func (all Losses) markRollbacksPartial() {
 	for i := range all {
 		if all[i].State == RolledBack {
 			all[i].State = RolledBackInPart
@@ -110,11 +111,11 @@ func (p *Presence) stateAt(ctx context.Context, sink *features.Sink, trace *publ
 		}
 	}
 	// Older releases left only the manifest, which a consumer may take from a directory.
-	traced := plan.HistoryOf(b) != nil || sink.Stager != nil
+	leavesTrace := plan.HistoryOf(b) != nil || sink.Stager != nil
 	switch {
 	case *trace == publish.Deleted:
 		return Present, nil
-	case *trace == publish.NoTrace && ended && traced:
+	case *trace == publish.NoTrace && ended && leavesTrace:
 		return Restored, nil
 	case *trace == publish.NoTrace && Builds(b):
 		if before, err := publish.EndAt(ctx, sink, b.Follows); before == publish.NoTrace || err != nil {
@@ -122,7 +123,7 @@ func (p *Presence) stateAt(ctx context.Context, sink *features.Sink, trace *publ
 		}
 	}
 	if *trace <= publish.Committed {
-		p.Interrupted = p.Interrupted || traced
+		p.Interrupted = p.Interrupted || leavesTrace
 		if state, err := tableState(ctx, sink, predecessorRows(b)); state != Present || err != nil {
 			return state, err
 		}

@@ -43,7 +43,8 @@ type Previous struct {
 // PreviousOf relates the manifest of the files in a directory to the job of p.
 func PreviousOf(p plan.Plan, m *publish.Manifest, at stage.Place) *Previous {
 	x := &Previous{Manifest: m, At: at}
-	switch verdict := (ownership.Job{Plan: &p}).Classify(Describe(m, at.To)); {
+	verdict := ownership.Job{Plan: &p}.Classify(Describe(m, at.To))
+	switch {
 	case verdict.Relation == ownership.Own || m.Job == p.Name:
 		x.Relevance = Own
 	case verdict.Relation == ownership.Related:
@@ -72,7 +73,8 @@ func (scanner *Scanner) Previous(ctx context.Context, p plan.Plan, s plan.Sink) 
 			return nil
 		}
 		best, err = scanner.latestIn(ctx, p, sibling, best, oneTable)
-		if remaining--; err == nil && (enough() || remaining == 0) {
+		remaining--
+		if err == nil && (enough() || remaining == 0) {
 			return errEnough
 		}
 		return err
@@ -103,8 +105,10 @@ func (scanner *Scanner) latestIn(ctx context.Context, p plan.Plan, s plan.Sink, 
 			continue
 		}
 		x := PreviousOf(p, m, s.Place())
-		mixed := others && !s.File && !s.Named() && m.Artifacts[0].As == "" && s.ManifestTo == nil // with the new files
-		if (mixed || x.Relevance >= SameSource) && (best == nil || x.Relevance > best.Relevance) {
+		mixed := others && !s.File && !s.Named() && m.Artifacts[0].As == "" && s.ManifestTo == nil
+		matters := mixed || x.Relevance >= SameSource
+		isBetter := best == nil || x.Relevance > best.Relevance
+		if matters && isBetter {
 			best = x
 		}
 		if x.Relevance == Own {

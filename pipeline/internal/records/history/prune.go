@@ -77,7 +77,9 @@ func (s *Site) OldRecords(before time.Time) (records []Record, last runstate.Tok
 			}
 			records = append(records, Record{s, slots[first].Name, slots[first].Bytes})
 		}
-		records = append(records, s.oldManifests(firstCommit(slots[first:]), pruned, runsWithRows(slots[tail].Commit))...)
+		firstKept := firstCommit(slots[first:])
+		needed := runsWithRows(slots[tail].Commit)
+		records = append(records, s.oldManifests(firstKept, pruned, needed)...)
 	}
 	return records, last
 }
@@ -136,7 +138,8 @@ func (s *Site) oldManifests(first *runstate.Begun, pruned, needed map[runstate.T
 }
 
 func (s *Site) manifestBytes(run runstate.Token) int64 {
-	i, found := slices.BinarySearchFunc(s.Stored, runstate.ManifestName(run), func(m StoredManifest, name string) int { return cmp.Compare(m.Name, name) })
+	compareName := func(m StoredManifest, name string) int { return cmp.Compare(m.Name, name) }
+	i, found := slices.BinarySearchFunc(s.Stored, runstate.ManifestName(run), compareName)
 	if !found {
 		return 0
 	}

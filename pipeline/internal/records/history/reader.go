@@ -80,8 +80,9 @@ func readManifest(ctx context.Context, sink *features.Sink, name string) (*publi
 func decodeManifest(name string, text []byte) StoredManifest {
 	m := StoredManifest{Name: name, Note: ForgetNote{Format: forgetFormat, Manifest: string(text)}}
 	m.Forgetting, _ = stage.ParseForgetNote(name)
-	if m.Manifest, m.Damage = publish.ReadManifest(text); m.Forgetting == "" || m.Damage == nil {
-		return m // on a full disk, a forget note is a link to the manifest
+	m.Manifest, m.Damage = publish.ReadManifest(text)
+	if m.Forgetting == "" || m.Damage == nil {
+		return m
 	}
 	if err := json.Unmarshal(text, &m.Note); err != nil || m.Note.Format != forgetFormat {
 		m.Damage = errors.Join(fmt.Errorf("not a forget note of format %d", forgetFormat), err)
@@ -132,7 +133,9 @@ func decodeSlot(name string, text []byte) storedSlot {
 
 // readNotes reads and decodes notes concurrently, and returns them in order. It omits those that
 // have been deleted since they were listed.
-func readNotes[T any](ctx context.Context, sink *features.Sink, names []string, decode func(name string, text []byte) T) (notes []T, err error) {
+func readNotes[T any](
+	ctx context.Context, sink *features.Sink, names []string, decode func(name string, text []byte) T,
+) (notes []T, err error) {
 	found := make([]*T, len(names))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(sink.Wide())
@@ -156,9 +159,10 @@ func readNotes[T any](ctx context.Context, sink *features.Sink, names []string, 
 
 // SameArtifacts reports whether two manifests have the same key and files, ignoring object versions.
 func SameArtifacts(a, b *publish.Manifest) bool {
-	return a.Key == b.Key && sameFiles(a.Artifacts, b.Artifacts) && slices.EqualFunc(a.Tables, b.Tables, func(x, y publish.ManifestTable) bool {
+	sameTable := func(x, y publish.ManifestTable) bool {
 		return x.Table == y.Table && x.To == y.To && sameFiles(x.Artifacts, y.Artifacts)
-	})
+	}
+	return a.Key == b.Key && sameFiles(a.Artifacts, b.Artifacts) && slices.EqualFunc(a.Tables, b.Tables, sameTable)
 }
 
 func sameFiles(a, b []publish.ManifestArtifact) bool {

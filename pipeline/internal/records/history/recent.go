@@ -54,7 +54,11 @@ func (scanner *Scanner) eachIndexed(ctx context.Context, p *plan.Plan, visit fun
 	if len(p.Sinks) == 0 || !x.Read(ctx, *p) {
 		return
 	}
-	for note := x.Last; note.Sequence == "" && len(note.Runs) > 0 && visit(note.Runs[len(note.Runs)-1]); {
+	note := x.Last
+	for note.Sequence == "" && len(note.Runs) > 0 {
+		if !visit(note.Runs[len(note.Runs)-1]) {
+			return
+		}
 		note, _ = index{x.root, p.Name}.Read(ctx, note.Number-1) // an error leaves it empty
 	}
 }
@@ -87,8 +91,9 @@ func (v *Survey) addProduced(ctx context.Context, template plan.Sink) {
 		return
 	}
 	for _, r := range v.recent {
-		if !strings.ContainsAny(r.Key, `/\`) && strings.Trim(r.Key, ".") != "" { // no other key is valid in a path
-			v.addSearched(ctx, w.at(strings.ReplaceAll(template.Place().To, "{"+plan.VarKey+"}", r.Key)))
+		validInPath := !strings.ContainsAny(r.Key, `/\`) && strings.Trim(r.Key, ".") != ""
+		if validInPath {
+			v.addSearched(ctx, w.sinkAt(strings.ReplaceAll(template.Place().To, "{"+plan.VarKey+"}", r.Key)))
 		}
 	}
 }
@@ -134,7 +139,8 @@ func (v *Survey) readSlots(ctx context.Context, sink *features.Sink) (slots []st
 			unread[id] = append(unread[id], name)
 		}
 	}
-	for older := map[string]int{}; len(unread) > 0; {
+	older := map[string]int{}
+	for len(unread) > 0 {
 		var batch []string
 		for id, names := range unread {
 			n := min(len(names), overlap-older[id])
@@ -149,11 +155,13 @@ func (v *Survey) readSlots(ctx context.Context, sink *features.Sink) (slots []st
 			return nil, err
 		}
 		for _, slot := range read {
-			switch id, _ := slotname.Parse(slot.Name); {
-			case slot.Commit == nil:
-			case slot.Commit.Begun.Run < v.Since:
+			if slot.Commit == nil {
+				continue
+			}
+			id, _ := slotname.Parse(slot.Name)
+			if slot.Commit.Begun.Run < v.Since {
 				older[id]++
-			default:
+			} else {
 				older[id] = 0
 			}
 		}

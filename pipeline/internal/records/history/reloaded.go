@@ -27,7 +27,7 @@ func sourceOf(p plan.Plan) string {
 
 // ReplacesTable reports whether each export to a sink leaves only its own rows.
 func ReplacesTable(s plan.Sink) bool {
-	return s.ReplacesAll() || s.Upserts() && s.Records.DeleteMissing
+	return s.ReplacesAll() || (s.Upserts() && s.Records.DeleteMissing)
 }
 
 // MakesUpFor reports whether a new run of p leaves no need for an earlier run's rows at an address.
@@ -38,11 +38,11 @@ func MakesUpFor(p plan.Plan, b *runstate.Begun, to string) bool {
 	if now < 0 || was < 0 {
 		return false
 	}
-	sameTables := p.ManyTables() || sourceOf(p) != "" && sourceOf(p) == sourceOf(then)
-	whole := sameTables && len(p.FilterVariables()) == 0
+	sameTable := sourceOf(p) != "" && sourceOf(p) == sourceOf(then)
+	readsAll := (p.ManyTables() || sameTable) && len(p.FilterVariables()) == 0
 	for _, s := range p.SinksUnder(now) {
 		switch {
-		case ReplacesTable(s), s.Replace == plan.ReplaceOurs, s.Upserts() && whole:
+		case ReplacesTable(s), s.Replace == plan.ReplaceOurs, s.Upserts() && readsAll:
 		case s.Scoped() && s.ReplaceWhere().Covers(then.Sinks[was].ReplaceWhere()):
 		default:
 			return false
@@ -56,7 +56,8 @@ func CatchesUp(p plan.Plan) bool {
 	readsAll := (p.ManyTables() || p.Source.Table != "") && len(p.FilterVariables()) == 0
 	for i, root := range p.RowSinks() {
 		for _, s := range p.SinksUnder(i) {
-			replaces := ReplacesTable(s) || s.Replace == plan.ReplaceOurs || s.Upserts() && readsAll
+			upsertsAll := s.Upserts() && readsAll
+			replaces := ReplacesTable(s) || s.Replace == plan.ReplaceOurs || upsertsAll
 			if !replaces || root.Template != "" {
 				return false
 			}

@@ -11,10 +11,14 @@ import (
 )
 
 // later reports whether a later export under the same key or position at the site satisfies match.
-func (s *Site) later(b *runstate.Begun, match func(later *runstate.Begun) bool) bool {
+func (s *Site) hasLaterExport(b *runstate.Begun, match func(later *runstate.Begun) bool) bool {
 	i, _ := s.IndexIn(b)
-	return i >= 0 && slices.ContainsFunc(s.survey.sequences[b.MarkKey()], func(o *runstate.Begun) bool {
-		if !follows(o, b, s.survey.Marks[b.Run] != nil) || !match(o) {
+	if i < 0 {
+		return false
+	}
+	hasRecord := s.survey.Marks[b.Run] != nil
+	return slices.ContainsFunc(s.survey.sequences[b.MarkKey()], func(o *runstate.Begun) bool {
+		if !follows(o, b, hasRecord) || !match(o) {
 			return false
 		}
 		j, _ := s.IndexIn(o)
@@ -23,21 +27,27 @@ func (s *Site) later(b *runstate.Begun, match func(later *runstate.Begun) bool) 
 }
 
 // follows orders two runs by their slots if b still has its own, because the clocks of hosts differ.
-func follows(o, b *runstate.Begun, marked bool) bool {
+func follows(o, b *runstate.Begun, hasRecord bool) bool {
 	if o.Export() == b.Export() {
 		return false
 	}
-	return o.Run > b.Run || marked && o.Again == b.Again && o.Slot > b.Slot && slices.Equal(o.OwnSinks(), b.OwnSinks())
+	if o.Run > b.Run {
+		return true
+	}
+	return hasRecord && o.Again == b.Again && o.Slot > b.Slot && slices.Equal(o.OwnSinks(), b.OwnSinks())
 }
 
 // Replaced reports whether a later export stands in for a run's, although the site has no note of
 // that. A restore takes away the notes, and the commit records of the runs since the backup.
 func (s *Site) Replaced(b *runstate.Begun) bool {
-	return s.later(b, func(o *runstate.Begun) bool {
+	recordLost := s.survey.Marks[b.Run] == nil
+	return s.hasLaterExport(b, func(later *runstate.Begun) bool {
 		if b.Key != "" {
-			return o.Again == b.Again || o.Again == 0 && (len(o.Supersedes) > 0 || s.survey.Marks[b.Run] == nil)
+			replacesRepeat := later.Again == 0 && (len(later.Supersedes) > 0 || recordLost)
+			return later.Again == b.Again || replacesRepeat
 		}
-		return supersedes(o, b.Run) || o.Again == b.Again && o.Slot <= b.Slot && s.survey.Marks[b.Run] == nil
+		slotReused := later.Again == b.Again && later.Slot <= b.Slot && recordLost
+		return supersedes(later, b.Run) || slotReused
 	})
 }
 
@@ -51,20 +61,27 @@ func (s *Site) Moved(run runstate.Token) bool {
 	if state == nil || state.Begun.Position == nil {
 		return false
 	}
-	b, home, table := state.Begun, s, ""
+	b := state.Begun
+	home, table := s, ""
 	if i, _ := s.IndexIn(b); i >= len(b.OwnSinks()) && s.Root(run) != nil { // only the root has the moves
 		home, table = s.Root(run), streams.TableOf(b, i)
 	}
-	return home.later(b, func(o *runstate.Begun) bool { return o.Again == b.Again && s.survey.moves[o.Run][table] })
+	return home.hasLaterExport(b, func(o *runstate.Begun) bool { return o.Again == b.Again && s.survey.moves[o.Run][table] })
 }
 
 // Continued reports whether later runs have exported or skipped all that an abandoned incremental
 // export left unread after its last link. Older releases passed a partly read file without that.
 func (s *Site) Continued(link runstate.Token) bool {
 	state := s.survey.Commits[link]
-	return state != nil && state.Begun.Position != nil &&
-		s.later(state.Begun, func(o *runstate.Begun) bool { return o.Follows == link && plan.HistoryOf(o) != nil }) &&
-		s.later(state.Begun, func(o *runstate.Begun) bool { h := plan.HistoryOf(o); return h != nil && len(h.Partial) == 0 })
+	if state == nil || state.Begun.Position == nil {
+		return false
+	}
+	followsLink := func(o *runstate.Begun) bool { return o.Follows == link && plan.HistoryOf(o) != nil }
+	leavesNoPartialFile := func(o *runstate.Begun) bool {
+		h := plan.HistoryOf(o)
+		return h != nil && len(h.Partial) == 0
+	}
+	return s.hasLaterExport(state.Begun, followsLink) && s.hasLaterExport(state.Begun, leavesNoPartialFile)
 }
 
 // movedBy returns the tables whose positions a run has moved, and "" if it has moved any position.
@@ -91,7 +108,11 @@ func (s *Site) State(ctx context.Context, run runstate.Token) (State, error) {
 // Loss is State for a run that has rows and a manifest at the site. If --overwrite has replaced the
 // run, it returns deleted instead, because a table may keep the manifest.
 func (s *Site) Loss(ctx context.Context, run runstate.Token) (loss State, deleted bool, err error) {
-	if s.Data == nil || s.Records == nil && s.Data.Revertible == nil && s.Data.Droppable == nil {
+	if s.Data == nil {
+		return Present, false, nil
+	}
+	isDirectory := s.Records == nil && s.Data.Revertible == nil && s.Data.Droppable == nil
+	if isDirectory {
 		return Present, false, nil
 	}
 	if m := s.Manifests[run]; m != nil && m.Rows > 0 {
@@ -103,7 +124,8 @@ func (s *Site) Loss(ctx context.Context, run runstate.Token) (loss State, delete
 		return Present, true, nil
 	}
 	state := s.survey.Commits[run]
-	if (loss != Present || state != nil && s.Replaced(state.Begun)) && s.Deleted(ctx, run) {
+	mayBeDeleted := loss != Present || (state != nil && s.Replaced(state.Begun))
+	if mayBeDeleted && s.Deleted(ctx, run) {
 		return Present, true, nil
 	}
 	return loss, false, nil
@@ -131,7 +153,7 @@ func (s *Site) repeated(m *publish.Manifest) bool {
 // WentBack reports whether a directory has no trace of a run that has finished at another site, as
 // after a restore.
 func (s *Site) WentBack(ctx context.Context, b *runstate.Begun) bool {
-	if s.records(b.Run) || s.Manifests[b.Run] != nil || s.Done(ctx, b.Run) {
+	if s.hasRecordOf(b.Run) || s.Manifests[b.Run] != nil || s.Done(ctx, b.Run) {
 		return false
 	}
 	for i := range b.OwnSinks() {

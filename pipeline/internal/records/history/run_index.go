@@ -30,16 +30,22 @@ func (v *Survey) sinksByName(b *runstate.Begun) map[string][]int {
 	return v.sinkIndexes.get(b, func() map[string][]int {
 		byName, seen := map[string][]int{}, map[[2]string]bool{}
 		for i, id := range b.Sinks {
-			if names := [2]string{stage.FolderOf(id.Identity), directoryOf(id)}; !seen[names] {
-				seen[names], byName[names[0]], byName[names[1]] = true, append(byName[names[0]], i), append(byName[names[1]], i)
+			folderID, address := stage.FolderOf(id.Identity), directoryOf(id)
+			names := [2]string{folderID, address}
+			if seen[names] {
+				continue
 			}
+			seen[names] = true
+			atID, atAddress := byName[folderID], byName[address]
+			byName[folderID] = append(atID, i)
+			byName[address] = append(atAddress, i)
 		}
 		return byName
 	})
 }
 
-// withName returns, in order, the values of an index by name that have the site's ID or address.
-func withName[T int | runstate.Token](s *Site, byName map[string][]T) []T {
+// entriesForSite returns, in order, the values of an index by name that have the site's ID or address.
+func entriesForSite[T int | runstate.Token](s *Site, byName map[string][]T) []T {
 	found := slices.Clone(byName[s.At.To])
 	if s.Exists() {
 		found = append(found, byName[s.Data.Identity()]...)
@@ -65,7 +71,9 @@ func (v *Survey) indexCommits() {
 		v.Commits[run] = r.View.State
 	}
 	maps.DeleteFunc(v.Commits, func(_ runstate.Token, s *runstate.State) bool { return s.Begun.Export() < v.Since })
-	v.moves, v.sequences, v.runsByName = map[runstate.Token]map[string]bool{}, map[string][]*runstate.Begun{}, map[string][]runstate.Token{}
+	v.moves = map[runstate.Token]map[string]bool{}
+	v.sequences = map[string][]*runstate.Begun{}
+	v.runsByName = map[string][]runstate.Token{}
 	for run, state := range v.Commits {
 		if key := state.Begun.MarkKey(); key != "" {
 			v.sequences[key] = append(v.sequences[key], state.Begun)
@@ -80,7 +88,7 @@ func (v *Survey) indexCommits() {
 // Runs returns the runs that have committed to the site according to Commits or to a root's manifest,
 // oldest first.
 func (s *Site) Runs() []runstate.Token {
-	runs := slices.DeleteFunc(withName(s, s.survey.runsByName), func(run runstate.Token) bool {
+	runs := slices.DeleteFunc(entriesForSite(s, s.survey.runsByName), func(run runstate.Token) bool {
 		i, _ := s.IndexIn(s.survey.Commits[run].Begun)
 		return i < 0
 	})
@@ -109,7 +117,10 @@ func (s *Site) Expected(run runstate.Token) *publish.Manifest {
 	if len(state.Begun.Streams) <= fewTables {
 		return publish.ExpectedManifests(state)(i)
 	}
-	return s.survey.expected.get(state, func() func(int) *publish.Manifest { return publish.ExpectedManifests(state) })(i)
+	manifestAt := s.survey.expected.get(state, func() func(int) *publish.Manifest {
+		return publish.ExpectedManifests(state)
+	})
+	return manifestAt(i)
 }
 
 // Commit returns a run's commit and the site's index among its sinks, or nil and -1. For a run of many
@@ -128,7 +139,9 @@ func (s *Site) Commit(run runstate.Token) (*runstate.State, int) {
 		return state, i
 	}
 	folder := stage.FolderOf(b.Sinks[i].Identity)
-	j := slices.IndexFunc(b.Sinks[i:], func(id runstate.SinkID) bool { return id.Stream > 0 && stage.FolderOf(id.Identity) == folder })
+	j := slices.IndexFunc(b.Sinks[i:], func(id runstate.SinkID) bool {
+		return id.Stream > 0 && stage.FolderOf(id.Identity) == folder
+	})
 	if j < 0 {
 		return state, i
 	}

@@ -24,21 +24,17 @@ func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 	if s.Data == nil || s.Data.Tree == nil {
 		return nil
 	}
-	found, dirs := map[string]bool{}, []string{""}
+	found := map[string]bool{}
 	visit := func(name string) {
-		dir := path.Dir(name)
-		_, notOutput := runstate.ParseName(path.Base(name))
-		if m := recordPath.FindStringSubmatch(name); m != nil && (v.leftovers || m[3] != "id") {
-			dir = path.Clean(m[1] + m[2])
-		} else if !IsManifest(name) && (notOutput != nil || strings.Contains(path.Base(dir), "=")) {
-			return
-		}
-		if dir != "." && !strings.Contains(dir, stage.Hidden) {
+		dir, ok := v.exportDirOf(name)
+		if ok && dir != "." && !strings.Contains(dir, stage.Hidden) {
 			found[dir] = true
 		}
 	}
+	dirs := []string{""}
 	s.Err = s.Data.Tree.Walk(ctx, "", func(e stage.Entry) {
-		if visit(e.Name); e.Dir {
+		visit(e.Name)
+		if e.Dir {
 			dirs = append(dirs, e.Name)
 		}
 	})
@@ -67,6 +63,20 @@ func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 		addresses = append(addresses, s.At.To+"/"+dir)
 	}
 	return addresses
+}
+
+func (v *Survey) exportDirOf(name string) (dir string, ok bool) {
+	if m := recordPath.FindStringSubmatch(name); m != nil {
+		parent, atomicDir := m[1], m[2]
+		isID := m[3] == "id"
+		if v.leftovers || !isID {
+			return path.Clean(parent + atomicDir), true
+		}
+	}
+	dir = path.Dir(name)
+	_, err := runstate.ParseName(path.Base(name))
+	isUnpartitionedOutput := err == nil && !strings.Contains(path.Base(dir), "=")
+	return dir, IsManifest(name) || isUnpartitionedOutput
 }
 
 // journaledDirs returns the directories below a site to which the state has committed a key. They

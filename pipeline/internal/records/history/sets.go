@@ -46,7 +46,15 @@ func TablesOf(m *publish.Manifest) []publish.ManifestTable {
 	if m.Table == "" {
 		return m.Tables
 	}
-	return []publish.ManifestTable{{Table: m.Table, To: ".", Rows: m.Rows, Bytes: m.Bytes, Position: m.Position, Artifacts: m.Artifacts, Lost: m.Lost}}
+	return []publish.ManifestTable{{
+		Table:     m.Table,
+		To:        ".",
+		Rows:      m.Rows,
+		Bytes:     m.Bytes,
+		Position:  m.Position,
+		Artifacts: m.Artifacts,
+		Lost:      m.Lost,
+	}}
 }
 
 // Root returns the root under which a run has written to the site, or nil if the site is no member
@@ -66,13 +74,19 @@ func (s *Site) Root(run runstate.Token) *Site {
 
 // IsRoot reports whether the site is the root of the job or of any run of many tables.
 func (s *Site) IsRoot() bool {
-	return s.Tables != "" || slices.ContainsFunc(s.Stored, func(m StoredManifest) bool { return m.Damage == nil && len(m.Manifest.Tables) > 0 }) ||
-		slices.ContainsFunc(s.slots, func(slot storedSlot) bool { return slot.Commit != nil && len(slot.Commit.Begun.Streams) > 0 }) || len(s.Sets) > 0
+	listsTables := func(m StoredManifest) bool { return m.Damage == nil && len(m.Manifest.Tables) > 0 }
+	commitsTables := func(slot storedSlot) bool { return slot.Commit != nil && len(slot.Commit.Begun.Streams) > 0 }
+	return s.Tables != "" ||
+		slices.ContainsFunc(s.Stored, listsTables) ||
+		slices.ContainsFunc(s.slots, commitsTables) ||
+		len(s.Sets) > 0
 }
 
 // addSets adds the members of the runs that have one of the survey's sites as a root.
 func (v *Survey) addSets(ctx context.Context) {
-	if v.Plan != nil && !v.Plan.ManyTables() || v.Destination != nil && v.Destination.File {
+	oneTable := v.Plan != nil && !v.Plan.ManyTables()
+	oneFile := v.Destination != nil && v.Destination.File
+	if oneTable || oneFile {
 		return
 	}
 	runs, overwritten := map[runstate.Token]*runstate.Begun{}, map[runstate.Token]bool{}
@@ -95,7 +109,8 @@ func (v *Survey) addSets(ctx context.Context) {
 			continue
 		}
 		for _, set := range v.setsAt(ctx, root, runs) {
-			root.Sets, v.sets[rootOfRun{set.Run, set.index}] = append(root.Sets, set), set
+			root.Sets = append(root.Sets, set)
+			v.sets[rootOfRun{set.Run, set.index}] = set
 			// An overwrite leaves the files of a table that has disappeared.
 			if v.leftovers || overwritten[set.Run] || !root.forgotten(ctx, set.Run) {
 				v.addMembers(ctx, set)
@@ -114,11 +129,16 @@ func (v *Survey) setsAt(ctx context.Context, root *Site, runs map[runstate.Token
 	}
 	for _, stored := range root.Stored {
 		m := stored.Manifest
-		if stored.Damage != nil || len(m.Tables) == 0 || runs[m.Run] != nil || !v.mayConcern(m.Run, m.Job, m.Origin, m.Key) || root.memberOf[m.Run].set != nil {
+		if stored.Damage != nil || len(m.Tables) == 0 {
+			continue
+		}
+		known := runs[m.Run] != nil || root.memberOf[m.Run].set != nil
+		if known || !v.mayConcern(m.Run, m.Job, m.Origin, m.Key) {
 			continue
 		}
 		held, err := root.Holds(ctx, m)
-		if root.Err = cmp.Or(root.Err, err); held && v.enclosing(ctx, root, m) == nil {
+		root.Err = cmp.Or(root.Err, err)
+		if held && v.enclosingManifest(ctx, root, m) == nil {
 			sets[m.Run] = &Set{Run: m.Run, Root: root, index: -1, listed: m}
 		}
 	}
@@ -127,7 +147,10 @@ func (v *Survey) setsAt(ctx context.Context, root *Site, runs map[runstate.Token
 
 // mayConcern is a coarse Selects, for use before the job's owner is known.
 func (v *Survey) mayConcern(run runstate.Token, job, origin, key string) bool {
-	return (v.Key == "" || key == v.Key) && (v.Job == "" || job == v.Job || origin == v.job.Origin || v.claims(job, run))
+	if v.Key != "" && key != v.Key {
+		return false
+	}
+	return v.Job == "" || job == v.Job || origin == v.job.Origin || v.claims(job, run)
 }
 
 // forgotten reports whether the deletion of a run from the site has ended.
@@ -137,7 +160,8 @@ func (s *Site) forgotten(ctx context.Context, run runstate.Token) bool {
 
 // SetOf returns the set of a run that has the site as its root, or nil.
 func (s *Site) SetOf(run runstate.Token) *Set {
-	if i, found := slices.BinarySearchFunc(s.Sets, run, func(set *Set, run runstate.Token) int { return cmp.Compare(set.Run, run) }); found {
+	compareRun := func(set *Set, run runstate.Token) int { return cmp.Compare(set.Run, run) }
+	if i, found := slices.BinarySearchFunc(s.Sets, run, compareRun); found {
 		return s.Sets[i]
 	}
 	return nil

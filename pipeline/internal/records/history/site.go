@@ -61,9 +61,19 @@ type manifestDir struct {
 // open reads a destination. The site is not yet part of the survey.
 func (v *Survey) open(ctx context.Context, sink plan.Sink, passive bool) *Site {
 	at := sink.Place()
-	at.File, at.Ours, at.Passive = "", false, passive
-	s := &Site{Sink: sink, At: at, survey: v, Manifests: map[runstate.Token]*publish.Manifest{}, Forgetting: map[runstate.Token]bool{},
-		Damaged: map[string]error{}, marked: map[runstate.Token]bool{}, copies: map[string]bool{}, memberOf: map[runstate.Token]membership{}}
+	at.File, at.Ours = "", false
+	at.Passive = passive
+	s := &Site{
+		Sink:       sink,
+		At:         at,
+		survey:     v,
+		Manifests:  map[runstate.Token]*publish.Manifest{},
+		Forgetting: map[runstate.Token]bool{},
+		Damaged:    map[string]error{},
+		marked:     map[runstate.Token]bool{},
+		copies:     map[string]bool{},
+		memberOf:   map[runstate.Token]membership{},
+	}
 	v.Activity.Begin("reading the manifests in "+at.To, 0)
 	s.Err = outcome.IgnoreAbsent(s.read(ctx))
 	return s
@@ -89,7 +99,8 @@ func (s *Site) read(ctx context.Context) (err error) {
 		s.Stored, err = s.survey.readManifests(ctx, s.Data)
 	} else {
 		dir := s.survey.manifestsIn(ctx, s.ManifestTo, s.At.Passive)
-		s.Notes, s.Stored, err = cmp.Or(dir.sink, s.Data), dir.stored, dir.err
+		s.Notes = cmp.Or(dir.sink, s.Data)
+		s.Stored, err = dir.stored, dir.err
 	}
 	for _, m := range s.Stored {
 		switch {
@@ -111,7 +122,8 @@ func (v *Survey) manifestsIn(ctx context.Context, location *plan.Location, passi
 	read, _ := v.manifestDirs.LoadOrStore(location.To, sync.OnceValue(func() (dir manifestDir) {
 		at := location.Place()
 		at.Passive = passive
-		if dir.sink, dir.err = v.Sinks.Open(ctx, at, false); dir.err == nil {
+		dir.sink, dir.err = v.Sinks.Open(ctx, at, false)
+		if dir.err == nil {
 			dir.stored, dir.err = v.readManifests(ctx, dir.sink)
 		}
 		return dir
@@ -127,14 +139,19 @@ func (s *Site) close() {
 func (s *Site) Exists() bool { return s.Data != nil && stage.HasID(s.Data) }
 
 // records reports whether the site has a run's manifest or commit record.
-func (s *Site) records(run runstate.Token) bool {
-	return s.marked[run] || s.ManifestTo == nil && (s.Manifests[run] != nil || s.Forgetting[run])
+func (s *Site) hasRecordOf(run runstate.Token) bool {
+	hasManifest := s.ManifestTo == nil && (s.Manifests[run] != nil || s.Forgetting[run])
+	return s.marked[run] || hasManifest
 }
 
 // isCopyOf reports whether two sites have one ID, but are not one directory under two addresses.
 func (s *Site) isCopyOf(o *Site) bool {
-	return s.Err == nil && s.Exists() && s.Data.Identity() == o.Data.Identity() && !(maps.Equal(s.marked, o.marked) &&
-		slices.EqualFunc(s.Stored, o.Stored, func(a, b StoredManifest) bool { return a.Name == b.Name }))
+	if s.Err != nil || !s.Exists() || s.Data.Identity() != o.Data.Identity() {
+		return false
+	}
+	sameName := func(a, b StoredManifest) bool { return a.Name == b.Name }
+	sameRecords := maps.Equal(s.marked, o.marked) && slices.EqualFunc(s.Stored, o.Stored, sameName)
+	return !sameRecords
 }
 
 // directoryOf returns the recorded address of a destination, without a single file's name.
@@ -155,17 +172,19 @@ func (s *Site) IndexIn(b *runstate.Begun) (index int, same bool) {
 		return m.index, s.Exists() && s.Data.Identity() == stage.FolderOf(b.Sinks[m.index].Identity)
 	}
 	index = -1
-	for _, i := range withName(s, s.survey.sinksByName(b)) {
+	for _, i := range entriesForSite(s, s.survey.sinksByName(b)) {
 		id := b.Sinks[i]
 		holders := s.survey.byID[stage.FolderOf(id.Identity)]
-		switch dir := directoryOf(id); {
+		dir := directoryOf(id)
+		receivedRun := func(site *Site) bool { return site.At.To == dir || site.hasRecordOf(b.Run) }
+		switch {
 		case !slices.Contains(holders, s):
 			if dir == s.At.To && len(holders) == 0 && index < 0 {
 				index = i
 			}
-		case dir == s.At.To || s.records(b.Run):
+		case receivedRun(s):
 			return i, true
-		case !s.copies[dir] && !slices.ContainsFunc(holders, func(o *Site) bool { return o.At.To == dir || o.records(b.Run) }):
+		case !s.copies[dir] && !slices.ContainsFunc(holders, receivedRun):
 			return i, true
 		}
 	}
@@ -189,9 +208,11 @@ func (s *Site) Holds(ctx context.Context, m *publish.Manifest) (bool, error) {
 		return false, nil
 	}
 	for _, a := range m.Artifacts {
-		if _, err := s.Data.Remover.File(ctx, a.Final()); err == nil || errors.Is(err, stage.ErrForeign) {
+		_, err := s.Data.Remover.File(ctx, a.Final())
+		if err == nil || errors.Is(err, stage.ErrForeign) {
 			return true, nil
-		} else if !errors.Is(err, fs.ErrNotExist) {
+		}
+		if !errors.Is(err, fs.ErrNotExist) {
 			return false, err
 		}
 	}

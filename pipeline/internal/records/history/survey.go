@@ -54,11 +54,11 @@ type Survey struct {
 	Commits   map[runstate.Token]*runstate.State // of Journaled, or else Marks
 
 	deleting     bool
-	leftovers    bool         // it includes the members of runs that did not commit
-	job          *plan.Plan   // see jobPlan
-	templates    []plan.Sink  // the destinations of Plan, as they are searched for
-	recent       []IndexedRun // see recentKeys
-	byAddress    map[string]*Site
+	leftovers    bool             // it includes the members of runs that did not commit
+	job          *plan.Plan       // see jobPlan
+	templates    []plan.Sink      // the destinations of Plan, as they are searched for
+	recent       []IndexedRun     // see recentKeys
+	byAddress    map[string]*Site // keyed by addressOf
 	byID         map[string][]*Site
 	manifestDirs sync.Map // a func() manifestDir by address
 	foreign      map[runstate.Token]bool
@@ -75,9 +75,18 @@ type Survey struct {
 }
 
 func (scanner *Scanner) newSurvey(scope Scope, activity *Activity) *Survey {
-	return &Survey{Scanner: scanner, Scope: scope, Activity: activity, Marks: map[runstate.Token]*runstate.State{}, Fenced: map[runstate.Token]bool{},
-		Pruned:  map[runstate.Token]bool{},
-		foreign: map[runstate.Token]bool{}, byAddress: map[string]*Site{}, byID: map[string][]*Site{}, sets: map[rootOfRun]*Set{}}
+	return &Survey{
+		Scanner:   scanner,
+		Scope:     scope,
+		Activity:  activity,
+		Marks:     map[runstate.Token]*runstate.State{},
+		Fenced:    map[runstate.Token]bool{},
+		Pruned:    map[runstate.Token]bool{},
+		foreign:   map[runstate.Token]bool{},
+		byAddress: map[string]*Site{},
+		byID:      map[string][]*Site{},
+		sets:      map[rootOfRun]*Set{},
+	}
 }
 
 // Scan reads the scope's journals, commit records and manifests, and writes nothing. The caller
@@ -120,7 +129,8 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 	case v.Destination != nil:
 		v.addDestination(ctx, *v.Destination)
 	case v.Plan == nil && len(v.Journals) == 0:
-		return nil, outcome.Failf(outcome.Usage, v.Command("status"), "job %s has no runs in %s; pass the job file instead of the name", v.Job, v.Store.Home)
+		return nil, outcome.Failf(outcome.Usage, v.Command("status"),
+			"job %s has no runs in %s; pass the job file instead of the name", v.Job, v.Store.Home)
 	case v.Plan == nil:
 		v.addJournaled(ctx)
 		v.addUnjournaled(ctx)
@@ -160,7 +170,8 @@ func (v *Survey) readJournals() (err error) {
 	}
 	v.Activity.Begin("reading the state", 0)
 	jobs := []string{v.Job}
-	if v.Job == "" || v.Plan != nil && len(v.Plan.Owns) > 0 {
+	claimsOthers := v.Plan != nil && len(v.Plan.Owns) > 0
+	if v.Job == "" || claimsOthers {
 		jobs, err = store.Jobs()
 	}
 	read := func(job string) ([]runstore.Entry, error) { return store.Summaries(job, v.Since) }
@@ -169,13 +180,15 @@ func (v *Survey) readJournals() (err error) {
 	}
 	for _, job := range jobs {
 		runs, failed := read(job)
+		err = cmp.Or(err, failed)
 		for len(runs) > 1 && runs[0].Run < v.Since { // the last one leads to the job's destinations
 			runs = runs[1:]
 		}
-		if err = cmp.Or(err, failed); v.Job == "" || job == v.Job {
+		if v.Job == "" || job == v.Job {
 			v.Journals = append(v.Journals, runs...)
 		} else {
-			v.Claimed = append(v.Claimed, slices.DeleteFunc(runs, func(r runstore.Entry) bool { return !v.claims(r.Job, r.Export()) })...)
+			unclaimed := func(r runstore.Entry) bool { return !v.claims(r.Job, r.Export()) }
+			v.Claimed = append(v.Claimed, slices.DeleteFunc(runs, unclaimed)...)
 		}
 	}
 	return err
@@ -184,14 +197,19 @@ func (v *Survey) readJournals() (err error) {
 // addDestination adds a destination or, if it has no exports, the directories below it that do.
 func (v *Survey) addDestination(ctx context.Context, to plan.Sink) {
 	v.Sinks.UseCredentials(plan.Plan{Sinks: []plan.Sink{to}})
-	s := v.add(ctx, v.complete(ctx, to))
-	if s.Records != nil || s.File || s.Err != nil || len(s.Manifests) > 0 && !(v.leftovers && s.IsRoot()) {
+	s := v.add(ctx, v.withJobSettings(ctx, to))
+	if s.Records != nil || s.File || s.Err != nil {
+		return
+	}
+	searchBelow := len(s.Manifests) == 0 || (v.leftovers && s.IsRoot())
+	if !searchBelow {
 		return
 	}
 	dirs := append(v.exportDirs(ctx, s), v.journaledDirs(s)...)
 	slices.Sort(dirs)
 	roots := map[string]bool{s.At.To: s.IsRoot()}
-	for _, to.To = range slices.Compact(dirs) {
+	for _, address := range slices.Compact(dirs) {
+		to.To = address
 		if slices.ContainsFunc(Parents(to.To), func(dir string) bool { return roots[dir] }) {
 			v.belowRoots = append(v.belowRoots, to)
 		} else {
@@ -205,11 +223,11 @@ func (v *Survey) addFound(ctx context.Context, s plan.Sink) *Site {
 	if site := v.byAddress[v.addressOf(s)]; site != nil {
 		return site
 	}
-	return v.add(ctx, v.complete(ctx, s))
+	return v.add(ctx, v.withJobSettings(ctx, s))
 }
 
 // complete adds to a destination the settings that only a job file states.
-func (v *Survey) complete(ctx context.Context, s plan.Sink) plan.Sink {
+func (v *Survey) withJobSettings(ctx context.Context, s plan.Sink) plan.Sink {
 	for _, r := range slices.Backward(v.Journals) {
 		b := r.Begun()
 		if b == nil {
@@ -261,7 +279,8 @@ func (v *Survey) addPlanned(ctx context.Context) {
 		if v.deleting && s.Records != nil {
 			continue
 		}
-		if !slices.ContainsFunc(patternOf(s).names, func(name string) bool { return s.Tables == "" || !plan.IsTableVariable(name) }) {
+		needsValue := func(name string) bool { return s.Tables == "" || !plan.IsTableVariable(name) }
+		if !slices.ContainsFunc(patternOf(s).names, needsValue) {
 			v.add(ctx, s)
 		}
 		if v.deleting {
@@ -280,12 +299,16 @@ func (v *Survey) addJournaled(ctx context.Context) {
 	tried := map[string]bool{}
 	for _, r := range slices.Backward(slices.Concat(v.Claimed, v.Journals)) {
 		b := r.Begun()
-		if b == nil || v.Key != "" && b.Key != v.Key {
+		if b == nil {
+			continue
+		}
+		if v.Key != "" && b.Key != v.Key {
 			continue
 		}
 		p, _ := plan.Decode(b.Plan) // an unreadable plan has no sinks
 		for i, s := range p.Sinks[:min(len(p.Sinks), len(b.Sinks))] {
-			if v.deleting && s.Records != nil || !v.reaches(s.To, b) {
+			skipTable := v.deleting && s.Records != nil
+			if skipTable || !v.reaches(s.To, b) {
 				continue
 			}
 			holders, dir := v.byID[stage.FolderOf(b.Sinks[i].Identity)], s.Place().To
@@ -293,7 +316,7 @@ func (v *Survey) addJournaled(ctx context.Context) {
 				v.add(ctx, s)
 			} else if !tried[dir] && s.Records == nil {
 				tried[dir] = true
-				if _, copied := v.compare(ctx, s, holders[0]); copied {
+				if _, copied := v.compareDirectory(ctx, s, holders[0]); copied {
 					v.add(ctx, s)
 				}
 			}
@@ -364,7 +387,9 @@ func (v *Survey) add(ctx context.Context, sink plan.Sink) *Site {
 }
 
 func (v *Survey) include(s *Site) {
-	if v.Sites, v.byAddress[v.addressOf(s.Sink)] = append(v.Sites, s), s; s.Exists() {
+	v.Sites = append(v.Sites, s)
+	v.byAddress[v.addressOf(s.Sink)] = s
+	if s.Exists() {
 		v.byID[s.Data.Identity()] = append(v.byID[s.Data.Identity()], s)
 	}
 	for _, slot := range s.slots {

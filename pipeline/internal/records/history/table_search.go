@@ -42,10 +42,14 @@ func (s *Site) Produces(m *publish.Manifest) bool {
 	}
 	first := m.Tables[0]
 	values, ok := Match(plan.Sink{To: "/" + root.Tables}, path.Join("/", first.To, singleFile(first)), m.Key, m.Run)
+	isSingleFile := singleFile(first) != ""
+	if !ok || table.File != isSingleFile {
+		return false
+	}
 	// {table} also matches what another template has made, as in copy_{table}.
 	name, _ := url.PathUnescape(values[plan.VarTable])
 	unquoted := strings.NewReplacer(`"`, "", "`", "").Replace
-	if !ok || table.File != (singleFile(first) != "") || !strings.HasSuffix(unquoted(first.Table), unquoted(name)) {
+	if !strings.HasSuffix(unquoted(first.Table), unquoted(name)) {
 		return false
 	}
 	maps.DeleteFunc(values, func(name, _ string) bool { return plan.IsTableVariable(name) })
@@ -68,8 +72,10 @@ func (s *Site) isRootFor(m *publish.Manifest) bool {
 // Parents returns the directories above an address, the nearest first.
 func Parents(to string) (dirs []string) {
 	server := location.Server(to)
-	for rest := strings.TrimPrefix(to, server); strings.HasPrefix(rest, "/") && rest != "/"; {
-		if rest = path.Dir(rest); rest == "/" && server != "" {
+	rest := strings.TrimPrefix(to, server)
+	for strings.HasPrefix(rest, "/") && rest != "/" {
+		rest = path.Dir(rest)
+		if rest == "/" && server != "" {
 			return append(dirs, server)
 		}
 		dirs = append(dirs, server+rest)
@@ -79,7 +85,7 @@ func Parents(to string) (dirs []string) {
 
 // enclosing returns the manifest above a site that lists the tables of m among others, or nil. A
 // directory that cannot be read counts as having none.
-func (v *Survey) enclosing(ctx context.Context, s *Site, m *publish.Manifest) *publish.Manifest {
+func (v *Survey) enclosingManifest(ctx context.Context, s *Site, m *publish.Manifest) *publish.Manifest {
 	tables, at := TablesOf(m), manifestPlace(s.Sink)
 	if s.Records != nil || len(tables) == 0 || tables[0].To != "." {
 		return nil
@@ -90,7 +96,8 @@ func (v *Survey) enclosing(ctx context.Context, s *Site, m *publish.Manifest) *p
 			whole, err = readManifest(ctx, sink, runstate.ManifestName(m.Run))
 			return err
 		})
-		if whole != nil && slices.ContainsFunc(whole.Tables, func(t publish.ManifestTable) bool { return below(dir, t.To) == at.To }) {
+		isAtSite := func(t publish.ManifestTable) bool { return below(dir, t.To) == at.To }
+		if whole != nil && slices.ContainsFunc(whole.Tables, isAtSite) {
 			return whole
 		}
 	}
@@ -128,8 +135,13 @@ func (v *Survey) searchMembers(ctx context.Context) {
 // Members returns the directories below a destination that a run of many tables may have written to.
 // It returns none for a destination that has only exports of single tables.
 func (scanner *Scanner) Members(ctx context.Context, at stage.Place) (members []stage.Place, err error) {
-	if backend, err := scanner.Catalog.Backend(at.To); err != nil || backend.Store == nil || at.Set || at.File != "" && at.Tables == "" {
+	backend, err := scanner.Catalog.Backend(at.To)
+	if err != nil {
 		return nil, err
+	}
+	isSingleFile := at.File != "" && at.Tables == ""
+	if backend.Store == nil || at.Set || isSingleFile {
+		return nil, nil
 	}
 	v := scanner.newSurvey(Scope{}, &Activity{})
 	v.leftovers = true
@@ -139,7 +151,10 @@ func (scanner *Scanner) Members(ctx context.Context, at stage.Place) (members []
 	if at.Tables != "" {
 		for _, file := range []bool{false, true} { // the place does not tell which it is
 			template := plan.Sink{To: below(at.To, at.Tables), File: file, Layout: plan.LayoutDir, Reach: at.Reach, Shape: at.Shape}
-			err = scanner.eachDirectory(ctx, template, -1, func(found plan.Sink) error { dirs = append(dirs, found.Place().To); return nil })
+			err = scanner.eachDirectory(ctx, template, -1, func(found plan.Sink) error {
+				dirs = append(dirs, found.Place().To)
+				return nil
+			})
 			if err != nil {
 				return nil, outcome.IgnoreAbsent(err)
 			}

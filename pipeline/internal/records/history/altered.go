@@ -15,8 +15,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// alteredNote says why a position cannot rely on a table although that has the run. It keeps the
-// evidence once a missing column has been added again, or the run has added its own rows.
+// alteredNote names the note that says why an incremental job cannot rely on a table, although the
+// table has the run's records. The note keeps the evidence after a missing column has been added
+// again, or after the run has added its own rows.
 func alteredNote(run runstate.Token) string { return stage.Hidden + "/altered-" + string(run) }
 
 // NoteAltered makes a table count as Altered until a later run with rows has replaced the given one.
@@ -24,7 +25,9 @@ func NoteAltered(ctx context.Context, table *features.Sink, run runstate.Token, 
 	return sinks.PutNote(ctx, table, alteredNote(run), detail)
 }
 
-// AlteredMirrors is the part of MemberLosses that finds the state Altered, for the ledger's own sinks.
+// AlteredMirrors returns the ledger's tables that someone else has changed since a run. columns
+// describes the tables as the last commit left them, and may be nil. Unlike MemberLosses, it looks
+// only for the state Altered.
 func (l *Ledger) AlteredMirrors(ctx context.Context, run runstate.Token, columns *origin.Written) (losses Losses, _ error) {
 	for i, s := range l.Plans {
 		detail, err := l.alteration(ctx, i, run, columns)
@@ -38,12 +41,15 @@ func (l *Ledger) AlteredMirrors(ctx context.Context, run runstate.Token, columns
 	return losses, nil
 }
 
-// alteration returns why a sink that has a run is Altered, or "". columns may be nil.
+// alteration describes how someone else has changed the table with the given index since a run, or
+// returns "" if no change is known. If columns is nil, only a change that is already noted is found.
 func (l *Ledger) alteration(ctx context.Context, sink int, run runstate.Token, columns *origin.Written) (detail string, _ error) {
 	table := l.Open[sink]
 	if l.Plans[sink].Records == nil || run == "" {
 		return "", nil
 	}
+
+	// A change that was noted earlier still counts, even if the table no longer shows it.
 	data, err := table.Note(ctx, alteredNote(run))
 	if err == nil {
 		err = json.Unmarshal(data, &detail)
@@ -51,6 +57,8 @@ func (l *Ledger) alteration(ctx context.Context, sink int, run runstate.Token, c
 	if !errors.Is(err, fs.ErrNotExist) {
 		return detail, err
 	}
+
+	// Compare a mirror's current columns with the stamp that its last commit took of them.
 	if columns == nil || !l.Plans[sink].Mirrors() {
 		return "", nil
 	}
@@ -58,6 +66,7 @@ func (l *Ledger) alteration(ctx context.Context, sink int, run runstate.Token, c
 	if err != nil {
 		return "", fmt.Errorf("read the table's columns: %w", err)
 	}
+
 	detail = columns.StampOf(table.Identity()).Change(now)
 	if detail == "" || l.ReadOnly {
 		return detail, nil
@@ -65,8 +74,9 @@ func (l *Ledger) alteration(ctx context.Context, sink int, run runstate.Token, c
 	return detail, NoteAltered(ctx, table, run, detail)
 }
 
-// CarryLoss looks for the rows of an earlier run at a table to which an unfinished run adds. The latter's
-// rows would hide their loss, so it is noted under that run. A missing table may yet come back.
+// CarryLoss checks that a table still has the rows of an earlier run, before an unfinished run adds
+// to them. The new rows would hide a loss, so the table is then noted as altered under the
+// unfinished run. A missing table is only noted as missing, because it may yet come back.
 func CarryLoss(ctx context.Context, table *features.Sink, earlier, unfinished runstate.Token) error {
 	state, err := tableState(ctx, table, earlier)
 	switch {

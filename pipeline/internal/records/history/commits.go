@@ -26,6 +26,7 @@ func (l *Ledger) Commits(ctx context.Context) (Commits, error) {
 	return readCommits(ctx, slices.Concat(l.Open, l.former))
 }
 
+// readCommits reads the commit records of all the given sinks, and skips damaged records.
 func readCommits(ctx context.Context, open []*features.Sink) (Commits, error) {
 	all := Commits{}
 	for _, sink := range open {
@@ -47,15 +48,17 @@ func (c Commits) NewestFirst() []*runstate.State {
 	return slices.SortedFunc(maps.Values(c), func(a, b *runstate.State) int { return cmp.Compare(b.Begun.Run, a.Begun.Run) })
 }
 
-// Links returns the commits of an export, the last first.
+// Links returns the commits of an export, the last first. An export that commits at every checkpoint
+// is a chain of runs, which are called its links.
 func (c Commits) Links(export runstate.Token) []*runstate.State {
 	links := slices.DeleteFunc(slices.Collect(maps.Values(c)), func(s *runstate.State) bool { return s.Begun.Export() != export })
 	slices.SortFunc(links, func(a, b *runstate.State) int { return b.Begun.Slot - a.Begun.Slot })
 	return links
 }
 
-// Lineage returns an incremental run and the commits that its position derives from, the latest first.
-// It crosses moves between sequences.
+// Lineage returns an incremental run and the commits that its position derives from, the latest
+// first. Where an operator has moved the position to that of another run, the lineage includes that
+// run's predecessors too, even in another sequence.
 func (c Commits) Lineage(run runstate.Token) (lineage []*runstate.State) {
 	seen := map[runstate.Token]bool{}
 	for queue := []runstate.Token{run}; len(queue) > 0; queue = queue[1:] {
@@ -70,12 +73,14 @@ func (c Commits) Lineage(run runstate.Token) (lineage []*runstate.State) {
 	return lineage
 }
 
-// Sequence is the slots of one incremental position.
+// Sequence is the series of numbered slots in which an incremental job stores its commit records.
 type Sequence struct {
 	publish.Key
 	publish.Tail
-	Moved bool // it is closed, and the sequence that it names has a commit
-	// Displaced means that no commit continues it nevertheless: another job was first to use that sequence.
+	// Moved means that the sequence is closed, and that the successor which it names has a commit.
+	Moved bool
+	// Displaced means that Moved is set although no commit continues this position, because another
+	// job was first to use the successor.
 	Displaced bool
 }
 
@@ -88,15 +93,18 @@ func (l *Ledger) Sequences(ctx context.Context, c Commits) (all []Sequence, err 
 			continue
 		}
 		seen[key.ID()] = true
+
 		q := Sequence{Key: key}
 		q.Tail, err = key.Tail(ctx)
 		if err != nil {
 			return nil, err
 		}
+
 		if _, _, err = key.Holder(ctx, q.Tail, at); err != nil && !errors.Is(err, publish.ErrMoved) {
 			return nil, err
 		}
 		q.Moved = err != nil
+
 		if q.Mark != nil {
 			q.Displaced = q.Moved && !c.continues(q.Mark.Run)
 			all = append(all, q)
@@ -105,6 +113,7 @@ func (l *Ledger) Sequences(ctx context.Context, c Commits) (all []Sequence, err 
 	return all, nil
 }
 
+// continues reports whether any commit directly follows a run, or has taken over the run's position.
 func (c Commits) continues(run runstate.Token) bool {
 	for _, s := range c {
 		h := plan.HistoryOf(s.Begun)
@@ -116,9 +125,12 @@ func (c Commits) continues(run runstate.Token) bool {
 	return false
 }
 
-// AddUnrecorded adds to commits the exports in a job's state that had no commit record, or still have
-// a manifest; any other export whose record is gone was lost with it. It returns the manifests of the
-// runs that are then still not among commits. It fails if one of the job's runs may yet commit.
+// AddUnrecorded completes commits with the job's earlier exports, for a job that becomes
+// incremental. It adds the journaled runs that never had a commit record, or that still have a
+// manifest. Any other export whose record is gone was lost together with the record.
+//
+// It returns the manifests of the runs that are still not among commits afterwards. It fails if one
+// of the job's runs may yet commit.
 func (l *Ledger) AddUnrecorded(ctx context.Context, job string, commits Commits) (map[runstate.Token]*publish.Manifest, error) {
 	manifests := map[runstate.Token]*publish.Manifest{}
 	for _, s := range l.Plans {
@@ -132,6 +144,7 @@ func (l *Ledger) AddUnrecorded(ctx context.Context, job string, commits Commits)
 			}
 		}
 	}
+
 	runs, err := l.Store.Runs(job)
 	for _, r := range runs {
 		b := r.Begun()
@@ -139,6 +152,7 @@ func (l *Ledger) AddUnrecorded(ctx context.Context, job string, commits Commits)
 		if b == nil || b.Position != nil || r.View.State.Decision == runstate.Abort || !slices.ContainsFunc(l.Open, wrote) {
 			continue
 		}
+
 		if r.Open() {
 			return nil, outcome.Failf(outcome.Incomplete, l.Command("resume %s", b.Export()),
 				"run %s must be finished or abandoned before the job can become incremental", b.Export())
@@ -147,6 +161,7 @@ func (l *Ledger) AddUnrecorded(ctx context.Context, job string, commits Commits)
 			commits[b.Run] = r.View.State
 		}
 	}
+
 	maps.DeleteFunc(manifests, func(run runstate.Token, _ *publish.Manifest) bool { return commits[run] != nil })
 	return manifests, err
 }
@@ -158,6 +173,9 @@ func FilesOf(s *runstate.State) runstate.Superseded {
 		id := s.Begun.Sinks[h.Sink].Identity
 		old.Files[id] = append(old.Files[id], h.Final())
 	}
+
+	// The run's own trigger files are listed before its data files, and the success marker of an
+	// atomic directory after them.
 	for i, id := range s.Begun.Sinks {
 		if naming := filename.Of(s.Begun, i); naming.Trigger != "" && !naming.SharedTrigger {
 			old.Files[id.Identity] = append(naming.Triggers(s, i), old.Files[id.Identity]...)

@@ -7,28 +7,34 @@ type State int
 
 // The states. Without evidence of another, a run counts as Present.
 const (
+	// Present means that the destination has the run.
 	Present State = iota
 	// Consumed means that the run's manifest or files are gone, although the record of its commit is not.
 	Consumed
-	// Unrecorded means that no destination has the commit record, so only the state knows the run.
+	// Unrecorded means that no destination has the commit record, so only a journal knows the run.
 	Unrecorded
-	// UnrecordedWithRows is Unrecorded for an appended table that has a new ID but is not empty.
+	// UnrecordedWithRows means that the commit record is gone but the rows may remain: the
+	// destination is an appended table that has a new ID and is not empty.
 	UnrecordedWithRows
-	// Restored means that the destination lacks a run that another one shows as ended.
+	// Restored means that the destination lacks a run that another destination shows as ended.
 	Restored
-	// Recreated is Restored for a run whose commit record is gone too.
+	// Recreated means that the destination lacks a run that another destination shows as ended, and
+	// that the run's commit record is gone too.
 	Recreated
 	// Replaced means that the destination of one of many tables no longer has its ID.
 	Replaced
-	// Unlisted is Unrecorded for a run without a key whose files remain.
+	// Unlisted means that a run without a key has lost its manifest, although its files remain.
 	Unlisted
 	// Displaced means that a later export has written to the file or table that a run without a key replaced.
 	Displaced
 	// Altered means that someone else has changed a table so that it lacks rows or values behind a position.
 	Altered
+	// Dropped means that the table was dropped or renamed. It may have been created again since.
 	Dropped
+	// RolledBack means that the table was reverted to a version without the run's rows.
 	RolledBack
-	// RolledBackInPart means that some of the export's rows may remain.
+	// RolledBackInPart means that the table was rolled back, but some of the export's rows may
+	// remain.
 	RolledBackInPart
 )
 
@@ -56,7 +62,7 @@ type Kind int
 
 // The kinds of destination.
 const (
-	Table     Kind = iota // or topic: the rows are lost with the records
+	Table     Kind = iota // a table or topic, whose rows are lost with the records
 	Directory             // a consumer may have taken the files
 	Receiver              // a partner collects the files and keeps them, as on SFTP
 )
@@ -75,7 +81,8 @@ const (
 // Action is what a request does about an earlier commit.
 type Action int
 
-// The actions. Of those for several destinations, the last in this order applies.
+// The actions, in ascending severity. If destinations call for different actions, the most severe
+// action applies.
 const (
 	Proceed Action = iota // the commit counts
 	Warn                  // the commit counts, with a warning
@@ -83,11 +90,13 @@ const (
 	Refuse                // an operator must choose
 )
 
-// Decide is the rule for an earlier commit, given what one of its destinations still has.
+// Decide returns what a request must do about an earlier commit, given what one of the commit's
+// destinations still has. A loss for which there is no rule is refused.
 func Decide(mode Mode, kind Kind, state State) Action {
 	if mode == EarlierKey {
 		return decideEarlierKey(kind, state)
 	}
+
 	switch state {
 	case Present:
 		return Proceed
@@ -114,7 +123,8 @@ func Decide(mode Mode, kind Kind, state State) Action {
 	return Refuse
 }
 
-// decideEarlierKey never stops a new key. It warns of the losses that were not intended.
+// decideEarlierKey returns the action for a commit with another key than the requested one. Such a
+// commit never stops the new key, but losses that were not intended cause a warning.
 func decideEarlierKey(kind Kind, state State) Action {
 	switch state {
 	case Unrecorded, Restored, Recreated, Dropped:
@@ -125,6 +135,9 @@ func decideEarlierKey(kind Kind, state State) Action {
 	return Proceed
 }
 
+// decideUnrecorded returns the action for a commit that only a journal knows. Its rows are exported
+// again, except to a receiver or under a key to a directory: someone may already have collected the
+// files there, and would get them twice.
 func decideUnrecorded(mode Mode, kind Kind) Action {
 	switch {
 	case kind == Receiver && mode == Incremental:
@@ -146,7 +159,7 @@ type Loss struct {
 	Detail string
 }
 
-// Action is Decide for the destination.
+// Action returns what a request in the given mode must do about the loss.
 func (l Loss) Action(mode Mode) Action { return Decide(mode, l.Kind, l.State) }
 
 // String returns a clause that says what has happened to the destination.
@@ -161,7 +174,8 @@ func (l Loss) String() string {
 // Losses is what has become of one run at some destinations. It is empty if they all have the run.
 type Losses []Loss
 
-// Decide returns the action for all destinations, and the first one that calls for it.
+// Decide returns the most severe action that any loss calls for, and the first loss that calls for
+// it.
 func (all Losses) Decide(mode Mode) (action Action, cause Loss) {
 	for _, loss := range all {
 		if own := loss.Action(mode); own > action {

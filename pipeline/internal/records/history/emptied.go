@@ -15,10 +15,12 @@ import (
 // An upserted table is expected to have rows after a run that wrote to it, unless that run has noted
 // that its own deletes left none. Appended tables are not checked, because a consumer may drain them.
 
+// leftEmptyNote names the note that records that a run's own deletes left a table without rows.
 func leftEmptyNote(run runstate.Token) string { return stage.Hidden + "/left-empty-" + string(run) }
 
-// foundEmptyNote keeps the evidence of a loss. A run of upserts may add rows and then be retracted, along
-// with the commit record that reports the loss. A mirror needs none, since its next rows are a whole copy.
+// foundEmptyNote names the note that records that a table was found empty after a run. The note is
+// needed because a later run of upserts may add rows and then be retracted, along with the commit
+// record that reports the loss. A mirror needs no note, since its next rows are a whole copy.
 func foundEmptyNote(run runstate.Token) string { return stage.Hidden + "/found-empty-" + string(run) }
 
 // NoteLeftEmpty records that a table has no rows after a run. Call it before the run's manifest is written.
@@ -65,7 +67,8 @@ func (l *Ledger) CheckRows(ctx context.Context, run runstate.Token) (RowCheck, e
 	return check, nil
 }
 
-// wasEmptied reports whether a sink has lost all rows since a run, and keeps the evidence of that.
+// wasEmptied reports whether a table has lost all rows since a run, and keeps the evidence in a
+// note. populated says whether the table has rows now, in which case only that note can show a loss.
 func (l *Ledger) wasEmptied(ctx context.Context, sink int, run runstate.Token, populated bool) (bool, error) {
 	table := l.Open[sink]
 	usesNote := !l.Plans[sink].Mirrors()

@@ -25,7 +25,7 @@ type Export struct {
 	Again    int            `json:"again,omitempty"`
 	State    string         `json:"state"`
 	Rows     int64          `json:"rows"`
-	Tables   int            `json:"table_count,omitempty"` // of a job that exports many
+	Tables   int            `json:"table_count,omitempty"` // set if the job exports many tables
 	Began    time.Time      `json:"began"`
 	Ended    time.Time      `json:"ended,omitzero"` // unknown for some exports
 	Position string         `json:"position,omitempty"`
@@ -33,37 +33,41 @@ type Export struct {
 	// Variables holds the values of the job's own variables, as runstate.JobIdentity does.
 	Variables map[string]string `json:"variables,omitempty"`
 
-	HasManifest bool `json:"-"` // at some destination, as opposed to only a commit record or a journal
+	// HasManifest is set if some destination has a manifest of the export. Otherwise the export is
+	// known only from a commit record or a journal.
+	HasManifest bool `json:"-"`
 }
 
 // The values of Export.State, besides runstate.Done and runstate.Partial.
 const (
 	StateIncomplete = "incomplete" // committed, but not fully published
-	StateDeleted    = "deleted"    // by forget or --overwrite
-	StateLost       = "lost"       // see State; or only the state still knows it
+	StateDeleted    = "deleted"    // removed by forget or --overwrite
+	StateLost       = "lost"       // a destination has lost it (see State), or only a journal knows it
 )
 
 // precedence orders the states. An export has the last one that applies to any of its parts.
 var precedence = []string{string(runstate.Done), string(runstate.Partial), StateDeleted, StateIncomplete, StateLost}
 
-// part is one commit of an export at one site.
+// part is one commit of an export at one site (a directory, table or topic). An export has several
+// parts if it has several destinations or tables, or commits at every checkpoint.
 type part struct {
 	site     *Site
-	manifest *publish.Manifest // as committed, if the site has none
-	stored   bool
-	member   bool // the site holds some of the tables under another one
-	state    string
-	ended    time.Time
+	manifest *publish.Manifest // the stored manifest, or else the one that the commit implies
+	stored   bool              // the site has the manifest
+	member   bool              // the site holds some of the run's tables, below a root site
+	state    string            // a value of Export.State
+	ended    time.Time         // zero if unknown, and for a member
 }
 
-// Exports returns the exports in a scope, oldest first. One without a commit record, a key or a
-// position is listed only while it has a manifest.
+// Exports returns the exports in a scope, oldest first. An export without a commit record, a key or
+// a position is listed only while it has a manifest.
 func (scanner *Scanner) Exports(ctx context.Context, scope Scope, activity *Activity) (exports []Export, err error) {
 	v, err := scanner.Scan(ctx, scope, activity)
 	if err != nil {
 		return nil, err
 	}
 	defer v.Close()
+
 	byExport := map[runstate.Token][]*part{}
 	for _, s := range v.Sites {
 		parts, err := s.parts(ctx)
@@ -75,6 +79,7 @@ func (scanner *Scanner) Exports(ctx context.Context, scope Scope, activity *Acti
 			byExport[id] = append(byExport[id], p)
 		}
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(byExport)) {
 		exports = append(exports, v.merge(ctx, id, byExport[id]))
 	}
@@ -83,7 +88,9 @@ func (scanner *Scanner) Exports(ctx context.Context, scope Scope, activity *Acti
 
 // LatestExports returns at least the last n exports of a job, oldest first.
 func (scanner *Scanner) LatestExports(ctx context.Context, p *plan.Plan, n int) ([]Export, error) {
-	for runs := 2 * n; ; runs *= 8 { // some are checkpoints, failures or another job's
+	// Some runs are checkpoints, failures or another job's, so widen the range until it has enough
+	// exports or covers the whole history.
+	for runs := 2 * n; ; runs *= 8 {
 		scope := Scope{Job: p.Name, Plan: p, Since: scanner.sinceLatest(ctx, p, runs)}
 		exports, err := scanner.Exports(ctx, scope, &Activity{})
 		if err != nil || len(exports) >= n || scope.Since == "" {
@@ -97,6 +104,7 @@ func (s *Site) parts(ctx context.Context) (parts []*part, err error) {
 	if s.Err != nil || s.Rejects {
 		return nil, s.Err
 	}
+
 	for _, m := range s.Manifests {
 		parts = append(parts, &part{site: s, manifest: m, stored: true})
 	}
@@ -106,6 +114,8 @@ func (s *Site) parts(ctx context.Context) (parts []*part, err error) {
 		}
 	}
 	parts = slices.DeleteFunc(parts, func(p *part) bool { return p.manifest.Rejects || !s.survey.Selects(s, p.manifest) })
+
+	// Finding a part's state and end may take requests, so examine the parts concurrently.
 	var group errgroup.Group
 	group.SetLimit(1)
 	if s.Data != nil {
@@ -124,9 +134,13 @@ func (s *Site) parts(ctx context.Context) (parts []*part, err error) {
 	return parts, group.Wait()
 }
 
+// findState returns the value of Export.State that applies to this part alone.
 func (p *part) findState(ctx context.Context) (string, error) {
 	s, v := p.site, p.site.survey
 	run := p.manifest.Run
+
+	// A table can lose a run's rows and keep its manifest. Such a loss no longer counts once a later
+	// run has loaded the whole table.
 	if p.stored {
 		loss, deleted, err := s.Loss(ctx, run)
 		if deleted {
@@ -139,18 +153,21 @@ func (p *part) findState(ctx context.Context) (string, error) {
 		}
 		return string(p.manifest.Outcome), err
 	}
+
+	// The manifest is missing, so find out why from the run's other records.
 	state := v.Commits[run]
 	_, sameID := s.IndexIn(state.Begun)
 	root := s.Root(run)
 	switch {
 	case root != nil && !sameID && root.Manifests[run] != nil && !root.Deleted(ctx, run):
+		// The root still lists the table, but the table's destination was deleted or replaced.
 		return StateLost, nil
 	case root != nil:
 		return string(runstate.Done), nil // the root's state applies
 	case s.Forgetting[run] || s.Deleted(ctx, run) || s.Replaced(state.Begun):
 		return StateDeleted, nil
 	case s.Done(ctx, run):
-		return string(p.manifest.Outcome), nil
+		return string(p.manifest.Outcome), nil // the run finished, and its manifest was removed later
 	case s.WentBack(ctx, state.Begun):
 		return StateLost, nil
 	case state.Ended == nil:
@@ -158,15 +175,19 @@ func (p *part) findState(ctx context.Context) (string, error) {
 	case !sameID || v.Marks[run] == nil:
 		return StateLost, nil
 	}
-	return string(state.Ended.Outcome), nil // a release that wrote no done note
+
+	// The run has ended under an older release, which wrote no done note.
+	return string(state.Ended.Outcome), nil
 }
 
-// findEnd returns when the run ended, or the zero time.
+// findEnd returns when the run ended, according to its journal or else to the modification time of
+// its manifest. It returns the zero time if neither tells.
 func (p *part) findEnd(ctx context.Context) time.Time {
 	run := p.manifest.Run
 	if r, ok := p.site.survey.Journaled[run]; ok && !r.Open() {
 		return r.LastRecord().UTC()
 	}
+
 	if p.stored && p.site.Notes.Remover != nil {
 		if f, err := p.site.Notes.Remover.File(ctx, runstate.ManifestName(run)); err == nil && !f.ModTime.Before(run.Began()) {
 			return f.ModTime.UTC()
@@ -175,21 +196,26 @@ func (p *part) findEnd(ctx context.Context) time.Time {
 	return time.Time{}
 }
 
-// merge combines an export's commits at all sites.
+// merge combines an export's commits at all sites into one Export. parts must not be empty.
 func (v *Survey) merge(ctx context.Context, id runstate.Token, parts []*part) Export {
 	x := Export{Run: id, State: string(runstate.Done), Began: id.Began()}
 	if r, ok := v.Journaled[id]; ok {
 		x.Began = r.View.Records[0].At.UTC()
 	}
+
 	for _, p := range parts {
 		if slices.Index(precedence, p.state) > slices.Index(precedence, x.State) {
 			x.State = p.state
 		}
 		x.HasManifest = x.HasManifest || p.stored
 	}
+
+	// A root's manifest covers its tables, so use the members only if the survey has no root.
 	if roots := slices.DeleteFunc(slices.Clone(parts), func(p *part) bool { return p.member }); len(roots) > 0 {
 		parts = roots
 	}
+
+	// Find the last commit, and count each run's rows once, however many sites have them.
 	last, rows := parts[0], map[runstate.Token]int64{}
 	for _, p := range parts {
 		if !slices.Contains(x.To, p.site.At.To) {
@@ -204,6 +230,7 @@ func (v *Survey) merge(ctx context.Context, id runstate.Token, parts []*part) Ex
 	for _, n := range rows {
 		x.Rows += n
 	}
+
 	m := last.manifest
 	x.Job = m.Job
 	x.Key, x.Again = m.Key, m.Again
@@ -211,6 +238,7 @@ func (v *Survey) merge(ctx context.Context, id runstate.Token, parts []*part) Ex
 	if OfTables(m) {
 		x.Rows, x.Tables = v.totals(ctx, parts)
 	}
+
 	lacksFinalCheckpoint := m.Export != "" && !m.Final
 	if lacksFinalCheckpoint && x.State == string(runstate.Done) {
 		x.State = StateIncomplete
@@ -221,6 +249,7 @@ func (v *Survey) merge(ctx context.Context, id runstate.Token, parts []*part) Ex
 	if x.State != StateIncomplete {
 		x.Ended = last.ended
 	}
+
 	described := Describe(m, last.site.To)
 	if state := v.Commits[m.Run]; state != nil {
 		described = ownership.Recorded(state.Begun)
@@ -230,7 +259,8 @@ func (v *Survey) merge(ctx context.Context, id runstate.Token, parts []*part) Ex
 	return x
 }
 
-// totals returns the rows and tables of a whole run of many tables, even if the parts are only some.
+// totals counts the rows and tables of a whole run of many tables, even if parts covers only some of
+// the tables. It prefers the run's commit, and then the manifest of its root.
 func (v *Survey) totals(ctx context.Context, parts []*part) (rows int64, tables int) {
 	first := parts[0]
 	if state := v.Commits[first.manifest.Run]; state != nil && first.manifest.Outcome == runstate.Done {
@@ -239,6 +269,8 @@ func (v *Survey) totals(ctx context.Context, parts []*part) (rows int64, tables 
 	if whole := v.enclosingManifest(ctx, first.site, first.manifest); whole != nil {
 		return whole.Rows, len(whole.Tables)
 	}
+
+	// Otherwise add up the tables that the parts list, counting each table once.
 	byTable := map[string]int64{}
 	for _, p := range parts {
 		for _, t := range TablesOf(p.manifest) {
@@ -251,13 +283,15 @@ func (v *Survey) totals(ctx context.Context, parts []*part) (rows int64, tables 
 	return rows, len(byTable)
 }
 
-// abandoned reports whether a per-checkpoint export will not continue after the commit of m.
+// abandoned reports whether an export that commits at every checkpoint will not continue after the
+// commit of m, because its next run was aborted or a later export has followed it.
 func (v *Survey) abandoned(s *Site, m *publish.Manifest) bool {
 	if i := runstore.CurrentRun(v.Journals, m.Export); i >= 0 && v.Journals[i].Err == nil {
 		if state := v.Journals[i].View.State; state.Decision == runstate.Abort && !state.Yielded() {
 			return true
 		}
 	}
+
 	state := v.Commits[m.Run]
 	return state != nil && s.hasLaterExport(state.Begun, func(o *runstate.Begun) bool { return o.Again == m.Again })
 }

@@ -18,12 +18,13 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// A job's index lets a run find the job's other recent exports without listing a destination:
+// A job's index lets a run find the job's other recent exports without listing a destination. It is
+// a series of notes, which are small records beside the data:
 //
 //	<root>/.clinkctl/index-<digest of the job's name>-<n>
 //
-// The notes are numbered from 1 and never change. A run adds one before it begins. They only point to
-// commit records, so losing them costs checks and never rows that a record protects.
+// The notes are numbered from 1 and never change. A run adds a note before it begins. The notes only
+// point to commit records, so losing them costs some checks, but never rows that a record protects.
 
 const indexFormat = 1
 
@@ -43,7 +44,8 @@ type IndexNote struct {
 	// Positions names the job's most recent incremental sequences.
 	Positions []string `json:"positions,omitempty"`
 
-	// An incremental run sets these. It has accounted for the keyed runs of all earlier notes.
+	// Run and Sequence are set if an incremental run wrote the note. That run has accounted for the
+	// keyed runs of all earlier notes.
 	Run      runstate.Token `json:"run,omitempty"`
 	Sequence string         `json:"sequence,omitempty"`
 }
@@ -56,6 +58,7 @@ type IndexedRun struct {
 	Slot  int            `json:"slot,omitempty"`
 }
 
+// name returns the name of the index note with a number.
 func (x index) name(number int) string {
 	_, digest, _ := strings.Cut(runstate.DigestOf([]byte(x.Job)), ":")
 	return fmt.Sprintf("%s/index-%.16s-%06d", stage.Hidden, digest, number)
@@ -67,7 +70,8 @@ func (x index) Read(ctx context.Context, number int) (IndexNote, error) {
 	return decodeIndexNote(number, data), err
 }
 
-// decodeIndexNote returns an empty note for one that is damaged or of a newer format.
+// decodeIndexNote decodes the note with a number. A note that is damaged or has a newer format is
+// returned empty, apart from its number.
 func decodeIndexNote(number int, data []byte) (note IndexNote) {
 	if json.Unmarshal(data, &note) != nil || note.Format != indexFormat {
 		note = IndexNote{}
@@ -85,7 +89,7 @@ func (x index) Last(ctx context.Context, hint int) (IndexNote, error) {
 	return decodeIndexNote(number, data), err
 }
 
-// Add writes the note after the one whose number it has. It returns fs.ErrExist if another run was first.
+// Add writes a note under the number note.Number+1. It returns fs.ErrExist if another run was first.
 func (x index) Add(ctx context.Context, note IndexNote) error {
 	note.Format = indexFormat
 	data, err := json.Marshal(note)
@@ -95,8 +99,9 @@ func (x index) Add(ctx context.Context, note IndexNote) error {
 	return x.Root.PutNote(ctx, x.name(note.Number+1), append(data, '\n'))
 }
 
-// Since returns the keyed runs that an incremental commit may not have accounted for, given the last
-// note. current reports that it accounts for every note.
+// Since returns the keyed runs that an incremental commit may not have accounted for. It reads
+// backwards from note, which must be the last, to a note that the commit or an earlier run of its
+// sequence wrote. current reports that it found such a note, and that no keyed run added one later.
 func (x index) Since(ctx context.Context, note IndexNote, commit *runstate.Begun) (runs []IndexedRun, current bool, err error) {
 	current = true
 	for note.Number > 0 {
@@ -108,6 +113,7 @@ func (x index) Since(ctx context.Context, note IndexNote, commit *runstate.Begun
 		if note.Sequence == commit.Sequence && note.Run <= commit.Run {
 			return runs, current, nil
 		}
+
 		current = current && note.Sequence != ""
 		if note.Number == 1 {
 			break
@@ -126,18 +132,20 @@ const (
 	IndexedFor = plan.DefaultMaxRun + plan.DefaultMaxDowntime + sinks.Recovery
 )
 
-// JobIndex is a new run's view of its job's index. That only saves a scan, so a run goes on without it.
+// JobIndex is a new run's view of its job's index. The index only saves a scan, so a run continues
+// if the index cannot be read or written.
 type JobIndex struct {
 	*Scanner
 	ReadOnly bool
-	Last     IndexNote // the caller removes the runs that need no further attention
+	Last     IndexNote // the last note; the caller removes the runs that need no further attention
 	Current  bool      // an incremental run need not add a note
 
-	root *features.Sink // nil if it does not exist or cannot be read
-	read bool
+	root *features.Sink // the index's directory; nil if it does not exist or cannot be read
+	read bool           // Read has tried to open root
 }
 
-// place returns where a job's index is: at its first sink, unless that holds a single export.
+// place returns where a job's index is stored: at the root of its first sink. ok is false if that
+// root is an atomic directory, which holds a single export and so has no index.
 func (x *JobIndex) place(p plan.Plan) (_ stage.Place, ok bool) {
 	at := p.Sinks[0].Root()
 	at.Passive = x.ReadOnly
@@ -151,15 +159,19 @@ func (x *JobIndex) Read(ctx context.Context, p plan.Plan) bool {
 		return x.root != nil
 	}
 	x.read = true
+
 	root, err := x.Sinks.Open(ctx, at, false)
 	if err != nil {
-		return false // it is new, or adding a note reports the error
+		return false // the directory is new, or adding a note reports the error
 	}
 	x.root = root
+
+	// The job's latest journal has the number of a recent note, which shortens the search.
 	hint := 0
 	if runs, _ := x.Store.WorkingSet(p.Name); len(runs) > 0 && runs[len(runs)-1].Begun() != nil {
 		hint = cmp.Or(plan.HistoryOf(runs[len(runs)-1].Begun()), &plan.History{}).Index
 	}
+
 	x.Last, err = index{root, p.Name}.Last(ctx, hint)
 	if err != nil {
 		x.Log.Debug("continuing without the job's index", "error", err)
@@ -167,8 +179,9 @@ func (x *JobIndex) Read(ctx context.Context, p plan.Plan) bool {
 	return true
 }
 
-// Since returns the keyed runs that an incremental commit may not have accounted for, in the index of
-// the job that made it and in that of p. sequence is the new run's. Read must have found the index.
+// Since returns the keyed runs that an incremental commit may not have accounted for, and sets
+// x.Current. It searches the index of the job that made the commit and, if the name differs, the
+// index of p. sequence names the new run's sequence. Read must have found the index.
 func (x *JobIndex) Since(ctx context.Context, p plan.Plan, commit *runstate.Begun, sequence string) (all []IndexedRun, err error) {
 	for _, job := range slices.Compact([]string{commit.Job, p.Name}) {
 		notes, last := index{x.root, job}, x.Last
@@ -177,6 +190,7 @@ func (x *JobIndex) Since(ctx context.Context, p plan.Plan, commit *runstate.Begu
 				return nil, err
 			}
 		}
+
 		runs, current, err := notes.Since(ctx, last, commit)
 		if err != nil {
 			return nil, err
@@ -188,8 +202,8 @@ func (x *JobIndex) Since(ctx context.Context, p plan.Plan, commit *runstate.Begu
 	return all, nil
 }
 
-// Announce adds a run that is about to begin, so that the job's next run finds it whatever its state.
-// It sets h.Index.
+// Announce adds a run that is about to begin to the index, so that the job's next run finds it even
+// without its journal. It sets h.Index to the number of the last note. A failure is only logged.
 func (x *JobIndex) Announce(ctx context.Context, p plan.Plan, b *runstate.Begun, h *plan.History) {
 	x.Read(ctx, p)
 	h.Index = x.Last.Number
@@ -198,18 +212,23 @@ func (x *JobIndex) Announce(ctx context.Context, p plan.Plan, b *runstate.Begun,
 	if !ok || upToDate {
 		return
 	}
+
 	var err error
 	if x.root == nil {
 		x.root, err = x.Sinks.Open(ctx, at, true)
 	}
+
+	// If another run takes the number first, a keyed run tries again after that run's note. An
+	// incremental run must not, because it has not accounted for the note that won.
 	notes := index{x.root, p.Name}
 	for err == nil {
 		err = notes.Add(ctx, x.Last.with(b))
 		if !errors.Is(err, fs.ErrExist) || b.Position != nil {
-			break // an incremental run has not accounted for the note that won
+			break
 		}
 		x.Last, err = notes.Last(ctx, x.Last.Number+1)
 	}
+
 	h.Index = x.Last.Number + 1
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		x.Log.Warn("cannot write the job's index, so a run with another state may overlook this one; allow writing to "+stage.Hidden+" there",
@@ -227,10 +246,11 @@ func (note IndexNote) with(b *runstate.Begun) IndexNote {
 	} else {
 		note.Runs = append(slices.Clip(note.Runs), IndexedRun{Run: b.Run, Key: b.Key, Again: b.Again, Slot: b.Slot})
 	}
+
 	note.Runs = note.Runs[max(len(note.Runs)-maxIndexed, 0):]
 	note.Positions = note.Positions[max(len(note.Positions)-maxIndexed, 0):]
 	return note
 }
 
-// Close closes the index's directory. Its notes are durable.
+// Close closes the index's directory. It ignores errors, because the notes are already durable.
 func (x *JobIndex) Close() { _ = sinks.CloseAll([]*features.Sink{x.root}) }

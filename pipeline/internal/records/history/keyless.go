@@ -16,17 +16,20 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// OfKeyless returns what has become of an ended export without a key. Its manifests stand in for a commit
-// record, and unrecorded has the addresses at which WithoutManifest has found none.
+// OfKeyless returns the losses of an ended export without a key. The manifests of such an export
+// stand in for a commit record. unrecorded has the addresses at which WithoutManifest found no
+// manifest.
 func (l *Ledger) OfKeyless(ctx context.Context, s *runstate.State, unrecorded []string) (losses Losses, _ error) {
 	for _, absent := range l.Absent {
 		losses = append(losses, l.lossAt(absent, Unrecorded))
 	}
+
 	for i, sink := range l.Plans {
 		state, err := l.keylessState(ctx, i, s)
 		if err != nil {
 			return nil, outcome.DestinationFailure(sink.To, err)
 		}
+
 		hasFiles := state == Present && sink.Records == nil && s.Rows() > 0
 		if slices.Contains(unrecorded, sink.To) {
 			state = Unrecorded
@@ -41,32 +44,39 @@ func (l *Ledger) OfKeyless(ctx context.Context, s *runstate.State, unrecorded []
 	return losses, nil
 }
 
-// keylessState looks at a run's rows or files at a sink.
+// keylessState returns what sink i still has of a run's rows or files, regardless of the run's
+// manifest.
 func (l *Ledger) keylessState(ctx context.Context, i int, s *runstate.State) (State, error) {
 	sink, open := l.Plans[i], l.Open[i]
 	if displaced, err := l.displaced(ctx, sink, s); displaced || err != nil {
 		return Displaced, err
 	}
+
 	if sink.Records != nil {
 		state, err := tableState(ctx, open, LastRows(s))
 		noteErr := l.keepEvidence(ctx, open, LastRows(s), state == Dropped)
 		return state, cmp.Or(err, noteErr)
 	}
-	if open.Remover == nil || l.lossAt(sink, Present).Kind == Receiver { // which always takes the files
+
+	// Look for each file, if the sink can do that. A receiver always takes the files, so their
+	// absence means nothing there.
+	if open.Remover == nil || l.lossAt(sink, Present).Kind == Receiver {
 		return Present, nil
 	}
 	for h := range s.Kept() {
 		if s.Begun.Sinks[h.Sink].To != sink.To {
 			continue
 		}
-		if _, err := open.Remover.File(ctx, h.Final()); errors.Is(err, fs.ErrNotExist) { // no other error proves it
+		// No other error proves that the file is gone.
+		if _, err := open.Remover.File(ctx, h.Final()); errors.Is(err, fs.ErrNotExist) {
 			return Consumed, nil
 		}
 	}
 	return Present, nil
 }
 
-// Replaces reports whether each export to a sink replaces its file, its table or a part of that.
+// Replaces reports whether each export to a sink replaces its file, its table or a part of its
+// table.
 func Replaces(s plan.Sink) bool {
 	return s.Replace == plan.ReplaceOurs || s.Scoped() || ReplacesTable(s)
 }
@@ -76,10 +86,12 @@ func (l *Ledger) displaced(ctx context.Context, sink plan.Sink, s *runstate.Stat
 	if !Replaces(sink) || s.Totals().Files == 0 {
 		return false, nil
 	}
+
 	err := l.Sinks.Visit(ctx, manifestPlace(sink), func(notes *features.Sink) error {
 		if notes.ManifestLister == nil {
 			return nil
 		}
+
 		names, err := notes.ManifestLister.Manifests(ctx)
 		for _, name := range names {
 			run, invalid := runstate.ParseManifestName(name)
@@ -102,6 +114,7 @@ func writesTo(m *publish.Manifest, sink plan.Sink) bool {
 	if m.Rejects || len(m.Artifacts) == 0 {
 		return len(m.Tables) > 0
 	}
+
 	theirs, _ := scope.Parse(m.ReplaceWhere) // an empty scope is the whole table
 	if sink.Tables != "" {
 		return true // the sink is the root of many tables
@@ -109,28 +122,34 @@ func writesTo(m *publish.Manifest, sink plan.Sink) bool {
 	return m.SingleFile() == sink.Place().File && theirs.Overlaps(sink.ReplaceWhere())
 }
 
-// KeylessManifests returns the manifests of the exports to a sink that have neither a key nor a position.
-// It includes those that a job's recent journals stand in for.
+// KeylessManifests returns the manifests of the exports to a sink that have neither a key nor a
+// position, and that were not overwritten. It also derives manifests from the job's recent journals,
+// in case the stored ones are gone, so a run may appear twice.
 func (l *Ledger) KeylessManifests(ctx context.Context, sink int, job string) ([]*publish.Manifest, error) {
 	all, err := l.Manifests(ctx, l.Plans[sink])
 	if err != nil {
 		return nil, err
 	}
+
 	runs, err := l.Store.WorkingSet(job)
 	for _, r := range runs {
 		if !r.Committed() || r.Open() || r.View.State.Undone() || !Wrote(r.Begun(), l.Open[sink]) {
 			continue
 		}
-		if clockskew.InFuture(r.Run.Began(), l.Retry.Now()) { // it would stay the latest once it is replaced
+		// A run that is dated in the future would remain the latest even after it is replaced.
+		if clockskew.InFuture(r.Run.Began(), l.Retry.Now()) {
 			continue
 		}
+
 		m, err := publish.ExpectedManifest(r.View.State, SinkIndex(r.Begun(), l.Open[sink]))
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, m)
 	}
-	replaced := map[runstate.Token]bool{} // a table keeps their manifests
+
+	// A table keeps the manifests of overwritten runs, so those runs must be filtered out.
+	replaced := map[runstate.Token]bool{}
 	for _, m := range all {
 		for _, run := range m.Supersedes {
 			replaced[run] = true
@@ -149,13 +168,17 @@ func (l *Ledger) LastKeyless(ctx context.Context, isOwn func(*runstate.Begun) bo
 	if i < 0 || l.Open[i].ManifestLister == nil {
 		return nil, nil
 	}
+
 	names, err := manifestNames(ctx, l.Open[i])
 	if outcome.IgnoreAbsent(err) != nil {
 		return nil, outcome.DestinationFailure(l.Plans[i].To, err)
 	}
+
+	// If such a run has a commit record, it is under a reserved key that contains the run's ID.
 	for _, name := range slices.Backward(names[max(0, len(names)-recent):]) {
 		mark, err := l.Lookup(ctx, publish.ReservedKey+string(runOfManifest(name)), 0)
-		if err != nil && outcome.KeyFailure(err) == nil { // that one had other sinks
+		// An error about the key itself only means that the run had other sinks.
+		if err != nil && outcome.KeyFailure(err) == nil {
 			return nil, outcome.DestinationFailure(l.Plans[i].To, err)
 		}
 		if mark != nil && isOwn(mark.State().Begun) {

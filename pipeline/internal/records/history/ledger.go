@@ -24,9 +24,9 @@ type Ledger struct {
 	// ReadOnly forbids the notes with which the ledger preserves the evidence of a loss.
 	ReadOnly bool
 
-	Plans  []plan.Sink      // the row sinks that exist
-	Open   []*features.Sink // one for each of Plans
-	Absent []plan.Sink
+	Plans  []plan.Sink      // the destinations for rows, as opposed to rejects, that exist
+	Open   []*features.Sink // the open sink for each of Plans; a parameter "sink int" indexes both
+	Absent []plan.Sink      // the destinations for rows that do not exist
 
 	former []*features.Sink // destinations that the job no longer has
 }
@@ -68,30 +68,34 @@ func (l *Ledger) AddFormer(ctx context.Context, s plan.Sink) error {
 // Reachable returns the row sinks and the former ones.
 func (l *Ledger) Reachable() []stage.Sink { return features.Sinks(slices.Concat(l.Open, l.former)) }
 
-// Release is Close without the error, which loses nothing: no data is staged through a ledger.
+// Release closes the sinks and ignores errors. That is safe, because no data is staged through a
+// ledger.
 func (l *Ledger) Release() { _ = l.Close() }
 
 // Close closes the sinks.
 func (l *Ledger) Close() error { return sinks.CloseAll(slices.Concat(l.Open, l.former)) }
 
-// Key returns the sequence of commits with a name.
+// Key returns the sequence of commits that has the given name at the ledger's sinks.
 func (l *Ledger) Key(name string, again int) publish.Key {
 	return publish.Key{Name: name, Again: again, Sinks: features.Sinks(l.Open)}
 }
 
-// Lookup returns the latest commit record of a key, or nil.
+// Lookup returns the latest commit record of a key, or nil. It returns a *publish.KeyTakenError if
+// the key was committed to another set of sinks.
 func (l *Ledger) Lookup(ctx context.Context, name string, again int) (*publish.Mark, error) {
 	if len(l.Open) == 0 {
 		return nil, nil
 	}
+
 	mark, err := l.Key(name, again).Lookup(ctx)
-	if mark != nil && len(l.Absent) > 0 { // it was committed without the absent sinks
+	if mark != nil && len(l.Absent) > 0 { // the key was committed without the absent sinks
 		return nil, &publish.KeyTakenError{Key: name, Again: again, Run: mark.Run}
 	}
 	return mark, err
 }
 
-// Manifests reads all manifests of a destination, which need not be one of the ledger's.
+// Manifests reads all manifests of a destination, which need not be one of the ledger's. An absent
+// destination has none. A damaged manifest is an error.
 func (l *Ledger) Manifests(ctx context.Context, s plan.Sink) (manifests []*publish.Manifest, err error) {
 	at := manifestPlace(s)
 	notes, err := l.Sinks.Open(ctx, at, false)
@@ -102,6 +106,7 @@ func (l *Ledger) Manifests(ctx context.Context, s plan.Sink) (manifests []*publi
 		return nil, outcome.DestinationFailure(at.To, err)
 	}
 	defer func() { err = errors.Join(err, notes.Close()) }()
+
 	if notes.ManifestLister == nil {
 		return nil, nil
 	}
@@ -115,7 +120,7 @@ func (l *Ledger) Manifests(ctx context.Context, s plan.Sink) (manifests []*publi
 	return manifests, err
 }
 
-// lossAt classifies a destination.
+// lossAt returns a Loss with the given state, and with the Kind that the destination has.
 func (scanner *Scanner) lossAt(s plan.Sink, state State) Loss {
 	loss := Loss{Sink: s, Kind: Directory, State: state}
 	if backend, err := scanner.Catalog.Backend(s.To); err == nil && backend.Delivers {
@@ -126,8 +131,9 @@ func (scanner *Scanner) lossAt(s plan.Sink, state State) Loss {
 	return loss
 }
 
-// Unrecorded returns the loss that decides about a commit of p that only the state knows. A receiver
-// comes first, because the rows cannot be exported again to the other destinations alone.
+// Unrecorded returns the loss that decides what to do about a commit of p that only a journal knows.
+// A receiver takes precedence, because it keeps the files that it has collected, and the rows cannot
+// be exported again to the other destinations alone.
 func (scanner *Scanner) Unrecorded(p plan.Plan) Loss {
 	for _, s := range p.RowSinks() {
 		if loss := scanner.lossAt(s, Unrecorded); loss.Kind == Receiver {
@@ -137,8 +143,9 @@ func (scanner *Scanner) Unrecorded(p plan.Plan) Loss {
 	return scanner.lossAt(p.Sinks[0], Unrecorded)
 }
 
-// RecordsRestored is Unrecorded for records that have gone back to an earlier commit. A directory with
-// metadata_to then keeps the later files, as a receiver does.
+// RecordsRestored returns the loss that decides what to do when the commit records have gone back to
+// an earlier commit. A directory that stores its records elsewhere (metadata_to) still has the later
+// files then, so it counts as a receiver.
 func (scanner *Scanner) RecordsRestored(p plan.Plan) Loss {
 	for _, s := range p.RowSinks() {
 		if splitsink.Base(s.Reach).To != "" {
@@ -148,10 +155,10 @@ func (scanner *Scanner) RecordsRestored(p plan.Plan) Loss {
 	return scanner.Unrecorded(p)
 }
 
-// Wrote reports whether a sink is one of a run's.
+// Wrote reports whether a sink has the identity of one of a run's destinations.
 func Wrote(b *runstate.Begun, sink stage.Sink) bool { return SinkIndex(b, sink) >= 0 }
 
-// SinkIndex returns the position of a sink among a run's, or -1.
+// SinkIndex returns the index of a sink in b.Sinks, or -1.
 func SinkIndex(b *runstate.Begun, sink stage.Sink) int {
 	return slices.IndexFunc(b.Sinks, func(id runstate.SinkID) bool { return id.Identity == sink.Identity() })
 }

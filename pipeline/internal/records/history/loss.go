@@ -11,12 +11,14 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// tableState reports whether an open table has lost a run's rows although it has the run's records.
-// Without a run, there is nothing to lose.
+// tableState returns Dropped or RolledBack if an open table has lost a run's rows although it has
+// the run's records, and otherwise Present. If run is "", there is nothing to lose.
 func tableState(ctx context.Context, table *features.Sink, run runstate.Token) (State, error) {
 	if run == "" {
 		return Present, nil
 	}
+
+	// A table counts as dropped while it is missing, and also after it was created again.
 	if table.Droppable != nil {
 		if table.Droppable.Dropped() {
 			return Dropped, nil
@@ -28,6 +30,7 @@ func tableState(ctx context.Context, table *features.Sink, run runstate.Token) (
 			return Dropped, err
 		}
 	}
+
 	if table.Revertible != nil {
 		if undone, err := table.Revertible.RolledBack(ctx, run); undone || err != nil {
 			return RolledBack, err
@@ -36,13 +39,14 @@ func tableState(ctx context.Context, table *features.Sink, run runstate.Token) (
 	return Present, nil
 }
 
+// hasNote reports whether a note, a small named record at a destination, exists.
 func hasNote(ctx context.Context, at stage.Notes, name string) (bool, error) {
 	_, err := at.Note(ctx, name)
 	return err == nil, outcome.IgnoreAbsent(err)
 }
 
-// missingNote records that a table was seen to be missing. That alone is no loss, since it may have
-// been renamed for a moment.
+// missingNote names the note that records that a table was seen to be missing after a run. That
+// alone is not a loss, since the table may have been renamed for a moment.
 func missingNote(run runstate.Token) string { return stage.Hidden + "/missing-" + string(run) }
 
 // emptySinceMissing reports whether a table was missing after a run, and has come back empty.
@@ -50,6 +54,7 @@ func emptySinceMissing(ctx context.Context, table *features.Sink, run runstate.T
 	if seen, err := hasNote(ctx, table, missingNote(run)); !seen || err != nil || table.Populated == nil {
 		return false, err
 	}
+
 	populated, err := table.Populated.HasRows(ctx)
 	if errors.Is(err, stage.ErrUnverifiable) {
 		return false, nil
@@ -57,8 +62,9 @@ func emptySinceMissing(ctx context.Context, table *features.Sink, run runstate.T
 	return !populated && err == nil, err
 }
 
-// keepEvidence makes sure that a dropped table's loss of a run is still noticed after an operator has
-// created the table again, and after it has received other rows.
+// keepEvidence writes notes so that a dropped table's loss of a run is still noticed after an
+// operator has created the table again, and after the table has received other rows. lost says
+// whether the caller has found the run's rows missing; if not, keepEvidence does nothing.
 func (l *Ledger) keepEvidence(ctx context.Context, table *features.Sink, run runstate.Token, lost bool) error {
 	if !lost || l.ReadOnly || run == "" || table.Droppable == nil {
 		return nil
@@ -66,6 +72,8 @@ func (l *Ledger) keepEvidence(ctx context.Context, table *features.Sink, run run
 	if table.Droppable.Dropped() {
 		return sinks.PutNote(ctx, table, missingNote(run), struct{}{})
 	}
+
+	// The table exists. If it has come back empty, the rows of all its exports are gone.
 	if noted, err := hasNote(ctx, table, stage.DroppedNote(run)); noted || err != nil {
 		return err
 	}
@@ -73,14 +81,16 @@ func (l *Ledger) keepEvidence(ctx context.Context, table *features.Sink, run run
 	return err
 }
 
-// RecordDrop notes that the rows of every export to a missing table are gone, before a run creates it
-// again. It returns the number of those that had any.
+// RecordDrop notes that the rows of every export to a missing table are gone, before a run creates
+// the table again. It returns how many of those exports had rows.
 func (l *Ledger) RecordDrop(ctx context.Context, sink int) (exports int, _ error) {
 	if !l.Open[sink].IsDropped() {
 		return 0, nil
 	}
+
 	return noteDropped(ctx, l.Open[sink], func() (bool, error) {
-		now, err := l.Sinks.Open(ctx, l.Plans[sink].Place(), false) // a concurrent run may have created it
+		// Check again, because a concurrent run may have created the table.
+		now, err := l.Sinks.Open(ctx, l.Plans[sink].Place(), false)
 		if err != nil {
 			return false, err
 		}
@@ -89,11 +99,14 @@ func (l *Ledger) RecordDrop(ctx context.Context, sink int) (exports int, _ error
 	})
 }
 
-// noteDropped lists a table's exports and then, if gone holds, notes them all as dropped.
+// noteDropped notes all of a table's exports as dropped, provided that gone confirms the loss. It
+// returns how many of the exports had rows.
 func noteDropped(ctx context.Context, table *features.Sink, gone func() (bool, error)) (exports int, _ error) {
 	if table.ManifestLister == nil {
 		return 0, nil
 	}
+
+	// List before calling gone, so that an export that arrives after the check is not noted.
 	names, err := table.ManifestLister.Manifests(ctx)
 	if err != nil || len(names) == 0 {
 		return 0, err
@@ -101,12 +114,14 @@ func noteDropped(ctx context.Context, table *features.Sink, gone func() (bool, e
 	if ok, err := gone(); !ok || err != nil {
 		return 0, err
 	}
+
 	for _, name := range names {
 		if run, invalid := runstate.ParseManifestName(name); invalid == nil {
 			if err := sinks.PutNote(ctx, table, stage.DroppedNote(run), struct{}{}); err != nil {
 				return exports, err
 			}
-			if m, _ := readManifest(ctx, table, name); m == nil || m.Rows > 0 { // only a warning depends on it
+			// Only a warning depends on the count, so an unreadable manifest counts as having rows.
+			if m, _ := readManifest(ctx, table, name); m == nil || m.Rows > 0 {
 				exports++
 			}
 		}
@@ -114,8 +129,9 @@ func noteDropped(ctx context.Context, table *features.Sink, gone func() (bool, e
 	return exports, nil
 }
 
-// OverwrittenRows returns the rows that the exports which a run overwrites had added to a table
-// without a scope. Only a warning depends on it, so it skips those that it cannot read.
+// OverwrittenRows counts the rows that a table received from the exports which a run overwrites. It
+// leaves out exports that had a replace_where scope, and exports whose rows are lost. Only a warning
+// depends on the result, so it also skips the manifests that it cannot read.
 func OverwrittenRows(ctx context.Context, table *features.Sink, b *runstate.Begun) (total int64) {
 	rows, earlier := map[runstate.Token]int64{}, map[runstate.Token]bool{}
 	for _, old := range b.Supersedes {
@@ -130,6 +146,8 @@ func OverwrittenRows(ctx context.Context, table *features.Sink, b *runstate.Begu
 			rows[old.Run] = m.Rows
 		}
 	}
+
+	// Leave out the runs that an earlier overwrite has already replaced.
 	for run, n := range rows {
 		if !earlier[run] {
 			total += n

@@ -15,7 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// memberWidth is how many members are opened at once.
+// memberWidth is how many members are opened at once. In a run of many tables, each destination of
+// the job is a root, and the destinations of the single tables below it are its members.
 const memberWidth = 8
 
 // foundMember is a member before it is opened.
@@ -24,7 +25,8 @@ type foundMember struct {
 	sink plan.Sink
 }
 
-// addMembers opens the sites of a set's tables.
+// addMembers opens the sites of a set's tables, and adds them to the set and the survey. If the
+// members cannot be determined, the root's manifest is recorded as damaged.
 func (v *Survey) addMembers(ctx context.Context, set *Set) {
 	find := v.listedMembers
 	if set.begun != nil {
@@ -34,12 +36,15 @@ func (v *Survey) addMembers(ctx context.Context, set *Set) {
 	if err != nil {
 		set.Root.Damaged[runstate.ManifestName(set.Run)] = err
 	}
+
+	// Open the members that the survey does not have yet.
 	opened := make([]*Site, len(members))
 	var group errgroup.Group
 	group.SetLimit(memberWidth)
 	for i, m := range members {
 		if v.byAddress[v.addressOf(m.sink)] == nil {
 			group.Go(func() error {
+				// Without the member's settings, its layout must be detected.
 				if m.sink.Format == "" {
 					m.sink = v.withLayout(ctx, m.sink)
 				}
@@ -49,6 +54,7 @@ func (v *Survey) addMembers(ctx context.Context, set *Set) {
 		}
 	}
 	_ = group.Wait() // errors are stored in the sites
+
 	for i, m := range members {
 		if opened[i] != nil {
 			v.include(opened[i])
@@ -64,12 +70,15 @@ func (v *Survey) recordedMembers(set *Set) (members []foundMember, _ error) {
 	b := set.begun
 	recordedRoot := b.Sinks[set.index].To
 	seen := map[string]bool{recordedRoot: true}
+
+	// The tables' sinks follow the run's own. Single files in one directory are one member.
 	for i := len(b.OwnSinks()); i < len(b.Sinks); i++ {
 		dir := directoryOf(b.Sinks[i])
 		if b.RootOf(i) != set.index || seen[dir] {
 			continue
 		}
 		seen[dir] = true
+
 		s, err := sinks.SinkOf(b, b.Sinks[i])
 		if err != nil {
 			return nil, err
@@ -89,21 +98,25 @@ func (v *Survey) recordedMembers(set *Set) (members []foundMember, _ error) {
 	return members, nil
 }
 
-// listedMembers returns the members that the root's manifest lists.
+// listedMembers returns the members that the root's manifest lists, for a run whose journal and
+// commit record are unknown. It also derives the manifest that each member should have.
 func (v *Survey) listedMembers(set *Set) (members []foundMember, err error) {
 	_, rule := v.ruleOf(set.Root)
 	byAddress := map[string]*publish.Manifest{}
 	for _, t := range set.listed.Tables {
 		if t.To == "." {
-			continue
+			continue // the table is a single file in the root itself
 		}
+
 		m := byAddress[t.To]
 		if m == nil {
+			// Start from a copy of the root's manifest, without the other tables and the totals.
 			m = new(*set.listed)
 			m.Table, m.Position = t.Table, t.Position
 			m.Tables = nil
 			m.Artifacts, m.Lost = nil, nil
 			m.Rows, m.Bytes = 0, 0
+
 			s := rule
 			if set.Root.Records != nil {
 				s.To = t.To
@@ -116,14 +129,17 @@ func (v *Survey) listedMembers(set *Set) (members []foundMember, err error) {
 			if err != nil {
 				return nil, err
 			}
+
 			byAddress[t.To] = m
 			members = append(members, foundMember{membership{set: set, index: -1, listed: m}, s})
 		} else {
+			// Single files in one directory share a manifest, which lists all their tables.
 			t.To = "."
 			m.Tables = append(TablesOf(m), t)
 			m.Table = ""
 			m.Position = set.listed.Position
 		}
+
 		m.Artifacts = append(m.Artifacts, t.Artifacts...)
 		m.Lost = append(m.Lost, t.Lost...)
 		m.Rows += t.Rows
@@ -146,11 +162,13 @@ func singleFile(t publish.ManifestTable) string {
 // The records at a destination can be edited, so a member is reached only through its root: below
 // its directory or on its server, and with its connection options.
 
-// memberDirectory returns a table's sink in a directory that is given relative to the root.
+// memberDirectory returns a table's sink with its address set to dir, which is relative to the root
+// s. file names the table's single file, or is "". A path that leaves the root is an error.
 func (s *Site) memberDirectory(member plan.Sink, dir, file string) (plan.Sink, error) {
 	if !fs.ValidPath(dir) || strings.Contains(file, "/") {
 		return member, fmt.Errorf("it names a table outside the destination, in %s", dir)
 	}
+
 	member.To = below(s.At.To, dir)
 	member.Under = s.At.To
 	member.Template = ""
@@ -159,6 +177,7 @@ func (s *Site) memberDirectory(member plan.Sink, dir, file string) (plan.Sink, e
 	if member.File {
 		member.To = below(member.To, file)
 	}
+
 	member.ManifestTo = nil
 	if s.ManifestTo != nil {
 		member.ManifestTo = new(*s.ManifestTo)
@@ -167,16 +186,20 @@ func (s *Site) memberDirectory(member plan.Sink, dir, file string) (plan.Sink, e
 	return member, nil
 }
 
-// memberTable returns a table's sink in the root's database. recordedRoot is the address that the root had, if known.
+// memberTable returns a table's sink on the server of the root s, with the root's connection
+// settings. recordedRoot is the address that the root had during the run, or "" if that is unknown.
+// A table that was recorded on another server than its root is an error.
 func (s *Site) memberTable(member plan.Sink, recordedRoot string) (plan.Sink, error) {
 	serverOf := func(address string) string {
 		address, _, _ = strings.Cut(address, "?") // a catalog's URL may have no path
 		return location.Server(address)
 	}
+
 	server := serverOf(member.To)
 	if server != serverOf(cmp.Or(recordedRoot, member.To)) || server == "" {
 		return member, fmt.Errorf("it names a table outside the destination, %s", member.To)
 	}
+
 	member.To = serverOf(s.To) + strings.TrimPrefix(member.To, server)
 	member.Under = s.To
 	member.Tables = ""
@@ -186,6 +209,8 @@ func (s *Site) memberTable(member plan.Sink, recordedRoot string) (plan.Sink, er
 	return member, nil
 }
 
+// below appends a relative name to a directory's address. Unlike path.Join, it keeps the "//" of a
+// URL.
 func below(dir, name string) string {
 	if name == "." {
 		return dir

@@ -85,7 +85,8 @@ func TakeOver(ctx context.Context, table *features.Sink, number int, owner Mirro
 	return err
 }
 
-// HasOnlyMirrors is Plan.OnlyMirrors for a whole job, which may have many tables.
+// HasOnlyMirrors reports whether every destination of a job's rows is a mirror. Unlike
+// Plan.OnlyMirrors, it also handles a job of many tables.
 func HasOnlyMirrors(p plan.Plan) bool {
 	if !p.ManyTables() {
 		return p.OnlyMirrors()

@@ -19,6 +19,7 @@ func OwnRuns(p plan.Plan, runs []runstore.Entry) []runstore.Entry {
 		if b == nil || b.Origin == "" || b.Origin == p.Origin {
 			return false
 		}
+
 		for _, s := range p.ForKey(b.Key).Of(b.Export()).RowSinks() {
 			for _, id := range b.Sinks {
 				recorded := numbers.ReplaceAllString(access.WithoutUser(id.To), "0")

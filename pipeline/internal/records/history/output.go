@@ -17,7 +17,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// These look for a run at the addresses that it has recorded, which may not be the job's any more.
+// The functions in this file look for a run at the addresses that the run has recorded, which may no
+// longer be the job's.
 
 // Outcome returns the worst outcome in a run's manifests, or "" if one is missing. A replaced rejects
 // directory is ignored, since any manifest implies that all files were published.
@@ -32,6 +33,7 @@ func (scanner *Scanner) Outcome(ctx context.Context, b *runstate.Begun) (runstat
 		case err != nil:
 			return "", outcome.IgnoreAbsent(fmt.Errorf("read the manifest of run %s in %s: %w", b.Run, id.To, err))
 		}
+
 		m, err := publish.ReadManifest(data)
 		if err != nil {
 			return "", fmt.Errorf("the manifest of run %s in %s: %w", b.Run, id.To, err)
@@ -43,12 +45,15 @@ func (scanner *Scanner) Outcome(ctx context.Context, b *runstate.Begun) (runstat
 	return worst, nil
 }
 
-// Ending is Outcome unless a manifest is missing. It then reports whether clinkctl has deleted the
-// output, or else returns the outcome in the run's done notes.
+// Ending returns how a run has ended, according to its manifests. If a manifest is missing,
+// forgotten reports whether clinkctl has deleted or is deleting the output. Failing that, the
+// outcome comes from the run's done notes, which remain when a consumer takes the manifests. ended
+// is "" if nothing shows the outcome.
 func (scanner *Scanner) Ending(ctx context.Context, b *runstate.Begun) (ended runstate.Outcome, forgotten bool, err error) {
 	if ended, err = scanner.Outcome(ctx, b); ended != "" || err != nil {
 		return ended, false, err
 	}
+
 	for _, id := range b.OwnSinks() {
 		for _, name := range []string{stage.ForgetNote(b.Run), stage.ForgottenNote(b.Run)} {
 			if _, err := scanner.noteAt(ctx, b, id, name, false); !errors.Is(err, fs.ErrNotExist) {
@@ -56,6 +61,7 @@ func (scanner *Scanner) Ending(ctx context.Context, b *runstate.Begun) (ended ru
 			}
 		}
 	}
+
 	ended, err = scanner.doneOutcome(ctx, b)
 	return ended, false, err
 }
@@ -68,12 +74,14 @@ func (scanner *Scanner) Forgotten(ctx context.Context, b *runstate.Begun) bool {
 	return forgotten
 }
 
-// doneOutcome returns the outcome in a run's done notes, provided that every row sink shows its end.
+// doneOutcome returns the outcome in a run's done notes, which the run writes after all its
+// manifests. It returns "" unless every row sink shows that the run has ended.
 func (scanner *Scanner) doneOutcome(ctx context.Context, b *runstate.Begun) (found runstate.Outcome, _ error) {
 	for _, id := range b.OwnSinks() {
 		if id.Rejects {
 			continue
 		}
+
 		s, err := sinks.SinkOf(b, id)
 		if err != nil {
 			return "", err
@@ -82,6 +90,7 @@ func (scanner *Scanner) doneOutcome(ctx context.Context, b *runstate.Begun) (fou
 		if err != nil {
 			return "", outcome.IgnoreAbsent(err)
 		}
+
 		trace, traceErr := publish.EndAt(ctx, sink, b.Run)
 		recorded, doneErr := publish.DoneOutcome(ctx, sink, b.Run)
 		if err := errors.Join(traceErr, doneErr, sink.Close()); err != nil || trace == publish.NoTrace {
@@ -92,8 +101,10 @@ func (scanner *Scanner) doneOutcome(ctx context.Context, b *runstate.Begun) (fou
 	return found, nil
 }
 
-// WithoutManifest returns the addresses of the row sinks that no longer have a keyless run's manifest.
-// With renew, it also checks a destination that has lost its hidden directory, by creating one.
+// WithoutManifest returns the addresses of the row sinks that no longer have a keyless run's
+// manifest. With renew, it also checks a destination that has lost its hidden directory, by creating
+// one. If no sink has the manifest and one of them has another ID now, it returns the addresses
+// together with an error that wraps stage.ErrElsewhere.
 func (scanner *Scanner) WithoutManifest(ctx context.Context, b *runstate.Begun, renew bool) (missing []string, _ error) {
 	published := false
 	var replaced error
@@ -102,6 +113,7 @@ func (scanner *Scanner) WithoutManifest(ctx context.Context, b *runstate.Begun, 
 		if id.Rejects {
 			continue
 		}
+
 		_, err := scanner.noteAt(ctx, b, id, manifest, false)
 		if errors.Is(err, fs.ErrNotExist) && renew {
 			if _, err := scanner.noteAt(ctx, b, id, stage.ForgetNote(b.Run), false); err == nil {
@@ -113,6 +125,7 @@ func (scanner *Scanner) WithoutManifest(ctx context.Context, b *runstate.Begun, 
 			published = true
 			continue
 		}
+
 		missing = append(missing, id.To)
 		err = fmt.Errorf("read the manifest of run %s in %s: %w", b.Run, id.To, err)
 		if errors.Is(err, stage.ErrElsewhere) {
@@ -121,15 +134,18 @@ func (scanner *Scanner) WithoutManifest(ctx context.Context, b *runstate.Begun, 
 			return nil, err
 		}
 	}
+
 	if !published {
 		return missing, replaced
 	}
 	return missing, nil
 }
 
-// MissingManifests returns the destinations that no longer have a run's manifest: its own or, if those
-// all have it, the directories of its tables. An unreachable destination proves nothing.
+// MissingManifests returns the destinations that no longer have a run's manifest. It checks the
+// run's own destinations and, if those all have the manifest, the directories of its tables. An
+// unreachable destination proves nothing, and is not returned.
 func (l *Ledger) MissingManifests(ctx context.Context, b *runstate.Begun) Losses {
+	// missing returns a loss with the given state for each of the sinks that lacks the manifest.
 	missing := func(ids []runstate.SinkID, state State) Losses {
 		losses := make(Losses, len(ids))
 		var group errgroup.Group
@@ -148,16 +164,20 @@ func (l *Ledger) MissingManifests(ctx context.Context, b *runstate.Begun) Losses
 			})
 		}
 		_ = group.Wait() // always nil
+
+		// The entries that were not set have the zero state, Present.
 		return slices.DeleteFunc(losses, func(loss Loss) bool { return loss.State == Present })
 	}
+
 	if losses := missing(b.OwnSinks(), Consumed); len(losses) > 0 {
 		return losses
 	}
 	return missing(b.Sinks[len(b.OwnSinks()):], Replaced)
 }
 
-// noteAt reads a note from where a run has its manifest for one sink. With renew, a missing ID is
-// created and any is accepted.
+// noteAt reads a note from the place where a run has its manifest for one sink. That place must
+// still have the ID that the run recorded, unless renew is set: then a missing ID is created, and
+// any ID is accepted.
 func (scanner *Scanner) noteAt(ctx context.Context, b *runstate.Begun, id runstate.SinkID, name string, renew bool) (_ []byte, err error) {
 	s, err := sinks.SinkOf(b, id)
 	if err != nil {
@@ -168,23 +188,26 @@ func (scanner *Scanner) noteAt(ctx context.Context, b *runstate.Begun, id runsta
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, sink.Close()) }()
+
 	if err := sinks.CheckIdentity(sink, cmp.Or(id.Manifests, id.Identity)); err != nil && !renew {
 		return nil, err
 	}
 	return sink.Note(ctx, name)
 }
 
-// LostTables returns the tables, named as in Views, of which a partial run has lost rows. Without its
-// manifests, that may be all of them.
+// LostTables returns the tables of which a partial run has lost rows. A run's only table has the
+// name "". If a manifest cannot be read, any table may be affected, so all are returned.
 func (scanner *Scanner) LostTables(ctx context.Context, b *runstate.Begun) map[string]bool {
 	if len(b.Streams) == 0 {
 		return map[string]bool{"": true}
 	}
+
 	lost := map[string]bool{}
 	for _, id := range b.OwnSinks() {
 		if id.Rejects {
 			continue
 		}
+
 		var m *publish.Manifest
 		data, err := scanner.noteAt(ctx, b, id, runstate.ManifestName(b.Run), false)
 		if err == nil {
@@ -196,6 +219,7 @@ func (scanner *Scanner) LostTables(ctx context.Context, b *runstate.Begun) map[s
 			}
 			return lost
 		}
+
 		for _, t := range m.Tables {
 			lost[t.Table] = lost[t.Table] || len(t.Lost) > 0
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// jobPlan returns the scope's job. Without its file, the job is as its latest run describes it, with
-// every variable unset.
+// jobPlan returns the plan of the scope's job. Without a job file, the plan comes from the job's
+// latest run, with every variable unset.
 func (v *Survey) jobPlan() *plan.Plan {
 	var p plan.Plan
 	if v.Plan != nil {
@@ -24,6 +24,8 @@ func (v *Survey) jobPlan() *plan.Plan {
 	return &p
 }
 
+// latestPlan returns the plan of the newest run that has recorded its job's identity, without the
+// values of the variables. It returns the zero plan if there is no such run.
 func latestPlan(runs []runstore.Entry) plan.Plan {
 	for _, r := range slices.Backward(runs) {
 		if r.Begun() == nil {
@@ -42,7 +44,7 @@ func latestPlan(runs []runstore.Entry) plan.Plan {
 	return plan.Plan{}
 }
 
-// claims reports whether the job file lists a job name or an export in owns.
+// claims reports whether the job file's owns setting lists a job name or an export.
 func (v *Survey) claims(job string, export runstate.Token) bool {
 	return v.Plan != nil && (slices.Contains(v.Plan.Owns, job) || slices.Contains(v.Plan.Owns, string(export)))
 }
@@ -55,6 +57,8 @@ func (v *Survey) SinksOf(b *runstate.Begun) (reached []plan.Sink) {
 		if v.deleting && s.Records != nil {
 			continue
 		}
+
+		// A directory is recognized by its ID, and may have moved since the run.
 		if site := v.siteOf(b, i); site != nil && s.Records == nil {
 			s.To = site.At.To
 			if s.File {
@@ -68,12 +72,15 @@ func (v *Survey) SinksOf(b *runstate.Begun) (reached []plan.Sink) {
 	return reached
 }
 
-// reaches reports whether the job would have written a run to an address.
+// reaches reports whether the job would have written a run to an address. Without a job file, every
+// address counts.
 func (v *Survey) reaches(to string, b *runstate.Begun) bool {
 	if v.Plan == nil {
 		return true
 	}
+
 	job := plan.Plan{Origin: v.Plan.Origin, Sinks: v.templates}
+	// A run that the job claims may have had another source.
 	if v.claims(b.Job, b.Export()) {
 		job.Origin = b.Origin
 	}
@@ -81,8 +88,9 @@ func (v *Survey) reaches(to string, b *runstate.Begun) bool {
 	return ok
 }
 
-// learnOwner tells Owner the job's earlier sources, and the other jobs with its name. Those show in
-// commit records and journals even after their exports were deleted.
+// learnOwner sets up v.Owner, which decides whether an export is the job's. It collects the job's
+// earlier sources and its rivals, the other jobs with the same name. Both show in commit records and
+// journals even after their exports were deleted.
 func (v *Survey) learnOwner() {
 	v.Owner = ownership.Job{Plan: v.job, Origins: map[string]bool{}}
 	var seen []ownership.Export
@@ -92,9 +100,13 @@ func (v *Survey) learnOwner() {
 			seen = append(seen, possibleRival(b))
 		}
 	}
-	if v.Plan == nil { // a name alone stands for every job that has it
+
+	// Without a job file, the name stands for every job that has it, so there are no rivals.
+	if v.Plan == nil {
 		return
 	}
+
+	// Add the runs that the destinations know.
 	for run, mark := range v.Marks {
 		if _, journaled := v.Journaled[run]; !journaled {
 			seen = append(seen, possibleRival(mark.Begun))
@@ -110,17 +122,20 @@ func (v *Survey) learnOwner() {
 	v.Owner.FindRivals(seen)
 }
 
-// possibleRival describes a run for FindRivals, in little memory. Beside an identity, that needs of the
-// plan only a database source, to recognize a rotated user.
+// possibleRival describes a run for FindRivals, in little memory. If the run has recorded its job's
+// identity, the plan is dropped except for a database source, which FindRivals needs to recognize a
+// rotated user.
 func possibleRival(b *runstate.Begun) ownership.Export {
 	x := ownership.Recorded(b)
 	if x.Identity == nil || x.Plan == nil {
 		return x
 	}
+
 	if x.Plan.Source.Traits().Files {
 		x.Plan = nil
 		return x
 	}
+
 	source := x.Plan.Source
 	source.Access = ownership.AccessOf(*x.Plan)
 	x.Plan = &plan.Plan{Source: source}
@@ -143,12 +158,14 @@ func Describe(m *publish.Manifest, to string) ownership.Export {
 
 // Selects reports whether the export of a site's manifest is in the scope.
 func (v *Survey) Selects(s *Site, m *publish.Manifest) bool {
+	// A single file shares its directory with the manifests of other files.
 	if d := v.Destination; d != nil && d.File {
 		isDestination := func(a publish.ManifestArtifact) bool { return a.As == d.Place().File }
 		if !slices.ContainsFunc(m.Artifacts, isDestination) {
 			return false
 		}
 	}
+
 	if v.Key != "" && m.Key != v.Key {
 		return false
 	}
@@ -163,6 +180,7 @@ func (v *Survey) IsForeign(run runstate.Token, b *runstate.Begun) bool {
 	if b != nil {
 		return v.isForeign(run, func() ownership.Export { return ownership.Recorded(b) })
 	}
+
 	for _, s := range v.Sites {
 		if m := s.Manifests[run]; m != nil {
 			return v.isForeign(run, func() ownership.Export { return Describe(m, s.To) })
@@ -171,12 +189,15 @@ func (v *Survey) IsForeign(run runstate.Token, b *runstate.Begun) bool {
 	return false
 }
 
-// isForeign classifies a run once, by its commit or else by what describe returns.
+// isForeign reports whether a run is another job's, and caches the answer. It judges by the run's
+// commit, and calls describe only if the survey has none. In a scope without a job, no run is
+// foreign.
 func (v *Survey) isForeign(run runstate.Token, describe func() ownership.Export) bool {
 	foreign, known := v.foreign[run]
 	if known || v.Job == "" {
 		return foreign
 	}
+
 	if state := v.Commits[run]; state != nil {
 		describe = func() ownership.Export { return ownership.Recorded(state.Begun) }
 	}

@@ -15,22 +15,24 @@ import (
 
 // Position is everything that an incremental job has exported up to a commit.
 type Position struct {
-	Start   string // the starting position of its first run
-	Cursor  string // the column, or "" for files
-	High    string
+	Start   string                         // the starting position of the job's first run
+	Cursor  string                         // the column, or "" for files
+	High    string                         // the value that the cursor has reached
 	Files   map[string]runstate.SourceFile // by path
-	Partial []plan.PartialFile             // those of Files that have a remainder
+	Partial []plan.PartialFile             // the entries of Files that are only partly exported
 
-	// Last is the commit whose slots list Files, or nil if the next one must list them all.
+	// Last is the commit whose record, together with the earlier records, lists Files. It is nil if
+	// the next commit must list all files itself.
 	Last  *runstate.State
-	Lists FileLists
-	// These are as in plan.History.
+	Lists FileLists // the records that Files was read from
+
+	// The next four fields are described in plan.History.
 	LastRows runstate.Token
 	Losses   []cursorcheck.Loss
 	Accepted string
 	Log      json.RawMessage
 
-	Tables []plan.TableRecord // of a job of many tables
+	Tables []plan.TableRecord // set for a job of many tables
 }
 
 // Describe returns the position as shown to users.
@@ -38,9 +40,10 @@ func (p Position) Describe() string {
 	return (&runstate.Position{Cursor: p.Cursor, High: p.High, Total: len(p.Files)}).Describe()
 }
 
-// PositionAt reads the position of a commit of key. If its export is a chain that stops there, the
-// files that it did not reach are left out, and those that it did not finish are partial.
-// With publish.ErrMarkMissing, it returns the files of the later commits, if those are known.
+// PositionAt reads the position that a job had after last, a commit of key. If the export commits at
+// every checkpoint and stops at last, the files that it did not reach are left out, and the files
+// that it did not finish are partial. With publish.ErrMarkMissing, PositionAt returns the files of
+// the commits after the missing record, if those are known.
 func (scanner *Scanner) PositionAt(ctx context.Context, key publish.Key, last *runstate.State) (_ Position, err error) {
 	b := last.Begun
 	p := Position{
@@ -57,10 +60,14 @@ func (scanner *Scanner) PositionAt(ctx context.Context, key publish.Key, last *r
 		p.Accepted = h.Accepted
 		p.Log = h.Log
 	}
+
+	// In a job of many tables, each table has its own last run with rows.
 	p.Tables = TablesAfter(last)
 	if p.Cursor == runstate.TableCursors || p.Tables != nil {
 		p.LastRows = ""
 	}
+
+	// A cursor's position is complete in one commit, whereas files are spread over many.
 	if p.Cursor != "" {
 		return p, nil
 	}
@@ -69,6 +76,9 @@ func (scanner *Scanner) PositionAt(ctx context.Context, key publish.Key, last *r
 	if last.Final() {
 		return p, err
 	}
+
+	// The records list files that the export did not finish, so the next commit cannot build on
+	// them.
 	p.Last = nil
 	if failed := p.stopAt(ctx, key, last); failed != nil {
 		return Position{}, failed
@@ -81,8 +91,12 @@ func SortedFiles(files map[string]runstate.SourceFile) []runstate.SourceFile {
 	return slices.SortedFunc(maps.Values(files), func(a, b runstate.SourceFile) int { return strings.Compare(a.Path, b.Path) })
 }
 
-// stopAt accounts for a chain that has no link after last.
+// stopAt corrects the position for an export that commits at every checkpoint, as a chain of runs
+// called links, and that has no link after last. Unread files are removed from the position, and
+// partly read files are added to p.Partial.
 func (p *Position) stopAt(ctx context.Context, key publish.Key, last *runstate.State) error {
+	// Collect the exported ranges by file, from the last link back to the first. add reports whether
+	// an earlier link exists.
 	done := map[string][]runstate.Range{}
 	add := func(link *runstate.State) bool {
 		for _, r := range link.Staged() {
@@ -97,6 +111,7 @@ func (p *Position) stopAt(ctx context.Context, key publish.Key, last *runstate.S
 			return err
 		}
 	}
+
 	for _, r := range last.Open() {
 		if file := last.Begun.Splits[r.Split].Part; len(done[file]) == 0 {
 			delete(p.Files, file)
@@ -107,12 +122,12 @@ func (p *Position) stopAt(ctx context.Context, key publish.Key, last *runstate.S
 	return nil
 }
 
-// IsPartial reports whether a file has a remainder.
+// IsPartial reports whether only a part of a file has been exported.
 func (p Position) IsPartial(file string) bool {
 	return slices.ContainsFunc(p.Partial, func(f plan.PartialFile) bool { return f.Path == file })
 }
 
-// Complete records that files have no remainder.
+// Complete records that nothing remains to be exported of the given files.
 func (p *Position) Complete(files []string) {
 	p.Partial = slices.DeleteFunc(slices.Clone(p.Partial), func(f plan.PartialFile) bool { return slices.Contains(files, f.Path) })
 }
@@ -133,7 +148,8 @@ func Rebase(file, from, to string) string {
 	return file
 }
 
-// Rebased returns the position with every path rebased.
+// Rebased returns the position after the source has moved from one pattern to another. The earlier
+// commit records have the old paths, so the next commit must list all files.
 func (p Position) Rebased(from, to string) Position {
 	files := map[string]runstate.SourceFile{}
 	for _, f := range p.Files {
@@ -142,6 +158,7 @@ func (p Position) Rebased(from, to string) Position {
 	}
 	p.Files = files
 	p.Last = nil
+
 	p.Partial = slices.Clone(p.Partial)
 	for i, f := range p.Partial {
 		p.Partial[i].Path = Rebase(f.Path, from, to)
@@ -149,18 +166,22 @@ func (p Position) Rebased(from, to string) Position {
 	return p
 }
 
-// TablesAfter returns what a commit of many tables hands on: its records, completed with what it read.
+// TablesAfter returns the table records that a commit of many tables hands on to the next run. The
+// commit's plan stored them before any row was read, so they are completed here with what the run
+// read and where it wrote rows.
 func TablesAfter(commit *runstate.State) []plan.TableRecord {
 	h := plan.HistoryOf(commit.Begun)
 	if h == nil {
 		return nil
 	}
+
 	views := Views(commit)
 	for _, record := range h.Tables {
 		view, position := views[record.Table], record.Position
 		if view == nil || position == nil {
 			continue
 		}
+
 		position.Read = view.Rows() + view.Rejected() + view.Filtered()
 		if view.Rows() > 0 {
 			position.LastRows, position.Sinks = commit.Begun.Run, rowIdentities(view.Begun)
@@ -169,11 +190,13 @@ func TablesAfter(commit *runstate.State) []plan.TableRecord {
 	return h.Tables
 }
 
-// Views returns runstate.State.ByStream by the names of the tables. A run of one table has the name "".
+// Views returns, by table name, a view of each of a run's tables as if the run had exported that
+// table alone. A run's only table has the name "".
 func Views(s *runstate.State) map[string]*runstate.State {
 	if len(s.Begun.Streams) == 0 {
 		return map[string]*runstate.State{"": s}
 	}
+
 	views := map[string]*runstate.State{}
 	for i, view := range s.ByStream() {
 		views[s.Begun.Streams[i].Table] = view

@@ -20,7 +20,7 @@ type Presence struct {
 	// Interrupted means that a sink has the commit, but shows no end of the run.
 	Interrupted bool
 
-	traces []publish.Trace // by sink
+	traces []publish.Trace // how far the run has come at each of the ledger's open sinks
 }
 
 // Finished reports whether a sink shows the run's end, which follows its publication at every sink.
@@ -28,8 +28,8 @@ func (p Presence) Finished() bool {
 	return !p.Interrupted && slices.ContainsFunc(p.traces, func(t publish.Trace) bool { return t > publish.Committed })
 }
 
-// Builds reports whether a run adds to the output of the one that it follows, so that a sink must
-// not receive it without that one.
+// Builds reports whether a run adds to the output of its predecessor, as an incremental run or a
+// later checkpoint of an export does. A sink must not receive such a run without the predecessor.
 func Builds(b *runstate.Begun) bool {
 	if h := plan.HistoryOf(b); h == nil || h.Moved || b.Follows == "" {
 		return false
@@ -44,6 +44,7 @@ func LastRows(s *runstate.State) runstate.Token {
 	case s.Rows() > 0:
 		return s.Begun.Run
 	case s.Totals().Rows > 0 || h == nil:
+		// An earlier checkpoint of the export had rows, or the plan does not record which run had.
 		return s.Begun.Follows
 	default:
 		return h.LastRows
@@ -58,9 +59,13 @@ func (l *Ledger) Presence(ctx context.Context, s *runstate.State) (p Presence, e
 			err = fmt.Errorf("look for the output of run %s: %w", b.Export(), err)
 		}
 	}()
+
+	// First find out whether the run has ended anywhere, since that decides what a missing trace
+	// means.
 	journal := l.Store.Entry(b.Job, b.Run)
 	ended := !journal.Open() && !journal.View.State.Undone()
 	p.traces = make([]publish.Trace, len(l.Open))
+
 	for i, sink := range l.Open {
 		if !Wrote(b, sink) {
 			continue
@@ -71,6 +76,8 @@ func (l *Ledger) Presence(ctx context.Context, s *runstate.State) (p Presence, e
 		}
 		ended = ended || p.traces[i] > publish.Committed
 	}
+
+	// Then interpret each sink's trace.
 	for i, sink := range l.Open {
 		if !Wrote(b, sink) {
 			continue
@@ -86,13 +93,14 @@ func (l *Ledger) Presence(ctx context.Context, s *runstate.State) (p Presence, e
 			p.Losses = append(p.Losses, l.lossAt(l.Plans[i], state))
 		}
 	}
+
 	if p.Interrupted || !s.Final() {
 		p.Losses.markRollbacksPartial()
 	}
 	return p, nil
 }
 
-// inPart records that a rollback may have left some of the export's rows.
+// markRollbacksPartial records that each rollback may have left some of the export's rows.
 func (all Losses) markRollbacksPartial() {
 	for i := range all {
 		if all[i].State == RolledBack {
@@ -101,27 +109,36 @@ func (all Losses) markRollbacksPartial() {
 	}
 }
 
-// stateAt interprets a run's trace at a sink. ended says that a journal or any sink shows its end.
+// stateAt interprets a run's trace at a sink. ended says that the journal or any sink shows the
+// run's end. stateAt may refresh *trace, and sets p.Interrupted if the run has not ended at this
+// sink.
 func (p *Presence) stateAt(ctx context.Context, sink *features.Sink, trace *publish.Trace, s *runstate.State, ended bool) (_ State, err error) {
 	b := s.Begun
-	if ended && *trace == publish.NoTrace { // a live run may have come that far only since
+
+	// A live run may have reached the sink and ended since the trace was read, so read it again.
+	if ended && *trace == publish.NoTrace {
 		*trace, err = publish.TraceAt(ctx, sink, b)
 		if err != nil {
 			return Present, err
 		}
 	}
-	// Older releases left only the manifest, which a consumer may take from a directory.
+
+	// Runs of older releases, whose plans have no history, left only the manifest. A consumer may
+	// take that from a directory, so its absence proves nothing there.
 	leavesTrace := plan.HistoryOf(b) != nil || sink.Stager != nil
 	switch {
 	case *trace == publish.Deleted:
-		return Present, nil
+		return Present, nil // the output was deleted on purpose
 	case *trace == publish.NoTrace && ended && leavesTrace:
 		return Restored, nil
 	case *trace == publish.NoTrace && Builds(b):
+		// The run may not have come this far yet, but its predecessor must have.
 		if before, err := publish.EndAt(ctx, sink, b.Follows); before == publish.NoTrace || err != nil {
 			return Restored, err
 		}
 	}
+
+	// An unfinished run also needs the earlier rows that it adds to.
 	if *trace <= publish.Committed {
 		p.Interrupted = p.Interrupted || leavesTrace
 		if state, err := tableState(ctx, sink, predecessorRows(b)); state != Present || err != nil {
@@ -131,7 +148,8 @@ func (p *Presence) stateAt(ctx context.Context, sink *features.Sink, trace *publ
 	return tableState(ctx, sink, LastRows(s))
 }
 
-// Seal adds the done notes that a finished run lacks, as those of older releases do.
+// Seal adds the done notes that a finished run lacks, as runs of older releases do. A done note
+// shows the run's end even after a consumer has taken the manifest. p must come from this ledger.
 func (l *Ledger) Seal(ctx context.Context, p Presence, b *runstate.Begun, result runstate.Outcome) error {
 	for i, sink := range l.Open {
 		if p.traces[i] < publish.Finished && Wrote(b, sink) {
@@ -143,24 +161,28 @@ func (l *Ledger) Seal(ctx context.Context, p Presence, b *runstate.Begun, result
 	return nil
 }
 
-// Latest is Presence for the last commit of a sequence. It also notices if later ones were lost.
+// Latest returns what the sinks show of last, the latest commit record of a key. It also reports a
+// loss if later commit records have disappeared.
 func (l *Ledger) Latest(ctx context.Context, key publish.Key, last *publish.Mark) (Presence, error) {
 	p, err := l.Presence(ctx, last.State())
 	if err != nil {
 		return p, err
 	}
+
 	later, err := l.LostAfter(ctx, key, last)
 	p.Losses = append(p.Losses, later...)
 	return p, err
 }
 
-// LostAfter returns the sink that stores a key's commit records if it has lost some: another sink has
-// seen a commit after last, the latest record, which may be nil.
+// LostAfter detects that a key's home, the sink that stores its commit records, was restored from a
+// backup. It returns a loss for the home if another sink has seen a commit after last. last is the
+// home's latest record, or nil if it has none.
 func (l *Ledger) LostAfter(ctx context.Context, key publish.Key, last *publish.Mark) (Losses, error) {
 	var run runstate.Token
 	if last != nil {
 		run = last.Run
 	}
+
 	isHome := func(sink *features.Sink) bool { return sink.Identity() == key.Home().Identity() }
 	for _, sink := range l.Open {
 		if isHome(sink) {
@@ -173,6 +195,9 @@ func (l *Ledger) LostAfter(ctx context.Context, key publish.Key, last *publish.M
 		if len(later) == 0 {
 			continue
 		}
+
+		// Nothing is lost if another process has committed since last was read, or if the position
+		// has moved to another sequence.
 		tail, err := key.Tail(ctx)
 		committedSince := tail.Mark != nil && tail.Mark.Run != run
 		if err != nil || committedSince {
@@ -185,13 +210,14 @@ func (l *Ledger) LostAfter(ctx context.Context, key publish.Key, last *publish.M
 		if err != nil {
 			return nil, err
 		}
+
 		return Losses{l.lossAt(l.Plans[slices.IndexFunc(l.Open, isHome)], Restored)}, nil
 	}
 	return nil, nil
 }
 
-// TableLosses looks for a run's rows at the sinks of one of many tables. written has the identities of
-// those that the run wrote to.
+// TableLosses looks for a run's rows at the sinks of one of many tables, which it opens and closes.
+// written has the identities of the sinks that the run wrote to.
 func (l *Ledger) TableLosses(ctx context.Context, rows []plan.Sink, written []string, run runstate.Token) (Losses, error) {
 	table, err := l.OpenLedger(ctx, rows, l.ReadOnly)
 	defer table.Release()
@@ -202,8 +228,9 @@ func (l *Ledger) TableLosses(ctx context.Context, rows []plan.Sink, written []st
 	return table.MemberLosses(ctx, written, run, nil)
 }
 
-// MemberLosses is TableLosses for a ledger that has the table's sinks. Unless columns is nil, it also
-// compares mirrors with the columns that their last commit has written.
+// MemberLosses looks for a run's rows at the ledger's sinks, which must be those of one of many
+// tables. A sink counts as Replaced if it is absent or its identity is not in written. Unless
+// columns is nil, mirrors are also compared with the columns that their last commit has written.
 func (l *Ledger) MemberLosses(ctx context.Context, written []string, run runstate.Token, columns *origin.Written) (losses Losses, err error) {
 	for _, s := range l.Absent {
 		losses = append(losses, l.lossAt(s, Replaced))

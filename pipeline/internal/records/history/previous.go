@@ -18,7 +18,7 @@ import (
 
 // These bound the cost of Scanner.Previous.
 const (
-	manifestsSearched = 32 // of one directory
+	manifestsSearched = 32 // manifests in one directory
 	siblingsSearched  = 8  // directories of other keys or dates, and listings to find them
 )
 
@@ -27,10 +27,10 @@ type Relevance int
 
 // The degrees of relevance, from the lowest.
 const (
-	Unrelated  Relevance = iota // another job's, in the same directory or partitioned table
-	Unnamed                     // both names were generated, so it may be the job's with another file
+	Unrelated  Relevance = iota // another job's export, in the same directory or partitioned table
+	Unnamed                     // both job names were generated, so it may be the same job with another file
 	SameSource                  // a related export under another name
-	Own                         // with the job's name, as in its state, or claimed
+	Own                         // an export with the job's name, as in its state, or one that the job claims
 )
 
 // Previous is an earlier export with files.
@@ -40,7 +40,8 @@ type Previous struct {
 	Relevance Relevance
 }
 
-// PreviousOf relates the manifest of the files in a directory to the job of p.
+// PreviousOf describes the export whose manifest is m and whose files are at a place, and rates its
+// relevance to the job of p.
 func PreviousOf(p plan.Plan, m *publish.Manifest, at stage.Place) *Previous {
 	x := &Previous{Manifest: m, At: at}
 	verdict := ownership.Job{Plan: &p}.Classify(Describe(m, at.To))
@@ -55,17 +56,19 @@ func PreviousOf(p plan.Plan, m *publish.Manifest, at stage.Place) *Previous {
 	return x
 }
 
-// Previous returns the export that a new run of p follows at one of its directories: the latest with
-// files of the sink's format among those closest to the job, or nil. Unless the directory has one
-// of the job's own, it also looks in the directories of a few other keys or dates, the greatest
-// names first. After an error it returns the best that it has found.
+// Previous returns the export that a new run of p follows at one of its directories, or nil. Of the
+// exports with files in the sink's format, it chooses the latest among the most relevant. Unless the
+// directory has one of the job's own exports, it also looks in the directories of a few other keys
+// or dates, the greatest names first. After an error it returns the best export found so far.
 func (scanner *Scanner) Previous(ctx context.Context, p plan.Plan, s plan.Sink) (best *Previous, err error) {
 	best, err = scanner.latestIn(ctx, p, s, nil, true)
 	enough := func() bool { return best != nil && best.Relevance == Own }
 	if err != nil || enough() || s.Template == "" || s.ManifestTo != nil {
 		return best, err
 	}
-	// Readers take name=value directories for one table. Others may hold a table each.
+
+	// Readers treat name=value directories as partitions of one table, so other jobs' exports matter
+	// there. Directories with other names may each hold a separate table.
 	template, remaining := unexpanded(s), siblingsSearched
 	oneTable := strings.Contains(strings.TrimPrefix(s.Template, s.Root().To), "=")
 	err = scanner.eachDirectory(ctx, template, siblingsSearched, func(sibling plan.Sink) (err error) {
@@ -82,19 +85,21 @@ func (scanner *Scanner) Previous(ctx context.Context, p plan.Plan, s plan.Sink) 
 	return best, outcome.IgnoreAbsent(err)
 }
 
-// latestIn returns the latest export in a directory that is closer to the job than best, or else
-// best. It considers other jobs' exports only if others is set.
+// latestIn returns the latest of a directory's most relevant exports if it is more relevant than
+// best, and otherwise best, which may be nil. It considers other jobs' exports only if others is
+// set.
 func (scanner *Scanner) latestIn(ctx context.Context, p plan.Plan, s plan.Sink, best *Previous, others bool) (*Previous, error) {
 	at := manifestPlace(s)
 	at.Passive = true
 	sink, err := scanner.Sinks.Open(ctx, at, false)
 	if err != nil {
-		return best, nil // it is new, or opening it for the run reports the error
+		return best, nil // the directory is new, or opening it for the run reports the error
 	}
 	defer sink.Close() // read-only
 	if sink.Remover == nil {
 		return best, nil
 	}
+
 	names, err := latestManifests(ctx, sink.Remover)
 	for _, name := range names {
 		m, err := readManifest(ctx, sink, name)
@@ -104,6 +109,8 @@ func (scanner *Scanner) latestIn(ctx context.Context, p plan.Plan, s plan.Sink, 
 		if m == nil || !HasFilesFor(m, s) {
 			continue
 		}
+
+		// Another job's export matters only if its files will be mixed with the new files.
 		x := PreviousOf(p, m, s.Place())
 		mixed := others && !s.File && !s.Named() && m.Artifacts[0].As == "" && s.ManifestTo == nil
 		matters := mixed || x.Relevance >= SameSource
@@ -124,17 +131,20 @@ func HasFilesFor(m *publish.Manifest, s plan.Sink) bool {
 	return !m.Rejects && len(m.Artifacts) > 0 && formatOf(m.Artifacts[0].Name) == formatOf("."+s.Ext)
 }
 
-// latestManifests returns manifest names, newest first. Run IDs have a resolution of one second, so
-// modification times order the runs of the last second.
+// latestManifests returns the names of up to manifestsSearched manifests, newest first.
 func latestManifests(ctx context.Context, at stage.Remover) ([]string, error) {
 	names, err := at.Manifests(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, stage.Hidden) })
 	slices.Sort(names)
 	slices.Reverse(names)
 	names = names[:min(len(names), manifestsSearched)]
+
+	// Run IDs have a resolution of one second, so modification times order the runs of the last
+	// second. The other names have the zero time, and keep their order.
 	began := func(name string) time.Time {
 		run, _ := runstate.ParseManifestName(name) // Manifests has checked the name
 		return run.Began()
@@ -142,7 +152,7 @@ func latestManifests(ctx context.Context, at stage.Remover) ([]string, error) {
 	modified := map[string]time.Time{}
 	for _, name := range names {
 		if len(names) > 1 && began(name).Equal(began(names[0])) {
-			f, _ := at.File(ctx, name) // reading it reports the error
+			f, _ := at.File(ctx, name) // reading the manifest reports the error
 			modified[name] = f.ModTime
 		}
 	}

@@ -18,7 +18,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// ForgetNote is the content of a stage.ForgetNote.
+// ForgetNote records that the deletion of an export is in progress, and holds the export's manifest
+// meanwhile. It is stored under the name that stage.ForgetNote returns.
 type ForgetNote struct {
 	Format    int        `json:"clinkctl_forget"`
 	To        string     `json:"to"`        // directory of the listed files
@@ -39,7 +40,7 @@ type StoredManifest struct {
 	Forgetting runstate.Token    // the run, if this is a forget note
 	Note       ForgetNote        // has only the format and text unless it was read from a forget note
 	Manifest   *publish.Manifest // nil if Damage is set
-	Damage     error
+	Damage     error             // why the content could not be decoded
 }
 
 // manifestPlace returns where a sink keeps its manifests.
@@ -59,6 +60,7 @@ func readManifests(ctx context.Context, sink *features.Sink) ([]StoredManifest, 
 	return readNotes(ctx, sink, names, decodeManifest)
 }
 
+// manifestNames returns the sorted names of a sink's manifests and forget notes.
 func manifestNames(ctx context.Context, sink *features.Sink) ([]string, error) {
 	if sink.ManifestLister == nil {
 		return nil, errors.New("this destination cannot list its manifests")
@@ -68,7 +70,8 @@ func manifestNames(ctx context.Context, sink *features.Sink) ([]string, error) {
 	return names, err
 }
 
-// readManifest reads one manifest. It returns nil if that is absent or damaged.
+// readManifest reads one manifest. It returns nil without an error if the manifest is absent or
+// damaged.
 func readManifest(ctx context.Context, sink *features.Sink, name string) (*publish.Manifest, error) {
 	stored, err := readNotes(ctx, sink, []string{name}, decodeManifest)
 	if len(stored) == 0 {
@@ -77,13 +80,18 @@ func readManifest(ctx context.Context, sink *features.Sink, name string) (*publi
 	return stored[0].Manifest, nil
 }
 
+// decodeManifest decodes a manifest or a forget note. It reports invalid content in the result's
+// Damage.
 func decodeManifest(name string, text []byte) StoredManifest {
 	m := StoredManifest{Name: name, Note: ForgetNote{Format: forgetFormat, Manifest: string(text)}}
 	m.Forgetting, _ = stage.ParseForgetNote(name)
+
+	// A forget note can be a plain manifest too: on a full disk, the note is a link to the manifest.
 	m.Manifest, m.Damage = publish.ReadManifest(text)
 	if m.Forgetting == "" || m.Damage == nil {
 		return m
 	}
+
 	if err := json.Unmarshal(text, &m.Note); err != nil || m.Note.Format != forgetFormat {
 		m.Damage = errors.Join(fmt.Errorf("not a forget note of format %d", forgetFormat), err)
 		return m
@@ -92,13 +100,15 @@ func decodeManifest(name string, text []byte) StoredManifest {
 	return m
 }
 
-// storedSlot is a commit record, a tombstone or a claim.
+// storedSlot is the content of a slot, a numbered note that only one run can create. It is a commit
+// record, a tombstone that keeps a run from committing, or a claim that reserves a key for a run
+// with several sinks.
 type storedSlot struct {
 	Name   string
 	Bytes  int64
 	Commit *runstate.State // nil unless it is a commit record
 	Fenced runstate.Token  // the run that a tombstone keeps from committing
-	Damage error
+	Damage error           // why the content could not be decoded
 }
 
 // readSlots reads all slots of a sink, or none if it cannot list them.
@@ -110,18 +120,22 @@ func readSlots(ctx context.Context, sink *features.Sink) ([]storedSlot, error) {
 	return readNotes(ctx, sink, names, decodeSlot)
 }
 
+// slotNames lists the slots of all keys at a sink. It returns none if the sink is absent or cannot
+// list them.
 func slotNames(ctx context.Context, sink *features.Sink) (names []string, err error) {
 	if sink.MarkLister != nil {
 		names, err = sink.MarkLister.MarksWithPrefix(ctx, strings.TrimSuffix(stage.MarkNote(""), ".json"))
 	} else if sink.Finder != nil {
 		names, err = sink.Finder.Marks(ctx)
 	}
+
 	if errors.Is(err, errors.ErrUnsupported) {
 		return nil, nil
 	}
 	return names, outcome.IgnoreAbsent(err)
 }
 
+// decodeSlot decodes a slot. It reports invalid content in the result's Damage.
 func decodeSlot(name string, text []byte) storedSlot {
 	mark, fenced, err := publish.ReadSlot(name, text)
 	slot := storedSlot{Name: name, Bytes: int64(len(text)), Fenced: fenced, Damage: err}
@@ -149,6 +163,7 @@ func readNotes[T any](
 		})
 	}
 	err = group.Wait()
+
 	for _, note := range found {
 		if note != nil {
 			notes = append(notes, *note)
@@ -165,6 +180,7 @@ func SameArtifacts(a, b *publish.Manifest) bool {
 	return a.Key == b.Key && sameFiles(a.Artifacts, b.Artifacts) && slices.EqualFunc(a.Tables, b.Tables, sameTable)
 }
 
+// sameFiles reports whether two lists of files are equal apart from their object versions.
 func sameFiles(a, b []publish.ManifestArtifact) bool {
 	return slices.EqualFunc(a, b, func(x, y publish.ManifestArtifact) bool {
 		x.Version = y.Version

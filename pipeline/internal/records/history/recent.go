@@ -13,17 +13,21 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// A survey with Scope.Since avoids reading older records. Journals and manifests are named after their
-// runs, slots are read from the last one down, and the job's index names the recent keys.
+// A survey with Scope.Since avoids reading older records. Journals and manifests are named after
+// their runs, whose IDs sort by time. Slots, the numbered commit records of a key or position, are
+// read from the last one down. The job's index names the recent keys.
 
 // overlap is how many older records in a row end a search, because runs need not commit in order.
 const overlap = 8
 
-// sinceLatest returns a value of Since that leaves a job file at least n runs, or "" if it has few.
+// sinceLatest returns a value for Scope.Since that selects at least the job's last n runs. It
+// returns "", which selects all runs, unless it finds more than n.
 func (scanner *Scanner) sinceLatest(ctx context.Context, p *plan.Plan, n int) runstate.Token {
 	if runs, _ := scanner.Store.RunIDs(p.Name); len(runs) > n { // the survey reports errors
 		return runs[len(runs)-n]
 	}
+
+	// There are too few journals, so try the job's index, and then the first sink's manifests.
 	var runs []runstate.Token
 	scanner.eachIndexed(ctx, p, func(r IndexedRun) bool {
 		runs = append(runs, r.Run)
@@ -38,6 +42,7 @@ func (scanner *Scanner) sinceLatest(ctx context.Context, p *plan.Plan, n int) ru
 			return err
 		})
 	}
+
 	slices.Sort(runs)
 	runs = slices.Compact(runs)
 	if len(runs) <= n {
@@ -54,20 +59,26 @@ func (scanner *Scanner) eachIndexed(ctx context.Context, p *plan.Plan, visit fun
 	if len(p.Sinks) == 0 || !x.Read(ctx, *p) {
 		return
 	}
+
 	note := x.Last
 	for note.Sequence == "" && len(note.Runs) > 0 {
+		// The last run of a note is the run that added the note.
 		if !visit(note.Runs[len(note.Runs)-1]) {
 			return
 		}
-		note, _ = index{x.root, p.Name}.Read(ctx, note.Number-1) // an error leaves it empty
+		note, _ = index{x.root, p.Name}.Read(ctx, note.Number-1) // an error leaves the note empty
 	}
 }
 
-// recentKeys returns the job's keyed runs from before Since on, or nil unless its index has them all.
+// recentKeys returns the job's keyed runs from its index, newest first, back to a few runs before
+// Since. It returns nil if the index may not have them all, and the survey must then search for
+// keys.
 func (v *Survey) recentKeys(ctx context.Context) (runs []IndexedRun) {
 	if v.Since == "" || v.Job == "" || len(v.job.Owns) > 0 {
 		return nil
 	}
+
+	// older counts the consecutive runs that precede Since.
 	older := 0
 	v.eachIndexed(ctx, v.job, func(r IndexedRun) bool {
 		runs = append(runs, r)
@@ -83,13 +94,15 @@ func (v *Survey) recentKeys(ctx context.Context) (runs []IndexedRun) {
 	return runs
 }
 
-// addProduced adds the directories that a templated destination has produced, or those of the recent keys.
+// addProduced adds the directories that a templated destination has produced. If {key} is the only
+// variable and the recent keys are known, it adds just their directories, without a search.
 func (v *Survey) addProduced(ctx context.Context, template plan.Sink) {
 	w := search{pattern: patternOf(template), sink: template}
 	if v.recent == nil || !slices.Equal(w.names, []string{plan.VarKey}) || template.Records != nil {
 		v.addMatching(ctx, template)
 		return
 	}
+
 	for _, r := range v.recent {
 		validInPath := !strings.ContainsAny(r.Key, `/\`) && strings.Trim(r.Key, ".") != ""
 		if validInPath {
@@ -98,12 +111,13 @@ func (v *Survey) addProduced(ctx context.Context, template plan.Sink) {
 	}
 }
 
-// recentSequences returns the IDs that the slots of the recent keys have at a sink, or nil if some
-// are unknown. An ID depends on all sinks of its run.
+// recentSequences returns the IDs of the slot sequences that the recent keys have at a sink, or nil
+// if some IDs are unknown.
 func (v *Survey) recentSequences(sink stage.Sink) map[string]bool {
 	if v.recent == nil {
 		return nil
 	}
+
 	ids, journaled := map[string]bool{}, map[runstate.Token]bool{}
 	for _, r := range v.Journals {
 		if b := r.Begun(); b != nil {
@@ -111,6 +125,9 @@ func (v *Survey) recentSequences(sink stage.Sink) map[string]bool {
 			journaled[r.Run] = true
 		}
 	}
+
+	// An ID depends on all sinks of its run. Without the run's journal, it can be computed only if
+	// this sink is the job's only one.
 	rows := v.job.RowSinks()
 	onlySink := len(rows) == 1 && !rows[0].File && !v.job.ManyTables()
 	for _, r := range v.recent {
@@ -131,6 +148,9 @@ func (v *Survey) readSlots(ctx context.Context, sink *features.Sink) (slots []st
 	if v.Since == "" || len(names) <= overlap {
 		return readNotes(ctx, sink, names, v.decodeSlot)
 	}
+
+	// Group the names by sequence, the highest slot first. A sequence is skipped only if it has just
+	// slot 0 and is known not to belong to a recent key.
 	unread, wanted := map[string][]string{}, v.recentSequences(sink)
 	slices.SortFunc(names, longestFirst)
 	for _, name := range names {
@@ -139,6 +159,9 @@ func (v *Survey) readSlots(ctx context.Context, sink *features.Sink) (slots []st
 			unread[id] = append(unread[id], name)
 		}
 	}
+
+	// Read all sequences downwards in batches. A sequence ends when its slots run out, or when
+	// overlap commits in a row precede Since. older counts those commits.
 	older := map[string]int{}
 	for len(unread) > 0 {
 		var batch []string
@@ -150,6 +173,7 @@ func (v *Survey) readSlots(ctx context.Context, sink *features.Sink) (slots []st
 				delete(unread, id)
 			}
 		}
+
 		read, err := readNotes(ctx, sink, batch, v.decodeSlot)
 		if err != nil {
 			return nil, err
@@ -170,12 +194,15 @@ func (v *Survey) readSlots(ctx context.Context, sink *features.Sink) (slots []st
 	return slots, nil
 }
 
-// decodeSlot saves memory: it drops the position's files, and shares the state of an ended journal.
+// decodeSlot decodes a slot so that it takes little memory. A commit shares the state of its journal
+// if that has ended, and otherwise drops its position's files. A survey for a deletion keeps the
+// whole record.
 func (v *Survey) decodeSlot(name string, text []byte) storedSlot {
 	slot := decodeSlot(name, text)
 	if slot.Commit == nil || v.deleting {
 		return slot
 	}
+
 	b := slot.Commit.Begun
 	if r, ok := v.Journaled[b.Run]; ok && !r.Open() {
 		slot.Commit = r.View.State
@@ -185,13 +212,15 @@ func (v *Survey) decodeSlot(name string, text []byte) storedSlot {
 	return slot
 }
 
-// readManifests reads the manifests of the exports in the survey's range. Only a deletion needs their text.
+// readManifests reads the manifests of the exports in the survey's range. It keeps their text only
+// for a deletion, since nothing else needs it.
 func (v *Survey) readManifests(ctx context.Context, sink *features.Sink) ([]StoredManifest, error) {
 	names, err := manifestNames(ctx, sink)
 	if err != nil {
 		return nil, err
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return runOfManifest(name) < v.Since })
+
 	stored, err := readNotes(ctx, sink, names, func(name string, text []byte) StoredManifest {
 		m := decodeManifest(name, text)
 		if !v.deleting {
@@ -199,6 +228,8 @@ func (v *Survey) readManifests(ctx context.Context, sink *features.Sink) ([]Stor
 		}
 		return m
 	})
+
+	// A recent run may be a checkpoint of an export that began before the range.
 	return slices.DeleteFunc(stored, func(m StoredManifest) bool {
 		return m.Damage == nil && m.Manifest.Export != "" && m.Manifest.Export < v.Since
 	}), err

@@ -10,11 +10,12 @@ import (
 
 // fullLoad is a table that a run has loaded in full, so that it needs no rows of earlier runs.
 type fullLoad struct {
-	sink   string // its identity
-	source string // the table that it has all rows of; "" if it has no other rows either
+	sink   string // the identity of the destination table
+	source string // the source table whose rows were all upserted; "" if the load left no other rows
 }
 
-// Reloads holds the latest run of each fullLoad.
+// Reloads holds the latest run that has loaded each table in full. Such a run makes up for the lost
+// rows of earlier runs.
 type Reloads map[fullLoad]runstate.Token
 
 // sourceOf identifies the database table that a plan reads, or returns "".
@@ -38,12 +39,17 @@ func MakesUpFor(p plan.Plan, b *runstate.Begun, to string) bool {
 	if now < 0 || was < 0 {
 		return false
 	}
+
+	// Upserts restore the earlier rows only if the run reads the same tables, with a filter that
+	// does not vary between runs.
 	sameTable := sourceOf(p) != "" && sourceOf(p) == sourceOf(then)
 	readsAll := (p.ManyTables() || sameTable) && len(p.FilterVariables()) == 0
 	for _, s := range p.SinksUnder(now) {
 		switch {
 		case ReplacesTable(s), s.Replace == plan.ReplaceOurs, s.Upserts() && readsAll:
+			// The run writes the whole table or file again.
 		case s.Scoped() && s.ReplaceWhere().Covers(then.Sinks[was].ReplaceWhere()):
+		// The run replaces at least the part of the table that the earlier run wrote.
 		default:
 			return false
 		}
@@ -51,7 +57,8 @@ func MakesUpFor(p plan.Plan, b *runstate.Begun, to string) bool {
 	return true
 }
 
-// CatchesUp reports whether each key of a job leaves no need for the earlier ones.
+// CatchesUp reports whether each key of a job makes the earlier keys unnecessary, because every run
+// writes all rows again to the same addresses.
 func CatchesUp(p plan.Plan) bool {
 	readsAll := (p.ManyTables() || p.Source.Table != "") && len(p.FilterVariables()) == 0
 	for i, root := range p.RowSinks() {
@@ -66,14 +73,17 @@ func CatchesUp(p plan.Plan) bool {
 	return len(p.Sinks) > 0
 }
 
-// Add records the tables that a completed run of one source, or a view of one, has loaded in full.
+// Add records the tables that a completed run has loaded in full. For a run of many tables, b must
+// be the view of a single table (see Views).
 func (r Reloads) Add(b *runstate.Begun) {
 	p, _ := plan.Decode(b.Plan) // an unreadable plan has no sinks
 	whole := p.Incremental == nil && p.Where == "" && b.Chain == nil && sourceOf(p) != ""
+
 	for i, s := range p.Sinks[:min(len(p.Sinks), len(b.Sinks))] {
 		reload := fullLoad{sink: b.Sinks[i].Identity}
 		switch {
 		case ReplacesTable(s):
+		// The load makes up for earlier rows from any source.
 		case s.Upserts() && whole:
 			reload.source = sourceOf(p)
 		default:
@@ -83,7 +93,8 @@ func (r Reloads) Add(b *runstate.Begun) {
 	}
 }
 
-// After returns the latest run that makes up for all rows of a run or view at one of its sinks, or "".
+// After returns the latest later run that makes up for all rows that b wrote to one of its sinks, or
+// "". b is a run of one table, or the view of a single table.
 func (r Reloads) After(b *runstate.Begun, sink int) runstate.Token {
 	p, _ := plan.Decode(b.Plan) // an unreadable plan has no source
 	id := b.Sinks[sink].Identity
@@ -99,6 +110,8 @@ func (s *Site) ReloadedBy(ctx context.Context, run runstate.Token) (runstate.Tok
 	if state == nil || s.Records == nil || s.Data == nil {
 		return "", nil
 	}
+
+	// Collect the site's full loads once, from the runs that have output and lost none of it.
 	s.findReloads.Do(func() {
 		s.reloads = Reloads{}
 		for run, m := range s.Manifests {
@@ -109,13 +122,17 @@ func (s *Site) ReloadedBy(ctx context.Context, run runstate.Token) (runstate.Tok
 			}
 		}
 	})
+
 	by := s.reloads.After(state.Begun, i)
-	if s.Mirrors() { // a mirror that has lost rows gets no changes before a copy
+	// A mirror that has lost rows gets no changes until it is copied again, so any later rows imply
+	// a full load.
+	if s.Mirrors() {
 		by = s.lastLoadAfter(run)
 	}
 	if by == "" {
 		return "", nil
 	}
+
 	if loss, err := tableState(ctx, s.Data, by); loss != Present || err != nil {
 		return "", err
 	}
@@ -128,11 +145,13 @@ func (s *Site) RecopiedAfter(run runstate.Token) bool {
 	if state == nil || !s.Mirrors() {
 		return false
 	}
+
 	i, same := s.IndexIn(state.Begun)
 	return i >= 0 && !same && s.lastLoadAfter(run) != ""
 }
 
-// lastLoadAfter returns the latest run that has rows at the site, if that follows the given one.
+// lastLoadAfter returns the latest run after the given one whose manifest at the site has rows and
+// declares nothing lost. It returns "" if there is none.
 func (s *Site) lastLoadAfter(run runstate.Token) (last runstate.Token) {
 	for later, m := range s.Manifests {
 		if later > max(run, last) && m.Rows > 0 && len(m.Lost) == 0 {

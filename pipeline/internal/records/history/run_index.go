@@ -11,11 +11,14 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// A run may have thousands of sinks, so nothing that is done for each site may go through all of them.
+// This file indexes a survey's runs by their sites, which are directories, tables or topics. A run
+// may have thousands of sinks, so work that is done for each site must not loop over all of them.
 
 // memo caches a function's results. It is safe for concurrent use.
 type memo[K comparable, V any] struct{ results sync.Map }
 
+// get returns the result for a key. Only the first call for that key runs compute, and concurrent
+// calls wait for it.
 func (m *memo[K, V]) get(key K, compute func() V) V {
 	result, known := m.results.Load(key)
 	if !known {
@@ -36,6 +39,7 @@ func (v *Survey) sinksByName(b *runstate.Begun) map[string][]int {
 				continue
 			}
 			seen[names] = true
+
 			atID, atAddress := byName[folderID], byName[address]
 			byName[folderID] = append(atID, i)
 			byName[address] = append(atAddress, i)
@@ -44,7 +48,8 @@ func (v *Survey) sinksByName(b *runstate.Begun) map[string][]int {
 	})
 }
 
-// entriesForSite returns, in order, the values of an index by name that have the site's ID or address.
+// entriesForSite returns the values that byName has under the site's address or ID, sorted and
+// without duplicates.
 func entriesForSite[T int | runstate.Token](s *Site, byName map[string][]T) []T {
 	found := slices.Clone(byName[s.At.To])
 	if s.Exists() {
@@ -54,7 +59,7 @@ func entriesForSite[T int | runstate.Token](s *Site, byName map[string][]T) []T 
 	return slices.Compact(found)
 }
 
-// indexJournals fills Journaled.
+// indexJournals fills Journaled with the runs whose journals show a commit that was not undone.
 func (v *Survey) indexJournals() {
 	v.Journaled = map[runstate.Token]runstore.Entry{}
 	for _, r := range slices.Concat(v.Journals, v.Claimed) {
@@ -64,13 +69,15 @@ func (v *Survey) indexJournals() {
 	}
 }
 
-// indexCommits derives the survey's other maps of runs from its journals and marks.
+// indexCommits rebuilds Commits from the commit records and journals in the survey's range, and then
+// the maps that are derived from Commits. A journal takes precedence over a commit record.
 func (v *Survey) indexCommits() {
 	v.Commits = maps.Clone(v.Marks)
 	for run, r := range v.Journaled {
 		v.Commits[run] = r.View.State
 	}
 	maps.DeleteFunc(v.Commits, func(_ runstate.Token, s *runstate.State) bool { return s.Begun.Export() < v.Since })
+
 	v.moves = map[runstate.Token]map[string]bool{}
 	v.sequences = map[string][]*runstate.Begun{}
 	v.runsByName = map[string][]runstate.Token{}
@@ -97,11 +104,13 @@ func (s *Site) Runs() []runstate.Token {
 			runs = append(runs, run)
 		}
 	}
+
 	slices.Sort(runs)
 	return slices.Compact(runs)
 }
 
-// fewTables is the size up to which a run's manifests and views are derived at each use, to save memory.
+// fewTables is the number of tables up to which a run's manifests and views are derived at each use
+// instead of being cached, to save memory.
 const fewTables = 8
 
 // Expected returns the manifest that a run should have at the site, or nil if the run is not among Runs.
@@ -114,6 +123,7 @@ func (s *Site) Expected(run runstate.Token) *publish.Manifest {
 	if i < 0 {
 		return nil
 	}
+
 	if len(state.Begun.Streams) <= fewTables {
 		return publish.ExpectedManifests(state)(i)
 	}
@@ -123,8 +133,9 @@ func (s *Site) Expected(run runstate.Token) *publish.Manifest {
 	return manifestAt(i)
 }
 
-// Commit returns a run's commit and the site's index among its sinks, or nil and -1. For a run of many
-// tables, that is the view of the first table at the site, if there is one.
+// Commit returns a run's commit and the site's index among the commit's sinks, or nil and -1. For a
+// run of many tables, the commit is the view of the first table at the site, if the site has a
+// table.
 func (s *Site) Commit(run runstate.Token) (*runstate.State, int) {
 	state := s.survey.Commits[run]
 	if state == nil {
@@ -138,6 +149,9 @@ func (s *Site) Commit(run runstate.Token) (*runstate.State, int) {
 	if len(b.Streams) == 0 || b.Sinks[i].Rejects {
 		return state, i
 	}
+
+	// Find the first table's sink with the site's ID. Stream numbers the tables from 1, and is 0 for
+	// the run's own sinks.
 	folder := stage.FolderOf(b.Sinks[i].Identity)
 	j := slices.IndexFunc(b.Sinks[i:], func(id runstate.SinkID) bool {
 		return id.Stream > 0 && stage.FolderOf(id.Identity) == folder
@@ -145,9 +159,12 @@ func (s *Site) Commit(run runstate.Token) (*runstate.State, int) {
 	if j < 0 {
 		return state, i
 	}
+
+	// A view has one sink for each root, so the root's index is the index within the view.
 	return s.survey.viewsOf(state)[b.Sinks[i+j].Stream-1], b.RootOf(i)
 }
 
+// viewsOf returns a view of each of a run's tables, as if the run had exported that table alone.
 func (v *Survey) viewsOf(state *runstate.State) []*runstate.State {
 	if len(state.Begun.Streams) <= fewTables {
 		return state.ByStream()

@@ -14,16 +14,20 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// recordPath matches a commit record or an ID. Its directory is the concatenation of the two groups, because
-// an atomic directory keeps its records in its parent.
+// recordPath matches the path of a commit record or of a directory's ID. Its groups are the parent
+// of the hidden directory, the name of an atomic directory if there is one, and the file's name. The
+// first two together give the export's directory, because an atomic directory keeps its records in
+// its parent.
 var recordPath = regexp.MustCompile(`^(.*/)?` + regexp.QuoteMeta(stage.Hidden) + `/(?:set-([^/]+)/)?(key-[^/]+\.json|id)$`)
 
 // exportDirs returns the directories below a site that have manifests, unpartitioned output or
-// commit records. After rm DIR/*, only the records remain. For leftovers, an ID is enough.
+// commit records. Records count because only they remain after rm DIR/*. In a survey for leftovers,
+// an ID is enough. A failure to walk the site is stored in s.Err.
 func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 	if s.Data == nil || s.Data.Tree == nil {
 		return nil
 	}
+
 	found := map[string]bool{}
 	visit := func(name string) {
 		dir, ok := v.exportDirOf(name)
@@ -31,6 +35,7 @@ func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 			found[dir] = true
 		}
 	}
+
 	dirs := []string{""}
 	s.Err = s.Data.Tree.Walk(ctx, "", func(e stage.Entry) {
 		visit(e.Name)
@@ -38,8 +43,11 @@ func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 			dirs = append(dirs, e.Name)
 		}
 	})
+
+	// The walk of a file system omits hidden directories, so look into the hidden directory of each
+	// directory that is not found yet. Only a survey for leftovers looks below a found directory.
 	slices.Sort(dirs)
-	for _, dir := range dirs { // the walk of a file system omits hidden directories
+	for _, dir := range dirs {
 		known := strings.Contains(dir, stage.Hidden) || found[dir]
 		for at := dir; at != "." && at != "/" && !v.leftovers; at = path.Dir(at) {
 			known = known || found[at]
@@ -47,6 +55,7 @@ func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 		if known || ctx.Err() != nil {
 			continue
 		}
+
 		at := s.At
 		at.To, at.Set = strings.TrimSuffix(at.To+"/"+dir, "/"), false
 		err := v.Sinks.Visit(ctx, at, func(sink *features.Sink) error {
@@ -59,12 +68,15 @@ func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 			found[dir] = true // the caller reports the error if the directory is in its scope
 		}
 	}
+
 	for _, dir := range slices.Sorted(maps.Keys(found)) {
 		addresses = append(addresses, s.At.To+"/"+dir)
 	}
 	return addresses
 }
 
+// exportDirOf returns the directory in which a file shows an export. ok is false if the file is not
+// a record, a manifest or unpartitioned output.
 func (v *Survey) exportDirOf(name string) (dir string, ok bool) {
 	if m := recordPath.FindStringSubmatch(name); m != nil {
 		parent, atomicDir := m[1], m[2]
@@ -73,14 +85,15 @@ func (v *Survey) exportDirOf(name string) (dir string, ok bool) {
 			return path.Clean(parent + atomicDir), true
 		}
 	}
+
 	dir = path.Dir(name)
 	_, err := runstate.ParseName(path.Base(name))
 	isUnpartitionedOutput := err == nil && !strings.Contains(path.Base(dir), "=")
 	return dir, IsManifest(name) || isUnpartitionedOutput
 }
 
-// journaledDirs returns the directories below a site to which the state has committed a key. They
-// may have been deleted since.
+// journaledDirs returns the directories below a site to which, according to the journals, a run with
+// a commit record has written. The directories may have been deleted since.
 func (v *Survey) journaledDirs(s *Site) (addresses []string) {
 	for _, r := range v.Journals {
 		b := r.Begun()

@@ -10,8 +10,9 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// A survey finds the roots of a job with many tables like any destination. It then follows each run's
-// commit record, journal or manifest from there to the sites of the tables, the members.
+// In a job of many tables, each destination is a root, which holds the commit records, and the sites
+// of the tables below it are its members. A survey finds the roots like any destination. It then
+// follows each run's commit record, journal or manifest from there to the members.
 
 // Set is what a run of many tables has written under one root.
 type Set struct {
@@ -20,22 +21,22 @@ type Set struct {
 	// Members omits the root, which may hold single files itself. It is empty if forget has deleted the run.
 	Members []*Site
 
-	begun  *runstate.Begun // nil if only the root's manifest is known
-	index  int             // of the root among its sinks
-	listed *publish.Manifest
+	begun  *runstate.Begun   // nil if only the root's manifest is known
+	index  int               // the root's index in begun.Sinks, or -1
+	listed *publish.Manifest // the root's manifest, if begun is nil
 }
 
 // membership is a site's place in a set.
 type membership struct {
 	set    *Set
-	index  int               // among the run's sinks, if those are known
-	listed *publish.Manifest // otherwise, its manifest according to the root's
+	index  int               // the site's index among the run's sinks, or -1 if those are unknown
+	listed *publish.Manifest // if index is -1, the site's manifest as derived from the root's
 }
 
 // rootOfRun identifies a set.
 type rootOfRun struct {
 	run  runstate.Token
-	root int
+	root int // the root's index among the run's sinks, as in Set.index
 }
 
 // OfTables reports whether a manifest describes rows of a run of many tables.
@@ -57,15 +58,17 @@ func TablesOf(m *publish.Manifest) []publish.ManifestTable {
 	}}
 }
 
-// Root returns the root under which a run has written to the site, or nil if the site is no member
-// of that run or the root is outside the survey.
+// Root returns the root under which a run has written to the site. It returns nil if the site is not
+// a member of that run, or if the root is outside the survey.
 func (s *Site) Root(run runstate.Token) *Site {
 	set := s.memberOf[run].set
 	if state := s.survey.Commits[run]; set == nil && state != nil {
+		// The sinks of the members follow the run's own sinks.
 		if i, _ := s.IndexIn(state.Begun); i >= len(state.Begun.OwnSinks()) {
 			set = s.survey.sets[rootOfRun{run, state.Begun.RootOf(i)}]
 		}
 	}
+
 	if set == nil {
 		return nil
 	}
@@ -89,6 +92,9 @@ func (v *Survey) addSets(ctx context.Context) {
 	if oneTable || oneFile {
 		return
 	}
+
+	// Collect the runs of many tables that may be in the scope. Uncommitted runs count only in a
+	// survey for leftovers.
 	runs, overwritten := map[runstate.Token]*runstate.Begun{}, map[runstate.Token]bool{}
 	for _, r := range v.Journals {
 		if b := r.Begun(); b != nil && v.leftovers {
@@ -104,6 +110,7 @@ func (v *Survey) addSets(ctx context.Context) {
 	maps.DeleteFunc(runs, func(_ runstate.Token, b *runstate.Begun) bool {
 		return len(b.Streams) == 0 || !v.mayConcern(b.Run, b.Job, b.Origin, b.Key)
 	})
+
 	for _, root := range slices.Clone(v.Sites) {
 		if root.Err != nil || root.Rejects {
 			continue
@@ -111,7 +118,9 @@ func (v *Survey) addSets(ctx context.Context) {
 		for _, set := range v.setsAt(ctx, root, runs) {
 			root.Sets = append(root.Sets, set)
 			v.sets[rootOfRun{set.Run, set.index}] = set
-			// An overwrite leaves the files of a table that has disappeared.
+
+			// A deleted run normally has nothing left at its members. An overwrite, however, leaves
+			// the files of a table that has disappeared.
 			if v.leftovers || overwritten[set.Run] || !root.forgotten(ctx, set.Run) {
 				v.addMembers(ctx, set)
 			}
@@ -119,7 +128,9 @@ func (v *Survey) addSets(ctx context.Context) {
 	}
 }
 
-// setsAt returns the sets of a site, oldest first and without their members.
+// setsAt returns the sets that have a site as their root, oldest first and without their members.
+// runs has the runs of many tables whose journal or commit record is known. An error is stored in
+// root.Err.
 func (v *Survey) setsAt(ctx context.Context, root *Site, runs map[runstate.Token]*runstate.Begun) []*Set {
 	sets := map[runstate.Token]*Set{}
 	for run, b := range runs {
@@ -127,6 +138,8 @@ func (v *Survey) setsAt(ctx context.Context, root *Site, runs map[runstate.Token
 			sets[run] = &Set{Run: run, Root: root, begun: b, index: i}
 		}
 	}
+
+	// Add the runs that are known only from a manifest.
 	for _, stored := range root.Stored {
 		m := stored.Manifest
 		if stored.Damage != nil || len(m.Tables) == 0 {
@@ -136,16 +149,21 @@ func (v *Survey) setsAt(ctx context.Context, root *Site, runs map[runstate.Token
 		if known || !v.mayConcern(m.Run, m.Job, m.Origin, m.Key) {
 			continue
 		}
+
+		// A member with several single files also has a manifest that lists tables. The site is a
+		// root only if no manifest above it includes those tables.
 		held, err := root.Holds(ctx, m)
 		root.Err = cmp.Or(root.Err, err)
 		if held && v.enclosingManifest(ctx, root, m) == nil {
 			sets[m.Run] = &Set{Run: m.Run, Root: root, index: -1, listed: m}
 		}
 	}
+
 	return slices.SortedFunc(maps.Values(sets), func(a, b *Set) int { return cmp.Compare(a.Run, b.Run) })
 }
 
-// mayConcern is a coarse Selects, for use before the job's owner is known.
+// mayConcern reports whether a run may be in the scope, judging by its key, job name and source
+// (origin). It is less exact than Selects, but works before v.Owner is set up.
 func (v *Survey) mayConcern(run runstate.Token, job, origin, key string) bool {
 	if v.Key != "" && key != v.Key {
 		return false

@@ -20,32 +20,37 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Site is one directory, table or topic.
+// Site is one directory, table or topic of a survey, with the records that were read from it.
 type Site struct {
 	plan.Sink
-	At          stage.Place    // without a single file's name
-	Data, Notes *features.Sink // nil if it could not be opened
-	Err         error          // why it could not be read; absence is no error
-	// Searched is set if only a search led here, so that it may be another job's directory.
-	Searched   bool
-	Stored     []StoredManifest // everything in its manifests' directory, which other sites may share
-	Manifests  map[runstate.Token]*publish.Manifest
-	Forgetting map[runstate.Token]bool
-	Damaged    map[string]error // by note name
-	Sets       []*Set           // those that have it as their root, oldest first
+	At stage.Place // the site's place, without a single file's name
+	// Data is the destination itself, and Notes is where its manifests are. They differ only with
+	// manifest_to. Both are nil if the site could not be opened.
+	Data, Notes *features.Sink
+	Err         error // why the site could not be read; absence is not an error
+	// Searched is set if only a search led here, so that the directory may be another job's.
+	Searched bool
+
+	// Stored has everything in the manifests' directory, which other sites may share.
+	Stored     []StoredManifest
+	Manifests  map[runstate.Token]*publish.Manifest // the valid manifests
+	Forgetting map[runstate.Token]bool              // the runs whose deletion is in progress
+	Damaged    map[string]error                     // the invalid records, by note name
+	Sets       []*Set                               // the runs of many tables with this root, oldest first
 
 	survey *Survey
-	slots  []storedSlot
+	slots  []storedSlot            // the commit records, tombstones and claims
 	marked map[runstate.Token]bool // the runs whose commit record is here
-	copies map[string]bool         // addresses in the state that have its ID but other contents
+	copies map[string]bool         // journaled addresses that have the site's ID but other contents
 
-	memberOf map[runstate.Token]membership
-	notes    memo[noteIn, bool] // which of the notes about runs exist
+	memberOf map[runstate.Token]membership // the runs of many tables that have a table here
+	notes    memo[noteIn, bool]            // the cached results of hasNote
 
-	findReloads sync.Once
+	findReloads sync.Once // fills reloads
 	reloads     Reloads
 }
 
+// noteIn identifies a note at one sink.
 type noteIn struct {
 	sink *features.Sink
 	name string
@@ -58,7 +63,8 @@ type manifestDir struct {
 	err    error
 }
 
-// open reads a destination. The site is not yet part of the survey.
+// open reads a destination, and stores any error in the site's Err. With passive, opening it writes
+// nothing. The site is not yet part of the survey.
 func (v *Survey) open(ctx context.Context, sink plan.Sink, passive bool) *Site {
 	at := sink.Place()
 	at.File, at.Ours = "", false
@@ -74,17 +80,22 @@ func (v *Survey) open(ctx context.Context, sink plan.Sink, passive bool) *Site {
 		copies:     map[string]bool{},
 		memberOf:   map[runstate.Token]membership{},
 	}
+
 	v.Activity.Begin("reading the manifests in "+at.To, 0)
 	s.Err = outcome.IgnoreAbsent(s.read(ctx))
 	return s
 }
 
+// read opens the site, and loads its commit records and manifests.
 func (s *Site) read(ctx context.Context) (err error) {
 	if s.Data, err = s.survey.Sinks.Open(ctx, s.At, false); err != nil {
 		return err
 	}
 	s.Notes = s.Data
-	s.slots, err = s.survey.readSlots(ctx, s.Data) // first, so that a run that ends meanwhile has its manifest
+
+	// Read the commit records first, so that a run that ends meanwhile is not seen without its
+	// manifest.
+	s.slots, err = s.survey.readSlots(ctx, s.Data)
 	if err != nil {
 		return err
 	}
@@ -95,6 +106,7 @@ func (s *Site) read(ctx context.Context) (err error) {
 			s.marked[slot.Commit.Begun.Run] = true
 		}
 	}
+
 	if s.ManifestTo == nil {
 		s.Stored, err = s.survey.readManifests(ctx, s.Data)
 	} else {
@@ -102,6 +114,7 @@ func (s *Site) read(ctx context.Context) (err error) {
 		s.Notes = cmp.Or(dir.sink, s.Data)
 		s.Stored, err = dir.stored, dir.err
 	}
+
 	for _, m := range s.Stored {
 		switch {
 		case m.Forgetting != "":
@@ -117,7 +130,8 @@ func (s *Site) read(ctx context.Context) (err error) {
 	return err
 }
 
-// manifestsIn reads a manifest_to directory, once.
+// manifestsIn opens and reads a manifest_to directory. Sites can share such a directory, so it is
+// read only once, and stays open until the survey is closed.
 func (v *Survey) manifestsIn(ctx context.Context, location *plan.Location, passive bool) manifestDir {
 	read, _ := v.manifestDirs.LoadOrStore(location.To, sync.OnceValue(func() (dir manifestDir) {
 		at := location.Place()
@@ -138,17 +152,20 @@ func (s *Site) close() {
 // Exists reports whether anything has been exported to the site.
 func (s *Site) Exists() bool { return s.Data != nil && stage.HasID(s.Data) }
 
-// records reports whether the site has a run's manifest or commit record.
+// hasRecordOf reports whether the site itself has a run's commit record, manifest or forget note. A
+// manifest_to directory does not count, since other sites may share it.
 func (s *Site) hasRecordOf(run runstate.Token) bool {
 	hasManifest := s.ManifestTo == nil && (s.Manifests[run] != nil || s.Forgetting[run])
 	return s.marked[run] || hasManifest
 }
 
-// isCopyOf reports whether two sites have one ID, but are not one directory under two addresses.
+// isCopyOf reports whether two sites have the same ID but different records. With the same records,
+// they count as one directory under two addresses.
 func (s *Site) isCopyOf(o *Site) bool {
 	if s.Err != nil || !s.Exists() || s.Data.Identity() != o.Data.Identity() {
 		return false
 	}
+
 	sameName := func(a, b StoredManifest) bool { return a.Name == b.Name }
 	sameRecords := maps.Equal(s.marked, o.marked) && slices.EqualFunc(s.Stored, o.Stored, sameName)
 	return !sameRecords
@@ -164,35 +181,40 @@ func fileOf(id runstate.SinkID) string {
 	return strings.TrimPrefix(id.Identity, stage.FolderOf(id.Identity))
 }
 
-// IndexIn returns the site's position among a run's sinks, or -1. A destination is its ID, whatever
-// its address, but a copy has only the runs that precede it. same is false if only the address
-// matches, as when the directory was deleted.
+// IndexIn returns the site's index in b.Sinks, or -1 if the run did not write to the site. A
+// destination is recognized by its ID, whatever its address, but a copy of a directory has only the
+// runs from before it was made. same is false if only the address matches, as when the directory was
+// deleted.
 func (s *Site) IndexIn(b *runstate.Begun) (index int, same bool) {
 	if m := s.memberOf[b.Run]; m.set != nil && m.index >= 0 {
 		return m.index, s.Exists() && s.Data.Identity() == stage.FolderOf(b.Sinks[m.index].Identity)
 	}
+
 	index = -1
 	for _, i := range entriesForSite(s, s.survey.sinksByName(b)) {
 		id := b.Sinks[i]
 		holders := s.survey.byID[stage.FolderOf(id.Identity)]
 		dir := directoryOf(id)
 		receivedRun := func(site *Site) bool { return site.At.To == dir || site.hasRecordOf(b.Run) }
+
 		switch {
 		case !slices.Contains(holders, s):
+			// The site lacks the recorded ID. Its address counts only if no other site has that ID.
 			if dir == s.At.To && len(holders) == 0 && index < 0 {
 				index = i
 			}
 		case receivedRun(s):
 			return i, true
 		case !s.copies[dir] && !slices.ContainsFunc(holders, receivedRun):
+			// Nothing shows that the run went to another copy, so the directory has moved here.
 			return i, true
 		}
 	}
 	return index, false
 }
 
-// Holds reports whether there is evidence that one of the stored manifests describes this site,
-// which is in doubt only for a manifest_to directory.
+// Holds reports whether there is evidence that one of the stored manifests describes this site. That
+// is in doubt only for a manifest_to directory, which several sites may share.
 func (s *Site) Holds(ctx context.Context, m *publish.Manifest) (bool, error) {
 	if s.ManifestTo == nil || s.memberOf[m.Run].set != nil {
 		return true, nil
@@ -204,6 +226,8 @@ func (s *Site) Holds(ctx context.Context, m *publish.Manifest) (bool, error) {
 	if len(m.Tables) > 0 && s.isRootFor(m) {
 		return true, nil
 	}
+
+	// No record says where the run wrote, so look for any of the manifest's files.
 	if s.Data == nil || s.Data.Remover == nil {
 		return false, nil
 	}
@@ -219,8 +243,9 @@ func (s *Site) Holds(ctx context.Context, m *publish.Manifest) (bool, error) {
 	return false, nil
 }
 
-// dropOthersManifests leaves in Manifests only those of the site. In doubt, a job's manifest
-// describes the job's fixed destination, from which its files are then missing.
+// dropOthersManifests removes from Manifests the entries that describe other sites with the same
+// manifest_to directory. If the job file names the site's exact address, a manifest of the job whose
+// commit is unknown always stays, so that its absent files count as missing.
 func (s *Site) dropOthersManifests(ctx context.Context) {
 	v := s.survey
 	fixed := v.Plan != nil && slices.ContainsFunc(v.Plan.Sinks, func(p plan.Sink) bool { return p.To == s.To })
@@ -239,7 +264,8 @@ func (s *Site) Deleted(ctx context.Context, run runstate.Token) bool {
 	return s.hasNote(ctx, s.Notes, stage.ForgottenNote(run))
 }
 
-// hasNote reports whether Data or Notes, which may be nil, certainly has a note.
+// hasNote reports whether a sink certainly has a note, and caches the answer. An error counts as
+// false. at is s.Data or s.Notes, and may be nil.
 func (s *Site) hasNote(ctx context.Context, at *features.Sink, name string) bool {
 	return at != nil && s.notes.get(noteIn{at, name}, func() bool {
 		found, _ := hasNote(ctx, at, name)

@@ -1,5 +1,3 @@
-// Package history answers what a job has exported, from the commit records, manifests and notes at
-// its destinations.
 package history
 
 import (
@@ -21,7 +19,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Scanner surveys destinations.
+// Scanner reads a job's history from its journals and destinations. It opens ledgers and surveys.
 type Scanner struct {
 	*process.Env
 	Store *runstore.Store
@@ -31,44 +29,47 @@ type Scanner struct {
 // Scope selects what a command examines: a job or a destination.
 type Scope struct {
 	Job         string
-	Plan        *plan.Plan // of Job, if its file was given
+	Plan        *plan.Plan // the plan of Job, if its file was given
 	Destination *plan.Sink
 	Key         string         // "" means all exports
 	Since       runstate.Token // omits the exports with a lower ID
 }
 
-// Survey is what the destinations of a Scope, and the state if there is any, say about their runs.
+// Survey is what the destinations of a Scope, and the journals if there are any, say about their
+// runs.
 type Survey struct {
 	*Scanner
 	Scope
 	Activity *Activity
-	Owner    ownership.Job
-	Sites    []*Site
+	Owner    ownership.Job    // decides whether an export is the job's
+	Sites    []*Site          // the directories, tables and topics that were found
 	Journals []runstore.Entry // oldest first within each job
-	Claimed  []runstore.Entry // of the other names and the runs in Plan.Owns
+	Claimed  []runstore.Entry // the journals of the other job names and runs in Plan.Owns
 
 	Marks     map[runstate.Token]*runstate.State // the commit records of all sites
-	Fenced    map[runstate.Token]bool
+	Fenced    map[runstate.Token]bool            // the runs that a tombstone keeps from committing
 	Pruned    map[runstate.Token]bool            // the journaled runs whose records gc has pruned
 	Journaled map[runstate.Token]runstore.Entry  // the committed runs among Journals and Claimed
-	Commits   map[runstate.Token]*runstate.State // of Journaled, or else Marks
+	Commits   map[runstate.Token]*runstate.State // each run's state from Journaled, or else from Marks
 
-	deleting     bool
-	leftovers    bool             // it includes the members of runs that did not commit
-	job          *plan.Plan       // see jobPlan
-	templates    []plan.Sink      // the destinations of Plan, as they are searched for
-	recent       []IndexedRun     // see recentKeys
-	byAddress    map[string]*Site // keyed by addressOf
-	byID         map[string][]*Site
-	manifestDirs sync.Map // a func() manifestDir by address
-	foreign      map[runstate.Token]bool
-	moves        map[runstate.Token]map[string]bool
-	sequences    map[string][]*runstate.Begun // of Commits, by the key of their commit records
-	runsByName   map[string][]runstate.Token  // of Commits, by the IDs and addresses of their sinks
-	firstKept    map[string]*runstate.Begun   // of each mirror, by the key of its commit records
-	sets         map[rootOfRun]*Set
-	belowRoots   []plan.Sink // directories that a search has found, to be added unless they are members
+	deleting  bool         // set by ScanForDeletion
+	leftovers bool         // also find the tables of runs that did not commit
+	job       *plan.Plan   // Plan, or else the plan of the job's latest run
+	templates []plan.Sink  // the destinations of Plan, as they are searched for
+	recent    []IndexedRun // the keyed runs back to Since; nil if they are unknown
 
+	byAddress    map[string]*Site                   // keyed by addressOf
+	byID         map[string][]*Site                 // copies of a directory share an ID
+	manifestDirs sync.Map                           // a func() manifestDir for each manifest_to address
+	foreign      map[runstate.Token]bool            // the cached results of isForeign
+	moves        map[runstate.Token]map[string]bool // the tables whose positions each run has moved
+	sequences    map[string][]*runstate.Begun       // the runs of Commits, by the key of their commit records
+	runsByName   map[string][]runstate.Token        // the runs of Commits, by their sinks' IDs and addresses
+	firstKept    map[string]*runstate.Begun         // each mirror's first unpruned commit, keyed as sequences is
+	sets         map[rootOfRun]*Set                 // what each run of many tables wrote under each root
+	belowRoots   []plan.Sink                        // found directories, to be added unless they are members
+
+	// These cache the results of sinksByName, Site.Expected and viewsOf.
 	sinkIndexes memo[*runstate.Begun, map[string][]int]
 	expected    memo[*runstate.State, func(sink int) *publish.Manifest]
 	views       memo[*runstate.State, []*runstate.State]
@@ -95,13 +96,16 @@ func (scanner *Scanner) Scan(ctx context.Context, scope Scope, activity *Activit
 	return scanner.newSurvey(scope, activity).read(ctx)
 }
 
-// ScanForLeftovers is Scan, but also finds the directories of tables in which no export is recorded.
+// ScanForLeftovers surveys a scope as Scan does, and also finds the directories of tables in which
+// no export is recorded. A run that did not commit may have left staged files there.
 func (scanner *Scanner) ScanForLeftovers(ctx context.Context, scope Scope, activity *Activity) (*Survey, error) {
 	v := scanner.newSurvey(scope, activity)
 	v.leftovers = true
 	return v.read(ctx)
 }
 
+// read fills the survey from the journals and the destinations. Unreadable journals only cause a
+// warning.
 func (v *Survey) read(ctx context.Context) (*Survey, error) {
 	if err := v.readJournals(); err != nil {
 		v.Log.Warn("cannot read the state; using only the destinations", "error", err)
@@ -109,9 +113,10 @@ func (v *Survey) read(ctx context.Context) (*Survey, error) {
 	return v.scan(ctx)
 }
 
-// ScanForDeletion is Scan for a job whose files are to be deleted. It opens the directories for
-// writing, and no table or topic. It also reads the directories of other keys than the plan's,
-// since they can show that an export is another job's.
+// ScanForDeletion surveys a job whose files are to be deleted. spec is the job's plan, or nil.
+// Unlike Scan, it fails if the journals are unreadable, opens the directories for writing, and opens
+// no table or topic. It also reads the directories of other keys than the plan's, since they can
+// show that an export is another job's.
 func (scanner *Scanner) ScanForDeletion(ctx context.Context, job string, spec *plan.Plan) (*Survey, error) {
 	v := scanner.newSurvey(Scope{Job: job, Plan: spec}, &Activity{})
 	v.deleting = true
@@ -121,10 +126,12 @@ func (scanner *Scanner) ScanForDeletion(ctx context.Context, job string, spec *p
 	return v.scan(ctx)
 }
 
+// scan finds and reads the scope's sites, and indexes their runs. The journals must have been read.
 func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 	v.job = v.jobPlan()
 	v.recent = v.recentKeys(ctx)
 	v.indexJournals()
+
 	switch {
 	case v.Destination != nil:
 		v.addDestination(ctx, *v.Destination)
@@ -139,9 +146,12 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 	default:
 		v.addPlanned(ctx)
 	}
+
 	v.dropPruned()
 	v.indexCommits()
 	v.findCopies(ctx)
+
+	// A site may be the root of runs of many tables. Add the sites of those tables, the members.
 	roots := len(v.Sites)
 	v.addSets(ctx)
 	for _, found := range v.belowRoots {
@@ -150,10 +160,11 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 	if v.leftovers && v.Destination == nil {
 		v.searchMembers(ctx)
 	}
-	if len(v.Sites) > roots { // other jobs may have committed there
+	if len(v.Sites) > roots { // other jobs may have committed at the new sites
 		v.indexCommits()
 		v.findCopies(ctx)
 	}
+
 	for _, s := range v.Sites {
 		if s.ManifestTo != nil && s.Err == nil && !v.deleting {
 			s.dropOthersManifests(ctx)
@@ -163,12 +174,15 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 	return v, nil
 }
 
+// readJournals fills Journals and Claimed, if there is a state directory. It reads as much as it
+// can, and returns the first error.
 func (v *Survey) readJournals() (err error) {
 	store := v.Store
 	if store.FS == nil {
 		return nil
 	}
 	v.Activity.Begin("reading the state", 0)
+
 	jobs := []string{v.Job}
 	claimsOthers := v.Plan != nil && len(v.Plan.Owns) > 0
 	if v.Job == "" || claimsOthers {
@@ -178,12 +192,16 @@ func (v *Survey) readJournals() (err error) {
 	if v.deleting {
 		read = store.Runs
 	}
+
 	for _, job := range jobs {
 		runs, failed := read(job)
 		err = cmp.Or(err, failed)
-		for len(runs) > 1 && runs[0].Run < v.Since { // the last one leads to the job's destinations
+
+		// Drop the runs before Since, but keep the last run, which leads to the job's destinations.
+		for len(runs) > 1 && runs[0].Run < v.Since {
 			runs = runs[1:]
 		}
+
 		if v.Job == "" || job == v.Job {
 			v.Journals = append(v.Journals, runs...)
 		} else {
@@ -194,7 +212,8 @@ func (v *Survey) readJournals() (err error) {
 	return err
 }
 
-// addDestination adds a destination or, if it has no exports, the directories below it that do.
+// addDestination adds a destination and, if it has no manifests, the directories below it that have
+// exports. A survey for leftovers always searches below the root of many tables.
 func (v *Survey) addDestination(ctx context.Context, to plan.Sink) {
 	v.Sinks.UseCredentials(plan.Plan{Sinks: []plan.Sink{to}})
 	s := v.add(ctx, v.withJobSettings(ctx, to))
@@ -205,8 +224,12 @@ func (v *Survey) addDestination(ctx context.Context, to plan.Sink) {
 	if !searchBelow {
 		return
 	}
+
 	dirs := append(v.exportDirs(ctx, s), v.journaledDirs(s)...)
 	slices.Sort(dirs)
+
+	// Parents sort before their children. A directory below a root is put off until the root's
+	// members have been added, because it may be one of them.
 	roots := map[string]bool{s.At.To: s.IsRoot()}
 	for _, address := range slices.Compact(dirs) {
 		to.To = address
@@ -226,20 +249,25 @@ func (v *Survey) addFound(ctx context.Context, s plan.Sink) *Site {
 	return v.add(ctx, v.withJobSettings(ctx, s))
 }
 
-// complete adds to a destination the settings that only a job file states.
+// withJobSettings completes a destination that was given by its address with the settings that only
+// a job file states. It takes them from the newest journal that has the address, but keeps any
+// connection options of s. Without such a journal, it only detects the layout.
 func (v *Survey) withJobSettings(ctx context.Context, s plan.Sink) plan.Sink {
 	for _, r := range slices.Backward(v.Journals) {
 		b := r.Begun()
 		if b == nil {
 			continue
 		}
+
 		for _, i := range v.sinksByName(b)[s.Place().To] {
 			stream := b.Sinks[i].Stream
-			if s.File && len(b.Streams) > 0 { // it may share its directory
+			// A single file may share its directory with other tables, so find the file's own table.
+			if s.File && len(b.Streams) > 0 {
 				if j := slices.IndexFunc(b.Sinks, func(id runstate.SinkID) bool { return id.To == s.To }); j >= 0 {
 					stream = b.Sinks[j].Stream
 				}
 			}
+
 			if then, err := sinks.SinkOf(b, runstate.SinkID{To: s.To, Stream: stream}); err == nil {
 				if len(s.Reach) > 0 {
 					then.Reach = s.Reach
@@ -248,10 +276,12 @@ func (v *Survey) withJobSettings(ctx context.Context, s plan.Sink) plan.Sink {
 			}
 		}
 	}
+
 	return v.withLayout(ctx, s)
 }
 
-// withLayout returns s with the layout of an atomic directory if it has the records of one.
+// withLayout returns s with layout: dir if the destination has the records of an atomic directory,
+// which is a directory that is published as a whole.
 func (v *Survey) withLayout(ctx context.Context, s plan.Sink) plan.Sink {
 	if backend, err := v.Catalog.Backend(s.To); err == nil && backend.NoSets == "" && !s.File {
 		at := s.Place()
@@ -272,22 +302,29 @@ func (scanner *Scanner) HasID(ctx context.Context, at stage.Place) (has bool, _ 
 	return has, outcome.IgnoreAbsent(err)
 }
 
-// addPlanned adds the destinations of the job file. For a template, those are the directories in
-// the state, which may have been deleted, and those in the storage.
+// addPlanned adds the destinations of the job file. For an address with variables, it adds the
+// directories that the journals name, which may have been deleted, and the matching directories in
+// the storage.
 func (v *Survey) addPlanned(ctx context.Context) {
 	for _, s := range v.Plan.Sinks {
 		if v.deleting && s.Records != nil {
 			continue
 		}
+
+		// An address can be opened as it is unless it has variables. In the root of many tables,
+		// variables such as {table} do not count.
 		needsValue := func(name string) bool { return s.Tables == "" || !plan.IsTableVariable(name) }
 		if !slices.ContainsFunc(patternOf(s).names, needsValue) {
 			v.add(ctx, s)
 		}
+
+		// A deletion also searches the directories of other keys and dates.
 		if v.deleting {
 			s = unexpanded(s)
 		}
 		v.templates = append(v.templates, s)
 	}
+
 	v.addJournaled(ctx)
 	for _, s := range v.templates {
 		v.addProduced(ctx, s)
@@ -305,12 +342,16 @@ func (v *Survey) addJournaled(ctx context.Context) {
 		if v.Key != "" && b.Key != v.Key {
 			continue
 		}
+
 		p, _ := plan.Decode(b.Plan) // an unreadable plan has no sinks
 		for i, s := range p.Sinks[:min(len(p.Sinks), len(b.Sinks))] {
 			skipTable := v.deleting && s.Records != nil
 			if skipTable || !v.reaches(s.To, b) {
 				continue
 			}
+
+			// If the survey has the ID only under other addresses, this address is added only if it
+			// holds a separate copy of the directory.
 			holders, dir := v.byID[stage.FolderOf(b.Sinks[i].Identity)], s.Place().To
 			if len(holders) == 0 || slices.ContainsFunc(holders, func(o *Site) bool { return o.At.To == dir }) {
 				v.add(ctx, s)
@@ -324,7 +365,8 @@ func (v *Survey) addJournaled(ctx context.Context) {
 	}
 }
 
-// addUnjournaled adds the other directories of the journals' templates, whose journals gc may have removed.
+// addUnjournaled searches for further directories that match the templates of the sites found so
+// far. gc may have removed the journals that named those directories.
 func (v *Survey) addUnjournaled(ctx context.Context) {
 	searched := map[string]bool{}
 	for _, s := range v.Sites {
@@ -335,7 +377,8 @@ func (v *Survey) addUnjournaled(ctx context.Context) {
 	}
 }
 
-// addMatching searches the storage for the directories that a templated destination has produced.
+// addMatching searches the storage for the directories that a templated destination has produced. A
+// failed search is added as a site with an error.
 func (v *Survey) addMatching(ctx context.Context, template plan.Sink) {
 	root := rootOf(template)
 	v.Activity.Begin("searching "+root.To, 0)
@@ -348,11 +391,13 @@ func (v *Survey) addMatching(ctx context.Context, template plan.Sink) {
 	}
 }
 
-// addSearched adds a directory that matches a template, if anything was exported to it.
+// addSearched adds a directory that matches a template, if anything was exported to it or it cannot
+// be read.
 func (v *Survey) addSearched(ctx context.Context, found plan.Sink) {
 	if v.byAddress[v.addressOf(found)] != nil {
 		return
 	}
+
 	s := v.open(ctx, found, !v.deleting)
 	s.Searched = true
 	hasManifests := s.ManifestTo == nil && len(s.Stored) > 0
@@ -369,8 +414,9 @@ func IsManifest(name string) bool {
 	return err == nil
 }
 
-// addressOf tells sites apart. A directory's files can be deleted through each location that its
-// manifests have had, but they are checked only once.
+// addressOf returns a destination's key in byAddress. In a survey for a deletion, the key includes
+// manifest_to, because a directory's files can be deleted through each location that its manifests
+// have had. Other surveys check a directory only once.
 func (v *Survey) addressOf(s plan.Sink) string {
 	if v.deleting && s.ManifestTo != nil {
 		return s.Place().To + "\x00" + s.ManifestTo.To
@@ -378,7 +424,7 @@ func (v *Survey) addressOf(s plan.Sink) string {
 	return s.Place().To
 }
 
-// add opens and reads a destination, once.
+// add returns the site of a destination, which it opens and reads unless the survey already has it.
 func (v *Survey) add(ctx context.Context, sink plan.Sink) *Site {
 	if v.byAddress[v.addressOf(sink)] == nil {
 		v.include(v.open(ctx, sink, !v.deleting))
@@ -386,12 +432,14 @@ func (v *Survey) add(ctx context.Context, sink plan.Sink) *Site {
 	return v.byAddress[v.addressOf(sink)]
 }
 
+// include makes an opened site, with its commit records and tombstones, part of the survey.
 func (v *Survey) include(s *Site) {
 	v.Sites = append(v.Sites, s)
 	v.byAddress[v.addressOf(s.Sink)] = s
 	if s.Exists() {
 		v.byID[s.Data.Identity()] = append(v.byID[s.Data.Identity()], s)
 	}
+
 	for _, slot := range s.slots {
 		if slot.Commit != nil {
 			v.Marks[slot.Commit.Begun.Run] = slot.Commit

@@ -42,7 +42,8 @@ func WantedBy(p plan.Plan) (w Wanted) {
 	if len(listed) == 0 { // otherwise expressions can refer only to the listed columns
 		var used []string
 		used, w.All = usedBy(p, nil)
-		w.Names = append(w.Names, slices.DeleteFunc(used, func(name string) bool { return sqlparse.Lookup(renamed, name) >= 0 })...)
+		isRenamed := func(name string) bool { return sqlparse.Lookup(renamed, name) >= 0 }
+		w.Names = append(w.Names, slices.DeleteFunc(used, isRenamed)...)
 	}
 	if c := p.Source.Cursor; c != nil {
 		w.Names = append(w.Names, c.Column)
@@ -54,13 +55,17 @@ func WantedBy(p plan.Plan) (w Wanted) {
 // the source's columns, it names those of a * instead.
 func usedBy(p plan.Plan, columns []columnar.Column) (names []string, all bool) {
 	visit := func(e *sqlparse.Expr) {
-		if all = all || e.Op == sqlparse.Star && e.Text == ""; e.Op == sqlparse.Column || e.Op == sqlparse.Star && e.Text != "" {
+		switch {
+		case e.Op == sqlparse.Star && e.Text == "":
+			all = true
+		case e.Op == sqlparse.Column, e.Op == sqlparse.Star:
 			names = append(names, e.Text)
 		}
 	}
 	where, _ := sqlparse.ParseExpr(p.Where) // both were validated with the job
 	items, _ := sqlparse.ParseItems(p.Select)
-	if where.Walk(visit); columns != nil && items != nil {
+	where.Walk(visit)
+	if columns != nil && items != nil {
 		items = transform.ExpandStars(items, columns)
 	}
 	for _, item := range items {
@@ -80,7 +85,8 @@ func withoutUnused(p plan.Plan) plan.Plan {
 	names := transform.Names(scope.Columns)
 	p.Resolved.Optional = slices.Clone(p.Resolved.Optional)
 	for i, c := range p.Columns {
-		if !c.Required && c.Name != stage.RowKind && !slices.ContainsFunc(used, func(name string) bool { return sqlparse.Lookup(names, name) == i }) {
+		refersToColumn := func(name string) bool { return sqlparse.Lookup(names, name) == i }
+		if !c.Required && c.Name != stage.RowKind && !slices.ContainsFunc(used, refersToColumn) {
 			p.Resolved.Optional = append(p.Resolved.Optional, c.Name)
 		}
 	}

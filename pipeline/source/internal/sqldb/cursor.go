@@ -45,7 +45,7 @@ func newCursor(c Cursor, t columnar.Type, cfg *plan.Cursor) (*cursor, error) {
 	case k == columnar.Date:
 		c.Precision = 24 * time.Hour
 	}
-	return &cursor{c, t.Kind, zone}, nil
+	return &cursor{Cursor: c, kind: t.Kind, zone: zone}, nil
 }
 
 func (c *cursor) parse(text string) (*columnar.Int128, error) {
@@ -111,7 +111,7 @@ func (c *cursor) compare(operator string, v *columnar.Int128) string {
 	case columnar.TimestampTZ:
 		literal = "'" + timeOf(v).Format(wallClock) + c.UTC + "'"
 	}
-	return c.indexed(operator, v) + c.Expression + " " + operator + " " + literal
+	return c.indexCondition(operator, v) + c.Expression + " " + operator + " " + literal
 }
 
 const noRows = "1 = 0"

@@ -45,8 +45,17 @@ func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 		return nil, err
 	}
 	n := len(s.selected)
-	d := &decoder{table: s.name(), part: part, rejects: s.plan.RejectsBadRows(), keepsFlawed: s.plan.KeepsFlawed(), fields: s.selected, projection: projection,
-		decoded: make([]columnar.Vector, n), cast: make([]columnar.Vector, n), bad: map[int]*format.DataError{}}
+	d := &decoder{
+		table:       s.name(),
+		part:        part,
+		rejects:     s.plan.RejectsBadRows(),
+		keepsFlawed: s.plan.KeepsFlawed(),
+		fields:      s.selected,
+		projection:  projection,
+		decoded:     make([]columnar.Vector, n),
+		cast:        make([]columnar.Vector, n),
+		bad:         map[int]*format.DataError{},
+	}
 	d.showsFirst = n > 0 && s.plan.ExportedName(s.selected[0].Name) != ""
 	for i, want := range projection.Read.Columns {
 		f := d.fields[i]
@@ -62,7 +71,8 @@ func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 		if err != nil {
 			return nil, Refusef("column %s: %w", want.Name, err)
 		}
-		d.casters, d.unfit = append(d.casters, caster), append(d.unfit, s.unfitValues(d.fields[i]))
+		d.casters = append(d.casters, caster)
+		d.unfit = append(d.unfit, s.unfitValues(d.fields[i]))
 	}
 	return d, nil
 }
@@ -81,7 +91,8 @@ func (d *decoder) Decode(_ context.Context, next source.Block, out *columnar.Bat
 	for i, row := range d.skipped {
 		r := source.Rejected{Err: d.bad[row], Raw: d.rowJSON(row, d.fields), Before: row - i}
 		if !d.rejects {
-			if err := d.identify(r.Err, row); !d.keepsFlawed {
+			err := d.identify(r.Err, row)
+			if !d.keepsFlawed {
 				return nil, err
 			}
 		}
@@ -126,7 +137,7 @@ func (d *decoder) castColumns() error {
 			v = &d.cast[i]
 			v.Reset(d.projection.Read.Columns[i].Type)
 			err := caster.Cast(&d.decoded[i], v, &d.batch.Data, func(r columnar.Refused) error {
-				d.reject(r.Row, i, BadValue{r.Value, string(r.Reason), advice.Plain(r.Advice)})
+				d.reject(r.Row, i, BadValue{Value: r.Value, Reason: string(r.Reason), Advice: advice.Plain(r.Advice)})
 				return nil
 			})
 			if err != nil {
@@ -205,7 +216,8 @@ func (d *decoder) Place(_ context.Context, err error) error {
 	if !ok || e.Offset != format.Unplaced || e.File != "" {
 		return err
 	}
-	if e.File = d.part; e.Row == 0 || e.Row > int64(d.batch.Rows) {
+	e.File = d.part
+	if e.Row == 0 || e.Row > int64(d.batch.Rows) {
 		return e
 	}
 	row := int(e.Row) - 1

@@ -52,8 +52,10 @@ func (g dirtyGuard) bound(ctx context.Context, b bounds) (_ *columnar.Int128, ho
 	if name != "" {
 		hold.Reason += fmt.Sprintf("; the oldest on the server is %s, open for %s", name, age)
 	}
-	if hold.Overdue = name == "" || age >= g.overdueAge(); c.kind != columnar.Int64 {
-		hold.Overdue = hold.Overdue && !below(c.before(b.at.Add(-g.overdueAge())), open)
+	hold.Overdue = name == "" || age >= g.overdueAge()
+	if hold.Overdue && c.kind != columnar.Int64 {
+		newestOverdue := c.before(b.at.Add(-g.overdueAge()))
+		hold.Overdue = !below(newestOverdue, open)
 	}
 	return settled, hold, err
 }
@@ -78,9 +80,11 @@ func valueCounts(page dbconn.Result) []valueCount {
 // value below it that has a row.
 func (g dirtyGuard) lowestUncommitted(ctx context.Context, b bounds) (settled, open *columnar.Int128, _ error) {
 	c := g.cursor
-	for settled = b.low; ; {
+	settled = b.low
+	for {
 		query := g.relation.Where(c.between(settled, b.high)).Select(c.Expression, "count(*)")
-		first, second, err := g.reader.QueryTwice(ctx, fmt.Sprintf("%s GROUP BY 1 ORDER BY 1 LIMIT %d", query, dirtyPage), g.relation.Args...)
+		page := fmt.Sprintf("%s GROUP BY 1 ORDER BY 1 LIMIT %d", query, dirtyPage)
+		first, second, err := g.reader.QueryTwice(ctx, page, g.relation.Args...)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -108,7 +112,8 @@ func (g dirtyGuard) lowestUncommitted(ctx context.Context, b bounds) (settled, o
 			}
 			settled = value
 		}
-		if settled = pageEnd; len(committed) < dirtyPage {
+		settled = pageEnd
+		if len(committed) < dirtyPage {
 			return settled, nil, nil
 		}
 		stall.From(ctx).Advance()

@@ -97,7 +97,12 @@ func (c *Conn) Start(ctx context.Context, query string, args ...string) (*Result
 	if err != nil {
 		return nil, errors.Join(dbconn.Classify(err), statement.Close())
 	}
-	return &Result{rows, make([]driver.Value, len(rows.Columns())), statement, c.pings.pause(ctx)}, nil
+	return &Result{
+		Rows:        rows,
+		Values:      make([]driver.Value, len(rows.Columns())),
+		statement:   statement,
+		resumePings: c.pings.pause(ctx),
+	}, nil
 }
 
 // Prepare has the server check a query, which it does not run.

@@ -39,7 +39,14 @@ func (s *snapshot) Export(ctx context.Context) ([]json.RawMessage, error) {
 	splits := make([]json.RawMessage, len(s.parts))
 	for i, part := range s.parts {
 		r := s.relation.Where(s.window).Where(part.Where)
-		splits[i], err = json.Marshal(exportedPart{Snapshot: exported, Name: s.partName(i), Only: r.Only, Filter: r.Filter, Rows: part.Rows, RowBytes: part.RowBytes})
+		splits[i], err = json.Marshal(exportedPart{
+			Snapshot: exported,
+			Name:     s.partName(i),
+			Only:     r.Only,
+			Filter:   r.Filter,
+			Rows:     part.Rows,
+			RowBytes: part.RowBytes,
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -58,7 +65,8 @@ func (s *snapshot) Import(ctx context.Context, split json.RawMessage) error {
 		return err
 	}
 	s.relation.Only, s.relation.Filter = part.Only, part.Filter
-	s.parts, s.importedName = []Part{{Rows: part.Rows, RowBytes: part.RowBytes}}, part.Name
+	s.parts = []Part{{Rows: part.Rows, RowBytes: part.RowBytes}}
+	s.importedName = part.Name
 	fields, err := db.Import(ctx, s.relation, part.Snapshot)
 	if err != nil {
 		return s.failed(err)

@@ -27,8 +27,8 @@ func (s *snapshot) NativeTypes(ctx context.Context) (map[string]columnar.Native,
 	return byName, s.failed(err)
 }
 
-// formats reports whether a field is verbatim and is still decoded as its own type, so that the server
+// formatsLocally reports whether a field is verbatim and is still decoded as its own type, so that the server
 // need not format it. The cast to string does that, and unfitValues supplies the rest.
-func (s *snapshot) formats(f Field) bool {
+func (s *snapshot) formatsLocally(f Field) bool {
 	return slices.Contains(s.plan.Resolved.Verbatim, f.Name) && !f.Type.Kind.Nested() && !f.Type.Kind.Spans()
 }

@@ -15,9 +15,10 @@ import (
 
 // withNearest adds the tables with a similar name to an error, if it says that the snapshot's table is missing.
 func (s *snapshot) withNearest(ctx context.Context, err error) error {
+	const missingSchema = "SQLSTATE 3F000"
 	marked, _ := errors.AsType[cause.Cause](err)
 	reply, _ := errors.AsType[cause.Reply](dbconn.Classify(err))
-	isMissing := marked == cause.MissingTable || reply.Cause == cause.MissingTable || reply.Code == "SQLSTATE 3F000" // or its schema is
+	isMissing := marked == cause.MissingTable || reply.Cause == cause.MissingTable || reply.Code == missingSchema
 	if !isMissing || s.plan.Source.Table == "" || s.newCatalog == nil {
 		return err
 	}
@@ -39,7 +40,8 @@ func nearest(ref string, all []Entry) (refs []string) {
 	for _, e := range all {
 		names = append(names, e.Table)
 	}
-	name := decode.Nearest(strings.Trim(ref[strings.LastIndexByte(ref, '.')+1:], "\"`"), names)
+	wanted := strings.Trim(ref[strings.LastIndexByte(ref, '.')+1:], "\"`")
+	name := decode.Nearest(wanted, names)
 	for _, e := range all {
 		switch {
 		case !strings.EqualFold(e.Table, name):

@@ -20,9 +20,11 @@ func (s *snapshot) orderRows(ctx context.Context) error {
 		if sink.Records == nil || len(sink.Records.PrimaryKey) == 0 {
 			continue
 		}
-		if repeats, err := s.mayRepeat(ctx, sink.Records.PrimaryKey); err != nil {
+		repeats, err := s.mayRepeat(ctx, sink.Records.PrimaryKey)
+		if err != nil {
 			return err
-		} else if repeats {
+		}
+		if repeats {
 			s.order = s.cursorOrder()
 			break
 		}
@@ -68,17 +70,20 @@ func (s *snapshot) exactColumns(names []string) (quoted []string, err error) {
 		if s.plan.Select == "" {
 			outputs = []string{c.Name}
 		}
-		if c.Value != "" || !slices.ContainsFunc(outputs, func(name string) bool { return slices.Contains(names, name) }) {
+		isNamed := slices.ContainsFunc(outputs, func(name string) bool { return slices.Contains(names, name) })
+		isGenerated := c.Value != ""
+		if isGenerated || !isNamed {
 			continue
 		}
 		at := slices.IndexFunc(s.selected, func(f Field) bool { return f.Name == cmp.Or(c.From, c.Name) })
-		if at >= 0 && exact(s.selected[at].Type) && exact(scope.Columns[i].Type) {
+		if at >= 0 && comparesExactly(s.selected[at].Type) && comparesExactly(scope.Columns[i].Type) {
 			quoted = append(quoted, s.dialect.Quote(s.selected[at].Name))
 		}
 	}
 	return quoted, nil
 }
 
-func exact(t columnar.Type) bool {
-	return columnar.Int8 <= t.Kind && t.Kind <= columnar.Uint64 || t.Kind == columnar.UUID
+func comparesExactly(t columnar.Type) bool {
+	isInteger := columnar.Int8 <= t.Kind && t.Kind <= columnar.Uint64
+	return isInteger || t.Kind == columnar.UUID
 }

@@ -26,7 +26,8 @@ func (r *cursorRange) Split(ctx context.Context) ([]runstate.Split, error) {
 	if err != nil {
 		return nil, r.failed(err)
 	}
-	from, share := r.from, max(1, rows/int64(len(r.parts)))
+	from := r.from
+	share := max(1, rows/int64(len(r.parts)))
 	for i := range r.parts {
 		to := r.to
 		if i < len(r.parts)-1 {
@@ -34,7 +35,8 @@ func (r *cursorRange) Split(ctx context.Context) ([]runstate.Split, error) {
 				return nil, r.failed(err)
 			}
 		}
-		r.parts[i].Where, r.parts[i].Rows = r.cursor.between(from, to), share
+		r.parts[i].Where = r.cursor.between(from, to)
+		r.parts[i].Rows = share
 		from = to
 	}
 	return splits, nil

@@ -60,14 +60,22 @@ func (s *snapshot) rowSize(ctx context.Context, from, to *columnar.Int128) (int6
 	if err != nil {
 		return 0, err
 	}
-	defer func() { cancel(); rows.Close() }()
+	defer func() {
+		cancel()
+		rows.Close()
+	}()
 	var row []byte
-	for count, size := int64(0), int64(0); ; count, size = count+1, size+int64(len(row)) {
-		if row, err = rows.Append(row[:0]); err == io.EOF {
+	var count, size int64
+	for {
+		row, err = rows.Append(row[:0])
+		if err == io.EOF {
 			return max(1, size/max(1, count)), nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return 0, err
 		}
+		count++
+		size += int64(len(row))
 	}
 }
 

@@ -71,13 +71,16 @@ func (r *reader) Next(ctx context.Context, limit format.Limit, reuse source.Bloc
 		}
 	}
 	b.data, b.starts = b.data[:0], b.starts[:0]
-	maxBytes, maxRows := min(cmp.Or(limit.Bytes, blockBytes), blockBytes), min(cmp.Or(limit.Rows, blockBytes), blockBytes)
+	maxBytes := min(cmp.Or(limit.Bytes, blockBytes), blockBytes)
+	maxRows := min(cmp.Or(limit.Rows, blockBytes), blockBytes)
 	var rows int64
 	monitor := stall.From(ctx) // a slow query may take minutes to fill a block
 	for r.err == nil && rows < maxRows && int64(len(b.data)) < maxBytes {
 		start := uint32(len(b.data))
-		if b.data, r.err = r.rows.Append(b.data); r.err == nil {
-			b.starts, rows = append(b.starts, start), rows+1
+		b.data, r.err = r.rows.Append(b.data)
+		if r.err == nil {
+			b.starts = append(b.starts, start)
+			rows++
 			monitor.Advance()
 		}
 	}
@@ -88,7 +91,12 @@ func (r *reader) Next(ctx context.Context, limit format.Limit, reuse source.Bloc
 	case rows == 0:
 		return nil, io.EOF
 	case size > maxBlockBytes:
-		return nil, &format.DataError{File: r.snapshot.partName(r.split), Offset: format.Unplaced, Row: r.at + rows, Reason: "the row exceeds 2 GiB"}
+		return nil, &format.DataError{
+			File:   r.snapshot.partName(r.split),
+			Offset: format.Unplaced,
+			Row:    r.at + rows,
+			Reason: "the row exceeds 2 GiB",
+		}
 	}
 	b.step = source.Step{To: r.at + rows, Rows: rows, Bytes: size, Size: size, Read: size}
 	if r.snapshot.parts[r.split].Rows > 0 {

@@ -36,7 +36,8 @@ func (s *snapshot) checkPosition(ctx context.Context, p cursorcheck.Position, ti
 		if p.Accepted != "" {
 			return nil, nil
 		}
-		if past, err := s.past(ctx); err != nil || below(past, high) {
+		past, err := s.past(ctx)
+		if err != nil || below(past, high) {
 			return &cursorcheck.Regression{Kind: cursorcheck.AheadOfClock, Highest: c.text(past), Reused: true}, err
 		}
 		if low == nil || p.Low == p.High {
@@ -48,8 +49,13 @@ func (s *snapshot) checkPosition(ctx context.Context, p cursorcheck.Position, ti
 		return nil, err
 	}
 	// A replica may not have the rows yet, if the last run read from another server.
-	if now, horizon, err := times(ctx); err != nil || p.Low != p.High && now.Sub(horizon) > max(p.Age, 0) {
+	now, horizon, err := times(ctx)
+	if err != nil {
 		return nil, err
+	}
+	hadRows := p.Low != p.High
+	if hadRows && now.Sub(horizon) > max(p.Age, 0) {
+		return nil, nil
 	}
 	if found, err := s.exists(ctx, exported); err != nil || found {
 		return nil, err

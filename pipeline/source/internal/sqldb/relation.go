@@ -124,7 +124,8 @@ func (d Dialect) query(text string, vars map[string]string) (r Relation, err err
 		token := text[at : at+n]
 		switch {
 		case token == ";", ended && kind == blank:
-			ended, token = true, ""
+			ended = true
+			token = ""
 		case ended:
 			return fail("found a second statement; use a single SELECT")
 		case kind == parameter:
@@ -144,7 +145,8 @@ func (d Dialect) query(text string, vars map[string]string) (r Relation, err err
 			if !defined {
 				return fail("%s is not defined; pass --var %s=VALUE", token, name)
 			}
-			r.Args, token = append(r.Args, value), " ? "
+			r.Args = append(r.Args, value)
+			token = " ? "
 			if d == Postgres {
 				token = fmt.Sprintf(" $%d ", len(r.Args))
 			}
@@ -171,22 +173,23 @@ func (d Dialect) token(s string) (tokenKind, int) {
 	switch c := s[0]; {
 	case c <= ' ':
 		return blank, 1
-	case strings.HasPrefix(s, "--") && (d != MySQL || len(s) == 2 || s[2] <= ' '), c == '#' && d == MySQL:
+	case d.startsLineComment(s):
 		line, _, _ := strings.Cut(s, "\n")
 		return blank, len(line)
 	case strings.HasPrefix(s, "/*") && d == Postgres:
-		return blank, nestedComment(s)
+		return blank, nestedCommentLength(s)
 	case strings.HasPrefix(s, "/*"):
-		return blank, through(s, 2, "*/")
+		return blank, lengthThrough(s, 2, "*/")
 	case c == '\'', c == '"', c == '`' && d != Postgres:
-		return quoted, closingQuote(s, 0, d == MySQL && c != '`')
+		backslashEscapes := d == MySQL && c != '`'
+		return quoted, quotedLength(s, 0, backslashEscapes)
 	case d == Postgres && (c == 'E' || c == 'e') && strings.HasPrefix(s[1:], "'"):
-		return quoted, closingQuote(s, 1, true)
+		return quoted, quotedLength(s, 1, true)
 	case d == Postgres && dollarQuote.MatchString(s):
 		tag := dollarQuote.FindString(s)
-		return quoted, through(s, len(tag), tag)
+		return quoted, lengthThrough(s, len(tag), tag)
 	case d == SQLite && c == '[':
-		return quoted, through(s, 1, "]")
+		return quoted, lengthThrough(s, 1, "]")
 	case d == SQLite && namedParam.MatchString(s):
 		return parameter, len(namedParam.FindString(s))
 	case d == Postgres && placeholder.MatchString(s):
@@ -194,25 +197,33 @@ func (d Dialect) token(s string) (tokenKind, int) {
 	case d != Postgres && c == '?':
 		return parameter, 1
 	case c == '{':
-		n := max(0, through(s, 1, "}"))
+		n := max(0, lengthThrough(s, 1, "}"))
 		if names := plan.VariablesOf(s[:n]); len(names) == 1 && len(names[0]) == n-2 {
 			return variable, n
 		}
 	}
 	return other, max(1, len(word.FindString(s)))
 }
+func (d Dialect) startsLineComment(s string) bool {
+	if strings.HasPrefix(s, "--") {
+		return d != MySQL || len(s) == 2 || s[2] <= ' '
+	}
+	return s[0] == '#' && d == MySQL
+}
 
-func through(s string, from int, end string) int {
+func lengthThrough(s string, from int, end string) int {
 	if i := strings.Index(s[from:], end); i >= 0 {
 		return from + i + len(end)
 	}
 	return -1
 }
 
-func closingQuote(s string, open int, backslash bool) int {
+func quotedLength(s string, open int, backslash bool) int {
 	for i := open + 1; i < len(s); i++ {
+		isEscape := s[i] == '\\' && backslash
+		isDoubledQuote := s[i] == s[open] && i+1 < len(s) && s[i+1] == s[open]
 		switch {
-		case s[i] == '\\' && backslash, s[i] == s[open] && i+1 < len(s) && s[i+1] == s[open]:
+		case isEscape, isDoubledQuote:
 			i++
 		case s[i] == s[open]:
 			return i + 1
@@ -221,13 +232,16 @@ func closingQuote(s string, open int, backslash bool) int {
 	return -1
 }
 
-func nestedComment(s string) int {
+func nestedCommentLength(s string) int {
 	for i, depth := 0, 0; i+1 < len(s); i++ {
 		switch s[i : i+2] {
 		case "/*":
-			i, depth = i+1, depth+1
+			i++
+			depth++
 		case "*/":
-			if i, depth = i+1, depth-1; depth == 0 {
+			i++
+			depth--
+			if depth == 0 {
 				return i + 1
 			}
 		}

@@ -61,7 +61,13 @@ func NewSelector(s plan.Source) (*Selector, error) {
 		return nil, err
 	}
 	exclude, err := tablename.ParseAll(s.ExcludeTables)
-	return &Selector{include: include, exclude: exclude, matched: make([]bool, len(include)), passedOver: make([]string, len(include)), views: s.Views}, err
+	return &Selector{
+		include:    include,
+		exclude:    exclude,
+		matched:    make([]bool, len(include)),
+		passedOver: make([]string, len(include)),
+		views:      s.Views,
+	}, err
 }
 
 func reaches(p tablename.Pattern, e Entry) bool {
@@ -82,11 +88,14 @@ func (s *Selector) Choose(e Entry) (choice Choice) {
 		case slices.Contains(bookkeeping, e.Table):
 			s.passedOver[i] = Ref(e.Schema, e.Table) + ", but clinkctl's own tables are never exported"
 		case p.Names(e.Name), p.Literal() && e.Class != System:
-			s.matched[i], choice = true, Named
+			s.matched[i] = true
+			choice = Named
 		case e.Class == Ordinary, e.Class == Derived && s.views:
-			s.matched[i], choice = true, max(choice, Matched)
+			s.matched[i] = true
+			choice = max(choice, Matched)
 		default:
-			if choice = max(choice, Skipped); e.Class == Derived {
+			choice = max(choice, Skipped)
+			if e.Class == Derived {
 				s.passedOver[i] = Ref(e.Schema, e.Table) + ", but views and the like are exported only if a pattern spells out their name"
 			}
 		}
@@ -125,7 +134,8 @@ func Ref(parts ...string) string {
 // Some lists names for a message, and abbreviates a long list.
 func Some(names []string) string {
 	const shown = 5
-	if names = slices.Sorted(slices.Values(names)); len(names) > shown {
+	names = slices.Sorted(slices.Values(names))
+	if len(names) > shown {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 	}
 	return strings.Join(names, ", ")

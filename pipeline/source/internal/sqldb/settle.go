@@ -57,9 +57,11 @@ func (s *snapshot) times(ctx context.Context) (now, horizon time.Time, err error
 // settle returns a value up to which all rows have committed. If there may be new rows, it ends
 // the snapshot, because only a later one is certain to contain them all.
 func (s *snapshot) settle(ctx context.Context, low *columnar.Int128) (_ *columnar.Int128, err error) {
-	c, b := s.cursor, bounds{low: low}
+	c := s.cursor
+	b := bounds{low: low}
 	if c.kind == columnar.Int64 {
-		if b.high, err = s.highest(ctx); err != nil || !below(low, b.high) {
+		b.high, err = s.highest(ctx)
+		if err != nil || !below(low, b.high) {
 			return nil, err
 		}
 	}
@@ -71,11 +73,15 @@ func (s *snapshot) settle(ctx context.Context, low *columnar.Int128) (_ *columna
 	if err != nil {
 		return nil, err
 	}
-	due := b.high // the bound if nothing were in the way
-	if b.at = horizon; c.kind != columnar.Int64 {
-		due, b.high = c.before(now.Add(-s.lag())), c.before(horizon.Add(-s.lag()))
-	} else if err := s.await(ctx, b); err != nil {
-		return nil, err
+	due := b.high
+	b.at = horizon
+	if c.kind == columnar.Int64 {
+		if err := s.await(ctx, b); err != nil {
+			return nil, err
+		}
+	} else {
+		due = c.before(now.Add(-s.lag()))
+		b.high = c.before(horizon.Add(-s.lag()))
 	}
 	var hold cursorcheck.Hold
 	if guard != nil && below(low, b.high) {
@@ -92,7 +98,8 @@ func (s *snapshot) settle(ctx context.Context, low *columnar.Int128) (_ *columna
 	if hold.Reason == "" {
 		hold.Reason = notReplayed(horizon)
 	}
-	if hold.Rows, err = s.count(ctx, c.between(b.high, due)); hold.Rows > 0 || hold.Overdue {
+	hold.Rows, err = s.count(ctx, c.between(b.high, due))
+	if hold.Rows > 0 || hold.Overdue {
 		s.held = &hold
 	}
 	if err != nil {
@@ -115,7 +122,8 @@ func (s *snapshot) await(ctx context.Context, b bounds) error {
 	for {
 		horizon, err := s.db.Horizon(ctx) // also keeps the connection from timing out
 		waited := time.Since(began)
-		if err != nil || waited >= lag && horizon.Sub(b.at) >= lag {
+		lagHasPassed := waited >= lag && horizon.Sub(b.at) >= lag
+		if err != nil || lagHasPassed {
 			return err
 		}
 		if waited > lag+replicaGrace {
@@ -134,7 +142,8 @@ func (s *snapshot) await(ctx context.Context, b bounds) error {
 // pause sleeps as part of an intended, bounded wait, which is not a stall. It is called outside a
 // snapshot.
 func (s *settlement) pause(ctx context.Context, d time.Duration) error {
-	defer s.turns.yield()()
+	resume := s.turns.yield()
+	defer resume()
 	stall.From(ctx).Advance()
 	select {
 	case <-ctx.Done():

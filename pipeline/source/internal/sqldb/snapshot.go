@@ -149,7 +149,7 @@ func (s *snapshot) Bind(ctx context.Context, p plan.Plan) error {
 		if err != nil {
 			return s.failed(err)
 		}
-		if f.As != nil && !s.formats(f) {
+		if f.As != nil && !s.formatsLocally(f) {
 			f = f.As(want)
 		}
 		s.selected = append(s.selected, f)

@@ -57,14 +57,14 @@ func Vanished(cause error) error {
 
 // tables implements tableset.Source.
 type tables struct {
-	ctx     context.Context // bounds every use of the server
-	cancel  context.CancelFunc
-	path    string
-	dialect Dialect
-	catalog Catalog
-	choose  *Selector
-	readers int64
-	gate    *semaphore.Weighted // a reader takes one unit, and any other use of the server all
+	ctx      context.Context // bounds every use of the server
+	cancel   context.CancelFunc
+	path     string
+	dialect  Dialect
+	catalog  Catalog
+	selector *Selector
+	readers  int64
+	gate     *semaphore.Weighted // a reader takes one unit, and any other use of the server all
 }
 
 // OpenTables returns a tableset.Source that allows the given number of open readers. It does not connect.
@@ -73,7 +73,14 @@ func OpenTables(ctx context.Context, p plan.Plan, d Dialect, c Catalog, readers 
 	if err != nil {
 		return nil, stage.Refuse(err)
 	}
-	t := &tables{path: p.Source.Path, dialect: d, catalog: c, choose: selector, readers: int64(readers), gate: semaphore.NewWeighted(int64(readers))}
+	t := &tables{
+		path:     p.Source.Path,
+		dialect:  d,
+		catalog:  c,
+		selector: selector,
+		readers:  int64(readers),
+		gate:     semaphore.NewWeighted(int64(readers)),
+	}
 	t.ctx, t.cancel = context.WithCancel(ctx)
 	return t, nil
 }
@@ -92,7 +99,12 @@ func (t *tables) enter(ctx context.Context, units int64) (_ context.Context, lea
 		cancel()
 		return nil, nil, err
 	}
-	return ctx, func() { stop(); cancel(); t.gate.Release(units) }, nil
+	leave = func() {
+		stop()
+		cancel()
+		t.gate.Release(units)
+	}
+	return ctx, leave, nil
 }
 
 // alone calls f while nothing else uses the server.
@@ -107,17 +119,18 @@ func alone[T any](ctx context.Context, t *tables, f func(context.Context) (T, er
 
 func (t *tables) List(ctx context.Context) (tableset.Listing, error) {
 	defer stall.Wait(ctx, "connect and list the tables of source", t.path)()
-	l, err := alone(ctx, t, func(ctx context.Context) (tableset.Listing, error) { return t.catalog.List(ctx, t.choose) })
+	l, err := alone(ctx, t, func(ctx context.Context) (tableset.Listing, error) { return t.catalog.List(ctx, t.selector) })
 	if err != nil {
 		return tableset.Listing{}, fmt.Errorf("list the tables of %s: %w", t.path, dbconn.Refuse(err))
 	}
-	t.choose.complete(&l)
+	t.selector.complete(&l)
 	return l, nil
 }
 
 func (t *tables) Begin(ctx context.Context, requests []tableset.Request, log *slog.Logger) ([]source.Snapshot, error) {
 	return alone(ctx, t, func(ctx context.Context) (sources []source.Snapshot, err error) {
-		members, all := make([]*Member, len(requests)), make([]*table, len(requests))
+		members := make([]*Member, len(requests))
+		all := make([]*table, len(requests))
 		for i, r := range requests {
 			m := &Member{Request: r}
 			if m.Relation, err = t.dialect.table(r.Plan.Source.Table); err != nil {
@@ -125,7 +138,8 @@ func (t *tables) Begin(ctx context.Context, requests []tableset.Request, log *sl
 			}
 			t.catalog.Attach(m)
 			s := &snapshot{ctx: t.ctx, db: m.DB, dialect: t.dialect, plan: r.Plan, relation: m.Relation}
-			members[i], all[i] = m, &table{local: s, s: s, set: t, low: r.Low}
+			members[i] = m
+			all[i] = &table{local: s, s: s, set: t, low: r.Low}
 		}
 		if err := settleAll(ctx, all, log); err != nil {
 			return nil, err
@@ -136,7 +150,9 @@ func (t *tables) Begin(ctx context.Context, requests []tableset.Request, log *sl
 		}
 		for i, m := range members {
 			s := all[i].s
-			s.db, s.relation, s.granted = m.DB, m.Relation, m.Granted
+			s.db = m.DB
+			s.relation = m.Relation
+			s.granted = m.Granted
 			if err := s.setFields(m.Fields); err != nil {
 				return nil, tablename.Blame(m.Table.Ref, s.failed(err))
 			}

@@ -229,7 +229,10 @@ func (e *export) tryBegin() error {
 	var requests []tableset.Request
 	for _, t := range e.Tables {
 		r := tableset.Request{Table: t, Plan: e.plan}
-		if r.Plan.Subtasks, r.Plan.Source.Tables, r.Plan.Source.Table = 1, nil, t.Ref; e.adjust != nil {
+r.Plan.Subtasks = 1
+r.Plan.Source.Tables = nil
+r.Plan.Source.Table = t.Ref
+if e.adjust != nil {
 			e.adjust(&r)
 		}
 		requests = append(requests, r)

@@ -51,7 +51,8 @@ func settleAll(ctx context.Context, all []*table, log *slog.Logger) error {
 	shared := &turns{logged: map[string]bool{}}
 	var running sync.WaitGroup
 	for _, t := range cursors {
-		if t.s.turns = shared; log != nil {
+		t.s.turns = shared
+		if log != nil {
 			t.s.LogWaits(log.With("table", t.s.name()))
 		}
 		running.Go(func() {
@@ -66,7 +67,8 @@ func settleAll(ctx context.Context, all []*table, log *slog.Logger) error {
 			}
 		})
 	}
-	if running.Wait(); ctx.Err() != nil {
+	running.Wait()
+	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	now, horizon, err := cursors[0].s.times(ctx) // only a check that needs them reports the error

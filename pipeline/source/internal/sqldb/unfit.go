@@ -12,7 +12,8 @@ import (
 
 // unfitValues configures the handling of values that are invalid for a field's type.
 type unfitValues struct {
-	captured, mirrored bool // the job has no query; it cannot reject rows either
+	captured bool // the job captures changes, so it cannot convert values in a query
+	mirrored bool // the job has a mirror, so it cannot reject rows either
 
 	typeFlag string // declares the column as string
 	isDate   bool
@@ -30,15 +31,20 @@ type keptValue struct {
 
 func (s *snapshot) unfitValues(f Field) unfitValues {
 	text := columnar.Type{Kind: columnar.String}
-	u := unfitValues{typeFlag: format.TypeFlag(f.Name, text), nullZero: s.plan.Source.NullZeroDates, verbatim: s.formats(f),
-		isDate: slices.Contains([]columnar.Kind{columnar.Date, columnar.Timestamp, columnar.TimestampTZ}, f.Type.Kind)}
+	u := unfitValues{
+		typeFlag: format.TypeFlag(f.Name, text),
+		nullZero: s.plan.Source.NullZeroDates,
+		verbatim: s.formatsLocally(f),
+		isDate:   slices.Contains([]columnar.Kind{columnar.Date, columnar.Timestamp, columnar.TimestampTZ}, f.Type.Kind),
+	}
 	for _, c := range s.plan.Columns {
 		if c.From == f.Name {
 			u.typeFlag = format.TypeFlag(c.Name, text, "from="+c.From)
 		}
 	}
 	u.typeFlag = s.plan.TypeAdvice(u.typeFlag)
-	u.captured, u.mirrored = s.plan.CapturesChanges(), slices.ContainsFunc(s.plan.Sinks, plan.Sink.Mirrors)
+	u.captured = s.plan.CapturesChanges()
+	u.mirrored = slices.ContainsFunc(s.plan.Sinks, plan.Sink.Mirrors)
 	return u
 }
 
@@ -47,24 +53,29 @@ var zeroDate = regexp.MustCompile(`^0000-00-00( 00:00:00(\.0*)?)?$`)
 // handleUnfit deals with a value that could not be decoded, and is NULL for now.
 func (d *decoder) handleUnfit(row, column int, bad BadValue) {
 	u := &d.unfit[column]
-	switch zero := u.isDate && zeroDate.MatchString(bad.Value); {
-	case zero && u.nullZero:
-	case u.verbatim && bad.Value != "":
+	zero := u.isDate && zeroDate.MatchString(bad.Value)
+	if zero && u.nullZero {
+		return
+	}
+	if u.verbatim && bad.Value != "" {
 		u.kept = append(u.kept, keptValue{row, bad.Value})
-	default:
+		return
+	}
+	if bad.Advice.String() == "" {
 		switch {
-		case bad.Advice.String() != "":
 		case zero:
 			bad.Advice = advice.Textf("use --zero-dates null to export it as NULL, or %s to export it as text", u.typeFlag)
 		case u.mirrored:
 			bad.Advice = advice.Textf("to export it as text, give the mirror's column a text type and use %s", u.typeFlag)
 		case u.captured:
-			bad.Advice = advice.Textf("use %s to export it as text, or use %s", u.typeFlag, advice.Flags("--on-bad-row reject", "--rejects-to rejects"))
+			bad.Advice = advice.Textf("use %s to export it as text, or use %s",
+				u.typeFlag, advice.Flags("--on-bad-row reject", "--rejects-to rejects"))
 		default:
-			bad.Advice = advice.Textf("use %s to export it as text, convert it in a query, or use %s", u.typeFlag, advice.Flags("--on-bad-row reject"))
+			bad.Advice = advice.Textf("use %s to export it as text, convert it in a query, or use %s",
+				u.typeFlag, advice.Flags("--on-bad-row reject"))
 		}
-		d.reject(row, column, bad)
 	}
+	d.reject(row, column, bad)
 }
 
 // restore replaces the NULLs of the kept values in a string vector, whose bytes are in data.
@@ -72,15 +83,19 @@ func (u *unfitValues) restore(v *columnar.Vector, data *[]byte) {
 	if len(u.kept) == 0 {
 		return
 	}
-	u.spans, v.Str = append(u.spans[:0], v.Str...), v.Str[:0]
+	u.spans = append(u.spans[:0], v.Str...)
+	v.Str = v.Str[:0]
 	others, kept := u.spans, u.kept
 	for row, valid := range v.Valid {
 		if valid != 0 {
-			v.Str, others = append(v.Str, others[0]), others[1:]
+			v.Str = append(v.Str, others[0])
+			others = others[1:]
 		} else if len(kept) > 0 && kept[0].row == row {
 			v.Str = append(v.Str, columnar.Span{Off: uint32(len(*data)), Len: uint32(len(kept[0].text))})
-			*data, kept = append(*data, kept[0].text...), kept[1:]
-			v.Valid[row], v.Nulls = 1, v.Nulls-1
+			*data = append(*data, kept[0].text...)
+			kept = kept[1:]
+			v.Valid[row] = 1
+			v.Nulls--
 		}
 	}
 	u.kept = u.kept[:0]

@@ -22,10 +22,11 @@ func (s *snapshot) checkValues(ctx context.Context, c Cursor) error {
 // checkUnique rejects an integer cursor with ties, since no lag covers a value that is used again.
 // It checks rows instead of constraints, which views, queries and partitioned tables lack.
 func (s *snapshot) checkUnique(ctx context.Context, low *columnar.Int128) error {
-	c, where := s.cursor, ""
+	c := s.cursor
 	if c.kind != columnar.Int64 {
 		return nil
 	}
+	where := ""
 	if low != nil {
 		where = c.compare(">=", low)
 	}
@@ -43,7 +44,8 @@ func (s *snapshot) unixAdvice(value string) string {
 	if n, _ := strconv.ParseInt(value, 10, 64); n < year2001 || n > year2100 {
 		return ""
 	}
-	column, flags := s.cursor.FromUnix+" AS cursor_time", " --cursor cursor_time --cursor-zone UTC"
+	column := s.cursor.FromUnix + " AS cursor_time"
+	flags := " --cursor cursor_time --cursor-zone UTC"
 	if s.relation.Table == "" {
 		return ". If it holds Unix seconds, add " + column + " to the query's columns and use" + flags
 	}

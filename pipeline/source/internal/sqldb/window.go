@@ -160,11 +160,13 @@ func (s *snapshot) openCursor(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if f = fields[0]; f.Type.Kind == 0 {
+	f = fields[0]
+	if f.Type.Kind == 0 {
 		return s.checkValues(ctx, s.db.Cursor(f))
 	}
 	if db, ok := s.db.(TextTimes); ok && f.Type.Kind == columnar.String {
-		if f.Type.Kind, err = db.TimeKind(ctx, s.relation, f, cmp.Or(s.plan.Source.SampleRows, plan.DefaultSampleRows)); err != nil {
+		sampleRows := cmp.Or(s.plan.Source.SampleRows, plan.DefaultSampleRows)
+		if f.Type.Kind, err = db.TimeKind(ctx, s.relation, f, sampleRows); err != nil {
 			return err
 		}
 	}

@@ -45,7 +45,8 @@ func (g writerGuard) bound(ctx context.Context, b bounds) (_ *columnar.Int128, h
 			awaited = append(awaited, w)
 		default:
 			if limit := g.cursor.before(w.Start.Add(-g.lag())); below(limit, b.high) {
-				b.high, hold = limit, g.holdFor(w, b.at.Sub(w.Start))
+				b.high = limit
+				hold = g.holdFor(w, b.at.Sub(w.Start))
 			}
 		}
 	}
@@ -53,22 +54,25 @@ func (g writerGuard) bound(ctx context.Context, b bounds) (_ *columnar.Int128, h
 		return b.high, hold, nil
 	}
 	if found, err := g.exists(ctx, g.cursor.between(b.low, b.high)); err != nil || !found {
-		return b.low, cursorcheck.Hold{Reason: "a transaction was open"}, cmp.Or(err, g.end(ctx)) // nothing to wait for
+		endErr := g.end(ctx)
+		return b.low, cursorcheck.Hold{Reason: "a transaction was open"}, cmp.Or(err, endErr)
 	}
-	if open, err := g.outlast(ctx, awaited); err != nil || open.Reason != "" {
+	if open, err := g.awaitWriters(ctx, awaited); err != nil || open.Reason != "" {
 		return b.low, open, err
 	}
 	return b.high, hold, nil
 }
 
-// outlast waits for transactions to end, and returns the hold for one that does not. It allows them
+// awaitWriters waits for transactions to end, and returns the hold for one that does not. It allows them
 // at least the lag, so that a job whose lag covers its writers always advances.
-func (g writerGuard) outlast(ctx context.Context, awaited []Writer) (hold cursorcheck.Hold, _ error) {
+func (g writerGuard) awaitWriters(ctx context.Context, awaited []Writer) (hold cursorcheck.Hold, _ error) {
 	now, _, err := g.times(ctx)
 	if err != nil {
 		return hold, err
 	}
-	began, limit, logged := time.Now(), max(g.lag(), min(g.overdueAge(), time.Minute)), false
+	began := time.Now()
+	limit := max(g.lag(), min(g.overdueAge(), time.Minute))
+	logged := false
 	for {
 		open, err := g.list(ctx)
 		awaited = slices.DeleteFunc(awaited, func(w Writer) bool {
@@ -77,7 +81,8 @@ func (g writerGuard) outlast(ctx context.Context, awaited []Writer) (hold cursor
 		if err != nil || len(awaited) == 0 {
 			return hold, err
 		}
-		oldest, waited := slices.MinFunc(awaited, func(a, b Writer) int { return a.Start.Compare(b.Start) }), time.Since(began)
+		oldest := slices.MinFunc(awaited, func(a, b Writer) int { return a.Start.Compare(b.Start) })
+		waited := time.Since(began)
 		age := waited
 		if !oldest.Start.IsZero() {
 			age += now.Sub(oldest.Start)

@@ -37,8 +37,9 @@ type Layout struct {
 	sources []int // for each of the table's fields, its index in a change, or -1
 	key     []int // indexes of the columns whose previous values the job needs
 
-	before, insertsOnly bool // see changes.Needs
-	lacksColumns        bool // the logged rows lack a column that the job reads
+	before       bool // an update needs its previous row even if it keeps its key
+	insertsOnly  bool // a mirror has no key, so it cannot apply updates or deletes
+	lacksColumns bool // the logged rows lack a column that the job reads
 }
 
 // NewLayout matches the columns of a change with the table's fields, by name.

@@ -53,16 +53,16 @@ type Cascades struct {
 	// row that refers through a key to one of some parents, each given as its values of the key's columns.
 	HasChildren func(ctx context.Context, key ForeignKey, parents [][][]byte) (bool, error)
 
-	builder *Builder
-	links   map[tablename.Name][]*link // by their parent
-	tables  map[tablename.Name]*Captured
-	lost    map[trigger]bool
+	builder    *Builder
+	links      map[tablename.Name][]*link // by their parent
+	tables     map[tablename.Name]*Captured
+	propagated map[trigger]bool
 }
 
 // NewCascades takes the keys that lead to the followed tables, directly or not. collation describes a
 // column of such a table.
 func NewCascades(b *Builder, keys []ForeignKey, followed map[tablename.Name]*Captured, collation func(*Captured, string) Collation) *Cascades {
-	c := &Cascades{builder: b, links: map[tablename.Name][]*link{}, tables: followed, lost: map[trigger]bool{}}
+	c := &Cascades{builder: b, links: map[tablename.Name][]*link{}, tables: followed, propagated: map[trigger]bool{}}
 	mirrored := map[tablename.Name]*mirroredRows{}
 	for _, key := range keys {
 		if t := followed[key.Child]; t != nil && mirrored[key.Child] == nil {
@@ -82,7 +82,8 @@ func (c *Cascades) Deleted(ctx context.Context, table tablename.Name, rows []Val
 		if l.OnDelete == NoAction || len(rows) == 0 {
 			continue
 		}
-		if err := c.settle(l, trigger{table: table}, c.followDeletes(ctx, l, rows)); err != nil {
+		err := c.followDeletes(ctx, l, rows)
+		if err := c.divergeOnDoubt(l, trigger{table: table}, err); err != nil {
 			return err
 		}
 	}
@@ -149,7 +150,9 @@ func (c *Cascades) Updated(ctx context.Context, table tablename.Name, before, af
 		if l.OnUpdate == NoAction || changed < 0 {
 			continue
 		}
-		if err := c.settle(l, trigger{table, l.Referenced[changed]}, c.followUpdate(ctx, l, before, after)); err != nil {
+		cause := trigger{table: table, column: l.Referenced[changed]}
+		err := c.followUpdate(ctx, l, before, after)
+		if err := c.divergeOnDoubt(l, cause, err); err != nil {
 			return err
 		}
 	}
@@ -229,12 +232,12 @@ func (d doubt) Error() string { return string(d) }
 
 func (doubt) Is(target error) bool { return target == features.ErrUnsearchable }
 
-// settle marks the tables behind a key for a copy if err is features.ErrUnsearchable. It returns any other error.
-func (c *Cascades) settle(l *link, t trigger, err error) error {
+// divergeOnDoubt marks the tables behind a key for a copy if err is features.ErrUnsearchable. It returns any other error.
+func (c *Cascades) divergeOnDoubt(l *link, t trigger, err error) error {
 	if !errors.Is(err, features.ErrUnsearchable) {
 		return err
 	}
-	c.loseThrough(l, t, err.Error())
+	c.divergeThrough(l, t, err.Error())
 	return nil
 }
 
@@ -244,44 +247,46 @@ type trigger struct {
 	column string
 }
 
-// loseThrough marks the tables that a trigger can change through a key, directly or not.
-func (c *Cascades) loseThrough(l *link, t trigger, why string) {
+// divergeThrough marks the tables that a trigger can change through a key, directly or not.
+func (c *Cascades) divergeThrough(l *link, t trigger, why string) {
+	isDelete := t.column == ""
 	action := l.OnDelete
-	if t.column != "" {
+	if !isDelete {
 		action = l.OnUpdate
 	}
-	isReferenced := t.column == "" || indexOf(l.Referenced, t.column) >= 0
+	isReferenced := isDelete || indexOf(l.Referenced, t.column) >= 0
 	if action == NoAction || !isReferenced {
 		return
 	}
 	if child := c.tables[l.Child]; child != nil {
-		c.builder.Diverge(child, "a change of %s may have cascaded to it through a foreign key, which the log does not show, and %s", t.table.Table, why)
+		c.builder.Diverge(child, "a change of %s may have cascaded to it through a foreign key, which the log does not show, and %s",
+			t.table.Table, why)
 	}
-	if t.column == "" && action == Cascade {
-		c.lose(trigger{table: l.Child})
+	if isDelete && action == Cascade {
+		c.divergeFrom(trigger{table: l.Child})
 		return
 	}
 	for _, column := range l.Columns {
-		c.lose(trigger{l.Child, column})
+		c.divergeFrom(trigger{l.Child, column})
 	}
 }
 
-// lose is loseThrough for all keys, after a change of unknown rows.
-func (c *Cascades) lose(t trigger) {
-	if c.lost[t] {
+// divergeFrom is divergeThrough for all keys, after a change of unknown rows.
+func (c *Cascades) divergeFrom(t trigger) {
+	if c.propagated[t] {
 		return
 	}
-	c.lost[t] = true
+	c.propagated[t] = true
 	for _, l := range c.links[t.table] {
-		c.loseThrough(l, t, "the changed rows of "+t.table.Table+" are not known")
+		c.divergeThrough(l, t, "the changed rows of "+t.table.Table+" are not known")
 	}
 }
 
 // Suspect marks the tables that can be reached from one whose rows may have changed in any way.
 func (c *Cascades) Suspect(table tablename.Name) {
-	c.lose(trigger{table: table})
+	c.divergeFrom(trigger{table: table})
 	for _, l := range c.links[table] {
-		c.lose(trigger{table, l.Referenced[0]})
+		c.divergeFrom(trigger{table, l.Referenced[0]})
 	}
 }
 
@@ -301,8 +306,8 @@ func (c *Cascades) DivergeDoubtful() {
 	for parent, links := range c.links {
 		for _, l := range links {
 			if err := l.check(); err != nil {
-				c.loseThrough(l, trigger{table: parent}, err.Error())
-				c.loseThrough(l, trigger{parent, l.Referenced[0]}, err.Error())
+				c.divergeThrough(l, trigger{table: parent}, err.Error())
+				c.divergeThrough(l, trigger{parent, l.Referenced[0]}, err.Error())
 			}
 		}
 	}

@@ -117,7 +117,8 @@ type withoutKeys struct {
 }
 
 func (r *withoutKeys) Append(data []byte) ([]byte, error) {
-	for start := len(data); ; {
+	start := len(data)
+	for {
 		var err error
 		data, err = r.Rows.Append(data[:start])
 		if err != nil || !r.isReplaced(data[start:]) {

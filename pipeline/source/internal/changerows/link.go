@@ -36,7 +36,11 @@ func newLink(key ForeignKey, rows *mirroredRows, all []ForeignKey) *link {
 	var used []string
 	for _, other := range all {
 		if other.Child == key.Child {
-			l.shared = append(l.shared, slices.DeleteFunc(slices.Clone(other.Columns), func(name string) bool { return indexOf(used, name) < 0 })...)
+			for _, name := range other.Columns {
+				if indexOf(used, name) >= 0 {
+					l.shared = append(l.shared, name)
+				}
+			}
 			used = append(used, other.Columns...)
 		}
 		if other.Parent == key.Child {
@@ -59,10 +63,10 @@ func (l *link) check() error {
 	case l.Doubt != "":
 		return doubt(l.Doubt)
 	}
-	return hasAll(l.rows.columns, l.Columns)
+	return requireColumns(l.rows.columns, l.Columns)
 }
 
-func hasAll(known, needed []string) error {
+func requireColumns(known, needed []string) error {
 	for _, name := range needed {
 		if indexOf(known, name) < 0 {
 			return doubt("the key column " + name + " is not mirrored unchanged, or has a type that cannot be searched")
@@ -109,8 +113,8 @@ func (l *link) match(row Values, columns []string) (_ string, values [][]byte, _
 	return string(match), values, nil
 }
 
-// note takes a row that the window has written.
-func (l *link) note(identity string, row Values) {
+// indexChanged takes a row that the window has written.
+func (l *link) indexChanged(identity string, row Values) {
 	match, _, err := l.match(row, l.Columns)
 	if err != nil {
 		l.matchErr = err
@@ -125,7 +129,7 @@ func (l *link) children(ctx context.Context, parents []Values) ([]Values, error)
 	if err := l.check(); err != nil {
 		return nil, err
 	}
-	if err := hasAll(parents[0].Columns, l.Referenced); err != nil {
+	if err := requireColumns(parents[0].Columns, l.Referenced); err != nil {
 		return nil, err
 	}
 	if err := l.rows.catchUp(); err != nil {
@@ -165,11 +169,11 @@ func (l *link) search(ctx context.Context, keys [][][]byte, visit func([][]byte)
 			return err
 		}
 	}
-	most := 512
-	if len(l.Columns) > 1 { // a server tries all combinations of their values
-		most = 16
+	keysPerQuery := 512
+	if len(l.Columns) > 1 { // a server tries all combinations of the columns' values
+		keysPerQuery = 16
 	}
-	for some := range slices.Chunk(keys, most) {
+	for some := range slices.Chunk(keys, keysPerQuery) {
 		values := make([][][]byte, len(l.Columns))
 		for _, key := range some {
 			for i, value := range key {
@@ -217,8 +221,11 @@ func (s *childSet) addChanged(match string) error {
 // addMirrored adds a row of the mirror, unless the window has changed it.
 func (s *childSet) addMirrored(texts [][]byte) error {
 	identity, row, err := s.link.rows.keep(texts)
-	if _, isChanged := s.link.rows.changed[identity]; isChanged || err != nil {
+	if err != nil {
 		return err
+	}
+	if _, isChanged := s.link.rows.changed[identity]; isChanged {
+		return nil
 	}
 	return s.add(identity, row)
 }

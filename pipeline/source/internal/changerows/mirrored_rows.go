@@ -25,10 +25,10 @@ type mirroredRows struct {
 	problem error // why the rows are not known
 
 	// The columns that identify a row come first, and then those of foreign keys.
-	columns    []string
-	fields     []int // their indexes among the table's
-	collations []Collation
-	identifies int
+	columns     []string
+	fields      []int // their indexes among the table's
+	collations  []Collation
+	identityLen int
 
 	changed       map[string][][]byte // by identity; nil for a deleted row
 	truncated     bool                // none of the mirror's rows is left
@@ -36,7 +36,9 @@ type mirroredRows struct {
 	vector        columnar.Vector
 }
 
-func newMirroredRows(b *Builder, t *Captured, name tablename.Name, keys []ForeignKey, collation func(*Captured, string) Collation) *mirroredRows {
+func newMirroredRows(
+	b *Builder, t *Captured, name tablename.Name, keys []ForeignKey, collation func(*Captured, string) Collation,
+) *mirroredRows {
 	m := &mirroredRows{builder: b, table: t, changed: map[string][][]byte{}}
 	var all, identifying, linked []string
 	for _, f := range t.Fields {
@@ -55,7 +57,10 @@ func newMirroredRows(b *Builder, t *Captured, name tablename.Name, keys []Foreig
 	}
 	for _, column := range slices.Concat(identifying, linked) {
 		at := indexOf(all, column)
-		if at < 0 || slices.Contains(m.fields, at) || !t.Needs.Verbatim(all[at]) || !canSearch(t.Fields[at].Type.Kind) {
+		if at < 0 || slices.Contains(m.fields, at) {
+			continue
+		}
+		if !t.Needs.Verbatim(all[at]) || !canSearch(t.Fields[at].Type.Kind) {
 			continue
 		}
 		m.columns = append(m.columns, all[at])
@@ -63,28 +68,33 @@ func newMirroredRows(b *Builder, t *Captured, name tablename.Name, keys []Foreig
 		m.collations = append(m.collations, collation(t, all[at]))
 	}
 	m.layout = NewLayout(t, all)
-	m.identifies = len(identifying)
+	m.identityLen = len(identifying)
 	switch why := t.Needs.Unsearchable(); {
 	case why != "":
 		m.problem = doubt(why)
 	case b.request.Mirrors == nil:
 		m.problem = doubt("its mirror does not have its rows yet")
 	default:
-		m.problem = hasAll(m.columns, identifying)
+		m.problem = requireColumns(m.columns, identifying)
 	}
 	return m
 }
 
 func canSearch(k columnar.Kind) bool {
+	isInteger := columnar.Int8 <= k && k <= columnar.Uint64
 	others := []columnar.Kind{columnar.String, columnar.Binary, columnar.Decimal, columnar.Date, columnar.Timestamp, columnar.TimestampTZ}
-	return columnar.Int8 <= k && k <= columnar.Uint64 || slices.Contains(others, k)
+	return isInteger || slices.Contains(others, k)
 }
 
 // searchBy prepares to find the mirror's rows by some of the columns.
 func (m *mirroredRows) searchBy(ctx context.Context, by []string) (changes.FindFunc, error) {
 	var q features.Query
 	for i, name := range m.columns {
-		q.Columns = append(q.Columns, features.QueryColumn{Name: name, Kind: m.table.Fields[m.fields[i]].Type.Kind, Collation: m.collations[i].Name})
+		q.Columns = append(q.Columns, features.QueryColumn{
+			Name:      name,
+			Kind:      m.table.Fields[m.fields[i]].Type.Kind,
+			Collation: m.collations[i].Name,
+		})
 	}
 	for _, name := range by {
 		at := indexOf(m.columns, name)
@@ -135,7 +145,7 @@ func (m *mirroredRows) keep(texts [][]byte) (identity string, row Values, err er
 
 func (m *mirroredRows) identity(row Values) string {
 	var key []byte
-	for _, text := range row.Texts[:m.identifies] {
+	for _, text := range row.Texts[:m.identityLen] {
 		key = sqldb.AppendCell(key, text)
 	}
 	return string(key)
@@ -164,7 +174,8 @@ func (m *mirroredRows) catchUp() error {
 			m.offset = len(data)
 			return nil
 		}
-		m.chunk, m.offset = m.chunk+1, 0
+		m.chunk++
+		m.offset = 0
 	}
 }
 
@@ -188,7 +199,7 @@ func (m *mirroredRows) apply(k kind, tuple []Cell) error {
 	}
 	m.changed[identity] = row.Texts
 	for _, l := range m.links {
-		l.note(identity, row)
+		l.indexChanged(identity, row)
 	}
 	return nil
 }

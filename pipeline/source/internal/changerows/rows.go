@@ -13,7 +13,13 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-var kindNames = [...][]byte{[]byte("insert"), []byte("delete"), []byte("update_before"), []byte("update_after"), []byte(changecolumn.Truncate)}
+var kindNames = [...][]byte{
+	kindInsert:   []byte("insert"),
+	kindDelete:   []byte("delete"),
+	kindBefore:   []byte("update_before"),
+	kindAfter:    []byte("update_after"),
+	kindTruncate: []byte(changecolumn.Truncate),
+}
 
 func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (_ sqldb.Rows, err error) {
 	rows := &changeRows{database: db, truncate: db.table.Truncates}
@@ -27,7 +33,8 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 		if db.Converter != nil {
 			out.convert = db.Converter(f)
 		}
-		rows.outputs, own = append(rows.outputs, out), append(own, f)
+		rows.outputs = append(rows.outputs, out)
+		own = append(own, f)
 	}
 	if !db.Copies {
 		return rows, nil
@@ -65,10 +72,11 @@ type changeRows struct {
 }
 
 func (r *changeRows) Append(data []byte) (_ []byte, err error) {
-	copied := header{r.At, kindInsert, changecolumn.Copied}
+	copied := header{Commit: r.At, kind: kindInsert, sequence: changecolumn.Copied}
 	if r.truncate {
-		r.truncate, r.tuple, copied.kind, copied.sequence = false, nil, kindTruncate, changecolumn.BeforeCopy
-		return r.appendChange(data, copied)
+		r.truncate = false
+		r.tuple = nil
+		return r.appendChange(data, header{Commit: r.At, kind: kindTruncate, sequence: changecolumn.BeforeCopy})
 	}
 	for ; len(r.left) == 0 && r.next <= len(r.table.rows.chunks); r.next++ {
 		r.buffer, err = r.spool.chunk(&r.table.rows, r.next, r.buffer)
@@ -99,7 +107,8 @@ func (r *changeRows) Append(data []byte) (_ []byte, err error) {
 			data = appendAdded(data, out.name, copied, nil)
 		} else {
 			_, _, next := sqldb.NextCell(r.scratch, offset)
-			data, offset = append(data, r.scratch[offset:next]...), next
+			data = append(data, r.scratch[offset:next]...)
+			offset = next
 		}
 	}
 	return data, nil
@@ -151,7 +160,8 @@ func (r *changeRows) Close() {
 // AppendConverted appends a value as a cell of package sqldb.
 func AppendConverted(dst, text []byte, convert ConvertFunc) (_ []byte, err error) {
 	start := len(dst) + 4
-	if dst = append(dst, 0, 0, 0, 0); convert == nil {
+	dst = append(dst, 0, 0, 0, 0)
+	if convert == nil {
 		dst = append(dst, text...)
 	} else if dst, err = convert(dst, text); err != nil {
 		return nil, fmt.Errorf("cannot read %.40q from the log: %w", text, err)

@@ -28,7 +28,8 @@ func (b batch) Window() changes.Window { return b.window.Window() }
 // AsSet returns a plan whose source is a set of tables. A single table is a set of one.
 func AsSet(p plan.Plan) plan.Plan {
 	if !p.ManyTables() {
-		p.Source.Tables, p.Source.Table = []string{tablename.Exact(p.Source.Table)}, ""
+		p.Source.Tables = []string{tablename.Exact(p.Source.Table)}
+		p.Source.Table = ""
 	}
 	return p
 }
@@ -55,7 +56,8 @@ func (c Connector) Log() changes.Log { return c.NewLog() }
 
 // Open is like sqldb.Open.
 func (c Connector) Open(ctx context.Context, p plan.Plan, db sqldb.Database) (source.Snapshot, error) {
-	table, err := sqldb.Open(ctx, p, c.Dialect, c.preview(&sqldb.Member{Request: tableset.Request{Plan: p}, DB: db}), nil)
+	member := &sqldb.Member{Request: tableset.Request{Plan: p}, DB: db}
+	table, err := sqldb.Open(ctx, p, c.Dialect, c.preview(member), nil)
 	return struct {
 		source.Snapshot
 		locator
@@ -129,7 +131,9 @@ func (c previewCatalog) Share(ctx context.Context, members []*sqldb.Member) erro
 		if err != nil {
 			return err
 		}
-		m.DB, m.Fields, m.Granted = db, fields, true
+		m.DB = db
+		m.Fields = fields
+		m.Granted = true
 	}
 	return nil
 }

@@ -30,7 +30,11 @@ const headerBytes = 25
 
 func parseHeader(data []byte) header {
 	number := func(at int) int64 { return int64(binary.BigEndian.Uint64(data[at:])) }
-	return header{Commit{number(1), number(17)}, kind(data[0]), number(9)}
+	return header{
+		Commit:   Commit{Position: number(1), Micros: number(17)},
+		kind:     kind(data[0]),
+		sequence: number(9),
+	}
 }
 
 // spool holds a window's rows until the run reads them. All tables share one temporary file, to
@@ -45,10 +49,11 @@ type spool struct {
 
 // spooled is one table's rows: its chunks, and then last.
 type spooled struct {
-	chunks [][2]int64 // offset and length
+	chunks []extent // the full chunks, which are in the file
 	last   []byte
 	count  int64
 }
+type extent struct{ offset, length int64 }
 
 const chunkBytes = 64 << 10
 
@@ -62,12 +67,17 @@ func (s *spool) add(to *spooled, h header, sources []int, tuple []Cell) {
 	for _, i := range sources {
 		if i < 0 {
 			data = append(data, Null)
-		} else if data = append(data, tuple[i].Kind); tuple[i].Kind == Present {
-			data = append(binary.BigEndian.AppendUint32(data, uint32(len(tuple[i].Text))), tuple[i].Text...)
+			continue
+		}
+		data = append(data, tuple[i].Kind)
+		if tuple[i].Kind == Present {
+			data = binary.BigEndian.AppendUint32(data, uint32(len(tuple[i].Text)))
+			data = append(data, tuple[i].Text...)
 		}
 	}
 	s.bytes += int64(len(data) - len(to.last))
-	to.last, to.count = data, to.count+1
+	to.last = data
+	to.count++
 	if len(data) >= chunkBytes && s.err == nil {
 		if err := s.flush(to); err != nil {
 			s.err = fmt.Errorf("spool the changes in %s: %w", s.dir, err)
@@ -88,7 +98,9 @@ func (s *spool) flush(from *spooled) (err error) {
 	if _, err := s.file.Write(from.last); err != nil {
 		return err
 	}
-	from.chunks, s.size = append(from.chunks, [2]int64{s.size, int64(len(from.last))}), s.size+int64(len(from.last))
+	length := int64(len(from.last))
+	from.chunks = append(from.chunks, extent{offset: s.size, length: length})
+	s.size += length
 	from.last = from.last[:0]
 	if cap(from.last) > 4*chunkBytes {
 		from.last = nil
@@ -101,8 +113,9 @@ func (s *spool) chunk(of *spooled, n int, buffer []byte) ([]byte, error) {
 	if n == len(of.chunks) {
 		return of.last, nil
 	}
-	buffer = slices.Grow(buffer[:0], int(of.chunks[n][1]))[:of.chunks[n][1]]
-	if _, err := s.file.ReadAt(buffer, of.chunks[n][0]); err != nil {
+	place := of.chunks[n]
+	buffer = slices.Grow(buffer[:0], int(place.length))[:place.length]
+	if _, err := s.file.ReadAt(buffer, place.offset); err != nil {
 		return nil, fmt.Errorf("read the spooled changes: %v", err)
 	}
 	return buffer, nil
@@ -113,7 +126,8 @@ func (s *spool) close() error {
 		return nil
 	}
 	err := s.file.Close()
-	if _ = os.Remove(s.file.Name()); errors.Is(err, os.ErrClosed) {
+	_ = os.Remove(s.file.Name()) // flush has usually removed it already
+	if errors.Is(err, os.ErrClosed) {
 		return nil
 	}
 	return err
@@ -124,7 +138,8 @@ func ParseTuple(cells []Cell, data []byte) (_ []Cell, rest []byte) {
 	n, data := binary.BigEndian.Uint16(data), data[2:]
 	for cells = cells[:0]; n > 0; n-- {
 		c := Cell{Kind: data[0]}
-		if data = data[1:]; c.Kind == Present {
+		data = data[1:]
+		if c.Kind == Present {
 			end := 4 + int(binary.BigEndian.Uint32(data))
 			c.Text, data = data[4:end], data[end:]
 		}

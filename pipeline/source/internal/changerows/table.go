@@ -52,7 +52,8 @@ func (t *Captured) Problem(format string, args ...any) error {
 func (t *Captured) Problems() (problems []error) {
 	key := t.Table.PrimaryKey
 	if len(key) > 0 && t.Needs.InsertsOnly() && t.Table.CanIdentify(key, t.Plan) {
-		problems = append(problems, t.Problem("its mirror needs a primary key; export the columns %s and name them in %s", strings.Join(key, ", "), advice.Key("primary_key")))
+		problems = append(problems, t.Problem("its mirror needs a primary key; export the columns %s and name them in %s",
+			strings.Join(key, ", "), advice.Key("primary_key")))
 	}
 	for _, name := range t.Table.Columns {
 		if changes.IsAdded(name) {
@@ -76,7 +77,9 @@ type Reading struct {
 // Serve gives the table's member the window's rows.
 func (b *Builder) Serve(t *Captured, r Reading) {
 	db := &database{Database: t.DB, Reading: r, table: t, spool: &b.spool}
-	t.DB, t.Fields, t.Granted = db, db.fieldsFor(t.Fields), true
+	t.DB = db
+	t.Fields = db.fieldsFor(t.Fields)
+	t.Granted = true
 }
 
 // database is the sqldb.Database of a table in a window.
@@ -105,7 +108,8 @@ func (db *database) fieldsFor(own []sqldb.Field) []sqldb.Field {
 var addedKinds = map[string]columnar.Kind{"string": columnar.String, "int64": columnar.Int64, "timestamptz": columnar.TimestampTZ}
 
 func decodeNumber(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
-	v.I64, v.Valid = append(v.I64, int64(binary.BigEndian.Uint64(cell))), append(v.Valid, 1)
+	v.I64 = append(v.I64, int64(binary.BigEndian.Uint64(cell)))
+	v.Valid = append(v.Valid, 1)
 	return nil
 }
 

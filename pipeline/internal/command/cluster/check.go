@@ -29,17 +29,16 @@ func (node *Node) AskWorker(ctx context.Context, id runstate.Token, dispatch fun
 		return Answer{}, err
 	}
 	dispatchErr := dispatch(ctx, ref)
-	var claim string
 	var result taskResult
 	found, err := node.findJSON(node.taskFile(ref, "result"), &result)
 	if found {
+		var claim string
 		err = node.getJSON(node.taskFile(ref, "claim"), &claim)
-	}
-	switch {
-	case found:
 		fields := strings.Fields(claim)
-		return Answer{Worker: strings.Join(fields[:max(0, len(fields)-1)], ":"), Problem: result.Error}, err
-	case err == nil && ctx.Err() == nil && dispatchErr != nil:
+		hostAndPID := fields[:max(0, len(fields)-1)]
+		return Answer{Worker: strings.Join(hostAndPID, ":"), Problem: result.Error}, err
+	}
+	if err == nil && ctx.Err() == nil && dispatchErr != nil {
 		_, reason, _ := strings.Cut(dispatchErr.Error(), ": ")
 		return Answer{Problem: reason}, nil
 	}
@@ -53,7 +52,8 @@ func (node *Node) discardCheck(ctx context.Context, ref TaskRef) {
 		return
 	}
 	request := path.Join(node.SubmissionDir(ref.Run), "request")
-	for _, name := range []string{node.taskFile(ref, "task"), node.taskFile(ref, "claim"), node.taskFile(ref, "result"), request} {
+	files := []string{node.taskFile(ref, "task"), node.taskFile(ref, "claim"), node.taskFile(ref, "result"), request}
+	for _, name := range files {
 		_ = state.Delete(context.WithoutCancel(ctx), name)
 	}
 }
@@ -67,16 +67,16 @@ func (node *Node) checkTask(ctx context.Context, spec taskSpec) error {
 	if err != nil {
 		return err
 	}
-	req, missing, err := node.NewRequest(ctx, s.Plan, s.Key, s.Again)
+	req, sourceErr, err := node.NewRequest(ctx, s.Plan, s.Key, s.Again)
 	if err != nil {
 		return err
 	}
 	defer source.Close(req.Source)
-	if missing == nil {
-		missing = node.readSource(ctx, req)
+	if sourceErr == nil {
+		sourceErr = node.readSource(ctx, req)
 	}
-	if missing != nil && !errors.Is(missing, stage.ErrNoMatch) {
-		return missing
+	if sourceErr != nil && !errors.Is(sourceErr, stage.ErrNoMatch) {
+		return sourceErr
 	}
 	for _, sink := range req.Plan.Of(req.Run).Sinks {
 		at := sink.Place()

@@ -39,7 +39,7 @@ func connectionsOf(p *plan.Plan, catalog process.Catalog) []connection {
 	for i := range p.Sinks {
 		s := &p.Sinks[i]
 		backend, _ := catalog.Backend(s.To) // an unknown one has no parser
-		all = append(all, connection{&s.URL, &s.URLEnv, s.To, backend.ParseURL})
+		all = append(all, connection{url: &s.URL, env: &s.URLEnv, shown: s.To, parse: backend.ParseURL})
 	}
 	return all
 }
@@ -56,7 +56,8 @@ func (c connection) encode() (server, error) {
 	if *c.url == "" {
 		return server{}, nil
 	}
-	switch parsed, err := c.parseURL(*c.url); {
+	parsed, err := c.parseURL(*c.url)
+	switch {
 	case err != nil:
 		return server{}, outcome.Failf(outcome.Usage, "", "%s: %w", c.shown, err)
 	case *c.env != "":
@@ -70,7 +71,9 @@ func (c connection) encode() (server, error) {
 
 // decode sets the connection's URL on a worker. getenv may be nil.
 func (c connection) decode(s server, getenv func(string) string, worker string) error {
-	if *c.url, *c.env = s.URL, s.Env; s.Env == "" {
+	*c.url = s.URL
+	*c.env = s.Env
+	if s.Env == "" {
 		return nil
 	}
 	var url string
@@ -78,7 +81,8 @@ func (c connection) decode(s server, getenv func(string) string, worker string) 
 		url = strings.TrimSpace(getenv(s.Env))
 	}
 	if parsed, err := c.parseURL(url); err != nil || parsed.Address != s.Address {
-		err := fmt.Errorf("the environment variable %s on worker %s is unset or names another server; set it to a URL of %s", s.Env, worker, s.Address)
+		err := fmt.Errorf("the environment variable %s on worker %s is unset or names another server; set it to a URL of %s",
+			s.Env, worker, s.Address)
 		return outcome.Fail(outcome.Usage, "", cause.Unequipped(err))
 	}
 	*c.url = url

@@ -67,7 +67,7 @@ type coordination struct {
 	plan     plan.Plan     // the submission's
 	lastTask atomic.Int64  // highest subtask number in use
 	running  atomic.Int64  // staging tasks
-	window   window        // limits the tasks in flight
+	inFlight semaphore     // limits the tasks in flight
 	idle     chan struct{} // holds a token unless the coordinator is reading
 	declines sync.Map      // the reasons that have been logged
 }
@@ -97,53 +97,66 @@ const clusterPoll = 2 * time.Second
 func (node *Node) Coordinate(ctx context.Context, c Coordination) (string, error) {
 	id := c.Workflow.Submission
 	s, err := node.loadSubmission(id)
-	conclude := func(results []outcome.Result) (string, error) {
-		log, own := attempts.Log{Store: node.Store}, results[len(results)-1]
-		if c.MayDecline && !own.Completed() && cause.OfProcess(own.Err()) {
-			log.Resumed(results[:len(results)-1])
-			err := node.decline(own.Err())
-			node.Log.Warn("waiting for another worker", "reason", err)
-			return "", err
-		}
-		log.Requested(s.request(), id.Began(), results)
-		return node.storeResults(id, results)
-	}
 	if _, refused := errors.AsType[*outcome.Failure](err); refused {
-		return conclude([]outcome.Result{s.failure(err)})
+		return node.conclude(c, s, []outcome.Result{s.failure(err)})
 	}
 	if err != nil {
 		return "", err
 	}
 	executor := &coordination{Coordination: c, node: node, plan: s.Plan, idle: make(chan struct{}, 1)}
 	executor.idle <- struct{}{}
-	node.Runner.Executor, node.Runner.Workflow, node.Runner.OnBind, node.Wait = executor, &executor.Workflow, executor.bindRun, time.Duration(s.Wait)
+	node.Runner.Executor = executor
+	node.Runner.Workflow = &executor.Workflow
+	node.Runner.OnBind = executor.bindRun
+	node.Wait = time.Duration(s.Wait)
 	if c.Retry {
 		node.Wait = math.MaxInt64
 	}
-	defer node.stopWhen(executor.abandoned)()
+	stopPolling := node.stopWhen(executor.abandoned)
+	defer stopPolling()
 	results, err := executor.runSubmission(remote.WithScanner(ctx, executor.scan), s)
 	if err != nil {
 		return "", err
 	}
-	switch own := &results[len(results)-1]; {
-	case own.Code == outcome.Done || own.Code == outcome.BadData:
-	case executor.abandoned():
+	own := &results[len(results)-1]
+	if own.Code == outcome.Done || own.Code == outcome.BadData {
+		return node.conclude(c, s, results)
+	}
+	if executor.abandoned() {
 		code := outcome.Unavailable
-		if _, published := own.PublishedRows(); published || own.State() != nil && own.State().Decision == runstate.Commit {
+		_, published := own.PublishedRows()
+		committed := own.State() != nil && own.State().Decision == runstate.Commit
+		if published || committed {
 			code = outcome.Incomplete
 		}
 		*own = s.failure(outcome.Failf(code, "", "the export was stopped by `clinkctl abandon`").Because(cause.Abandoned))
 		return node.storeResults(id, results)
-	case node.Stopped() || ctx.Err() != nil || errors.Is(own.Err(), vfs.ErrFenced) || executor.bindErr != nil:
+	}
+	stopped := node.Stopped() || ctx.Err() != nil
+	lostRun := errors.Is(own.Err(), vfs.ErrFenced) || executor.bindErr != nil
+	if stopped || lostRun {
 		return "", ErrInterrupted
 	}
-	return conclude(results)
+	return node.conclude(c, s, results)
+}
+func (node *Node) conclude(c Coordination, s Submission, results []outcome.Result) (string, error) {
+	id := c.Workflow.Submission
+	log := attempts.Log{Store: node.Store}
+	own := results[len(results)-1]
+	if c.MayDecline && !own.Completed() && cause.OfProcess(own.Err()) {
+		log.Resumed(results[:len(results)-1])
+		err := node.decline(own.Err())
+		node.Log.Warn("waiting for another worker", "reason", err)
+		return "", err
+	}
+	log.Requested(s.request(), id.Began(), results)
+	return node.storeResults(id, results)
 }
 
 // abandoned reports whether abandon has asked the coordinator to stop.
 func (c *coordination) abandoned() bool {
 	_, err := c.node.Store.FS.Stat(path.Join(c.node.SubmissionDir(c.Workflow.Submission), stopFile))
-	return err == nil // the next poll tries again, and an aborted run stays aborted
+	return err == nil
 }
 
 func (s Submission) request() attempts.Request {
@@ -166,7 +179,8 @@ func (c *coordination) runSubmission(ctx context.Context, s Submission) ([]outco
 	}
 	if last.Run != "" {
 		r := node.Runner.Resume(ctx, node.Store.Entry(s.Plan.Name, last.Run), run.OptionsFor(s.Plan))
-		if !run.UnfinishedLoad(r) && (r.Outcome != runstate.Aborted || !outcome.StartsOverAfter(r.State().Why)) {
+		needsNewRun := run.UnfinishedLoad(r) || (r.Outcome == runstate.Aborted && outcome.StartsOverAfter(r.State().Why))
+		if !needsNewRun {
 			return []outcome.Result{r}, nil
 		}
 	}
@@ -199,7 +213,8 @@ func (c *coordination) bindRun(id runstate.Token, line []byte) error {
 	if c.abandoned() { // a new run would outlive the abandon, and the job's next run would finish it
 		return cause.Abandoned
 	}
-	if c.bindErr = c.node.putJSON(c.nextBinding(), binding{id, string(line)}); c.bindErr == nil {
+	c.bindErr = c.node.putJSON(c.nextBinding(), binding{Run: id, Line: string(line)})
+	if c.bindErr == nil {
 		c.bound++
 	}
 	return c.bindErr
@@ -207,10 +222,13 @@ func (c *coordination) bindRun(id runstate.Token, line []byte) error {
 
 // stopWhen makes Stop also close once the condition holds. It polls until release is called.
 func (node *Node) stopWhen(condition func() bool) (release func()) {
-	outer, stop, done := node.Stop, make(chan struct{}), make(chan struct{})
-	already := node.Stopped() || condition()
+	outer := node.Stop
+	stop := make(chan struct{})
+	done := make(chan struct{})
+	alreadyStopped := node.Stopped() || condition()
 	node.Stop = stop
-	if node.OnStopReplaced(stop); already {
+	node.OnStopReplaced(stop)
+	if alreadyStopped {
 		close(stop)
 		return func() {}
 	}
@@ -246,14 +264,19 @@ func (node *Node) StopCoordinator(ctx context.Context, r runstore.Entry) (runsto
 		return r, nil
 	}
 	s := r.View.State
-	if s.Workflow() == nil || s.Decision == runstate.Commit && s.Final() || !node.Store.SharedState() {
+	if s.Workflow() == nil {
+		return r, nil
+	}
+	exportCommitted := s.Decision == runstate.Commit && s.Final()
+	if exportCommitted || !node.Store.SharedState() {
 		return r, nil
 	}
 	node.Log.Info("stopping the run's workflow", "workflow", s.Workflow().ID)
 	if err := node.stopSubmission(s.Workflow().Submission); err != nil {
 		return r, err
 	}
-	for start := node.Retry.Now(); r.Open(); {
+	start := node.Retry.Now()
+	for r.Open() {
 		lock, err := runstate.TakeLock(node.Store.FS, path.Join(node.Store.Dir, r.Job, string(r.Run)))
 		if err == nil {
 			err = lock.Release()
@@ -261,11 +284,15 @@ func (node *Node) StopCoordinator(ctx context.Context, r runstore.Entry) (runsto
 		if err != nil && !errors.Is(err, vfs.ErrLocked) {
 			return r, err
 		}
-		released, previous := err == nil, r.Run
-		if r, err = node.Store.Find(r.Export()); err != nil { // a chain may have moved on to its next link
+		released := err == nil
+		previous := r.Run
+		if r, err = node.Store.Find(r.Export()); err != nil {
 			return r, err
 		}
-		if released && r.Run == previous || !node.WaitFor(ctx, start, coordinatorStopWait, process.LockPoll) {
+		if released && r.Run == previous {
+			break
+		}
+		if !node.WaitFor(ctx, start, coordinatorStopWait, process.LockPoll) {
 			break
 		}
 	}

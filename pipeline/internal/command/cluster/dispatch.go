@@ -34,8 +34,8 @@ const (
 	maxSmallTasks = 1000 // a small split_bytes makes about this many tasks at most
 
 	// A task is given up after so many consecutive executions that staged nothing.
-	maxTaskFailures = 4  // that reported an error
-	maxTaskLosses   = 20 // whose worker disappeared
+	maxTaskFailures = 4  // executions that reported an error
+	maxTaskLosses   = 20 // executions whose worker disappeared
 
 	pollsPerSecond = 8 // progress requests of all tasks together
 )
@@ -49,15 +49,22 @@ func clusterSplitBytes(p plan.Plan, total int64, tasks int) int64 {
 
 // groupTasks divides ranges into tasks of consecutive ranges.
 func (c *coordination) groupTasks(s *streams.Stream, open []runstate.Range) (tasks [][]runstate.Range) {
-	total, wanted := s.Size(open), max(c.fanOut(), tasksPerSlot*c.slots())
-	target := min(maxTaskBytes, max(clusterSplitBytes(s.Plan, total, wanted), total/int64(max(maxSmallTasks, wanted))))
+	total := s.Size(open)
+	wanted := max(c.fanOut(), tasksPerSlot*c.slots())
+	smallest := total / int64(max(maxSmallTasks, wanted))
+	target := min(maxTaskBytes, max(clusterSplitBytes(s.Plan, total, wanted), smallest))
 	var bytes int64
 	for _, r := range open {
-		last, size := len(tasks)-1, s.Source.Size(r)
-		if last < 0 || bytes+size/2 > target || r.Split-tasks[last][0].Split >= maxTaskRanges {
-			tasks, last, bytes = append(tasks, nil), last+1, 0
+		last := len(tasks) - 1
+		size := s.Source.Size(r)
+		needsNewTask := last < 0 || bytes+size/2 > target || r.Split-tasks[last][0].Split >= maxTaskRanges
+		if needsNewTask {
+			tasks = append(tasks, nil)
+			last++
+			bytes = 0
 		}
-		tasks[last], bytes = append(tasks[last], r), bytes+size
+		tasks[last] = append(tasks[last], r)
+		bytes += size
 	}
 	return tasks
 }
@@ -80,7 +87,8 @@ func (c *coordination) Split(ctx context.Context, s *streams.Stream, bytes int64
 		}
 		for _, location := range sink.Locator.Locations() {
 			if !plan.IsShared(location) {
-				return nil, outcome.Failf(outcome.Usage, "", "%s keeps files in %s, a local path that workers cannot share; use a table in shared storage",
+				return nil, outcome.Failf(outcome.Usage, "",
+					"%s keeps files in %s, a local path that workers cannot share; use a table in shared storage",
 					s.Plan.Sinks[i].To, location)
 			}
 		}
@@ -88,7 +96,7 @@ func (c *coordination) Split(ctx context.Context, s *streams.Stream, bytes int64
 	if d := divisible(s); d != nil {
 		return d.SplitAt(ctx, clusterSplitBytes(s.Plan, bytes, c.fanOut()))
 	}
-	if e := c.exporter(s); e != nil {
+	if e := c.snapshotExporter(s); e != nil {
 		return c.splitSnapshot(ctx, s, e)
 	}
 	return run.Local{}.Split(ctx, s, bytes, open)
@@ -106,15 +114,15 @@ type dispatcher struct {
 }
 
 // Stage implements run.Executor.
-func (c *coordination) Stage(ctx context.Context, ar *run.Active, all []*streams.Stream, open []runstate.Range) error {
-	if len(open) > 0 && !ar.Plan.Source.Traits().Rereadable {
-		return c.stageSnapshot(ctx, ar, all, open)
+func (c *coordination) Stage(ctx context.Context, active *run.Active, all []*streams.Stream, open []runstate.Range) error {
+	if len(open) > 0 && !active.Plan.Source.Traits().Rereadable {
+		return c.stageSnapshot(ctx, active, all, open)
 	}
 	if len(open) == 0 || slices.ContainsFunc(all, func(s *streams.Stream) bool { return divisible(s) == nil }) {
-		return run.Local{}.Stage(ctx, ar, all, open)
+		return run.Local{}.Stage(ctx, active, all, open)
 	}
 	for _, s := range all {
-		if err := c.dispatch(ctx, ar, s, s.Ranges(open)); err != nil {
+		if err := c.dispatch(ctx, active, s, s.Ranges(open)); err != nil {
 			return err
 		}
 	}
@@ -125,9 +133,9 @@ func (c *coordination) Stage(ctx context.Context, ar *run.Active, all []*streams
 }
 
 // dispatch has the workers stage ranges of one stream.
-func (c *coordination) dispatch(ctx context.Context, ar *run.Active, s *streams.Stream, open []runstate.Range) error {
+func (c *coordination) dispatch(ctx context.Context, active *run.Active, s *streams.Stream, open []runstate.Range) error {
 	defer stall.Wait(ctx, "hear from the workers that read source", s.Plan.Source.Path)()
-	d, err := c.newDispatcher(ctx, ar, s)
+	d, err := c.newDispatcher(ctx, active, s)
 	if err != nil {
 		return err
 	}
@@ -135,23 +143,29 @@ func (c *coordination) dispatch(ctx context.Context, ar *run.Active, s *streams.
 	c.node.Progress.Assign(0, s.Size(open))
 	group, ctx := errgroup.WithContext(ctx)
 	for _, ranges := range c.groupTasks(s, open) {
-		if err := c.window.acquire(ctx, c.fanOut); err != nil {
+		if err := c.inFlight.acquire(ctx, c.fanOut); err != nil {
 			return cmp.Or(group.Wait(), err)
 		}
 		group.Go(func() error {
-			defer c.window.release()
+			defer c.inFlight.release()
 			return d.stage(ctx, ranges)
 		})
 	}
 	return group.Wait()
 }
 
-func (c *coordination) newDispatcher(ctx context.Context, ar *run.Active, stream *streams.Stream) (*dispatcher, error) {
-	node, s := c.node, ar.State()
-	d := &dispatcher{coordination: c, active: ar, stream: stream}
-	d.template = taskSpec{Submission: c.Workflow.Submission, Key: s.Begun.Key, Sinks: streams.Select(stream, s.Begun.Sinks), Attempt: len(s.Attempts)}
-	d.template.Probes = map[int]string{}
-	for i, sink := range streams.Select(stream, ar.Sinks) {
+func (c *coordination) newDispatcher(ctx context.Context, active *run.Active, stream *streams.Stream) (*dispatcher, error) {
+	node := c.node
+	s := active.State()
+	d := &dispatcher{coordination: c, active: active, stream: stream}
+	d.template = taskSpec{
+		Submission: c.Workflow.Submission,
+		Key:        s.Begun.Key,
+		Sinks:      streams.Select(stream, s.Begun.Sinks),
+		Attempt:    len(s.Attempts),
+		Probes:     map[int]string{},
+	}
+	for i, sink := range streams.Select(stream, active.Sinks) {
 		if sharer := sink.ProbeSharer; sharer != nil {
 			d.template.Probes[i] = sharer.ProbeResult()
 		}
@@ -161,7 +175,7 @@ func (c *coordination) newDispatcher(ctx context.Context, ar *run.Active, stream
 	if err != nil {
 		return nil, err
 	}
-	if d.template.Lease, err = state.Lease(ar.Dir); err != nil {
+	if d.template.Lease, err = state.Lease(active.Dir); err != nil {
 		return nil, err
 	}
 	if d.template.Plan, err = json.Marshal(stream.Plan); err != nil {
@@ -175,7 +189,7 @@ func (c *coordination) newDispatcher(ctx context.Context, ar *run.Active, stream
 	for _, a := range s.Attempts {
 		last = max(last, a.Subtasks-1)
 	}
-	names, err := node.Store.FS.List(path.Join(ar.Dir, TasksDir))
+	names, err := node.Store.FS.List(path.Join(active.Dir, TasksDir))
 	for _, name := range names {
 		n, _ := strconv.Atoi(name) // 0 for a foreign name
 		last = max(last, n)
@@ -188,7 +202,8 @@ func (c *coordination) newDispatcher(ctx context.Context, ar *run.Active, stream
 func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 	node := d.node
 	var delay time.Duration // before the workers are asked again
-	for failures, losses := 0, 0; len(ranges) > 0; {
+	failures, losses := 0, 0
+	for len(ranges) > 0 {
 		if node.Stopped() {
 			return publish.ErrStopped
 		}
@@ -202,18 +217,22 @@ func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 		if err := t.execute(ctx, delay); err != nil {
 			return err
 		}
-		if ranges = t.rest; t.units > 0 {
+		ranges = t.rest
+		if t.units > 0 {
 			failures, losses = 0, 0
 		}
 		if t.wasDeclined {
 			delay = longerDelay(delay)
 			continue
 		}
-		if err = t.result.err(); err != nil {
+		err = t.result.err()
+		switch {
+		case err != nil:
 			failures++
-		} else if err = t.lost; err != nil {
+		case t.lost != nil:
+			err = t.lost
 			losses++
-		} else if len(ranges) > 0 { // its worker is draining, or the run was taken over
+		case len(ranges) > 0:
 			if err := d.active.CheckOwner(); err != nil {
 				return err
 			}
@@ -221,7 +240,8 @@ func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 		if t.result.permanent() || failures == maxTaskFailures || losses == maxTaskLosses {
 			return err
 		}
-		if err != nil && len(ranges) > 0 && ctx.Err() == nil && !node.Stopped() {
+		willRetry := err != nil && len(ranges) > 0 && ctx.Err() == nil && !node.Stopped()
+		if willRetry {
 			node.Log.Warn("a task failed; scheduling the rest of its work again", "run", d.active.ID(), "error", err)
 			_ = node.Retry.Sleep(ctx, time.Second<<failures/2) // the loop checks ctx
 		}

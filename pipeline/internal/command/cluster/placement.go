@@ -25,18 +25,18 @@ func (c *coordination) slots() int {
 func (c *coordination) fanOut() int { return max(minFanOut, c.plan.Subtasks, c.slots()*5/4) }
 
 // window is a semaphore whose size can change, as workers join and leave.
-type window struct {
+type semaphore struct {
 	turn     sync.Mutex // held by the first waiter
 	mu       sync.Mutex
 	used     int
 	released chan struct{} // closed by the next release; may be nil
 }
 
-func (w *window) acquire(ctx context.Context, size func() int) error {
-	w.turn.Lock()
-	defer w.turn.Unlock()
+func (s *semaphore) acquire(ctx context.Context, size func() int) error {
+	s.turn.Lock()
+	defer s.turn.Unlock()
 	for ctx.Err() == nil {
-		released := w.tryAcquire(size())
+		released := s.tryAcquire(size())
 		if released == nil {
 			return nil
 		}
@@ -50,24 +50,24 @@ func (w *window) acquire(ctx context.Context, size func() int) error {
 }
 
 // tryAcquire returns nil if it has succeeded, and otherwise a channel to wait on.
-func (w *window) tryAcquire(size int) <-chan struct{} {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.used < size {
-		w.used++
+func (s *semaphore) tryAcquire(size int) <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.used < size {
+		s.used++
 		return nil
 	}
-	w.released = make(chan struct{})
-	return w.released
+	s.released = make(chan struct{})
+	return s.released
 }
 
-func (w *window) release() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.used--
-	if w.released != nil {
-		close(w.released)
-		w.released = nil
+func (s *semaphore) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.used--
+	if s.released != nil {
+		close(s.released)
+		s.released = nil
 	}
 }
 
@@ -92,11 +92,12 @@ func (c *coordination) place(ctx context.Context, ref TaskRef, delay time.Durati
 	done := make(chan error, 1)
 	go func() { done <- c.Dispatch(wanted, ref) }()
 	var idle <-chan struct{}
-	for offered := time.After(clusterPoll); ; {
+	headStart := time.After(clusterPoll)
+	for {
 		select {
 		case err := <-done:
 			return err
-		case <-offered:
+		case <-headStart:
 			idle = c.idle
 		case <-idle:
 			if err := c.runHere(ctx, ref); !errors.Is(err, errTaskTaken) {
@@ -116,7 +117,7 @@ func (c *coordination) runHere(ctx context.Context, ref TaskRef) error {
 		return errTaskTaken
 	}
 	err := c.RunHere(ctx, ref)
-	if errors.Is(err, ErrDeclined) { // no worker is more likely to succeed, so its result stands
+	if errors.Is(err, ErrDeclined) {
 		return nil
 	}
 	return err
@@ -130,7 +131,7 @@ func (c *coordination) unclaimed(ref TaskRef) bool {
 
 // declined reports whether the error of place shows a task that a worker has handed back, or that none
 // could be asked for. That costs no retry, since the coordinator can run it. Each reason is logged once.
-func (c *coordination) declined(ctx context.Context, ref TaskRef, err error) bool {
+func (c *coordination) noteDeclined(ctx context.Context, ref TaskRef, err error) bool {
 	if c.RunHere == nil || err == nil || ctx.Err() != nil || c.node.Stopped() {
 		return false
 	}

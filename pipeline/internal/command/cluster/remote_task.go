@@ -29,8 +29,10 @@ type remoteTask struct {
 }
 
 func (d *dispatcher) newTask(ranges []runstate.Range) (_ *remoteTask, err error) {
-	b, spec := d.active.State().Begun, d.template
-	spec.Ranges, spec.Rejected = ranges, d.rejected.Load()
+	begun := d.active.State().Begun
+	spec := d.template
+	spec.Ranges = ranges
+	spec.Rejected = d.rejected.Load()
 	spec.Splits = d.stream.Splits[ranges[0].Split : ranges[len(ranges)-1].Split+1]
 	if d.exported != nil {
 		spec.Snapshot = d.exported[ranges[0].Split]
@@ -40,7 +42,7 @@ func (d *dispatcher) newTask(ranges []runstate.Range) (_ *remoteTask, err error)
 			return nil, err
 		}
 	}
-	ref, err := d.putTask(b.Job, b.Run, spec)
+	ref, err := d.putTask(begun.Job, begun.Run, spec)
 	return &remoteTask{dispatcher: d, ref: ref, assigned: ranges, rest: slices.Clone(ranges)}, err
 }
 
@@ -62,7 +64,7 @@ func (t *remoteTask) execute(ctx context.Context, delay time.Duration) error {
 	if err != nil {
 		return err
 	}
-	t.wasDeclined = t.declined(ctx, t.ref, dispatchErr)
+	t.wasDeclined = t.noteDeclined(ctx, t.ref, dispatchErr)
 	found, err := node.findJSON(node.taskFile(t.ref, "result"), &t.result)
 	if err != nil {
 		return err
@@ -76,7 +78,7 @@ func (t *remoteTask) execute(ctx context.Context, delay time.Duration) error {
 		}
 	}
 	err = t.collect()
-	t.show(outcome.Share{Bytes: t.stream.Size(t.assigned) - t.stream.Size(t.rest), Rows: t.rows})
+	t.showProgress(outcome.Share{Bytes: t.stream.Size(t.assigned) - t.stream.Size(t.rest), Rows: t.rows})
 	return err
 }
 
@@ -90,16 +92,18 @@ func (t *remoteTask) wait(ctx context.Context, delay time.Duration) (dispatchErr
 	done := make(chan error)
 	go func() { done <- t.place(ctx, t.ref, delay) }()
 	for err == nil && !node.Stopped() {
+		interval := max(clusterPoll, time.Duration(t.running.Load())*time.Second/pollsPerSecond)
 		select {
 		case dispatchErr = <-done:
 			return dispatchErr, nil
 		case <-node.Stop:
-		case <-time.After(max(clusterPoll, time.Duration(t.running.Load())*time.Second/pollsPerSecond)):
+		case <-time.After(interval):
 			var progress outcome.Share
 			if node.getJSON(node.taskFile(t.ref, "progress"), &progress) != nil {
 				continue // it is advisory, and absent while the task is queued
 			}
-			if t.show(progress); progress.Units > int64(t.units) {
+			t.showProgress(progress)
+			if progress.Units > int64(t.units) {
 				err = t.collect()
 			}
 		}
@@ -108,7 +112,7 @@ func (t *remoteTask) wait(ctx context.Context, delay time.Duration) (dispatchErr
 	return <-done, err
 }
 
-func (t *remoteTask) show(now outcome.Share) {
+func (t *remoteTask) showProgress(now outcome.Share) {
 	t.node.Progress.Read(t.stream.FirstSplit, now.Bytes-t.shown.Bytes, now.Rows-t.shown.Rows)
 	t.shown = now
 }
@@ -139,7 +143,8 @@ func (t *remoteTask) collect() error {
 		if err := t.active.Journal.Append(runstate.Record{Prepared: new(t.stream.ForJournal(u))}); err != nil {
 			return err
 		}
-		t.units, t.rows = t.units+1, t.rows+u.Rows
+		t.units++
+		t.rows += u.Rows
 		if err := t.stream.Plan.CheckRejects(t.rejected.Add(u.Rejected), nil); err != nil {
 			return err
 		}

@@ -21,7 +21,7 @@ func (c *coordination) runRestarting(ctx context.Context, s Submission) (results
 	stopping, cancel := node.untilStopped(ctx)
 	defer cancel()
 	var restarts int
-	var began time.Time // the outage
+	var outageBegan time.Time
 	for {
 		results = append(results, node.Run(ctx, s.Plan, s.Key, s.Again)...)
 		own := results[len(results)-1]
@@ -29,18 +29,19 @@ func (c *coordination) runRestarting(ctx context.Context, s Submission) (results
 		if own.Code != outcome.Unavailable || !outage || node.Stopped() {
 			return results
 		}
-		if own.Run != "" {
+		runBegan := own.Run != ""
+		if runBegan {
 			restarts++
 		}
-		if own.Run != "" || began.IsZero() {
-			began = node.Retry.Now()
+		if runBegan || outageBegan.IsZero() {
+			outageBegan = node.Retry.Now()
 		}
-		lasted := node.Retry.Now().Sub(began)
-		timedOut := own.Run == "" && lasted >= c.OutageLimit
+		lasted := node.Retry.Now().Sub(outageBegan)
+		timedOut := !runBegan && lasted >= c.OutageLimit
 		switch {
 		case restarts > maxRestarts || timedOut:
 			return results
-		case own.Run != "":
+		case runBegan:
 			node.Log.Warn("a connection was lost; starting over with a new snapshot", "run", own.Run)
 		default:
 			node.Log.Warn("a server is unreachable; trying again", "limit", c.OutageLimit, "error", own.WithoutValues().Error)

@@ -18,15 +18,19 @@ func (c *coordination) scan(ctx context.Context, p plan.Plan, scan remote.Scan) 
 	ctx, cancel := c.node.untilStopped(ctx)
 	defer cancel()
 	text, err := json.Marshal(p)
-	if err != nil || c.node.Stopped() || c.window.acquire(ctx, c.fanOut) != nil {
+	if err != nil || c.node.Stopped() {
 		return nil
 	}
-	defer c.window.release()
+	if err := c.inFlight.acquire(ctx, c.fanOut); err != nil {
+		return nil
+	}
+	defer c.inFlight.release()
 	id := c.Workflow.Submission
 	spec := taskSpec{Submission: id, Plan: text, Scan: &scan}
 	ref, err := c.putTask(SubmissionsDir, id, spec)
 	for delay := time.Duration(0); err == nil; delay = longerDelay(delay) {
-		if err = c.place(ctx, ref, delay); !c.declined(ctx, ref, err) {
+		err = c.place(ctx, ref, delay)
+		if !c.noteDeclined(ctx, ref, err) {
 			break
 		}
 		ref, err = c.putTask(SubmissionsDir, id, spec)
@@ -36,7 +40,8 @@ func (c *coordination) scan(ctx context.Context, p plan.Plan, scan remote.Scan) 
 		err = c.node.getJSON(c.node.taskFile(ref, "result"), &result)
 	}
 	if result.Scanned == nil && ctx.Err() == nil {
-		c.node.Log.Info("a worker did not scan its source files, so the coordinator will", "task", ref.Subtask, "error", cmp.Or(err, result.err()))
+		c.node.Log.Info("a worker did not scan its source files, so the coordinator will",
+			"task", ref.Subtask, "error", cmp.Or(err, result.err()))
 	}
 	stall.From(ctx).Advance()
 	return result.Scanned

@@ -30,9 +30,9 @@ import (
 const splitsPerConnection = 4
 
 // exporter returns a stream's source if remote tasks may be able to join its snapshot, and otherwise nil.
-func (c *coordination) exporter(s *streams.Stream) remote.Exporter {
+func (c *coordination) snapshotExporter(s *streams.Stream) remote.Exporter {
 	own := s.Plan
-	own.Subtasks = c.plan.Subtasks // one of many tables has only its share
+	own.Subtasks = c.plan.Subtasks
 	if c.plan.Indivisible() != "" || own.Indivisible() != "" {
 		return nil
 	}
@@ -61,22 +61,22 @@ type exportedSplit struct {
 	bytes int64
 }
 
-func (c *coordination) stageSnapshot(ctx context.Context, ar *run.Active, all []*streams.Stream, open []runstate.Range) error {
-	splits, err := c.exportSplits(ctx, ar, all, open)
+func (c *coordination) stageSnapshot(ctx context.Context, active *run.Active, all []*streams.Stream, open []runstate.Range) error {
+	splits, err := c.exportSplits(ctx, active, all, open)
 	if err != nil {
 		return err
 	}
 	if len(splits) < 2 {
-		return run.Local{}.Stage(ctx, ar, all, open)
+		return run.Local{}.Stage(ctx, active, all, open)
 	}
 	c.node.Progress.Combine()
 	for _, s := range all {
 		c.node.Progress.Assign(s.FirstSplit, s.Size(s.OpenRanges(open)))
 	}
-	if err := c.stageExported(ctx, ar, splits); err != nil {
+	if err := c.stageExported(ctx, active, splits); err != nil {
 		return err
 	}
-	open = ar.State().Open()
+	open = active.State().Open()
 	var unfinished []*streams.Stream
 	for _, s := range all {
 		if rest := s.OpenRanges(open); len(rest) > 0 {
@@ -84,13 +84,16 @@ func (c *coordination) stageSnapshot(ctx context.Context, ar *run.Active, all []
 			unfinished = append(unfinished, s)
 		}
 	}
-	return run.Local{}.Stage(ctx, ar, unfinished, open)
+	return run.Local{}.Stage(ctx, active, unfinished, open)
 }
 
 // exportSplits returns the splits that are worth a task, the largest first.
-func (c *coordination) exportSplits(ctx context.Context, ar *run.Active, all []*streams.Stream, open []runstate.Range) (splits []exportedSplit, _ error) {
+func (c *coordination) exportSplits(
+	ctx context.Context, active *run.Active, all []*streams.Stream, open []runstate.Range,
+) (splits []exportedSplit, _ error) {
 	for _, s := range all {
-		e, ranges := c.exporter(s), s.OpenRanges(open)
+		e := c.snapshotExporter(s)
+		ranges := s.OpenRanges(open)
 		if e == nil || s.Size(ranges) < minSplitBytes*int64(len(ranges)) {
 			continue
 		}
@@ -101,13 +104,13 @@ func (c *coordination) exportSplits(ctx context.Context, ar *run.Active, all []*
 		if exported == nil {
 			continue
 		}
-		d, err := c.newDispatcher(ctx, ar, s)
+		d, err := c.newDispatcher(ctx, active, s)
 		if err != nil {
 			return nil, err
 		}
 		d.exported = exported
 		for whole := range slices.Chunk(ranges, 1) {
-			splits = append(splits, exportedSplit{d, whole, s.Size(whole)})
+			splits = append(splits, exportedSplit{dispatcher: d, whole: whole, bytes: s.Size(whole)})
 		}
 	}
 	slices.SortStableFunc(splits, func(a, b exportedSplit) int { return cmp.Compare(b.bytes, a.bytes) })
@@ -116,7 +119,7 @@ func (c *coordination) exportSplits(ctx context.Context, ar *run.Active, all []*
 
 // stageExported is the first phase. Each failure to have a split staged remotely takes one connection
 // out of use, and the phase ends early if only the coordinator's remains.
-func (c *coordination) stageExported(ctx context.Context, ar *run.Active, splits []exportedSplit) error {
+func (c *coordination) stageExported(ctx context.Context, active *run.Active, splits []exportedSplit) error {
 	defer stall.Wait(ctx, "hear from the workers that read source", c.plan.Source.Path)()
 	queue := make(chan exportedSplit, len(splits))
 	for _, s := range splits[1:] {
@@ -124,7 +127,8 @@ func (c *coordination) stageExported(ctx context.Context, ar *run.Active, splits
 	}
 	close(queue)
 	var failed atomic.Int64
-	tasks, stageHere := int64(c.plan.Subtasks-1), ar.RangeStager()
+	tasks := int64(c.plan.Subtasks - 1)
+	stageHere := active.RangeStager()
 	group, ctx := errgroup.WithContext(ctx)
 	<-c.idle
 	group.Go(func() error {
@@ -143,11 +147,13 @@ func (c *coordination) stageExported(ctx context.Context, ar *run.Active, splits
 				if err == nil {
 					continue
 				}
-				if _, badData := errors.AsType[*format.DataError](err); badData || ctx.Err() != nil || c.node.Stopped() {
+				_, badData := errors.AsType[*format.DataError](err)
+				if badData || ctx.Err() != nil || c.node.Stopped() {
 					return err
 				}
 				if failed.Add(1) == 1 {
-					c.node.Log.Warn("a worker could not read its part of the snapshot, so the coordinator will read it", "run", ar.ID(), "error", err)
+					c.node.Log.Warn("a worker could not read its part of the snapshot, so the coordinator will read it",
+						"run", active.ID(), "error", err)
 				}
 				break
 			}

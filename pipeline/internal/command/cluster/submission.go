@@ -67,13 +67,21 @@ func (node *Node) CheckSubmission(s Submission) error {
 
 func (node *Node) encodeSubmission(s Submission) (storedSubmission, error) {
 	p := s.Plan
-	stored := storedSubmission{Submission: s, Origin: p.Origin, Overwrite: p.Overwrite, FailOnSourceChange: p.FailOnSourceChange, Former: p.Former}
+	stored := storedSubmission{
+		Submission:         s,
+		Origin:             p.Origin,
+		Overwrite:          p.Overwrite,
+		FailOnSourceChange: p.FailOnSourceChange,
+		Former:             p.Former,
+	}
 	_, err := node.clusterState()
 	unshared := p.CheckShared()
-	if err = errors.Join(err, unshared); unshared == nil {
+	err = errors.Join(err, unshared)
+	if unshared == nil {
 		for _, c := range connectionsOf(&p, node.Catalog) {
 			to, invalid := c.encode()
-			stored.Servers, err = append(stored.Servers, to), errors.Join(err, invalid)
+			stored.Servers = append(stored.Servers, to)
+			err = errors.Join(err, invalid)
 		}
 	}
 	if err != nil {
@@ -125,7 +133,10 @@ func (node *Node) loadSubmission(id runstate.Token) (s Submission, err error) {
 	if len(stored.Servers) != 1+len(p.Sinks) {
 		return s, outcome.Failf(outcome.Usage, "", "submission %s is damaged; run the command again", id)
 	}
-	p.Origin, p.Overwrite, p.FailOnSourceChange, p.Former = stored.Origin, stored.Overwrite, stored.FailOnSourceChange, stored.Former
+	p.Origin = stored.Origin
+	p.Overwrite = stored.Overwrite
+	p.FailOnSourceChange = stored.FailOnSourceChange
+	p.Former = stored.Former
 	for i, c := range connectionsOf(p, node.Catalog) {
 		if err := c.decode(stored.Servers[i], node.Getenv, node.Process.Host); err != nil {
 			return s, err
@@ -162,7 +173,8 @@ func (node *Node) storeResults(id runstate.Token, results []outcome.Result) (str
 	var stored []storedResult
 	for _, r := range results {
 		// Only here can the error be stripped of values: a stored result has just its text.
-		node.Log.Info("export ended", "job", r.Job, "key", r.Key, "run", r.Run, "code", int(r.Code), "rows", r.Rows, "error", r.WithoutValues().Error)
+		node.Log.Info("export ended",
+			"job", r.Job, "key", r.Key, "run", r.Run, "code", int(r.Code), "rows", r.Rows, "error", r.WithoutValues().Error)
 		s := storedResult{Result: r, Abandoned: r.Abandoned()}
 		if r.State() != nil {
 			s.Journal = path.Join(r.State().Begun.Job, string(r.State().Begun.Run))
@@ -203,7 +215,7 @@ func (node *Node) SubmissionResults(id runstate.Token, name string) (results []o
 	}
 	for _, s := range stored {
 		var state *runstate.State
-		if s.Journal != "" { // only the wording of the summary depends on it
+		if s.Journal != "" {
 			if view, err := runstate.Read(node.Store.FS, path.Join(node.Store.Dir, s.Journal), runstate.Format); err == nil {
 				state = view.State
 			}
@@ -217,7 +229,9 @@ func (node *Node) SubmissionResults(id runstate.Token, name string) (results []o
 func (node *Node) clusterState() (clusterState, error) {
 	state, ok := node.Store.FS.(clusterState)
 	if !ok {
-		return nil, fmt.Errorf("the state directory %s is local, so workers cannot share it; use --state s3://bucket/state or --state sink", node.Store.Home)
+		return nil, fmt.Errorf(
+			"the state directory %s is local, so workers cannot share it; use --state s3://bucket/state or --state sink",
+			node.Store.Home)
 	}
 	return state, nil
 }

@@ -88,7 +88,10 @@ type taskResult struct {
 
 // permanentErrors are the errors, besides bad data, that another worker would meet too.
 var permanentErrors = map[string]error{
-	"changed": source.ErrChanged, "unpublishable": stage.ErrUnpublishable, "refused": stage.ErrRefused, "busy": stage.ErrBusy,
+	"changed":       source.ErrChanged,
+	"unpublishable": stage.ErrUnpublishable,
+	"refused":       stage.ErrRefused,
+	"busy":          stage.ErrBusy,
 }
 
 func (r *taskResult) setError(err error) {
@@ -141,9 +144,11 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 		return fmt.Errorf("worker %s: %w", node.Process.Host, err)
 	}
 	claim := fmt.Sprintf("%s %d %s", node.Process.Host, node.Process.PID, rand.Text())
-	if err := node.putJSON(node.taskFile(ref, "claim"), claim); errors.Is(err, fs.ErrExist) {
+	err = node.putJSON(node.taskFile(ref, "claim"), claim)
+	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("task %d of run %s %w", ref.Subtask, ref.Run, errTaskTaken)
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
 	var result taskResult
@@ -158,14 +163,15 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 		}
 		return node.endTask(ref, result, err)
 	}
-	defer node.stopWhen(func() bool {
+	stopPolling := node.stopWhen(func() bool {
 		if progress := node.Progress.Snapshot().Share; progress != (outcome.Share{}) {
 			text, _ := json.Marshal(progress)                       // cannot fail
 			_ = state.Replace(node.taskFile(ref, "progress"), text) // advisory
 		}
 		lease, err := state.Lease(path.Join(node.Store.Dir, ref.Job, string(ref.Run)))
 		return err == nil && lease != spec.Lease
-	})()
+	})
+	defer stopPolling()
 	var mu sync.Mutex
 	err = node.stageTask(ctx, ref, spec, func(warnings []string) {
 		mu.Lock()
@@ -188,10 +194,13 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 
 // endTask stores the result of a task that has ended with failure, which may be nil.
 func (node *Node) endTask(ref TaskRef, result taskResult, failure error) error {
-	if err := node.putJSON(node.taskFile(ref, "result"), result); err != nil || !cause.OfProcess(failure) {
+	if err := node.putJSON(node.taskFile(ref, "result"), result); err != nil {
 		return err
 	}
-	return node.decline(failure)
+	if cause.OfProcess(failure) {
+		return node.decline(failure)
+	}
+	return nil
 }
 
 func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, warn func([]string)) (err error) {
@@ -199,8 +208,15 @@ func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, war
 		return publish.ErrStopped
 	}
 	cfg := task.Config{
-		Splits: spec.Splits, Run: ref.Run, Attempt: spec.Attempt, Rejected: spec.Rejected, Workers: node.Workers,
-		Stop: node.Stop, Now: node.Retry.Now, Warn: warn, Progress: func(_ int, bytes, rows int64) { node.Progress.Read(0, bytes, rows) },
+		Splits:   spec.Splits,
+		Run:      ref.Run,
+		Attempt:  spec.Attempt,
+		Rejected: spec.Rejected,
+		Workers:  node.Workers,
+		Stop:     node.Stop,
+		Now:      node.Retry.Now,
+		Warn:     warn,
+		Progress: func(_ int, bytes, rows int64) { node.Progress.Read(0, bytes, rows) },
 	}
 	if cfg.Plan, err = decodeSharedPlan(spec.Plan); err != nil {
 		return err
@@ -210,8 +226,9 @@ func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, war
 		return err
 	}
 	cfg.Plan.Vars = cfg.Plan.RunVars(spec.Key, ref.Run)
-	if _, records := cfg.Plan.Records(); records || spec.Snapshot != nil {
-		s, err := node.loadSubmission(spec.Submission) // for the credentials
+	_, hasRecordSink := cfg.Plan.Records()
+	if hasRecordSink || spec.Snapshot != nil {
+		s, err := node.loadSubmission(spec.Submission)
 		if err != nil {
 			return err
 		}
@@ -247,5 +264,6 @@ func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, war
 		defer node.Progress.Prepared()
 		return node.putJSON(node.taskFile(ref, unitFile(u.Checkpoint)), u)
 	}
-	return task.Run(ctx, cfg, []task.Assignment{{Subtask: ref.Subtask, Checkpoint: 1, Ranges: streams.ShiftSplits(spec.Ranges, -first)}})
+	assignment := task.Assignment{Subtask: ref.Subtask, Checkpoint: 1, Ranges: streams.ShiftSplits(spec.Ranges, -first)}
+	return task.Run(ctx, cfg, []task.Assignment{assignment})
 }

@@ -44,8 +44,9 @@ func (node *Node) WaitingSubmissions(job string) (all []Waiting) {
 }
 
 func (node *Node) isWaiting(id runstate.Token) bool {
-	names, _ := node.Store.List(node.SubmissionDir(id)) // none after an error
-	return len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return endsSubmission(name) || strings.HasPrefix(name, "run-") })
+	names, _ := node.Store.List(node.SubmissionDir(id))
+	endsWait := func(name string) bool { return endsSubmission(name) || strings.HasPrefix(name, "run-") }
+	return len(names) > 0 && !slices.ContainsFunc(names, endsWait)
 }
 
 // StopWaiting withdraws the submission with an ID if it is waiting, and returns its job. Otherwise it returns "".

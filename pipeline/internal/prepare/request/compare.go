@@ -34,7 +34,8 @@ func (s Similarity) Related() bool { return s.SameJob || s.SameFilter }
 func (req *Request) Compare(b *runstate.Begun) Similarity {
 	p := req.Plan
 	then, _ := plan.Decode(b.Plan) // an unreadable plan has nothing in common
-	sameTables := slices.Equal(then.Source.Tables, p.Source.Tables) && slices.Equal(then.Source.ExcludeTables, p.Source.ExcludeTables)
+	sameTables := slices.Equal(then.Source.Tables, p.Source.Tables) &&
+		slices.Equal(then.Source.ExcludeTables, p.Source.ExcludeTables)
 	sequence := SourceSequence(p)
 	s := Similarity{
 		Plan:        then,
@@ -52,7 +53,7 @@ func (req *Request) Compare(b *runstate.Begun) Similarity {
 	s.OtherValue = run.Ownership(p, b).OtherValue
 	s.SameJob = b.Job == p.Name && !s.OtherValue
 	if b.Position != nil && !p.Source.Traits().Files && SourceSequence(then) == sequence {
-		s.SameSource = true // the sequence is named after an earlier user
+		s.SameSource = true
 	}
 	unnamed := bothGenerated(then, p) && s.SameFilter && !s.OtherValue // such a name changes with the user
 	if s.SameJob || unnamed {
@@ -93,7 +94,8 @@ func (req *Request) SamePlan(b *runstate.Begun) bool {
 // renamedOrMoved reports whether a run of the request's key differs only by the job's name, or only by
 // the place of its source. Both at once would be indistinguishable from another job.
 func (req *Request) renamedOrMoved(b *runstate.Begun) bool {
-	similar, now := req.Compare(b), req.Plan.Of(b.Export())
+	similar := req.Compare(b)
+	now := req.Plan.Of(b.Export())
 	then := similar.Plan
 	if !slices.Equal(then.Source.Paths(), now.Source.Paths()) {
 		sameName := then.Name == now.Name
@@ -109,9 +111,9 @@ func (req *Request) renamedOrMoved(b *runstate.Begun) bool {
 
 // sameFiles reports whether the source has the names, sizes and ends of the files that a run read.
 // missing is the answer for a source that does not exist.
-func (req *Request) sameFiles(b *runstate.Begun, missing bool) bool {
+func (req *Request) sameFiles(b *runstate.Begun, ifMissing bool) bool {
 	if req.Found == nil {
-		return missing
+		return ifMissing
 	}
 	return slices.EqualFunc(req.Files(), req.Inventory().Files(b.Source), func(a, b source.File) bool {
 		return path.Base(a.Path) == path.Base(b.Path) && a.Bytes == b.Bytes && a.Ends == b.Ends
@@ -122,7 +124,10 @@ func (req *Request) sameFiles(b *runstate.Begun, missing bool) bool {
 // returns "". The URL does not show that if the environment completes it.
 func (req *Request) OtherDatabase(b *runstate.Begun) string {
 	now := req.Plan.Source.Reached
-	if then, _ := plan.Decode(b.Plan); now != "" && then.Source.Reached != "" && then.Source.Reached != now && then.Source.Path == req.Plan.Source.Path {
+	then, _ := plan.Decode(b.Plan)
+	bothKnown := now != "" && then.Source.Reached != ""
+	sameURL := then.Source.Path == req.Plan.Source.Path
+	if bothKnown && sameURL && then.Source.Reached != now {
 		return fmt.Sprintf("the source is now database %s, but run %s read %s", now, b.Export(), then.Source.Reached)
 	}
 	return ""

@@ -51,7 +51,7 @@ func (ts *Tables) Replan(failure error, reading time.Duration) (next Exceptions,
 			t.Log.Warn("copying the table again, because its log has a change that cannot be exported", "error", err)
 			next.Copies[name] = true
 		case tablechange.Postpone:
-			next.Postponed[name] = Postponed{err, tablechange.Backoff(ts.shareOf(t, reading))}
+			next.Postponed[name] = Postponed{Err: err, Backoff: tablechange.Backoff(ts.readingTimeOf(t, reading))}
 		}
 	}
 	if len(next.Postponed) > len(last.Postponed) { // the earlier copies may have been only for its sake
@@ -91,8 +91,9 @@ func (ts *Tables) failuresByTable(failure error) map[string]error {
 	for name, errs := range parts {
 		failures[name] = outcome.Combine(errs)
 	}
-	if data, ok := errors.AsType[*format.DataError](failure); ok && data.Column != "" && ts.named("") != nil {
-		failures[""] = failure // the errors of a job's only table need not name it
+	data, isBadData := errors.AsType[*format.DataError](failure)
+	if isBadData && data.Column != "" && ts.named("") != nil {
+		failures[""] = failure
 	}
 	return failures
 }
@@ -108,15 +109,20 @@ func (ts *Tables) named(name string) *Table {
 // recovery asks the planner about a failed table. t is nil if it has failed before it was listed.
 func (ts *Tables) recovery(name string, t *Table, err error) tablechange.Action {
 	copies := t == nil || t.Joins || t.Copied
-	f := tablechange.Failure{Alone: !ts.Root.Plan.ManyTables(), New: len(ts.Known) > 0 && !IsFollowed(ts.Known[name])}
-	if data, ok := errors.AsType[*format.DataError](err); ok && !copies && ts.SourceHolds != nil && ts.Root.Plan.Follow {
+	f := tablechange.Failure{
+		Alone: !ts.Root.Plan.ManyTables(),
+		New:   len(ts.Known) > 0 && !IsFollowed(ts.Known[name]),
+	}
+	data, isBadData := errors.AsType[*format.DataError](err)
+	readsOnlyLog := !copies && ts.SourceHolds != nil
+	if isBadData && readsOnlyLog && ts.Root.Plan.Follow {
 		f.BadChange = outcome.CodeOf(err) == outcome.BadData && !ts.SourceHolds(t, data)
 	}
 	return tablechange.Recover(tablechange.JobOf(ts.Root.Plan, copies), f)
 }
 
-// shareOf estimates how much of a run's time it has spent on reading all of a table, which may be nil.
-func (ts *Tables) shareOf(t *Table, reading time.Duration) time.Duration {
+// readingTimeOf estimates how much of a run's time it has spent on reading all of a table, which may be nil.
+func (ts *Tables) readingTimeOf(t *Table, reading time.Duration) time.Duration {
 	readsAll := func(t *Table) bool { return t.Joins || t.Copied || t.Range == nil }
 	if t == nil || !readsAll(t) {
 		return 0
@@ -141,6 +147,7 @@ func (ts *Tables) Advise(failure error) error {
 		return failure
 	}
 	// The blank line ends any lines for a job file.
-	return outcome.Failf(outcome.CodeOf(failure), outcome.FailedResult(failure).Next, "%w\n\nTo let the other tables commit while one fails, add %s",
+	return outcome.Failf(outcome.CodeOf(failure), outcome.FailedResult(failure).Next,
+		"%w\n\nTo let the other tables commit while one fails, add %s",
 		failure, advice.Value("on_table_error", "postpone"))
 }

@@ -19,7 +19,8 @@ import (
 // postpone leaves the postponed tables out of a plan, and returns their records. It fails if no other remains.
 func (ts *Tables) postpone(planned *tableset.Planned) (records []plan.TableRecord, _ error) {
 	req := ts.Root
-	now, failed := req.Retry.Now().UTC().Truncate(time.Second), req.Exceptions.Postponed
+	now := req.Retry.Now().UTC().Truncate(time.Second)
+	failed := req.Exceptions.Postponed
 	backsOff := req.Exceptions.BacksOff && !ts.backoffEnds(now)
 	var rest, due []tableset.Request
 	var waiting []plan.TableRecord
@@ -40,7 +41,8 @@ func (ts *Tables) postpone(planned *tableset.Planned) (records []plan.TableRecor
 	}
 	planned.Tables = rest
 	if len(due) > 0 {
-		planned.Tables, records = due, append(records, waiting...)
+		planned.Tables = due
+		records = append(records, waiting...)
 	}
 	planned.Problems = slices.DeleteFunc(planned.Problems, func(err error) bool {
 		e, ok := errors.AsType[*tablename.Error](err)
@@ -83,7 +85,10 @@ func (p Postponed) record(earlier *plan.Postponement, isNew bool, now time.Time)
 // postponed, or no longer is. The reason alone does not count, since it may vary from run to run.
 func (ts *Tables) ChangesPostponements() bool {
 	records := ts.Records()
-	return len(records) != len(ts.Known) || slices.ContainsFunc(records, func(r plan.TableRecord) bool {
+	if len(records) != len(ts.Known) {
+		return true
+	}
+	return slices.ContainsFunc(records, func(r plan.TableRecord) bool {
 		was, now := ts.Known[r.Table].Postponed, r.Postponed
 		if was == nil || now == nil {
 			return was != now
@@ -123,7 +128,8 @@ func (req *Request) ReportPostponed(r *outcome.Result, records []plan.TableRecor
 	var problems []error
 	for _, record := range records {
 		if record.Postponed != nil {
-			names, problems = append(names, record.Table), append(problems, req.explain(record))
+			names = append(names, record.Table)
+			problems = append(problems, req.explain(record))
 		}
 	}
 	if names == nil {

@@ -54,8 +54,17 @@ type CursorFindings struct {
 func Described(env *process.Env, p plan.Plan, key string, again int, found *source.Fingerprint) (*Request, error) {
 	digest, err := p.Digest()
 	findings := &Findings{Relocated: map[runstate.Token]*runstate.Begun{}, Cursors: map[string]CursorFindings{}}
-	return &Request{Env: env, Plan: p, Digest: digest, Key: key, Again: again, Found: found, Findings: findings,
-		ctx: context.Background(), users: map[runstate.Token]error{}}, err
+	return &Request{
+		Env:      env,
+		Plan:     p,
+		Digest:   digest,
+		Key:      key,
+		Again:    again,
+		Found:    found,
+		Findings: findings,
+		ctx:      context.Background(),
+		users:    map[runstate.Token]error{},
+	}, err
 }
 
 // New checks a plan and opens its source, which the caller closes. An error of the source or of an

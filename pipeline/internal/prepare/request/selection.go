@@ -19,7 +19,8 @@ func (req *Request) reviewSelection(planned tableset.Planned, listing tableset.L
 			problems = append(problems, tableset.Unmatched(pattern))
 		}
 	}
-	warnings, joining := slices.Clone(listing.Warnings), joiningTables(listing, records)
+	warnings := slices.Clone(listing.Warnings)
+	joining := joiningTables(listing, records)
 	if planned.Notice != "" {
 		warnings = append(warnings, planned.Notice)
 	}
@@ -27,10 +28,14 @@ func (req *Request) reviewSelection(planned tableset.Planned, listing tableset.L
 		switch {
 		case len(listing.Tables) == 0:
 		case !matchesAny(rule.Pattern, records, listing.Tables):
-			problems = append(problems, fmt.Errorf("tables: the entry for %s applies to no table; correct or remove it, or move it above an entry that matches the same tables", rule.Pattern))
+			problems = append(problems, fmt.Errorf(
+				"tables: the entry for %s applies to no table; correct or remove it, or move it above an entry that matches the same tables",
+				rule.Pattern))
 		case rule.Restricts && len(joining) > 0:
-			problems = append(problems, fmt.Errorf("tables: the entry for %s selects columns or rows but no longer applies to any table, while the job has new tables: %s. "+
-				"A renamed table would be exported without that selection, so update the entry's match, or remove the entry", rule.Pattern, outcome.Abbreviate(joining)))
+			problems = append(problems, fmt.Errorf(
+				"tables: the entry for %s selects columns or rows but no longer applies to any table, while the job has new tables: %s. "+
+					"A renamed table would be exported without that selection, so update the entry's match, or remove the entry",
+				rule.Pattern, outcome.Abbreviate(joining)))
 		default:
 			warnings = append(warnings, "tables: the entry for "+rule.Pattern+" no longer applies to any table; update or remove it")
 		}
@@ -61,8 +66,12 @@ func joiningTables(listing tableset.Listing, records []plan.TableRecord) (joinin
 // matchesAny reports whether a pattern matches a recorded table that is not among except.
 func matchesAny(text string, records []plan.TableRecord, except []tableset.Table) bool {
 	pattern, err := tablename.Parse(text)
-	return err == nil && slices.ContainsFunc(records, func(r plan.TableRecord) bool {
-		return pattern.Match(r.TableName()) && !slices.ContainsFunc(except, func(t tableset.Table) bool { return t.Ref == r.Table })
+	if err != nil {
+		return false
+	}
+	return slices.ContainsFunc(records, func(r plan.TableRecord) bool {
+		isSameTable := func(t tableset.Table) bool { return t.Ref == r.Table }
+		return pattern.Match(r.TableName()) && !slices.ContainsFunc(except, isSameTable)
 	})
 }
 
@@ -84,7 +93,8 @@ func (ts *Tables) Choose(texts []string, among string) error {
 		for _, t := range ts.All {
 			names = append(names, t.Name)
 			if pattern.Match(t.Listed.Name) {
-				chosen[t], matched = true, true
+				chosen[t] = true
+				matched = true
 			}
 		}
 		if !matched {

@@ -55,8 +55,8 @@ type Claim struct {
 // Member returns the name of one of many tables, or "".
 func (t *Table) Member() string { return t.Name }
 
-// tableWidth is how many tables are prepared at once.
-const tableWidth = 8
+// maxConcurrentTables is how many tables are prepared at once.
+const maxConcurrentTables = 8
 
 // Each calls do concurrently for every table, and reports the failures together. It stops early only if
 // something is unavailable, which each further table would wait for.
@@ -65,12 +65,12 @@ func Each[T interface{ Member() string }](ctx context.Context, tables []T, do fu
 		return do(ctx, tables[0])
 	}
 	errs := make([]error, len(tables))
-	group, within := errgroup.WithContext(ctx)
-	group.SetLimit(tableWidth)
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.SetLimit(maxConcurrentTables)
 	for i, t := range tables {
 		group.Go(func() error {
-			if within.Err() != nil {
-				return within.Err()
+			if groupCtx.Err() != nil {
+				return groupCtx.Err()
 			}
 			err := streams.Named(t.Member(), do(ctx, t))
 			if outcome.CodeOf(err) == outcome.Unavailable {
@@ -135,7 +135,14 @@ func (ts *Tables) plan(listing tableset.Listing, last *runstate.State) error {
 	if last != nil {
 		views = history.Views(last)
 	}
-	planner := tableset.Planner{Plan: req.Plan, Key: req.Key, Run: req.Run, Backend: req.Catalog.Backend, Records: exported, Previous: views}
+	planner := tableset.Planner{
+		Plan:     req.Plan,
+		Key:      req.Key,
+		Run:      req.Run,
+		Backend:  req.Catalog.Backend,
+		Records:  exported,
+		Previous: views,
+	}
 	planned := planner.PlanTables(listing)
 	postponed, err := ts.postpone(&planned)
 	if err != nil {
@@ -144,14 +151,14 @@ func (ts *Tables) plan(listing tableset.Listing, last *runstate.State) error {
 	if err := req.reviewSelection(planned, listing, slices.Collect(maps.Values(exported))); err != nil {
 		return err
 	}
-	req.succeed(planner, listing, planned.Tables, exported)
+	req.transferRecords(planner, listing, planned.Tables, exported)
 	for _, p := range planned.Tables {
 		ts.All = append(ts.All, req.member(p, exported[p.Table.Ref], views[p.Table.Ref]))
 	}
 	for _, t := range listing.Tables {
 		delete(exported, t.Ref)
 	}
-	ts.Absent = append(req.reportAbsent(exported, listing), postponed...)
+	ts.Absent = append(req.markAbsent(exported, listing), postponed...)
 	for _, ref := range req.Missing {
 		ts.Dropped = append(ts.Dropped, planner.SinksOf(tableset.Table{Name: exported[ref].TableName(), Ref: ref})...)
 	}
@@ -162,11 +169,15 @@ func (ts *Tables) plan(listing tableset.Listing, last *runstate.State) error {
 func (req Request) member(p tableset.Request, record plan.TableRecord, previous *runstate.State) *Table {
 	env := *req.Env
 	env.Log = env.Log.With("table", p.Table.Ref)
-	req.Env, req.Plan, req.Source = &env, p.Plan, nil
+	req.Env = &env
+	req.Plan = p.Plan
+	req.Source = nil
 	record = identify(record, p.Table)
-	record.Postponed, record.RenamedTo = nil, ""
-	if at := record.Position; at == nil || at.High == "" || p.Plan.Source.Cursor == nil {
-		record.Missing = "" // otherwise its position must be checked first
+	record.Postponed = nil
+	record.RenamedTo = ""
+	hasCursorPosition := IsFollowed(record) && p.Plan.Source.Cursor != nil
+	if !hasCursorPosition {
+		record.Missing = ""
 	}
 	return &Table{Request: &req, Name: p.Table.Ref, Listed: p.Table, Record: record, Previous: previous, Replaced: p.Replaced}
 }

@@ -52,7 +52,8 @@ func (req *Request) compareAccess(ctx context.Context, now, then plan.Plan) (str
 	const perUser = "row-level security applies, or the query or a view depends on the user"
 	recorded := ownership.AccessOf(then)
 	before := cmp.Or(recorded, &access.Access{})
-	if before.PerUser || cmp.Or(then.Source.RowSecurity, plan.RowSecurityNone) != plan.RowSecurityNone {
+	hadRowSecurity := then.Source.RowSecurity != "" && then.Source.RowSecurity != plan.RowSecurityNone
+	if before.PerUser || hadRowSecurity {
 		return perUser, nil
 	}
 	src, _, err := req.Catalog.Sources().Find(ctx, now)
@@ -100,15 +101,17 @@ func (req *Request) compareTables(ctx context.Context, src tableset.Source, now,
 			continue
 		}
 		i := slices.IndexFunc(listing.Tables, func(t tableset.Table) bool { return t.Ref == r.Table })
-		if i >= 0 && !listing.Tables[i].MayFilter {
+		isListed := i >= 0
+		if isListed && !listing.Tables[i].MayFilter {
 			continue
 		}
-		now.Source.Table, now.Source.Tables = r.Table, nil
+		now.Source.Table = r.Table
+		now.Source.Tables = nil
 		difference, err := req.compareAccess(ctx, now, plan.Plan{Source: plan.Source{RowSecurity: plan.RowSecurityNone}})
 		reply, _ := errors.AsType[cause.Reply](err)
 		switch {
 		case reply.Cause == cause.MissingTable: // dropped, which the run reports
-		case i < 0 && (err == nil || reply.Cause == cause.Privilege):
+		case !isListed && (err == nil || reply.Cause == cause.Privilege):
 			return "this user does not find table " + r.Table, nil
 		case difference != "" || err != nil:
 			return "table " + r.Table + ": " + difference, err

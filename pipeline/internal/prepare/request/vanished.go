@@ -14,13 +14,18 @@ import (
 
 // identify returns a record with the name and ID of a listed table.
 func identify(record plan.TableRecord, t tableset.Table) plan.TableRecord {
-	record.Table, record.Schema, record.Name, record.ID = t.Ref, t.Schema, t.Table, t.ID
+	record.Table = t.Ref
+	record.Schema = t.Schema
+	record.Name = t.Table
+	record.ID = t.ID
 	return record
 }
 
 // succeed moves the records of vanished tables to the new tables that have their destinations. records has
 // those of the previous commit, by Name.
-func (req *Request) succeed(planner tableset.Planner, listing tableset.Listing, tables []tableset.Request, records map[string]plan.TableRecord) {
+func (req *Request) transferRecords(
+	planner tableset.Planner, listing tableset.Listing, tables []tableset.Request, records map[string]plan.TableRecord,
+) {
 	joining := slices.DeleteFunc(slices.Clone(tables), func(r tableset.Request) bool { return records[r.Table.Ref].Table != "" })
 	if len(joining) == 0 {
 		return
@@ -49,17 +54,17 @@ func (req *Request) succeed(planner tableset.Planner, listing tableset.Listing, 
 		delete(records, old.Table)
 		old.Missing, old.RenamedTo = "", ""
 		if old.Position != nil && old.Position.Cursor == runstate.LogCursor {
-			old.Position = &plan.TablePosition{Cursor: runstate.LogCursor} // it is copied over those rows
+			old.Position = &plan.TablePosition{Cursor: runstate.LogCursor}
 		} else {
-			old.Position = nil // its cursor's values may be others
+			old.Position = nil
 		}
 		records[successor.Ref] = old
 	}
 }
 
-// reportAbsent returns the records of the tables that the listing lacks, and notes those that have just
+// markAbsent returns the records of the tables that the listing lacks, and notes those that have just
 // disappeared from the source. The others were excluded, or belong to a job with other patterns.
-func (req *Request) reportAbsent(records map[string]plan.TableRecord, listing tableset.Listing) []plan.TableRecord {
+func (req *Request) markAbsent(records map[string]plan.TableRecord, listing tableset.Listing) []plan.TableRecord {
 	selects := req.Plan.TableSelector()
 	absent := slices.SortedFunc(maps.Values(records), byTable)
 	req.Missing = nil

@@ -13,7 +13,7 @@ import (
 // need no run, so that monitoring no longer reports them.
 func (l Log) Abandon(id runstate.Token, abandonRun func() outcome.Result) outcome.Result {
 	r := abandonRun()
-	if r.Code != outcome.Done && r.Code != outcome.Usage { // Usage: there is no such run, or it is partial
+	if r.Code != outcome.Done && r.Code != outcome.Usage {
 		return r
 	}
 	jobs, err := l.Store.Jobs()
@@ -54,7 +54,11 @@ func (d *directory) dismiss(id runstate.Token) (dismissed *Attempt, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		if a == nil || a.ID != id && !slices.ContainsFunc(a.Findings, func(s storedFinding) bool { return s.ID == id }) {
+		if a == nil {
+			continue
+		}
+		hasID := a.ID == id || slices.ContainsFunc(a.Findings, func(s storedFinding) bool { return s.ID == id })
+		if !hasID {
 			continue
 		}
 		if !a.Stale {
@@ -76,7 +80,9 @@ func (d *directory) accept(e entry, a *Attempt, id runstate.Token) error {
 	}
 	a.Findings = a.stored()
 	for i, s := range a.Findings {
-		a.Findings[i].Accepted = s.Accepted || s.ID == id && a.isAcceptedByID(s.Finding)
+		if !s.Accepted && s.ID == id && a.isAcceptedByID(s.Finding) {
+			a.Findings[i].Accepted = true
+		}
 	}
 	if err := d.addFindings(entry{e.time, series, e.key}, a); err != nil {
 		return err

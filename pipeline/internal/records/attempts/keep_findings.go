@@ -54,15 +54,16 @@ func (l Log) keepFindings(req Request, r *outcome.Result) {
 		}
 	}
 	r.Findings = slices.DeleteFunc(l.findingsOf(v.open), func(f health.Finding) bool {
-		return len(f.Keys) == 0 && !slices.ContainsFunc(v.result.Findings, f.Repeats) // an earlier command has made it
+		return len(f.Keys) == 0 && !slices.ContainsFunc(v.result.Findings, f.Repeats)
 	})
 	for _, f := range r.Findings {
 		if !f.Kind.IsPrintedAsError() {
 			r.Warnings = append(r.Warnings, f.String())
 		}
 	}
-	lossIsAccepted := len(r.Findings) == 0 && len(v.result.Findings) > 0 && r.Run == "" && r.Reason == string(cause.LostRows)
-	if req.Plan.CatchUp && lossIsAccepted { // a schedule would repeat the failure until the key leaves its range
+	allAccepted := len(r.Findings) == 0 && len(v.result.Findings) > 0
+	refusedForLoss := r.Run == "" && r.Reason == string(cause.LostRows)
+	if req.Plan.CatchUp && allAccepted && refusedForLoss {
 		*r = outcome.Result{Job: r.Job, Key: r.Key, Already: true}
 	}
 }
@@ -76,7 +77,8 @@ func (v *review) run() error {
 			byKey[""] = append(byKey[""], f)
 		}
 		for _, key := range all {
-			f.Keys, f.Count = []string{key}, 1
+			f.Keys = []string{key}
+			f.Count = 1
 			byKey[key] = append(byKey[key], f)
 			keys = append(keys, key)
 		}
@@ -91,14 +93,15 @@ func (v *review) run() error {
 	})
 }
 
-// hasLookedAt reports whether the result would have a recorded finding again, unless that is repaired.
-func (v *review) hasLookedAt(f health.Finding) bool {
+// hasRechecked reports whether the result would have a recorded finding again, unless that is repaired.
+func (v *review) hasRechecked(f health.Finding) bool {
 	r := v.result
 	switch {
 	case !r.Completed() || r.LaterKey != "":
 		return false
-	case len(f.Keys) > 0: // a retry that warns of something else may not have been able to check
-		return f.Keys[0] == v.req.Key && !(r.Already && len(r.Warnings) > 0)
+	case len(f.Keys) > 0:
+		retryWarned := r.Already && len(r.Warnings) > 0
+		return f.Keys[0] == v.req.Key && !retryWarned
 	case f.File != "":
 		return v.req.Plan.Amendment == nil && !v.req.resumed // those do not look at the downloads
 	}
@@ -109,8 +112,11 @@ func (v *review) hasLookedAt(f health.Finding) bool {
 func (v *review) updateKey(d *directory, key string, found []health.Finding) error {
 	series := d.series(v.req.Plan)
 	old, at, err := d.findingsAt(series, key)
-	if err != nil || old == nil && len(found) == 0 {
+	if err != nil {
 		return err
+	}
+	if old == nil && len(found) == 0 {
+		return nil
 	}
 	a := v.describeFindings(key, found, cmp.Or(old, &Attempt{}))
 	if len(a.Findings) == 0 {
@@ -126,8 +132,11 @@ func (v *review) updateKey(d *directory, key string, found []health.Finding) err
 	if d.prefix == "" && len(found) > 0 {
 		v.open = append(v.open, *a)
 	}
-	if err != nil || old != nil && a.content() == old.content() {
+	if err != nil {
 		return err
+	}
+	if old != nil && a.content() == old.content() {
+		return nil
 	}
 	err = d.addFindings(entry{a.Ended.UnixNano(), series, digest(key)}, a)
 	if err == nil && old != nil {
@@ -140,7 +149,8 @@ func (v *review) updateKey(d *directory, key string, found []health.Finding) err
 func (d *directory) addFindings(e entry, a *Attempt) error {
 	suffix := acceptedSuffix
 	if open := a.findings(); len(open) > 0 {
-		suffix, a.Error = staleSuffix, health.Of(open...).Headline()
+		suffix = staleSuffix
+		a.Error = health.Of(open...).Headline()
 	}
 	e.series += suffix
 	return d.add(e, a)
@@ -155,8 +165,10 @@ func (v *review) describeFindings(key string, found []health.Finding, old *Attem
 	}
 	a := describe(req, outcome.Result{Code: outcome.NeedsIntervention})
 	now := v.Store.Retry.Now().UTC()
-	a.Stale, a.Began, a.Ended, a.Losses = true, now, now, old.Losses
-	if key == "" && v.hasLookedAt(health.Finding{}) {
+	a.Stale = true
+	a.Began, a.Ended = now, now
+	a.Losses = old.Losses
+	if key == "" && v.hasRechecked(health.Finding{}) {
 		a.Losses = v.result.Losses
 	}
 	earlier := old.stored()
@@ -169,7 +181,7 @@ func (v *review) describeFindings(key string, found []health.Finding, old *Attem
 	}
 	for _, s := range earlier {
 		isUpdated := func(f health.Finding) bool { return f.Kind == s.Kind && f.Subject() == s.Subject() }
-		if !v.hasLookedAt(s.Finding) && !slices.ContainsFunc(found, isUpdated) {
+		if !v.hasRechecked(s.Finding) && !slices.ContainsFunc(found, isUpdated) {
 			a.Findings = append(a.Findings, s)
 		}
 	}
@@ -199,7 +211,7 @@ func (d *directory) findingsAt(series, key string) (*Attempt, entry, error) {
 // removeLosses deletes the records of released versions once the result has taken their place.
 func (v *review) removeLosses(d *directory) (err error) {
 	for _, name := range d.losses {
-		if strings.HasPrefix(name, lossesPrefix+d.series(v.req.Plan)+"-") && v.hasLookedAt(health.Finding{}) {
+		if strings.HasPrefix(name, lossesPrefix+d.series(v.req.Plan)+"-") && v.hasRechecked(health.Finding{}) {
 			err = errors.Join(err, d.remove(name))
 		}
 	}

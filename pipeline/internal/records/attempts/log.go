@@ -115,10 +115,15 @@ func (d *directory) add(e entry, failed *Attempt) error {
 	}
 	keyless := digest("")
 	obsolete := func(o entry) bool {
-		return o.series == e.series && (o.key == e.key || failed == nil && (o.key == succeeded || o.key == keyless))
+		if o.series != e.series {
+			return false
+		}
+		clearedBySuccess := o.key == succeeded || o.key == keyless
+		return o.key == e.key || (failed == nil && clearedBySuccess)
 	}
+	remaining := slices.ContainsFunc(d.entries, func(o entry) bool { return o.series == e.series && !obsolete(o) })
 	var err error
-	switch remaining := slices.ContainsFunc(d.entries, func(o entry) bool { return o.series == e.series && !obsolete(o) }); {
+	switch {
 	case failed != nil:
 		err = d.write(e.name(), failed)
 	case remaining && d.latest()[e.series].key == succeeded:
@@ -131,7 +136,8 @@ func (d *directory) add(e entry, failed *Attempt) error {
 	}
 	excess := len(slices.DeleteFunc(slices.Clone(d.entries), obsolete)) + 1 - maxRecords
 	for i, o := range d.entries {
-		if obsolete(o) || i < excess && failed != nil {
+		evicted := failed != nil && i < excess
+		if obsolete(o) || evicted {
 			err = errors.Join(err, d.remove(o.name()))
 		}
 	}
@@ -199,5 +205,5 @@ func (d *directory) remove(name string) error {
 	if store.Delete(context.Background(), name) == nil {
 		return nil
 	}
-	return store.Replace(name, nil) // a run needs no permission to delete from the state
+	return store.Replace(name, nil)
 }

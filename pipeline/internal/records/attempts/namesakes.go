@@ -32,7 +32,8 @@ func (d *directory) series(p plan.Plan) string {
 // sourceOf identifies the source of an incremental job. It omits a database's URL, whose user may change.
 // Other jobs have none, because a key belongs to its destinations.
 func sourceOf(p plan.Plan) string {
-	switch s := p.Source; {
+	s := p.Source
+	switch {
 	case p.Incremental == nil:
 		return ""
 	case s.Table == "" && s.Query == "" && !p.ManyTables():

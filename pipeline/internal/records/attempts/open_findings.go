@@ -51,7 +51,10 @@ func (l Log) currentPlan(q Query, found []Attempt) (p plan.Plan) {
 	latest := slices.MaxFunc(found, func(a, b Attempt) int { return a.Ended.Compare(b.Ended) })
 	runs, _ := l.Store.RecentRuns(q.Job) // without them, the records decide
 	for _, r := range slices.Backward(runs) {
-		if r.Begun() == nil || q.Plan != nil && !q.Plan.MayHaveRun(r.Begun()) {
+		if r.Begun() == nil {
+			continue
+		}
+		if q.Plan != nil && !q.Plan.MayHaveRun(r.Begun()) {
 			continue
 		}
 		p, _ = plan.Decode(r.Begun().Plan) // an unreadable plan has the defaults
@@ -93,7 +96,8 @@ func (l Log) findingsOf(records []Attempt) (all []health.Finding) {
 	}
 	for i := range all {
 		slices.Sort(all[i].Keys)
-		all[i].Remedy = strings.Replace(all[i].Remedy, "--keys="+health.KeyList, "--keys="+shell.Quote(strings.Join(all[i].Keys, ",")), 1)
+		keyList := shell.Quote(strings.Join(all[i].Keys, ","))
+		all[i].Remedy = strings.Replace(all[i].Remedy, "--keys="+health.KeyList, "--keys="+keyList, 1)
 		if ids[i] != nil {
 			all[i].Remedy += fmt.Sprintf(". To accept this, run `%s`", l.Store.Command("abandon %s", strings.Join(ids[i], " ")))
 		}
@@ -130,17 +134,27 @@ func (a *Attempt) stored() (all []storedFinding) {
 		return a.Findings
 	case len(a.Losses) > 0:
 		for _, loss := range a.Losses {
-			f = health.Finding{Kind: health.MissedRows, Job: a.Job, Table: loss.Table, Count: max(1, loss.Rows), Cause: loss.Cause(),
-				Remedy: "The job's next run prints the commands that repair or accept this"}
+			f = health.Finding{
+				Kind:   health.MissedRows,
+				Job:    a.Job,
+				Table:  loss.Table,
+				Count:  max(1, loss.Rows),
+				Cause:  loss.Cause(),
+				Remedy: "The job's next run prints the commands that repair or accept this",
+			}
 			all = append(all, storedFinding{Finding: f, ID: a.ID})
 		}
 		return all
 	case !a.Stale:
-		f.Kind, f.Cause = health.MissingKey, "the export failed and was never committed"
+		f.Kind = health.MissingKey
+		f.Cause = "the export failed and was never committed"
 	case strings.HasPrefix(a.Error, "the source has changed"):
-		f.Kind, f.Cause, f.Remedy = health.ChangedSource, a.Error, "Run the job with that key and --overwrite"
+		f.Kind = health.ChangedSource
+		f.Cause = a.Error
+		f.Remedy = "Run the job with that key and --overwrite"
 	default:
-		f.Kind, f.Cause = health.LostExport, "a destination has lost its rows"
+		f.Kind = health.LostExport
+		f.Cause = "a destination has lost its rows"
 		f.Remedy += " for the commands that repair or accept this"
 	}
 	return []storedFinding{{Finding: f, ID: a.ID}}
@@ -163,14 +177,26 @@ func (d *directory) lostExports(q Query) (lost []Attempt) {
 	for _, x := range slices.Backward(q.Exports) {
 		isReviewed = isReviewed || x.State != history.StateLost
 		series, key := seriesOf(x.Variables), digest(x.Key)
-		known := recorded[entry{series: series + staleSuffix, key: key}] || recorded[entry{series: series + acceptedSuffix, key: key}]
-		recorded[entry{series: series + staleSuffix, key: key}] = true // only a key's latest export counts
+		stale := entry{series: series + staleSuffix, key: key}
+		accepted := entry{series: series + acceptedSuffix, key: key}
+		known := recorded[stale] || recorded[accepted]
+		recorded[stale] = true // only a key's latest export counts
 		isLost := x.State == history.StateLost && (x.HasManifest || !isReviewed)
 		if !isLost || x.Key == "" || x.Rows == 0 || known {
 			continue
 		}
-		a := Attempt{ID: x.Run, Job: q.Job, Key: x.Key, To: x.To, Began: x.Began, Ended: x.Began, Code: outcome.NeedsIntervention,
-			Stale: true, Uncommitted: true, unrecorded: true}
+		a := Attempt{
+			ID:          x.Run,
+			Job:         q.Job,
+			Key:         x.Key,
+			To:          x.To,
+			Began:       x.Began,
+			Ended:       x.Began,
+			Code:        outcome.NeedsIntervention,
+			Stale:       true,
+			Uncommitted: true,
+			unrecorded:  true,
+		}
 		a.Identity.Variables = x.Variables
 		lost = append(lost, a)
 	}

@@ -70,20 +70,27 @@ func (d *directory) all(onlyLatest bool) ([]Attempt, error) {
 
 // failures reads the last failure of each series and key, oldest first.
 func (d *directory) failures(onlyLatest bool) (found []Attempt, err error) {
-	latest, seen, keyless := d.latest(), map[entry]bool{}, digest("")
+	latest := d.latest()
+	seen := map[entry]bool{}
+	keyless := digest("")
 	read := make([]*Attempt, len(d.entries))
 	var reading errgroup.Group
 	reading.SetLimit(publish.Width(d.fsys))
 	for i, e := range slices.Backward(d.entries) {
 		id := entry{series: e.series, key: e.key}
-		isNeeded := e.key != succeeded && (!strings.HasSuffix(e.series, acceptedSuffix) || e.key == keyless)
-		if !isNeeded || seen[id] || onlyLatest && latest[e.series] != e {
+		isAcceptedKey := strings.HasSuffix(e.series, acceptedSuffix) && e.key != keyless
+		if e.key == succeeded || isAcceptedKey || seen[id] {
+			continue
+		}
+		isLatest := latest[e.series] == e
+		if onlyLatest && !isLatest {
 			continue
 		}
 		seen[id] = true
 		reading.Go(func() (err error) {
-			if read[i], err = d.read(e.name()); read[i] != nil {
-				read[i].Latest = latest[e.series] == e && !read[i].Stale
+			read[i], err = d.read(e.name())
+			if read[i] != nil {
+				read[i].Latest = isLatest && !read[i].Stale
 				read[i].Uncommitted = read[i].Key != ""
 			}
 			return err
@@ -114,27 +121,36 @@ func (l Log) unresolved(q Query, found []Attempt) (remaining []Attempt, _ error)
 	if q.Plan != nil {
 		runs = slices.DeleteFunc(runs, func(r runstore.Entry) bool { return !q.Plan.MayHaveRun(r.Begun()) })
 	}
-	commits, now := commitsOf(runs, q.Exports), l.Store.Retry.Now()
+	commits := commitsOf(runs, q.Exports)
+	now := l.Store.Retry.Now()
 	for i, c := range commits {
-		if clockskew.InFuture(c.ended, now) { // it is not known to follow any failure
+		if clockskew.InFuture(c.ended, now) {
 			commits[i].ended = time.Time{}
 		}
 	}
 	for _, a := range found {
 		commits := commits
-		if a.ownSeries && a.Source != "" { // a later run in this state has read another source
-			commits = slices.DeleteFunc(slices.Clone(commits), func(c commit) bool { return a.resolvedBy(c) && l.hasJournal(a.Job, c.Run) })
+		if a.ownSeries && a.Source != "" {
+			commits = slices.DeleteFunc(slices.Clone(commits), func(c commit) bool {
+				return a.resolvedBy(c) && l.hasJournal(a.Job, c.Run)
+			})
 		}
-		if !a.failed() || !slices.ContainsFunc(commits, a.resolvedBy) {
-			for _, c := range commits {
-				a.Latest = a.Latest && !(c.complete && c.ended.After(a.Ended) && c.journaled && a.sameValues(c))
-				a.Uncommitted = a.Uncommitted && !(c.Key == a.Key && a.sameValues(c))
-			}
-			if a.Stale {
-				a.Uncommitted = a.Key != ""
-			}
-			remaining = append(remaining, a)
+		if a.failed() && slices.ContainsFunc(commits, a.resolvedBy) {
+			continue
 		}
+		for _, c := range commits {
+			succeededLater := c.complete && c.ended.After(a.Ended) && c.journaled
+			if a.Latest && succeededLater && a.sameValues(c) {
+				a.Latest = false
+			}
+			if a.Uncommitted && c.Key == a.Key && a.sameValues(c) {
+				a.Uncommitted = false
+			}
+		}
+		if a.Stale {
+			a.Uncommitted = a.Key != ""
+		}
+		remaining = append(remaining, a)
 	}
 	return remaining, nil
 }
@@ -142,22 +158,33 @@ func (l Log) unresolved(q Query, found []Attempt) (remaining []Attempt, _ error)
 // commit is an export that a journal or a destination records.
 type commit struct {
 	ownership.Export
-	again               int
-	ended               time.Time
-	complete, journaled bool
+	again     int
+	ended     time.Time
+	complete  bool // the whole export has been published
+	journaled bool // the commit was read from a journal, not from a destination
 }
 
 func commitsOf(runs []runstore.Entry, exports []history.Export) (commits []commit) {
 	for _, r := range runs {
-		if s := r.View; r.Err == nil && s.State.Decision == runstate.Commit && !s.State.Undone() {
-			complete := !r.Open() && s.State.Ended.Outcome == runstate.Done && s.State.Final()
-			commits = append(commits, commit{ownership.Recorded(r.Begun()), r.Begun().Again, r.LastRecord(), complete, true})
+		s := r.View
+		if r.Err != nil || s.State.Decision != runstate.Commit || s.State.Undone() {
+			continue
 		}
+		commits = append(commits, commit{
+			Export:    ownership.Recorded(r.Begun()),
+			again:     r.Begun().Again,
+			ended:     r.LastRecord(),
+			complete:  !r.Open() && s.State.Ended.Outcome == runstate.Done && s.State.Final(),
+			journaled: true,
+		})
 	}
 	for _, x := range exports {
-		c := commit{ownership.Export{Run: x.Run, Key: x.Key, Identity: &runstate.JobIdentity{Variables: x.Variables}}, x.Again, cmp.Or(x.Ended, x.Began), false, false}
-		c.complete = x.State == string(runstate.Done) || x.State == history.StateDeleted
-		commits = append(commits, c)
+		commits = append(commits, commit{
+			Export:   ownership.Export{Run: x.Run, Key: x.Key, Identity: &runstate.JobIdentity{Variables: x.Variables}},
+			again:    x.Again,
+			ended:    cmp.Or(x.Ended, x.Began),
+			complete: x.State == string(runstate.Done) || x.State == history.StateDeleted,
+		})
 	}
 	return commits
 }
@@ -168,14 +195,19 @@ func (a Attempt) resolvedBy(c commit) bool {
 	if !c.complete || c.Key != a.Key || !a.sameValues(c) {
 		return false
 	}
+	if c.ended.After(a.Ended) {
+		return true
+	}
+	replaces := c.again != a.Again || a.Overwrite
 	rejected := a.Code == outcome.Usage || a.Code == outcome.NeedsIntervention
-	return c.ended.After(a.Ended) || a.Key != "" && c.again == a.Again && !a.Overwrite && !rejected
+	return a.Key != "" && !replaces && !rejected
 }
 
 // sameValues reports whether a commit is known to have the attempt's variable values.
 func (a Attempt) sameValues(c commit) bool {
 	x := c.Export
-	x.Name, x.Origin = a.Job, "" // the state and the scope have already selected the job
+	x.Name = a.Job
+	x.Origin = ""
 	job := ownership.Job{Plan: &plan.Plan{Name: a.Job, Identity: &a.Identity, Templates: a.Templates}}
 	return job.Classify(x).Relation == ownership.Own
 }

@@ -89,14 +89,17 @@ func (l Log) Resumed(results []outcome.Result) []outcome.Result {
 		if r.Outcome == "" || r.Already || r.State() == nil {
 			continue
 		}
-		if b := r.State().Begun; r.Code != outcome.Done || r.Outcome == runstate.Done {
-			p, _ := plan.Decode(b.Plan) // an unreadable plan ends no run
-			p.Origin, p.Overwrite = b.Origin, len(b.Supersedes) > 0
-			req := Request{Plan: p, Key: b.Key, Again: b.Again, resumed: true}
-			l.record(req, r.Run.Began(), r)
-			if r.Reviewed || r.Findings != nil {
-				l.keepFindings(req, &results[i])
-			}
+		if r.Code == outcome.Done && r.Outcome != runstate.Done {
+			continue
+		}
+		b := r.State().Begun
+		p, _ := plan.Decode(b.Plan)
+		p.Origin = b.Origin
+		p.Overwrite = len(b.Supersedes) > 0
+		req := Request{Plan: p, Key: b.Key, Again: b.Again, resumed: true}
+		l.record(req, r.Run.Began(), r)
+		if r.Reviewed || r.Findings != nil {
+			l.keepFindings(req, &results[i])
 		}
 	}
 	return results
@@ -107,7 +110,10 @@ func (l Log) record(req Request, began time.Time, r outcome.Result) {
 	if r.Completed() {
 		r.Code = outcome.Done
 	}
-	if req.Plan.Name == "" || r.Code != outcome.Done && !l.isFailure(req.Plan.Name, r) {
+	if req.Plan.Name == "" {
+		return
+	}
+	if r.Code != outcome.Done && !l.isFailure(req.Plan.Name, r) {
 		return
 	}
 	if err := l.store(req, began, r); err != nil {
@@ -117,8 +123,13 @@ func (l Log) record(req Request, began time.Time, r outcome.Result) {
 
 // isFailure excludes lost races, and incomplete runs, which their journals report.
 func (l Log) isFailure(job string, r outcome.Result) bool {
-	lost := slices.ContainsFunc([]error{publish.ErrSlotLost, stage.ErrOvertaken, vfs.ErrFenced}, func(race error) bool { return errors.Is(r.Err(), race) })
-	return r.Code != outcome.Locked && !lost && (r.Run == "" || r.Outcome != "" || !l.hasJournal(job, r.Run))
+	races := []error{publish.ErrSlotLost, stage.ErrOvertaken, vfs.ErrFenced}
+	lostRace := slices.ContainsFunc(races, func(race error) bool { return errors.Is(r.Err(), race) })
+	if r.Code == outcome.Locked || lostRace {
+		return false
+	}
+	isIncompleteRun := r.Run != "" && r.Outcome == "" && l.hasJournal(job, r.Run)
+	return !isIncompleteRun
 }
 
 func (l Log) hasJournal(job string, run runstate.Token) bool {
@@ -161,8 +172,17 @@ func seriesOf(variables map[string]string) string {
 
 func describe(req Request, r outcome.Result) *Attempt {
 	p := req.Plan
-	a := &Attempt{ID: r.Run, Job: p.Name, Key: req.Key, Again: req.Again, Overwrite: p.Overwrite, Templates: p.Templates, Source: sourceOf(p), Code: r.Code}
-	a.FailIncomplete = p.FailIncomplete
+	a := &Attempt{
+		ID:             r.Run,
+		Job:            p.Name,
+		Key:            req.Key,
+		Again:          req.Again,
+		Overwrite:      p.Overwrite,
+		Templates:      p.Templates,
+		Source:         sourceOf(p),
+		Code:           r.Code,
+		FailIncomplete: p.FailIncomplete,
+	}
 	if p.Identity != nil {
 		a.Identity = *p.Identity
 	}
@@ -180,7 +200,8 @@ func describe(req Request, r outcome.Result) *Attempt {
 func reasonOf(r outcome.Result) string {
 	cause := outcome.Cause(r.Err())
 	if r.Code == outcome.Usage { // such errors quote headers, which may be rows, and replies to queries
-		return cmp.Or(cause, "invalid job, or one that conflicts with its source, destinations or earlier exports; repeat the command for details")
+		return cmp.Or(cause,
+			"invalid job, or one that conflicts with its source, destinations or earlier exports; repeat the command for details")
 	}
 	text := r.WithoutValues().Error
 	if cause != "" && r.Code == outcome.Unavailable && strings.Contains(r.Error, "\n") {

@@ -19,10 +19,11 @@ type Unplanned struct {
 // RecordUnplanned records such a command as an attempt of the job as that last ran. It does nothing for
 // a job without runs, so that a mistyped command leaves nothing behind.
 func (l Log) RecordUnplanned(u Unplanned) error {
-	job, now := u.Result.Job, l.Store.Retry.Now()
+	job := u.Result.Job
+	now := l.Store.Retry.Now()
 	runs, err := l.Store.RecentRuns(job)
 	p, found := lastPlan(runs, u.Variables)
-	if !found && len(runs) > 0 { // those are of other variable values
+	if !found && len(runs) > 0 {
 		runs, err = l.Store.Summaries(job, "")
 		p, found = lastPlan(runs, u.Variables)
 	}
@@ -60,10 +61,17 @@ func lastPlan(runs []runstore.Entry, values map[string]string) (_ plan.Plan, fou
 			continue
 		}
 		p, err := plan.Decode(r.Begun().Plan)
-		p.Origin, found = r.Begun().Origin, err == nil
+		if err != nil {
+			continue
+		}
+		p.Origin = r.Begun().Origin
+		found = true
 		for name, value := range cmp.Or(p.Identity, noIdentity).Variables {
 			given, isGiven := values[name]
-			found = found && (!isGiven || plan.HideValue(given) == plan.HideValue(value))
+			if isGiven && plan.HideValue(given) != plan.HideValue(value) {
+				found = false
+				break
+			}
 		}
 		if found {
 			return p, true

@@ -23,7 +23,9 @@ func Unreplaced(s *runstate.State) (left []plan.Sink) {
 	}
 	p, _ := outcome.PlanOf(s) // an unreadable plan has no sinks
 	for i, sink := range p.Sinks {
-		replaces := sink.Replace == plan.ReplaceOurs || sink.Records != nil && sink.Records.Replaces
+		replacesFiles := sink.Replace == plan.ReplaceOurs
+		replacesRows := sink.Records != nil && sink.Records.Replaces
+		replaces := replacesFiles || replacesRows
 		if replaces && !written[i] && sink.Tables == "" {
 			left = append(left, sink)
 		}
@@ -43,7 +45,8 @@ func KeptRows(ctx context.Context, scanner *history.Scanner, p plan.Plan, s *run
 			continue
 		}
 		places = append(places, sink.To)
-		if ofKey := sink.Scoped() || sink.Template != ""; ofKey && s.Begun.Key != "" { // no later key replaces them
+		replacesPerKey := sink.Scoped() || sink.Template != ""
+		if replacesPerKey && s.Begun.Key != "" {
 			f.Keys = []string{s.Begun.Key}
 		}
 	}
@@ -60,16 +63,22 @@ func KeptRows(ctx context.Context, scanner *history.Scanner, p plan.Plan, s *run
 func hasOldRows(ctx context.Context, scanner *history.Scanner, s plan.Sink) bool {
 	ledger, err := scanner.OpenLedger(ctx, []plan.Sink{s}, true)
 	defer ledger.Release()
-	if err != nil || len(ledger.Open) == 0 {
-		return err != nil
+	if err != nil {
+		return true
+	}
+	if len(ledger.Open) == 0 {
+		return false
 	}
 	if s.File {
 		manifests, err := ledger.Manifests(ctx, s)
 		return err != nil || lastWriteHasRows(manifests, s.Place().File)
 	}
 	table := ledger.Open[0]
-	if table.IsDropped() || table.Replaceable == nil {
-		return !table.IsDropped()
+	if table.IsDropped() {
+		return false
+	}
+	if table.Replaceable == nil {
+		return true
 	}
 	found, err := table.Replaceable.HasReplaceableRows(ctx)
 	return found || err != nil

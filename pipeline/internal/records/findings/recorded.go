@@ -47,7 +47,8 @@ func Recorded(env *process.Env, p plan.Plan, h plan.History) []health.Finding {
 
 // Losses returns the losses behind Recorded.
 func Losses(p plan.Plan, h plan.History) []cursorcheck.Loss {
-	all, selects := slices.Clone(h.Losses), p.TableSelector()
+	all := slices.Clone(h.Losses)
+	selects := p.TableSelector()
 	for _, r := range h.Tables {
 		if r.Position == nil || !selects(r) {
 			continue
@@ -64,7 +65,8 @@ func ofStaleTable(r plan.TableRecord, t outcome.StaleTable) health.Finding {
 	f := health.Finding{Kind: health.MissingTable, Table: t.Table, Count: 1, Cause: t.Reason, Evidence: string(r.Missing)}
 	repair := "Restore the table or its grant"
 	if t.State == outcome.Postponed {
-		f.Kind, f.Cause = health.PostponedTable, "it is postponed: "+t.Reason
+		f.Kind = health.PostponedTable
+		f.Cause = "it is postponed: " + t.Reason
 		repair = "Remove the cause, which the job's runs print"
 	} else if r.RenamedTo != "" {
 		repair = "That is exported as a new table. Rename it back"
@@ -80,7 +82,8 @@ func ofLosses(env *process.Env, member string, losses []cursorcheck.Loss) (found
 		f := health.Finding{Kind: health.MissedRows, Table: member, Count: max(1, loss.Rows), Cause: loss.Cause()}
 		accept := env.MoveCommand(member, plan.CurrentPosition)
 		repair := fmt.Sprintf("To export the range again, which duplicates the rows that a destination has unless they are upserted, run `%s`. "+
-			"To accept this and continue with the rows written from now on, run `%s`", env.MoveCommand(member, repairFrom(losses)), accept)
+			"To accept this and continue with the rows written from now on, run `%s`",
+			env.MoveCommand(member, repairFrom(losses)), accept)
 		switch loss.Kind {
 		case cursorcheck.LostFiles:
 			repair = fmt.Sprintf("Put them back, and the next run exports them. Then, or to accept the loss, run `%s`", accept)
@@ -96,9 +99,8 @@ func ofLosses(env *process.Env, member string, losses []cursorcheck.Loss) (found
 // repairFrom returns a position before all losses, since a move clears them all.
 func repairFrom(losses []cursorcheck.Loss) string {
 	// The position has only advanced since the first was found, but a later one can reach further back.
-	if slices.ContainsFunc(losses[1:], func(l cursorcheck.Loss) bool {
-		return l.Kind == cursorcheck.Regressed || l.After == ""
-	}) {
+	mayReachFurtherBack := func(l cursorcheck.Loss) bool { return l.Kind == cursorcheck.Regressed || l.After == "" }
+	if slices.ContainsFunc(losses[1:], mayReachFurtherBack) {
 		return plan.StartBeginning
 	}
 	return cmp.Or(losses[0].After, plan.StartBeginning)

@@ -14,8 +14,11 @@ func (c *Counter) Continue(ctx context.Context, other *Counter) error {
 		return err
 	}
 	for {
-		if err := c.Read(ctx); err != nil || c.last.First >= other.last.Next {
+		if err := c.Read(ctx); err != nil {
 			return err
+		}
+		if c.last.First >= other.last.Next {
+			return nil
 		}
 		empty := other.last // released versions need a run and an owner
 		empty.Next = max(other.last.Next, c.last.Next)

@@ -78,12 +78,14 @@ func (c *Counter) Read(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the part counter: %w", err)
 	}
-	*c.Note, c.last = number, reservation{}
+	*c.Note = number
+	c.last = reservation{}
 	if number == 0 {
 		return nil
 	}
 	if json.Unmarshal(data, &c.last) != nil || c.last.Format != noteFormat {
-		return outcome.Failf(outcome.NeedsIntervention, "", "the part counter %s of %s is damaged, or a newer clinkctl wrote it; restore it, or delete it and set first_part to the next number",
+		return outcome.Failf(outcome.NeedsIntervention, "",
+			"the part counter %s of %s is damaged, or a newer clinkctl wrote it; restore it, or delete it and set first_part to the next number",
 			c.name(number), c.Begun.Sinks[c.Sink].To)
 	}
 	return nil
@@ -128,7 +130,10 @@ func (c *Counter) Next(ctx context.Context) (int64, error) {
 // settle reports whether another run has used its reservation. If not, it never will.
 func (c *Counter) settle(ctx context.Context, r reservation) (used bool, _ error) {
 	// A live run is about to commit and publish. Waiting spares it the fence, and keeps the files in order.
-	wait := retry.Policy{Backoff: retry.Steps(50*time.Millisecond, 200*time.Millisecond, 500*time.Millisecond, time.Second), Sleep: c.Retry.Sleep}
+	wait := retry.Policy{
+		Backoff: retry.Steps(50*time.Millisecond, 200*time.Millisecond, 500*time.Millisecond, time.Second),
+		Sleep:   c.Retry.Sleep,
+	}
 	ended, err := wait.Poll(ctx, func() (bool, error) {
 		trace, err := publish.EndAt(ctx, c.Sinks[c.Sink], r.Run)
 		return trace != publish.NoTrace, err

@@ -18,7 +18,9 @@ func addressOf(s plan.Sink) address { return address{cmp.Or(s.Template, s.To), s
 
 // apply returns a sink with this address, in which {key} is unexpanded.
 func (a address) apply(s plan.Sink) plan.Sink {
-	s.To, s.File, s.Template = a.To, a.File, ""
+	s.To = a.To
+	s.File = a.File
+	s.Template = ""
 	if strings.Contains(a.To, "{"+plan.VarKey+"}") {
 		s.Template = a.To
 	}

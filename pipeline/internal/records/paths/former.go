@@ -15,7 +15,8 @@ func (j Job) formerPaths(s plan.Sink) series {
 	// Unlike the address, this leaves out what metadata_to ignores, such as an SFTP server's name.
 	path := addressOf(s).apply(s)
 	_, records := j.locate(path)
-	return newSeries(j.Opener, base, "former", records.To+addressOf(s).To[len(path.Root().To):])
+	variablePart := addressOf(s).To[len(path.Root().To):]
+	return newSeries(j.Opener, base, "former", records.To+variablePart)
 }
 
 // Link makes the keys of a move's former path, and of that one's former paths, count for the present one.
@@ -65,7 +66,10 @@ func (j Job) Linked(ctx context.Context) ([]Former, error) {
 		pattern := fmt.Sprintf("%s/%s*", notes.at.To, notes.prefix)
 		for _, f := range slices.Clone(all) {
 			for _, a := range last.Paths {
-				all = append(all, Former{Before(f.Plan, []Move{{i, a.apply(s)}}), append(slices.Clip(f.Notes), pattern)})
+				all = append(all, Former{
+					Plan:  Before(f.Plan, []Move{{Sink: i, Former: a.apply(s)}}),
+					Notes: append(slices.Clip(f.Notes), pattern),
+				})
 			}
 		}
 	}

@@ -97,19 +97,19 @@ func (j Job) previous(ctx context.Context, g *group) (note, error) {
 // It also reports whether there are any of either.
 func (j Job) changes(before []address, g *group) (moved map[string]address, changed bool) {
 	contains := func(list []address, a address) bool {
-		if j.Plan.Incremental != nil { // its destination is fixed
+		if j.Plan.Incremental != nil {
 			return slices.Contains(list, a)
 		}
 		return slices.ContainsFunc(list, a.sameButDates)
 	}
-	left := slices.DeleteFunc(slices.Clone(before), func(a address) bool { return contains(g.paths, a) })
+	removed := slices.DeleteFunc(slices.Clone(before), func(a address) bool { return contains(g.paths, a) })
 	added := slices.DeleteFunc(slices.Clone(g.paths), func(a address) bool { return contains(before, a) })
-	changed = len(left)+len(added) > 0
+	changed = len(removed)+len(added) > 0
 	moved = map[string]address{}
 	for _, now := range added {
-		if i := slices.IndexFunc(left, func(a address) bool { return a.scheme() == now.scheme() }); i >= 0 {
-			moved[now.To] = left[i]
-			left = slices.Delete(left, i, i+1)
+		if i := slices.IndexFunc(removed, func(a address) bool { return a.scheme() == now.scheme() }); i >= 0 {
+			moved[now.To] = removed[i]
+			removed = slices.Delete(removed, i, i+1)
 		}
 	}
 	return moved, changed

@@ -44,7 +44,7 @@ func (j Job) Moves(ctx context.Context) ([]Move, error) {
 // Otherwise it takes that path for the former one of the job's only sink that it fits, if there is one.
 func (j Job) MovesFrom(ctx context.Context, former string) ([]Move, error) {
 	former = strings.TrimSuffix(former, "/")
-	used := false // beside one of the present paths, so it was removed and not moved
+	used := false
 	moves, err := j.find(ctx, func(last note, g *group) map[string]address {
 		moved, changed := j.changes(last.Paths, g)
 		used = used || slices.ContainsFunc(last.Paths, func(a address) bool { return a.isNamed(former) })
@@ -94,7 +94,7 @@ func (j Job) find(ctx context.Context, candidates func(last note, g *group) map[
 			if !ok {
 				continue
 			}
-			m := Move{sink, former.apply(j.Plan.Sinks[sink])}
+			m := Move{Sink: sink, Former: former.apply(j.Plan.Sinks[sink])}
 			left, err := j.leftRecords(ctx, m)
 			if err != nil {
 				return nil, outcome.DestinationFailure(former.To, err)
@@ -117,7 +117,7 @@ func (j Job) leftRecords(ctx context.Context, m Move) (left bool, _ error) {
 		return false, nil
 	}
 	err := j.Opener.Peek(ctx, now.Root(), func(*features.Sink) error { return nil })
-	if errors.Is(err, splitsink.ErrMisplaced) { // the files have moved too, and the run says what to do
+	if errors.Is(err, splitsink.ErrMisplaced) {
 		return false, nil
 	}
 	err = j.Opener.Peek(ctx, theirs, func(dir *features.Sink) error {

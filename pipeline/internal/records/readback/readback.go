@@ -57,9 +57,11 @@ func (f File) Read(ctx context.Context) (r Result, err error) {
 		err = f.readRows(ctx, in, &r)
 	}
 	if _, invalid := errors.AsType[*format.DataError](err); invalid {
-		r.Invalid, err = err, nil
+		r.Invalid = err
+		err = nil
 	}
-	for buf := make([]byte, min(bufferBytes, f.Size+1)); err == nil; {
+	buf := make([]byte, min(bufferBytes, f.Size+1))
+	for err == nil {
 		if _, err = in.Read(buf); err == io.EOF {
 			r.Digest = in.hash.Digest()
 			return r, nil
@@ -140,10 +142,13 @@ func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
 		normalize = n.Normalize
 	}
 	var chunk format.Chunk
-	for chunker := format.NewChunker(in, as, 0); ; {
-		if chunk, err = chunker.Next(chunk.Data, format.Limit{}); err == io.EOF {
+	chunker := format.NewChunker(in, as, 0)
+	for {
+		chunk, err = chunker.Next(chunk.Data, format.Limit{})
+		if err == io.EOF {
 			return nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
 		for rest := chunk.Data; len(rest) > 0; {
@@ -152,7 +157,8 @@ func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
 				end = first
 			}
 			_, rows := as.Rows(rest[:end], math.MaxInt)
-			if r.Rows += int64(rows); f.Row != nil && rows > 0 {
+			r.Rows += int64(rows)
+			if f.Row != nil && rows > 0 {
 				f.Row(normalize(rest[:end]))
 			}
 			rest = rest[end:]
@@ -177,8 +183,10 @@ func (f File) readTable(ctx context.Context, as format.Table, r *Result) error {
 	}
 	r.Columns = slices.Clone(table.Columns())
 	for i := range r.Columns {
-		if c := &r.Columns[i]; i < len(f.Types) {
-			c.Type, c.Cast = f.Types[i].Type, columnar.CastExact
+		c := &r.Columns[i]
+		if i < len(f.Types) {
+			c.Type = f.Types[i].Type
+			c.Cast = columnar.CastExact
 		} else if c.Type.Kind == 0 { // a column without a type holds only NULLs
 			c.Type.Kind = columnar.String
 		}
@@ -190,10 +198,13 @@ func (f File) readTable(ctx context.Context, as format.Table, r *Result) error {
 	defer rows.Close()
 	var b columnar.Batch
 	var row []byte
-	for cursors := make([]columnar.Cursor, len(r.Columns)); ctx.Err() == nil; {
-		if _, err := rows.Next(math.MaxInt32, &b); err == io.EOF {
+	cursors := make([]columnar.Cursor, len(r.Columns))
+	for ctx.Err() == nil {
+		_, err := rows.Next(math.MaxInt32, &b)
+		if err == io.EOF {
 			return nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
 		for i, c := range r.Columns {

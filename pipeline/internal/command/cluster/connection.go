@@ -13,17 +13,18 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// server tells a worker how to connect to a database or broker.
+// server tells a worker how to connect to a database or broker. It is stored in a submission, and
+// has either URL, or Env and Address.
 type server struct {
-	URL     string `json:"url,omitempty"`     // without a password
-	Env     string `json:"env,omitempty"`     // or the worker's variable that holds the URL
-	Address string `json:"address,omitempty"` // and the host and path that it must name
+	URL     string `json:"url,omitempty"`     // never contains a password
+	Env     string `json:"env,omitempty"`     // the worker's variable that holds the URL
+	Address string `json:"address,omitempty"` // the host and path that the URL in Env must name
 }
 
 // connection refers to the URL of a plan's source or sink.
 type connection struct {
-	url, env *string
-	shown    string                                 // its password-free name
+	url, env *string                                // point to the fields URL and URLEnv in the plan
+	shown    string                                 // the name for messages, without a password
 	parse    func(url string) (stage.Server, error) // nil if the connector has no parser
 }
 
@@ -36,14 +37,17 @@ func connectionsOf(p *plan.Plan, catalog process.Catalog) []connection {
 			all[0].parse = c.ParseURL
 		}
 	}
+
 	for i := range p.Sinks {
 		s := &p.Sinks[i]
-		backend, _ := catalog.Backend(s.To) // an unknown one has no parser
+		backend, _ := catalog.Backend(s.To) // an unknown backend has no parser
 		all = append(all, connection{url: &s.URL, env: &s.URLEnv, shown: s.To, parse: backend.ParseURL})
 	}
+
 	return all
 }
 
+// parseURL has the connector find the server that a URL names, and whether the URL has a secret.
 func (c connection) parseURL(url string) (stage.Server, error) {
 	if c.parse == nil {
 		return stage.Server{}, errors.New("its connector does not support workers")
@@ -51,11 +55,13 @@ func (c connection) parseURL(url string) (stage.Server, error) {
 	return c.parse(url)
 }
 
-// encode returns what a submission may store about the connection.
+// encode returns what a submission may store about the connection: the name of the variable that
+// holds the URL, or else the URL itself. It rejects a literal URL that contains a password.
 func (c connection) encode() (server, error) {
 	if *c.url == "" {
 		return server{}, nil
 	}
+
 	parsed, err := c.parseURL(*c.url)
 	switch {
 	case err != nil:
@@ -69,13 +75,17 @@ func (c connection) encode() (server, error) {
 	return server{URL: *c.url}, nil
 }
 
-// decode sets the connection's URL on a worker. getenv may be nil.
+// decode restores the connection's URL in the plan of a worker, from the result of encode. getenv
+// may be nil. worker is the host name to show in errors.
 func (c connection) decode(s server, getenv func(string) string, worker string) error {
 	*c.url = s.URL
 	*c.env = s.Env
 	if s.Env == "" {
 		return nil
 	}
+
+	// The worker's variable may have other credentials than the client's, but it must name the same
+	// server.
 	var url string
 	if getenv != nil {
 		url = strings.TrimSpace(getenv(s.Env))
@@ -85,6 +95,7 @@ func (c connection) decode(s server, getenv func(string) string, worker string) 
 			s.Env, worker, s.Address)
 		return outcome.Fail(outcome.Usage, "", cause.Unequipped(err))
 	}
+
 	*c.url = url
 	return nil
 }

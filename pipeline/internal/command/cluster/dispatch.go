@@ -25,47 +25,60 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// The size and number of remote tasks.
+// These constants set the size and number of remote tasks. A source is divided into splits, such as
+// files or parts of files, and a task stages ranges of consecutive splits.
 const (
-	tasksPerSlot  = 10      // so that the slowest of the last ones does not set the time
-	minSplitBytes = 1 << 20 // however many subtasks the plan has
-	maxTaskBytes  = 1 << 30 // unless one split is larger
+	// tasksPerSlot is how many tasks to make for each one that the workers can run at once. Small
+	// tasks keep the slowest of the last tasks from determining the duration of the run.
+	tasksPerSlot = 10
+
+	minSplitBytes = 1 << 20 // applies however many subtasks the plan has
+	maxTaskBytes  = 1 << 30 // a task may exceed this if a single split does
 	maxTaskRanges = 256
 	maxSmallTasks = 1000 // a small split_bytes makes about this many tasks at most
 
-	// A task is given up after so many consecutive executions that staged nothing.
+	// A task is given up after this many consecutive executions that staged nothing.
 	maxTaskFailures = 4  // executions that reported an error
 	maxTaskLosses   = 20 // executions whose worker disappeared
 
-	pollsPerSecond = 8 // progress requests of all tasks together
+	pollsPerSecond = 8 // limits the progress requests for all tasks together
 )
 
-// clusterSplitBytes returns the split size for a source of total bytes. Splitting a text file means
-// reading it, so files are left whole if there are enough of them.
+// clusterSplitBytes returns the split size that divides a source of total bytes into about the
+// given number of tasks, unless the plan sets a size. Splitting a text file means reading it, so
+// files are left whole if there are enough of them.
 func clusterSplitBytes(p plan.Plan, total int64, tasks int) int64 {
+	// Splits are smaller than MinTaskBytes only if the plan's number of subtasks requires that.
 	least := min(remote.MinTaskBytes, total/int64(max(1, p.Subtasks))+1)
 	return cmp.Or(p.Source.SplitBytes, max(least, total/int64(tasks)+1, minSplitBytes))
 }
 
-// groupTasks divides ranges into tasks of consecutive ranges.
+// groupTasks divides the ranges that remain to be staged into tasks of similar size. Each task has
+// consecutive ranges.
 func (c *coordination) groupTasks(s *streams.Stream, open []runstate.Range) (tasks [][]runstate.Range) {
 	total := s.Size(open)
 	wanted := max(c.fanOut(), tasksPerSlot*c.slots())
 	smallest := total / int64(max(maxSmallTasks, wanted))
 	target := min(maxTaskBytes, max(clusterSplitBytes(s.Plan, total, wanted), smallest))
-	var bytes int64
+
+	var bytes int64 // the size of the last task so far
 	for _, r := range open {
 		last := len(tasks) - 1
 		size := s.Source.Size(r)
+
+		// A range joins the last task if at least half of it fits, and the task does not span too
+		// many splits.
 		needsNewTask := last < 0 || bytes+size/2 > target || r.Split-tasks[last][0].Split >= maxTaskRanges
 		if needsNewTask {
 			tasks = append(tasks, nil)
 			last++
 			bytes = 0
 		}
+
 		tasks[last] = append(tasks[last], r)
 		bytes += size
 	}
+
 	return tasks
 }
 
@@ -78,8 +91,9 @@ func divisible(s *streams.Stream) source.Divisible {
 	return d
 }
 
-// Split implements run.Executor. It also rejects a table whose files are on a local disk, which
-// only its catalog can tell.
+// Split implements run.Executor. It divides a stream's source into splits of a size that suits
+// remote tasks. It also rejects a destination table whose files are on a local disk, which is known
+// only once the table's catalog has been opened.
 func (c *coordination) Split(ctx context.Context, s *streams.Stream, bytes int64, open []*features.Sink) ([]runstate.Split, error) {
 	for i, sink := range open {
 		if sink.Locator == nil {
@@ -93,6 +107,7 @@ func (c *coordination) Split(ctx context.Context, s *streams.Stream, bytes int64
 			}
 		}
 	}
+
 	if d := divisible(s); d != nil {
 		return d.SplitAt(ctx, clusterSplitBytes(s.Plan, bytes, c.fanOut()))
 	}
@@ -102,18 +117,20 @@ func (c *coordination) Split(ctx context.Context, s *streams.Stream, bytes int64
 	return run.Local{}.Split(ctx, s, bytes, open)
 }
 
-// dispatcher stages ranges of a stream through remote tasks and journals their units.
+// dispatcher stages ranges of a stream (one table of a run) through remote tasks, and journals the
+// checkpoints (units) that the tasks store.
 type dispatcher struct {
 	*coordination
 	active   *run.Active
 	stream   *streams.Stream
-	template taskSpec
-	exported []json.RawMessage // by split, if the source is a snapshot
-	rejected atomic.Int64      // records in journaled units
-	warned   sync.Map
+	template taskSpec          // the fields that all tasks of the stream share
+	exported []json.RawMessage // how a worker opens each split of a snapshot; nil for files
+	rejected atomic.Int64      // the number of rejected records in journaled units
+	warned   sync.Map          // the tasks' warnings that have already been logged
 }
 
-// Stage implements run.Executor.
+// Stage implements run.Executor. It stages the open ranges of all streams through remote tasks
+// where the source allows that, and otherwise in this process.
 func (c *coordination) Stage(ctx context.Context, active *run.Active, all []*streams.Stream, open []runstate.Range) error {
 	if len(open) > 0 && !active.Plan.Source.Traits().Rereadable {
 		return c.stageSnapshot(ctx, active, all, open)
@@ -121,12 +138,15 @@ func (c *coordination) Stage(ctx context.Context, active *run.Active, all []*str
 	if len(open) == 0 || slices.ContainsFunc(all, func(s *streams.Stream) bool { return divisible(s) == nil }) {
 		return run.Local{}.Stage(ctx, active, all, open)
 	}
+
 	for _, s := range all {
 		if err := c.dispatch(ctx, active, s, s.Ranges(open)); err != nil {
 			return err
 		}
 	}
-	if c.abandoned() { // since the last poll
+
+	// `clinkctl abandon` may have been run since the last poll.
+	if c.abandoned() {
 		return publish.ErrStopped
 	}
 	return nil
@@ -135,12 +155,16 @@ func (c *coordination) Stage(ctx context.Context, active *run.Active, all []*str
 // dispatch has the workers stage ranges of one stream.
 func (c *coordination) dispatch(ctx context.Context, active *run.Active, s *streams.Stream, open []runstate.Range) error {
 	defer stall.Wait(ctx, "hear from the workers that read source", s.Plan.Source.Path)()
+
 	d, err := c.newDispatcher(ctx, active, s)
 	if err != nil {
 		return err
 	}
+
 	c.node.Progress.Combine()
 	c.node.Progress.Assign(0, s.Size(open))
+
+	// Start each task as soon as the limit on tasks in flight allows.
 	group, ctx := errgroup.WithContext(ctx)
 	for _, ranges := range c.groupTasks(s, open) {
 		if err := c.inFlight.acquire(ctx, c.fanOut); err != nil {
@@ -151,9 +175,12 @@ func (c *coordination) dispatch(ctx context.Context, active *run.Active, s *stre
 			return d.stage(ctx, ranges)
 		})
 	}
+
 	return group.Wait()
 }
 
+// newDispatcher collects what every task of a stream needs to know. It also sets c.lastTask, so
+// that new tasks get subtask numbers that the run has not used.
 func (c *coordination) newDispatcher(ctx context.Context, active *run.Active, stream *streams.Stream) (*dispatcher, error) {
 	node := c.node
 	s := active.State()
@@ -165,12 +192,16 @@ func (c *coordination) newDispatcher(ctx context.Context, active *run.Active, st
 		Attempt:    len(s.Attempts),
 		Probes:     map[int]string{},
 	}
+
+	// Only the coordinator probes the sinks, so the tasks receive its results.
 	for i, sink := range streams.Select(stream, active.Sinks) {
 		if sharer := sink.ProbeSharer; sharer != nil {
 			d.template.Probes[i] = sharer.ProbeResult()
 		}
 	}
+
 	d.rejected.Store(s.Totals().Rejected)
+
 	state, err := node.clusterState()
 	if err != nil {
 		return nil, err
@@ -184,6 +215,7 @@ func (c *coordination) newDispatcher(ctx context.Context, active *run.Active, st
 	if d.template.Head, err = stream.Head(ctx); err != nil {
 		return nil, err
 	}
+
 	// Tasks are numbered after all local subtasks and earlier tasks.
 	last := 0
 	for _, a := range s.Attempts {
@@ -191,17 +223,21 @@ func (c *coordination) newDispatcher(ctx context.Context, active *run.Active, st
 	}
 	names, err := node.Store.FS.List(path.Join(active.Dir, TasksDir))
 	for _, name := range names {
-		n, _ := strconv.Atoi(name) // 0 for a foreign name
+		n, _ := strconv.Atoi(name) // 0 if the name is not a task number
 		last = max(last, n)
 	}
 	c.lastTask.Store(int64(last))
+
 	return d, err
 }
 
-// stage dispatches tasks until the ranges are covered. Each continues after the last one's units.
+// stage dispatches one task after another until the ranges are staged. Each task takes over
+// whatever the previous one has left undone. stage gives up after a permanent error, or after too
+// many executions without progress.
 func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 	node := d.node
-	var delay time.Duration // before the workers are asked again
+	var delay time.Duration // how long to wait before the workers are asked again
+
 	failures, losses := 0, 0
 	for len(ranges) > 0 {
 		if node.Stopped() {
@@ -210,6 +246,7 @@ func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+
 		t, err := d.newTask(ranges)
 		if err != nil {
 			return err
@@ -217,6 +254,9 @@ func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 		if err := t.execute(ctx, delay); err != nil {
 			return err
 		}
+
+		// Progress restores the full number of retries, and a task that a worker has handed back
+		// uses none.
 		ranges = t.rest
 		if t.units > 0 {
 			failures, losses = 0, 0
@@ -225,6 +265,7 @@ func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 			delay = longerDelay(delay)
 			continue
 		}
+
 		err = t.result.err()
 		switch {
 		case err != nil:
@@ -233,6 +274,8 @@ func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 			err = t.lost
 			losses++
 		case len(ranges) > 0:
+			// The task has stopped early without an error. Either its worker is shutting down, or
+			// another process has taken over the run.
 			if err := d.active.CheckOwner(); err != nil {
 				return err
 			}
@@ -240,11 +283,13 @@ func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 		if t.result.permanent() || failures == maxTaskFailures || losses == maxTaskLosses {
 			return err
 		}
+
 		willRetry := err != nil && len(ranges) > 0 && ctx.Err() == nil && !node.Stopped()
 		if willRetry {
 			node.Log.Warn("a task failed; scheduling the rest of its work again", "run", d.active.ID(), "error", err)
 			_ = node.Retry.Sleep(ctx, time.Second<<failures/2) // the loop checks ctx
 		}
 	}
+
 	return nil
 }

@@ -11,15 +11,19 @@ import (
 )
 
 const (
-	maxRestarts    = 3 // of runs that have lost a connection
+	maxRestarts    = 3 // how often an export starts over after a run has lost a connection
 	maxOutagePause = 30 * time.Second
 )
 
-// runRestarting calls Run, and repeats that while it fails for an outage and leaves nothing pending.
+// runRestarting runs a submission's export, and repeats it while it fails because of an outage and
+// leaves nothing pending. If a run had begun, the export starts over at once, up to maxRestarts
+// times. Otherwise runRestarting waits for the server, for up to c.OutageLimit. The last of the
+// results is the submission's own.
 func (c *coordination) runRestarting(ctx context.Context, s Submission) (results []outcome.Result) {
 	node := c.node
 	stopping, cancel := node.untilStopped(ctx)
 	defer cancel()
+
 	var restarts int
 	var outageBegan time.Time
 	for {
@@ -29,6 +33,8 @@ func (c *coordination) runRestarting(ctx context.Context, s Submission) (results
 		if own.Code != outcome.Unavailable || !outage || node.Stopped() {
 			return results
 		}
+
+		// If a run has begun, the servers were reachable, so this is a new outage.
 		runBegan := own.Run != ""
 		if runBegan {
 			restarts++
@@ -38,6 +44,7 @@ func (c *coordination) runRestarting(ctx context.Context, s Submission) (results
 		}
 		lasted := node.Retry.Now().Sub(outageBegan)
 		timedOut := !runBegan && lasted >= c.OutageLimit
+
 		switch {
 		case restarts > maxRestarts || timedOut:
 			return results
@@ -49,6 +56,8 @@ func (c *coordination) runRestarting(ctx context.Context, s Submission) (results
 				return results
 			}
 		}
+
+		// The next attempt's result replaces this failure.
 		results = results[:len(results)-1]
 	}
 }

@@ -13,10 +13,13 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
-// scan is a remote.Scanner. No run may exist yet, so the task's files are in the submission's directory.
+// scan implements remote.Scanner. It has a worker do one step of planning, such as reading the
+// headers of some source files. After any failure it returns nil, and the caller then does the scan
+// itself.
 func (c *coordination) scan(ctx context.Context, p plan.Plan, scan remote.Scan) json.RawMessage {
 	ctx, cancel := c.node.untilStopped(ctx)
 	defer cancel()
+
 	text, err := json.Marshal(p)
 	if err != nil || c.node.Stopped() {
 		return nil
@@ -25,6 +28,9 @@ func (c *coordination) scan(ctx context.Context, p plan.Plan, scan remote.Scan) 
 		return nil
 	}
 	defer c.inFlight.release()
+
+	// No run may exist yet, so the task's files are in the submission's directory. A task can be
+	// claimed only once, so a declined task is stored again under a new number.
 	id := c.Workflow.Submission
 	spec := taskSpec{Submission: id, Plan: text, Scan: &scan}
 	ref, err := c.putTask(SubmissionsDir, id, spec)
@@ -35,6 +41,7 @@ func (c *coordination) scan(ctx context.Context, p plan.Plan, scan remote.Scan) 
 		}
 		ref, err = c.putTask(SubmissionsDir, id, spec)
 	}
+
 	var result taskResult
 	if err == nil {
 		err = c.node.getJSON(c.node.taskFile(ref, "result"), &result)
@@ -43,6 +50,7 @@ func (c *coordination) scan(ctx context.Context, p plan.Plan, scan remote.Scan) 
 		c.node.Log.Info("a worker did not scan its source files, so the coordinator will",
 			"task", ref.Subtask, "error", cmp.Or(err, result.err()))
 	}
+
 	stall.From(ctx).Advance()
 	return result.Scanned
 }
@@ -60,10 +68,12 @@ func (node *Node) untilStopped(ctx context.Context) (context.Context, context.Ca
 	return ctx, cancel
 }
 
-// scanTask executes a task that has a Scan.
+// scanTask is the worker's side of scan. It scans the files that spec.Scan names, and returns the
+// encoded result.
 func (node *Node) scanTask(ctx context.Context, spec taskSpec) (json.RawMessage, error) {
 	ctx, cancel := node.untilStopped(ctx)
 	defer cancel()
+
 	p, err := decodeSharedPlan(spec.Plan)
 	if err == nil {
 		p, err = node.WithEnv(p)
@@ -71,10 +81,12 @@ func (node *Node) scanTask(ctx context.Context, spec taskSpec) (json.RawMessage,
 	if err != nil {
 		return nil, err
 	}
+
 	files, ok := source.InventoryOf(node.Catalog.Sources()).(remote.Scannable)
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}
+
 	p.Vars = p.RunVars("", spec.Submission) // no row is decoded, so any values will do
 	return files.Scan(ctx, p, *spec.Scan)
 }

@@ -30,13 +30,20 @@ import (
 //	.submissions/<id>/result-<id>  the results of one execution of the coordinator
 const SubmissionsDir = ".submissions"
 
+// resultPrefix starts the name of a file with the results of one execution of the coordinator.
 const resultPrefix = "result-"
 
 // clusterState is a state location that several hosts can use.
 type clusterState interface {
+	// Put creates an immutable file, or returns fs.ErrExist.
 	Put(name string, data []byte) error
+
+	// Replace creates or overwrites a file.
 	Replace(name string, data []byte) error
+
+	// Lease returns the number of the latest lease on a run's directory, or 0 if it was released.
 	Lease(dir string) (int, error)
+
 	Delete(ctx context.Context, name string) error
 }
 
@@ -48,7 +55,7 @@ type Submission struct {
 	Wait  plan.Duration `json:"wait,omitempty"`
 }
 
-// storedSubmission adds the fields that a plan's JSON omits.
+// storedSubmission is the content of a request file. It adds the fields that a plan's JSON omits.
 type storedSubmission struct {
 	Submission
 	Origin             string       `json:"origin,omitempty"`
@@ -65,6 +72,8 @@ func (node *Node) CheckSubmission(s Submission) error {
 	return err
 }
 
+// encodeSubmission returns the form in which a submission is stored. It fails with a usage error if
+// workers could not share the state, the job's paths or its connections.
 func (node *Node) encodeSubmission(s Submission) (storedSubmission, error) {
 	p := s.Plan
 	stored := storedSubmission{
@@ -74,6 +83,8 @@ func (node *Node) encodeSubmission(s Submission) (storedSubmission, error) {
 		FailOnSourceChange: p.FailOnSourceChange,
 		Former:             p.Former,
 	}
+
+	// Collect the problems, so that they are reported together.
 	_, err := node.clusterState()
 	unshared := p.CheckShared()
 	err = errors.Join(err, unshared)
@@ -87,6 +98,7 @@ func (node *Node) encodeSubmission(s Submission) (storedSubmission, error) {
 	if err != nil {
 		return stored, outcome.Fail(outcome.Usage, "", err)
 	}
+
 	return stored, nil
 }
 
@@ -103,10 +115,12 @@ func (node *Node) Submit(s Submission) (runstate.Token, error) {
 	if err != nil {
 		return "", err
 	}
+
 	id, err := runstate.NewToken(node.Retry.Now(), node.Random)
 	if err != nil {
 		return "", err
 	}
+
 	return id, node.putJSON(path.Join(node.SubmissionDir(id), "request"), stored)
 }
 
@@ -115,9 +129,10 @@ func (node *Node) SubmissionDir(id runstate.Token) string {
 	return path.Join(node.Store.Dir, SubmissionsDir, string(id))
 }
 
-// loadSubmission reads a request and completes it with this process's credentials. A request that
-// this worker must not run is a *Failure.
+// loadSubmission reads a request and completes it with this process's credentials. If this worker
+// must not run the request, the error is an *outcome.Failure.
 func (node *Node) loadSubmission(id runstate.Token) (s Submission, err error) {
+	// The outer Plan field hides the embedded one, which leaves the plan to decodeSharedPlan.
 	var stored struct {
 		storedSubmission
 		Plan json.RawMessage `json:"plan"`
@@ -125,6 +140,7 @@ func (node *Node) loadSubmission(id runstate.Token) (s Submission, err error) {
 	if err := node.getJSON(path.Join(node.SubmissionDir(id), "request"), &stored); err != nil {
 		return s, err
 	}
+
 	s = stored.Submission
 	if s.Plan, err = decodeSharedPlan(stored.Plan); err != nil {
 		return s, outcome.Fail(outcome.Usage, "", err)
@@ -133,6 +149,8 @@ func (node *Node) loadSubmission(id runstate.Token) (s Submission, err error) {
 	if len(stored.Servers) != 1+len(p.Sinks) {
 		return s, outcome.Failf(outcome.Usage, "", "submission %s is damaged; run the command again", id)
 	}
+
+	// Restore the fields that a plan's JSON omits.
 	p.Origin = stored.Origin
 	p.Overwrite = stored.Overwrite
 	p.FailOnSourceChange = stored.FailOnSourceChange
@@ -142,6 +160,7 @@ func (node *Node) loadSubmission(id runstate.Token) (s Submission, err error) {
 			return s, err
 		}
 	}
+
 	node.Sinks.UseCredentials(*p)
 	return s, nil
 }
@@ -153,6 +172,8 @@ func decodeSharedPlan(text []byte) (plan.Plan, error) {
 	return p, cmp.Or(decodeStrict(text, &plan.Plan{}), err, p.CheckShared())
 }
 
+// decodeStrict decodes JSON and rejects unknown fields. It marks an error as specific to this
+// process, since a worker of another version may understand the text.
 func decodeStrict(text []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
@@ -169,18 +190,23 @@ type storedResult struct {
 	Abandoned bool   `json:"abandoned,omitempty"`
 }
 
+// storeResults logs the results of a submission, and stores them for the client. It returns the
+// name of their file, which is unique to this execution of the coordinator.
 func (node *Node) storeResults(id runstate.Token, results []outcome.Result) (string, error) {
 	var stored []storedResult
 	for _, r := range results {
-		// Only here can the error be stripped of values: a stored result has just its text.
+		// The log must not show values of rows. They can be removed from the error only here,
+		// because a stored result has just the error's text.
 		node.Log.Info("export ended",
 			"job", r.Job, "key", r.Key, "run", r.Run, "code", int(r.Code), "rows", r.Rows, "error", r.WithoutValues().Error)
+
 		s := storedResult{Result: r, Abandoned: r.Abandoned()}
 		if r.State() != nil {
 			s.Journal = path.Join(r.State().Begun.Job, string(r.State().Begun.Run))
 		}
 		stored = append(stored, s)
 	}
+
 	execution, err := runstate.NewToken(node.Retry.Now(), node.Random)
 	if err != nil {
 		return "", err
@@ -198,6 +224,7 @@ func (node *Node) SubmissionPending(id runstate.Token) bool {
 // stopFile, in a submission's directory, asks its coordinator to stop.
 const stopFile = "stop"
 
+// stopSubmission creates the stop file, for which the coordinator polls. It does not wait.
 func (node *Node) stopSubmission(id runstate.Token) error {
 	return node.putJSON(path.Join(node.SubmissionDir(id), stopFile), true)
 }
@@ -213,19 +240,23 @@ func (node *Node) SubmissionResults(id runstate.Token, name string) (results []o
 	if err := node.getJSON(path.Join(node.SubmissionDir(id), name), &stored); err != nil {
 		return nil, err
 	}
+
 	for _, s := range stored {
+		// An unreadable journal is ignored, because only the wording of the summary depends on it.
 		var state *runstate.State
 		if s.Journal != "" {
 			if view, err := runstate.Read(node.Store.FS, path.Join(node.Store.Dir, s.Journal), runstate.Format); err == nil {
 				state = view.State
 			}
 		}
+
 		s.SetState(state, s.Abandoned)
 		results = append(results, s.Result)
 	}
 	return results, nil
 }
 
+// clusterState returns the node's state location. It fails if other hosts cannot share it.
 func (node *Node) clusterState() (clusterState, error) {
 	state, ok := node.Store.FS.(clusterState)
 	if !ok {
@@ -242,6 +273,7 @@ func (node *Node) putJSON(name string, v any) error {
 	if err != nil {
 		return err
 	}
+
 	text, err := json.Marshal(v)
 	if err != nil {
 		return err
@@ -249,6 +281,7 @@ func (node *Node) putJSON(name string, v any) error {
 	return state.Put(name, text)
 }
 
+// getJSON decodes a file of the shared state into v. Unknown fields are an error.
 func (node *Node) getJSON(name string, v any) error {
 	text, err := vfs.ReadFile(node.Store.FS, name)
 	if err != nil {
@@ -257,7 +290,8 @@ func (node *Node) getJSON(name string, v any) error {
 	return decodeStrict(text, v)
 }
 
-// findJSON is getJSON for a file that may be absent.
+// findJSON decodes a file that may be absent into v. It returns false and no error if the file does
+// not exist, and false with the error after any other failure.
 func (node *Node) findJSON(name string, v any) (found bool, err error) {
 	if err = node.getJSON(name, v); errors.Is(err, fs.ErrNotExist) {
 		return false, nil

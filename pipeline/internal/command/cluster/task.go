@@ -47,34 +47,36 @@ type TaskRef struct {
 // errTaskTaken is the error of RunTask for a task that another execution has claimed.
 var errTaskTaken = errors.New("has already been started")
 
+// taskFile returns the path of one of the files that are listed at TasksDir.
 func (node *Node) taskFile(ref TaskRef, name string) string {
 	return path.Join(node.Store.Dir, ref.Job, string(ref.Run), TasksDir, strconv.Itoa(ref.Subtask), name)
 }
 
 func unitFile(checkpoint int) string { return "unit-" + strconv.Itoa(checkpoint) }
 
-// taskSpec describes a task. Its size does not depend on that of the run.
+// taskSpec is the content of a task file. Its size does not depend on the size of the run.
 type taskSpec struct {
 	Submission runstate.Token    `json:"submission"`
-	Lease      int               `json:"lease"` // the coordinator's; the task is obsolete without it
+	Lease      int               `json:"lease"` // the coordinator's lease; the task is obsolete once that ends
 	Attempt    int               `json:"attempt"`
 	Key        string            `json:"key,omitempty"`
 	Plan       json.RawMessage   `json:"plan"`
 	Sinks      []runstate.SinkID `json:"sinks"`
 	Head       []byte            `json:"head"`
-	Rejected   int64             `json:"rejected,omitempty"`
+	Rejected   int64             `json:"rejected,omitempty"` // the records that the run has rejected so far
 	Ranges     []runstate.Range  `json:"ranges"`
-	Splits     []runstate.Split  `json:"splits"`           // from the first range's to the last one's
-	Source     json.RawMessage   `json:"source"`           // fingerprint of those splits
-	Probes     map[int]string    `json:"probes,omitempty"` // by sink
+	Splits     []runstate.Split  `json:"splits"`           // from the first range's split to the last range's
+	Source     json.RawMessage   `json:"source"`           // the fingerprint of Splits
+	Probes     map[int]string    `json:"probes,omitempty"` // the coordinator's probe results, by sink index
 
 	// A worker of a release that lacks these fields refuses the task, and the coordinator does its work.
-	Snapshot json.RawMessage `json:"snapshot,omitempty"` // in place of Source, for remote.Importer
-	Scan     *remote.Scan    `json:"scan,omitempty"`     // in place of staging
-	Check    bool            `json:"check,omitempty"`    // likewise; see AskWorker
+	Snapshot json.RawMessage `json:"snapshot,omitempty"` // a split for remote.Importer, instead of Source
+	Scan     *remote.Scan    `json:"scan,omitempty"`     // scan source files instead of staging
+	Check    bool            `json:"check,omitempty"`    // test access instead of staging; see AskWorker
 }
 
-// taskResult carries a task's error to the coordinator, with what determines its exit code.
+// taskResult is the content of a result file. It carries a task's error to the coordinator, with
+// the details that determine the exit code.
 type taskResult struct {
 	Warnings []string          `json:"warnings,omitempty"`
 	Error    string            `json:"error,omitempty"`
@@ -82,8 +84,8 @@ type taskResult struct {
 	Value    []byte            `json:"value,omitempty"`  // Data.Value, which need not be UTF-8
 	Causes   []string          `json:"causes,omitempty"` // keys of permanentErrors
 
-	SplitRead bool            `json:"split_read,omitempty"` // the units cover taskSpec.Snapshot
-	Scanned   json.RawMessage `json:"scanned,omitempty"`
+	SplitRead bool            `json:"split_read,omitempty"` // the units cover all of taskSpec.Snapshot
+	Scanned   json.RawMessage `json:"scanned,omitempty"`    // the result of taskSpec.Scan
 }
 
 // permanentErrors are the errors, besides bad data, that another worker would meet too.
@@ -94,11 +96,13 @@ var permanentErrors = map[string]error{
 	"busy":          stage.ErrBusy,
 }
 
+// setError stores an error in a form that survives JSON. The method err restores it.
 func (r *taskResult) setError(err error) {
 	r.Error = err.Error()
 	if errors.As(err, &r.Data) {
 		r.Value = []byte(r.Data.Value)
 	}
+
 	for name, cause := range permanentErrors {
 		if errors.Is(err, cause) {
 			r.Causes = append(r.Causes, name)
@@ -106,13 +110,15 @@ func (r *taskResult) setError(err error) {
 	}
 }
 
+// permanent reports whether the task has failed in a way that a retry cannot fix.
 func (r taskResult) permanent() bool { return r.Data != nil || len(r.Causes) > 0 }
 
+// err rebuilds the error that setError has stored. It returns nil if there is none.
 func (r taskResult) err() error {
 	switch {
 	case r.Data != nil:
 		r.Data.Value = string(r.Value)
-		advice.Summarize(r.Data, outcome.InvalidData) // its own summary stays with the worker
+		advice.Summarize(r.Data, outcome.InvalidData) // the worker's summary is not stored
 		return r.Data
 	case r.Error != "":
 		return &taskError{r.Error, r.Causes}
@@ -120,13 +126,15 @@ func (r taskResult) err() error {
 	return nil
 }
 
+// taskError is a worker's error as the coordinator sees it.
 type taskError struct {
 	text   string
-	causes []string
+	causes []string // keys of permanentErrors
 }
 
 func (e *taskError) Error() string { return e.text }
 
+// Is reports whether target is one of the permanentErrors that the worker's error matched.
 func (e *taskError) Is(target error) bool {
 	return slices.ContainsFunc(e.causes, func(name string) bool { return permanentErrors[name] == target })
 }
@@ -139,10 +147,14 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 	if err != nil {
 		return err
 	}
+
 	var spec taskSpec
 	if err := node.getJSON(node.taskFile(ref, "task"), &spec); err != nil {
 		return fmt.Errorf("worker %s: %w", node.Process.Host, err)
 	}
+
+	// The scheduler may deliver a task more than once. Only the execution that creates the claim
+	// runs it.
 	claim := fmt.Sprintf("%s %d %s", node.Process.Host, node.Process.PID, rand.Text())
 	err = node.putJSON(node.taskFile(ref, "claim"), claim)
 	if errors.Is(err, fs.ErrExist) {
@@ -151,6 +163,8 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 	if err != nil {
 		return err
 	}
+
+	// Checks and scans belong to no run, so they have no lease to watch and no progress.
 	var result taskResult
 	if spec.Check || spec.Scan != nil {
 		if spec.Check {
@@ -163,6 +177,8 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 		}
 		return node.endTask(ref, result, err)
 	}
+
+	// Each poll publishes the progress, and stops the task if its coordinator has lost the lease.
 	stopPolling := node.stopWhen(func() bool {
 		if progress := node.Progress.Snapshot().Share; progress != (outcome.Share{}) {
 			text, _ := json.Marshal(progress)                       // cannot fail
@@ -172,6 +188,7 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 		return err == nil && lease != spec.Lease
 	})
 	defer stopPolling()
+
 	var mu sync.Mutex
 	err = node.stageTask(ctx, ref, spec, func(warnings []string) {
 		mu.Lock()
@@ -181,32 +198,40 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+
+	// Being stopped is not a failure: the coordinator gives the remaining work to a new task.
 	stopped := errors.Is(err, publish.ErrStopped)
 	if spec.Snapshot != nil {
 		result.SplitRead = err == nil
-		stopped = node.Stopped() // which interrupts the query
+		stopped = node.Stopped() // stopping interrupts the query, so err need not be ErrStopped
 	}
 	if err != nil && !stopped {
 		result.setError(fmt.Errorf("worker %s: %w", node.Process.Host, err))
 	}
+
 	return node.endTask(ref, result, err)
 }
 
-// endTask stores the result of a task that has ended with failure, which may be nil.
+// endTask stores the result of a task. failure is the task's error, or nil. endTask returns
+// ErrDeclined if a worker with other settings or credentials might not have failed.
 func (node *Node) endTask(ref TaskRef, result taskResult, failure error) error {
 	if err := node.putJSON(node.taskFile(ref, "result"), result); err != nil {
 		return err
 	}
+
 	if cause.OfProcess(failure) {
 		return node.decline(failure)
 	}
 	return nil
 }
 
+// stageTask opens the source and the sinks, stages the task's ranges, and stores a unit file for
+// each checkpoint. warn may be called concurrently.
 func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, warn func([]string)) (err error) {
 	if node.Stopped() || len(spec.Ranges) == 0 {
 		return publish.ErrStopped
 	}
+
 	cfg := task.Config{
 		Splits:   spec.Splits,
 		Run:      ref.Run,
@@ -218,6 +243,7 @@ func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, war
 		Warn:     warn,
 		Progress: func(_ int, bytes, rows int64) { node.Progress.Read(0, bytes, rows) },
 	}
+
 	if cfg.Plan, err = decodeSharedPlan(spec.Plan); err != nil {
 		return err
 	}
@@ -226,6 +252,9 @@ func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, war
 		return err
 	}
 	cfg.Plan.Vars = cfg.Plan.RunVars(spec.Key, ref.Run)
+
+	// The task's plan has no URLs of databases or brokers. Loading the submission finds them, and
+	// gives the destinations' credentials to node.Sinks.
 	_, hasRecordSink := cfg.Plan.Records()
 	if hasRecordSink || spec.Snapshot != nil {
 		s, err := node.loadSubmission(spec.Submission)
@@ -234,6 +263,7 @@ func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, war
 		}
 		cfg.Plan.Source.URL, cfg.Plan.Source.URLEnv = s.Plan.Source.URL, s.Plan.Source.URLEnv
 	}
+
 	if spec.Snapshot != nil {
 		cfg.Source, err = node.importSplit(ctx, cfg.Plan, spec.Snapshot)
 	} else { // the coordinator has already reported the source's warnings
@@ -243,6 +273,7 @@ func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, war
 		return err
 	}
 	defer source.Close(cfg.Source)
+
 	var opened []*features.Sink
 	defer func() { err = errors.Join(err, sinks.CloseAll(opened)) }()
 	for i, id := range spec.Sinks {
@@ -258,6 +289,9 @@ func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, war
 	if cfg.Sinks, err = node.Sinks.WithStagers(cfg.Plan, ref.Run, opened, spec.Head); err != nil {
 		return err
 	}
+
+	// The task's source has only the task's splits, numbered from 0. Shift the split numbers down
+	// for reading, and back up in the units for the coordinator.
 	first := spec.Ranges[0].Split
 	cfg.Emit = func(u runstate.Unit) error {
 		u.Ranges = streams.ShiftSplits(u.Ranges, first)

@@ -16,21 +16,24 @@ import (
 
 // Similarity is what an earlier run has in common with a plan.
 type Similarity struct {
-	Plan       plan.Plan // of the earlier run
-	SameJob    bool      // the name and the variables
-	SameFilter bool      // the where condition and the values in it
-	SameSource bool      // of an incremental run, as its sequence or its plan names it
+	Plan       plan.Plan // the plan of the earlier run
+	SameJob    bool      // the name is the same, and no variable is known to differ
+	SameFilter bool      // the where condition and the values in it are the same
+	SameSource bool      // the run is incremental, and its sequence or plan names the same source
 	OtherUser  bool      // the job and its source are the same but for the database user; see CheckUser
 	OtherValue bool      // a variable is known to differ
-	// OtherTables means that a change capture job selects others. Two such jobs cannot share a position,
-	// as those with cursors do, because each run passes the changes of the tables that it lacks.
+
+	// OtherTables means that the request captures changes and selects other tables than the run
+	// did. Unlike jobs with cursors, two such jobs cannot share a position, because each run moves
+	// past the changes of the tables that it does not select.
 	OtherTables bool
 }
 
 // Related reports whether the run may be of the same job, which was renamed or had its filter edited.
 func (s Similarity) Related() bool { return s.SameJob || s.SameFilter }
 
-// Compare relates an earlier run to the request.
+// Compare reports what an earlier run, given by its first journal record, has in common with the
+// request.
 func (req *Request) Compare(b *runstate.Begun) Similarity {
 	p := req.Plan
 	then, _ := plan.Decode(b.Plan) // an unreadable plan has nothing in common
@@ -43,31 +46,45 @@ func (req *Request) Compare(b *runstate.Begun) Similarity {
 		SameSource:  strings.HasPrefix(b.Sequence, sequence),
 		OtherTables: p.CapturesChanges() && !sameTables,
 	}
+
 	for _, name := range p.FilterVariables() {
 		s.SameFilter = s.SameFilter && then.Source.Params[name] == p.Source.Params[name]
 	}
+
+	// A change capture job with another name and other tables must not count as Related.
 	if s.OtherTables && b.Job != p.Name {
 		s.SameFilter = false
 	}
-	p.Owns = nil // a claim permits deletion, and says nothing about a position
+
+	// Ignore the other jobs and runs that the plan claims to own. Such a claim permits deletion,
+	// but says nothing about a position.
+	p.Owns = nil
 	s.OtherValue = run.Ownership(p, b).OtherValue
 	s.SameJob = b.Job == p.Name && !s.OtherValue
+
+	// The run's sequence may be named after an earlier database user, so compare its plan too.
 	if b.Position != nil && !p.Source.Traits().Files && SourceSequence(then) == sequence {
 		s.SameSource = true
 	}
-	unnamed := bothGenerated(then, p) && s.SameFilter && !s.OtherValue // such a name changes with the user
+
+	// A generated job name changes with the user, so such jobs are matched by filter and variables.
+	unnamed := bothGenerated(then, p) && s.SameFilter && !s.OtherValue
 	if s.SameJob || unnamed {
 		s.OtherUser = then.Source.Path != p.Source.Path && ownership.SameButUser(then.Source, p.Source)
 	}
+
 	return s
 }
 
+// bothGenerated reports whether both jobs have a generated name, as opposed to one that a user
+// chose.
 func bothGenerated(a, b plan.Plan) bool {
 	return a.Identity != nil && a.Identity.GeneratedName && b.Identity != nil && b.Identity.GeneratedName
 }
 
-// SourceSequence names the sequence of the first job that exports a source to a set of sinks. The
-// job's name is not part of it, so a renamed job continues where it was.
+// SourceSequence names the sequence (the numbered series of commit records) of the first job that
+// exports a source to a set of sinks. The job's name is not part of it, so a renamed job continues
+// where it was.
 func SourceSequence(p plan.Plan) string {
 	id := fmt.Appendf(nil, "%q %q %q", p.Source.Path, p.Source.Table, p.Source.Query)
 	for _, name := range plan.VariablesOf(p.Source.Query) {
@@ -77,17 +94,20 @@ func SourceSequence(p plan.Plan) string {
 }
 
 // SamePlan reports whether a run has the requested plan, apart from tuning options and a rotated
-// database user.
+// database user. With an idempotency key, it also accepts a renamed job or a moved source.
 func (req *Request) SamePlan(b *runstate.Begun) bool {
 	b = req.Located(b)
 	if run.SamePlan(req.Plan, req.Digest, b) {
 		return true
 	}
+
+	// Disregard the fields that change with the user, provided that both users read the same rows.
 	if similar := req.Compare(b); similar.OtherUser {
 		then := similar.Plan
 		then.Name, then.Source.Path = req.Plan.Name, req.Plan.Source.Path
 		return req.Plan.Of(b.Export()).SameExport(then) && req.CheckUser(b) == nil
 	}
+
 	return req.Key != "" && req.renamedOrMoved(b)
 }
 
@@ -97,6 +117,9 @@ func (req *Request) renamedOrMoved(b *runstate.Begun) bool {
 	similar := req.Compare(b)
 	now := req.Plan.Of(b.Export())
 	then := similar.Plan
+
+	// A source at another path must consist of the same files. If it does not exist, the job's name
+	// has to match instead.
 	if !slices.Equal(then.Source.Paths(), now.Source.Paths()) {
 		sameName := then.Name == now.Name
 		renamed := !sameName && !bothGenerated(then, now)
@@ -105,12 +128,13 @@ func (req *Request) renamedOrMoved(b *runstate.Begun) bool {
 		}
 		then.Source.Path, then.Source.MorePaths = now.Source.Path, now.Source.MorePaths
 	}
+
 	then.Name = now.Name
 	return now.SameExport(then)
 }
 
-// sameFiles reports whether the source has the names, sizes and ends of the files that a run read.
-// missing is the answer for a source that does not exist.
+// sameFiles reports whether the source's files have the same base names, sizes, and first and last
+// blocks as the files that a run read. It returns ifMissing if the source does not exist.
 func (req *Request) sameFiles(b *runstate.Begun, ifMissing bool) bool {
 	if req.Found == nil {
 		return ifMissing
@@ -120,11 +144,12 @@ func (req *Request) sameFiles(b *runstate.Begun, ifMissing bool) bool {
 	})
 }
 
-// OtherDatabase describes how the database that the request reaches differs from a run's, or
-// returns "". The URL does not show that if the environment completes it.
+// OtherDatabase returns a message if the request reaches another database than a run did through
+// the same URL, and otherwise "". That can happen when the environment completes the URL.
 func (req *Request) OtherDatabase(b *runstate.Begun) string {
 	now := req.Plan.Source.Reached
 	then, _ := plan.Decode(b.Plan)
+
 	bothKnown := now != "" && then.Source.Reached != ""
 	sameURL := then.Source.Path == req.Plan.Source.Path
 	if bothKnown && sameURL && then.Source.Reached != now {
@@ -133,7 +158,7 @@ func (req *Request) OtherDatabase(b *runstate.Begun) string {
 	return ""
 }
 
-// SharesSink reports whether the request has the address of one of a run's row sinks.
+// SharesSink reports whether a run wrote to any destination to which the request exports rows.
 func (req *Request) SharesSink(b *runstate.Begun) bool {
 	return slices.ContainsFunc(req.Plan.RowSinks(), func(s plan.Sink) bool { return HasAddress(b, s) })
 }
@@ -150,10 +175,12 @@ func (req *Request) CompareFiles(b *runstate.Begun, id func(source.File) string)
 	if len(files) == 0 {
 		return nil, nil
 	}
+
 	read := map[string]bool{}
 	for _, f := range req.Inventory().Files(b.Source) {
 		read[id(f)] = true
 	}
+
 	for _, f := range files {
 		switch {
 		case f.Bytes == 0:
@@ -166,7 +193,8 @@ func (req *Request) CompareFiles(b *runstate.Begun, id func(source.File) string)
 	return shared, others
 }
 
-// ByContent identifies a file by what a touch does not change.
+// ByContent identifies a file by its content fingerprint, which a new modification time does not
+// change.
 func ByContent(f source.File) string { return f.Content }
 
 // ByPath identifies a file by its path.

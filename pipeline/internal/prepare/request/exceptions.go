@@ -15,10 +15,11 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Exceptions is what a command has decided about single tables, by Name, after earlier attempts to export them.
+// Exceptions holds what a command has decided about single tables after earlier attempts to export
+// them. The maps are keyed by Table.Name.
 type Exceptions struct {
-	Copies    map[string]bool      // their earlier rows are read again
-	Postponed map[string]Postponed // they are left out
+	Copies    map[string]bool      // the tables whose earlier rows are read again
+	Postponed map[string]Postponed // the tables that are left out, so that the others can commit
 	// BacksOff also leaves out the postponed tables whose time for another attempt has not come.
 	BacksOff bool
 }
@@ -26,24 +27,28 @@ type Exceptions struct {
 // Postponed is the failure of a table that is left out.
 type Postponed struct {
 	Err     error
-	Backoff time.Duration
+	Backoff time.Duration // how long later runs wait before they try the table again
 }
 
-// NeedCopies ends an attempt that has found the earlier rows of some tables stale. It has their Names.
+// NeedCopies is the error of an attempt that has found the exported rows of some tables to be
+// stale. It lists each Table.Name.
 type NeedCopies []string
 
 func (NeedCopies) Error() string { return "a table has to be read again" }
 
-// Replan takes the failure of an attempt, and the time for which its run has read rows. It returns the
-// exceptions for the next attempt, or false if they would be the same.
+// Replan decides which tables the next attempt copies again or postpones. failure is the error of
+// the last attempt, and reading is how long its run has read rows. changed is false if there is no
+// new exception, so that another attempt would be the same.
 func (ts *Tables) Replan(failure error, reading time.Duration) (next Exceptions, changed bool) {
 	last := ts.Root.Exceptions
 	next = Exceptions{Copies: map[string]bool{}, Postponed: map[string]Postponed{}, BacksOff: last.BacksOff}
 	maps.Copy(next.Postponed, last.Postponed)
+
 	stale, _ := errors.AsType[NeedCopies](failure)
 	for _, name := range stale {
 		next.Copies[name] = true
 	}
+
 	for name, err := range ts.failuresByTable(failure) {
 		t := ts.named(name)
 		switch ts.recovery(name, t, err) {
@@ -54,9 +59,13 @@ func (ts *Tables) Replan(failure error, reading time.Duration) (next Exceptions,
 			next.Postponed[name] = Postponed{Err: err, Backoff: tablechange.Backoff(ts.readingTimeOf(t, reading))}
 		}
 	}
-	if len(next.Postponed) > len(last.Postponed) { // the earlier copies may have been only for its sake
+
+	// Once another table is postponed, forget the earlier copies, which may have been needed only
+	// for the sake of that table.
+	if len(next.Postponed) > len(last.Postponed) {
 		return next, true
 	}
+
 	maps.Copy(next.Copies, last.Copies)
 	return next, len(next.Copies) > len(last.Copies)
 }
@@ -66,8 +75,8 @@ func (req *Request) MayReplan(failure error) bool {
 	return req.Plan.Follow && tablename.Errors(failure) != nil
 }
 
-// failuresByTable returns the parts of a failure that belong to single tables. An unavailable server and a
-// lost race belong to none, whichever table has met them.
+// failuresByTable returns the parts of a failure that belong to single tables, by Table.Name. An
+// unavailable server and a lost race belong to no table, whichever one has met them.
 func (ts *Tables) failuresByTable(failure error) map[string]error {
 	code := outcome.CodeOf(failure)
 	isLasting := slices.Contains([]outcome.Code{outcome.Usage, outcome.BadData, outcome.Locked, outcome.NeedsIntervention}, code)
@@ -75,6 +84,9 @@ func (ts *Tables) failuresByTable(failure error) map[string]error {
 	if !isLasting || errors.Is(failure, stage.ErrOvertaken) {
 		return nil
 	}
+
+	// An error may name a table by its destination, which ts.Of resolves. A part without an exit
+	// code inherits the code of the whole failure.
 	parts := map[string][]error{}
 	for _, e := range tablename.Errors(failure) {
 		name := e.Table
@@ -87,18 +99,23 @@ func (ts *Tables) failuresByTable(failure error) map[string]error {
 		}
 		parts[name] = append(parts[name], part)
 	}
+
 	failures := map[string]error{}
 	for name, errs := range parts {
 		failures[name] = outcome.Combine(errs)
 	}
+
+	// A job's only table has the name "". An error about a column belongs to that table even if it
+	// names no table.
 	data, isBadData := errors.AsType[*format.DataError](failure)
 	if isBadData && data.Column != "" && ts.named("") != nil {
 		failures[""] = failure
 	}
+
 	return failures
 }
 
-// named returns a table of the run, or nil.
+// named returns the run's table with the given name, or nil.
 func (ts *Tables) named(name string) *Table {
 	if i := slices.IndexFunc(ts.All, func(t *Table) bool { return t.Name == name }); i >= 0 {
 		return ts.All[i]
@@ -106,47 +123,60 @@ func (ts *Tables) named(name string) *Table {
 	return nil
 }
 
-// recovery asks the planner about a failed table. t is nil if it has failed before it was listed.
+// recovery decides whether a failed table is copied again, is postponed or stops the command. It
+// collects the facts for tablechange.Recover. t is nil if the table failed before it was listed.
 func (ts *Tables) recovery(name string, t *Table, err error) tablechange.Action {
 	copies := t == nil || t.Joins || t.Copied
 	f := tablechange.Failure{
 		Alone: !ts.Root.Plan.ManyTables(),
 		New:   len(ts.Known) > 0 && !IsFollowed(ts.Known[name]),
 	}
+
+	// A copy gets past a bad value in the log of changes, unless the source still has the value.
 	data, isBadData := errors.AsType[*format.DataError](err)
 	readsOnlyLog := !copies && ts.SourceHolds != nil
 	if isBadData && readsOnlyLog && ts.Root.Plan.Follow {
 		f.BadChange = outcome.CodeOf(err) == outcome.BadData && !ts.SourceHolds(t, data)
 	}
+
 	return tablechange.Recover(tablechange.JobOf(ts.Root.Plan, copies), f)
 }
 
-// readingTimeOf estimates how much of a run's time it has spent on reading all of a table, which may be nil.
+// readingTimeOf estimates how much of a run's reading time was spent on t. It divides the time
+// among the tables that are read in full, by their sizes. It returns 0 if t is nil or is read only
+// from its position on.
 func (ts *Tables) readingTimeOf(t *Table, reading time.Duration) time.Duration {
 	readsAll := func(t *Table) bool { return t.Joins || t.Copied || t.Range == nil }
 	if t == nil || !readsAll(t) {
 		return 0
 	}
+
 	var total int64
 	for _, other := range ts.All {
 		if readsAll(other) {
 			total += max(other.Listed.Bytes, 1)
 		}
 	}
+
 	return time.Duration(float64(reading) * float64(max(t.Listed.Bytes, 1)) / float64(total))
 }
 
-// Advise adds to the failure that has stopped a command the option that would let the other tables commit.
+// Advise returns the failure that has stopped a command. It adds the advice to set on_table_error
+// to postpone if that would let the other tables commit.
 func (ts *Tables) Advise(failure error) error {
 	p := ts.Root.Plan
 	if !p.Follow || !p.ManyTables() || p.PostponeTables {
 		return failure
 	}
+
+	// Suggest the setting only if it is valid for this job, and single tables have failed.
 	p.PostponeTables = true
 	if p.CheckModes(ts.Root.Key, ts.Root.Again) != nil || len(ts.failuresByTable(failure)) == 0 {
 		return failure
 	}
-	// The blank line ends any lines for a job file.
+
+	// The failure may end with lines to paste into a job file. The blank line sets the advice
+	// apart.
 	return outcome.Failf(outcome.CodeOf(failure), outcome.FailedResult(failure).Next,
 		"%w\n\nTo let the other tables commit while one fails, add %s",
 		failure, advice.Value("on_table_error", "postpone"))

@@ -14,14 +14,19 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// A postponed table is absent from its run. Its record is handed on as it was, with a plan.Postponement.
+// A postponed table is left out of a run after a failure, so that the other tables can commit. The
+// commit passes the table's record on as it was, with a plan.Postponement added.
 
-// postpone leaves the postponed tables out of a plan, and returns their records. It fails if no other remains.
+// postpone removes the postponed tables from planned, and returns their records. These are the
+// tables that have failed in this command, and those whose backoff after an earlier failure has not
+// ended. If no table remains, it returns the failures as an error.
 func (ts *Tables) postpone(planned *tableset.Planned) (records []plan.TableRecord, _ error) {
 	req := ts.Root
 	now := req.Retry.Now().UTC().Truncate(time.Second)
 	failed := req.Exceptions.Postponed
 	backsOff := req.Exceptions.BacksOff && !ts.backoffEnds(now)
+
+	// rest collects the tables that have not failed in this command. Each is either due or waiting.
 	var rest, due []tableset.Request
 	var waiting []plan.TableRecord
 	for _, r := range planned.Tables {
@@ -32,6 +37,7 @@ func (ts *Tables) postpone(planned *tableset.Planned) (records []plan.TableRecor
 			records = append(records, record)
 			continue
 		}
+
 		rest = append(rest, r)
 		if p := record.Postponed; p != nil && p.RetryAt.After(now) && backsOff {
 			waiting = append(waiting, record)
@@ -39,18 +45,24 @@ func (ts *Tables) postpone(planned *tableset.Planned) (records []plan.TableRecor
 			due = append(due, r)
 		}
 	}
+
+	// If no table is due, try the waiting tables instead of running without any.
 	planned.Tables = rest
 	if len(due) > 0 {
 		planned.Tables = due
 		records = append(records, waiting...)
 	}
+
+	// The problems of a table that is left out must not stop the run.
 	planned.Problems = slices.DeleteFunc(planned.Problems, func(err error) bool {
 		e, ok := errors.AsType[*tablename.Error](err)
 		return ok && slices.ContainsFunc(records, func(r plan.TableRecord) bool { return r.Table == e.Table })
 	})
+
 	if len(planned.Tables) > 0 {
 		return records, nil
 	}
+
 	var problems []error
 	for _, r := range records {
 		problems = append(problems, failed[r.Table].Err)
@@ -58,8 +70,8 @@ func (ts *Tables) postpone(planned *tableset.Planned) (records []plan.TableRecor
 	return records, outcome.Combine(problems)
 }
 
-// backoffEnds reports whether a table has waited long enough. All are then tried, since a foreign key may let
-// them return only together.
+// backoffEnds reports whether any postponed table has waited long enough. All postponed tables are
+// then tried, since a foreign key may let them return only together.
 func (ts *Tables) backoffEnds(now time.Time) bool {
 	for _, r := range ts.Known {
 		if p := r.Postponed; p != nil && !p.RetryAt.IsZero() && !p.RetryAt.After(now) {
@@ -69,7 +81,8 @@ func (ts *Tables) backoffEnds(now time.Time) bool {
 	return false
 }
 
-// record returns what to store about a failure. earlier may be nil.
+// record returns what a commit stores about a table's failure. earlier is the table's postponement
+// in the previous commit, or nil. isNew means that the previous commit did not know the table.
 func (p Postponed) record(earlier *plan.Postponement, isNew bool, now time.Time) *plan.Postponement {
 	next := &plan.Postponement{Since: now, New: isNew, Reason: outcome.TableReason(p.Err)}
 	if earlier != nil {
@@ -88,6 +101,7 @@ func (ts *Tables) ChangesPostponements() bool {
 	if len(records) != len(ts.Known) {
 		return true
 	}
+
 	return slices.ContainsFunc(records, func(r plan.TableRecord) bool {
 		was, now := ts.Known[r.Table].Postponed, r.Postponed
 		if was == nil || now == nil {
@@ -97,7 +111,7 @@ func (ts *Tables) ChangesPostponements() bool {
 	})
 }
 
-// StaleTables describes the tables of some records that the job selects, but does not keep up to date.
+// StaleTables describes the tables among records that the job selects but does not keep up to date.
 func (req *Request) StaleTables(records []plan.TableRecord) (all []outcome.StaleTable) {
 	selects := req.Plan.TableSelector()
 	for _, r := range records {
@@ -108,7 +122,8 @@ func (req *Request) StaleTables(records []plan.TableRecord) (all []outcome.Stale
 	return all
 }
 
-// Stale describes the tables that the previous commit has postponed, and those that are frozen.
+// Stale describes the tables that are not up to date: those that the previous commit or this run
+// has postponed, and those that have disappeared from the source.
 func (ts *Tables) Stale() []outcome.StaleTable {
 	records := maps.Clone(ts.Known)
 	maps.DeleteFunc(records, func(_ string, r plan.TableRecord) bool { return r.Postponed == nil })
@@ -118,12 +133,14 @@ func (ts *Tables) Stale() []outcome.StaleTable {
 	return ts.Root.StaleTables(slices.SortedFunc(maps.Values(records), byTable))
 }
 
-// ReportPostponed makes a command fail whose run has handed on these records, if a table is postponed.
+// ReportPostponed adds the stale tables to a successful result, and turns the result into a failure
+// if any table is postponed. records are the table records that the run has passed on.
 func (req *Request) ReportPostponed(r *outcome.Result, records []plan.TableRecord) {
 	if r.Code != outcome.Done {
 		return
 	}
 	r.Stale = req.StaleTables(records)
+
 	var names []string
 	var problems []error
 	for _, record := range records {
@@ -135,6 +152,7 @@ func (req *Request) ReportPostponed(r *outcome.Result, records []plan.TableRecor
 	if names == nil {
 		return
 	}
+
 	next := "The others are up to date, and each run tries these again"
 	if req.Key != "" {
 		next = "The others are committed, and the next key tries these again"
@@ -144,14 +162,17 @@ func (req *Request) ReportPostponed(r *outcome.Result, records []plan.TableRecor
 	r.Reason = string(cause.Postponed)
 }
 
-// explain says since when a table is postponed, and why.
+// explain returns an error that says why a table is postponed, since when, and what to do about it.
 func (req *Request) explain(record plan.TableRecord) error {
 	p := record.Postponed
+
+	// The record has only a reason. If this command has tried the table, use the full error.
 	stale, _ := outcome.StaleTableOf(record)
 	err := tablename.Wrap(record.Table, errors.New(stale.Reason))
 	if failure, tried := req.Exceptions.Postponed[record.Table]; tried {
 		err = failure.Err
 	}
+
 	text := advice.Textf("%s has been stale since %s", record.Table, p.Since.Format(time.RFC3339))
 	if p.New {
 		text = advice.Textf("%s has not been exported since it first failed at %s", record.Table, p.Since.Format(time.RFC3339))
@@ -163,5 +184,6 @@ func (req *Request) explain(record plan.TableRecord) error {
 		text = advice.Textf("%s. Reading it is expensive, so the next attempt is after %s; to try now, run once with %s",
 			text, p.RetryAt.Format(time.RFC3339), advice.Value("on_table_error", "fail"))
 	}
+
 	return advice.Errorf("%w\n  %s", err, text)
 }

@@ -1,5 +1,3 @@
-// Package request describes the export that a command asks for: its plan, source and tables, and how
-// it compares with earlier runs. It reads no destination.
 package request
 
 import (
@@ -20,25 +18,26 @@ import (
 // Request is the export that a command asks for.
 type Request struct {
 	*process.Env
-	Plan         plan.Plan      // with {run} and {date} unexpanded
-	Run          runstate.Token // the ID to use if a new run is needed
-	Key          string
-	Again        int
-	Digest       string // of the plan
-	ExportDigest string // of the plan without tuning options
-	Source       source.Source
+	Plan         plan.Plan           // with {run} and {date} unexpanded
+	Run          runstate.Token      // the ID to use if a new run is needed
+	Key          string              // the idempotency key, or ""
+	Again        int                 // the value of --again, which numbers a re-export
+	Digest       string              // the digest of the plan
+	ExportDigest string              // the digest of the plan without tuning options
+	Source       source.Source       // nil until the source is opened
 	Found        *source.Fingerprint // nil if the source is missing
 	Exceptions   Exceptions
-	KeyWarnings  []string // about OpenPGP keys that expire soon
+	KeyWarnings  []string // warnings about OpenPGP keys that expire soon
 	*Findings
 
-	ctx   context.Context          // bounds CheckUser, as it does Source
-	users map[runstate.Token]error // the results of CheckUser
+	ctx   context.Context          // the context that Source was opened with; it also bounds CheckUser
+	users map[runstate.Token]error // caches the results of CheckUser
 }
 
-// Findings is what a request has learned while it was served. Its copies share it.
+// Findings collects what is learned while a request is served. All copies of the request share it.
 type Findings struct {
-	// Relocated holds runs with the request's addresses for their sinks, where the IDs were compared.
+	// Relocated holds the first journal records of earlier runs, rewritten to have the request's
+	// addresses for their sinks. A run is added where the IDs of the sinks were compared.
 	Relocated map[runstate.Token]*runstate.Begun
 	Cursors   map[string]CursorFindings // by Table.Name
 	Missing   []string                  // the tables that have disappeared
@@ -46,11 +45,12 @@ type Findings struct {
 
 // CursorFindings is what the result of a request reports about a cursor.
 type CursorFindings struct {
-	Losses []cursorcheck.Loss
-	Held   *cursorcheck.Hold
+	Losses []cursorcheck.Loss // the ranges in which the job may have missed rows
+	Held   *cursorcheck.Hold  // committed rows that cannot be exported yet, or nil
 }
 
-// Described returns the request for a source that the caller has already found, or not. It has no run ID.
+// Described returns a request without opening the source or creating a run ID. found is the
+// source's fingerprint if the caller has one, and otherwise nil.
 func Described(env *process.Env, p plan.Plan, key string, again int, found *source.Fingerprint) (*Request, error) {
 	digest, err := p.Digest()
 	findings := &Findings{Relocated: map[runstate.Token]*runstate.Begun{}, Cursors: map[string]CursorFindings{}}
@@ -67,12 +67,16 @@ func Described(env *process.Env, p plan.Plan, key string, again int, found *sour
 	}, err
 }
 
-// New checks a plan and opens its source, which the caller closes. An error of the source or of an
-// OpenPGP key is returned as missing, because it matters only if the request turns out to need a new run.
+// New checks a plan and opens its source, which the caller closes. The source stays unopened if the
+// request SelectsFiles.
+//
+// An error of the source or of an OpenPGP key is returned as missing, beside a valid request,
+// because it matters only if the request turns out to need a new run.
 func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, again int) (req *Request, missing, err error) {
 	if spec, err = WithSourceKey(ctx, env, spec); err != nil {
 		return nil, nil, err
 	}
+
 	req, err = Described(env, spec, key, again, nil)
 	if err != nil {
 		return nil, nil, err
@@ -82,6 +86,7 @@ func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, agai
 	if err != nil {
 		return nil, nil, err
 	}
+
 	if err := cmp.Or(spec.CheckModes(key, again), spec.CheckValues(key, req.Run)); err != nil {
 		return nil, nil, outcome.Fail(outcome.Usage, "", err)
 	}
@@ -89,11 +94,13 @@ func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, agai
 	if err != nil {
 		return nil, nil, err
 	}
+
 	req.Plan.Vars = spec.RunVars(key, req.Run)
 	req.Plan, req.KeyWarnings, missing = env.WithKeys(req.Plan)
 	if missing != nil || req.SelectsFiles() {
 		return req, missing, nil
 	}
+
 	defer stall.Wait(ctx, "open source", spec.Source.Path)()
 	if missing = req.OpenSource(ctx); missing != nil {
 		return req, missing, nil
@@ -101,6 +108,7 @@ func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, agai
 	if locator, ok := req.Source.(source.Locator); ok {
 		req.Plan.Source.Reached = locator.Reached()
 	}
+
 	return req, nil, nil
 }
 
@@ -113,7 +121,7 @@ func WithSourceKey(ctx context.Context, env *process.Env, spec plan.Plan) (plan.
 	return spec, nil
 }
 
-// OpenSource sets Source and Found.
+// OpenSource opens the plan's source, and sets Source and Found.
 func (req *Request) OpenSource(ctx context.Context) error {
 	src, found, err := req.Catalog.Sources().Find(ctx, req.Expanded())
 	if err != nil {
@@ -126,7 +134,8 @@ func (req *Request) OpenSource(ctx context.Context) error {
 // Expanded returns the plan with the {run} and {date} of a new run.
 func (req *Request) Expanded() plan.Plan { return req.Plan.Of(req.Run) }
 
-// SelectsFiles reports whether a position decides which files are read, and so opens the source.
+// SelectsFiles reports whether the job is incremental and reads files. Its position then decides
+// which files are read, so the source is opened only once the position is known.
 func (req *Request) SelectsFiles() bool {
 	return req.Plan.Incremental != nil && req.Plan.Source.Traits().Files
 }
@@ -148,7 +157,8 @@ func (req *Request) Files() []source.File {
 	return req.Inventory().Files(req.Found.Own)
 }
 
-// Located returns a run's begun record from Relocated, if it is there.
+// Located returns a run's first journal record with the request's addresses for its sinks, if
+// Relocated has such a version. Otherwise it returns b.
 func (req *Request) Located(b *runstate.Begun) *runstate.Begun {
 	return cmp.Or(req.Relocated[b.Run], b)
 }

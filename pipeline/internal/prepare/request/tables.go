@@ -22,27 +22,31 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Table is one table of a new run. A job without Source.Tables has exactly one.
+// Table is one table of a new run. A job without Source.Tables has exactly one. The tables of a job
+// with Source.Tables are called its members.
 type Table struct {
 	// Request has the table's plan, source and log. For a job's only table, it is the job's own.
 	*Request
-	Name     string // "" for a job's only table; the others are called members
-	Listed   tableset.Table
-	Record   plan.TableRecord // from the previous commit, and then as this run hands it on
-	Previous *runstate.State  // a member's view of that commit, or nil
-	Replaced bool             // as in tableset.Request
+	Name     string           // "" for a job's only table
+	Listed   tableset.Table   // the table as the source has listed it
+	Record   plan.TableRecord // read from the previous commit, and updated for this run's commit
+	Previous *runstate.State  // the member's part of the previous commit, or nil
+	Replaced bool             // the next value of Record.Replaced, once the table is exported
 
 	Range  *runstate.Position // what the run reads of its cursor or log; nil if it has neither
-	Joins  bool               // it had no position
+	Joins  bool               // the table had no position before this run
 	Copied bool               // the run reads the rows before its position again
 	Input  source.Source      // what the run reads of Source, once the columns are resolved
 	Open   []*features.Sink   // its sinks, once they are opened
 
 	// Populated has the identities of the sinks that had rows when the position was checked.
 	Populated []string
-	// HasNewLoss means that this check has added a loss to the position, which must then be committed.
+
+	// HasNewLoss means that checking the position has added a loss (a range of missed rows) to it.
+	// The position must then be committed.
 	HasNewLoss bool
-	// Claims says how the job comes to own each of its mirrors, by identity.
+
+	// Claims says how the job comes to own each of the table's mirrors, by the sink's identity.
 	Claims map[string]Claim
 }
 
@@ -52,18 +56,21 @@ type Claim struct {
 	TakenFrom string // the job from which this run takes it over, or ""
 }
 
-// Member returns the name of one of many tables, or "".
+// Member returns the table's name, which is "" for a job's only table.
 func (t *Table) Member() string { return t.Name }
 
 // maxConcurrentTables is how many tables are prepared at once.
 const maxConcurrentTables = 8
 
-// Each calls do concurrently for every table, and reports the failures together. It stops early only if
-// something is unavailable, which each further table would wait for.
+// Each calls do concurrently for every table, and reports the failures together. It stops early
+// only if a server is unavailable, because each further table would wait for that server too.
 func Each[T interface{ Member() string }](ctx context.Context, tables []T, do func(context.Context, T) error) error {
 	if len(tables) == 1 && tables[0].Member() == "" {
 		return do(ctx, tables[0])
 	}
+
+	// Cancelling the group only keeps further tables from starting. Calls in progress use ctx, so
+	// they are not interrupted.
 	errs := make([]error, len(tables))
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(maxConcurrentTables)
@@ -72,6 +79,7 @@ func Each[T interface{ Member() string }](ctx context.Context, tables []T, do fu
 			if groupCtx.Err() != nil {
 				return groupCtx.Err()
 			}
+
 			err := streams.Named(t.Member(), do(ctx, t))
 			if outcome.CodeOf(err) == outcome.Unavailable {
 				return outcome.Combine([]error{err})
@@ -80,57 +88,72 @@ func Each[T interface{ Member() string }](ctx context.Context, tables []T, do fu
 			return nil
 		})
 	}
+
 	unavailable := group.Wait()
 	return outcome.Combine(append(errs, unavailable))
 }
 
-// Tables is the tables of a new run.
+// Tables holds the tables of a new run.
 type Tables struct {
-	Root   *Request
-	All    []*Table           // nil until they are listed
+	Root   *Request           // the request of the job as a whole
+	All    []*Table           // the tables that the run exports; nil until they are listed
 	Left   []*Table           // the members that the run does not export after all
-	Absent []plan.TableRecord // of the tables that are postponed, or that the job no longer finds or selects
-	// Dropped has the sinks of those that have just disappeared from the source.
+	Absent []plan.TableRecord // the tables that are postponed, or that the job no longer finds or selects
+
+	// Dropped has the sinks of the tables that have just disappeared from the source.
 	Dropped []plan.Sink
+
 	// Known has the records of the previous commit, by Name.
 	Known map[string]plan.TableRecord
-	// SourceHolds reports whether a copy of a table is known to have a bad value. It is nil without a log.
+
+	// SourceHolds reports whether the source table is known to still have a bad value, so that a
+	// copy would fail too. It is nil unless the job reads a log of changes.
 	SourceHolds func(*Table, *format.DataError) bool
 }
 
-// TablesOf returns the tables of a new run, which are not listed yet. Their Root is a copy of req, whose plan
-// and source are the run's to change.
+// TablesOf returns the tables of a new run, which are not listed yet. Their Root is a copy of req,
+// so the run may change its plan and source.
 func TablesOf(req *Request) *Tables { return &Tables{Root: new(*req)} }
 
-// List finds the job's tables and plans each. records and last, which may be nil, are of the previous commit.
+// List finds the job's tables and plans each, replacing any earlier listing. records and last are
+// the table records and the state of the previous commit, and may be nil.
 func (ts *Tables) List(ctx context.Context, records []plan.TableRecord, last *runstate.State) error {
 	req := ts.Root
 	*ts = Tables{Root: req, Known: map[string]plan.TableRecord{}, SourceHolds: ts.SourceHolds}
 	for _, r := range records {
 		ts.Known[r.Table] = r
 	}
+
 	if !req.Plan.ManyTables() {
 		ts.All = []*Table{{Request: req}}
 		return nil
 	}
+
 	src, ok := req.Source.(tableset.Source)
 	if !ok {
 		return outcome.Failf(outcome.Usage, "", "the %s source cannot export many tables; use --from-table", req.Plan.Source.Connector)
 	}
+
 	done := stall.Wait(ctx, "list the tables of source", req.Plan.Source.Path)
 	listing, err := src.List(ctx)
 	done()
 	if err != nil {
 		return outcome.SourceFailure(err)
 	}
+
 	return ts.plan(listing, last)
 }
 
-// plan gives each listed table its plan and its record.
+// plan gives each listed table its plan and its record, and fills in All, Absent and Dropped. last
+// is the previous commit, or nil.
 func (ts *Tables) plan(listing tableset.Listing, last *runstate.State) error {
 	req := ts.Root
+
+	// A table that has been postponed ever since it appeared was never exported, so it counts as
+	// new.
 	exported := maps.Clone(ts.Known)
 	maps.DeleteFunc(exported, func(_ string, r plan.TableRecord) bool { return r.Postponed != nil && r.Postponed.New })
+
 	var views map[string]*runstate.State
 	if last != nil {
 		views = history.Views(last)
@@ -144,6 +167,7 @@ func (ts *Tables) plan(listing tableset.Listing, last *runstate.State) error {
 		Previous: views,
 	}
 	planned := planner.PlanTables(listing)
+
 	postponed, err := ts.postpone(&planned)
 	if err != nil {
 		return err
@@ -151,10 +175,13 @@ func (ts *Tables) plan(listing tableset.Listing, last *runstate.State) error {
 	if err := req.reviewSelection(planned, listing, slices.Collect(maps.Values(exported))); err != nil {
 		return err
 	}
+
 	req.transferRecords(planner, listing, planned.Tables, exported)
 	for _, p := range planned.Tables {
 		ts.All = append(ts.All, req.member(p, exported[p.Table.Ref], views[p.Table.Ref]))
 	}
+
+	// The records that remain after this loop belong to tables that are no longer listed.
 	for _, t := range listing.Tables {
 		delete(exported, t.Ref)
 	}
@@ -162,38 +189,48 @@ func (ts *Tables) plan(listing tableset.Listing, last *runstate.State) error {
 	for _, ref := range req.Missing {
 		ts.Dropped = append(ts.Dropped, planner.SinksOf(tableset.Table{Name: exported[ref].TableName(), Ref: ref})...)
 	}
+
 	return nil
 }
 
-// member returns one of the request's many tables.
+// member builds the Table for one of many tables. The receiver is a copy of the job's request, and
+// becomes the table's own request. record and previous come from the previous commit, and are zero
+// for a new table.
 func (req Request) member(p tableset.Request, record plan.TableRecord, previous *runstate.State) *Table {
 	env := *req.Env
 	env.Log = env.Log.With("table", p.Table.Ref)
 	req.Env = &env
 	req.Plan = p.Plan
 	req.Source = nil
+
 	record = identify(record, p.Table)
 	record.Postponed = nil
 	record.RenamedTo = ""
+
+	// A table that returns with a cursor position stays marked as missing until that position has
+	// been checked.
 	hasCursorPosition := IsFollowed(record) && p.Plan.Source.Cursor != nil
 	if !hasCursorPosition {
 		record.Missing = ""
 	}
+
 	return &Table{Request: &req, Name: p.Table.Ref, Listed: p.Table, Record: record, Previous: previous, Replaced: p.Replaced}
 }
 
-// Members returns All, unless that is a job's only table.
+// Members returns a copy of All for a job of many tables, and no tables for a single-table job.
 func (ts *Tables) Members() []*Table {
 	return slices.DeleteFunc(slices.Clone(ts.All), func(t *Table) bool { return t.Name == "" })
 }
 
-// Of returns the table that an error concerns, or nil.
+// Of returns the table that an error concerns, or nil. The error may name the table or one of its
+// destinations. In a single-table job, every error concerns that table.
 func (ts *Tables) Of(err error) *Table {
 	e, attributed := errors.AsType[*tablename.Error](err)
 	for _, t := range ts.All {
 		if t.Name == "" {
 			return t
 		}
+
 		isAt := func(s plan.Sink) bool { return s.To == e.Table }
 		if attributed && (t.Name == e.Table || slices.ContainsFunc(t.Plan.Sinks, isAt)) {
 			return t
@@ -202,7 +239,7 @@ func (ts *Tables) Of(err error) *Table {
 	return nil
 }
 
-// LeaveOut removes tables from the run. Their records are still handed on.
+// LeaveOut removes tables from the run. The commit still passes their records on.
 func (ts *Tables) LeaveOut(unwanted func(*Table) bool) {
 	ts.All = slices.DeleteFunc(ts.All, func(t *Table) bool {
 		left := unwanted(t)
@@ -213,7 +250,8 @@ func (ts *Tables) LeaveOut(unwanted func(*Table) bool) {
 	})
 }
 
-// Records returns what the run hands on about every member that the job has had.
+// Records returns the records that the run's commit passes on to the next one, sorted by table.
+// There is one for every member that the job has had.
 func (ts *Tables) Records() []plan.TableRecord {
 	records := slices.Clone(ts.Absent)
 	for _, t := range slices.Concat(ts.Members(), ts.Left) {
@@ -230,6 +268,7 @@ func (ts *Tables) TakeSnapshot(ctx context.Context) error {
 	if len(ts.Members()) == 0 {
 		return nil
 	}
+
 	defer stall.Wait(ctx, "lock the tables and take a snapshot of source", ts.Root.Plan.Source.Path)()
 	if err := ts.Begin(ctx, ts.Root.Source.(tableset.Source)); err != nil {
 		return outcome.SourceFailure(err)
@@ -237,8 +276,10 @@ func (ts *Tables) TakeSnapshot(ctx context.Context) error {
 	return nil
 }
 
-// TakeSnapshotNow is TakeSnapshot without the wait for the cursors' lag.
+// TakeSnapshotNow takes a snapshot like TakeSnapshot, but does not wait for the lag of the tables'
+// cursors.
 func (ts *Tables) TakeSnapshotNow(ctx context.Context) error {
+	// Replace each cursor with one that has no lag, until this function returns.
 	for _, t := range ts.All {
 		if c := t.Plan.Source.Cursor; c != nil {
 			t.Plan.Source.Cursor = &plan.Cursor{Column: c.Column, Zone: c.Zone}
@@ -258,6 +299,7 @@ func (ts *Tables) Begin(ctx context.Context, src tableset.Source) error {
 		}
 		requests = append(requests, r)
 	}
+
 	sources, err := src.Begin(ctx, requests, ts.Root.Log)
 	for i, own := range sources {
 		ts.All[i].Source = own

@@ -9,8 +9,9 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// A table that disappears from the source is frozen: its destinations keep their rows, and its record stays.
-// If a new table has those destinations, as after its schema was renamed, that takes over the record instead.
+// A table that disappears from the source is frozen: its destinations keep their rows, and each
+// commit keeps its record. If a new table has the same destinations, for example because the schema
+// was renamed, the new table takes over the record instead.
 
 // identify returns a record with the name and ID of a listed table.
 func identify(record plan.TableRecord, t tableset.Table) plan.TableRecord {
@@ -21,20 +22,24 @@ func identify(record plan.TableRecord, t tableset.Table) plan.TableRecord {
 	return record
 }
 
-// succeed moves the records of vanished tables to the new tables that have their destinations. records has
-// those of the previous commit, by Name.
+// transferRecords moves the records of vanished tables to the new tables that have their
+// destinations. records holds the previous commit's records by table name, and is modified in
+// place.
 func (req *Request) transferRecords(
 	planner tableset.Planner, listing tableset.Listing, tables []tableset.Request, records map[string]plan.TableRecord,
 ) {
+	// Only a table without a record of its own can take one over.
 	joining := slices.DeleteFunc(slices.Clone(tables), func(r tableset.Request) bool { return records[r.Table.Ref].Table != "" })
 	if len(joining) == 0 {
 		return
 	}
+
 	selects := req.Plan.TableSelector()
 	for _, old := range slices.SortedFunc(maps.Values(records), byTable) {
 		if slices.ContainsFunc(listing.Tables, func(t tableset.Table) bool { return t.Ref == old.Table }) {
 			continue
 		}
+
 		sinks := planner.SinksOf(tableset.Table{Name: old.TableName(), Ref: old.Table})
 		i := slices.IndexFunc(joining, func(r tableset.Request) bool {
 			return slices.EqualFunc(sinks, r.Plan.RowSinks(), func(a, b plan.Sink) bool { return a.To == b.To })
@@ -42,15 +47,19 @@ func (req *Request) transferRecords(
 		if i < 0 {
 			continue
 		}
+
 		successor := joining[i].Table
 		switch {
 		case old.ID != "" && old.ID == successor.ID:
 			req.Log.Warn("table " + old.Table + " was renamed to " + successor.Ref + ", which keeps its destinations")
 		case old.Missing != "" || selects(old):
 			req.Log.Warn("table " + successor.Ref + " takes over the destinations of " + old.Table + ", which the source no longer has")
-		default: // it may only have been excluded
+		default: // the old table may still exist, and only have been excluded
 			continue
 		}
+
+		// The successor does not inherit the position. With a log of changes, it is copied over the
+		// old table's rows. With a cursor, it starts anew, since its cursor may have other values.
 		delete(records, old.Table)
 		old.Missing, old.RenamedTo = "", ""
 		if old.Position != nil && old.Position.Cursor == runstate.LogCursor {
@@ -62,22 +71,29 @@ func (req *Request) transferRecords(
 	}
 }
 
-// markAbsent returns the records of the tables that the listing lacks, and notes those that have just
-// disappeared from the source. The others were excluded, or belong to a job with other patterns.
+// markAbsent takes the records of the tables that the listing lacks, and returns them sorted and
+// updated for the next commit. It marks the tables that have just disappeared from the source as
+// missing, and lists them in req.Missing. A table that the job does not select has not disappeared:
+// it was excluded, or belongs to a job with other patterns.
 func (req *Request) markAbsent(records map[string]plan.TableRecord, listing tableset.Listing) []plan.TableRecord {
 	selects := req.Plan.TableSelector()
 	absent := slices.SortedFunc(maps.Values(records), byTable)
+
 	req.Missing = nil
 	for i, r := range absent {
 		absent[i].Postponed = nil
 		if r.Missing != "" || !selects(r) {
 			continue
 		}
+
 		absent[i].Missing = req.Run
 		req.Missing = append(req.Missing, r.Table)
+
+		// A listed table with the same ID is this table under a new name.
 		if at := slices.IndexFunc(listing.Tables, func(t tableset.Table) bool { return t.ID != "" && t.ID == r.ID }); at >= 0 {
 			absent[i].RenamedTo = listing.Tables[at].Ref
 		}
 	}
+
 	return absent
 }

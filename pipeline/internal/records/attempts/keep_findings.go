@@ -12,9 +12,11 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// The findings of one key, or of the job as a whole, are recorded like a failure. They have a series of
-// their own, so that they have no effect on which attempt is the latest. Once all are accepted, they move
-// to another, which monitoring need not read.
+// A finding says that exported data is missing or stale. The findings of one key, or of the job as
+// a whole, are stored in one record, like a failure. The series in the record's name has
+// staleSuffix, so that the record has no effect on which attempt is the latest. Once a user has
+// accepted all of its findings, the record moves to the series with acceptedSuffix, which
+// monitoring need not read.
 const (
 	staleSuffix    = ".stale"
 	acceptedSuffix = ".accepted"
@@ -25,17 +27,17 @@ const (
 // storedFinding is a finding in a record.
 type storedFinding struct {
 	health.Finding
-	ID       runstate.Token `json:"id"`     // that accepts it
-	Digest   string         `json:"digest"` // of its subject and evidence
+	ID       runstate.Token `json:"id"`     // the ID to pass to `clinkctl abandon`
+	Digest   string         `json:"digest"` // the digest of its kind, subject and evidence
 	Accepted bool           `json:"accepted,omitempty"`
 }
 
-// review is the update of a job's findings with those of one result.
+// review updates the recorded findings of a job with the findings of one result.
 type review struct {
 	Log
 	req    Request
 	result outcome.Result
-	ids    map[string]runstate.Token // of new findings, by their table
+	ids    map[string]runstate.Token // the IDs given to new findings, by table
 	open   []Attempt                 // the records of the result's findings
 }
 
@@ -45,22 +47,33 @@ func (l Log) keepFindings(req Request, r *outcome.Result) {
 	for i := range r.Findings {
 		r.Findings[i].Job = req.Plan.Name
 	}
+
 	v := &review{Log: l, req: req, result: *r, ids: map[string]runstate.Token{}}
-	if err := v.run(); err != nil { // the command's outcome does not depend on the records
+
+	// The command's outcome does not depend on the records. If they cannot be written, report all
+	// of the result's findings, without IDs to accept them by.
+	if err := v.run(); err != nil {
 		l.Store.Log.Warn("cannot record the job's findings for status", "error", err)
 		v.open = []Attempt{{Stale: true, unrecorded: true}}
 		for _, f := range r.Findings {
 			v.open[0].Findings = append(v.open[0].Findings, storedFinding{Finding: f})
 		}
 	}
+
+	// Take the open findings from the records, except for findings about the whole job that only an
+	// earlier command has made.
 	r.Findings = slices.DeleteFunc(l.findingsOf(v.open), func(f health.Finding) bool {
 		return len(f.Keys) == 0 && !slices.ContainsFunc(v.result.Findings, f.Repeats)
 	})
+
 	for _, f := range r.Findings {
 		if !f.Kind.IsPrintedAsError() {
 			r.Warnings = append(r.Warnings, f.String())
 		}
 	}
+
+	// A key whose lost rows were accepted counts as already exported. Otherwise a schedule that
+	// catches up on a range of keys would repeat the failure until the key leaves the range.
 	allAccepted := len(r.Findings) == 0 && len(v.result.Findings) > 0
 	refusedForLoss := r.Run == "" && r.Reason == string(cause.LostRows)
 	if req.Plan.CatchUp && allAccepted && refusedForLoss {
@@ -68,7 +81,11 @@ func (l Log) keepFindings(req Request, r *outcome.Result) {
 	}
 }
 
+// run groups the result's findings by key, and updates the record of each key. A finding about
+// several keys is split into one per key.
 func (v *review) run() error {
+	// The records of the whole job (key "") and of the request's key are updated even without
+	// findings, since the result may show that their findings are repaired.
 	byKey := map[string][]health.Finding{}
 	keys := []string{"", v.req.Key}
 	for _, f := range v.result.Findings {
@@ -85,6 +102,7 @@ func (v *review) run() error {
 	}
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
+
 	return v.update(v.req.Plan.Name, func(d *directory) (err error) {
 		for _, key := range keys {
 			err = errors.Join(err, v.updateKey(d, key, byKey[key]))
@@ -93,22 +111,27 @@ func (v *review) run() error {
 	})
 }
 
-// hasRechecked reports whether the result would have a recorded finding again, unless that is repaired.
+// hasRechecked reports whether the command has checked the subject of a recorded finding. If so,
+// and the result lacks the finding, it is repaired. The zero Finding stands for the findings that
+// the job's latest commit shows.
 func (v *review) hasRechecked(f health.Finding) bool {
 	r := v.result
 	switch {
 	case !r.Completed() || r.LaterKey != "":
 		return false
 	case len(f.Keys) > 0:
+		// A retry that warns of something else may not have been able to check.
 		retryWarned := r.Already && len(r.Warnings) > 0
 		return f.Keys[0] == v.req.Key && !retryWarned
 	case f.File != "":
-		return v.req.Plan.Amendment == nil && !v.req.resumed // those do not look at the downloads
+		// Amending a position and resuming a run do not look at the downloaded files.
+		return v.req.Plan.Amendment == nil && !v.req.resumed
 	}
 	return r.Reviewed
 }
 
-// updateKey replaces the record of one key, or of the whole job if key is "".
+// updateKey brings the record of one key up to date with the findings that the result has for it.
+// The key "" stands for the whole job. The record is deleted if no finding remains.
 func (v *review) updateKey(d *directory, key string, found []health.Finding) error {
 	series := d.series(v.req.Plan)
 	old, at, err := d.findingsAt(series, key)
@@ -118,10 +141,13 @@ func (v *review) updateKey(d *directory, key string, found []health.Finding) err
 	if old == nil && len(found) == 0 {
 		return nil
 	}
+
 	a := v.describeFindings(key, found, cmp.Or(old, &Attempt{}))
 	if len(a.Findings) == 0 {
 		return d.remove(at.name())
 	}
+
+	// Give the new findings an ID. All new findings of one table share it.
 	for i, s := range a.Findings {
 		if s.ID == "" && v.ids[s.Table] == "" && err == nil {
 			v.ids[s.Table], err = runstate.NewToken(a.Ended, v.Store.Random)
@@ -129,12 +155,15 @@ func (v *review) updateKey(d *directory, key string, found []health.Finding) err
 		a.Findings[i].ID = cmp.Or(s.ID, v.ids[s.Table])
 	}
 	a.ID = a.Findings[0].ID
+
+	// Each record is kept in two directories. Report only the one without a prefix.
 	if d.prefix == "" && len(found) > 0 {
 		v.open = append(v.open, *a)
 	}
 	if err != nil {
 		return err
 	}
+
 	if old != nil && a.content() == old.content() {
 		return nil
 	}
@@ -145,7 +174,8 @@ func (v *review) updateKey(d *directory, key string, found []health.Finding) err
 	return err
 }
 
-// addFindings writes a record of findings. The entry's series has no suffix.
+// addFindings writes a record of findings. e.series must have no suffix: addFindings appends the
+// one that says whether any finding is still open.
 func (d *directory) addFindings(e entry, a *Attempt) error {
 	suffix := acceptedSuffix
 	if open := a.findings(); len(open) > 0 {
@@ -156,13 +186,14 @@ func (d *directory) addFindings(e entry, a *Attempt) error {
 	return d.add(e, a)
 }
 
-// describeFindings returns a record with the new findings, and the old ones that may still hold.
-// It has no ID yet.
+// describeFindings returns a record with the findings in found, and with the findings of the old
+// record that may still hold. The record and its new findings have no IDs yet.
 func (v *review) describeFindings(key string, found []health.Finding, old *Attempt) *Attempt {
 	req := Request{Plan: v.req.Plan, Key: key}
 	if key != "" {
 		req.Plan = req.Plan.ForKey(key)
 	}
+
 	a := describe(req, outcome.Result{Code: outcome.NeedsIntervention})
 	now := v.Store.Retry.Now().UTC()
 	a.Stale = true
@@ -171,6 +202,9 @@ func (v *review) describeFindings(key string, found []health.Finding, old *Attem
 	if key == "" && v.hasRechecked(health.Finding{}) {
 		a.Losses = v.result.Losses
 	}
+
+	// A finding that is made again with the same evidence keeps its ID, and stays accepted if it
+	// was.
 	earlier := old.stored()
 	for _, f := range found {
 		s := storedFinding{Finding: f, Digest: digest([]any{f.Kind, f.Subject(), f.Evidence})}
@@ -179,16 +213,20 @@ func (v *review) describeFindings(key string, found []health.Finding, old *Attem
 		}
 		a.Findings = append(a.Findings, s)
 	}
+
+	// Keep the earlier findings that the command has neither checked nor replaced.
 	for _, s := range earlier {
 		isUpdated := func(f health.Finding) bool { return f.Kind == s.Kind && f.Subject() == s.Subject() }
 		if !v.hasRechecked(s.Finding) && !slices.ContainsFunc(found, isUpdated) {
 			a.Findings = append(a.Findings, s)
 		}
 	}
+
 	return a
 }
 
-// content identifies what a record of findings says.
+// content returns a digest of a record of findings without its times, so that an unchanged record
+// need not be written again.
 func (a *Attempt) content() string {
 	return digest([]any{a.Findings, a.Losses, a.FailIncomplete})
 }
@@ -201,6 +239,7 @@ func (d *directory) findingsAt(series, key string) (*Attempt, entry, error) {
 		if e.key != name || !hasFindings {
 			continue
 		}
+
 		if a, err := d.read(e.name()); a != nil || err != nil {
 			return a, e, err
 		}
@@ -208,7 +247,8 @@ func (d *directory) findingsAt(series, key string) (*Attempt, entry, error) {
 	return nil, entry{}, nil
 }
 
-// removeLosses deletes the records of released versions once the result has taken their place.
+// removeLosses deletes the job's records with lossesPrefix, once a result that has checked the
+// losses has taken their place.
 func (v *review) removeLosses(d *directory) (err error) {
 	for _, name := range d.losses {
 		if strings.HasPrefix(name, lossesPrefix+d.series(v.req.Plan)+"-") && v.hasRechecked(health.Finding{}) {

@@ -8,11 +8,14 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// Jobs can share a name, and an edit looks like another job. So each outcome is recorded twice: for the
-// name, where any success follows a failure, and with jobPrefix in a series that only the same job adds to.
+// jobPrefix starts the name of the second copy of a record. Different jobs can share a name, and an
+// edited job looks like another job, so each outcome is recorded twice. Without the prefix it
+// counts for the name, and a success of any such job follows a failure. With the prefix it is in a
+// series that only the same job adds to.
 const jobPrefix = "job-"
 
-// series returns the series of a plan's records.
+// series returns the digest that groups a plan's records in this directory. It covers the values of
+// the variables and, for the copies with jobPrefix, also the source and the destinations.
 func (d *directory) series(p plan.Plan) string {
 	var variables map[string]string
 	if p.Identity != nil {
@@ -21,6 +24,7 @@ func (d *directory) series(p plan.Plan) string {
 	if d.prefix == "" {
 		return seriesOf(variables)
 	}
+
 	parts := []string{seriesOf(variables), sourceOf(p)}
 	for _, s := range p.RowSinks() {
 		parts = append(parts, access.WithoutUser(cmp.Or(s.Template, s.To)))
@@ -29,8 +33,8 @@ func (d *directory) series(p plan.Plan) string {
 	return digest(parts)
 }
 
-// sourceOf identifies the source of an incremental job. It omits a database's URL, whose user may change.
-// Other jobs have none, because a key belongs to its destinations.
+// sourceOf identifies the source of an incremental job. It omits a database's URL, whose user may
+// change. It returns "" for other jobs, because a key belongs to its destinations.
 func sourceOf(p plan.Plan) string {
 	s := p.Source
 	switch {
@@ -43,8 +47,9 @@ func sourceOf(p plan.Plan) string {
 	}
 }
 
-// ofJobFile selects a job file's attempts: its own, and those of its name at one of its destinations,
-// which may be from before an edit.
+// ofJobFile selects the attempts that belong to the job file with plan p. From ofJobs, the copies
+// with jobPrefix, it takes those with the same source and destinations. From ofName it adds the
+// others that share a destination with p, since they may be from before an edit of the file.
 func ofJobFile(p plan.Plan, ofName, ofJobs []Attempt) (found []Attempt) {
 	sinks := p.RowSinks()
 	resolved := !slices.ContainsFunc(sinks, func(s plan.Sink) bool { return s.To == "" })
@@ -55,14 +60,18 @@ func ofJobFile(p plan.Plan, ofName, ofJobs []Attempt) (found []Attempt) {
 			found = append(found, a)
 		}
 	}
+
 	for _, a := range ofName {
 		if p.SharedSinks(a.Key, a.To) > 0 && !slices.ContainsFunc(found, a.repeats) {
 			found = append(found, a)
 		}
 	}
+
 	return found
 }
 
+// repeats reports whether two attempts are copies of the same record. Records that have only losses
+// are compared by those.
 func (a Attempt) repeats(o Attempt) bool {
 	if len(a.Losses) > 0 && !a.Stale {
 		return slices.Equal(a.Losses, o.Losses)

@@ -16,23 +16,31 @@ import (
 
 // Open returns the findings among the attempts that Read has returned for a query.
 func (l Log) Open(q Query, found []Attempt) health.Open {
+	// Keep only the records that state or imply a finding. A running command sees only those with
+	// its own variable values.
 	found = slices.DeleteFunc(slices.Clone(found), func(a Attempt) bool {
 		otherValues := q.Running && seriesOf(a.Identity.Variables) != seriesOf(cmp.Or(q.Plan.Identity, noIdentity).Variables)
 		hasFindings := a.Stale || a.Uncommitted || len(a.Losses) > 0
 		return otherValues || !hasFindings
 	})
+
 	fails := q.Plan != nil && q.Plan.FailIncomplete
 	if len(found) == 0 {
 		return health.Open{Fails: fails}
 	}
+
+	// If each key makes the earlier ones unnecessary, a key that was never committed is not
+	// missing.
 	p := l.currentPlan(q, found)
 	if history.CatchesUp(p) {
 		found = slices.DeleteFunc(found, func(a Attempt) bool { return !a.Stale && a.Uncommitted })
 	}
+
 	open := health.Open{Findings: l.findingsOf(found), Fails: fails || p.FailIncomplete}
 	if p.AcceptsEmpty {
 		open.Findings = slices.DeleteFunc(open.Findings, func(f health.Finding) bool { return f.Kind == health.KeptRows })
 	}
+
 	for _, a := range found {
 		for _, s := range a.Findings {
 			if s.Accepted {
@@ -40,16 +48,21 @@ func (l Log) Open(q Query, found []Attempt) health.Open {
 			}
 		}
 	}
+
 	return open
 }
 
-// currentPlan returns the plan of the job's latest command, since flags may have added to its file.
+// currentPlan returns the plan of the job's latest command, which can differ from the job file
+// because flags may have added to it. That is the plan of the running command, or else of the
+// latest run. If a record is newer than that run, FailIncomplete is taken from the record. found
+// must not be empty.
 func (l Log) currentPlan(q Query, found []Attempt) (p plan.Plan) {
 	if q.Running {
 		return *q.Plan
 	}
+
 	latest := slices.MaxFunc(found, func(a, b Attempt) int { return a.Ended.Compare(b.Ended) })
-	runs, _ := l.Store.RecentRuns(q.Job) // without them, the records decide
+	runs, _ := l.Store.RecentRuns(q.Job) // if the runs cannot be read, the records decide
 	for _, r := range slices.Backward(runs) {
 		if r.Begun() == nil {
 			continue
@@ -57,12 +70,14 @@ func (l Log) currentPlan(q Query, found []Attempt) (p plan.Plan) {
 		if q.Plan != nil && !q.Plan.MayHaveRun(r.Begun()) {
 			continue
 		}
+
 		p, _ = plan.Decode(r.Begun().Plan) // an unreadable plan has the defaults
 		if r.LastRecord().After(latest.Ended) {
 			return p
 		}
 		break
 	}
+
 	p.FailIncomplete = latest.FailIncomplete
 	return p
 }
@@ -70,14 +85,16 @@ func (l Log) currentPlan(q Query, found []Attempt) (p plan.Plan) {
 // maxAccepted limits the IDs in a suggested command.
 const maxAccepted = 200
 
-// findingsOf returns the findings of some records. Those that differ only in their keys become one.
+// findingsOf returns the open findings of some records, ready to be shown. Findings that differ
+// only in their keys are merged into one.
 func (l Log) findingsOf(records []Attempt) (all []health.Finding) {
-	var ids [][]string // that accept each of all
+	var ids [][]string // ids[i] has the IDs that accept all[i]
 	for _, a := range records {
 		for _, s := range a.stored() {
 			if s.Accepted {
 				continue
 			}
+
 			f := s.Finding
 			f.Variables = a.Identity.Variables
 			i := slices.IndexFunc(all, func(o health.Finding) bool { return differOnlyInKeys(f, o) })
@@ -89,11 +106,14 @@ func (l Log) findingsOf(records []Attempt) (all []health.Finding) {
 				all[i].Keys = slices.Concat(all[i].Keys, f.Keys)
 				all[i].Count++
 			}
+
 			if a.isAcceptedByID(f) && !slices.Contains(ids[i], string(s.ID)) && len(ids[i]) < maxAccepted {
 				ids[i] = append(ids[i], string(s.ID))
 			}
 		}
 	}
+
+	// Complete each remedy with the merged keys, and with the command that accepts the finding.
 	for i := range all {
 		slices.Sort(all[i].Keys)
 		keyList := shell.Quote(strings.Join(all[i].Keys, ","))
@@ -102,6 +122,7 @@ func (l Log) findingsOf(records []Attempt) (all []health.Finding) {
 			all[i].Remedy += fmt.Sprintf(". To accept this, run `%s`", l.Store.Command("abandon %s", strings.Join(ids[i], " ")))
 		}
 	}
+
 	return all
 }
 
@@ -110,13 +131,14 @@ func differOnlyInKeys(a, b health.Finding) bool {
 	return haveKeys && a.Kind == b.Kind && a.Cause == b.Cause && a.Remedy == b.Remedy && maps.Equal(a.Variables, b.Variables)
 }
 
-// isAcceptedByID reports whether abandon accepts a finding. The others end when their cause does.
+// isAcceptedByID reports whether `clinkctl abandon ID` can accept a finding of this record. Other
+// findings end only when their cause does.
 func (a Attempt) isAcceptedByID(f health.Finding) bool {
 	ofJob := []health.Kind{health.LostExport, health.KeptRows, health.MissingTable}
 	return !a.unrecorded && (len(f.Keys) > 0 || slices.Contains(ofJob, f.Kind))
 }
 
-// findings returns those of a record that are not accepted.
+// findings returns the record's findings that have not been accepted.
 func (a *Attempt) findings() (open []health.Finding) {
 	for _, s := range a.stored() {
 		if !s.Accepted {
@@ -126,7 +148,8 @@ func (a *Attempt) findings() (open []health.Finding) {
 	return open
 }
 
-// stored returns all findings of a record. Those of a failure, or of a released version's record, are implied.
+// stored returns all findings of a record, accepted or not. A failure, or a record that a released
+// version wrote, has no list of findings, so they are derived from its other fields.
 func (a *Attempt) stored() (all []storedFinding) {
 	f := health.Finding{Job: a.Job, Keys: []string{a.Key}, Count: 1, Remedy: "Run the job with that key"}
 	switch {
@@ -157,11 +180,13 @@ func (a *Attempt) stored() (all []storedFinding) {
 		f.Cause = "a destination has lost its rows"
 		f.Remedy += " for the commands that repair or accept this"
 	}
+
 	return []storedFinding{{Finding: f, ID: a.ID}}
 }
 
-// lostExports returns a stale record for each key that a table has lost, according to its destination,
-// unless the state has one. Files do not count, since a consumer may have taken them.
+// lostExports returns a record of findings for each key whose rows a destination table has lost
+// according to q.Exports, unless the state already has such a record. It stores nothing. Lost files
+// do not count, since a consumer may have taken them.
 func (d *directory) lostExports(q Query) (lost []Attempt) {
 	if q.Plan == nil {
 		return nil
@@ -169,22 +194,30 @@ func (d *directory) lostExports(q Query) (lost []Attempt) {
 	if _, tables := q.Plan.Records(); !tables {
 		return nil
 	}
+
 	recorded := map[entry]bool{}
 	for _, e := range d.entries {
 		recorded[entry{series: e.series, key: e.key}] = true
 	}
-	isReviewed := false // by a later run, which can tell lost rows from lost records
+
+	// Go from the newest export to the oldest. An export is reviewed if a later one is not lost.
+	// That later run could tell lost rows from lost records, so a reviewed export counts only if it
+	// has a manifest.
+	isReviewed := false
 	for _, x := range slices.Backward(q.Exports) {
 		isReviewed = isReviewed || x.State != history.StateLost
+
 		series, key := seriesOf(x.Variables), digest(x.Key)
 		stale := entry{series: series + staleSuffix, key: key}
 		accepted := entry{series: series + acceptedSuffix, key: key}
 		known := recorded[stale] || recorded[accepted]
 		recorded[stale] = true // only a key's latest export counts
+
 		isLost := x.State == history.StateLost && (x.HasManifest || !isReviewed)
 		if !isLost || x.Key == "" || x.Rows == 0 || known {
 			continue
 		}
+
 		a := Attempt{
 			ID:          x.Run,
 			Job:         q.Job,
@@ -200,5 +233,6 @@ func (d *directory) lostExports(q Query) (lost []Attempt) {
 		a.Identity.Variables = x.Variables
 		lost = append(lost, a)
 	}
+
 	return lost
 }

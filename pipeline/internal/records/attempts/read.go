@@ -27,30 +27,37 @@ type Query struct {
 	Running    bool             // Plan is that of a running command, so only its variable values have findings
 }
 
+// noIdentity stands in for the identity of a plan that has none. It has no variables.
 var noIdentity = &runstate.JobIdentity{}
 
-// Read returns a job's recorded attempts, without the failures that a commit has made good.
+// Read returns a job's recorded attempts, without the failures that a commit has resolved.
 func (l Log) Read(q Query) ([]Attempt, error) {
 	ofName, ofJobs, err := l.list(q.Job)
 	if err != nil {
 		return nil, err
 	}
+
 	found, err := ofName.all(q.OnlyLatest)
 	if err == nil && q.Plan != nil {
 		var own []Attempt
 		own, err = ofJobs.all(q.OnlyLatest)
 		found = ofJobFile(*q.Plan, found, own)
 	}
+
 	if err == nil && slices.ContainsFunc(found, Attempt.failed) {
 		found, err = l.unresolved(q, found)
 	}
+
+	// Add the keys that the destinations have lost, unless later keys make them unnecessary.
 	if lost := ofName.lostExports(q); len(lost) > 0 && !history.CatchesUp(l.currentPlan(q, lost)) {
 		found = append(found, lost...)
 	}
+
 	return found, err
 }
 
-// failed reports whether a later commit can make the attempt obsolete.
+// failed reports whether the record is a failure or has the findings of a key. These are the
+// records that a later commit can make obsolete.
 func (a Attempt) failed() bool { return a.Code != outcome.Done && (a.Key != "" || !a.Stale) }
 
 // all reads the failures, the newest export that a retry has found, and the losses.
@@ -65,18 +72,23 @@ func (d *directory) all(onlyLatest bool) ([]Attempt, error) {
 	if err != nil {
 		return found, err
 	}
+
 	return d.appendLosses(found)
 }
 
-// failures reads the last failure of each series and key, oldest first.
+// failures reads the last failure, or record of findings, of each series and key, oldest first. A
+// series is one set of variable values. With onlyLatest, it reads only the last record of each
+// series.
 func (d *directory) failures(onlyLatest bool) (found []Attempt, err error) {
 	latest := d.latest()
 	seen := map[entry]bool{}
 	keyless := digest("")
+
 	read := make([]*Attempt, len(d.entries))
 	var reading errgroup.Group
 	reading.SetLimit(publish.Width(d.fsys))
 	for i, e := range slices.Backward(d.entries) {
+		// A success has no content. Accepted findings are read only for the job as a whole.
 		id := entry{series: e.series, key: e.key}
 		isAcceptedKey := strings.HasSuffix(e.series, acceptedSuffix) && e.key != keyless
 		if e.key == succeeded || isAcceptedKey || seen[id] {
@@ -87,6 +99,7 @@ func (d *directory) failures(onlyLatest bool) (found []Attempt, err error) {
 			continue
 		}
 		seen[id] = true
+
 		reading.Go(func() (err error) {
 			read[i], err = d.read(e.name())
 			if read[i] != nil {
@@ -96,6 +109,7 @@ func (d *directory) failures(onlyLatest bool) (found []Attempt, err error) {
 			return err
 		})
 	}
+
 	err = reading.Wait()
 	for _, a := range read {
 		if a != nil {
@@ -105,8 +119,9 @@ func (d *directory) failures(onlyLatest bool) (found []Attempt, err error) {
 	return found, err
 }
 
-// unresolved compares failures with the commits that have not cleared their records: those of
-// released versions, of other states and of commands other than run and resume.
+// unresolved drops the failures that a commit has resolved, and corrects Latest and Uncommitted in
+// the remaining records. A commit normally deletes such records itself, but the commits of released
+// versions, of other states and of commands other than run and resume do not.
 func (l Log) unresolved(q Query, found []Attempt) (remaining []Attempt, _ error) {
 	var keys []string
 	for _, a := range found {
@@ -121,6 +136,8 @@ func (l Log) unresolved(q Query, found []Attempt) (remaining []Attempt, _ error)
 	if q.Plan != nil {
 		runs = slices.DeleteFunc(runs, func(r runstore.Entry) bool { return !q.Plan.MayHaveRun(r.Begun()) })
 	}
+
+	// A commit with a time in the future is not known to follow any failure, so forget its time.
 	commits := commitsOf(runs, q.Exports)
 	now := l.Store.Retry.Now()
 	for i, c := range commits {
@@ -128,7 +145,10 @@ func (l Log) unresolved(q Query, found []Attempt) (remaining []Attempt, _ error)
 			commits[i].ended = time.Time{}
 		}
 	}
+
 	for _, a := range found {
+		// A later run of the same job in this state would have deleted a record in the job's own
+		// series. So a commit with a journal here has read another source, and resolves nothing.
 		commits := commits
 		if a.ownSeries && a.Source != "" {
 			commits = slices.DeleteFunc(slices.Clone(commits), func(c commit) bool {
@@ -138,6 +158,7 @@ func (l Log) unresolved(q Query, found []Attempt) (remaining []Attempt, _ error)
 		if a.failed() && slices.ContainsFunc(commits, a.resolvedBy) {
 			continue
 		}
+
 		for _, c := range commits {
 			succeededLater := c.complete && c.ended.After(a.Ended) && c.journaled
 			if a.Latest && succeededLater && a.sameValues(c) {
@@ -147,11 +168,14 @@ func (l Log) unresolved(q Query, found []Attempt) (remaining []Attempt, _ error)
 				a.Uncommitted = false
 			}
 		}
+
+		// A key with findings counts as uncommitted even though it has a commit.
 		if a.Stale {
 			a.Uncommitted = a.Key != ""
 		}
 		remaining = append(remaining, a)
 	}
+
 	return remaining, nil
 }
 
@@ -164,6 +188,8 @@ type commit struct {
 	journaled bool // the commit was read from a journal, not from a destination
 }
 
+// commitsOf returns the committed runs of the state, followed by the exports that the destinations
+// report. An export that both know appears twice.
 func commitsOf(runs []runstore.Entry, exports []history.Export) (commits []commit) {
 	for _, r := range runs {
 		s := r.View
@@ -178,6 +204,7 @@ func commitsOf(runs []runstore.Entry, exports []history.Export) (commits []commi
 			journaled: true,
 		})
 	}
+
 	for _, x := range exports {
 		commits = append(commits, commit{
 			Export:   ownership.Export{Run: x.Run, Key: x.Key, Identity: &runstate.JobIdentity{Variables: x.Variables}},
@@ -186,11 +213,11 @@ func commitsOf(runs []runstore.Entry, exports []history.Export) (commits []commi
 			complete: x.State == string(runstate.Done) || x.State == history.StateDeleted,
 		})
 	}
+
 	return commits
 }
 
-// resolvedBy reports whether a commit has done what the attempt was to do. An earlier one counts
-// unless the attempt was to replace it, or was rejected because of it.
+// resolvedBy reports whether a commit has done what the attempt was meant to do.
 func (a Attempt) resolvedBy(c commit) bool {
 	if !c.complete || c.Key != a.Key || !a.sameValues(c) {
 		return false
@@ -198,6 +225,9 @@ func (a Attempt) resolvedBy(c commit) bool {
 	if c.ended.After(a.Ended) {
 		return true
 	}
+
+	// An earlier commit of the same key counts too, unless the attempt was meant to replace that
+	// commit or was rejected because of it.
 	replaces := c.again != a.Again || a.Overwrite
 	rejected := a.Code == outcome.Usage || a.Code == outcome.NeedsIntervention
 	return a.Key != "" && !replaces && !rejected
@@ -205,9 +235,12 @@ func (a Attempt) resolvedBy(c commit) bool {
 
 // sameValues reports whether a commit is known to have the attempt's variable values.
 func (a Attempt) sameValues(c commit) bool {
+	// The state and the query have already selected the job, so keep its name and origin out of the
+	// comparison.
 	x := c.Export
 	x.Name = a.Job
 	x.Origin = ""
+
 	job := ownership.Job{Plan: &plan.Plan{Name: a.Job, Identity: &a.Identity, Templates: a.Templates}}
 	return job.Classify(x).Relation == ownership.Own
 }

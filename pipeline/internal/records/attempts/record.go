@@ -18,12 +18,13 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// maxError is the length of a stored error, in bytes.
+// maxError is the length in bytes at which a stored error is cut off.
 const maxError = 1000
 
-// Attempt is a failure or, with the code Done, an export that a retry found committed.
+// Attempt is the content of a record. It describes a failure, some findings or, with the code Done,
+// an export that a retry found already committed.
 type Attempt struct {
-	ID        runstate.Token       `json:"id"` // of its run, or else its own
+	ID        runstate.Token       `json:"id"` // the run's ID, or else one made for this record
 	Job       string               `json:"job"`
 	Key       string               `json:"key,omitempty"`
 	Again     int                  `json:"again,omitempty"`
@@ -38,17 +39,18 @@ type Attempt struct {
 	Code      outcome.Code         `json:"code"`
 	Error     string               `json:"error,omitempty"`
 
-	// A stale record has findings, and is neither a failure nor an export. Nor is one with losses.
+	// Stale marks a record of findings. Such a record is neither a failure nor an export, and the
+	// same holds for a record with Losses.
 	Stale    bool               `json:"stale,omitempty"`
 	Findings []storedFinding    `json:"findings,omitempty"`
 	Losses   []cursorcheck.Loss `json:"losses,omitempty"`
 
-	FailIncomplete bool `json:"fail_incomplete,omitempty"` // as in the plan
+	FailIncomplete bool `json:"fail_incomplete,omitempty"` // the job has on_incomplete: fail
 
 	Latest      bool `json:"-"` // nothing with the same variable values has succeeded or failed since
-	Uncommitted bool `json:"-"` // it has a key, of which no commit is known
-	ownSeries   bool // it is from the series of the job file that was asked about
-	unrecorded  bool // only a destination reports it
+	Uncommitted bool `json:"-"` // the attempt has a key, and no commit of that key is known
+	ownSeries   bool // the record is from the series of the job file that was asked about
+	unrecorded  bool // the state lacks the record, as when only a destination reports it
 }
 
 // Request is what a command asked for.
@@ -57,7 +59,7 @@ type Request struct {
 	Key   string
 	Again int
 
-	resumed bool // an earlier command has asked for it
+	resumed bool // an earlier command began the run
 }
 
 // Run calls export and records its results, of which the last is the request's own.
@@ -68,12 +70,16 @@ func (l Log) Run(req Request, export func() []outcome.Result) []outcome.Result {
 	return results
 }
 
-// Requested records the results of a request, of which the last is its own.
+// Requested records the results of a request. The last result is the request's own, and the others
+// belong to earlier runs that it resumed. The results are updated in place to show the findings
+// that remain open. Nothing is recorded in a state that cannot be locked reliably.
 func (l Log) Requested(req Request, began time.Time, results []outcome.Result) {
 	if len(results) == 0 || runstate.CheckHome(l.Store.FS, l.Store.Dir) != nil {
 		return
 	}
+
 	l.Resumed(results[:len(results)-1])
+
 	own := &results[len(results)-1]
 	if req.Plan.Name != "" {
 		l.keepFindings(req, own)
@@ -86,17 +92,23 @@ func (l Log) Requested(req Request, began time.Time, results []outcome.Result) {
 // Resumed records the results of runs that an earlier command began, and returns them.
 func (l Log) Resumed(results []outcome.Result) []outcome.Result {
 	for i, r := range results {
+		// Skip the runs that this command has not ended, and those that it aborted without an
+		// error.
 		if r.Outcome == "" || r.Already || r.State() == nil {
 			continue
 		}
 		if r.Code == outcome.Done && r.Outcome != runstate.Done {
 			continue
 		}
+
+		// Rebuild the earlier command's request from the journal. A run with an unreadable plan
+		// would not have ended.
 		b := r.State().Begun
 		p, _ := plan.Decode(b.Plan)
 		p.Origin = b.Origin
 		p.Overwrite = len(b.Supersedes) > 0
 		req := Request{Plan: p, Key: b.Key, Again: b.Again, resumed: true}
+
 		l.record(req, r.Run.Began(), r)
 		if r.Reviewed || r.Findings != nil {
 			l.keepFindings(req, &results[i])
@@ -105,40 +117,50 @@ func (l Log) Resumed(results []outcome.Result) []outcome.Result {
 	return results
 }
 
-// record only logs its errors, because the command's outcome does not depend on them.
+// record stores a result if it is a success, or a failure that monitoring should report. It only
+// logs its errors, because the command's outcome does not depend on the records.
 func (l Log) record(req Request, began time.Time, r outcome.Result) {
+	// A command that has only postponed some tables counts as a success.
 	if r.Completed() {
 		r.Code = outcome.Done
 	}
+
 	if req.Plan.Name == "" {
 		return
 	}
 	if r.Code != outcome.Done && !l.isFailure(req.Plan.Name, r) {
 		return
 	}
+
 	if err := l.store(req, began, r); err != nil {
 		l.Store.Log.Warn("cannot record this attempt for status", "error", err)
 	}
 }
 
-// isFailure excludes lost races, and incomplete runs, which their journals report.
+// isFailure reports whether an unsuccessful result needs a record. Losing a race to another process
+// does not, and neither does an incomplete run, which its journal reports.
 func (l Log) isFailure(job string, r outcome.Result) bool {
 	races := []error{publish.ErrSlotLost, stage.ErrOvertaken, vfs.ErrFenced}
 	lostRace := slices.ContainsFunc(races, func(race error) bool { return errors.Is(r.Err(), race) })
 	if r.Code == outcome.Locked || lostRace {
 		return false
 	}
+
 	isIncompleteRun := r.Run != "" && r.Outcome == "" && l.hasJournal(job, r.Run)
 	return !isIncompleteRun
 }
 
+// hasJournal reports whether the state has a journal of the run, even an unreadable one.
 func (l Log) hasJournal(job string, run runstate.Token) bool {
 	return !errors.Is(l.Store.Entry(job, run).Err, runstate.ErrNoRun)
 }
 
+// store writes the record of a failure or, for a success, deletes the failures that it resolves.
 func (l Log) store(req Request, began time.Time, r outcome.Result) (err error) {
 	a := describe(req, r)
 	a.Began, a.Ended = began.UTC(), l.Store.Retry.Now().UTC()
+
+	// A failure has the ID of its run only if that run has failed. Otherwise it gets a new ID.
 	runFailed := r.Run != "" && r.Outcome != "" && r.Outcome != runstate.Done
 	if r.Code != outcome.Done && !runFailed {
 		a.ID, err = runstate.NewToken(began, l.Store.Random)
@@ -146,11 +168,15 @@ func (l Log) store(req Request, began time.Time, r outcome.Result) (err error) {
 			return err
 		}
 	}
+
 	return l.update(a.Job, func(d *directory) (err error) {
 		e := entry{a.Ended.UnixNano(), d.series(req.Plan), digest(req.Key)}
 		if r.Code != outcome.Done {
 			return d.add(e, a)
 		}
+
+		// Monitoring cannot see an export that was committed from another state, so record it. Only
+		// the directory without a prefix keeps such records.
 		if d.prefix == "" && r.Already && r.Run != "" && !l.hasJournal(a.Job, r.Run) {
 			a.Rows = r.Rows
 			err = d.addCommitted(a)
@@ -159,6 +185,8 @@ func (l Log) store(req Request, began time.Time, r outcome.Result) (err error) {
 	})
 }
 
+// seriesOf returns the digest that groups the records with the same variable values. It is the same
+// whether or not the values are already hidden, and for a nil and an empty map.
 func seriesOf(variables map[string]string) string {
 	hidden := maps.Clone(variables)
 	if len(hidden) == 0 {
@@ -170,6 +198,8 @@ func seriesOf(variables map[string]string) string {
 	return digest(hidden)
 }
 
+// describe returns the record for a request and its result, without the times. The error is
+// stripped of passwords and cut to maxError bytes.
 func describe(req Request, r outcome.Result) *Attempt {
 	p := req.Plan
 	a := &Attempt{
@@ -183,12 +213,14 @@ func describe(req Request, r outcome.Result) *Attempt {
 		Code:           r.Code,
 		FailIncomplete: p.FailIncomplete,
 	}
+
 	if p.Identity != nil {
 		a.Identity = *p.Identity
 	}
 	for _, s := range p.RowSinks() {
 		a.To = append(a.To, s.To)
 	}
+
 	a.Error = redact.Passwords(reasonOf(r))
 	if len(a.Error) > maxError {
 		a.Error = strings.ToValidUTF8(a.Error[:maxError], "") + "..."
@@ -196,13 +228,17 @@ func describe(req Request, r outcome.Result) *Attempt {
 	return a
 }
 
-// reasonOf returns what may be stored of a failure. Its first line is complete, since tables show only that.
+// reasonOf returns a description of a failure that may be stored, because it has no values of rows.
+// The first line makes sense alone, since tabular output shows only that line.
 func reasonOf(r outcome.Result) string {
 	cause := outcome.Cause(r.Err())
-	if r.Code == outcome.Usage { // such errors quote headers, which may be rows, and replies to queries
+
+	// The text of a usage error can quote replies to queries, and headers that may really be rows.
+	if r.Code == outcome.Usage {
 		return cmp.Or(cause,
 			"invalid job, or one that conflicts with its source, destinations or earlier exports; repeat the command for details")
 	}
+
 	text := r.WithoutValues().Error
 	if cause != "" && r.Code == outcome.Unavailable && strings.Contains(r.Error, "\n") {
 		return cause + "\n" + text

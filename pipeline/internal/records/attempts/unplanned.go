@@ -11,16 +11,19 @@ import (
 
 // Unplanned is a command that has failed before it had a plan, as when its job is invalid.
 type Unplanned struct {
-	Result    outcome.Result    // with the job's name
-	Keys      []string          // that it was to export
-	Variables map[string]string // as given
+	Result    outcome.Result    // the failure, with the job's name
+	Keys      []string          // the keys that the command was meant to export
+	Variables map[string]string // the values as the command received them
 }
 
-// RecordUnplanned records such a command as an attempt of the job as that last ran. It does nothing for
-// a job without runs, so that a mistyped command leaves nothing behind.
+// RecordUnplanned records a command that failed before it had a plan, using the plan of the job's
+// last run instead. It does nothing for a job without runs, so that a mistyped command leaves
+// nothing behind.
 func (l Log) RecordUnplanned(u Unplanned) error {
 	job := u.Result.Job
 	now := l.Store.Retry.Now()
+
+	// Try the recent runs first. If they all have other variable values, search every run.
 	runs, err := l.Store.RecentRuns(job)
 	p, found := lastPlan(runs, u.Variables)
 	if !found && len(runs) > 0 {
@@ -30,6 +33,8 @@ func (l Log) RecordUnplanned(u Unplanned) error {
 	if err != nil || !found {
 		return err
 	}
+
+	// A key that is already committed has not failed.
 	var names []string
 	for _, key := range u.Keys {
 		names = append(names, runstore.ExportName(key, ""))
@@ -43,6 +48,8 @@ func (l Log) RecordUnplanned(u Unplanned) error {
 		a := describe(Request{Plan: p, Key: key}, u.Result)
 		return slices.ContainsFunc(commits, func(c commit) bool { return c.Key == key && a.sameValues(c) })
 	})
+
+	// Record a failure for each remaining key or, if there is none, one failure without a key.
 	if len(keys) == 0 {
 		return l.store(Request{Plan: p}, now, u.Result)
 	}
@@ -54,17 +61,20 @@ func (l Log) RecordUnplanned(u Unplanned) error {
 	return nil
 }
 
-// lastPlan returns the plan of the latest run whose variables do not contradict some values.
+// lastPlan returns the plan of the latest run whose variables agree with values. A variable that
+// only one side has does not count as a difference.
 func lastPlan(runs []runstore.Entry, values map[string]string) (_ plan.Plan, found bool) {
 	for _, r := range slices.Backward(runs) {
 		if r.Begun() == nil {
 			continue
 		}
+
 		p, err := plan.Decode(r.Begun().Plan)
 		if err != nil {
 			continue
 		}
 		p.Origin = r.Begun().Origin
+
 		found = true
 		for name, value := range cmp.Or(p.Identity, noIdentity).Variables {
 			given, isGiven := values[name]
@@ -77,5 +87,6 @@ func lastPlan(runs []runstore.Entry, values map[string]string) (_ plan.Plan, fou
 			return p, true
 		}
 	}
+
 	return plan.Plan{}, false
 }

@@ -12,15 +12,18 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Unreplaced returns the destinations that a committed run was to replace, but has left alone because it had no rows.
+// Unreplaced returns the destinations that a committed run was meant to replace, but has left alone
+// because it had no rows.
 func Unreplaced(s *runstate.State) (left []plan.Sink) {
 	if s.Undone() || s.Begun.Position != nil || s.Totals().Rows > 0 {
 		return nil
 	}
+
 	written := map[int]bool{}
 	for h := range s.Kept() {
 		written[h.Sink] = true
 	}
+
 	p, _ := outcome.PlanOf(s) // an unreadable plan has no sinks
 	for i, sink := range p.Sinks {
 		replacesFiles := sink.Replace == plan.ReplaceOurs
@@ -30,14 +33,17 @@ func Unreplaced(s *runstate.State) (left []plan.Sink) {
 			left = append(left, sink)
 		}
 	}
+
 	return left
 }
 
-// KeptRows returns a finding if the Unreplaced destinations of a run still have rows, unless p accepts that.
+// KeptRows returns a finding if a run without rows has left old rows in destinations that it was
+// meant to replace. It returns none if the job, p, accepts that with on_empty: skip.
 func KeptRows(ctx context.Context, scanner *history.Scanner, p plan.Plan, s *runstate.State) []health.Finding {
 	if p.AcceptsEmpty {
 		return nil
 	}
+
 	f := health.Finding{Kind: health.KeptRows}
 	var places []string
 	for _, sink := range Unreplaced(s) {
@@ -45,6 +51,9 @@ func KeptRows(ctx context.Context, scanner *history.Scanner, p plan.Plan, s *run
 			continue
 		}
 		places = append(places, sink.To)
+
+		// If each key replaces only its own rows or path, no later key replaces the old rows, so
+		// the finding belongs to this key.
 		replacesPerKey := sink.Scoped() || sink.Template != ""
 		if replacesPerKey && s.Begun.Key != "" {
 			f.Keys = []string{s.Begun.Key}
@@ -53,13 +62,15 @@ func KeptRows(ctx context.Context, scanner *history.Scanner, p plan.Plan, s *run
 	if places == nil {
 		return nil
 	}
+
 	f.Count = int64(len(places))
 	f.Cause = "the source had no rows, so the old rows were kept in " + outcome.Abbreviate(places)
 	f.Remedy = "To remove them, repeat the command with --on-empty write. If they should always stay, set --on-empty skip (on_empty: skip)"
 	return []health.Finding{f}
 }
 
-// hasOldRows also holds if the destination cannot tell.
+// hasOldRows reports whether a destination has rows that a replace would remove. It also returns
+// true if that cannot be determined.
 func hasOldRows(ctx context.Context, scanner *history.Scanner, s plan.Sink) bool {
 	ledger, err := scanner.OpenLedger(ctx, []plan.Sink{s}, true)
 	defer ledger.Release()
@@ -69,10 +80,12 @@ func hasOldRows(ctx context.Context, scanner *history.Scanner, s plan.Sink) bool
 	if len(ledger.Open) == 0 {
 		return false
 	}
+
 	if s.File {
 		manifests, err := ledger.Manifests(ctx, s)
 		return err != nil || lastWriteHasRows(manifests, s.Place().File)
 	}
+
 	table := ledger.Open[0]
 	if table.IsDropped() {
 		return false
@@ -84,6 +97,8 @@ func hasOldRows(ctx context.Context, scanner *history.Scanner, s plan.Sink) bool
 	return found || err != nil
 }
 
+// lastWriteHasRows reports whether the latest run that published the named file exported any rows.
+// Run IDs sort by time.
 func lastWriteHasRows(manifests []*publish.Manifest, file string) bool {
 	last := &publish.Manifest{}
 	for _, m := range manifests {

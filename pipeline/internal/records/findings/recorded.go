@@ -1,5 +1,3 @@
-// Package findings derives what a job knows to be missing or stale from its commits and destinations,
-// so that it survives the loss of the state. Package attempts keeps the findings between commands.
 package findings
 
 import (
@@ -26,10 +24,12 @@ func OfCommit(ctx context.Context, scanner *history.Scanner, p plan.Plan, s *run
 	return append(Recorded(scanner.Env, p, *h), KeptRows(ctx, scanner, p, s)...)
 }
 
-// Recorded returns the findings that each commit hands on to the next: the losses of the job's own
-// position, and the records of its tables, as far as p selects those.
+// Recorded returns the findings in h, the history that each commit passes on to the next. These are
+// losses (ranges of a position in which the job may have missed rows) and stale tables. Only the
+// tables that p selects count.
 func Recorded(env *process.Env, p plan.Plan, h plan.History) []health.Finding {
 	found := ofLosses(env, "", h.Losses)
+
 	selects := p.TableSelector()
 	for _, r := range h.Tables {
 		if !selects(r) {
@@ -42,10 +42,12 @@ func Recorded(env *process.Env, p plan.Plan, h plan.History) []health.Finding {
 			found = append(found, ofLosses(env, r.Table, r.Position.Losses)...)
 		}
 	}
+
 	return found
 }
 
-// Losses returns the losses behind Recorded.
+// Losses returns the losses from which Recorded makes findings. The loss of one of many tables has
+// that table's name.
 func Losses(p plan.Plan, h plan.History) []cursorcheck.Loss {
 	all := slices.Clone(h.Losses)
 	selects := p.TableSelector()
@@ -61,6 +63,8 @@ func Losses(p plan.Plan, h plan.History) []cursorcheck.Loss {
 	return all
 }
 
+// ofStaleTable returns the finding for a table that is no longer kept up to date, because it is
+// postponed after a failure, or has been renamed or is missing at the source.
 func ofStaleTable(r plan.TableRecord, t outcome.StaleTable) health.Finding {
 	f := health.Finding{Kind: health.MissingTable, Table: t.Table, Count: 1, Cause: t.Reason, Evidence: string(r.Missing)}
 	repair := "Restore the table or its grant"
@@ -71,15 +75,19 @@ func ofStaleTable(r plan.TableRecord, t outcome.StaleTable) health.Finding {
 	} else if r.RenamedTo != "" {
 		repair = "That is exported as a new table. Rename it back"
 	}
+
 	f.Remedy = fmt.Sprintf("Its exported data stays, and has been stale since %s. %s, or give it up for good by adding %s to --exclude-tables (source.exclude_tables)",
 		t.Since.UTC().Format(time.RFC3339), repair, shell.Quote(tablename.Exact(t.Table)))
 	return f
 }
 
-// ofLosses describes the losses of one position. member is "" for the job's own.
+// ofLosses returns a finding for each loss of one position, with the commands that repair or accept
+// it. member names the position's table in a job of many tables, and is "" for the job's own
+// position.
 func ofLosses(env *process.Env, member string, losses []cursorcheck.Loss) (found []health.Finding) {
 	for _, loss := range losses {
 		f := health.Finding{Kind: health.MissedRows, Table: member, Count: max(1, loss.Rows), Cause: loss.Cause()}
+
 		accept := env.MoveCommand(member, plan.CurrentPosition)
 		repair := fmt.Sprintf("To export the range again, which duplicates the rows that a destination has unless they are upserted, run `%s`. "+
 			"To accept this and continue with the rows written from now on, run `%s`",
@@ -90,18 +98,24 @@ func ofLosses(env *process.Env, member string, losses []cursorcheck.Loss) (found
 		case cursorcheck.StaleRows:
 			f.Kind = health.StaleRows
 		}
+
 		f.Remedy = "In detail, " + loss.String() + ". " + repair
 		found = append(found, f)
 	}
 	return found
 }
 
-// repairFrom returns a position before all losses, since a move clears them all.
+// repairFrom returns the position from which to export again. It must lie before all losses,
+// because moving the position clears them all. losses is in the order in which they were found, and
+// must not be empty.
 func repairFrom(losses []cursorcheck.Loss) string {
-	// The position has only advanced since the first was found, but a later one can reach further back.
+	// The position has only advanced since the first loss was found, so that loss normally starts
+	// earliest. But a later loss can reach further back if the cursor has regressed, or if the loss
+	// has no lower bound.
 	mayReachFurtherBack := func(l cursorcheck.Loss) bool { return l.Kind == cursorcheck.Regressed || l.After == "" }
 	if slices.ContainsFunc(losses[1:], mayReachFurtherBack) {
 		return plan.StartBeginning
 	}
+
 	return cmp.Or(losses[0].After, plan.StartBeginning)
 }

@@ -7,12 +7,13 @@ import (
 	"io/fs"
 )
 
-// Continue makes the counter continue after every number that it or another one has reserved. It is
-// idempotent, and never lowers the counter.
+// Continue advances c past every part number that c or other has reserved. It is idempotent, and
+// never lowers the counter.
 func (c *Counter) Continue(ctx context.Context, other *Counter) error {
 	if err := other.Read(ctx); err != nil {
 		return err
 	}
+
 	for {
 		if err := c.Read(ctx); err != nil {
 			return err
@@ -20,13 +21,18 @@ func (c *Counter) Continue(ctx context.Context, other *Counter) error {
 		if c.last.First >= other.last.Next {
 			return nil
 		}
-		empty := other.last // released versions need a run and an owner
+
+		// Append a reservation that covers no numbers, and only sets the next one. It starts as a
+		// copy of the other counter's, because released versions need a run and an owner.
+		empty := other.last
 		empty.Next = max(other.last.Next, c.last.Next)
 		empty.First = empty.Next
 		data, err := json.Marshal(empty)
 		if err != nil {
 			return err
 		}
+
+		// If another process has written the next note first, read it and try again.
 		err = c.Sinks[c.Sink].PutNote(ctx, c.name(*c.Note+1), append(data, '\n'))
 		if !errors.Is(err, fs.ErrExist) {
 			return err

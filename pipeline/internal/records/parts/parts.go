@@ -1,11 +1,3 @@
-// Package parts keeps the counter behind {part}, as a log beside a directory's commit records:
-//
-//	.clinkctl/parts-<digest of the series>-<n>
-//
-// The notes are numbered from 1, created with put-if-absent and never deleted. A run stages its files
-// under the next free numbers, and reserves them with a note just before it creates its commit record.
-// The numbers count as used if that record follows. Otherwise the next run fences the record's slot and
-// takes the same numbers, so the last note alone determines the next number.
 package parts
 
 import (
@@ -29,10 +21,12 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
+// noteFormat is the version of a reservation's JSON form.
 const noteFormat = 1
 
-// reservation is one note. It covers the numbers from First up to, but not including, Next.
-// One from Continue covers none.
+// reservation is the content of one note, a small immutable file at the destination. It reserves
+// the part numbers from First up to, but not including, Next. They count as used only if Run
+// commits. A reservation that Continue has written covers no numbers.
 type reservation struct {
 	Format int             `json:"clinkctl_parts"`
 	Run    runstate.Token  `json:"run"`
@@ -41,8 +35,8 @@ type reservation struct {
 	Next   int64           `json:"next"`
 }
 
-// ErrTaken means that the run must abort, and that a new one gets other numbers. It matches
-// publish.ErrSlotLost.
+// ErrTaken means that the part numbers of a run's staged files are no longer the next ones. The run
+// must abort, and a new run gets other numbers. The error matches publish.ErrSlotLost.
 var ErrTaken error = takenError{}
 
 type takenError struct{}
@@ -50,18 +44,20 @@ type takenError struct{}
 func (takenError) Error() string        { return outcome.WhyPartsTaken }
 func (takenError) Is(target error) bool { return target == publish.ErrSlotLost }
 
-// Counter is one run's view of a series at one of its sinks.
+// Counter is one run's view of the counter for a series of file names at one of its sinks. The
+// counter is a log of numbered notes, of which the last determines the next part number.
 type Counter struct {
 	*process.Env
 	Begun  *runstate.Begun
-	Sinks  []*features.Sink // all of the run's
-	Sink   int
+	Sinks  []*features.Sink // all sinks of the run
+	Sink   int              // the index of the sink that has the counter
 	Naming filename.Naming
 	Note   *int // the number of the last note; it starts as a hint, and every method updates it
 
-	last reservation
+	last reservation // the content of the last note, as of the latest Read
 }
 
+// prefix returns the name of the series' notes, without their number.
 func (c *Counter) prefix() string {
 	_, digest, _ := strings.Cut(runstate.DigestOf([]byte(c.Naming.Series)), ":")
 	return fmt.Sprintf("%s/parts-%.16s-", stage.Hidden, digest)
@@ -69,7 +65,7 @@ func (c *Counter) prefix() string {
 
 func (c *Counter) name(number int) string { return fmt.Sprintf("%s%06d", c.prefix(), number) }
 
-// Read finds the last note. It modifies nothing.
+// Read loads the last note into the Counter. It modifies nothing at the destination.
 func (c *Counter) Read(ctx context.Context) error {
 	number, data, err := sinks.LastNote(ctx, c.Sinks[c.Sink], c.name, *c.Note)
 	if err == nil && number == 0 {
@@ -78,11 +74,13 @@ func (c *Counter) Read(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the part counter: %w", err)
 	}
+
 	*c.Note = number
 	c.last = reservation{}
 	if number == 0 {
 		return nil
 	}
+
 	if json.Unmarshal(data, &c.last) != nil || c.last.Format != noteFormat {
 		return outcome.Failf(outcome.NeedsIntervention, "",
 			"the part counter %s of %s is damaged, or a newer clinkctl wrote it; restore it, or delete it and set first_part to the next number",
@@ -91,12 +89,15 @@ func (c *Counter) Read(ctx context.Context) error {
 	return nil
 }
 
-// lastListed finds the last note even if a cleanup has deleted the old ones.
+// lastListed returns the number and content of the last note by listing the directory, which works
+// even if a cleanup has deleted the old notes. The number is 0 if there is no note, or the sink
+// cannot list its files.
 func (c *Counter) lastListed(ctx context.Context) (highest int, data []byte, err error) {
 	sink, prefix := c.Sinks[c.Sink], c.prefix()
 	if sink.Tree == nil {
 		return 0, nil, nil
 	}
+
 	err = sink.Tree.Walk(ctx, stage.Hidden, func(e stage.Entry) {
 		if digits, ok := strings.CutPrefix(e.Name, prefix); ok {
 			number, _ := strconv.Atoi(digits) // 0 for any other file
@@ -106,14 +107,18 @@ func (c *Counter) lastListed(ctx context.Context) (highest int, data []byte, err
 	if err != nil || highest == 0 {
 		return 0, nil, err
 	}
+
 	return sinks.LastNote(ctx, sink, c.name, highest)
 }
 
-// Next returns the first number that no other run has committed or can commit without a new note.
+// Next returns the first part number that no other run has committed or can commit without a new
+// note. To be sure of that, it may wait for another run or keep that run from committing.
 func (c *Counter) Next(ctx context.Context) (int64, error) {
 	if err := c.Read(ctx); err != nil {
 		return 0, err
 	}
+
+	// The numbers of the last reservation are free, unless another run has used them.
 	next := c.last.First
 	if c.last.Next > c.last.First && c.last.Run != c.Begun.Run {
 		used, err := c.settle(ctx, c.last)
@@ -124,12 +129,15 @@ func (c *Counter) Next(ctx context.Context) (int64, error) {
 			next = c.last.Next
 		}
 	}
+
 	return max(next, c.Naming.FirstPart), nil
 }
 
-// settle reports whether another run has used its reservation. If not, it never will.
+// settle reports whether another run has used its reservation. If that run has not committed after
+// a short wait, settle fences it, so that it can never commit and the numbers are free.
 func (c *Counter) settle(ctx context.Context, r reservation) (used bool, _ error) {
-	// A live run is about to commit and publish. Waiting spares it the fence, and keeps the files in order.
+	// A live run is about to commit and publish. Waiting spares it the fence, and keeps the files
+	// in order.
 	wait := retry.Policy{
 		Backoff: retry.Steps(50*time.Millisecond, 200*time.Millisecond, 500*time.Millisecond, time.Second),
 		Sleep:   c.Retry.Sleep,
@@ -141,10 +149,15 @@ func (c *Counter) settle(ctx context.Context, r reservation) (used bool, _ error
 	if ended || err != nil {
 		return true, err
 	}
+
+	// FenceOwner returns the run's commit record (mark) if the run has already committed.
 	mark, err := publish.FenceOwner(ctx, stage.Transaction{Run: r.Run, Owner: r.Owner}, features.Sinks(c.Sinks))
 	if mark == nil && !errors.Is(err, publish.ErrSlotElsewhere) {
 		return false, err
 	}
+
+	// The run has committed without finishing, or it cannot be fenced because its commit record
+	// belongs at another destination. In both cases its numbers cannot be reused.
 	c.Log.Warn("an unfinished run has the preceding part numbers, so the receiver may see a gap until it is finished",
 		"run", r.Run, "first", r.First, "last", r.Next-1, "destination", c.Begun.Sinks[c.Sink].To)
 	return true, nil
@@ -156,6 +169,7 @@ func (c *Counter) Check(ctx context.Context, staged []int64) error {
 	if err != nil {
 		return err
 	}
+
 	for i, part := range staged {
 		if part != next+int64(i) {
 			return ErrTaken
@@ -164,7 +178,8 @@ func (c *Counter) Check(ctx context.Context, staged []int64) error {
 	return nil
 }
 
-// Reserve is Check, after which no other run can use those numbers without fencing this one. It is
+// Reserve reserves the part numbers of the staged files, after which no other run can use them
+// without fencing this run. Like Check, it returns ErrTaken unless they are the next numbers. It is
 // idempotent. staged must not be empty.
 func (c *Counter) Reserve(ctx context.Context, staged []int64) error {
 	owner, err := publish.Owner(c.Begun)
@@ -176,13 +191,16 @@ func (c *Counter) Reserve(ctx context.Context, staged []int64) error {
 	if err != nil {
 		return err
 	}
+
+	// If another process writes the next note first, check the numbers again.
 	for {
 		if err := c.Check(ctx, staged); err != nil {
 			return err
 		}
 		if c.last.Run == ours.Run && c.last.Next >= ours.Next {
-			return nil
+			return nil // this run has already reserved the numbers
 		}
+
 		*c.Note++
 		if err := c.Sinks[c.Sink].PutNote(ctx, c.name(*c.Note), append(data, '\n')); !errors.Is(err, fs.ErrExist) {
 			return err

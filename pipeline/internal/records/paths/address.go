@@ -8,15 +8,16 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// address is the path of a sink for all keys and runs.
+// address is the path of a sink in a form that is the same for all keys and runs.
 type address struct {
-	To   string `json:"to"` // with {key}, {date} and {run} unexpanded
-	File bool   `json:"file,omitempty"`
+	To   string `json:"to"`             // with {key}, {date} and {run} unexpanded
+	File bool   `json:"file,omitempty"` // the path names a single file, not a directory
 }
 
+// addressOf returns a sink's address: its template if it has one, and otherwise its path.
 func addressOf(s plan.Sink) address { return address{cmp.Or(s.Template, s.To), s.File} }
 
-// apply returns a sink with this address, in which {key} is unexpanded.
+// apply returns a copy of s that has this address, with {key} unexpanded.
 func (a address) apply(s plan.Sink) plan.Sink {
 	s.To = a.To
 	s.File = a.File
@@ -35,10 +36,11 @@ func (a address) root() string {
 	return a.apply(plan.Sink{}).Root().To
 }
 
-// isNamed reports whether a user means this address by a path.
+// isNamed reports whether a path that a user has given refers to this address, either in full or by
+// the part before its variables.
 func (a address) isNamed(to string) bool { return to == a.To || to == a.root() }
 
-// scheme returns "" for a local path.
+// scheme returns the URL scheme, such as "s3", or "" for a local path.
 func (a address) scheme() string {
 	if scheme, _, remote := strings.Cut(a.To, "://"); remote {
 		return scheme
@@ -46,9 +48,11 @@ func (a address) scheme() string {
 	return ""
 }
 
+// date matches a month with an optional day and hour, such as 2026-03, 20260314 or 2026/03/14/09.
 var date = regexp.MustCompile(`20\d\d[-/_]?[01]\d([-/_]?[0-3]\d([-/_T]?[0-2]\d)?)?`)
 
-// sameButDates reports whether two addresses are one into which a script fills the date.
+// sameButDates reports whether two addresses are equal apart from any dates in them, as when a
+// script fills the date into the path.
 func (a address) sameButDates(b address) bool {
 	return date.ReplaceAllString(a.To, "") == date.ReplaceAllString(b.To, "")
 }

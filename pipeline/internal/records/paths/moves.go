@@ -14,13 +14,15 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Move is a sink whose path has changed, and whose former path still has records.
+// Move is a sink whose path has changed, and whose former path still has commit records below
+// metadata_to.
 type Move struct {
-	Sink   int       // its index in the plan
-	Former plan.Sink // the sink at that path, with {key} unexpanded
+	Sink   int       // the sink's index in the plan
+	Former plan.Sink // the sink at its former path, with {key} unexpanded
 }
 
-// IsFrom reports whether a user means the former path by a destination or the directory of its keys.
+// IsFrom reports whether a path that a user has given refers to the move's former path, either in
+// full or by the directory that holds its keys.
 func (m Move) IsFrom(to string) bool { return addressOf(m.Former).isNamed(strings.TrimSuffix(to, "/")) }
 
 // Before returns a plan as it was before some moves.
@@ -40,10 +42,12 @@ func (j Job) Moves(ctx context.Context) ([]Move, error) {
 	})
 }
 
-// MovesFrom returns the job's latest moves if one of them is from a path, even after they were recorded.
-// Otherwise it takes that path for the former one of the job's only sink that it fits, if there is one.
+// MovesFrom returns the moves that a user means by naming a former path. If one of the job's latest
+// moves is from that path, it returns all of those moves, even after they were recorded. Otherwise
+// it assumes that a sink was at that path, provided that exactly one sink fits.
 func (j Job) MovesFrom(ctx context.Context, former string) ([]Move, error) {
 	former = strings.TrimSuffix(former, "/")
+
 	used := false
 	moves, err := j.find(ctx, func(last note, g *group) map[string]address {
 		moved, changed := j.changes(last.Paths, g)
@@ -56,9 +60,13 @@ func (j Job) MovesFrom(ctx context.Context, former string) ([]Move, error) {
 	if err != nil || slices.ContainsFunc(moves, func(m Move) bool { return m.IsFrom(former) }) {
 		return moves, err
 	}
+
+	// The job has used the path beside one of its present paths, so it was removed and not moved.
 	if used {
 		return nil, nil
 	}
+
+	// The notes do not know the path, so try it for each sink.
 	moves, err = j.find(ctx, func(_ note, g *group) map[string]address { return movedFrom(former, g.paths) })
 	if len(moves) != 1 {
 		return nil, err
@@ -66,10 +74,13 @@ func (j Job) MovesFrom(ctx context.Context, former string) ([]Move, error) {
 	return moves, err
 }
 
-// movedFrom returns the address that each of some paths had if it was at former.
+// movedFrom maps each of paths to the address that it would have had at former. It omits a path
+// with another URL scheme, or whose former address is still in use.
 func movedFrom(former string, paths []address) map[string]address {
 	moved := map[string]address{}
 	for _, now := range paths {
+		// If former has no variables, it replaces only the part before them: with the former path
+		// "old", "new/{key}" becomes "old/{key}".
 		then := address{former, now.File}
 		if then.root() == former {
 			then.To += strings.TrimPrefix(now.To, now.root())
@@ -81,19 +92,23 @@ func movedFrom(former string, paths []address) map[string]address {
 	return moved
 }
 
-// find returns those candidates that have left records behind. They are as in note.Moved.
+// find returns the candidate moves that have left records behind. It calls candidates for each
+// group of sinks that share a metadata_to, with the note of the group's previous paths. candidates
+// returns a map from present paths to former addresses.
 func (j Job) find(ctx context.Context, candidates func(last note, g *group) map[string]address) (moves []Move, _ error) {
 	for _, g := range j.groups() {
 		last, err := j.previous(ctx, g)
 		if err != nil {
 			return nil, err
 		}
+
 		moved := candidates(last, g)
 		for i, sink := range g.sinks {
 			former, ok := moved[g.paths[i].To]
 			if !ok {
 				continue
 			}
+
 			m := Move{Sink: sink, Former: former.apply(j.Plan.Sinks[sink])}
 			left, err := j.leftRecords(ctx, m)
 			if err != nil {
@@ -109,6 +124,8 @@ func (j Job) find(ctx context.Context, candidates func(last note, g *group) map[
 
 // leftRecords reports whether a move has left records behind that can be carried over.
 func (j Job) leftRecords(ctx context.Context, m Move) (left bool, _ error) {
+	// Paths that differ only in their server share one directory of records, so nothing is left
+	// behind.
 	now := j.Plan.Sinks[m.Sink]
 	_, ours := j.locate(now)
 	_, theirs := j.locate(m.Former)
@@ -116,10 +133,15 @@ func (j Job) leftRecords(ctx context.Context, m Move) (left bool, _ error) {
 	if theirs.To == "" || onlyServerChanged {
 		return false, nil
 	}
+
+	// If the data files have been moved too, the run itself fails and says what to do.
 	err := j.Opener.Peek(ctx, now.Root(), func(*features.Sink) error { return nil })
 	if errors.Is(err, splitsink.ErrMisplaced) {
 		return false, nil
 	}
+
+	// The former directory of records has an ID if anything was exported to it. With {key} in the
+	// path, the records may be in a subdirectory for each key instead.
 	err = j.Opener.Peek(ctx, theirs, func(dir *features.Sink) error {
 		left = stage.HasID(dir)
 		if left || m.Former.Template == "" || dir.Browser == nil {

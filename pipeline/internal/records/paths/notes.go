@@ -1,11 +1,3 @@
-// Package paths notices that a job has changed the path of a destination with metadata_to, which files
-// commit records by path. It keeps two kinds of notes there:
-//
-//	<metadata_to>/.clinkctl-paths/.clinkctl/job-<digest of the job>-<n>       the paths that a job uses
-//	<metadata_to>/.clinkctl-paths/.clinkctl/former-<digest of the path>-<n>   the paths whose keys count for one
-//
-// They are numbered from 1 and never change, and only the last one counts. A note is added only when a
-// path changes, so reading them does not depend on a job's age.
 package paths
 
 import (
@@ -23,24 +15,30 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
+// directory is the subdirectory of metadata_to that holds the notes.
 const directory = ".clinkctl-paths"
 
-// note is a note of either kind.
+// note is a small immutable file. It lists either the paths that a job uses, or the former paths
+// whose keys count for a path.
 type note struct {
 	Paths []address `json:"paths"`
-	// Moved holds the former path of each that was new in a job's note, by its To.
+
+	// Moved is set only in a job's note. It maps each path that was new in the note to its former
+	// address.
 	Moved map[string]address `json:"moved,omitempty"`
 
-	number int // 0 if there is none
+	number int // the place in the series, from 1; 0 if no note is stored
 }
 
-// series is the notes about one subject.
+// series is the numbered notes about one job or path. Only the last note counts.
 type series struct {
 	opener *sinks.Opener
 	at     stage.Place
 	prefix string
 }
 
+// newSeries returns the series about a subject below base, which is a metadata_to. kind is "job" or
+// "former", and subject identifies the job or the path.
 func newSeries(opener *sinks.Opener, base stage.Place, kind, subject string) series {
 	base.To = strings.TrimSuffix(base.To, "/") + "/" + directory
 	_, digest, _ := strings.Cut(runstate.DigestOf([]byte(subject)), ":")
@@ -49,19 +47,22 @@ func newSeries(opener *sinks.Opener, base stage.Place, kind, subject string) ser
 
 func (s series) name(number int) string { return fmt.Sprintf("%s%06d", s.prefix, number) }
 
-// last returns the last note. Credentials that cover only a destination's own records find none.
+// last returns the last note, or the zero value if there is none. A permission error also counts as
+// no note, because credentials may cover only a destination's own records.
 func (s series) last(ctx context.Context) (n note, _ error) {
 	err := s.opener.Peek(ctx, s.at, func(dir *features.Sink) error {
 		number, data, err := sinks.LastNote(ctx, dir, s.name, 0)
 		if err != nil || number == 0 {
 			return err
 		}
+
 		n.number = number
 		if err := json.Unmarshal(data, &n); err != nil {
 			return stage.Refuse(fmt.Errorf("%s is damaged; restore or delete it: %w", s.name(number), err))
 		}
 		return nil
 	})
+
 	if err == nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 		return n, nil
 	}
@@ -74,6 +75,7 @@ func (s series) add(ctx context.Context, last, next note) error {
 	if err != nil {
 		return err
 	}
+
 	dir, err := s.opener.Open(ctx, s.at, true)
 	if err == nil {
 		err = dir.PutNote(ctx, s.name(last.number+1), append(data, '\n'))

@@ -1,4 +1,5 @@
-// Package readback reads exported files to compute their digests, row counts and rows.
+// Package readback reads exported files to compute their digests, row counts and rows. Describe an
+// open file with a [File], and call [File.Read] to get its [Result].
 package readback
 
 import (
@@ -19,8 +20,8 @@ import (
 )
 
 const (
-	bufferBytes = 256 << 10
-	headBytes   = 1<<20 + 1
+	bufferBytes = 256 << 10 // the most that is read at once for the digest
+	headBytes   = 1<<20 + 1 // how much of a text file is searched for the end of its header
 )
 
 // File is an open file. For a table format, Reader must also be an io.ReaderAt.
@@ -28,8 +29,8 @@ type File struct {
 	Reader   io.Reader
 	Name     string // its extension selects the compression
 	Size     int64
-	Format   format.Format // nil computes only the digest
-	Progress func(bytes int64)
+	Format   format.Format     // nil computes only the digest
+	Progress func(bytes int64) // if set, receives the size of each sequential read
 
 	// Decrypter, if set, reads the rows from a file that is an OpenPGP message.
 	Decrypter *pgp.Decrypter
@@ -44,11 +45,12 @@ type File struct {
 type Result struct {
 	Digest  string
 	Rows    int64
-	Columns []columnar.Column // of a table
+	Columns []columnar.Column // set for a table format, if its rows were passed to File.Row
 	Invalid error             // why the rows could not be read, although the bytes could
 }
 
-// Read reads the whole file.
+// Read reads the whole file, and returns its digest and its number of rows. Content that cannot be
+// decoded is reported in Result.Invalid, and not as an error.
 func (f File) Read(ctx context.Context) (r Result, err error) {
 	in := &hashingReader{ctx: ctx, file: f, hash: runstate.NewHasher()}
 	if f.Decrypter != nil {
@@ -60,6 +62,8 @@ func (f File) Read(ctx context.Context) (r Result, err error) {
 		r.Invalid = err
 		err = nil
 	}
+
+	// The digest covers every byte, so read whatever decoding has not consumed.
 	buf := make([]byte, min(bufferBytes, f.Size+1))
 	for err == nil {
 		if _, err = in.Read(buf); err == io.EOF {
@@ -70,7 +74,9 @@ func (f File) Read(ctx context.Context) (r Result, err error) {
 	return r, err
 }
 
-// readRows reads text from in, and a table from f.Reader.
+// readRows counts the rows in r, and passes them to f.Row if that is set. A text format, such as
+// CSV, is read from in. A table format, such as Parquet, needs random access and is read from
+// f.Reader. Without a format, readRows does nothing.
 func (f File) readRows(ctx context.Context, in io.Reader, r *Result) error {
 	switch as := f.Format.(type) {
 	case format.Text:
@@ -81,12 +87,15 @@ func (f File) readRows(ctx context.Context, in io.Reader, r *Result) error {
 	return nil
 }
 
+// readMessage decrypts the OpenPGP message that in delivers, and reads the rows of its plaintext.
 func (f File) readMessage(ctx context.Context, in io.Reader, r *Result) error {
 	plaintext, err := f.Decrypter.NewReader(in, time.Now())
 	if err != nil {
 		return err
 	}
 	f.Name, _ = pgp.CutExtension(f.Name)
+
+	// A table format needs random access, so copy the plaintext to a temporary file.
 	if _, isTable := f.Format.(format.Table); isTable {
 		copied, size, err := pgp.Spill(plaintext, "")
 		if err != nil {
@@ -95,9 +104,12 @@ func (f File) readMessage(ctx context.Context, in io.Reader, r *Result) error {
 		defer spill.Close(copied)
 		f.Reader, f.Size = copied, size
 	}
+
 	return f.readRows(ctx, plaintext, r)
 }
 
+// hashingReader reads a file sequentially, computing its digest and reporting progress. It fails
+// once its context ends.
 type hashingReader struct {
 	ctx  context.Context
 	file File
@@ -108,6 +120,7 @@ func (h *hashingReader) Read(p []byte) (int, error) {
 	if err := h.ctx.Err(); err != nil {
 		return 0, err
 	}
+
 	n, err := h.file.Reader.Read(p)
 	_, _ = h.hash.Write(p[:n]) // cannot fail
 	if h.file.Progress != nil {
@@ -116,17 +129,22 @@ func (h *hashingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// normalizer is a text format in which releases have written the same record differently.
+// normalizer is a text format in which releases have written the same record differently. Normalize
+// returns one form for all of these spellings.
 type normalizer interface {
 	Normalize(record []byte) []byte
 }
 
+// readText decompresses a text file, counts its records in r and passes each to f.Row if that is
+// set.
 func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
 	plain, err := as.Compression().Of(f.Name).NewReader(raw)
 	if err != nil {
 		return err
 	}
 	defer plain.Close()
+
+	// Skip what precedes the first record, such as a byte order mark or a header line.
 	in := bufio.NewReaderSize(plain, headBytes)
 	start, err := in.Peek(headBytes)
 	if err != nil && err != io.EOF {
@@ -137,10 +155,12 @@ func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
 		return err
 	}
 	_, _ = in.Discard(head) // the bytes are buffered
+
 	normalize := func(record []byte) []byte { return record }
 	if n, ok := as.(normalizer); ok {
 		normalize = n.Normalize
 	}
+
 	var chunk format.Chunk
 	chunker := format.NewChunker(in, as, 0)
 	for {
@@ -151,6 +171,8 @@ func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
 		if err != nil {
 			return err
 		}
+
+		// f.Row needs one record at a time. Without it, the whole chunk is counted at once.
 		for rest := chunk.Data; len(rest) > 0; {
 			end := len(rest)
 			if first := as.After(rest, 1); f.Row != nil && first > 0 {
@@ -166,6 +188,8 @@ func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
 	}
 }
 
+// readTable counts the rows of a file in a table format. If f.Row is set, it also decodes the rows
+// and passes each to f.Row.
 func (f File) readTable(ctx context.Context, as format.Table, r *Result) error {
 	at, ok := f.Reader.(io.ReaderAt)
 	if !ok {
@@ -175,12 +199,15 @@ func (f File) readTable(ctx context.Context, as format.Table, r *Result) error {
 	if err != nil {
 		return err
 	}
+
+	// The metadata of the row groups is enough to count the rows.
 	for _, g := range table.Groups() {
 		r.Rows += g.Rows
 	}
 	if f.Row == nil || r.Rows == 0 {
 		return nil
 	}
+
 	r.Columns = slices.Clone(table.Columns())
 	for i := range r.Columns {
 		c := &r.Columns[i]
@@ -191,11 +218,13 @@ func (f File) readTable(ctx context.Context, as format.Table, r *Result) error {
 			c.Type.Kind = columnar.String
 		}
 	}
+
 	rows, err := table.NewReader(format.Reading{Schema: &columnar.Schema{Columns: r.Columns}}, 0, r.Rows)
 	if err != nil {
 		return err
 	}
 	defer rows.Close()
+
 	var b columnar.Batch
 	var row []byte
 	cursors := make([]columnar.Cursor, len(r.Columns))
@@ -207,6 +236,7 @@ func (f File) readTable(ctx context.Context, as format.Table, r *Result) error {
 		if err != nil {
 			return err
 		}
+
 		for i, c := range r.Columns {
 			cursors[i].Reset(&b.Columns[i], c.Type)
 		}
@@ -218,5 +248,6 @@ func (f File) readTable(ctx context.Context, as format.Table, r *Result) error {
 			f.Row(row)
 		}
 	}
+
 	return ctx.Err()
 }

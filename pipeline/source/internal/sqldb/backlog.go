@@ -17,16 +17,17 @@ func (b rowBatch) add(row []byte) rowBatch {
 
 // backlog is a queue of rows. Its oldest batch is in memory, and the others are in a temporary file.
 type backlog struct {
-	dir    string
+	dir    string // where the temporary file is created
 	oldest rowBatch
 
-	file       *os.File
-	sizes      []int // of the batches in the file, oldest first
-	start, end int64 // their offsets
+	file       *os.File // nil until a second batch arrives
+	sizes      []int    // sizes of the batches in the file, oldest first
+	start, end int64    // the range of the file that those batches occupy
 }
 
 func (b *backlog) isEmpty() bool { return len(b.oldest) == 0 && len(b.sizes) == 0 }
 
+// push adds a batch to the end of the queue. The caller must not reuse the batch.
 func (b *backlog) push(batch rowBatch) (err error) {
 	if len(batch) == 0 {
 		return nil
@@ -65,6 +66,7 @@ func (b *backlog) pop(data []byte) ([]byte, error) {
 	return append(data, rest[:length]...), nil
 }
 
+// loadBatch moves the oldest batch in the file into memory.
 func (b *backlog) loadBatch() error {
 	batch := make(rowBatch, b.sizes[0])
 	if _, err := b.file.ReadAt(batch, b.start); err != nil {

@@ -18,16 +18,20 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Wanted is what a job asks of a relation, before its columns are known.
+// Wanted describes the columns that a job asks of a table or query, before the actual columns are
+// known.
 type Wanted struct {
 	All   bool     // every column is exported
-	Key   bool     // so is the primary key, even if it is invisible
+	Key   bool     // the primary key is exported, even if its columns are invisible
 	Names []string // the columns that the job mentions, whose case may differ from the server's
 }
 
-// WantedBy returns what the plan of a job asks for.
+// WantedBy returns the source columns that a job's plan asks for.
 func WantedBy(p plan.Plan) (w Wanted) {
 	w.Key = p.CapturesChanges()
+
+	// Start with the columns that the job lists or gives a type. A column with a Value is generated,
+	// so the source need not have it.
 	listed := p.Selected
 	if !p.Infer {
 		listed = p.Columns
@@ -39,29 +43,36 @@ func WantedBy(p plan.Plan) (w Wanted) {
 		}
 		renamed = append(renamed, c.Name)
 	}
-	if len(listed) == 0 { // otherwise expressions can refer only to the listed columns
+
+	// Add the columns of the filter and the select list. If the job lists its columns, expressions
+	// can refer only to the listed ones, so there is nothing to add.
+	if len(listed) == 0 {
 		var used []string
 		used, w.All = usedBy(p, nil)
 		isRenamed := func(name string) bool { return sqlparse.Lookup(renamed, name) >= 0 }
 		w.Names = append(w.Names, slices.DeleteFunc(used, isRenamed)...)
 	}
+
 	if c := p.Source.Cursor; c != nil {
 		w.Names = append(w.Names, c.Column)
 	}
 	return w
 }
 
-// usedBy returns the columns in a plan's filter and select list, and whether it selects all. Given
-// the source's columns, it names those of a * instead.
+// usedBy returns the names of the columns in a plan's filter and select list. all is true if the
+// plan selects every column, with a * or by having no select list. If the source's columns are
+// given, a * is expanded to their names instead.
 func usedBy(p plan.Plan, columns []columnar.Column) (names []string, all bool) {
 	visit := func(e *sqlparse.Expr) {
 		switch {
 		case e.Op == sqlparse.Star && e.Text == "":
 			all = true
 		case e.Op == sqlparse.Column, e.Op == sqlparse.Star:
+			// The text of a qualified star, such as address.*, is its qualifier.
 			names = append(names, e.Text)
 		}
 	}
+
 	where, _ := sqlparse.ParseExpr(p.Where) // both were validated with the job
 	items, _ := sqlparse.ParseItems(p.Select)
 	where.Walk(visit)
@@ -71,6 +82,7 @@ func usedBy(p plan.Plan, columns []columnar.Column) (names []string, all bool) {
 	for _, item := range items {
 		item.Expr.Walk(visit)
 	}
+
 	return names, all || len(items) == 0
 }
 
@@ -82,6 +94,7 @@ func withoutUnused(p plan.Plan) plan.Plan {
 	if all {
 		return p
 	}
+
 	names := transform.Names(scope.Columns)
 	p.Resolved.Optional = slices.Clone(p.Resolved.Optional)
 	for i, c := range p.Columns {
@@ -96,7 +109,8 @@ func withoutUnused(p plan.Plan) plan.Plan {
 // filteredDecoder explains why a bad value fails a job whose filter would exclude its row.
 type filteredDecoder struct{ source.Decoder }
 
-// adviseOnFilter wraps a decoder if the plan has a filter.
+// adviseOnFilter takes the results of newDecoder, and wraps the decoder in a filteredDecoder if the
+// plan has a filter.
 func (s *snapshot) adviseOnFilter(d source.Decoder, err error) (source.Decoder, error) {
 	if err != nil || s.plan.Where == "" {
 		return d, err
@@ -104,6 +118,7 @@ func (s *snapshot) adviseOnFilter(d source.Decoder, err error) (source.Decoder, 
 	return filteredDecoder{d}, nil
 }
 
+// Decode implements source.Decoder. It extends the advice of a data error.
 func (d filteredDecoder) Decode(ctx context.Context, block source.Block, out *columnar.Batch) ([]source.Rejected, error) {
 	rejected, err := d.Decoder.Decode(ctx, block, out)
 	if e, ok := errors.AsType[*format.DataError](err); ok {
@@ -118,12 +133,15 @@ func (s *snapshot) checkReadable(ctx context.Context) error {
 	if s.dialect != Postgres || s.relation.Table == "" || s.granted {
 		return nil
 	}
+
+	// The columns that change capture adds to each row do not exist on the server.
 	var list []string
 	for _, f := range s.selected {
 		if !s.plan.CapturesChanges() || !changes.IsAdded(f.Name) {
 			list = append(list, s.dialect.Quote(f.Name))
 		}
 	}
+
 	_, err := s.db.Query(ctx, s.relation.Select(list...)+" LIMIT 0")
 	if dbconn.Permanent(err) {
 		return fmt.Errorf("%w; list the columns that the role may read with --columns or in the job's CREATE TABLE, or grant the others", err)

@@ -1,5 +1,3 @@
-// Package sqldb implements source.Snapshot and source.Windowed for SQL databases. A connector
-// supplies a Database, which runs statements and knows the server's types.
 package sqldb
 
 import (
@@ -38,21 +36,22 @@ type Database interface {
 
 // Sampler is a Database whose column types depend on the values.
 type Sampler interface {
-	// Sample returns the fields with types that hold the first rows, or Kind 0 if unknown.
+	// Sample returns the fields with types that fit their values in the given number of leading
+	// rows. A type has Kind 0 if it cannot be determined.
 	Sample(ctx context.Context, r Relation, fields []Field, rows int64) ([]Field, error)
 }
 
-// Part is a subset of a relation's rows.
+// Part is a subset of a relation's rows that one reader reads.
 type Part struct {
-	Where    string // "" selects all rows
+	Where    string // a SQL condition; "" selects all rows
 	Rows     int64  // estimate; 0 if unknown
-	RowBytes int64  // the average that the server stores; 0 if unknown
+	RowBytes int64  // the average stored size of a row; 0 if unknown
 }
 
 // Rows is a running query.
 type Rows interface {
-	// Append appends the cells of the next row. It returns io.EOF only after the server has
-	// confirmed that the result is complete.
+	// Append appends the cells of the next row, encoded as by AppendCell. It returns io.EOF only
+	// after the server has confirmed that the result is complete.
 	Append(data []byte) ([]byte, error)
 	// Close is called after the context of Read has been cancelled.
 	Close()
@@ -63,7 +62,7 @@ type Field struct {
 	Name   string
 	Type   columnar.Type
 	Decode DecodeFunc
-	Unseen bool // as in columnar.Column
+	Unseen bool // the type was inferred without any value; see columnar.Column
 	// As returns the field to read for a wanted column, which is then cast if its type still
 	// differs. It may be nil.
 	As  func(want columnar.Column) Field
@@ -80,15 +79,17 @@ type BadValue struct {
 	Advice        advice.Text
 }
 
-// Unfit returns a BadValue that a string column would accept. The decoder adds the advice.
+// Unfit returns a BadValue for a value that a string column would accept. It has no advice, because
+// the decoder adds advice that suits the job.
 func Unfit(value, reason string) *BadValue {
 	return &BadValue{Value: value, Reason: reason}
 }
 
-// A cell is a big-endian 32-bit length followed by that many bytes, or the length nullCell.
+// nullCell is the length that marks a cell as NULL. A cell is one value of a row, encoded as a
+// big-endian 32-bit length followed by that many bytes. A NULL cell has no bytes.
 const nullCell = math.MaxUint32
 
-// AppendCell appends a cell. nil is NULL.
+// AppendCell appends a value to data as a length-prefixed cell. A nil value is NULL.
 func AppendCell(data, cell []byte) []byte {
 	if cell == nil {
 		return binary.BigEndian.AppendUint32(data, nullCell)
@@ -96,7 +97,8 @@ func AppendCell(data, cell []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(data, uint32(len(cell))), cell...)
 }
 
-// NextCell returns the cell at an offset, its own offset and that of the next cell. NULL is nil.
+// NextCell reads the cell that starts at offset. It returns the cell's value, which is nil for NULL,
+// the offset of that value in data, and the offset of the next cell.
 func NextCell(data []byte, offset uint32) (cell []byte, at, next uint32) {
 	n, at := binary.BigEndian.Uint32(data[offset:]), offset+4
 	if n == nullCell {
@@ -124,6 +126,7 @@ func DecodeText(t columnar.Type) DecodeFunc {
 			return DecodeBytes(v, cell, at)
 		}
 	}
+
 	return func(v *columnar.Vector, cell []byte, _ uint32) *BadValue {
 		if err := v.Parse(t, cell); err != nil {
 			return Unfit(string(cell), err.Error())

@@ -17,33 +17,38 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
-// decoder decodes cells into vectors of the database's types, then casts and projects them.
+// decoder turns blocks of cells (the length-prefixed values of rows) into batches. It decodes the
+// cells into vectors of the database's types, casts those to the types that the job wants, and
+// applies the plan's projection.
 type decoder struct {
-	table, part string
-	rejects     bool
-	keepsFlawed bool
-	showsFirst  bool // the job publishes the first column, so an error may quote it
-	fields      []Field
-	read        []Field // the same, except for those whose cells are passed on as they are
-	casters     []*columnar.Caster
+	table, part string             // names of the source and of the part being read
+	rejects     bool               // a bad row is rejected instead of failing the job
+	keepsFlawed bool               // a bad row stays in the batch, since it may be a delete that needs only its key
+	showsFirst  bool               // the job publishes the first column, so an error may quote it
+	fields      []Field            // the field of each cell in a row
+	read        []Field            // like fields, but columns that pass through in binary form are decoded as bytes
+	casters     []*columnar.Caster // one per field
 	projection  *plan.Projection
-	unfit       []unfitValues // by field
+	unfit       []unfitValues // one per field
 
-	// The current block:
-	decoded, cast []columnar.Vector
-	batch         columnar.Batch // shares the vectors above
-	first         int64          // number of its first row, from 1
-	starts        []uint32       // offset of each row
-	offsets       []uint32       // of each row's next cell
-	bad           map[int]*format.DataError
-	skipped       []int // sorted keys of bad
+	// The remaining fields describe the current block.
+	decoded, cast []columnar.Vector         // each column before and after its cast
+	batch         columnar.Batch            // shares the vectors above
+	first         int64                     // number of the block's first row, counted from 1
+	starts        []uint32                  // offset of each row
+	offsets       []uint32                  // offset of each row's next undecoded cell
+	bad           map[int]*format.DataError // the first problem of each bad row, by row index
+	skipped       []int                     // sorted indexes of the rows that were dropped from the batch
 }
 
+// newDecoder returns a decoder for the selected fields, whose errors name the given part. It fails
+// if a field cannot be cast to the type that the job wants.
 func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 	projection, err := s.plan.Projection()
 	if err != nil {
 		return nil, err
 	}
+
 	n := len(s.selected)
 	d := &decoder{
 		table:       s.name(),
@@ -57,12 +62,14 @@ func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 		bad:         map[int]*format.DataError{},
 	}
 	d.showsFirst = n > 0 && s.plan.ExportedName(s.selected[0].Name) != ""
+
 	for i, want := range projection.Read.Columns {
 		f := d.fields[i]
 		if s.plan.PassesBinary(f.Name) {
 			f.Type, f.Decode = want.Type, DecodeBytes
 		}
 		d.read = append(d.read, f)
+
 		from := f.Type
 		if from.Kind == columnar.String { // declaring a type for text asks for it to be parsed
 			want.Cast = max(want.Cast, columnar.CastExact)
@@ -74,23 +81,32 @@ func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 		d.casters = append(d.casters, caster)
 		d.unfit = append(d.unfit, s.unfitValues(d.fields[i]))
 	}
+
 	return d, nil
 }
 
+// Decode implements source.Decoder. Depending on the plan, a row with a bad value fails the block,
+// is dropped and returned as rejected, or is returned as rejected but stays in the batch with NULL
+// in place of the value.
 func (d *decoder) Decode(_ context.Context, next source.Block, out *columnar.Batch) (rejected []source.Rejected, err error) {
 	b := next.(*block)
 	d.first = b.step.To - b.step.Rows + 1
 	d.batch = columnar.Batch{Rows: int(b.step.Rows), Data: b.data, Columns: d.batch.Columns[:0]}
 	d.starts = append(d.starts[:0], b.starts...)
 	clear(d.bad)
+
 	d.decodeCells()
 	if err := d.castColumns(); err != nil {
 		return nil, err
 	}
+
+	// Report the bad rows in order. Before is a position in the output, so it does not count the bad
+	// rows that are dropped.
 	d.skipped = slices.Sorted(maps.Keys(d.bad))
 	for i, row := range d.skipped {
 		r := source.Rejected{Err: d.bad[row], Raw: d.rowJSON(row, d.fields), Before: row - i}
 		if !d.rejects {
+			// identify modifies r.Err, so a row that is kept gets the longer message too.
 			err := d.identify(r.Err, row)
 			if !d.keepsFlawed {
 				return nil, err
@@ -104,16 +120,20 @@ func (d *decoder) Decode(_ context.Context, next source.Block, out *columnar.Bat
 	if d.keepsFlawed {
 		d.skipped = nil
 	}
+
 	d.batch.Drop(d.projection.Read.Columns, d.skipped)
 	err = d.projection.Apply(&d.batch, out, plan.Position{Path: d.table, Row: d.first, Skip: d.skipped})
 	b.data = d.batch.Data[:len(b.data)] // keep the memory if casts have grown it
 	return rejected, err
 }
 
-// decodeCells works column by column, so that the processor can predict the calls and overlap the rows.
+// decodeCells fills d.decoded from the current block. A value that cannot be decoded becomes NULL
+// and is passed to handleUnfit. It works column by column, so that the processor can predict the
+// indirect calls and overlap the work on consecutive rows.
 func (d *decoder) decodeCells() {
 	d.offsets = append(d.offsets[:0], d.starts...)
 	data, offsets := d.batch.Data, d.offsets
+
 	for i := range d.read {
 		v, decode := &d.decoded[i], d.read[i].Decode
 		v.Reset(d.read[i].Type)
@@ -130,6 +150,8 @@ func (d *decoder) decodeCells() {
 	}
 }
 
+// castColumns casts the decoded vectors to the job's types and adds them to d.batch. A vector that
+// needs no cast is shared. A value that cannot be cast marks its row as bad.
 func (d *decoder) castColumns() error {
 	for i, caster := range d.casters {
 		v := &d.decoded[i]
@@ -143,6 +165,8 @@ func (d *decoder) castColumns() error {
 			if err != nil {
 				return err
 			}
+
+			// In a column that is exported as text, put back the values that could not be decoded.
 			d.unfit[i].restore(v, &d.batch.Data)
 		}
 		d.batch.Columns = append(d.batch.Columns, *v)
@@ -150,7 +174,7 @@ func (d *decoder) castColumns() error {
 	return nil
 }
 
-// reject records the first problem of a row.
+// reject marks a row of the current block as bad. Only the row's first problem is recorded.
 func (d *decoder) reject(row, column int, bad BadValue) {
 	if d.bad[row] == nil {
 		d.bad[row] = &format.DataError{File: d.part, Offset: format.Unplaced, Row: d.first + int64(row),
@@ -159,7 +183,8 @@ func (d *decoder) reject(row, column int, bad BadValue) {
 	}
 }
 
-// identify adds the first column, usually the key, since users cannot look up a row number.
+// identify adds the value of the row's first column, which is usually the key, to e and returns e.
+// Users cannot look up a row by its number.
 func (d *decoder) identify(e *format.DataError, row int) error {
 	if d.showsFirst && e.Column != d.fields[0].Name {
 		e.Reason += fmt.Sprintf(" (in the row with %.100s)", d.rowJSON(row, d.fields[:1]))
@@ -167,7 +192,8 @@ func (d *decoder) identify(e *format.DataError, row int) error {
 	return e
 }
 
-// rowJSON returns the leading fields of a row as a JSON object whose scalars are strings.
+// rowJSON formats a row of the current block as a JSON object whose scalars are strings, for
+// rejected rows and error messages. fields must be a prefix of d.fields.
 func (d *decoder) rowJSON(row int, fields []Field) []byte {
 	out, offset := []byte{'{'}, d.starts[row]
 	for i, f := range fields {
@@ -175,6 +201,7 @@ func (d *decoder) rowJSON(row int, fields []Field) []byte {
 			out = append(out, ',')
 		}
 		out = append(jsontext.AppendString(out, f.Name), ':')
+
 		cell, _, next := NextCell(d.batch.Data, offset)
 		offset = next
 		var v columnar.Vector
@@ -187,9 +214,12 @@ func (d *decoder) rowJSON(row int, fields []Field) []byte {
 			out = appendJSON(out, columnar.NewCursor(&v, f.Type), &columnar.Batch{Data: cell})
 		}
 	}
+
 	return append(out, '}')
 }
 
+// appendJSON appends the next value of c as JSON. A list becomes an array, and a scalar a string, in
+// base64 if it is binary. b holds the bytes that strings refer to.
 func appendJSON(out []byte, c *columnar.Cursor, b *columnar.Batch) []byte {
 	i, valid := c.Next()
 	switch v, t := c.Vector(), c.Type(); {
@@ -211,15 +241,20 @@ func appendJSON(out []byte, c *columnar.Cursor, b *columnar.Batch) []byte {
 	}
 }
 
+// Place implements source.Decoder. If err is a data error about the last decoded batch and has no
+// location yet, Place names the part and converts the row number from the batch's to the part's.
 func (d *decoder) Place(_ context.Context, err error) error {
 	e, ok := errors.AsType[*format.DataError](err)
 	if !ok || e.Offset != format.Unplaced || e.File != "" {
 		return err
 	}
+
 	e.File = d.part
 	if e.Row == 0 || e.Row > int64(d.batch.Rows) {
 		return e
 	}
+
+	// The batch lacks the dropped rows, so count them to find the row's index in the block.
 	row := int(e.Row) - 1
 	for _, skipped := range d.skipped {
 		if skipped <= row {

@@ -26,32 +26,46 @@ type DirtyReader interface {
 // dirtyPage is the number of distinct cursor values that are compared at a time.
 const dirtyPage = 20_000
 
-// dirtyGuard finds the cursor values of uncommitted rows: those that only a dirty read returns. That
-// read is the later one, so a concurrent update or delete of a settled row adds no value to it.
+// dirtyGuard keeps the upper bound of a cursor below the rows of open transactions, which the job
+// would otherwise pass and never export.
+//
+// It finds their cursor values by running a query twice: uncommitted rows are the ones that only the
+// dirty read returns. The dirty read comes second, so a concurrent update or delete of an already
+// committed row adds no value to it.
 type dirtyGuard struct {
 	*snapshot
 	reader DirtyReader
 }
 
+// bound implements guard. It returns b.high, unless a row within b is uncommitted. In that case it
+// returns a value below that row, and a hold that tells the user why.
 func (g dirtyGuard) bound(ctx context.Context, b bounds) (_ *columnar.Int128, hold cursorcheck.Hold, err error) {
 	if ok, err := g.reader.ReadsDirty(ctx, g.relation); err != nil || !ok {
 		return b.high, hold, err
 	}
+
+	// Compare a count and a checksum first. If they agree, the values need not be listed.
 	c := g.cursor
 	summary := g.relation.Where(c.between(b.low, b.high)).Select("count(*)", "sum(crc32("+c.Expression+"))")
 	committed, dirty, err := g.reader.QueryTwice(ctx, summary, g.relation.Args...)
 	if err != nil || slices.Equal(committed.Rows[0], dirty.Rows[0]) {
 		return b.high, hold, err
 	}
+
 	settled, open, err := g.lowestUncommitted(ctx, b)
 	if err != nil || open == nil {
 		return b.high, hold, err
 	}
+
 	hold.Reason = "an open transaction has written a row with the cursor value " + c.text(open)
 	name, age, err := g.reader.OldestWriter(ctx)
 	if name != "" {
 		hold.Reason += fmt.Sprintf("; the oldest on the server is %s, open for %s", name, age)
 	}
+
+	// The hold deserves a warning if the oldest writer is old or unknown. For a time cursor, the
+	// uncommitted value must be that old too, since the oldest writer may have changed only other
+	// tables.
 	hold.Overdue = name == "" || age >= g.overdueAge()
 	if hold.Overdue && c.kind != columnar.Int64 {
 		newestOverdue := c.before(b.at.Add(-g.overdueAge()))
@@ -66,8 +80,8 @@ type valueCount struct {
 	count int64
 }
 
-// valueCounts reads a page of lowestUncommitted. It avoids dbconn.Collect, because there may be a
-// value for each exported row.
+// valueCounts converts a result whose columns are a cursor value and its number of rows. It avoids
+// dbconn.Collect, because there may be a value for each exported row.
 func valueCounts(page dbconn.Result) []valueCount {
 	counts := make([]valueCount, len(page.Rows))
 	for i, row := range page.Rows {
@@ -76,8 +90,9 @@ func valueCounts(page dbconn.Result) []valueCount {
 	return counts
 }
 
-// lowestUncommitted returns the lowest value in b that has an uncommitted row, or nil, and the highest
-// value below it that has a row.
+// lowestUncommitted compares the committed and dirty row counts of each cursor value in b, a page at
+// a time. open is the lowest value that has an uncommitted row, or nil if there is none. settled is
+// the highest value below open that has a row, or b.low if no such value exists.
 func (g dirtyGuard) lowestUncommitted(ctx context.Context, b bounds) (settled, open *columnar.Int128, _ error) {
 	c := g.cursor
 	settled = b.low
@@ -88,17 +103,21 @@ func (g dirtyGuard) lowestUncommitted(ctx context.Context, b bounds) (settled, o
 		if err != nil {
 			return nil, nil, err
 		}
+
 		committed, dirty := valueCounts(first), valueCounts(second)
 		counts := map[string]int64{}
 		for _, row := range committed {
 			counts[row.value] = row.count
 		}
+
+		// If the page is full, the committed counts are known only up to its last value.
 		pageEnd := b.high
 		if len(committed) == dirtyPage {
 			if pageEnd, err = c.read(committed[dirtyPage-1].value); err != nil {
 				return nil, nil, err
 			}
 		}
+
 		for _, row := range dirty {
 			value, err := c.read(row.value)
 			if err != nil {
@@ -112,6 +131,7 @@ func (g dirtyGuard) lowestUncommitted(ctx context.Context, b bounds) (settled, o
 			}
 			settled = value
 		}
+
 		settled = pageEnd
 		if len(committed) < dirtyPage {
 			return settled, nil, nil

@@ -11,16 +11,20 @@ import (
 // Conn implements part of Database on one driver connection. It bypasses database/sql, whose
 // pooling and conversions a snapshot does not need.
 type Conn struct {
-	// Connect returns a Link if the server ends a session that is not used.
+	// Connect opens the connection. It also returns a Link if the server ends idle sessions, and
+	// Conn then keeps the session alive with pings.
 	Connect func(context.Context) (driver.Conn, *dbconn.Link, error)
-	Verify  func(context.Context) error // optional; it may use the new connection, which is closed if it fails
+
+	// Verify, if set, checks a new connection and may run statements on it. If Verify fails, the
+	// connection is closed.
+	Verify func(context.Context) error
 
 	conn  driver.Conn
 	link  *dbconn.Link
 	pings pinger
 }
 
-// Link returns what Connect has returned.
+// Link returns the link that Connect returned, or nil if there is none yet.
 func (c *Conn) Link() *dbconn.Link { return c.link }
 
 // Result is a running statement.
@@ -43,6 +47,7 @@ func (r *Result) TypeName(i int) string {
 	return r.Rows.(driver.RowsColumnTypeDatabaseTypeName).ColumnTypeDatabaseTypeName(i)
 }
 
+// connect opens and verifies the connection, and starts the keep-alive pings if it needs them.
 func (c *Conn) connect(ctx context.Context) error {
 	conn, link, err := c.Connect(ctx)
 	if err != nil {
@@ -81,14 +86,15 @@ func (c *Conn) Exec(ctx context.Context, statements ...string) error {
 	return nil
 }
 
-// Start runs a query, after Exec has connected. It always prepares it, because MySQL's text
-// protocol rounds floats.
+// Start runs a query and returns its open result, which the caller must close. Exec must have
+// connected first. The query is always prepared, because MySQL's text protocol rounds floats.
 func (c *Conn) Start(ctx context.Context, query string, args ...string) (*Result, error) {
 	defer c.pings.pause(ctx)()
 	statement, err := c.conn.(driver.ConnPrepareContext).PrepareContext(ctx, query)
 	if err != nil {
 		return nil, dbconn.Classify(err)
 	}
+
 	var values []driver.NamedValue
 	for i, arg := range args {
 		values = append(values, driver.NamedValue{Ordinal: i + 1, Value: arg})
@@ -97,6 +103,8 @@ func (c *Conn) Start(ctx context.Context, query string, args ...string) (*Result
 	if err != nil {
 		return nil, errors.Join(dbconn.Classify(err), statement.Close())
 	}
+
+	// The connection is busy until the result is closed, so the result has a pause of its own.
 	return &Result{
 		Rows:        rows,
 		Values:      make([]driver.Value, len(rows.Columns())),
@@ -105,7 +113,7 @@ func (c *Conn) Start(ctx context.Context, query string, args ...string) (*Result
 	}, nil
 }
 
-// Prepare has the server check a query, which it does not run.
+// Prepare has the server check a query without running it.
 func (c *Conn) Prepare(ctx context.Context, query string) error {
 	defer c.pings.pause(ctx)()
 	statement, err := c.conn.(driver.ConnPrepareContext).PrepareContext(ctx, query)
@@ -125,7 +133,7 @@ func (c *Conn) Query(ctx context.Context, query string, args ...string) (dbconn.
 	return dbconn.ReadRows(result.Rows)
 }
 
-// Unprepared is Query for a statement that cannot be prepared.
+// Unprepared runs a statement that cannot be prepared, and returns its whole result.
 func (c *Conn) Unprepared(ctx context.Context, statement string) (dbconn.Result, error) {
 	defer c.pings.pause(ctx)()
 	return dbconn.QueryUnprepared(ctx, c.conn, statement)

@@ -10,9 +10,10 @@ import (
 
 // Portable is a Database whose snapshot other processes can join.
 type Portable interface {
-	// Export is called after Partition. It returns nil if only this session can read the relation.
+	// Export returns the description of the snapshot that Import takes, or nil if only this session
+	// can read the relation. It is called after Partition.
 	Export(ctx context.Context, r Relation) (json.RawMessage, error)
-	// Import is Begin in an exported snapshot.
+	// Import joins an exported snapshot and returns the relation's columns. It replaces Begin.
 	Import(ctx context.Context, r Relation, snapshot json.RawMessage) ([]Field, error)
 }
 
@@ -26,16 +27,19 @@ type exportedPart struct {
 	RowBytes int64           `json:"row_bytes,omitempty"`
 }
 
-// Export implements remote.Exporter.
+// Export implements remote.Exporter. It returns an encoded exportedPart for each part, or nil if
+// this process must read the rows itself, because they are sorted or the snapshot cannot be shared.
 func (s *snapshot) Export(ctx context.Context) ([]json.RawMessage, error) {
 	db, ok := s.db.(Portable)
 	if !ok || s.order != "" {
 		return nil, nil
 	}
+
 	exported, err := db.Export(ctx, s.relation)
 	if err != nil || exported == nil {
 		return nil, s.failed(err)
 	}
+
 	splits := make([]json.RawMessage, len(s.parts))
 	for i, part := range s.parts {
 		r := s.relation.Where(s.window).Where(part.Where)
@@ -54,12 +58,14 @@ func (s *snapshot) Export(ctx context.Context) ([]json.RawMessage, error) {
 	return splits, nil
 }
 
-// Import implements remote.Importer.
+// Import implements remote.Importer. It joins another process's snapshot, and makes one part from
+// that process's Export the only part of s.
 func (s *snapshot) Import(ctx context.Context, split json.RawMessage) error {
 	db, ok := s.db.(Portable)
 	if !ok {
 		return errors.ErrUnsupported
 	}
+
 	var part exportedPart
 	if err := json.Unmarshal(split, &part); err != nil {
 		return err
@@ -67,6 +73,7 @@ func (s *snapshot) Import(ctx context.Context, split json.RawMessage) error {
 	s.relation.Only, s.relation.Filter = part.Only, part.Filter
 	s.parts = []Part{{Rows: part.Rows, RowBytes: part.RowBytes}}
 	s.importedName = part.Name
+
 	fields, err := db.Import(ctx, s.relation, part.Snapshot)
 	if err != nil {
 		return s.failed(err)
@@ -74,13 +81,18 @@ func (s *snapshot) Import(ctx context.Context, split json.RawMessage) error {
 	if err := s.setFields(fields); err != nil {
 		return s.failed(err)
 	}
+
 	return s.Bind(ctx, s.plan)
 }
 
+// SplitInto implements remote.Exporter for a table of a shared snapshot. It waits until no other
+// table uses the server.
 func (t *table) SplitInto(ctx context.Context, n int) ([]runstate.Split, error) {
 	return alone(ctx, t.set, func(ctx context.Context) ([]runstate.Split, error) { return t.s.SplitInto(ctx, n) })
 }
 
+// Export implements remote.Exporter for a table of a shared snapshot. It waits until no other table
+// uses the server.
 func (t *table) Export(ctx context.Context) ([]json.RawMessage, error) {
 	return alone(ctx, t.set, t.s.Export)
 }

@@ -9,17 +9,20 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// bounds is the range low < cursor <= high that the lag allows at the server's time at.
+// bounds is the range low < cursor <= high that a run may export according to the lag alone. The lag
+// is the time that the job allows between assigning a cursor value and committing its row.
 type bounds struct {
 	low, high *columnar.Int128
-	at        time.Time
+	at        time.Time // the server's time for which high was chosen
 }
 
-// A guard returns the highest value up to b.high that is below the rows of all open transactions,
-// and the reason if that is not b.high. It is called outside a snapshot, and leaves none.
+// guard lowers a cursor's upper bound so that the job does not pass rows that have yet to commit. It
+// returns the highest value up to b.high that is below the rows of all open transactions, and the
+// reason if that is not b.high. It is called outside a snapshot, and leaves no snapshot open.
 type guard func(ctx context.Context, b bounds) (*columnar.Int128, cursorcheck.Hold, error)
 
-// openGuard is called in a snapshot. It returns nil if the database shows no open transactions.
+// openGuard returns the guard that the database supports, or nil if the database cannot show open
+// transactions. It must be called in a snapshot.
 func (s *snapshot) openGuard(ctx context.Context) (guard, error) {
 	switch db := s.db.(type) {
 	case WriterLister:
@@ -36,16 +39,19 @@ func (s *snapshot) overdueAge() time.Duration { return max(10*s.lag(), time.Seco
 
 // Limited is a Database that cannot always see the transactions that may commit rows late.
 type Limited interface {
-	// CursorLimit says what the session cannot see, or returns "". It is called outside a snapshot.
+	// CursorLimit tells the user what the session cannot see, or returns "". integer is true for an
+	// integer cursor, and false for a time cursor. It is called outside a snapshot.
 	CursorLimit(ctx context.Context, r Relation, integer bool) (string, error)
 }
 
-// Diagnose implements features.SourceDiagnoser.
+// Diagnose implements features.SourceDiagnoser. It reports an unusable cursor, or one that cannot be
+// fully checked against open transactions.
 func (s *snapshot) Diagnose(ctx context.Context, d *stage.Diagnosis) {
 	note, err := s.cursorNote(ctx)
 	reportCursor(d, note, err)
 }
 
+// reportCursor adds the results of cursorNote to a diagnosis. A note is not a failure.
 func reportCursor(d *stage.Diagnosis, note string, err error) {
 	if err != nil {
 		d.Fail("cursor", err.Error(), "correct the problem that the error names")
@@ -54,10 +60,11 @@ func reportCursor(d *stage.Diagnosis, note string, err error) {
 	}
 }
 
-// cursorNote says why the job's cursor is not fully checked against open transactions. It returns ""
-// if it is, or if the job has no cursor. It ends the snapshot.
+// cursorNote explains why the job's cursor cannot be fully checked against open transactions. It
+// returns "" if the check is complete, or if the job has no cursor. It may end the snapshot.
 func (s *snapshot) cursorNote(ctx context.Context) (note string, err error) {
 	defer func() { err = s.failed(err) }()
+
 	db, ok := s.db.(Limited)
 	if !ok || s.plan.Source.Cursor == nil {
 		return "", nil
@@ -65,6 +72,7 @@ func (s *snapshot) cursorNote(ctx context.Context) (note string, err error) {
 	if err := s.openCursor(ctx); err != nil || s.cursor == nil {
 		return "", err
 	}
+
 	if err := s.end(ctx); err != nil {
 		return "", err
 	}

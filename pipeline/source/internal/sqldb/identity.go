@@ -18,6 +18,8 @@ var (
 // maxSampleRows bounds the sample of a cursor whose values are not unique.
 const maxSampleRows = 100
 
+// TableID implements cursorcheck.Identifier. It returns the server's ID of the table, by which a
+// cursor job notices that another table has taken the name. The ID is zero if it is unknown.
 func (s *snapshot) TableID(ctx context.Context) (cursorcheck.TableID, error) {
 	if s.relation.Table == "" || s.cursor == nil {
 		return cursorcheck.TableID{}, nil
@@ -32,6 +34,9 @@ func (s *snapshot) TableID(ctx context.Context) (cursorcheck.TableID, error) {
 	return cursorcheck.TableID{Value: tables[0].ID, SurvivesAlter: tables[0].Storage != ""}, nil
 }
 
+// Sample implements cursorcheck.Identifier. It returns checksums of the rows that have the given
+// cursor value and of their columns, so that a later run can tell whether the table still has the
+// same rows.
 func (s *snapshot) Sample(ctx context.Context, value string) (cursorcheck.Sample, error) {
 	at, err := s.cursor.parse(value)
 	if err != nil {
@@ -62,7 +67,7 @@ func (s *snapshot) Sample(ctx context.Context, value string) (cursorcheck.Sample
 
 	sample := cursorcheck.Sample{Columns: checksum(columns)}
 	switch {
-	case len(rows) > maxSampleRows: // the server may return any of them
+	case len(rows) > maxSampleRows: // the LIMIT has chosen an arbitrary subset
 		sample.Rows = "many"
 	case len(rows) > 0:
 		sample.Rows = checksum(rows)
@@ -70,14 +75,17 @@ func (s *snapshot) Sample(ctx context.Context, value string) (cursorcheck.Sample
 	return sample, nil
 }
 
+// checksum returns a short hash of a list of strings, as eight hexadecimal digits.
 func checksum(texts []string) string {
 	return fmt.Sprintf("%.4x", sha256.Sum256(fmt.Appendf(nil, "%q", texts)))
 }
 
+// TableID calls snapshot.TableID once no other table of the shared snapshot uses the server.
 func (t *table) TableID(ctx context.Context) (cursorcheck.TableID, error) {
 	return alone(ctx, t.set, t.s.TableID)
 }
 
+// Sample calls snapshot.Sample once no other table of the shared snapshot uses the server.
 func (t *table) Sample(ctx context.Context, value string) (cursorcheck.Sample, error) {
 	return alone(ctx, t.set, func(ctx context.Context) (cursorcheck.Sample, error) { return t.s.Sample(ctx, value) })
 }

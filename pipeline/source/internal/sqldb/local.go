@@ -6,8 +6,13 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 )
 
-// indexCondition returns a condition and AND, or "". The condition is on c.Local, and follows from the
-// comparison of c.Expression with a lower bound, since no zone is a whole day from UTC.
+// indexCondition returns a redundant condition, followed by " AND ", that lets the server use an
+// index when the cursor is compared with the lower bound v. It returns "" for other comparisons, and
+// for a cursor that needs no such help.
+//
+// No index serves a c.Expression that converts a column to UTC, so the condition is on the column
+// itself, c.Local. It starts a day before v and therefore excludes no wanted row, since no time zone
+// is a whole day from UTC.
 func (c *cursor) indexCondition(operator string, v *columnar.Int128) string {
 	isLowerBound := operator == ">" || operator == ">="
 	if c.Local == "" || !isLowerBound {

@@ -13,7 +13,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// withNearest adds the tables with a similar name to an error, if it says that the snapshot's table is missing.
+// withNearest adds "did you mean ...?" with similar table names to an error that says that the
+// snapshot's table or schema is missing. It returns other errors unchanged.
 func (s *snapshot) withNearest(ctx context.Context, err error) error {
 	const missingSchema = "SQLSTATE 3F000"
 	marked, _ := errors.AsType[cause.Cause](err)
@@ -22,26 +23,34 @@ func (s *snapshot) withNearest(ctx context.Context, err error) error {
 	if !isMissing || s.plan.Source.Table == "" || s.newCatalog == nil {
 		return err
 	}
+
+	// Only the names are needed. This selector is shown every relation and remembers it, but selects
+	// none.
 	everything := []string{"*.*"}
 	selector, _ := NewSelector(plan.Source{Tables: everything, ExcludeTables: everything}) // the pattern is valid
 	catalog := s.newCatalog()
-	defer catalog.Close()              // it has only read
-	_, _ = catalog.List(ctx, selector) // without the names, err stands
+	defer catalog.Close()              // the session only reads, so the error does not matter
+	_, _ = catalog.List(ctx, selector) // on failure, err is returned without suggestions
+
 	if near := nearest(s.plan.Source.Table, selector.seen); near != nil {
 		return fmt.Errorf("%w; did you mean %s?", err, Some(near))
 	}
 	return err
 }
 
-// nearest returns the relations, in any schema, whose name is closest to the last part of a reference.
+// nearest returns references to the relations, in any schema, whose name is closest to the table
+// name in ref. It ignores system relations, and modifies all.
 func nearest(ref string, all []Entry) (refs []string) {
 	all = slices.DeleteFunc(all, func(e Entry) bool { return e.Class == System })
 	var names []string
 	for _, e := range all {
 		names = append(names, e.Table)
 	}
+
 	wanted := strings.Trim(ref[strings.LastIndexByte(ref, '.')+1:], "\"`")
 	name := decode.Nearest(wanted, names)
+
+	// Several schemas may have that name. Include the schema only where it is needed.
 	for _, e := range all {
 		switch {
 		case !strings.EqualFold(e.Table, name):

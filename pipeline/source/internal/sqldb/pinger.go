@@ -12,10 +12,11 @@ import (
 // pinger keeps the server from ending a session that is idle. Its zero value sends nothing.
 type pinger struct {
 	mu     sync.Mutex // held during a ping
-	pauses int
-	cancel func()
+	pauses int        // number of pauses that have not been resumed
+	cancel func()     // nil before start
 }
 
+// start pings the connection in the background at every interval, except while it is paused.
 func (p *pinger) start(conn driver.Pinger, interval time.Duration) {
 	p.cancel = retry.Every(context.Background(), interval, func(ctx context.Context) {
 		p.mu.Lock()
@@ -26,8 +27,9 @@ func (p *pinger) start(conn driver.Pinger, interval time.Duration) {
 	})
 }
 
-// pause reserves the connection for a statement or an open result. If ctx ends while a ping is still
-// unanswered, the connection is closed, as it would be during the statement itself.
+// pause reserves the connection for a statement or an open result until resume is called. It waits
+// for a ping that is in flight. If ctx ends during that wait, the connection is closed, as it would
+// be during the statement itself.
 func (p *pinger) pause(ctx context.Context) (resume func()) {
 	if !p.mu.TryLock() {
 		unregister := context.AfterFunc(ctx, p.stop)
@@ -44,7 +46,7 @@ func (p *pinger) pause(ctx context.Context) (resume func()) {
 	})
 }
 
-// stop ends the pings. Interrupting one closes the connection.
+// stop ends the pings. Interrupting a ping that is in flight closes the connection.
 func (p *pinger) stop() {
 	if p.cancel != nil {
 		p.cancel()

@@ -21,17 +21,21 @@ type Explainer interface {
 // sampledRows is how many rows are read to estimate the size of a range's rows.
 const sampledRows = 100
 
-// Range returns the rows after low, up to about one checkpoint of them, as a source that shares the
-// snapshot. high is the range's last cursor value, or bound if no rows follow. The source numbers
-// its rows after the given count. Range is called after Window and Bind, and invalidates the
-// previous range.
+// Range returns the next rows with low < cursor <= bound, up to about one checkpoint of them, as a
+// source that shares the snapshot. high is the range's last cursor value, or bound if no rows
+// follow. before is the number of rows in the earlier ranges, whose numbering the source continues.
+//
+// Range is called after Window and Bind, and invalidates the previous range.
 func (s *snapshot) Range(ctx context.Context, low, bound string, limit plan.Checkpoint, before int64) (_ source.Source, high string, err error) {
 	defer func() { err = s.failed(err) }()
+
 	from, lowErr := s.cursor.parse(low)
 	end, boundErr := s.cursor.parse(bound)
 	if err := cmp.Or(lowErr, boundErr); err != nil {
 		return nil, "", err
 	}
+
+	// Convert the checkpoint's limits to a number of rows.
 	rows := cmp.Or(limit.Rows, math.MaxInt32)
 	if limit.Bytes > 0 {
 		size, err := s.rowSize(ctx, from, end)
@@ -41,6 +45,7 @@ func (s *snapshot) Range(ctx context.Context, low, bound string, limit plan.Chec
 		// Leave a margin, since a range that exceeds the limit ends with a small extra file.
 		rows = max(1, min(rows, limit.Bytes/10*9/size))
 	}
+
 	to, err := s.cut(ctx, from, end, rows)
 	if err != nil {
 		return nil, "", err
@@ -49,10 +54,12 @@ func (s *snapshot) Range(ctx context.Context, low, bound string, limit plan.Chec
 	return &cursorRange{snapshot: s, from: from, to: to, before: before}, s.cursor.text(to), nil
 }
 
-// rowSize returns the average size in bytes of the first rows of a window. It is at least 1.
+// rowSize returns the average size in bytes of the first rows with from < cursor <= to. The result
+// is at least 1.
 func (s *snapshot) rowSize(ctx context.Context, from, to *columnar.Int128) (int64, error) {
 	sample := s.relation.Where(s.cursor.between(from, to))
 	sample.Order = s.cursor.Expression + " LIMIT " + strconv.Itoa(sampledRows)
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
@@ -61,9 +68,11 @@ func (s *snapshot) rowSize(ctx context.Context, from, to *columnar.Int128) (int6
 		return 0, err
 	}
 	defer func() {
+		// Rows.Close requires that the context has been cancelled.
 		cancel()
 		rows.Close()
 	}()
+
 	var row []byte
 	var count, size int64
 	for {
@@ -79,8 +88,9 @@ func (s *snapshot) rowSize(ctx context.Context, from, to *columnar.Int128) (int6
 	}
 }
 
-// cut returns the cursor value of row number n after from, or end if no rows follow that value.
-// Since windows compare values, rows that tie with it are on the same side.
+// cut returns the upper bound for a range of about n rows after from: the cursor value of the nth
+// row, or end if no rows follow that value. Since ranges are defined by values, all rows that tie
+// with the nth are in the range too.
 func (s *snapshot) cut(ctx context.Context, from, end *columnar.Int128, n int64) (*columnar.Int128, error) {
 	rest := s.relation.Where(s.cursor.between(from, end)).Select(s.cursor.Expression)
 	for ; ; n *= 2 {
@@ -88,10 +98,13 @@ func (s *snapshot) cut(ctx context.Context, from, end *columnar.Int128, n int64)
 		if err != nil || rows.Empty() {
 			return end, err
 		}
+
 		v, err := s.cursor.read(rows.Value())
 		if err != nil || !below(from, v) {
-			continue // a value such as a year BC cannot be a position
+			continue // a value such as a year BC cannot be a position, so look twice as far
 		}
+
+		// If nothing follows v, extend this range to the end instead of leaving an empty one.
 		if next, err := s.firstAfter(ctx, v, end); err != nil || next == "" {
 			return end, err
 		}
@@ -99,7 +112,8 @@ func (s *snapshot) cut(ctx context.Context, from, end *columnar.Int128, n int64)
 	}
 }
 
-// firstAfter returns "" if a window is empty. The order makes the server use the cursor's index.
+// firstAfter returns "1" if there is a row with from < cursor <= to, and otherwise "". The ORDER BY
+// makes the server use the cursor's index.
 func (s *snapshot) firstAfter(ctx context.Context, from, to *columnar.Int128) (string, error) {
 	return s.first(ctx, "1", s.cursor.between(from, to), " ORDER BY "+s.cursor.Expression)
 }
@@ -110,6 +124,7 @@ func (s *snapshot) MissingIndex(ctx context.Context) (string, error) {
 	if !ok {
 		return "", nil
 	}
+
 	sorts, err := db.Sorts(ctx, s.relation.Select(s.cursor.Expression)+" ORDER BY 1 LIMIT 1", s.relation.Args...)
 	if err != nil || !sorts {
 		return "", s.failed(err)

@@ -19,7 +19,9 @@ const readAheadBytes = 6 << 20
 
 // Traffic describes the connection of a result. *dbconn.Link implements it.
 type Traffic interface {
+	// Heartbeat returns the interval at which the client should show that it is alive.
 	Heartbeat() time.Duration
+	// Received returns the number of bytes received so far.
 	Received() int64
 }
 
@@ -35,17 +37,20 @@ func ReadAhead(ctx context.Context, rows Rows, traffic Traffic) Rows {
 	return r
 }
 
+// readAhead passes rows through while its consumer is fast enough. Otherwise a background goroutine
+// reads rows into a backlog at each heartbeat.
 type readAhead struct {
 	traffic  Traffic
-	received int64 // at the end of the last heartbeat
-	stop     func()
+	received int64  // traffic.Received at the end of the last heartbeat
+	stop     func() // ends the background goroutine
 
-	mu      sync.Mutex
+	mu      sync.Mutex // guards the fields below
 	rows    Rows
 	backlog backlog
-	err     error // follows the backlog; io.EOF at the end of the result
+	err     error // returned once the backlog is empty; io.EOF at the end of the result
 }
 
+// Append implements Rows. It returns the rows of the backlog before it reads from the server.
 func (r *readAhead) Append(data []byte) ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -66,7 +71,7 @@ func (r *readAhead) catchUp(ctx context.Context) {
 	}
 	defer r.mu.Unlock()
 
-	// A server that takes this long is not waiting for the client.
+	// Stop after one heartbeat. A server that sends so slowly is not waiting for the client.
 	ctx, cancel := context.WithTimeout(ctx, r.traffic.Heartbeat())
 	defer cancel()
 
@@ -91,6 +96,7 @@ func (r *readAhead) KeepsUp() bool {
 	return ok && paced.KeepsUp()
 }
 
+// Close implements Rows. It stops reading ahead and discards the backlog.
 func (r *readAhead) Close() {
 	r.stop()
 	r.backlog.close()

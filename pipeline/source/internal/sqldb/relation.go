@@ -35,8 +35,8 @@ type Relation struct {
 	Only   bool     // in PostgreSQL, without the tables that inherit from it
 	Query  string   // with placeholders
 	Args   []string // one per placeholder
-	Filter string
-	Order  string // what follows ORDER BY; set only with a Filter
+	Filter string   // what follows WHERE; "" selects all rows
+	Order  string   // what follows ORDER BY; set only with a Filter
 }
 
 // Where returns the relation restricted by a condition, which may be empty.
@@ -50,7 +50,8 @@ func (r Relation) Where(condition string) Relation {
 	return r
 }
 
-// Select returns a statement that selects expressions from the relation.
+// Select returns a statement that selects expressions from the relation. A query becomes a subquery,
+// followed by a newline in case it ends with a line comment.
 func (r Relation) Select(expressions ...string) string {
 	s := "SELECT " + strings.Join(expressions, ", ") + " FROM "
 	if r.Only {
@@ -66,22 +67,24 @@ func (r Relation) Select(expressions ...string) string {
 	return s
 }
 
+// namePart matches a schema or table name: in double quotes, in backticks, or unquoted.
 const namePart = "(\"(?:[^\"]|\"\")+\"|`(?:[^`]|``)+`|[^.\"`][^.]*)"
 
 var (
 	tableName   = regexp.MustCompile(`^(?:` + namePart + `\.)?` + namePart + `$`)
-	word        = regexp.MustCompile(`^[\w[:^ascii:]][\w$[:^ascii:]]*`)
-	dollarQuote = regexp.MustCompile(`^\$([A-Za-z_[:^ascii:]][\w[:^ascii:]]*)?\$`)
-	placeholder = regexp.MustCompile(`^\$\d+`)
-	namedParam  = regexp.MustCompile(`^[:@$][\w[:^ascii:]]+`)
+	word        = regexp.MustCompile(`^[\w[:^ascii:]][\w$[:^ascii:]]*`)            // a keyword, identifier or number
+	dollarQuote = regexp.MustCompile(`^\$([A-Za-z_[:^ascii:]][\w[:^ascii:]]*)?\$`) // PostgreSQL's $$ or $tag$
+	placeholder = regexp.MustCompile(`^\$\d+`)                                     // PostgreSQL's $1
+	namedParam  = regexp.MustCompile(`^[:@$][\w[:^ascii:]]+`)                      // SQLite's :name, @name or $name
 )
 
-// table parses NAME or SCHEMA.NAME. Either part may be quoted.
+// table returns the relation for NAME or SCHEMA.NAME. Either part may be quoted.
 func (d Dialect) table(name string) (Relation, error) {
 	match := tableName.FindStringSubmatch(name)
 	if match == nil || strings.ContainsRune(name, 0) {
 		return Relation{}, Refusef("invalid table name %q; use NAME or SCHEMA.NAME, with double quotes around a part that contains a dot", name)
 	}
+
 	var parts []string
 	for _, part := range match[1:] {
 		if part != "" {
@@ -100,6 +103,8 @@ func (r Relation) Name() (schema, table string) {
 	return unquote(match[1]), unquote(match[2])
 }
 
+// unquote removes the double quotes or backticks around a part of a name, and undoubles those inside
+// it. An unquoted part is returned unchanged.
 func unquote(part string) string {
 	for _, q := range []string{`"`, "`"} {
 		if strings.HasPrefix(part, q) {
@@ -109,21 +114,26 @@ func unquote(part string) string {
 	return part
 }
 
-// query replaces template variables with placeholders and removes a trailing semicolon.
+// query returns the relation for a user's query. It replaces template variables such as {day} with
+// placeholders, whose values come from vars, and removes a trailing semicolon. It rejects a second
+// statement, the database's own placeholders, and variables that cannot be bound.
 func (d Dialect) query(text string, vars map[string]string) (r Relation, err error) {
 	var out strings.Builder
-	ended := false
+	ended := false // whether a semicolon has ended the statement
 	for at := 0; at < len(text); {
 		fail := func(format string, args ...any) (Relation, error) {
 			return Relation{}, Refusef("query line %d: %s", 1+strings.Count(text[:at], "\n"), fmt.Sprintf(format, args...))
 		}
+
 		kind, n := d.token(text[at:])
 		if n < 0 {
 			return fail("unterminated quote or comment")
 		}
 		token := text[at : at+n]
+
 		switch {
 		case token == ";", ended && kind == blank:
+			// Drop the semicolon, and the white space and comments after it.
 			ended = true
 			token = ""
 		case ended:
@@ -151,13 +161,16 @@ func (d Dialect) query(text string, vars map[string]string) (r Relation, err err
 				token = fmt.Sprintf(" $%d ", len(r.Args))
 			}
 		}
+
 		out.WriteString(token)
 		at += n
 	}
+
 	r.Query = out.String()
 	return r, nil
 }
 
+// tokenKind classifies a piece of SQL text, as far as binding variables requires.
 type tokenKind int
 
 const (
@@ -168,7 +181,8 @@ const (
 	parameter           // the database's own placeholder
 )
 
-// token returns the kind and length of the first token of s. The length is -1 if it has no end.
+// token returns the kind and length of the first token of s, which must not be empty. The length is
+// -1 for an unterminated quote or comment.
 func (d Dialect) token(s string) (tokenKind, int) {
 	switch c := s[0]; {
 	case c <= ' ':
@@ -184,6 +198,7 @@ func (d Dialect) token(s string) (tokenKind, int) {
 		backslashEscapes := d == MySQL && c != '`'
 		return quoted, quotedLength(s, 0, backslashEscapes)
 	case d == Postgres && (c == 'E' || c == 'e') && strings.HasPrefix(s[1:], "'"):
+		// PostgreSQL allows backslash escapes in a string like E'a\n'.
 		return quoted, quotedLength(s, 1, true)
 	case d == Postgres && dollarQuote.MatchString(s):
 		tag := dollarQuote.FindString(s)
@@ -197,13 +212,18 @@ func (d Dialect) token(s string) (tokenKind, int) {
 	case d != Postgres && c == '?':
 		return parameter, 1
 	case c == '{':
+		// The braces must enclose exactly one variable name, unlike MySQL's {d '2020-01-01'}.
 		n := max(0, lengthThrough(s, 1, "}"))
 		if names := plan.VariablesOf(s[:n]); len(names) == 1 && len(names[0]) == n-2 {
 			return variable, n
 		}
 	}
+
 	return other, max(1, len(word.FindString(s)))
 }
+
+// startsLineComment reports whether s begins with a comment that runs to the end of the line. MySQL
+// requires white space after "--", and also accepts "#".
 func (d Dialect) startsLineComment(s string) bool {
 	if strings.HasPrefix(s, "--") {
 		return d != MySQL || len(s) == 2 || s[2] <= ' '
@@ -211,6 +231,8 @@ func (d Dialect) startsLineComment(s string) bool {
 	return s[0] == '#' && d == MySQL
 }
 
+// lengthThrough returns the length of s up to and including the first occurrence of end at or after
+// the index from, or -1 if there is none.
 func lengthThrough(s string, from int, end string) int {
 	if i := strings.Index(s[from:], end); i >= 0 {
 		return from + i + len(end)
@@ -218,6 +240,9 @@ func lengthThrough(s string, from int, end string) int {
 	return -1
 }
 
+// quotedLength returns the length of s up to and including the quote that closes s[open], or -1 if
+// there is none. A doubled quote does not close it. If backslash is true, a backslash escapes the
+// next byte.
 func quotedLength(s string, open int, backslash bool) int {
 	for i := open + 1; i < len(s); i++ {
 		isEscape := s[i] == '\\' && backslash
@@ -232,6 +257,8 @@ func quotedLength(s string, open int, backslash bool) int {
 	return -1
 }
 
+// nestedCommentLength returns the length of the block comment at the start of s, or -1 if it is
+// unterminated. The comment may contain other block comments, as PostgreSQL allows.
 func nestedCommentLength(s string) int {
 	for i, depth := 0, 0; i+1 < len(s); i++ {
 		switch s[i : i+2] {

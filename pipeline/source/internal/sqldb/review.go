@@ -13,7 +13,8 @@ import (
 
 // Warner is a Database that learns of problems while it reads.
 type Warner interface {
-	// Warnings returns those that it has not returned before. It may be called during a Read.
+	// Warnings returns the warnings that earlier calls have not returned. It may be called during a
+	// Read.
 	Warnings(ctx context.Context) []string
 }
 
@@ -23,18 +24,20 @@ type Adviser interface {
 	Advise(err error) error
 }
 
-// Accessor is a Database with users.
+// Accessor is a Database with users, who may differ in what they can read.
 type Accessor interface {
-	// Access describes a relation that Begin has locked.
+	// Access describes what the session's user reads of a relation that Begin has locked.
 	Access(ctx context.Context, r Relation) (*access.Access, error)
 }
 
-// Access implements access.Reporter.
+// Access implements access.Reporter. Runs compare its result to decide whether a new database user
+// reads the same data as the previous one. It returns nil if the database has no users.
 func (s *snapshot) Access(ctx context.Context) (*access.Access, error) {
 	db, ok := s.db.(Accessor)
 	if !ok {
 		return nil, nil
 	}
+
 	if err := s.begin(ctx); err != nil {
 		return nil, s.failed(err)
 	}
@@ -47,7 +50,7 @@ func Warning(name, detail, fix string) stage.Check {
 	return stage.Check{Name: name, Detail: detail, Fix: fix, Warning: true}
 }
 
-// Review implements features.SourceReviewer.
+// Review implements features.SourceReviewer. It returns the database's checks, if it has any.
 func (s *snapshot) Review() []stage.Check {
 	if db, ok := s.db.(features.SourceReviewer); ok {
 		return db.Review()
@@ -55,7 +58,8 @@ func (s *snapshot) Review() []stage.Check {
 	return nil
 }
 
-// RowSecurity implements features.RowSecured.
+// RowSecurity implements features.RowSecured. It reports whether row-level security applies to the
+// source. known is false if the database cannot tell.
 func (s *snapshot) RowSecurity() (active, known bool) {
 	if db, ok := s.db.(features.RowSecured); ok {
 		return db.RowSecurity()
@@ -63,7 +67,8 @@ func (s *snapshot) RowSecurity() (active, known bool) {
 	return false, false
 }
 
-// Check has nothing to verify, since a snapshot cannot change.
+// Check implements source.Source. A snapshot cannot change, so there is nothing to verify, and Check
+// only returns the database's new warnings.
 func (s *snapshot) Check(ctx context.Context, _ []runstate.Range) ([]string, error) {
 	if db, ok := s.db.(Warner); ok {
 		return db.Warnings(ctx), nil

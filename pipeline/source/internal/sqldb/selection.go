@@ -22,21 +22,22 @@ type Class int
 
 // The classes.
 const (
-	Ordinary Class = iota
-	Derived        // such as a view; a pattern must spell out its name
-	System         // a pattern must spell out its name, and its schema if it has one
+	Ordinary Class = iota // a table, which a wildcard can select
+	Derived               // such as a view; a pattern must spell out its name
+	System                // a pattern must spell out its name, and its schema if it has one
 )
 
 // Choice is what a job's patterns say about a relation.
 type Choice int
 
-// The choices. A relation is Excluded even if nothing else matches it.
+// The choices. If several patterns match a relation, the highest choice wins, but Excluded overrides
+// all others.
 const (
-	Ignored Choice = iota
-	Excluded
-	Skipped // a wildcard matches it, but its class needs its name
-	Matched
-	Named
+	Ignored  Choice = iota // no pattern applies to the relation
+	Excluded               // an exclusion matches it, whether or not another pattern does
+	Skipped                // a wildcard matches it, but its class requires a pattern with its name
+	Matched                // a wildcard selects it
+	Named                  // a pattern spells out its name
 )
 
 // Selected reports whether the job asks for the relation.
@@ -48,10 +49,10 @@ var bookkeeping = []string{"clinkctl_metadata", "clinkctl_commits"}
 // Selector applies a job's patterns, and remembers which of them have matched.
 type Selector struct {
 	include, exclude []tablename.Pattern
-	matched          []bool   // by pattern
-	passedOver       []string // by pattern, a relation that it matches but cannot select, and why
-	views            bool     // see plan.Source
-	seen             []Entry  // all that Choose was given
+	matched          []bool   // for each include pattern, whether it has selected a relation
+	passedOver       []string // for each include pattern, a relation that it matches but cannot select, and why
+	views            bool     // wildcards select views too
+	seen             []Entry  // every relation that was passed to Choose
 }
 
 // NewSelector returns the selector of a source with many tables.
@@ -60,6 +61,7 @@ func NewSelector(s plan.Source) (*Selector, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	exclude, err := tablename.ParseAll(s.ExcludeTables)
 	return &Selector{
 		include:    include,
@@ -70,18 +72,23 @@ func NewSelector(s plan.Source) (*Selector, error) {
 	}, err
 }
 
+// reaches reports whether an include pattern matches a relation. A pattern without a schema matches
+// only the relations whose names need no schema.
 func reaches(p tablename.Pattern, e Entry) bool {
 	return (p.Qualified() || e.Visible) && p.Match(e.Name)
 }
 
-// Considers reports whether a pattern matches a relation, whatever its class.
+// Considers reports whether an include pattern matches a relation, regardless of its class and of
+// exclusions. Unlike Choose, it records nothing.
 func (s *Selector) Considers(e Entry) bool {
 	return slices.ContainsFunc(s.include, func(p tablename.Pattern) bool { return reaches(p, e) })
 }
 
-// Choose applies the patterns to a relation.
+// Choose applies the patterns to a relation. It records which patterns have matched, so that
+// complete can report the others.
 func (s *Selector) Choose(e Entry) (choice Choice) {
 	s.seen = append(s.seen, e)
+
 	for i, p := range s.include {
 		switch {
 		case !reaches(p, e):
@@ -100,6 +107,7 @@ func (s *Selector) Choose(e Entry) (choice Choice) {
 			}
 		}
 	}
+
 	if slices.ContainsFunc(s.exclude, func(p tablename.Pattern) bool { return p.Match(e.Name) }) {
 		return Excluded
 	}
@@ -110,6 +118,7 @@ func (s *Selector) Choose(e Entry) (choice Choice) {
 // not a mistake, unless nothing is left at all.
 func (s *Selector) complete(l *tableset.Listing) {
 	slices.SortFunc(l.Tables, func(a, b tableset.Table) int { return strings.Compare(a.Ref, b.Ref) })
+
 	for i, p := range s.include {
 		if !s.matched[i] || len(l.Tables) == 0 {
 			l.Unmatched = append(l.Unmatched, p.String())
@@ -120,7 +129,8 @@ func (s *Selector) complete(l *tableset.Listing) {
 	}
 }
 
-// Ref returns the shortest text that plan.Source.Table parses into the given parts of a name.
+// Ref joins the parts of a table's name into the shortest text that is valid as plan.Source.Table.
+// It quotes a part only if that contains a dot or starts with a quote.
 func Ref(parts ...string) string {
 	quoted := slices.Clone(parts)
 	for i, part := range parts {

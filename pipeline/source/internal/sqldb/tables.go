@@ -27,9 +27,10 @@ type Catalog interface {
 	// Attach sets m.DB to a database that takes snapshots of its own on the session's connection. It may
 	// narrow m.Relation. It is called after List.
 	Attach(m *Member)
-	// Share locks the tables, takes one snapshot and sets their Fields. It may replace DB and Relation.
-	// From then on, their Begin, End and Close are not called, and Read is called only for as many
-	// readers as OpenTables allows. Any other use of the server happens alone, with no reader open.
+	// Share locks the tables, takes one snapshot and sets each member's Fields. It may replace a
+	// member's DB and Relation. From then on, Begin, End and Close are not called on the members'
+	// databases, and Read is called only for as many readers as OpenTables allows. Any other use of
+	// the server is exclusive, with no reader open.
 	Share(ctx context.Context, members []*Member) error
 	io.Closer
 }
@@ -55,16 +56,17 @@ func Vanished(cause error) error {
 	return fmt.Errorf("a table was dropped or renamed after the tables were listed (%v); run the job again", cause)
 }
 
-// tables implements tableset.Source.
+// tables implements tableset.Source: it lists the tables that a job selects, and reads them all in
+// one snapshot.
 type tables struct {
 	ctx      context.Context // bounds every use of the server
 	cancel   context.CancelFunc
-	path     string
+	path     string // the source's URL, for messages
 	dialect  Dialect
 	catalog  Catalog
 	selector *Selector
-	readers  int64
-	gate     *semaphore.Weighted // a reader takes one unit, and any other use of the server all
+	readers  int64               // the limit on open readers, and the capacity of gate
+	gate     *semaphore.Weighted // a reader takes one unit, and any other use of the server takes all
 }
 
 // OpenTables returns a tableset.Source that allows the given number of open readers. It does not connect.
@@ -73,6 +75,7 @@ func OpenTables(ctx context.Context, p plan.Plan, d Dialect, c Catalog, readers 
 	if err != nil {
 		return nil, stage.Refuse(err)
 	}
+
 	t := &tables{
 		path:     p.Source.Path,
 		dialect:  d,
@@ -87,11 +90,13 @@ func OpenTables(ctx context.Context, p plan.Plan, d Dialect, c Catalog, readers 
 
 var _ tableset.Source = (*tables)(nil)
 
-// enter waits for units of the gate. The returned context also ends when the source does.
+// enter waits for access to the server by acquiring units of the gate, which the caller must release
+// with leave. The returned context also ends when the source is closed.
 func (t *tables) enter(ctx context.Context, units int64) (_ context.Context, leave func(), _ error) {
 	if err := t.ctx.Err(); err != nil {
 		return nil, nil, err
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(t.ctx, cancel)
 	if err := t.gate.Acquire(ctx, units); err != nil {
@@ -99,6 +104,7 @@ func (t *tables) enter(ctx context.Context, units int64) (_ context.Context, lea
 		cancel()
 		return nil, nil, err
 	}
+
 	leave = func() {
 		stop()
 		cancel()
@@ -107,7 +113,7 @@ func (t *tables) enter(ctx context.Context, units int64) (_ context.Context, lea
 	return ctx, leave, nil
 }
 
-// alone calls f while nothing else uses the server.
+// alone calls f with exclusive use of the server. It first waits until all readers are closed.
 func alone[T any](ctx context.Context, t *tables, f func(context.Context) (T, error)) (none T, _ error) {
 	ctx, leave, err := t.enter(ctx, t.readers)
 	if err != nil {
@@ -117,16 +123,21 @@ func alone[T any](ctx context.Context, t *tables, f func(context.Context) (T, er
 	return f(ctx)
 }
 
+// List implements tableset.Source. It returns the tables that the job's patterns select, and the
+// patterns that select nothing.
 func (t *tables) List(ctx context.Context) (tableset.Listing, error) {
 	defer stall.Wait(ctx, "connect and list the tables of source", t.path)()
 	l, err := alone(ctx, t, func(ctx context.Context) (tableset.Listing, error) { return t.catalog.List(ctx, t.selector) })
 	if err != nil {
 		return tableset.Listing{}, fmt.Errorf("list the tables of %s: %w", t.path, dbconn.Refuse(err))
 	}
+
 	t.selector.complete(&l)
 	return l, nil
 }
 
+// Begin implements tableset.Source. It takes one snapshot of the requested tables, and returns a
+// source for each, in the same order.
 func (t *tables) Begin(ctx context.Context, requests []tableset.Request, log *slog.Logger) ([]source.Snapshot, error) {
 	return alone(ctx, t, func(ctx context.Context) (sources []source.Snapshot, err error) {
 		members := make([]*Member, len(requests))
@@ -141,13 +152,19 @@ func (t *tables) Begin(ctx context.Context, requests []tableset.Request, log *sl
 			members[i] = m
 			all[i] = &table{local: s, s: s, set: t, low: r.Low}
 		}
+
+		// Choose the cursors' upper bounds first, since only a later snapshot is certain to contain
+		// all rows up to them.
 		if err := settleAll(ctx, all, log); err != nil {
 			return nil, err
 		}
+
 		defer stall.Wait(ctx, "lock the tables and take a snapshot of source", t.path)()
 		if err := t.catalog.Share(ctx, members); err != nil {
 			return nil, fmt.Errorf("take a snapshot of %s: %w", t.path, dbconn.Refuse(err))
 		}
+
+		// Share may have replaced each member's database and relation.
 		for i, m := range members {
 			s := all[i].s
 			s.db = m.DB
@@ -162,7 +179,8 @@ func (t *tables) Begin(ctx context.Context, requests []tableset.Request, log *sl
 	})
 }
 
-// Reached implements source.Locator.
+// Reached implements source.Locator. It names the database that is read, if the URL can leave that
+// choice to the environment.
 func (t *tables) Reached() string {
 	if c, ok := t.catalog.(source.Locator); ok {
 		return c.Reached()
@@ -170,11 +188,14 @@ func (t *tables) Reached() string {
 	return ""
 }
 
+// Close cancels every use of the server, and ends the session that all tables share.
 func (t *tables) Close() error {
 	t.cancel()
 	return t.catalog.Close()
 }
 
+// errManyTables is returned by the methods below, which exist only to satisfy source.Snapshot. Rows
+// are read from the sources that Begin returns.
 var errManyTables = errors.New("a source of many tables has no rows of its own")
 
 func (*tables) Split(context.Context) ([]runstate.Split, error)  { return nil, errManyTables }

@@ -10,25 +10,28 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// unfitValues configures the handling of values that are invalid for a field's type.
+// unfitValues handles the values of one field that the server holds but that are invalid for the
+// field's type, such as MySQL's zero date 0000-00-00.
 type unfitValues struct {
 	captured bool // the job captures changes, so it cannot convert values in a query
 	mirrored bool // the job has a mirror, so it cannot reject rows either
 
-	typeFlag string // declares the column as string
-	isDate   bool
-	nullZero bool // a zero date is NULL
-	verbatim bool // the column is cast to text, so the server's own text can take their place
+	typeFlag string // the flag that declares the column as a string, for advice
+	isDate   bool   // the field is a date or timestamp
+	nullZero bool   // a zero date is exported as NULL
+	verbatim bool   // the column is cast to text, so the server's text can replace an invalid value
 
-	kept  []keptValue // of the current block, in order
-	spans []columnar.Span
+	kept  []keptValue     // the current block's values for restore, in row order
+	spans []columnar.Span // scratch space for restore
 }
 
+// keptValue is the server's text of a value that could not be decoded.
 type keptValue struct {
 	row  int
 	text string
 }
 
+// unfitValues returns the handling of invalid values that the plan implies for a field.
 func (s *snapshot) unfitValues(f Field) unfitValues {
 	text := columnar.Type{Kind: columnar.String}
 	u := unfitValues{
@@ -37,12 +40,15 @@ func (s *snapshot) unfitValues(f Field) unfitValues {
 		verbatim: s.formatsLocally(f),
 		isDate:   slices.Contains([]columnar.Kind{columnar.Date, columnar.Timestamp, columnar.TimestampTZ}, f.Type.Kind),
 	}
+
+	// If the job renames the column, the suggested flag must rename it too.
 	for _, c := range s.plan.Columns {
 		if c.From == f.Name {
 			u.typeFlag = format.TypeFlag(c.Name, text, "from="+c.From)
 		}
 	}
 	u.typeFlag = s.plan.TypeAdvice(u.typeFlag)
+
 	u.captured = s.plan.CapturesChanges()
 	u.mirrored = slices.ContainsFunc(s.plan.Sinks, plan.Sink.Mirrors)
 	return u
@@ -50,7 +56,9 @@ func (s *snapshot) unfitValues(f Field) unfitValues {
 
 var zeroDate = regexp.MustCompile(`^0000-00-00( 00:00:00(\.0*)?)?$`)
 
-// handleUnfit deals with a value that could not be decoded, and is NULL for now.
+// handleUnfit deals with a value that could not be decoded, for which the decoder has appended NULL.
+// A zero date stays NULL if the job asks for that, and the value of a verbatim column is kept for
+// restore. Any other value makes its row bad, with advice that the job can follow.
 func (d *decoder) handleUnfit(row, column int, bad BadValue) {
 	u := &d.unfit[column]
 	zero := u.isDate && zeroDate.MatchString(bad.Value)
@@ -61,6 +69,7 @@ func (d *decoder) handleUnfit(row, column int, bad BadValue) {
 		u.kept = append(u.kept, keptValue{row, bad.Value})
 		return
 	}
+
 	if bad.Advice.String() == "" {
 		switch {
 		case zero:
@@ -78,11 +87,14 @@ func (d *decoder) handleUnfit(row, column int, bad BadValue) {
 	d.reject(row, column, bad)
 }
 
-// restore replaces the NULLs of the kept values in a string vector, whose bytes are in data.
+// restore puts the kept texts into the string vector v, in place of the NULLs that stood for them
+// during the cast. It appends their bytes to data, which holds the vector's strings.
 func (u *unfitValues) restore(v *columnar.Vector, data *[]byte) {
 	if len(u.kept) == 0 {
 		return
 	}
+
+	// v.Str has no entries for NULLs, so rebuild it by merging its spans with the kept values.
 	u.spans = append(u.spans[:0], v.Str...)
 	v.Str = v.Str[:0]
 	others, kept := u.spans, u.kept
@@ -98,5 +110,6 @@ func (u *unfitValues) restore(v *columnar.Vector, data *[]byte) {
 			v.Nulls--
 		}
 	}
+
 	u.kept = u.kept[:0]
 }

@@ -12,8 +12,12 @@ import (
 
 var _ source.Windowed = (*snapshot)(nil)
 
+// Window implements source.Windowed. It chooses the highest cursor value up to which all rows have
+// committed, and restricts the snapshot to the window low < cursor <= high. It returns low if that
+// window has no rows.
 func (s *snapshot) Window(ctx context.Context, low string) (high string, err error) {
 	defer func() { err = s.failed(err) }()
+
 	to, err := s.upperBound(ctx, low)
 	if err != nil {
 		return "", err
@@ -21,12 +25,14 @@ func (s *snapshot) Window(ctx context.Context, low string) (high string, err err
 	return s.restrict(ctx, low, to)
 }
 
-// upperBound returns the highest value that may be exported, or nil. It may end the snapshot.
+// upperBound returns the highest cursor value that a run after the position low may export, or nil
+// if there is none. It may wait for rows to commit, and may end the snapshot.
 func (s *snapshot) upperBound(ctx context.Context, low string) (*columnar.Int128, error) {
 	s.held = nil
 	if err := s.openCursor(ctx); err != nil || s.cursor == nil {
 		return nil, err
 	}
+
 	from, err := s.cursor.parse(low)
 	if err != nil {
 		return nil, err
@@ -34,12 +40,14 @@ func (s *snapshot) upperBound(ctx context.Context, low string) (*columnar.Int128
 	return s.settle(ctx, from)
 }
 
-// restrict checks the cursor's values and sets the window. It returns low if that has no rows.
+// restrict checks that the cursor's values are usable, and limits the snapshot to the rows with low
+// < cursor <= to. It returns the job's next position: to as text, or low if there are no such rows.
 func (s *snapshot) restrict(ctx context.Context, low string, to *columnar.Int128) (high string, _ error) {
 	s.window = noRows
 	if err := s.begin(ctx); err != nil || s.cursor == nil {
 		return low, err
 	}
+
 	from, err := s.cursor.parse(low)
 	if err != nil {
 		return "", err
@@ -50,6 +58,7 @@ func (s *snapshot) restrict(ctx context.Context, low string, to *columnar.Int128
 	if err := s.checkUnique(ctx, from); err != nil {
 		return "", err
 	}
+
 	window := s.cursor.between(from, to)
 	if found, err := s.exists(ctx, window); err != nil || !found {
 		return low, err
@@ -58,6 +67,7 @@ func (s *snapshot) restrict(ctx context.Context, low string, to *columnar.Int128
 	return s.cursor.text(to), nil
 }
 
+// Count implements source.Windowed. It returns the number of rows with low < cursor <= high.
 func (s *snapshot) Count(ctx context.Context, low, high string) (int64, error) {
 	if s.cursor == nil {
 		return 0, nil
@@ -67,11 +77,13 @@ func (s *snapshot) Count(ctx context.Context, low, high string) (int64, error) {
 	if err := cmp.Or(lowErr, highErr); err != nil {
 		return 0, err
 	}
+
 	count, err := s.count(ctx, s.cursor.between(from, to))
 	return count, s.failed(err)
 }
 
-// Between sets the window to low < cursor <= high, where "" is no bound, and reports whether it has rows.
+// Between restricts the snapshot to low < cursor <= high, and reports whether there are such rows.
+// An empty low or high leaves that side unbounded. Unlike Window, it does not wait for commits.
 func (s *snapshot) Between(ctx context.Context, low, high string) (bool, error) {
 	if err := s.openCursor(ctx); err != nil || s.cursor == nil {
 		return false, s.failed(err)
@@ -81,6 +93,7 @@ func (s *snapshot) Between(ctx context.Context, low, high string) (bool, error) 
 	if err := cmp.Or(lowErr, highErr); err != nil {
 		return false, err
 	}
+
 	switch {
 	case to != nil:
 		s.window = s.cursor.between(from, to)
@@ -89,6 +102,7 @@ func (s *snapshot) Between(ctx context.Context, low, high string) (bool, error) 
 	default:
 		s.window = ""
 	}
+
 	found, err := s.exists(ctx, s.window)
 	return found, s.failed(err)
 }
@@ -114,7 +128,8 @@ func (s *snapshot) exists(ctx context.Context, where string) (bool, error) {
 	return found != "", err
 }
 
-// first returns an expression's value in the first matching row, or "".
+// first returns an expression's value in the first row that matches where, or "" if no row does.
+// clauses is "" or further SQL with a leading space, such as " ORDER BY id".
 func (s *snapshot) first(ctx context.Context, expression, where, clauses string) (string, error) {
 	rows, err := s.db.Query(ctx, s.relation.Where(where).Select(expression)+clauses+" LIMIT 1", s.relation.Args...)
 	if err != nil || rows.Empty() {
@@ -147,11 +162,13 @@ type TextTimes interface {
 	TimeKind(ctx context.Context, r Relation, f Field, rows int64) (columnar.Kind, error)
 }
 
-// openCursor takes a snapshot and sets s.cursor, unless the column has neither a type nor values.
+// openCursor takes a snapshot if there is none, and sets s.cursor from the type of the job's cursor
+// column. s.cursor stays nil if the column has neither a type nor values to infer one from.
 func (s *snapshot) openCursor(ctx context.Context) error {
 	if err := s.begin(ctx); err != nil || s.cursor != nil {
 		return err
 	}
+
 	f, err := s.field(s.plan.Source.Cursor.Column)
 	if err != nil {
 		return err
@@ -160,6 +177,8 @@ func (s *snapshot) openCursor(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	// Without a type there is no cursor, but rows in which the column is NULL are still an error.
 	f = fields[0]
 	if f.Type.Kind == 0 {
 		return s.checkValues(ctx, s.db.Cursor(f))
@@ -170,6 +189,7 @@ func (s *snapshot) openCursor(ctx context.Context) error {
 			return err
 		}
 	}
+
 	s.cursor, err = newCursor(s.db.Cursor(f), f.Type, s.plan.Source.Cursor)
 	return err
 }

@@ -1,7 +1,3 @@
-// Package changerows turns the events of a database's log into the rows of a changes.Batch.
-//
-// A connector reports transactions and their changes to a Builder, which numbers and spools them. Serve
-// then makes each table read its changes, followed by its copy if it has one.
 package changerows
 
 import (
@@ -20,8 +16,8 @@ type Commit struct {
 
 // Cell is a value in a change.
 type Cell struct {
-	Kind byte
-	Text []byte
+	Kind byte   // Null, Unchanged or Present
+	Text []byte // the value, if it is Present
 }
 
 // The kinds of a Cell.
@@ -31,7 +27,8 @@ const (
 	Present   = 't'
 )
 
-// Layout is the columns of a table's changes, as they were when those were made.
+// Layout maps the cells of a table's logged changes to the table's present fields. The two can
+// differ, because a change has the columns that the table had when it was made.
 type Layout struct {
 	table   *Captured
 	sources []int // for each of the table's fields, its index in a change, or -1
@@ -45,11 +42,15 @@ type Layout struct {
 // NewLayout matches the columns of a change with the table's fields, by name.
 func NewLayout(t *Captured, columns []string) *Layout {
 	l := &Layout{table: t, before: t.Needs.Before(), insertsOnly: t.Needs.InsertsOnly()}
+
+	// Correcting a copy requires each row's key, even if the job does not read it, and the previous
+	// row of each update.
 	var identifying []string
 	if t.correction != nil {
 		identifying = t.correction.key
 		l.before = true
 	}
+
 	for _, f := range t.Fields {
 		at := -1
 		if t.Needs.Reads(f.Name) || slices.Contains(identifying, f.Name) {
@@ -58,6 +59,7 @@ func NewLayout(t *Captured, columns []string) *Layout {
 		}
 		l.sources = append(l.sources, at)
 	}
+
 	for i, name := range columns {
 		if t.Needs.Previous(name) {
 			l.key = append(l.key, i)
@@ -66,20 +68,24 @@ func NewLayout(t *Captured, columns []string) *Layout {
 	return l
 }
 
-// Uses reports whether the builder looks at the cell with an index.
+// Uses reports whether the builder needs the cell at index i of a change.
 func (l *Layout) Uses(i int) bool { return slices.Contains(l.sources, i) || slices.Contains(l.key, i) }
 
-// Builder collects the changes of one window. It copies the cells that it is given.
+// Builder collects the changes of one window, the part of the log that a run exports. It stores them
+// in a spool (a temporary file) until the run reads them. It copies the cells that it is given.
+//
+// A table has diverged if its logged changes do not lead to its present rows. It then needs a copy,
+// which reads the whole table again.
 type Builder struct {
 	request  changes.Request
 	spool    spool
-	header   header
+	header   header            // the current transaction, and the number of its latest change
 	diverged map[string]string // why a table needs a copy, by Ref
 
-	keptBytes int // see maxKeptBytes
+	keptBytes int // estimated memory of the keys that Cascades keeps; see maxKeptBytes
 
-	corrects        bool // see NewCorrector
-	correctionBytes int
+	corrects        bool // changes correct copies instead of being spooled; see NewCorrector
+	correctionBytes int  // estimated memory of those corrections
 }
 
 // NewBuilder returns a builder, which must be closed.
@@ -97,6 +103,7 @@ func (b *Builder) Insert(l *Layout, row []Cell) { b.add(l, kindInsert, row) }
 func (b *Builder) Delete(l *Layout, row []Cell) { b.add(l, kindDelete, row) }
 
 // Update adds a changed row. before is nil if the log omits it because the key has stayed the same.
+// The previous row is added too if the key has changed or the layout always needs it.
 func (b *Builder) Update(l *Layout, before, after []Cell) {
 	differs := func(i int) bool { return !bytes.Equal(before[i].Text, after[i].Text) }
 	if before != nil && (l.before || slices.ContainsFunc(l.key, differs)) {
@@ -105,7 +112,8 @@ func (b *Builder) Update(l *Layout, before, after []Cell) {
 	b.add(l, kindAfter, after)
 }
 
-// Truncate adds the removal of all rows.
+// Truncate adds the removal of all rows. If the window is read to compare a mirror with its source,
+// the table also diverges.
 func (b *Builder) Truncate(t *Captured) {
 	if b.request.Compare {
 		b.Diverge(t, "it was truncated since the last run")
@@ -113,14 +121,18 @@ func (b *Builder) Truncate(t *Captured) {
 	b.add(&Layout{table: t}, kindTruncate, nil)
 }
 
+// add numbers a change within its transaction and spools it. A corrector applies the change to the
+// table's correction instead.
 func (b *Builder) add(l *Layout, k kind, row []Cell) {
 	if b.corrects {
 		b.correct(l, k, row)
 		return
 	}
+
 	if l.insertsOnly && k != kindInsert {
 		b.Diverge(l.table, "it has no key by which a mirror could apply its updates and deletes")
 	}
+
 	b.header.kind = k
 	b.header.sequence++
 	b.spool.add(&l.table.rows, b.header, l.sources, row)
@@ -136,15 +148,18 @@ func (b *Builder) Diverge(t *Captured, format string, args ...any) {
 // HasDiverged reports whether a table needs a copy.
 func (b *Builder) HasDiverged(t *Captured) bool { return b.diverged[t.Table.Ref] != "" }
 
-// Full reports whether the window has a whole step of changes.
+// Full reports whether the window should end, because it has the requested amount of changes or has
+// used half of the memory for following foreign keys.
 func (b *Builder) Full() bool {
 	return b.spool.bytes >= b.request.StepBytes || b.keptBytes > maxKeptBytes/2
 }
 
-// Err returns the failure that makes reading on pointless, or nil.
+// Err returns the error that the spool has had, or nil. After an error, there is no point in reading
+// more of the log.
 func (b *Builder) Err() error { return b.spool.err }
 
-// Check is like Err, and otherwise returns a *changes.Diverged if a table needs a copy.
+// Check returns the spool's error if it has had one, a *changes.Diverged if any table needs a copy,
+// and otherwise nil.
 func (b *Builder) Check() error {
 	if b.spool.err == nil && len(b.diverged) > 0 {
 		return &changes.Diverged{Tables: b.diverged}

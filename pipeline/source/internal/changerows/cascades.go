@@ -12,10 +12,14 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 )
 
-// Some servers apply the actions of foreign keys without logging them. Cascades repeats them in log order,
-// and adds what they do to the window as ordinary deletes and updates. A table's rows at that moment are
-// those of its mirror, with the window's changes so far. If it cannot tell which rows an action affects, the
-// table needs a copy, as do those that the action may reach through it.
+// Some servers apply the actions of foreign keys, such as ON DELETE CASCADE, without logging them.
+// Cascades repeats those actions in log order, and adds their effects as ordinary deletes and
+// updates to the window, the part of the log that a run exports.
+//
+// A parent is a row that a foreign key refers to, and its children are the rows that refer to it.
+// Cascades finds the children in the table's mirror (its replica at the destination), combined with
+// the window's changes so far. If it cannot tell which rows an action affects, the table diverges:
+// it must be copied again, as must the tables that the action may reach through it.
 
 // Action is what a foreign key does to the rows that refer to a deleted or updated one.
 type Action string
@@ -27,56 +31,64 @@ const (
 	SetNull  Action = "set null"
 )
 
-// ForeignKey is a key with an action. The case of column names does not matter.
+// ForeignKey is a foreign key with an action. The case of column names does not matter.
 type ForeignKey struct {
 	Child, Parent       tablename.Name
-	Columns, Referenced []string
+	Columns, Referenced []string // the child's columns, and the parent's that they refer to
 	OnDelete, OnUpdate  Action
-	Doubt               string // why the log cannot be followed through it, or ""
+	Doubt               string // why the key's actions cannot be repeated, or ""
 }
 
-// Values is some columns of a row, as the text of their cells. nil is NULL.
+// Values holds some columns of a row, with the text of each. A nil text is NULL.
 type Values struct {
 	Columns []string
 	Texts   [][]byte
 }
 
+// indexOf returns the index of a column name, ignoring case, or -1.
 func indexOf(columns []string, name string) int {
 	return slices.IndexFunc(columns, func(column string) bool { return strings.EqualFold(column, name) })
 }
 
+// text returns the value of a column, which v must have.
 func (v Values) text(column string) []byte { return v.Texts[indexOf(v.Columns, column)] }
 
-// Cascades follows the foreign keys of one window.
+// Cascades repeats the unlogged actions of foreign keys during one window.
 type Cascades struct {
-	// HasChildren is set while the server may have skipped actions. It reports whether the source now has a
-	// row that refers through a key to one of some parents, each given as its values of the key's columns.
+	// HasChildren is set only while the server may have skipped actions. It reports whether the
+	// source now has a row that refers through key to any of the parents. Each parent is given as
+	// its values of the key's columns.
 	HasChildren func(ctx context.Context, key ForeignKey, parents [][][]byte) (bool, error)
 
 	builder    *Builder
-	links      map[tablename.Name][]*link // by their parent
-	tables     map[tablename.Name]*Captured
-	propagated map[trigger]bool
+	links      map[tablename.Name][]*link   // the foreign keys, by parent table
+	tables     map[tablename.Name]*Captured // the tables whose changes the job follows
+	propagated map[trigger]bool             // the triggers that divergeFrom has handled
 }
 
-// NewCascades takes the keys that lead to the followed tables, directly or not. collation describes a
-// column of such a table.
+// NewCascades returns a Cascades that adds its changes to b. keys are the foreign keys whose actions
+// can reach the followed tables, directly or through other tables. collation describes how a column
+// of a followed table compares its values.
 func NewCascades(b *Builder, keys []ForeignKey, followed map[tablename.Name]*Captured, collation func(*Captured, string) Collation) *Cascades {
 	c := &Cascades{builder: b, links: map[tablename.Name][]*link{}, tables: followed, propagated: map[trigger]bool{}}
+
+	// All keys of a child table share one view of its rows.
 	mirrored := map[tablename.Name]*mirroredRows{}
 	for _, key := range keys {
 		if t := followed[key.Child]; t != nil && mirrored[key.Child] == nil {
 			mirrored[key.Child] = newMirroredRows(b, t, key.Child, keys, collation)
 		}
 	}
+
 	for _, key := range keys {
 		c.links[key.Parent] = append(c.links[key.Parent], newLink(key, mirrored[key.Child], keys))
 	}
 	return c
 }
 
-// Deleted applies the keys to some rows that a statement deletes, before the builder gets those. The rows
-// have the columns that the keys refer to.
+// Deleted repeats the ON DELETE actions for rows that a statement deletes from a table. It must be
+// called before those rows are passed to the builder. The rows must have the columns that the keys
+// refer to.
 func (c *Cascades) Deleted(ctx context.Context, table tablename.Name, rows []Values) error {
 	for _, l := range c.links[table] {
 		if l.OnDelete == NoAction || len(rows) == 0 {
@@ -90,6 +102,8 @@ func (c *Cascades) Deleted(ctx context.Context, table tablename.Name, rows []Val
 	return nil
 }
 
+// followDeletes repeats one key's ON DELETE action: it deletes the children of the deleted parents,
+// or sets their references to NULL. It returns a doubt if it cannot do that reliably.
 func (c *Cascades) followDeletes(ctx context.Context, l *link, parents []Values) error {
 	children, err := l.children(ctx, parents)
 	if err != nil {
@@ -102,11 +116,15 @@ func (c *Cascades) followDeletes(ctx context.Context, l *link, parents []Values)
 	if l.OnDelete == SetNull {
 		return c.update(ctx, l, children, l.Columns, nil)
 	}
-	l.rows.forget(children) // since they may refer to each other
+
+	// The children may refer to each other, so hide them from searches before recursing.
+	l.rows.forget(children)
 	if err := c.Deleted(ctx, l.Child, children); err != nil {
 		return err
 	}
-	for _, child := range children { // after their own, in case the mirrors have foreign keys too
+
+	// Delete the children after their own descendants, in case the mirrors have foreign keys too.
+	for _, child := range children {
 		l.rows.delete(child)
 	}
 	return nil
@@ -114,14 +132,17 @@ func (c *Cascades) followDeletes(ctx context.Context, l *link, parents []Values)
 
 const mayHaveSkipped = doubt("the server may have skipped that action after a restart")
 
-// confirmDeletes returns a doubt if the source has kept children of deleted rows. If it has kept one only
-// for a while, the change that has ended that is in the log, and corrects the mirror.
+// confirmDeletes checks that the server has really applied an ON DELETE action, if it may have
+// skipped it. It returns a doubt if the source still has rows that refer to the children's deleted
+// parents. A child that survived only for a while is harmless: the later change to it is in the log,
+// and corrects the mirror.
 func (c *Cascades) confirmDeletes(ctx context.Context, l *link, children []Values) error {
 	const parentsPerQuery = 256
 	if c.HasChildren == nil {
 		return nil
 	}
 
+	// Collect the distinct parents that have children.
 	parents := map[string][][]byte{}
 	for _, child := range children {
 		match, values, err := l.match(child, l.Columns)
@@ -143,7 +164,9 @@ func (c *Cascades) confirmDeletes(ctx context.Context, l *link, children []Value
 	return nil
 }
 
-// Updated is Deleted for a row that is updated.
+// Updated repeats the ON UPDATE actions of the keys whose referenced columns an update changes. As
+// with Deleted, a connector calls it before passing the row to the builder, and the row must have
+// the columns that the keys refer to.
 func (c *Cascades) Updated(ctx context.Context, table tablename.Name, before, after Values) error {
 	for _, l := range c.links[table] {
 		changed := slices.IndexFunc(l.Referenced, func(column string) bool { return mayDiffer(before, after, column) })
@@ -159,7 +182,8 @@ func (c *Cascades) Updated(ctx context.Context, table tablename.Name, before, af
 	return nil
 }
 
-// mayDiffer reports whether an update changes a column. One that it lacks stays the same.
+// mayDiffer reports whether an update changes the bytes of a column, or changes it to or from NULL.
+// A column that the rows lack counts as unchanged.
 func mayDiffer(before, after Values, column string) bool {
 	if indexOf(before.Columns, column) < 0 {
 		return false
@@ -168,16 +192,23 @@ func mayDiffer(before, after Values, column string) bool {
 	return !bytes.Equal(was, now) || (was == nil) != (now == nil)
 }
 
+// followUpdate repeats one key's ON UPDATE action: it gives the children of the updated parent its
+// new values, or sets their references to NULL. It returns a doubt if it cannot do that reliably.
 func (c *Cascades) followUpdate(ctx context.Context, l *link, before, after Values) error {
 	children, err := l.children(ctx, []Values{before})
 	if err != nil || len(children) == 0 {
 		return err
 	}
-	if c.HasChildren != nil { // a wrong guess could leave a child under a key that no later change names
+
+	// If the server may have skipped the action, a wrong guess could leave a child under a key that
+	// no later change names, so it would never be corrected.
+	if c.HasChildren != nil {
 		return mayHaveSkipped
 	}
+
 	if parent := c.tables[l.Parent]; parent != nil {
-		// No order of the updates satisfies a key that does not act, and one that does would make them twice.
+		// A foreign key at the destination must not refer to the parent's mirror. If such a key has
+		// no action, no order of the updates satisfies it. If it has one, they would be made twice.
 		hasReferrers, err := c.builder.request.Mirrors.HasReferrers(ctx, parent.Table.Ref)
 		if err != nil {
 			return err
@@ -186,9 +217,12 @@ func (c *Cascades) followUpdate(ctx context.Context, l *link, before, after Valu
 			return doubt("a foreign key refers to the mirror of " + l.Parent.Table)
 		}
 	}
+
 	if l.OnUpdate == SetNull {
 		return c.update(ctx, l, children, l.Columns, nil)
 	}
+
+	// Cascade only the columns that have changed.
 	var columns []string
 	var texts [][]byte
 	for i, referenced := range l.Referenced {
@@ -200,7 +234,8 @@ func (c *Cascades) followUpdate(ctx context.Context, l *link, before, after Valu
 	return c.update(ctx, l, children, columns, texts)
 }
 
-// update gives some columns of a key's children new values or, without texts, NULL.
+// update adds an update of each child that sets columns to texts, or to NULL if texts is nil. It
+// then follows the foreign keys that refer to the updated children.
 func (c *Cascades) update(ctx context.Context, l *link, children []Values, columns []string, texts [][]byte) error {
 	if len(children) == 0 {
 		return nil
@@ -208,6 +243,7 @@ func (c *Cascades) update(ctx context.Context, l *link, children []Values, colum
 	if err := l.checkUpdate(columns, texts == nil); err != nil {
 		return err
 	}
+
 	for _, before := range children {
 		after := Values{before.Columns, slices.Clone(before.Texts)}
 		for i, column := range columns {
@@ -217,6 +253,7 @@ func (c *Cascades) update(ctx context.Context, l *link, children []Values, colum
 				after.Texts[at] = texts[i]
 			}
 		}
+
 		l.rows.update(before, after)
 		if err := c.Updated(ctx, l.Child, before, after); err != nil {
 			return err
@@ -225,14 +262,19 @@ func (c *Cascades) update(ctx context.Context, l *link, children []Values, colum
 	return nil
 }
 
-// doubt is why the rows that an action affects are not known.
+// doubt is an error that says why the rows that an action affects are not known. It makes tables
+// diverge instead of failing the read.
 type doubt string
 
 func (d doubt) Error() string { return string(d) }
 
+// Is makes a doubt match the error of a mirror that cannot be searched, so that both are handled
+// alike.
 func (doubt) Is(target error) bool { return target == features.ErrUnsearchable }
 
-// divergeOnDoubt marks the tables behind a key for a copy if err is features.ErrUnsearchable. It returns any other error.
+// divergeOnDoubt handles the result of repeating a key's action. If err is a doubt or another
+// features.ErrUnsearchable, it marks the tables that the action can reach for a copy, and returns
+// nil. It returns any other error unchanged.
 func (c *Cascades) divergeOnDoubt(l *link, t trigger, err error) error {
 	if !errors.Is(err, features.ErrUnsearchable) {
 		return err
@@ -241,13 +283,14 @@ func (c *Cascades) divergeOnDoubt(l *link, t trigger, err error) error {
 	return nil
 }
 
-// trigger is an update of a column or, without one, a delete.
+// trigger is a change of a parent table that can set off the action of a foreign key.
 type trigger struct {
 	table  tablename.Name
-	column string
+	column string // the updated column, or "" for a delete
 }
 
-// divergeThrough marks the tables that a trigger can change through a key, directly or not.
+// divergeThrough marks for a copy the tables that a trigger can change through the key l, directly
+// or through further keys. why says why the action could not be repeated.
 func (c *Cascades) divergeThrough(l *link, t trigger, why string) {
 	isDelete := t.column == ""
 	action := l.OnDelete
@@ -258,10 +301,14 @@ func (c *Cascades) divergeThrough(l *link, t trigger, why string) {
 	if action == NoAction || !isReferenced {
 		return
 	}
+
 	if child := c.tables[l.Child]; child != nil {
 		c.builder.Diverge(child, "a change of %s may have cascaded to it through a foreign key, which the log does not show, and %s",
 			t.table.Table, why)
 	}
+
+	// Unknown rows of the child have changed in turn. ON DELETE CASCADE has deleted them, and any
+	// other action has updated the key's columns.
 	if isDelete && action == Cascade {
 		c.divergeFrom(trigger{table: l.Child})
 		return
@@ -271,18 +318,21 @@ func (c *Cascades) divergeThrough(l *link, t trigger, why string) {
 	}
 }
 
-// divergeFrom is divergeThrough for all keys, after a change of unknown rows.
+// divergeFrom marks for a copy the tables that a change of unknown rows can reach through any
+// foreign key. It handles each trigger once, so that cycles of keys end.
 func (c *Cascades) divergeFrom(t trigger) {
 	if c.propagated[t] {
 		return
 	}
 	c.propagated[t] = true
+
 	for _, l := range c.links[t.table] {
 		c.divergeThrough(l, t, "the changed rows of "+t.table.Table+" are not known")
 	}
 }
 
-// Suspect marks the tables that can be reached from one whose rows may have changed in any way.
+// Suspect is called for a table whose rows may have changed in any way. It marks for a copy all
+// tables that a delete or update of that table can reach through foreign keys.
 func (c *Cascades) Suspect(table tablename.Name) {
 	c.divergeFrom(trigger{table: table})
 	for _, l := range c.links[table] {
@@ -290,7 +340,8 @@ func (c *Cascades) Suspect(table tablename.Name) {
 	}
 }
 
-// Doubt stops following the keys of a table.
+// Doubt stops repeating the actions of a child table's foreign keys. From then on, a change that
+// sets one off makes the table diverge for the given reason.
 func (c *Cascades) Doubt(child tablename.Name, why string) {
 	for _, links := range c.links {
 		for _, l := range links {
@@ -301,7 +352,8 @@ func (c *Cascades) Doubt(child tablename.Name, why string) {
 	}
 }
 
-// DivergeDoubtful marks the tables that some deletes or updates would make need a copy, whatever their rows.
+// DivergeDoubtful marks for a copy the tables behind every key whose actions cannot be repeated,
+// whatever the rows are. It shows in advance which tables a delete or update would make diverge.
 func (c *Cascades) DivergeDoubtful() {
 	for parent, links := range c.links {
 		for _, l := range links {

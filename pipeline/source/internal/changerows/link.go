@@ -13,26 +13,37 @@ import (
 // Collation is how a foreign key compares the values of a column. The zero value compares their bytes.
 type Collation struct {
 	Name string
-	// Loose means that some different strings are equal. Among those that are features.IsPlain, that must be
-	// exactly the ones that differ in case if IgnoresCase is set, and otherwise none.
+
+	// Loose means that some different strings compare as equal. For strings that satisfy
+	// features.IsPlain, the rule must be simple: if IgnoresCase is set, they are equal exactly if
+	// they differ only in case, and otherwise only if they are identical.
 	Loose, IgnoresCase bool
 }
 
-// link finds the children of a foreign key.
+// link finds the children of a foreign key, which are the rows that refer to given parent rows. It
+// looks in the child table's mirror (its replica at the destination) and among the changes of the
+// window (the part of the log that this run has read). Where it cannot be sure of the result, it
+// returns a doubt, an error that makes the table need a new copy.
+//
+// Two kinds of strings serve as map keys. An identity encodes the columns that identify a row. A
+// match encodes a row's values of the foreign key, and is the same for a parent and its children.
 type link struct {
 	ForeignKey
-	rows *mirroredRows // the child's; nil unless that is followed
-	find changes.FindFunc
+	rows *mirroredRows    // the child table's rows; nil if the job does not follow that table
+	find changes.FindFunc // searches the mirror; prepared on first use
 
-	shared     []string // the child's columns that another key has too
-	referenced []string // the child's columns that a key refers to
+	shared     []string // the child's columns that belong to more than one foreign key
+	referenced []string // the child's columns that a foreign key refers to
 
-	changed  map[string][]string // the identities of the rows to which the window has given a value, by match
-	matchErr error               // why the match of one of those rows is not known
+	changed  map[string][]string // the identities of the rows that the window has written, by match
+	matchErr error               // set if the match of such a row could not be computed
 }
 
+// newLink returns the link for a foreign key. rows is nil if the job does not follow the child
+// table. all has every foreign key, including this one.
 func newLink(key ForeignKey, rows *mirroredRows, all []ForeignKey) *link {
 	l := &link{ForeignKey: key, rows: rows, changed: map[string][]string{}}
+
 	var used []string
 	for _, other := range all {
 		if other.Child == key.Child {
@@ -47,13 +58,15 @@ func newLink(key ForeignKey, rows *mirroredRows, all []ForeignKey) *link {
 			l.referenced = append(l.referenced, other.Referenced...)
 		}
 	}
+
+	// A usable link is told of each row that the window writes; see indexChanged.
 	if l.check() == nil {
 		rows.links = append(rows.links, l)
 	}
 	return l
 }
 
-// check returns why the children cannot be found, as far as that does not depend on any row.
+// check returns a doubt if the key's children can never be found, whatever the rows are.
 func (l *link) check() error {
 	switch {
 	case l.rows == nil:
@@ -66,6 +79,7 @@ func (l *link) check() error {
 	return requireColumns(l.rows.columns, l.Columns)
 }
 
+// requireColumns returns a doubt if a needed column is not among the known ones.
 func requireColumns(known, needed []string) error {
 	for _, name := range needed {
 		if indexOf(known, name) < 0 {
@@ -75,8 +89,9 @@ func requireColumns(known, needed []string) error {
 	return nil
 }
 
-// checkUpdate returns why an action that changes some columns cannot be repeated. If other keys use them, the
-// result may depend on the order in which the server applies its keys.
+// checkUpdate returns a doubt if an action that changes the given columns of the child cannot be
+// repeated. clears is true if the action sets them to NULL. If other foreign keys use the columns,
+// the result may depend on the order in which the server applies its keys.
 func (l *link) checkUpdate(columns []string, clears bool) error {
 	for _, name := range columns {
 		clearsReferenced := clears && indexOf(l.referenced, name) >= 0
@@ -87,12 +102,15 @@ func (l *link) checkUpdate(columns []string, clears bool) error {
 	return l.rows.checkUpdate()
 }
 
-// match returns a text that is equal for the rows that the key takes for equal in some columns, and the
-// values to search for. Both are empty if one is NULL.
+// match encodes a row's values of the foreign key, such that values which the key treats as equal
+// give the same string. columns is l.Columns for a child, and l.Referenced for a parent. It also
+// returns the values in the form in which the mirror is searched. Both results are empty if any
+// value is NULL, since NULL matches nothing.
 func (l *link) match(row Values, columns []string) (_ string, values [][]byte, _ error) {
 	if slices.ContainsFunc(columns, func(name string) bool { return row.text(name) == nil }) {
 		return "", nil, nil
 	}
+
 	var match []byte
 	for i, name := range columns {
 		at := indexOf(l.rows.columns, l.Columns[i])
@@ -104,6 +122,7 @@ func (l *link) match(row Values, columns []string) (_ string, values [][]byte, _
 		if collation.Loose && !features.IsPlain(string(value)) {
 			return "", nil, doubt("the column " + l.Columns[i] + " has values outside ASCII or with a trailing space, which only the source can compare")
 		}
+
 		values = append(values, value)
 		if collation.IgnoresCase {
 			value = []byte(strings.ToLower(string(value)))
@@ -113,7 +132,8 @@ func (l *link) match(row Values, columns []string) (_ string, values [][]byte, _
 	return string(match), values, nil
 }
 
-// indexChanged takes a row that the window has written.
+// indexChanged records a row that the window has inserted or updated, so that children can find it
+// by its match. An error is saved for children to return.
 func (l *link) indexChanged(identity string, row Values) {
 	match, _, err := l.match(row, l.Columns)
 	if err != nil {
@@ -124,7 +144,9 @@ func (l *link) indexChanged(identity string, row Values) {
 	}
 }
 
-// children returns the rows that now refer to some others. The caller must change or delete all of them.
+// children returns the rows that refer to any of the parents at the current point in the log.
+// parents must not be empty. The caller must change or delete all returned rows, because they are
+// removed from l.changed.
 func (l *link) children(ctx context.Context, parents []Values) ([]Values, error) {
 	if err := l.check(); err != nil {
 		return nil, err
@@ -132,12 +154,16 @@ func (l *link) children(ctx context.Context, parents []Values) ([]Values, error)
 	if err := requireColumns(parents[0].Columns, l.Referenced); err != nil {
 		return nil, err
 	}
+
+	// Bring l.changed up to date with the window's changes so far.
 	if err := l.rows.catchUp(); err != nil {
 		return nil, err
 	}
 	if l.matchErr != nil {
 		return nil, l.matchErr
 	}
+
+	// Collect the parents' distinct keys, and the children that the window has written.
 	found := &childSet{link: l, wanted: map[string]bool{}, seen: map[string]bool{}}
 	var keys [][][]byte
 	for _, parent := range parents {
@@ -154,26 +180,32 @@ func (l *link) children(ctx context.Context, parents []Values) ([]Values, error)
 			return nil, err
 		}
 	}
+
+	// The remaining children are in the mirror.
 	err := l.search(ctx, keys, found.addMirrored)
 	return found.rows, err
 }
 
-// search visits the mirror's rows that may have one of some keys.
+// search calls visit for the mirror's rows that may have one of the keys, each of which has a value
+// per column of the foreign key. It may visit other rows too, so visit must check them.
 func (l *link) search(ctx context.Context, keys [][][]byte, visit func([][]byte) error) (err error) {
 	if l.rows.truncated || len(keys) == 0 {
 		return nil
 	}
+
 	if l.find == nil {
 		l.find, err = l.rows.searchBy(ctx, l.Columns)
 		if err != nil {
 			return err
 		}
 	}
+
 	keysPerQuery := 512
 	if len(l.Columns) > 1 { // a server tries all combinations of the columns' values
 		keysPerQuery = 16
 	}
 	for some := range slices.Chunk(keys, keysPerQuery) {
+		// find takes a list of values for each column.
 		values := make([][][]byte, len(l.Columns))
 		for _, key := range some {
 			for i, value := range key {
@@ -190,11 +222,12 @@ func (l *link) search(ctx context.Context, keys [][][]byte, visit func([][]byte)
 // childSet collects the result of link.children.
 type childSet struct {
 	link   *link
-	wanted map[string]bool // by match
-	seen   map[string]bool // by identity
+	wanted map[string]bool // the matches of the parents
+	seen   map[string]bool // the identities of the rows collected so far
 	rows   []Values
 }
 
+// add collects a row if it refers to one of the parents and has not been collected yet.
 func (s *childSet) add(identity string, row Values) error {
 	match, _, err := s.link.match(row, s.link.Columns)
 	if err == nil && s.wanted[match] && !s.seen[identity] {
@@ -204,7 +237,9 @@ func (s *childSet) add(identity string, row Values) error {
 	return err
 }
 
-// addChanged adds the rows that have a value from the window.
+// addChanged collects the rows that the window has written with the given match, and removes the
+// match from the link's index. It uses each row's latest version, since the row may have been
+// changed or deleted since.
 func (s *childSet) addChanged(match string) error {
 	l := s.link
 	for _, identity := range l.changed[match] {
@@ -214,11 +249,13 @@ func (s *childSet) addChanged(match string) error {
 			}
 		}
 	}
+
 	delete(l.changed, match)
 	return nil
 }
 
-// addMirrored adds a row of the mirror, unless the window has changed it.
+// addMirrored collects a row found in the mirror, unless the window has changed that row, which
+// makes the mirror's version outdated.
 func (s *childSet) addMirrored(texts [][]byte) error {
 	identity, row, err := s.link.rows.keep(texts)
 	if err != nil {

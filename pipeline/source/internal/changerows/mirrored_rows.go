@@ -15,31 +15,41 @@ import (
 // maxKeptBytes limits the memory for the keys of all tables that foreign keys act on.
 const maxKeptBytes = 256 << 20
 
-// mirroredRows is the keys of a table's rows at the window's present place. It reads the window's changes
-// back from the spool, and only once a foreign key acts on the table.
+// mirroredRows tracks the key columns of a table's rows at the current point in the log, so that the
+// actions of foreign keys can be repeated on them. Those rows are the ones in the table's mirror
+// (its replica at the destination), overlaid with the changes of the window (the part of the log
+// that this run has read).
+//
+// It reads the changes back from the spool, where the builder stores them, and only once a foreign
+// key acts on the table. Where the rows cannot be known, its methods return a doubt, an error that
+// makes the table need a new copy.
 type mirroredRows struct {
 	builder *Builder
 	table   *Captured
-	layout  *Layout
-	links   []*link
-	problem error // why the rows are not known
+	layout  *Layout // the layout of the changes that delete and update add
+	links   []*link // the table's usable foreign keys, which index its changed rows
+	problem error   // why the rows cannot be known, or nil
 
-	// The columns that identify a row come first, and then those of foreign keys.
+	// These are the tracked columns. Those that identify a row come first, followed by those that
+	// foreign keys use or refer to.
 	columns     []string
-	fields      []int // their indexes among the table's
-	collations  []Collation
-	identityLen int
+	fields      []int       // each column's index in table.Fields
+	collations  []Collation // each column's collation
+	identityLen int         // the number of leading columns that identify a row
 
-	changed       map[string][][]byte // by identity; nil for a deleted row
-	truncated     bool                // none of the mirror's rows is left
+	changed       map[string][][]byte // the latest values of each changed row, by identity; nil if deleted
+	truncated     bool                // the window has truncated the table, so no mirrored row is left
 	chunk, offset int                 // how far the spool has been read
-	vector        columnar.Vector
+	vector        columnar.Vector     // scratch space for canonical
 }
 
+// newMirroredRows chooses the columns to track for the table t, which the foreign keys know by the
+// given name. If the table's rows cannot be tracked, the result's problem says why.
 func newMirroredRows(
 	b *Builder, t *Captured, name tablename.Name, keys []ForeignKey, collation func(*Captured, string) Collation,
 ) *mirroredRows {
 	m := &mirroredRows{builder: b, table: t, changed: map[string][][]byte{}}
+
 	var all, identifying, linked []string
 	for _, f := range t.Fields {
 		all = append(all, f.Name)
@@ -55,6 +65,8 @@ func newMirroredRows(
 			linked = append(linked, key.Referenced...)
 		}
 	}
+
+	// Track each of those columns once, provided that the mirror has it unchanged and can search it.
 	for _, column := range slices.Concat(identifying, linked) {
 		at := indexOf(all, column)
 		if at < 0 || slices.Contains(m.fields, at) {
@@ -69,6 +81,7 @@ func newMirroredRows(
 	}
 	m.layout = NewLayout(t, all)
 	m.identityLen = len(identifying)
+
 	switch why := t.Needs.Unsearchable(); {
 	case why != "":
 		m.problem = doubt(why)
@@ -80,13 +93,15 @@ func newMirroredRows(
 	return m
 }
 
+// canSearch reports whether a mirror can be searched for values of a kind.
 func canSearch(k columnar.Kind) bool {
 	isInteger := columnar.Int8 <= k && k <= columnar.Uint64
 	others := []columnar.Kind{columnar.String, columnar.Binary, columnar.Decimal, columnar.Date, columnar.Timestamp, columnar.TimestampTZ}
 	return isInteger || slices.Contains(others, k)
 }
 
-// searchBy prepares to find the mirror's rows by some of the columns.
+// searchBy returns a function that finds the mirror's rows by the given tracked columns. The rows
+// that it finds have all tracked columns.
 func (m *mirroredRows) searchBy(ctx context.Context, by []string) (changes.FindFunc, error) {
 	var q features.Query
 	for i, name := range m.columns {
@@ -96,21 +111,26 @@ func (m *mirroredRows) searchBy(ctx context.Context, by []string) (changes.FindF
 			Collation: m.collations[i].Name,
 		})
 	}
+
 	for _, name := range by {
 		at := indexOf(m.columns, name)
 		column := q.Columns[at]
 		column.Loose = m.collations[at].Loose
 		q.By = append(q.By, column)
 	}
+
 	return m.builder.request.Mirrors.Search(ctx, m.table.Table.Ref, q)
 }
 
-// canonical returns a copy of a column's value that is the same whether it comes from the log or a mirror.
+// canonical returns a copy of a value in a form that is the same whether the value comes from the
+// log or from a mirror. column is an index into m.columns. NULL, strings and bytes stay as they are.
 func (m *mirroredRows) canonical(column int, text []byte) ([]byte, error) {
 	t := m.table.Fields[m.fields[column]].Type
 	if text == nil || t.Kind.Spans() {
 		return bytes.Clone(text), nil
 	}
+
+	// Parse and format the value, to remove differences in notation.
 	if t.Kind == columnar.TimestampTZ {
 		t.Kind = columnar.Timestamp
 	}
@@ -125,7 +145,8 @@ func (m *mirroredRows) canonical(column int, text []byte) ([]byte, error) {
 	return text, nil
 }
 
-// keep returns a canonical copy of a row, and a text that identifies it.
+// keep returns the identity and a canonical copy of a row, given its tracked columns. It counts the
+// copy toward maxKeptBytes, and returns a doubt once that limit is exceeded.
 func (m *mirroredRows) keep(texts [][]byte) (identity string, row Values, err error) {
 	const rowOverhead, valueOverhead = 128, 48
 	row = Values{m.columns, make([][]byte, len(texts))}
@@ -137,12 +158,14 @@ func (m *mirroredRows) keep(texts [][]byte) (identity string, row Values, err er
 		}
 		m.builder.keptBytes += valueOverhead + len(text)
 	}
+
 	if m.builder.keptBytes > maxKeptBytes {
 		return "", row, doubt("too many rows have changed to keep their keys in memory")
 	}
 	return m.identity(row), row, nil
 }
 
+// identity encodes the columns that identify a row as a map key.
 func (m *mirroredRows) identity(row Values) string {
 	var key []byte
 	for _, text := range row.Texts[:m.identityLen] {
@@ -151,11 +174,12 @@ func (m *mirroredRows) identity(row Values) string {
 	return string(key)
 }
 
-// catchUp reads the changes that were spooled since its last call.
+// catchUp applies the table's changes that were spooled since the last call.
 func (m *mirroredRows) catchUp() error {
 	if m.builder.HasDiverged(m.table) {
 		return doubt("it needs a copy anyway")
 	}
+
 	spooled := &m.table.rows
 	var tuple []Cell
 	for {
@@ -170,7 +194,9 @@ func (m *mirroredRows) catchUp() error {
 				return err
 			}
 		}
-		if m.chunk == len(spooled.chunks) { // it is still growing
+
+		// The last chunk is still growing, so the next call continues within it.
+		if m.chunk == len(spooled.chunks) {
 			m.offset = len(data)
 			return nil
 		}
@@ -179,12 +205,15 @@ func (m *mirroredRows) catchUp() error {
 	}
 }
 
+// apply records one spooled change in m.changed, and passes a written row on to the links. tuple has
+// a cell for each of the table's fields.
 func (m *mirroredRows) apply(k kind, tuple []Cell) error {
 	if k == kindTruncate {
 		m.truncated = true
 		clear(m.changed)
 		return nil
 	}
+
 	texts := make([][]byte, len(m.fields))
 	for i, field := range m.fields {
 		texts[i] = tuple[field].Text
@@ -193,10 +222,13 @@ func (m *mirroredRows) apply(k kind, tuple []Cell) error {
 	if err != nil {
 		return err
 	}
+
+	// The previous row of an update counts as deleted. The new row follows as a change of its own.
 	if k == kindDelete || k == kindBefore {
 		m.changed[identity] = nil
 		return nil
 	}
+
 	m.changed[identity] = row.Texts
 	for _, l := range m.links {
 		l.indexChanged(identity, row)
@@ -204,14 +236,15 @@ func (m *mirroredRows) apply(k kind, tuple []Cell) error {
 	return nil
 }
 
-// forget makes some rows count as deleted.
+// forget makes rows count as deleted in later searches, without adding a change to the window.
 func (m *mirroredRows) forget(rows []Values) {
 	for _, row := range rows {
 		m.changed[m.identity(row)] = nil
 	}
 }
 
-// cells returns a row for the layout. The columns that are not known get a kind.
+// cells expands a row of tracked columns to a cell for each of the table's fields. The untracked
+// fields get the kind others, which is Null or Unchanged.
 func (m *mirroredRows) cells(row Values, others byte) []Cell {
 	cells := slices.Repeat([]Cell{{Kind: others}}, len(m.table.Fields))
 	for i, text := range row.Texts {
@@ -223,13 +256,17 @@ func (m *mirroredRows) cells(row Values, others byte) []Cell {
 	return cells
 }
 
+// delete adds the deletion of a row to the window.
 func (m *mirroredRows) delete(row Values) { m.builder.Delete(m.layout, m.cells(row, Null)) }
 
+// update adds the update of a row to the window. The untracked columns are marked as unchanged, so
+// the mirror keeps their values.
 func (m *mirroredRows) update(before, after Values) {
 	m.builder.Update(m.layout, m.cells(before, Null), m.cells(after, Unchanged))
 }
 
-// checkUpdate returns why the table cannot take updates that have only the known columns.
+// checkUpdate returns a doubt if an update with only the tracked columns is not enough for the
+// table, because generated columns may change with them or the job needs another column's value.
 func (m *mirroredRows) checkUpdate() error {
 	if m.table.Generates {
 		return doubt("it has generated columns")

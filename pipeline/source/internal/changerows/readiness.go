@@ -24,7 +24,8 @@ func Unreadable(listing tableset.Listing) (problems []error) {
 	return problems
 }
 
-// NotReady returns one refusal with everything that a server lacks, or nil if that is nothing.
+// NotReady combines everything that keeps a server from capturing changes into one configuration
+// error, with a line for each problem. It returns nil if there are no problems.
 func NotReady(problems []error) error {
 	switch len(problems) {
 	case 0:
@@ -32,6 +33,7 @@ func NotReady(problems []error) error {
 	case 1:
 		return stage.Refuse(problems[0])
 	}
+
 	var args []any
 	for _, problem := range problems {
 		args = append(args, problem)
@@ -39,10 +41,13 @@ func NotReady(problems []error) error {
 	return stage.Refuse(advice.Errorf("the server is not ready for change capture"+strings.Repeat("\n%w", len(args)), args...))
 }
 
+// tableParameter matches the table parameter of a sink's URL. Its groups are the preceding separator
+// and the escaped table name.
 var tableParameter = regexp.MustCompile(`([?&])table=([^&]*)&?`)
 
-// Destinations returns the tables that a job writes to on servers with a URL scheme, by the URL of their
-// connection. Their names are as the destination's SQL spells them.
+// Destinations returns the tables that a job writes to on servers with the given URL scheme, so that
+// a connector can check that the job does not write to its own source. The map's keys are connection
+// URLs, and the names are spelled as in the destination's SQL.
 func Destinations(members []*sqldb.Member, scheme string) map[string][]string {
 	tables := map[string][]string{}
 	for _, m := range members {
@@ -51,10 +56,13 @@ func Destinations(members []*sqldb.Member, scheme string) map[string][]string {
 			if parameter == nil || !strings.HasPrefix(s.To, scheme+"://") {
 				continue
 			}
+
+			// Without the table parameter, the tables of one database have the same URL.
 			connection := cmp.Or(s.URL, s.To)
 			if tableParameter.MatchString(connection) {
 				connection = strings.TrimRight(tableParameter.ReplaceAllString(connection, "$1"), "?&")
 			}
+
 			name, _ := url.QueryUnescape(parameter[2]) // the backend has escaped it
 			tables[connection] = append(tables[connection], name)
 		}

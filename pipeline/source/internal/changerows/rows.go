@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
+// kindNames has the value of the stage.RowKind column for each kind of change.
 var kindNames = [...][]byte{
 	kindInsert:   []byte("insert"),
 	kindDelete:   []byte("delete"),
@@ -21,8 +22,12 @@ var kindNames = [...][]byte{
 	kindTruncate: []byte(changecolumn.Truncate),
 }
 
+// Read implements sqldb.Database. It returns the table's changes from the log, followed by a copy of
+// its rows if it is being copied. Only a copy queries the server.
 func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (_ sqldb.Rows, err error) {
 	rows := &changeRows{database: db, truncate: db.table.Truncates}
+
+	// Separate the columns that change capture adds from the table's own.
 	var own []sqldb.Field
 	for _, f := range fields {
 		if changes.IsAdded(f.Name) {
@@ -36,14 +41,19 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 		rows.outputs = append(rows.outputs, out)
 		own = append(own, f)
 	}
+
 	if !db.Copies {
 		return rows, nil
 	}
+
 	c := db.table.correction
 	if c == nil || len(c.last) == 0 {
 		rows.copy, err = db.Database.Read(ctx, r.Where(db.CopyWhere), own)
 		return rows, err
 	}
+
+	// The snapshot may have outdated versions of some rows. Skip those by their keys, and return the
+	// correction's versions instead.
 	own, key := c.fieldsToRead(own, db.own)
 	all, err := db.Database.Read(ctx, r.Where(db.CopyWhere), own)
 	rows.copy = &withoutKeys{Rows: all, replaced: c.last, columns: key}
@@ -51,26 +61,30 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 	return rows, err
 }
 
-// output is a field of the rows.
+// output says where one field of the returned rows comes from.
 type output struct {
-	name    string // of an added column
-	column  int    // or the index of the table's
-	convert ConvertFunc
+	name    string      // the name of a column that change capture adds; "" for one of the table's own
+	column  int         // the index of the table's own column in database.own
+	convert ConvertFunc // converts that column's text from the log; may be nil
 }
 
+// changeRows implements sqldb.Rows for a captured table. It returns, in this order: a truncate if
+// the copy replaces earlier rows, the changes in the spool (the temporary storage of the log's
+// rows), the corrected rows of the copy, and the copy's other rows.
 type changeRows struct {
 	*database
 	outputs   []output
-	truncate  bool
+	truncate  bool       // the truncate has yet to be returned
 	copy      sqldb.Rows // nil without a copy
-	corrected [][]Cell   // the rows that the copy has yet to add
+	corrected [][]Cell   // the corrected rows that have yet to be returned
 
-	next         int // chunk
-	buffer, left []byte
-	tuple        []Cell
-	scratch      []byte
+	next         int    // the index of the spool's next chunk
+	buffer, left []byte // the current chunk, and its unread rest
+	tuple        []Cell // the current change, with a cell for each of the table's own fields
+	scratch      []byte // the current row of the copy
 }
 
+// Append implements sqldb.Rows. The rows of a copy appear as inserts at the commit r.At.
 func (r *changeRows) Append(data []byte) (_ []byte, err error) {
 	copied := header{Commit: r.At, kind: kindInsert, sequence: changecolumn.Copied}
 	if r.truncate {
@@ -78,6 +92,9 @@ func (r *changeRows) Append(data []byte) (_ []byte, err error) {
 		r.tuple = nil
 		return r.appendChange(data, header{Commit: r.At, kind: kindTruncate, sequence: changecolumn.BeforeCopy})
 	}
+
+	// Return the next spooled change. The index len(chunks) is valid: it stands for the last chunk,
+	// which is still in memory.
 	for ; len(r.left) == 0 && r.next <= len(r.table.rows.chunks); r.next++ {
 		r.buffer, err = r.spool.chunk(&r.table.rows, r.next, r.buffer)
 		if err != nil {
@@ -90,10 +107,12 @@ func (r *changeRows) Append(data []byte) (_ []byte, err error) {
 		r.tuple, r.left = ParseTuple(r.tuple, r.left[headerBytes:])
 		return r.appendChange(data, h)
 	}
+
 	if len(r.corrected) > 0 {
 		r.tuple, r.corrected = r.corrected[0], r.corrected[1:]
 		return r.appendChange(data, copied)
 	}
+
 	if r.copy == nil {
 		return data, io.EOF
 	}
@@ -101,6 +120,8 @@ func (r *changeRows) Append(data []byte) (_ []byte, err error) {
 	if err != nil {
 		return data, err
 	}
+
+	// The copied row has only the table's own cells, so insert the added columns among them.
 	var offset uint32
 	for _, out := range r.outputs {
 		if out.name != "" {
@@ -114,13 +135,17 @@ func (r *changeRows) Append(data []byte) (_ []byte, err error) {
 	return data, nil
 }
 
+// appendChange appends the change in r.tuple, which is empty for a truncate, as a row. Values that
+// the change lacks are NULL.
 func (r *changeRows) appendChange(data []byte, h header) (_ []byte, err error) {
+	// List the columns whose values an update has omitted, each followed by a NUL byte.
 	var unchanged []byte
 	for i, c := range r.tuple {
 		if c.Kind == Unchanged {
 			unchanged = append(append(unchanged, r.own[i].Name...), 0)
 		}
 	}
+
 	for _, out := range r.outputs {
 		switch {
 		case out.name != "":
@@ -136,8 +161,10 @@ func (r *changeRows) appendChange(data []byte, h header) (_ []byte, err error) {
 	return data, nil
 }
 
+// appendAdded appends the cell of a column that change capture adds, given its name. unchanged is
+// the value for changecolumn.Unchanged.
 func appendAdded(data []byte, name string, h header, unchanged []byte) []byte {
-	number := h.Micros
+	number := h.Micros // for changecolumn.Time
 	switch name {
 	case stage.RowKind:
 		return sqldb.AppendCell(data, kindNames[h.kind])
@@ -148,6 +175,8 @@ func appendAdded(data []byte, name string, h header, unchanged []byte) []byte {
 	case changecolumn.Sequence:
 		number = h.sequence
 	}
+
+	// The cell of a number is the length 8, followed by the value.
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(data, 8), uint64(number))
 }
 
@@ -157,15 +186,19 @@ func (r *changeRows) Close() {
 	}
 }
 
-// AppendConverted appends a value as a cell of package sqldb.
+// AppendConverted converts a value from the log, and appends the result as a length-prefixed cell of
+// package sqldb. If convert is nil, the text is used unchanged.
 func AppendConverted(dst, text []byte, convert ConvertFunc) (_ []byte, err error) {
+	// Reserve four bytes for the length, which is known only after the conversion.
 	start := len(dst) + 4
 	dst = append(dst, 0, 0, 0, 0)
+
 	if convert == nil {
 		dst = append(dst, text...)
 	} else if dst, err = convert(dst, text); err != nil {
 		return nil, fmt.Errorf("cannot read %.40q from the log: %w", text, err)
 	}
+
 	binary.BigEndian.PutUint32(dst[start-4:], uint32(len(dst)-start))
 	return dst, nil
 }

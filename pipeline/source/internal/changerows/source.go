@@ -12,17 +12,20 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// windowCatalog is the catalog of one window, whose Share reads the log and serves the tables.
+// windowCatalog is a connector's catalog for one window, the part of the log that a run exports. Its
+// Share reads the log, and gives each table its rows through Builder.Serve.
 type windowCatalog interface {
 	sqldb.Catalog
 	Window() changes.Window
 }
 
+// batch implements changes.Batch: a set of tables, and the window that their rows come from.
 type batch struct {
 	tableset.Source
 	window windowCatalog
 }
 
+// Window describes the part of the log that Begin has read.
 func (b batch) Window() changes.Window { return b.window.Window() }
 
 // AsSet returns a plan whose source is a set of tables. A single table is a set of one.
@@ -34,7 +37,8 @@ func AsSet(p plan.Plan) plan.Plan {
 	return p
 }
 
-// OpenBatch is sqldb.OpenTables for a window.
+// OpenBatch returns the plan's tables as a batch whose Begin reads the window w. It allows the given
+// number of open readers, and does not connect.
 func OpenBatch(ctx context.Context, p plan.Plan, d sqldb.Dialect, w windowCatalog, readers int) (changes.Batch, error) {
 	tables, err := sqldb.OpenTables(ctx, AsSet(p), d, w, readers)
 	if err != nil {
@@ -43,18 +47,23 @@ func OpenBatch(ctx context.Context, p plan.Plan, d sqldb.Dialect, w windowCatalo
 	return batch{tables.(tableset.Source), w}, nil
 }
 
-// Connector opens a changes.Source, whose rows have the form of a copy, outside any window.
+// Connector opens the changes.Source of a change capture job. That source gives access to the log.
+// By itself it is a preview: it reads the current rows in the form of a copy, with the columns that
+// change capture adds, and does not read the log.
 type Connector struct {
 	Dialect sqldb.Dialect
 	NewLog  func() changes.Log
-	// Omitted returns what a window would set Captured.Omitted to. It may be nil.
+
+	// Omitted returns the columns of a table that the log lacks, so that a preview leaves out the
+	// same columns as a window. It may be nil.
 	Omitted func(context.Context, *Captured) ([]string, error)
 }
 
 // Log implements changes.Source.
 func (c Connector) Log() changes.Log { return c.NewLog() }
 
-// Open is like sqldb.Open.
+// Open returns a preview of the plan's single table, which is also a source.Locator and a
+// changes.Source. It does not connect.
 func (c Connector) Open(ctx context.Context, p plan.Plan, db sqldb.Database) (source.Snapshot, error) {
 	member := &sqldb.Member{Request: tableset.Request{Plan: p}, DB: db}
 	table, err := sqldb.Open(ctx, p, c.Dialect, c.preview(member), nil)
@@ -65,12 +74,14 @@ func (c Connector) Open(ctx context.Context, p plan.Plan, db sqldb.Database) (so
 	}{table, locator{db}, c}, err
 }
 
-// OpenTables is like sqldb.OpenTables.
+// OpenTables returns a tableset.Source with previews of the plan's tables, which is also a
+// source.Locator and a changes.Source. It does not connect.
 func (c Connector) OpenTables(ctx context.Context, p plan.Plan, catalog sqldb.Catalog, readers int) (source.Snapshot, error) {
 	tables, err := sqldb.OpenTables(ctx, p, c.Dialect, previewCatalog{catalog, c}, readers)
 	if err != nil {
 		return nil, err
 	}
+
 	return struct {
 		tableset.Source
 		locator
@@ -78,11 +89,13 @@ func (c Connector) OpenTables(ctx context.Context, p plan.Plan, catalog sqldb.Ca
 	}{tables.(tableset.Source), locator{catalog}, c}, nil
 }
 
+// logSource lets a struct embed changes.Source beside tableset.Source, which has the same name.
 type logSource = changes.Source
 
 // locator forwards to a session that may be a source.Locator.
 type locator struct{ session any }
 
+// Reached names the database that the session reads, or returns "" if the session cannot tell.
 func (l locator) Reached() string {
 	if s, ok := l.session.(source.Locator); ok {
 		return s.Reached()
@@ -90,17 +103,21 @@ func (l locator) Reached() string {
 	return ""
 }
 
-// preview is a table outside a window.
+// preview is the sqldb.Database of a table outside any window. It has a copy of the table's rows,
+// and no changes.
 type preview struct {
 	*database
 	connector Connector
 }
 
+// preview wraps a table's database so that all its rows appear as a copy made now.
 func (c Connector) preview(m *sqldb.Member) preview {
 	whole := Reading{Copies: true, At: Commit{Micros: time.Now().UnixMicro()}}
 	return preview{&database{Database: m.DB, Reading: whole, table: Capture(m, changes.Request{})}, c}
 }
 
+// Begin implements sqldb.Database. It takes a snapshot, and returns the fields that the table's rows
+// would have in a window.
 func (p preview) Begin(ctx context.Context, r sqldb.Relation) (_ []sqldb.Field, err error) {
 	p.table.Fields, err = p.Database.Begin(ctx, r)
 	if err != nil {
@@ -109,6 +126,8 @@ func (p preview) Begin(ctx context.Context, r sqldb.Relation) (_ []sqldb.Field, 
 	return p.fields(ctx)
 }
 
+// fields finds out which columns the log lacks. It returns the table's other fields, followed by
+// those that change capture adds.
 func (p preview) fields(ctx context.Context) (_ []sqldb.Field, err error) {
 	if p.connector.Omitted != nil {
 		p.table.Omitted, err = p.connector.Omitted(ctx, p.table)
@@ -116,15 +135,19 @@ func (p preview) fields(ctx context.Context) (_ []sqldb.Field, err error) {
 	return p.fieldsFor(p.table.Fields), err
 }
 
+// previewCatalog is a catalog whose tables are previews.
 type previewCatalog struct {
 	sqldb.Catalog
 	connector Connector
 }
 
+// Share implements sqldb.Catalog. It takes the shared snapshot, and then wraps each table's database
+// in a preview.
 func (c previewCatalog) Share(ctx context.Context, members []*sqldb.Member) error {
 	if err := c.Catalog.Share(ctx, members); err != nil {
 		return err
 	}
+
 	for _, m := range members {
 		db := c.connector.preview(m)
 		fields, err := db.fields(ctx)

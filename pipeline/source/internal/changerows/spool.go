@@ -8,26 +8,32 @@ import (
 	"slices"
 )
 
-// kind indexes kindNames.
+// kind is the type of a change. It is an index into kindNames.
 type kind byte
 
 const (
 	kindInsert kind = iota
 	kindDelete
-	kindBefore
-	kindAfter
+	kindBefore // the row before an update
+	kindAfter  // the row after an update
 	kindTruncate
 )
 
-// header starts a spooled row. A tuple follows, as pgoutput writes one, with the table's present columns.
+// header starts a spooled row. It is stored as the kind in one byte, followed by the position, the
+// sequence and the time as 64-bit integers.
+//
+// A tuple with the table's present columns follows, in the format of PostgreSQL's pgoutput: a 16-bit
+// number of cells, and for each cell its Kind and, if that is Present, a 32-bit length and the text.
+// All integers are big-endian.
 type header struct {
 	Commit
 	kind     kind
-	sequence int64
+	sequence int64 // the change's number in its transaction, from 1
 }
 
 const headerBytes = 25
 
+// parseHeader decodes the header at the start of a spooled row.
 func parseHeader(data []byte) header {
 	number := func(at int) int64 { return int64(binary.BigEndian.Uint64(data[at:])) }
 	return header{
@@ -37,32 +43,37 @@ func parseHeader(data []byte) header {
 	}
 }
 
-// spool holds a window's rows until the run reads them. All tables share one temporary file, to
-// which each writes chunks of whole rows.
+// spool holds the changes that were read from the log until the run exports them. All tables share
+// one temporary file, to which each writes chunks of whole rows.
 type spool struct {
 	dir   string
-	file  *os.File
-	size  int64 // of the file
-	bytes int64 // of all rows
-	err   error
+	file  *os.File // nil until the first chunk is full
+	size  int64    // the size of the file
+	bytes int64    // the size of all rows, including those still in memory
+	err   error    // the first error in writing the file
 }
 
-// spooled is one table's rows: its chunks, and then last.
+// spooled is one table's rows in a spool.
 type spooled struct {
 	chunks []extent // the full chunks, which are in the file
-	last   []byte
-	count  int64
+	last   []byte   // the chunk that is being filled, which follows them
+	count  int64    // the number of rows
 }
+
+// extent is the place of a chunk in the spool's file.
 type extent struct{ offset, length int64 }
 
+// chunkBytes is the size at which a table's last chunk is written to the file.
 const chunkBytes = 64 << 10
 
-// add appends a row that has the given cells of a tuple, or NULL for -1.
+// add appends a change to a table's rows. sources has, for each of the table's fields, the index of
+// its cell in tuple, or -1 for NULL. A write error is stored in s.err.
 func (s *spool) add(to *spooled, h header, sources []int, tuple []Cell) {
 	data := append(to.last, byte(h.kind))
 	for _, n := range [...]int64{h.Position, h.sequence, h.Micros} {
 		data = binary.BigEndian.AppendUint64(data, uint64(n))
 	}
+
 	data = binary.BigEndian.AppendUint16(data, uint16(len(sources)))
 	for _, i := range sources {
 		if i < 0 {
@@ -75,6 +86,7 @@ func (s *spool) add(to *spooled, h header, sources []int, tuple []Cell) {
 			data = append(data, tuple[i].Text...)
 		}
 	}
+
 	s.bytes += int64(len(data) - len(to.last))
 	to.last = data
 	to.count++
@@ -85,6 +97,7 @@ func (s *spool) add(to *spooled, h header, sources []int, tuple []Cell) {
 	}
 }
 
+// flush moves a table's last chunk to the end of the file, which it creates on first use.
 func (s *spool) flush(from *spooled) (err error) {
 	if s.file == nil {
 		if err := os.MkdirAll(s.dir, 0o700); err != nil {
@@ -93,14 +106,20 @@ func (s *spool) flush(from *spooled) (err error) {
 		if s.file, err = os.CreateTemp(s.dir, "changes-"); err != nil {
 			return err
 		}
-		_ = os.Remove(s.file.Name()) // so that a crash leaves nothing; close repeats it where open files stay
+
+		// Remove the file at once, so that a crash leaves nothing behind. On systems that cannot
+		// remove an open file, close removes it.
+		_ = os.Remove(s.file.Name())
 	}
+
 	if _, err := s.file.Write(from.last); err != nil {
 		return err
 	}
 	length := int64(len(from.last))
 	from.chunks = append(from.chunks, extent{offset: s.size, length: length})
 	s.size += length
+
+	// Reuse the buffer, unless a large row has inflated it.
 	from.last = from.last[:0]
 	if cap(from.last) > 4*chunkBytes {
 		from.last = nil
@@ -108,23 +127,28 @@ func (s *spool) flush(from *spooled) (err error) {
 	return nil
 }
 
-// chunk returns a table's nth chunk, which may be empty, using buffer if it has to be read.
+// chunk returns a table's chunk number n, reusing buffer to read it from the file. If n is
+// len(of.chunks), it returns the chunk that is still in memory, which may be empty.
 func (s *spool) chunk(of *spooled, n int, buffer []byte) ([]byte, error) {
 	if n == len(of.chunks) {
 		return of.last, nil
 	}
+
 	place := of.chunks[n]
 	buffer = slices.Grow(buffer[:0], int(place.length))[:place.length]
 	if _, err := s.file.ReadAt(buffer, place.offset); err != nil {
+		// The error is not wrapped, because an io.EOF must not pass for the end of the rows.
 		return nil, fmt.Errorf("read the spooled changes: %v", err)
 	}
 	return buffer, nil
 }
 
+// close closes and removes the file. It may be called more than once.
 func (s *spool) close() error {
 	if s.file == nil {
 		return nil
 	}
+
 	err := s.file.Close()
 	_ = os.Remove(s.file.Name()) // flush has usually removed it already
 	if errors.Is(err, os.ErrClosed) {
@@ -133,7 +157,9 @@ func (s *spool) close() error {
 	return err
 }
 
-// ParseTuple reads cells in the form in which they are spooled, reusing the given slice.
+// ParseTuple decodes the tuple at the start of data, in the format of the spool and of pgoutput. It
+// returns the cells and the bytes after the tuple. It reuses the given slice, and the cells' texts
+// point into data.
 func ParseTuple(cells []Cell, data []byte) (_ []Cell, rest []byte) {
 	n, data := binary.BigEndian.Uint16(data), data[2:]
 	for cells = cells[:0]; n > 0; n-- {

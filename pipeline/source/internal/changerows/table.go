@@ -14,28 +14,31 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// Captured is a table of a window.
+// Captured is a table whose changes are captured in a window, the part of the log that a run
+// exports. The table may also get a copy, which reads its rows from a snapshot.
 type Captured struct {
 	*sqldb.Member
-	Needs     changes.Needs
-	Omitted   []string // columns that are left out, because the log lacks them
-	Truncates bool     // its copy replaces earlier rows
-	Generates bool     // the server computes some of its columns from others
+	Needs     changes.Needs // what the job requires of the table's changes
+	Omitted   []string      // columns that are left out, because the log lacks them
+	Truncates bool          // the table's copy replaces earlier rows, so a truncate precedes it
+	Generates bool          // the server computes some of its columns from others
 
-	rows       spooled
+	rows       spooled     // the table's changes in the builder's spool
 	correction *correction // nil unless its copy needs one
 }
 
-// Capture returns a table of the request's window.
+// Capture returns the state of a table for the requested window, without any changes yet.
 func Capture(m *sqldb.Member, r changes.Request) *Captured {
 	return &Captured{Member: m, Needs: changes.NeedsOf(m.Plan), Truncates: r.Copy[m.Table.Ref]}
 }
 
-// HasChanges reports whether the table has rows other than those of a copy.
+// HasChanges reports whether the table has a logged change or a truncate to export. The rows of a
+// copy do not count.
 func (t *Captured) HasChanges() bool { return t.Truncates || t.rows.count > 0 }
 
-// UniqueKey returns the unique key that stands for a mirror's primary key, or nil. Once it has been dropped,
-// the log may have duplicates of it, so the table needs a copy. It is nil too if that would stop the job.
+// UniqueKey returns the source's unique key that serves as a mirror's primary key, or nil.
+// Connectors watch this key: once it has been dropped, the log may have duplicates of it, so the
+// table needs a copy. The result is also nil for a job that would stop instead of making that copy.
 func (t *Captured) UniqueKey() *tableset.UniqueKey {
 	if !t.Plan.Follow && !t.Plan.OnlyMirrors() {
 		return nil
@@ -48,13 +51,14 @@ func (t *Captured) Problem(format string, args ...any) error {
 	return tablename.Wrap(t.Table.Ref, advice.Errorf(format, args...))
 }
 
-// Problems returns what keeps any source from capturing the table.
+// Problems returns the reasons why the table cannot be captured that apply to every kind of server.
 func (t *Captured) Problems() (problems []error) {
 	key := t.Table.PrimaryKey
 	if len(key) > 0 && t.Needs.InsertsOnly() && t.Table.CanIdentify(key, t.Plan) {
 		problems = append(problems, t.Problem("its mirror needs a primary key; export the columns %s and name them in %s",
 			strings.Join(key, ", "), advice.Key("primary_key")))
 	}
+
 	for _, name := range t.Table.Columns {
 		if changes.IsAdded(name) {
 			problems = append(problems, t.Problem("its column %s has a name that change capture needs; rename the column, or exclude the table", name))
@@ -63,18 +67,20 @@ func (t *Captured) Problems() (problems []error) {
 	return problems
 }
 
-// ConvertFunc appends the cell that a query returns for a value's text. nil stands for the text itself.
+// ConvertFunc converts a value's text from the log to the form in which a query returns it, and
+// appends the result to dst. A nil ConvertFunc means that the two forms are the same.
 type ConvertFunc func(dst, text []byte) ([]byte, error)
 
 // Reading says how a table's rows are read.
 type Reading struct {
-	Converter func(sqldb.Field) ConvertFunc // may be nil
-	At        Commit                        // the window's end
-	Copies    bool
-	CopyWhere string // "" copies all rows
+	Converter func(sqldb.Field) ConvertFunc // returns the conversion for a field; may be nil
+	At        Commit                        // the window's end, which is the commit of copied rows
+	Copies    bool                          // a copy of the table follows its changes
+	CopyWhere string                        // a SQL condition that limits the copy; "" copies all rows
 }
 
-// Serve gives the table's member the window's rows.
+// Serve replaces the table's database and fields, so that reading the table returns the changes that
+// b has collected, followed by a copy if r asks for one.
 func (b *Builder) Serve(t *Captured, r Reading) {
 	db := &database{Database: t.DB, Reading: r, table: t, spool: &b.spool}
 	t.DB = db
@@ -82,19 +88,22 @@ func (b *Builder) Serve(t *Captured, r Reading) {
 	t.Granted = true
 }
 
-// database is the sqldb.Database of a table in a window.
+// database is the sqldb.Database of a table in a window. It reads changes from the spool, and a copy
+// from the database that it wraps.
 type database struct {
 	sqldb.Database
 	Reading
 	table *Captured
-	own   []sqldb.Field
+	own   []sqldb.Field // the table's own fields, including the omitted ones
 	spool *spool
 }
 
-// fieldsFor returns the fields of the rows: the table's own that are not omitted, and then changes.Columns.
+// fieldsFor stores the table's own fields in db, and returns the fields of the exported rows: the
+// own fields that are not omitted, followed by those that change capture adds, such as the row kind.
 func (db *database) fieldsFor(own []sqldb.Field) []sqldb.Field {
 	db.own = own
 	fields := slices.DeleteFunc(slices.Clone(own), db.omits)
+
 	for _, c := range changes.Columns(db.table.Plan) {
 		f := sqldb.Field{Name: c.Name, Type: columnar.Type{Kind: addedKinds[c.Type]}, Decode: decodeNumber}
 		if f.Type.Kind == columnar.String {
@@ -105,15 +114,18 @@ func (db *database) fieldsFor(own []sqldb.Field) []sqldb.Field {
 	return fields
 }
 
+// addedKinds maps the type names in changes.Columns to their kinds.
 var addedKinds = map[string]columnar.Kind{"string": columnar.String, "int64": columnar.Int64, "timestamptz": columnar.TimestampTZ}
 
+// decodeNumber is the sqldb.DecodeFunc of the added integer and timestamp columns, whose cells are
+// big-endian 64-bit integers.
 func decodeNumber(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
 	v.I64 = append(v.I64, int64(binary.BigEndian.Uint64(cell)))
 	v.Valid = append(v.Valid, 1)
 	return nil
 }
 
-// Advise implements sqldb.Adviser.
+// Advise implements sqldb.Adviser. It adds the wrapped database's advice, if any, to an error.
 func (db *database) Advise(err error) error {
 	if adviser, ok := db.Database.(sqldb.Adviser); ok {
 		return adviser.Advise(err)
@@ -121,8 +133,11 @@ func (db *database) Advise(err error) error {
 	return err
 }
 
+// omits reports whether a field is left out of the rows, because the log lacks it.
 func (db *database) omits(f sqldb.Field) bool { return slices.Contains(db.table.Omitted, f.Name) }
 
+// NativeTypes implements sqldb.NativeTyper for the table's own fields that are not omitted. The
+// added columns, which come last, have no type on the server.
 func (db *database) NativeTypes(ctx context.Context, r sqldb.Relation, _ []sqldb.Field) (types []columnar.Native, _ error) {
 	all, err := db.Database.(sqldb.NativeTyper).NativeTypes(ctx, r, db.own)
 	for i, native := range all {
@@ -133,7 +148,8 @@ func (db *database) NativeTypes(ctx context.Context, r sqldb.Relation, _ []sqldb
 	return types, err
 }
 
-// Partition divides only a plain copy, since changes must stay in order.
+// Partition implements sqldb.Database. It divides only a whole copy without changes. Anything else
+// is one part, since changes must stay in order.
 func (db *database) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
 	if db.Copies && db.CopyWhere == "" && !db.table.HasChanges() {
 		return db.Database.Partition(ctx, r, n)

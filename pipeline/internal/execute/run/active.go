@@ -26,7 +26,7 @@ type Active struct {
 	ManifestSinks []*features.Sink // the manifest_to location of each sink, or nil
 	Sources       []source.Source  // of each stream, if still open from beginning the run
 	Snapshot      source.Source    // of a database; it is closed once its tables are read
-	ending        bool             // staging is over, so a full disk may use the journal's reserve
+	stagingOver   bool             // staging is over, so a full disk may use the journal's reserve
 	Fresh         bool             // this process began the run
 	wasSuspended  bool             // a table has rejected the run before
 	damaged       map[int]bool     // the sinks at which resolveStuck has met features.ErrDamaged
@@ -107,7 +107,9 @@ func (ar *Active) openSinks(ctx context.Context) error {
 		if id.Stream > 0 && sinks.Deleted(err) { // its root has opened
 			ar.runner.Log.Warn("a table's destination was deleted or replaced, so it lacks the rows of an unfinished run", "run", ar.ID(), "destination", id.To)
 			ar.deleted = append(ar.deleted, id.To)
-			s, err = sinks.DeletedMember(ar.Plan.Sinks[i], id, func() bool { return ar.State().Decision == runstate.Commit }), nil
+			committed := func() bool { return ar.State().Decision == runstate.Commit }
+			s = sinks.DeletedMember(ar.Plan.Sinks[i], id, committed)
+			err = nil
 		}
 		if err != nil {
 			sink := ar.Plan.Sinks[i]
@@ -121,7 +123,8 @@ func (ar *Active) openSinks(ctx context.Context) error {
 				err = fmt.Errorf("%w; this is the stored URL, so if it had a password or has changed, repeat the job's own command", err)
 			}
 			err = errors.Join(err, sinks.CloseAll(opened))
-			return outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()), "destination %s: %w%s", id.To, err, ar.runner.Sinks.MissingSinkHint(ar.ID(), err))
+			return outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()),
+				"destination %s: %w%s", id.To, err, ar.runner.Sinks.MissingSinkHint(ar.ID(), err))
 		}
 		opened = append(opened, s)
 	}
@@ -136,10 +139,22 @@ func (ar *Active) openSinks(ctx context.Context) error {
 
 func (ar *Active) settler() *publish.Settler {
 	runner := ar.runner
-	p := runner.Retry
-	p.Wait = time.Duration(ar.Plan.CommitWait)
-	return &publish.Settler{Journal: ar.Journal, Sinks: ar.publishers(), Endings: ar.endings(), Here: ar.CheckOwner, Patience: p, Log: runner.Log, Stop: runner.Stop,
-		Fresh: ar.Fresh, Shared: runner.Store.SharedState(), BeforeMark: ar.reserveParts, BeforeManifests: ar.completeTables, BeforeEnd: ar.beginSuccessor}
+	retry := runner.Retry
+	retry.Wait = time.Duration(ar.Plan.CommitWait)
+	return &publish.Settler{
+		Journal:         ar.Journal,
+		Sinks:           ar.publishers(),
+		Endings:         ar.endings(),
+		Here:            ar.CheckOwner,
+		Patience:        retry,
+		Log:             runner.Log,
+		Stop:            runner.Stop,
+		Fresh:           ar.Fresh,
+		Shared:          runner.Store.SharedState(),
+		BeforeMark:      ar.reserveParts,
+		BeforeManifests: ar.completeTables,
+		BeforeEnd:       ar.beginSuccessor,
+	}
 }
 
 // completeTables does the work on the run's tables that has to follow their rows.
@@ -164,11 +179,13 @@ func (ar *Active) openManifestSinks(ctx context.Context) ([]*features.Sink, erro
 	manifestSinks, err := ar.runner.Sinks.OpenManifestSinks(ctx, ar.Plan, false)
 	for i, sink := range manifestSinks {
 		if was := ar.State().Begun.Sinks[i].Manifests; sink != nil && sink.Identity() != was {
-			err = errors.Join(err, fmt.Errorf("%w: the ID of %s is %s, expected %s", stage.ErrElsewhere, ar.Plan.Sinks[i].ManifestTo.To, sink.Identity(), was))
+			err = errors.Join(err, fmt.Errorf("%w: the ID of %s is %s, expected %s",
+				stage.ErrElsewhere, ar.Plan.Sinks[i].ManifestTo.To, sink.Identity(), was))
 		}
 	}
 	if err != nil {
-		return nil, outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()), "%w%s", errors.Join(err, sinks.CloseAll(manifestSinks)), ar.runner.Sinks.MissingSinkHint(ar.ID(), err))
+		return nil, outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()),
+			"%w%s", errors.Join(err, sinks.CloseAll(manifestSinks)), ar.runner.Sinks.MissingSinkHint(ar.ID(), err))
 	}
 	return manifestSinks, nil
 }

@@ -31,14 +31,19 @@ func (runner *Runner) settle(ctx context.Context, mark *publish.Mark) outcome.Re
 
 // SettleAt is settle for a mark that may have been moved or copied with its destination.
 func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Location) outcome.Result {
-	r, b := outcome.Result{Already: true}, at.Begun
+	b := at.Begun
+	r := outcome.Result{Already: true}
 	r.Fill(mark.State())
 	var recorded runstate.Outcome
 	var err error
 	forgotten := false
-	switch here := runner.Store.Entry(b.Job, b.Run); {
-	case errors.Is(here.Err, runstate.ErrNoRun) || !here.Open() && (at.Interrupted || here.View.State.Undone()):
-		if recorded, forgotten, err = runner.Ending(ctx, b); err == nil && recorded == runstate.Done {
+	here := runner.Store.Entry(b.Job, b.Run)
+	noJournal := errors.Is(here.Err, runstate.ErrNoRun)
+	staleJournal := !noJournal && !here.Open() && (at.Interrupted || here.View.State.Undone())
+	switch {
+	case noJournal || staleJournal:
+		recorded, forgotten, err = runner.Ending(ctx, b)
+		if err == nil && recorded == runstate.Done {
 			err = runner.Sinks.PutMarkers(ctx, b, mark.State())
 		}
 	case here.Open():
@@ -74,7 +79,7 @@ func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Locat
 func (runner *Runner) Adopt(ctx context.Context, mark *publish.Mark) outcome.Result {
 	var r outcome.Result
 	r.Fill(mark.State())
-	again := !runner.Store.Entry(mark.State().Begun.Job, mark.Run).Open()
+	notOpenBefore := !runner.Store.Entry(mark.State().Begun.Job, mark.Run).Open()
 	l, err := runner.waitToAdopt(ctx, mark)
 	if err != nil {
 		r.Failed(runner.notAdopted(mark, err))
@@ -82,7 +87,8 @@ func (runner *Runner) Adopt(ctx context.Context, mark *publish.Mark) outcome.Res
 	}
 	runner.Log.Warn("finishing a committed run that was interrupted, or that another process is still publishing", "run", mark.Run)
 	ar := runner.Attach(l)
-	if ar.State().Ended != nil && again { // at a destination that has since been restored
+	// at a destination that has since been restored
+	if ar.State().Ended != nil && notOpenBefore {
 		runner.Store.Ended.Delete(ar.Dir)
 		if err := ar.takeMark(mark); err != nil {
 			r.Failed(runner.notAdopted(mark, errors.Join(err, ar.Close())))
@@ -114,7 +120,8 @@ func (runner *Runner) notAdopted(mark *publish.Mark, err error) error {
 	if _, damaged := errors.AsType[*runstate.DamageError](err); damaged { // the local copy, which can be recreated
 		return runner.Store.Unreadable(runstore.Entry{Run: mark.Run, Job: mark.State().Begun.Job, Err: err})
 	}
-	return outcome.Fail(outcome.Incomplete, runner.Command("resume %s", mark.Run), fmt.Errorf("recover run %s from its commit record: %w", mark.Run, err))
+	return outcome.Fail(outcome.Incomplete, runner.Command("resume %s", mark.Run),
+		fmt.Errorf("recover run %s from its commit record: %w", mark.Run, err))
 }
 
 // takeMark replaces an outdated journal with the one in the run's mark, keeping a backup.

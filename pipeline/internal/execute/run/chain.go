@@ -29,7 +29,12 @@ func (runner *Runner) Finish(ctx context.Context, ar *Active, opts ResumeOptions
 		if open == nil {
 			break
 		}
-		if stale, err := runner.Store.Lock(*open); err != nil || runner.finishRun(ctx, runner.Attach(stale), ResumeOptions{}).Outcome == "" || runner.Store.Entry(open.Job, open.Run).Open() {
+		stale, err := runner.Store.Lock(*open)
+		if err != nil {
+			break
+		}
+		result := runner.finishRun(ctx, runner.Attach(stale), ResumeOptions{})
+		if result.Outcome == "" || runner.Store.Entry(open.Job, open.Run).Open() {
 			break
 		}
 	}
@@ -51,7 +56,8 @@ func (runner *Runner) finishLinks(ctx context.Context, ar *Active, opts ResumeOp
 		if ar.replanned != nil {
 			opts.replanned = true // once only, or a source that keeps growing would never be read
 		}
-		ar, opts.Resolve = ar.next, nil
+		ar = ar.next
+		opts.Resolve = nil
 	}
 }
 
@@ -70,13 +76,15 @@ func (runner *Runner) ContinueExport(ctx context.Context, r outcome.Result, opts
 		if tail.Mark.State().Begun.Export() != b.Export() { // a later export has replaced or followed it
 			return runner.settle(ctx, tail.Mark)
 		}
-		if r = runner.settle(ctx, tail.Mark); !UnfinishedChain(r) {
+		r = runner.settle(ctx, tail.Mark)
+		if !UnfinishedChain(r) {
 			return r
 		}
 		if tail.Closed {
 			r.Outcome = runstate.Partial
 			r.SetState(r.State(), true)
-			r.Failed(outcome.Failf(outcome.NeedsIntervention, "", "export %s was abandoned after publishing %s; %s", r.Run, outcome.Count(r.Rows, "row", "rows"), outcome.RedoHint(b)).Because(cause.Partial))
+			r.Failed(outcome.Failf(outcome.NeedsIntervention, "", "export %s was abandoned after publishing %s; %s",
+				r.Run, outcome.Count(r.Rows, "row", "rows"), outcome.RedoHint(b)).Because(cause.Partial))
 			return r
 		}
 		ar, err := runner.nextLink(ctx, tail)
@@ -183,9 +191,11 @@ func (ar *Active) linkAfterAbort(ctx context.Context) (*runstate.Begun, error) {
 	if err != nil || tail.Mark.State().Begun.Export() != b.Export() {
 		return nil, err
 	}
-	if r := ar.runner.settle(ctx, tail.Mark); r.Outcome == "" {
+	r := ar.runner.settle(ctx, tail.Mark)
+	if r.Outcome == "" {
 		return nil, r.Err()
-	} else if tail.Closed || !UnfinishedChain(r) {
+	}
+	if tail.Closed || !UnfinishedChain(r) {
 		return nil, nil
 	}
 	if ar.replanned != nil && tail.Mark.Run == b.Follows {
@@ -198,12 +208,14 @@ func (ar *Active) linkAfterAbort(ctx context.Context) (*runstate.Begun, error) {
 // handOver passes the open sinks and source to the successor.
 func (ar *Active) handOver() {
 	next := ar.next
-	next.Sinks, next.ManifestSinks, next.input = ar.Sinks, ar.ManifestSinks, ar.input
+	next.Sinks, next.ManifestSinks = ar.Sinks, ar.ManifestSinks
+	next.input = ar.input
 	next.tablesChecked = ar.tablesChecked
 	if next.input != nil {
 		next.input.committed = append(next.input.committed, ar.State().Staged()...)
 	}
-	ar.Sinks, ar.ManifestSinks, ar.input = nil, nil, nil
+	ar.Sinks, ar.ManifestSinks = nil, nil
+	ar.input = nil
 }
 
 // committedRanges returns the ranges, with digests, that the earlier links committed. Each refers

@@ -76,7 +76,9 @@ func (r *chainReader) NewDecoder() (source.Decoder, error) {
 
 func (r *chainReader) Next(ctx context.Context, limit format.Limit, reuse source.Block) (source.Block, error) {
 	block, err := r.Reader.Next(ctx, limit, reuse)
-	if r.atCheckpoint, r.ended = false, err != nil; err == nil {
+	r.atCheckpoint = false
+	r.ended = err != nil
+	if err == nil {
 		r.rest.From = block.Step().To
 	}
 	return block, err
@@ -98,7 +100,8 @@ func (r *chainReader) Absent() ([]string, bool) {
 func (r *chainReader) Close() error {
 	r.input.mu.Lock()
 	defer r.input.mu.Unlock()
-	if !r.atCheckpoint || r.ended || r.rest.From >= r.rest.To || r.input.parked[r.rest] != nil {
+	canContinue := r.atCheckpoint && !r.ended && r.rest.From < r.rest.To
+	if !canContinue || r.input.parked[r.rest] != nil {
 		return r.Reader.Close()
 	}
 	r.input.parked[r.rest] = r

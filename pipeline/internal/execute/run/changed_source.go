@@ -12,7 +12,7 @@ import (
 
 // outdated reports whether err shows that the source of an interrupted run has changed, and a new run
 // can take its place. The resume command starts none, so it leaves the choice to the operator.
-func (ar *Active) outdated(ctx context.Context, opts ResumeOptions, err error) bool {
+func (ar *Active) canRestartOnChange(ctx context.Context, opts ResumeOptions, err error) bool {
 	s := ar.State()
 	unpublished := s.Decision == runstate.Undecided && !s.Begun.Continues()
 	if !errors.Is(err, source.ErrChanged) || !unpublished || ar.Fresh || opts.named {

@@ -22,9 +22,11 @@ import (
 // claimTables takes the claim of every table in which the run changes rows. It goes in identity
 // order, so that two runs cannot wait for each other.
 func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) error {
-	rows, changed := make([]int64, len(ar.Sinks)), make([]bool, len(ar.Sinks))
+	rows := make([]int64, len(ar.Sinks))
+	changed := make([]bool, len(ar.Sinks))
 	for h := range ar.State().Kept() {
-		rows[h.Sink], changed[h.Sink] = rows[h.Sink]+h.Rows, true
+		rows[h.Sink] += h.Rows
+		changed[h.Sink] = true
 	}
 	mayBeEmpty := ar.Plan.ManyTables() && !whollyEmpty(ar.Plan, ar.State())
 	var order []int
@@ -46,7 +48,7 @@ func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) err
 	for _, i := range order {
 		err := ar.claimTable(ctx, i, ar.Export())
 		if errors.Is(err, stage.ErrSuperseded) {
-			return ar.superseded(ctx, settler, i, err)
+			return ar.endSuperseded(ctx, settler, i, err)
 		}
 		if err != nil {
 			return err
@@ -58,15 +60,17 @@ func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) err
 // decide records the commit decision. For many tables, that first loads the appended and replaced ones,
 // during which the run's claims must not look abandoned.
 func (ar *Active) decide(ctx context.Context, settler *publish.Settler) error {
-	stop := func() {}
-	if i := slices.IndexFunc(ar.Sinks, func(s *features.Sink) bool { return s.Stepper() != nil }); i >= 0 && ar.Plan.ManyTables() {
-		stop = ar.Sinks[i].Stepper().Heartbeat(ctx, ar.ID())
+	stopHeartbeat := func() {}
+	i := slices.IndexFunc(ar.Sinks, func(s *features.Sink) bool { return s.Stepper() != nil })
+	if i >= 0 && ar.Plan.ManyTables() {
+		stopHeartbeat = ar.Sinks[i].Stepper().Heartbeat(ctx, ar.ID())
 	}
 	err := settler.Decide(ctx)
-	switch stop(); {
-	case err == nil:
+	stopHeartbeat()
+	if err == nil {
 		return nil
-	case !errors.Is(err, stage.ErrSuperseded):
+	}
+	if !errors.Is(err, stage.ErrSuperseded) {
 		return ar.abortIfPermanent(ctx, settler, err)
 	}
 	if winner := settler.Winner(ctx); winner != nil {
@@ -84,7 +88,8 @@ func (ar *Active) claimOrder(a, b int) int {
 
 // claimTable takes a sink's claim, unless an export newer than export has written to it.
 func (ar *Active) claimTable(ctx context.Context, sink int, export runstate.Token) error {
-	runner, b, wait := ar.runner, ar.State().Begun, ar.runner.Wait
+	runner, b := ar.runner, ar.State().Begun
+	wait := runner.Wait
 	if s := ar.Plan.Sinks[sink]; wait == 0 && (s.Reach["queue"] == true || s.Records.VersionColumn != "") {
 		wait = math.MaxInt64 // as long as the holder makes progress
 	}
@@ -93,7 +98,8 @@ func (ar *Active) claimTable(ctx context.Context, sink int, export runstate.Toke
 	if err != nil || claimer == nil {
 		return err
 	}
-	for start := runner.Retry.Now(); ; {
+	start := runner.Retry.Now()
+	for {
 		if err := claimer.Claim(ctx, b.Run, export, owner); !errors.Is(err, stage.ErrBusy) {
 			return err
 		}
@@ -102,19 +108,21 @@ func (ar *Active) claimTable(ctx context.Context, sink int, export runstate.Toke
 			return err
 		}
 		if live != "" && !runner.WaitFor(ctx, start, wait, process.LockPoll) {
-			return outcome.Failf(outcome.Locked, runner.Command("resume %s", b.Export()), "run %s is applying its changes to %s; resume when it has finished, or use --wait", live, b.Sinks[sink].To)
+			return outcome.Failf(outcome.Locked, runner.Command("resume %s", b.Export()),
+				"run %s is applying its changes to %s; resume when it has finished, or use --wait", live, b.Sinks[sink].To)
 		}
 	}
 }
 
 // superseded ends a run that a newer one has overtaken.
-func (ar *Active) superseded(ctx context.Context, settler *publish.Settler, sink int, failure error) error {
+func (ar *Active) endSuperseded(ctx context.Context, settler *publish.Settler, sink int, failure error) error {
 	if winner := settler.Winner(ctx); winner != nil { // the newer run is the same export
 		return ar.abortIfPermanent(ctx, settler, winner)
 	}
 	failure = fmt.Errorf("run %s is %w to %s", ar.Export(), failure, ar.Plan.Sinks[sink].To)
 	if ar.State().Begun.Continues() {
-		return outcome.Failf(outcome.NeedsIntervention, ar.runner.Command("abandon %s", ar.Export()), "%w, so the remaining checkpoints were not applied", failure).Because(cause.Overtaken)
+		return outcome.Failf(outcome.NeedsIntervention, ar.runner.Command("abandon %s", ar.Export()),
+			"%w, so the remaining checkpoints were not applied", failure).Because(cause.Overtaken)
 	}
 	if err := ar.abort(ctx, settler, failure.Error()); err != nil {
 		return err

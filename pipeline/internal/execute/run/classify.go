@@ -30,7 +30,8 @@ func (ar *Active) classify(err error) error {
 	resume := runner.Command("resume %s", run)
 	data, badData := errors.AsType[*format.DataError](err)
 	outdated := errors.Is(err, source.ErrChanged) && ar.Plan.Source.Traits().Rereadable
-	switch ended := ar.State().Ended != nil; {
+	ended := ar.State().Ended != nil
+	switch {
 	case errors.Is(err, publish.ErrUndone) || errors.Is(err, publish.ErrRetracted):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was discarded, because %w; run the export again", run, err)
 	case badData && ar.State().Begun.Continues():
@@ -51,15 +52,20 @@ func (ar *Active) classify(err error) error {
 		return outcome.Fail(outcome.Usage, "", err)
 	case ended && errors.Is(err, publish.ErrSlotLost), ended && outdated:
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err)
-	case !errors.Is(err, outcome.ErrPartialRead):
-	case !ended:
-		err = fmt.Errorf("%w\nThe abort has not finished; repeating the command finishes it first", err)
-	case !ar.Fresh && ar.Plan.Rerun != "":
-		return outcome.Failf(outcome.Unavailable, ar.Plan.Rerun+runner.Flags, "%w\nThe suggested command leaves out passwords and other secrets", err)
-	default:
-		return outcome.SourceFailure(err)
 	}
-	switch u, unfinished := errors.AsType[*publish.Unfinished](err); {
+	if errors.Is(err, outcome.ErrPartialRead) {
+		switch {
+		case !ended:
+			err = fmt.Errorf("%w\nThe abort has not finished; repeating the command finishes it first", err)
+		case !ar.Fresh && ar.Plan.Rerun != "":
+			return outcome.Failf(outcome.Unavailable, ar.Plan.Rerun+runner.Flags,
+				"%w\nThe suggested command leaves out passwords and other secrets", err)
+		default:
+			return outcome.SourceFailure(err)
+		}
+	}
+	u, unfinished := errors.AsType[*publish.Unfinished](err)
+	switch {
 	case unfinished && u.NeedsIntervention():
 		return ar.intervention(u, err)
 	case errors.As(err, new(*publish.OlderError)):
@@ -71,7 +77,8 @@ func (ar *Active) classify(err error) error {
 	case errors.Is(err, stage.ErrUnlisted): // in the directory that an overwrite replaces
 		return outcome.Failf(outcome.NeedsIntervention, resume, "%w; move those files away and resume", err).Because(cause.Occupied)
 	case errors.Is(err, source.ErrChanged):
-		return outcome.Failf(outcome.NeedsIntervention, runner.Command("abandon %s", run), "%w; restore the source and resume, or abandon the run", err).Because(cause.ChangedFiles)
+		return outcome.Failf(outcome.NeedsIntervention, runner.Command("abandon %s", run),
+			"%w; restore the source and resume, or abandon the run", err).Because(cause.ChangedFiles)
 	case errors.Is(err, runstate.ErrReplaced):
 		return outcome.Fail(outcome.Incomplete, "", err)
 	}

@@ -70,23 +70,29 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 	if opts.Abandon {
 		return ar.abandon(ctx, settler, opts.Why)
 	}
-	if !opts.replanned && !opts.CommitOnly && ar.input == nil && ar.State().Begun.Continues() && ar.State().Decision == runstate.Undecided {
-		if replaced, err := ar.replan(ctx, settler, *cmp.Or(opts.requested, &ar.Plan)); replaced || err != nil {
+	mayReplan := !opts.replanned && !opts.CommitOnly && ar.input == nil
+	if mayReplan && ar.State().Begun.Continues() && ar.State().Decision == runstate.Undecided {
+		replaced, err := ar.replan(ctx, settler, *cmp.Or(opts.requested, &ar.Plan))
+		if replaced || err != nil {
 			return ar.abortIfPermanent(ctx, settler, err)
 		}
 	}
 
 	// Prepare: stage and journal every source range that is not staged yet.
 	if ar.State().Decision == runstate.Undecided {
-		err := ar.explainConflict(ctx, settler, ar.stageAll(ctx, settler, opts))
-		if ar.outdated(ctx, opts, err) {
-			return cmp.Or(ar.abort(ctx, settler, outcome.WithoutValues(err)), err)
+		err := ar.stageAll(ctx, settler, opts)
+		err = ar.explainConflict(ctx, settler, err)
+		if ar.canRestartOnChange(ctx, opts, err) {
+			if failed := ar.abort(ctx, settler, outcome.WithoutValues(err)); failed != nil {
+				return failed
+			}
+			return err
 		}
 		if err != nil {
 			return ar.abortIfPermanent(ctx, settler, err)
 		}
 	}
-	ar.ending = true
+	ar.stagingOver = true
 
 	// Decide: create the mark and journal the decision. This is the commit point.
 	if ar.State().Decision == runstate.Undecided {
@@ -108,7 +114,8 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		if err := ar.resolve(ctx, settler, *opts.Resolve); err != nil {
 			return err
 		}
-		if opts.Resolve = nil; ar.State().Ended != nil {
+		opts.Resolve = nil
+		if ar.State().Ended != nil {
 			ar.dropReserve()
 			return nil
 		}
@@ -125,7 +132,8 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		return ar.retractLost(ctx, settler, table, err)
 	}
 	if err != nil {
-		return ar.adviseSkipping(err, ar.suspendAfter(ctx, settler, err))
+		failure := ar.suspendAfter(ctx, settler, err)
+		return ar.adviseSkipping(err, failure)
 	}
 	ar.dropReserve()
 	return nil
@@ -143,7 +151,7 @@ func (ar *Active) abandon(ctx context.Context, settler *publish.Settler, reason 
 
 // abort decides to abort the run and deletes its staged data.
 func (ar *Active) abort(ctx context.Context, settler *publish.Settler, reason string) error {
-	ar.ending = true
+	ar.stagingOver = true
 	defer process.WaitOnSinks(ctx, "delete the run's staged data at", ar.Plan)()
 	if err := settler.Abort(ctx, reason); err != nil {
 		return err
@@ -172,7 +180,8 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 		}
 		err = ar.twoPhaseCommit(ctx, opts)
 	}
-	if opts.Abandon && errors.Is(err, publish.ErrDecided) && (ar.State().Decision == runstate.Undecided || !ar.State().Final()) {
+	tooLateToAbandon := opts.Abandon && errors.Is(err, publish.ErrDecided)
+	if tooLateToAbandon && (ar.State().Decision == runstate.Undecided || !ar.State().Final()) {
 		warning := "the run already has a commit record, so it is being finished instead of abandoned"
 		if ar.State().Begun.Chain != nil {
 			warning = "this checkpoint already has a commit record, so it is being finished; only later ones can be abandoned"
@@ -180,7 +189,8 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 		ar.runner.Log.Warn(warning, "run", ar.ID())
 		err = ar.twoPhaseCommit(ctx, ResumeOptions{})
 	}
-	if err != nil && ar.ending && errors.Is(err, syscall.ENOSPC) && ar.Journal.Failed() != nil {
+	journalDiskFull := errors.Is(err, syscall.ENOSPC) && ar.Journal.Failed() != nil
+	if journalDiskFull && ar.stagingOver {
 		err = ar.retryOnReserve(ctx, opts, err)
 	}
 	if errors.Is(err, runstate.ErrReplaced) && ar.State().Decision == runstate.Undecided {
@@ -237,7 +247,8 @@ func (ar *Active) dropReserve() {
 // abortIfPermanent aborts the run if err means that it can never commit, and returns err.
 func (ar *Active) abortIfPermanent(ctx context.Context, settler *publish.Settler, err error) error {
 	_, data := errors.AsType[*format.DataError](err)
-	if _, records := ar.Plan.Records(); records && (data || errors.Is(err, stage.ErrBusy) || errors.Is(err, stage.ErrUnpublishable)) {
+	refused := data || errors.Is(err, stage.ErrBusy) || errors.Is(err, stage.ErrUnpublishable)
+	if _, records := ar.Plan.Records(); records && refused {
 		// A table rejects our rows if a run with the same key has just committed them.
 		err = cmp.Or(settler.Winner(ctx), err)
 	}
@@ -256,7 +267,9 @@ func (ar *Active) abortIfPermanent(ctx context.Context, settler *publish.Settler
 		}
 		return err // a partly published export waits for a correction
 	}
-	if !data && !lostSlot && !outcome.Misconfigured(err) && !errors.Is(err, outcome.ErrPartialRead) && !errors.Is(err, stage.ErrBusy) {
+	permanent := data || lostSlot || outcome.Misconfigured(err) ||
+		errors.Is(err, outcome.ErrPartialRead) || errors.Is(err, stage.ErrBusy)
+	if !permanent {
 		return err
 	}
 	return errors.Join(err, ar.abort(ctx, settler, reason))

@@ -17,14 +17,18 @@ func (runner *Runner) clearClaims(ctx context.Context, b *runstate.Begun, sinks 
 	alive := map[runstate.Token]bool{"": true, b.Run: true}
 	for i, sink := range sinks {
 		if stepper := sink.Stepper(); stepper != nil {
-			if holder, _, err := stepper.Holder(ctx); err != nil {
+			holder, _, err := stepper.Holder(ctx)
+			if err != nil {
 				return finished, err
-			} else if alive[holder] {
+			}
+			if alive[holder] {
 				continue
 			}
 		}
 		live, adopted, err := runner.clearClaim(ctx, b, sinks, i)
-		if alive[live], finished = true, append(finished, adopted...); err != nil {
+		alive[live] = true
+		finished = append(finished, adopted...)
+		if err != nil {
 			return finished, err
 		}
 	}
@@ -42,7 +46,8 @@ func (runner *Runner) clearClaim(ctx context.Context, b *runstate.Begun, sinks [
 		return holder.Run, nil, nil
 	}
 	runner.Log.Debug("the run that has claimed a table makes no progress", "run", holder.Run, "destination", b.Sinks[sink].To)
-	r, err := runner.settleOwner(ctx, *holder, sinks, func(theirs *runstate.Begun) bool { return runner.Sinks.ShareConnections(theirs, b) })
+	reachable := func(theirs *runstate.Begun) bool { return runner.Sinks.ShareConnections(theirs, b) }
+	r, err := runner.settleOwner(ctx, *holder, sinks, reachable)
 	switch {
 	case errors.Is(err, publish.ErrSlotElsewhere):
 		return "", nil, outcome.Failf(outcome.NeedsIntervention, "", "run %s has not finished its changes to %s and also has other destinations; rerun its job first", holder.Run, b.Sinks[sink].To)

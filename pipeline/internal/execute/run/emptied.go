@@ -36,7 +36,10 @@ func (ar *Active) checkEmptied(ctx context.Context, settler *publish.Settler, op
 		return nil
 	}
 	says := func(as runstate.Verdict, sink int) bool {
-		return verdict != nil && verdict.Artifact == "" && verdict.As == as && (verdict.Sink == "" || verdict.Sink == s.Begun.Sinks[sink].To)
+		if verdict == nil || verdict.Artifact != "" || verdict.As != as {
+			return false
+		}
+		return verdict.Sink == "" || verdict.Sink == s.Begun.Sinks[sink].To
 	}
 	checked := true
 	for i, table := range ar.Sinks {
@@ -51,17 +54,21 @@ func (ar *Active) checkEmptied(ctx context.Context, settler *publish.Settler, op
 			checked = false
 			continue
 		}
-		emptied, err := ar.emptiedAt(ctx, i)
+		emptied, err := ar.detectEmptied(ctx, i)
 		switch {
 		case err != nil:
 			err = fmt.Errorf("check the rows of %s: %w", s.Begun.Sinks[i].To, err)
 		case !emptied:
 		case says(runstate.AsPublished, i):
-			opts.Resolve, err = nil, putNote(ctx, table, consumedNote(ar.Export()), verdict.Reason)
+			err = putNote(ctx, table, consumedNote(ar.Export()), verdict.Reason)
+			opts.Resolve = nil
 		case says(runstate.AsLost, i):
-			opts.Resolve, err = nil, ar.discardRest(ctx, settler, i, verdict.Reason)
+			err = ar.discardRest(ctx, settler, i, verdict.Reason)
+			opts.Resolve = nil
 		case opts.Abandon && s.Decision == runstate.Undecided:
-			checked, err = false, ar.recordLoss(ctx, table) // the run may yet turn out to be decided
+			// the run may yet turn out to be decided
+			err = ar.recordLoss(ctx, table)
+			checked = false
 		default:
 			err = ar.emptiedFailure(i)
 		}
@@ -70,7 +77,8 @@ func (ar *Active) checkEmptied(ctx context.Context, settler *publish.Settler, op
 		}
 	}
 	if opts.Resolve != nil && s.Decision == runstate.Undecided {
-		return outcome.Failf(outcome.Usage, ar.runner.Command("resume %s", ar.Export()), "run %s has not started to commit; resume or abandon it", ar.Export())
+		return outcome.Failf(outcome.Usage, ar.runner.Command("resume %s", ar.Export()),
+			"run %s has not started to commit; resume or abandon it", ar.Export())
 	}
 	ar.tablesChecked = checked
 	return nil
@@ -92,9 +100,9 @@ func (ar *Active) appliedAt(ctx context.Context, sink int) (bool, error) {
 	return true, nil
 }
 
-// emptiedAt reports whether a table has lost rows of the export that the run cannot apply again.
+// detectEmptied reports whether a table has lost rows of the export that the run cannot apply again.
 // If it can, it rewinds the run.
-func (ar *Active) emptiedAt(ctx context.Context, sink int) (bool, error) {
+func (ar *Active) detectEmptied(ctx context.Context, sink int) (bool, error) {
 	table := ar.Sinks[sink]
 	if _, err := table.Note(ctx, consumedNote(ar.Export())); !errors.Is(err, fs.ErrNotExist) {
 		return false, err
@@ -118,9 +126,11 @@ func (ar *Active) lacksEarlierLinks(ctx context.Context, sink int) (bool, error)
 	if !b.Continues() || b.Chain.Rows == 0 {
 		return false, nil
 	}
-	if found, err := table.Populated.HasRows(ctx); errors.Is(err, stage.ErrUnverifiable) {
+	found, err := table.Populated.HasRows(ctx)
+	if errors.Is(err, stage.ErrUnverifiable) {
 		return false, nil
-	} else if found || err != nil {
+	}
+	if found || err != nil {
 		return false, err
 	}
 	if ar.Plan.Sinks[sink].Upserts() {
@@ -133,7 +143,12 @@ func (ar *Active) lacksEarlierLinks(ctx context.Context, sink int) (bool, error)
 	}
 	// If another process has continued the export, this link only has to yield.
 	tail, err := publish.KeyOf(b, features.Sinks(ar.Sinks)).Begin(ctx)
-	return err == nil && tail.Mark != nil && (tail.Mark.Run == b.Follows && !tail.Closed || tail.Mark.Run == b.Run), err
+	if err != nil || tail.Mark == nil {
+		return false, err
+	}
+	isNextLink := tail.Mark.Run == b.Follows && !tail.Closed
+	committedLast := tail.Mark.Run == b.Run
+	return isNextLink || committedLast, nil
 }
 
 // rewind starts a partly applied run over if its table is empty. It reports whether that was needed

@@ -36,7 +36,11 @@ func lackingEmptyFile(p plan.Plan, state *runstate.State, all []*streams.Stream)
 
 // whollyEmpty reports whether no table has rows, neither in this run nor before its cursor's position.
 func whollyEmpty(p plan.Plan, state *runstate.State) bool {
-	return state.Rows() == 0 && !slices.ContainsFunc(cmp.Or(p.History, &plan.History{}).Tables, func(t plan.TableRecord) bool {
+	if state.Rows() != 0 {
+		return false
+	}
+	tables := cmp.Or(p.History, &plan.History{}).Tables
+	return !slices.ContainsFunc(tables, func(t plan.TableRecord) bool {
 		return t.Position != nil && t.Position.High != "" && t.Missing == ""
 	})
 }

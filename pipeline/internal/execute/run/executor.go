@@ -47,7 +47,8 @@ func (Local) Stage(ctx context.Context, ar *Active, all []*streams.Stream, open 
 		work = append(work, w)
 	}
 	slices.SortStableFunc(work, func(a, b streamWork) int { return cmp.Compare(b.bytes, a.bytes) })
-	base, most := ar.baseConfig(), max(1, ar.Plan.Subtasks)
+	base := ar.baseConfig()
+	most := max(1, ar.Plan.Subtasks)
 	free := semaphore.NewWeighted(int64(most))
 	group, within := errgroup.WithContext(ctx)
 	for _, w := range work {
@@ -118,8 +119,16 @@ func (ar *Active) stageStream(ctx context.Context, base task.Config, w streamWor
 // baseConfig returns what all streams share. It reads the run's state, so none may be staging.
 func (ar *Active) baseConfig() task.Config {
 	runner, state := ar.runner, ar.State()
-	return task.Config{Run: ar.ID(), Attempt: len(state.Attempts), Rejected: state.Totals().Rejected, Workers: runner.Workers,
-		Stop: runner.Stop, Now: runner.Retry.Now, Progress: runner.Progress.Read, Warn: runner.Warn}
+	return task.Config{
+		Run:      ar.ID(),
+		Attempt:  len(state.Attempts),
+		Rejected: state.Totals().Rejected,
+		Workers:  runner.Workers,
+		Stop:     runner.Stop,
+		Now:      runner.Retry.Now,
+		Progress: runner.Progress.Read,
+		Warn:     runner.Warn,
+	}
 }
 
 // taskConfig connects the data path to a stream's sinks and to the run's journal. cfg is from baseConfig.
@@ -129,7 +138,8 @@ func (ar *Active) taskConfig(ctx context.Context, cfg task.Config, s *streams.St
 	if err != nil {
 		return cfg, outcome.Fail(outcome.Incomplete, runner.Command("resume %s", ar.Export()), err)
 	}
-	cfg.Plan, cfg.Source, cfg.Splits = p, s.Source, s.Splits
+	cfg.Plan = p
+	cfg.Source, cfg.Splits = s.Source, s.Splits
 	cfg.Emit = func(u runstate.Unit) error {
 		defer stall.Wait(ctx, "write the journal in", runner.Store.Home)()
 		return ar.Journal.Append(runstate.Record{Prepared: new(s.ForJournal(u))})

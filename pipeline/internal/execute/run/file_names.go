@@ -43,7 +43,7 @@ func (ar *Active) withNames(ctx context.Context, open []*features.Sink) ([]*feat
 			return nil, fmt.Errorf("destination %s: %w", s.To, err)
 		}
 		all[i] = new(*open[i])
-		all[i].Stager = namingStager{open[i].Stager, s.Naming.File, first}
+		all[i].Stager = namingStager{Stager: open[i].Stager, template: s.Naming.File, first: first}
 	}
 	return all, nil
 }
@@ -58,7 +58,9 @@ func (ar *Active) firstPart(ctx context.Context, sink int) (int64, error) {
 	if journaled := naming.Parts(ar.State(), sink); len(journaled) > 0 { // they are being rebuilt
 		return journaled[0], nil
 	}
-	for occupied := int64(0); ; { // a concurrent run may just have published the file
+	// a concurrent run may just have published the file
+	var occupied int64
+	for {
 		first, err := ar.counter(sink).Next(ctx)
 		name := naming.File.Name(first)
 		if err != nil || !exists(ctx, ar.Sinks[sink], name) {
@@ -81,8 +83,14 @@ func exists(ctx context.Context, sink *features.Sink, name string) bool {
 }
 
 func (ar *Active) counter(sink int) *parts.Counter {
-	return &parts.Counter{Env: ar.runner.Env, Begun: ar.State().Begun, Sinks: ar.Sinks, Sink: sink,
-		Naming: ar.Plan.Sinks[sink].Naming, Note: &ar.Plan.History.PartNotes[sink]}
+	return &parts.Counter{
+		Env:    ar.runner.Env,
+		Begun:  ar.State().Begun,
+		Sinks:  ar.Sinks,
+		Sink:   sink,
+		Naming: ar.Plan.Sinks[sink].Naming,
+		Note:   &ar.Plan.History.PartNotes[sink],
+	}
 }
 
 // eachCounter calls do for every sink at which the run has numbered files.

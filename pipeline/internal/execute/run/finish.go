@@ -14,8 +14,10 @@ import (
 func (runner *Runner) LastOf(b *runstate.Begun) *runstate.Begun {
 	runs, _ := runner.Store.WorkingSet(b.Job, runstore.ExportName(b.Key, b.Fingerprint)) // only a hint depends on it
 	for _, r := range runs {
-		if o := r.Begun(); o != nil && o.Key == b.Key && o.Again > b.Again && !r.Open() && r.View.State.Ended.Outcome == runstate.Done {
-			b = o
+		other := r.Begun()
+		isLaterCopy := other != nil && other.Key == b.Key && other.Again > b.Again
+		if isLaterCopy && !r.Open() && r.View.State.Ended.Outcome == runstate.Done {
+			b = other
 		}
 	}
 	return b

@@ -3,7 +3,6 @@ package run
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -48,23 +47,34 @@ func (ar *Active) overtakenFailure(ctx context.Context, settler *publish.Settler
 
 // reloaded reports whether the job's newer runs have loaded in full every table that the run has rows left for.
 func (ar *Active) reloaded(ctx context.Context, settler *publish.Settler) bool {
-	b, reloads := ar.State().Begun, history.Reloads{}
+	b := ar.State().Begun
+	reloads := history.Reloads{}
 	runs, _ := ar.runner.Store.WorkingSet(b.Job) // only advice depends on it
 	for _, r := range runs {
-		if r.Run > b.Run && !r.Open() && r.View.State.Ended.Outcome == runstate.Done && !r.View.State.Undone() && r.View.State.Totals().Files > 0 {
-			for _, view := range history.Views(r.View.State) {
+		if r.Run <= b.Run || r.Open() {
+			continue
+		}
+		state := r.View.State
+		completed := state.Ended.Outcome == runstate.Done && !state.Undone()
+		if completed && state.Totals().Files > 0 {
+			for _, view := range history.Views(state) {
 				reloads.Add(view.Begun)
 			}
 		}
 	}
 	views := history.Views(ar.State())
-	return !slices.ContainsFunc(settler.Tables(), func(t publish.Table) bool {
-		if view := views[streams.TableOf(b, t.Sink)]; reloads.After(view.Begun, b.RootOf(t.Sink)) != "" || ar.Sinks[t.Sink].IsDropped() {
-			return false
+	for _, t := range settler.Tables() {
+		view := views[streams.TableOf(b, t.Sink)]
+		wasReloaded := reloads.After(view.Begun, b.RootOf(t.Sink)) != ""
+		if wasReloaded || ar.Sinks[t.Sink].IsDropped() {
+			continue
 		}
 		standing, err := t.Standing(ctx, ar.ID())
-		return err != nil || !standing.Complete
-	})
+		if err != nil || !standing.Complete {
+			return false
+		}
+	}
+	return true
 }
 
 // adviseSkipping returns the failure that err has led to, with other advice if resuming cannot succeed.

@@ -43,7 +43,8 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 		return EditedError{b.Export()}
 	}
 	remedy := advice.Plain(ways)
-	switch _, records := then.Records(); {
+	_, records := then.Records()
+	switch {
 	case ways != ExportedWays:
 	case !verdict.Replaceable():
 		remedy = advice.Textf("That export %s, so use a different key", verdict.Why)
@@ -57,7 +58,8 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 	if len(diff) == 0 {
 		diff = []string{"defaults differ between clinkctl versions"}
 	}
-	return outcome.Failf(outcome.Usage, "", "run %s %s with a different job configuration (%s). %s", b.Export(), has, strings.Join(diff, "; "), remedy)
+	return outcome.Failf(outcome.Usage, "", "run %s %s with a different job configuration (%s). %s",
+		b.Export(), has, strings.Join(diff, "; "), remedy)
 }
 
 // Message fragments for planMismatch.
@@ -70,7 +72,8 @@ const (
 
 // SamePlan reports whether a run has the plan p, whose digest is given, apart from tuning options.
 func SamePlan(p plan.Plan, digest string, b *runstate.Begun) bool {
-	if b.PlanDigest == digest || b.Position != nil && p.Incremental != nil {
+	bothIncremental := b.Position != nil && p.Incremental != nil
+	if b.PlanDigest == digest || bothIncremental {
 		return true
 	}
 	then, err := plan.Decode(b.Plan)

@@ -49,8 +49,10 @@ func (ar *Active) publishAll(ctx context.Context, settler *publish.Settler, opts
 			return failed
 		}
 		err := ar.rebuild(ctx, settler, lost)
-		if _, data := errors.AsType[*format.DataError](err); data || errors.Is(err, source.ErrChanged) || errors.Is(err, stage.ErrNotReproduced) ||
-			errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrUnpublishable) {
+		_, badData := errors.AsType[*format.DataError](err)
+		sourceDiffers := badData || errors.Is(err, source.ErrChanged) || errors.Is(err, stage.ErrNotReproduced)
+		sinkRefuses := errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrUnpublishable)
+		if sourceDiffers || sinkRefuses {
 			return outcome.Failf(outcome.NeedsIntervention, ar.skipCommand(),
 				"%w\ncannot rebuild from the source: %w. Restore the source or fix the destination, and run `%s`, or accept the loss",
 				failed, err, ar.runner.Command("resume %s --rebuild", ar.Export())).Because(cause.LostFiles)
@@ -127,7 +129,8 @@ func (ar *Active) replayUnits(ctx context.Context, settler *publish.Settler, s *
 	if err != nil {
 		return err
 	}
-	cfg.Rejected, cfg.Progress = 0, func(int, int64, int64) {}
+	cfg.Rejected = 0
+	cfg.Progress = func(int, int64, int64) {}
 	cfg.Emit = func(u runstate.Unit) error {
 		for _, h := range s.ForJournal(u).Handles {
 			if old, ok := lost[h.ID()]; ok && old.SameContent(h) {
@@ -139,10 +142,15 @@ func (ar *Active) replayUnits(ctx context.Context, settler *publish.Settler, s *
 		}
 		return nil
 	}
+	isLost := func(h runstate.Handle) bool {
+		_, ok := lost[h.ID()]
+		return ok
+	}
 	state := ar.State()
 	for _, u := range state.Units {
 		ranges := s.Ranges(u.Ranges)
-		if len(ranges) < len(u.Ranges) || !slices.ContainsFunc(u.Handles, func(h runstate.Handle) bool { _, ok := lost[h.ID()]; return ok }) {
+		ofOtherStream := len(ranges) < len(u.Ranges)
+		if ofOtherStream || !slices.ContainsFunc(u.Handles, isLost) {
 			continue
 		}
 		u.Ranges, u.Round = ranges, s.Ranges(u.Round)

@@ -15,7 +15,8 @@ import (
 func lostOnly(sink *features.Sink, number int, lost map[runstate.HandleID]runstate.Handle) *features.Sink {
 	c := WithoutAbort(sink)
 	c.Batcher = nil // it may stage nothing
-	if r := (restager{sink, number, lost}); sink.Stager != nil {
+	r := restager{sink: sink, number: number, lost: lost}
+	if sink.Stager != nil {
 		c.Stager = r
 	} else {
 		c.Bytes = r
@@ -30,13 +31,13 @@ func Discarding() *features.Sink { return WithoutAbort(&features.Sink{Stager: re
 // adopted a rebuilt file; if not, it is removed when the run ends.
 func WithoutAbort(sink *features.Sink) *features.Sink {
 	c := *sink
-	c.Sink = keeping{sink.Sink}
+	c.Sink = noAbortSink{sink.Sink}
 	return &c
 }
 
-type keeping struct{ stage.Sink }
+type noAbortSink struct{ stage.Sink }
 
-func (keeping) Abort(context.Context, runstate.Handle) error { return nil }
+func (noAbortSink) Abort(context.Context, runstate.Handle) error { return nil }
 
 // restager stages second copies of lost artifacts.
 type restager struct {

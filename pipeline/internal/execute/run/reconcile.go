@@ -42,6 +42,7 @@ func (runner *Runner) Reconcile(ctx context.Context, b *runstate.Begun, opened [
 	if finished, err = runner.clearClaims(ctx, b, opened); err != nil {
 		return finished, err
 	}
+	reachable := func(theirs *runstate.Begun) bool { return sinks.WithinSinks(theirs, b) }
 	for i, sink := range opened {
 		reconciler := sink.Reconciler
 		if reconciler == nil {
@@ -49,11 +50,13 @@ func (runner *Runner) Reconcile(ctx context.Context, b *runstate.Begun, opened [
 		}
 		transactions, err := reconciler.Transactions(ctx, true)
 		for _, tx := range transactions {
-			if err != nil || !tx.Dead || tx.Run == "" || tx.Run == b.Run {
+			ofOtherDeadRun := tx.Dead && tx.Run != "" && tx.Run != b.Run
+			if err != nil || !ofOtherDeadRun {
 				continue
 			}
 			var r *outcome.Result
-			switch r, err = runner.settleOwner(ctx, tx, opened, func(theirs *runstate.Begun) bool { return sinks.WithinSinks(theirs, b) }); {
+			r, err = runner.settleOwner(ctx, tx, opened, reachable)
+			switch {
 			case errors.Is(err, publish.ErrSlotElsewhere):
 				err = nil
 				runner.Log.Warn("an interrupted run with other destinations holds a prepared transaction; rerun its job to finish it", "run", tx.Run, "transaction", tx.ID)

@@ -18,7 +18,9 @@ import (
 // replan lets a partly published export continue after its source was corrected or rejects were
 // enabled. If either happened, it replaces ar with a new link for the remainder and reports true.
 func (ar *Active) replan(ctx context.Context, settler *publish.Settler, requested plan.Plan) (bool, error) {
-	runner, b, p := ar.runner, *ar.State().Begun, ar.Plan
+	runner := ar.runner
+	b := *ar.State().Begun
+	p := ar.Plan
 	inventory := source.InventoryOf(runner.Catalog.Sources())
 	if inventory == nil {
 		return false, nil
@@ -34,26 +36,35 @@ func (ar *Active) replan(ctx context.Context, settler *publish.Settler, requeste
 			return false, err
 		}
 		b.Sinks = append(slices.Clip(b.Sinks), runstate.SinkID{To: rejects.To, Identity: sink.Identity(), Rejects: true})
-		p.Sinks, p.MaxRejects = append(slices.Clip(p.Sinks), rejects), requested.MaxRejects
+		p.Sinks = append(slices.Clip(p.Sinks), rejects)
+		p.MaxRejects = requested.MaxRejects
 		if err := errors.Join(sinks.Probe(ctx, sink, b.Run), sink.Close()); err != nil {
 			return false, err
 		}
 	}
 	// Use one split per file, so that every committed range lies within a split.
 	whole := p
-	whole.Subtasks, whole.Source.SplitBytes, whole.Vars = 1, 0, p.RunVars(b.Key, b.Export())
+	whole.Subtasks = 1
+	whole.Source.SplitBytes = 0
+	whole.Vars = p.RunVars(b.Key, b.Export())
 	for _, f := range inventory.Files(b.Source) {
 		whole.Source.Only = append(whole.Source.Only, f.Path)
 	}
 	src, found, err := runner.Catalog.Sources().Find(ctx, whole)
-	if err != nil || found.Digest == b.Fingerprint && !addRejects {
+	if err != nil {
 		return false, nil // reopening the source reports the error with the right advice
 	}
-	if found.Digest != b.Fingerprint {
+	sourceChanged := found.Digest != b.Fingerprint
+	if !sourceChanged && !addRejects {
+		return false, nil
+	}
+	if sourceChanged {
 		if err := ar.rebase(ctx, &b, src); err != nil {
 			return false, err
 		}
-		b.Source, b.Fingerprint, b.Content = found.Own, found.Digest, found.Content
+		b.Source = found.Own
+		b.Fingerprint = found.Digest
+		b.Content = found.Content
 	}
 	if b.Position != nil { // record the corrected files as the exported ones
 		b.Position = new(*b.Position)
@@ -98,7 +109,8 @@ func (ar *Active) rebase(ctx context.Context, b *runstate.Begun, src source.Sour
 			n++
 		}
 		if split.From != headers[split.Part] || !sameRanges(ctx, src, span, ranges[:n]) {
-			return fmt.Errorf("%w: %s %d to %d of %s are already published and now differ or have moved", source.ErrChanged, split.Units(), span.From, span.To, split.Part)
+			return fmt.Errorf("%w: %s %d to %d of %s are already published and now differ or have moved",
+				source.ErrChanged, split.Units(), span.From, span.To, split.Part)
 		}
 		ranges = ranges[n:]
 	}
@@ -148,13 +160,16 @@ func Remainder(ctx context.Context, src source.Source, splits []runstate.Split, 
 		}
 		span.End = span.To == split.To
 		if span.From < split.From || !sameRanges(ctx, src, span, ranges[:n]) {
-			return nil, fmt.Errorf("%w: %s %d to %d of %s are already published and now differ or have moved", source.ErrChanged, split.Units(), span.From, span.To, split.Part)
+			return nil, fmt.Errorf("%w: %s %d to %d of %s are already published and now differ or have moved",
+				source.ErrChanged, split.Units(), span.From, span.To, split.Part)
 		}
-		if before := split; span.From > split.From {
+		if span.From > split.From {
+			before := split
 			before.To = span.From
 			rest = append(rest, before)
 		}
-		split.From, ranges = span.To, ranges[n:]
+		split.From = span.To
+		ranges = ranges[n:]
 	}
 	if split.From != split.To {
 		rest = append(rest, split)

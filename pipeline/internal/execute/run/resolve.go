@@ -25,13 +25,16 @@ type Verdict struct {
 func (v Verdict) filter(s *runstate.State, handles []runstate.Handle) []runstate.Handle {
 	return slices.DeleteFunc(handles, func(h runstate.Handle) bool {
 		sink, root := s.Begun.Sinks[h.Sink], s.Begun.Sinks[s.Begun.RootOf(h.Sink)]
-		return v.Artifact != "" && h.Name != v.Artifact || v.Sink != "" && sink.To != v.Sink && root.To != v.Sink
+		otherFile := v.Artifact != "" && h.Name != v.Artifact
+		otherSink := v.Sink != "" && sink.To != v.Sink && root.To != v.Sink
+		return otherFile || otherSink
 	})
 }
 
 // Check fails unless the verdict applies to pending files of the run.
 func (v Verdict) Check(s *runstate.State) error {
-	switch n := len(v.filter(s, s.Outstanding())); {
+	n := len(v.filter(s, s.Outstanding()))
+	switch {
 	case s.Decision == runstate.Undecided && s.Begun.Continues() && v.Artifact == "" && v.As == runstate.AsPublished:
 		// It can be about the earlier links; see checkEmptied.
 	case s.Decision != runstate.Commit:
@@ -51,8 +54,11 @@ func (v Verdict) Check(s *runstate.State) error {
 func (ar *Active) resolve(ctx context.Context, settler *publish.Settler, v Verdict) error {
 	for { // some sinks are tried only once others are settled
 		before := len(ar.State().Resolved)
-		if err := ar.resolveStuck(ctx, settler, v); err != nil || v.Artifact != "" || len(ar.State().Resolved) == before {
+		if err := ar.resolveStuck(ctx, settler, v); err != nil {
 			return err
+		}
+		if v.Artifact != "" || len(ar.State().Resolved) == before {
+			return nil
 		}
 	}
 }
@@ -72,13 +78,9 @@ func (ar *Active) resolveStuck(ctx context.Context, settler *publish.Settler, v 
 		}
 		handles = slices.DeleteFunc(ar.State().Outstanding(), func(h runstate.Handle) bool {
 			return !slices.ContainsFunc(u.Problems, func(p publish.Problem) bool {
-				fences := ar.Sinks[h.Sink].Fencer != nil
-				records := ar.Plan.Sinks[h.Sink].Records
-				replaces := records != nil && records.Replaces               // a newer commit can rule it out for good
-				joint := records != nil && ar.Plan.Sinks[h.Sink].Under != "" // a replay can be rejected
-				stuck := p.Fate == publish.Lost || (fences || replaces || joint || ar.Sinks[h.Sink].IsDropped()) && errors.Is(p.Err, stage.ErrRejected)
-				tooLate := errors.Is(p.Err, features.ErrTooLate)
-				return (stuck || tooLate) && p.Handle.ID() == h.ID() && p.Handle.Attempt == h.Attempt
+				// a newer commit can rule it out for good
+				// a replay can be rejected
+				return p.Handle.ID() == h.ID() && p.Handle.Attempt == h.Attempt && ar.isStuck(h.Sink, p)
 			})
 		})
 	}
@@ -97,4 +99,16 @@ func (ar *Active) resolveStuck(ctx context.Context, settler *publish.Settler, v 
 		}
 	}
 	return nil
+}
+
+func (ar *Active) isStuck(sink int, p publish.Problem) bool {
+	if p.Fate == publish.Lost || errors.Is(p.Err, features.ErrTooLate) {
+		return true
+	}
+	records := ar.Plan.Sinks[sink].Records
+	fences := ar.Sinks[sink].Fencer != nil
+	replaces := records != nil && records.Replaces
+	joint := records != nil && ar.Plan.Sinks[sink].Under != ""
+	mayBeFinal := fences || replaces || joint || ar.Sinks[sink].IsDropped()
+	return mayBeFinal && errors.Is(p.Err, stage.ErrRejected)
 }

@@ -79,8 +79,13 @@ func (ar *Active) reportRemoved(ctx context.Context, r *outcome.Result) {
 
 // lostInMembers returns the finding for a run that has completed although some of its tables' destinations are gone.
 func lostInMembers(b *runstate.Begun, deleted []string) health.Finding {
-	f := health.Finding{Kind: health.LostExport, Count: 1, Evidence: string(b.Export()), Remedy: "Repeat the command, which says how to export them again",
-		Cause: "its rows were deleted from " + outcome.Abbreviate(deleted) + " before the run had finished"}
+	f := health.Finding{
+		Kind:     health.LostExport,
+		Count:    1,
+		Evidence: string(b.Export()),
+		Remedy:   "Repeat the command, which says how to export them again",
+		Cause:    "its rows were deleted from " + outcome.Abbreviate(deleted) + " before the run had finished",
+	}
 	if b.Key != "" {
 		f.Keys = []string{b.Key}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// mostRewoundTables is how many tables get a command of their own. Beyond that, one moves the whole job.
-const mostRewoundTables = 5
+// maxRewoundTables is how many tables get a command of their own. Beyond that, one moves the whole job.
+const maxRewoundTables = 5
 
 // rewindAdvice says how to export the rows of lost artifacts again, which a cursor has passed although
 // the source may still have them. It returns "" if no cursor is involved.
@@ -24,7 +24,9 @@ func (runner *Runner) rewindAdvice(b *runstate.Begun, lost []runstate.Handle, la
 	for _, h := range lost {
 		position, table := b.Position, ""
 		if i := b.Sinks[h.Sink].Stream; i > 0 {
-			position, table = b.Streams[i-1].Position, "--for-table "+shell.Quote(b.Streams[i-1].Table)+" "
+			stream := b.Streams[i-1]
+			position = stream.Position
+			table = "--for-table " + shell.Quote(stream.Table) + " "
 		}
 		if position == nil || position.Cursor == "" || b.Sinks[h.Sink].Rejects {
 			continue
@@ -36,10 +38,11 @@ func (runner *Runner) rewindAdvice(b *runstate.Begun, lost []runstate.Handle, la
 		moves = append(moves, table+"--move-to "+shell.Quote(target))
 	}
 	slices.Sort(moves)
-	if moves = slices.Compact(moves); len(moves) == 0 {
+	moves = slices.Compact(moves)
+	if len(moves) == 0 {
 		return ""
 	}
-	if len(moves) > mostRewoundTables {
+	if len(moves) > maxRewoundTables {
 		moves = []string{"--move-to " + cmp.Or(string(b.Follows), plan.StartBeginning)}
 	}
 	for i, move := range moves {

@@ -28,7 +28,8 @@ func (ar *Active) stageSnapshot(ctx context.Context, settler *publish.Settler, o
 		if opts.CommitOnly {
 			return errCommitOnly
 		}
-		if ar.State().Tiled() == nil && len(lackingEmptyFile(ar.Plan, ar.State(), all)) == 0 {
+		fullyStaged := ar.State().Tiled() == nil && len(lackingEmptyFile(ar.Plan, ar.State(), all)) == 0
+		if fullyStaged {
 			return cmp.Or(ar.Plan.CheckRejects(ar.State().Rejected(), nil), ar.checkRowCount())
 		}
 		failed = fmt.Errorf("run %s was interrupted before all rows were staged", ar.ID())
@@ -45,7 +46,8 @@ func (ar *Active) readSnapshot(ctx context.Context, all []*streams.Stream, opts 
 	err := ar.runner.Executor.Stage(reading, ar, all, ar.State().Open())
 	done()
 	source.Close(ar.Snapshot) // its locks would last through the commit
-	if err != nil && reading.Err() != nil && ctx.Err() == nil {
+	gaveWay := err != nil && reading.Err() != nil && ctx.Err() == nil
+	if gaveWay {
 		return fmt.Errorf("the run gave way: %w", context.Cause(reading))
 	}
 	if err != nil {

@@ -120,7 +120,8 @@ func (ar *Active) checkComplete(ctx context.Context, all []*streams.Stream) erro
 		done := stall.Wait(ctx, "check source", s.Plan.Source.Path)
 		warnings, err := s.Source.Check(ctx, s.Ranges(ranges))
 		done()
-		if ar.runner.Warn(warnings); err != nil {
+		ar.runner.Warn(warnings)
+		if err != nil {
 			return err
 		}
 	}
@@ -138,7 +139,9 @@ func (ar *Active) checkRowCount() error {
 // an earlier export. The last range of a load is checked for all of them.
 func CheckRowCount(p plan.Plan, totals runstate.Chain, replaces bool) error {
 	earlier := p.History.CursorRange()
-	rows, rejected, filtered := earlier.Rows+totals.Rows, earlier.Rejected+totals.Rejected, earlier.Filtered+totals.Filtered
+	rows := earlier.Rows + totals.Rows
+	rejected := earlier.Rejected + totals.Rejected
+	filtered := earlier.Filtered + totals.Filtered
 	var reason advice.Text
 	switch {
 	case earlier.More:
@@ -148,7 +151,8 @@ func CheckRowCount(p plan.Plan, totals runstate.Chain, replaces bool) error {
 	case p.OnEmpty == plan.EmptyFail && rows == 0:
 		reason = advice.Textf("the source has no rows, and %s is fail", advice.Key("on_empty"))
 	case p.ExpectRows != nil && rows+rejected+filtered != *p.ExpectRows:
-		reason = advice.Textf("the source has %s, but %s is %d", outcome.Count(rows+rejected+filtered, "record", "records"), advice.Key("expect_rows"), *p.ExpectRows)
+		reason = advice.Textf("the source has %s, but %s is %d",
+			outcome.Count(rows+rejected+filtered, "record", "records"), advice.Key("expect_rows"), *p.ExpectRows)
 	case rows < p.MinRows:
 		reason = advice.Textf("the export has %s, but %s is %d", outcome.Count(rows, "row", "rows"), advice.Key("min_rows"), p.MinRows)
 	default:
@@ -210,7 +214,8 @@ func (ar *Active) reopenStream(ctx context.Context, s *streams.Stream, kept []ru
 		from = ar.runner.Catalog.Sources()
 	}
 	src, warnings, err := from.Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, s.Ranges(kept))
-	if ar.runner.Warn(warnings); err != nil {
+	ar.runner.Warn(warnings)
+	if err != nil {
 		return err
 	}
 	s.Source = src
@@ -229,8 +234,14 @@ func (ar *Active) newAttempt(subtasks int) error {
 		return fmt.Errorf("generate an attempt ID: %w", err)
 	}
 	p := ar.runner.Process
-	a := runstate.Attempt{Number: len(ar.State().Attempts) + 1, Host: p.Host, Process: p.PID, ID: hex.EncodeToString(id[:]), Subtasks: subtasks,
-		Workflow: ar.runner.Workflow}
+	a := runstate.Attempt{
+		Number:   len(ar.State().Attempts) + 1,
+		Host:     p.Host,
+		Process:  p.PID,
+		ID:       hex.EncodeToString(id[:]),
+		Subtasks: subtasks,
+		Workflow: ar.runner.Workflow,
+	}
 	if ar.Plan.Rejects() {
 		most := ar.Plan.MaxRejects
 		a.MaxRejects = &most

@@ -18,9 +18,10 @@ func (ar *Active) tighten(ctx context.Context) error {
 	for _, s := range ar.streams() {
 		plans = append(plans, s.Plan)
 	}
-	resolver := schema.Resolver{Scanner: ar.runner.Scanner}
-	return resolver.Tighten(ctx, ar.ID(), plans, func(s plan.Sink) bool {
+	wasLoaded := func(s plan.Sink) bool {
 		sink := slices.IndexFunc(ar.Plan.Sinks, func(own plan.Sink) bool { return own.To == s.To })
 		return len(ar.keptAt(sink)) > 0
-	})
+	}
+	resolver := schema.Resolver{Scanner: ar.runner.Scanner}
+	return resolver.Tighten(ctx, ar.ID(), plans, wasLoaded)
 }

@@ -34,7 +34,8 @@ func (ar *Active) prepareTables(ctx context.Context, settler *publish.Settler, o
 	var suspended []publish.Table
 	for _, t := range tables {
 		standing, err := t.Standing(ctx, ar.ID())
-		switch ar.wasSuspended = ar.wasSuspended || standing.WasSuspended; {
+		ar.wasSuspended = ar.wasSuspended || standing.WasSuspended
+		switch {
 		case err != nil:
 			return err
 		case standing.Retracted:
@@ -57,7 +58,8 @@ func (ar *Active) continueAt(ctx context.Context, settler *publish.Settler, t pu
 	runner, to := ar.runner, ar.Plan.Sinks[t.Sink].To
 	if !ar.Plan.Sinks[t.Sink].Appends() {
 		err := ar.claimTable(ctx, t.Sink, ar.Export())
-		if errors.Is(err, stage.ErrSuperseded) && (opts.named || opts.requested != nil) {
+		aboutThisRun := opts.named || opts.requested != nil
+		if errors.Is(err, stage.ErrSuperseded) && aboutThisRun {
 			runner.Log.Warn("a newer run has written to the table since this one stopped; the remaining rows overwrite those with the same keys", "run", ar.Export(), "destination", to)
 			var now runstate.Token
 			if now, err = runstate.NewToken(runner.Retry.Now(), runner.Random); err == nil {
@@ -80,7 +82,8 @@ func (ar *Active) suspendAfter(ctx context.Context, settler *publish.Settler, er
 	t, rejection := rejectedAt(settler, err)
 	otherRows := errors.Is(rejection, features.ErrOtherRows)
 	failure, _ := errors.AsType[*outcome.Failure](ar.classify(err))
-	if rejection == nil && (!ar.wasSuspended || ar.State().Ended != nil || failure.Code != outcome.NeedsIntervention) {
+	stuckAgain := ar.wasSuspended && ar.State().Ended == nil && failure.Code == outcome.NeedsIntervention
+	if rejection == nil && !stuckAgain {
 		return err
 	}
 	if failed := settler.Suspend(ctx); failed != nil {
@@ -101,7 +104,8 @@ func (ar *Active) suspendAfter(ctx context.Context, settler *publish.Settler, er
 		return errors.Join(err, failed)
 	}
 	located, intact := ar.locate(ctx, t, rejection)
-	if retractable && (ar.Fresh || intact) && ar.wroteNothing(ctx, settler) {
+	sourceUnchanged := ar.Fresh || intact
+	if retractable && sourceUnchanged && ar.wroteNothing(ctx, settler) {
 		if failed := settler.Retract(ctx, t); !errors.Is(failed, publish.ErrRetracted) {
 			return errors.Join(located, failed)
 		}
@@ -158,10 +162,16 @@ func rejectedAt(settler *publish.Settler, err error) (publish.Table, error) {
 // wroteNothing reports whether the export has certainly changed no table. Only a server with
 // transactions undoes a rejected batch.
 func (ar *Active) wroteNothing(ctx context.Context, settler *publish.Settler) bool {
-	return !ar.State().Begun.Continues() && !slices.ContainsFunc(settler.Tables(), func(t publish.Table) bool {
+	if ar.State().Begun.Continues() {
+		return false
+	}
+	for _, t := range settler.Tables() {
 		standing, err := t.Standing(ctx, ar.ID())
-		return err != nil || standing.Rows+standing.Missing > 0 || !standing.Atomic
-	})
+		if err != nil || standing.Rows+standing.Missing > 0 || !standing.Atomic {
+			return false
+		}
+	}
+	return true
 }
 
 // locate turns a violation into a data error, with its line if the source is still as it was read.
@@ -172,8 +182,10 @@ func (ar *Active) locate(ctx context.Context, t publish.Table, rejection error) 
 	s := ar.streams()[0]
 	var cfg task.Config
 	var err error
-	if intact = ar.Plan.Source.Traits().Rereadable; intact {
-		if s.Source, _, err = ar.runner.Catalog.Sources().Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, ar.State().Staged()); err == nil {
+	intact = ar.Plan.Source.Traits().Rereadable
+	if intact {
+		s.Source, _, err = ar.runner.Catalog.Sources().Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, ar.State().Staged())
+		if err == nil {
 			cfg, err = ar.taskConfig(ctx, ar.baseConfig(), s, ar.Sinks)
 		}
 		intact = err == nil
@@ -188,7 +200,9 @@ func (ar *Active) locate(ctx context.Context, t publish.Table, rejection error) 
 	}
 	for _, h := range t.Handles {
 		if e.Row <= h.Rows && intact && len(ar.State().Resolved) == 0 {
-			u := slices.IndexFunc(ar.State().Units, func(u runstate.UnitState) bool { return u.Subtask == h.Subtask && u.Checkpoint == h.Checkpoint })
+			u := slices.IndexFunc(ar.State().Units, func(u runstate.UnitState) bool {
+				return u.Subtask == h.Subtask && u.Checkpoint == h.Checkpoint
+			})
 			if located := task.LocateRow(ctx, cfg, ar.State().Units[u].Ranges, e); located != nil {
 				return located, intact
 			}
@@ -196,7 +210,8 @@ func (ar *Active) locate(ctx context.Context, t publish.Table, rejection error) 
 		}
 		e.Row -= h.Rows
 	}
-	return fmt.Errorf("row %d of the export: %w", ar.earlierRows()+v.Seq, &format.DataError{Offset: format.Unplaced, Reason: v.Error()}), intact
+	unplaced := &format.DataError{Offset: format.Unplaced, Reason: v.Error()}
+	return fmt.Errorf("row %d of the export: %w", ar.earlierRows()+v.Seq, unplaced), intact
 }
 
 // rejectedInTable is locate for one table of a snapshot, which cannot be read again.
@@ -238,7 +253,8 @@ func (ar *Active) retract(ctx context.Context, wanted func() bool) error {
 		if !standing.Suspended || standing.Complete {
 			continue
 		}
-		if retractable, err := settler.Retractable(ctx); !retractable || !wanted() {
+		retractable, err := settler.Retractable(ctx)
+		if !retractable || !wanted() {
 			return err
 		}
 		return settler.Retract(ctx, t)

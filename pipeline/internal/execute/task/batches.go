@@ -37,7 +37,8 @@ func prepend(first, b *columnar.Batch) {
 func moveSpans(vectors []columnar.Vector, from *columnar.Batch, data []byte) []byte {
 	for _, v := range vectors {
 		for i, span := range v.Str {
-			v.Str[i].Off, data = uint32(len(data)), append(data, from.Bytes(span)...)
+			v.Str[i].Off = uint32(len(data))
+			data = append(data, from.Bytes(span)...)
 		}
 		data = moveSpans(v.Kids, from, data)
 	}
@@ -51,10 +52,19 @@ func concatVectors(a, b []columnar.Vector) (all []columnar.Vector) {
 		if i < len(b) {
 			w = b[i]
 		}
-		all = append(all, columnar.Vector{Valid: slices.Concat(v.Valid, w.Valid), Nulls: v.Nulls + w.Nulls, Bool: slices.Concat(v.Bool, w.Bool),
-			I32: slices.Concat(v.I32, w.I32), I64: slices.Concat(v.I64, w.I64), I128: slices.Concat(v.I128, w.I128),
-			F32: slices.Concat(v.F32, w.F32), F64: slices.Concat(v.F64, w.F64), Str: slices.Concat(v.Str, w.Str),
-			Len: slices.Concat(v.Len, w.Len), Kids: concatVectors(v.Kids, w.Kids)})
+		all = append(all, columnar.Vector{
+			Valid: slices.Concat(v.Valid, w.Valid),
+			Nulls: v.Nulls + w.Nulls,
+			Bool:  slices.Concat(v.Bool, w.Bool),
+			I32:   slices.Concat(v.I32, w.I32),
+			I64:   slices.Concat(v.I64, w.I64),
+			I128:  slices.Concat(v.I128, w.I128),
+			F32:   slices.Concat(v.F32, w.F32),
+			F64:   slices.Concat(v.F64, w.F64),
+			Str:   slices.Concat(v.Str, w.Str),
+			Len:   slices.Concat(v.Len, w.Len),
+			Kids:  concatVectors(v.Kids, w.Kids),
+		})
 	}
 	return all
 }

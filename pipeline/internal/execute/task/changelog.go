@@ -44,7 +44,9 @@ func newChangelog(p *plan.Plan) (c changelog, err error) {
 	if err != nil {
 		return c, err
 	}
-	c.columns, c.captured, c.keysOnly = schema.Columns, p.CapturesChanges(), true
+	c.columns = schema.Columns
+	c.captured = p.CapturesChanges()
+	c.keysOnly = true
 	find := func(names ...string) (found []int) {
 		for i, column := range c.columns {
 			if slices.Contains(names, column.Name) {
@@ -58,8 +60,10 @@ func newChangelog(p *plan.Plan) (c changelog, err error) {
 			c.keysOnly = false
 			continue
 		}
-		c.kind, c.key = find(stage.RowKind), find(s.Records.PrimaryKey...)
-		c.keys, c.versions = append(c.keys, c.key...), append(c.versions, find(s.Records.VersionColumn)...)
+		c.kind = find(stage.RowKind)
+		c.key = find(s.Records.PrimaryKey...)
+		c.keys = append(c.keys, c.key...)
+		c.versions = append(c.versions, find(s.Records.VersionColumn)...)
 	}
 	return c, nil
 }
@@ -80,9 +84,15 @@ func (c *changelog) readKinds(b *columnar.Batch, rows []*record) {
 			}
 			if invalid != nil && c.captured && invalid.Value == changecolumn.Truncate {
 				r.kind = kindTruncate
-			} else if r.invalid = invalid; invalid == nil && change == stage.Delete {
+				continue
+			}
+			r.invalid = invalid
+			if invalid == nil && change == stage.Delete {
 				r.kind = kindDelete
-			} else if text := bytes.Trim(b.Bytes(peek.Vector().Str[at]), `" `); len(text) > 0 || invalid != nil {
+				continue
+			}
+			text := bytes.Trim(b.Bytes(peek.Vector().Str[at]), `" `)
+			if len(text) > 0 || invalid != nil {
 				r.kind = kindOf(text)
 			}
 		}
@@ -109,8 +119,8 @@ func (c *changelog) nullKey(b *columnar.Batch, row int) *format.DataError {
 	return nil
 }
 
-// excuses reports whether a row is a delete that has every value it needs. Invalid ones are NULL.
-func (c *changelog) excuses(b *columnar.Batch, row int, kind rowKind) bool {
+// isUsableDelete reports whether a row is a delete that has every value it needs. Invalid ones are NULL.
+func (c *changelog) isUsableDelete(b *columnar.Batch, row int, kind rowKind) bool {
 	return c.keysOnly && kind.deletes() && c.nullKey(b, row) == nil &&
 		!slices.ContainsFunc(c.versions, func(i int) bool { return b.Columns[i].Valid[row] == 0 })
 }
@@ -152,8 +162,9 @@ func (c *changelog) relabel(b *columnar.Batch, rows []*record) {
 	}
 	i := c.kind[0]
 	b.Columns = slices.Clone(b.Columns)
-	v, at := &b.Columns[i], 0
+	v := &b.Columns[i]
 	v.Str = slices.Clone(v.Str)
+	at := 0
 	for row, r := range rows {
 		if r.relabeled {
 			text := kindNames[r.kind]

@@ -23,12 +23,15 @@ func (s *subtask) inPair() bool {
 // only one step; a unit that still cannot end is torn.
 func (s *subtask) extend(ctx context.Context) error {
 	defer func() { s.extendTo = 0 }()
-	for start := s.rows; !s.done() && !s.atGap() && (s.inPair() || s.until != nil); { // a replay stops by itself
+	// a replay stops by itself
+	start := s.rows
+	for !s.done() && !s.atGap() && (s.inPair() || s.until != nil) {
 		if s.extendTo > 0 && s.stopRequested() {
 			s.stopped, s.torn = true, true
 			return nil
 		}
-		s.extendTo, s.expired = s.rows+1+(s.rows-start)/16, false
+		s.extendTo = s.rows + 1 + (s.rows-start)/16
+		s.expired = false
 		if err := s.runWorkers(ctx); err != nil {
 			return err
 		}
@@ -36,7 +39,9 @@ func (s *subtask) extend(ctx context.Context) error {
 	if s.reader != nil && s.from < s.at {
 		s.cover()
 	}
-	s.stopped = s.stopped || !s.done() && s.stopRequested()
+	if !s.done() && s.stopRequested() {
+		s.stopped = true
+	}
 	if w := &s.workers[0]; w.decoder.InPair() {
 		return w.flush(ctx, s)
 	}

@@ -31,7 +31,8 @@ func (s *subtask) reread(ctx context.Context, yield func(*columnar.Batch) bool) 
 			return
 		}
 		var block source.Block
-		for err = decoder.Use(&s.Plan, reader); err == nil; {
+		err = decoder.Use(&s.Plan, reader)
+		for err == nil {
 			if block, err = reader.Next(ctx, format.Limit{}, block); err == nil {
 				_, err = decoder.Decode(ctx, block, &batch)
 			}
@@ -39,7 +40,8 @@ func (s *subtask) reread(ctx context.Context, yield func(*columnar.Batch) bool) 
 				break
 			}
 		}
-		if closed := reader.Close(); closed != nil || err != io.EOF {
+		closeErr := reader.Close()
+		if closeErr != nil || err != io.EOF {
 			return
 		}
 	}

@@ -46,9 +46,11 @@ func LocateRow(ctx context.Context, cfg Config, ranges []runstate.Range, e forma
 	}
 	d := &Decoder{screen: t.screener(), verifying: true}
 	for _, r := range ranges {
-		if err := t.seekRow(ctx, d, r, &e.Row); err == nil {
+		err := t.seekRow(ctx, d, r, &e.Row)
+		if err == nil {
 			return d.Place(ctx, &e)
-		} else if err != io.EOF {
+		}
+		if err != io.EOF {
 			return nil
 		}
 	}

@@ -23,9 +23,15 @@ func (d *Decoder) checkNumbers(b *columnar.Batch) {
 			at, valid := cursor.Next()
 			if !valid || cursor.Vector().Str[at].Len == 0 {
 				checked.Null()
-			} else if span := cursor.Vector().Str[at]; isNumber(b.Bytes(span)) {
+				continue
+			}
+			span := cursor.Vector().Str[at]
+			if isNumber(b.Bytes(span)) {
 				checked.AddSpan(span)
-			} else if checked.Null(); r.flaw == nil {
+				continue
+			}
+			checked.Null()
+			if r.flaw == nil {
 				r.flaw = &format.DataError{Offset: format.Unplaced, Column: c.Name, Value: string(b.Bytes(span)), Reason: "is not a number"}
 			}
 		}

@@ -35,7 +35,10 @@ func (p *pairs) anyOpen() bool { return len(p.open) > 0 || p.overflow }
 
 // mayBeOpen takes 0 as an unknown key.
 func (p *pairs) mayBeOpen(key uint64) bool {
-	return p.overflow || p.open[key] > 0 || p.open[0] > 0 || key == 0 && len(p.open) > 0
+	if p.overflow || p.open[key] > 0 || p.open[0] > 0 {
+		return true
+	}
+	return key == 0 && len(p.open) > 0
 }
 
 // next pairs a record with the earlier ones, and may change it and the previous one. It returns a
@@ -53,7 +56,8 @@ func (p *pairs) next(r *record) (stuck *record) {
 	}
 	switch r.kind {
 	case kindBefore:
-		if p.seen = true; !r.filtered {
+		p.seen = true
+		if !r.filtered {
 			p.previous = r
 		}
 	case kindUnknown:
@@ -62,12 +66,13 @@ func (p *pairs) next(r *record) (stuck *record) {
 		}
 		if r.bad() && p.anyOpen() {
 			return r
-		} else if r.bad() && p.seen {
+		}
+		if r.bad() && p.seen {
 			p.previous = r
 		}
 	default:
-		r.far = r.kind == kindAfter && p.mayBeOpen(r.key)
-		if r.far && r.bad() {
+		r.farHalf = r.kind == kindAfter && p.mayBeOpen(r.key)
+		if r.farHalf && r.bad() {
 			return r
 		}
 		if n := p.open[r.key]; n > 1 && !r.bad() {
@@ -111,7 +116,10 @@ func (p *pairs) leaveOpen(before *record) (stuck *record) {
 	if p.open == nil {
 		p.open = map[uint64]int{}
 	}
-	if p.overflow = p.overflow || len(p.open) == maxOpenKeys; !p.overflow {
+	if len(p.open) == maxOpenKeys {
+		p.overflow = true
+	}
+	if !p.overflow {
 		p.open[before.key]++
 	}
 	return p.misplaced
@@ -120,7 +128,8 @@ func (p *pairs) leaveOpen(before *record) (stuck *record) {
 // end is next for the end of the input.
 func (p *pairs) end() (stuck *record) {
 	before := p.previous
-	if p.previous = nil; before == nil {
+	p.previous = nil
+	if before == nil {
 		return nil
 	}
 	return p.leaveOpen(before)
@@ -134,7 +143,7 @@ func (s outputState) separate(records []*record) outputState {
 			s.removed = true
 			continue
 		}
-		if s.endsOpen && s.removed && r.kind == kindAfter && !r.far {
+		if s.endsOpen && s.removed && r.kind == kindAfter && !r.farHalf {
 			r.kind, r.relabeled = kindInsert, true
 		}
 		s = outputState{endsOpen: r.kind == kindBefore && !r.paired}

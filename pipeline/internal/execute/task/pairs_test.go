@@ -65,7 +65,8 @@ func (r *recorder) Append(_ context.Context, p format.Part) error {
 func randomChangelog(random *rand.Rand, name string, removes bool) (text string, rows, rejected []string) {
 	line, form := 0, `{"__row_kind":%q,"id":%d,"v":%s}`+"\n"
 	if name == "csv" {
-		text, line, form = "__row_kind,id,v\n", 1, "%s,%d,%s\n"
+		text = "__row_kind,id,v\n"
+		line, form = 1, "%s,%d,%s\n"
 	}
 	add := func(kind string, id int) string {
 		v := "1"
@@ -146,11 +147,13 @@ func TestPairsDoNotDependOnBoundaries(t *testing.T) {
 			Columns:    []runstate.Column{{Name: stage.RowKind, Type: "string"}, {Name: "id", Type: "int64"}, {Name: "v", Type: "int32"}},
 			Sinks:      []plan.Sink{{Records: &stage.Capabilities{Ordered: true, PrimaryKey: []string{"id"}}}},
 			Checkpoint: plan.Checkpoint{Rows: random.Int64N(6), Bytes: 70 * random.Int64N(3), Interval: plan.Duration(random.IntN(2))}}
-		if p.CommitCheckpoints = !removes || random.IntN(2) == 0; removes {
+		p.CommitCheckpoints = !removes || random.IntN(2) == 0
+		if removes {
 			p.Where, p.Sinks = "v > 0", append(p.Sinks, plan.Sink{Rejects: true})
 		}
 		text, wantRows, wantRejected := randomChangelog(random, name, removes)
-		cfg, table, bad := openChangelog(t, p, text), &recorder{}, &recorder{}
+		cfg := openChangelog(t, p, text)
+		table, bad := &recorder{}, &recorder{}
 		cfg.Sinks = []*features.Sink{{Stager: table}, {Stager: bad}}[:len(p.Sinks)]
 		var rows, rejected []string
 		var units []runstate.UnitState
@@ -159,7 +162,8 @@ func TestPairsDoNotDependOnBoundaries(t *testing.T) {
 		for round := 0; len(remaining(cfg.Splits, at)) > 0; round++ {
 			stop, work := make(chan struct{}), remaining(cfg.Splits, at)
 			cfg.Stop, cfg.Progress = stop, func(int, int64, int64) {}
-			if closeOnce := sync.OnceFunc(func() { close(stop) }); round%2 == 0 {
+			closeOnce := sync.OnceFunc(func() { close(stop) })
+			if round%2 == 0 {
 				cfg.Progress = func(int, int64, int64) { closeOnce() }
 			}
 			cfg.Emit = func(u runstate.Unit) error {
@@ -167,7 +171,9 @@ func TestPairsDoNotDependOnBoundaries(t *testing.T) {
 					t.Errorf("seed %d: a unit ends in a pair: %q", seed, table.rows)
 				}
 				units, staged = append(units, runstate.UnitState{Unit: u, Round: work}), append(staged, slices.Concat(table.rows, bad.rows))
-				rows, rejected, at = append(rows, table.rows...), append(rejected, bad.rows...), u.Ranges[len(u.Ranges)-1].To
+				rows = append(rows, table.rows...)
+				rejected = append(rejected, bad.rows...)
+				at = u.Ranges[len(u.Ranges)-1].To
 				table.rows, bad.rows = nil, nil
 				return nil
 			}

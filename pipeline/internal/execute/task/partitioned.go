@@ -46,7 +46,7 @@ func (f *partitioned) NewPiece(folder string) (_ format.Part, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.first == nil {
-		if f.first, err = f.in(folder); err != nil {
+		if f.first, err = f.outputFor(folder); err != nil {
 			return nil, err
 		}
 	}
@@ -57,7 +57,7 @@ func (f *partitioned) NewPiece(folder string) (_ format.Part, err error) {
 }
 
 // in returns a partition's output, opening it if necessary. The caller holds f.mu.
-func (f *partitioned) in(folder string) (output, error) {
+func (f *partitioned) outputFor(folder string) (output, error) {
 	if o := f.files[folder]; o != nil {
 		return o, nil
 	}
@@ -65,7 +65,9 @@ func (f *partitioned) in(folder string) (output, error) {
 	of.artifact.Folder = folder
 	if n := f.closed[folder]; n > 0 {
 		f.reopened()
-		if of.artifact.Part = n; of.limit == 0 { // rolling increments the number itself
+		// rolling increments the number itself
+		of.artifact.Part = n
+		if of.limit == 0 {
 			of.artifact.Part++
 		}
 	}
@@ -98,7 +100,8 @@ func (f *partitioned) AppendPieces(ctx context.Context, pieces []*regroup.Piece)
 		if err := f.appendPiece(ctx, pieces[i]); err != nil {
 			return err
 		}
-		used, wasOpen[i] = append(used, folder), true
+		used = append(used, folder)
+		wasOpen[i] = true
 	}
 	for i, piece := range pieces {
 		if wasOpen[i] {
@@ -127,7 +130,7 @@ func (f *partitioned) AppendPieces(ctx context.Context, pieces []*regroup.Piece)
 
 func (f *partitioned) appendPiece(ctx context.Context, p *regroup.Piece) error {
 	f.mu.Lock()
-	o, err := f.in(p.Key)
+	o, err := f.outputFor(p.Key)
 	f.mu.Unlock()
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 
 // maxPartitionsPerPart catches a partition column with nearly unique values.
 const maxPartitionsPerPart = 10_000
+const lengthBytes = 4
 
 // partitionedPart routes rows to their partitions, whose keys are directories.
 type partitionedPart struct {
@@ -61,10 +62,12 @@ func (d *partitionedPart) next(b *columnar.Batch) (err error) {
 	values := d.previous[:0]
 	for i := range d.cursors {
 		start := len(values)
-		if values, err = d.to.Fields[i].AppendValue(append(values, 0, 0, 0, 0), b, &d.cursors[i]); err != nil {
+		values = append(values, 0, 0, 0, 0)
+		values, err = d.to.Fields[i].AppendValue(values, b, &d.cursors[i])
+		if err != nil {
 			return &format.DataError{Offset: format.Unplaced, Column: d.to.Columns[d.to.By[i]].Name, Reason: "a value " + err.Error()}
 		}
-		binary.LittleEndian.PutUint32(values[start:], uint32(len(values)-start-4))
+		binary.LittleEndian.PutUint32(values[start:], uint32(len(values)-start-lengthBytes))
 	}
 	d.values, d.previous = values, d.values
 	return nil
@@ -78,12 +81,14 @@ func (d *partitionedPart) place() (int32, error) {
 	var folder []byte
 	rest := d.values
 	for i, field := range d.to.Fields {
-		value := rest[4:][:binary.LittleEndian.Uint32(rest)]
-		rest = rest[4+len(value):]
+		length := binary.LittleEndian.Uint32(rest)
+		value := rest[lengthBytes:][:length]
+		rest = rest[lengthBytes+len(value):]
 		if i > 0 {
 			folder = append(folder, '/')
 		}
-		if folder = runstate.AppendFolder(folder, field.Name, value); len(folder) > runstate.MaxFolder {
+		folder = runstate.AppendFolder(folder, field.Name, value)
+		if len(folder) > runstate.MaxFolder {
 			return 0, &format.DataError{Offset: format.Unplaced, Column: field.Name, Value: string(value), Advice: "partition by another column",
 				Reason: fmt.Sprintf("makes the partition path longer than %d bytes", runstate.MaxFolder)}
 		}

@@ -114,11 +114,14 @@ func (v *preview) readRange(ctx context.Context, src source.Source, r runstate.R
 			v.Ranges = append(v.Ranges, read)
 			return nil
 		}
-		if ended = err == io.EOF; ended {
-			block = nil // for the row that the decoder has held back
-		} else if err != nil {
+		// for the row that the decoder has held back
+		ended = err == io.EOF
+		switch {
+		case ended:
+			block = nil
+		case err != nil:
 			return err
-		} else {
+		default:
 			read.To = block.Step().To
 		}
 		rejected, err := decoder.Decode(ctx, block, batch)

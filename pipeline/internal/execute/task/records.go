@@ -25,7 +25,7 @@ type record struct {
 	kind      rowKind
 	key       uint64 // a hash; 0 if it is unknown
 	paired    bool   // with an adjacent record
-	far       bool   // it may complete an earlier update_before
+	farHalf   bool   // it may complete an earlier update_before
 	relabeled bool   // kind differs from the batch's value
 }
 
@@ -42,7 +42,11 @@ func (r *record) detached() *record {
 // at returns a copy of an error with the record's location. r must have an origin.
 func (r *record) at(e *format.DataError) *format.DataError {
 	placed := *r.origin.Err
-	placed.Column, placed.Field, placed.Value, placed.Reason, placed.Advice = e.Column, e.Field, e.Value, e.Reason, e.Advice
+	placed.Column = e.Column
+	placed.Field = e.Field
+	placed.Value = e.Value
+	placed.Reason = e.Reason
+	placed.Advice = e.Advice
 	advice.Copy(&placed, e)
 	return &placed
 }
@@ -53,7 +57,7 @@ type rowCheck func(ctx context.Context, b *columnar.Batch) ([]*format.DataError,
 // check is the rest of Decode if a sink or the row kinds have a say in which records are removed.
 // last means that no block follows.
 func (d *Decoder) check(ctx context.Context, decoded []source.Rejected, out *columnar.Batch, last bool) ([]source.Rejected, error) {
-	d.list(decoded)
+	d.listRecords(decoded)
 	d.evaluate(out)
 	if d.program != nil && d.program.Halted() != nil {
 		return nil, d.decoder.Place(ctx, d.program.Halted())
@@ -62,8 +66,9 @@ func (d *Decoder) check(ctx context.Context, decoded []source.Rejected, out *col
 	if i := slices.IndexFunc(d.records, (*record).bad); i >= 0 && !d.plan.RejectsBadRows() {
 		return nil, d.place(ctx, d.records[i], d.records[i].err)
 	}
-	if d.compact(out); d.plan.RejectsBadRows() {
-		if err := d.consult(ctx, d.screen, out); err != nil {
+	d.compact(out)
+	if d.plan.RejectsBadRows() {
+		if err := d.dropRefused(ctx, d.screen, out); err != nil {
 			return nil, err
 		}
 	}
@@ -74,28 +79,29 @@ func (d *Decoder) check(ctx context.Context, decoded []source.Rejected, out *col
 		d.pairs.output.separate(d.records) // for the server's trial
 		d.changes.relabel(out, d.rows)
 	}
-	if err := d.consult(ctx, d.sift, out); err != nil {
+	if err := d.dropRefused(ctx, d.sift, out); err != nil {
 		return nil, err
 	}
 	if d.pairs != nil {
-		if i := slices.IndexFunc(d.records, func(r *record) bool { return r.far && r.bad() }); i >= 0 {
+		if i := slices.IndexFunc(d.records, func(r *record) bool { return r.farHalf && r.bad() }); i >= 0 {
 			return nil, d.cannotReject(ctx, d.records[i])
 		}
 		d.pairs.output = d.pairs.output.separate(d.records)
 		d.changes.relabel(out, d.rows)
 	}
-	return d.removed(ctx)
+	return d.collectRemoved(ctx)
 }
 
 // list merges the input's rows and the records that the source has reported.
-func (d *Decoder) list(decoded []source.Rejected) {
+func (d *Decoder) listRecords(decoded []source.Rejected) {
 	n := d.input.Rows + len(decoded)
 	d.storage = slices.Grow(d.storage[:0], n)[:n]
 	clear(d.storage)
 	d.records, d.rows = d.records[:0], d.rows[:0]
 	add := func(isRow bool) *record {
 		r := &d.storage[len(d.records)]
-		if d.records = append(d.records, r); isRow {
+		d.records = append(d.records, r)
+		if isRow {
 			d.rows = append(d.rows, r)
 			r.row = int64(len(d.rows))
 		}
@@ -107,7 +113,8 @@ func (d *Decoder) list(decoded []source.Rejected) {
 			add(true)
 		}
 		r := add(bad.Kept)
-		if r.origin, r.flaw = bad, bad.Err; !bad.Kept {
+		r.origin, r.flaw = bad, bad.Err
+		if !bad.Kept {
 			r.kind, r.err = kindUnknown, bad.Err
 		}
 	}
@@ -118,25 +125,22 @@ func (d *Decoder) list(decoded []source.Rejected) {
 
 // evaluate fills out with every row of the input, and decides which are bad or filtered.
 func (d *Decoder) evaluate(out *columnar.Batch) {
-	if *out = d.input; d.input.Rows == 0 {
+	if d.input.Rows == 0 {
 		*out = columnar.Batch{}
 		out.Reset(d.changes.columns)
 		return
 	}
+	*out = d.input
 	var verdicts []transform.Verdict
 	var filterFailed, selectFailed []*format.DataError
 	if d.program != nil {
 		out.Columns = nil
 		verdicts, filterFailed, selectFailed = d.program.Evaluate(&d.input, out)
 	}
-	note := func(failed []*format.DataError, skip func(row int64) bool) {
-		for _, e := range failed {
-			if r := d.rows[e.Row-1]; !skip(e.Row - 1) {
-				r.flaw = cmp.Or(r.flaw, e)
-			}
-		}
+	for _, e := range filterFailed {
+		r := d.rows[e.Row-1]
+		r.flaw = cmp.Or(r.flaw, e)
 	}
-	note(filterFailed, func(int64) bool { return false })
 	d.checkNumbers(out)
 	d.checkExact(out)
 	d.changes.readKinds(out, d.rows)
@@ -149,20 +153,35 @@ func (d *Decoder) evaluate(out *columnar.Batch) {
 		}
 	}
 	excluded := func(row int64) bool {
-		return verdicts != nil && (verdicts[row] == transform.False || verdicts[row] == transform.Null && !d.rows[row].kind.deletes())
+		if verdicts == nil {
+			return false
+		}
+		if verdicts[row] == transform.Null {
+			return !d.rows[row].kind.deletes()
+		}
+		return verdicts[row] == transform.False
 	}
-	note(selectFailed, excluded)
+	for _, e := range selectFailed {
+		r := d.rows[e.Row-1]
+		if !excluded(e.Row - 1) {
+			r.flaw = cmp.Or(r.flaw, e)
+		}
+	}
 	for row, r := range d.rows {
 		if r.kind == kindTruncate {
 			continue
 		}
-		if r.flaw != nil && !d.changes.excuses(out, row, r.kind) {
+		if r.flaw != nil && !d.changes.isUsableDelete(out, row, r.kind) {
 			r.err = r.flaw
-		} else if r.filtered = excluded(int64(row)); !r.filtered {
+			continue
+		}
+		r.filtered = excluded(int64(row))
+		if !r.filtered {
 			r.err = cmp.Or(r.invalid, d.changes.nullKey(out, row))
 		}
 	}
-	if d.pairs != nil && (d.pairs.unfinished() || slices.ContainsFunc(d.rows, func(r *record) bool { return r.kind == kindBefore })) {
+	isBefore := func(r *record) bool { return r.kind == kindBefore }
+	if d.pairs != nil && (d.pairs.unfinished() || slices.ContainsFunc(d.rows, isBefore)) {
 		d.changes.hashKeys(out, d.rows)
 	}
 }
@@ -179,8 +198,8 @@ func (d *Decoder) compact(out *columnar.Batch) {
 	d.rows = slices.DeleteFunc(d.rows, func(r *record) bool { return !r.kept() })
 }
 
-// consult removes the rows that a sink refuses. check may be nil.
-func (d *Decoder) consult(ctx context.Context, check rowCheck, out *columnar.Batch) error {
+// dropRefused removes the rows that a sink refuses. check may be nil.
+func (d *Decoder) dropRefused(ctx context.Context, check rowCheck, out *columnar.Batch) error {
 	if check == nil || out.Rows == 0 {
 		return nil
 	}
@@ -208,7 +227,9 @@ func (d *Decoder) pair(ctx context.Context, out *columnar.Batch, last bool) erro
 	own, held := d.records, d.pairs.previous
 	if d.held != nil {
 		prepend(d.held, out)
-		d.held, d.records, d.rows = nil, slices.Concat([]*record{held}, own), slices.Insert(d.rows, 0, held)
+		d.held = nil
+		d.records = slices.Concat([]*record{held}, own)
+		d.rows = slices.Insert(d.rows, 0, held)
 	}
 	for _, r := range own {
 		if stuck := d.pairs.next(r); stuck != nil && !d.verifying {
@@ -228,8 +249,11 @@ func (d *Decoder) pair(ctx context.Context, out *columnar.Batch, last bool) erro
 	if err := d.locate(ctx, []*record{r}); err != nil {
 		return err
 	}
-	if d.pairs.previous = r.detached(); r.kept() {
-		d.held, d.records, d.rows = takeLastRow(out, d.changes.columns), d.records[:len(d.records)-1], d.rows[:len(d.rows)-1]
+	d.pairs.previous = r.detached()
+	if r.kept() {
+		d.held = takeLastRow(out, d.changes.columns)
+		d.records = d.records[:len(d.records)-1]
+		d.rows = d.rows[:len(d.rows)-1]
 	}
 	return nil
 }
@@ -267,7 +291,7 @@ func (d *Decoder) locate(ctx context.Context, records []*record) error {
 }
 
 // removed counts the filtered records and returns the rejected ones.
-func (d *Decoder) removed(ctx context.Context) (rejected []source.Rejected, _ error) {
+func (d *Decoder) collectRemoved(ctx context.Context) (rejected []source.Rejected, _ error) {
 	var bad []*record
 	for _, r := range d.records {
 		if r.bad() {

@@ -22,13 +22,25 @@ var rejectSchema = &columnar.Schema{Columns: []columnar.Column{
 	{Name: "raw_base64", Type: columnar.Type{Kind: columnar.Binary}}, // the original record otherwise
 }}
 
+const (
+	rejectFile = iota
+	rejectLine
+	rejectRow
+	rejectColumn
+	rejectValue
+	rejectReason
+	rejectRaw
+	rejectRawBase64
+)
+
 // writeRejects writes records to the rejects sink. It fails once max_rejects is exceeded.
 func (s *subtask) writeRejects(ctx context.Context, rejected []source.Rejected) error {
 	if len(rejected) == 0 {
 		return nil
 	}
-	s.first.CompareAndSwap(nil, rejected[0].Err)
-	if err := s.Plan.CheckRejects(s.rejected.Add(int64(len(rejected))), s.first.Load()); err != nil {
+	s.firstReject.CompareAndSwap(nil, rejected[0].Err)
+	total := s.rejected.Add(int64(len(rejected)))
+	if err := s.Plan.CheckRejects(total, s.firstReject.Load()); err != nil {
 		return err
 	}
 	if s.rejectWriter == nil {
@@ -57,27 +69,27 @@ func addRejected(b *columnar.Batch, r source.Rejected) {
 	if e.Record > 0 {
 		line = e.Record
 	}
-	addText(b, 0, []byte(e.File))
-	addNumber(b, 1, line)
-	addNumber(b, 2, e.Row)
-	addText(b, 3, []byte(e.Column))
-	addText(b, 4, []byte(e.Shown()))
-	addText(b, 5, []byte(e.Reason))
+	addText(b, rejectFile, []byte(e.File))
+	addNumber(b, rejectLine, line)
+	addNumber(b, rejectRow, e.Row)
+	addText(b, rejectColumn, []byte(e.Column))
+	addText(b, rejectValue, []byte(e.Shown()))
+	addText(b, rejectReason, []byte(e.Reason))
 	switch {
 	case r.Raw == nil:
-		b.Columns[6].Null()
-		b.Columns[7].Null()
+		b.Columns[rejectRaw].Null()
+		b.Columns[rejectRawBase64].Null()
 	case utf8.Valid(r.Raw):
-		add(b, 6, r.Raw)
-		b.Columns[7].Null()
+		addBytes(b, rejectRaw, r.Raw)
+		b.Columns[rejectRawBase64].Null()
 	default:
-		b.Columns[6].Null()
-		add(b, 7, r.Raw)
+		b.Columns[rejectRaw].Null()
+		addBytes(b, rejectRawBase64, r.Raw)
 	}
 	b.Rows++
 }
 
-func add(b *columnar.Batch, c int, data []byte) {
+func addBytes(b *columnar.Batch, c int, data []byte) {
 	b.Columns[c].AddSpan(columnar.Span{Off: uint32(len(b.Data)), Len: uint32(len(data))})
 	b.Data = append(b.Data, data...)
 }
@@ -88,7 +100,7 @@ func addText(b *columnar.Batch, c int, text []byte) {
 		b.Columns[c].Null()
 		return
 	}
-	add(b, c, bytes.ToValidUTF8(text, []byte(string(utf8.RuneError))))
+	addBytes(b, c, bytes.ToValidUTF8(text, []byte(string(utf8.RuneError))))
 }
 
 // addNumber appends a number; NULL if it is 0.

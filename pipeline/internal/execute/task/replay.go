@@ -23,19 +23,22 @@ func Replay(ctx context.Context, cfg Config, u runstate.UnitState, subtasks int)
 	if err != nil {
 		return err
 	}
-	first, work := u.Ranges[0], u.Ranges
-	assigned := slices.Clone(u.Round) // of a remote task, which shares them with no other
+	// of a remote task, which shares them with no other
+	assigned := slices.Clone(u.Round)
 	if u.Subtask < subtasks {
 		assigned = Assign(u.Round, subtasks, cfg.Source.Size)[u.Subtask]
 	}
-	if i := slices.IndexFunc(assigned, func(r runstate.Range) bool {
+	first, work := u.Ranges[0], u.Ranges
+	containsFirst := func(r runstate.Range) bool {
 		return r.Split == first.Split && r.From <= first.From && first.To <= r.To
-	}); i >= 0 {
+	}
+	if i := slices.IndexFunc(assigned, containsFirst); i >= 0 {
 		work = assigned[i:]
 		work[0].From = first.From
 	}
 	s := t.newSubtask(Assignment{Subtask: u.Subtask, Checkpoint: u.Checkpoint, Ranges: work}, cfg.Workers)
-	s.ctx, s.until = ctx, &u.Ranges[len(u.Ranges)-1]
+	s.ctx = ctx
+	s.until = &u.Ranges[len(u.Ranges)-1]
 	err = s.fill(ctx)
 	if err == nil && t.stopRequested() {
 		err = publish.ErrStopped

@@ -10,11 +10,16 @@ import (
 // checkScope fails the rows outside replace_where, since no later replace would remove them.
 func (d *Decoder) checkScope(b *columnar.Batch) {
 	for i := range d.scope {
-		c, next := &d.scope[i], 0
+		c := &d.scope[i]
 		v := &b.Columns[c.Index]
+		next := 0
 		for row, valid := range v.Valid {
 			value := next
-			if next += int(valid); !d.rows[row].kept() || valid == 1 && c.Matches(b, value) {
+			next += int(valid)
+			if !d.rows[row].kept() {
+				continue
+			}
+			if valid == 1 && c.Matches(b, value) {
 				continue
 			}
 			e := &format.DataError{Offset: format.Unplaced, Column: c.Column,
@@ -24,7 +29,8 @@ func (d *Decoder) checkScope(b *columnar.Batch) {
 			case valid == 0:
 				e.Reason = "NULL " + e.Reason
 			case c.Type.Kind.Spans():
-				if e.Value = string(b.Bytes(v.Str[value])); e.Value == "" {
+				e.Value = string(b.Bytes(v.Str[value]))
+				if e.Value == "" {
 					e.Reason = "an empty value " + e.Reason
 				}
 			default:

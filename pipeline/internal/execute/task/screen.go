@@ -12,7 +12,8 @@ import (
 // screener returns the check for values that the sink cannot store, or nil. That sink must be the only
 // one besides the rejects sink: verify replays each sink alone, so its rows cannot depend on another's limits.
 func (t *task) screener() rowCheck {
-	if t.rejects != 1 || len(t.schema.Columns) == 0 || t.Sinks[0].Screener == nil {
+	oneSinkAndRejects := t.rejects == 1
+	if !oneSinkAndRejects || len(t.schema.Columns) == 0 || t.Sinks[0].Screener == nil {
 		return nil
 	}
 	return func(ctx context.Context, b *columnar.Batch) ([]*format.DataError, error) {

@@ -53,7 +53,9 @@ func (s *subtask) run(ctx context.Context) (err error) {
 		if err := s.fill(ctx); err != nil {
 			return err
 		}
-		if s.stopped && s.Plan.SingleUnit() || s.torn { // it cannot be continued, so it is discarded
+		// it cannot be continued, so it is discarded
+		stoppedInOnlyUnit := s.stopped && s.Plan.SingleUnit()
+		if stoppedInOnlyUnit || s.torn {
 			return nil
 		}
 		if err := s.prepare(ctx); err != nil {
@@ -89,7 +91,10 @@ type input struct {
 }
 
 // done reports whether reading has ended.
-func (in *input) done() bool { return in.stopped || in.failed || in.reader == nil && len(in.work) == 0 }
+func (in *input) done() bool {
+	exhausted := in.reader == nil && len(in.work) == 0
+	return in.stopped || in.failed || exhausted
+}
 
 // full reports whether the current unit has reached a checkpoint limit.
 func (s *subtask) full() bool {
@@ -97,7 +102,9 @@ func (s *subtask) full() bool {
 		return s.expired || s.rows >= s.extendTo
 	}
 	ckpt := s.Plan.Checkpoint
-	return s.expired || ckpt.Bytes > 0 && s.bytes >= ckpt.Bytes || ckpt.Rows > 0 && s.rows >= ckpt.Rows
+	bytesReached := ckpt.Bytes > 0 && s.bytes >= ckpt.Bytes
+	rowsReached := ckpt.Rows > 0 && s.rows >= ckpt.Rows
+	return s.expired || bytesReached || rowsReached
 }
 
 // readBlock is a block and the reader that produced it.
@@ -131,7 +138,9 @@ func (s *subtask) nextPart(ctx context.Context) *part {
 		return nil
 	}
 	p := &part{before: s.last, open: true, appended: make(chan struct{})}
-	s.last, s.partEnd = p, max(s.partEnd, s.size-s.partSize/2)+s.partSize // a large record must not shrink later parts
+	// a large record must not shrink later parts
+	s.last = p
+	s.partEnd = max(s.partEnd, s.size-s.partSize/2) + s.partSize
 	s.read(ctx, p)
 	return p
 }
@@ -142,7 +151,8 @@ func (s *subtask) read(ctx context.Context, p *part) {
 	clear(p.blocks)
 	p.blocks = p.blocks[:0]
 	for p.err == nil && !s.done() && !s.full() && (!p.begun || s.size < s.partEnd) {
-		if len(p.blocks) > 0 && s.oneWorkerSuffices() || len(p.ended) >= maxHeldReaders {
+		encodeNow := len(p.blocks) > 0 && s.oneWorkerSuffices()
+		if encodeNow || len(p.ended) >= maxHeldReaders {
 			return
 		}
 		p.err = s.step(ctx, p)
@@ -153,8 +163,11 @@ func (s *subtask) read(ctx context.Context, p *part) {
 // oneWorkerSuffices reports whether to process each block as it arrives. It is then still in the
 // processor's cache, which saves time as well as memory.
 func (s *subtask) oneWorkerSuffices() bool {
+	if len(s.workers) == 1 {
+		return true
+	}
 	paced, ok := s.reader.(features.PacedReader)
-	return len(s.workers) == 1 || ok && paced.KeepsUp()
+	return ok && paced.KeepsUp()
 }
 
 // endPart lets other workers read, or tells them not to.
@@ -167,23 +180,28 @@ func (s *subtask) endPart(p *part, failed bool) {
 func (s *subtask) step(ctx context.Context, p *part) error {
 	defer stall.Wait(ctx, "read source", s.Plan.Source.Path)()
 	if s.reader == nil {
-		if s.expired = s.beforeGap(); s.expired {
+		s.expired = s.beforeGap()
+		if s.expired {
 			return nil
 		}
 		reader, err := s.Source.Open(s.ctx, s.work[0])
 		if err != nil {
 			return err
 		}
-		s.reader, s.at, s.from = reader, s.work[0].From, s.work[0].From
+		s.reader = reader
+		s.at, s.from = s.work[0].From, s.work[0].From
 		return nil
 	}
 	if s.extensible && s.extendTo == 0 && s.stopRequested() { // extend decides how the unit ends
 		s.expired = true
 		return nil
 	}
-	if !s.inGroup && (!s.extensible && s.stopRequested() || s.replayed()) {
-		s.stopped = true
-		return s.endRange(p)
+	if !s.inGroup {
+		mustStop := !s.extensible && s.stopRequested()
+		if mustStop || s.replayed() {
+			s.stopped = true
+			return s.endRange(p)
+		}
 	}
 	r := &s.work[0]
 	if s.at >= r.To {
@@ -201,9 +219,13 @@ func (s *subtask) step(ctx context.Context, p *part) error {
 		return err
 	}
 	step := block.Step()
-	p.blocks, p.begun, s.size = append(p.blocks, readBlock{block, s.reader}), true, s.size+step.Size
+	p.blocks = append(p.blocks, readBlock{block, s.reader})
+	p.begun = true
+	s.size += step.Size
 	s.inGroup = step.To == s.at
-	s.at, s.bytes, s.rows = step.To, s.bytes+step.Bytes, s.rows+step.Rows
+	s.at = step.To
+	s.bytes += step.Bytes
+	s.rows += step.Rows
 	if interval := time.Duration(s.Plan.Checkpoint.Interval); interval > 0 && !s.inGroup && s.extendTo == 0 {
 		s.expired = s.Now().Sub(s.began) >= interval
 	}
@@ -220,17 +242,22 @@ func (s *subtask) beforeGap() bool {
 		return false
 	}
 	last, next := s.unit.Ranges[len(s.unit.Ranges)-1], s.work[0]
-	return !last.End || next.Split <= last.Split || next.From != s.Splits[next.Split].From ||
-		slices.ContainsFunc(s.Splits[last.Split+1:next.Split], func(between runstate.Split) bool { return between.From != between.To })
+	startsLaterSplit := last.End && next.Split > last.Split && next.From == s.Splits[next.Split].From
+	if !startsLaterSplit {
+		return true
+	}
+	between := s.Splits[last.Split+1 : next.Split]
+	return slices.ContainsFunc(between, func(split runstate.Split) bool { return split.From != split.To })
 }
 
 // evenPart returns the part size for a new unit. If the unit's size is known, it is divided into an
 // even number of equal parts of at most partBytes, so that two workers finish together.
 func (s *subtask) evenPart() int64 {
-	left, ckpt := int64(0), s.Plan.Checkpoint
+	ckpt := s.Plan.Checkpoint
 	if s.partBytes == 0 || ckpt.Rows > 0 {
 		return s.partBytes
 	}
+	var left int64
 	for i, r := range s.work {
 		if i == 0 && s.reader != nil {
 			r.From = s.at
@@ -238,7 +265,8 @@ func (s *subtask) evenPart() int64 {
 		if r.To == runstate.Endless || s.Splits[r.Split].Unit != "" {
 			return s.partBytes
 		}
-		if left += s.Source.Size(r); ckpt.Bytes > 0 && left >= ckpt.Bytes {
+		left += s.Source.Size(r)
+		if ckpt.Bytes > 0 && left >= ckpt.Bytes {
 			left = ckpt.Bytes
 			break
 		}
@@ -267,7 +295,8 @@ func (s *subtask) limit() format.Limit {
 		limit = format.Limit{Rows: s.extendTo - s.rows}
 	}
 	if s.extensible && s.until != nil && s.work[0].Split == s.until.Split { // the original may have been extended from anywhere
-		left, bound := s.until.To-s.at, &limit.Bytes
+		left := s.until.To - s.at
+		bound := &limit.Bytes
 		if s.Splits[s.until.Split].Unit != "" {
 			bound = &limit.Rows
 		}
@@ -318,7 +347,9 @@ func (in *input) closeReader() error {
 func (s *subtask) cover() {
 	r := s.work[0]
 	end := r.End && s.at == r.To
-	if s.from < s.at || end && s.Splits[r.Split].To == runstate.Unknown {
+	hasRead := s.from < s.at
+	needsEmptyRange := !hasRead && end && s.Splits[r.Split].To == runstate.Unknown
+	if hasRead || needsEmptyRange {
 		s.unit.Ranges = append(s.unit.Ranges, runstate.Range{Split: r.Split, From: s.from, To: s.at, Digest: s.reader.Digest(), End: end})
 	}
 	s.from = s.at
@@ -329,7 +360,8 @@ func (s *subtask) append(ctx context.Context, p *part, result *encodedPart) erro
 	for i, encoded := range result.parts {
 		done := stall.Wait(ctx, "write to destination", s.Plan.Sinks[i].To)
 		err := s.writers[i].Append(ctx, encoded)
-		if done(); err != nil {
+		done()
+		if err != nil {
 			return err
 		}
 		stall.From(ctx).Advance()

@@ -63,9 +63,13 @@ func Run(ctx context.Context, cfg Config, work []Assignment) error {
 	for _, a := range work {
 		group.Go(func() error {
 			s := t.newSubtask(a, cfg.Workers/len(work))
-			err := s.locate(ctx, errors.Join(s.run(ctx), s.discard(ctx)))
+			// that may be the error of another table, with other columns
+			runErr := s.run(ctx)
+			discardErr := s.discard(ctx)
+			err := s.locate(ctx, errors.Join(runErr, discardErr))
 			cause, isData := errors.AsType[*format.DataError](context.Cause(ctx))
-			if !isData || !errors.Is(err, cause) { // that may be the error of another table, with other columns
+			fromContext := isData && errors.Is(err, cause)
+			if !fromContext {
 				err = t.Plan.Mask(err)
 			}
 			if s.stopped { // not an error yet, so that the other subtasks finish their units
@@ -103,10 +107,10 @@ type task struct {
 	schema    *columnar.Schema
 	partBytes int64 // target source bytes per part; 0 means one block
 
-	rejects  int                              // index of the rejects sink, or -1
-	rejected atomic.Int64                     // rejected records in the whole run
-	first    atomic.Pointer[format.DataError] // the first of them that this task saw
-	missing  missingColumns
+	rejects     int                              // index of the rejects sink, or -1
+	rejected    atomic.Int64                     // rejected records in the whole run
+	firstReject atomic.Pointer[format.DataError] // the first of them that this task saw
+	missing     missingColumns
 
 	warnSmallFiles func()
 }
@@ -138,11 +142,18 @@ func (t *task) newSubtask(a Assignment, workers int) *subtask {
 	if t.Plan.Pairs() || t.sifts() {
 		workers = 1 // a batch depends on those before it
 	}
-	s := &subtask{task: t, number: a.Subtask, checkpoint: a.Checkpoint,
-		input: input{work: slices.Clone(a.Ranges)}, workers: make([]worker, max(1, workers))}
+	s := &subtask{
+		task:       t,
+		number:     a.Subtask,
+		checkpoint: a.Checkpoint,
+		input:      input{work: slices.Clone(a.Ranges)},
+		workers:    make([]worker, max(1, workers)),
+	}
 	for i := range s.workers {
 		d := &s.workers[i].decoder
-		if d.screen, d.verifying = t.screener(), t.Verifying; t.sifts() {
+		d.screen = t.screener()
+		d.verifying = t.Verifying
+		if t.sifts() {
 			d.sift = s.sift
 		}
 	}
@@ -171,7 +182,8 @@ func Assign(open []runstate.Range, subtasks int, size func(runstate.Range) int64
 	}
 	work := make([][]runstate.Range, subtasks)
 	for _, r := range open {
-		n := min(int((done+size(r)/2)*int64(subtasks)/max(total, 1)), subtasks-1)
+		midpoint := done + size(r)/2
+		n := min(int(midpoint*int64(subtasks)/max(total, 1)), subtasks-1)
 		work[n] = append(work[n], r)
 		done += size(r)
 	}

@@ -42,13 +42,14 @@ type Decoder struct {
 // Use prepares d for the blocks of a reader. The plan must be the same in every call.
 func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 	if d.reader == nil {
-		if d.plan = *p; p.Vars == nil {
+		d.plan = *p
+		if p.Vars == nil {
 			d.plan.Vars = map[string]string{} // so that a variable is an error, not a placeholder
 		}
 		if d.program, err = d.plan.Program(); err == nil {
 			d.scope, err = p.BindScope()
 		}
-		d.checks = len(p.Columns) > 0 && (p.Changelog() || d.scope != nil || d.screen != nil || d.sift != nil || len(p.Resolved.Numeric)+len(p.Resolved.Exact) > 0 || p.Rejects() && len(p.UpsertKeys()) > 0)
+		d.checks = d.needsChecks(p)
 		if err == nil && d.checks {
 			d.changes, err = newChangelog(p)
 		}
@@ -63,13 +64,24 @@ func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 	return err
 }
 
+func (d *Decoder) needsChecks(p *plan.Plan) bool {
+	if len(p.Columns) == 0 {
+		return false
+	}
+	sinkChecksRows := d.screen != nil || d.sift != nil
+	serverParsesText := len(p.Resolved.Numeric)+len(p.Resolved.Exact) > 0
+	rejectsNullKeys := p.Rejects() && len(p.UpsertKeys()) > 0
+	return p.Changelog() || d.scope != nil || sinkChecksRows || serverParsesText || rejectsNullKeys
+}
+
 // InPair reports whether later records may affect those that were decoded, or depend on them.
 func (d *Decoder) InPair() bool { return d.pairs != nil && d.pairs.unfinished() }
 
 // Decode implements source.Decoder. If the plan Pairs, d must get every block in order, and a row may
 // move to the next batch; a nil block ends the input and yields that row.
 func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.Batch) (rejected []source.Rejected, err error) {
-	if d.Filtered = 0; block == nil {
+	d.Filtered = 0
+	if block == nil {
 		d.input.Rows = 0
 		return d.check(ctx, nil, out, true)
 	}
@@ -87,7 +99,8 @@ func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.
 	if err := d.program.Halted(); err != nil {
 		return nil, d.decoder.Place(ctx, err)
 	}
-	if d.Filtered = d.input.Rows - out.Rows - len(failed); len(failed) == 0 {
+	d.Filtered = d.input.Rows - out.Rows - len(failed)
+	if len(failed) == 0 {
 		return rejected, nil
 	}
 	if !d.plan.RejectsBadRows() {
@@ -118,7 +131,8 @@ func (d *Decoder) originals(ctx context.Context, failed []*format.DataError) (re
 	}
 	rows := columnar.NewCursor(&columnar.Vector{Valid: slices.Repeat([]byte{1}, d.input.Rows), Kids: d.input.Columns},
 		columnar.Type{Kind: columnar.Struct, Fields: scope.Columns})
-	encoder, row := jsontext.Encoder{NonFinite: "string"}, int64(0)
+	encoder := jsontext.Encoder{NonFinite: "string"}
+	var row int64
 	for _, e := range failed {
 		for row++; row < e.Row; row++ {
 			rows.Skip()

@@ -25,7 +25,8 @@ func (s *subtask) openWriters(ctx context.Context) error {
 		done := stall.Wait(ctx, "write to destination", s.Plan.Sinks[i].To)
 		w, err := s.output(opener{ctx: ctx, sink: sink, schema: s.schema, limit: s.Plan.Sinks[i].MaxFileBytes,
 			artifact: s.artifact(i)})
-		if done(); err != nil {
+		done()
+		if err != nil {
 			return err
 		}
 		s.writers = append(s.writers, w)
@@ -46,7 +47,8 @@ func (s *subtask) prepare(ctx context.Context) error {
 	for i := 0; len(s.writers) > 0; i++ {
 		done := stall.Wait(ctx, "complete a checkpoint at destination", s.Plan.Sinks[i].To)
 		err := s.prepareNext(ctx)
-		if done(); err != nil {
+		done()
+		if err != nil {
 			return err
 		}
 	}
@@ -95,7 +97,8 @@ func (s *subtask) discard(ctx context.Context) error {
 	for _, w := range s.writers {
 		errs = append(errs, cleanupError(w.Discard(ctx)))
 	}
-	s.unit, s.writers, s.rejectWriter = runstate.Unit{}, nil, nil
+	s.unit = runstate.Unit{}
+	s.writers, s.rejectWriter = nil, nil
 	return errors.Join(errs...)
 }
 
@@ -110,6 +113,14 @@ func cleanupError(err error) error {
 // artifact names the current unit's file at a sink.
 func (s *subtask) artifact(sink int) runstate.Artifact {
 	to := s.Plan.Sinks[sink]
-	return runstate.Artifact{Run: s.Run, Attempt: s.Attempt, Sink: sink, Subtask: s.number,
-		Checkpoint: s.checkpoint, Ext: to.Ext, As: to.Place().File, Batched: s.Sinks[sink].Batcher != nil}
+	return runstate.Artifact{
+		Run:        s.Run,
+		Attempt:    s.Attempt,
+		Sink:       sink,
+		Subtask:    s.number,
+		Checkpoint: s.checkpoint,
+		Ext:        to.Ext,
+		As:         to.Place().File,
+		Batched:    s.Sinks[sink].Batcher != nil,
+	}
 }

@@ -13,12 +13,18 @@ import (
 // checkRowKinds refuses to upsert the result of a query that ignores the row kinds of its input t.
 // It must precede Split, because inference reopens a command's output.
 func checkRowKinds(p plan.Plan, t *table) error {
-	if !slices.ContainsFunc(p.Sinks, plan.Sink.Upserts) || p.ReadsRowKind() || strings.Contains(strings.ToLower(p.Source.Query), stage.RowKind) {
+	if !slices.ContainsFunc(p.Sinks, plan.Sink.Upserts) {
+		return nil
+	}
+	if p.ReadsRowKind() || strings.Contains(strings.ToLower(p.Source.Query), stage.RowKind) {
 		return nil
 	}
 	inferred, _ := t.source.Infer(t.ctx) // the declared columns may be readable even if this fails
-	if !slices.ContainsFunc(slices.Concat(inferred, t.schema.Columns), func(c columnar.Column) bool { return c.Name == stage.RowKind }) {
+	isRowKind := func(c columnar.Column) bool { return c.Name == stage.RowKind }
+	if !slices.ContainsFunc(slices.Concat(inferred, t.schema.Columns), isRowKind) {
 		return nil
 	}
-	return stage.Refuse(fmt.Errorf("the query ignores its %s column, so its deletes would become upserts; declare the column, and select it or filter on it", stage.RowKind))
+	return stage.Refuse(fmt.Errorf(
+		"the query ignores its %s column, so its deletes would become upserts; declare the column, and select it or filter on it",
+		stage.RowKind))
 }

@@ -52,7 +52,8 @@ func resultOf(p plan.Plan) ([]resultColumn, error) {
 	case err != nil || p.Infer:
 		return d.columns, err
 	case len(d.columns) != len(p.Columns):
-		return nil, at(0, "column count mismatch: the SELECT has %d and the table has %d (%.300s)", len(d.columns), len(p.Columns), columnList(p.Columns, "%[1]s"))
+		return nil, at(0, "column count mismatch: the SELECT has %d and the table has %d (%.300s)",
+			len(d.columns), len(p.Columns), columnList(p.Columns, "%[1]s"))
 	}
 	scope, err := p.Scope()
 	errs := []error{err}
@@ -85,7 +86,8 @@ func describe(inputs []plan.Input, query string) (d description, err error) {
 	out, failed := invoke(ctx, script)
 	var rows [1]struct{ Plan string }
 	results := json.NewDecoder(bytes.NewReader(out))
-	if err = results.Decode(&rows); err == nil {
+	err = results.Decode(&rows)
+	if err == nil {
 		err = cmp.Or(json.Unmarshal([]byte(nonFinite.Replace(rows[0].Plan)), &d), results.Decode(&d.columns))
 	}
 	if err != nil {

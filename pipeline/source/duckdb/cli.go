@@ -29,7 +29,8 @@ func inputFile(i int) string { return fmt.Sprintf("input%d.parquet", i) }
 func sandbox(dir string) string {
 	files := "SET temp_directory = '';"
 	if dir != "" {
-		files = fmt.Sprintf("SET temp_directory = %s; SET allowed_directories = [%s];", sqlparse.QuoteString(dir+"/spill"), sqlparse.QuoteString(dir+"/"))
+		files = fmt.Sprintf("SET temp_directory = %s; SET allowed_directories = [%s];",
+			sqlparse.QuoteString(dir+"/spill"), sqlparse.QuoteString(dir+"/"))
 	}
 	return "SET autoinstall_known_extensions = false; SET autoload_known_extensions = false; SET errors_as_json = true;\n" +
 		files + "\nSET enable_external_access = false; SET lock_configuration = true;\n"
@@ -39,8 +40,10 @@ func sandbox(dir string) string {
 func invoke(ctx context.Context, script string) ([]byte, error) {
 	var stdout, stderr bytes.Buffer
 	cmd := stream.CommandContext(ctx, program, "-batch", "-bail", "-init", os.DevNull, "-json")
-	cmd.Stdin, cmd.Stderr, cmd.Env = strings.NewReader(script), &stderr, append(os.Environ(), "TZ=UTC")
+	cmd.Env = append(os.Environ(), "TZ=UTC")
+	cmd.Stdin = strings.NewReader(script)
 	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	err := stream.RunAttached(cmd)
 	out := stdout.Bytes()
 	if err == nil || ctx.Err() != nil {
@@ -51,8 +54,9 @@ func invoke(ctx context.Context, script string) ([]byte, error) {
 		Message string `json:"exception_message"`
 	}
 	report := stderr.Bytes()[max(0, bytes.IndexByte(stderr.Bytes(), '{')):]
+	decodeErr := json.NewDecoder(bytes.NewReader(report)).Decode(&exception)
 	switch {
-	case json.NewDecoder(bytes.NewReader(report)).Decode(&exception) != nil:
+	case decodeErr != nil:
 		return out, fmt.Errorf("run duckdb: %w: %.500s", err, oneLine(stderr.String()))
 	case slices.Contains([]string{"Conversion", "Out of Range", "Invalid Input", "Divide by Zero", "Decimal"}, exception.Type):
 		return out, &format.DataError{File: "DuckDB", Offset: format.Unplaced, Reason: oneLine(exception.Message)}

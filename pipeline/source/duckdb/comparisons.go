@@ -19,13 +19,13 @@ func (t *table) watchComparisons(p plan.Plan) error {
 	var items []string
 	for _, c := range t.fallbacks {
 		watched.Resolved.Traits[c.Name] = transform.Fallback
-		conditions, other := q.OrderedComparisons(c.Name)
+		conditions, hasOtherComparisons := q.OrderedComparisons(c.Name)
 		// Whether a word such as n/a matters depends on the other conditions, so only watchFilter checks it.
 		hasDigit := "regexp_matches(CAST(" + sqlparse.QuoteName(c.Name) + " AS VARCHAR), '[0-9]')"
 		for _, condition := range conditions {
 			items = append(items, fmt.Sprintf("(%s) AND %s AS c%d", condition, hasDigit, len(items)))
 		}
-		if other && transform.SampledScalars(c) {
+		if hasOtherComparisons && transform.SampledScalars(c) {
 			t.warnings = append(t.warnings, "column "+c.Name+" has numbers or times, but is read as text, so the query orders it as text")
 		}
 	}

@@ -32,10 +32,14 @@ type Env struct {
 
 // Connector returns the connector that runs Source.Query over Plan.Inputs.
 func Connector(env Env) source.Connector {
-	return source.Connector{Name: plan.ConnectorDuckDB, Check: check, Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
-		removeAbandoned(env.Host, filepath.ToSlash(tempDir(p)))
-		return &snapshot{Env: env, ctx: ctx, plan: p}, nil
-	}}
+	return source.Connector{
+		Name:  plan.ConnectorDuckDB,
+		Check: check,
+		Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
+			removeAbandoned(env.Host, filepath.ToSlash(tempDir(p)))
+			return &snapshot{Env: env, ctx: ctx, plan: p}, nil
+		},
+	}
 }
 
 // snapshot implements source.Snapshot. The query runs when its only split is opened.
@@ -55,9 +59,10 @@ type snapshot struct {
 func (s *snapshot) Bind(_ context.Context, p plan.Plan) (err error) {
 	p.Inputs = s.plan.Inputs // they may have inferred columns
 	s.plan = p
-	if err = s.openInputs(); err == nil {
-		s.convert, err = newConversion(p, s.result)
+	if err := s.openInputs(); err != nil {
+		return err
 	}
+	s.convert, err = newConversion(p, s.result)
 	return err
 }
 
@@ -72,9 +77,10 @@ func (s *snapshot) Review() []stage.Check {
 }
 
 func (s *snapshot) Open(ctx context.Context, _ runstate.Range) (_ source.Reader, err error) {
-	query, cancel := context.WithCancel(ctx)
+	queryCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(s.ctx, cancel)()
+	stop := context.AfterFunc(s.ctx, cancel)
+	defer stop()
 	dir, err := newWorkDir(s.Host, tempDir(s.plan))
 	if err != nil {
 		return nil, spill.Advise(fmt.Errorf("create a temporary directory for DuckDB: %w", err))
@@ -85,18 +91,19 @@ func (s *snapshot) Open(ctx context.Context, _ runstate.Range) (_ source.Reader,
 		}
 	}()
 	for i, t := range s.inputs {
-		if err := s.copyInput(query, t, path.Join(dir.path, inputFile(i))); err != nil {
+		if err := s.copyInput(queryCtx, t, path.Join(dir.path, inputFile(i))); err != nil {
 			return nil, fmt.Errorf("table %s: %w", s.plan.Inputs[i].Name, err)
 		}
 	}
 	s.closeInputs()
-	if err := execute(query, s.plan, len(s.result), s.convert.written, dir.path); err != nil {
+	if err := execute(queryCtx, s.plan, len(s.result), s.convert.written, dir.path); err != nil {
 		return nil, err
 	}
 	spec := s.convert.read
 	spec.Source = plan.Source{Path: path.Join(dir.path, resultFile), Literal: []string{dir.path}, Format: "parquet", Hive: new(false)}
 	spec.Sinks = slices.DeleteFunc(slices.Clone(s.plan.Sinks), func(s plan.Sink) bool { return !s.Rejects })
-	spec.FailBadRows, spec.Subtasks = s.plan.FailBadRows, 1
+	spec.FailBadRows = s.plan.FailBadRows
+	spec.Subtasks = 1
 	result, err := findTable(ctx, s.Sources(), spec)
 	if err == nil {
 		result.secret = callsGetenv(s.plan)
@@ -143,11 +150,13 @@ func (s *snapshot) copyRowGroup(ctx context.Context, t *table, encoder format.En
 	var spare, encoded source.Block // the part may still refer to the latter
 	part := encoder.NewPart()
 	for size := int64(0); size < rowGroupBytes; {
-		if spare, end = t.next(ctx, format.Limit{}, spare); end != nil {
+		spare, end = t.next(ctx, format.Limit{}, spare)
+		if end != nil {
 			break
 		}
 		rejected, err := d.Decode(ctx, spare, &batch)
-		if s.rejected = append(s.rejected, rejected...); err == nil && len(rejected) > 0 {
+		s.rejected = append(s.rejected, rejected...)
+		if err == nil && len(rejected) > 0 {
 			err = s.plan.CheckRejects(int64(len(s.rejected)), s.rejected[0].Err)
 		}
 		if err != nil {
@@ -163,7 +172,8 @@ func (s *snapshot) copyRowGroup(ctx context.Context, t *table, encoder format.En
 		if err := part.Encode(&batch); err != nil {
 			return d.Place(ctx, err)
 		}
-		spare, encoded, size = encoded, spare, size+batch.Size()
+		spare, encoded = encoded, spare
+		size += batch.Size()
 	}
 	if encoded == nil {
 		return end
@@ -204,7 +214,6 @@ func (s *snapshot) Infer(context.Context) (columns []columnar.Column, err error)
 	}
 	return columns, err
 }
-
 func (s *snapshot) Size(runstate.Range) int64                                 { return 0 }
 func (s *snapshot) Head(context.Context) ([]byte, error)                      { return nil, nil }
 func (s *snapshot) Copies(context.Context) (bool, error)                      { return false, nil }

@@ -24,15 +24,18 @@ func (t *table) infer() error {
 	found, err := t.source.Infer(t.ctx)
 	if err != nil {
 		return err
-	} else if len(found) == 0 {
+	}
+	if len(found) == 0 {
 		return stage.Refuse(errors.New("it is empty, so its columns cannot be inferred; declare them"))
 	}
 	native, err := t.nativeTypes()
 	for i, c := range found {
-		switch trait := transform.TraitOf(native[c.Name]); {
+		trait := transform.TraitOf(native[c.Name])
+		switch {
 		case c.Sample != nil || c.Type.Kind == 0:
 			t.reviewSample(c)
-			if c.Type = format.Room(c.Type, true); c.Type.Kind == columnar.Decimal {
+			c.Type = format.Room(c.Type, true) // leave room for values outside the sample
+			if c.Type.Kind == columnar.Decimal {
 				t.sampledScales = append(t.sampledScales, c.Name)
 			}
 		case c.Type.Kind != columnar.String:
@@ -41,7 +44,7 @@ func (t *table) infer() error {
 		case trait == transform.Numeral:
 			t.guesses = append(t.guesses, guess{c.Name, "has numbers that no DECIMAL is sure to hold, so it is read as text"})
 		}
-		fromValues := c.Sample != nil || transform.TraitOf(native[c.Name]) == transform.Fallback
+		fromValues := c.Sample != nil || trait == transform.Fallback
 		if fromValues && c.Type.Kind == columnar.String && transform.MayBeFallback(c) {
 			t.fallbacks = append(t.fallbacks, c)
 		}
@@ -72,7 +75,8 @@ func (t *table) review(name, query string) (checks []stage.Check, err error) {
 	q, _ := sqlparse.ParseQuery(query) // it was validated with the job
 	for _, column := range t.sampledScales {
 		if q.MakesText() && q.Names(column) {
-			warn("column "+column+" has as many decimal places as were inferred, so its text can change between runs", "to fix them, declare the table's columns")
+			warn("column "+column+" has as many decimal places as were inferred, so its text can change between runs",
+				"to fix them, declare the table's columns")
 		}
 	}
 	if t.plan.Infer {
@@ -115,7 +119,9 @@ func checkGuesses(p plan.Plan, t *table) error {
 	if problems == nil {
 		return nil
 	}
-	return stage.Refuse(fmt.Errorf("%s; the query may compare or sort it wrongly, so declare the table's columns, with VARCHAR for text", strings.Join(problems, "; ")))
+	return stage.Refuse(fmt.Errorf(
+		"%s; the query may compare or sort it wrongly, so declare the table's columns, with VARCHAR for text",
+		strings.Join(problems, "; ")))
 }
 
 // unpad removes the padding of a database's CHAR columns, which DuckDB would compare.

@@ -19,9 +19,18 @@ func (s *snapshot) findInputs() error {
 	p := s.plan
 	run := runstate.Token(p.Vars[plan.VarRun])
 	for _, in := range p.Inputs[len(s.inputs):] {
-		spec := plan.Plan{Name: p.Name, Source: in.Source, Columns: in.Columns, Infer: len(in.Columns) == 0, Sinks: p.Sinks, FailBadRows: p.FailBadRows, Subtasks: 1}.Of(run)
+		spec := plan.Plan{
+			Name:        p.Name,
+			Source:      in.Source,
+			Columns:     in.Columns,
+			Infer:       len(in.Columns) == 0,
+			Sinks:       p.Sinks,
+			FailBadRows: p.FailBadRows,
+			Subtasks:    1,
+		}.Of(run)
 		spec.Source.Strict = true
-		spec.Source.Reach, spec.Vars = in.Reach, spec.RunVars(p.Vars[plan.VarKey], run)
+		spec.Vars = spec.RunVars(p.Vars[plan.VarKey], run)
+		spec.Source.Reach = in.Reach
 		t, err := findTable(s.ctx, s.Sources(), spec)
 		if err != nil {
 			return fmt.Errorf("table %s: %w", in.Name, err)
@@ -42,13 +51,16 @@ func (s *snapshot) Fingerprint() (all source.Fingerprint, err error) {
 	var own files
 	for _, t := range s.inputs {
 		var more files
-		if err := json.Unmarshal(t.found.Own, &more); err != nil {
+		if err := json.Unmarshal(t.fingerprint.Own, &more); err != nil {
 			return all, err
 		}
 		own.Files = append(own.Files, more.Files...)
-		all.Digest, all.Content, all.Bytes = all.Digest+t.found.Digest, all.Content+t.found.Content, all.Bytes+t.found.Bytes
+		all.Digest += t.fingerprint.Digest
+		all.Content += t.fingerprint.Content
+		all.Bytes += t.fingerprint.Bytes
 	}
-	all.Digest, all.Content = runstate.DigestOf([]byte(all.Digest)), runstate.DigestOf([]byte(all.Content))
+	all.Digest = runstate.DigestOf([]byte(all.Digest))
+	all.Content = runstate.DigestOf([]byte(all.Content))
 	all.Own, err = json.Marshal(own)
 	return all, err
 }
@@ -64,9 +76,10 @@ func (s *snapshot) openInputs() (err error) {
 	s.plan.Inputs = slices.Clone(s.plan.Inputs)
 	for ; s.opened < len(s.inputs); s.opened++ {
 		t, in := s.inputs[s.opened], &s.plan.Inputs[s.opened]
-		if err := t.open(func(t *table) error {
+		checkUse := func(t *table) error {
 			return cmp.Or(checkGuesses(s.plan, t), checkRowKinds(s.plan, t), t.watchComparisons(s.plan))
-		}); err != nil {
+		}
+		if err := t.open(checkUse); err != nil {
 			return fmt.Errorf("table %s: %w", in.Name, err)
 		}
 		in.Columns = t.plan.Columns
@@ -76,7 +89,8 @@ func (s *snapshot) openInputs() (err error) {
 		}
 		s.warnings = append(s.warnings, warnings...)
 	}
-	if s.result, err = resultOf(s.plan); err != nil {
+	s.result, err = resultOf(s.plan)
+	if err != nil {
 		s.result = nil
 	}
 	if _, invalid := errors.AsType[*sqlparse.TokenError](err); invalid {

@@ -19,7 +19,12 @@ type resultColumn struct {
 	Type string `json:"column_type"`
 }
 
-var nearestTypes = strings.NewReplacer("UHUGEINT", "DECIMAL(38,0)", "HUGEINT", "DECIMAL(38,0)", "TIMESTAMP_MS", "TIMESTAMP", "TIMESTAMP_S", "TIMESTAMP")
+var nearestTypes = strings.NewReplacer(
+	"UHUGEINT", "DECIMAL(38,0)",
+	"HUGEINT", "DECIMAL(38,0)",
+	"TIMESTAMP_MS", "TIMESTAMP",
+	"TIMESTAMP_S", "TIMESTAMP",
+)
 
 // columnType returns the type of the values. Its Kind is 0 if there is none like it, as for an interval.
 func (c resultColumn) columnType() columnar.Type {
@@ -31,11 +36,16 @@ func (c resultColumn) columnType() columnar.Type {
 func (c resultColumn) check(to columnar.Column, rounded bool) string {
 	from, name := c.columnType(), to.Type.String()
 	hasFloat := func(t columnar.Type) bool { return strings.Contains(t.String(), "float") }
+	toInteger := strings.Contains(name, "int") && !to.Type.Kind.Nested()
+	toExact := toInteger || strings.Contains(name, "decimal")
+	mayLoseDigits := hasFloat(from) && !hasFloat(to.Type) && toExact
+	bothNested := from.Kind.Nested() && to.Type.Kind.Nested()
 	to.Cast = columnar.CastLossy
-	switch _, err := columnar.NewCaster(columnar.Column{Type: from}, to); {
-	case hasFloat(from) && !hasFloat(to.Type) && !rounded && (strings.Contains(name, "decimal") || strings.Contains(name, "int") && !to.Type.Kind.Nested()):
+	_, err := columnar.NewCaster(columnar.Column{Type: from}, to)
+	switch {
+	case mayLoseDigits && !rounded:
 		return transform.ThroughFloat
-	case from.Kind == 0 || from.Kind.Nested() && to.Type.Kind.Nested(): // left to DuckDB
+	case from.Kind == 0 || bothNested: // the conversion is left to DuckDB
 	case err != nil:
 		return fmt.Sprintf("is %s; change the column's type or add a CAST", c.Type)
 	}
@@ -67,20 +77,26 @@ func newConversion(p plan.Plan, result []resultColumn) (conversion, error) {
 	var written []string
 	var items []sqlparse.Item
 	for i, to := range scope.Columns {
-		if name := cmp.Or(p.Columns[i].From, to.Name); p.Infer {
-			i = slices.IndexFunc(result, func(c resultColumn) bool { return c.Name == name })
+		index := i
+		if p.Infer {
+			name := cmp.Or(p.Columns[i].From, to.Name)
+			index = slices.IndexFunc(result, func(c resultColumn) bool { return c.Name == name })
 		}
-		value, t := "NULL", columnar.Nullable([]columnar.Column{to})[0].Type
-		if i >= 0 {
-			if value = positionName(i); converts(result[i].columnType(), t) {
-				t = result[i].columnType()
+		value := "NULL"
+		t := columnar.Nullable([]columnar.Column{to})[0].Type
+		if index >= 0 {
+			value = positionName(index)
+			if from := result[index].columnType(); converts(from, t) {
+				t = from
 			}
 		}
 		written = append(written, fmt.Sprintf("CAST(%s AS %s) AS %s", value, sqlparse.TypeName(t), sqlparse.QuoteName(to.Name)))
 		c.read.Columns = append(c.read.Columns, runstate.Column{Name: to.Name, Type: t.String(), Cast: columnar.CastExact.String()}) // DuckDB writes some types in a wider one
-		items = append(items, sqlparse.Item{Expr: transform.Checked(&sqlparse.Expr{Op: sqlparse.Column, Text: to.Name}, to.Type), Required: to.Required})
+		checked := transform.Checked(&sqlparse.Expr{Op: sqlparse.Column, Text: to.Name}, to.Type)
+		items = append(items, sqlparse.Item{Expr: checked, Required: to.Required})
 	}
-	c.written, c.read.Select = strings.Join(written, ", "), sqlparse.FormatItems(items)
+	c.written = strings.Join(written, ", ")
+	c.read.Select = sqlparse.FormatItems(items)
 	return c, nil
 }
 

@@ -16,15 +16,15 @@ import (
 
 // table reads all splits of a source in order.
 type table struct {
-	ctx    context.Context // for readers
-	plan   plan.Plan
-	source source.Source
-	found  source.Fingerprint
-	schema *columnar.Schema
-	splits []runstate.Split
-	reader source.Reader    // nil between splits
-	read   []runstate.Range // one per opened split
-	secret bool             // its values may derive from getenv
+	ctx         context.Context // for readers
+	plan        plan.Plan
+	source      source.Source
+	fingerprint source.Fingerprint
+	schema      *columnar.Schema
+	splits      []runstate.Split
+	reader      source.Reader    // nil between splits
+	read        []runstate.Range // one per opened split
+	secret      bool             // its values may derive from getenv
 
 	// These describe inferred columns.
 	warnings []string
@@ -40,7 +40,7 @@ type table struct {
 // findTable returns a table that the caller must open, and close.
 func findTable(ctx context.Context, sources source.Opener, p plan.Plan) (_ *table, err error) {
 	t := &table{ctx: ctx, plan: p}
-	t.source, t.found, err = sources.Find(ctx, p)
+	t.source, t.fingerprint, err = sources.Find(ctx, p)
 	return t, err
 }
 
@@ -76,7 +76,8 @@ func (t *table) detect() error {
 	}
 	found, _, err := detector.Detect(t.ctx)
 	found.Off = t.plan.Source.Detected.Off
-	if t.plan.Source.Detected = found; err == nil && t.plan.Infer {
+	t.plan.Source.Detected = found
+	if err == nil && t.plan.Infer {
 		err = t.bind()
 	}
 	return err
@@ -128,7 +129,9 @@ func (t *table) next(ctx context.Context, limit format.Limit, reuse source.Block
 			return nil, source.ErrChanged
 		}
 		r.Digest = t.reader.Digest()
-		if err, t.reader = t.reader.Close(), nil; err != nil {
+		err = t.reader.Close()
+		t.reader = nil
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -145,10 +148,13 @@ func (t *table) openNext() error {
 		r.To = runstate.Endless
 	}
 	reader, err := t.source.Open(t.ctx, r)
-	if r.To = r.From; err == nil {
-		t.reader, t.read = reader, append(t.read, r)
+	if err != nil {
+		return err
 	}
-	return err
+	r.To = r.From // nothing has been read yet
+	t.reader = reader
+	t.read = append(t.read, r)
+	return nil
 }
 
 func (t *table) Close() error {
@@ -186,7 +192,8 @@ type reader struct {
 
 func (r *reader) Next(ctx context.Context, limit format.Limit, reuse source.Block) (source.Block, error) {
 	b := &block{rejected: r.rejected}
-	if r.rejected = nil; b.rejected == nil {
+	r.rejected = nil
+	if b.rejected == nil {
 		next, err := r.next(ctx, limit, reuse)
 		if err != nil {
 			return nil, r.inResult(err)

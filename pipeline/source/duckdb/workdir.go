@@ -38,7 +38,8 @@ func newWorkDir(host vfs.Host, parent string) (*workDir, error) {
 		return nil, err
 	}
 	d := &workDir{path: filepath.ToSlash(dir)}
-	if d.lock, err = host.Lock(path.Join(d.path, "lock")); err != nil {
+	d.lock, err = host.Lock(path.Join(d.path, "lock"))
+	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
 	return d, nil
@@ -58,7 +59,8 @@ func removeAbandoned(host vfs.Host, temp string) {
 			continue // without data, its owner may be about to lock it
 		}
 		if lock, err := host.Lock(path.Join(dir, "lock")); err == nil {
-			_ = (&workDir{dir, lock}).Close()
+			abandoned := &workDir{path: dir, lock: lock}
+			_ = abandoned.Close()
 		}
 	}
 }

@@ -30,11 +30,13 @@ func (db *database) startEmpty(ctx context.Context, r sqldb.Relation) (*sqldb.Re
 	if db.wanted.Key { // the log has whole rows
 		return nil, sqldb.Refusef("%w; change capture needs SELECT on the whole table", err)
 	}
-	if list := slices.Concat(c.visible, c.invisible, c.unknown); !db.wanted.All && len(list) > 0 {
+	list := slices.Concat(c.visible, c.invisible, c.unknown)
+	if !db.wanted.All && len(list) > 0 {
 		return start(list...)
 	}
 	if len(c.visible) > 0 {
-		err = sqldb.Refusef("%w; the user may read only %s, so list those with --columns or grant the others", err, strings.Join(c.visible, ", "))
+		err = sqldb.Refusef("%w; the user may read only %s, so list those with --columns or grant the others",
+			err, strings.Join(c.visible, ", "))
 	}
 	return nil, err
 }
@@ -64,10 +66,13 @@ func (db *database) listColumns(ctx context.Context, table string) (c tableColum
 	showsPrivileges := slices.Contains(result.Columns, "Privileges")
 	unknown := slices.Clone(db.wanted.Names)
 	for _, shown := range db.shown {
-		is := func(name string) bool { return strings.EqualFold(name, shown.Name) }
+		hasName := func(name string) bool { return strings.EqualFold(name, shown.Name) }
 		invisible := strings.Contains(shown.Extra, "INVISIBLE")
-		switch name := sqldb.MySQL.Quote(shown.Name); {
-		case invisible && (slices.ContainsFunc(db.wanted.Names, is) || db.wanted.Key && shown.Key == "PRI"):
+		isNamed := slices.ContainsFunc(db.wanted.Names, hasName)
+		isNeededKey := db.wanted.Key && shown.Key == "PRI"
+		name := sqldb.MySQL.Quote(shown.Name)
+		switch {
+		case invisible && (isNamed || isNeededKey):
 			c.invisible = append(c.invisible, name)
 		case invisible:
 			c.omitted = append(c.omitted, name)
@@ -76,7 +81,7 @@ func (db *database) listColumns(ctx context.Context, table string) (c tableColum
 		default:
 			continue
 		}
-		unknown = slices.DeleteFunc(unknown, is)
+		unknown = slices.DeleteFunc(unknown, hasName)
 	}
 	for _, name := range unknown {
 		c.unknown = append(c.unknown, sqldb.MySQL.Quote(name))

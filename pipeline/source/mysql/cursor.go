@@ -16,8 +16,12 @@ import (
 
 func (db *database) Cursor(f sqldb.Field) sqldb.Cursor {
 	name := sqldb.MySQL.Quote(f.Name)
-	c := sqldb.Cursor{Expression: name, Invalid: name + " IS NULL", Precision: time.Duration(math.Pow10(9 - f.Own.(column).scale)),
-		FromUnix: "TIMESTAMP'1970-01-01 00:00:00' + INTERVAL " + name + " SECOND"}
+	c := sqldb.Cursor{
+		Expression: name,
+		Invalid:    name + " IS NULL",
+		Precision:  time.Duration(math.Pow10(9 - f.Own.(column).scale)),
+		FromUnix:   "TIMESTAMP'1970-01-01 00:00:00' + INTERVAL " + name + " SECOND",
+	}
 	if f.Type.Kind.Temporal() { // a zero date, which some SQL modes reject as a string
 		c.Invalid += " OR " + name + " = 0"
 	}
@@ -35,7 +39,8 @@ func (db *database) Clock(ctx context.Context) (time.Time, error) {
 
 func (db *database) Horizon(ctx context.Context) (time.Time, error) {
 	type serverFacts struct{ Clock, ReadOnly, Version string }
-	facts, err := dbconn.CollectOne[serverFacts](db.Query(ctx, "SELECT UTC_TIMESTAMP(6) AS clock, @@read_only AS read_only, VERSION() AS version"))
+	facts, err := dbconn.CollectOne[serverFacts](db.Query(ctx,
+		"SELECT UTC_TIMESTAMP(6) AS clock, @@read_only AS read_only, VERSION() AS version"))
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -29,8 +29,9 @@ func (db *database) queryAt(ctx context.Context, isolation, query string, args [
 		rows, err = db.Query(ctx, query, args...)
 		return err
 	})
-	if ended := db.End(ctx); err == nil {
-		err = ended
+	endErr := db.End(ctx)
+	if err == nil {
+		err = endErr
 	}
 	return rows, err
 }
@@ -50,7 +51,8 @@ var transient = []uint16{1053, 1205, 1213, 1317, 1927, 1969, 3024}
 
 // QueryTwice implements sqldb.DirtyReader.
 func (db *database) QueryTwice(ctx context.Context, query string, args ...string) (committed, dirty dbconn.Result, err error) {
-	if committed, err = db.queryAt(ctx, "REPEATABLE READ", query, args); err == nil {
+	committed, err = db.queryAt(ctx, "REPEATABLE READ", query, args)
+	if err == nil {
 		dirty, err = db.queryAt(ctx, "READ UNCOMMITTED", query, args)
 	}
 	return committed, dirty, err

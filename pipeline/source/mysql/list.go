@@ -65,7 +65,10 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 	c.engines = map[tablename.Name]string{}
 	listed := map[string]bool{}
 	for _, row := range names {
-		e := sqldb.Entry{Name: tablename.Name{Schema: row.TableSchema, Table: row.TableName}, Visible: row.TableSchema == row.CurrentDB}
+		e := sqldb.Entry{
+			Name:    tablename.Name{Schema: row.TableSchema, Table: row.TableName},
+			Visible: row.TableSchema == row.CurrentDB,
+		}
 		if listed[e.Schema] || !s.Considers(e) {
 			continue
 		}
@@ -109,7 +112,8 @@ func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema stri
 		}
 	}
 	if len(uncovered) > 0 {
-		l.Warnings = append(l.Warnings, notice.Prefix+"the snapshot does not cover tables without transactions, so the rows of "+sqldb.Some(uncovered)+
+		l.Warnings = append(l.Warnings, notice.Prefix+"the snapshot does not cover tables without transactions, so the rows of "+
+			sqldb.Some(uncovered)+
 			" may be newer than the others; convert them to InnoDB, or stop their writers during the export")
 	}
 	if len(tables) == 0 {
@@ -139,7 +143,8 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 	if err != nil {
 		return err
 	}
-	readable, keyColumns := map[string]bool{}, map[[2]string]bool{}
+	readable := map[string]bool{} // by table: the user may read at least one column
+	keyColumns := map[nameInTable]bool{}
 	for _, row := range columns {
 		t := tables[row.TableName]
 		if t == nil {
@@ -152,7 +157,8 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 		if row.DataType == "float" || row.DataType == "double" {
 			t.Inexact = append(t.Inexact, row.ColumnName)
 		}
-		keyColumns[[2]string{row.TableName, row.ColumnName}] = !row.IsNullable && !strings.Contains(row.Extra, "INVISIBLE")
+		mayBeInKey := !row.IsNullable && !strings.Contains(row.Extra, "INVISIBLE")
+		keyColumns[nameInTable{row.TableName, row.ColumnName}] = mayBeInKey
 		readable[row.TableName] = readable[row.TableName] || strings.Contains(row.Privileges, "select")
 	}
 	addUniqueKeys(tables, keys, keyColumns)
@@ -162,7 +168,8 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 		}
 		// The server has the last word, and says what is wrong with a view or a damaged table.
 		quoted := sqldb.MySQL.Quote(schema) + "." + sqldb.MySQL.Quote(name)
-		switch _, err := c.Unprepared(ctx, "SELECT 1 FROM "+quoted+" LIMIT 0"); errorNumber(err) {
+		_, err := c.Unprepared(ctx, "SELECT 1 FROM "+quoted+" LIMIT 0")
+		switch errorNumber(err) {
 		case 0:
 			if err != nil {
 				return err
@@ -176,24 +183,27 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 	return nil
 }
 
+type nameInTable struct{ table, name string }
+
 // addUniqueKeys adds the indexes that may stand for a primary key. keyColumns has the columns, after their
 // table, that they may have. MariaDB hashes the values that are too long for an index.
-func addUniqueKeys(tables map[string]*tableset.Table, parts []keyRow, keyColumns map[[2]string]bool) {
-	columns, unfit := map[[2]string][]string{}, map[[2]string]bool{}
-	var indexes [][2]string
+func addUniqueKeys(tables map[string]*tableset.Table, parts []keyRow, keyColumns map[nameInTable]bool) {
+	columns := map[nameInTable][]string{}
+	unfit := map[nameInTable]bool{}
+	var indexes []nameInTable
 	for _, part := range parts {
-		index := [2]string{part.TableName, part.IndexName}
+		index := nameInTable{part.TableName, part.IndexName}
 		if columns[index] == nil {
 			indexes = append(indexes, index)
 		}
 		columns[index] = append(columns[index], part.ColumnName)
 		isWhole := part.SubPart == "" && part.IndexType == "BTREE"
-		unfit[index] = unfit[index] || !isWhole || !keyColumns[[2]string{part.TableName, part.ColumnName}]
+		unfit[index] = unfit[index] || !isWhole || !keyColumns[nameInTable{part.TableName, part.ColumnName}]
 	}
 	for _, index := range indexes {
-		t, name := tables[index[0]], index[1]
+		t := tables[index.table]
 		if t != nil && !unfit[index] && !slices.Equal(columns[index], t.PrimaryKey) {
-			t.Unique = append(t.Unique, tableset.UniqueKey{Name: sqldb.MySQL.Quote(name), Columns: columns[index]})
+			t.Unique = append(t.Unique, tableset.UniqueKey{Name: sqldb.MySQL.Quote(index.name), Columns: columns[index]})
 		}
 	}
 }

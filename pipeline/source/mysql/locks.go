@@ -27,7 +27,8 @@ const (
 // locks it. It repeats both while a lock is unavailable, for up to the server's lock_wait_timeout.
 func (db *database) beginLocked(ctx context.Context, relations []sqldb.Relation, begin func() error, use func(i int) error) error {
 	var first string // the table that was last unavailable
-	for start := time.Now(); ; {
+	start := time.Now()
+	for {
 		if err := begin(); err != nil {
 			return err
 		}
@@ -76,8 +77,9 @@ func (db *database) tryLocks(ctx context.Context, relations []sqldb.Relation, us
 		failed = relations[i]
 		err = use(i)
 	}
-	if restoring := db.Exec(ctx, normalLockWait); err == nil {
-		err = restoring
+	restoreErr := db.Exec(ctx, normalLockWait)
+	if err == nil {
+		err = restoreErr
 	}
 	return failed, err
 }
@@ -128,7 +130,8 @@ func (db *database) lockTable(ctx context.Context, table string) error {
 
 // limitLockWait is for a job that can do without a table that stays locked.
 func (db *database) limitLockWait(ctx context.Context) error {
-	return db.Exec(ctx, fmt.Sprintf("SET SESSION lock_wait_timeout = CAST(LEAST(@@lock_wait_timeout, %d) AS UNSIGNED)", int(tableset.LockLimit.Seconds())))
+	return db.Exec(ctx, fmt.Sprintf("SET SESSION lock_wait_timeout = CAST(LEAST(@@lock_wait_timeout, %d) AS UNSIGNED)",
+		int(tableset.LockLimit.Seconds())))
 }
 
 // isBaseTable reports whether a relation is neither a view nor a query.

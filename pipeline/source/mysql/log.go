@@ -114,19 +114,24 @@ func (l *changeLog) open(ctx context.Context, r changes.Request) (at position, _
 		}
 	}
 	at.Lock = cmp.Or(at.Lock, fmt.Sprintf("clinkctl_changes_%.16x", sha256.Sum256([]byte(r.Owner+r.Job))))
-	if err := l.connect(ctx); err != nil || l.locked == at.Lock || r.DryRun {
+	if err := l.connect(ctx); err != nil {
 		return at, err
+	}
+	if l.locked == at.Lock || r.DryRun {
+		return at, nil
 	}
 	type userLock struct {
 		Acquired bool
 		Holder   string
 	}
-	lock, err := dbconn.CollectOne[userLock](l.control.Query(ctx, "SELECT GET_LOCK(?, 0) AS acquired, IS_USED_LOCK(?) AS holder", at.Lock, at.Lock))
+	lock, err := dbconn.CollectOne[userLock](l.control.Query(ctx,
+		"SELECT GET_LOCK(?, 0) AS acquired, IS_USED_LOCK(?) AS holder", at.Lock, at.Lock))
 	if err != nil {
 		return at, err
 	}
 	if !lock.Acquired {
-		return at, fmt.Errorf("another process is running this job, on the server's connection %s; %s%.0w", lock.Holder, dbconn.LostHolder, stage.ErrBusy)
+		return at, fmt.Errorf("another process is running this job, on the server's connection %s; %s%.0w",
+			lock.Holder, dbconn.LostHolder, stage.ErrBusy)
 	}
 	l.locked = at.Lock
 	return at, nil
@@ -140,7 +145,9 @@ func (l *changeLog) Holds(ctx context.Context, table tablename.Name, column, val
 	if err := l.connect(ctx); err != nil {
 		return false, err
 	}
-	rows, err := l.control.Query(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE CAST(%s AS CHAR) = CAST(? AS BINARY) LIMIT 1", quoteTable(table), sqldb.MySQL.Quote(column)), value)
+	query := fmt.Sprintf("SELECT 1 FROM %s WHERE CAST(%s AS CHAR) = CAST(? AS BINARY) LIMIT 1",
+		quoteTable(table), sqldb.MySQL.Quote(column))
+	rows, err := l.control.Query(ctx, query, value)
 	return !rows.Empty(), err
 }
 

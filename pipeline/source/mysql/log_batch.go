@@ -23,18 +23,18 @@ import (
 // changes. They may be newer: a later window then finds the statement that has altered them.
 type batch struct {
 	*catalog
-	log         *changeLog
-	request     changes.Request
-	from        position
-	state       logState
-	tables      []*followed
-	byName      map[tablename.Name]*followed // by their folded names
-	created     map[tablename.Name]tokens    // SHOW CREATE TABLE of those, and of the parents of keys
-	keys        []actingKey
-	hidden      []tablename.Name // the parents whose own keys the job cannot follow
-	isRelocated bool             // the position was that of another server
-	rows        *changerows.Builder
-	window      changes.Window
+	log           *changeLog
+	request       changes.Request
+	from          position
+	state         logState
+	tables        []*followed
+	byName        map[tablename.Name]*followed // by their folded names
+	showCreate    map[tablename.Name]tokens    // SHOW CREATE TABLE of those, and of the parents of keys
+	keys          []actingKey
+	hiddenParents []tablename.Name // the parents whose own keys the job cannot follow
+	isRelocated   bool             // the position was that of another server
+	rows          *changerows.Builder
+	window        changes.Window
 }
 
 func (l *changeLog) Next(p plan.Plan, r changes.Request) (changes.Batch, error) {
@@ -73,11 +73,13 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 	if err := b.checkDestinations(ctx, members); err != nil {
 		return err
 	}
-	switch err := b.read(ctx); errorNumber(err) {
+	err = b.read(ctx)
+	switch errorNumber(err) {
 	case errNoSuchTable, errTableChanged, errDeadlock, errConcurrentDDL:
 		return changes.ErrRetry
 	case errUnreadableLog:
-		return &changes.Diverged{Log: fmt.Sprintf("the server cannot send its binary log from %s, which may have been purged: %v", b.from.place, err)}
+		return &changes.Diverged{Log: fmt.Sprintf("the server cannot send its binary log from %s, which may have been purged: %v",
+			b.from.place, err)}
 	case errPrivilegeNeeded: // the tables may need grants too
 		return errors.Join(b.log.explainDenied(err), b.inspect(ctx))
 	default:
@@ -142,7 +144,7 @@ func (b *batch) checkLog(ctx context.Context) (err error) {
 		return err
 	}
 	if !b.continues() { // reading the log takes another privilege than finding its end
-		_, err := l.created(ctx, b.state.end.File)
+		_, err := l.fileCreated(ctx, b.state.end.File)
 		return err
 	}
 	if b.from.Server != l.server.identity() {
@@ -150,13 +152,15 @@ func (b *batch) checkLog(ctx context.Context) (err error) {
 		if err == nil {
 			b.isRelocated = true
 			b.window.Noteworthy = true
-			b.window.Warnings = append(b.window.Warnings, "the source is another server than in the last run. It has all that the job has read, so the job continues at "+b.from.place.String())
+			b.window.Warnings = append(b.window.Warnings,
+				"the source is another server than in the last run. It has all that the job has read, so the job continues at "+b.from.place.String())
 		}
 		return err
 	}
-	created, err := l.created(ctx, b.from.File)
+	created, err := l.fileCreated(ctx, b.from.File)
 	if err == nil && (created.Unix() != int64(b.from.Created) || b.state.end.before(b.from.place)) {
-		return &changes.Diverged{Log: fmt.Sprintf("the source was restored or its binary log was reset, so it lacks the job's position %s", b.from.place)}
+		return &changes.Diverged{Log: fmt.Sprintf("the source was restored or its binary log was reset, so it lacks the job's position %s",
+			b.from.place)}
 	}
 	return err
 }
@@ -169,7 +173,8 @@ func (b *batch) review(ctx context.Context) error {
 			"set sync_binlog and innodb_flush_log_at_trx_commit to 1, or run verify --source after a crash")
 	}
 	if b.state.only+b.state.ignored != "" {
-		w.Diagnosis.Warn("log", "the binary log omits a TRUNCATE or ALTER TABLE from a session whose default database it filters out", "remove binlog-do-db and binlog-ignore-db")
+		w.Diagnosis.Warn("log", "the binary log omits a TRUNCATE or ALTER TABLE from a session whose default database it filters out",
+			"remove binlog-do-db and binlog-ignore-db")
 	}
 	doubtful := changerows.NewBuilder(b.request) // it gets no rows, so it need not be closed
 	if !s.logsCascades() {
@@ -185,8 +190,9 @@ func (b *batch) review(ctx context.Context) error {
 		}
 	}
 	if len(children) > 0 {
-		w.Warnings = append(w.Warnings, "the binary log omits what foreign keys with CASCADE or SET NULL do, and their destinations cannot tell, so these tables need a new copy "+
-			"whenever a parent row is deleted or its key changes: "+sqldb.Some(children))
+		w.Warnings = append(w.Warnings,
+			"the binary log omits what foreign keys with CASCADE or SET NULL do, and their destinations cannot tell, so these tables need a new copy "+
+				"whenever a parent row is deleted or its key changes: "+sqldb.Some(children))
 	}
 	warning, err := b.log.retentionWarning(ctx)
 	if warning != "" {
@@ -201,7 +207,8 @@ func (b *batch) describeWindow(to position) (err error) {
 	end := to.nextCommit(to.place, to.Time.UnixMicro())
 	// An idle job must not depend on a file that the server will purge.
 	w.Noteworthy = w.Noteworthy || to.File != b.from.File || len(b.tables) != len(b.from.Tables)
-	w.Changed, to.Tables = map[string]bool{}, map[string]tableState{}
+	w.Changed = map[string]bool{}
+	to.Tables = map[string]tableState{}
 	for _, t := range b.tables {
 		old := b.from.Tables[t.Table.Ref]
 		if t.follows { // a copy leaves no values of former columns
@@ -212,9 +219,15 @@ func (b *batch) describeWindow(to position) (err error) {
 		w.Changed[t.Table.Ref] = t.HasChanges() || b.isNewOrAltered(t)
 		b.rows.Serve(t.Captured, changerows.Reading{At: end, Copies: t.copies})
 	}
-	w.Text, w.More, w.Skipped, w.Age = to.place.String(), to.before(l.present), to.Offset-b.from.Offset, to.Time.Sub(b.from.Time)
-	if keeps := l.server.retention(); b.continues() && keeps > 0 && w.Age > max(keeps/2, 2*time.Hour) {
-		w.Warnings = append(w.Warnings, fmt.Sprintf("the job's position was %v old, and the server keeps its binary log for %v; run the job more often, or raise binlog_expire_logs_seconds",
+	w.Text = to.place.String()
+	w.More = to.before(l.present)
+	w.Skipped = to.Offset - b.from.Offset
+	w.Age = to.Time.Sub(b.from.Time)
+	keeps := l.server.retention()
+	wasNearExpiry := keeps > 0 && w.Age > max(keeps/2, 2*time.Hour)
+	if b.continues() && wasNearExpiry {
+		w.Warnings = append(w.Warnings, fmt.Sprintf(
+			"the job's position was %v old, and the server keeps its binary log for %v; run the job more often, or raise binlog_expire_logs_seconds",
 			w.Age.Round(time.Minute), keeps))
 	}
 	w.Position, err = json.Marshal(to)

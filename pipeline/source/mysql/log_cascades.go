@@ -91,12 +91,12 @@ func baseType(created tokens, column string) string {
 // checkTypes returns why only the server can tell which values match in a key, or "".
 func (b *batch) checkTypes(key changerows.ForeignKey) string {
 	for i, column := range key.Columns {
-		own := baseType(b.created[key.Child], column)
+		own := baseType(b.showCreate[key.Child], column)
 		var collation string
 		if t := b.tableAt(key.Child); t != nil {
-			collation = t.state.similar(column).Collation
+			collation = t.state.columnIgnoringCase(column).Collation
 		}
-		sameType := own == baseType(b.created[key.Parent], key.Referenced[i])
+		sameType := own == baseType(b.showCreate[key.Parent], key.Referenced[i])
 		knownCollation := collation == "" || exactCollation.MatchString(collation) || plainCollation.MatchString(collation)
 		if !sameType || !comparableType.MatchString(own) || !knownCollation {
 			return "only the source can compare the values of the column " + column
@@ -118,10 +118,15 @@ func (b *batch) newCascades(rows *changerows.Builder, tables []*followed, trusts
 	for _, t := range tables {
 		captured[b.log.server.fold(t.Table.Name)] = t.Captured
 	}
-	return changerows.NewCascades(rows, keys, captured, func(t *changerows.Captured, column string) changerows.Collation {
-		name := b.tableAt(b.log.server.fold(t.Table.Name)).state.similar(column).Collation
-		return changerows.Collation{Name: name, Loose: name != "" && !exactCollation.MatchString(name), IgnoresCase: strings.HasSuffix(name, "_ci")}
-	})
+	collationOf := func(t *changerows.Captured, column string) changerows.Collation {
+		name := b.tableAt(b.log.server.fold(t.Table.Name)).state.columnIgnoringCase(column).Collation
+		return changerows.Collation{
+			Name:        name,
+			Loose:       name != "" && !exactCollation.MatchString(name),
+			IgnoresCase: strings.HasSuffix(name, "_ci"),
+		}
+	}
+	return changerows.NewCascades(rows, keys, captured, collationOf)
 }
 
 // parentLayout is the columns of a table map that foreign keys refer to.
@@ -135,7 +140,7 @@ type parentLayout struct {
 
 // newParentLayout reads each column as a child's column that refers to it, since the table may not be captured.
 func (d *decoding) newParentLayout(ctx context.Context, name tablename.Name, e *replication.TableMapEvent) (p parentLayout) {
-	p.isVersioned = d.created[name].contains("WITH", "SYSTEM", "VERSIONING")
+	p.isVersioned = d.showCreate[name].contains("WITH", "SYSTEM", "VERSIONING")
 	for i, column := range e.ColumnNameString() {
 		var format formatFunc
 		for _, key := range d.keys {
@@ -144,7 +149,7 @@ func (d *decoding) newParentLayout(ctx context.Context, name tablename.Name, e *
 				continue
 			}
 			if child := d.followed[key.Child]; child != nil && key.Doubt == "" {
-				state := child.state.similar(key.Columns[at])
+				state := child.state.columnIgnoringCase(key.Columns[at])
 				format = formatOf(e, i, state.Type, d.log.toUTF8(ctx, state.Collation))
 				break
 			}

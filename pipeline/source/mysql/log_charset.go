@@ -43,7 +43,8 @@ func (c *charset) convert(ctx context.Context, dst []byte, text string) (_ []byt
 				return nil, err
 			}
 		}
-		dst, text = append(dst, converted...), text[n:]
+		dst = append(dst, converted...)
+		text = text[n:]
 	}
 	return dst, nil
 }
@@ -54,7 +55,8 @@ func (c *charset) first(ctx context.Context, text string) (string, int, error) {
 		converted, known := c.longer[text[:n]]
 		if !known { // the server pads, cuts or replaces an incomplete character
 			literal := fmt.Sprintf("CONVERT(x'%X' USING %s)", text[:n], sqldb.MySQL.Quote(c.name))
-			rows, err := c.db.Unprepared(ctx, fmt.Sprintf("SELECT IF(HEX(%s) = '%X', CONVERT(%[1]s USING utf8mb4), NULL)", literal, text[:n]))
+			query := fmt.Sprintf("SELECT IF(HEX(%s) = '%X', CONVERT(%[1]s USING utf8mb4), NULL)", literal, text[:n])
+			rows, err := c.db.Unprepared(ctx, query)
 			if err != nil {
 				return "", 0, err
 			}

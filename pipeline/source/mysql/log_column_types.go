@@ -14,12 +14,12 @@ import (
 // columnType is the part of a column's definition that decides which values it holds. The zero value is a
 // definition that is not understood. It holds nothing, and nothing holds it.
 type columnType struct {
-	base               string
-	size, scale        int64 // scale is the digits of a fraction, also of a second
-	labels             []string
-	charset            string
-	unsigned, zerofill bool
-	notNull, automatic bool
+	base                   string
+	size, scale            int64 // scale is the digits of a fraction, also of a second
+	labels                 []string
+	charset                string
+	unsigned, zerofill     bool
+	notNull, autoIncrement bool
 }
 
 var (
@@ -39,11 +39,13 @@ func parseType(ts *tokens) (c columnType) {
 		for _, argument := range ts.list() {
 			if !c.hasLabels() {
 				numbers = append(numbers, dbconn.Integer(argument.next().text))
-			} else if label, ok := argument.label(); ok {
-				c.labels = append(c.labels, label)
-			} else {
+				continue
+			}
+			label, ok := argument.label()
+			if !ok {
 				return columnType{}
 			}
+			c.labels = append(c.labels, label)
 		}
 	}
 	c.size = defaultSizes[c.base]
@@ -62,7 +64,8 @@ func parseType(ts *tokens) (c columnType) {
 	attributes := ts.outsideParentheses()
 	c.zerofill = attributes.contains("ZEROFILL")
 	c.unsigned = attributes.contains("UNSIGNED") || c.zerofill
-	if hasWidth := integerSizes[c.base] > 0 || c.base == "year"; hasWidth && !c.zerofill {
+	hasWidth := integerSizes[c.base] > 0 || c.base == "year"
+	if hasWidth && !c.zerofill {
 		c.size = 0
 	}
 	return c
@@ -80,7 +83,7 @@ func typeOf(column columnState, table definition) columnType {
 	c := parseType(&ts)
 	c.charset = charsetOf(column.Collation)
 	c.notNull = slices.Contains(table.NotNull, column.Name)
-	c.automatic = table.Automatic == column.Name
+	c.autoIncrement = table.Automatic == column.Name
 	return c
 }
 
@@ -89,13 +92,14 @@ func parseColumn(ts tokens, charset string, on server) columnType {
 	c := parseType(&ts)
 	attributes := ts.outsideParentheses()
 	// These compute values, imply other attributes, or continue the name of another type.
-	hasOthers := attributes.containsAny("AS", "SERIAL", "KEY", "BINARY", "ASCII", "UNICODE", "BYTE", "VARYING", "COMPRESSED", "INVISIBLE", "VERSIONING")
+	hasOthers := attributes.containsAny(
+		"AS", "SERIAL", "KEY", "BINARY", "ASCII", "UNICODE", "BYTE", "VARYING", "COMPRESSED", "INVISIBLE", "VERSIONING")
 	mayBeRequired := c.base == "timestamp" && !attributes.contains("NOT", "NULL") && !attributes.declaresNull()
 	if hasOthers || mayBeRequired {
 		return columnType{}
 	}
-	c.automatic = attributes.contains("AUTO_INCREMENT")
-	c.notNull = attributes.contains("NOT", "NULL") || c.automatic
+	c.autoIncrement = attributes.contains("AUTO_INCREMENT")
+	c.notNull = attributes.contains("NOT", "NULL") || c.autoIncrement
 	if c.notNull && attributes.declaresNull() { // the last one counts
 		return columnType{}
 	}
@@ -159,8 +163,8 @@ func (c columnType) largeSize() int64 {
 	return 0
 }
 
-// mostBytes returns the size of the longest string of a type that is not padded, or 0 for another type.
-func (c columnType) mostBytes() int64 {
+// maxBytes returns the size of the longest string of a type that is not padded, or 0 for another type.
+func (c columnType) maxBytes() int64 {
 	switch c.base {
 	case "varchar":
 		return 4 * c.size
@@ -172,7 +176,8 @@ func (c columnType) mostBytes() int64 {
 
 // bound returns the number below which an exact type has all values, or 0 for another type.
 func (c columnType) bound() float64 {
-	switch bits := integerSizes[c.base]; {
+	bits := integerSizes[c.base]
+	switch {
 	case bits > 0 && c.unsigned:
 		return math.Ldexp(1, bits)
 	case bits > 0:
@@ -186,7 +191,9 @@ func (c columnType) bound() float64 {
 // holds reports whether a column keeps all values if it gets the type c instead of was.
 func (c columnType) holds(was columnType) bool {
 	isUnknown := c.base == "" || was.base == ""
-	replacesValues := c.notNull && !was.notNull || c.automatic && !was.automatic // NULL, or 0
+	replacesNull := c.notNull && !was.notNull
+	replacesZero := c.autoIncrement && !was.autoIncrement
+	replacesValues := replacesNull || replacesZero
 	losesSign := c.unsigned && !was.unsigned
 	if isUnknown || replacesValues || losesSign || c.charset != was.charset || c.scale < was.scale {
 		return false
@@ -196,8 +203,8 @@ func (c columnType) holds(was columnType) bool {
 	case c.zerofill || was.zerofill:
 	case c.bound() > 0 && was.bound() > 0:
 		return c.bound() >= was.bound()
-	case c.largeSize() > 0 && was.mostBytes() > 0:
-		return c.largeSize() >= was.mostBytes()
+	case c.largeSize() > 0 && was.maxBytes() > 0:
+		return c.largeSize() >= was.maxBytes()
 	case c.base == "enum":
 		return sameBase && !slices.ContainsFunc(was.labels, func(label string) bool { return !slices.Contains(c.labels, label) })
 	case c.base == "set": // whose text is in the order of its labels

@@ -22,12 +22,12 @@ import (
 // decoding reports the events of a window to its builder.
 type decoding struct {
 	*batch
-	rows     *changerows.Builder
-	stream   *stream
-	to       position
-	end      place
-	hasSteps bool  // the window may end early
-	opened   place // where the log ended once the job had opened all tables
+	rows        *changerows.Builder
+	stream      *stream
+	to          position
+	end         place
+	mayEndEarly bool  // the window may end early
+	opened      place // where the log ended once the job had opened all tables
 
 	followed map[tablename.Name]*followed // by their folded names, like all names here
 	layouts  map[tablename.Name]*layout
@@ -48,11 +48,26 @@ type decoding struct {
 // newDecoding prepares to read the changes of some tables, between two places.
 func newDecoding(b *batch, rows *changerows.Builder, from, end place, tables []*followed) *decoding {
 	s := b.log.server
-	d := &decoding{batch: b, rows: rows, end: end, followed: map[tablename.Name]*followed{}, layouts: map[tablename.Name]*layout{},
-		parents: map[tablename.Name]bool{}, defined: map[tablename.Name]*definition{}, redefined: map[tablename.Name]*redefined{},
-		mapped: map[uint64]*layout{}, prepared: map[string][]tablename.Name{}}
-	d.to = position{Lock: b.from.Lock, Server: s.identity(), place: from, Time: time.Now().UTC(), Commit: b.from.Commit,
-		Prepared: map[string][]tablename.Name{}}
+	d := &decoding{
+		batch:     b,
+		rows:      rows,
+		end:       end,
+		followed:  map[tablename.Name]*followed{},
+		layouts:   map[tablename.Name]*layout{},
+		parents:   map[tablename.Name]bool{},
+		defined:   map[tablename.Name]*definition{},
+		redefined: map[tablename.Name]*redefined{},
+		mapped:    map[uint64]*layout{},
+		prepared:  map[string][]tablename.Name{},
+	}
+	d.to = position{
+		Lock:     b.from.Lock,
+		Server:   s.identity(),
+		place:    from,
+		Time:     time.Now().UTC(),
+		Commit:   b.from.Commit,
+		Prepared: map[string][]tablename.Name{},
+	}
 	for _, t := range tables {
 		d.followed[s.fold(t.Table.Name)] = t
 	}
@@ -82,7 +97,7 @@ func (b *batch) windowDecoding(opened place) *decoding {
 		d.defined[name] = b.storedDefinition(name)
 	}
 	// A new column is read by its present type, which only the whole log can confirm.
-	d.hasSteps = !b.request.Compare && !slices.ContainsFunc(b.tables, b.isNewOrAltered)
+	d.mayEndEarly = !b.request.Compare && !slices.ContainsFunc(b.tables, b.isNewOrAltered)
 	return d
 }
 
@@ -91,8 +106,13 @@ var errStepEnds = errors.New("the step is full")
 // read returns the position at the window's end, without its tables.
 func (d *decoding) read(ctx context.Context) (position, error) {
 	// MySQL reports a transaction when it has written it, but sends it only once that is durable.
-	policy := retry.Policy{Backoff: retry.Exponential(5*time.Millisecond, time.Second), Attempts: 20, Retryable: func(err error) bool { return err == errEndOfLog }}
-	if err := policy.Do(ctx, func() error { return d.readStream(ctx) }); err != nil && !errors.Is(err, errStepEnds) {
+	policy := retry.Policy{
+		Backoff:   retry.Exponential(5*time.Millisecond, time.Second),
+		Attempts:  20,
+		Retryable: func(err error) bool { return err == errEndOfLog },
+	}
+	err := policy.Do(ctx, func() error { return d.readStream(ctx) })
+	if err != nil && !errors.Is(err, errStepEnds) {
 		return position{}, cmp.Or(ctx.Err(), err)
 	}
 	d.abandon()
@@ -140,7 +160,7 @@ func (d *decoding) event(ctx context.Context, event *replication.BinlogEvent) er
 		}
 	case *replication.RowsEvent:
 		if d.hidesActions(e) {
-			for _, parent := range d.hidden {
+			for _, parent := range d.hiddenParents {
 				d.cascades.Suspect(parent)
 			}
 		}
@@ -167,18 +187,20 @@ func (d *decoding) otherEvent(h *replication.EventHeader, data []byte) error {
 			d.prepared[d.xid] = d.touched
 		}
 		d.touched = nil
-	case replication.STOP_EVENT, replication.RAND_EVENT, replication.USER_VAR_EVENT, replication.APPEND_BLOCK_EVENT, replication.DELETE_FILE_EVENT,
+	case replication.STOP_EVENT, replication.RAND_EVENT, replication.USER_VAR_EVENT,
+		replication.APPEND_BLOCK_EVENT, replication.DELETE_FILE_EVENT,
 		replication.TRANSACTION_CONTEXT_EVENT, replication.VIEW_CHANGE_EVENT, replication.MARIADB_START_ENCRYPTION_EVENT:
 	default:
 		if h.Flags&replication.LOG_EVENT_IGNORABLE_F == 0 {
-			return &changes.Diverged{Log: fmt.Sprintf("the binary log has an event of type %d (%[1]v) at %s, which may stand for changes", h.EventType, d.stream.at)}
+			return &changes.Diverged{Log: fmt.Sprintf("the binary log has an event of type %d (%[1]v) at %s, which may stand for changes",
+				h.EventType, d.stream.at)}
 		}
 	}
 	return nil
 }
 
 func (d *decoding) begin(micros int64) error {
-	if d.hasSteps && d.rows.Full() && d.stream.at.canResume() && len(d.prepared) == 0 {
+	if d.mayEndEarly && d.rows.Full() && d.stream.at.canResume() && len(d.prepared) == 0 {
 		return errStepEnds
 	}
 	d.abandon()
@@ -200,7 +222,8 @@ func (d *decoding) abandon() {
 }
 
 func (d *decoding) query(h *replication.EventHeader, e *replication.QueryEvent) {
-	switch sql := string(e.Query); {
+	sql := string(e.Query)
+	switch {
 	case sql == "BEGIN":
 	case sql == "COMMIT":
 		d.touched = nil
@@ -216,8 +239,13 @@ func (d *decoding) query(h *replication.EventHeader, e *replication.QueryEvent) 
 
 // hasBackslashEscapes reads a statement's sql_mode, which is the second of its status variables.
 func hasBackslashEscapes(status []byte) bool {
-	const modeAt, noBackslashEscapes = 6, 1 << 20
-	return len(status) < modeAt+8 || status[modeAt-1] != 1 || binary.LittleEndian.Uint64(status[modeAt:])&noBackslashEscapes == 0
+	const (
+		modeCode           = 1 // the byte that precedes the sql_mode
+		modeAt             = 6
+		noBackslashEscapes = 1 << 20
+	)
+	hasMode := len(status) >= modeAt+8 && status[modeAt-1] == modeCode
+	return !hasMode || binary.LittleEndian.Uint64(status[modeAt:])&noBackslashEscapes == 0
 }
 
 // xa follows an XA transaction, whose rows are logged when it is prepared. They count if it commits in the same window.
@@ -240,14 +268,16 @@ func (d *decoding) xa(verb, xid string) {
 }
 
 func (d *decoding) statement(h *replication.EventHeader, ts tokens, schema string) {
-	e, fold := effectOf(ts, schema), d.log.server.fold
+	e := effectOf(ts, schema)
+	fold := d.log.server.fold
 	if h.Flags&replication.LOG_EVENT_THREAD_SPECIFIC_F != 0 { // the name may be that of a temporary table
 		e.tables = append(e.tables, e.truncated)
 	} else if t := d.followed[fold(e.truncated)]; t != nil {
 		d.rows.Truncate(t.Captured)
 	}
 	// The rest of the statement may have secrets.
-	reason := fmt.Sprintf("the %s statement at %s may have changed it, and the log lacks the rows", strings.ToUpper(ts.next().text), d.stream.at)
+	reason := fmt.Sprintf("the %s statement at %s may have changed it, and the log lacks the rows",
+		strings.ToUpper(ts.next().text), d.stream.at)
 	if t := d.followed[fold(e.altered)]; t != nil && !t.followsDrop(e.dropped...) {
 		d.diverge(fold(e.altered), reason)
 	}

@@ -36,25 +36,27 @@ func (b *batch) storedDefinition(name tablename.Name) *definition {
 	return nil
 }
 
-// readDefinition adds a table to b.created, along with those whose changes cascade to it. MariaDB's
+// readDefinition adds a table to b.showCreate, along with those whose changes cascade to it. MariaDB's
 // information_schema hides foreign keys from a user who may only read.
 func (b *batch) readDefinition(ctx context.Context, name tablename.Name) error {
 	l := b.log
-	if b.created[name] != nil {
+	if b.showCreate[name] != nil {
 		return nil
 	}
 	if b.state.omits(name.Schema) {
-		return sqldb.Refusef("the binary log omits the database %s; restart the server without binlog-do-db and binlog-ignore-db", name.Schema)
+		return sqldb.Refusef("the binary log omits the database %s; restart the server without binlog-do-db and binlog-ignore-db",
+			name.Schema)
 	}
 	created, err := dbconn.MySQLDefinition(l.control.Unprepared(ctx, "SHOW CREATE TABLE "+quoteTable(name)))
 	if errorNumber(err) == errTableDenied {
 		return l.needsGrant("see the foreign keys of "+name.Table+", which can change captured rows", "SELECT ON "+quoteTable(name))
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
-	b.created[name] = tokenize(created, true)
+	b.showCreate[name] = tokenize(created, true)
 
-	present := actingKeys(name.Schema, b.created[name])
+	present := actingKeys(name.Schema, b.showCreate[name])
 	var stored []foreignKey
 	if was := b.storedDefinition(name); was != nil {
 		stored = was.Keys
@@ -64,14 +66,22 @@ func (b *batch) readDefinition(ctx context.Context, name tablename.Name) error {
 	for _, key := range slices.Concat(present, dropped) {
 		parent := l.server.fold(tablename.Name{Schema: key.Database, Table: key.Parent})
 		b.keys = append(b.keys, actingKey{
-			ForeignKey: changerows.ForeignKey{Child: name, Columns: key.Columns, Parent: parent, Referenced: key.Referenced, OnDelete: key.OnDelete, OnUpdate: key.OnUpdate},
-			isSettled:  key.isAmong(present) && key.isAmong(stored),
+			ForeignKey: changerows.ForeignKey{
+				Child:      name,
+				Columns:    key.Columns,
+				Parent:     parent,
+				Referenced: key.Referenced,
+				OnDelete:   key.OnDelete,
+				OnUpdate:   key.OnUpdate,
+			},
+			isSettled: key.isAmong(present) && key.isAmong(stored),
 		})
 
-		switch err := b.readDefinition(ctx, parent); {
+		err := b.readDefinition(ctx, parent)
+		switch {
 		case err == nil, errorNumber(err) == errNoSuchTable: // a key may outlive its parent
 		case errors.Is(err, stage.ErrRefused) && l.server.logsCascades(): // which rarely needs the parent
-			b.hidden = append(b.hidden, parent)
+			b.hiddenParents = append(b.hiddenParents, parent)
 		default:
 			problems = append(problems, err)
 		}
@@ -82,10 +92,10 @@ func (b *batch) readDefinition(ctx context.Context, name tablename.Name) error {
 // define returns a table's present definition.
 func (b *batch) define(t *followed) *definition {
 	name := b.log.server.fold(t.Table.Name)
-	options := b.created[name]
+	options := b.showCreate[name]
 	options.skipPast("(")
 	options.list()
-	now := &definition{Charset: options.charset(), Keys: actingKeys(name.Schema, b.created[name])}
+	now := &definition{Charset: options.charset(), Keys: actingKeys(name.Schema, b.showCreate[name])}
 	for _, shown := range t.DB.(*database).shown {
 		if !shown.Nullable {
 			now.NotNull = append(now.NotNull, shown.Name)
@@ -100,8 +110,9 @@ func (b *batch) define(t *followed) *definition {
 // settleDefinitions gives the tables their definitions at the window's end. The present ones were read before
 // another place, so they may be newer.
 func (b *batch) settleDefinitions(ctx context.Context, end, readBefore place) error {
+	endedEarly := end != b.state.end
 	later := newDecoding(b, changerows.NewCorrector(), end, readBefore, nil)
-	if end == b.state.end && end != readBefore {
+	if !endedEarly && end != readBefore {
 		if _, err := later.read(ctx); err != nil {
 			return err
 		}
@@ -109,7 +120,7 @@ func (b *batch) settleDefinitions(ctx context.Context, end, readBefore place) er
 	for _, t := range b.tables {
 		name := b.log.server.fold(t.Table.Name)
 		switch {
-		case end != b.state.end: // a step ends before any statement that is judged
+		case endedEarly: // a window ends early only if it has redefined no followed table
 			t.state.Definition = b.storedDefinition(name)
 		case later.redefined[name] == nil:
 			t.state.Definition = t.definition
@@ -132,7 +143,7 @@ func (d *decoding) redefine(r redefinition, reason string) {
 		d.redefined[name] = &redefined{columns: map[string]columnType{}}
 	}
 	now := d.redefined[name]
-	d.hasSteps = d.hasSteps && t == nil
+	d.mayEndEarly = d.mayEndEarly && t == nil
 	d.window.Noteworthy = d.window.Noteworthy || t != nil // or the next run would judge it again, by a later catalog
 	if r.dropsKey {                                       // it may come back before the window ends
 		d.cascades.Doubt(name, "one of its constraints was dropped since the last run")
@@ -152,7 +163,7 @@ func (d *decoding) redefine(r redefinition, reason string) {
 // modify takes a column's name and its new definition, and reports whether it keeps its values.
 func (d *decoding) modify(t *followed, now *redefined, clause tokens) bool {
 	stored := d.from.Tables[t.Table.Ref]
-	column := stored.similar(clause.next().text)
+	column := stored.columnIgnoringCase(clause.next().text)
 	was, isModified := now.columns[column.Name]
 	if !isModified {
 		was = typeOf(column, *stored.Definition)
@@ -172,6 +183,7 @@ func (d *decoding) modify(t *followed, now *redefined, clause tokens) bool {
 // keepsValues reports whether the table's destinations keep the right values if a column gets another type.
 func (t *followed) keepsValues(column string, was, now columnType) bool {
 	isText := slices.ContainsFunc(t.Fields, func(f sqldb.Field) bool { return f.Name == column && f.Type.Kind == columnar.String })
-	spellingShows := t.Generates || !t.Needs.Verbatim(column) || isText && now.base != "enum"
+	isSpelledOut := isText && now.base != "enum"
+	spellingShows := t.Generates || !t.Needs.Verbatim(column) || isSpelledOut
 	return now.holds(was) && !(spellingShows && now.respells(was))
 }

@@ -120,7 +120,9 @@ func (l *changeLog) relocate(ctx context.Context, at position, end place) (posit
 	case !hasAll || hasOtherRows || !r.at.canResume():
 		return at, anotherServer("it has diverged: it has other transactions in place of, or among, those that the job has read")
 	}
-	at.Server, at.place, at.Created = l.server.identity(), r.at, r.created
+	at.Server = l.server.identity()
+	at.place = r.at
+	at.Created = r.created
 	return at, nil
 }
 

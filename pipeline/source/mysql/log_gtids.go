@@ -89,7 +89,8 @@ func transactionOf(event *replication.BinlogEvent) (id gtid, micros int64, start
 		return id, 0, false
 	}
 	if event.Header.EventType != replication.ANONYMOUS_GTID_EVENT {
-		id = gtid{strings.TrimSuffix(hex.EncodeToString(start.SID)+":"+start.Tag.String(), ":"), start.GNO}
+		origin := strings.TrimSuffix(hex.EncodeToString(start.SID)+":"+start.Tag.String(), ":")
+		id = gtid{Origin: origin, Number: start.GNO}
 	}
 	return id, cmp.Or(int64(start.OriginalCommitTimestamp), micros), true
 }

@@ -52,16 +52,16 @@ func appendJSONValue(dst []byte, kind byte, data []byte) []byte {
 	case replication.JSONB_DOUBLE:
 		return appendJSONDouble(dst, protocol.ParseBinaryFloat64(data))
 	case replication.JSONB_STRING:
-		return appendJSONString(dst, afterLength(data))
+		return appendJSONString(dst, lengthPrefixed(data))
 	}
-	return appendOpaque(dst, data[0], afterLength(data[1:]))
+	return appendOpaque(dst, data[0], lengthPrefixed(data[1:]))
 }
 
 // jsonSizes has the bytes of the types with a fixed size.
 var jsonSizes = [256]int{replication.JSONB_LITERAL: 1, replication.JSONB_INT16: 2, replication.JSONB_UINT16: 2,
 	replication.JSONB_INT32: 4, replication.JSONB_UINT32: 4, replication.JSONB_INT64: 8, replication.JSONB_UINT64: 8}
 
-func afterLength(data []byte) []byte {
+func lengthPrefixed(data []byte) []byte {
 	length, n := binary.Uvarint(data)
 	return data[n:][:length]
 }
@@ -69,21 +69,30 @@ func afterLength(data []byte) []byte {
 // appendJSONMembers appends an object or array whose counts and offsets have a width in bytes.
 func appendJSONMembers(dst, data []byte, width int, isObject bool) []byte {
 	number := func(at, width int) int { return int(protocol.FixedLengthInt(data[at : at+width])) }
-	count, keys, values, brackets := number(0, width), 2*width, 2*width, "[]"
+	keyEntrySize := width + 2   // an offset and a 16-bit length
+	valueEntrySize := 1 + width // a type byte and an offset
+	count := number(0, width)
+	keys := 2 * width
+	values := keys
+	brackets := "[]"
 	if isObject {
-		values, brackets = keys+count*(width+2), "{}"
+		values = keys + count*keyEntrySize
+		brackets = "{}"
 	}
 	dst = append(dst, brackets[0])
 	for i := range count {
 		if i > 0 {
 			dst = append(dst, ", "...)
 		}
-		if key := keys + i*(width+2); isObject {
-			dst = append(appendJSONString(dst, data[number(key, width):][:number(key+width, 2)]), ": "...)
+		if isObject {
+			keyEntry := keys + i*keyEntrySize
+			key := data[number(keyEntry, width):][:number(keyEntry+width, 2)]
+			dst = append(appendJSONString(dst, key), ": "...)
 		}
-		entry := values + i*(1+width)
+		entry := values + i*valueEntrySize
 		kind, at := data[entry], entry+1
-		if inline := jsonSizes[kind] > 0 && jsonSizes[kind] <= width; !inline {
+		isInline := jsonSizes[kind] > 0 && jsonSizes[kind] <= width
+		if !isInline {
 			at = number(at, width)
 		}
 		dst = appendJSONValue(dst, kind, data[at:])
@@ -107,7 +116,9 @@ func appendJSONString(dst, text []byte) []byte {
 
 func appendJSONDouble(dst []byte, f float64) []byte {
 	digits, power, _ := strings.Cut(strconv.FormatFloat(f, 'e', -1, 64), "e")
-	switch exponent, whole := dbconn.Integer(power), f == math.Trunc(f); {
+	exponent := dbconn.Integer(power)
+	whole := f == math.Trunc(f)
+	switch {
 	case exponent < -15, exponent >= 15 && whole:
 		return fmt.Appendf(dst, "%se%d", digits, exponent)
 	case whole:
@@ -120,7 +131,8 @@ func appendJSONDouble(dst []byte, f float64) []byte {
 func appendOpaque(dst []byte, kind byte, data []byte) []byte {
 	switch kind {
 	case protocol.MYSQL_TYPE_NEWDECIMAL:
-		return appendDecimal(dst, data[2:], int(data[0]), int(data[1]))
+		precision, scale := int(data[0]), int(data[1])
+		return appendDecimal(dst, data[2:], precision, scale)
 	case protocol.MYSQL_TYPE_DATE, protocol.MYSQL_TYPE_TIME, protocol.MYSQL_TYPE_DATETIME, protocol.MYSQL_TYPE_TIMESTAMP:
 		return strconv.AppendQuote(dst, packedTime(kind, protocol.ParseBinaryInt64(data)))
 	case protocol.MYSQL_TYPE_VAR_STRING:
@@ -155,8 +167,10 @@ func appendDecimal(dst, data []byte, precision, scale int) []byte {
 		}
 	}
 	data[0] &^= 0x80
-	whole, digits := precision-scale, ""
-	for _, n := range slices.Concat([]int{whole % 9}, slices.Repeat([]int{9}, whole/9+scale/9), []int{scale % 9}) {
+	whole := precision - scale
+	groups := slices.Concat([]int{whole % 9}, slices.Repeat([]int{9}, whole/9+scale/9), []int{scale % 9})
+	digits := ""
+	for _, n := range groups {
 		if size := min((n+1)/2, 4); size > 0 {
 			digits += fmt.Sprintf("%0*d", n, protocol.BFixedLengthInt(data[:size]))
 			data = data[size:]

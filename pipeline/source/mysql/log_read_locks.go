@@ -63,7 +63,8 @@ func (r *readLocks) while(ctx context.Context, f func() error) (locked map[table
 		return nil, f()
 	}
 
-	sessions, errs := make([]*database, len(r.tables)), make([]error, len(r.tables))
+	sessions := make([]*database, len(r.tables))
+	errs := make([]error, len(r.tables))
 	each := func(step func(i int) error) { // a session stops at its first error
 		var running sync.WaitGroup
 		for i := range sessions {
@@ -100,7 +101,8 @@ func (r *readLocks) explain(table tablename.Name, err error) string {
 	case err == nil:
 		return ""
 	case errorNumber(err) == errDatabaseDenied:
-		return fmt.Sprintf(", and the user may not lock it (have an administrator run: %s)", r.log.grant("LOCK TABLES ON "+sqldb.MySQL.Quote(table.Schema)+".*"))
+		return fmt.Sprintf(", and the user may not lock it (have an administrator run: %s)",
+			r.log.grant("LOCK TABLES ON "+sqldb.MySQL.Quote(table.Schema)+".*"))
 	case isContention(err), errors.Is(err, context.DeadlineExceeded):
 		return ", and they leave no gap for a lock"
 	}

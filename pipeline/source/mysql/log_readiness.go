@@ -123,6 +123,7 @@ func (l *changeLog) locate(ctx context.Context, url string) (database string, is
 		DefaultDB string
 		IsSource  bool
 	}
-	found, err := dbconn.CollectOne[location](conn.Unprepared(ctx, "SELECT COALESCE(DATABASE(), '') AS default_db, IS_USED_LOCK("+lock+") IS NOT NULL AS is_source"))
+	found, err := dbconn.CollectOne[location](conn.Unprepared(ctx,
+		"SELECT COALESCE(DATABASE(), '') AS default_db, IS_USED_LOCK("+lock+") IS NOT NULL AS is_source"))
 	return found.DefaultDB, found.IsSource, errors.Join(err, l.control.Exec(ctx, "DO RELEASE_LOCK("+lock+")"))
 }

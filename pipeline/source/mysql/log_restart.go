@@ -29,7 +29,7 @@ func (d *decoding) hasChildren(ctx context.Context, key changerows.ForeignKey, p
 	isBinary := make([]bool, len(key.Columns))
 	for i, column := range key.Columns {
 		operand := "?"
-		isBinary[i] = strings.HasSuffix(baseType(d.created[key.Child], column), "binary")
+		isBinary[i] = strings.HasSuffix(baseType(d.showCreate[key.Child], column), "binary")
 		if isBinary[i] {
 			operand = "UNHEX(?)"
 		}
@@ -49,7 +49,8 @@ func (d *decoding) hasChildren(ctx context.Context, key changerows.ForeignKey, p
 
 	// The job may hold the locks of a copy, so it does not queue behind a migration.
 	const query = "SELECT /*+ SET_VAR(lock_wait_timeout = 1) */ 1 FROM %s WHERE %s LIMIT 1"
-	rows, err := d.log.control.Query(ctx, fmt.Sprintf(query, quoteTable(key.Child), strings.Join(conditions, " OR ")), args...)
+	statement := fmt.Sprintf(query, quoteTable(key.Child), strings.Join(conditions, " OR "))
+	rows, err := d.log.control.Query(ctx, statement, args...)
 	if errorNumber(err) == errLockTimeout {
 		return false, tablename.Wrap(d.tableAt(key.Child).Table.Ref, changes.ErrInUse)
 	}

@@ -54,10 +54,11 @@ func (d *decoding) mapTable(ctx context.Context, e *replication.TableMapEvent, r
 
 func (d *decoding) newLayout(ctx context.Context, name tablename.Name, e *replication.TableMapEvent) *layout {
 	l := &layout{name: name, columns: e.ColumnNameString(), parent: d.newParentLayout(ctx, name, e)}
-	t, n := d.followed[name], len(l.columns)
+	t := d.followed[name]
 	if t == nil {
 		return l
 	}
+	n := len(l.columns)
 	l.table = t
 	l.rows = changerows.NewLayout(t.Captured, l.columns)
 	l.formats = make([]formatFunc, n)

@@ -79,28 +79,37 @@ func (s server) check() error { return changerows.NotReady(s.problems()) }
 
 func (s server) problems() (problems []error) {
 	if s["binlog_row_metadata"] == "" {
-		return []error{sqldb.Refusef("change capture needs MySQL 8.0 or MariaDB 10.5, but the server is %s; upgrade it, or use %s", s["version"], advice.Value("incremental", "cursor"))}
+		return []error{sqldb.Refusef("change capture needs MySQL 8.0 or MariaDB 10.5, but the server is %s; upgrade it, or use %s",
+			s["version"], advice.Value("incremental", "cursor"))}
 	}
 	if s["log_bin"] != "ON" {
 		problems = append(problems, sqldb.Refusef("the server writes no binary log; restart it with log_bin in its configuration"))
 	}
+	required := []struct{ name, value string }{
+		{"binlog_format", "ROW"},
+		{"binlog_row_image", "FULL"},
+		{"binlog_row_metadata", "FULL"},
+		{"binlog_row_value_options", ""},
+	}
 	var statements []string
-	for _, want := range [][2]string{{"binlog_format", "ROW"}, {"binlog_row_image", "FULL"}, {"binlog_row_metadata", "FULL"}, {"binlog_row_value_options", ""}} {
-		if value, exists := s[want[0]]; exists && value != want[1] {
-			statements = append(statements, fmt.Sprintf("SET GLOBAL %s = '%s';", want[0], want[1]))
+	for _, want := range required {
+		if value, exists := s[want.name]; exists && value != want.value {
+			statements = append(statements, fmt.Sprintf("SET GLOBAL %s = '%s';", want.name, want.value))
 		}
 	}
 	if statements == nil {
 		return problems
 	}
-	return append(problems, sqldb.Refusef("the server's binary log lacks whole rows or their column names. Change these settings, also in its configuration, "+
-		"and let applications reconnect: %s", strings.Join(statements, " ")))
+	return append(problems, sqldb.Refusef(
+		"the server's binary log lacks whole rows or their column names. Change these settings, also in its configuration, "+
+			"and let applications reconnect: %s", strings.Join(statements, " ")))
 }
 
 // checkReplica fails on a replica that has stopped, or does not log what it applies.
 func (l *changeLog) checkReplica(ctx context.Context) error {
 	delay, err := l.control.replicationDelay(ctx, l.server.isMariaDB())
-	isReplica := delay > 0 || errors.Is(err, errNotReplicating) || l.server["wsrep_on"] == "ON" // the last is Galera
+	isGalera := l.server["wsrep_on"] == "ON"
+	isReplica := delay > 0 || errors.Is(err, errNotReplicating) || isGalera
 	if setting, isOn := l.server.replicaUpdates(); isReplica && !isOn {
 		return sqldb.Refusef("the server is a replica whose binary log omits what it replicates; restart it with %s = ON, or connect to the primary", setting)
 	}
@@ -159,5 +168,6 @@ func (l *changeLog) needsGrant(action, privileges string) error {
 // grant returns the statement that gives the user some privileges on an object.
 func (l *changeLog) grant(privileges string) string {
 	at := strings.LastIndex(l.account, "@")
-	return fmt.Sprintf("GRANT %s TO %s@%s;", privileges, sqldb.MySQL.Quote(l.account[:at]), sqldb.MySQL.Quote(l.account[at+1:]))
+	user, host := l.account[:at], l.account[at+1:]
+	return fmt.Sprintf("GRANT %s TO %s@%s;", privileges, sqldb.MySQL.Quote(user), sqldb.MySQL.Quote(host))
 }

@@ -85,7 +85,8 @@ func committedPlace(ctx context.Context, db *database) (place, error) {
 // startBounded is startSnapshot for MySQL.
 func (b *batch) startBounded(ctx context.Context, copied []*followed) error {
 	locks := &readLocks{log: b.log}
-	for start, attempt := time.Now(), 1; ; attempt++ {
+	start := time.Now()
+	for attempt := 1; ; attempt++ {
 		inexact, err := b.trySnapshot(ctx, copied, locks)
 		if len(inexact) == 0 || err != nil {
 			return err

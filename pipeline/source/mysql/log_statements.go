@@ -59,11 +59,12 @@ func effectOfNamed(ts tokens, schema string) effect {
 	case ts.accept("CREATE", "OR", "REPLACE", "TABLE"):
 		return effect{tables: []tablename.Name{ts.tableName(schema)}}
 	case ts.acceptAny("DROP", "RENAME", "REPAIR"), ts.accept("CREATE", "OR", "REPLACE"):
-		if ts.acceptAny("DATABASE", "SCHEMA") {
+		switch {
+		case ts.acceptAny("DATABASE", "SCHEMA"):
 			return effect{schemas: []string{ts.tableName("").Table}}
-		} else if ts.acceptAny("TABLE", "TABLES") {
+		case ts.acceptAny("TABLE", "TABLES"):
 			return effect{tables: ts.tableNames(schema)}
-		} else if ts.accept("INDEX") && ts.skipPast("ON") {
+		case ts.accept("INDEX") && ts.skipPast("ON"):
 			return effect{unindexed: ts.tableName(schema)}
 		}
 		return effect{}
@@ -106,7 +107,9 @@ func effectOfAlter(ts tokens, schema string) (e effect) {
 			continue
 		}
 		definesColumn := len(clause) > 0 && clause[0].is("ADD")
-		e.redefined.setsCharset = e.redefined.setsCharset || !definesColumn && clause.charset() != ""
+		if !definesColumn && clause.charset() != "" {
+			e.redefined.setsCharset = true
+		}
 		if keepsRows(clause) && !dropsDuplicates {
 			continue
 		}
@@ -117,7 +120,8 @@ func effectOfAlter(ts tokens, schema string) (e effect) {
 		if clause.containsAny("RENAME", "CHANGE") { // earlier changes may have had other names
 			e.tables = append(e.tables, table)
 		}
-		if clause.accept("RENAME") && !clause.accept("COLUMN") || clause.skipPast("TABLE") {
+		renamesTable := clause.accept("RENAME") && !clause.accept("COLUMN")
+		if renamesTable || clause.skipPast("TABLE") {
 			clause.acceptAny("TO", "AS", "=")
 			e.tables = append(e.tables, clause.tableName(schema))
 		}
@@ -144,7 +148,10 @@ func modifiedColumn(clause tokens) tokens {
 	if renames {
 		former = clause.next()
 	}
-	if len(clause) == 0 || renames && former.text != clause[0].text {
+	if len(clause) == 0 {
+		return nil
+	}
+	if renames && former.text != clause[0].text {
 		return nil
 	}
 	return clause
@@ -169,7 +176,8 @@ func keepsRows(clause tokens) bool {
 	case clause.contains("PRIMARY"):
 		return false
 	case clause.accept("ADD"):
-		return clause.acceptAny("INDEX", "KEY", "UNIQUE", "FULLTEXT", "SPATIAL", "CONSTRAINT", "FOREIGN", "CHECK", "PARTITION") || startsNull(clause)
+		return clause.acceptAny("INDEX", "KEY", "UNIQUE", "FULLTEXT", "SPATIAL", "CONSTRAINT", "FOREIGN", "CHECK", "PARTITION") ||
+			startsNull(clause)
 	case clause.acceptAny("DROP", "RENAME"):
 		return clause.acceptAny("INDEX", "KEY", "CHECK", "FOREIGN", "CONSTRAINT")
 	case clause.accept("ALTER"):
@@ -179,7 +187,8 @@ func keepsRows(clause tokens) bool {
 	case clause.accept("REORGANIZE"): // it deletes the rows whose values the new lists omit
 		return !clause.contains("VALUES", "IN")
 	}
-	return keepsOptions(clause) || clause.acceptAny("ALGORITHM", "LOCK", "FORCE", "DISABLE", "ENABLE", "ANALYZE", "OPTIMIZE", "COALESCE", "REBUILD")
+	return keepsOptions(clause) ||
+		clause.acceptAny("ALGORITHM", "LOCK", "FORCE", "DISABLE", "ENABLE", "ANALYZE", "OPTIMIZE", "COALESCE", "REBUILD")
 }
 
 // keepsOptions reports whether a clause only sets table options or the partitioning. The server refuses
@@ -187,8 +196,10 @@ func keepsRows(clause tokens) bool {
 func keepsOptions(clause tokens) bool {
 	clause.accept("DEFAULT")
 	return clause.accept("PARTITION", "BY") || clause.accept("REMOVE", "PARTITIONING") || clause.accept("CHARACTER", "SET") ||
-		clause.acceptAny("ENGINE", "CHARSET", "COLLATE", "COMMENT", "AUTO_INCREMENT", "ROW_FORMAT", "KEY_BLOCK_SIZE", "COMPRESSION", "ENCRYPTION",
-			"STATS_PERSISTENT", "STATS_AUTO_RECALC", "STATS_SAMPLE_PAGES", "AVG_ROW_LENGTH", "MIN_ROWS", "MAX_ROWS", "PACK_KEYS", "CHECKSUM")
+		clause.acceptAny("ENGINE", "CHARSET", "COLLATE", "COMMENT", "AUTO_INCREMENT",
+			"ROW_FORMAT", "KEY_BLOCK_SIZE", "COMPRESSION", "ENCRYPTION",
+			"STATS_PERSISTENT", "STATS_AUTO_RECALC", "STATS_SAMPLE_PAGES",
+			"AVG_ROW_LENGTH", "MIN_ROWS", "MAX_ROWS", "PACK_KEYS", "CHECKSUM")
 }
 
 func (ts tokens) namesOnlyInnoDB() bool {

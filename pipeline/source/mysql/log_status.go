@@ -32,13 +32,13 @@ func (l *changeLog) Status(ctx context.Context, r changes.Request) (*logstatus.S
 		}
 	}
 	status := &logstatus.Status{Retention: &logstatus.Retention{}}
-	status.Retention.Oldest, err = l.created(ctx, files[0].LogName)
+	status.Retention.Oldest, err = l.fileCreated(ctx, files[0].LogName)
 	own := slices.IndexFunc(files, func(file logFile) bool { return file.LogName == at.File })
 	if own < 0 || err != nil {
 		status.Lost = own < 0
 		return status, err
 	}
-	created, err := l.created(ctx, at.File)
+	created, err := l.fileCreated(ctx, at.File)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func (l *changeLog) Status(ctx context.Context, r changes.Request) (*logstatus.S
 	}
 	closed := time.Now().UTC().Truncate(time.Second)
 	if own+1 < len(files) {
-		closed, err = l.created(ctx, files[own+1].LogName)
+		closed, err = l.fileCreated(ctx, files[own+1].LogName)
 	}
 	if keeps := l.server.retention(); keeps > 0 {
 		status.Retention.Expires = closed.Add(keeps)
@@ -72,7 +72,7 @@ func (l *changeLog) files(ctx context.Context) ([]logFile, error) {
 }
 
 // created returns when the server started a file.
-func (l *changeLog) created(ctx context.Context, file string) (time.Time, error) {
+func (l *changeLog) fileCreated(ctx context.Context, file string) (time.Time, error) {
 	s, err := l.dump(ctx, place{file, firstEvent})
 	if err != nil {
 		return time.Time{}, err
@@ -96,8 +96,10 @@ func (l *changeLog) retentionWarning(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer s.close()
-	if age := time.Since(time.Unix(int64(s.created), 0)); age < shortRetention && s.at.fileNumber() > 1 {
-		return fmt.Sprintf("the server's binary log goes back only %v%sCheck its retention, which Amazon RDS calls 'binlog retention hours'", age.Round(time.Second), consequence), nil
+	age := time.Since(time.Unix(int64(s.created), 0))
+	if age < shortRetention && s.at.fileNumber() > 1 {
+		return fmt.Sprintf("the server's binary log goes back only %v%sCheck its retention, which Amazon RDS calls 'binlog retention hours'",
+			age.Round(time.Second), consequence), nil
 	}
 	return "", nil
 }

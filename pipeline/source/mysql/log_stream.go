@@ -52,7 +52,8 @@ func (l *changeLog) dump(ctx context.Context, from place) (_ *stream, err error)
 	if err != nil {
 		return nil, driverError(err)
 	}
-	s := &stream{close: closeConn, at: from, packets: packetReader{conn: bufio.NewReaderSize(stall.From(ctx).Reader(conn.Conn.Conn), 64<<10)}}
+	reader := bufio.NewReaderSize(stall.From(ctx).Reader(conn.Conn.Conn), 64<<10)
+	s := &stream{close: closeConn, at: from, packets: packetReader{conn: reader}}
 	s.parser, s.inner = s.newParser(l.server), s.newParser(l.server)
 	s.parser.SetVerifyChecksum(true)
 	_, err = conn.Execute("SET @master_binlog_checksum = 'NONE', @source_binlog_checksum = 'NONE', @mariadb_slave_capability = 4, net_write_timeout = 3600")
@@ -88,7 +89,8 @@ func (l *changeLog) login(ctx context.Context) (conn *client.Conn, closeConn fun
 		cipher, err := l.control.Unprepared(ctx, "SHOW SESSION STATUS WHERE Variable_name = 'Ssl_cipher' AND Value <> ''")
 		if err != nil {
 			return nil, nil, err
-		} else if cipher.Empty() {
+		}
+		if cipher.Empty() {
 			cfg.TLS = nil
 		}
 	}
@@ -108,7 +110,8 @@ func connectClient(ctx context.Context, cfg *mysql.Config, password string) (_ *
 	}
 	ctx, closeConn = context.WithCancel(ctx)
 	context.AfterFunc(ctx, func() { _ = socket.Close() })
-	defer time.AfterFunc(cfg.Timeout, closeConn).Stop()
+	loginTimer := time.AfterFunc(cfg.Timeout, closeConn)
+	defer loginTimer.Stop()
 	dialed := func(context.Context, string, string) (net.Conn, error) { return socket, nil }
 	conn, err := client.ConnectWithDialer(ctx, cfg.Net, cfg.Addr, cfg.User, password, "", dialed, func(c *client.Conn) error {
 		c.SetTLSConfig(cfg.TLS)
@@ -138,11 +141,17 @@ func (s *stream) newParser(from server) *replication.BinlogParser {
 	p.SetTimestampStringLocation(time.UTC)
 	p.SetRowsEventDecodeFunc(func(e *replication.RowsEvent, data []byte) error {
 		at, err := e.DecodeHeader(data)
-		isWhole := e.Type() != replication.EnumRowsEventTypeUnknown
-		if err == nil && isWhole && s.wants(e) && e.DecodeData(at, data) != nil {
+		if err != nil {
+			return err
+		}
+		isWhole := e.Type() != replication.EnumRowsEventTypeUnknown // unlike a partial JSON update
+		if !isWhole || !s.wants(e) {
+			return nil
+		}
+		if err := e.DecodeData(at, data); err != nil {
 			e.Rows = nil
 		}
-		return err
+		return nil
 	})
 	return p
 }
@@ -162,8 +171,11 @@ func (s *stream) next(visit func(*replication.BinlogEvent) error) error {
 	var e *replication.BinlogEvent
 	if h.EventType == replication.TRANSACTION_PAYLOAD_EVENT {
 		err = s.decompress(visit)
-	} else if e, err = s.parse(s.parser, &s.packets, h); err == nil {
-		err = visit(e)
+	} else {
+		e, err = s.parse(s.parser, &s.packets, h)
+		if err == nil {
+			err = visit(e)
+		}
 	}
 	if err != nil {
 		return err
@@ -227,26 +239,35 @@ func (s *stream) decompress(visit func(*replication.BinlogEvent) error) error {
 			size, _, _ = protocol.LengthEncodedInt(fields[at+2:])
 		}
 	}
-	_, err := body.Discard(at + 1)
-	if err == nil && s.decompressor == nil {
-		s.decompressor, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1)) // which starts no goroutine
+	if _, err := body.Discard(at + 1); err != nil {
+		return err
 	}
-	if err == nil {
-		err = s.decompressor.Reset(io.LimitReader(body, int64(size)))
+	if s.decompressor == nil {
+		var err error
+		s.decompressor, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1))
+		if err != nil {
+			return err
+		}
 	}
-	for err == nil {
-		var h replication.EventHeader
-		var e *replication.BinlogEvent
-		if h, err = s.readHeader(s.decompressor); err == io.EOF {
+	if err := s.decompressor.Reset(io.LimitReader(body, int64(size))); err != nil {
+		return err
+	}
+	for {
+		h, err := s.readHeader(s.decompressor)
+		if err == io.EOF {
 			return nil
-		} else if err != nil {
-			break
 		}
-		if e, err = s.parse(s.inner, s.decompressor, h); err == nil {
-			err = visit(e)
+		if err != nil {
+			return err
+		}
+		e, err := s.parse(s.inner, s.decompressor, h)
+		if err != nil {
+			return err
+		}
+		if err := visit(e); err != nil {
+			return err
 		}
 	}
-	return err
 }
 
 // packetReader reads one message of the server at a time, which may span packets.
@@ -270,7 +291,11 @@ func (r *packetReader) next() error {
 	if err != nil || kind[0] != protocol.ERR_HEADER || len(rest) < 8 {
 		return cmp.Or(err, errEndOfLog)
 	}
-	return dbconn.Classify(&mysql.MySQLError{Number: binary.LittleEndian.Uint16(rest), SQLState: [5]byte(rest[3:]), Message: string(rest[8:])})
+	return dbconn.Classify(&mysql.MySQLError{
+		Number:   binary.LittleEndian.Uint16(rest),
+		SQLState: [5]byte(rest[3:]),
+		Message:  string(rest[8:]),
+	})
 }
 
 func (r *packetReader) Read(p []byte) (n int, err error) {

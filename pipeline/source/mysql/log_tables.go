@@ -51,7 +51,7 @@ func (s tableState) namesNotIn(other tableState) (names []string) {
 }
 
 // similar is column, but ignores case, as the server does. It returns zero for a missing one.
-func (s tableState) similar(name string) columnState {
+func (s tableState) columnIgnoringCase(name string) columnState {
 	i := slices.IndexFunc(s.Columns, func(c columnState) bool { return strings.EqualFold(c.Name, name) })
 	if i < 0 {
 		return columnState{}
@@ -59,16 +59,17 @@ func (s tableState) similar(name string) columnState {
 	return s.Columns[i]
 }
 
-func (s tableState) has(column string) bool { return s.similar(column).Name != "" }
+func (s tableState) has(column string) bool { return s.columnIgnoringCase(column).Name != "" }
 
 // followed is a table of a change capture run. With changes.Request.Compare, it has both changes and a copy.
 type followed struct {
 	*changerows.Captured
-	follows, copies bool
-	state           tableState
-	definition      *definition // when it was last inspected
-	filled          []string    // the columns that get a value in every row when they are added
-	key             []string    // its primary key, or the unique key that the server takes for it
+	follows    bool // its changes are read from the log
+	copies     bool // its rows are read from a snapshot
+	state      tableState
+	definition *definition // when it was last inspected
+	filled     []string    // the columns that get a value in every row when they are added
+	key        []string    // its primary key, or the unique key that the server takes for it
 }
 
 // open reads the table's columns on a connection.
@@ -79,7 +80,9 @@ func (t *followed) open(ctx context.Context, conn *sqldb.Conn) (err error) {
 	if err != nil {
 		return tablename.Wrap(t.Table.Ref, err)
 	}
-	t.state, t.filled, t.key = tableState{Shape: t.Needs.Shape()}, nil, nil
+	t.state = tableState{Shape: t.Needs.Shape()}
+	t.filled = nil
+	t.key = nil
 	for _, f := range t.Fields {
 		i := slices.IndexFunc(db.shown, func(shown shownColumn) bool { return shown.Name == f.Name })
 		if i < 0 || !slices.Contains(t.Table.Columns, f.Name) {
@@ -106,26 +109,31 @@ func (b *batch) inspect(ctx context.Context) error {
 		}
 	}
 	var problems []error
-	b.created = map[tablename.Name]tokens{}
-	b.keys, b.hidden = nil, nil
+	b.showCreate = map[tablename.Name]tokens{}
+	b.keys, b.hiddenParents = nil, nil
 	for _, t := range b.tables {
-		if err := t.open(ctx, b.log.control.Conn); isDenied(err) {
-			problems = append(problems, tablename.Wrap(t.Table.Ref, b.log.needsGrant("read the whole table", "SELECT ON "+quoteTable(t.Table.Name))))
+		err := t.open(ctx, b.log.control.Conn)
+		switch {
+		case isDenied(err):
+			denied := b.log.needsGrant("read the whole table", "SELECT ON "+quoteTable(t.Table.Name))
+			problems = append(problems, tablename.Wrap(t.Table.Ref, denied))
 			continue
-		} else if b.postpones && errorNumber(err) == errLockTimeout {
+		case b.postpones && errorNumber(err) == errLockTimeout:
 			return tablename.Wrap(t.Table.Ref, tableset.ErrLocked)
-		} else if err != nil {
+		case err != nil:
 			return err
 		}
 		if b.engines[t.Table.Name] != "InnoDB" {
-			problems = append(problems, stage.Refuse(t.Problem("only InnoDB tables can be captured; exclude it or, unless it is a view, run: ALTER TABLE %s ENGINE = InnoDB;", quoteTable(t.Table.Name))))
+			problems = append(problems, stage.Refuse(t.Problem(
+				"only InnoDB tables can be captured; exclude it or, unless it is a view, run: ALTER TABLE %s ENGINE = InnoDB;",
+				quoteTable(t.Table.Name))))
 			continue
 		}
 		name := b.log.server.fold(t.Table.Name)
 		if err := b.readDefinition(ctx, name); err != nil {
 			problems = append(problems, tablename.Wrap(t.Table.Ref, err))
 		}
-		problems = append(problems, t.check(b.created[name]))
+		problems = append(problems, t.check(b.showCreate[name]))
 		t.definition = b.define(t)
 		if !t.follows && b.request.Compare {
 			b.rows.Diverge(t.Captured, "it is new")
@@ -147,9 +155,13 @@ func (t *followed) check(created tokens) error {
 	}
 	for _, shown := range t.DB.(*database).shown {
 		if strings.HasSuffix(shown.Type, "COMPRESSED*/") {
-			problems = append(problems, t.Problem("its column %s is COMPRESSED, which cannot be read from the log; remove that attribute, or exclude the table", shown.Name))
+			problems = append(problems, t.Problem(
+				"its column %s is COMPRESSED, which cannot be read from the log; remove that attribute, or exclude the table",
+				shown.Name))
 		} else if strings.HasSuffix(shown.Type, "/* mariadb-5.3 */") {
-			problems = append(problems, t.Problem("its column %s has an old format that the log does not describe; run: ALTER TABLE %s FORCE;", shown.Name, quoteTable(t.Table.Name)))
+			problems = append(problems, t.Problem(
+				"its column %s has an old format that the log does not describe; run: ALTER TABLE %s FORCE;",
+				shown.Name, quoteTable(t.Table.Name)))
 		}
 	}
 	return stage.Refuse(errors.Join(problems...))
@@ -158,8 +170,8 @@ func (t *followed) check(created tokens) error {
 // followsDrop reports whether the table needs no copy for having lost some columns, because its mirrors
 // drop them too. A column that has come back has other values.
 func (t *followed) followsDrop(columns ...string) bool {
-	isUsers := func(s plan.Sink) bool { return s.Reach["create_table"] != true }
-	mirrorsDrop := t.Plan.Follow && t.Plan.OnlyMirrors() && !slices.ContainsFunc(t.Plan.RowSinks(), isUsers)
+	isUserManaged := func(s plan.Sink) bool { return s.Reach["create_table"] != true }
+	mirrorsDrop := t.Plan.Follow && t.Plan.OnlyMirrors() && !slices.ContainsFunc(t.Plan.RowSinks(), isUserManaged)
 	return mirrorsDrop && len(columns) > 0 && !slices.ContainsFunc(columns, t.state.has)
 }
 
@@ -172,7 +184,8 @@ func (t *followed) widens(was, now columnState) bool {
 func (t *followed) compare(old tableState) string {
 	added := t.state.namesNotIn(old)
 	for _, was := range old.Columns {
-		switch now, exists := t.state.column(was.Name); {
+		now, exists := t.state.column(was.Name)
+		switch {
 		case !exists && (len(added) > 0 || !t.followsDrop(was.Name)):
 			return fmt.Sprintf("column %s was dropped or renamed", was.Name)
 		case exists && now != was && !t.widens(was, now):

@@ -43,17 +43,20 @@ func tokenize(sql string, backslashEscapes bool) (all tokens) {
 				t = token{text: content, quoted: true}
 			}
 		}
-		all, sql = append(all, t), sql[length:]
+		all = append(all, t)
+		sql = sql[length:]
 	}
 	return all
 }
 
 func closingQuote(sql string, backslashEscapes bool) int {
+	quote := sql[0]
 	for i := 1; i < len(sql); i++ {
-		doubled := sql[i] == sql[0] && i+1 < len(sql) && sql[i+1] == sql[0]
-		if doubled || sql[i] == '\\' && backslashEscapes {
+		doubled := sql[i] == quote && i+1 < len(sql) && sql[i+1] == quote
+		escapes := sql[i] == '\\' && backslashEscapes
+		if doubled || escapes {
 			i++
-		} else if sql[i] == sql[0] {
+		} else if sql[i] == quote {
 			return i
 		}
 	}

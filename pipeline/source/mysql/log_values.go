@@ -22,7 +22,9 @@ type formatFunc func(dst []byte, value any) ([]byte, error)
 // formatOf returns the format of a table map's column. The event decides how the value is stored. The
 // declared type tells only what the event omits, such as whether 16 bytes are a UUID.
 func formatOf(e *replication.TableMapEvent, i int, declared string, toUTF8 textFunc) formatFunc {
-	switch kind, meta := e.ColumnType[i], int(e.ColumnMeta[i]); {
+	kind := e.ColumnType[i]
+	meta := int(e.ColumnMeta[i]) // a length or a precision, depending on the type
+	switch {
 	case e.IsEnumColumn(i):
 		return enumFormat(e.EnumStrValueMap()[i], toUTF8)
 	case e.IsSetColumn(i):
@@ -38,7 +40,8 @@ func formatOf(e *replication.TableMapEvent, i int, declared string, toUTF8 textF
 	case kind == protocol.MYSQL_TYPE_TIME2 && meta > 0:
 		return timeFormat(meta)
 	case kind == protocol.MYSQL_TYPE_NEWDECIMAL && strings.HasSuffix(declared, "zerofill"):
-		return zeroFilled(meta>>8 + min(meta&0xff, 1))
+		precision, scale := meta>>8, meta&0xff
+		return zeroFilled(precision + min(scale, 1)) // a fraction adds the decimal point
 	case kind == protocol.MYSQL_TYPE_STRING && !strings.HasPrefix(declared, "char"):
 		return fixedFormat(meta&0xff, declared)
 	case e.IsCharacterColumn(i):
@@ -120,15 +123,22 @@ func datetimeFormat(digits int) formatFunc {
 		if digits == 0 {
 			return dst, nil
 		}
-		dst = appendDigits(append(dst, '.'), v&(1<<(8*fractionBytes)-1), 2*fractionBytes)
+		fraction := v & (1<<(8*fractionBytes) - 1)
+		dst = appendDigits(append(dst, '.'), fraction, 2*fractionBytes)
 		return dst[:len(dst)-digits%2], nil
 	}
 }
 
 func appendDatetime(dst []byte, fields int64) []byte {
-	dst = appendDigits(dst, fields>>22/13, 4)
-	for i, n := range [...]int64{fields >> 22 % 13, fields >> 17 & 31, fields >> 12 & 31, fields >> 6 & 63, fields & 63} {
-		dst = appendDigits(append(dst, "-- ::"[i]), n, 2)
+	yearMonth := fields >> 22 // year*13 + month
+	day := fields >> 17 & 31
+	hour := fields >> 12 & 31
+	minute := fields >> 6 & 63
+	second := fields & 63
+	const separators = "-- ::"
+	dst = appendDigits(dst, yearMonth/13, 4)
+	for i, n := range [...]int64{yearMonth % 13, day, hour, minute, second} {
+		dst = appendDigits(append(dst, separators[i]), n, 2)
 	}
 	return dst
 }
@@ -179,7 +189,8 @@ var loneZero = regexp.MustCompile(`(^|:)0(:|$)`)
 // appendAddress writes an address as MariaDB does, which shortens more than RFC 5952 allows.
 func appendAddress(dst []byte, address netip.Addr) []byte {
 	b, text := address.As16(), address.String()
-	if embedsIPv4 := [12]byte(b[:12]) == [12]byte{} && b[12]|b[13] != 0; embedsIPv4 {
+	embedsIPv4 := [12]byte(b[:12]) == [12]byte{} && b[12]|b[13] != 0
+	if embedsIPv4 {
 		text = "::" + netip.AddrFrom4([4]byte(b[12:])).String()
 	} else if at := loneZero.FindStringIndex(text); at != nil && !strings.Contains(text, "::") {
 		text = text[:at[0]] + "::" + text[at[1]:]

@@ -46,10 +46,20 @@ func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 	}
 	newConn := func() *sqldb.Conn { return &sqldb.Conn{Connect: connect} }
 	session := func() *database {
-		return &database{Conn: newConn(), locks: newSnapshotLocks(newConn), zone: parsed.Zone, wanted: sqldb.WantedBy(p), packs: !p.CapturesChanges()}
+		return &database{
+			Conn:   newConn(),
+			locks:  newSnapshotLocks(newConn),
+			zone:   parsed.Zone,
+			wanted: sqldb.WantedBy(p),
+			packs:  !p.CapturesChanges(),
+		}
 	}
-	captured := changerows.Connector{Dialect: sqldb.MySQL, NewLog: func() changes.Log { return &changeLog{ctx: ctx, address: parsed, session: session} }}
-	switch many := len(p.Source.Tables) > 0; {
+	captured := changerows.Connector{
+		Dialect: sqldb.MySQL,
+		NewLog:  func() changes.Log { return &changeLog{ctx: ctx, address: parsed, session: session} },
+	}
+	many := len(p.Source.Tables) > 0
+	switch {
 	case many && p.CapturesChanges():
 		return captured.OpenTables(ctx, p, &catalog{database: session()}, 1)
 	case many:
@@ -120,8 +130,9 @@ func (db *database) Partition(ctx context.Context, r sqldb.Relation, _ int) ([]s
 
 func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (_ sqldb.Rows, err error) {
 	// MariaDB ignores ORDER BY in a subquery, so run the user's query unchanged if possible.
-	query, unchanged := r.Query, r.Table == "" && r.Filter == ""
-	ambiguous, err := db.ambiguous(ctx, r, fields)
+	query := r.Query
+	unchanged := r.Table == "" && r.Filter == ""
+	ambiguous, err := db.repeatedHourCondition(ctx, r, fields)
 	if err != nil {
 		return nil, err
 	}
@@ -130,11 +141,14 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 	for _, f := range fields {
 		expression := db.expression(f)
 		if unchanged && expression != sqldb.MySQL.Quote(f.Name) {
-			if unchanged = false; orderBy.MatchString(query) {
-				db.pending.add("column " + f.Name + " makes the query run as a subquery, whose ORDER BY the server may ignore; if the order matters, add LIMIT 18446744073709551615 after it")
+			unchanged = false
+			if orderBy.MatchString(query) {
+				db.pending.add("column " + f.Name +
+					" makes the query run as a subquery, whose ORDER BY the server may ignore; if the order matters, add LIMIT 18446744073709551615 after it")
 			}
 		}
-		out.indexes, list = append(out.indexes, f.Own.(column).index), append(list, expression)
+		list = append(list, expression)
+		out.indexes = append(out.indexes, f.Own.(column).index)
 		out.kinds = append(out.kinds, f.Type.Kind)
 	}
 	if !unchanged {
@@ -166,9 +180,11 @@ type rows struct {
 }
 
 func (r *rows) Append(data []byte) ([]byte, error) {
-	if err := r.result.Next(r.result.Values); err == io.EOF {
+	err := r.result.Next(r.result.Values)
+	if err == io.EOF {
 		return data, cmp.Or(r.finish(), io.EOF)
-	} else if err != nil {
+	}
+	if err != nil {
 		return data, dbconn.Classify(err)
 	}
 	if r.flagged && r.result.Values[0] == int64(1) {

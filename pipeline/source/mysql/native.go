@@ -34,7 +34,8 @@ func resultType(typeName string, precision, scale int64) columnar.Native {
 func (db *database) NativeTypes(_ context.Context, _ sqldb.Relation, fields []sqldb.Field) (types []columnar.Native, _ error) {
 	for _, f := range fields {
 		t := f.Own.(column).native
-		if i := slices.IndexFunc(db.shown, func(c shownColumn) bool { return c.Name == f.Name }); i >= 0 && t.Family == "" {
+		i := slices.IndexFunc(db.shown, func(c shownColumn) bool { return c.Name == f.Name })
+		if i >= 0 && t.Family == "" {
 			shown := db.shown[i]
 			t.Type = shown.Type
 			if shown.Collation != "" {

@@ -20,9 +20,12 @@ func appendPacked(data []byte, value driver.Value, kind columnar.Kind) (_ []byte
 	var bits uint64
 	switch v := value.(type) {
 	case int64:
-		bits, ok = uint64(v), kind == columnar.Int64 || kind == columnar.Int32 && v == int64(int32(v))
+		fitsInt32 := kind == columnar.Int32 && v == int64(int32(v))
+		bits = uint64(v)
+		ok = kind == columnar.Int64 || fitsInt32
 	case float64:
-		bits, ok = math.Float64bits(v), kind == columnar.Float64
+		bits = math.Float64bits(v)
+		ok = kind == columnar.Float64
 	}
 	if !ok {
 		return data, false
@@ -41,7 +44,8 @@ func decoderOf(t columnar.Type) sqldb.DecodeFunc {
 		if !isPacked(cell) {
 			return text(v, cell, at)
 		}
-		switch bits := binary.BigEndian.Uint64(cell[1:]); t.Kind {
+		bits := binary.BigEndian.Uint64(cell[1:])
+		switch t.Kind {
 		case columnar.Int32:
 			v.I32 = append(v.I32, int32(bits))
 		case columnar.Int64:

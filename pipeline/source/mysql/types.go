@@ -38,15 +38,22 @@ func describe(result *sqldb.Result) (fields []sqldb.Field) {
 		if typeName == "DECIMAL" && precision <= columnar.MaxPrecision {
 			t = columnar.Type{Kind: columnar.Decimal, Precision: int(max(precision, scale, 1)), Scale: int(scale)}
 		}
-		f := sqldb.Field{Name: name, Type: t, Decode: decoderOf(t),
-			Own: column{index: i, scale: int(min(scale, 6)), bits: typeName == "BIT", native: resultType(typeName, precision, scale)}}
+		own := column{
+			index:  i,
+			scale:  int(min(scale, 6)),
+			bits:   typeName == "BIT",
+			native: resultType(typeName, precision, scale),
+		}
+		f := sqldb.Field{Name: name, Type: t, Decode: decoderOf(t), Own: own}
 		if t.Kind == columnar.TimestampTZ { // the session's zone is UTC
 			f.Decode = sqldb.DecodeText(columnar.Type{Kind: columnar.Timestamp})
 		}
 		f.As = func(want columnar.Column) sqldb.Field {
 			as := f
-			switch k := want.Type.Kind; {
-			case k == columnar.Bool && columnar.Int8 <= t.Kind && t.Kind <= columnar.Uint64:
+			k := want.Type.Kind
+			isInteger := columnar.Int8 <= t.Kind && t.Kind <= columnar.Uint64
+			switch {
+			case k == columnar.Bool && isInteger:
 				as.Type, as.Decode = want.Type, decodeBool
 			case k == columnar.String, k == columnar.Binary && t.Kind.Spans():
 				as.Type, as.Decode = want.Type, sqldb.DecodeText(want.Type)
@@ -62,6 +69,7 @@ func decodeBool(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
 	if len(cell) != 1 || cell[0] > '1' {
 		return sqldb.Unfit(string(cell), "is not 0 or 1")
 	}
-	v.Bool, v.Valid = append(v.Bool, cell[0] == '1'), append(v.Valid, 1)
+	v.Bool = append(v.Bool, cell[0] == '1')
+	v.Valid = append(v.Valid, 1)
 	return nil
 }

@@ -93,19 +93,20 @@ func (l *snapshotLocks) Waiters(ctx context.Context) (waiters []yield.Waiter, er
 		}
 	}
 	n := min(len(l.relations), probesPerCheck)
-	var wanted, free []sqldb.Relation
+	var contended, free []sqldb.Relation
 	for _, r := range l.relations[:n] {
-		switch err := l.probe(ctx, r); {
+		err := l.probe(ctx, r)
+		switch {
 		case isContention(err):
-			wanted = append(wanted, r)
+			contended = append(contended, r)
 		case err != nil && errorNumber(err) == 0:
 			return nil, err
 		default:
 			free = append(free, r)
 		}
 	}
-	l.relations = slices.Concat(wanted, l.relations[n:], free)
-	for _, r := range wanted {
+	l.relations = slices.Concat(contended, l.relations[n:], free)
+	for _, r := range contended {
 		w := yield.Waiter{Table: "a table of the query", Queues: true}
 		_, name := r.Name()
 		if r.Table != "" {
@@ -164,10 +165,11 @@ func (l *snapshotLocks) Release() {
 	defer cancel()
 	conn := l.newConn()
 	defer conn.Close()
-	if conn.Exec(ctx) != nil {
+	if err := conn.Exec(ctx); err != nil { // without statements, Exec only connects
 		return
 	}
-	if rows, _ := conn.Query(ctx, "SELECT IS_USED_LOCK(?)", l.name); !rows.Empty() && dbconn.Integer(rows.Value()) > 0 {
+	rows, _ := conn.Query(ctx, "SELECT IS_USED_LOCK(?)", l.name)
+	if !rows.Empty() && dbconn.Integer(rows.Value()) > 0 {
 		_ = conn.Exec(ctx, "KILL "+rows.Value())
 	}
 }

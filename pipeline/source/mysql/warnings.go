@@ -42,7 +42,8 @@ func (db *database) Warnings(context.Context) (texts []string) {
 	p := &db.pending
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	texts, p.reported = slices.Clone(p.texts[p.reported:]), len(p.texts)
+	texts = slices.Clone(p.texts[p.reported:])
+	p.reported = len(p.texts)
 	return texts
 }
 
@@ -51,7 +52,8 @@ func (db *database) Review() []stage.Check {
 	if !db.wanted.All || len(db.omitted) == 0 {
 		return nil
 	}
-	return []stage.Check{sqldb.Warning("invisible columns", "the table's invisible columns are not exported: "+strings.Join(db.omitted, ", "),
+	return []stage.Check{sqldb.Warning("invisible columns",
+		"the table's invisible columns are not exported: "+strings.Join(db.omitted, ", "),
 		"list the columns that you want with --columns")}
 }
 
@@ -79,7 +81,8 @@ func (db *database) serverWarnings(ctx context.Context) (texts []string, err err
 		}
 		if !slices.Contains(codes, w.Code) {
 			codes = append(codes, w.Code)
-			texts = append(texts, fmt.Sprintf("the source's server reported warning %s: %s; check that the query returns what you expect", w.Code, w.Message))
+			texts = append(texts, fmt.Sprintf(
+				"the source's server reported warning %s: %s; check that the query returns what you expect", w.Code, w.Message))
 		}
 	}
 	count, err := db.Unprepared(ctx, "SHOW COUNT(*) WARNINGS")
@@ -87,8 +90,9 @@ func (db *database) serverWarnings(ctx context.Context) (texts []string, err err
 		return texts, err
 	}
 	if total, _ := strconv.Atoi(count.Value()); total > len(warnings) {
-		texts = append(texts, fmt.Sprintf("the query caused %d warnings, and the server keeps only %d (max_error_count), so another may say that the result is incomplete; "+
-			"change the query so that it does not cause them", total, len(warnings)))
+		texts = append(texts, fmt.Sprintf(
+			"the query caused %d warnings, and the server keeps only %d (max_error_count), so another may say that the result is incomplete; "+
+				"change the query so that it does not cause them", total, len(warnings)))
 	}
 	return texts, nil
 }

@@ -32,11 +32,12 @@ const repeatedHour = "some TIMESTAMP values are in the hour that daylight saving
 
 // ambiguous returns a condition for the rows in which the server may have lost an instant, or "".
 // It passes a TIMESTAMP through some temporary tables and functions as a local time.
-func (db *database) ambiguous(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (string, error) {
+func (db *database) repeatedHourCondition(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (string, error) {
 	var conditions []string
 	for _, f := range fields {
 		if db.local[f.Name] {
-			conditions = append(conditions, fmt.Sprintf("FROM_UNIXTIME(UNIX_TIMESTAMP(%s) + 3600) = FROM_UNIXTIME(UNIX_TIMESTAMP(%[1]s))", sqldb.MySQL.Quote(f.Name)))
+			conditions = append(conditions, fmt.Sprintf(
+				"FROM_UNIXTIME(UNIX_TIMESTAMP(%s) + 3600) = FROM_UNIXTIME(UNIX_TIMESTAMP(%[1]s))", sqldb.MySQL.Quote(f.Name)))
 		}
 	}
 	if conditions == nil || db.zone[0] == '+' || db.zone[0] == '-' {

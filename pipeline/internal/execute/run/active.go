@@ -18,26 +18,28 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Active is a locked run that this process drives.
+// Active is a run that this process has locked and is driving to its end.
 type Active struct {
 	*runstore.Locked
 	runner        *Runner
 	Sinks         []*features.Sink // nil until opened
 	ManifestSinks []*features.Sink // the manifest_to location of each sink, or nil
-	Sources       []source.Source  // of each stream, if still open from beginning the run
-	Snapshot      source.Source    // of a database; it is closed once its tables are read
-	stagingOver   bool             // staging is over, so a full disk may use the journal's reserve
-	Fresh         bool             // this process began the run
-	wasSuspended  bool             // a table has rejected the run before
-	damaged       map[int]bool     // the sinks at which resolveStuck has met features.ErrDamaged
-	deleted       []string         // the destinations of its tables that are gone
-	tablesChecked bool             // checkEmptied has passed in this process
+	Sources       []source.Source  // the source of each stream, if still open from beginning the run
+	Snapshot      source.Source    // the database snapshot, which is closed once its tables are read
 
-	// For a link of a chain.
-	handsOver bool    // the caller continues with next
-	next      *Active // the successor, once it is begun
-	input     *chainInput
-	replanned *runstate.Begun // replaces this link when it aborts
+	stagingOver   bool         // from now on, a full disk may use the journal's reserved space
+	Fresh         bool         // this process began the run
+	wasSuspended  bool         // a table has rejected the run before
+	damaged       map[int]bool // the sinks at which resolveStuck has met features.ErrDamaged
+	deleted       []string     // the destinations of the run's tables that no longer exist
+	tablesChecked bool         // checkEmptied has passed in this process
+
+	// The remaining fields are for a link of a chain: one of the consecutive runs that make up an
+	// export with `commit: checkpoint`.
+	handsOver bool            // the caller will continue with the next link
+	next      *Active         // the next link, once it has begun
+	input     *chainInput     // the source, which stays open from link to link
+	replanned *runstate.Begun // the first record of the link that replaces this one when it aborts
 }
 
 // Attach makes a locked run ready to be driven.
@@ -45,10 +47,12 @@ func (runner *Runner) Attach(l *runstore.Locked) *Active {
 	return &Active{Locked: l, runner: runner, damaged: map[int]bool{}}
 }
 
-// Start creates a run and returns it ready to be driven. The arguments are those of begin.
+// Start creates a run whose first journal record is b, and returns it ready to be driven.
+// exportDigest and runs are passed on to Store.Begin.
 func (runner *Runner) Start(b runstate.Begun, exportDigest string, runs []runstore.Entry) (*Active, error) {
 	b.Workflow = runner.Workflow
 	l, err := runner.Store.Begin(b, exportDigest, runs, func(line []byte) error {
+		// Only the first link of a chain is bound, since that link's ID names the export.
 		if b.Continues() {
 			return nil
 		}
@@ -57,12 +61,14 @@ func (runner *Runner) Start(b runstate.Begun, exportDigest string, runs []runsto
 	if err != nil {
 		return nil, err
 	}
+
 	ar := runner.Attach(l)
 	ar.Fresh = true
 	return ar, nil
 }
 
-// BindRun tells a cluster's coordinator which run is its export.
+// BindRun tells a cluster's coordinator, if there is one, which run carries out its export. line is
+// the first line of the run's journal.
 func (runner *Runner) BindRun(run runstate.Token, line []byte) error {
 	if runner.OnBind == nil {
 		return nil
@@ -70,12 +76,14 @@ func (runner *Runner) BindRun(run runstate.Token, line []byte) error {
 	return runner.OnBind(run, line)
 }
 
-// Close closes the run's sinks and source, and releases it.
+// Close closes the run's sinks and source, and releases its lock. A committed link of a chain passes
+// the sinks and the source on to its successor instead of closing them.
 func (ar *Active) Close() error {
 	var errs []error
 	if ar.next != nil && ar.State().Decision == runstate.Commit {
 		ar.handOver()
 	}
+
 	if ar.input != nil {
 		errs = append(errs, ar.input.Close())
 	}
@@ -83,34 +91,43 @@ func (ar *Active) Close() error {
 	return errors.Join(append(errs, ar.Release())...)
 }
 
-// reopen releases the reserved space and reopens the journal after a failed write.
+// reopen opens the journal again after a failed write, since it accepts no more records until then.
+// It first frees the disk space that was reserved for ending the run.
 func (ar *Active) reopen() error {
 	if err := errors.Join(ar.Journal.Close(), runstate.DropReserve(ar.runner.Store.FS, ar.Dir)); err != nil {
 		return err
 	}
+
 	journal, err := runstate.Open(ar.runner.Store.FS, ar.Dir, ar.runner.Store.Spent())
 	if err != nil {
 		return err
 	}
+
 	ar.Journal = journal
 	return nil
 }
 
-// openSinks opens the run's destinations and verifies their identities.
+// openSinks opens the run's destinations, unless they are already open, and verifies that they still
+// have the identities that the journal recorded.
 func (ar *Active) openSinks(ctx context.Context) error {
 	if ar.Sinks != nil {
 		return nil
 	}
+
 	var opened []*features.Sink
 	for i, id := range ar.State().Begun.Sinks {
 		s, err := ar.runner.Sinks.Reopen(ctx, ar.Plan.Sinks[i].Place().Of(ar.ID()), id)
-		if id.Stream > 0 && sinks.Deleted(err) { // its root has opened
+
+		// In a run of many tables, the root (the database or directory that holds them) has opened
+		// by now. A placeholder stands in for a table that is gone, so that the run can still end.
+		if id.Stream > 0 && sinks.Deleted(err) {
 			ar.runner.Log.Warn("a table's destination was deleted or replaced, so it lacks the rows of an unfinished run", "run", ar.ID(), "destination", id.To)
 			ar.deleted = append(ar.deleted, id.To)
 			committed := func() bool { return ar.State().Decision == runstate.Commit }
 			s = sinks.DeletedMember(ar.Plan.Sinks[i], id, committed)
 			err = nil
 		}
+
 		if err != nil {
 			sink := ar.Plan.Sinks[i]
 			why, _ := errors.AsType[cause.Cause](err)
@@ -119,6 +136,7 @@ func (ar *Active) openSinks(ctx context.Context) error {
 				return outcome.Failf(outcome.Incomplete, ar.runner.Command("abandon --damaged %s --reason recreated", ar.ID()),
 					"destination %s: %w. If the URL reaches the right server, the run cannot continue: abandon it, and run the job again", id.To, errors.Join(err, sinks.CloseAll(opened)))
 			}
+
 			if sink.Records != nil && ar.runner.Sinks.Localize(sink.Place()).URL == "" {
 				err = fmt.Errorf("%w; this is the stored URL, so if it had a password or has changed, repeat the job's own command", err)
 			}
@@ -126,21 +144,27 @@ func (ar *Active) openSinks(ctx context.Context) error {
 			return outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()),
 				"destination %s: %w%s", id.To, err, ar.runner.Sinks.MissingSinkHint(ar.ID(), err))
 		}
+
 		opened = append(opened, s)
 	}
+
 	manifestSinks, err := ar.openManifestSinks(ctx)
 	if err != nil {
 		return errors.Join(err, sinks.CloseAll(opened))
 	}
+
 	sinks.PrepareSwaps(ar.State().Begun, opened)
 	ar.Sinks, ar.ManifestSinks = opened, manifestSinks
 	return nil
 }
 
+// settler returns the publish.Settler that decides, publishes or aborts this run. The run's sinks
+// must be open.
 func (ar *Active) settler() *publish.Settler {
 	runner := ar.runner
 	retry := runner.Retry
 	retry.Wait = time.Duration(ar.Plan.CommitWait)
+
 	return &publish.Settler{
 		Journal:         ar.Journal,
 		Sinks:           ar.publishers(),
@@ -157,7 +181,8 @@ func (ar *Active) settler() *publish.Settler {
 	}
 }
 
-// completeTables does the work on the run's tables that has to follow their rows.
+// completeTables records which tables the run has left empty, and applies the schema changes that
+// had to wait for its rows. It runs after the rows are published and before the manifests are.
 func (ar *Active) completeTables(ctx context.Context) error {
 	if err := ar.noteEmptyTables(ctx); err != nil {
 		return err
@@ -183,6 +208,7 @@ func (ar *Active) openManifestSinks(ctx context.Context) ([]*features.Sink, erro
 				stage.ErrElsewhere, ar.Plan.Sinks[i].ManifestTo.To, sink.Identity(), was))
 		}
 	}
+
 	if err != nil {
 		return nil, outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()),
 			"%w%s", errors.Join(err, sinks.CloseAll(manifestSinks)), ar.runner.Sinks.MissingSinkHint(ar.ID(), err))

@@ -16,7 +16,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Follow returns the result for a key that another run committed, provided that the plans match.
+// Follow returns the result for a key that another run has committed, and finishes that run if
+// necessary. mark is that run's commit record. Follow fails unless the run has the requested plan
+// spec, whose digest is given.
 func (runner *Runner) Follow(ctx context.Context, mark *publish.Mark, digest string, spec plan.Plan) outcome.Result {
 	if !SamePlan(spec, digest, mark.State().Begun) {
 		return outcome.FailedExport(spec.Name, mark.Key, runner.MarkMismatch(ctx, mark.State().Begun, spec))
@@ -24,19 +26,25 @@ func (runner *Runner) Follow(ctx context.Context, mark *publish.Mark, digest str
 	return runner.settle(ctx, mark)
 }
 
-// settle makes sure that a mark's run has ended, by adopting it if its manifests are incomplete.
+// settle makes sure that the run of a mark (a commit record) has ended, and returns its result. If
+// the run's manifests are incomplete, settle adopts and finishes it.
 func (runner *Runner) settle(ctx context.Context, mark *publish.Mark) outcome.Result {
 	return runner.SettleAt(ctx, mark, Location{Begun: mark.State().Begun})
 }
 
-// SettleAt is settle for a mark that may have been moved or copied with its destination.
+// SettleAt makes sure that the run of a mark has ended, and returns its result. It looks for the
+// run's output at the addresses in at, because the mark may have been moved or copied along with its
+// destination.
 func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Location) outcome.Result {
 	b := at.Begun
 	r := outcome.Result{Already: true}
 	r.Fill(mark.State())
+
+	// Find out how the run ended, if it has. The destinations are asked if there is no local
+	// journal, or if the end that the journal records no longer counts.
 	var recorded runstate.Outcome
 	var err error
-	forgotten := false
+	forgotten := false // clinkctl has since deleted the run's output
 	here := runner.Store.Entry(b.Job, b.Run)
 	noJournal := errors.Is(here.Err, runstate.ErrNoRun)
 	staleJournal := !noJournal && !here.Open() && (at.Interrupted || here.View.State.Undone())
@@ -44,9 +52,10 @@ func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Locat
 	case noJournal || staleJournal:
 		recorded, forgotten, err = runner.Ending(ctx, b)
 		if err == nil && recorded == runstate.Done {
+			// The run may have died between its manifests and its success markers.
 			err = runner.Sinks.PutMarkers(ctx, b, mark.State())
 		}
-	case here.Open():
+	case here.Open(): // the run is incomplete, so it has no outcome yet
 	case here.View.State.Ended.Outcome == runstate.Partial: // the journal knows which rows are missing
 		r = outcome.Result{Already: true}
 		r.Fill(here.View.State)
@@ -55,6 +64,7 @@ func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Locat
 	default:
 		recorded = here.View.State.Ended.Outcome
 	}
+
 	switch {
 	case err != nil:
 		r.Failed(outcome.Fail(outcome.Incomplete, runner.Command("resume %s", mark.Run), err))
@@ -79,15 +89,19 @@ func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Locat
 func (runner *Runner) Adopt(ctx context.Context, mark *publish.Mark) outcome.Result {
 	var r outcome.Result
 	r.Fill(mark.State())
+
 	notOpenBefore := !runner.Store.Entry(mark.State().Begun.Job, mark.Run).Open()
 	l, err := runner.waitToAdopt(ctx, mark)
 	if err != nil {
 		r.Failed(runner.notAdopted(mark, err))
 		return r
 	}
+
 	runner.Log.Warn("finishing a committed run that was interrupted, or that another process is still publishing", "run", mark.Run)
 	ar := runner.Attach(l)
-	// at a destination that has since been restored
+
+	// If the journal had ended even before the wait for the lock, a destination has been restored
+	// since. Go back to the journal in the mark, so that the run is finished again.
 	if ar.State().Ended != nil && notOpenBefore {
 		runner.Store.Ended.Delete(ar.Dir)
 		if err := ar.takeMark(mark); err != nil {
@@ -95,10 +109,12 @@ func (runner *Runner) Adopt(ctx context.Context, mark *publish.Mark) outcome.Res
 			return r
 		}
 	}
+
 	return runner.finishRun(ctx, ar, ResumeOptions{})
 }
 
-// waitToAdopt waits up to Wait for the run's lock.
+// waitToAdopt locks the run of a mark. If another process holds the lock, it retries for up to
+// runner.Wait.
 func (runner *Runner) waitToAdopt(ctx context.Context, mark *publish.Mark) (*runstore.Locked, error) {
 	start := runner.Retry.Now()
 	for {
@@ -117,9 +133,12 @@ func (runner *Runner) notAdopted(mark *publish.Mark, err error) error {
 	if f, ok := errors.AsType[*outcome.Failure](err); ok {
 		return f
 	}
-	if _, damaged := errors.AsType[*runstate.DamageError](err); damaged { // the local copy, which can be recreated
+
+	// The damage is in the local copy of the journal, which can be recreated.
+	if _, damaged := errors.AsType[*runstate.DamageError](err); damaged {
 		return runner.Store.Unreadable(runstore.Entry{Run: mark.Run, Job: mark.State().Begun.Job, Err: err})
 	}
+
 	return outcome.Fail(outcome.Incomplete, runner.Command("resume %s", mark.Run),
 		fmt.Errorf("recover run %s from its commit record: %w", mark.Run, err))
 }
@@ -127,12 +146,14 @@ func (runner *Runner) notAdopted(mark *publish.Mark, err error) error {
 // takeMark replaces an outdated journal with the one in the run's mark, keeping a backup.
 func (ar *Active) takeMark(mark *publish.Mark) error {
 	ar.runner.Log.Warn("the journal is out of date; restoring it from the commit record", "run", ar.ID())
+
 	if err := ar.Journal.Close(); err != nil {
 		return err
 	}
 	if err := runstate.KeepOld(ar.runner.Store.FS, ar.Dir); err != nil {
 		return err
 	}
+
 	n, err := ar.runner.Store.ImportMark(ar.Dir, ar.Lock, mark)
 	if err != nil {
 		return err
@@ -141,20 +162,23 @@ func (ar *Active) takeMark(mark *publish.Mark) error {
 	return nil
 }
 
-// A directory that is moved or copied keeps its ID and its commit records, and those still name
-// the old address. A job must not write there.
-
-// Location is a committed run as seen from the job's destinations.
+// Location is a committed run as seen from the job's destinations. A directory that is moved or
+// copied keeps its ID and its commit records, and those records still name the old address. A job
+// must not write to that address.
 type Location struct {
-	Begun *runstate.Begun // with the job's addresses
-	// If the job's destination is a copy, original is the other directory with its ID.
+	Begun *runstate.Begun // the run's first record, with the job's addresses
+
+	// If the job's destination Copy is a copy of a directory, Original is the other directory with
+	// the same ID.
 	Original string
 	Copy     plan.Sink
+
 	// Interrupted is set if a destination shows the commit but not its end, whatever the state says.
 	Interrupted bool
 }
 
-// Unfinished is the failure for a run that would have to be finished in the original.
+// Unfinished returns the failure for a run that would have to be finished in the original directory,
+// not in the job's copy.
 func (at Location) Unfinished() error {
 	return outcome.Failf(outcome.NeedsIntervention, "", "run %s is unfinished or has no manifest in %s, which is a copy of %s. Finish it in the original and copy that again, or delete the copy's %s directory to give it its own ID",
 		at.Begun.Export(), at.Copy.To, at.Original, stage.Hidden)

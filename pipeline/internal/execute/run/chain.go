@@ -16,19 +16,26 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// With `commit: checkpoint`, an export is a chain of ordinary runs, called links. Each commits in
-// the next slot of the key and records how far the export has come. A link's successor is created
-// before the link ends, so an incomplete export always has an incomplete run in the state directory.
+// With `commit: checkpoint`, an export is a chain of ordinary runs, called links. A key has a
+// sequence of numbered slots at the destination. Each link commits by creating its mark (its commit
+// record) in the next slot, and records how far the export has come.
+//
+// A link's successor is created before the link ends, so an incomplete export always has an
+// incomplete run in the state directory.
 
 // Finish finishes a run and, if it is a link, the rest of its export.
 func (runner *Runner) Finish(ctx context.Context, ar *Active, opts ResumeOptions) outcome.Result {
 	r := runner.ContinueExport(ctx, runner.finishLinks(ctx, ar, opts), opts)
-	// Crashes can leave several links incomplete here while another state completes the export.
+
+	// Crashes can leave several links incomplete here while a process with another state directory
+	// completes the export. End those links too. A failure only stops this cleanup, because the
+	// export is complete and the status command reports what remains.
 	for r.Code == outcome.Done && r.Outcome == runstate.Done && r.State().Begun.Chain != nil {
-		open, _ := runner.Store.OpenLink(r.State().Begun) // the export is complete, and status reports what remains
+		open, _ := runner.Store.OpenLink(r.State().Begun)
 		if open == nil {
 			break
 		}
+
 		stale, err := runner.Store.Lock(*open)
 		if err != nil {
 			break
@@ -38,10 +45,11 @@ func (runner *Runner) Finish(ctx context.Context, ar *Active, opts ResumeOptions
 			break
 		}
 	}
+
 	return r
 }
 
-// finishLinks finishes a run and the successors that it hands over to.
+// finishLinks finishes a run and then each successor that it begins, and returns the last result.
 func (runner *Runner) finishLinks(ctx context.Context, ar *Active, opts ResumeOptions) outcome.Result {
 	for {
 		ar.handsOver = true
@@ -53,11 +61,13 @@ func (runner *Runner) finishLinks(ctx context.Context, ar *Active, opts ResumeOp
 			_ = ar.next.Close() // r has the error that matters, and the link can be resumed
 			return r
 		}
+
 		if ar.replanned != nil {
-			opts.replanned = true // once only, or a source that keeps growing would never be read
+			// Re-plan only once, or a source that keeps growing would never be read.
+			opts.replanned = true
 		}
 		ar = ar.next
-		opts.Resolve = nil
+		opts.Resolve = nil // the operator's verdict was about the link that has just ended
 	}
 }
 
@@ -73,13 +83,18 @@ func (runner *Runner) ContinueExport(ctx context.Context, r outcome.Result, opts
 			r.Failed(cmp.Or[error](outcome.KeyFailure(err), outcome.Fail(outcome.Incomplete, "", err)))
 			return r
 		}
-		if tail.Mark.State().Begun.Export() != b.Export() { // a later export has replaced or followed it
+
+		// A later export has replaced or followed this one.
+		if tail.Mark.State().Begun.Export() != b.Export() {
 			return runner.settle(ctx, tail.Mark)
 		}
+
+		// The link that committed last must have ended before another one follows it.
 		r = runner.settle(ctx, tail.Mark)
 		if !UnfinishedChain(r) {
 			return r
 		}
+
 		if tail.Closed {
 			r.Outcome = runstate.Partial
 			r.SetState(r.State(), true)
@@ -87,6 +102,7 @@ func (runner *Runner) ContinueExport(ctx context.Context, r outcome.Result, opts
 				r.Run, outcome.Count(r.Rows, "row", "rows"), outcome.RedoHint(b)).Because(cause.Partial))
 			return r
 		}
+
 		ar, err := runner.nextLink(ctx, tail)
 		if err != nil {
 			r.Outcome, r.Already = "", false
@@ -98,7 +114,8 @@ func (runner *Runner) ContinueExport(ctx context.Context, r outcome.Result, opts
 	return r
 }
 
-// UnfinishedChain reports whether r is about a link that succeeded or lost its slot, and was not the last.
+// UnfinishedChain reports whether the export of r has to be continued. That is so if r is about a
+// link that succeeded and was not the last, or about a link after the first that lost its slot.
 func UnfinishedChain(r outcome.Result) bool {
 	if r.State() == nil || r.State().Begun.Chain == nil {
 		return false
@@ -109,7 +126,8 @@ func UnfinishedChain(r outcome.Result) bool {
 	return r.Code == outcome.Done && r.Outcome == runstate.Done && !r.State().Final()
 }
 
-// tailOf returns the end of the sequence in which b, or a link before it, has committed.
+// tailOf reads the end of the sequence of slots in which b, or a link before it, has committed.
+// Unless there is an error, the tail has a mark.
 func (runner *Runner) tailOf(ctx context.Context, b *runstate.Begun) (tail publish.Tail, err error) {
 	opened, _, err := runner.Sinks.OpenAll(ctx, runstore.Entry{Run: b.Run}, b)
 	if err == nil {
@@ -128,12 +146,14 @@ func (runner *Runner) nextLink(ctx context.Context, tail publish.Tail) (*Active,
 	if err != nil {
 		return nil, err
 	}
+
 	var ar *Active
 	open, err := runner.Store.OpenLink(last.Begun)
 	if err == nil && open == nil {
 		ar, err = runner.beginLink(last.NextLink("", tail.Next))
 	}
-	_ = job.Release() // closing it releases the lock whatever the error
+	_ = job.Release() // the lock is released whatever the error
+
 	if open != nil {
 		l, err := runner.Store.Take(ctx, *open)
 		if err != nil {
@@ -141,6 +161,7 @@ func (runner *Runner) nextLink(ctx context.Context, tail publish.Tail) (*Active,
 		}
 		return runner.Attach(l), nil
 	}
+
 	if err != nil {
 		return nil, outcome.Fail(outcome.Incomplete, "", err)
 	}
@@ -162,6 +183,7 @@ func (ar *Active) beginSuccessor(ctx context.Context) (err error) {
 	if s.Begun.Chain == nil || ar.next != nil {
 		return nil
 	}
+
 	var next *runstate.Begun
 	if s.Decision == runstate.Abort {
 		next, err = ar.linkAfterAbort(ctx)
@@ -172,11 +194,14 @@ func (ar *Active) beginSuccessor(ctx context.Context) (err error) {
 	if err != nil || next == nil {
 		return err
 	}
-	if !ar.Fresh || s.Decision == runstate.Abort { // it may have been created before a crash
+
+	// The successor may already have been created before a crash.
+	if !ar.Fresh || s.Decision == runstate.Abort {
 		if open, err := ar.runner.Store.OpenLink(s.Begun); err != nil || open != nil {
 			return err
 		}
 	}
+
 	ar.next, err = ar.runner.beginLink(*next)
 	return err
 }
@@ -187,10 +212,12 @@ func (ar *Active) linkAfterAbort(ctx context.Context) (*runstate.Begun, error) {
 	if !b.Continues() {
 		return nil, nil
 	}
+
 	tail, err := ar.runner.tailOf(ctx, b)
 	if err != nil || tail.Mark.State().Begun.Export() != b.Export() {
 		return nil, err
 	}
+
 	r := ar.runner.settle(ctx, tail.Mark)
 	if r.Outcome == "" {
 		return nil, r.Err()
@@ -198,6 +225,8 @@ func (ar *Active) linkAfterAbort(ctx context.Context) (*runstate.Begun, error) {
 	if tail.Closed || !UnfinishedChain(r) {
 		return nil, nil
 	}
+
+	// The re-planned link is valid only if no other link has committed in the meantime.
 	if ar.replanned != nil && tail.Mark.Run == b.Follows {
 		ar.replanned.Slot = tail.Next
 		return ar.replanned, nil
@@ -214,21 +243,26 @@ func (ar *Active) handOver() {
 	if next.input != nil {
 		next.input.committed = append(next.input.committed, ar.State().Staged()...)
 	}
+
 	ar.Sinks, ar.ManifestSinks = nil, nil
 	ar.input = nil
 }
 
-// committedRanges returns the ranges, with digests, that the earlier links committed. Each refers
-// to some split of its file in splits, because re-planning changes the splits.
+// committedRanges returns the source ranges, with their digests, that the earlier links committed.
+// Re-planning changes the splits, so each range is renumbered to refer to one of the given splits of
+// the same file.
 func (ar *Active) committedRanges(ctx context.Context, splits []runstate.Split) (ranges []runstate.Range, err error) {
 	b := ar.State().Begun
 	if !b.Continues() {
 		return nil, nil
 	}
+
 	index := map[string]int{}
 	for i, split := range splits {
 		index[split.Part] = i
 	}
+
+	// Visit the marks from the newest back to that of the chain's first link.
 	err = publish.KeyOf(b, features.Sinks(ar.Sinks)).Marks(ctx, 0, b.Slot, func(m *publish.Mark) bool {
 		link := m.State()
 		for _, r := range link.Staged() {
@@ -237,11 +271,13 @@ func (ar *Active) committedRanges(ctx context.Context, splits []runstate.Split) 
 		}
 		return link.Begun.Continues()
 	})
+
 	return runstate.SortRanges(ranges), cmp.Or(outcome.KeyFailure(err), err)
 }
 
-// UnfinishedLoad reports whether r is about a range of a cursor that succeeded and was not the last of
-// its load. Only the job's run command can continue that, since it needs the source's credentials.
+// UnfinishedLoad reports whether r is about a successful run that exported one range of a cursor,
+// with more ranges of the same load to follow. Only the job's run command can continue the load,
+// since that needs the source's credentials.
 func UnfinishedLoad(r outcome.Result) bool {
 	return r.Code == outcome.Done && r.Outcome == runstate.Done && r.State() != nil && plan.HistoryOf(r.State().Begun).CursorRange().More
 }

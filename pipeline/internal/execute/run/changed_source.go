@@ -10,8 +10,9 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// outdated reports whether err shows that the source of an interrupted run has changed, and a new run
-// can take its place. The resume command starts none, so it leaves the choice to the operator.
+// canRestartOnChange reports whether err shows that the source of an interrupted run has changed,
+// and a new run can take its place. The resume command (opts.named) starts no new run, so it leaves
+// the choice to the operator.
 func (ar *Active) canRestartOnChange(ctx context.Context, opts ResumeOptions, err error) bool {
 	s := ar.State()
 	unpublished := s.Decision == runstate.Undecided && !s.Begun.Continues()
@@ -27,6 +28,7 @@ func (runner *Runner) FilesExist(ctx context.Context, p plan.Plan, b *runstate.B
 	if inventory == nil {
 		return false
 	}
+
 	listed, err := inventory.List(ctx, p)
 	present := map[string]bool{}
 	for _, f := range listed {

@@ -19,8 +19,12 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// claimTables takes the claim of every table in which the run changes rows. It goes in identity
-// order, so that two runs cannot wait for each other.
+// claimTables takes the claim of every table in which the run changes existing rows. A claim is a
+// lock, stored at the destination, that lets only one run at a time apply its changes. The claims
+// are taken in the order of the tables' identities, so that two runs cannot wait for each other.
+//
+// claimTables may abort the run, if delete_missing would empty a table or a newer run has written to
+// one.
 func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) error {
 	rows := make([]int64, len(ar.Sinks))
 	changed := make([]bool, len(ar.Sinks))
@@ -28,6 +32,8 @@ func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) err
 		rows[h.Sink] += h.Rows
 		changed[h.Sink] = true
 	}
+
+	// One of many tables may be empty, as long as not all of them are.
 	mayBeEmpty := ar.Plan.ManyTables() && !whollyEmpty(ar.Plan, ar.State())
 	var order []int
 	for i, s := range ar.Plan.Sinks {
@@ -40,10 +46,12 @@ func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) err
 			e.Reason = advice.Attach(e, advice.Textf("the source has no rows, so %s would empty %s", advice.Key("delete_missing"), tables))
 			return ar.abortIfPermanent(ctx, settler, e)
 		}
+
 		if changed[i] && s.Records != nil && !s.Appends() && ar.Sinks[i].Claimer != nil {
 			order = append(order, i)
 		}
 	}
+
 	slices.SortFunc(order, ar.claimOrder)
 	for _, i := range order {
 		err := ar.claimTable(ctx, i, ar.Export())
@@ -57,14 +65,16 @@ func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) err
 	return nil
 }
 
-// decide records the commit decision. For many tables, that first loads the appended and replaced ones,
-// during which the run's claims must not look abandoned.
+// decide records the commit decision, and aborts the run if it turns out that it can never commit.
 func (ar *Active) decide(ctx context.Context, settler *publish.Settler) error {
+	// In a run of many tables, Decide first loads the appended and replaced tables. A heartbeat
+	// keeps the run's claims from looking abandoned in the meantime.
 	stopHeartbeat := func() {}
 	i := slices.IndexFunc(ar.Sinks, func(s *features.Sink) bool { return s.Stepper() != nil })
 	if i >= 0 && ar.Plan.ManyTables() {
 		stopHeartbeat = ar.Sinks[i].Stepper().Heartbeat(ctx, ar.ID())
 	}
+
 	err := settler.Decide(ctx)
 	stopHeartbeat()
 	if err == nil {
@@ -73,6 +83,8 @@ func (ar *Active) decide(ctx context.Context, settler *publish.Settler) error {
 	if !errors.Is(err, stage.ErrSuperseded) {
 		return ar.abortIfPermanent(ctx, settler, err)
 	}
+
+	// A newer run has written to a table. If that run has committed this same export, yield to it.
 	if winner := settler.Winner(ctx); winner != nil {
 		return ar.abortIfPermanent(ctx, settler, winner)
 	}
@@ -82,27 +94,33 @@ func (ar *Active) decide(ctx context.Context, settler *publish.Settler) error {
 	return outcome.Failf(outcome.NeedsIntervention, "", "%w, so nothing was applied; run it again only if its rows should overwrite the newer ones", err).Because(cause.Overtaken)
 }
 
+// claimOrder compares two sinks, given by index, in the order in which every run takes its claims.
 func (ar *Active) claimOrder(a, b int) int {
 	return cmp.Compare(ar.Sinks[a].Identity(), ar.Sinks[b].Identity())
 }
 
-// claimTable takes a sink's claim, unless an export newer than export has written to it.
+// claimTable takes a sink's claim. It removes the claim of a dead run, and waits for a live one if
+// the job or the command allows that. It returns stage.ErrSuperseded if an export that began later
+// than the given one has written to the table.
 func (ar *Active) claimTable(ctx context.Context, sink int, export runstate.Token) error {
 	runner, b := ar.runner, ar.State().Begun
 	wait := runner.Wait
 	if s := ar.Plan.Sinks[sink]; wait == 0 && (s.Reach["queue"] == true || s.Records.VersionColumn != "") {
-		wait = math.MaxInt64 // as long as the holder makes progress
+		wait = math.MaxInt64 // wait for as long as the holder makes progress
 	}
+
 	claimer := ar.Sinks[sink].Claimer
 	owner, err := publish.Owner(b)
 	if err != nil || claimer == nil {
 		return err
 	}
+
 	start := runner.Retry.Now()
 	for {
 		if err := claimer.Claim(ctx, b.Run, export, owner); !errors.Is(err, stage.ErrBusy) {
 			return err
 		}
+
 		live, _, err := runner.clearClaim(ctx, b, ar.Sinks, sink)
 		if err != nil {
 			return err
@@ -114,16 +132,20 @@ func (ar *Active) claimTable(ctx context.Context, sink int, export runstate.Toke
 	}
 }
 
-// superseded ends a run that a newer one has overtaken.
+// endSuperseded aborts a run because a newer one has already written to a sink, and explains the
+// failure. If earlier checkpoints of the export are published, it leaves the run for the operator to
+// abandon.
 func (ar *Active) endSuperseded(ctx context.Context, settler *publish.Settler, sink int, failure error) error {
 	if winner := settler.Winner(ctx); winner != nil { // the newer run is the same export
 		return ar.abortIfPermanent(ctx, settler, winner)
 	}
+
 	failure = fmt.Errorf("run %s is %w to %s", ar.Export(), failure, ar.Plan.Sinks[sink].To)
 	if ar.State().Begun.Continues() {
 		return outcome.Failf(outcome.NeedsIntervention, ar.runner.Command("abandon %s", ar.Export()),
 			"%w, so the remaining checkpoints were not applied", failure).Because(cause.Overtaken)
 	}
+
 	if err := ar.abort(ctx, settler, failure.Error()); err != nil {
 		return err
 	}
@@ -134,11 +156,13 @@ func (ar *Active) endSuperseded(ctx context.Context, settler *publish.Settler, s
 	return outcome.Failf(outcome.NeedsIntervention, "", "%w, so nothing was applied; %s", failure, remedy).Because(cause.Overtaken)
 }
 
-// changes returns the counts of a run that this process has just completed.
+// changes returns the numbers of upserts and deletes at each upserted table, if this process has
+// just completed the export.
 func (ar *Active) changes(ctx context.Context) (all []outcome.SinkChanges) {
 	if ended := ar.State().Ended; ended == nil || ended.Outcome != runstate.Done || !ar.State().Final() {
 		return nil
 	}
+
 	for i, sink := range ar.Sinks {
 		if claimer := sink.Claimer; claimer != nil && ar.Plan.Sinks[i].Upserts() {
 			counts, err := claimer.Changes(ctx, ar.ID())
@@ -152,6 +176,8 @@ func (ar *Active) changes(ctx context.Context) (all []outcome.SinkChanges) {
 	return all
 }
 
+// warnReinserted returns a warning for each table at which a change of a primary key had to be
+// applied as a delete and an upsert.
 func warnReinserted(all []outcome.SinkChanges) (warnings []string) {
 	for _, c := range all {
 		if c.Reinserted > 0 {

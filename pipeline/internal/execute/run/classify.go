@@ -26,17 +26,21 @@ func (ar *Active) classify(err error) error {
 	if f, ok := errors.AsType[*outcome.Failure](err); ok {
 		return f
 	}
+
 	runner, run := ar.runner, ar.Export()
 	resume := runner.Command("resume %s", run)
 	data, badData := errors.AsType[*format.DataError](err)
 	outdated := errors.Is(err, source.ErrChanged) && ar.Plan.Source.Traits().Rereadable
+
+	// First come the errors that have ended the run, or that its data has caused.
 	ended := ar.State().Ended != nil
 	switch {
 	case errors.Is(err, publish.ErrUndone) || errors.Is(err, publish.ErrRetracted):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was discarded, because %w; run the export again", run, err)
 	case badData && ar.State().Begun.Continues():
 		fix := advice.Textf("correct the source or set %s and %s", advice.Value("on_bad_row", "reject"), advice.Key("rejects_to"))
-		if _, records := ar.Plan.Records(); records || ar.Plan.Rejects() { // rejects do not cover rows that a server refuses
+		// Rejects do not cover rows that a server refuses, so do not suggest them for a table.
+		if _, records := ar.Plan.Records(); records || ar.Plan.Rejects() {
 			fix = advice.Plain("fix the cause")
 		}
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nEarlier checkpoints have already published %s. To continue from there, %s "+
@@ -53,6 +57,9 @@ func (ar *Active) classify(err error) error {
 	case ended && errors.Is(err, publish.ErrSlotLost), ended && outdated:
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err)
 	}
+
+	// A source that cannot be read again, such as a pipe, was read only in part. Such a run is
+	// aborted.
 	if errors.Is(err, outcome.ErrPartialRead) {
 		switch {
 		case !ended:
@@ -64,6 +71,8 @@ func (ar *Active) classify(err error) error {
 			return outcome.SourceFailure(err)
 		}
 	}
+
+	// For the remaining errors, resuming is the remedy unless the operator has to act first.
 	u, unfinished := errors.AsType[*publish.Unfinished](err)
 	switch {
 	case unfinished && u.NeedsIntervention():
@@ -74,24 +83,28 @@ func (ar *Active) classify(err error) error {
 		return outcome.Fail(outcome.NeedsIntervention, resume, err).Because(cause.Damaged)
 	case errors.Is(err, stage.ErrForeign): // the name of an atomic directory is taken
 		return outcome.Failf(outcome.NeedsIntervention, resume, "%w; move the existing directory away and resume", err).Because(cause.Occupied)
-	case errors.Is(err, stage.ErrUnlisted): // in the directory that an overwrite replaces
+	case errors.Is(err, stage.ErrUnlisted): // the directory that an overwrite replaces has other files
 		return outcome.Failf(outcome.NeedsIntervention, resume, "%w; move those files away and resume", err).Because(cause.Occupied)
 	case errors.Is(err, source.ErrChanged):
 		return outcome.Failf(outcome.NeedsIntervention, runner.Command("abandon %s", run),
 			"%w; restore the source and resume, or abandon the run", err).Because(cause.ChangedFiles)
-	case errors.Is(err, runstate.ErrReplaced):
+	case errors.Is(err, runstate.ErrReplaced): // the state directory was replaced, so resume cannot help
 		return outcome.Fail(outcome.Incomplete, "", err)
 	}
+
 	return outcome.Fail(outcome.Incomplete, resume, err)
 }
 
-// intervention explains how to continue a run that retrying cannot finish. A conflict in an
-// aborted run means that its journal is out of date.
+// intervention returns the failure for a run that retrying cannot finish, with the commands that let
+// the operator continue. u is the part of err that lists the unfinished files.
 func (ar *Active) intervention(u *publish.Unfinished, err error) error {
 	runner, run := ar.runner, ar.Export()
+
+	// A conflict in an aborted run means that its journal is out of date.
 	if ar.State().Decision == runstate.Abort {
 		return outcome.Fail(outcome.NeedsIntervention, runner.Command("abandon --damaged %s --reason '...'", run), err).Because(cause.Damaged)
 	}
+
 	var lost []runstate.Handle
 	for _, p := range u.Problems {
 		if p.Fate == publish.Lost {
@@ -101,10 +114,13 @@ func (ar *Active) intervention(u *publish.Unfinished, err error) error {
 	if len(lost) == 0 {
 		return outcome.Fail(outcome.NeedsIntervention, runner.Command("resume %s", run), err).Because(cause.LostFiles)
 	}
-	var unrepeatable error
+
+	var unrepeatable error // the first reason why a lost file cannot be rebuilt
 	for _, h := range lost {
 		unrepeatable = cmp.Or(unrepeatable, ar.whyNotRebuilt(h))
 	}
+
+	// A file in doubt may or may not have been delivered, which only its receiver can tell.
 	if slices.ContainsFunc(u.Problems, publish.Problem.InDoubt) {
 		otherwise := runner.Command("resume %s --rebuild", run)
 		if unrepeatable != nil && !slices.ContainsFunc(u.Problems, ar.canResend) {
@@ -113,6 +129,7 @@ func (ar *Active) intervention(u *publish.Unfinished, err error) error {
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nNothing is sent again until you decide. If the receiver has the files, run `%s`. If not, run `%s`",
 			err, runner.Command("resolve %s --all --as published --reason '...'", run), otherwise).Because(cause.LostFiles)
 	}
+
 	if unrepeatable != nil {
 		err = fmt.Errorf("%w\nThe files cannot be rebuilt: %v. Declare them lost, or published if a consumer has taken them", err, unrepeatable)
 		if advice := runner.rewindAdvice(ar.State().Begun, lost, ar.lacksEarlierRows); advice != "" {
@@ -120,6 +137,7 @@ func (ar *Active) intervention(u *publish.Unfinished, err error) error {
 		}
 		return outcome.Fail(outcome.NeedsIntervention, ar.skipCommand(), err).Because(cause.LostFiles)
 	}
+
 	return outcome.Failf(outcome.NeedsIntervention, runner.Command("resume %s --rebuild", run),
 		"%w\nIf a consumer has already taken the missing files, run `%s`. Otherwise rebuild them from the source",
 		err, runner.Command("resolve %s --all --as published --reason '...'", run)).Because(cause.LostFiles)

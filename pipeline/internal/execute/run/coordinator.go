@@ -1,5 +1,3 @@
-// Package run drives a journaled run to completion. It has package task stage the rows, and package
-// publish commit them. Start reading at twoPhaseCommit.
 package run
 
 import (
@@ -21,30 +19,30 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Runner drives runs.
+// Runner drives runs to their end. It holds what all the runs of a command share.
 type Runner struct {
 	*history.Scanner
 	Executor Executor
 	OnRun    func(dir string)     // optional; called when work on a run starts
-	OnLeft   func(outcome.Result) // optional; called when it ends, before the lock is released
+	OnLeft   func(outcome.Result) // optional; called when that work ends, before the lock is released
 
-	// A cluster's coordinator sets these.
-	Workflow *runstate.Workflow                         // to journal
-	OnBind   func(id runstate.Token, line []byte) error // records which run is the request's
+	// Only a cluster's coordinator sets the following fields.
+	Workflow *runstate.Workflow                         // recorded in the journal of each run
+	OnBind   func(id runstate.Token, line []byte) error // records which run carries out the request
 }
 
 // ResumeOptions controls how an existing run is finished.
 type ResumeOptions struct {
-	Subtasks   int    // 0 uses the plan's
+	Subtasks   int    // 0 uses the plan's number of subtasks
 	MaxRejects *int64 // nil keeps the current limit
 	CommitOnly bool   // finish only decided runs and never read the source
 	Abandon    bool   // abort an undecided run
-	Why        string
-	Rebuild    bool // also rebuild lost files that may have been published and consumed
+	Why        string // the reason to record for Abandon
+	Rebuild    bool   // also rebuild lost files that may have been published and consumed
 
 	Resolve   *Verdict   // an operator's verdict to record first
-	requested *plan.Plan // of the run command, which can add a rejects sink to a chain
-	named     bool       // the command is resume, not that of another export
+	requested *plan.Plan // the plan of the run command, which can add a rejects sink to a chain
+	named     bool       // the command names this run, as resume does, and is not about another export
 	replanned bool       // this command has already re-planned the chain
 }
 
@@ -55,21 +53,28 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		ar.dropReserve()
 		return nil
 	}
+
 	if err := ar.openSinks(ctx); err != nil {
 		return err
 	}
 	defer process.WaitOnSinks(ctx, "check the run's staged data at", ar.Plan)()
 	ar.protectMirrors()
 	settler := ar.settler()
+
+	// A destination may have been restored or emptied while the run was interrupted.
 	if err := ar.checkRestored(ctx, settler); err != nil {
 		return err
 	}
 	if err := ar.checkEmptied(ctx, settler, &opts); err != nil {
 		return err
 	}
+
 	if opts.Abandon {
 		return ar.abandon(ctx, settler, opts.Why)
 	}
+
+	// A partly published export may need a new plan for its remainder, as after a correction of the
+	// source.
 	mayReplan := !opts.replanned && !opts.CommitOnly && ar.input == nil
 	if mayReplan && ar.State().Begun.Continues() && ar.State().Decision == runstate.Undecided {
 		replaced, err := ar.replan(ctx, settler, *cmp.Or(opts.requested, &ar.Plan))
@@ -94,7 +99,8 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 	}
 	ar.stagingOver = true
 
-	// Decide: create the mark and journal the decision. This is the commit point.
+	// Decide: create the mark (the commit record at the destination) and journal the decision. This
+	// is the commit point.
 	if ar.State().Decision == runstate.Undecided {
 		defer process.WaitOnSinks(ctx, "record the commit at", ar.Plan)()
 		if err := ar.noteGaps(ctx); err != nil {
@@ -107,6 +113,8 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 			return err
 		}
 	}
+
+	// Record the operator's verdict on the files that cannot be finished. That may end the run.
 	if opts.Resolve != nil {
 		if err := ar.prepareTables(ctx, settler, opts); err != nil {
 			return err
@@ -135,11 +143,13 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		failure := ar.suspendAfter(ctx, settler, err)
 		return ar.adviseSkipping(err, failure)
 	}
+
 	ar.dropReserve()
 	return nil
 }
 
-// abandon aborts the run. If earlier links are published, it first closes their chain.
+// abandon aborts the run at the operator's request. If earlier checkpoints of its export are
+// published, it first closes their chain at the destination, so that no process continues it.
 func (ar *Active) abandon(ctx context.Context, settler *publish.Settler, reason string) error {
 	if b := ar.State().Begun; b.Continues() && ar.State().Decision == runstate.Undecided {
 		if err := publish.KeyOf(b, features.Sinks(ar.Sinks)).Close(ctx, b.Export()); err != nil {
@@ -168,18 +178,24 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 	if ar.runner.OnRun != nil {
 		ar.runner.OnRun(ar.Dir)
 	}
+
 	err := ar.twoPhaseCommit(ctx, opts)
 	if err != nil {
-		if fenced := ar.Lock.StillHere(); errors.Is(fenced, vfs.ErrFenced) { // the takeover explains the error
+		// If another process has taken the run over, that explains the error.
+		if fenced := ar.Lock.StillHere(); errors.Is(fenced, vfs.ErrFenced) {
 			return ar.classify(errors.Join(fenced, err))
 		}
 	}
+
+	// The journal does not match the run's commit record, for example after a restore. Continue with
+	// the journal that the commit record holds.
 	if own, ok := errors.AsType[*publish.OwnMark](err); ok {
 		if err := ar.takeMark(own.Mark); err != nil {
 			return ar.classify(err)
 		}
 		err = ar.twoPhaseCommit(ctx, opts)
 	}
+
 	tooLateToAbandon := opts.Abandon && errors.Is(err, publish.ErrDecided)
 	if tooLateToAbandon && (ar.State().Decision == runstate.Undecided || !ar.State().Final()) {
 		warning := "the run already has a commit record, so it is being finished instead of abandoned"
@@ -189,6 +205,7 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 		ar.runner.Log.Warn(warning, "run", ar.ID())
 		err = ar.twoPhaseCommit(ctx, ResumeOptions{})
 	}
+
 	journalDiskFull := errors.Is(err, syscall.ENOSPC) && ar.Journal.Failed() != nil
 	if journalDiskFull && ar.stagingOver {
 		err = ar.retryOnReserve(ctx, opts, err)
@@ -196,11 +213,14 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 	if errors.Is(err, runstate.ErrReplaced) && ar.State().Decision == runstate.Undecided {
 		return ar.withdraw(ctx, err)
 	}
+
+	// For bad data, add advice on how to fix the job's columns.
 	if bad, ok := errors.AsType[*format.DataError](err); ok {
 		resolver := schema.Resolver{Scanner: ar.runner.Scanner}
 		resolver.AdviseText(ctx, ar.Plan, bad)
 		resolver.AdviseField(ctx, ar.Plan, bad)
 	}
+
 	if err != nil {
 		return ar.classify(err)
 	}
@@ -217,19 +237,22 @@ func (ar *Active) withdraw(ctx context.Context, err error) error {
 			}
 		}
 	}
+
 	if ar.State().Begun.Continues() {
 		return outcome.Failf(outcome.Incomplete, "", "%w; earlier checkpoints are published, and only a run with the same --key can continue from them", err)
 	}
 	return outcome.Failf(outcome.Unavailable, "", "%w; no data was written, so run the export again", err)
 }
 
-// retryOnReserve continues on the journal's reserved space after the disk filled up. If the run
-// then aborts, the first error is the reason.
+// retryOnReserve repeats the protocol on the journal's reserved space after the disk has filled up.
+// first is the error of the previous pass. It is returned as the reason if the run ends up aborted
+// without the operator having asked for that.
 func (ar *Active) retryOnReserve(ctx context.Context, opts ResumeOptions, first error) error {
 	ar.runner.Log.Warn("the state directory's disk is full; using the journal's reserved space", "run", ar.ID())
 	if err := ar.reopen(); err != nil {
 		return err
 	}
+
 	err := ar.twoPhaseCommit(ctx, opts)
 	if err == nil && ar.State().Decision == runstate.Abort && !opts.Abandon {
 		return first
@@ -245,6 +268,10 @@ func (ar *Active) dropReserve() {
 }
 
 // abortIfPermanent aborts the run if err means that it can never commit, and returns err.
+//
+// A run that continues a partly published export is aborted only if it has lost its slot, the place
+// for its commit record. That is not a failure of the export, so only an error of the abort itself
+// is returned then.
 func (ar *Active) abortIfPermanent(ctx context.Context, settler *publish.Settler, err error) error {
 	_, data := errors.AsType[*format.DataError](err)
 	refused := data || errors.Is(err, stage.ErrBusy) || errors.Is(err, stage.ErrUnpublishable)
@@ -252,6 +279,8 @@ func (ar *Active) abortIfPermanent(ctx context.Context, settler *publish.Settler
 		// A table rejects our rows if a run with the same key has just committed them.
 		err = cmp.Or(settler.Winner(ctx), err)
 	}
+
+	// Choose the reason to journal. A foreign mark means that another run has committed the key.
 	_, foreign := errors.AsType[*publish.ForeignMark](err)
 	reason := runstate.WhyYielded
 	if !foreign {
@@ -260,6 +289,7 @@ func (ar *Active) abortIfPermanent(ctx context.Context, settler *publish.Settler
 	if data && ar.Plan.Resolved.Sampled {
 		reason += " for the types of a sample, which the next run infers again from all rows"
 	}
+
 	lostSlot := foreign || errors.Is(err, publish.ErrSlotLost)
 	if ar.State().Begun.Continues() {
 		if lostSlot { // the export goes on from the winner's position
@@ -267,6 +297,7 @@ func (ar *Active) abortIfPermanent(ctx context.Context, settler *publish.Settler
 		}
 		return err // a partly published export waits for a correction
 	}
+
 	permanent := data || lostSlot || outcome.Misconfigured(err) ||
 		errors.Is(err, outcome.ErrPartialRead) || errors.Is(err, stage.ErrBusy)
 	if !permanent {

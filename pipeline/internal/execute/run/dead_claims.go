@@ -12,8 +12,11 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// clearClaims is clearClaim for all sinks. It watches each holder once, however many claims that has.
+// clearClaims removes the claims (the locks on tables) that dead runs hold at the sinks of the run
+// b, and returns the results of the runs that it has finished to do so. Telling whether a holder is
+// dead takes seconds, so each is watched only once, however many claims it has.
 func (runner *Runner) clearClaims(ctx context.Context, b *runstate.Begun, sinks []*features.Sink) (finished []outcome.Result, _ error) {
+	// These holders need no watching. The empty ID stands for an unclaimed table.
 	alive := map[runstate.Token]bool{"": true, b.Run: true}
 	for i, sink := range sinks {
 		if stepper := sink.Stepper(); stepper != nil {
@@ -25,6 +28,7 @@ func (runner *Runner) clearClaims(ctx context.Context, b *runstate.Begun, sinks 
 				continue
 			}
 		}
+
 		live, adopted, err := runner.clearClaim(ctx, b, sinks, i)
 		alive[live] = true
 		finished = append(finished, adopted...)
@@ -35,8 +39,12 @@ func (runner *Runner) clearClaims(ctx context.Context, b *runstate.Begun, sinks 
 	return finished, nil
 }
 
-// clearClaim finishes or fences a dead run that holds a sink's claim, or returns the ID of a live
-// one. Mistaking a slow run for dead is safe: its slot decides, and each batch checks the receipt.
+// clearClaim removes a sink's claim if a dead run holds it. That run is finished if it has
+// committed, and is otherwise fenced, so that it never can. If the holder is alive, clearClaim
+// returns its ID as live.
+//
+// Mistaking a slow run for a dead one is safe. Only the slot for its commit record decides whether
+// it commits, and each batch checks the receipt, which records the run's progress at the table.
 func (runner *Runner) clearClaim(ctx context.Context, b *runstate.Begun, sinks []*features.Sink, sink int) (live runstate.Token, finished []outcome.Result, err error) {
 	holder, err := watchClaim(ctx, b.Run, sinks, sink)
 	if err != nil || holder == nil {
@@ -45,6 +53,7 @@ func (runner *Runner) clearClaim(ctx context.Context, b *runstate.Begun, sinks [
 	if !holder.Dead {
 		return holder.Run, nil, nil
 	}
+
 	runner.Log.Debug("the run that has claimed a table makes no progress", "run", holder.Run, "destination", b.Sinks[sink].To)
 	reachable := func(theirs *runstate.Begun) bool { return runner.Sinks.ShareConnections(theirs, b) }
 	r, err := runner.settleOwner(ctx, *holder, sinks, reachable)
@@ -53,7 +62,7 @@ func (runner *Runner) clearClaim(ctx context.Context, b *runstate.Begun, sinks [
 		return "", nil, outcome.Failf(outcome.NeedsIntervention, "", "run %s has not finished its changes to %s and also has other destinations; rerun its job first", holder.Run, b.Sinks[sink].To)
 	case err != nil:
 		return "", nil, err
-	case r == nil:
+	case r == nil: // the run had not committed, and is now fenced
 	case errors.Is(r.Err(), ErrSuspended) || r.Outcome == runstate.Aborted:
 		runner.Log.Warn("the table has rejected the rest of an interrupted run; rerun its job", "run", holder.Run)
 	case r.Outcome == "":
@@ -61,35 +70,43 @@ func (runner *Runner) clearClaim(ctx context.Context, b *runstate.Begun, sinks [
 	case !r.Already:
 		finished = append(finished, *r)
 	}
-	for _, s := range sinks { // so that its other claims need not be watched
+
+	// Release the run's claims at all sinks, so that the others need not be watched.
+	for _, s := range sinks {
 		if s.Claimer != nil && err == nil {
 			err = s.Claimer.Release(ctx, holder.Run)
 		}
 	}
+
 	return "", finished, err
 }
 
-// watchClaim returns the holder of a sink's claim, or nil. A run works on one table at a time, so it is
-// dead only if it makes no progress at any of the sinks.
+// watchClaim returns the holder of a sink's claim, or nil. Unless the holder is the run self, it is
+// watched for a few seconds to set Dead. A run works on one table at a time, so it is dead only if
+// it makes no progress at any of the sinks.
 func watchClaim(ctx context.Context, self runstate.Token, sinks []*features.Sink, sink int) (*stage.Transaction, error) {
 	if sinks[sink].Claimer == nil {
 		return nil, nil
 	}
+
 	others := slices.Delete(slices.Clone(sinks), sink, sink+1)
 	before, err := progressAt(ctx, others)
 	if err != nil {
 		return nil, err
 	}
+
 	holder, err := sinks[sink].Claimer.Claimant(ctx, self)
 	if err != nil || holder == nil || !holder.Dead {
 		return holder, err
 	}
+
 	after, err := progressAt(ctx, others)
 	holder.Dead = slices.Equal(before[holder.Run], after[holder.Run])
 	return holder, err
 }
 
-// progressAt returns each holder's progress at the sinks whose claims it has.
+// progressAt returns, for each run that holds claims at the sinks, one value per claim. A value
+// changes whenever the run makes progress at that table.
 func progressAt(ctx context.Context, sinks []*features.Sink) (map[runstate.Token][]string, error) {
 	all := map[runstate.Token][]string{}
 	for _, sink := range sinks {

@@ -16,44 +16,56 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Operators often empty or recreate a half-loaded table before they retry, which its receipts do not
-// show. A partly applied run then starts over. An export whose earlier rows are no longer staged
-// stops instead, until the operator gives it up or declares those rows consumed.
+// Operators often empty or recreate a half-loaded table before they retry. The table's receipts,
+// which record how much of a run has been applied, do not show that. A partly applied run then
+// starts over. If the missing rows are no longer staged, the export stops instead, until the
+// operator gives it up or declares those rows consumed.
+//
+// A note is a small named record at a destination. A link is one of the consecutive runs of an
+// export with `commit: checkpoint`, and a mark is a run's commit record.
 
-// emptiedNote keeps an export stopped when other runs have written to the table again.
+// emptiedNote names the note which records that an export found its table emptied. The note keeps
+// the export stopped even after other runs have written to the table again.
 func emptiedNote(export runstate.Token) string { return stage.Hidden + "/emptied-" + string(export) }
 
-// consumedNote lets an export continue into an empty table.
+// consumedNote names the note that lets an export continue into an empty table.
 func consumedNote(export runstate.Token) string { return stage.Hidden + "/consumed-" + string(export) }
 
-// checkEmptied runs before a process continues an export. It clears opts.Resolve if it has used it.
+// checkEmptied fails if a table has lost rows that the export wrote earlier, unless the operator has
+// said how to go on. It runs before a process continues an export. If it acts on the verdict in
+// opts.Resolve, it sets that field to nil.
 func (ar *Active) checkEmptied(ctx context.Context, settler *publish.Settler, opts *ResumeOptions) error {
 	s, verdict := ar.State(), opts.Resolve
 	if ar.Fresh && !s.Begun.Continues() {
-		ar.tablesChecked = true // it has written nothing yet
+		ar.tablesChecked = true // the export has written nothing yet
 	}
 	if ar.tablesChecked || s.Decision == runstate.Abort {
 		return nil
 	}
+
+	// says reports whether the operator has given the verdict as for all files of a sink.
 	says := func(as runstate.Verdict, sink int) bool {
 		if verdict == nil || verdict.Artifact != "" || verdict.As != as {
 			return false
 		}
 		return verdict.Sink == "" || verdict.Sink == s.Begun.Sinks[sink].To
 	}
+
 	checked := true
 	for i, table := range ar.Sinks {
 		if table.Populated == nil {
 			continue
 		}
+
 		applied, err := ar.appliedAt(ctx, i)
 		if err != nil {
 			return err
 		}
-		if applied { // the next link, if any, has to check
+		if applied { // this run writes no more to the table, so the next link, if any, has to check it
 			checked = false
 			continue
 		}
+
 		emptied, err := ar.detectEmptied(ctx, i)
 		switch {
 		case err != nil:
@@ -66,9 +78,8 @@ func (ar *Active) checkEmptied(ctx context.Context, settler *publish.Settler, op
 			err = ar.discardRest(ctx, settler, i, verdict.Reason)
 			opts.Resolve = nil
 		case opts.Abandon && s.Decision == runstate.Undecided:
-			// the run may yet turn out to be decided
 			err = ar.recordLoss(ctx, table)
-			checked = false
+			checked = false // the run may yet turn out to be decided
 		default:
 			err = ar.emptiedFailure(i)
 		}
@@ -76,19 +87,23 @@ func (ar *Active) checkEmptied(ctx context.Context, settler *publish.Settler, op
 			return err
 		}
 	}
+
+	// Before the decision, a verdict can only be about an emptied table, and none has matched it.
 	if opts.Resolve != nil && s.Decision == runstate.Undecided {
 		return outcome.Failf(outcome.Usage, ar.runner.Command("resume %s", ar.Export()),
 			"run %s has not started to commit; resume or abandon it", ar.Export())
 	}
+
 	ar.tablesChecked = checked
 	return nil
 }
 
-// appliedAt reports whether a decided run has no more rows for a sink.
+// appliedAt reports whether the run has committed and has no rows left to write to a sink.
 func (ar *Active) appliedAt(ctx context.Context, sink int) (bool, error) {
 	if ar.State().Decision != runstate.Commit {
 		return false, nil
 	}
+
 	for _, h := range slices.Backward(ar.State().Outstanding()) {
 		if h.Sink != sink {
 			continue
@@ -100,16 +115,20 @@ func (ar *Active) appliedAt(ctx context.Context, sink int) (bool, error) {
 	return true, nil
 }
 
-// detectEmptied reports whether a table has lost rows of the export that the run cannot apply again.
-// If it can, it rewinds the run.
+// detectEmptied reports whether a table has lost rows of the export that the run cannot apply again,
+// and records such a loss in a note. If the run can apply the rows again, detectEmptied rewinds it
+// and reports false.
 func (ar *Active) detectEmptied(ctx context.Context, sink int) (bool, error) {
 	table := ar.Sinks[sink]
+
+	// A note from an earlier check settles the question.
 	if _, err := table.Note(ctx, consumedNote(ar.Export())); !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
 	if _, err := table.Note(ctx, emptiedNote(ar.Export())); !errors.Is(err, fs.ErrNotExist) {
 		return err == nil, err
 	}
+
 	emptied, err := ar.lacksEarlierLinks(ctx, sink)
 	if !emptied && err == nil {
 		emptied, err = ar.rewind(ctx, sink)
@@ -117,6 +136,7 @@ func (ar *Active) detectEmptied(ctx context.Context, sink int) (bool, error) {
 	if !emptied || err != nil {
 		return false, err
 	}
+
 	return true, putNote(ctx, table, emptiedNote(ar.Export()), "")
 }
 
@@ -126,6 +146,7 @@ func (ar *Active) lacksEarlierLinks(ctx context.Context, sink int) (bool, error)
 	if !b.Continues() || b.Chain.Rows == 0 {
 		return false, nil
 	}
+
 	found, err := table.Populated.HasRows(ctx)
 	if errors.Is(err, stage.ErrUnverifiable) {
 		return false, nil
@@ -133,14 +154,17 @@ func (ar *Active) lacksEarlierLinks(ctx context.Context, sink int) (bool, error)
 	if found || err != nil {
 		return false, err
 	}
+
+	// The earlier rows may all have been deletes. Only the table's counts can rule that out.
 	if ar.Plan.Sinks[sink].Upserts() {
-		if table.Claimer == nil { // without its counts, those rows may all have been deletes
+		if table.Claimer == nil {
 			return false, nil
 		}
 		if changes, err := table.Claimer.Changes(ctx, b.Follows); changes.Upserts == 0 || err != nil {
 			return false, err
 		}
 	}
+
 	// If another process has continued the export, this link only has to yield.
 	tail, err := publish.KeyOf(b, features.Sinks(ar.Sinks)).Begin(ctx)
 	if err != nil || tail.Mark == nil {
@@ -158,6 +182,9 @@ func (ar *Active) rewind(ctx context.Context, sink int) (impossible bool, _ erro
 	if rewinder == nil {
 		return false, nil
 	}
+
+	// The files that the journal counts as finished cannot be rebuilt, so starting over is possible
+	// only if the sink still has their staged data.
 	pending := map[runstate.HandleID]bool{}
 	for _, h := range s.Outstanding() {
 		pending[h.ID()] = true
@@ -168,6 +195,7 @@ func (ar *Active) rewind(ctx context.Context, sink int) (impossible bool, _ erro
 			finished = append(finished, h)
 		}
 	}
+
 	rewound, err := rewinder.Rewind(ctx, ar.ID(), finished)
 	if errors.Is(err, stage.ErrRestage) {
 		return true, nil
@@ -184,6 +212,7 @@ func (ar *Active) recordLoss(ctx context.Context, table *features.Sink) error {
 	if !b.Continues() {
 		return nil
 	}
+
 	var failed error
 	err := publish.KeyOf(b, features.Sinks(ar.Sinks)).Marks(ctx, 0, b.Slot, func(m *publish.Mark) bool {
 		failed = putNote(ctx, table, stage.DroppedNote(m.Run), "")
@@ -198,10 +227,12 @@ func (ar *Active) discardRest(ctx context.Context, settler *publish.Settler, sin
 	if err := errors.Join(ar.recordLoss(ctx, table), putNote(ctx, table, stage.DroppedNote(ar.ID()), "")); err != nil {
 		return err
 	}
+
 	for _, h := range ar.State().Outstanding() {
 		if h.Sink != sink {
 			continue
 		}
+
 		if table.Claimer != nil {
 			if err := table.Claimer.Fence(ctx, h); err != nil {
 				return err
@@ -218,12 +249,15 @@ func (ar *Active) discardRest(ctx context.Context, settler *publish.Settler, sin
 	return nil
 }
 
+// emptiedFailure returns the failure for a table that was emptied in the middle of an export, with
+// the commands that reload the table or continue anyway.
 func (ar *Active) emptiedFailure(sink int) error {
 	runner, b := ar.runner, ar.State().Begun
 	end := runner.Command("abandon %s", ar.Export())
 	if ar.State().Decision == runstate.Commit {
 		end = ar.skipCommand()
 	}
+
 	reload := fmt.Sprintf("repeat the export with --again %d", b.Again+1)
 	if b.Position != nil {
 		reload = "move the job's position back with `" + runner.Command("position %s --move-to beginning --yes", runner.Job()) + "`"
@@ -231,11 +265,13 @@ func (ar *Active) emptiedFailure(sink int) error {
 	if len(ar.Plan.RowSinks()) > 1 {
 		reload += ", which also writes to the job's other destinations again"
 	}
+
 	return outcome.Failf(outcome.NeedsIntervention, end, "%s was emptied or recreated after export %s had written part of its rows, so continuing would leave it incomplete.\n"+
 		"To load everything again, run `%s`, then %s.\nIf a consumer has taken those rows, continue with `%s`",
 		b.Sinks[sink].To, ar.Export(), end, reload, runner.Command("resolve %s --all --as published --reason '...'", ar.Export())).Because(cause.LostRows)
 }
 
+// putNote stores a note at a table. An existing note of that name is kept, and is not an error.
 func putNote(ctx context.Context, table *features.Sink, name, text string) error {
 	if err := table.PutNote(ctx, name, []byte(text)); !errors.Is(err, fs.ErrExist) {
 		return err
@@ -243,11 +279,14 @@ func putNote(ctx context.Context, table *features.Sink, name, text string) error
 	return nil
 }
 
-// checkRestored ends an interrupted run if a destination has lost the output that it adds to.
+// checkRestored ends an interrupted run if a destination has lost the output that the run adds to,
+// as after a restore from a backup. If the run can go on, it records the tables that were emptied in
+// the meantime.
 func (ar *Active) checkRestored(ctx context.Context, settler *publish.Settler) error {
 	if ar.Fresh || ar.Plan.History == nil {
 		return nil
 	}
+
 	b := ar.State().Begun
 	lost, err := history.LostPredecessor(ctx, ar.Sinks, b)
 	if err != nil {
@@ -256,5 +295,6 @@ func (ar *Active) checkRestored(ctx context.Context, settler *publish.Settler) e
 	if err := settler.CheckRestored(ctx, history.Builds(b), lost); err != nil {
 		return err
 	}
+
 	return ar.noteGaps(ctx)
 }

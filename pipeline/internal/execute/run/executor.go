@@ -17,11 +17,13 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Executor decides where a run's rows are staged: in this process or on a cluster.
+// Executor decides where a run's rows are staged: in this process or on a cluster. A run has one
+// stream for each of its tables, and a range of the source is open until it has been staged.
 type Executor interface {
 	// Split divides the source of a stream before its run begins. bytes is the source's size, and
-	// sinks are the stream's.
+	// sinks are the stream's sinks.
 	Split(ctx context.Context, s *streams.Stream, bytes int64, sinks []*features.Sink) ([]runstate.Split, error)
+
 	// Stage stages the run's open ranges under its current attempt, and journals their units. It is not
 	// called concurrently. Without ranges it stages the empty file of `on_empty: write` for each stream.
 	Stage(ctx context.Context, ar *Active, all []*streams.Stream, open []runstate.Range) error
@@ -47,11 +49,14 @@ func (Local) Stage(ctx context.Context, ar *Active, all []*streams.Stream, open 
 		work = append(work, w)
 	}
 	slices.SortStableFunc(work, func(a, b streamWork) int { return cmp.Compare(b.bytes, a.bytes) })
+
 	base := ar.baseConfig()
 	most := max(1, ar.Plan.Subtasks)
 	free := semaphore.NewWeighted(int64(most))
 	group, within := errgroup.WithContext(ctx)
 	for _, w := range work {
+		// Wait until there is room for all subtasks of the stream. When giving up, prefer the error
+		// of a stream that has already started.
 		subtasks := int64(min(max(len(w.assignments), 1), most))
 		if err := free.Acquire(within, subtasks); err != nil {
 			return cmp.Or(group.Wait(), err)
@@ -59,11 +64,13 @@ func (Local) Stage(ctx context.Context, ar *Active, all []*streams.Stream, open 
 		if ar.runner.Stopped() {
 			return cmp.Or(group.Wait(), publish.ErrStopped)
 		}
+
 		group.Go(func() error {
 			defer free.Release(subtasks)
 			return streams.Named(w.stream.Table, ar.stageStream(within, base, w))
 		})
 	}
+
 	return group.Wait()
 }
 
@@ -80,9 +87,9 @@ func (ar *Active) RangeStager() func(context.Context, *streams.Stream, []runstat
 // streamWork is what one stream has to stage. Without assignments, that is its empty file.
 type streamWork struct {
 	stream      *streams.Stream
-	checkpoint  int // of an empty file
+	checkpoint  int // the checkpoint number of the empty file
 	assignments []task.Assignment
-	bytes       int64
+	bytes       int64 // the source size of all assignments
 }
 
 // assign divides a stream's share of the open ranges among subtasks.
@@ -92,11 +99,12 @@ func assign(state *runstate.State, s *streams.Stream, open []runstate.Range) str
 	switch {
 	case len(open) == 0:
 		w.checkpoint = state.NextCheckpoint(s.FirstSplit)
-	case s.Table == "":
+	case s.Table == "": // the job's only table
 		shares = task.Assign(open, state.Attempts[len(state.Attempts)-1].Subtasks, s.Source.Size)
-	default: // a snapshot is read in one attempt, which has a subtask for each split
+	default: // many tables are read from a snapshot in one attempt, with a subtask for each split
 		shares = slices.Collect(slices.Chunk(s.OpenRanges(open), 1))
 	}
+
 	for i, share := range shares {
 		subtask := s.FirstSplit + i
 		w.assignments = append(w.assignments, task.Assignment{Subtask: subtask, Checkpoint: state.NextCheckpoint(subtask), Ranges: share})
@@ -105,6 +113,7 @@ func assign(state *runstate.State, s *streams.Stream, open []runstate.Range) str
 	return w
 }
 
+// stageStream stages one stream's assignments, or its empty file if it has none.
 func (ar *Active) stageStream(ctx context.Context, base task.Config, w streamWork) error {
 	cfg, err := ar.taskConfig(ctx, base, w.stream, streams.Select(w.stream, ar.Sinks))
 	switch {
@@ -116,7 +125,8 @@ func (ar *Active) stageStream(ctx context.Context, base task.Config, w streamWor
 	return task.Run(ctx, cfg, w.assignments)
 }
 
-// baseConfig returns what all streams share. It reads the run's state, so none may be staging.
+// baseConfig returns the part of the configuration that all streams share. It reads the run's state,
+// so it must not be called while a stream is staging.
 func (ar *Active) baseConfig() task.Config {
 	runner, state := ar.runner, ar.State()
 	return task.Config{
@@ -131,24 +141,29 @@ func (ar *Active) baseConfig() task.Config {
 	}
 }
 
-// taskConfig connects the data path to a stream's sinks and to the run's journal. cfg is from baseConfig.
+// taskConfig completes cfg, which comes from baseConfig, for one stream. It connects the data path
+// to the stream's source, to its open sinks and to the run's journal.
 func (ar *Active) taskConfig(ctx context.Context, cfg task.Config, s *streams.Stream, open []*features.Sink) (task.Config, error) {
 	runner := ar.runner
 	p, err := runner.WithEnv(s.Plan)
 	if err != nil {
 		return cfg, outcome.Fail(outcome.Incomplete, runner.Command("resume %s", ar.Export()), err)
 	}
+
 	cfg.Plan = p
 	cfg.Source, cfg.Splits = s.Source, s.Splits
 	cfg.Emit = func(u runstate.Unit) error {
 		defer stall.Wait(ctx, "write the journal in", runner.Store.Home)()
 		return ar.Journal.Append(runstate.Record{Prepared: new(s.ForJournal(u))})
 	}
+
+	// With `commit: checkpoint`, each run reuses the stagers, and so the buffers, of the one before.
 	input, chained := s.Source.(*chainInput)
 	if chained && input.sinks != nil {
 		cfg.Sinks, err = ar.withNames(ctx, input.sinks)
 		return cfg, err
 	}
+
 	head, err := s.Head(ctx)
 	if err != nil {
 		return cfg, err
@@ -160,6 +175,7 @@ func (ar *Active) taskConfig(ctx context.Context, cfg task.Config, s *streams.St
 	if chained {
 		input.sinks = cfg.Sinks
 	}
+
 	cfg.Sinks, err = ar.withNames(ctx, cfg.Sinks)
 	return cfg, err
 }

@@ -16,32 +16,37 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// A run with file_name has one unit. Its files get their published names when they are opened, as
-// object stores require, and their handles carry those names into the journal.
+// A run with file_name stages all its rows as one unit (one checkpoint). Its files get their
+// published names when they are opened, as object stores require, and their handles carry those
+// names into the journal.
 
-// namingStager gives a unit's files consecutive numbers.
+// namingStager names a unit's files after the file_name template, with consecutive numbers.
 type namingStager struct {
 	stage.Stager
 	template filename.Template
-	first    int64
+	first    int64 // the {part} number of the first file
 }
 
+// Open opens a file under its published name. a.Part counts from 1, and is 0 for an only file.
 func (s namingStager) Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (stage.Writer, error) {
 	a.As = s.template.Name(s.first + int64(max(a.Part-1, 0)))
 	return s.Stager.Open(ctx, a, schema)
 }
 
-// withNames returns the run's sinks, which must have stagers, with their templates applied.
+// withNames returns a copy of open in which each sink with a file_name template names its files
+// accordingly. The sinks must have stagers.
 func (ar *Active) withNames(ctx context.Context, open []*features.Sink) ([]*features.Sink, error) {
 	all := slices.Clone(open)
 	for i, s := range ar.Plan.Sinks {
 		if !s.Named() {
 			continue
 		}
+
 		first, err := ar.firstPart(ctx, i)
 		if err != nil {
 			return nil, fmt.Errorf("destination %s: %w", s.To, err)
 		}
+
 		all[i] = new(*open[i])
 		all[i].Stager = namingStager{Stager: open[i].Stager, template: s.Naming.File, first: first}
 	}
@@ -55,10 +60,14 @@ func (ar *Active) firstPart(ctx context.Context, sink int) (int64, error) {
 	if !naming.File.Numbered() {
 		return 0, nil
 	}
-	if journaled := naming.Parts(ar.State(), sink); len(journaled) > 0 { // they are being rebuilt
+
+	// Files that are already journaled are being rebuilt, and keep their numbers.
+	if journaled := naming.Parts(ar.State(), sink); len(journaled) > 0 {
 		return journaled[0], nil
 	}
-	// a concurrent run may just have published the file
+
+	// If the name is taken, a concurrent run may just have published that file, so ask the counter
+	// again. It is a conflict only if the counter gives the same number twice.
 	var occupied int64
 	for {
 		first, err := ar.counter(sink).Next(ctx)
@@ -82,6 +91,7 @@ func exists(ctx context.Context, sink *features.Sink, name string) bool {
 	return err == nil || errors.Is(err, stage.ErrForeign)
 }
 
+// counter returns the counter from which the run's files at a sink get their {part} numbers.
 func (ar *Active) counter(sink int) *parts.Counter {
 	return &parts.Counter{
 		Env:    ar.runner.Env,
@@ -93,7 +103,8 @@ func (ar *Active) counter(sink int) *parts.Counter {
 	}
 }
 
-// eachCounter calls do for every sink at which the run has numbered files.
+// eachCounter calls do for every sink at which the run has staged numbered files, with that sink's
+// counter and the files' numbers.
 func (ar *Active) eachCounter(ctx context.Context, do func(*parts.Counter, context.Context, []int64) error) error {
 	for i, s := range ar.Plan.Sinks {
 		if !s.Numbered() {
@@ -108,12 +119,15 @@ func (ar *Active) eachCounter(ctx context.Context, do func(*parts.Counter, conte
 	return nil
 }
 
+// reserveParts reserves the numbers of the staged files, so that no other run can commit them. It is
+// called just before the run creates its commit record.
 func (ar *Active) reserveParts(ctx context.Context) error {
 	return ar.eachCounter(ctx, (*parts.Counter).Reserve)
 }
 
-// explainConflict replaces an error of staging if its cause is that another run has published files
-// under this run's numbers. That needs no operator.
+// explainConflict returns err, an error of staging, unless its cause is that another run has
+// published files under this run's numbers. Such a conflict needs no operator, so it is reported as
+// the other run's commit of the same key, or else as parts.ErrTaken.
 func (ar *Active) explainConflict(ctx context.Context, settler *publish.Settler, err error) error {
 	if u, ok := errors.AsType[*publish.Unfinished](err); !ok || !u.NeedsIntervention() {
 		return err

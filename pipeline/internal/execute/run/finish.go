@@ -12,7 +12,8 @@ import (
 
 // LastOf returns the latest completed export of b's key, including --again copies.
 func (runner *Runner) LastOf(b *runstate.Begun) *runstate.Begun {
-	runs, _ := runner.Store.WorkingSet(b.Job, runstore.ExportName(b.Key, b.Fingerprint)) // only a hint depends on it
+	// Only a hint depends on the result, so an error is ignored.
+	runs, _ := runner.Store.WorkingSet(b.Job, runstore.ExportName(b.Key, b.Fingerprint))
 	for _, r := range runs {
 		other := r.Begun()
 		isLaterCopy := other != nil && other.Key == b.Key && other.Again > b.Again
@@ -26,7 +27,8 @@ func (runner *Runner) LastOf(b *runstate.Begun) *runstate.Begun {
 // GoneWarning is the warning of WarnGone.
 const GoneWarning = "this key was already exported, but clinkctl has since deleted or replaced that output; use --overwrite to export it again"
 
-// WarnGone warns that forget deleted a key's output, unless it has been exported again.
+// WarnGone returns the warning for a run b whose output clinkctl has deleted, as forget does. It
+// returns nil if the key has been exported again since, and that output has not been deleted.
 func (runner *Runner) WarnGone(ctx context.Context, b *runstate.Begun) []string {
 	last := runner.LastOf(b)
 	if last != b && !runner.Forgotten(ctx, last) {
@@ -46,6 +48,7 @@ func (runner *Runner) Resume(ctx context.Context, r runstore.Entry, opts ResumeO
 		out.Failed(err)
 		return out
 	}
+
 	opts.named = true
 	out := runner.Finish(ctx, runner.Attach(l), opts)
 	if r.Open() && UnfinishedLoad(out) {
@@ -59,6 +62,7 @@ func (runner *Runner) Resume(ctx context.Context, r runstore.Entry, opts ResumeO
 func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOptions) outcome.Result {
 	var r outcome.Result
 	err := ar.drive(ctx, opts)
+
 	r.Fill(ar.State())
 	r.Changes = ar.changes(ctx)
 	r.Warnings = append(r.Warnings, warnReinserted(r.Changes)...)
@@ -66,6 +70,7 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 	if r.Outcome == runstate.Done && ar.deleted != nil {
 		r.Findings = append(r.Findings, lostInMembers(ar.State().Begun, ar.deleted))
 	}
+
 	if runner.OnLeft != nil {
 		left := r
 		if err != nil && r.Outcome == "" {
@@ -73,11 +78,14 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 		}
 		runner.OnLeft(left)
 	}
+
 	r.Warnings = append(r.Warnings, ar.review(ctx)...)
 	digest := ar.State().Begun.PlanDigest
 	if closed := ar.Close(); closed != nil && err == nil {
 		err = outcome.Fail(outcome.Incomplete, runner.Command("resume %s", r.Run), closed)
 	}
+
+	// The run has yielded to another one that committed first.
 	if foreign, ok := errors.AsType[*publish.ForeignMark](err); ok && r.Outcome == runstate.Aborted {
 		if ar.State().Begun.Follows != "" { // later commits in a sequence may have different plans
 			return runner.settle(ctx, foreign.Mark)
@@ -88,6 +96,9 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 		r.Failed(err)
 		return r
 	}
+
+	// The protocol has ended without an error, but the run may not have exported everything.
+	// Continues means that earlier checkpoints of its export are published.
 	switch {
 	case r.Outcome == runstate.Partial:
 		r.Failed(outcome.Partial(ar.State()))

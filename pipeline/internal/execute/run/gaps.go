@@ -17,14 +17,16 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// noteGaps records the tables that have lost their earlier rows since the run was prepared, which its own
-// rows would hide. The run can still finish, and the job's next run then reloads those tables or says how to.
+// noteGaps stores a note at each table of an incremental job that has lost its earlier rows since
+// the run was prepared, because the run's own rows would hide that loss. The run can still finish.
+// The job's next run then reloads those tables or says how to.
 func (ar *Active) noteGaps(ctx context.Context) error {
 	b := ar.State().Begun
 	if b.Position == nil || ar.Plan.History == nil || ar.State().Decision == runstate.Abort {
 		return nil
 	}
 
+	// The only table of a single-table job has the empty name.
 	records := map[string]plan.TableRecord{"": {Written: ar.Plan.Resolved.Written}}
 	for _, r := range ar.Plan.History.Tables {
 		records[r.Table] = r
@@ -39,7 +41,8 @@ func (ar *Active) noteGaps(ctx context.Context) error {
 	})
 }
 
-// checkTables calls check concurrently with the index of each of the run's tables.
+// checkTables calls check concurrently with the index of each sink that is a table. It skips file
+// sinks, and the root that stands for the whole database in a job of many tables.
 func (ar *Active) checkTables(check func(sink int) error) error {
 	const concurrency = 8
 
@@ -59,23 +62,32 @@ func (ar *Active) checkTables(check func(sink int) error) error {
 	return group.Wait()
 }
 
+// noteGap stores a note at one table if the table had rows when the run was prepared, and has lost
+// them. record is what the run's plan knows about the table.
 func (ar *Active) noteGap(ctx context.Context, sink int, record plan.TableRecord) error {
 	table := ar.Sinks[sink]
 	written := cmp.Or(record.Written, &origin.Written{})
-	if ar.Plan.CapturesChanges() && !written.Mirrors[table.Identity()].Extends { // it may be the copy that repairs the loss
+
+	// A run that copies a mirror in full may be the one that repairs the loss.
+	if ar.Plan.CapturesChanges() && !written.Mirrors[table.Identity()].Extends {
 		return nil
 	}
+
+	// After an interruption, check that the table still has the output of the last run with rows.
 	if at := record.Position; at != nil && !ar.Fresh {
 		if err := history.CarryLoss(ctx, table, at.LastRows, ar.ID()); err != nil {
 			return err
 		}
 	}
+
+	// Being empty shows a loss only if the table had rows and the run has not been fully applied.
 	if !slices.Contains(written.Populated, table.Identity()) || table.IsDropped() {
 		return nil
 	}
 	if applied, err := ar.appliedAt(ctx, sink); applied || err != nil {
 		return err
 	}
+
 	populated, err := table.Populated.HasRows(ctx)
 	if populated || errors.Is(err, stage.ErrUnverifiable) {
 		return nil
@@ -86,11 +98,13 @@ func (ar *Active) noteGap(ctx context.Context, sink int, record plan.TableRecord
 	if err != nil {
 		return err
 	}
+
 	return history.NoteAltered(ctx, table, ar.ID(), "it was emptied or recreated while run "+string(ar.ID())+" was unfinished")
 }
 
-// noteEmptyTables records the tables from which an incremental run has deleted the last row, so that the
-// next run does not take them for emptied by someone else. It follows the run's rows.
+// noteEmptyTables records the tables from which an incremental run has deleted the last row, so that
+// the next run does not conclude that someone else has emptied them. It is called after the run's
+// rows have been applied.
 func (ar *Active) noteEmptyTables(ctx context.Context) error {
 	// Anyone may have emptied a mirror while the run was interrupted. Without a note, a copy settles that.
 	inDoubt := !ar.Fresh && history.HasOnlyMirrors(ar.Plan)

@@ -10,8 +10,9 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Upserts are applied after the decision, from a spool that can be lost with its host. Applying rows
-// twice does no harm, so such a run of a cursor is retracted, and the next one reads its range again.
+// Upserts are applied after the commit decision, from a spool: a local file of staged rows, which
+// can be lost with its host. Applying the rows twice does no harm, so a cursor's run that has lost
+// its spool is retracted (its commit is taken back), and the next run reads its range again.
 
 // lostUpserts returns a table whose spool err shows to be lost, if the run can safely be repeated.
 func (ar *Active) lostUpserts(settler *publish.Settler, err error) (_ publish.Table, found bool) {
@@ -50,8 +51,8 @@ func (ar *Active) isRepeatable() bool {
 	return true
 }
 
-// retractLost takes back a run whose spool for a table is lost, and returns publish.ErrRetracted. If the
-// run cannot be retracted, it returns lost.
+// retractLost takes back a run whose spool for a table is lost, and returns publish.ErrRetracted. If
+// the run cannot be retracted, it returns lost, the error that reported the loss.
 func (ar *Active) retractLost(ctx context.Context, settler *publish.Settler, table publish.Table, lost error) error {
 	// The spool may only be on another host, whose process is still applying it.
 	holder, err := watchClaim(ctx, "", ar.Sinks, table.Sink)
@@ -86,6 +87,7 @@ func (ar *Active) retractLost(ctx context.Context, settler *publish.Settler, tab
 	return settler.Retract(ctx, table)
 }
 
+// appliedElsewhere returns the failure for a run whose spool turns out to be with another process.
 func (ar *Active) appliedElsewhere() error {
 	return outcome.Failf(outcome.Locked, "", "another process is applying run %s; run the command again later", ar.ID())
 }

@@ -11,12 +11,14 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// EditedError takes the place of a mismatch for a plan.PastKey, which is skipped.
+// EditedError reports that the job committed a past key of a catch-up (see plan.Plan.PastKey) before
+// the job was edited. Such a key is skipped instead of failing as a mismatch.
 type EditedError struct{ Run runstate.Token }
 
 func (EditedError) Error() string { return "the job committed this key before it was edited" }
 
-// MarkMismatch returns the failure for a key that was committed with a different plan.
+// MarkMismatch returns the failure for a key that the run b has committed with a plan other than the
+// requested one, spec.
 func (runner *Runner) MarkMismatch(ctx context.Context, b *runstate.Begun, spec plan.Plan) error {
 	has := "is committing this key"
 	if ended, forgotten, err := runner.Ending(ctx, b); err == nil && (ended == runstate.Done || forgotten) {
@@ -30,22 +32,25 @@ func Ownership(p plan.Plan, b *runstate.Begun) ownership.Verdict {
 	return ownership.Job{Plan: &p}.Classify(ownership.Recorded(b))
 }
 
-// PlanMismatch returns the failure for a key that a run with a different plan already uses. has
-// describes that run's state, and ways the remedies.
+// PlanMismatch returns the failure for a key that the run b already uses with a plan other than now.
+// has describes that run's state, as OpenKey does, and ways lists the remedies, as OpenWays does.
 func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 	then, err := plan.Decode(b.Plan)
 	if err != nil {
 		return outcome.Fail(outcome.NeedsIntervention, "", err)
 	}
+
 	diff := now.Of(b.Export()).Differences(then)
 	verdict := Ownership(now, b)
 	if now.PastKey && has == CommittedKey && b.Job == now.Name && !verdict.OtherValue {
 		return EditedError{b.Export()}
 	}
+
+	// ExportedWays suggests --overwrite for files, which does not suit every earlier export.
 	remedy := advice.Plain(ways)
 	_, records := then.Records()
 	switch {
-	case ways != ExportedWays:
+	case ways != ExportedWays: // other remedies are used as they are
 	case !verdict.Replaceable():
 		remedy = advice.Textf("That export %s, so use a different key", verdict.Why)
 	case records && now.OnlyScopedTables():
@@ -55,6 +60,7 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 	case verdict.Relation == ownership.Foreign:
 		remedy = advice.Textf("That export %s. Use a new key to keep it, or use --overwrite to delete it and export this source instead", verdict.Why)
 	}
+
 	if len(diff) == 0 {
 		diff = []string{"defaults differ between clinkctl versions"}
 	}
@@ -62,7 +68,7 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 		b.Export(), has, strings.Join(diff, "; "), remedy)
 }
 
-// Message fragments for planMismatch.
+// These message fragments are the has and ways arguments of PlanMismatch.
 const (
 	OpenKey      = "is incomplete and uses this key"
 	OpenWays     = "Restore the previous configuration, use a new key, or abandon that run"
@@ -70,12 +76,14 @@ const (
 	ExportedWays = "Restore the previous configuration, use --overwrite to replace exported files, or use a new key"
 )
 
-// SamePlan reports whether a run has the plan p, whose digest is given, apart from tuning options.
+// SamePlan reports whether the run b has the plan p, whose digest is given, apart from tuning
+// options. An incremental run matches any incremental plan.
 func SamePlan(p plan.Plan, digest string, b *runstate.Begun) bool {
 	bothIncremental := b.Position != nil && p.Incremental != nil
 	if b.PlanDigest == digest || bothIncremental {
 		return true
 	}
+
 	then, err := plan.Decode(b.Plan)
 	return err == nil && p.Of(b.Export()).SameExport(then)
 }

@@ -18,9 +18,12 @@ func (runner *Runner) Period(p plan.Plan, b *runstate.Begun) datekey.Tense {
 	if !dated || stream || p.Source.Traits().Fingerprinted {
 		return datekey.Past
 	}
+
+	// The key selects rows only if the query, the filter or the table's name uses it.
 	variables := append(sqlparse.Variables(p.Source.Query), p.FilterVariables()...)
 	if !slices.Contains(variables, plan.VarKey) && !strings.Contains(p.Source.Table, b.Key) {
 		return datekey.Past
 	}
+
 	return key.TenseAt(b.Export().Began().In(runner.Retry.Now().Location()))
 }

@@ -1,7 +1,7 @@
 package run
 
-// protectMirrors tells the run's mirrors which other tables the job keeps equal to their sources, so that
-// no foreign key changes those unnoticed.
+// protectMirrors tells the run's mirrors (tables that change capture keeps equal to their sources)
+// which other mirrors the job has, so that no foreign key action changes those tables unnoticed.
 func (ar *Active) protectMirrors() {
 	if !ar.Plan.CapturesChanges() || ar.Plan.History == nil {
 		return
@@ -9,11 +9,13 @@ func (ar *Active) protectMirrors() {
 
 	identities := map[string]bool{}
 	for _, record := range ar.Plan.History.Tables {
-		if record.Position != nil { // it has no sinks while the table is left out
+		if record.Position != nil {
 			for _, identity := range record.Position.Sinks {
 				identities[identity] = true
 			}
 		}
+
+		// The position lists no sinks while its table is postponed (left out of the job's runs).
 		if record.Postponed != nil && record.Written != nil {
 			for identity := range record.Written.Mirrors {
 				identities[identity] = true

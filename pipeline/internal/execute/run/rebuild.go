@@ -27,6 +27,8 @@ func (ar *Active) publishAll(ctx context.Context, settler *publish.Settler, opts
 		if !ok || opts.CommitOnly || round == maxRounds {
 			return failed
 		}
+
+		// Sort out which files can be sent again as they are, and which have to be rebuilt.
 		lost := map[runstate.HandleID]runstate.Handle{}
 		resend := false
 		for _, p := range u.Problems {
@@ -48,6 +50,7 @@ func (ar *Active) publishAll(ctx context.Context, settler *publish.Settler, opts
 			}
 			return failed
 		}
+
 		err := ar.rebuild(ctx, settler, lost)
 		_, badData := errors.AsType[*format.DataError](err)
 		sourceDiffers := badData || errors.Is(err, source.ErrChanged) || errors.Is(err, stage.ErrNotReproduced)
@@ -63,7 +66,8 @@ func (ar *Active) publishAll(ctx context.Context, settler *publish.Settler, opts
 	}
 }
 
-// whyNotRebuilt returns the reason why the bytes of an artifact cannot be made again, or nil.
+// whyNotRebuilt returns the reason why a staged file cannot be made again with the same bytes, or
+// nil if it can.
 func (ar *Active) whyNotRebuilt(h runstate.Handle) error {
 	if !ar.Plan.Source.Traits().Rereadable {
 		return source.ErrNotReplayable
@@ -74,18 +78,21 @@ func (ar *Active) whyNotRebuilt(h runstate.Handle) error {
 	return nil
 }
 
-// canResend reports whether a file in doubt can be sent again without the source.
+// canResend reports whether a file whose delivery is in doubt can be sent again without the source,
+// because the sink has kept a copy.
 func (ar *Active) canResend(p publish.Problem) bool {
 	inbox := ar.Sinks[p.Handle.Sink].Inbox
 	return p.InDoubt() && inbox != nil && inbox.Spooled(p.Handle)
 }
 
-// rebuild restages the lost artifacts and removes each from lost.
+// rebuild stages the lost files again from the source, and removes each from lost. It returns
+// stage.ErrNotReproduced unless all of them come out with their original content.
 func (ar *Active) rebuild(ctx context.Context, settler *publish.Settler, lost map[runstate.HandleID]runstate.Handle) error {
 	if ar.runner.Stopped() {
 		return publish.ErrStopped
 	}
 	ar.runner.Log.Warn("staged files were lost after the commit decision; rebuilding them from the source", "run", ar.ID(), "files", len(lost))
+
 	all := ar.streams()
 	for _, s := range all {
 		// No ranges are compared here: the digest of the output is the stronger check.
@@ -94,7 +101,9 @@ func (ar *Active) rebuild(ctx context.Context, settler *publish.Settler, lost ma
 			return err
 		}
 	}
-	// Attempt numbers keep staged names apart, and an adopted copy can have a higher one than ours.
+
+	// Attempt numbers keep staged names apart, so start an attempt above all that are in use. A copy
+	// adopted from another process can have a higher number than any in this journal.
 	last := len(ar.State().Attempts)
 	for _, h := range lost {
 		last = max(last, h.Attempt)
@@ -107,6 +116,7 @@ func (ar *Active) rebuild(ctx context.Context, settler *publish.Settler, lost ma
 	if err := ar.register(ctx); err != nil {
 		return err
 	}
+
 	for _, s := range all {
 		if err := ar.replayUnits(ctx, settler, s, lost); err != nil {
 			return err
@@ -118,8 +128,8 @@ func (ar *Active) rebuild(ctx context.Context, settler *publish.Settler, lost ma
 	return nil
 }
 
-// replayUnits stages every unit of a stream that has a lost artifact again, and keeps the copies
-// that match.
+// replayUnits stages again every unit (checkpoint) of a stream that has a lost file. Each copy that
+// matches its original takes the original's place, and is removed from lost.
 func (ar *Active) replayUnits(ctx context.Context, settler *publish.Settler, s *streams.Stream, lost map[runstate.HandleID]runstate.Handle) error {
 	var replaying []*features.Sink
 	for _, i := range s.Sinks {
@@ -129,6 +139,8 @@ func (ar *Active) replayUnits(ctx context.Context, settler *publish.Settler, s *
 	if err != nil {
 		return err
 	}
+
+	// These rows have been counted and their units journaled, so only the new files are recorded.
 	cfg.Rejected = 0
 	cfg.Progress = func(int, int64, int64) {}
 	cfg.Emit = func(u runstate.Unit) error {
@@ -142,6 +154,7 @@ func (ar *Active) replayUnits(ctx context.Context, settler *publish.Settler, s *
 		}
 		return nil
 	}
+
 	isLost := func(h runstate.Handle) bool {
 		_, ok := lost[h.ID()]
 		return ok
@@ -153,6 +166,7 @@ func (ar *Active) replayUnits(ctx context.Context, settler *publish.Settler, s *
 		if ofOtherStream || !slices.ContainsFunc(u.Handles, isLost) {
 			continue
 		}
+
 		u.Ranges, u.Round = ranges, s.Ranges(u.Round)
 		if err := task.Replay(ctx, cfg, u, state.Attempts[u.Attempt-1].Subtasks); err != nil {
 			return err

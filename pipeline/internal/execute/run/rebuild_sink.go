@@ -10,11 +10,13 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// lostOnly returns a copy of a sink that stages the lost artifacts of a unit and drops the others.
-// number is the run's for the sink.
+// lostOnly returns a copy of a sink that stages only the lost files and drops all others. Rebuilding
+// needs that, because it has to encode a whole checkpoint again. number is the sink's index in the
+// run.
 func lostOnly(sink *features.Sink, number int, lost map[runstate.HandleID]runstate.Handle) *features.Sink {
 	c := WithoutAbort(sink)
-	c.Batcher = nil // it may stage nothing
+	c.Batcher = nil // the copy may stage nothing, and then has nothing to sync
+
 	r := restager{sink: sink, number: number, lost: lost}
 	if sink.Stager != nil {
 		c.Stager = r
@@ -27,31 +29,34 @@ func lostOnly(sink *features.Sink, number int, lost map[runstate.HandleID]runsta
 // Discarding returns a sink that drops all rows.
 func Discarding() *features.Sink { return WithoutAbort(&features.Sink{Stager: restager{}}) }
 
-// WithoutAbort returns a copy of a sink that keeps what it has staged. Another process may have
-// adopted a rebuilt file; if not, it is removed when the run ends.
+// WithoutAbort returns a copy of a sink that keeps its staged files when told to abort them. Another
+// process may have adopted a rebuilt file; if not, the file is removed when the run ends.
 func WithoutAbort(sink *features.Sink) *features.Sink {
 	c := *sink
 	c.Sink = noAbortSink{sink.Sink}
 	return &c
 }
 
+// noAbortSink is a sink whose Abort does nothing.
 type noAbortSink struct{ stage.Sink }
 
 func (noAbortSink) Abort(context.Context, runstate.Handle) error { return nil }
 
-// restager stages second copies of lost artifacts.
+// restager stages second copies of lost files, and drops the data of every other file.
 type restager struct {
 	sink   *features.Sink
-	number int
+	number int // the sink's index in the run
 	lost   map[runstate.HandleID]runstate.Handle
 }
 
-// Create implements stage.Bytes.
+// Create implements stage.Bytes. It returns stage.ErrNotReproduced if the file is lost and the sink
+// has no way to stage it again.
 func (r restager) Create(ctx context.Context, a runstate.Artifact) (stage.ByteWriter, error) {
 	old, ok := r.lost[runstate.HandleID{Sink: r.number, Name: a.Name()}]
 	if !ok {
 		return &droppedFile{}, nil
 	}
+
 	var w stage.ByteWriter
 	err := stage.ErrNotReproduced
 	if r.sink.Restager != nil {
@@ -68,16 +73,17 @@ func (r restager) Open(ctx context.Context, a runstate.Artifact, schema *columna
 	if !ok {
 		return droppedRows{}, nil
 	}
+
 	if r.sink.RowRestager != nil {
 		return r.sink.RowRestager.RestageRows(ctx, a, schema, old)
 	}
 	return r.sink.Stager.Open(ctx, a, schema)
 }
 
-// rebuiltFile is prepared only if it has the journaled digest.
+// rebuiltFile is the second copy of a lost file. It is kept only if it equals the original.
 type rebuiltFile struct {
 	stage.ByteWriter
-	digest string
+	digest string // the journaled digest of the original
 	size   int64
 }
 
@@ -86,6 +92,8 @@ func (f *rebuiltFile) Write(p []byte) (int, error) {
 	return f.ByteWriter.Write(p)
 }
 
+// Prepare makes the file durable if it has the original's digest. Otherwise it discards the file and
+// returns a handle that matches no lost file, so the original stays lost.
 func (f *rebuiltFile) Prepare(ctx context.Context, rows int64, digest string) (runstate.Handle, error) {
 	if digest != f.digest {
 		return runstate.Handle{Bytes: f.size}, f.Discard(ctx)

@@ -13,7 +13,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// register announces the current attempt at the sinks that hold locks.
+// register announces the current attempt at the sinks whose prepared transactions hold locks, so
+// that other runs can tell whether this one is alive. For a resumed run, it also cleans up after
+// dead runs there.
 func (ar *Active) register(ctx context.Context) error {
 	s := ar.State()
 	for i, sink := range ar.Sinks {
@@ -21,6 +23,7 @@ func (ar *Active) register(ctx context.Context) error {
 		if reconciler == nil {
 			continue
 		}
+
 		owner, err := publish.Owner(s.Begun)
 		if err == nil {
 			err = reconciler.Register(ctx, ar.ID(), len(s.Attempts), owner, ar.keptAt(i))
@@ -29,6 +32,7 @@ func (ar *Active) register(ctx context.Context) error {
 			return fmt.Errorf("destination %s: %w", s.Begun.Sinks[i].To, err)
 		}
 	}
+
 	if ar.Fresh {
 		return nil
 	}
@@ -36,24 +40,32 @@ func (ar *Active) register(ctx context.Context) error {
 	return err
 }
 
-// Reconcile commits or rolls back the prepared transactions that dead runs left at the sinks of b.
-// The heartbeat only selects them; the run's slot decides. It returns the runs that it finished.
+// Reconcile clears the claims on tables, and commits or rolls back the prepared transactions, that
+// dead runs have left at the sinks of the run b. It returns the results of the runs that it
+// finished.
+//
+// A missing heartbeat only selects the candidates. Whether a run has committed is decided by its
+// slot, the place for its commit record.
 func (runner *Runner) Reconcile(ctx context.Context, b *runstate.Begun, opened []*features.Sink) (finished []outcome.Result, err error) {
 	if finished, err = runner.clearClaims(ctx, b, opened); err != nil {
 		return finished, err
 	}
+
 	reachable := func(theirs *runstate.Begun) bool { return sinks.WithinSinks(theirs, b) }
 	for i, sink := range opened {
 		reconciler := sink.Reconciler
 		if reconciler == nil {
 			continue
 		}
+
+		// After an error, the remaining transactions are skipped, and the error is returned below.
 		transactions, err := reconciler.Transactions(ctx, true)
 		for _, tx := range transactions {
 			ofOtherDeadRun := tx.Dead && tx.Run != "" && tx.Run != b.Run
 			if err != nil || !ofOtherDeadRun {
 				continue
 			}
+
 			var r *outcome.Result
 			r, err = runner.settleOwner(ctx, tx, opened, reachable)
 			switch {
@@ -79,14 +91,18 @@ func (runner *Runner) Reconcile(ctx context.Context, b *runstate.Begun, opened [
 	return finished, nil
 }
 
-// settleOwner decides the dead run that holds a transaction or claim. It fences the run and returns
-// nil, or finishes the run if it has committed. It returns publish.ErrSlotElsewhere if that needs a
-// destination that is not reachable through ours.
+// settleOwner decides the fate of the dead run that holds a transaction or claim. If that run has
+// committed, settleOwner finishes it and returns its result. Otherwise it fences the run, so that it
+// can never commit, and returns nil.
+//
+// reachable reports whether a run's destinations can be reached through our sinks. If one that is
+// needed cannot, the error is publish.ErrSlotElsewhere.
 func (runner *Runner) settleOwner(ctx context.Context, tx stage.Transaction, ours []*features.Sink, reachable func(*runstate.Begun) bool) (*outcome.Result, error) {
 	mark, err := publish.FenceOwner(ctx, tx, features.Sinks(ours))
 	if err != nil || mark == nil {
 		return nil, err
 	}
+
 	if !reachable(mark.State().Begun) {
 		return nil, publish.ErrSlotElsewhere
 	}

@@ -15,12 +15,15 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// replan lets a partly published export continue after its source was corrected or rejects were
-// enabled. If either happened, it replaces ar with a new link for the remainder and reports true.
+// replan lets a partly published export continue after its source was corrected, or after rejects
+// were enabled in the requested plan. Such an export is a chain of runs, called links. If either
+// change has happened, replan aborts ar, which begins a new link for the remainder, and reports
+// true.
 func (ar *Active) replan(ctx context.Context, settler *publish.Settler, requested plan.Plan) (bool, error) {
 	runner := ar.runner
-	b := *ar.State().Begun
+	b := *ar.State().Begun // a copy, which becomes the new link's first record
 	p := ar.Plan
+
 	inventory := source.InventoryOf(runner.Catalog.Sources())
 	if inventory == nil {
 		return false, nil
@@ -28,6 +31,8 @@ func (ar *Active) replan(ctx context.Context, settler *publish.Settler, requeste
 	if err := settler.Survey(ctx); err != nil || ar.State().Decision != runstate.Undecided {
 		return false, err
 	}
+
+	// The rejects sink is always the last one of a plan.
 	addRejects := requested.Rejects() && !p.Rejects() && !p.Copied
 	if addRejects {
 		rejects := requested.Of(b.Export()).Sinks[len(requested.Sinks)-1]
@@ -42,7 +47,9 @@ func (ar *Active) replan(ctx context.Context, settler *publish.Settler, requeste
 			return false, err
 		}
 	}
-	// Use one split per file, so that every committed range lies within a split.
+
+	// Look at the export's files as they are now. Use one split per file, so that every committed
+	// range lies within a split.
 	whole := p
 	whole.Subtasks = 1
 	whole.Source.SplitBytes = 0
@@ -54,6 +61,7 @@ func (ar *Active) replan(ctx context.Context, settler *publish.Settler, requeste
 	if err != nil {
 		return false, nil // reopening the source reports the error with the right advice
 	}
+
 	sourceChanged := found.Digest != b.Fingerprint
 	if !sourceChanged && !addRejects {
 		return false, nil
@@ -66,7 +74,9 @@ func (ar *Active) replan(ctx context.Context, settler *publish.Settler, requeste
 		b.Fingerprint = found.Digest
 		b.Content = found.Content
 	}
-	if b.Position != nil { // record the corrected files as the exported ones
+
+	// An incremental job records the corrected files as the exported ones.
+	if b.Position != nil {
 		b.Position = new(*b.Position)
 		b.Position.Files = nil
 		for _, f := range inventory.Files(found.Own) {
@@ -76,6 +86,7 @@ func (ar *Active) replan(ctx context.Context, settler *publish.Settler, requeste
 			return false, err
 		}
 	}
+
 	if b.Plan, err = json.Marshal(p); err != nil {
 		return false, err
 	}
@@ -85,10 +96,13 @@ func (ar *Active) replan(ctx context.Context, settler *publish.Settler, requeste
 
 // rebase gives b the splits of the changed source, provided that the committed ranges are intact.
 func (ar *Active) rebase(ctx context.Context, b *runstate.Begun, src source.Source) (err error) {
+	// Remember where the rows of each file began. Going backward leaves the start of its first
+	// split.
 	headers := map[string]int64{}
 	for _, split := range slices.Backward(b.Splits) {
 		headers[split.Part] = split.From
 	}
+
 	if b.Splits, err = src.Split(ctx); err != nil {
 		return err
 	}
@@ -96,14 +110,18 @@ func (ar *Active) rebase(ctx context.Context, b *runstate.Begun, src source.Sour
 	if err != nil {
 		return err
 	}
+
+	// Check each span, a contiguous stretch of committed ranges, against the changed source.
 	done := runstate.MergeRanges(ranges)
 	for i, span := range done {
 		split := b.Splits[span.Split]
 		if split.To != runstate.Unknown {
 			done[i].End = span.To == split.To
 		} else {
-			done[i].End = false // it may have grown, which only reading it shows
+			done[i].End = false // the file may have grown, which only reading it shows
 		}
+
+		// The next n ranges make up this span.
 		n := 0
 		for n < len(ranges) && ranges[n].Split == span.Split && ranges[n].To <= span.To {
 			n++
@@ -114,22 +132,25 @@ func (ar *Active) rebase(ctx context.Context, b *runstate.Begun, src source.Sour
 		}
 		ranges = ranges[n:]
 	}
+
 	b.Chain = new(*b.Chain)
 	b.Chain.Done = slices.DeleteFunc(done, func(r runstate.Range) bool { return r.From == r.To })
 	return nil
 }
 
-// sameRanges reads span and reports whether the ranges that tile it still have their digests.
+// sameRanges reads span and reports whether the consecutive ranges that make it up still have their
+// digests. An error counts as a difference.
 func sameRanges(ctx context.Context, src source.Source, span runstate.Range, ranges []runstate.Range) bool {
 	reader, err := src.Open(ctx, span)
 	if err != nil {
 		return false
 	}
 	defer reader.Close()
+
 	var block source.Block
 	at := span.From
 	for _, r := range ranges {
-		for at < r.To { // positions count either bytes or rows
+		for at < r.To { // positions count either bytes or rows, so limit both
 			if block, err = reader.Next(ctx, format.Limit{Bytes: r.To - at, Rows: r.To - at}, block); err != nil {
 				return false
 			}
@@ -142,18 +163,21 @@ func sameRanges(ctx context.Context, src source.Source, span runstate.Range, ran
 	return true
 }
 
-// Remainder returns the splits of a partial file that have not been published. splits are those of src,
-// one per file. It returns source.ErrChanged unless the published ranges are intact.
+// Remainder returns the unpublished parts of a partly published file, as splits. splits are the
+// splits of src, one per file. It returns source.ErrChanged unless the published ranges are intact.
 func Remainder(ctx context.Context, src source.Source, splits []runstate.Split, f plan.PartialFile) (rest []runstate.Split, _ error) {
 	number := slices.IndexFunc(splits, func(s runstate.Split) bool { return s.Part == f.Path })
 	if number < 0 {
 		return nil, fmt.Errorf("%w: %s is partly published and now has no rows", source.ErrChanged, f.Path)
 	}
+
 	split, ranges := splits[number], slices.Clone(f.Done)
 	for i := range ranges {
 		ranges[i].Split = number
 	}
+
 	for _, span := range runstate.MergeRanges(ranges) {
+		// The next n ranges make up this span.
 		n := 0
 		for n < len(ranges) && ranges[n].To <= span.To {
 			n++
@@ -163,6 +187,8 @@ func Remainder(ctx context.Context, src source.Source, splits []runstate.Split, 
 			return nil, fmt.Errorf("%w: %s %d to %d of %s are already published and now differ or have moved",
 				source.ErrChanged, split.Units(), span.From, span.To, split.Part)
 		}
+
+		// Keep the gap before the span, and continue with what follows the span.
 		if span.From > split.From {
 			before := split
 			before.To = span.From
@@ -171,6 +197,7 @@ func Remainder(ctx context.Context, src source.Source, splits []runstate.Split, 
 		split.From = span.To
 		ranges = ranges[n:]
 	}
+
 	if split.From != split.To {
 		rest = append(rest, split)
 	}

@@ -15,13 +15,14 @@ import (
 
 // Verdict is an operator's statement about pending files of a committed run.
 type Verdict struct {
-	Artifact string // "" means every file that a resume cannot finish
-	Sink     string // "" means any
-	As       runstate.Verdict
+	Artifact string           // a file's name; "" means every file that a resume cannot finish
+	Sink     string           // a destination; "" means any
+	As       runstate.Verdict // whether the files count as published or as lost
 	Reason   string
 }
 
-// filter returns the handles that the verdict is about.
+// filter returns the handles that the verdict is about, reusing the given slice. In a run of many
+// tables, v.Sink may name one table's destination, or the root that holds them all.
 func (v Verdict) filter(s *runstate.State, handles []runstate.Handle) []runstate.Handle {
 	return slices.DeleteFunc(handles, func(h runstate.Handle) bool {
 		sink, root := s.Begun.Sinks[h.Sink], s.Begun.Sinks[s.Begun.RootOf(h.Sink)]
@@ -36,7 +37,8 @@ func (v Verdict) Check(s *runstate.State) error {
 	n := len(v.filter(s, s.Outstanding()))
 	switch {
 	case s.Decision == runstate.Undecided && s.Begun.Continues() && v.Artifact == "" && v.As == runstate.AsPublished:
-		// It can be about the earlier links; see checkEmptied.
+		// The verdict may say that a consumer has taken the rows of the export's earlier
+		// checkpoints; see checkEmptied.
 	case s.Decision != runstate.Commit:
 		return fmt.Errorf("run %s has not started to commit; resume or abandon it", s.Begun.Run)
 	case n == 0 && v.Artifact == "":
@@ -52,7 +54,9 @@ func (v Verdict) Check(s *runstate.State) error {
 // resolve journals a verdict. A verdict on all files never discards one that is intact or can be
 // rebuilt safely, nor one whose destination is merely unreachable.
 func (ar *Active) resolve(ctx context.Context, settler *publish.Settler, v Verdict) error {
-	for { // some sinks are tried only once others are settled
+	// Some sinks are tried only once others are settled, so repeat a verdict on all files until it
+	// resolves nothing more.
+	for {
 		before := len(ar.State().Resolved)
 		if err := ar.resolveStuck(ctx, settler, v); err != nil {
 			return err
@@ -63,6 +67,8 @@ func (ar *Active) resolve(ctx context.Context, settler *publish.Settler, v Verdi
 	}
 }
 
+// resolveStuck journals the verdict for the file that it names. If it names none, resolveStuck first
+// publishes all that it can, and applies the verdict to the files that remain stuck.
 func (ar *Active) resolveStuck(ctx context.Context, settler *publish.Settler, v Verdict) error {
 	handles := ar.State().Outstanding()
 	if v.Artifact == "" {
@@ -71,25 +77,28 @@ func (ar *Active) resolveStuck(ctx context.Context, settler *publish.Settler, v 
 		if !ok {
 			return err
 		}
+
 		for _, p := range u.Problems {
 			if errors.Is(p.Err, features.ErrDamaged) {
 				ar.damaged[p.Handle.Sink] = true
 			}
 		}
+
 		handles = slices.DeleteFunc(ar.State().Outstanding(), func(h runstate.Handle) bool {
 			return !slices.ContainsFunc(u.Problems, func(p publish.Problem) bool {
-				// a newer commit can rule it out for good
-				// a replay can be rejected
 				return p.Handle.ID() == h.ID() && p.Handle.Attempt == h.Attempt && ar.isStuck(h.Sink, p)
 			})
 		})
 	}
+
 	for _, h := range v.filter(ar.State(), handles) {
+		// Keep every process from applying the rest of a file that is declared lost.
 		if fencer := ar.Sinks[h.Sink].Fencer; fencer != nil && v.As == runstate.AsLost {
 			if err := fencer.Fence(ctx, h); err != nil {
 				return err
 			}
 		}
+
 		err := settler.Resolve(ctx, h.ID(), v.As, v.Reason)
 		if err != nil && ar.Journal.Failed() == nil {
 			return outcome.Fail(outcome.NeedsIntervention, ar.runner.Command("resume %s", ar.Export()), err)
@@ -101,14 +110,17 @@ func (ar *Active) resolveStuck(ctx context.Context, settler *publish.Settler, v 
 	return nil
 }
 
+// isStuck reports whether a problem with a file at a sink is one that resuming cannot overcome.
 func (ar *Active) isStuck(sink int, p publish.Problem) bool {
 	if p.Fate == publish.Lost || errors.Is(p.Err, features.ErrTooLate) {
 		return true
 	}
+
+	// A rejection counts only at the kinds of sink where it can be final.
 	records := ar.Plan.Sinks[sink].Records
 	fences := ar.Sinks[sink].Fencer != nil
-	replaces := records != nil && records.Replaces
-	joint := records != nil && ar.Plan.Sinks[sink].Under != ""
+	replaces := records != nil && records.Replaces             // a newer commit can rule the replace out for good
+	joint := records != nil && ar.Plan.Sinks[sink].Under != "" // the replay of many tables' transaction can be rejected
 	mayBeFinal := fences || replaces || joint || ar.Sinks[sink].IsDropped()
 	return mayBeFinal && errors.Is(p.Err, stage.ErrRejected)
 }

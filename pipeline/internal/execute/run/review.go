@@ -18,18 +18,23 @@ func (ar *Active) review(ctx context.Context) (warnings []string) {
 	if state.Ended == nil || state.Ended.Outcome != runstate.Done || state.Ended.Superseded || ar.Sinks == nil {
 		return nil
 	}
+
 	for _, s := range ar.streams() {
 		warnings = append(warnings, ar.reviewStream(ctx, s)...)
 	}
 	warnings = append(warnings, ar.maintain(ctx)...)
-	if !state.Final() { // only the last checkpoint's result is reported
+
+	// Only the result of the last checkpoint is reported, so log the warnings of the others now.
+	if !state.Final() {
 		ar.runner.Warn(warnings)
 		return nil
 	}
 	return warnings
 }
 
+// reviewStream has the sinks of one table check the rows just loaded, and returns their warnings.
 func (ar *Active) reviewStream(ctx context.Context, s *streams.Stream) (warnings []string) {
+	// The sinks are told the column names only at the end of a whole load that had rows.
 	var written []string
 	state, load := ar.State(), ar.Plan.History.CursorRange()
 	final := state.Final() && !load.More
@@ -38,11 +43,13 @@ func (ar *Active) reviewStream(ctx context.Context, s *streams.Stream) (warnings
 			written = append(written, c.Name)
 		}
 	}
+
 	for _, i := range s.Sinks {
 		sink := ar.Sinks[i]
 		if sink.Reviewer == nil {
 			continue
 		}
+
 		found, err := sink.Reviewer.Review(ctx, ar.keptAt(i), written)
 		if err != nil { // the export is complete all the same
 			ar.runner.Log.Warn("could not check the table after the load", "destination", ar.Plan.Sinks[i].To, "error", err)
@@ -52,16 +59,20 @@ func (ar *Active) reviewStream(ctx context.Context, s *streams.Stream) (warnings
 	return warnings
 }
 
-// reportRemoved adds to r the rows that a run, which this process has just completed, has removed.
+// reportRemoved adds to r how many rows the run has removed from each table that it replaced, if
+// this process has just completed the run. It warns if replace_where matched fewer rows than the
+// overwritten export had added.
 func (ar *Active) reportRemoved(ctx context.Context, r *outcome.Result) {
 	if ended := ar.State().Ended; ended == nil || ended.Outcome != runstate.Done || ended.Superseded || r.Handles == 0 {
 		return
 	}
+
 	for i, sink := range ar.Sinks {
 		s := ar.Plan.Sinks[i]
 		if sink.Replacer == nil || s.Records == nil || !s.Records.Replaces {
 			continue
 		}
+
 		rows, known, err := sink.Replacer.Removed(ctx, ar.ID())
 		if err != nil { // the export is complete all the same
 			ar.runner.Log.Warn("could not read the number of removed rows", "destination", s.To, "error", err)
@@ -69,6 +80,7 @@ func (ar *Active) reportRemoved(ctx context.Context, r *outcome.Result) {
 		if err != nil || !known {
 			continue
 		}
+
 		r.Removed = append(r.Removed, outcome.SinkRemoved{To: s.To, Rows: rows, Scope: s.Records.Scope})
 		if old := history.OverwrittenRows(ctx, sink, ar.State().Begun); s.Scoped() && rows < old {
 			r.Warnings = append(r.Warnings, fmt.Sprintf("this key had added %s to %s, but only %d matched replace_where; if any are outside it, they are still in the table, so delete them yourself",

@@ -10,16 +10,20 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// maxRewoundTables is how many tables get a command of their own. Beyond that, one moves the whole job.
+// maxRewoundTables is how many tables get a position command of their own in the advice. Beyond
+// that, a single command moves the whole job.
 const maxRewoundTables = 5
 
-// rewindAdvice says how to export the rows of lost artifacts again, which a cursor has passed although
-// the source may still have them. It returns "" if no cursor is involved.
-// lacksEarlierRows reports whether a sink needs all rows again.
+// rewindAdvice tells the operator how to export the rows of lost files again. The job's cursor has
+// passed those rows, although the source may still have them. It returns "" if no cursor is
+// involved. lacksEarlierRows reports whether a sink needs all rows again, not only those of the run
+// b.
 func (runner *Runner) rewindAdvice(b *runstate.Begun, lost []runstate.Handle, lacksEarlierRows func(sink int) bool) string {
 	if b.Position != nil && b.Position.Cursor == runstate.LogCursor {
 		return "" // a log cannot be moved back; the next run copies the tables again, or says how to
 	}
+
+	// Collect the flags that move each affected table back to where the run began.
 	var moves []string
 	for _, h := range lost {
 		position, table := b.Position, ""
@@ -31,12 +35,14 @@ func (runner *Runner) rewindAdvice(b *runstate.Begun, lost []runstate.Handle, la
 		if position == nil || position.Cursor == "" || b.Sinks[h.Sink].Rejects {
 			continue
 		}
+
 		target := position.Low
 		if target == "" || lacksEarlierRows(h.Sink) {
 			target = plan.StartBeginning
 		}
 		moves = append(moves, table+"--move-to "+shell.Quote(target))
 	}
+
 	slices.Sort(moves)
 	moves = slices.Compact(moves)
 	if len(moves) == 0 {
@@ -45,6 +51,7 @@ func (runner *Runner) rewindAdvice(b *runstate.Begun, lost []runstate.Handle, la
 	if len(moves) > maxRewoundTables {
 		moves = []string{"--move-to " + cmp.Or(string(b.Follows), plan.StartBeginning)}
 	}
+
 	for i, move := range moves {
 		moves[i] = "`" + runner.Command("position %s %s --yes", runner.Job(), move) + "`"
 	}

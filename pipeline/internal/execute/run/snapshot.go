@@ -13,14 +13,18 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// stageSnapshot is stageAll for a non-replayable source. There is no second round.
+// stageSnapshot stages a source that can be read only once, such as a database snapshot or a pipe.
+// Only the process that began the run has that source open. Any other process can commit the run
+// only if it is already fully staged. If rows are missing, the error wraps outcome.ErrPartialRead,
+// which makes the caller abort the run.
 func (ar *Active) stageSnapshot(ctx context.Context, settler *publish.Settler, opts ResumeOptions) error {
 	var failed error
 	all := ar.streams()
 	if ar.Sources != nil {
-		ar.Sources = nil
+		ar.Sources = nil // a later pass must not read the sources again
 		failed = ar.readSnapshot(ctx, all, opts)
 	}
+
 	if failed == nil {
 		if err := settler.Survey(ctx); err != nil || ar.State().Decision != runstate.Undecided {
 			return err
@@ -28,24 +32,30 @@ func (ar *Active) stageSnapshot(ctx context.Context, settler *publish.Settler, o
 		if opts.CommitOnly {
 			return errCommitOnly
 		}
+
 		fullyStaged := ar.State().Tiled() == nil && len(lackingEmptyFile(ar.Plan, ar.State(), all)) == 0
 		if fullyStaged {
 			return cmp.Or(ar.Plan.CheckRejects(ar.State().Rejected(), nil), ar.checkRowCount())
 		}
 		failed = fmt.Errorf("run %s was interrupted before all rows were staged", ar.ID())
 	}
+
 	settler.Stop = nil // a shutdown has nothing to preserve, so let the cleanup finish
 	return fmt.Errorf("%w; %w", failed, outcome.ErrPartialRead)
 }
 
+// readSnapshot stages the rows of all streams in one attempt, and then the empty files of those
+// without rows. Last, it journals the source's bookmark, if there is one.
 func (ar *Active) readSnapshot(ctx context.Context, all []*streams.Stream, opts ResumeOptions) error {
 	if err := ar.startAttempt(ctx, all, opts); err != nil {
 		return err
 	}
+
+	// Reading is cancelled if the snapshot has to give way to sessions that wait for its locks.
 	reading, done := yield.Interruptible(ctx)
 	err := ar.runner.Executor.Stage(reading, ar, all, ar.State().Open())
 	done()
-	source.Close(ar.Snapshot) // its locks would last through the commit
+	source.Close(ar.Snapshot) // otherwise its locks would last through the commit
 	gaveWay := err != nil && reading.Err() != nil && ctx.Err() == nil
 	if gaveWay {
 		return fmt.Errorf("the run gave way: %w", context.Cause(reading))
@@ -53,6 +63,7 @@ func (ar *Active) readSnapshot(ctx context.Context, all []*streams.Stream, opts 
 	if err != nil {
 		return err
 	}
+
 	err = ar.runner.Executor.Stage(ctx, ar, lackingEmptyFile(ar.Plan, ar.State(), all), nil)
 	if err != nil || len(all) != 1 {
 		return err

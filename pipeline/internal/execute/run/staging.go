@@ -27,8 +27,8 @@ const maxRounds = 4
 
 var errCommitOnly = errors.New("the run has not started to commit; resume it without --commit-only")
 
-// stageAll stages until the journaled units cover the source and the run is ready to commit. It
-// returns early if a destination proves that the run was already decided.
+// stageAll stages until the journaled units (checkpoints) cover the source and the run is ready to
+// commit. It returns early if a destination proves that the run was already decided.
 func (ar *Active) stageAll(ctx context.Context, settler *publish.Settler, opts ResumeOptions) (err error) {
 	if opts.MaxRejects != nil {
 		ar.Plan.MaxRejects = *opts.MaxRejects
@@ -36,8 +36,10 @@ func (ar *Active) stageAll(ctx context.Context, settler *publish.Settler, opts R
 	if !ar.Plan.Source.Traits().Rereadable {
 		return ar.stageSnapshot(ctx, settler, opts)
 	}
+
 	var all []*streams.Stream
 	for round := 0; ; round++ {
+		// Survey drops the units whose staged files are gone, so that their ranges are read again.
 		if err := settler.Survey(ctx); err != nil || ar.State().Decision != runstate.Undecided {
 			return err
 		}
@@ -50,11 +52,14 @@ func (ar *Active) stageAll(ctx context.Context, settler *publish.Settler, opts R
 		if ar.runner.Stopped() {
 			return publish.ErrStopped
 		}
+
 		if round == 0 {
 			if all, err = ar.reopenStreams(ctx); err != nil {
 				return err
 			}
 		}
+
+		// Find what is left to stage: the open ranges first, and then any empty files.
 		open, pending := ar.State().Open(), all
 		if len(open) == 0 {
 			pending = lackingEmptyFile(ar.Plan, ar.State(), all)
@@ -63,11 +68,12 @@ func (ar *Active) stageAll(ctx context.Context, settler *publish.Settler, opts R
 			return ar.checkComplete(ctx, all)
 		}
 		if len(open) > 0 && ar.State().Committable() == nil {
-			return nil // a link commits what it has
+			return nil // with `commit: checkpoint`, a run commits what it has
 		}
 		if round == maxRounds {
 			return fmt.Errorf("staged files disappeared %d times before the commit; check whether a cleanup job deletes from %s", maxRounds, stage.Hidden)
 		}
+
 		if round == 0 {
 			if err := ar.startAttempt(ctx, all, opts); err != nil {
 				return err
@@ -79,39 +85,47 @@ func (ar *Active) stageAll(ctx context.Context, settler *publish.Settler, opts R
 	}
 }
 
-// startAttempt journals a new attempt and cleans up after the earlier ones.
+// startAttempt journals a new attempt, which is one process's turn at staging the run, and cleans up
+// after the earlier attempts.
 func (ar *Active) startAttempt(ctx context.Context, all []*streams.Stream, opts ResumeOptions) error {
 	subtasks := ar.Plan.Subtasks
 	if opts.Subtasks > 0 && !ar.Plan.Serial() {
 		subtasks = opts.Subtasks
 	}
 	if ar.Plan.Pairs() {
-		subtasks = 1
+		subtasks = 1 // the changelog has to be read in order
 	}
 	if ar.Plan.ManyTables() {
-		subtasks = max(1, len(ar.State().Begun.Splits)) // see assign
+		subtasks = max(1, len(ar.State().Begun.Splits)) // assign gives each split its own subtask
 	}
+
 	if err := ar.newAttempt(subtasks); err != nil {
 		return err
 	}
-	// With a lease, this process could stall here and then delete its successor's files. The
-	// orphans are removed when the run ends instead.
+
+	// With shared state, a run is owned by lease. This process could stall here, lose the lease and
+	// then delete its successor's files, so the orphans are removed when the run ends instead.
 	if !ar.Fresh && !ar.runner.Store.SharedState() {
 		ar.sweepOrphans(ctx)
 	}
+
+	// Count what is already staged as progress.
 	var kept int64
 	for _, s := range all {
 		kept += s.Size(s.Ranges(slices.Concat(ar.State().Covered()...)))
 	}
 	ar.runner.Progress.Keep(kept)
+
 	return ar.register(ctx)
 }
 
-// checkComplete is the last check of a fully staged run before the decision.
+// checkComplete is the last check of a fully staged run before the decision. It checks the number of
+// rows, and that the source has not changed since it was read.
 func (ar *Active) checkComplete(ctx context.Context, all []*streams.Stream) error {
 	if err := ar.checkRowCount(); err != nil {
 		return err
 	}
+
 	ranges := ar.State().Staged()
 	if ar.input != nil {
 		ranges = append(ranges, ar.input.committed...)
@@ -128,6 +142,8 @@ func (ar *Active) checkComplete(ctx context.Context, all []*streams.Stream) erro
 	return nil
 }
 
+// checkRowCount enforces the plan's limits on the number of rows. It also refuses an empty export
+// for a future date, which would use up that date's key.
 func (ar *Active) checkRowCount() error {
 	if s := ar.State(); s.Totals().Rows == 0 && ar.runner.Period(ar.Plan, s.Begun) == datekey.Future {
 		return &format.DataError{Offset: format.Unplaced, Reason: "the key's date is in the future and has no rows, so the key was not committed; run it once that date has ended"}
@@ -135,13 +151,15 @@ func (ar *Active) checkRowCount() error {
 	return CheckRowCount(ar.Plan, ar.State().Totals(), len(ar.State().Begun.Supersedes) > 0)
 }
 
-// CheckRowCount enforces on_empty, expect_rows and min_rows on the totals of a run, which may replace
-// an earlier export. The last range of a load is checked for all of them.
+// CheckRowCount enforces on_empty, expect_rows and min_rows on the totals of a run. replaces says
+// that the run overwrites an earlier export. If a cursor's load is committed in several ranges, only
+// the last is checked, with the totals of all of them.
 func CheckRowCount(p plan.Plan, totals runstate.Chain, replaces bool) error {
 	earlier := p.History.CursorRange()
 	rows := earlier.Rows + totals.Rows
 	rejected := earlier.Rejected + totals.Rejected
 	filtered := earlier.Filtered + totals.Filtered
+
 	var reason advice.Text
 	switch {
 	case earlier.More:
@@ -158,12 +176,14 @@ func CheckRowCount(p plan.Plan, totals runstate.Chain, replaces bool) error {
 	default:
 		return nil
 	}
+
 	if filtered > 0 {
 		reason = advice.Textf("%s; the filter removed %s", reason, outcome.Count(filtered, "row", "rows"))
 	}
 	if rejected > 0 {
 		reason = advice.Textf("%s; %s", reason, outcome.Count(rejected, "record was rejected", "records were rejected"))
 	}
+
 	e := &format.DataError{Offset: format.Unplaced}
 	e.Reason = advice.Attach(e, reason)
 	return e
@@ -174,7 +194,8 @@ type reopener interface {
 	Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, []string, error)
 }
 
-// streams returns the run's streams, with the sources that are still open from beginning it.
+// streams returns the run's streams, one for each table. A stream has its source only if that is
+// still open from beginning the run.
 func (ar *Active) streams() []*streams.Stream {
 	all := streams.OfRun(ar.Plan, ar.State().Begun)
 	for i, src := range ar.Sources {
@@ -184,13 +205,15 @@ func (ar *Active) streams() []*streams.Stream {
 }
 
 // reopenStreams opens the run's sources and verifies the ranges that are already staged or
-// committed. A chain has one stream, whose source stays open from link to link.
+// committed. A chain (the runs of an export with `commit: checkpoint`) has one stream, whose source
+// stays open in ar.input from one run to the next.
 func (ar *Active) reopenStreams(ctx context.Context) ([]*streams.Stream, error) {
 	b, all := ar.State().Begun, ar.streams()
 	if ar.input != nil {
 		all[0].Source = ar.input
 		return all, nil
 	}
+
 	committed, err := ar.committedRanges(ctx, b.Splits)
 	if err != nil {
 		return nil, err
@@ -200,6 +223,7 @@ func (ar *Active) reopenStreams(ctx context.Context) ([]*streams.Stream, error) 
 			return nil, err
 		}
 	}
+
 	if b.Chain != nil {
 		ar.input = &chainInput{Source: all[0].Source, ctx: ctx, committed: committed, parked: map[runstate.Range]*chainReader{}}
 		all[0].Source = ar.input
@@ -207,8 +231,11 @@ func (ar *Active) reopenStreams(ctx context.Context) ([]*streams.Stream, error) 
 	return all, nil
 }
 
+// reopenStream sets s.Source to the reopened source, after verifying that the kept ranges, which are
+// already staged or committed, have not changed.
 func (ar *Active) reopenStream(ctx context.Context, s *streams.Stream, kept []runstate.Range) error {
 	defer stall.Wait(ctx, "open source", s.Plan.Source.Path)()
+
 	from, ok := s.Source.(reopener)
 	if !ok {
 		from = ar.runner.Catalog.Sources()
@@ -219,6 +246,8 @@ func (ar *Active) reopenStream(ctx context.Context, s *streams.Stream, kept []ru
 		return err
 	}
 	s.Source = src
+
+	// An incremental job needs no warning about new files, since its next run exports them.
 	if ar.State().Begun.Position == nil {
 		for _, name := range src.Unmatched(ctx) {
 			ar.runner.Log.Warn("a file was added to the source after the run started and will not be exported by it", "file", name)
@@ -233,6 +262,7 @@ func (ar *Active) newAttempt(subtasks int) error {
 	if _, err := io.ReadFull(ar.runner.Random, id[:]); err != nil {
 		return fmt.Errorf("generate an attempt ID: %w", err)
 	}
+
 	p := ar.runner.Process
 	a := runstate.Attempt{
 		Number:   len(ar.State().Attempts) + 1,
@@ -263,7 +293,8 @@ func (ar *Active) sweepOrphans(ctx context.Context) {
 	}
 }
 
-// keptAt returns the run's kept handles at one sink.
+// keptAt returns the handles of the run's journaled files at one sink, without those of dropped
+// units.
 func (ar *Active) keptAt(sink int) []runstate.Handle {
 	return slices.DeleteFunc(slices.Collect(ar.State().Kept()), func(h runstate.Handle) bool { return h.Sink != sink })
 }

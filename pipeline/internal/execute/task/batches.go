@@ -6,7 +6,8 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 )
 
-// dropRows removes ascending rows. It works on a copy, because vectors may be shared.
+// dropRows removes the rows with the given ascending indexes from b. It works on a copy of the
+// vectors, because another batch may share them.
 func dropRows(b *columnar.Batch, columns []columnar.Column, rows []int) {
 	if len(rows) > 0 {
 		b.Columns = concatVectors(b.Columns, nil)
@@ -20,9 +21,12 @@ func takeLastRow(b *columnar.Batch, columns []columnar.Column) *columnar.Batch {
 	for i := range rows {
 		rows[i] = i
 	}
+
+	// Copy the batch, drop all rows but the last, and give that row its own string data.
 	last := &columnar.Batch{Rows: b.Rows, Columns: concatVectors(b.Columns, nil)}
 	last.Drop(columns, rows[:b.Rows-1])
 	last.Data = moveSpans(last.Columns, b, nil)
+
 	dropRows(b, columns, rows[b.Rows-1:])
 	return last
 }
@@ -33,7 +37,8 @@ func prepend(first, b *columnar.Batch) {
 	b.Columns, b.Rows = concatVectors(first.Columns, b.Columns), first.Rows+b.Rows
 }
 
-// moveSpans appends the vectors' strings to data, and makes the vectors refer to them there.
+// moveSpans appends the vectors' strings, whose bytes are in the batch from, to data. It makes the
+// vectors refer to the strings there, and returns the extended data.
 func moveSpans(vectors []columnar.Vector, from *columnar.Batch, data []byte) []byte {
 	for _, v := range vectors {
 		for i, span := range v.Str {
@@ -52,6 +57,7 @@ func concatVectors(a, b []columnar.Vector) (all []columnar.Vector) {
 		if i < len(b) {
 			w = b[i]
 		}
+
 		all = append(all, columnar.Vector{
 			Valid: slices.Concat(v.Valid, w.Valid),
 			Nulls: v.Nulls + w.Nulls,

@@ -16,20 +16,24 @@ var (
 	plainUUID    = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 )
 
-// anyScale is the scale of a decimal column that keeps each value's own.
+// anyScale stands for the scale of a decimal column in which each value keeps its own scale.
 const anyScale = -1
 
-// checkExact makes a row bad if a table would change the text of one of the plan's Resolved.Exact columns.
+// checkExact checks the text columns that a table stores as another type (the plan's
+// Resolved.Exact). It makes a row bad if the table would change the value, as an integer column
+// turns "007" into 7.
 func (d *Decoder) checkExact(b *columnar.Batch) {
 	for i, c := range d.changes.columns {
 		kind, checked := d.plan.Resolved.Exact[c.Name]
 		if !checked || c.Type.Kind != columnar.String {
 			continue
 		}
+
 		scale, fixed := d.plan.Resolved.ExactScale[c.Name]
 		if !fixed && kind == columnar.Decimal {
 			scale = anyScale
 		}
+
 		cursor := columnar.NewCursor(&b.Columns[i], c.Type)
 		for _, r := range d.rows {
 			at, valid := cursor.Next()
@@ -45,8 +49,9 @@ func (d *Decoder) checkExact(b *columnar.Batch) {
 	}
 }
 
-// survives reports whether a text is kept once a server has read it as a kind, or is refused. A number must
-// read back unchanged, since 7.5 and 7.500 may be different codes. A time must only mean the same.
+// survives reports whether text is safe to store in a column of the given kind: the server either
+// keeps the value or refuses it. A number must read back unchanged, since 7.5 and 7.500 may be
+// different codes. A time must only mean the same.
 func survives(text []byte, kind columnar.Kind, scale int) bool {
 	switch {
 	case spelling.IsNumber(kind) && isNonFinite(text):

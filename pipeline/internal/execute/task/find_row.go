@@ -11,14 +11,16 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// findRow has the sink search the current unit for a rejected row whose number the server did not give.
+// findRow has the sink search the current unit (checkpoint) for a rejected row whose number the
+// server did not give. It stores the number in the stage.RowError within err.
 func (s *subtask) findRow(ctx context.Context, err error) {
 	if e, ok := errors.AsType[*stage.RowError](err); ok && e.Finder != nil && s.Plan.Source.Traits().Rereadable {
 		e.Row = e.Finder.FindRow(ctx, func(yield func(*columnar.Batch) bool) { s.reread(ctx, yield) })
 	}
 }
 
-// reread decodes the current unit again. It stops at any error, since only a message depends on it.
+// reread decodes the source again from the start of the current unit, and passes each batch to yield
+// until that returns false. It stops silently at any error, since only a message depends on it.
 func (s *subtask) reread(ctx context.Context, yield func(*columnar.Batch) bool) {
 	decoder := &Decoder{verifying: true}
 	var batch columnar.Batch
@@ -30,6 +32,7 @@ func (s *subtask) reread(ctx context.Context, yield func(*columnar.Batch) bool) 
 		if err != nil {
 			return
 		}
+
 		var block source.Block
 		err = decoder.Use(&s.Plan, reader)
 		for err == nil {
@@ -40,6 +43,8 @@ func (s *subtask) reread(ctx context.Context, yield func(*columnar.Batch) bool) 
 				break
 			}
 		}
+
+		// Go on to the next range only if this one was read to its end.
 		closeErr := reader.Close()
 		if closeErr != nil || err != io.EOF {
 			return

@@ -14,14 +14,16 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// locate adds the source location to a row that a sink rejected, by reading the current unit
-// again. If that is not possible, it gives the row's number in the unit.
+// locate adds the source location to an error about a row that a sink has rejected, by reading the
+// current unit (checkpoint) again. If that is not possible, it gives the row's number in the unit.
+// It returns other errors unchanged.
 func (s *subtask) locate(ctx context.Context, err error) error {
 	s.findRow(ctx, err)
 	rejected, ok := errors.AsType[*stage.RowError](err)
 	if !ok || rejected.Row < 1 {
 		return err
 	}
+
 	e := *rejected.Err
 	e.Offset, e.Row = format.Unplaced, rejected.Row
 	ranges := slices.Clone(s.unitWork)
@@ -31,6 +33,8 @@ func (s *subtask) locate(ctx context.Context, err error) error {
 	if located := LocateRow(ctx, s.Config, ranges, e); located != nil {
 		return located
 	}
+
+	// Do not show a value that may come from an environment variable.
 	if program, err := s.Plan.Program(); err != nil || program.Exposes(e.Column) {
 		transform.HideValue(&e)
 	}
@@ -38,12 +42,14 @@ func (s *subtask) locate(ctx context.Context, err error) error {
 }
 
 // LocateRow returns e with the source location of a staged row, which e.Row counts from the start of
-// ranges. It returns nil if the source cannot show it, or if rows that a server refused are in the way.
+// ranges. It returns nil if the source cannot show the location. It also does so if the plan rejects
+// the rows that a server refuses, because reading again would not leave those rows out of the count.
 func LocateRow(ctx context.Context, cfg Config, ranges []runstate.Range, e format.DataError) error {
 	t, err := newTask(cfg)
 	if err != nil || !t.Plan.Source.Traits().Rereadable || t.sifts() {
 		return nil
 	}
+
 	d := &Decoder{screen: t.screener(), verifying: true}
 	for _, r := range ranges {
 		err := t.seekRow(ctx, d, r, &e.Row)
@@ -54,19 +60,23 @@ func LocateRow(ctx context.Context, cfg Config, ranges []runstate.Range, e forma
 			return nil
 		}
 	}
+
+	// The row may be a final update_before, which the decoder is still holding back.
 	if d.held != nil && e.Row == 1 {
 		return d.pairs.previous.at(&e)
 	}
 	return nil
 }
 
-// seekRow decodes r up to the batch that holds a row, and subtracts the rows before that batch.
+// seekRow decodes r up to the batch that holds the row with the number *row, counted from 1, and
+// subtracts the rows before that batch from *row. It returns io.EOF if r ends first.
 func (t *task) seekRow(ctx context.Context, d *Decoder, r runstate.Range, row *int64) error {
 	reader, err := t.Source.Open(ctx, r)
 	if err != nil {
 		return err
 	}
 	defer reader.Close()
+
 	err = d.Use(&t.Plan, reader)
 	var block source.Block
 	var batch columnar.Batch

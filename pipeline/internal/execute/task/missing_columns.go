@@ -28,6 +28,7 @@ func (a *missingColumns) note(reader source.Reader) {
 	if !ok {
 		return
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.readers++
@@ -49,6 +50,7 @@ func (a *missingColumns) warnings() (w []string) {
 			w = append(w, fmt.Sprintf("column %s is NULL in every row because no record has that field; check its name", name))
 		}
 	}
+
 	if more := len(w) - maxMissingWarnings; more > 1 {
 		w = append(w[:maxMissingWarnings], fmt.Sprintf("%d more columns are NULL in every row because no record has those fields", more))
 	}

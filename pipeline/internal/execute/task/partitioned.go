@@ -23,7 +23,7 @@ import (
 type partitioned struct {
 	opener
 	plan.Partitioning
-	rows     *regroup.Writer
+	rows     *regroup.Writer // groups the rows by partition, and calls back to write them
 	maxOpen  int
 	reopened func() // called when a closed partition receives more rows
 
@@ -34,43 +34,51 @@ type partitioned struct {
 
 	order  []string            // partitions that hold rows and are open, least recently used first
 	closed map[string]int      // number of closed files, by directory
-	done   [][]runstate.Handle // in the order of Detach
+	done   [][]runstate.Handle // the prepared files, in the order of the calls to Detach
 }
 
+// NewPart returns an encoder that routes each row to its partition.
 func (f *partitioned) NewPart() format.Part {
 	return &partitionedPart{Part: f.rows.NewPart(), to: f, cursors: make([]columnar.Cursor, len(f.By)), places: map[string]int32{}}
 }
 
-// NewPiece implements regroup.Files.
+// NewPiece implements regroup.Files. It returns an encoder for a piece: some rows of one partition.
+// Workers call it in any order, so it opens no output but the first.
 func (f *partitioned) NewPiece(folder string) (_ format.Part, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	if f.first == nil {
 		if f.first, err = f.outputFor(folder); err != nil {
 			return nil, err
 		}
 	}
+
 	if o := f.files[folder]; o != nil {
 		return o.NewPart(), nil
 	}
 	return f.first.NewPart(), nil
 }
 
-// in returns a partition's output, opening it if necessary. The caller holds f.mu.
+// outputFor returns a partition's output, opening it if necessary. The caller holds f.mu.
 func (f *partitioned) outputFor(folder string) (output, error) {
 	if o := f.files[folder]; o != nil {
 		return o, nil
 	}
+
 	of := f.opener
 	of.artifact.Folder = folder
+
+	// A partition that was closed continues with the next file number. With a size limit, the
+	// rolling output increments the number itself.
 	if n := f.closed[folder]; n > 0 {
 		f.reopened()
-		// rolling increments the number itself
 		of.artifact.Part = n
 		if of.limit == 0 {
 			of.artifact.Part++
 		}
 	}
+
 	o, err := of.open()
 	if err != nil {
 		return nil, err
@@ -79,16 +87,20 @@ func (f *partitioned) outputFor(folder string) (output, error) {
 	return o, nil
 }
 
+// Append adds the rows of a part from NewPart to their partitions.
 func (f *partitioned) Append(ctx context.Context, p format.Part) error {
 	return f.rows.Append(ctx, p.(*partitionedPart).Part)
 }
 
-// AppendPieces implements regroup.Files.
+// AppendPieces implements regroup.Files. It writes pieces of distinct partitions to their files, and
+// closes other partitions as needed to stay within maxOpen.
 func (f *partitioned) AppendPieces(ctx context.Context, pieces []*regroup.Piece) error {
 	places := map[string]int{}
 	for i, piece := range pieces {
 		places[piece.Key] = i
 	}
+
+	// Write to the partitions that are already open first. The idle ones get no rows in this call.
 	var idle, used []string
 	wasOpen := make([]bool, len(pieces))
 	for _, folder := range f.order {
@@ -103,6 +115,8 @@ func (f *partitioned) AppendPieces(ctx context.Context, pieces []*regroup.Piece)
 		used = append(used, folder)
 		wasOpen[i] = true
 	}
+
+	// Open the other partitions. To make room, close the least recently used idle one.
 	for i, piece := range pieces {
 		if wasOpen[i] {
 			continue
@@ -119,15 +133,18 @@ func (f *partitioned) AppendPieces(ctx context.Context, pieces []*regroup.Piece)
 				return err
 			}
 		}
+
 		if err := f.appendPiece(ctx, piece); err != nil {
 			return err
 		}
 		used = append(used, piece.Key)
 	}
+
 	f.order = append(idle, used...)
 	return nil
 }
 
+// appendPiece writes a piece to its partition's output, opening that if necessary.
 func (f *partitioned) appendPiece(ctx context.Context, p *regroup.Piece) error {
 	f.mu.Lock()
 	o, err := f.outputFor(p.Key)
@@ -138,20 +155,25 @@ func (f *partitioned) appendPiece(ctx context.Context, p *regroup.Piece) error {
 	return o.Append(ctx, p.Part)
 }
 
-// Detach implements regroup.Files.
+// Detach implements regroup.Files. It takes a partition out of the open ones, and returns a function
+// that makes the partition's files durable.
 func (f *partitioned) Detach(folder string) func(context.Context) error {
 	f.order = slices.DeleteFunc(f.order, func(open string) bool { return open == folder })
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
+	// Reserve a place in f.done now, because the returned functions may finish in any order.
 	o, slot := f.files[folder], len(f.done)
 	delete(f.files, folder)
 	f.done = append(f.done, nil)
+
 	return func(ctx context.Context) error {
 		handles, err := o.Prepare(ctx)
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if err != nil {
-			f.files[folder] = o // for Discard
+			f.files[folder] = o // put the output back, so that Discard finds it
 			return err
 		}
 		f.closed[folder] += len(handles)
@@ -160,12 +182,14 @@ func (f *partitioned) Detach(folder string) func(context.Context) error {
 	}
 }
 
-// Prepare prepares the partitions with the sink's concurrency.
+// Prepare writes the buffered rows and makes all files durable, with as much concurrency as the sink
+// allows. It returns the handles of all files, including those that were closed earlier.
 func (f *partitioned) Prepare(ctx context.Context) ([]runstate.Handle, error) {
 	defer f.rows.Close()
 	if err := f.rows.Flush(ctx); err != nil {
 		return nil, err
 	}
+
 	names := slices.Sorted(maps.Keys(f.files))
 	var preparing errgroup.Group
 	preparing.SetLimit(publish.Width(f.sink))
@@ -177,6 +201,7 @@ func (f *partitioned) Prepare(ctx context.Context) ([]runstate.Handle, error) {
 	return slices.Concat(f.done...), err
 }
 
+// Discard deletes the files of all partitions, whether they are open or already prepared.
 func (f *partitioned) Discard(ctx context.Context) error {
 	f.rows.Close()
 	errs := []error{abortAll(ctx, f.sink, slices.Concat(f.done...))}

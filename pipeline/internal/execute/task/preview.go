@@ -18,17 +18,19 @@ const AllRows = math.MaxInt64
 
 // Previewed is what Preview has read.
 type Previewed struct {
-	Rows, Filtered int64
+	Rows, Filtered int64             // the rows that were written, and those that the filter removed
 	Rejected       []source.Rejected // the records that a run would reject
-	Ranges         []runstate.Range  // those that were read to their end
+	Ranges         []runstate.Range  // the ranges that were read to their end
 }
 
-// Preview encodes the first rows of a source to out.
+// Preview writes the first rows of a source to out in the format f, after applying the plan's filter
+// and select list. It stages nothing. Its errors show only values that the plan publishes.
 func Preview(ctx context.Context, p plan.Plan, src source.Source, rows int64, f format.Writer, out io.Writer) (none Previewed, _ error) {
 	splits, err := src.Split(ctx)
 	if err != nil {
 		return none, err
 	}
+
 	schema, err := p.Schema()
 	if err != nil {
 		return none, err
@@ -41,6 +43,7 @@ func Preview(ctx context.Context, p plan.Plan, src source.Source, rows int64, f 
 	if err != nil {
 		return none, err
 	}
+
 	v := &preview{plan: p, encoder: encoder, wanted: rows}
 	err = v.read(ctx, src, splits)
 	for i, r := range v.Rejected {
@@ -57,12 +60,14 @@ type preview struct {
 	Previewed
 	plan    plan.Plan
 	encoder format.Encoder
-	wanted  int64 // rows in all
+	wanted  int64 // the total number of rows to write
 }
 
+// left returns the number of rows that are still wanted.
 func (v *preview) left() int64 { return v.wanted - v.Rows }
 
-// limit reads ahead by the number of filtered rows, so that a selective filter gets large blocks.
+// limit returns the size of the next block to read. It grows with the number of rows filtered so
+// far, so that a selective filter gets large blocks.
 func (v *preview) limit(filtered int64) format.Limit {
 	if v.wanted == AllRows {
 		return format.Limit{}
@@ -70,11 +75,13 @@ func (v *preview) limit(filtered int64) format.Limit {
 	return format.Limit{Rows: max(v.left(), filtered)}
 }
 
+// read writes the rows of the splits, in order, until no more are wanted.
 func (v *preview) read(ctx context.Context, src source.Source, splits []runstate.Split) error {
 	for i, s := range splits {
 		if v.left() <= 0 {
 			return nil
 		}
+
 		r := runstate.Range{Split: i, From: s.From, To: s.To}
 		if s.To == runstate.Unknown {
 			r.To = runstate.Endless
@@ -86,12 +93,15 @@ func (v *preview) read(ctx context.Context, src source.Source, splits []runstate
 	return nil
 }
 
+// readRange writes the rows of r until no more are wanted. If it reaches the end of r, it adds the
+// range and its digest to v.Ranges.
 func (v *preview) readRange(ctx context.Context, src source.Source, r runstate.Range) (err error) {
 	reader, err := src.Open(ctx, r)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, reader.Close()) }()
+
 	var decoder Decoder
 	if err := decoder.Use(&v.plan, reader); err != nil {
 		return err
@@ -100,7 +110,8 @@ func (v *preview) readRange(ctx context.Context, src source.Source, r runstate.R
 	if err != nil {
 		return err
 	}
-	ended := false
+
+	ended := false // the decoder has been told that the input has ended
 	var block source.Block
 	batch := &columnar.Batch{}
 	read := runstate.Range{Split: r.Split, From: r.From, To: r.From}
@@ -108,22 +119,24 @@ func (v *preview) readRange(ctx context.Context, src source.Source, r runstate.R
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+
 		block, err = reader.Next(ctx, v.limit(filtered), block)
 		if err == io.EOF && (ended || !decoder.InPair()) {
 			read.Digest = reader.Digest()
 			v.Ranges = append(v.Ranges, read)
 			return nil
 		}
-		// for the row that the decoder has held back
+
 		ended = err == io.EOF
 		switch {
 		case ended:
-			block = nil
+			block = nil // makes the decoder yield the row that it has held back
 		case err != nil:
 			return err
 		default:
 			read.To = block.Step().To
 		}
+
 		rejected, err := decoder.Decode(ctx, block, batch)
 		if err != nil {
 			return err
@@ -134,9 +147,12 @@ func (v *preview) readRange(ctx context.Context, src source.Source, r runstate.R
 				return err
 			}
 		}
+
+		// Reading ahead for a filter, or a row that was held back, can yield more rows than wanted.
 		if (v.plan.Where != "" || v.plan.Pairs()) && int64(batch.Rows) > v.left() {
 			batch.Truncate(schema.Columns, int(v.left()))
 		}
+
 		v.Rows += int64(batch.Rows)
 		v.Filtered += int64(decoder.Filtered)
 		if err := format.Encode(v.encoder, batch); err != nil {

@@ -12,20 +12,21 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
-// record is a source record on its way through the checks that may remove it.
+// record is a source record on its way through the checks that may remove it, by rejecting or
+// filtering it. In a changelog, two records form an update: an update_before and an update_after.
 type record struct {
-	row    int64            // of the block's input batch, from 1; 0 if it is not there
+	row    int64            // its number in the block's input batch, from 1; 0 if it is not there
 	origin *source.Rejected // its location and text, if they have been determined
 
-	flaw     *format.DataError // the first value that was replaced by NULL
-	invalid  *format.DataError // about its kind
-	err      *format.DataError // why it is rejected
-	filtered bool
+	flaw     *format.DataError // the error for the first bad value, which was replaced by NULL
+	invalid  *format.DataError // the error for an invalid row kind
+	err      *format.DataError // why the record is rejected, or nil
+	filtered bool              // the plan's filter excludes the record
 
 	kind      rowKind
-	key       uint64 // a hash; 0 if it is unknown
-	paired    bool   // with an adjacent record
-	farHalf   bool   // it may complete an earlier update_before
+	key       uint64 // the hash of the primary key; 0 if it is unknown
+	paired    bool   // it forms an update with an adjacent record
+	farHalf   bool   // it may be the other half of an earlier, non-adjacent update_before
 	relabeled bool   // kind differs from the batch's value
 }
 
@@ -51,11 +52,13 @@ func (r *record) at(e *format.DataError) *format.DataError {
 	return &placed
 }
 
-// rowCheck returns unplaced errors about rows of a batch, in any order.
+// rowCheck returns errors about rows of a batch, in any order. Each has a row number, from 1, but no
+// source location yet.
 type rowCheck func(ctx context.Context, b *columnar.Batch) ([]*format.DataError, error)
 
-// check is the rest of Decode if a sink or the row kinds have a say in which records are removed.
-// last means that no block follows.
+// check completes Decode when a sink or the row kinds have a say in which records are removed. It
+// fills out with the rows of d.input that pass all checks, and returns the rejected records. decoded
+// has the bad records that the source has reported, and last means that no block follows.
 func (d *Decoder) check(ctx context.Context, decoded []source.Rejected, out *columnar.Batch, last bool) ([]source.Rejected, error) {
 	d.listRecords(decoded)
 	d.evaluate(out)
@@ -67,18 +70,27 @@ func (d *Decoder) check(ctx context.Context, decoded []source.Rejected, out *col
 		return nil, d.place(ctx, d.records[i], d.records[i].err)
 	}
 	d.compact(out)
+
+	// Reject the values that the sink cannot store.
 	if d.plan.RejectsBadRows() {
 		if err := d.dropRefused(ctx, d.screen, out); err != nil {
 			return nil, err
 		}
 	}
+
+	// Give the halves of each update a common fate.
 	if d.pairs != nil {
 		if err := d.pair(ctx, out, last); err != nil {
 			return nil, err
 		}
-		d.pairs.output.separate(d.records) // for the server's trial
+
+		// The server must try the rows with the kinds that they would be written with. The resulting
+		// state is not saved yet, because the server may refuse more rows.
+		d.pairs.output.separate(d.records)
 		d.changes.relabel(out, d.rows)
 	}
+
+	// Reject the rows that violate the table's constraints, and check the updates once more.
 	if err := d.dropRefused(ctx, d.sift, out); err != nil {
 		return nil, err
 	}
@@ -89,15 +101,18 @@ func (d *Decoder) check(ctx context.Context, decoded []source.Rejected, out *col
 		d.pairs.output = d.pairs.output.separate(d.records)
 		d.changes.relabel(out, d.rows)
 	}
+
 	return d.collectRemoved(ctx)
 }
 
-// list merges the input's rows and the records that the source has reported.
+// listRecords fills d.records by merging, in source order, the rows of d.input with the bad records
+// that the source has reported. d.rows gets the records that have a row in d.input.
 func (d *Decoder) listRecords(decoded []source.Rejected) {
 	n := d.input.Rows + len(decoded)
 	d.storage = slices.Grow(d.storage[:0], n)[:n]
 	clear(d.storage)
 	d.records, d.rows = d.records[:0], d.rows[:0]
+
 	add := func(isRow bool) *record {
 		r := &d.storage[len(d.records)]
 		d.records = append(d.records, r)
@@ -107,29 +122,38 @@ func (d *Decoder) listRecords(decoded []source.Rejected) {
 		}
 		return r
 	}
+
 	for i := range decoded {
 		bad := &decoded[i]
-		for len(d.rows) < min(bad.Before, d.input.Rows) { // a query passes on the rejects of its inputs
+
+		// Add the rows that precede the bad record. Before can exceed the size of the batch, because
+		// a query passes on the rejects of its inputs.
+		for len(d.rows) < min(bad.Before, d.input.Rows) {
 			add(true)
 		}
+
+		// If the source has kept the record, it is the next row, with NULL for its bad values.
 		r := add(bad.Kept)
 		r.origin, r.flaw = bad, bad.Err
 		if !bad.Kept {
 			r.kind, r.err = kindUnknown, bad.Err
 		}
 	}
+
 	for len(d.rows) < d.input.Rows {
 		add(true)
 	}
 }
 
-// evaluate fills out with every row of the input, and decides which are bad or filtered.
+// evaluate applies the select list to every row of d.input, with the result in out, and marks the
+// records that are bad or filtered. It removes no rows.
 func (d *Decoder) evaluate(out *columnar.Batch) {
 	if d.input.Rows == 0 {
 		*out = columnar.Batch{}
 		out.Reset(d.changes.columns)
 		return
 	}
+
 	*out = d.input
 	var verdicts []transform.Verdict
 	var filterFailed, selectFailed []*format.DataError
@@ -141,9 +165,13 @@ func (d *Decoder) evaluate(out *columnar.Batch) {
 		r := d.rows[e.Row-1]
 		r.flaw = cmp.Or(r.flaw, e)
 	}
+
 	d.checkNumbers(out)
 	d.checkExact(out)
 	d.changes.readKinds(out, d.rows)
+
+	// A delete may have only its key, so it is filtered only if the values that it does have rule it
+	// out. PartialVerdicts invalidates the earlier verdicts, hence the copy.
 	if d.plan.Where != "" && slices.ContainsFunc(d.rows, func(r *record) bool { return r.kind.deletes() }) {
 		verdicts = slices.Clone(verdicts)
 		for row, verdict := range d.program.PartialVerdicts(&d.input) {
@@ -161,12 +189,15 @@ func (d *Decoder) evaluate(out *columnar.Batch) {
 		}
 		return verdicts[row] == transform.False
 	}
+
+	// A failure of the select list does not matter in a row that the filter excludes.
 	for _, e := range selectFailed {
 		r := d.rows[e.Row-1]
 		if !excluded(e.Row - 1) {
 			r.flaw = cmp.Or(r.flaw, e)
 		}
 	}
+
 	for row, r := range d.rows {
 		if r.kind == kindTruncate {
 			continue
@@ -180,13 +211,15 @@ func (d *Decoder) evaluate(out *columnar.Batch) {
 			r.err = cmp.Or(r.invalid, d.changes.nullKey(out, row))
 		}
 	}
+
+	// The keys are needed only to match the halves of updates.
 	isBefore := func(r *record) bool { return r.kind == kindBefore }
 	if d.pairs != nil && (d.pairs.unfinished() || slices.ContainsFunc(d.rows, isBefore)) {
 		d.changes.hashKeys(out, d.rows)
 	}
 }
 
-// compact removes the rows that are no longer kept.
+// compact removes the rejected and filtered rows from out and d.rows. They stay in d.records.
 func (d *Decoder) compact(out *columnar.Batch) {
 	var dropped []int
 	for row, r := range d.rows {
@@ -198,11 +231,13 @@ func (d *Decoder) compact(out *columnar.Batch) {
 	d.rows = slices.DeleteFunc(d.rows, func(r *record) bool { return !r.kept() })
 }
 
-// dropRefused removes the rows that a sink refuses. check may be nil.
+// dropRefused rejects the rows that a sink's check refuses, and removes them from out. check may be
+// nil.
 func (d *Decoder) dropRefused(ctx context.Context, check rowCheck, out *columnar.Batch) error {
 	if check == nil || out.Rows == 0 {
 		return nil
 	}
+
 	refused, err := check(ctx, out)
 	if err != nil {
 		return d.Place(ctx, err)
@@ -221,9 +256,11 @@ func (d *Decoder) fail(errs []*format.DataError) {
 	}
 }
 
-// pair applies d.pairs to the block. An update_before at its end is held back for the next batch,
-// since its fate depends on the next record.
+// pair matches the halves of the block's updates, and removes the rows whose other half is rejected.
+// An update_before at the block's end is held back for the next batch, since its fate depends on the
+// next record. last means that no block follows.
 func (d *Decoder) pair(ctx context.Context, out *columnar.Batch, last bool) error {
+	// Put the row that the previous block held back in front of this block's own records.
 	own, held := d.records, d.pairs.previous
 	if d.held != nil {
 		prepend(d.held, out)
@@ -231,6 +268,7 @@ func (d *Decoder) pair(ctx context.Context, out *columnar.Batch, last bool) erro
 		d.records = slices.Concat([]*record{held}, own)
 		d.rows = slices.Insert(d.rows, 0, held)
 	}
+
 	for _, r := range own {
 		if stuck := d.pairs.next(r); stuck != nil && !d.verifying {
 			return d.cannotReject(ctx, stuck)
@@ -242,6 +280,8 @@ func (d *Decoder) pair(ctx context.Context, out *columnar.Batch, last bool) erro
 		}
 	}
 	d.compact(out)
+
+	// If the last record awaits its other half, find its location while its block is at hand.
 	r := d.pairs.previous
 	if r == nil {
 		return nil
@@ -258,6 +298,7 @@ func (d *Decoder) pair(ctx context.Context, out *columnar.Batch, last bool) erro
 	return nil
 }
 
+// cannotReject returns the error that fails the run for a bad record that may be half of an update.
 func (d *Decoder) cannotReject(ctx context.Context, r *record) error {
 	e := *r.err
 	e.Advice = "correct this record; it cannot be rejected, because it may be half of an update whose other half would still be applied"
@@ -273,16 +314,19 @@ func (d *Decoder) place(ctx context.Context, r *record, e *format.DataError) err
 	return d.decoder.Place(ctx, e)
 }
 
-// locate gives records of the block an origin.
+// locate sets the origin (the source location and original text) of the given records that lack one.
+// They must be records of the current block, in source order.
 func (d *Decoder) locate(ctx context.Context, records []*record) error {
 	records = slices.DeleteFunc(slices.Clone(records), func(r *record) bool { return r.origin != nil })
 	if len(records) == 0 {
 		return nil
 	}
+
 	var rows []*format.DataError
 	for _, r := range records {
 		rows = append(rows, &format.DataError{Offset: format.Unplaced, Row: r.row})
 	}
+
 	origins, err := d.originals(ctx, rows)
 	for i := range origins {
 		records[i].origin = &origins[i]
@@ -290,7 +334,8 @@ func (d *Decoder) locate(ctx context.Context, records []*record) error {
 	return err
 }
 
-// removed counts the filtered records and returns the rejected ones.
+// collectRemoved adds the block's filtered records to d.Filtered, and returns its rejected records
+// with their locations.
 func (d *Decoder) collectRemoved(ctx context.Context) (rejected []source.Rejected, _ error) {
 	var bad []*record
 	for _, r := range d.records {
@@ -300,6 +345,7 @@ func (d *Decoder) collectRemoved(ctx context.Context) (rejected []source.Rejecte
 			d.Filtered++
 		}
 	}
+
 	if err := d.locate(ctx, bad); err != nil {
 		return nil, err
 	}

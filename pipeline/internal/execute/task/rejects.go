@@ -22,6 +22,7 @@ var rejectSchema = &columnar.Schema{Columns: []columnar.Column{
 	{Name: "raw_base64", Type: columnar.Type{Kind: columnar.Binary}}, // the original record otherwise
 }}
 
+// These are the indexes of the columns of rejectSchema.
 const (
 	rejectFile = iota
 	rejectLine
@@ -38,11 +39,13 @@ func (s *subtask) writeRejects(ctx context.Context, rejected []source.Rejected) 
 	if len(rejected) == 0 {
 		return nil
 	}
+
 	s.firstReject.CompareAndSwap(nil, rejected[0].Err)
 	total := s.rejected.Add(int64(len(rejected)))
 	if err := s.Plan.CheckRejects(total, s.firstReject.Load()); err != nil {
 		return err
 	}
+
 	if s.rejectWriter == nil {
 		w, err := s.Sinks[s.rejects].Stager.Open(s.ctx, s.artifact(s.rejects), rejectSchema)
 		if err != nil {
@@ -50,6 +53,7 @@ func (s *subtask) writeRejects(ctx context.Context, rejected []source.Rejected) 
 		}
 		s.rejectWriter = w
 	}
+
 	var b columnar.Batch
 	b.Reset(rejectSchema.Columns)
 	for _, r := range rejected {
@@ -58,6 +62,7 @@ func (s *subtask) writeRejects(ctx context.Context, rejected []source.Rejected) 
 	if err := stage.Write(ctx, s.rejectWriter, &b); err != nil {
 		return err
 	}
+
 	s.unit.Rejected += int64(len(rejected))
 	return nil
 }
@@ -69,12 +74,14 @@ func addRejected(b *columnar.Batch, r source.Rejected) {
 	if e.Record > 0 {
 		line = e.Record
 	}
+
 	addText(b, rejectFile, []byte(e.File))
 	addNumber(b, rejectLine, line)
 	addNumber(b, rejectRow, e.Row)
 	addText(b, rejectColumn, []byte(e.Column))
 	addText(b, rejectValue, []byte(e.Shown()))
 	addText(b, rejectReason, []byte(e.Reason))
+
 	switch {
 	case r.Raw == nil:
 		b.Columns[rejectRaw].Null()
@@ -89,6 +96,7 @@ func addRejected(b *columnar.Batch, r source.Rejected) {
 	b.Rows++
 }
 
+// addBytes appends data, as it is, to the string or binary column c.
 func addBytes(b *columnar.Batch, c int, data []byte) {
 	b.Columns[c].AddSpan(columnar.Span{Off: uint32(len(b.Data)), Len: uint32(len(data))})
 	b.Data = append(b.Data, data...)
@@ -103,7 +111,7 @@ func addText(b *columnar.Batch, c int, text []byte) {
 	addBytes(b, c, bytes.ToValidUTF8(text, []byte(string(utf8.RuneError))))
 }
 
-// addNumber appends a number; NULL if it is 0.
+// addNumber appends n to column c, or NULL if n is 0.
 func addNumber(b *columnar.Batch, c int, n int64) {
 	if n == 0 {
 		b.Columns[c].Null()

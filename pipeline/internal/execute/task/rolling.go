@@ -54,6 +54,7 @@ func (s *subtask) output(o opener) (output, error) {
 	if len(spec.PartitionBy) == 0 {
 		return o.open()
 	}
+
 	f := &partitioned{opener: o, maxOpen: spec.MaxFolders, files: map[string]output{},
 		closed: map[string]int{}, reopened: s.warnSmallFiles}
 	var err error
@@ -61,6 +62,7 @@ func (s *subtask) output(o opener) (output, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	f.rows = regroup.New(regroup.Config{Files: f, Columns: f.schema.Columns, PieceBytes: s.partBytes, MaxFileBytes: o.limit,
 		MaxOpen: f.maxOpen, Workers: len(s.workers), Width: publish.Width(o.sink), Unbuffered: !s.Plan.Regroup, TempDir: s.Plan.TempDir()})
 	return f, nil
@@ -84,6 +86,7 @@ func (f *rolling) next() error {
 	if err != nil {
 		return err
 	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.last, f.isOpen, f.began = w, true, false
@@ -115,6 +118,7 @@ func (f *rolling) Append(ctx context.Context, p format.Part) error {
 			return err
 		}
 	}
+
 	f.began = true
 	return f.last.Append(ctx, p)
 }

@@ -12,7 +12,7 @@ func (d *Decoder) checkScope(b *columnar.Batch) {
 	for i := range d.scope {
 		c := &d.scope[i]
 		v := &b.Columns[c.Index]
-		next := 0
+		next := 0 // the index of the next value in v, which stores none for a NULL
 		for row, valid := range v.Valid {
 			value := next
 			next += int(valid)
@@ -22,6 +22,7 @@ func (d *Decoder) checkScope(b *columnar.Batch) {
 			if valid == 1 && c.Matches(b, value) {
 				continue
 			}
+
 			e := &format.DataError{Offset: format.Unplaced, Column: c.Column,
 				Advice: "correct the row or the condition, or leave such rows out with --where"}
 			e.Reason = advice.Attach(e, advice.Textf("is outside %s (%s)", advice.Key("replace_where"), scope.Scope{c.Condition}.String()))

@@ -18,15 +18,18 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// subtask reads its ranges in order and stages one unit per checkpoint. Its workers decode and
-// encode parts concurrently. Part boundaries depend only on the source and the plan, so the output
-// does not depend on the number of workers.
+// subtask reads its ranges of the source in order, and stages one unit per checkpoint. A unit is the
+// ranges read since the last checkpoint, together with their files at every sink.
+//
+// The source is read in blocks, and consecutive blocks form a part. The workers take turns to read a
+// part, and decode and encode their parts concurrently. Part boundaries depend only on the source
+// and the plan, so the output does not depend on the number of workers.
 type subtask struct {
 	*task
 	number     int
 	checkpoint int // number of the current unit
 	workers    []worker
-	extensible bool            // a unit must not end inside an update pair
+	extensible bool            // a unit is extended rather than ended between the halves of an update
 	ctx        context.Context // for readers and writers, which outlive a unit's workers
 
 	readMu   sync.Mutex
@@ -34,7 +37,7 @@ type subtask struct {
 	size     int64 // in-memory bytes read for the current unit
 	partSize int64 // target part size; 0 means one block
 	partEnd  int64 // value of size at which the latest part ends
-	last     *part
+	last     *part // the latest part of the current unit
 
 	spareMu sync.Mutex
 	spares  []source.Block // blocks available for reuse
@@ -46,18 +49,23 @@ type subtask struct {
 	unit runstate.Unit // Ranges is guarded by readMu; the appending worker owns the rest
 }
 
+// run stages units until the work is done or a stop is requested. If the plan commits at every
+// checkpoint, it stages only one. The caller discards a unit that is left unfinished.
 func (s *subtask) run(ctx context.Context) (err error) {
 	s.ctx = ctx
 	defer func() { err = errors.Join(err, s.closeReader()) }()
+
 	for {
 		if err := s.fill(ctx); err != nil {
 			return err
 		}
-		// it cannot be continued, so it is discarded
+
+		// A later attempt could not continue after such a unit, so it is not kept.
 		stoppedInOnlyUnit := s.stopped && s.Plan.SingleUnit()
 		if stoppedInOnlyUnit || s.torn {
 			return nil
 		}
+
 		if err := s.prepare(ctx); err != nil {
 			return err
 		}
@@ -74,20 +82,20 @@ type input struct {
 	at      int64            // position in the current range
 	from    int64            // start of what no unit covers yet
 	bytes   int64            // source bytes in the current unit
-	rows    int64            // source rows in it, if the plan limits them
+	rows    int64            // source rows in the current unit, if the plan limits them
 	inGroup bool             // inside an indivisible row group
 	until   *runstate.Range  // in a replay, the last range of the unit
 
-	began    time.Time        // of the current unit
-	expired  bool             // the checkpoint interval has passed, or a gap ends the unit
+	began    time.Time        // when the current unit began
+	expired  bool             // the unit must end because of the checkpoint interval, a gap or a stop request
 	unitWork []runstate.Range // work at the start of the current unit
-	unitFrom int64            // position in its first range
+	unitFrom int64            // where the unit began in the first range of unitWork
 
-	extendTo int64 // value of rows that replaces the limits while a unit is extended; otherwise 0
+	extendTo int64 // while a unit is extended, the row count that replaces its limits; otherwise 0
 
-	stopped bool // by a shutdown request
-	torn    bool // and inside an update pair
-	failed  bool
+	stopped bool // a shutdown request, or the end of a replay, has ended the reading
+	torn    bool // reading has stopped between the halves of an update
+	failed  bool // a part could not be read or encoded
 }
 
 // done reports whether reading has ended.
@@ -101,6 +109,7 @@ func (s *subtask) full() bool {
 	if s.extendTo > 0 {
 		return s.expired || s.rows >= s.extendTo
 	}
+
 	ckpt := s.Plan.Checkpoint
 	bytesReached := ckpt.Bytes > 0 && s.bytes >= ckpt.Bytes
 	rowsReached := ckpt.Rows > 0 && s.rows >= ckpt.Rows
@@ -137,19 +146,25 @@ func (s *subtask) nextPart(ctx context.Context) *part {
 		s.readMu.Unlock()
 		return nil
 	}
+
 	p := &part{before: s.last, open: true, appended: make(chan struct{})}
-	// a large record must not shrink later parts
 	s.last = p
+
+	// A part normally ends partSize after the planned end of the previous one. A large record can
+	// overshoot that end, and must not shrink later parts to less than half their size.
 	s.partEnd = max(s.partEnd, s.size-s.partSize/2) + s.partSize
+
 	s.read(ctx, p)
 	return p
 }
 
-// read replaces the blocks of an open part with its next ones. It reads the whole part so that
-// other workers need not wait, unless they would be of no use.
+// read replaces the blocks of an open part with its next ones. It normally reads the whole part and
+// ends it, so that other workers need not wait. It returns early, with the part still open, if other
+// workers would be of no use or if the part holds too many readers.
 func (s *subtask) read(ctx context.Context, p *part) {
 	clear(p.blocks)
 	p.blocks = p.blocks[:0]
+
 	for p.err == nil && !s.done() && !s.full() && (!p.begun || s.size < s.partEnd) {
 		encodeNow := len(p.blocks) > 0 && s.oneWorkerSuffices()
 		if encodeNow || len(p.ended) >= maxHeldReaders {
@@ -160,8 +175,9 @@ func (s *subtask) read(ctx context.Context, p *part) {
 	s.endPart(p, p.err != nil)
 }
 
-// oneWorkerSuffices reports whether to process each block as it arrives. It is then still in the
-// processor's cache, which saves time as well as memory.
+// oneWorkerSuffices reports whether to process each block as it arrives, because there is only one
+// worker or the source is slower than a worker. The block is then still in the processor's cache,
+// which saves time as well as memory.
 func (s *subtask) oneWorkerSuffices() bool {
 	if len(s.workers) == 1 {
 		return true
@@ -170,15 +186,18 @@ func (s *subtask) oneWorkerSuffices() bool {
 	return ok && paced.KeepsUp()
 }
 
-// endPart lets other workers read, or tells them not to.
+// endPart ends the reading of a part and releases readMu, so that another worker can read the next
+// part. If failed is set, no further part is started.
 func (s *subtask) endPart(p *part, failed bool) {
 	p.open, s.failed = false, failed
 	s.readMu.Unlock()
 }
 
-// step opens a range, reads one block or ends the range.
+// step does the next piece of reading: it opens a range, adds one block to p, or ends the range. The
+// caller holds readMu.
 func (s *subtask) step(ctx context.Context, p *part) error {
 	defer stall.Wait(ctx, "read source", s.Plan.Source.Path)()
+
 	if s.reader == nil {
 		s.expired = s.beforeGap()
 		if s.expired {
@@ -192,7 +211,10 @@ func (s *subtask) step(ctx context.Context, p *part) error {
 		s.at, s.from = s.work[0].From, s.work[0].From
 		return nil
 	}
-	if s.extensible && s.extendTo == 0 && s.stopRequested() { // extend decides how the unit ends
+
+	// After a stop request, extend decides where an extensible unit ends. Any other unit ends here,
+	// as does a completed replay, but never inside a row group.
+	if s.extensible && s.extendTo == 0 && s.stopRequested() {
 		s.expired = true
 		return nil
 	}
@@ -203,10 +225,12 @@ func (s *subtask) step(ctx context.Context, p *part) error {
 			return s.endRange(p)
 		}
 	}
+
 	r := &s.work[0]
 	if s.at >= r.To {
 		return s.endRange(p)
 	}
+
 	block, err := s.reader.Next(ctx, s.limit(), s.spare())
 	if err == io.EOF && r.To == runstate.Endless {
 		r.To = s.at // the length is now known
@@ -218,14 +242,17 @@ func (s *subtask) step(ctx context.Context, p *part) error {
 	if err != nil {
 		return err
 	}
+
 	step := block.Step()
 	p.blocks = append(p.blocks, readBlock{block, s.reader})
 	p.begun = true
 	s.size += step.Size
-	s.inGroup = step.To == s.at
+	s.inGroup = step.To == s.at // the position advances only at the end of a row group
 	s.at = step.To
 	s.bytes += step.Bytes
 	s.rows += step.Rows
+
+	// Check whether this block completes the unit.
 	if interval := time.Duration(s.Plan.Checkpoint.Interval); interval > 0 && !s.inGroup && s.extendTo == 0 {
 		s.expired = s.Now().Sub(s.began) >= interval
 	}
@@ -235,17 +262,19 @@ func (s *subtask) step(ctx context.Context, p *part) error {
 	return nil
 }
 
-// beforeGap reports whether an ordered sink needs the unit to end because another unit holds the
-// rows between it and the next range.
+// beforeGap reports whether the unit must end before the next range. That is so if a sink needs its
+// rows in source order, and another unit holds the rows between this unit and that range.
 func (s *subtask) beforeGap() bool {
 	if records, _ := s.Plan.Records(); !records.Ordered || len(s.unit.Ranges) == 0 {
 		return false
 	}
+
 	last, next := s.unit.Ranges[len(s.unit.Ranges)-1], s.work[0]
 	startsLaterSplit := last.End && next.Split > last.Split && next.From == s.Splits[next.Split].From
 	if !startsLaterSplit {
 		return true
 	}
+
 	between := s.Splits[last.Split+1 : next.Split]
 	return slices.ContainsFunc(between, func(split runstate.Split) bool { return split.From != split.To })
 }
@@ -257,6 +286,9 @@ func (s *subtask) evenPart() int64 {
 	if s.partBytes == 0 || ckpt.Rows > 0 {
 		return s.partBytes
 	}
+
+	// Add up the bytes that the unit will read. They are unknown if a range has no known end, or if
+	// its positions do not count bytes.
 	var left int64
 	for i, r := range s.work {
 		if i == 0 && s.reader != nil {
@@ -274,14 +306,16 @@ func (s *subtask) evenPart() int64 {
 	if left <= s.partBytes {
 		return s.partBytes
 	}
+
 	pairs := (left + 2*s.partBytes - 1) / (2 * s.partBytes)
 	return (left+lastRecord)/(2*pairs) + 1
 }
 
-// lastRecord is the allowance for the record that crosses a checkpoint limit.
+// lastRecord is the allowance, in bytes, for the record that crosses a checkpoint limit.
 const lastRecord = 64 << 10
 
-// limit returns the room left in the current unit.
+// limit returns the room left in the current unit, as the limit for the next block. A field that is
+// 0 sets no limit.
 func (s *subtask) limit() format.Limit {
 	ckpt := s.Plan.Checkpoint
 	limit := format.Limit{}
@@ -291,10 +325,14 @@ func (s *subtask) limit() format.Limit {
 	if ckpt.Rows > 0 {
 		limit.Rows = ckpt.Rows - s.rows
 	}
+
 	if s.extendTo > 0 {
 		limit = format.Limit{Rows: s.extendTo - s.rows}
 	}
-	if s.extensible && s.until != nil && s.work[0].Split == s.until.Split { // the original may have been extended from anywhere
+
+	// A replay must not read past the end of the original unit, which may have been extended from
+	// anywhere. Positions count bytes, unless the split names another unit.
+	if s.extensible && s.until != nil && s.work[0].Split == s.until.Split {
 		left := s.until.To - s.at
 		bound := &limit.Bytes
 		if s.Splits[s.until.Split].Unit != "" {
@@ -342,8 +380,8 @@ func (in *input) closeReader() error {
 	return reader.Close()
 }
 
-// cover adds the newly read positions to the unit. For a split of unknown length, it records the
-// end even if that takes an empty range.
+// cover adds the positions read since its last call to the unit, as a range with a digest. For a
+// split of unknown length, it records the end even if that takes an empty range.
 func (s *subtask) cover() {
 	r := s.work[0]
 	end := r.End && s.at == r.To
@@ -355,7 +393,8 @@ func (s *subtask) cover() {
 	s.from = s.at
 }
 
-// append adds a part to the current unit. All earlier parts must have been appended.
+// append writes an encoded part and its rejected records to the current unit, and then returns the
+// part's read error, if any. All earlier parts must have been appended.
 func (s *subtask) append(ctx context.Context, p *part, result *encodedPart) error {
 	for i, encoded := range result.parts {
 		done := stall.Wait(ctx, "write to destination", s.Plan.Sinks[i].To)
@@ -366,16 +405,19 @@ func (s *subtask) append(ctx context.Context, p *part, result *encodedPart) erro
 		}
 		stall.From(ctx).Advance()
 	}
+
 	if err := s.writeRejects(ctx, result.rejected); err != nil {
 		return err
 	}
+
 	s.unit.Rows += result.rows
 	s.unit.Filtered += result.filtered
 	s.dropReaders(p)
 	return p.err
 }
 
-// dropReaders forgets a part's exhausted readers. All their blocks must have been decoded.
+// dropReaders notes which columns a part's exhausted readers never saw, and lets go of the readers.
+// All their blocks must have been decoded.
 func (s *subtask) dropReaders(p *part) {
 	for _, reader := range p.ended {
 		s.missing.note(reader)
@@ -388,11 +430,13 @@ func (s *subtask) newParts() ([]format.Part, error) {
 	if s.Plan.Infer && len(s.Plan.Columns) == 0 {
 		return nil, &format.DataError{Offset: format.Unplaced, Row: 1, Reason: "cannot infer any columns from the source", Advice: "declare them"}
 	}
+
 	s.openMu.Lock()
 	defer s.openMu.Unlock()
 	if err := s.openWriters(s.ctx); err != nil {
 		return nil, err
 	}
+
 	var parts []format.Part
 	for _, w := range s.writers {
 		parts = append(parts, w.NewPart())

@@ -1,5 +1,3 @@
-// Package task is the data path: it reads source ranges, encodes their rows and stages them at the
-// sinks as units. It knows nothing of journals, locks or decisions, and never publishes.
 package task
 
 import (
@@ -21,7 +19,9 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Config is everything that staging needs. Its callbacks may be called concurrently.
+// Config is everything that staging needs. Rows are staged in units: a unit is one checkpoint of one
+// subtask, with its source ranges and their files at every sink. The callbacks may be called
+// concurrently.
 type Config struct {
 	Plan   plan.Plan
 	Source source.Source
@@ -58,21 +58,27 @@ func Run(ctx context.Context, cfg Config, work []Assignment) error {
 	if err != nil {
 		return err
 	}
+
 	var stopped atomic.Bool
 	group, ctx := errgroup.WithContext(ctx)
 	for _, a := range work {
 		group.Go(func() error {
 			s := t.newSubtask(a, cfg.Workers/len(work))
-			// that may be the error of another table, with other columns
 			runErr := s.run(ctx)
 			discardErr := s.discard(ctx)
 			err := s.locate(ctx, errors.Join(runErr, discardErr))
+
+			// Hide a value that the plan does not publish. Leave alone a data error that only
+			// arrived through the cancelled context: it may be about another table, with other
+			// columns.
 			cause, isData := errors.AsType[*format.DataError](context.Cause(ctx))
 			fromContext := isData && errors.Is(err, cause)
 			if !fromContext {
 				err = t.Plan.Mask(err)
 			}
-			if s.stopped { // not an error yet, so that the other subtasks finish their units
+
+			// A stop is not an error yet, so that the other subtasks finish their units.
+			if s.stopped {
 				stopped.Store(true)
 			}
 			return err
@@ -81,6 +87,7 @@ func Run(ctx context.Context, cfg Config, work []Assignment) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
+
 	cfg.Warn(t.missing.warnings())
 	if stopped.Load() {
 		return publish.ErrStopped
@@ -94,6 +101,7 @@ func WriteEmpty(ctx context.Context, cfg Config, subtask, checkpoint int) error 
 	if err != nil {
 		return err
 	}
+
 	s := t.newSubtask(Assignment{Subtask: subtask, Checkpoint: checkpoint}, 1)
 	if err = s.openWriters(ctx); err == nil {
 		err = s.prepare(ctx)
@@ -109,10 +117,10 @@ type task struct {
 
 	rejects     int                              // index of the rejects sink, or -1
 	rejected    atomic.Int64                     // rejected records in the whole run
-	firstReject atomic.Pointer[format.DataError] // the first of them that this task saw
+	firstReject atomic.Pointer[format.DataError] // the error of the first record that this task rejected
 	missing     missingColumns
 
-	warnSmallFiles func()
+	warnSmallFiles func() // warns, only once, that a partition had to be reopened
 }
 
 func newTask(cfg Config) (*task, error) {
@@ -120,11 +128,14 @@ func newTask(cfg Config) (*task, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	t := &task{Config: cfg, schema: schema, rejects: -1}
 	t.warnSmallFiles = sync.OnceFunc(func() {
 		cfg.Warn([]string{"more partitions are in use than max_folders allows open, which produces extra small files; increase max_folders (--max-folders), and check that staging, or else $TMPDIR, is writable and has room for a checkpoint's rows"})
 	})
 	t.rejected.Store(cfg.Rejected)
+
+	// All sinks encode the same parts, so use the largest part size that any of them asks for.
 	for i, sink := range cfg.Plan.Sinks {
 		if sink.Rejects {
 			t.rejects = i
@@ -138,10 +149,13 @@ func newTask(cfg Config) (*task, error) {
 	return t, nil
 }
 
+// newSubtask returns the subtask for an assignment. It has the given number of workers, but at least
+// one, and only one if the batches must be checked in source order.
 func (t *task) newSubtask(a Assignment, workers int) *subtask {
 	if t.Plan.Pairs() || t.sifts() {
 		workers = 1 // a batch depends on those before it
 	}
+
 	s := &subtask{
 		task:       t,
 		number:     a.Subtask,
@@ -157,6 +171,9 @@ func (t *task) newSubtask(a Assignment, workers int) *subtask {
 			d.sift = s.sift
 		}
 	}
+
+	// The halves of an update must share a unit if rows can be removed, or if each unit commits
+	// alone.
 	s.extensible = t.Plan.Changelog() && (t.Plan.Pairs() || t.Plan.CommitCheckpoints)
 	return s
 }
@@ -180,8 +197,10 @@ func Assign(open []runstate.Range, subtasks int, size func(runstate.Range) int64
 	for _, r := range open {
 		total += size(r)
 	}
+
 	work := make([][]runstate.Range, subtasks)
 	for _, r := range open {
+		// A range goes to the subtask whose share of the total contains the range's midpoint.
 		midpoint := done + size(r)/2
 		n := min(int(midpoint*int64(subtasks)/max(total, 1)), subtasks-1)
 		work[n] = append(work[n], r)

@@ -20,28 +20,34 @@ type Decoder struct {
 	Filtered int // rows that the filter removed from the last block
 
 	plan    plan.Plan
-	program *transform.Program // nil if the plan has neither
+	program *transform.Program // nil if the plan has no filter and no select list
 	reader  source.Reader
 	decoder source.Decoder
-	input   columnar.Batch
+	input   columnar.Batch // the last block's rows, before the filter and the select list
 
-	screen, sift rowCheck // may be nil
-	verifying    bool
+	// screen finds values that the sink cannot store, and sift finds rows that violate the table's
+	// constraints. Either may be nil.
+	screen, sift rowCheck
 
-	// These are used only if checks is set.
+	// verifying means that the rows are being read a second time. A bad record that may be half of
+	// an update is then not an error.
+	verifying bool
+
+	// checks is set if the records have to be checked one by one; see needsChecks. The fields after
+	// it are used only then.
 	checks  bool
 	changes changelog
-	scope   []scope.Bound
-	storage []record
-	records []*record       // of the last block, in source order
-	rows    []*record       // those in its batch
-	pairs   *pairs          // nil unless the plan Pairs
+	scope   []scope.Bound   // the conditions of replace_where
+	storage []record        // the memory behind records, reused for each block
+	records []*record       // all records of the last block, in source order
+	rows    []*record       // the records that have a row in the batch
+	pairs   *pairs          // nil unless rows may be removed from a changelog (Plan.Pairs)
 	held    *columnar.Batch // the row of pairs.previous, if it awaits the next block
 }
 
 // Use prepares d for the blocks of a reader. The plan must be the same in every call.
 func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
-	if d.reader == nil {
+	if d.reader == nil { // this is the first call
 		d.plan = *p
 		if p.Vars == nil {
 			d.plan.Vars = map[string]string{} // so that a variable is an error, not a placeholder
@@ -49,6 +55,7 @@ func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 		if d.program, err = d.plan.Program(); err == nil {
 			d.scope, err = p.BindScope()
 		}
+
 		d.checks = d.needsChecks(p)
 		if err == nil && d.checks {
 			d.changes, err = newChangelog(p)
@@ -57,6 +64,7 @@ func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 			d.pairs = &pairs{unordered: p.InDuckDB()}
 		}
 	}
+
 	if err == nil && d.reader != reader {
 		d.reader = reader
 		d.decoder, err = reader.NewDecoder()
@@ -64,37 +72,50 @@ func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 	return err
 }
 
+// needsChecks reports whether the row kinds or a sink's requirements can make a record bad, so that
+// applying the filter and the select list is not enough.
 func (d *Decoder) needsChecks(p *plan.Plan) bool {
 	if len(p.Columns) == 0 {
 		return false
 	}
+
 	sinkChecksRows := d.screen != nil || d.sift != nil
 	serverParsesText := len(p.Resolved.Numeric)+len(p.Resolved.Exact) > 0
 	rejectsNullKeys := p.Rejects() && len(p.UpsertKeys()) > 0
 	return p.Changelog() || d.scope != nil || sinkChecksRows || serverParsesText || rejectsNullKeys
 }
 
-// InPair reports whether later records may affect those that were decoded, or depend on them.
+// InPair reports whether the decoder may be between the halves of an update, so that later records
+// may affect the decoded ones or depend on them.
 func (d *Decoder) InPair() bool { return d.pairs != nil && d.pairs.unfinished() }
 
-// Decode implements source.Decoder. If the plan Pairs, d must get every block in order, and a row may
-// move to the next batch; a nil block ends the input and yields that row.
+// Decode implements source.Decoder. It fills out with the block's rows that pass the filter and the
+// checks, and returns the rejected records.
+//
+// If rows may be removed from a changelog (Plan.Pairs), d must get every block in order, and the
+// first half of an update may move to the next batch. A nil block ends the input and yields that
+// row.
 func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.Batch) (rejected []source.Rejected, err error) {
 	d.Filtered = 0
 	if block == nil {
 		d.input.Rows = 0
 		return d.check(ctx, nil, out, true)
 	}
+
+	// The source may have filtered some rows itself.
 	defer func() { d.Filtered += int(block.Step().Filtered) }()
+
 	if d.program == nil && !d.checks {
 		return d.decoder.Decode(ctx, block, out)
 	}
+
 	if rejected, err = d.decoder.Decode(ctx, block, &d.input); err != nil {
 		return nil, err
 	}
 	if d.checks {
 		return d.check(ctx, rejected, out, false)
 	}
+
 	failed := d.program.Apply(&d.input, out)
 	if err := d.program.Halted(); err != nil {
 		return nil, d.decoder.Place(ctx, err)
@@ -106,6 +127,8 @@ func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.
 	if !d.plan.RejectsBadRows() {
 		return nil, d.decoder.Place(ctx, failed[0])
 	}
+
+	// Merge the rows whose expressions failed with the source's rejects, in source order.
 	more, err := d.originals(ctx, failed)
 	rejected = slices.Concat(rejected, more)
 	slices.SortStableFunc(rejected, func(a, b source.Rejected) int {
@@ -120,19 +143,25 @@ type recordRejecter interface {
 	RejectRows(errs []*format.DataError) ([]source.Rejected, error)
 }
 
-// originals returns the records of failed input rows. A source without text yields them as JSON.
+// originals returns the source location and original text of the input rows that the errors in
+// failed are about. The rows must be in ascending order. If the source keeps no text, each row is
+// given as JSON.
 func (d *Decoder) originals(ctx context.Context, failed []*format.DataError) (rejected []source.Rejected, err error) {
 	if r, ok := d.decoder.(recordRejecter); ok {
 		return r.RejectRows(failed)
 	}
+
 	scope, err := d.plan.Scope()
 	if err != nil {
 		return nil, err
 	}
+
+	// View the batch as one struct column, so that each row is encoded as a JSON object.
 	rows := columnar.NewCursor(&columnar.Vector{Valid: slices.Repeat([]byte{1}, d.input.Rows), Kids: d.input.Columns},
 		columnar.Type{Kind: columnar.Struct, Fields: scope.Columns})
 	encoder := jsontext.Encoder{NonFinite: "string"}
-	var row int64
+
+	var row int64 // the number of the last row that the cursor has passed
 	for _, e := range failed {
 		for row++; row < e.Row; row++ {
 			rows.Skip()
@@ -141,18 +170,21 @@ func (d *Decoder) originals(ctx context.Context, failed []*format.DataError) (re
 		if err != nil {
 			return nil, errors.Join(d.decoder.Place(ctx, e), err)
 		}
-		errors.As(d.decoder.Place(ctx, e), &e)
+		errors.As(d.decoder.Place(ctx, e), &e) // replaces e with the error that has the location
 		rejected = append(rejected, source.Rejected{Err: e, Raw: raw})
 	}
 	return rejected, nil
 }
 
-// Place implements source.Decoder.
+// Place implements source.Decoder. It adds the source location to a data error about a row of the
+// last output batch, and hides a value that may come from an environment variable.
 func (d *Decoder) Place(ctx context.Context, err error) error {
 	if e, ok := errors.AsType[*format.DataError](err); ok && e.Offset == format.Unplaced {
 		if d.program.Exposes(e.Column) {
 			transform.HideValue(e)
 		}
+
+		// Rows may have been removed, so map the output row back to its input row.
 		switch {
 		case d.checks && 0 < e.Row && e.Row <= int64(len(d.rows)):
 			return d.place(ctx, d.rows[e.Row-1], e)

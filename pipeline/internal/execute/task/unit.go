@@ -14,14 +14,18 @@ import (
 // discardTime bounds the cleanup after a failure. Leftovers are removed when the run ends.
 const discardTime = 10 * time.Second
 
+// openWriters opens the outputs of the current unit (checkpoint), unless they are already open. It
+// leaves out the rejects sink, which is opened for the first rejected record.
 func (s *subtask) openWriters(ctx context.Context) error {
 	if len(s.writers) > 0 {
 		return nil
 	}
+
 	for i, sink := range s.Sinks {
 		if i == s.rejects {
 			continue
 		}
+
 		done := stall.Wait(ctx, "write to destination", s.Plan.Sinks[i].To)
 		w, err := s.output(opener{ctx: ctx, sink: sink, schema: s.schema, limit: s.Plan.Sinks[i].MaxFileBytes,
 			artifact: s.artifact(i)})
@@ -39,11 +43,13 @@ func (s *subtask) prepare(ctx context.Context) error {
 	if len(s.unit.Ranges) == 0 && len(s.writers) == 0 {
 		return nil
 	}
+
 	if s.rejectWriter != nil { // the rejects sink is last
 		s.writers, s.rejectWriter = append(s.writers, single{s.rejectWriter}), nil
 	}
 	s.unit.Attempt, s.unit.Subtask = s.Attempt, s.number
 	s.unit.Checkpoint = s.checkpoint
+
 	for i := 0; len(s.writers) > 0; i++ {
 		done := stall.Wait(ctx, "complete a checkpoint at destination", s.Plan.Sinks[i].To)
 		err := s.prepareNext(ctx)
@@ -52,6 +58,8 @@ func (s *subtask) prepare(ctx context.Context) error {
 			return err
 		}
 	}
+
+	// Make sure that the source did not change while it was being read.
 	done := stall.Wait(ctx, "check source", s.Plan.Source.Path)
 	warnings, err := s.Source.Check(ctx, s.unit.Ranges)
 	done()
@@ -59,12 +67,13 @@ func (s *subtask) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	unit := s.unit
 	s.unit, s.writers = runstate.Unit{}, nil
 	err = s.Emit(unit)
 	s.checkpoint++
 	if errors.Is(err, vfs.ErrFenced) {
-		s.unit = unit // certainly not journaled, so discard it
+		s.unit = unit // the unit is certainly not journaled, so leave it for discard
 	}
 	return err // after any other error the unit may be journaled and must be kept
 }
@@ -77,6 +86,8 @@ func (s *subtask) prepareNext(ctx context.Context) error {
 	}
 	s.unit.Handles = append(s.unit.Handles, handles...)
 	s.writers = s.writers[1:]
+
+	// A Batcher syncs its staging directory once for all files, instead of once for each.
 	if len(handles) == 0 || s.Sinks[handles[0].Sink].Batcher == nil {
 		return nil
 	}
@@ -87,16 +98,19 @@ func (s *subtask) prepareNext(ctx context.Context) error {
 func (s *subtask) discard(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTime)
 	defer cancel()
+
 	var errs []error
 	for _, h := range s.unit.Handles {
 		errs = append(errs, cleanupError(s.Sinks[h.Sink].Abort(ctx, h)))
 	}
+
 	if s.rejectWriter != nil {
 		s.writers = append(s.writers, single{s.rejectWriter})
 	}
 	for _, w := range s.writers {
 		errs = append(errs, cleanupError(w.Discard(ctx)))
 	}
+
 	s.unit = runstate.Unit{}
 	s.writers, s.rejectWriter = nil, nil
 	return errors.Join(errs...)

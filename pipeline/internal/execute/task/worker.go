@@ -39,6 +39,7 @@ func (s *subtask) fill(ctx context.Context) error {
 	if s.expired, s.unitWork, s.unitFrom = false, s.work, 0; s.reader != nil {
 		s.unitFrom = s.at
 	}
+
 	err := s.runWorkers(ctx)
 	if err == nil && s.extensible {
 		err = s.extend(ctx)
@@ -65,6 +66,7 @@ func (w *worker) work(ctx context.Context, s *subtask) error {
 		if p == nil {
 			return nil
 		}
+
 		result, err := w.encode(ctx, s, p)
 		if err := p.awaitTurn(ctx); err != nil {
 			return err
@@ -75,6 +77,7 @@ func (w *worker) work(ctx context.Context, s *subtask) error {
 		if err != nil {
 			return err
 		}
+
 		close(p.appended)
 		s.release(result.last)
 	}
@@ -85,6 +88,7 @@ func (p *part) awaitTurn(ctx context.Context) error {
 	if p.before == nil {
 		return nil
 	}
+
 	select {
 	case <-p.before.appended:
 		p.before = nil
@@ -105,17 +109,20 @@ func (w *worker) encode(ctx context.Context, s *subtask, p *part) (m encodedPart
 		if err == nil {
 			err = s.limitReaders(ctx, p)
 		}
+
 		if err != nil && p.open {
 			s.endPart(p, true)
 		}
 		if err != nil {
 			return m, err
 		}
+
 		if !p.open {
 			break
 		}
 		s.read(ctx, p)
 	}
+
 	p.blocks = nil
 	for _, encoded := range m.parts {
 		if err := encoded.End(); err != nil {
@@ -130,6 +137,7 @@ func (s *subtask) limitRejects(ctx context.Context, p *part, m *encodedPart) err
 	if len(m.rejected) <= maxBufferedRejects {
 		return nil
 	}
+
 	if err := p.awaitTurn(ctx); err != nil {
 		return err
 	}
@@ -145,6 +153,7 @@ func (s *subtask) limitReaders(ctx context.Context, p *part) error {
 	if len(p.ended) < maxHeldReaders {
 		return nil
 	}
+
 	if err := p.awaitTurn(ctx); err != nil { // the first reader may have blocks in an earlier part
 		return err
 	}
@@ -157,6 +166,7 @@ func (w *worker) add(ctx context.Context, s *subtask, b readBlock, m *encodedPar
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+
 	var read int64
 	if b.Block != nil { // see flush
 		if err := w.decoder.Use(&s.Plan, b.reader); err != nil {
@@ -164,16 +174,19 @@ func (w *worker) add(ctx context.Context, s *subtask, b readBlock, m *encodedPar
 		}
 		read = b.Step().Read
 	}
+
 	rejected, err := w.decoder.Decode(ctx, b.Block, &w.batch)
 	if err != nil {
 		return err
 	}
+
 	m.rejected, m.filtered = append(m.rejected, rejected...), m.filtered+int64(w.decoder.Filtered)
 	s.Progress(s.number, read, int64(w.batch.Rows))
 	if w.batch.Rows == 0 && !s.Plan.Copied { // a copied row group reports its rows with its last block
 		s.release(b.Block)
 		return nil
 	}
+
 	if m.parts == nil {
 		if m.parts, err = s.newParts(); err != nil {
 			return err
@@ -184,6 +197,7 @@ func (w *worker) add(ctx context.Context, s *subtask, b readBlock, m *encodedPar
 			return w.decoder.Place(ctx, err)
 		}
 	}
+
 	s.release(m.last)
 	m.rows, m.last = m.rows+int64(w.batch.Rows), b.Block
 	return nil

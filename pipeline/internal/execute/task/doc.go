@@ -1,0 +1,19 @@
+// Package task is the data path: it reads source ranges, encodes their rows and stages them at the
+// sinks as units. It knows nothing of journals, locks or decisions, and never publishes.
+//
+// The work is divided as follows:
+//
+//   - A subtask reads the source ranges of one [Assignment], in order.
+//   - A unit is what a subtask stages for one checkpoint: the ranges that it has read, and their
+//     files at every sink. Each unit is passed to Config.Emit once it is durable.
+//   - A part is the share of a unit that one worker decodes and encodes. Workers run concurrently,
+//     but their parts are appended in source order.
+//   - A block is what a source's reader returns at a time. A [Decoder] turns it into a batch of
+//     rows, applies the filter and the select list, and rejects bad records.
+//
+// In a changelog, each row has a kind, and an update is a pair of an update_before and an
+// update_after. pairs.go and extend.go keep the halves of such a pair together.
+//
+// Start reading at [Run] in task.go, and continue with subtask.go, worker.go and unit.go. [Replay]
+// stages a unit again to rebuild lost files, and [Preview] encodes rows without staging them.
+package task

@@ -11,15 +11,19 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// watchComparisons compiles the query's ordered comparisons between a literal and a column that may have
-// fallen back to text. They are evaluated while the table is copied, because DuckDB cannot check them.
+// watchComparisons prepares checks for the columns that inference has read as text, although they
+// may hold numbers or times. DuckDB would order those as text, so that '9' > '10', and cannot notice
+// the mistake. So the query's ordered comparisons between such a column and a literal are compiled
+// for the pipeline's own evaluator, and checkComparisons runs them while the table is copied.
 func (t *table) watchComparisons(p plan.Plan) error {
-	q, _ := sqlparse.ParseQuery(p.Source.Query) // it was validated with the job
+	q, _ := sqlparse.ParseQuery(p.Source.Query) // the query was validated with the job
 	watched := plan.Plan{Columns: t.plan.Columns, Vars: p.Vars, Resolved: plan.Resolved{Traits: map[string]string{}}}
+
 	var items []string
 	for _, c := range t.fallbacks {
 		watched.Resolved.Traits[c.Name] = transform.Fallback
 		conditions, hasOtherComparisons := q.OrderedComparisons(c.Name)
+
 		// Whether a word such as n/a matters depends on the other conditions, so only watchFilter checks it.
 		hasDigit := "regexp_matches(CAST(" + sqlparse.QuoteName(c.Name) + " AS VARCHAR), '[0-9]')"
 		for _, condition := range conditions {
@@ -29,37 +33,44 @@ func (t *table) watchComparisons(p plan.Plan) error {
 			t.warnings = append(t.warnings, "column "+c.Name+" has numbers or times, but is read as text, so the query orders it as text")
 		}
 	}
+
 	watched.Select = strings.Join(items, ", ")
 	program, err := watched.Program()
-	if program == nil {
+	if program == nil { // there is nothing to watch, or an error
 		return err
 	}
+
 	t.comparisons = []*transform.Program{program}
 	for _, x := range program.TextComparisons {
 		if x.Literal && !slices.Contains(t.warnings, x.Warning) {
 			t.warnings = append(t.warnings, x.Warning)
 		}
 	}
+
 	if len(p.Inputs) == 1 {
 		t.watchFilter(q, watched)
 	}
 	return nil
 }
 
-// watchFilter compiles the filter of a query over one table, unless only DuckDB understands it.
+// watchFilter adds the whole WHERE clause of a query over one table to the watched comparisons,
+// unless only DuckDB understands that clause.
 func (t *table) watchFilter(q sqlparse.Query, watched plan.Plan) {
 	watched.Select = "1 AS c"
 	watched.Where = q.Filter(func(name string) bool {
 		return slices.ContainsFunc(t.schema.Columns, func(c columnar.Column) bool { return strings.EqualFold(c.Name, name) })
 	})
+
 	if program, err := watched.Program(); err == nil && len(program.TextComparisons) > 0 {
 		t.comparisons = append(t.comparisons, program)
 	}
 }
 
-// checkComparisons fails if a watched comparison is wrong for a row.
+// checkComparisons fails if a watched comparison gives the wrong answer for a row because it
+// compares text.
 func (t *table) checkComparisons(b *columnar.Batch) error {
 	for _, program := range t.comparisons {
+		// Use a copy with clipped data, so that the program cannot append into the batch's memory.
 		in := *b
 		in.Data = slices.Clip(in.Data)
 		program.Apply(&in, &columnar.Batch{})

@@ -1,5 +1,3 @@
-// Package duckdb is the source of a SQL job whose query the pipeline cannot evaluate. It copies the
-// declared tables to temporary Parquet files, runs the DuckDB CLI over them and reads the result.
 package duckdb
 
 import (
@@ -47,18 +45,19 @@ type snapshot struct {
 	Env
 	ctx      context.Context
 	plan     plan.Plan
-	inputs   []*table
-	opened   int            // how many of them have their columns and splits
-	result   []resultColumn // nil until the inputs are open
+	inputs   []*table       // the tables that the query reads
+	opened   int            // how many of the inputs have their columns and splits
+	result   []resultColumn // the query's columns; nil until the inputs are open
 	convert  conversion
 	warnings []stage.Check
-	rejected []source.Rejected // from the inputs
+	rejected []source.Rejected // the bad records of the inputs
 }
 
 // Bind opens the inputs, so that a missing file or column is reported before the run starts.
 func (s *snapshot) Bind(_ context.Context, p plan.Plan) (err error) {
-	p.Inputs = s.plan.Inputs // they may have inferred columns
+	p.Inputs = s.plan.Inputs // keep any columns that were inferred for the inputs
 	s.plan = p
+
 	if err := s.openInputs(); err != nil {
 		return err
 	}
@@ -66,7 +65,8 @@ func (s *snapshot) Bind(_ context.Context, p plan.Plan) (err error) {
 	return err
 }
 
-// Review implements features.SourceReviewer.
+// Review implements features.SourceReviewer. It returns the warnings about the inputs' columns and
+// the conversion of the result.
 func (s *snapshot) Review() []stage.Check {
 	checks := slices.Clone(s.warnings)
 	for _, w := range s.convert.read.Warnings() {
@@ -76,11 +76,15 @@ func (s *snapshot) Review() []stage.Check {
 	return checks
 }
 
+// Open copies the inputs to a temporary directory, runs the query there, and returns a reader of the
+// result. Closing the reader removes the directory.
 func (s *snapshot) Open(ctx context.Context, _ runstate.Range) (_ source.Reader, err error) {
+	// The copies and the query stop when either ctx or the snapshot's context ends.
 	queryCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stop := context.AfterFunc(s.ctx, cancel)
 	defer stop()
+
 	dir, err := newWorkDir(s.Host, tempDir(s.plan))
 	if err != nil {
 		return nil, spill.Advise(fmt.Errorf("create a temporary directory for DuckDB: %w", err))
@@ -90,20 +94,25 @@ func (s *snapshot) Open(ctx context.Context, _ runstate.Range) (_ source.Reader,
 			err = errors.Join(err, dir.Close())
 		}
 	}()
+
 	for i, t := range s.inputs {
 		if err := s.copyInput(queryCtx, t, path.Join(dir.path, inputFile(i))); err != nil {
 			return nil, fmt.Errorf("table %s: %w", s.plan.Inputs[i].Name, err)
 		}
 	}
 	s.closeInputs()
+
 	if err := execute(queryCtx, s.plan, len(s.result), s.convert.written, dir.path); err != nil {
 		return nil, err
 	}
+
+	// Read the result like any Parquet source, with the job's rules for bad rows.
 	spec := s.convert.read
 	spec.Source = plan.Source{Path: path.Join(dir.path, resultFile), Literal: []string{dir.path}, Format: "parquet", Hive: new(false)}
 	spec.Sinks = slices.DeleteFunc(slices.Clone(s.plan.Sinks), func(s plan.Sink) bool { return !s.Rejects })
 	spec.FailBadRows = s.plan.FailBadRows
 	spec.Subtasks = 1
+
 	result, err := findTable(ctx, s.Sources(), spec)
 	if err == nil {
 		result.secret = callsGetenv(s.plan)
@@ -114,6 +123,7 @@ func (s *snapshot) Open(ctx context.Context, _ runstate.Range) (_ source.Reader,
 	if err != nil {
 		return nil, fmt.Errorf("read DuckDB's result: %w", err)
 	}
+
 	return &reader{table: result, dir: dir, rejected: s.rejected}, nil
 }
 
@@ -128,6 +138,7 @@ func (s *snapshot) copyInput(ctx context.Context, t *table, name string) (err er
 		return err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
+
 	encoder, err := parquet.(format.Writer).NewEncoder(file, format.Target{Schema: t.schema})
 	for err == nil {
 		err = s.copyRowGroup(ctx, t, encoder)
@@ -135,6 +146,8 @@ func (s *snapshot) copyInput(ctx context.Context, t *table, name string) (err er
 	if err != io.EOF {
 		return err
 	}
+
+	// Make sure that the source has not changed while it was read.
 	if _, err := t.source.Check(ctx, t.read); err != nil {
 		return err
 	}
@@ -143,17 +156,22 @@ func (s *snapshot) copyInput(ctx context.Context, t *table, name string) (err er
 
 const rowGroupBytes = 16 << 20
 
-// copyRowGroup returns io.EOF after the table's last rows.
+// copyRowGroup encodes about rowGroupBytes of a table's rows as one row group. It returns io.EOF
+// after the table's last rows.
 func (s *snapshot) copyRowGroup(ctx context.Context, t *table, encoder format.Encoder) (end error) {
 	var d decoder
 	var batch columnar.Batch
-	var spare, encoded source.Block // the part may still refer to the latter
+
+	// Two blocks take turns. The part may still refer to the block that was encoded last, so only
+	// the spare block's memory can be reused.
+	var spare, encoded source.Block
 	part := encoder.NewPart()
 	for size := int64(0); size < rowGroupBytes; {
 		spare, end = t.next(ctx, format.Limit{}, spare)
 		if end != nil {
 			break
 		}
+
 		rejected, err := d.Decode(ctx, spare, &batch)
 		s.rejected = append(s.rejected, rejected...)
 		if err == nil && len(rejected) > 0 {
@@ -165,6 +183,7 @@ func (s *snapshot) copyRowGroup(ctx context.Context, t *table, encoder format.En
 		if batch.Rows == 0 {
 			continue
 		}
+
 		t.unpad(&batch)
 		if err := t.checkComparisons(&batch); err != nil {
 			return d.Place(ctx, err)
@@ -175,7 +194,8 @@ func (s *snapshot) copyRowGroup(ctx context.Context, t *table, encoder format.En
 		spare, encoded = encoded, spare
 		size += batch.Size()
 	}
-	if encoded == nil {
+
+	if encoded == nil { // there were no rows
 		return end
 	}
 	if err := part.End(); err != nil {
@@ -199,21 +219,29 @@ func (s *snapshot) Close() error {
 	return nil
 }
 
+// Split implements source.Source. The result is a single split, whose length is unknown until the
+// query has run.
 func (s *snapshot) Split(context.Context) ([]runstate.Split, error) {
 	return []runstate.Split{{Part: s.plan.Source.Path, To: runstate.Unknown, Unit: "blocks"}}, nil
 }
 
+// Infer implements source.Source. It returns the job's declared columns or, without any, the columns
+// of the query's result.
 func (s *snapshot) Infer(context.Context) (columns []columnar.Column, err error) {
 	if !s.plan.Infer {
 		scope, err := s.plan.Scope()
 		return scope.Columns, err
 	}
+
 	err = s.openInputs()
 	for _, c := range s.result {
 		columns = append(columns, c.inferred())
 	}
 	return columns, err
 }
+
+// The other methods of source.Source concern stored files, and do not apply to a query's result.
+
 func (s *snapshot) Size(runstate.Range) int64                                 { return 0 }
 func (s *snapshot) Head(context.Context) ([]byte, error)                      { return nil, nil }
 func (s *snapshot) Copies(context.Context) (bool, error)                      { return false, nil }

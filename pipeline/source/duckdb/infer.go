@@ -19,7 +19,8 @@ import (
 // guess is a column that is read as text, although its values seem to be of another type.
 type guess struct{ column, why string }
 
-// infer sets the columns of a table that declares none, as a job without a history would.
+// infer sets the columns of a table that declares none, as a job's first run would. It also notes
+// the columns whose inferred type could make the query go wrong.
 func (t *table) infer() error {
 	found, err := t.source.Infer(t.ctx)
 	if err != nil {
@@ -28,26 +29,30 @@ func (t *table) infer() error {
 	if len(found) == 0 {
 		return stage.Refuse(errors.New("it is empty, so its columns cannot be inferred; declare them"))
 	}
+
 	native, err := t.nativeTypes()
 	for i, c := range found {
 		trait := transform.TraitOf(native[c.Name])
 		switch {
-		case c.Sample != nil || c.Type.Kind == 0:
+		case c.Sample != nil || c.Type.Kind == 0: // the type comes from sampled values, or is unknown
 			t.reviewSample(c)
 			c.Type = format.Room(c.Type, true) // leave room for values outside the sample
 			if c.Type.Kind == columnar.Decimal {
 				t.sampledScales = append(t.sampledScales, c.Name)
 			}
-		case c.Type.Kind != columnar.String:
+		case c.Type.Kind != columnar.String: // the traits below concern only strings
 		case trait == transform.Padded:
 			t.padded = append(t.padded, i)
 		case trait == transform.Numeral:
 			t.guesses = append(t.guesses, guess{c.Name, "has numbers that no DECIMAL is sure to hold, so it is read as text"})
 		}
+
+		// A column that is text only because of its values may still hold numbers or times.
 		fromValues := c.Sample != nil || trait == transform.Fallback
 		if fromValues && c.Type.Kind == columnar.String && transform.MayBeFallback(c) {
 			t.fallbacks = append(t.fallbacks, c)
 		}
+
 		t.plan.Columns = append(t.plan.Columns, runstate.Column{Name: c.Name, Type: c.Type.String()})
 	}
 	return err
@@ -72,13 +77,16 @@ func (t *table) review(name, query string) (checks []stage.Check, err error) {
 	for _, w := range t.warnings {
 		warn(w, "to choose the types, declare its columns")
 	}
-	q, _ := sqlparse.ParseQuery(query) // it was validated with the job
+
+	q, _ := sqlparse.ParseQuery(query) // the query was validated with the job
 	for _, column := range t.sampledScales {
 		if q.MakesText() && q.Names(column) {
 			warn("column "+column+" has as many decimal places as were inferred, so its text can change between runs",
 				"to fix them, declare the table's columns")
 		}
 	}
+
+	// Only declared CHAR columns keep their padding; unpad trims the inferred ones.
 	if t.plan.Infer {
 		return checks, nil
 	}
@@ -91,31 +99,38 @@ func (t *table) review(name, query string) (checks []stage.Check, err error) {
 	return checks, err
 }
 
+// reviewSample records the warning from a column's sample, if any. It also records a guess if the
+// column is read as text because its sampled values were missing or caused a warning.
 func (t *table) reviewSample(c columnar.Column) {
 	if c.Sample == nil {
 		return
 	}
-	warning, _, _ := strings.Cut(format.WithoutExample(c.Sample), "; ") // the query may mask the column
+
+	// Leave out the example value, because the query may mask the column.
+	warning, _, _ := strings.Cut(format.WithoutExample(c.Sample), "; ")
 	switch {
 	case c.Type.Kind == 0 && c.Sample.Rows >= t.plan.SampleLimit():
 		t.guesses = append(t.guesses, guess{c.Name, "has no values in the sample, so it is read as text"})
 	case warning != "" && c.Type.Kind == columnar.String:
 		t.guesses = append(t.guesses, guess{c.Name, warning})
 	}
+
 	if warning != "" {
 		t.warnings = append(t.warnings, "column "+c.Name+" "+warning)
 	}
 }
 
-// checkGuesses fails if the query names a guess, which DuckDB would compare and sort as text.
+// checkGuesses fails if the query names a column whose type is a guess, since DuckDB would compare
+// and sort it as text.
 func checkGuesses(p plan.Plan, t *table) error {
-	q, _ := sqlparse.ParseQuery(p.Source.Query) // it was validated with the job
+	q, _ := sqlparse.ParseQuery(p.Source.Query) // the query was validated with the job
 	var problems []string
 	for _, g := range t.guesses {
 		if q.Names(g.column) {
 			problems = append(problems, "column "+g.column+" "+g.why)
 		}
 	}
+
 	if problems == nil {
 		return nil
 	}

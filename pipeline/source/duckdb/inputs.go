@@ -14,7 +14,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// findInputs finds the sources of the declared tables, once.
+// findInputs finds the source of each declared table, and adds it to s.inputs. It skips the tables
+// that an earlier call has found.
 func (s *snapshot) findInputs() error {
 	p := s.plan
 	run := runstate.Token(p.Vars[plan.VarRun])
@@ -31,6 +32,7 @@ func (s *snapshot) findInputs() error {
 		spec.Source.Strict = true
 		spec.Vars = spec.RunVars(p.Vars[plan.VarKey], run)
 		spec.Source.Reach = in.Reach
+
 		t, err := findTable(s.ctx, s.Sources(), spec)
 		if err != nil {
 			return fmt.Errorf("table %s: %w", in.Name, err)
@@ -40,11 +42,13 @@ func (s *snapshot) findInputs() error {
 	return nil
 }
 
-// Fingerprint combines those of the inputs, which must be files. Own lists the files of all.
+// Fingerprint identifies the content of all inputs, which must be files, by combining their
+// fingerprints. The result's Own lists the files of every input.
 func (s *snapshot) Fingerprint() (all source.Fingerprint, err error) {
 	if err := s.findInputs(); err != nil {
 		return all, err
 	}
+
 	type files struct {
 		Files []json.RawMessage `json:"files"`
 	}
@@ -59,13 +63,15 @@ func (s *snapshot) Fingerprint() (all source.Fingerprint, err error) {
 		all.Content += t.fingerprint.Content
 		all.Bytes += t.fingerprint.Bytes
 	}
+
 	all.Digest = runstate.DigestOf([]byte(all.Digest))
 	all.Content = runstate.DigestOf([]byte(all.Content))
 	all.Own, err = json.Marshal(own)
 	return all, err
 }
 
-// openInputs gives the inputs their columns, and has DuckDB describe the result.
+// openInputs gives the inputs their columns, checks how the query uses them, and has DuckDB describe
+// the result. Once it has succeeded, further calls do nothing.
 func (s *snapshot) openInputs() (err error) {
 	if s.result != nil {
 		return nil
@@ -73,7 +79,8 @@ func (s *snapshot) openInputs() (err error) {
 	if err := s.findInputs(); err != nil {
 		return err
 	}
-	s.plan.Inputs = slices.Clone(s.plan.Inputs)
+
+	s.plan.Inputs = slices.Clone(s.plan.Inputs) // the loop must not modify the caller's plan
 	for ; s.opened < len(s.inputs); s.opened++ {
 		t, in := s.inputs[s.opened], &s.plan.Inputs[s.opened]
 		checkUse := func(t *table) error {
@@ -83,12 +90,14 @@ func (s *snapshot) openInputs() (err error) {
 			return fmt.Errorf("table %s: %w", in.Name, err)
 		}
 		in.Columns = t.plan.Columns
+
 		warnings, err := t.review(in.Name, s.plan.Source.Query)
 		if err != nil {
 			return fmt.Errorf("table %s: %w", in.Name, err)
 		}
 		s.warnings = append(s.warnings, warnings...)
 	}
+
 	s.result, err = resultOf(s.plan)
 	if err != nil {
 		s.result = nil

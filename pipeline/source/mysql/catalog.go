@@ -7,36 +7,44 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// catalog implements sqldb.Catalog. All tables use its connection.
+// catalog implements sqldb.Catalog, for a job that reads many tables. All tables share its
+// connection.
 type catalog struct {
 	*database
-	engines map[tablename.Name]string // of the selected tables; "" for a view
+	engines map[tablename.Name]string // the storage engine of each selected table; "" for a view
 }
 
+// Attach implements sqldb.Catalog. It gives a selected table its own database value on the shared
+// connection.
 func (c *catalog) Attach(m *sqldb.Member) {
 	m.DB = &database{Conn: c.Conn, locks: c.locks, zone: c.zone, wanted: sqldb.WantedBy(m.Plan), packs: c.packs}
 }
 
+// Share implements sqldb.Catalog. It takes one snapshot of all tables, and starts over if a
+// concurrent migration gets in the way.
 func (c *catalog) Share(ctx context.Context, members []*sqldb.Member) error {
 	for range sqldb.SnapshotAttempts {
 		switch err := c.takeSnapshot(ctx, members); errorNumber(err) {
-		case errTableChanged, errDeadlock:
+		case errTableChanged, errDeadlock: // roll back and try again
 		case errNoSuchTable:
 			return sqldb.Vanished(err)
 		default:
 			return err
 		}
+
 		if err := c.End(ctx); err != nil {
 			return err
 		}
 	}
+
 	return sqldb.ErrRewritten
 }
 
-// takeSnapshot opens every table, and then reads a row of each. That fails for a table which was truncated
-// or rebuilt after the snapshot began. InnoDB begins it at the first such read, when all tables are locked,
-// but several engines agree on a moment only at the start of the transaction.
+// takeSnapshot starts a transaction, locks every table and sets its Fields. It fails if a table was
+// truncated or rebuilt after the snapshot began.
 func (c *catalog) takeSnapshot(ctx context.Context, members []*sqldb.Member) error {
+	// InnoDB begins its snapshot at the first read of a row, when all tables are already locked. But
+	// several storage engines agree on a moment only at the start of the transaction.
 	start := "START TRANSACTION READ ONLY"
 	var relations []sqldb.Relation
 	for _, m := range members {
@@ -46,6 +54,7 @@ func (c *catalog) takeSnapshot(ctx context.Context, members []*sqldb.Member) err
 			start = startSnapshot
 		}
 	}
+
 	begin := func() error { return c.Exec(ctx, repeatableRead, start) }
 	open := func(i int) (err error) {
 		m := members[i]
@@ -58,13 +67,16 @@ func (c *catalog) takeSnapshot(ctx context.Context, members []*sqldb.Member) err
 	if err := c.beginLocked(ctx, relations, begin, open); err != nil {
 		return err
 	}
+
+	// Reading a row detects a table that was truncated or rebuilt.
 	for _, m := range members {
-		if c.engines[m.Table.Name] == "" { // a view's first row may cost as much as all
+		if c.engines[m.Table.Name] == "" { // a view's first row may cost as much as all of its rows
 			continue
 		}
 		if _, err := c.Unprepared(ctx, m.Relation.Select("1")+" LIMIT 1"); err != nil {
 			return tablename.Wrap(m.Table.Ref, err)
 		}
 	}
+
 	return nil
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
+// Cursor implements sqldb.Database. It returns the SQL with which an incremental job finds new rows
+// by a column.
 func (db *database) Cursor(f sqldb.Field) sqldb.Cursor {
 	name := sqldb.MySQL.Quote(f.Name)
 	c := sqldb.Cursor{
@@ -22,13 +24,17 @@ func (db *database) Cursor(f sqldb.Field) sqldb.Cursor {
 		Precision:  time.Duration(math.Pow10(9 - f.Own.(column).scale)),
 		FromUnix:   "TIMESTAMP'1970-01-01 00:00:00' + INTERVAL " + name + " SECOND",
 	}
-	if f.Type.Kind.Temporal() { // a zero date, which some SQL modes reject as a string
+
+	// A zero date is invalid too. It is written as a number, because some SQL modes reject the
+	// string.
+	if f.Type.Kind.Temporal() {
 		c.Invalid += " OR " + name + " = 0"
 	}
+
 	return db.inZone(f.Name, c)
 }
 
-// Clock implements sqldb.Server.
+// Clock implements sqldb.Server. It returns the server's time in UTC.
 func (db *database) Clock(ctx context.Context) (time.Time, error) {
 	rows, err := db.Query(ctx, "SELECT UTC_TIMESTAMP(6)")
 	if err != nil {
@@ -37,6 +43,8 @@ func (db *database) Clock(ctx context.Context) (time.Time, error) {
 	return time.Parse(time.DateTime, rows.Value())
 }
 
+// Horizon implements sqldb.Database. It returns a time such that later snapshots contain every
+// commit before it: the server's clock, minus the replication delay on a replica.
 func (db *database) Horizon(ctx context.Context) (time.Time, error) {
 	type serverFacts struct{ Clock, ReadOnly, Version string }
 	facts, err := dbconn.CollectOne[serverFacts](db.Query(ctx,
@@ -48,8 +56,10 @@ func (db *database) Horizon(ctx context.Context) (time.Time, error) {
 	if err != nil {
 		return now, err
 	}
+
 	delay, err := db.replicationDelay(ctx, strings.Contains(facts.Version, "MariaDB"))
 	if errorNumber(err) == errPrivilegeNeeded {
+		// Without the privilege to ask, assume that a writable server is a primary.
 		if facts.ReadOnly == "0" || facts.ReadOnly == "OFF" {
 			return now, nil
 		}
@@ -60,19 +70,22 @@ func (db *database) Horizon(ctx context.Context) (time.Time, error) {
 
 var errNotReplicating = errors.New("replication is not running, so rows may be missing; restart it or read from the primary")
 
-// replicationDelay returns the delay of the slowest replication channel, or 0 on a primary.
+// replicationDelay returns the delay of the slowest replication channel, which is at least a second,
+// or 0 on a primary. It returns errNotReplicating if a channel has stopped.
 func (db *database) replicationDelay(ctx context.Context, mariadb bool) (delay time.Duration, err error) {
 	statement := "SHOW REPLICA STATUS"
 	if mariadb {
 		statement = "SHOW ALL SLAVES STATUS"
 	}
+
 	type channelStatus struct {
-		SecondsBehind string `db:"Seconds_Behind_Source|Seconds_Behind_Master,optional"` // NULL if it has stopped
+		SecondsBehind string `db:"Seconds_Behind_Source|Seconds_Behind_Master,optional"` // NULL if the channel has stopped
 	}
 	channels, err := dbconn.CollectSubset[channelStatus](db.Conn.Query(ctx, statement))
 	if errorNumber(err) == errSyntax { // before MySQL 8.0.22
 		channels, err = dbconn.CollectSubset[channelStatus](db.Conn.Query(ctx, "SHOW SLAVE STATUS"))
 	}
+
 	for _, channel := range channels {
 		if channel.SecondsBehind == "" {
 			return 0, errNotReplicating
@@ -86,10 +99,12 @@ func (db *database) replicationDelay(ctx context.Context, mariadb bool) (delay t
 	return delay, err
 }
 
-// autoIncrement matches a table's definition, and captures the column with a counter and its next value.
+// autoIncrement matches the output of SHOW CREATE TABLE. It captures the name of the AUTO_INCREMENT
+// column, and then the counter's next value.
 var autoIncrement = regexp.MustCompile("\n  [`\"]([^`\"]+)[`\"] [^'\n]* AUTO_INCREMENT(?s:.*)\n\\)[^'\n]* AUTO_INCREMENT=(\\d+)")
 
-// LastAssigned implements sqldb.Counter. MySQL caches the value in information_schema for a day.
+// LastAssigned implements sqldb.Counter. It returns the last AUTO_INCREMENT value of a column, or ""
+// if that is unknown. It avoids information_schema, where MySQL caches the value for a day.
 func (db *database) LastAssigned(ctx context.Context, table, column string) (string, error) {
 	definition, err := dbconn.MySQLDefinition(db.Query(ctx, "SHOW CREATE TABLE "+table))
 	if errorNumber(err) == errTableDenied {
@@ -98,6 +113,7 @@ func (db *database) LastAssigned(ctx context.Context, table, column string) (str
 	if err != nil {
 		return "", err
 	}
+
 	match := autoIncrement.FindStringSubmatch(definition)
 	if match == nil || match[1] != column {
 		return "", nil

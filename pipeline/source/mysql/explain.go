@@ -8,13 +8,15 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
-// planStep is a row of EXPLAIN. Compatible servers have other columns.
+// planStep is a row of EXPLAIN. Its fields are optional, because MySQL-compatible servers have other
+// columns.
 type planStep struct {
 	Rows  string `db:",optional"` // an estimate, which may be NULL or exceed an int64
 	Extra string `db:",optional"`
 }
 
-// Sorts implements sqldb.Explainer.
+// Sorts implements sqldb.Explainer. It reports whether the query's plan sorts rows, and returns
+// false for a view that the user may not explain.
 func (db *database) Sorts(ctx context.Context, query string, args ...string) (bool, error) {
 	steps, err := dbconn.CollectSubset[planStep](db.Query(ctx, "EXPLAIN FORMAT=TRADITIONAL "+query, args...))
 	if errorNumber(err) == errViewNoExplain {

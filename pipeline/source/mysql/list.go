@@ -27,13 +27,13 @@ const (
 		WHERE TABLE_SCHEMA = ? AND NON_UNIQUE = 0 ORDER BY INDEX_NAME, SEQ_IN_INDEX`
 )
 
-// The rows of those queries.
+// These are the rows of allNames, schemaTables, schemaColumns and schemaKeys.
 type (
 	nameRow  struct{ TableSchema, TableName, CurrentDB string }
 	tableRow struct {
 		TableName, TableType, Engine string
 		DataLength, TableRows        string // NULL for a view, and may exceed an int64
-		Transactions                 string // "NO" only if the engine is known to have none
+		Transactions                 string // "NO" only if the engine is known to have no transactions
 	}
 	columnRow struct {
 		TableName, ColumnName, Privileges string
@@ -49,11 +49,12 @@ type (
 
 var (
 	systemSchemas = []string{"information_schema", "mysql", "performance_schema", "sys"}
-	tableTypes    = []string{"BASE TABLE", "SYSTEM VERSIONED"}
+	tableTypes    = []string{"BASE TABLE", "SYSTEM VERSIONED"} // the types that store rows, unlike views
 	// proxyEngines show rows that are stored in other tables or on other servers.
 	proxyEngines = []string{"CONNECT", "FEDERATED", "MRG_MYISAM"}
 )
 
+// List implements sqldb.Catalog. It returns the tables that the selector chooses.
 func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listing, _ error) {
 	if err := c.configure(ctx); err != nil {
 		return l, err
@@ -62,6 +63,8 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 	if err != nil {
 		return l, err
 	}
+
+	// List each database once, if the selector may choose one of its tables.
 	c.engines = map[tablename.Name]string{}
 	listed := map[string]bool{}
 	for _, row := range names {
@@ -77,16 +80,19 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 			return l, err
 		}
 	}
+
 	return l, c.End(ctx) // the server may have autocommit off
 }
 
-// listSchema adds the selected tables of a database to l.
+// listSchema adds the selected tables of a database to l, and records their storage engines. current
+// means that it is the session's default database, whose tables need no qualified name.
 func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema string, current bool, l *tableset.Listing) error {
 	rows, err := dbconn.Collect[tableRow](c.Query(ctx, schemaTables, schema))
 	if err != nil {
 		return err
 	}
-	var uncovered []string
+
+	var uncovered []string // the tables that a snapshot does not cover
 	tables := map[string]*tableset.Table{}
 	for _, row := range rows {
 		e := sqldb.Entry{Name: tablename.Name{Schema: schema, Table: row.TableName}, Visible: current}
@@ -98,6 +104,7 @@ func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema stri
 		if !s.Choose(e).Selected() {
 			continue
 		}
+
 		isView := row.TableType == "VIEW"
 		t := &tableset.Table{Name: e.Name, Ref: sqldb.Ref(schema, e.Table), IsView: isView, MayFilter: isView}
 		if current {
@@ -106,11 +113,13 @@ func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema stri
 		t.Bytes = dbconn.Integer(row.DataLength)
 		t.Rows = dbconn.Integer(row.TableRows)
 		tables[e.Table] = t
+
 		c.engines[e.Name] = row.Engine
 		if row.Transactions == "NO" {
 			uncovered = append(uncovered, t.Ref+" ("+row.Engine+")")
 		}
 	}
+
 	if len(uncovered) > 0 {
 		l.Warnings = append(l.Warnings, notice.Prefix+"the snapshot does not cover tables without transactions, so the rows of "+
 			sqldb.Some(uncovered)+
@@ -119,6 +128,7 @@ func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema stri
 	if len(tables) == 0 {
 		return nil
 	}
+
 	if err := c.inspect(ctx, schema, tables); err != nil {
 		return err
 	}
@@ -128,7 +138,8 @@ func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema stri
 	return nil
 }
 
-// inspect finds the keys, required columns and privileges of a database's tables.
+// inspect fills in the keys and columns of a database's tables, and marks the tables that the user
+// cannot read.
 func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]*tableset.Table) error {
 	keys, err := dbconn.Collect[keyRow](c.Query(ctx, schemaKeys, schema))
 	if err != nil {
@@ -139,6 +150,7 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 			t.PrimaryKey = append(t.PrimaryKey, row.ColumnName)
 		}
 	}
+
 	columns, err := dbconn.Collect[columnRow](c.Query(ctx, schemaColumns, schema))
 	if err != nil {
 		return err
@@ -150,6 +162,7 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 		if t == nil {
 			continue
 		}
+
 		t.Columns = append(t.Columns, row.ColumnName)
 		if !row.IsNullable {
 			t.NotNull = append(t.NotNull, row.ColumnName)
@@ -157,20 +170,24 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 		if row.DataType == "float" || row.DataType == "double" {
 			t.Inexact = append(t.Inexact, row.ColumnName)
 		}
+
 		mayBeInKey := !row.IsNullable && !strings.Contains(row.Extra, "INVISIBLE")
 		keyColumns[nameInTable{row.TableName, row.ColumnName}] = mayBeInKey
 		readable[row.TableName] = readable[row.TableName] || strings.Contains(row.Privileges, "select")
 	}
 	addUniqueKeys(tables, keys, keyColumns)
+
 	for name, t := range tables {
 		if readable[name] {
 			continue
 		}
-		// The server has the last word, and says what is wrong with a view or a damaged table.
+
+		// The table seems unreadable, but only a query can confirm that. Its error also says what is
+		// wrong with a view or a damaged table.
 		quoted := sqldb.MySQL.Quote(schema) + "." + sqldb.MySQL.Quote(name)
 		_, err := c.Unprepared(ctx, "SELECT 1 FROM "+quoted+" LIMIT 0")
 		switch errorNumber(err) {
-		case 0:
+		case 0: // success, or an error that is not from the server
 			if err != nil {
 				return err
 			}
@@ -180,13 +197,15 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 			t.Unreadable = fmt.Errorf("%w; repair or exclude it", err)
 		}
 	}
+
 	return nil
 }
 
+// nameInTable identifies a column or an index within a database.
 type nameInTable struct{ table, name string }
 
-// addUniqueKeys adds the indexes that may stand for a primary key. keyColumns has the columns, after their
-// table, that they may have. MariaDB hashes the values that are too long for an index.
+// addUniqueKeys gives the tables the unique indexes that can stand in for a primary key. parts has a
+// row for each column of each index. keyColumns has the columns that such an index may contain.
 func addUniqueKeys(tables map[string]*tableset.Table, parts []keyRow, keyColumns map[nameInTable]bool) {
 	columns := map[nameInTable][]string{}
 	unfit := map[nameInTable]bool{}
@@ -197,9 +216,13 @@ func addUniqueKeys(tables map[string]*tableset.Table, parts []keyRow, keyColumns
 			indexes = append(indexes, index)
 		}
 		columns[index] = append(columns[index], part.ColumnName)
+
+		// The index must have whole values, not prefixes or hashes. MariaDB hashes the values that
+		// are too long for an index.
 		isWhole := part.SubPart == "" && part.IndexType == "BTREE"
 		unfit[index] = unfit[index] || !isWhole || !keyColumns[nameInTable{part.TableName, part.ColumnName}]
 	}
+
 	for _, index := range indexes {
 		t := tables[index.table]
 		if t != nil && !unfit[index] && !slices.Equal(columns[index], t.PrimaryKey) {

@@ -17,7 +17,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// batch is the sqldb.Catalog of one window.
+// batch is the sqldb.Catalog of one window: the part of the binary log from the job's stored
+// position to a new position. Each table either follows the log, or is copied from a snapshot.
 //
 // The tables' definitions are read after the window's end is known, so they are never older than its
 // changes. They may be newer: a later window then finds the statement that has altered them.
@@ -25,20 +26,23 @@ type batch struct {
 	*catalog
 	log           *changeLog
 	request       changes.Request
-	from          position
-	state         logState
+	from          position // where the window starts
+	state         logState // state.end is where the window ends at the latest
 	tables        []*followed
-	byName        map[tablename.Name]*followed // by their folded names
-	showCreate    map[tablename.Name]tokens    // SHOW CREATE TABLE of those, and of the parents of keys
-	keys          []actingKey
-	hiddenParents []tablename.Name // the parents whose own keys the job cannot follow
-	isRelocated   bool             // the position was that of another server
-	rows          *changerows.Builder
+	byName        map[tablename.Name]*followed // the same tables; see server.fold for the names
+	showCreate    map[tablename.Name]tokens    // SHOW CREATE TABLE of the tables and their parents
+	keys          []actingKey                  // the foreign keys that can change captured rows
+	hiddenParents []tablename.Name             // the parents whose own foreign keys cannot be followed
+	isRelocated   bool                         // the stored position came from another server
+	rows          *changerows.Builder          // collects the window's changes
 	window        changes.Window
 }
 
+// Next implements changes.Log. It returns the tables of the next window, which Share then reads.
 func (l *changeLog) Next(p plan.Plan, r changes.Request) (changes.Batch, error) {
-	if l.pin.isBroken { // the first connection may have been the odd one, so start over with none
+	// Earlier connections have reached different servers. The first connection may have been the
+	// wrong one, so start over without any.
+	if l.pin.isBroken {
 		_ = l.Close() // at worst, the server ends the session
 		l.pin = serverPin{}
 		l.present = place{}
@@ -52,14 +56,18 @@ func (b *batch) Window() changes.Window { return b.window }
 
 func (b *batch) Close() error { return errors.Join(b.catalog.Close(), b.rows.Close()) }
 
-// continues reports whether the run relies on the stored position.
+// continues reports whether the run relies on the stored position, unlike a first run or a restart.
 func (b *batch) continues() bool { return b.request.From != nil && !b.request.Restart }
 
+// Share implements sqldb.Catalog. It reads the window and gives each selected table its rows.
 func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) {
 	b.from, err = b.log.open(ctx, b.request)
 	if err != nil {
 		return err
 	}
+
+	// A table follows the log if the position knows it and no new copy was requested. A comparison
+	// (verify --source) needs both its changes and a copy.
 	b.byName = map[tablename.Name]*followed{}
 	for _, m := range members {
 		b.postpones = m.Plan.PostponeTables
@@ -70,12 +78,14 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 		b.tables = append(b.tables, t)
 		b.byName[b.log.server.fold(t.Table.Name)] = t
 	}
+
 	if err := b.checkDestinations(ctx, members); err != nil {
 		return err
 	}
+
 	err = b.read(ctx)
 	switch errorNumber(err) {
-	case errNoSuchTable, errTableChanged, errDeadlock, errConcurrentDDL:
+	case errNoSuchTable, errTableChanged, errDeadlock, errConcurrentDDL: // a concurrent migration
 		return changes.ErrRetry
 	case errUnreadableLog:
 		return &changes.Diverged{Log: fmt.Sprintf("the server cannot send its binary log from %s, which may have been purged: %v",
@@ -87,7 +97,8 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 	}
 }
 
-// read spools the window's changes, and gives the tables their rows.
+// read checks the server and the tables, takes a snapshot for any copies, and collects the window's
+// changes. It then gives the tables their rows. A dry run stops after the checks.
 func (b *batch) read(ctx context.Context) error {
 	if err := b.checkLog(ctx); err != nil {
 		return err
@@ -103,12 +114,16 @@ func (b *batch) read(ctx context.Context) error {
 	if b.request.DryRun {
 		return changes.ErrDryRun
 	}
+
 	if err := b.startCopies(ctx); err != nil {
 		return err
 	}
-	if !b.state.end.canResume() {
+	if !b.state.end.canResume() { // the next run could not start there
 		return changes.ErrRetry
 	}
+
+	// The tables are not inspected again, so their definitions are no newer than the log's present
+	// end.
 	inspected, err := readLogState(ctx, b.log.control)
 	if err != nil {
 		return err
@@ -117,9 +132,11 @@ func (b *batch) read(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if b.request.Compare { // its position is not stored
+	if b.request.Compare { // a comparison stores no position
 		return b.describeWindow(to)
 	}
+
+	// Complete the position with the GTIDs for a failover, and with the tables' definitions.
 	if to.GTIDs == nil {
 		to.GTIDs, err = b.log.historyAt(ctx, to.place)
 		b.window.Noteworthy = b.window.Noteworthy || to.GTIDs != nil
@@ -136,6 +153,7 @@ func (b *batch) checkLog(ctx context.Context) (err error) {
 	if err := cmp.Or(l.server.check(), l.checkReplica(ctx)); err != nil {
 		return err
 	}
+
 	b.state, err = readLogState(ctx, l.control)
 	if err == nil && l.server.isMariaDB() { // a later snapshot must not be before this window's end
 		b.state.end, err = committedPlace(ctx, l.control)
@@ -143,10 +161,15 @@ func (b *batch) checkLog(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if !b.continues() { // reading the log takes another privilege than finding its end
+
+	// There is no position to check. But try to read the log, because that takes another privilege
+	// than finding its end.
+	if !b.continues() {
 		_, err := l.fileCreated(ctx, b.state.end.File)
 		return err
 	}
+
+	// After a failover, find the same position in the new server's log.
 	if b.from.Server != l.server.identity() {
 		b.from, err = l.relocate(ctx, b.from, b.state.end)
 		if err == nil {
@@ -157,6 +180,9 @@ func (b *batch) checkLog(ctx context.Context) (err error) {
 		}
 		return err
 	}
+
+	// The position's file must be the one that the job has read, not a later file with the same
+	// name.
 	created, err := l.fileCreated(ctx, b.from.File)
 	if err == nil && (created.Unix() != int64(b.from.Created) || b.state.end.before(b.from.place)) {
 		return &changes.Diverged{Log: fmt.Sprintf("the source was restored or its binary log was reset, so it lacks the job's position %s",
@@ -165,7 +191,8 @@ func (b *batch) checkLog(ctx context.Context) (err error) {
 	return err
 }
 
-// review makes the checks of a first run and of doctor.
+// review adds warnings about the server's settings and the tables to the window. It is called for a
+// first run, a restart and doctor.
 func (b *batch) review(ctx context.Context) error {
 	w, s := &b.window, b.log.server
 	if s["sync_binlog"] != "1" || s["innodb_flush_log_at_trx_commit"] != "1" {
@@ -176,7 +203,10 @@ func (b *batch) review(ctx context.Context) error {
 		w.Diagnosis.Warn("log", "the binary log omits a TRUNCATE or ALTER TABLE from a session whose default database it filters out",
 			"remove binlog-do-db and binlog-ignore-db")
 	}
-	doubtful := changerows.NewBuilder(b.request) // it gets no rows, so it need not be closed
+
+	// Find the tables in which the job could not repeat the actions of foreign keys. This builder
+	// gets no rows, so it need not be closed.
+	doubtful := changerows.NewBuilder(b.request)
 	if !s.logsCascades() {
 		b.newCascades(doubtful, b.tables, true).DivergeDoubtful()
 	}
@@ -194,6 +224,7 @@ func (b *batch) review(ctx context.Context) error {
 			"the binary log omits what foreign keys with CASCADE or SET NULL do, and their destinations cannot tell, so these tables need a new copy "+
 				"whenever a parent row is deleted or its key changes: "+sqldb.Some(children))
 	}
+
 	warning, err := b.log.retentionWarning(ctx)
 	if warning != "" {
 		w.Warnings = append(w.Warnings, warning)
@@ -201,28 +232,36 @@ func (b *batch) review(ctx context.Context) error {
 	return err
 }
 
+// describeWindow fills in b.window for a window that ends at the position to, and makes each table
+// serve its changes and its copy.
 func (b *batch) describeWindow(to position) (err error) {
 	w, l := &b.window, b.log
 	l.present = cmp.Or(l.present, b.state.end)
 	end := to.nextCommit(to.place, to.Time.UnixMicro())
-	// An idle job must not depend on a file that the server will purge.
+
+	// Even without changes, a position in a new file is worth storing: an idle job must not depend
+	// on a file that the server will purge.
 	w.Noteworthy = w.Noteworthy || to.File != b.from.File || len(b.tables) != len(b.from.Tables)
+
 	w.Changed = map[string]bool{}
 	to.Tables = map[string]tableState{}
 	for _, t := range b.tables {
 		old := b.from.Tables[t.Table.Ref]
-		if t.follows { // a copy leaves no values of former columns
+		if t.follows { // remember dropped columns, unless a copy removes their values
 			t.state.Former = slices.Concat(old.Former, old.namesNotIn(t.state))
 		}
 		to.Tables[t.Table.Ref] = t.state
+
 		w.Noteworthy = w.Noteworthy || !reflect.DeepEqual(t.state.Definition, old.Definition)
 		w.Changed[t.Table.Ref] = t.HasChanges() || b.isNewOrAltered(t)
 		b.rows.Serve(t.Captured, changerows.Reading{At: end, Copies: t.copies})
 	}
+
 	w.Text = to.place.String()
 	w.More = to.before(l.present)
 	w.Skipped = to.Offset - b.from.Offset
 	w.Age = to.Time.Sub(b.from.Time)
+
 	keeps := l.server.retention()
 	wasNearExpiry := keeps > 0 && w.Age > max(keeps/2, 2*time.Hour)
 	if b.continues() && wasNearExpiry {
@@ -230,10 +269,13 @@ func (b *batch) describeWindow(to position) (err error) {
 			"the job's position was %v old, and the server keeps its binary log for %v; run the job more often, or raise binlog_expire_logs_seconds",
 			w.Age.Round(time.Minute), keeps))
 	}
+
 	w.Position, err = json.Marshal(to)
 	return err
 }
 
+// isNewOrAltered reports whether a table starts from a copy, or has other columns than at the stored
+// position.
 func (b *batch) isNewOrAltered(t *followed) bool {
 	return !t.follows || !slices.Equal(t.state.Columns, b.from.Tables[t.Table.Ref].Columns)
 }

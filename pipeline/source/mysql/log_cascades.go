@@ -14,9 +14,12 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 )
 
-// InnoDB applies the actions of foreign keys without logging them, so changerows.Cascades repeats them.
+// InnoDB applies the actions of foreign keys (CASCADE and SET NULL) without logging the child rows
+// that they change, so changerows.Cascades repeats the actions. This file supplies the keys, and the
+// values of the parent rows. If a key has a doubt, which is a reason why its actions cannot be
+// repeated, the child table is copied again whenever the key may have acted.
 
-// foreignKey is a key with an action, as a position stores it.
+// foreignKey is a foreign key with an action, in the form that a job's position stores.
 type foreignKey struct {
 	Columns    []string          `json:"columns"` // in lower case, like Referenced
 	Database   string            `json:"database"`
@@ -30,13 +33,16 @@ func (k foreignKey) isAmong(keys []foreignKey) bool {
 	return slices.ContainsFunc(keys, func(other foreignKey) bool { return reflect.DeepEqual(k, other) })
 }
 
-// actingKeys finds them in the output of SHOW CREATE TABLE.
+// actingKeys returns the distinct foreign keys with an action in the output of SHOW CREATE TABLE.
+// schema is the table's database.
 func actingKeys(schema string, created tokens) (keys []foreignKey) {
 	created.skipPast("(")
 	for _, clause := range created.list() {
 		if !clause.skipPast("FOREIGN", "KEY", "(") {
 			continue
 		}
+
+		// The rest of the clause is like: a, b) REFERENCES parent (x, y) ON DELETE CASCADE.
 		key := foreignKey{Columns: clause.columnNames()}
 		clause.accept("REFERENCES")
 		parent := clause.tableName(schema)
@@ -44,6 +50,7 @@ func actingKeys(schema string, created tokens) (keys []foreignKey) {
 		key.Database, key.Parent = parent.Schema, parent.Table
 		key.Referenced = clause.columnNames()
 		key.OnDelete, key.OnUpdate = actionOn("DELETE", clause), actionOn("UPDATE", clause)
+
 		acts := key.OnDelete != changerows.NoAction || key.OnUpdate != changerows.NoAction
 		if acts && !key.isAmong(keys) {
 			keys = append(keys, key)
@@ -52,7 +59,8 @@ func actingKeys(schema string, created tokens) (keys []foreignKey) {
 	return keys
 }
 
-// actionOn takes SET DEFAULT for a restriction, as InnoDB does.
+// actionOn returns the action of a FOREIGN KEY clause for the event "DELETE" or "UPDATE". It treats
+// SET DEFAULT as a restriction, as InnoDB does.
 func actionOn(event string, clause tokens) changerows.Action {
 	switch {
 	case clause.contains(event, "CASCADE"):
@@ -63,17 +71,23 @@ func actionOn(event string, clause tokens) changerows.Action {
 	return changerows.NoAction
 }
 
-// actingKey is a key that can change captured rows. It exists now, or did at the position.
+// actingKey is a foreign key that can change captured rows. It exists now, or existed at the stored
+// position.
 type actingKey struct {
 	changerows.ForeignKey
-	isSettled bool // it is known to have existed at both times
+	isSettled bool // the key is known to have existed at both times
 }
 
 var (
-	// InnoDB compares the stored form of a value, which for these types is equal if their text is.
+	// comparableType matches the types whose values the job can compare. InnoDB compares the stored
+	// form of values, which for these types is equal if their text is.
 	comparableType = regexp.MustCompile(`^((tiny|small|medium|big)?int|decimal|(var)?(char|binary)|date|datetime|uuid)$`)
+
+	// exactCollation matches the collations in which only identical strings are equal.
 	exactCollation = regexp.MustCompile(`^utf8mb4_(0900|nopad)_bin$`)
-	// Those of some languages take different ASCII letters for equal, or I and i for different.
+
+	// plainCollation matches the collations that compare ASCII letters in the usual way. The
+	// collations of some languages treat different letters as equal, or I and i as different.
 	plainCollation = regexp.MustCompile(`^(utf8(mb[34])?|latin1|ascii)_((general|unicode|unicode_520|swedish)_(nopad_)?ci|(0900|uca1400)_(nopad_)?a[is]_c[is]|bin)$`)
 )
 
@@ -88,7 +102,8 @@ func baseType(created tokens, column string) string {
 	return ""
 }
 
-// checkTypes returns why only the server can tell which values match in a key, or "".
+// checkTypes returns "" if the job can match a key's child and parent rows by their text. Otherwise
+// it returns the reason why only the server can.
 func (b *batch) checkTypes(key changerows.ForeignKey) string {
 	for i, column := range key.Columns {
 		own := baseType(b.showCreate[key.Child], column)
@@ -96,6 +111,7 @@ func (b *batch) checkTypes(key changerows.ForeignKey) string {
 		if t := b.tableAt(key.Child); t != nil {
 			collation = t.state.columnIgnoringCase(column).Collation
 		}
+
 		sameType := own == baseType(b.showCreate[key.Parent], key.Referenced[i])
 		knownCollation := collation == "" || exactCollation.MatchString(collation) || plainCollation.MatchString(collation)
 		if !sameType || !comparableType.MatchString(own) || !knownCollation {
@@ -105,7 +121,9 @@ func (b *batch) checkTypes(key changerows.ForeignKey) string {
 	return ""
 }
 
-// newCascades follows the batch's keys to some tables. Unless trustsAll is set, it doubts those that are not settled.
+// newCascades returns a Cascades that repeats the actions of the batch's keys in the given tables,
+// and adds the results to rows. Unless trustsAll is set, it doubts the keys that may have changed
+// since the last run.
 func (b *batch) newCascades(rows *changerows.Builder, tables []*followed, trustsAll bool) *changerows.Cascades {
 	var keys []changerows.ForeignKey
 	for _, key := range b.keys {
@@ -114,10 +132,12 @@ func (b *batch) newCascades(rows *changerows.Builder, tables []*followed, trusts
 		}
 		keys = append(keys, key.ForeignKey)
 	}
+
 	captured := map[tablename.Name]*changerows.Captured{}
 	for _, t := range tables {
 		captured[b.log.server.fold(t.Table.Name)] = t.Captured
 	}
+
 	collationOf := func(t *changerows.Captured, column string) changerows.Collation {
 		name := b.tableAt(b.log.server.fold(t.Table.Name)).state.columnIgnoringCase(column).Collation
 		return changerows.Collation{
@@ -129,16 +149,17 @@ func (b *batch) newCascades(rows *changerows.Builder, tables []*followed, trusts
 	return changerows.NewCascades(rows, keys, captured, collationOf)
 }
 
-// parentLayout is the columns of a table map that foreign keys refer to.
+// parentLayout describes the columns of a table's logged rows that foreign keys refer to.
 type parentLayout struct {
 	columns []string
-	indexes []int
-	formats []formatFunc
+	indexes []int        // each column's index in a logged row
+	formats []formatFunc // each column's conversion to text
 
 	isVersioned bool // the table is system-versioned
 }
 
-// newParentLayout reads each column as a child's column that refers to it, since the table may not be captured.
+// newParentLayout finds the referenced columns in a table map event. The parent table may not be
+// captured, so each column is formatted by the definition of a child's column that refers to it.
 func (d *decoding) newParentLayout(ctx context.Context, name tablename.Name, e *replication.TableMapEvent) (p parentLayout) {
 	p.isVersioned = d.showCreate[name].contains("WITH", "SYSTEM", "VERSIONING")
 	for i, column := range e.ColumnNameString() {
@@ -148,13 +169,17 @@ func (d *decoding) newParentLayout(ctx context.Context, name tablename.Name, e *
 			if key.Parent != name || at < 0 {
 				continue
 			}
+
 			if child := d.followed[key.Child]; child != nil && key.Doubt == "" {
 				state := child.state.columnIgnoringCase(key.Columns[at])
 				format = formatOf(e, i, state.Type, d.log.toUTF8(ctx, state.Collation))
 				break
 			}
-			format = func(dst []byte, value any) ([]byte, error) { return fmt.Append(dst, value), nil } // which shows a change
+
+			// Without such a child, the text only needs to show whether the value has changed.
+			format = func(dst []byte, value any) ([]byte, error) { return fmt.Append(dst, value), nil }
 		}
+
 		if format != nil {
 			p.columns = append(p.columns, column)
 			p.indexes = append(p.indexes, i)
@@ -178,13 +203,15 @@ func (d *decoding) hidesActions(e *replication.RowsEvent) bool {
 	return e.Flags&logsActions == 0 || d.log.server.isMariaDB()
 }
 
-// actingRows returns the referenced values of an event's rows, or nil if they have no actions to repeat.
+// actingRows returns the referenced values of each row of an event, or nil if there are no actions
+// to repeat. For a system-versioned table, it marks the children as needing a copy instead.
 func (d *decoding) actingRows(l *layout, e *replication.RowsEvent) ([]changerows.Values, error) {
 	if l.parent.columns == nil || !d.hidesActions(e) {
 		return nil, nil
 	}
 
-	// The log shows a delete from such a table as an update, and the removal of its history as a delete.
+	// The log shows a delete from a system-versioned table as an update, and the removal of its
+	// history as a delete.
 	if l.parent.isVersioned {
 		d.cascades.Suspect(l.name)
 		return nil, nil
@@ -192,7 +219,7 @@ func (d *decoding) actingRows(l *layout, e *replication.RowsEvent) ([]changerows
 	return l.parent.keysOf(e)
 }
 
-// keysOf returns the referenced values of an event's rows.
+// keysOf returns the text of the referenced columns for each row of an event. NULL is nil.
 func (p parentLayout) keysOf(e *replication.RowsEvent) (rows []changerows.Values, err error) {
 	for _, values := range e.Rows {
 		texts := make([][]byte, len(p.columns))

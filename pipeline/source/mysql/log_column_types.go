@@ -9,14 +9,16 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
-// A column keeps its values as long as each of its definitions holds all values of the one before.
+// ALTER TABLE can change a column's values without logging any rows, and the table must then be
+// copied again. This file decides when that is unnecessary: a column keeps its values as long as
+// each of its definitions holds all values of the one before.
 
-// columnType is the part of a column's definition that decides which values it holds. The zero value is a
-// definition that is not understood. It holds nothing, and nothing holds it.
+// columnType is the part of a column's definition that decides which values it holds. The zero value
+// stands for a definition that is not understood, for which holds is false in both directions.
 type columnType struct {
-	base                   string
-	size, scale            int64 // scale is the digits of a fraction, also of a second
-	labels                 []string
+	base                   string   // the type's name in lower case, such as "varchar"
+	size, scale            int64    // the length or precision; the fractional digits, also of a second
+	labels                 []string // the members of an ENUM or SET
 	charset                string
 	unsigned, zerofill     bool
 	notNull, autoIncrement bool
@@ -25,15 +27,21 @@ type columnType struct {
 var (
 	synonyms     = map[string]string{"integer": "int", "bool": "tinyint", "boolean": "tinyint", "numeric": "decimal", "dec": "decimal"}
 	defaultSizes = map[string]int64{"decimal": 10, "char": 1, "binary": 1, "bit": 1}
+
+	// integerSizes has the number of bits of each integer type.
 	integerSizes = map[string]int{"tinyint": 8, "smallint": 16, "mediumint": 24, "int": 32, "bigint": 64}
-	largeSizes   = map[string]int64{"tiny": 1<<8 - 1, "": 1<<16 - 1, "medium": 1<<24 - 1, "long": 1<<32 - 1}
+
+	// largeSizes has the capacity in bytes of the TEXT and BLOB types, by the prefix of their name.
+	largeSizes = map[string]int64{"tiny": 1<<8 - 1, "": 1<<16 - 1, "medium": 1<<24 - 1, "long": 1<<32 - 1}
 )
 
-// parseType consumes a type with its arguments and its sign.
+// parseType consumes a type with its arguments, such as DECIMAL(10, 2). It also looks for UNSIGNED
+// and ZEROFILL in the remaining tokens, which it does not consume.
 func parseType(ts *tokens) (c columnType) {
 	name := strings.ToLower(ts.next().text)
 	c.base = cmp.Or(synonyms[name], name)
-	ts.accept("PRECISION")
+	ts.accept("PRECISION") // as in DOUBLE PRECISION
+
 	var numbers []int64
 	if ts.accept("(") {
 		for _, argument := range ts.list() {
@@ -48,10 +56,11 @@ func parseType(ts *tokens) (c columnType) {
 			c.labels = append(c.labels, label)
 		}
 	}
+
 	c.size = defaultSizes[c.base]
 	switch {
 	case numbers == nil:
-	case c.largeSize() > 0: // the server chooses another type
+	case c.largeSize() > 0: // for TEXT(n) and BLOB(n), the server chooses another type
 		return columnType{}
 	case strings.Contains(c.base, "time"):
 		c.scale = numbers[0]
@@ -61,9 +70,12 @@ func parseType(ts *tokens) (c columnType) {
 			c.scale = numbers[1]
 		}
 	}
+
 	attributes := ts.outsideParentheses()
 	c.zerofill = attributes.contains("ZEROFILL")
 	c.unsigned = attributes.contains("UNSIGNED") || c.zerofill
+
+	// A display width, as in INT(11), matters only with ZEROFILL.
 	hasWidth := integerSizes[c.base] > 0 || c.base == "year"
 	if hasWidth && !c.zerofill {
 		c.size = 0
@@ -71,13 +83,15 @@ func parseType(ts *tokens) (c columnType) {
 	return c
 }
 
-// label returns the string that some tokens are, if it has one spelling. The catalog shows ? for an emoji.
+// label returns the ENUM or SET member that the tokens spell. It reports false unless they are a
+// single string with only one spelling. That excludes backslashes, and also ?, which the catalog
+// shows for an emoji.
 func (ts tokens) label() (string, bool) {
 	t := ts.next()
 	return t.literal, t.is("'") && len(ts) == 0 && !strings.ContainsAny(t.literal, `\?`)
 }
 
-// typeOf returns the type of a column in the catalog.
+// typeOf returns the type of a column as the server's catalog has described it.
 func typeOf(column columnState, table definition) columnType {
 	ts := tokenize(column.Type, true)
 	c := parseType(&ts)
@@ -87,23 +101,29 @@ func typeOf(column columnState, table definition) columnType {
 	return c
 }
 
-// parseColumn reads the definition in a MODIFY clause. charset is the table's, or "" if that is not known.
+// parseColumn reads the column definition in a MODIFY clause, as the server on understands it.
+// charset is the table's default character set, or "" if that is not known.
 func parseColumn(ts tokens, charset string, on server) columnType {
 	c := parseType(&ts)
 	attributes := ts.outsideParentheses()
-	// These compute values, imply other attributes, or continue the name of another type.
+
+	// These keywords compute values, imply other attributes, or continue the name of another type.
 	hasOthers := attributes.containsAny(
 		"AS", "SERIAL", "KEY", "BINARY", "ASCII", "UNICODE", "BYTE", "VARYING", "COMPRESSED", "INVISIBLE", "VERSIONING")
+
+	// The server may make a TIMESTAMP NOT NULL by itself.
 	mayBeRequired := c.base == "timestamp" && !attributes.contains("NOT", "NULL") && !attributes.declaresNull()
 	if hasOthers || mayBeRequired {
 		return columnType{}
 	}
+
 	c.autoIncrement = attributes.contains("AUTO_INCREMENT")
 	c.notNull = attributes.contains("NOT", "NULL") || c.autoIncrement
-	if c.notNull && attributes.declaresNull() { // the last one counts
+	if c.notNull && attributes.declaresNull() { // contradictory attributes, of which the last counts
 		return columnType{}
 	}
-	if c.base == "json" && on.isMariaDB() {
+
+	if c.base == "json" && on.isMariaDB() { // an alias on MariaDB
 		c.base, charset = "longtext", "utf8mb4"
 	}
 	if c.hasLabels() || c.isText() {
@@ -112,7 +132,8 @@ func parseColumn(ts tokens, charset string, on server) columnType {
 	return c
 }
 
-// declaresNull reports whether a column's attributes have NULL by itself.
+// declaresNull reports whether a column's attributes have a NULL that is not part of NOT NULL or
+// DEFAULT NULL.
 func (ts tokens) declaresNull() bool {
 	for len(ts) > 0 {
 		if ts.accept("NULL") {
@@ -138,7 +159,8 @@ func (ts tokens) charset() string {
 	return ""
 }
 
-// charsetOf takes the name of a collation or of a character set.
+// charsetOf returns the canonical character set for the name of a collation or character set, such
+// as "utf8mb3" for "utf8_general_ci".
 func charsetOf(name string) string {
 	charset, _, _ := strings.Cut(strings.ToLower(name), "_")
 	if charset == "utf8" {
@@ -163,18 +185,19 @@ func (c columnType) largeSize() int64 {
 	return 0
 }
 
-// maxBytes returns the size of the longest string of a type that is not padded, or 0 for another type.
+// maxBytes returns the size of the longest value of a string type that is not padded, or 0 for
+// another type.
 func (c columnType) maxBytes() int64 {
 	switch c.base {
 	case "varchar":
-		return 4 * c.size
+		return 4 * c.size // a character has up to four bytes
 	case "varbinary":
 		return c.size
 	}
 	return c.largeSize()
 }
 
-// bound returns the number below which an exact type has all values, or 0 for another type.
+// bound returns the exclusive upper limit of an integer or decimal type, or 0 for another type.
 func (c columnType) bound() float64 {
 	bits := integerSizes[c.base]
 	switch {
@@ -188,7 +211,7 @@ func (c columnType) bound() float64 {
 	return 0
 }
 
-// holds reports whether a column keeps all values if it gets the type c instead of was.
+// holds reports whether a column keeps all of its values if its type changes from was to c.
 func (c columnType) holds(was columnType) bool {
 	isUnknown := c.base == "" || was.base == ""
 	replacesNull := c.notNull && !was.notNull
@@ -198,28 +221,32 @@ func (c columnType) holds(was columnType) bool {
 	if isUnknown || replacesValues || losesSign || c.charset != was.charset || c.scale < was.scale {
 		return false
 	}
+
 	sameBase := c.base == was.base
 	switch {
-	case c.zerofill || was.zerofill:
+	case c.zerofill || was.zerofill: // the padding shows in the text, so the types must be the same
 	case c.bound() > 0 && was.bound() > 0:
 		return c.bound() >= was.bound()
 	case c.largeSize() > 0 && was.maxBytes() > 0:
 		return c.largeSize() >= was.maxBytes()
-	case c.base == "enum":
+	case c.base == "enum": // every former label must remain, in any order
 		return sameBase && !slices.ContainsFunc(was.labels, func(label string) bool { return !slices.Contains(c.labels, label) })
-	case c.base == "set": // whose text is in the order of its labels
+	case c.base == "set": // the text of a SET is in the order of its labels
 		return sameBase && c.appendsTo(was)
 	case slices.Contains([]string{"char", "varchar", "varbinary", "bit", "time", "datetime", "timestamp"}, c.base):
 		return sameBase && c.size >= was.size
 	}
+
 	return sameBase && c.size == was.size && c.scale == was.scale && c.zerofill == was.zerofill
 }
 
+// appendsTo reports whether the labels of c start with all labels of was, in the same order.
 func (c columnType) appendsTo(was columnType) bool {
 	return len(c.labels) >= len(was.labels) && slices.Equal(c.labels[:len(was.labels)], was.labels)
 }
 
-// respells reports whether an expression can tell the values of a type from the same ones of a type that it holds.
+// respells reports whether an expression can notice a change from was to c even though the values
+// are kept, as when 1.5 becomes 1.50 or the labels of an ENUM get another order.
 func (c columnType) respells(was columnType) bool {
 	return c.scale != was.scale || (c.base == "decimal") != (was.base == "decimal") || !c.appendsTo(was)
 }

@@ -19,30 +19,35 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 )
 
-// decoding reports the events of a window to its builder.
+// decoding reads the events of a window, which is a range of the binary log, and reports their row
+// changes to a builder. If the log does not show what has happened to a table, decoding marks the
+// table as diverged, which means that it must be copied again.
 type decoding struct {
 	*batch
 	rows        *changerows.Builder
 	stream      *stream
-	to          position
-	end         place
-	mayEndEarly bool  // the window may end early
-	opened      place // where the log ended once the job had opened all tables
+	to          position // the position that has been reached
+	end         place    // where to stop
+	mayEndEarly bool     // the window may end once it has step_bytes of changes
+	opened      place    // where the log ended once the job had opened all tables
 
-	followed map[tablename.Name]*followed // by their folded names, like all names here
-	layouts  map[tablename.Name]*layout
-	parents  map[tablename.Name]bool // of the batch's keys
+	// All table names below are spelled as server.fold returns them.
+	followed map[tablename.Name]*followed // the tables whose changes are read
+	layouts  map[tablename.Name]*layout   // each table's latest layout
+	parents  map[tablename.Name]bool      // the tables that the batch's foreign keys refer to
 	cascades *changerows.Cascades
 
-	defined   map[tablename.Name]*definition // where it starts, if that is known
-	redefined map[tablename.Name]*redefined
+	defined   map[tablename.Name]*definition // the definitions at the window's start, if known
+	redefined map[tablename.Name]*redefined  // what ALTER TABLE has done to them since
 
-	// The current transaction.
+	// These fields describe the current transaction.
 	mapped  map[uint64]*layout // by table ID; nil for a table of no interest
-	touched []tablename.Name
-	xid     string
+	touched []tablename.Name   // the tables with rows that are not committed yet
+	xid     string             // the ID in the latest XA statement
 
-	prepared map[string][]tablename.Name // in this window
+	// prepared lists, by XID, the tables of the unfinished XA transactions that were prepared in
+	// this window.
+	prepared map[string][]tablename.Name
 }
 
 // newDecoding prepares to read the changes of some tables, between two places.
@@ -68,6 +73,7 @@ func newDecoding(b *batch, rows *changerows.Builder, from, end place, tables []*
 		Commit:   b.from.Commit,
 		Prepared: map[string][]tablename.Name{},
 	}
+
 	for _, t := range tables {
 		d.followed[s.fold(t.Table.Name)] = t
 	}
@@ -78,7 +84,8 @@ func newDecoding(b *batch, rows *changerows.Builder, from, end place, tables []*
 	return d
 }
 
-// windowDecoding prepares to read the whole window. The job had opened all tables before the place opened.
+// windowDecoding prepares to read the batch's whole window, which is empty unless the job continues
+// from a stored position. opened is a place before which the job had opened all tables.
 func (b *batch) windowDecoding(opened place) *decoding {
 	following := slices.DeleteFunc(slices.Clone(b.tables), func(t *followed) bool { return !t.follows })
 	d := newDecoding(b, b.rows, b.state.end, b.state.end, following)
@@ -96,16 +103,21 @@ func (b *batch) windowDecoding(opened place) *decoding {
 	for name := range d.followed {
 		d.defined[name] = b.storedDefinition(name)
 	}
-	// A new column is read by its present type, which only the whole log can confirm.
+
+	// A new column is read by its present type, which only the whole log can confirm. Copies and
+	// comparisons also need the window to reach their snapshot.
 	d.mayEndEarly = !b.request.Compare && !slices.ContainsFunc(b.tables, b.isNewOrAltered)
 	return d
 }
 
+// errStepEnds stops the reading early, between two transactions, once the window has enough changes.
 var errStepEnds = errors.New("the step is full")
 
-// read returns the position at the window's end, without its tables.
+// read decodes the window, and returns the position at its end, without Tables. It returns a
+// *changes.Diverged if tables need a copy.
 func (d *decoding) read(ctx context.Context) (position, error) {
-	// MySQL reports a transaction when it has written it, but sends it only once that is durable.
+	// MySQL reports a transaction as part of the log once it is written, but sends it only once it
+	// is durable. So continue after a pause if the stream ends too soon.
 	policy := retry.Policy{
 		Backoff:   retry.Exponential(5*time.Millisecond, time.Second),
 		Attempts:  20,
@@ -115,23 +127,29 @@ func (d *decoding) read(ctx context.Context) (position, error) {
 	if err != nil && !errors.Is(err, errStepEnds) {
 		return position{}, cmp.Or(ctx.Err(), err)
 	}
+
+	// The builder already has the rows of unfinished transactions, so their tables need a copy.
 	d.abandon()
 	for xid, tables := range d.prepared {
 		d.to.Prepared[xid] = tables
 		d.suspectAll(tables, "an XA transaction that changes it is prepared, but not committed")
 	}
-	if !d.to.before(d.to.UnreliableUntil) {
+
+	if !d.to.before(d.to.UnreliableUntil) { // the period after a restart is over
 		d.to.UnreliableUntil = place{}
 	}
 	return d.to, d.rows.Check()
 }
 
+// readStream reads the log from d.to up to d.end on a new connection. It advances d.to even if the
+// stream ends early, so that another call can continue there.
 func (d *decoding) readStream(ctx context.Context) (err error) {
 	d.stream, err = d.log.dump(ctx, d.to.place)
 	if err != nil {
 		return err
 	}
 	defer d.stream.close()
+
 	d.stream.wants = func(e *replication.RowsEvent) bool { return d.mapped[e.TableID] != nil }
 	visit := func(e *replication.BinlogEvent) error { return cmp.Or(d.event(ctx, e), d.rows.Err()) }
 	for err == nil && d.stream.at.before(d.end) {
@@ -140,10 +158,12 @@ func (d *decoding) readStream(ctx context.Context) (err error) {
 	if d.end.before(d.stream.at) {
 		return fmt.Errorf("the server's binary log leads to %s, past the end that it reported, %s", d.stream.at, d.end)
 	}
+
 	d.to.place, d.to.Created = d.stream.at, d.stream.created
 	return err
 }
 
+// event handles one event of the log.
 func (d *decoding) event(ctx context.Context, event *replication.BinlogEvent) error {
 	if _, micros, starts := transactionOf(event); starts {
 		if err := d.begin(micros); err != nil {
@@ -151,14 +171,17 @@ func (d *decoding) event(ctx context.Context, event *replication.BinlogEvent) er
 		}
 	}
 	d.to.GTIDs = d.to.GTIDs.after(event)
+
 	switch e := event.Event.(type) {
 	case *replication.TableMapEvent:
 		d.mapTable(ctx, e, event.RawData)
 	case *replication.FormatDescriptionEvent:
-		if e.CreateTimestamp != 0 { // only in the first file after a start
+		if e.CreateTimestamp != 0 { // set only in the first file after the server has started
 			d.noteRestart()
 		}
 	case *replication.RowsEvent:
+		// The job cannot follow the hidden parents' own foreign keys, so an unlogged action from any
+		// table may have reached them.
 		if d.hidesActions(e) {
 			for _, parent := range d.hiddenParents {
 				d.cascades.Suspect(parent)
@@ -167,7 +190,7 @@ func (d *decoding) event(ctx context.Context, event *replication.BinlogEvent) er
 		if l := d.mapped[e.TableID]; l != nil {
 			return d.change(ctx, l, e)
 		}
-	case *replication.XIDEvent:
+	case *replication.XIDEvent: // a commit
 		d.touched = nil
 	case *replication.QueryEvent:
 		d.query(event.Header, e)
@@ -179,7 +202,8 @@ func (d *decoding) event(ctx context.Context, event *replication.BinlogEvent) er
 	return nil
 }
 
-// otherEvent takes an event that the library does not parse.
+// otherEvent handles an event that the library does not parse. An unknown event makes the log
+// unusable, unless the server has flagged it as ignorable.
 func (d *decoding) otherEvent(h *replication.EventHeader, data []byte) error {
 	switch h.EventType {
 	case replication.XA_PREPARE_LOG_EVENT:
@@ -190,6 +214,7 @@ func (d *decoding) otherEvent(h *replication.EventHeader, data []byte) error {
 	case replication.STOP_EVENT, replication.RAND_EVENT, replication.USER_VAR_EVENT,
 		replication.APPEND_BLOCK_EVENT, replication.DELETE_FILE_EVENT,
 		replication.TRANSACTION_CONTEXT_EVENT, replication.VIEW_CHANGE_EVENT, replication.MARIADB_START_ENCRYPTION_EVENT:
+		// These events change no rows by themselves.
 	default:
 		if h.Flags&replication.LOG_EVENT_IGNORABLE_F == 0 {
 			return &changes.Diverged{Log: fmt.Sprintf("the binary log has an event of type %d (%[1]v) at %s, which may stand for changes",
@@ -199,13 +224,17 @@ func (d *decoding) otherEvent(h *replication.EventHeader, data []byte) error {
 	return nil
 }
 
+// begin starts a transaction that was committed at a Unix time in microseconds. It returns
+// errStepEnds instead if the window is full and can end here.
 func (d *decoding) begin(micros int64) error {
 	if d.mayEndEarly && d.rows.Full() && d.stream.at.canResume() && len(d.prepared) == 0 {
 		return errStepEnds
 	}
+
 	d.abandon()
 	clear(d.mapped)
 
+	// After a restart, the actions of foreign keys must be confirmed at the source.
 	d.cascades.HasChildren = nil
 	if d.stream.at.before(d.to.UnreliableUntil) {
 		d.cascades.HasChildren = d.hasChildren
@@ -215,12 +244,15 @@ func (d *decoding) begin(micros int64) error {
 	return nil
 }
 
-// abandon ends a transaction whose rows are in the log although it has not committed them all.
+// abandon ends a transaction that has not committed all of its logged rows, so that its tables need
+// a copy. After a commit, it does nothing.
 func (d *decoding) abandon() {
 	d.suspectAll(d.touched, "the log has changes of it that were rolled back")
 	d.touched = nil
 }
 
+// query handles an event with SQL text, which either controls a transaction or is a statement such
+// as DDL.
 func (d *decoding) query(h *replication.EventHeader, e *replication.QueryEvent) {
 	sql := string(e.Query)
 	switch {
@@ -237,22 +269,27 @@ func (d *decoding) query(h *replication.EventHeader, e *replication.QueryEvent) 
 	}
 }
 
-// hasBackslashEscapes reads a statement's sql_mode, which is the second of its status variables.
+// hasBackslashEscapes reports whether a backslash is an escape character in a statement's strings,
+// as it is by default. It reads the sql_mode, which is the second of the event's status variables.
 func hasBackslashEscapes(status []byte) bool {
 	const (
 		modeCode           = 1 // the byte that precedes the sql_mode
 		modeAt             = 6
 		noBackslashEscapes = 1 << 20
 	)
+
 	hasMode := len(status) >= modeAt+8 && status[modeAt-1] == modeCode
 	return !hasMode || binary.LittleEndian.Uint64(status[modeAt:])&noBackslashEscapes == 0
 }
 
-// xa follows an XA transaction, whose rows are logged when it is prepared. They count if it commits in the same window.
+// xa handles the statement "XA verb xid". The rows of an XA transaction are logged when it is
+// prepared, so they are valid only if it commits in the same window. Otherwise its tables need a
+// copy.
 func (d *decoding) xa(verb, xid string) {
 	d.xid = xid
 	tables, inWindow := d.prepared[xid]
 	earlier, known := d.to.Prepared[xid]
+
 	switch {
 	case verb == "ROLLBACK":
 		d.suspectAll(tables, "the log has changes of it that an XA transaction has rolled back")
@@ -260,13 +297,17 @@ func (d *decoding) xa(verb, xid string) {
 		return
 	case known:
 		d.suspectAll(earlier, "an XA transaction that was prepared before the last run has committed")
-	case !inWindow:
+	case !inWindow: // its tables are unknown
 		d.suspectAll(d.watched(), "an XA transaction that was prepared before the first copy has committed")
 	}
+
 	delete(d.prepared, xid)
 	delete(d.to.Prepared, xid)
 }
 
+// statement handles a statement that the log has as text instead of rows. A TRUNCATE becomes a
+// change, and the tables that any other statement may have changed need a copy. schema is the
+// session's default database.
 func (d *decoding) statement(h *replication.EventHeader, ts tokens, schema string) {
 	e := effectOf(ts, schema)
 	fold := d.log.server.fold
@@ -275,7 +316,8 @@ func (d *decoding) statement(h *replication.EventHeader, ts tokens, schema strin
 	} else if t := d.followed[fold(e.truncated)]; t != nil {
 		d.rows.Truncate(t.Captured)
 	}
-	// The rest of the statement may have secrets.
+
+	// Quote only the first word, because the rest of the statement may have secrets.
 	reason := fmt.Sprintf("the %s statement at %s may have changed it, and the log lacks the rows",
 		strings.ToUpper(ts.next().text), d.stream.at)
 	if t := d.followed[fold(e.altered)]; t != nil && !t.followsDrop(e.dropped...) {
@@ -287,6 +329,7 @@ func (d *decoding) statement(h *replication.EventHeader, ts tokens, schema strin
 	if !e.redefined.isEmpty() {
 		d.redefine(e.redefined, reason)
 	}
+
 	d.suspectAll(e.tables, reason)
 	for _, schema := range e.schemas {
 		schema = fold(tablename.Name{Schema: schema}).Schema
@@ -294,23 +337,28 @@ func (d *decoding) statement(h *replication.EventHeader, ts tokens, schema strin
 	}
 }
 
-// watched returns the tables whose changes matter.
+// watched returns the tables whose changes matter: the followed tables and the parents of foreign
+// keys.
 func (d *decoding) watched() []tablename.Name {
 	return slices.AppendSeq(slices.Collect(maps.Keys(d.followed)), maps.Keys(d.parents))
 }
 
+// suspectAll calls suspect for each table. The names need not be folded.
 func (d *decoding) suspectAll(tables []tablename.Name, reason string) {
 	for _, name := range tables {
 		d.suspect(d.log.server.fold(name), reason)
 	}
 }
 
-// suspect marks a table whose rows may have changed in any way.
+// suspect records that a table's rows may have changed in any way. The table needs a copy, as do the
+// tables that its changes can cascade to.
 func (d *decoding) suspect(table tablename.Name, reason string) {
 	d.diverge(table, reason)
 	d.cascades.Suspect(table)
 }
 
+// diverge records that a table needs a copy, if the job follows it. Unlike suspect, it does not
+// affect the table's children.
 func (d *decoding) diverge(table tablename.Name, reason string) {
 	if t := d.followed[table]; t != nil {
 		d.rows.Diverge(t.Captured, "%s", reason)

@@ -13,17 +13,19 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
-// gtidSet has sorted and separate ranges of transaction numbers, by their origin: a server's UUID with
-// any tag, or on MariaDB a domain and a server ID. MariaDB keeps only the last number of each origin, so its
-// ranges start at 1.
+// gtidSet is a set of global transaction IDs (GTIDs). It has sorted and disjoint ranges of
+// transaction numbers by their origin: a server's UUID with any tag, or on MariaDB a domain and a
+// server ID. MariaDB keeps only the last number of each origin, so its ranges start at 1.
 type gtidSet map[string][]gtidRange
 
-// gtidRange is a first and a last number.
+// gtidRange is a first and a last transaction number, both inclusive.
 type gtidRange [2]int64
 
+// add inserts a range, and merges the ranges that then overlap or touch.
 func (s gtidSet) add(origin string, added gtidRange) {
 	all := append(s[origin], added)
 	slices.SortFunc(all, func(a, b gtidRange) int { return cmp.Compare(a[0], b[0]) })
+
 	merged := all[:1]
 	for _, r := range all[1:] {
 		last := &merged[len(merged)-1]
@@ -44,7 +46,7 @@ func (s gtidSet) addText(text string) {
 		origin := server
 		for _, part := range parts[1:] {
 			first, last, _ := strings.Cut(part, "-")
-			if isTag := dbconn.Integer(first) == 0; isTag {
+			if isTag := dbconn.Integer(first) == 0; isTag { // a tag applies to the ranges after it
 				origin = server + ":" + part
 				continue
 			}
@@ -59,6 +61,7 @@ func (s gtidSet) hasRange(origin string, wanted gtidRange) bool {
 	return slices.ContainsFunc(s[origin], func(r gtidRange) bool { return r[0] <= wanted[0] && wanted[1] <= r[1] })
 }
 
+// contains reports whether s has every transaction of other.
 func (s gtidSet) contains(other gtidSet) bool {
 	for origin, ranges := range other {
 		if slices.ContainsFunc(ranges, func(r gtidRange) bool { return !s.hasRange(origin, r) }) {
@@ -68,18 +71,19 @@ func (s gtidSet) contains(other gtidSet) bool {
 	return true
 }
 
-// gtid identifies a transaction. It is zero for one without a GTID.
+// gtid identifies a transaction. It is zero for a transaction without a GTID.
 type gtid struct {
 	Origin string `json:"origin"` // as in a gtidSet
 	Number int64  `json:"number"`
 }
 
-// transactionOf reports whether an event starts a transaction, and when its first server committed that.
+// transactionOf reports whether an event starts a transaction. If so, it returns the GTID and the
+// Unix time in microseconds at which the original server committed the transaction.
 func transactionOf(event *replication.BinlogEvent) (id gtid, micros int64, starts bool) {
 	micros = int64(event.Header.Timestamp) * 1e6
 	var start *replication.GTIDEvent
 	switch e := event.Event.(type) {
-	case *replication.GTIDEvent: // also without gtid_mode
+	case *replication.GTIDEvent: // MySQL writes this event even without gtid_mode
 		start = e
 	case *replication.GtidTaggedLogEvent:
 		start = &e.GTIDEvent
@@ -88,6 +92,7 @@ func transactionOf(event *replication.BinlogEvent) (id gtid, micros int64, start
 	default:
 		return id, 0, false
 	}
+
 	if event.Header.EventType != replication.ANONYMOUS_GTID_EVENT {
 		origin := strings.TrimSuffix(hex.EncodeToString(start.SID)+":"+start.Tag.String(), ":")
 		id = gtid{Origin: origin, Number: start.GNO}
@@ -99,23 +104,28 @@ func mariaDBGTID(id protocol.MariadbGTID) gtid {
 	return gtid{fmt.Sprintf("%d-%d", id.DomainID, id.ServerID), int64(id.SequenceNumber)}
 }
 
-// history is the transactions before a place in a log.
+// history identifies the transactions before a place in a log.
 type history struct {
 	Set gtidSet `json:"set"`
-	// The last transaction, if it is known, and the timestamp of its last rows, which replicas keep. They tell
-	// the history from another with the same GTIDs, since MariaDB's are not unique.
+
+	// Last is the last transaction, if it is known. Written is the timestamp of its last rows, which
+	// replicas preserve. Together they distinguish two histories with the same GTIDs, since
+	// MariaDB's GTIDs are not unique.
 	Last    gtid   `json:"last,omitzero"`
 	Written uint32 `json:"written,omitempty"`
 }
 
-// after returns the history after an event, or nil if GTIDs cannot describe that. It modifies h, which may be nil.
+// after adds an event to h, which may be nil, and returns h. It returns nil if GTIDs can no longer
+// describe the history, because a transaction has no GTID or repeats one.
 func (h *history) after(event *replication.BinlogEvent) *history {
 	if h == nil {
 		return nil
 	}
+
 	if _, hasRows := event.Event.(*replication.RowsEvent); hasRows {
 		h.Written = event.Header.Timestamp
 	}
+
 	id, _, starts := transactionOf(event)
 	if !starts {
 		return h
@@ -123,6 +133,7 @@ func (h *history) after(event *replication.BinlogEvent) *history {
 	if id.Origin == "" || h.Set.has(id) {
 		return nil
 	}
+
 	numbers := gtidRange{id.Number, id.Number}
 	if event.Header.EventType == replication.MARIADB_GTID_EVENT {
 		numbers[0] = 1
@@ -132,7 +143,8 @@ func (h *history) after(event *replication.BinlogEvent) *history {
 	return h
 }
 
-// addPrevious reports whether an event lists the GTIDs before its file, and adds them.
+// addPrevious reports whether an event is the list of the GTIDs that precede its file. If so, it
+// adds them to s.
 func (s gtidSet) addPrevious(event *replication.BinlogEvent) bool {
 	switch e := event.Event.(type) {
 	case *replication.PreviousGTIDsEvent:

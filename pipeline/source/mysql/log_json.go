@@ -25,9 +25,12 @@ var errDamagedJSON = errors.New("the JSON value is damaged")
 //
 // https://dev.mysql.com/doc/dev/mysql-server/latest/json__binary_8h.html
 func appendJSON(dst, document []byte) (_ []byte, err error) {
-	if len(document) == 0 { // what a lenient sql_mode stores in a required column
+	if len(document) == 0 { // a lenient sql_mode stores this in a NOT NULL column
 		return append(dst, "null"...), nil
 	}
+
+	// The functions below leave bounds checks to the runtime. Clipping the slice keeps them from
+	// reading past the document.
 	defer func() {
 		if recover() != nil { // an offset is out of range
 			err = errDamagedJSON
@@ -36,6 +39,8 @@ func appendJSON(dst, document []byte) (_ []byte, err error) {
 	return appendJSONValue(dst, document[0], slices.Clip(document[1:])), nil
 }
 
+// appendJSONValue appends the text of the value at the start of data, whose type byte is kind. It
+// panics if the value is damaged.
 func appendJSONValue(dst []byte, kind byte, data []byte) []byte {
 	switch kind {
 	case replication.JSONB_SMALL_OBJECT, replication.JSONB_SMALL_ARRAY:
@@ -45,7 +50,7 @@ func appendJSONValue(dst []byte, kind byte, data []byte) []byte {
 	case replication.JSONB_LITERAL:
 		return append(dst, [...]string{"null", "true", "false"}[data[0]]...)
 	case replication.JSONB_INT16, replication.JSONB_INT32, replication.JSONB_INT64:
-		unused := 64 - 8*jsonSizes[kind]
+		unused := 64 - 8*jsonSizes[kind] // shifting by these bits extends the sign
 		return strconv.AppendInt(dst, int64(protocol.FixedLengthInt(data[:jsonSizes[kind]]))<<unused>>unused, 10)
 	case replication.JSONB_UINT16, replication.JSONB_UINT32, replication.JSONB_UINT64:
 		return strconv.AppendUint(dst, protocol.FixedLengthInt(data[:jsonSizes[kind]]), 10)
@@ -57,20 +62,25 @@ func appendJSONValue(dst []byte, kind byte, data []byte) []byte {
 	return appendOpaque(dst, data[0], lengthPrefixed(data[1:]))
 }
 
-// jsonSizes has the bytes of the types with a fixed size.
+// jsonSizes has the size in bytes of literals and integers, and 0 for other types.
 var jsonSizes = [256]int{replication.JSONB_LITERAL: 1, replication.JSONB_INT16: 2, replication.JSONB_UINT16: 2,
 	replication.JSONB_INT32: 4, replication.JSONB_UINT32: 4, replication.JSONB_INT64: 8, replication.JSONB_UINT64: 8}
 
+// lengthPrefixed reads a variable-length size at the start of data, and returns that many of the
+// following bytes.
 func lengthPrefixed(data []byte) []byte {
 	length, n := binary.Uvarint(data)
 	return data[n:][:length]
 }
 
-// appendJSONMembers appends an object or array whose counts and offsets have a width in bytes.
+// appendJSONMembers appends an object or array. Its encoding starts with the number of members and
+// the total size, then an entry for each key of an object, and then an entry for each value. width
+// is the size in bytes of the counts and offsets.
 func appendJSONMembers(dst, data []byte, width int, isObject bool) []byte {
 	number := func(at, width int) int { return int(protocol.FixedLengthInt(data[at : at+width])) }
 	keyEntrySize := width + 2   // an offset and a 16-bit length
 	valueEntrySize := 1 + width // a type byte and an offset
+
 	count := number(0, width)
 	keys := 2 * width
 	values := keys
@@ -79,6 +89,7 @@ func appendJSONMembers(dst, data []byte, width int, isObject bool) []byte {
 		values = keys + count*keyEntrySize
 		brackets = "{}"
 	}
+
 	dst = append(dst, brackets[0])
 	for i := range count {
 		if i > 0 {
@@ -89,6 +100,8 @@ func appendJSONMembers(dst, data []byte, width int, isObject bool) []byte {
 			key := data[number(keyEntry, width):][:number(keyEntry+width, 2)]
 			dst = append(appendJSONString(dst, key), ": "...)
 		}
+
+		// A value that is small enough takes the place of its offset.
 		entry := values + i*valueEntrySize
 		kind, at := data[entry], entry+1
 		isInline := jsonSizes[kind] > 0 && jsonSizes[kind] <= width
@@ -100,6 +113,8 @@ func appendJSONMembers(dst, data []byte, width int, isObject bool) []byte {
 	return append(dst, brackets[1])
 }
 
+// appendJSONString appends a quoted string. Like MySQL, it escapes only quotes, backslashes and
+// control characters.
 func appendJSONString(dst, text []byte) []byte {
 	dst = append(dst, '"')
 	for _, c := range text {
@@ -114,10 +129,13 @@ func appendJSONString(dst, text []byte) []byte {
 	return append(dst, '"')
 }
 
+// appendJSONDouble appends a double as MySQL prints it: tiny numbers and huge integers with an
+// exponent, as in 1e15, and other integers with a fraction, as in 2.0.
 func appendJSONDouble(dst []byte, f float64) []byte {
 	digits, power, _ := strings.Cut(strconv.FormatFloat(f, 'e', -1, 64), "e")
 	exponent := dbconn.Integer(power)
 	whole := f == math.Trunc(f)
+
 	switch {
 	case exponent < -15, exponent >= 15 && whole:
 		return fmt.Appendf(dst, "%se%d", digits, exponent)
@@ -127,7 +145,7 @@ func appendJSONDouble(dst []byte, f float64) []byte {
 	return strconv.AppendFloat(dst, f, 'f', -1, 64)
 }
 
-// appendOpaque appends a value that has kept its SQL type.
+// appendOpaque appends a value that has kept its SQL type, kind, inside the document.
 func appendOpaque(dst []byte, kind byte, data []byte) []byte {
 	switch kind {
 	case protocol.MYSQL_TYPE_NEWDECIMAL:
@@ -138,14 +156,20 @@ func appendOpaque(dst []byte, kind byte, data []byte) []byte {
 	case protocol.MYSQL_TYPE_VAR_STRING:
 		return appendJSONString(dst, data)
 	}
+
+	// MySQL prints all other types as base64, in lines of 76 characters.
 	lines := slices.Collect(slices.Chunk(base64.StdEncoding.AppendEncode(nil, data), 76))
 	return appendJSONString(dst, fmt.Appendf(nil, "base64:type%d:%s", kind, bytes.Join(lines, []byte("\n"))))
 }
 
+// packedTime formats a date or time that MySQL has packed into an integer. The low 24 bits are the
+// microseconds. Above them are six bits each for the second and the minute, then the hour and any
+// date.
 func packedTime(kind byte, packed int64) string {
 	if packed < 0 {
 		return "-" + packedTime(kind, -packed)
 	}
+
 	fields, micros := packed>>24, packed&(1<<24-1)
 	switch kind {
 	case protocol.MYSQL_TYPE_DATE:
@@ -156,9 +180,9 @@ func packedTime(kind byte, packed int64) string {
 	return fmt.Sprintf("%s.%06d", appendDatetime(nil, fields), micros)
 }
 
-// appendDecimal reads groups of nine digits, counted from the point. The first bit is set, and all bits
-// of a negative number are then inverted.
+// appendDecimal appends the text of a DECIMAL in MySQL's binary format.
 func appendDecimal(dst, data []byte, precision, scale int) []byte {
+	// To store the sign, MySQL sets the first bit, and then inverts all bits of a negative number.
 	data = bytes.Clone(data)
 	if data[0]&0x80 == 0 {
 		dst = append(dst, '-')
@@ -167,6 +191,9 @@ func appendDecimal(dst, data []byte, precision, scale int) []byte {
 		}
 	}
 	data[0] &^= 0x80
+
+	// The digits are in groups of nine, counted from the decimal point. A full group takes four
+	// bytes, and the shorter groups at either end take one byte for every two digits.
 	whole := precision - scale
 	groups := slices.Concat([]int{whole % 9}, slices.Repeat([]int{9}, whole/9+scale/9), []int{scale % 9})
 	digits := ""
@@ -176,6 +203,7 @@ func appendDecimal(dst, data []byte, precision, scale int) []byte {
 			data = data[size:]
 		}
 	}
+
 	dst = append(dst, cmp.Or(strings.TrimLeft(digits[:whole], "0"), "0")...)
 	if scale > 0 {
 		dst = append(append(dst, '.'), digits[whole:]...)

@@ -22,10 +22,10 @@ var errOtherServer = fmt.Errorf("the source's address has led to different serve
 type serverPin struct {
 	mu       sync.Mutex
 	identity string
-	isBroken bool // a connection has reached another
+	isBroken bool // a connection has reached another server
 }
 
-// check takes the server of a new connection, and fails unless it is the pinned one.
+// check fails unless a new connection has reached the pinned server. The first call pins its server.
 func (p *serverPin) check(reached server) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -15,11 +15,13 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// A read lock that waits holds up nobody, if writers go first. Each table has a session of its own, so
-// the server sees no deadlock, and all give up sooner than any of the application's lock timeouts can expire.
+// As a last resort, the job stops a table's writers with LOCK TABLES while a snapshot starts. That
+// must not harm the application. As long as the server lets writers go first, a waiting read lock
+// holds up nobody. Each table has a session of its own, so the server sees no deadlock. All sessions
+// give up before any of the application's lock timeouts can expire.
 
 const (
-	maxReadLocks    = 16
+	maxReadLocks    = 16 // with more tables than this, none is locked
 	readLockTimeout = 250 * time.Millisecond
 )
 
@@ -37,11 +39,12 @@ func (s server) readerPriority() string {
 	return ""
 }
 
-// readLocks is the tables whose writers are stopped while a snapshot starts, as far as that is possible.
+// readLocks is the set of tables whose writers are stopped while a snapshot starts, as far as that
+// is possible.
 type readLocks struct {
 	log      *changeLog
 	tables   []tablename.Name
-	failures map[tablename.Name]string // of the last attempt, as the end of a sentence
+	failures map[tablename.Name]string // why the last attempt to lock a table failed; see explain
 }
 
 func (r *readLocks) add(table tablename.Name) {
@@ -50,7 +53,8 @@ func (r *readLocks) add(table tablename.Name) {
 	}
 }
 
-// while calls f, which must not wait for a lock. It returns the tables that had no writer meanwhile.
+// while calls f while it holds as many of the read locks as it can get. f must not wait for a lock.
+// The result has the tables that stayed locked, and so had no writer during the call.
 func (r *readLocks) while(ctx context.Context, f func() error) (locked map[tablename.Name]bool, _ error) {
 	if len(r.tables) > maxReadLocks {
 		return nil, f()
@@ -65,7 +69,9 @@ func (r *readLocks) while(ctx context.Context, f func() error) (locked map[table
 
 	sessions := make([]*database, len(r.tables))
 	errs := make([]error, len(r.tables))
-	each := func(step func(i int) error) { // a session stops at its first error
+
+	// each runs a step in all sessions concurrently, except in those that have already failed.
+	each := func(step func(i int) error) {
 		var running sync.WaitGroup
 		for i := range sessions {
 			if errs[i] == nil {
@@ -74,6 +80,7 @@ func (r *readLocks) while(ctx context.Context, f func() error) (locked map[table
 		}
 		running.Wait()
 	}
+
 	for i := range sessions {
 		sessions[i] = r.log.pinnedSession()
 		defer sessions[i].Close()
@@ -81,6 +88,7 @@ func (r *readLocks) while(ctx context.Context, f func() error) (locked map[table
 	each(func(i int) error { // the idle timeout frees the table if this process stalls
 		return sessions[i].Exec(ctx, "SET SESSION lock_wait_timeout = 1, wait_timeout = 5, autocommit = 1")
 	})
+
 	bounded, cancel := context.WithTimeout(ctx, readLockTimeout)
 	defer cancel()
 	each(func(i int) error { return sessions[i].Exec(bounded, "LOCK TABLES "+quoteTable(r.tables[i])+" READ") })
@@ -96,6 +104,8 @@ func (r *readLocks) while(ctx context.Context, f func() error) (locked map[table
 	return locked, cmp.Or(ctx.Err(), err)
 }
 
+// explain returns why a table could not be locked, or "" if err is nil. The text continues a
+// sentence about the table's writers.
 func (r *readLocks) explain(table tablename.Name, err error) string {
 	switch {
 	case err == nil:

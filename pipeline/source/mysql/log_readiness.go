@@ -15,7 +15,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// List fails before a job's first copy if the server is not ready, with everything that it lacks.
+// List implements sqldb.Catalog. Before a job's first copy, it also checks that the server is ready
+// for change capture, so that one error lists everything that is missing.
 func (b *batch) List(ctx context.Context, s *sqldb.Selector) (tableset.Listing, error) {
 	listing, err := b.catalog.List(ctx, s)
 	if err != nil || b.continues() || b.request.Compare {
@@ -24,17 +25,21 @@ func (b *batch) List(ctx context.Context, s *sqldb.Selector) (tableset.Listing, 
 	return listing, b.log.checkReadiness(ctx, changerows.Unreadable(listing))
 }
 
-// checkReadiness returns everything that the server lacks. If only tables are unreadable, or only the
-// privileges for the log are missing, it leaves that to later checks.
+// checkReadiness returns one error with all problems of the server's settings, the user's privileges
+// and the unreadable tables. If only tables are unreadable, or only the privileges for the log are
+// missing, it returns nil and leaves that to later checks.
 func (l *changeLog) checkReadiness(ctx context.Context, unreadable []error) error {
 	if err := l.connect(ctx); err != nil {
 		return err
 	}
+
 	problems := l.server.problems()
 	if len(problems)+len(unreadable) == 0 {
 		return nil
 	}
-	// The server checks a privilege before it looks for the log. A run reports any other error.
+
+	// Try each operation that needs a privilege. This works even without a log, because the server
+	// checks the privilege first. A run reports any other error.
 	replicaErr := l.checkReplica(ctx)
 	_, stateErr := readLogState(ctx, l.control)
 	s, dumpErr := l.dump(ctx, place{Offset: firstEvent})
@@ -47,9 +52,12 @@ func (l *changeLog) checkReadiness(ctx context.Context, unreadable []error) erro
 			break
 		}
 	}
+
+	// Include checkReplica's own refusal of a replica that does not log what it applies.
 	if errors.Is(replicaErr, stage.ErrRefused) && errorNumber(replicaErr) == 0 {
 		problems = append(problems, replicaErr)
 	}
+
 	if len(problems) == 0 {
 		return nil
 	}
@@ -63,14 +71,16 @@ func (b *batch) checkDestinations(ctx context.Context, members []*sqldb.Member) 
 	if b.request.Compare || !hasCopy {
 		return nil
 	}
+
 	for url, names := range changerows.Destinations(members, "mysql") {
 		database, isSource, err := b.log.locate(ctx, url)
-		if err != nil && !b.request.DryRun { // doctor reports it for the destination
+		if err != nil && !b.request.DryRun { // doctor reports this error when it checks the destination
 			return fmt.Errorf("check that the destination is not the source: %w", err)
 		}
 		if !isSource {
 			continue
 		}
+
 		for _, name := range names {
 			if t := b.tableNamed(database, name); t != nil {
 				return changerows.OwnDestination(t.Table.Ref)
@@ -80,7 +90,8 @@ func (b *batch) checkDestinations(ctx context.Context, members []*sqldb.Member) 
 	return nil
 }
 
-// tableNamed returns the captured table that a name means in a session with a default database, or nil.
+// tableNamed returns the captured table that a possibly qualified name refers to, or nil. database
+// is the default database of the session that uses the name.
 func (b *batch) tableNamed(database, name string) *followed {
 	s := b.log.server
 	if s["lower_case_table_names"] != "0" {
@@ -90,6 +101,7 @@ func (b *batch) tableNamed(database, name string) *followed {
 	if err != nil {
 		return nil
 	}
+
 	for _, t := range b.tables {
 		own := s.fold(t.Table.Name)
 		if pattern.Match(own) && (pattern.Qualified() || own.Schema == database) {
@@ -99,18 +111,21 @@ func (b *batch) tableNamed(database, name string) *followed {
 	return nil
 }
 
-// locate returns the default database of a URL, and whether it reaches the source's server. Only that
-// server knows a lock that the control session holds.
+// locate returns the default database of a destination's URL, and whether the URL reaches the
+// source's server.
 func (l *changeLog) locate(ctx context.Context, url string) (database string, isSource bool, err error) {
 	destination, err := dbconn.ParseMySQLSource(url)
 	if err != nil {
 		return "", false, err
 	}
 	conn := &sqldb.Conn{Connect: destination.Connect}
-	if err := conn.Exec(ctx); err != nil { // which connects
+	if err := conn.Exec(ctx); err != nil { // without statements, Exec only connects
 		return "", false, err
 	}
-	defer conn.Close() // it has only read
+	defer conn.Close() // the connection only reads, so the error cannot matter
+
+	// Take a lock with a unique name at the source. The destination's connection sees the lock only
+	// if it has reached the same server.
 	id, err := l.control.Unprepared(ctx, "SELECT UUID()")
 	if err != nil {
 		return "", false, err
@@ -119,6 +134,7 @@ func (l *changeLog) locate(ctx context.Context, url string) (database string, is
 	if err := l.control.Exec(ctx, "DO GET_LOCK("+lock+", 0)"); err != nil {
 		return "", false, err
 	}
+
 	type location struct {
 		DefaultDB string
 		IsSource  bool

@@ -16,14 +16,17 @@ import (
 // session can change a parent without any effect on the children, and the log looks the same either way.
 // So from a restart until the job has opened the tables itself, each action is confirmed at the source.
 
-// noteRestart starts such a period. MariaDB has none.
+// noteRestart records that the actions of foreign keys are unreliable up to the place at which the
+// job had opened all tables. MariaDB does not have this problem.
 func (d *decoding) noteRestart() {
 	if !d.log.server.isMariaDB() {
 		d.to.UnreliableUntil = d.opened
 	}
 }
 
-// hasChildren implements changerows.Cascades.HasChildren.
+// hasChildren implements changerows.Cascades.HasChildren. It reports whether the source now has a
+// row that refers through key to one of the parents. Each parent is given as its values of the key's
+// columns.
 func (d *decoding) hasChildren(ctx context.Context, key changerows.ForeignKey, parents [][][]byte) (bool, error) {
 	var comparisons []string
 	isBinary := make([]bool, len(key.Columns))

@@ -18,7 +18,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// server has the global variables that change capture depends on. Each version lacks some.
+// server has the global variables that change capture depends on, by name. Each server version lacks
+// some of them.
 type server map[string]string
 
 func readServer(ctx context.Context, db *database) (server, error) {
@@ -40,6 +41,7 @@ func (db *database) showVariables(ctx context.Context, statement string) (map[st
 
 func (s server) isMariaDB() bool { return strings.Contains(s["version"], "MariaDB") }
 
+// identity returns the server's UUID or, since MariaDB has none, its ID.
 func (s server) identity() string { return cmp.Or(s["server_uuid"], s["server_id"]) }
 
 func (s server) hasGTIDs() bool { return s.isMariaDB() || s["gtid_mode"] == "ON" }
@@ -53,20 +55,21 @@ func (s server) replicaUpdates() (setting string, isOn bool) {
 	return setting, s[setting] == "ON"
 }
 
-// logsCascades reports whether the server logs the rows that foreign keys change, as from MySQL 9.6. That
-// does not cover what it replicates from an older one; see hidesActions.
+// logsCascades reports whether the server logs the rows that foreign keys change, as MySQL does from
+// 9.6 on. That does not cover what it replicates from an older server; see hidesActions.
 func (s server) logsCascades() bool { return s["innodb_native_foreign_keys"] == "OFF" }
 
-// retention is 0 if the server does not purge by age.
+// retention returns how long the server keeps its binary log, or 0 if it does not purge by age.
 func (s server) retention() time.Duration {
 	if s["binlog_expire_logs_auto_purge"] == "OFF" {
 		return 0
 	}
-	days, _ := strconv.ParseFloat(s["expire_logs_days"], 64)
+	days, _ := strconv.ParseFloat(s["expire_logs_days"], 64) // the older setting; 0 if it is absent
 	return time.Duration(cmp.Or(dbconn.Integer(s["binlog_expire_logs_seconds"]), int64(days*24*60*60))) * time.Second
 }
 
-// fold returns the spelling by which the server compares a name.
+// fold returns a table's name in the spelling by which the server compares it: in lower case, unless
+// the server's names are case-sensitive.
 func (s server) fold(name tablename.Name) tablename.Name {
 	if s["lower_case_table_names"] == "0" {
 		return name
@@ -77,6 +80,8 @@ func (s server) fold(name tablename.Name) tablename.Name {
 // check refuses the settings with which the log lacks rows or values.
 func (s server) check() error { return changerows.NotReady(s.problems()) }
 
+// problems returns what must change in the server's version or settings before changes can be
+// captured.
 func (s server) problems() (problems []error) {
 	if s["binlog_row_metadata"] == "" {
 		return []error{sqldb.Refusef("change capture needs MySQL 8.0 or MariaDB 10.5, but the server is %s; upgrade it, or use %s",
@@ -85,6 +90,7 @@ func (s server) problems() (problems []error) {
 	if s["log_bin"] != "ON" {
 		problems = append(problems, sqldb.Refusef("the server writes no binary log; restart it with log_bin in its configuration"))
 	}
+
 	required := []struct{ name, value string }{
 		{"binlog_format", "ROW"},
 		{"binlog_row_image", "FULL"},
@@ -100,6 +106,7 @@ func (s server) problems() (problems []error) {
 	if statements == nil {
 		return problems
 	}
+
 	return append(problems, sqldb.Refusef(
 		"the server's binary log lacks whole rows or their column names. Change these settings, also in its configuration, "+
 			"and let applications reconnect: %s", strings.Join(statements, " ")))
@@ -113,6 +120,7 @@ func (l *changeLog) checkReplica(ctx context.Context) error {
 	if setting, isOn := l.server.replicaUpdates(); isReplica && !isOn {
 		return sqldb.Refusef("the server is a replica whose binary log omits what it replicates; restart it with %s = ON, or connect to the primary", setting)
 	}
+
 	if errors.Is(err, errNotReplicating) {
 		return fmt.Errorf("%w. If the server has been promoted, have an administrator run: RESET REPLICA ALL", err)
 	}
@@ -122,9 +130,10 @@ func (l *changeLog) checkReplica(ctx context.Context) error {
 // logState is the end of the log, and the databases that it is limited to or omits.
 type logState struct {
 	end           place
-	only, ignored string
+	only, ignored string // binlog-do-db and binlog-ignore-db, as comma-separated lists
 }
 
+// readLogState asks the server where its binary log ends now, and which databases it filters.
 func readLogState(ctx context.Context, db *database) (logState, error) {
 	type logStatus struct {
 		File                       string
@@ -132,16 +141,18 @@ func readLogState(ctx context.Context, db *database) (logState, error) {
 		BinlogDoDB, BinlogIgnoreDB string
 	}
 	rows, err := dbconn.CollectSubset[logStatus](db.Unprepared(ctx, "SHOW BINARY LOG STATUS"))
-	if errorNumber(err) == errSyntax {
+	if errorNumber(err) == errSyntax { // MariaDB and older versions of MySQL
 		rows, err = dbconn.CollectSubset[logStatus](db.Unprepared(ctx, "SHOW MASTER STATUS"))
 	}
 	if len(rows) == 0 {
 		return logState{}, cmp.Or(err, errors.New("the server has stopped writing its binary log; see its error log"))
 	}
+
 	status := rows[0]
 	return logState{end: place{status.File, status.Position}, only: status.BinlogDoDB, ignored: status.BinlogIgnoreDB}, nil
 }
 
+// omits reports whether the log's filters leave out a database.
 func (s logState) omits(schema string) bool {
 	if s.only != "" {
 		return !slices.Contains(strings.Split(s.only, ","), schema)
@@ -154,6 +165,7 @@ func (l *changeLog) explainDenied(err error) error {
 	if errorNumber(err) != errPrivilegeNeeded {
 		return err
 	}
+
 	privileges := "REPLICATION SLAVE, REPLICATION CLIENT"
 	if l.server.isMariaDB() {
 		privileges = "REPLICATION SLAVE, BINLOG MONITOR, SLAVE MONITOR"
@@ -161,11 +173,13 @@ func (l *changeLog) explainDenied(err error) error {
 	return l.needsGrant("read the binary log", privileges+" ON *.*")
 }
 
+// needsGrant returns the error for an action that the user may not take, with the GRANT that allows
+// it.
 func (l *changeLog) needsGrant(action, privileges string) error {
 	return cause.Privilege.Mark(sqldb.Refusef("the user may not %s; have an administrator run: %s", action, l.grant(privileges)))
 }
 
-// grant returns the statement that gives the user some privileges on an object.
+// grant returns the statement that gives the user some privileges, such as "SELECT ON shop.orders".
 func (l *changeLog) grant(privileges string) string {
 	at := strings.LastIndex(l.account, "@")
 	user, host := l.account[:at], l.account[at+1:]

@@ -16,25 +16,29 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// A copy must have exactly the transactions before the window's end. MariaDB reports the place of a
-// snapshot. On MySQL, a snapshot can only be bounded: it has every transaction before one place, and none
-// after a second. The window ends at the second, and the changes between the two correct the copy.
+// A run reads a window of the binary log, and the next run continues at its end. So the copy of a
+// table must have exactly the transactions before the window's end. MariaDB reports a snapshot's
+// place in the log. On MySQL, a snapshot can only be bounded: it has every transaction before one
+// place, and none after a second. The window ends at the second place, and the changes between the
+// two correct the copy.
 //
-// If they cannot, as in a table without a key, the job takes another snapshot. As a last resort, it stops
-// the writers of that table while the snapshot starts.
+// If the changes cannot correct a copy, as in a table without a key, the job takes another snapshot.
+// As a last resort, it stops the writers of that table while the snapshot starts.
 
 const (
-	unlockedTime = time.Second     // for attempts without the last resort
-	snapshotTime = 5 * time.Second // for all attempts
-	minAttempts  = 3               // however long they take
+	unlockedTime = time.Second     // how long to try without stopping writers
+	snapshotTime = 5 * time.Second // how long to try in total
+	minAttempts  = 3               // attempts that are made even after snapshotTime
 )
 
-// startCopies takes a snapshot if a table is copied, and moves the window's end there.
+// startCopies takes a snapshot and locks the definitions of the tables to copy, if there are any. It
+// moves the window's end to the snapshot's place.
 func (b *batch) startCopies(ctx context.Context) error {
 	copied := slices.DeleteFunc(slices.Clone(b.tables), func(t *followed) bool { return !t.copies })
 	if len(copied) == 0 {
 		return nil
 	}
+
 	var relations []sqldb.Relation
 	for _, t := range copied {
 		relations = append(relations, t.Relation)
@@ -53,16 +57,19 @@ func (b *batch) openCopy(ctx context.Context, t *followed) error {
 	if !slices.Equal(t.state.Columns, inspected.Columns) {
 		return changes.ErrRetry
 	}
+
 	// This fails if the table was truncated or rebuilt after the snapshot began.
 	_, err := b.Unprepared(ctx, t.Relation.Select("1")+" LIMIT 1")
 	return err
 }
 
-// startSnapshot begins the batch's transaction, and inspects the tables again. It leaves no lock.
+// startSnapshot begins the batch's transaction, moves the window's end there, and inspects the
+// tables again. It leaves no table locked.
 func (b *batch) startSnapshot(ctx context.Context, copied []*followed) (err error) {
 	if !b.log.server.isMariaDB() {
 		return b.startBounded(ctx, copied)
 	}
+
 	if err := b.Exec(ctx, repeatableRead, startSnapshot); err != nil {
 		return err
 	}
@@ -82,7 +89,7 @@ func committedPlace(ctx context.Context, db *database) (place, error) {
 	return place{status["binlog_snapshot_file"], dbconn.Integer(status["binlog_snapshot_position"])}, nil
 }
 
-// startBounded is startSnapshot for MySQL.
+// startBounded takes snapshots on MySQL until all copies can be made exact, or the time is up.
 func (b *batch) startBounded(ctx context.Context, copied []*followed) error {
 	locks := &readLocks{log: b.log}
 	start := time.Now()
@@ -91,12 +98,14 @@ func (b *batch) startBounded(ctx context.Context, copied []*followed) error {
 		if len(inexact) == 0 || err != nil {
 			return err
 		}
+
 		if err := b.End(ctx); err != nil {
 			return err
 		}
 		if attempt >= minAttempts && time.Since(start) > snapshotTime {
 			return b.explainInexact(copied, inexact, locks)
 		}
+
 		for _, t := range copied {
 			if inexact[t.Table.Ref] != "" && time.Since(start) > unlockedTime {
 				locks.add(t.Table.Name)
@@ -105,8 +114,10 @@ func (b *batch) startBounded(ctx context.Context, copied []*followed) error {
 	}
 }
 
-// trySnapshot takes a snapshot, and returns why some tables cannot be copied from it, by Ref.
+// trySnapshot takes one snapshot and reads the corrections for the copies. It returns the tables
+// whose copy would be inexact, by Ref, each with the reason.
 func (b *batch) trySnapshot(ctx context.Context, copied []*followed, locks *readLocks) (inexact map[string]string, _ error) {
+	// The lower bound is the log's present end, once all transactions before it are visible.
 	before, err := readLogState(ctx, b.log.control)
 	if err != nil {
 		return nil, err
@@ -115,6 +126,8 @@ func (b *batch) trySnapshot(ctx context.Context, copied []*followed, locks *read
 	if err != nil {
 		return nil, err
 	}
+
+	// The upper bound is the log's end just after the snapshot has started.
 	locked, err := locks.while(ctx, func() error {
 		if err := b.Exec(ctx, repeatableRead, startSnapshot); err != nil {
 			return err
@@ -126,12 +139,17 @@ func (b *batch) trySnapshot(ctx context.Context, copied []*followed, locks *read
 	if err != nil {
 		return nil, err
 	}
+
 	if err := b.inspectKeepingKeys(ctx, copied); err != nil {
 		return nil, err
 	}
+
+	// Forget the corrections of an earlier attempt.
 	for _, t := range copied {
 		t.DiscardCorrection()
 	}
+
+	// A locked table had no writers, so its copy is already exact.
 	unlocked := slices.DeleteFunc(slices.Clone(copied), func(t *followed) bool { return locked[t.Table.Name] })
 	if !visible {
 		inexact = map[string]string{}
@@ -140,13 +158,17 @@ func (b *batch) trySnapshot(ctx context.Context, copied []*followed, locks *read
 		}
 		return inexact, nil
 	}
-	if b.request.Compare { // it sets aside the keys that the window changes, and counts only rows without one
+
+	// A comparison (verify --source) skips the keys that the window changes. It needs an exact copy
+	// only of the tables without a key, whose rows it counts.
+	if b.request.Compare {
 		unlocked = slices.DeleteFunc(unlocked, func(t *followed) bool { return !t.Needs.InsertsOnly() })
 	}
 	return b.readCorrections(ctx, before.end, unlocked)
 }
 
-// inspectKeepingKeys is inspect, and fails if a table has another key than before the snapshot.
+// inspectKeepingKeys reads all definitions again. It returns changes.ErrRetry if one of the given
+// tables has another primary key than before the snapshot.
 func (b *batch) inspectKeepingKeys(ctx context.Context, tables []*followed) error {
 	keys := func() map[*followed][]string {
 		all := map[*followed][]string{}
@@ -155,6 +177,7 @@ func (b *batch) inspectKeepingKeys(ctx context.Context, tables []*followed) erro
 		}
 		return all
 	}
+
 	before := keys()
 	if err := b.inspect(ctx); err != nil {
 		return err
@@ -165,8 +188,9 @@ func (b *batch) inspectKeepingKeys(ctx context.Context, tables []*followed) erro
 	return nil
 }
 
-// readCorrections reads the changes of some tables from a place to the window's end. It returns why they
-// cannot correct a table, by Ref.
+// readCorrections reads the changes of some tables from a place to the window's end, and keeps them
+// to correct the copies. It returns the tables that cannot be corrected, by Ref, each with the
+// reason.
 func (b *batch) readCorrections(ctx context.Context, from place, tables []*followed) (map[string]string, error) {
 	if from == b.state.end || len(tables) == 0 {
 		return nil, nil
@@ -174,6 +198,7 @@ func (b *batch) readCorrections(ctx context.Context, from place, tables []*follo
 	if !from.canResume() {
 		return nil, changes.ErrRetry
 	}
+
 	for _, t := range tables {
 		t.StartCorrection(t.key)
 	}
@@ -184,8 +209,9 @@ func (b *batch) readCorrections(ctx context.Context, from place, tables []*follo
 	return nil, err
 }
 
-// explainInexact returns the failure for the tables that could not be copied. A comparison skips those
-// without a key, so that one busy table does not keep it from checking the others.
+// explainInexact returns the error for the tables that could not be copied. If a comparison has
+// failed only on tables without a key, the error is a *changes.Diverged, which makes it skip them.
+// One busy table then does not keep it from checking the others.
 func (b *batch) explainInexact(copied []*followed, inexact map[string]string, locks *readLocks) error {
 	var problems []error
 	skips := b.request.Compare
@@ -198,6 +224,7 @@ func (b *batch) explainInexact(copied []*followed, inexact map[string]string, lo
 		problems = append(problems, tablename.Wrap(ref, fmt.Errorf("%s%.0w", inexact[ref], changes.ErrInUse)))
 		skips = skips && t.Needs.InsertsOnly()
 	}
+
 	if skips {
 		return &changes.Diverged{Tables: inexact}
 	}

@@ -17,21 +17,24 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// tableState is what a position stores about a table.
+// tableState is what a job's position stores about a table, so that the next run can tell how the
+// table has changed.
 type tableState struct {
-	Shape   string        `json:"shape,omitempty"` // see changes.Needs
+	Shape   string        `json:"shape,omitempty"` // a digest of the job's settings; see changes.Needs.Shape
 	Columns []columnState `json:"columns"`
 	Former  []string      `json:"former,omitempty"` // names of dropped columns
 
 	Definition *definition `json:"definition,omitempty"` // nil if it is not known
 }
 
+// columnState is a column as SHOW FULL COLUMNS describes it.
 type columnState struct {
 	Name      string `json:"name"`
 	Type      string `json:"type"`
 	Collation string `json:"collation,omitempty"`
 }
 
+// column returns the column with exactly the given name, and whether it exists.
 func (s tableState) column(name string) (columnState, bool) {
 	i := slices.IndexFunc(s.Columns, func(c columnState) bool { return c.Name == name })
 	if i < 0 {
@@ -50,7 +53,8 @@ func (s tableState) namesNotIn(other tableState) (names []string) {
 	return names
 }
 
-// similar is column, but ignores case, as the server does. It returns zero for a missing one.
+// columnIgnoringCase finds a column regardless of case, as the server does. It returns the zero
+// value if there is none.
 func (s tableState) columnIgnoringCase(name string) columnState {
 	i := slices.IndexFunc(s.Columns, func(c columnState) bool { return strings.EqualFold(c.Name, name) })
 	if i < 0 {
@@ -64,15 +68,16 @@ func (s tableState) has(column string) bool { return s.columnIgnoringCase(column
 // followed is a table of a change capture run. With changes.Request.Compare, it has both changes and a copy.
 type followed struct {
 	*changerows.Captured
-	follows    bool // its changes are read from the log
-	copies     bool // its rows are read from a snapshot
-	state      tableState
-	definition *definition // when it was last inspected
+	follows    bool        // its changes are read from the log
+	copies     bool        // its rows are read from a snapshot
+	state      tableState  // its present state, for the next position
+	definition *definition // its definition when it was last inspected
 	filled     []string    // the columns that get a value in every row when they are added
 	key        []string    // its primary key, or the unique key that the server takes for it
 }
 
-// open reads the table's columns on a connection.
+// open makes conn the table's connection, and reads its present columns and key. It returns
+// changes.ErrRetry if the columns show that the table was altered meanwhile.
 func (t *followed) open(ctx context.Context, conn *sqldb.Conn) (err error) {
 	db := t.DB.(*database)
 	db.Conn = conn
@@ -80,6 +85,7 @@ func (t *followed) open(ctx context.Context, conn *sqldb.Conn) (err error) {
 	if err != nil {
 		return tablename.Wrap(t.Table.Ref, err)
 	}
+
 	t.state = tableState{Shape: t.Needs.Shape()}
 	t.filled = nil
 	t.key = nil
@@ -88,12 +94,13 @@ func (t *followed) open(ctx context.Context, conn *sqldb.Conn) (err error) {
 		if i < 0 || !slices.Contains(t.Table.Columns, f.Name) {
 			return changes.ErrRetry
 		}
+
 		shown := db.shown[i]
 		t.state.Columns = append(t.state.Columns, columnState{Name: f.Name, Type: shown.Type, Collation: shown.Collation})
 		if !shown.Nullable || shown.Default != "" || strings.Contains(shown.Extra, "GENERATED") {
 			t.filled = append(t.filled, f.Name)
 		}
-		t.Generates = t.Generates || strings.Contains(shown.Extra, " GENERATED") // unlike DEFAULT_GENERATED
+		t.Generates = t.Generates || strings.Contains(shown.Extra, " GENERATED") // the space excludes DEFAULT_GENERATED
 		if shown.Key == "PRI" {
 			t.key = append(t.key, f.Name)
 		}
@@ -101,13 +108,16 @@ func (t *followed) open(ctx context.Context, conn *sqldb.Conn) (err error) {
 	return nil
 }
 
-// inspect reads the tables' definitions, and compares them with the stored ones. It keeps no lock.
+// inspect reads the tables' definitions and foreign keys, and compares them with the stored state.
+// It returns the problems of all tables that cannot be captured, or else a *changes.Diverged if some
+// tables must be copied again. It keeps no lock.
 func (b *batch) inspect(ctx context.Context) error {
 	if b.postpones {
 		if err := b.log.control.limitLockWait(ctx); err != nil {
 			return err
 		}
 	}
+
 	var problems []error
 	b.showCreate = map[tablename.Name]tokens{}
 	b.keys, b.hiddenParents = nil, nil
@@ -123,36 +133,43 @@ func (b *batch) inspect(ctx context.Context) error {
 		case err != nil:
 			return err
 		}
+
 		if b.engines[t.Table.Name] != "InnoDB" {
 			problems = append(problems, stage.Refuse(t.Problem(
 				"only InnoDB tables can be captured; exclude it or, unless it is a view, run: ALTER TABLE %s ENGINE = InnoDB;",
 				quoteTable(t.Table.Name))))
 			continue
 		}
+
 		name := b.log.server.fold(t.Table.Name)
 		if err := b.readDefinition(ctx, name); err != nil {
 			problems = append(problems, tablename.Wrap(t.Table.Ref, err))
 		}
 		problems = append(problems, t.check(b.showCreate[name]))
 		t.definition = b.define(t)
+
 		if !t.follows && b.request.Compare {
 			b.rows.Diverge(t.Captured, "it is new")
 		} else if reason := t.compare(b.from.Tables[t.Table.Ref]); t.follows && reason != "" {
 			b.rows.Diverge(t.Captured, "%s", reason)
 		}
 	}
+
+	// Note the foreign keys whose values the job cannot compare.
 	for i, key := range b.keys {
 		b.keys[i].Doubt = b.checkTypes(key.ForeignKey)
 	}
 	return cmp.Or(errors.Join(problems...), b.rows.Check())
 }
 
-// check returns why the log does not have the table's rows in a form that can be read.
+// check returns the reasons why the table's rows cannot be captured from the log, or nil. created is
+// the output of SHOW CREATE TABLE.
 func (t *followed) check(created tokens) error {
 	problems := t.Problems()
 	if created.contains("WITH", "SYSTEM", "VERSIONING") {
 		problems = append(problems, t.Problem("it is system-versioned, so the log mixes its rows with their history; exclude it"))
 	}
+
 	for _, shown := range t.DB.(*database).shown {
 		if strings.HasSuffix(shown.Type, "COMPRESSED*/") {
 			problems = append(problems, t.Problem(
@@ -167,31 +184,35 @@ func (t *followed) check(created tokens) error {
 	return stage.Refuse(errors.Join(problems...))
 }
 
-// followsDrop reports whether the table needs no copy for having lost some columns, because its mirrors
-// drop them too. A column that has come back has other values.
+// followsDrop reports whether the table needs no copy after losing some columns. That is so if all
+// of its destinations are mirrors that the job manages, where it drops the columns too. No column
+// may have been added again, because it would have other values.
 func (t *followed) followsDrop(columns ...string) bool {
 	isUserManaged := func(s plan.Sink) bool { return s.Reach["create_table"] != true }
 	mirrorsDrop := t.Plan.Follow && t.Plan.OnlyMirrors() && !slices.ContainsFunc(t.Plan.RowSinks(), isUserManaged)
 	return mirrorsDrop && len(columns) > 0 && !slices.ContainsFunc(columns, t.state.has)
 }
 
-// widens reports whether a column has only got a type that holds its values. Each statement is judged too.
+// widens reports whether a column's present type holds all values of its stored type. The types in
+// between are checked by decoding.modify, for each ALTER TABLE.
 func (t *followed) widens(was, now columnState) bool {
 	return was.Collation == now.Collation && t.keepsValues(was.Name, typeOf(was, definition{}), typeOf(now, definition{}))
 }
 
-// compare returns why the log does not lead from an earlier state to the table's rows, or "".
+// compare returns why the table must be copied again, given its state at the last run. It returns ""
+// if the differences leave the exported rows valid.
 func (t *followed) compare(old tableState) string {
 	added := t.state.namesNotIn(old)
 	for _, was := range old.Columns {
 		now, exists := t.state.column(was.Name)
 		switch {
-		case !exists && (len(added) > 0 || !t.followsDrop(was.Name)):
+		case !exists && (len(added) > 0 || !t.followsDrop(was.Name)): // an added column may be a rename
 			return fmt.Sprintf("column %s was dropped or renamed", was.Name)
 		case exists && now != was && !t.widens(was, now):
 			return fmt.Sprintf("column %s was altered, which can change its values without an entry in the log", was.Name)
 		}
 	}
+
 	for _, name := range added {
 		if slices.ContainsFunc(old.Former, func(former string) bool { return strings.EqualFold(former, name) }) {
 			return fmt.Sprintf("the new column %s has taken the name of a dropped one", name)
@@ -202,6 +223,7 @@ func (t *followed) compare(old tableState) string {
 			return fmt.Sprintf("the new column %s may have values in the existing rows, which the log does not show", name)
 		}
 	}
+
 	if old.Shape != t.state.Shape {
 		return "its key has changed, or the job's columns or filter for it"
 	}

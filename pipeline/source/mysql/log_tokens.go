@@ -9,29 +9,33 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 )
 
-// token is a word, a quoted name or a punctuation mark. The text of a string is only its opening quote.
+// token is a word, a quoted name, a string or a punctuation mark of a SQL statement.
 type token struct {
-	text    string
+	text    string // for a string, only its opening quote
 	literal string // a string's content, with its backslashes
-	quoted  bool
+	quoted  bool   // the token is a quoted name, and so is never a keyword
 }
 
-// tokens is the unread part of a statement.
+// tokens is the unread part of a statement. Methods with a pointer receiver consume tokens; the
+// others leave the caller's slice unchanged.
 type tokens []token
 
 var (
-	// The server executes what follows the start of a versioned comment.
+	// ignoredText matches white space and comments. Of a versioned comment, such as /*!80000 ... */,
+	// it matches only the delimiters, because the server executes the content.
 	ignoredText = regexp.MustCompile(`^(?s:\s+|/\*M?!\d*|/\*.*?\*/|\*/|(#|--[ \t\r])[^\n]*|--\n)`)
 	word        = regexp.MustCompile(`^[\w$[:^ascii:]]+`)
 )
 
 // tokenize splits a statement that the server has accepted. Text in double quotes counts as a name.
+// backslashEscapes is false under the SQL mode NO_BACKSLASH_ESCAPES.
 func tokenize(sql string, backslashEscapes bool) (all tokens) {
 	for sql != "" {
 		if ignored := ignoredText.FindString(sql); ignored != "" {
 			sql = sql[len(ignored):]
 			continue
 		}
+
 		t := token{text: cmp.Or(word.FindString(sql), sql[:1])}
 		length := len(t.text)
 		if quote := t.text; quote == "'" || quote == `"` || quote == "`" {
@@ -43,12 +47,15 @@ func tokenize(sql string, backslashEscapes bool) (all tokens) {
 				t = token{text: content, quoted: true}
 			}
 		}
+
 		all = append(all, t)
 		sql = sql[length:]
 	}
 	return all
 }
 
+// closingQuote returns the index of the quote that closes the one at the start of sql, or len(sql)
+// if there is none.
 func closingQuote(sql string, backslashEscapes bool) int {
 	quote := sql[0]
 	for i := 1; i < len(sql); i++ {
@@ -63,9 +70,10 @@ func closingQuote(sql string, backslashEscapes bool) int {
 	return len(sql)
 }
 
+// is reports whether the token is the given keyword or punctuation mark, ignoring case.
 func (t token) is(keyword string) bool { return !t.quoted && strings.EqualFold(t.text, keyword) }
 
-// next consumes a token.
+// next consumes and returns a token. At the end, it returns the zero token.
 func (ts *tokens) next() (t token) {
 	if len(*ts) > 0 {
 		t, *ts = (*ts)[0], (*ts)[1:]
@@ -73,7 +81,7 @@ func (ts *tokens) next() (t token) {
 	return t
 }
 
-// accept consumes a sequence of keywords if it comes next.
+// accept consumes a sequence of keywords if it comes next, and reports whether it did.
 func (ts *tokens) accept(keywords ...string) bool {
 	found := len(*ts) >= len(keywords) && slices.EqualFunc((*ts)[:len(keywords)], keywords, token.is)
 	if found {
@@ -82,11 +90,13 @@ func (ts *tokens) accept(keywords ...string) bool {
 	return found
 }
 
+// acceptAny consumes the next token if it is one of the keywords, and reports whether it did.
 func (ts *tokens) acceptAny(keywords ...string) bool {
 	return slices.ContainsFunc(keywords, func(keyword string) bool { return ts.accept(keyword) })
 }
 
-// skipPast consumes everything up to the end of a sequence of keywords.
+// skipPast consumes everything up to and including a sequence of keywords. If the sequence does not
+// occur, it consumes all tokens and returns false.
 func (ts *tokens) skipPast(keywords ...string) bool {
 	for ; len(*ts) > 0; ts.next() {
 		if ts.accept(keywords...) {
@@ -96,13 +106,16 @@ func (ts *tokens) skipPast(keywords ...string) bool {
 	return false
 }
 
+// contains reports whether the keywords occur anywhere, directly after each other.
 func (ts tokens) contains(keywords ...string) bool { return ts.skipPast(keywords...) }
 
+// containsAny reports whether at least one of the keywords occurs.
 func (ts tokens) containsAny(keywords ...string) bool {
 	return slices.ContainsFunc(keywords, func(keyword string) bool { return ts.contains(keyword) })
 }
 
-// list consumes items that commas separate, up to the end or an unmatched closing parenthesis.
+// list consumes and returns comma-separated items, up to the end or through an unmatched closing
+// parenthesis. Commas inside nested parentheses do not separate items.
 func (ts *tokens) list() []tokens {
 	items := []tokens{nil}
 	for depth := 0; len(*ts) > 0; {
@@ -118,11 +131,13 @@ func (ts *tokens) list() []tokens {
 		case t.is(")"):
 			depth--
 		}
+
 		items[len(items)-1] = append(items[len(items)-1], t)
 	}
 	return items
 }
 
+// outsideParentheses returns the tokens without any parenthesized parts.
 func (ts tokens) outsideParentheses() (outside tokens) {
 	for len(ts) > 0 {
 		if ts.accept("(") {
@@ -134,7 +149,8 @@ func (ts tokens) outsideParentheses() (outside tokens) {
 	return outside
 }
 
-// columnNames consumes a list, and returns it in lower case.
+// columnNames consumes a list of columns after its opening parenthesis, and returns their names in
+// lower case.
 func (ts *tokens) columnNames() (names []string) {
 	for _, item := range ts.list() {
 		names = append(names, strings.ToLower(item.next().text))
@@ -142,6 +158,7 @@ func (ts *tokens) columnNames() (names []string) {
 	return names
 }
 
+// tableName consumes a table's name, which may be qualified and may follow IF EXISTS.
 func (ts *tokens) tableName(defaultSchema string) tablename.Name {
 	ts.accept("IF", "EXISTS")
 	first := ts.next().text
@@ -151,7 +168,8 @@ func (ts *tokens) tableName(defaultSchema string) tablename.Name {
 	return tablename.Name{Schema: defaultSchema, Table: first}
 }
 
-// tableNames returns everything that could be the name of a table.
+// tableNames returns everything that could be the name of a table, including keywords and
+// punctuation.
 func (ts tokens) tableNames(defaultSchema string) (names []tablename.Name) {
 	for len(ts) > 0 {
 		names = append(names, ts.tableName(defaultSchema))

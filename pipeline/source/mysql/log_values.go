@@ -16,14 +16,17 @@ import (
 
 // Values from the log are converted to the text that a query returns, so that one decoder serves both.
 
-// formatFunc appends the text of a value, which has the library's type for its column.
+// formatFunc appends the text of a non-NULL value, which has the Go type that the go-mysql library
+// uses for its column.
 type formatFunc func(dst []byte, value any) ([]byte, error)
 
-// formatOf returns the format of a table map's column. The event decides how the value is stored. The
-// declared type tells only what the event omits, such as whether 16 bytes are a UUID.
+// formatOf returns the format of column i of a table map event. The event decides how the value is
+// stored. The declared SQL type tells only what the event omits, such as whether 16 bytes are a
+// UUID. The formats expect rows that are decoded after requestRaw.
 func formatOf(e *replication.TableMapEvent, i int, declared string, toUTF8 textFunc) formatFunc {
 	kind := e.ColumnType[i]
 	meta := int(e.ColumnMeta[i]) // a length or a precision, depending on the type
+
 	switch {
 	case e.IsEnumColumn(i):
 		return enumFormat(e.EnumStrValueMap()[i], toUTF8)
@@ -55,8 +58,9 @@ func formatOf(e *replication.TableMapEvent, i int, declared string, toUTF8 textF
 	return appendPlain
 }
 
-// requestRaw changes a table map so that the library leaves some work to the formats. Its JSON text is not
-// the server's, it formats a DATETIME slowly, and it would look up the signs anew for every row.
+// requestRaw changes a table map so that the library returns JSON as bytes, DATETIME as bits and all
+// integers as signed, and leaves the rest to the formats. The library's JSON text differs from the
+// server's, it formats a DATETIME slowly, and it would look up the signs anew for every row.
 func requestRaw(e *replication.TableMapEvent) {
 	e.SignednessBitmap = nil
 	for i, kind := range e.ColumnType {
@@ -64,12 +68,13 @@ func requestRaw(e *replication.TableMapEvent) {
 		case protocol.MYSQL_TYPE_JSON:
 			e.ColumnType[i] = protocol.MYSQL_TYPE_BLOB
 		case protocol.MYSQL_TYPE_DATETIME2:
-			size := 5 + (e.ColumnMeta[i]+1)/2
+			size := 5 + (e.ColumnMeta[i]+1)/2 // in bytes; see datetimeFormat
 			e.ColumnType[i], e.ColumnMeta[i] = protocol.MYSQL_TYPE_BIT, size<<8
 		}
 	}
 }
 
+// appendPlain is the format of the values that need no special treatment.
 func appendPlain(dst []byte, value any) ([]byte, error) {
 	if v := reflect.ValueOf(value); v.CanInt() {
 		return strconv.AppendInt(dst, v.Int(), 10), nil
@@ -80,22 +85,25 @@ func appendPlain(dst []byte, value any) ([]byte, error) {
 var integerBits = map[byte]int{protocol.MYSQL_TYPE_TINY: 8, protocol.MYSQL_TYPE_SHORT: 16, protocol.MYSQL_TYPE_INT24: 24,
 	protocol.MYSQL_TYPE_LONG: 32, protocol.MYSQL_TYPE_LONGLONG: 64}
 
-// unsignedFormat is for an integer that was read as a signed one.
+// unsignedFormat returns the format of an unsigned integer of some bits, which the library has read
+// as signed.
 func unsignedFormat(bits int) formatFunc {
 	return func(dst []byte, value any) ([]byte, error) {
 		return strconv.AppendUint(dst, uint64(reflect.ValueOf(value).Int())&(1<<bits-1), 10), nil
 	}
 }
 
+// enumFormat returns the format of an ENUM, which is logged as the number of its label, from 1.
 func enumFormat(labels []string, toUTF8 textFunc) formatFunc {
 	return func(dst []byte, value any) ([]byte, error) {
 		if n := int(value.(int64)); 0 < n && n <= len(labels) {
 			return toUTF8(dst, labels[n-1])
 		}
-		return dst, nil // what a lenient sql_mode stores for an invalid value
+		return dst, nil // a lenient sql_mode stores the empty string for an invalid value
 	}
 }
 
+// setFormat returns the format of a SET, which is logged as one bit for each label.
 func setFormat(labels []string, toUTF8 textFunc) formatFunc {
 	return func(dst []byte, value any) (_ []byte, err error) {
 		start := len(dst)
@@ -114,7 +122,8 @@ func setFormat(labels []string, toUTF8 textFunc) formatFunc {
 	}
 }
 
-// datetimeFormat reads a sign bit, 39 bits of fields and a byte for every two digits of the fraction.
+// datetimeFormat returns the format of a DATETIME with some fractional digits. The value has a sign
+// bit, 39 bits of fields and a byte for every two digits of the fraction.
 func datetimeFormat(digits int) formatFunc {
 	fractionBytes := (digits + 1) / 2
 	return func(dst []byte, value any) ([]byte, error) {
@@ -123,18 +132,21 @@ func datetimeFormat(digits int) formatFunc {
 		if digits == 0 {
 			return dst, nil
 		}
+
 		fraction := v & (1<<(8*fractionBytes) - 1)
 		dst = appendDigits(append(dst, '.'), fraction, 2*fractionBytes)
-		return dst[:len(dst)-digits%2], nil
+		return dst[:len(dst)-digits%2], nil // an odd number of digits is stored with one more
 	}
 }
 
+// appendDatetime appends the bit fields of a DATETIME as YYYY-MM-DD hh:mm:ss.
 func appendDatetime(dst []byte, fields int64) []byte {
 	yearMonth := fields >> 22 // year*13 + month
 	day := fields >> 17 & 31
 	hour := fields >> 12 & 31
 	minute := fields >> 6 & 63
 	second := fields & 63
+
 	const separators = "-- ::"
 	dst = appendDigits(dst, yearMonth/13, 4)
 	for i, n := range [...]int64{yearMonth % 13, day, hour, minute, second} {
@@ -143,6 +155,7 @@ func appendDatetime(dst []byte, fields int64) []byte {
 	return dst
 }
 
+// appendDigits appends n with leading zeros, in a width of at most six digits.
 func appendDigits(dst []byte, n int64, width int) []byte {
 	dst = append(dst, "000000"[:width]...)
 	for i := range width {
@@ -152,7 +165,8 @@ func appendDigits(dst []byte, n int64, width int) []byte {
 	return dst
 }
 
-// timeFormat adds the fraction that the library omits if it is zero.
+// timeFormat returns the format of a TIME with some fractional digits. It adds a fraction of zero,
+// which the library omits.
 func timeFormat(digits int) formatFunc {
 	return func(dst []byte, value any) ([]byte, error) {
 		text := value.(string)
@@ -163,15 +177,19 @@ func timeFormat(digits int) formatFunc {
 	}
 }
 
+// zeroFilled returns the format of a DECIMAL with ZEROFILL, which pads its text to a width with
+// leading zeros.
 func zeroFilled(width int) formatFunc {
 	return func(dst []byte, value any) ([]byte, error) { return fmt.Appendf(dst, "%0*s", width, value), nil }
 }
 
-// fixedFormat is for BINARY and the types that MariaDB stores like it. The log omits their trailing zeros.
+// fixedFormat returns the format of BINARY and of the types that MariaDB stores like it: UUID, INET4
+// and INET6. It restores the trailing zero bytes, which the log omits.
 func fixedFormat(length int, declared string) formatFunc {
 	return func(dst []byte, value any) ([]byte, error) {
 		b := make([]byte, length)
 		copy(b, value.(string))
+
 		address, isAddress := netip.AddrFromSlice(b)
 		switch {
 		case declared == "uuid" && length == 16:
@@ -186,7 +204,8 @@ func fixedFormat(length int, declared string) formatFunc {
 // loneZero matches a group of an IPv6 address that is zero.
 var loneZero = regexp.MustCompile(`(^|:)0(:|$)`)
 
-// appendAddress writes an address as MariaDB does, which shortens more than RFC 5952 allows.
+// appendAddress appends an IP address as MariaDB prints it. MariaDB shortens more than RFC 5952
+// allows: even a single zero group becomes "::".
 func appendAddress(dst []byte, address netip.Addr) []byte {
 	b, text := address.As16(), address.String()
 	embedsIPv4 := [12]byte(b[:12]) == [12]byte{} && b[12]|b[13] != 0

@@ -12,9 +12,9 @@ import (
 	"github.com/clinkctl/clinkctl/internal/retry"
 )
 
-// MySQL logs a transaction before it becomes visible. From before the one until after the other, its
-// session owns its GTID or, if it has none, counts as an ongoing anonymous transaction. The application's
-// open transactions do neither.
+// MySQL writes a transaction to the binary log before snapshots can see it. Throughout that gap, its
+// session owns its GTID or, if it has none, counts as an ongoing anonymous transaction. The
+// application's open transactions do neither, so the job can wait for just the commits in progress.
 //
 // https://dev.mysql.com/doc/en/replication-gtids-lifecycle.html
 
@@ -28,6 +28,8 @@ func (l *changeLog) awaitVisible(ctx context.Context, end place) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
+	// Wait only for the GTIDs that are owned now. Later transactions are logged after end.
 	policy := retry.Policy{Backoff: retry.Exponential(time.Millisecond, 20*time.Millisecond), Timeout: visibilityTimeout}
 	return policy.Poll(ctx, func() (bool, error) {
 		if len(committing) > 0 {
@@ -44,7 +46,8 @@ func (l *changeLog) awaitVisible(ctx context.Context, end place) (bool, error) {
 	})
 }
 
-// ownedGTIDs returns the parts NUMBER#SESSION of a list such as UUID:7#12:8#15,UUID:TAG:3#9.
+// ownedGTIDs identifies the transactions with a GTID that are committing now. It returns the parts
+// NUMBER#SESSION of a list such as UUID:7#12:8#15,UUID:TAG:3#9.
 func (l *changeLog) ownedGTIDs(ctx context.Context) ([]string, error) {
 	rows, err := l.control.Unprepared(ctx, "SELECT @@global.gtid_owned")
 	if err != nil {
@@ -54,10 +57,11 @@ func (l *changeLog) ownedGTIDs(ctx context.Context) ([]string, error) {
 	return slices.DeleteFunc(parts, func(part string) bool { return !strings.Contains(part, "#") }), nil
 }
 
-// anonymousAreVisible reports whether all transactions without a GTID before a place have committed. If
-// the server commits in log order, one that has not would be ongoing along with all that follow it.
+// anonymousAreVisible reports whether all transactions without a GTID before end are known to have
+// committed.
 func (l *changeLog) anonymousAreVisible(ctx context.Context, end place) (bool, error) {
-	later, err := readLogState(ctx, l.control) // first, so that the count covers all of its transactions
+	// Read the log's end first, so that the count below covers all transactions up to there.
+	later, err := readLogState(ctx, l.control)
 	if err != nil {
 		return false, err
 	}
@@ -65,10 +69,14 @@ func (l *changeLog) anonymousAreVisible(ctx context.Context, end place) (bool, e
 	if len(status) == 0 {
 		return false, err
 	}
+
 	ongoing := dbconn.Integer(status["ongoing_anonymous_transaction_count"])
 	if ongoing == 0 {
 		return true, nil
 	}
+
+	// If the server commits in log order, an uncommitted transaction before end would be ongoing
+	// along with all that follow it. There would then be more ongoing transactions than follow end.
 	if l.server["binlog_order_commits"] != "ON" || later.end == end || !end.canResume() {
 		return false, nil
 	}
@@ -83,6 +91,7 @@ func (l *changeLog) countAnonymous(ctx context.Context, from, to place) (n int64
 		return 0, err
 	}
 	defer s.close()
+
 	s.wants = func(*replication.RowsEvent) bool { return false }
 	for err == nil && s.at.before(to) {
 		err = s.next(func(e *replication.BinlogEvent) error {
@@ -92,7 +101,7 @@ func (l *changeLog) countAnonymous(ctx context.Context, from, to place) (n int64
 			return nil
 		})
 	}
-	if err == errEndOfLog { // the rest is not durable yet
+	if err == errEndOfLog { // the rest of the log is not durable yet
 		return n, nil
 	}
 	return n, err

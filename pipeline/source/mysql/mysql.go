@@ -1,4 +1,3 @@
-// Package mysql reads a MySQL or MariaDB table, view or query from one snapshot, or tables from the binary log.
 package mysql
 
 import (
@@ -36,6 +35,8 @@ func Connector() source.Connector {
 	}
 }
 
+// openSource returns the source for a plan: one relation or many tables, with or without change
+// capture. An invalid URL is reported when the source first connects.
 func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 	parsed, invalid := dbconn.ParseMySQLSource(p.Source.URL)
 	connect := func(ctx context.Context) (driver.Conn, *dbconn.Link, error) {
@@ -44,6 +45,7 @@ func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 		}
 		return parsed.Connect(ctx)
 	}
+
 	newConn := func() *sqldb.Conn { return &sqldb.Conn{Connect: connect} }
 	session := func() *database {
 		return &database{
@@ -58,6 +60,7 @@ func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 		Dialect: sqldb.MySQL,
 		NewLog:  func() changes.Log { return &changeLog{ctx: ctx, address: parsed, session: session} },
 	}
+
 	many := len(p.Source.Tables) > 0
 	switch {
 	case many && p.CapturesChanges():
@@ -70,18 +73,24 @@ func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 	return sqldb.Open(ctx, p, sqldb.MySQL, session(), func() sqldb.Catalog { return &catalog{database: session()} })
 }
 
+// database implements sqldb.Database for one relation: a table, view or query. The tables of a job
+// may share a connection.
 type database struct {
 	*sqldb.Conn
-	locks   *snapshotLocks  // of the connection; nil if this value takes no snapshot
-	shown   []shownColumn   // for a table
-	zone    string          // of the session; "" is UTC
-	local   map[string]bool // the TIMESTAMP columns, if there is a zone
-	wanted  sqldb.Wanted
-	omitted []string // the invisible columns that the job does not name
-	pending pending
+	locks   *snapshotLocks  // the connection's locks; nil if this value takes no snapshot
+	shown   []shownColumn   // the columns, if the relation is a table or view
+	zone    string          // the session's time zone; "" is UTC
+	local   map[string]bool // the columns in local time: TIMESTAMPs, if there is a zone
+	wanted  sqldb.Wanted    // the columns that the job needs
+	omitted []string        // the invisible columns that the job does not name
+	pending pending         // warnings for the user
 
-	packs     bool // see appendPacked; false for a copy, whose keys are compared with the log's text
-	postpones bool // the job can do without a table that stays locked
+	// packs enables the binary cells of appendPacked. It is false in change capture, where the keys
+	// of a copy are compared with the log's text.
+	packs bool
+
+	// postpones means that the job can leave a table that stays locked to a later run.
+	postpones bool
 }
 
 const (
@@ -89,10 +98,12 @@ const (
 	startSnapshot  = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"
 )
 
+// Begin implements sqldb.Database. It takes a snapshot, and returns the relation's columns.
 func (db *database) Begin(ctx context.Context, r sqldb.Relation) (fields []sqldb.Field, err error) {
 	if err := db.configure(ctx); err != nil {
 		return nil, err
 	}
+
 	begin := func() error { return db.Exec(ctx, repeatableRead, startSnapshot) }
 	err = db.beginLocked(ctx, []sqldb.Relation{r}, begin, func(int) (err error) {
 		fields, err = db.open(ctx, r)
@@ -108,6 +119,7 @@ func (db *database) open(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, 
 		return nil, err
 	}
 	defer result.Close()
+
 	db.local = map[string]bool{}
 	for i, name := range result.Columns() {
 		db.local[name] = db.zone != "" && result.TypeName(i) == "TIMESTAMP"
@@ -115,12 +127,14 @@ func (db *database) open(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, 
 	return describe(result), nil
 }
 
-// Partition returns one part, since connections cannot share a snapshot without a global lock.
+// Partition implements sqldb.Database. It always returns one part, with the server's estimate of its
+// rows, since connections cannot share a snapshot without a global lock.
 func (db *database) Partition(ctx context.Context, r sqldb.Relation, _ int) ([]sqldb.Part, error) {
 	steps, err := dbconn.CollectSubset[planStep](db.Conn.Query(ctx, "EXPLAIN FORMAT=TRADITIONAL "+r.Select("1"), r.Args...))
 	if errorNumber(err) == errViewNoExplain {
 		err = nil
 	}
+
 	var part sqldb.Part
 	if len(steps) > 0 {
 		part.Rows = dbconn.Integer(steps[0].Rows)
@@ -128,16 +142,21 @@ func (db *database) Partition(ctx context.Context, r sqldb.Relation, _ int) ([]s
 	return []sqldb.Part{part}, err
 }
 
+// Read implements sqldb.Database. It starts the query for the given fields in the snapshot.
 func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (_ sqldb.Rows, err error) {
 	// MariaDB ignores ORDER BY in a subquery, so run the user's query unchanged if possible.
 	query := r.Query
 	unchanged := r.Table == "" && r.Filter == ""
+
 	ambiguous, err := db.repeatedHourCondition(ctx, r, fields)
 	if err != nil {
 		return nil, err
 	}
+
+	// Otherwise, the select list starts with an extra column, so that it is never empty. Where
+	// needed, that column flags the rows with an ambiguous local time.
 	out := &rows{ctx: ctx, db: db, text: []byte{}, flagged: ambiguous != ""}
-	list := []string{cmp.Or(ambiguous, "1")} // it must not be empty
+	list := []string{cmp.Or(ambiguous, "1")}
 	for _, f := range fields {
 		expression := db.expression(f)
 		if unchanged && expression != sqldb.MySQL.Quote(f.Name) {
@@ -151,12 +170,14 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 		out.indexes = append(out.indexes, f.Own.(column).index)
 		out.kinds = append(out.kinds, f.Type.Kind)
 	}
+
 	if !unchanged {
 		query = r.Select(list...)
 		for i := range out.indexes {
-			out.indexes[i] = i + 1
+			out.indexes[i] = i + 1 // after the extra column
 		}
 	}
+
 	out.result, err = db.Start(ctx, query, r.Args...)
 	if err != nil {
 		return nil, err
@@ -167,18 +188,21 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 // orderBy matches a query that ends with an ORDER BY of plain columns, and so has no LIMIT.
 var orderBy = regexp.MustCompile("(?i)\\border\\s+by(\\s*[\\w.`]+(\\s+(asc|desc))?\\s*(,|$))+$")
 
+// rows implements sqldb.Rows for a running query.
 type rows struct {
-	ctx     context.Context // of Read
+	ctx     context.Context // the context of Read
 	db      *database
 	result  *sqldb.Result
-	indexes []int // of the fields in the result
+	indexes []int // each field's column in the result
 	kinds   []columnar.Kind
-	text    []byte // never nil, which would be NULL
-	flagged bool   // the result's first column is the condition of ambiguous
+	text    []byte // a buffer for one cell; never nil, which would be NULL
+	flagged bool   // the result's first column is repeatedHourCondition
 
 	complete bool // the result has ended and is closed
 }
 
+// Append implements sqldb.Rows. It appends the cells of the next row, and returns io.EOF only after
+// the server has confirmed that the result is complete.
 func (r *rows) Append(data []byte) ([]byte, error) {
 	err := r.result.Next(r.result.Values)
 	if err == io.EOF {
@@ -187,6 +211,7 @@ func (r *rows) Append(data []byte) ([]byte, error) {
 	if err != nil {
 		return data, dbconn.Classify(err)
 	}
+
 	if r.flagged && r.result.Values[0] == int64(1) {
 		r.db.pending.add(repeatedHour)
 	}
@@ -196,20 +221,25 @@ func (r *rows) Append(data []byte) ([]byte, error) {
 	return data, nil
 }
 
+// appendCell appends one of the driver's values as a cell. Bytes and NULL stay as they are, common
+// numbers are packed if that is enabled, and all other values become text.
 func (r *rows) appendCell(data []byte, value driver.Value, kind columnar.Kind) []byte {
 	if text, _ := value.([]byte); text != nil || value == nil {
 		return sqldb.AppendCell(data, text)
 	}
+
 	if r.db.packs {
 		if packed, ok := appendPacked(data, value, kind); ok {
 			return packed
 		}
 	}
+
 	r.text = dbconn.AppendValue(r.text[:0], value)
 	return sqldb.AppendCell(data, r.text)
 }
 
-// finish asks the server whether the result was complete.
+// finish closes the result and collects the server's warnings. It fails if they show that the result
+// was incomplete.
 func (r *rows) finish() error {
 	r.result.Close()
 	r.complete = true
@@ -244,6 +274,8 @@ const (
 	errQueryTimeout    = 3024
 )
 
+// errorNumber returns the server's error number, or 0 if err is nil or does not come from the
+// server.
 func errorNumber(err error) uint16 {
 	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
 		return e.Number
@@ -251,6 +283,7 @@ func errorNumber(err error) uint16 {
 	return 0
 }
 
+// isDenied reports whether the user lacks a privilege on a table or column.
 func isDenied(err error) bool {
 	n := errorNumber(err)
 	return n == errTableDenied || n == errColumnDenied

@@ -10,8 +10,9 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// resultType returns what a result tells about a column's type, which excludes lengths and labels.
-// Only dates and times have a family, because the exported types hold all values of the others.
+// resultType returns a column's MySQL type as far as a query's result describes it, which excludes
+// lengths and labels. Only dates and times have a Family, because the exported types hold all values
+// of the other types.
 func resultType(typeName string, precision, scale int64) columnar.Native {
 	switch name := strings.ToLower(typeName); name {
 	case "date":
@@ -23,17 +24,22 @@ func resultType(typeName string, precision, scale int64) columnar.Native {
 	case "year":
 		return columnar.Native{Type: name}
 	case "decimal":
-		if precision > columnar.MaxPrecision && precision <= 65 { // an expression may claim more than a column can have
+		if precision > columnar.MaxPrecision && precision <= 65 { // an expression may claim more than a column's 65 digits
 			return columnar.Native{Type: fmt.Sprintf("decimal(%d,%d)", precision, scale)}
 		}
 	}
 	return columnar.Native{}
 }
 
-// NativeTypes implements sqldb.NativeTyper.
+// NativeTypes implements sqldb.NativeTyper. It returns each field's MySQL type, so that a
+// destination can create a column like it.
 func (db *database) NativeTypes(_ context.Context, _ sqldb.Relation, fields []sqldb.Field) (types []columnar.Native, _ error) {
 	for _, f := range fields {
 		t := f.Own.(column).native
+
+		// Except for dates and times, prefer the table's declaration to the result's type. KEY marks
+		// a string in a primary or unique key, where the collation decides which values are
+		// duplicates.
 		i := slices.IndexFunc(db.shown, func(c shownColumn) bool { return c.Name == f.Name })
 		if i >= 0 && t.Family == "" {
 			shown := db.shown[i]

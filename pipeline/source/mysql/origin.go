@@ -11,18 +11,21 @@ import (
 // label matches a member of an ENUM or SET in a column's type.
 var label = regexp.MustCompile(`'(?:[^']|'')*'`)
 
-// Origins implements sqldb.OriginFinder. Without further privileges, the server shows no identity of a
-// table but the time at which it was created, which most forms of ALTER TABLE set too.
+// Origins implements sqldb.OriginFinder. It returns a table's identity and columns, so that a later
+// run can notice if the table was replaced or altered. Without further privileges, the server shows
+// no identity but the table's creation time, which most forms of ALTER TABLE set too.
 func (db *database) Origins(ctx context.Context, r sqldb.Relation, _ []sqldb.Field) ([]origin.Table, error) {
 	if r.Table == "" {
 		return nil, nil
 	}
+
 	schema, name := r.Name()
 	created, err := db.Query(ctx, `SELECT unix_timestamp(create_time) FROM information_schema.tables
 		WHERE table_schema = coalesce(nullif(?, ''), database()) AND table_name = ?`, schema, name)
 	if created.Empty() {
 		return nil, err
 	}
+
 	t := origin.Table{ID: created.Value()}
 	for _, column := range db.shown {
 		t.Columns = append(t.Columns, origin.Column{Name: column.Name, Labels: label.FindAllString(column.Type, -1)})

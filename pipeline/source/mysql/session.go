@@ -24,21 +24,24 @@ func (db *database) configure(ctx context.Context) error {
 	if err := db.Exec(ctx, sessionSettings); err != nil {
 		return err
 	}
-	// MySQL lets only administrators raise this limit. serverWarnings notices if it is too low.
+
+	// MySQL lets only administrators raise this limit, so ignore a refusal. serverWarnings notices
+	// if the limit is too low.
 	if err := db.Exec(ctx, "SET SESSION max_error_count = 65535"); err != nil && errorNumber(err) == 0 {
 		return err
 	}
+
 	if db.zone == "" {
 		return nil
 	}
-	err := db.Exec(ctx, "SET SESSION time_zone = '"+db.zone+"'") // dbconn has validated it
+	err := db.Exec(ctx, "SET SESSION time_zone = '"+db.zone+"'") // dbconn has validated the zone
 	if errorNumber(err) == errUnknownTimeZone {
 		return sqldb.Refusef("%w; check the URL's time_zone, and load the server's time zone tables or use an offset such as +09:00", err)
 	}
 	return err
 }
 
-// Advise implements sqldb.Adviser.
+// Advise implements sqldb.Adviser. It adds the remedy to a query's timeout.
 func (db *database) Advise(err error) error {
 	if errorNumber(err) == errQueryTimeout { // only a hint overrides the session's setting
 		return fmt.Errorf("%w; remove the MAX_EXECUTION_TIME hint from the query", err)
@@ -46,20 +49,22 @@ func (db *database) Advise(err error) error {
 	return err
 }
 
-// expression returns what to select for a field.
+// expression returns the SQL that selects a field. It converts BIT to a number, and a TIMESTAMP from
+// the session's time zone to UTC.
 func (db *database) expression(f sqldb.Field) string {
 	quoted := sqldb.MySQL.Quote(f.Name)
 	switch {
 	case f.Own.(column).bits:
 		return "CAST(" + quoted + " AS UNSIGNED)"
-	case db.local[f.Name]: // a zero date stays one
+	case db.local[f.Name]: // a zero date is not converted
 		return fmt.Sprintf("IF(UNIX_TIMESTAMP(%s) > 0, CAST(%s AS CHAR), CAST(%[1]s AS CHAR))", quoted, db.inUTC(f.Name))
 	}
 	return quoted
 }
 
-// Access implements sqldb.Accessor. Names mean the same to every user. The definition of a view is empty
-// without the privilege SHOW VIEW.
+// Access implements sqldb.Accessor. It reports whether a relation's rows may depend on the user,
+// because the query or a view that it mentions refers to the current user. Table names mean the same
+// to every user. The definition of a view is empty without the privilege SHOW VIEW.
 func (db *database) Access(ctx context.Context, r sqldb.Relation) (*access.Access, error) {
 	views, err := db.Query(ctx, `SELECT VIEW_DEFINITION FROM information_schema.VIEWS
 		WHERE TABLE_SCHEMA = DATABASE() AND LOCATE(CAST(TABLE_NAME AS BINARY), CAST(? AS BINARY))`, r.Table+r.Query)

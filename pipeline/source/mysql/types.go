@@ -10,10 +10,13 @@ import (
 
 // column is the connector's part of a sqldb.Field.
 type column struct {
-	index, scale int
-	bits         bool // MariaDB sends BIT columns as bytes but BIT expressions as digits, so both need a cast
+	index, scale int // the position in the result; the fractional digits, at most 6
 
-	native columnar.Native // as far as the result describes it
+	// bits marks the type BIT. MariaDB sends BIT columns as bytes but BIT expressions as digits, so
+	// both need a cast.
+	bits bool
+
+	native columnar.Native // the MySQL type, as far as the result describes it
 }
 
 // kinds maps the driver's type names. All other types are strings.
@@ -30,6 +33,7 @@ var kinds = map[string]columnar.Kind{
 	"TINYBLOB": columnar.Binary, "BLOB": columnar.Binary, "MEDIUMBLOB": columnar.Binary, "LONGBLOB": columnar.Binary,
 }
 
+// describe returns a field for each column of a result, with its exported type and its decoder.
 func describe(result *sqldb.Result) (fields []sqldb.Field) {
 	for i, name := range result.Columns() {
 		typeName := result.TypeName(i)
@@ -38,6 +42,7 @@ func describe(result *sqldb.Result) (fields []sqldb.Field) {
 		if typeName == "DECIMAL" && precision <= columnar.MaxPrecision {
 			t = columnar.Type{Kind: columnar.Decimal, Precision: int(max(precision, scale, 1)), Scale: int(scale)}
 		}
+
 		own := column{
 			index:  i,
 			scale:  int(min(scale, 6)),
@@ -45,9 +50,12 @@ func describe(result *sqldb.Result) (fields []sqldb.Field) {
 			native: resultType(typeName, precision, scale),
 		}
 		f := sqldb.Field{Name: name, Type: t, Decode: decoderOf(t), Own: own}
-		if t.Kind == columnar.TimestampTZ { // the session's zone is UTC
+		if t.Kind == columnar.TimestampTZ { // the text is in UTC, and has no offset
 			f.Decode = sqldb.DecodeText(columnar.Type{Kind: columnar.Timestamp})
 		}
+
+		// Some declared types are decoded directly, without a cast: an integer as a boolean, any
+		// value as a string, and strings or JSON as binary.
 		f.As = func(want columnar.Column) sqldb.Field {
 			as := f
 			k := want.Type.Kind
@@ -60,11 +68,13 @@ func describe(result *sqldb.Result) (fields []sqldb.Field) {
 			}
 			return as
 		}
+
 		fields = append(fields, f)
 	}
 	return fields
 }
 
+// decodeBool decodes the text of an integer as a boolean. It accepts only 0 and 1.
 func decodeBool(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
 	if len(cell) != 1 || cell[0] > '1' {
 		return sqldb.Unfit(string(cell), "is not 0 or 1")

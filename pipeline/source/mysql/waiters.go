@@ -15,33 +15,39 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// Seeing other users' sessions or locks takes a privilege. But a migration that waits for a snapshot makes
-// every new reader of its table wait too, so a second session finds it by trying to read.
+// A snapshot's metadata locks block migrations, so package yield watches for waiting sessions and
+// can make the job give way. Seeing other users' sessions or locks takes a privilege. But a waiting
+// migration makes every new reader of its table wait too, so a second session finds it by trying to
+// read.
 
 // probesPerCheck bounds the statements of one call of Waiters. The next call continues with the other tables.
 const probesPerCheck = 200
 
-// snapshotLocks implements yield.Locks for the metadata locks of one connection. Its methods end and close accept nil.
+// snapshotLocks implements yield.Locks for the metadata locks of one connection.
 type snapshotLocks struct {
 	newConn func() *sqldb.Conn
-	name    string // of a user lock, by which another session finds the connection
+	name    string // the name of a user lock, by which Release finds the connection
 	held    *yield.Held
 
-	monitor   *sqldb.Conn // opened by the first call of Waiters
-	relations []sqldb.Relation
+	monitor   *sqldb.Conn      // opened by the first call of Waiters
+	relations []sqldb.Relation // the locked relations, in the order in which to probe them
 }
 
 func newSnapshotLocks(newConn func() *sqldb.Conn) *snapshotLocks {
 	return &snapshotLocks{newConn: newConn, name: "clinkctl_snapshot_" + rand.Text()}
 }
 
-// hold reports that the transaction has locked some relations.
+// hold tells package yield that the transaction has locked some relations.
 func (db *database) hold(ctx context.Context, relations []sqldb.Relation) error {
 	l := db.locks
 	l.end()
-	if err := db.Exec(ctx, "DO GET_LOCK('"+l.name+"', 0)"); err != nil && errorNumber(err) == 0 { // Galera may refuse it
+
+	// Mark the connection for Release. Server errors are ignored, because Galera may refuse user
+	// locks.
+	if err := db.Exec(ctx, "DO GET_LOCK('"+l.name+"', 0)"); err != nil && errorNumber(err) == 0 {
 		return err
 	}
+
 	l.relations = slices.Clone(relations)
 	l.held = yield.Hold(ctx, l)
 	return nil
@@ -59,12 +65,14 @@ func (db *database) Close() error {
 	return db.Conn.Close()
 }
 
+// end tells package yield that the locks are no longer held. l may be nil.
 func (l *snapshotLocks) end() {
 	if l != nil {
 		l.held.End()
 	}
 }
 
+// close ends the watch and closes the monitoring connection. l may be nil.
 func (l *snapshotLocks) close() {
 	if l != nil {
 		l.end()
@@ -79,19 +87,22 @@ func (l *snapshotLocks) closeMonitor() {
 	}
 }
 
-// Waiters implements yield.Locks.
+// Waiters implements yield.Locks. It returns a waiter for each locked relation that a second session
+// cannot read at once.
 func (l *snapshotLocks) Waiters(ctx context.Context) (waiters []yield.Waiter, err error) {
 	defer func() {
 		if err != nil || ctx.Err() != nil { // either may have ended the connection
 			l.closeMonitor()
 		}
 	}()
+
 	if l.monitor == nil {
 		l.monitor = l.newConn()
 		if err := l.monitor.Exec(ctx, noLockWait, "SET SESSION autocommit = 1"); err != nil {
 			return nil, err
 		}
 	}
+
 	n := min(len(l.relations), probesPerCheck)
 	var contended, free []sqldb.Relation
 	for _, r := range l.relations[:n] {
@@ -105,7 +116,10 @@ func (l *snapshotLocks) Waiters(ctx context.Context) (waiters []yield.Waiter, er
 			free = append(free, r)
 		}
 	}
+
+	// The next call starts with the contended relations, and then those that were not probed.
 	l.relations = slices.Concat(contended, l.relations[n:], free)
+
 	for _, r := range contended {
 		w := yield.Waiter{Table: "a table of the query", Queues: true}
 		_, name := r.Name()
@@ -121,7 +135,8 @@ func (l *snapshotLocks) Waiters(ctx context.Context) (waiters []yield.Waiter, er
 	return waiters, nil
 }
 
-// probe takes a relation's locks for a moment.
+// probe takes a relation's metadata locks for a moment, which fails if a migration is waiting for
+// one of them.
 func (l *snapshotLocks) probe(ctx context.Context, r sqldb.Relation) error {
 	if r.Table == "" {
 		return l.monitor.Prepare(ctx, r.Query)
@@ -130,6 +145,7 @@ func (l *snapshotLocks) probe(ctx context.Context, r sqldb.Relation) error {
 	return err
 }
 
+// migration matches the statements that may have to wait for a snapshot's metadata locks.
 var migration = regexp.MustCompile(`(?i)(^|[^a-z_])(alter|create|drop|rename|truncate|lock|flush|optimize)\s`)
 
 // findWaiter names the session that waits for a table, if the user may see it. It prefers a statement that
@@ -149,6 +165,7 @@ func (l *snapshotLocks) findWaiter(ctx context.Context, table string) (string, e
 	if len(waiting) == 0 {
 		return "another user's connection (the privilege PROCESS would show which)", err
 	}
+
 	if len(mentioning) > 0 {
 		waiting = mentioning
 	}
@@ -158,16 +175,20 @@ func (l *snapshotLocks) findWaiter(ctx context.Context, table string) (string, e
 	return fmt.Sprint("connection ", oldest.ID), nil
 }
 
-// Release implements yield.Locks. The user lock makes sure that a load balancer has led to the same server.
-// If this fails, the locks end when the run closes its connection.
+// Release implements yield.Locks. It kills the snapshot's connection from a new one. Looking that
+// connection up by its user lock makes sure that a load balancer has led to the same server. If
+// Release fails, the locks end when the run closes its connection.
 func (l *snapshotLocks) Release() {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
+
 	conn := l.newConn()
 	defer conn.Close()
 	if err := conn.Exec(ctx); err != nil { // without statements, Exec only connects
 		return
 	}
+
+	// IS_USED_LOCK returns the ID of the connection that holds the lock.
 	rows, _ := conn.Query(ctx, "SELECT IS_USED_LOCK(?)", l.name)
 	if !rows.Empty() && dbconn.Integer(rows.Value()) > 0 {
 		_ = conn.Exec(ctx, "KILL "+rows.Value())

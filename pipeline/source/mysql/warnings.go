@@ -24,7 +24,7 @@ var truncations = map[string]string{
 type pending struct {
 	mu       sync.Mutex
 	texts    []string
-	reported int
+	reported int // how many of the texts have been reported
 }
 
 func (p *pending) add(texts ...string) {
@@ -37,17 +37,19 @@ func (p *pending) add(texts ...string) {
 	}
 }
 
-// Warnings implements sqldb.Warner.
+// Warnings implements sqldb.Warner. It returns the warnings that it has not returned before.
 func (db *database) Warnings(context.Context) (texts []string) {
 	p := &db.pending
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	texts = slices.Clone(p.texts[p.reported:])
 	p.reported = len(p.texts)
 	return texts
 }
 
-// Review implements features.SourceReviewer.
+// Review implements features.SourceReviewer. It warns if a job that exports all columns leaves out
+// invisible ones.
 func (db *database) Review() []stage.Check {
 	if !db.wanted.All || len(db.omitted) == 0 {
 		return nil
@@ -57,7 +59,9 @@ func (db *database) Review() []stage.Check {
 		"list the columns that you want with --columns")}
 }
 
-// Query also fails for an incomplete result, in which a cursor could find no new rows.
+// Query runs a query with a small result. Unlike Conn.Query, it fails if the server warns that the
+// result is incomplete, since an incremental job could otherwise conclude that there are no new
+// rows.
 func (db *database) Query(ctx context.Context, query string, args ...string) (dbconn.Result, error) {
 	rows, err := db.Conn.Query(ctx, query, args...)
 	if err == nil {
@@ -74,6 +78,7 @@ func (db *database) serverWarnings(ctx context.Context) (texts []string, err err
 	if err != nil {
 		return nil, err
 	}
+
 	var codes []string
 	for _, w := range warnings {
 		if remedy, truncated := truncations[w.Code]; truncated {
@@ -85,6 +90,8 @@ func (db *database) serverWarnings(ctx context.Context) (texts []string, err err
 				"the source's server reported warning %s: %s; check that the query returns what you expect", w.Code, w.Message))
 		}
 	}
+
+	// The server keeps a limited number of warnings, so one about a truncation may be missing.
 	count, err := db.Unprepared(ctx, "SHOW COUNT(*) WARNINGS")
 	if err != nil || count.Empty() {
 		return texts, err

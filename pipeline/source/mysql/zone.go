@@ -8,8 +8,9 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// inUTC returns an expression for a column that gives a TIMESTAMP in UTC. It does not convert the
-// session's local time, which is ambiguous when daylight saving time ends.
+// inUTC returns the SQL for a column's value in UTC. For a TIMESTAMP in a session with a time zone,
+// it uses Unix time, because local time is ambiguous when daylight saving time ends. Other columns
+// are only quoted.
 func (db *database) inUTC(name string) string {
 	quoted := sqldb.MySQL.Quote(name)
 	if !db.local[name] {
@@ -18,7 +19,8 @@ func (db *database) inUTC(name string) string {
 	return "(TIMESTAMP'1970-01-01 00:00:00' + INTERVAL UNIX_TIMESTAMP(" + quoted + ") SECOND)"
 }
 
-// inZone adapts a cursor to the session's zone.
+// inZone makes the cursor of an incremental job compare its column in UTC, if the session shows that
+// column in local time.
 func (db *database) inZone(name string, c sqldb.Cursor) sqldb.Cursor {
 	if db.local[name] {
 		c.Expression, c.Local = db.inUTC(name), sqldb.MySQL.Quote(name)
@@ -26,12 +28,14 @@ func (db *database) inZone(name string, c sqldb.Cursor) sqldb.Cursor {
 	return c
 }
 
-// repeatedHour is the warning for a row that meets the condition of ambiguous.
+// repeatedHour is the warning for a row that meets repeatedHourCondition.
 const repeatedHour = "some TIMESTAMP values are in the hour that daylight saving time repeats, which the server may return an hour early from a view or query; " +
 	"export the table itself, select UNIX_TIMESTAMP of its column, or use an offset as time_zone"
 
-// ambiguous returns a condition for the rows in which the server may have lost an instant, or "".
-// It passes a TIMESTAMP through some temporary tables and functions as a local time.
+// repeatedHourCondition returns a SQL condition for the rows with a TIMESTAMP in the hour that
+// daylight saving time repeats. Such a value may be wrong, because the server passes it through some
+// temporary tables and functions as a local time. The result is "" if that cannot happen: without
+// such columns, with a fixed offset as the zone, or when a table is read directly.
 func (db *database) repeatedHourCondition(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (string, error) {
 	var conditions []string
 	for _, f := range fields {
@@ -43,6 +47,7 @@ func (db *database) repeatedHourCondition(ctx context.Context, r sqldb.Relation,
 	if conditions == nil || db.zone[0] == '+' || db.zone[0] == '-' {
 		return "", nil
 	}
+
 	isTable, err := db.isBaseTable(ctx, r)
 	if isTable {
 		return "", nil

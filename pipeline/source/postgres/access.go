@@ -33,7 +33,8 @@ func (db *database) Access(ctx context.Context, r sqldb.Relation) (*access.Acces
 		return nil, err
 	}
 	found := &access.Access{Schemas: map[string]string{}}
-	sql, qualified := r.Query, strings.Contains(r.Table, `"."`)
+	sql := r.Query
+	qualified := strings.Contains(r.Table, `"."`)
 	for _, t := range tables {
 		sql += t.Definition
 		found.Secured = found.Secured || t.Secured

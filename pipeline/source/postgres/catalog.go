@@ -22,11 +22,11 @@ import (
 // its other work happens after a savepoint, to which it returns to release the locks on indexes.
 type catalog struct {
 	*database
-	selector *sqldb.Selector
-	listed   map[tablename.Name]*relation
-	pool     *pool
-	captures bool // the job reads the log, in which a unique index can stand for a primary key
-	queries  int  // that the leader may still run before it returns to the savepoint
+	selector          *sqldb.Selector
+	listed            map[tablename.Name]*relation
+	pool              *pool
+	captures          bool // the job reads the log, in which a unique index can stand for a primary key
+	queriesUntilReset int  // that the leader may still run before it returns to the savepoint
 
 	fields  []sqldb.Field     // of all tables
 	natives []columnar.Native // of those fields, once a table has asked
@@ -66,7 +66,7 @@ func (c *catalog) Share(ctx context.Context, members []*sqldb.Member) error {
 // share is Share, except that releaseUnread can end the locks on some of the members.
 func (c *catalog) share(ctx context.Context, members []*sqldb.Member, unread map[*sqldb.Member]bool) (err error) {
 	defer func() { c.locks.noteFailure(err) }()
-	err = c.takeSnapshot(ctx, func() error {
+	lockMembers := func() error {
 		read := slices.DeleteFunc(slices.Clone(members), func(m *sqldb.Member) bool { return unread[m] })
 		if err := c.lockAll(ctx, read); err != nil {
 			return err
@@ -83,10 +83,12 @@ func (c *catalog) share(ctx context.Context, members []*sqldb.Member, unread map
 			return err
 		}
 		return c.lockAll(ctx, members)
-	}, func() error { return c.awaitOne(ctx, members) })
+	}
+	err = c.takeSnapshot(ctx, lockMembers, func() error { return c.awaitOne(ctx, members) })
 	if code := errorCode(err); code == undefinedTable || code == undefinedSchema {
 		return sqldb.Vanished(err)
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
 	if err := dbconn.Exec(ctx, c.leader, "SAVEPOINT locked"+noJIT); err != nil {
@@ -174,14 +176,17 @@ func (c *catalog) inspectAll(ctx context.Context, members []*sqldb.Member) error
 	first := 0
 	for i, m := range members {
 		t := &table{database: m.DB.(*database), catalog: c, relation: c.listed[m.Table.Name], firstField: first}
-		m.DB, m.Fields, first = t, c.fields[first:][:len(columns[i])], first+len(columns[i])
+		m.DB = t
+		m.Fields = c.fields[first:][:len(columns[i])]
+		first += len(columns[i])
 		if err := c.checkEncoding(m.Fields); err != nil {
 			return tablename.Wrap(m.Table.Ref, err)
 		}
 		if err := t.checkPolicy(ctx); err != nil {
 			return tablename.Wrap(m.Table.Ref, err)
 		}
-		if t.settings = t.security.setting(); localized && slices.ContainsFunc(columns[i], isMoney) {
+		t.settings = t.security.setting()
+		if localized && slices.ContainsFunc(columns[i], isMoney) {
 			t.settings += plainMoney
 		}
 	}
@@ -212,13 +217,14 @@ func (c *catalog) describeAll(ctx context.Context, members []*sqldb.Member) (col
 	return columns, nil
 }
 
-// tidy precedes a query on the leader. From time to time, and after an error, it returns to the savepoint.
-func (c *catalog) tidy(ctx context.Context) error {
+// resetLeaderIfDue precedes a query on the leader. From time to time, and after an error, it returns to the savepoint.
+func (c *catalog) resetLeaderIfDue(ctx context.Context) error {
 	const interval = 32
-	if c.queries--; c.queries >= 0 && c.leader.TxStatus() != 'E' {
+	c.queriesUntilReset--
+	if c.queriesUntilReset >= 0 && c.leader.TxStatus() != txFailed {
 		return nil
 	}
-	c.queries = interval
+	c.queriesUntilReset = interval
 	return dbconn.Exec(ctx, c.leader, toSavepoint)
 }
 

@@ -56,7 +56,7 @@ func (t *table) Export(ctx context.Context, _ sqldb.Relation) (json.RawMessage, 
 	if t.needsLeader() {
 		return nil, nil
 	}
-	if err := t.catalog.tidy(ctx); err != nil {
+	if err := t.catalog.resetLeaderIfDue(ctx); err != nil {
 		return nil, err
 	}
 	return t.export(ctx, t.catalog.snapshot, t.relation.oid)
@@ -84,7 +84,8 @@ func (db *database) Import(ctx context.Context, r sqldb.Relation, snapshot json.
 	if err := json.Unmarshal(snapshot, &exported); err != nil {
 		return nil, err
 	}
-	if db.imported = snapshotName.FindString(exported.Name); db.imported == "" {
+	db.imported = snapshotName.FindString(exported.Name)
+	if db.imported == "" {
 		return nil, errors.New("the task names no snapshot")
 	}
 	ctx, cancel := context.WithTimeout(ctx, importTimeout)
@@ -116,7 +117,8 @@ func (disconnected) Is(target error) bool { return target == remote.ErrDisconnec
 // markDisconnected marks the errors of a connection that the server or the network has ended.
 func markDisconnected(err error) error {
 	_, network := errors.AsType[*net.OpError](err)
-	if network || errorCode(err) == adminShutdown || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, pgconn.ErrConnClosed) {
+	closed := errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, pgconn.ErrConnClosed)
+	if network || errorCode(err) == adminShutdown || closed {
 		return disconnected{err}
 	}
 	return err

@@ -35,7 +35,8 @@ func (r *relation) ref() string { return sqldb.Ref(r.Schema, r.Table) }
 
 func (r *relation) ancestors() (all []*relation) {
 	for _, parent := range r.parents {
-		all = append(append(all, parent), parent.ancestors()...)
+		all = append(all, parent)
+		all = append(all, parent.ancestors()...)
 	}
 	return all
 }
@@ -57,8 +58,9 @@ func (r *relation) exporter() *relation {
 			return e
 		}
 	}
-	excluded := slices.ContainsFunc(r.ancestors(), func(a *relation) bool { return a.choice == sqldb.Excluded })
-	if r.choice == sqldb.Named || r.choice == sqldb.Matched && !excluded {
+	ancestorExcluded := slices.ContainsFunc(r.ancestors(), func(a *relation) bool { return a.choice == sqldb.Excluded })
+	selectedByWildcard := r.choice == sqldb.Matched && !ancestorExcluded
+	if r.choice == sqldb.Named || selectedByWildcard {
 		return r
 	}
 	return nil
@@ -122,10 +124,12 @@ func (r *relation) warnings() (warnings []string) {
 			" is exported with all its partitions; filter its rows, or exclude it and name the partitions that you want")
 	}
 	if len(named) > 0 {
-		warnings = append(warnings, "the rows of "+sqldb.Some(named)+" are exported only as part of "+r.ref()+"; exclude that table to export its partitions separately")
+		warnings = append(warnings, "the rows of "+sqldb.Some(named)+" are exported only as part of "+r.ref()+
+			"; exclude that table to export its partitions separately")
 	}
 	if len(foreign) > 0 {
-		warnings = append(warnings, notice.Prefix+"the snapshot does not cover foreign tables, so the rows of "+sqldb.Some(foreign)+" may be newer than the others")
+		warnings = append(warnings, notice.Prefix+"the snapshot does not cover foreign tables, so the rows of "+
+			sqldb.Some(foreign)+" may be newer than the others")
 	}
 	return warnings
 }

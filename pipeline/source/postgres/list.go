@@ -56,17 +56,28 @@ func (db *database) exported(ctx context.Context, s *sqldb.Selector) (tables []*
 	if err != nil {
 		return nil, err
 	}
-	all, byOID := make([]*relation, len(rows)), map[string]*relation{}
+	all := make([]*relation, len(rows))
+	byOID := map[string]*relation{}
 	for i, row := range rows {
-		r := &relation{Entry: sqldb.Entry{Name: tablename.Name{Schema: row.Schema, Table: row.Name}, Visible: row.Visible},
-			oid: row.OID, kind: row.Kind, partition: row.IsPartition, bytes: row.Bytes, rows: row.Tuples,
-			granted: row.Granted, lockable: row.Granted && row.Lockable, secured: row.Secured}
+		r := &relation{
+			Entry:     sqldb.Entry{Name: tablename.Name{Schema: row.Schema, Table: row.Name}, Visible: row.Visible},
+			oid:       row.OID,
+			kind:      row.Kind,
+			partition: row.IsPartition,
+			bytes:     row.Bytes,
+			rows:      row.Tuples,
+			granted:   row.Granted,
+			lockable:  row.Granted && row.Lockable,
+			secured:   row.Secured,
+		}
 		if row.IsSystem {
 			r.Class = sqldb.System
 		} else if r.kind != ordinaryTable && r.kind != partitionedTable {
 			r.Class = sqldb.Derived
 		}
-		all[i], byOID[r.oid], r.choice = r, r, s.Choose(r.Entry)
+		r.choice = s.Choose(r.Entry)
+		all[i] = r
+		byOID[r.oid] = r
 	}
 	type link struct{ Child, Parent string }
 	links, err := dbconn.Collect[link](db.Query(ctx, inheritance))
@@ -160,7 +171,8 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 	if err := c.connect(ctx); err != nil {
 		return l, err
 	}
-	c.selector, c.begin = s, c.beginStatements()
+	c.selector = s
+	c.begin = c.beginStatements()
 	if err := dbconn.Exec(ctx, c.leader, c.begin+noJIT); err != nil {
 		return l, err
 	}
@@ -177,12 +189,20 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 		return l, err
 	}
 	for i, r := range tables {
-		t := tableset.Table{Name: r.Name, Ref: r.ref(), ID: r.oid, IsView: r.kind == plainView, Unreadable: r.unreadable(rows[i]), MayFilter: r.secured || r.kind == plainView}
+		t := tableset.Table{
+			Name:       r.Name,
+			Ref:        r.ref(),
+			ID:         r.oid,
+			IsView:     r.kind == plainView,
+			Unreadable: r.unreadable(rows[i]),
+			MayFilter:  r.secured || r.kind == plainView,
+		}
 		for _, s := range r.stores {
 			t.Bytes += s.bytes
 			t.Rows += s.rows
 		}
-		l.Tables, l.Warnings = append(l.Tables, t), append(l.Warnings, r.warnings()...)
+		l.Tables = append(l.Tables, t)
+		l.Warnings = append(l.Warnings, r.warnings()...)
 	}
 	key := primaryKey
 	if c.captures {
@@ -222,13 +242,13 @@ const noJIT = "; SELECT set_config('jit', 'off', true) WHERE current_setting('ji
 
 // unreadable interprets a row of obstacles.
 func (r *relation) unreadable(row obstacleRow) error {
-	schema, table, role := row.Schema, row.Schema+"."+row.Name, row.Role
+	table := row.Schema + "." + row.Name
 	var grants []string
 	if row.LacksUsage {
-		grants = append(grants, fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s;", schema, role))
+		grants = append(grants, fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s;", row.Schema, row.Role))
 	}
 	if row.LacksSelect || !r.separable() {
-		grants = append(grants, fmt.Sprintf("GRANT SELECT ON %s TO %s;", table, role))
+		grants = append(grants, fmt.Sprintf("GRANT SELECT ON %s TO %s;", table, row.Role))
 	}
 	switch {
 	case !utf8.ValidString(r.ref()):

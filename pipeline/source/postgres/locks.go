@@ -68,7 +68,8 @@ func (l *locks) begin(ctx context.Context, s session) {
 	l.end()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.session, l.held = s, yield.Hold(ctx, l)
+	l.session = s
+	l.held = yield.Hold(ctx, l)
 }
 
 func (l *locks) end() {

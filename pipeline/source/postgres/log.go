@@ -103,7 +103,8 @@ func (l *changeLog) open(ctx context.Context, r changes.Request) (at position, e
 	if err := l.connect(ctx); err != nil {
 		return at, err
 	}
-	if l.options.Slot != "" && at.Slot != "" && l.options.Slot != at.Slot && !r.Restart {
+	namesOtherSlot := l.options.Slot != "" && at.Slot != "" && l.options.Slot != at.Slot
+	if namesOtherSlot && !r.Restart {
 		return at, sqldb.Refusef("the job's position is in the slot %s, not %s; remove the setting slot", at.Slot, l.options.Slot)
 	}
 	if r.Restart {
@@ -190,7 +191,8 @@ func (l *changeLog) Holds(ctx context.Context, table tablename.Name, column, val
 		return false, err
 	}
 	quote := sqldb.Postgres.Quote
-	rows, err := l.control.Query(ctx, fmt.Sprintf("SELECT 1 FROM %s.%s WHERE %s = $1 LIMIT 1", quote(table.Schema), quote(table.Table), quote(column)), value)
+	query := fmt.Sprintf("SELECT 1 FROM %s.%s WHERE %s = $1 LIMIT 1", quote(table.Schema), quote(table.Table), quote(column))
+	rows, err := l.control.Query(ctx, query, value)
 	return !rows.Empty(), err
 }
 
@@ -201,20 +203,32 @@ func (l *changeLog) Drop(ctx context.Context, r changes.Request) (dropped []stri
 	}
 	slot, slotErr := l.slot(ctx, at.Slot)
 	p, err := l.publication(ctx, at.Slot)
-	if err = cmp.Or(slotErr, err); err == nil && r.From == nil && l.options.Slot == "" {
-		err = p.checkOwner(at.Slot, r.Owner)
+	if err := cmp.Or(slotErr, err); err != nil {
+		return nil, err
 	}
-	if err == nil && slot != nil {
-		if dropped = append(dropped, "replication slot "+at.Slot); !r.DryRun {
-			err = l.dropSlot(ctx, at.Slot)
+	if r.From == nil && l.options.Slot == "" {
+		if err := p.checkOwner(at.Slot, r.Owner); err != nil {
+			return nil, err
 		}
 	}
-	if err == nil && p != nil {
-		if dropped = append(dropped, "publication "+at.Slot); !r.DryRun {
-			if err = l.dropPublication(ctx, at.Slot); errorCode(err) == insufficientPrivilege {
-				err = sqldb.Refusef("the slot is gone, but the role does not own the publication; have its owner run: DROP PUBLICATION %s;", at.Slot)
+	if slot != nil {
+		dropped = append(dropped, "replication slot "+at.Slot)
+		if !r.DryRun {
+			if err := l.dropSlot(ctx, at.Slot); err != nil {
+				return dropped, err
 			}
 		}
+	}
+	if p == nil {
+		return dropped, nil
+	}
+	dropped = append(dropped, "publication "+at.Slot)
+	if r.DryRun {
+		return dropped, nil
+	}
+	err = l.dropPublication(ctx, at.Slot)
+	if errorCode(err) == insufficientPrivilege {
+		err = sqldb.Refusef("the slot is gone, but the role does not own the publication; have its owner run: DROP PUBLICATION %s;", at.Slot)
 	}
 	return dropped, err
 }
@@ -243,8 +257,9 @@ func (l *changeLog) dropPublication(ctx context.Context, name string) error {
 }
 
 func (l *changeLog) dropSlot(ctx context.Context, name string) error {
-	return whileActive(ctx, func() error {
-		_, err := l.control.Query(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_catalog.pg_replication_slots WHERE slot_name = $1", name)
+	return retryWhileSlotInUse(ctx, func() error {
+		_, err := l.control.Query(ctx,
+			"SELECT pg_drop_replication_slot(slot_name) FROM pg_catalog.pg_replication_slots WHERE slot_name = $1", name)
 		return err
 	})
 }
@@ -261,7 +276,8 @@ func (l *changeLog) RestartFlags() string {
 func (l *changeLog) Created() string {
 	if l.created.slot != "" {
 		return "replication slot " + l.created.slot
-	} else if l.created.publication != "" {
+	}
+	if l.created.publication != "" {
 		return "publication " + l.created.publication
 	}
 	return ""

@@ -72,7 +72,12 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 	if err := b.checkDestinations(ctx, members); err != nil {
 		return err
 	}
-	to := position{Slot: b.from.Slot, System: stream.system.SystemID, Timeline: stream.system.Timeline, Tables: map[string]tableState{}}
+	to := position{
+		Slot:     b.from.Slot,
+		System:   stream.system.SystemID,
+		Timeline: stream.system.Timeline,
+		Tables:   map[string]tableState{},
+	}
 	if to.Publication, err = b.prepare(ctx, slot); err != nil {
 		return err
 	}
@@ -98,7 +103,8 @@ func (b *batch) check(ctx context.Context) (stream *replication, slot *slotInfo,
 	if stream, err = b.log.replicate(ctx); err != nil {
 		return nil, nil, err
 	}
-	if slot, err = b.log.slot(ctx, name); err == nil && b.continues() {
+	slot, err = b.log.slot(ctx, name)
+	if err == nil && b.continues() {
 		err = stream.checkPosition(ctx, b.from, slot)
 	}
 	if err == nil {
@@ -116,17 +122,14 @@ func (b *batch) check(ctx context.Context) (stream *replication, slot *slotInfo,
 
 // prepare decides which tables are copied, and publishes them. It returns the publication's version.
 func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, err error) {
-	l, r, name := b.log, b.request, b.from.Slot
+	l, r := b.log, b.request
+	name := b.from.Slot
 	p, err := l.publication(ctx, name)
-	switch {
-	case err != nil:
+	if err != nil {
 		return "", err
-	case b.continues() && (p == nil || p.Version != b.from.Publication):
-		return "", &changes.Diverged{Log: "the publication " + name + " was dropped, or its owner or its options were changed, so the log may lack changes"}
-	case r.From == nil && !r.Inherits && p.checkOwner(name, r.Owner) != nil:
-		return "", p.checkOwner(name, r.Owner)
-	case p != nil && !p.Complete:
-		return "", sqldb.Refusef("the publication %s must list its tables, WITH (%s); have its owner drop it", name, l.publicationOptions())
+	}
+	if err := b.checkPublication(p); err != nil {
+		return "", err
 	}
 	if err := b.compareTables(); err != nil {
 		return "", err
@@ -146,14 +149,7 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 	required, optional := l.publish(p, name, r.Owner, b.tables)
 	optional = b.keepPostponed(optional)
 	setup := strings.Join(b.describeSetup(identities, statementsOf(required), slot), " ")
-	manual := "have an administrator run, one by one: " + setup
-	if l.options.Create && b.lacksOwnership(p) {
-		b.window.Diagnosis.Fail("slot", "the role may not publish the tables, for which it must own them and the publication, or have CREATE on the database for a new one", manual)
-	} else if setup != "" && l.options.Create {
-		b.window.Diagnosis.Warn("slot", "the next run sets up the server, for which its role must own the tables and may create publications", "otherwise "+manual)
-	} else if setup != "" {
-		b.window.Diagnosis.Fail("slot", "the server is not set up for these tables", "add --create-slot, or "+manual)
-	}
+	b.diagnoseSetup(p, setup)
 	switch {
 	case r.DryRun:
 		return "", cmp.Or(b.reviewProtection(ctx), changes.ErrDryRun)
@@ -175,10 +171,44 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 	return p.Version, nil
 }
 
+func (b *batch) checkPublication(p *publicationInfo) error {
+	l, r := b.log, b.request
+	name := b.from.Slot
+	switch {
+	case b.continues() && (p == nil || p.Version != b.from.Publication):
+		return &changes.Diverged{Log: "the publication " + name +
+			" was dropped, or its owner or its options were changed, so the log may lack changes"}
+	case r.From == nil && !r.Inherits && p.checkOwner(name, r.Owner) != nil:
+		return p.checkOwner(name, r.Owner)
+	case p != nil && !p.Complete:
+		return sqldb.Refusef("the publication %s must list its tables, WITH (%s); have its owner drop it",
+			name, l.publicationOptions())
+	}
+	return nil
+}
+
+func (b *batch) diagnoseSetup(p *publicationInfo, setup string) {
+	l := b.log
+	manual := "have an administrator run, one by one: " + setup
+	switch {
+	case l.options.Create && b.lacksOwnership(p):
+		b.window.Diagnosis.Fail("slot",
+			"the role may not publish the tables, for which it must own them and the publication, or have CREATE on the database for a new one",
+			manual)
+	case setup != "" && l.options.Create:
+		b.window.Diagnosis.Warn("slot",
+			"the next run sets up the server, for which its role must own the tables and may create publications",
+			"otherwise "+manual)
+	case setup != "":
+		b.window.Diagnosis.Fail("slot", "the server is not set up for these tables", "add --create-slot, or "+manual)
+	}
+}
+
 // describeSetup sets the window's warnings, and returns the statements that prepare the server, given those
 // that the tables and the publication need.
 func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) (setup []string) {
-	l, w, name := b.log, &b.window, b.from.Slot
+	l, w := b.log, &b.window
+	name := b.from.Slot
 	warn := func(format string, args ...any) { w.Warnings = append(w.Warnings, fmt.Sprintf(format, args...)) }
 	setup = slices.Clone(publish)
 	if slot != nil && slot.Lost {
@@ -187,7 +217,8 @@ func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) (set
 	if slot == nil || slot.Lost {
 		setup = append(setup, l.slotStatement(name))
 		if l.absentStandbys != "" {
-			warn("the new slot will not survive a failover, because no standby is connected to %s, which synchronized_standby_slots names", l.absentStandbys)
+			warn("the new slot will not survive a failover, because no standby is connected to %s, which synchronized_standby_slots names",
+				l.absentStandbys)
 		}
 	}
 	if len(setup) > 0 {
@@ -195,13 +226,15 @@ func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) (set
 	}
 	for _, t := range b.tables {
 		if len(t.Omitted) > 0 {
-			prefix, old := notice.Prefix, b.from.Tables[t.Table.Ref]
+			prefix := notice.Prefix
+			old := b.from.Tables[t.Table.Ref]
 			for _, name := range t.Omitted {
 				if i := old.column(name); i < 0 || !old.Columns[i].Omitted {
 					prefix = "" // the first run without it warns
 				}
 			}
-			warn("%stable %s: the generated column %s is left out, because the log lacks it", prefix, t.Table.Ref, strings.Join(t.Omitted, ", "))
+			warn("%stable %s: the generated column %s is left out, because the log lacks it",
+				prefix, t.Table.Ref, strings.Join(t.Omitted, ", "))
 		}
 	}
 	if len(identities) > 0 {
@@ -218,7 +251,8 @@ func (b *batch) compareTables() error {
 	diverged := map[string]string{}
 	for _, t := range b.tables {
 		old, known := b.from.Tables[t.Table.Ref]
-		if t.follow(old); known && !t.Truncates {
+		t.follow(old)
+		if known && !t.Truncates {
 			if reason := t.compare(old); reason != "" {
 				diverged[t.Table.Ref] = reason
 			}
@@ -231,7 +265,10 @@ func (b *batch) compareTables() error {
 }
 
 func (b *batch) copies() bool {
-	return !b.continues() || b.request.Compare || slices.ContainsFunc(b.tables, func(t *followed) bool { return len(t.copied) > 0 || t.Truncates })
+	if !b.continues() || b.request.Compare {
+		return true
+	}
+	return slices.ContainsFunc(b.tables, func(t *followed) bool { return len(t.copied) > 0 || t.Truncates })
 }
 
 // lockTables takes the snapshot and the locks, and sets to.LSN if the window ends at that snapshot.
@@ -251,14 +288,16 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 		if b.imported, to.LSN, err = b.log.createSlot(ctx, exporter, b.from.Slot, slot); err != nil {
 			return b.blameCopies(err)
 		}
-		if (slot == nil || slot.Lost) && b.log.createsFailoverSlot() {
+		isNewSlot := slot == nil || slot.Lost
+		if isNewSlot && b.log.createsFailoverSlot() {
 			b.request.Logger.Info(failoverNotice, "slot", b.from.Slot)
 		}
 	}
 	err := b.share(ctx, members, unread)
 	if errors.Is(err, sqldb.ErrRewritten) {
 		return changes.ErrRetry
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
 	// What counts is the catalog in the snapshot, and the columns that the locks have fixed.
@@ -269,12 +308,12 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 		return err
 	}
 	for _, t := range b.tables {
-		same := slices.EqualFunc(t.Fields, t.state.Columns, func(f sqldb.Field, c columnState) bool {
+		sameColumns := slices.EqualFunc(t.Fields, t.state.Columns, func(f sqldb.Field, c columnState) bool {
 			return f.Name == c.Name && int(f.Own.(wire).described.TableAttributeNumber) == c.Number
 		})
 		unpublished := !b.request.Compare && slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool { return leaf.Member == "" })
 		unplanned := len(t.copied) > 0 && (!copies || unread[t.Member])
-		if !same || unpublished || unplanned {
+		if !sameColumns || unpublished || unplanned {
 			return changes.ErrRetry
 		}
 	}
@@ -347,21 +386,33 @@ func (b *batch) describeWindow(ctx context.Context, to position) (err error) {
 		to.Shift = max(to.Shift, b.from.commitPosition(b.from.LSN)+1-int64(to.LSN))
 	}
 	w := &b.window
-	w.Changed, w.Noteworthy = map[string]bool{}, to.Timeline != b.from.Timeline || len(b.tables) != len(b.from.Tables)
+	w.Changed = map[string]bool{}
+	w.Noteworthy = to.Timeline != b.from.Timeline || len(b.tables) != len(b.from.Tables)
 	for _, t := range b.tables {
 		old, known := b.from.Tables[t.Table.Ref]
-		to.Tables[t.Table.Ref], w.Noteworthy = t.state, w.Noteworthy || !reflect.DeepEqual(old, t.state)
-		w.Changed[t.Table.Ref] = !known || t.HasChanges() || len(t.copied) > 0 || t.state.Highest != old.Highest || t.hasLostColumn(old)
+		to.Tables[t.Table.Ref] = t.state
+		w.Noteworthy = w.Noteworthy || !reflect.DeepEqual(old, t.state)
+		hasRows := t.HasChanges() || len(t.copied) > 0
+		gainedColumn := t.state.Highest != old.Highest
+		w.Changed[t.Table.Ref] = !known || hasRows || gainedColumn || t.hasLostColumn(old)
 		if b.request.Compare { // the destinations have the leaves that a run would not copy
-			t.copied = slices.DeleteFunc(slices.Collect(maps.Keys(t.state.Leaves)), func(oid string) bool { return slices.Contains(t.copied, oid) })
+			leaves := slices.Collect(maps.Keys(t.state.Leaves))
+			t.copied = slices.DeleteFunc(leaves, func(oid string) bool { return slices.Contains(t.copied, oid) })
 		}
-		reading := changerows.Reading{Converter: convert, Copies: len(t.copied) > 0, At: changerows.Commit{Position: to.commitPosition(to.LSN), Micros: to.Time.UnixMicro()}}
+		reading := changerows.Reading{
+			Converter: convert,
+			Copies:    len(t.copied) > 0,
+			At:        changerows.Commit{Position: to.commitPosition(to.LSN), Micros: to.Time.UnixMicro()},
+		}
 		if len(t.copied) < len(t.leaves) {
 			reading.CopyWhere = "tableoid = ANY ('" + arrayOf(t.copied) + "')"
 		}
 		b.rows.Serve(t.Captured, reading)
 	}
-	w.Text, w.More, w.Skipped, w.Age = to.LSN.String(), to.LSN < b.log.present, int64(to.LSN-b.from.LSN), to.Time.Sub(b.from.Time)
+	w.Text = to.LSN.String()
+	w.More = to.LSN < b.log.present
+	w.Skipped = int64(to.LSN - b.from.LSN)
+	w.Age = to.Time.Sub(b.from.Time)
 	w.Position, err = json.Marshal(to)
 	return err
 }

@@ -27,9 +27,9 @@ func (t *followed) check(secured bool, publication string) error {
 		}
 	}
 	if len(unlogged) > 0 {
-		problem("the log lacks its generated column %s; %s", strings.Join(unlogged, ", "), t.leaveOut(unlogged))
+		problem("the log lacks its generated column %s; %s", strings.Join(unlogged, ", "), t.leaveOutAdvice(unlogged))
 	}
-	refused := len(problems)
+	tableProblems := len(problems)
 	for _, leaf := range t.leaves {
 		switch reason := t.needsFull(leaf); {
 		case leaf.Kind != ordinaryTable || leaf.Unlogged:
@@ -42,17 +42,20 @@ func (t *followed) check(secured bool, publication string) error {
 			problem("%s", leaf.virtualConflict(publication))
 		case reason != "" && !leaf.allowsFull():
 			problem("%s, but REPLICA IDENTITY FULL would make updates of %s fail, because the publication %s omits some of its columns; change the job or the table, or %s",
-				reason, leaf.Name, cmp.Or(leaf.AgainstFull, publication), leaf.exclude(publication))
+				reason, leaf.Name, cmp.Or(leaf.AgainstFull, publication), leaf.excludeAdvice(publication))
 		}
 	}
-	if lacking := t.lackingFull(); len(lacking) > 0 && len(problems) == refused {
-		first, statements := lacking[0], strings.Join(t.identityStatements(), " ")
+	leavesAreUsable := len(problems) == tableProblems
+	if lacking := t.lackingFull(); len(lacking) > 0 && leavesAreUsable {
+		first := lacking[0]
+		statements := strings.Join(t.identityStatements(), " ")
 		if !t.Plan.Incremental.Changes.SetReplicaIdentity {
 			statements = cmp.Or(t.indexIdentity(), statements)
 			problem("%s; %s. Otherwise give it REPLICA IDENTITY FULL with %s, or have its owner run: %s",
-				t.needsFull(first), first.exclude(publication), advice.Value("set_replica_identity", "true"), statements)
+				t.needsFull(first), first.excludeAdvice(publication), advice.Value("set_replica_identity", "true"), statements)
 		} else if !allOwned(lacking) {
-			problem("%s, and %s applies only to tables that the role owns; have its owner run: %s", t.needsFull(first), advice.Key("set_replica_identity"), statements)
+			problem("%s, and %s applies only to tables that the role owns; have its owner run: %s",
+				t.needsFull(first), advice.Key("set_replica_identity"), statements)
 		}
 	}
 	return errors.Join(problems...)
@@ -75,37 +78,40 @@ func (r relationInfo) virtualConflict(publication string) string {
 		return ""
 	}
 	return r.Name + " has REPLICA IDENTITY FULL and a virtual generated column, so its updates and deletes fail while it is published; " +
-		"replace the column with a stored one, or " + r.exclude(publication)
+		"replace the column with a stored one, or " + r.excludeAdvice(publication)
 }
 
-// exclude says how to remove a leaf's table from the job.
-func (r relationInfo) exclude(publication string) string {
+// excludeAdvice says how to remove a leaf's table from the job.
+func (r relationInfo) excludeAdvice(publication string) string {
 	if r.Member == "" {
 		return "leave the table out with --exclude-tables"
 	}
 	return fmt.Sprintf("leave the table out with --exclude-tables and run `ALTER PUBLICATION %s DROP TABLE ONLY %s;`", publication, r.Name)
 }
 
-// leaveOut says how to export the table without some columns. It offers no select list in place of the
+// leaveOutAdvice says how to export the table without some columns. It offers no select list in place of the
 // job's own, which may hide other columns.
-func (t *followed) leaveOut(columns []string) advice.Text {
+func (t *followed) leaveOutAdvice(columns []string) advice.Text {
 	var quoted []string
 	for _, name := range columns {
 		if slices.Contains(t.Table.PrimaryKey, name) {
 			return advice.Plain("it is part of the key, so exclude the table")
-		} else if t.Needs.Names(name) {
+		}
+		if t.Needs.Names(name) {
 			return advice.Plain("remove it from the job's settings for this table")
 		}
 		quoted = append(quoted, sqldb.Postgres.Quote(name))
 	}
-	follow, list := advice.Flags("--on-schema-change follow"), "* EXCLUDE ("+strings.Join(quoted, ", ")+")"
+	follow := advice.Flags("--on-schema-change follow")
+	list := "* EXCLUDE (" + strings.Join(quoted, ", ") + ")"
 	switch {
 	case t.Plan.Select != "":
 		return advice.Textf("leave it out with %s, or in this table's select list", follow)
 	case t.Plan.Sinks[0].Under == "":
 		return advice.Textf("leave it out with %s, or with `--select %s`", follow, shell.Quote(list))
 	}
-	return advice.Textf("leave it out with %s, or in the table's entry of the job file: `tables: [{match: [%q], select: %q}]`", follow, tablename.Exact(t.Table.Ref), list)
+	return advice.Textf("leave it out with %s, or in the table's entry of the job file: `tables: [{match: [%q], select: %q}]`",
+		follow, tablename.Exact(t.Table.Ref), list)
 }
 
 // needsFull returns why a leaf's replica identity is not enough, or "".

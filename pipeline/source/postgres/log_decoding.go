@@ -15,12 +15,12 @@ import (
 // decoding reports pgoutput's messages to a builder. It parses those with rows itself, because the
 // library allocates for every value.
 type decoding struct {
-	batch  *batch
-	rows   *changerows.Builder
-	from   position
-	to     *position // its LSN is set from the start if the window ends at a snapshot
-	marker pglogrepl.LSN
-	exact  bool // it does
+	batch          *batch
+	rows           *changerows.Builder
+	from           position
+	to             *position // its LSN is set from the start if the window ends at a snapshot
+	marker         pglogrepl.LSN
+	endsAtSnapshot bool // it does
 
 	tables    map[uint32]*followed // by the OID of a leaf that is followed
 	relations map[uint32]*layout
@@ -43,15 +43,26 @@ type layout struct {
 }
 
 func newDecoding(b *batch, to *position, marker pglogrepl.LSN) *decoding {
-	d := &decoding{batch: b, rows: b.rows, from: b.from, to: to, marker: marker, exact: to.LSN != 0, tables: map[uint32]*followed{}, relations: map[uint32]*layout{},
-		dropped: map[uint32]bool{}}
+	d := &decoding{
+		batch:          b,
+		rows:           b.rows,
+		from:           b.from,
+		to:             to,
+		marker:         marker,
+		endsAtSnapshot: to.LSN != 0,
+		tables:         map[uint32]*followed{},
+		relations:      map[uint32]*layout{},
+		dropped:        map[uint32]bool{},
+	}
 	for _, t := range b.tables {
 		for _, leaf := range t.dropped { // the log still has their last changes
 			oid, _ := strconv.ParseUint(leaf, 10, 32)
-			d.tables[uint32(oid)], d.dropped[uint32(oid)] = t, true
+			d.tables[uint32(oid)] = t
+			d.dropped[uint32(oid)] = true
 		}
 		for _, leaf := range t.leaves {
-			if oid, _ := strconv.ParseUint(leaf.OID, 10, 32); !slices.Contains(t.copied, leaf.OID) {
+			if !slices.Contains(t.copied, leaf.OID) {
+				oid, _ := strconv.ParseUint(leaf.OID, 10, 32)
 				d.tables[uint32(oid)] = t
 			}
 		}
@@ -69,12 +80,15 @@ func (d *decoding) message(data []byte) error {
 	parsed, err := pglogrepl.Parse(data)
 	switch m := parsed.(type) {
 	case *pglogrepl.BeginMessage:
-		return d.begin(witness{m.FinalLSN, m.CommitTime.UnixMicro()})
+		return d.begin(witness{LSN: m.FinalLSN, Micros: m.CommitTime.UnixMicro()})
 	case *pglogrepl.CommitMessage:
 		// A later window would not know the dropped leaves.
 		endsStep := d.rows.Full() && len(d.dropped) == 0
-		if !d.exact && !d.skipping && !d.unverified && (m.TransactionEndLSN > d.marker || endsStep) {
-			d.to.LSN, d.done = m.TransactionEndLSN, true
+		passedMarker := m.TransactionEndLSN > d.marker
+		mayEndHere := !d.endsAtSnapshot && !d.skipping && !d.unverified
+		if mayEndHere && (passedMarker || endsStep) {
+			d.to.LSN = m.TransactionEndLSN
+			d.done = true
 		}
 	case *pglogrepl.RelationMessage:
 		if t := d.tables[m.RelationID]; t != nil {
@@ -89,14 +103,17 @@ func (d *decoding) message(data []byte) error {
 func (d *decoding) begin(commit witness) error {
 	from := d.from
 	if d.unverified && commit.LSN >= from.Witness.LSN {
-		if d.unverified = false; commit != from.Witness {
+		d.unverified = false
+		if commit != from.Witness {
 			return &changes.Diverged{Log: fmt.Sprintf("the source was restored to a time before the job's position %s", from.LSN)}
 		}
 	}
 	d.rows.Begin(changerows.Commit{Position: d.batch.from.commitPosition(commit.LSN), Micros: commit.Micros})
-	d.to.Witness, d.skipping = commit, commit.LSN < from.LSN
-	if d.exact && commit.LSN >= d.to.LSN {
-		d.done, d.skipping = !d.unverified, true
+	d.to.Witness = commit
+	d.skipping = commit.LSN < from.LSN
+	if d.endsAtSnapshot && commit.LSN >= d.to.LSN {
+		d.done = !d.unverified
+		d.skipping = true
 	}
 	return nil
 }
@@ -126,15 +143,19 @@ func (d *decoding) bind(l *layout) {
 	for _, c := range l.Columns {
 		at := t.state.column(c.Name)
 		isRead := at >= 0 && t.Needs.Reads(c.Name)
-		names, l.whole = append(names, c.Name), append(l.whole, isRead && (t.Needs.Value(c.Name) || t.Needs.Previous(c.Name)))
+		needsValue := isRead && (t.Needs.Value(c.Name) || t.Needs.Previous(c.Name))
+		inIdentity := c.Flags&1 != 0
+		names = append(names, c.Name)
+		l.whole = append(l.whole, needsValue)
 		switch {
 		case at < 0 && !t.state.knows(c.Name) && l.isRoot():
 			d.rows.Diverge(t.Captured, "its column %s was added and then renamed or dropped", c.Name)
 		case !isRead:
 		case !sameValues(c.DataType, t.state.Columns[at].Type):
 			d.rows.Diverge(t.Captured, "column %s had another type for a while", c.Name)
-		case c.Flags&1 == 0 && t.Needs.Previous(c.Name):
-			d.rows.Diverge(t.Captured, "the log lacks the previous values of column %s, because the replica identity did not include it", c.Name)
+		case !inIdentity && t.Needs.Previous(c.Name):
+			d.rows.Diverge(t.Captured,
+				"the log lacks the previous values of column %s, because the replica identity did not include it", c.Name)
 		}
 	}
 	l.rows = changerows.NewLayout(t.Captured, names)
@@ -167,7 +188,8 @@ func (d *decoding) change(l *layout, kind byte, data []byte) {
 		case old != nil && old[i].Kind == changerows.Present:
 			d.new[i] = old[i]
 		case l.whole[i]:
-			d.rows.Diverge(l.table.Captured, "the log lacks a large value of column %s, because the replica identity was not FULL", l.Columns[i].Name)
+			d.rows.Diverge(l.table.Captured,
+				"the log lacks a large value of column %s, because the replica identity was not FULL", l.Columns[i].Name)
 		}
 	}
 	if kind == 'I' {

@@ -64,8 +64,13 @@ func (b *batch) setIdentities(ctx context.Context) error {
 // setIdentity alters one leaf in its own transaction. EXPLAIN makes the server check that every publication
 // still allows updates and deletes, and rolls the change back otherwise.
 func (l *changeLog) setIdentity(ctx context.Context, leaf relationInfo) error {
-	explain := fmt.Sprintf("EXPLAIN DELETE FROM ONLY %s; EXPLAIN UPDATE ONLY %[1]s SET %s = DEFAULT", leaf.Name, sqldb.Postgres.Quote(leaf.Columns[0].Name))
-	policy := retry.Policy{Backoff: retry.Exponential(100*time.Millisecond, 500*time.Millisecond), Timeout: identityTimeout, Retryable: isLockFailure}
+	explain := fmt.Sprintf("EXPLAIN DELETE FROM ONLY %s; EXPLAIN UPDATE ONLY %[1]s SET %s = DEFAULT",
+		leaf.Name, sqldb.Postgres.Quote(leaf.Columns[0].Name))
+	policy := retry.Policy{
+		Backoff:   retry.Exponential(100*time.Millisecond, 500*time.Millisecond),
+		Timeout:   identityTimeout,
+		Retryable: isLockFailure,
+	}
 	err := policy.Do(ctx, func() error {
 		// This makes autovacuum give way, and holds up no read or write. Upgrading that lock could deadlock.
 		if err := l.lockAlone(ctx, identityTimeout, "LOCK TABLE ONLY "+leaf.Name+" IN SHARE UPDATE EXCLUSIVE MODE;", nil); err != nil {

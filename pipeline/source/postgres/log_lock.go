@@ -38,7 +38,8 @@ func (l *changeLog) lockSlot(ctx context.Context, slot string) (err error) {
 	}
 
 	// A replication connection accepts no parameters.
-	granted, err := dbconn.QueryLast(ctx, l.lock.holder, "SELECT pg_try_advisory_lock(hashtext('clinkctl slot'), hashtext("+literal(slot)+"))")
+	granted, err := dbconn.QueryLast(ctx, l.lock.holder,
+		"SELECT pg_try_advisory_lock(hashtext('clinkctl slot'), hashtext("+literal(slot)+"))")
 	if err != nil {
 		return err
 	}

@@ -19,18 +19,23 @@ func omittedColumns(ctx context.Context, t *changerows.Captured) ([]string, erro
 	if !t.Plan.Follow || len(t.Fields) == 0 {
 		return nil, nil
 	}
-	rows, err := t.DB.Query(ctx, "SELECT attname FROM pg_catalog.pg_attribute WHERE attrelid = $1 AND "+unloggedColumn, fmt.Sprint(t.Fields[0].Own.(wire).described.TableOID))
+	tableOID := fmt.Sprint(t.Fields[0].Own.(wire).described.TableOID)
+	rows, err := t.DB.Query(ctx, "SELECT attname FROM pg_catalog.pg_attribute WHERE attrelid = $1 AND "+unloggedColumn, tableOID)
 	return slices.DeleteFunc(rows.Values(), func(name string) bool { return !mayOmit(t, name) }), err
 }
 
 func openChanges(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 	readers := max(1, p.Subtasks)
-	connector := changerows.Connector{Dialect: sqldb.Postgres, Omitted: omittedColumns,
-		NewLog: func() changes.Log { return &changeLog{ctx: ctx, url: p.Source.URL, options: *p.Incremental.Changes} }}
+	connector := changerows.Connector{
+		Dialect: sqldb.Postgres,
+		Omitted: omittedColumns,
+		NewLog:  func() changes.Log { return &changeLog{ctx: ctx, url: p.Source.URL, options: *p.Incremental.Changes} },
+	}
 	if p.ManyTables() {
 		c := newCatalog(p.Source.URL, readers)
 		c.captures = true
 		return connector.OpenTables(ctx, p, c, readers)
 	}
-	return connector.Open(ctx, p, &database{url: p.Source.URL, idle: make(chan *pgconn.PgConn, readers), security: rowSecurityFor(p)})
+	db := &database{url: p.Source.URL, idle: make(chan *pgconn.PgConn, readers), security: rowSecurityFor(p)}
+	return connector.Open(ctx, p, db)
 }

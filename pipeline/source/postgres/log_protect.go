@@ -61,13 +61,17 @@ func (l *changeLog) Protect(ctx context.Context, p plan.Plan, r changes.Request)
 // makeWritable prefers REPLICA IDENTITY FULL, with which the log misses no change. It reports whether it has succeeded.
 func (l *changeLog) makeWritable(ctx context.Context, p plan.Plan, r changes.Request, publication string, leaf relationInfo) bool {
 	mayUseFull := l.options.SetReplicaIdentity && leaf.Owned && leaf.allowsFull() && len(leaf.Columns) > 0
-	if mayUseFull && l.exports(ctx, p, leaf) && l.setIdentity(ctx, leaf) == nil {
-		r.Logger.Warn("set REPLICA IDENTITY FULL, because the table has lost its key, and the publication made its updates and deletes fail", "table", leaf.Name)
-		return true
+	if mayUseFull && l.exports(ctx, p, leaf) {
+		if err := l.setIdentity(ctx, leaf); err == nil {
+			r.Logger.Warn("set REPLICA IDENTITY FULL, because the table has lost its key, and the publication made its updates and deletes fail",
+				"table", leaf.Name)
+			return true
+		}
 	}
 	err := l.editPublication(ctx, publicationEdit{statement: unpublish(publication, leaf.Name)})
 	if err == nil {
-		r.Logger.Warn("removed a table from the publication, which made its updates and deletes fail; it needs a new copy once it can be published again", "table", leaf.Name)
+		r.Logger.Warn("removed a table from the publication, which made its updates and deletes fail; it needs a new copy once it can be published again",
+			"table", leaf.Name)
 	} else if !denied(err) && !isNoMember(err) {
 		r.Logger.Warn("could not remove a table from the publication", "table", leaf.Name, "error", err)
 	}
@@ -109,8 +113,10 @@ func unpublishTrigger(publication string) string {
 
 // reviewProtection tells doctor which tables a migration can make unwritable until the next run.
 func (b *batch) reviewProtection(ctx context.Context) error {
-	name, d := b.from.Slot, &b.window.Diagnosis
-	triggers, err := b.log.control.Query(ctx, "SELECT 1 FROM pg_catalog.pg_event_trigger WHERE evtname = $1 AND evtenabled IN ('O', 'A')", name)
+	name := b.from.Slot
+	d := &b.window.Diagnosis
+	triggers, err := b.log.control.Query(ctx,
+		"SELECT 1 FROM pg_catalog.pg_event_trigger WHERE evtname = $1 AND evtenabled IN ('O', 'A')", name)
 	if err != nil {
 		return err
 	}
@@ -129,11 +135,17 @@ func (b *batch) reviewProtection(ctx context.Context) error {
 	case len(exposed) > 0:
 		fix := "to prevent that, " + trigger
 		if !b.log.options.FullIdentities {
-			fix = advice.Offer(ctx, advice.Textf("to prevent that, give all tables REPLICA IDENTITY FULL with %s, which writes more log, or %s", advice.Value("set_replica_identity", "all"), trigger))
+			fix = advice.Offer(ctx, advice.Textf(
+				"to prevent that, give all tables REPLICA IDENTITY FULL with %s, which writes more log, or %s",
+				advice.Value("set_replica_identity", "all"), trigger))
 		}
-		d.Warn("migrations", "a migration that drops or replaces the key of a table makes the application's updates and deletes of it fail until the next run; this concerns "+sqldb.Some(exposed), fix)
+		d.Warn("migrations",
+			"a migration that drops or replaces the key of a table makes the application's updates and deletes of it fail until the next run; this concerns "+
+				sqldb.Some(exposed), fix)
 	case b.log.version >= 180000:
-		d.Warn("migrations", "a migration that adds a virtual generated column makes the application's updates and deletes of that table fail until the next run", "to prevent that, "+trigger)
+		d.Warn("migrations",
+			"a migration that adds a virtual generated column makes the application's updates and deletes of that table fail until the next run",
+			"to prevent that, "+trigger)
 	default:
 		d.Pass("migrations", "with REPLICA IDENTITY FULL, the tables stay writable if they lose their keys")
 	}

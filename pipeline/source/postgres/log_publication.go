@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,7 +91,8 @@ func (l *changeLog) publish(p *publicationInfo, name, owner string, tables []*fo
 	quoted := sqldb.Postgres.Quote(name)
 	if p == nil {
 		p = &publicationInfo{}
-		create := fmt.Sprintf("CREATE PUBLICATION %s WITH (%s); COMMENT ON PUBLICATION %[1]s IS '%[3]s';", quoted, l.publicationOptions(), ownerPrefix+owner)
+		create := fmt.Sprintf("CREATE PUBLICATION %s WITH (%s); COMMENT ON PUBLICATION %[1]s IS '%[3]s';",
+			quoted, l.publicationOptions(), ownerPrefix+owner)
 		required = append(required, publicationEdit{statement: create})
 	}
 	wanted := map[string]bool{}
@@ -130,7 +130,11 @@ const publishTimeout = 30 * time.Second
 
 // editPublication makes one edit. It does not add a table that has lost its key since it was checked.
 func (l *changeLog) editPublication(ctx context.Context, e publicationEdit) error {
-	policy := retry.Policy{Backoff: retry.Exponential(50*time.Millisecond, time.Second), Timeout: publishTimeout, Retryable: isLockFailure}
+	policy := retry.Policy{
+		Backoff:   retry.Exponential(50*time.Millisecond, time.Second),
+		Timeout:   publishTimeout,
+		Retryable: isLockFailure,
+	}
 	return policy.Do(ctx, func() error {
 		return l.lockAlone(ctx, publishTimeout, e.statement, func() error {
 			if e.oid == "" {
@@ -161,7 +165,8 @@ func (b *batch) applyEdits(ctx context.Context, isNew bool, required, optional [
 			if !isNew { // a new publication is removed again
 				required = required[i:]
 			}
-			return sqldb.Refusef("the role may not publish the tables (%v); have their owner run, one by one: %s", err, strings.Join(statementsOf(required), " "))
+			return sqldb.Refusef("the role may not publish the tables (%v); have their owner run, one by one: %s",
+				err, strings.Join(statementsOf(required), " "))
 		case errorCode(err) == undefinedTable, errors.Is(err, errUnwritable):
 			return changes.ErrRetry
 		case isLockFailure(err):
@@ -195,8 +200,10 @@ func (b *batch) checkPublishable(p *publicationInfo) error {
 			if !b.log.options.Create {
 				needs = advice.Textf("%s and %s", advice.Flags("--create-slot"), needs)
 			}
-			problems = append(problems, tablename.Wrap(t.Table.Ref, sqldb.Refusef("it is not published, for which the job needs %s; "+
-				"have an administrator run: %s", needs, strings.Join(append(t.identityStatements(), statementsOf(required)...), " "))))
+			statements := strings.Join(append(t.identityStatements(), statementsOf(required)...), " ")
+			problem := sqldb.Refusef("it is not published, for which the job needs %s; "+
+				"have an administrator run: %s", needs, statements)
+			problems = append(problems, tablename.Wrap(t.Table.Ref, problem))
 		}
 	}
 	return errors.Join(problems...)
@@ -208,12 +215,16 @@ const minVersion = 140000
 // checkServer returns what keeps the server or the role from change capture.
 func (l *changeLog) checkServer(ctx context.Context) error {
 	problems, err := l.serverProblems(ctx)
-	return cmp.Or(err, changerows.NotReady(problems))
+	if err != nil {
+		return err
+	}
+	return changerows.NotReady(problems)
 }
 
 func (l *changeLog) serverProblems(ctx context.Context) (problems []error, _ error) {
 	if l.version < minVersion {
-		return []error{sqldb.Refusef("change capture needs PostgreSQL 14 or later; use %s", advice.Value("incremental", "cursor"))}, nil
+		return []error{sqldb.Refusef("change capture needs PostgreSQL 14 or later; use %s",
+			advice.Value("incremental", "cursor"))}, nil
 	}
 	type serverFacts struct {
 		Standby, MayReplicate, AnyStandby bool
@@ -232,15 +243,19 @@ func (l *changeLog) serverProblems(ctx context.Context) (problems []error, _ err
 	if err != nil {
 		return nil, err
 	}
-	l.absentStandbys, l.anyStandby, l.createGrant = server.AbsentStandbys, server.AnyStandby, server.CreateGrant
+	l.absentStandbys = server.AbsentStandbys
+	l.anyStandby = server.AnyStandby
+	l.createGrant = server.CreateGrant
 	if server.Standby {
 		problems = append(problems, sqldb.Refusef("change capture cannot read from a standby; connect to the primary"))
 	}
 	if server.WALLevel != "logical" {
-		problems = append(problems, sqldb.Refusef("wal_level is %s; have an administrator run this, and restart the server: ALTER SYSTEM SET wal_level = logical;", server.WALLevel))
+		problems = append(problems, sqldb.Refusef("wal_level is %s; have an administrator run this, and restart the server: ALTER SYSTEM SET wal_level = logical;",
+			server.WALLevel))
 	}
 	if !server.MayReplicate {
-		problems = append(problems, sqldb.Refusef("the role may not read the log; have an administrator run: ALTER ROLE %s REPLICATION;", server.Role))
+		problems = append(problems, sqldb.Refusef("the role may not read the log; have an administrator run: ALTER ROLE %s REPLICATION;",
+			server.Role))
 	}
 	return problems, nil
 }

@@ -31,8 +31,11 @@ func (b *batch) checkReadiness(ctx context.Context, listing tableset.Listing) er
 		return err
 	}
 	problems, err := l.serverProblems(ctx)
-	if err != nil || l.version < minVersion {
-		return cmp.Or(err, changerows.NotReady(problems))
+	if err != nil {
+		return err
+	}
+	if l.version < minVersion {
+		return changerows.NotReady(problems)
 	}
 	capacity, err := l.capacityProblems(ctx, at.Slot)
 	if err != nil {
@@ -70,7 +73,8 @@ func (l *changeLog) capacityProblems(ctx context.Context, slot string) (problems
 			server.Slots, server.MaxSlots, raise, server.Slots+10))
 	}
 	if server.MaxSenders < copySenders {
-		problems = append(problems, sqldb.Refusef("max_wal_senders is %d, but a copy needs %d; %s max_wal_senders = 10;", server.MaxSenders, copySenders, raise))
+		problems = append(problems, sqldb.Refusef("max_wal_senders is %d, but a copy needs %d; %s max_wal_senders = 10;",
+			server.MaxSenders, copySenders, raise))
 	}
 	return problems, nil
 }
@@ -86,7 +90,8 @@ func (l *changeLog) publishingProblems(ctx context.Context, name string, listing
 	for _, t := range listing.Tables {
 		oids = append(oids, t.ID)
 	}
-	owned, err := l.control.Query(ctx, "SELECT oid FROM pg_catalog.pg_class WHERE oid = ANY ($1::oid[]) AND pg_has_role(relowner, 'USAGE')", arrayOf(oids))
+	owned, err := l.control.Query(ctx,
+		"SELECT oid FROM pg_catalog.pg_class WHERE oid = ANY ($1::oid[]) AND pg_has_role(relowner, 'USAGE')", arrayOf(oids))
 	if err != nil {
 		return nil, false, err
 	}
@@ -100,7 +105,8 @@ func (l *changeLog) publishingProblems(ctx context.Context, name string, listing
 		}
 	}
 	if l.createGrant != "" {
-		problems = append(problems, sqldb.Refusef("the role may not create a publication; have an administrator run: %s", l.createGrant))
+		problems = append(problems,
+			sqldb.Refusef("the role may not create a publication; have an administrator run: %s", l.createGrant))
 	}
 	if len(foreign) > 0 {
 		problems = append(problems, sqldb.Refusef("the role cannot publish %s, which it does not own; make it a member of the owner's role or, "+

@@ -46,9 +46,11 @@ func (l *changeLog) replicate(ctx context.Context) (r *replication, err error) {
 	db := l.control
 	if l.settings == "" {
 		_, settings, _ := strings.Cut(db.beginStatements(), ";")
-		if localized, err := db.localizesMoney(ctx); err != nil {
+		localized, err := db.localizesMoney(ctx)
+		if err != nil {
 			return nil, err
-		} else if localized {
+		}
+		if localized {
 			settings += plainMoney
 		}
 		// The lock timeout limits the wait of a new slot for open transactions.
@@ -117,7 +119,8 @@ func (r *replication) checkPosition(ctx context.Context, at position, slot *slot
 	case slot.Lost:
 		problem = fmt.Sprintf("the server has invalidated the replication slot %s, and removed its log", at.Slot)
 	case slot.confirmed() > at.LSN:
-		problem = fmt.Sprintf("the replication slot %s is at %s, beyond the job's position %s; a destination was restored, or the slot was recreated or has another consumer", at.Slot, slot.Confirmed, at.LSN)
+		problem = fmt.Sprintf("the replication slot %s is at %s, beyond the job's position %s; a destination was restored, or the slot was recreated or has another consumer",
+			at.Slot, slot.Confirmed, at.LSN)
 	default:
 		return nil
 	}
@@ -156,9 +159,10 @@ func (l *changeLog) createSlot(ctx context.Context, r *replication, name string,
 	temporary := existing != nil && !existing.Lost
 	if temporary {
 		name = fmt.Sprintf("clinkctl_copy_%d", r.conn.PID())
-	} else if err := l.dropSlot(ctx, name); err != nil {
-		return "", 0, err
 	} else {
+		if err := l.dropSlot(ctx, name); err != nil {
+			return "", 0, err
+		}
 		l.created.slot = name // it may exist even after an error
 	}
 	options := pglogrepl.CreateReplicationSlotOptions{Temporary: temporary, SnapshotAction: "EXPORT_SNAPSHOT"}
@@ -168,18 +172,24 @@ func (l *changeLog) createSlot(ctx context.Context, r *replication, name string,
 	created, err := pglogrepl.CreateReplicationSlot(ctx, r.conn, sqldb.Postgres.Quote(name), "pgoutput", options)
 	if errorCode(err) == lockNotAvailable {
 		return "", 0, fmt.Errorf("create the replication slot %s: %w", name, errOpenTransaction)
-	} else if err != nil {
+	}
+	if err != nil {
 		return "", 0, fmt.Errorf("create the replication slot %s: %w", name, withHint(dbconn.Classify(err)))
 	}
 	at, err = pglogrepl.ParseLSN(created.ConsistentPoint)
 	return created.SnapshotName, at, err
 }
 
-// whileActive repeats f for a few seconds while the slot is in use, as it is until the server notices
+// retryWhileSlotInUse repeats f for a few seconds while the slot is in use, as it is until the server notices
 // that a connection has ended.
-func whileActive(ctx context.Context, f func() error) error {
-	err := retry.Policy{Backoff: retry.Exponential(5*time.Millisecond, time.Second), Attempts: 15, Sleep: retry.Sleep,
-		Retryable: func(err error) bool { return errorCode(err) == objectInUse }}.Do(ctx, f)
+func retryWhileSlotInUse(ctx context.Context, f func() error) error {
+	policy := retry.Policy{
+		Backoff:   retry.Exponential(5*time.Millisecond, time.Second),
+		Attempts:  15,
+		Sleep:     retry.Sleep,
+		Retryable: func(err error) bool { return errorCode(err) == objectInUse },
+	}
+	err := policy.Do(ctx, f)
 	if errorCode(err) == objectInUse {
 		return fmt.Errorf("%v%.0w", err, stage.ErrBusy)
 	}
@@ -190,21 +200,29 @@ func whileActive(ctx context.Context, f func() error) error {
 func (r *replication) start(ctx context.Context, slot string, from pglogrepl.LSN) error {
 	r.hasStreamed = true
 	quoted := sqldb.Postgres.Quote(slot)
-	return whileActive(ctx, func() error {
+	return retryWhileSlotInUse(ctx, func() error {
 		err := pglogrepl.StartReplication(ctx, r.conn, quoted, from, pglogrepl.StartReplicationOptions{
 			PluginArgs: []string{"proto_version '1'", "messages 'true'", "publication_names '" + quoted + "'"}})
-		for done := errorCode(err) != objectInUse; !done; { // the library leaves the rest of the reply unread
-			message, failed := r.conn.ReceiveMessage(ctx)
-			_, ready := message.(*pgproto3.ReadyForQuery)
-			done = ready || failed != nil
+		if errorCode(err) == objectInUse { // the library leaves the rest of the reply unread
+			r.discardReply(ctx)
 		}
 		return dbconn.Classify(err)
 	})
 }
 
+func (r *replication) discardReply(ctx context.Context) {
+	for {
+		message, err := r.conn.ReceiveMessage(ctx)
+		if _, ready := message.(*pgproto3.ReadyForQuery); ready || err != nil {
+			return
+		}
+	}
+}
+
 // confirm tells the server that the log before a position is no longer needed.
 func (r *replication) confirm(ctx context.Context, lsn pglogrepl.LSN) error {
-	return pglogrepl.SendStandbyStatusUpdate(ctx, r.conn, pglogrepl.StandbyStatusUpdate{WALWritePosition: lsn, WALFlushPosition: lsn, WALApplyPosition: lsn})
+	update := pglogrepl.StandbyStatusUpdate{WALWritePosition: lsn, WALFlushPosition: lsn, WALApplyPosition: lsn}
+	return pglogrepl.SendStandbyStatusUpdate(ctx, r.conn, update)
 }
 
 // Acknowledge lets the server remove the log that the run after a position does not need.
@@ -219,8 +237,11 @@ func (l *changeLog) Acknowledge(ctx context.Context, stored json.RawMessage) err
 	}
 	defer r.close()
 	slot, err := l.slot(ctx, at.Slot)
-	if err != nil || slot != nil && slot.confirmed() >= at.retained() {
+	if err != nil {
 		return err
+	}
+	if slot != nil && slot.confirmed() >= at.retained() {
+		return nil
 	}
 	if err := r.checkPosition(ctx, at, slot); err != nil {
 		return err
@@ -251,7 +272,7 @@ func (l *changeLog) freeLog(ctx context.Context, at position) error {
 
 	defer stall.Wait(ctx, "advance the replication slot", at.Slot)()
 	advance := fmt.Sprintf("SET LOCAL statement_timeout = 0; SELECT pg_replication_slot_advance(%s, '%s')", literal(at.Slot), at.retained())
-	return whileActive(ctx, func() error { return l.exec(ctx, advance) })
+	return retryWhileSlotInUse(ctx, func() error { return l.exec(ctx, advance) })
 }
 
 // read passes the messages after its position to d, until that is done.
@@ -259,7 +280,8 @@ func (r *replication) read(ctx context.Context, l *changeLog, d *decoding) error
 	from := d.from
 	defer stall.Wait(ctx, "read the replication slot", from.Slot)()
 	start := from.LSN
-	if d.unverified = from.Witness != (witness{}) && from.Witness != l.seen; d.unverified {
+	d.unverified = from.Witness != (witness{}) && from.Witness != l.seen
+	if d.unverified {
 		start = from.retained()
 	}
 	if err := r.start(ctx, from.Slot, start); err != nil {
@@ -269,11 +291,21 @@ func (r *replication) read(ctx context.Context, l *changeLog, d *decoding) error
 	slot, err := l.slot(ctx, from.Slot)
 	if err != nil {
 		return err
-	} else if slot == nil || slot.confirmed() > from.LSN {
+	}
+	if slot == nil || slot.confirmed() > from.LSN {
 		return &changes.Diverged{Log: "the replication slot " + from.Slot + " has another consumer"}
 	}
 	defer context.AfterFunc(ctx, func() { _ = r.conn.Conn().Close() })()
-	in, monitor, safe, confirmed := messagesOf(r.conn), stall.From(ctx), slot.confirmed(), pglogrepl.LSN(0)
+	in := messagesOf(r.conn)
+	monitor := stall.From(ctx)
+	safe := slot.confirmed()
+	var confirmed pglogrepl.LSN
+	const (
+		logData         = 'w'
+		keepalive       = 'k'
+		headerBytes     = 25
+		confirmInterval = 1 << 16
+	)
 	for n := 0; !d.done; n++ {
 		data, ok := in.take('d')
 		if !ok {
@@ -282,15 +314,17 @@ func (r *replication) read(ctx context.Context, l *changeLog, d *decoding) error
 			}
 			monitor.Advance()
 		}
-		const logData, keepalive, headerBytes = 'w', 'k', 25
 		if data[0] == logData {
 			err = d.message(data[headerBytes:])
 		}
-		if !d.unverified && !d.exact { // the previous run is done, since only a copy follows a partial one
+		if !d.unverified && !d.endsAtSnapshot { // the previous run is done, since only a copy follows a partial one
 			safe = max(safe, from.retained())
 		}
-		if err == nil && (data[0] == keepalive && data[len(data)-1] != 0 || safe != confirmed || n%(1<<16) == 0) {
-			confirmed, err = safe, r.confirm(ctx, safe)
+		replyRequested := data[0] == keepalive && data[len(data)-1] != 0
+		confirmationDue := replyRequested || safe != confirmed || n%confirmInterval == 0
+		if err == nil && confirmationDue {
+			confirmed = safe
+			err = r.confirm(ctx, safe)
 		}
 		if err = cmp.Or(r.warning, err); err != nil {
 			return err

@@ -135,7 +135,9 @@ func inspectTables(ctx context.Context, db *database, c *catalog, tables []*foll
 	}
 	for _, t := range tables {
 		listed := c.listed[t.Table.Name]
-		t.root, t.leaves, t.Omitted = byOID[listed.oid], nil, nil
+		t.root = byOID[listed.oid]
+		t.leaves = nil
+		t.Omitted = nil
 		t.Needs = changes.NeedsOf(t.Plan)
 		t.state = tableState{OID: listed.oid, Shape: t.Needs.Shape(), Leaves: map[string]leafState{}, Highest: t.root.Highest}
 		if key := t.UniqueKey(); key != nil {
@@ -143,7 +145,9 @@ func inspectTables(ctx context.Context, db *database, c *catalog, tables []*foll
 		}
 		for _, s := range listed.stores {
 			if s.kind != partitionedTable {
-				t.leaves, t.state.Leaves[s.oid] = append(t.leaves, byOID[s.oid]), byOID[s.oid].leafState
+				leaf := byOID[s.oid]
+				t.leaves = append(t.leaves, leaf)
+				t.state.Leaves[s.oid] = leaf.leafState
 			}
 		}
 		for _, column := range t.root.Columns {
@@ -163,15 +167,17 @@ func inspectTables(ctx context.Context, db *database, c *catalog, tables []*foll
 
 // compare returns why the log does not lead from an earlier state to the table's rows, or "".
 func (t *followed) compare(old tableState) string {
-	now, rewritten := t.state, false
+	now := t.state
+	indexReplaced := old.Index != "" && old.Index != now.Index
 	switch {
 	case old.OID != now.OID:
 		return "it was dropped and created again, or replaced by another table"
 	case old.Shape != now.Shape:
 		return "its key has changed, or the job's columns or filter for it"
-	case old.Index != "" && old.Index != now.Index && slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool { return leaf.Full }):
+	case indexReplaced && slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool { return leaf.Full }):
 		return "the unique index of its key was replaced, so the log may have duplicates"
 	}
+	rewritten := false
 	for _, oid := range slices.Sorted(maps.Keys(old.Leaves)) {
 		leaf, kept := now.Leaves[oid]
 		if !kept && t.keepsDropped() {
@@ -181,27 +187,35 @@ func (t *followed) compare(old tableState) string {
 		reattached := oid != now.OID && attached != "" && attached != leaf.Attached // it could be altered on its own meanwhile
 		if !kept || reattached {
 			return "a partition was dropped or detached, which the log does not show"
-		} else if leaf.Member != old.Leaves[oid].Member {
+		}
+		if leaf.Member != old.Leaves[oid].Member {
 			return "it was removed from the publication"
 		}
 		rewritten = rewritten || leaf.File != old.Leaves[oid].File
 	}
+	return t.compareColumns(old, rewritten)
+}
+
+func (t *followed) compareColumns(old tableState, rewritten bool) string {
+	now := t.state
 	added := slices.DeleteFunc(slices.Clone(now.Columns), func(c columnState) bool { return c.Number <= old.Highest })
+	someAddedAndDropped := len(added) < now.Highest-old.Highest
 	var doubt string // it is reported only if no column is known to have changed
 	for i, c := range now.Columns {
 		at := slices.IndexFunc(old.Columns, func(o columnState) bool { return o.Number == c.Number })
+		isNew := at < 0
 		var was columnState
-		if at >= 0 {
+		if !isNew {
 			was = old.Columns[at]
 		}
 		mayBeConverted := rewritten && !t.root.Columns[i].keptValues(was.Version)
 		switch {
 		case !t.Needs.Reads(c.Name):
-		case at < 0 && (c.Default || rewritten):
+		case isNew && (c.Default || rewritten):
 			return fmt.Sprintf("the new column %s may have values in the existing rows, which the log does not show", c.Name)
-		case at < 0 && (old.knows(c.Name) || len(added) < now.Highest-old.Highest):
+		case isNew && (old.knows(c.Name) || someAddedAndDropped):
 			return fmt.Sprintf("the new column %s may have taken the name of a dropped one", c.Name)
-		case at < 0:
+		case isNew:
 		case was.Name != c.Name:
 			return fmt.Sprintf("column %s was renamed to %s", was.Name, c.Name)
 		case was.Omitted:
@@ -227,7 +241,8 @@ func (t *followed) hasLostColumn(old tableState) bool {
 // sameValues reports whether a column that changes its type without a rewrite keeps its values and their text.
 func sameValues(a, b uint32) bool {
 	isText := func(oid uint32) bool { return oid == pgtype.TextOID || oid == pgtype.VarcharOID }
-	return a == b || isText(a) && isText(b)
+	bothText := isText(a) && isText(b)
+	return a == b || bothText
 }
 
 func (s tableState) column(name string) int {

@@ -37,9 +37,14 @@ func converter(f sqldb.Field, moneyScale int) convertFunc {
 }
 
 var toBinary = map[uint32]convertFunc{
-	pgtype.BoolOID:  func(dst, text []byte) ([]byte, error) { return append(dst, byte(bytes.Count(text, []byte("t")))), nil },
+	pgtype.BoolOID: func(dst, text []byte) ([]byte, error) {
+		return append(dst, byte(bytes.Count(text, []byte("t")))), nil
+	},
 	pgtype.ByteaOID: appendBytea,
-	pgtype.Int2OID:  integer(2), pgtype.Int4OID: integer(4), pgtype.OIDOID: integer(4), pgtype.Int8OID: integer(8),
+	pgtype.Int2OID:  integer(2),
+	pgtype.Int4OID:  integer(4),
+	pgtype.OIDOID:   integer(4),
+	pgtype.Int8OID:  integer(8),
 	pgtype.Float4OID: func(dst, text []byte) ([]byte, error) {
 		f, err := strconv.ParseFloat(string(text), 32)
 		return binary.BigEndian.AppendUint32(dst, math.Float32bits(float32(f))), err
@@ -64,7 +69,8 @@ var toBinary = map[uint32]convertFunc{
 	},
 	pgtype.UUIDOID: func(dst, text []byte) ([]byte, error) {
 		id, err := columnar.ParseUUID(text)
-		return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, uint64(id.Hi)), id.Lo), err
+		dst = binary.BigEndian.AppendUint64(dst, uint64(id.Hi))
+		return binary.BigEndian.AppendUint64(dst, id.Lo), err
 	},
 	pgtype.JSONBOID: func(dst, text []byte) ([]byte, error) { return append(append(dst, 1), text...), nil },
 }
@@ -73,7 +79,8 @@ var toBinary = map[uint32]convertFunc{
 var castToText = map[uint32]convertFunc{
 	pgtype.BoolOID: func(dst, text []byte) ([]byte, error) { return strconv.AppendBool(dst, text[0] == 't'), nil },
 	pgtype.InetOID: func(dst, text []byte) ([]byte, error) {
-		switch dst = append(dst, text...); {
+		dst = append(dst, text...)
+		switch {
 		case bytes.ContainsRune(text, '/'):
 			return dst, nil
 		case bytes.ContainsRune(text, ':'):
@@ -100,9 +107,11 @@ func appendBytea(dst, text []byte) ([]byte, error) {
 		case text[i] != '\\':
 			dst = append(dst, text[i])
 		case text[i+1] == '\\':
-			dst, i = append(dst, '\\'), i+1
+			dst = append(dst, '\\')
+			i++
 		default:
-			dst, i = append(dst, (text[i+1]&3)<<6|(text[i+2]&7)<<3|text[i+3]&7), i+3
+			dst = append(dst, (text[i+1]&3)<<6|(text[i+2]&7)<<3|text[i+3]&7)
+			i += 3
 		}
 	}
 	return dst, nil
@@ -114,8 +123,11 @@ func appendAmount(dst, text []byte, scale int) []byte {
 		dst = append(dst, '-')
 	}
 	digits := slices.DeleteFunc(slices.Clone(text), func(c byte) bool { return c < '0' || c > '9' })
-	if dst = append(dst, digits[:len(digits)-scale]...); scale > 0 {
-		dst = append(append(dst, '.'), digits[len(digits)-scale:]...)
+	point := len(digits) - scale
+	dst = append(dst, digits[:point]...)
+	if scale > 0 {
+		dst = append(dst, '.')
+		dst = append(dst, digits[point:]...)
 	}
 	return dst
 }
@@ -131,21 +143,27 @@ func appendNumeric(dst, text []byte) ([]byte, error) {
 		return binary.BigEndian.AppendUint64(dst, notANumber<<16), nil
 	}
 	whole, fraction, _ := bytes.Cut(text, []byte("."))
-	start, weight := len(dst), (len(whole)+3)/4-1
+	weight := (len(whole)+3)/4 - 1
+	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0, 0, 0, 0, 0)
 	end := len(dst)
 	for at := len(whole) - 4*(weight+1); at < len(whole)+len(fraction); at += 4 {
 		var digit uint16
 		for i := at; i < at+4; i++ {
-			if digit *= 10; i >= 0 && i < len(whole) {
+			digit *= 10
+			if i >= 0 && i < len(whole) {
 				digit += uint16(whole[i] - '0')
 			} else if i >= len(whole) && i-len(whole) < len(fraction) {
 				digit += uint16(fraction[i-len(whole)] - '0')
 			}
 		}
-		if digit == 0 && end == start+8 {
+		isLeadingZero := digit == 0 && end == start+8
+		if isLeadingZero {
 			weight--
-		} else if dst = binary.BigEndian.AppendUint16(dst, digit); digit != 0 {
+			continue
+		}
+		dst = binary.BigEndian.AppendUint16(dst, digit)
+		if digit != 0 {
 			end = len(dst)
 		}
 	}
@@ -162,7 +180,13 @@ func appendDate(dst, text []byte) ([]byte, error) {
 		return binary.BigEndian.AppendUint32(dst, uint32(days-epochDays)), nil
 	}
 	seconds, _, infinite, err := parseAnyTime(text)
-	days := map[int]int64{0: seconds / 86400, 1: math.MaxInt32, -1: math.MinInt32}[infinite]
+	days := seconds / 86400
+	switch infinite {
+	case 1:
+		days = math.MaxInt32
+	case -1:
+		days = math.MinInt32
+	}
 	return binary.BigEndian.AppendUint32(dst, uint32(days)), err
 }
 
@@ -172,7 +196,13 @@ func timestamp(parse func([]byte) (int64, error)) convertFunc {
 			return binary.BigEndian.AppendUint64(dst, uint64(micros-epochMicros)), nil
 		}
 		seconds, micros, infinite, err := parseAnyTime(text)
-		micros = map[int]int64{0: seconds*1e6 + micros, 1: math.MaxInt64, -1: math.MinInt64}[infinite]
+		micros += seconds * 1e6
+		switch infinite {
+		case 1:
+			micros = math.MaxInt64
+		case -1:
+			micros = math.MinInt64
+		}
 		return binary.BigEndian.AppendUint64(dst, uint64(micros)), err
 	}
 }
@@ -182,26 +212,44 @@ var anyTime = regexp.MustCompile(`^(\d+)-(\d+)-(\d+)(?: (\d+):(\d+):(\d+)(?:\.(\
 // parseAnyTime reads the dates and timestamps that are outside the usual years, or have seconds in their
 // offset. It counts from 2000. infinite is the sign of an infinity, or 0.
 func parseAnyTime(text []byte) (seconds, micros int64, infinite int, _ error) {
-	if infinite = map[string]int{"infinity": 1, "-infinity": -1}[string(text)]; infinite != 0 {
-		return 0, 0, infinite, nil
+	switch string(text) {
+	case "infinity":
+		return 0, 0, 1, nil
+	case "-infinity":
+		return 0, 0, -1, nil
 	}
+	const (
+		year = iota + 1
+		month
+		day
+		hour
+		minute
+		second
+		fraction
+		offsetSign
+		offsetHours
+		offsetMinutes
+		offsetSeconds
+		era
+	)
 	m := anyTime.FindStringSubmatch(string(text))
 	if m == nil {
 		return 0, 0, 0, strconv.ErrSyntax
 	}
-	m[7] = (m[7] + "000000")[:6]
+	m[fraction] = (m[fraction] + "000000")[:6]
 	n := make([]int, len(m))
 	for i, field := range m {
 		n[i], _ = strconv.Atoi(field) // an absent one is 0
 	}
-	offset := n[9]*3600 + n[10]*60 + n[11]
-	if m[8] == "-" {
+	offset := n[offsetHours]*3600 + n[offsetMinutes]*60 + n[offsetSeconds]
+	if m[offsetSign] == "-" {
 		offset = -offset
 	}
-	if m[12] != "" {
-		n[1] = 1 - n[1]
+	if m[era] != "" {
+		n[year] = 1 - n[year]
 	}
-	return time.Date(n[1], time.Month(n[2]), n[3], n[4], n[5], n[6]-offset, 0, time.UTC).Unix() - epochDays*86400, int64(n[7]), 0, nil
+	t := time.Date(n[year], time.Month(n[month]), n[day], n[hour], n[minute], n[second]-offset, 0, time.UTC)
+	return t.Unix() - epochDays*86400, int64(n[fraction]), 0, nil
 }
 
 // arrayConverter writes the format of decodeArray. For an array that it refuses, the header is enough.
@@ -212,7 +260,8 @@ func arrayConverter(oid uint32, element convertFunc) convertFunc {
 	}
 	return func(dst, text []byte) (_ []byte, err error) {
 		bounds, text, _ := bytes.Cut(text, []byte("{"))
-		dimensions, lowerBound := uint32(1+len(text)-len(bytes.TrimLeft(text, "{"))), uint32(1)
+		dimensions := uint32(1 + len(text) - len(bytes.TrimLeft(text, "{")))
+		lowerBound := uint32(1)
 		if len(text) <= 1 {
 			dimensions = 0
 		} else if len(bounds) > 0 {
@@ -221,21 +270,25 @@ func arrayConverter(oid uint32, element convertFunc) convertFunc {
 		for _, word := range [...]uint32{dimensions, 0, oid, 0, lowerBound} {
 			dst = binary.BigEndian.AppendUint32(dst, word)
 		}
-		countAt, count := len(dst)-8, uint32(0)
+		countAt := len(dst) - 8
+		var count uint32
 		var unquoted []byte
 		for ; dimensions == 1 && len(text) > 0 && err == nil; count++ {
 			end := bytes.IndexAny(text, delimiters)
 			value := text[:end]
-			if text[0] == '"' {
-				for unquoted, end = unquoted[:0], 1; text[end] != '"'; end++ {
+			isQuoted := text[0] == '"'
+			if isQuoted {
+				unquoted = unquoted[:0]
+				for end = 1; text[end] != '"'; end++ {
 					if text[end] == '\\' {
 						end++
 					}
 					unquoted = append(unquoted, text[end])
 				}
-				value, end = unquoted, end+1
+				value = unquoted
+				end++
 			}
-			if text[0] != '"' && string(value) == "NULL" {
+			if !isQuoted && string(value) == "NULL" {
 				dst = sqldb.AppendCell(dst, nil)
 			} else {
 				dst, err = changerows.AppendConverted(dst, value, element)

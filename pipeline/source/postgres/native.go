@@ -42,14 +42,15 @@ func (db *database) NativeTypes(ctx context.Context, _ sqldb.Relation, fields []
 	rows, err := dbconn.Collect[nativeType](db.Query(ctx, nativeTypes, columnArrays(columns)...))
 	for i, row := range rows {
 		read := fields[i].Own.(wire)
-		t := columnar.Native{Family: row.Family, Type: row.Type, Binary: read.format == binaryFormat && !read.array && row.Type != ""}
-		switch nested := row.Dimensions; {
-		case nested > 1: // the elements are arrays themselves, which takes a domain
+		offersBinary := read.format == binaryFormat && !read.array && row.Type != ""
+		t := columnar.Native{Family: row.Family, Type: row.Type, Binary: offersBinary}
+		switch {
+		case row.Dimensions > 1: // the elements are arrays themselves, which takes a domain
 			t = columnar.Native{Family: t.Family + "[]"}
-		case nested == 1 && t.Type != "":
-			t.Type += strings.Repeat("[]", max(1, row.Declared))
-			fallthrough
-		case nested == 1:
+		case row.Dimensions == 1:
+			if t.Type != "" {
+				t.Type += strings.Repeat("[]", max(1, row.Declared))
+			}
 			t.Family += "[]"
 		}
 		types = append(types, t)

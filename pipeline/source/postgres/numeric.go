@@ -27,7 +27,8 @@ func decodeNumeric(t columnar.Type) sqldb.DecodeFunc {
 func decodeAnyNumeric(t columnar.Type) sqldb.DecodeFunc {
 	unfit := "does not fit " + t.String()
 	return func(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
-		weight, sign := int(int16(binary.BigEndian.Uint16(cell[2:]))), binary.BigEndian.Uint16(cell[4:])
+		weight := int(int16(binary.BigEndian.Uint16(cell[2:])))
+		sign := binary.BigEndian.Uint16(cell[4:])
 		if sign > negative { // a numeric with a precision cannot be infinite
 			return sqldb.Unfit("NaN", unfit)
 		}
@@ -36,11 +37,13 @@ func decodeAnyNumeric(t columnar.Type) sqldb.DecodeFunc {
 		for left := 4*(weight+1) + t.Scale; left > 0; left -= 4 { // decimal digits still to add
 			digit, factor := uint64(0), uint64(10000)
 			if len(digits) > 0 {
-				digit, digits = uint64(binary.BigEndian.Uint16(digits)), digits[2:]
+				digit = uint64(binary.BigEndian.Uint16(digits))
+				digits = digits[2:]
 			}
 			if left < 4 {
 				lost |= digit % powersOfTen[4-left]
-				digit, factor = digit/powersOfTen[4-left], powersOfTen[left]
+				digit /= powersOfTen[4-left]
+				factor = powersOfTen[left]
 			}
 			overflow, upper := bits.Mul64(hi, factor)
 			middle, lower := bits.Mul64(lo, factor)
@@ -68,14 +71,18 @@ func decodeAnyNumeric(t columnar.Type) sqldb.DecodeFunc {
 // decodeNarrowNumeric is faster for values of at most four base-10000 digits at the type's scale.
 // It passes the others to general.
 func decodeNarrowNumeric(t columnar.Type, general sqldb.DecodeFunc) sqldb.DecodeFunc {
-	fraction, limit := (t.Scale+3)/4, uint64(1)
+	fraction := (t.Scale + 3) / 4
 	padding := 4*fraction - t.Scale
+	limit := uint64(1)
 	for range t.Precision {
 		limit *= 10
 	}
 	return func(v *columnar.Vector, cell []byte, at uint32) *sqldb.BadValue {
 		header := binary.BigEndian.Uint64(cell)
-		stored, needed, sign := (len(cell)-8)/2, int(int16(header>>32))+1+fraction, uint16(header>>16)
+		weight := int(int16(header >> 32))
+		sign := uint16(header >> 16)
+		stored := (len(cell) - 8) / 2
+		needed := weight + 1 + fraction
 		if sign > negative || needed > 4 || stored > needed {
 			return general(v, cell, at)
 		}

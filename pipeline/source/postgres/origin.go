@@ -30,7 +30,7 @@ func (db *database) Origins(ctx context.Context, _ sqldb.Relation, fields []sqld
 func (t *table) Origins(ctx context.Context, _ sqldb.Relation, fields []sqldb.Field) (_ []origin.Table, err error) {
 	c := t.catalog
 	if c.origins == nil {
-		c.queries = 0
+		c.queriesUntilReset = 0
 		if err := dbconn.Exec(ctx, c.leader, toSavepoint+noJIT); err != nil {
 			return nil, err
 		}

@@ -77,7 +77,8 @@ func (db *database) divide(ctx context.Context, r sqldb.Relation, n int) ([]sqld
 		if !t.Divisible {
 			return []sqldb.Part{whole}, nil
 		}
-		oids, pages = append(oids, t.OID), append(pages, t.Pages)
+		oids = append(oids, t.OID)
+		pages = append(pages, t.Pages)
 	}
 	cuts := boundaries(pages, n)
 	// System columns need the privilege on the whole table.
@@ -126,7 +127,8 @@ func boundaries(pages []int64, n int) (cuts []int) {
 	end := int(slices.Max(pages))
 	total := below(end)
 	for i := 1; i < n; i++ {
-		if cut := sort.Search(end, func(page int) bool { return below(page)*int64(n) >= total*int64(i) }); cut < end {
+		cut := sort.Search(end, func(page int) bool { return below(page)*int64(n) >= total*int64(i) })
+		if cut < end {
 			cuts = append(cuts, cut)
 		}
 	}

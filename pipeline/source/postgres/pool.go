@@ -66,7 +66,7 @@ func (p *pool) grow() {
 		if err != nil { // the leader can read every table
 			return
 		}
-		if dbconn.Exec(p.ctx, conn, p.db.join()) != nil {
+		if dbconn.Exec(p.ctx, conn, p.db.joinStatements()) != nil {
 			disconnect(conn)
 			return
 		}

@@ -140,6 +140,11 @@ const (
 	adminShutdown         = "57P01"
 )
 
+const (
+	txIdle   = 'I'
+	txFailed = 'E'
+)
+
 func errorCode(err error) string {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code
@@ -160,7 +165,7 @@ func (db *database) Query(ctx context.Context, query string, args ...string) (db
 	for i, arg := range args {
 		values[i] = arg
 	}
-	if db.settings != "" && db.leader.TxStatus() == 'I' {
+	if db.settings != "" && db.leader.TxStatus() == txIdle {
 		return dbconn.QueryWith(ctx, db.leader, db.settings, query, values...)
 	}
 	return dbconn.Query(ctx, db.leader, query, values...)

@@ -28,16 +28,22 @@ func startRows(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relation, field
 	for _, f := range fields {
 		w := f.Own.(wire)
 		if f.Type.Kind == columnar.String { // both formats have the same bytes, and this one costs the server less
-			w.format = 0
+			w.format = textFormat
 		}
-		list, formats = append(list, sqldb.Postgres.Quote(f.Name)+w.cast), append(formats, w.format)
+		list = append(list, sqldb.Postgres.Quote(f.Name)+w.cast)
+		formats = append(formats, w.format)
 	}
-	result := &rows{release, conn, messagesOf(conn), start(ctx, conn, r.Select(list...), r.Args, formats)}
+	result := &rows{
+		release: release,
+		conn:    conn,
+		in:      messagesOf(conn),
+		result:  start(ctx, conn, r.Select(list...), r.Args, formats),
+	}
 	return sqldb.ReadAhead(ctx, result, dbconn.PostgresLink(conn))
 }
 
-// join returns the statements that start a transaction in the leader's snapshot.
-func (db *database) join() string {
+// joinStatements returns the statements that start a transaction in the leader's snapshot.
+func (db *database) joinStatements() string {
 	return db.begin + dbconn.LocalLimits(db.leader) + briefWait + "; SET TRANSACTION SNAPSHOT " + db.snapshot
 }
 
@@ -60,7 +66,11 @@ func (db *database) acquire(ctx context.Context, r sqldb.Relation) (*pgconn.PgCo
 		if err != nil {
 			return
 		}
-		if dbconn.Exec(ctx, conn, db.join()) == nil && lock(ctx, conn, r) == nil {
+		err = dbconn.Exec(ctx, conn, db.joinStatements())
+		if err == nil {
+			err = lock(ctx, conn, r)
+		}
+		if err == nil {
 			db.locks.add(conn)
 			select {
 			case joined <- conn:

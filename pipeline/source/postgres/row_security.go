@@ -51,13 +51,17 @@ func (db *database) findPolicy(ctx context.Context, r sqldb.Relation) (err error
 	} else if err != nil {
 		return err
 	}
-	s.checked, s.watched = true, s.policy == "" && !s.accepted && !s.deletes
+	s.checked = true
+	s.watched = s.policy == "" && !s.accepted && !s.deletes
 	end := "ROLLBACK TO policy; RELEASE policy" + s.setting() // a subtransaction cannot export its snapshot
-	if err = dbconn.Exec(ctx, db.leader, end); err == nil && s.watched {
-		var rows dbconn.Result
-		rows, err = db.Query(ctx, securedTables) // those behind a view that bypasses their policies
-		s.secured = rows.Values()
+	if err := dbconn.Exec(ctx, db.leader, end); err != nil {
+		return err
 	}
+	if !s.watched {
+		return nil
+	}
+	rows, err := db.Query(ctx, securedTables) // those behind a view that bypasses their policies
+	s.secured = rows.Values()
 	return err
 }
 
@@ -93,7 +97,8 @@ func (db *database) Review() []stage.Check {
 	if s.deletes {
 		effect += ", which are then deleted from the destination"
 	}
-	return []stage.Check{sqldb.Warning("row security", fmt.Sprintf("row-level security applies to the source, so %s (%s)", effect, s.policy), acceptPolicy)}
+	problem := fmt.Sprintf("row-level security applies to the source, so %s (%s)", effect, s.policy)
+	return []stage.Check{sqldb.Warning("row security", problem, acceptPolicy)}
 }
 
 // Advise implements sqldb.Adviser.
@@ -126,7 +131,8 @@ func (s *rowSecurity) newlySecured(ctx context.Context, conn *pgconn.PgConn) (wa
 	for _, table := range rows.Values() {
 		if !slices.Contains(s.secured, table) {
 			s.secured = append(s.secured, table)
-			warnings = append(warnings, "a function has read table "+table+", which has row-level security, so the export may lack rows; "+acceptPolicy)
+			warnings = append(warnings,
+				"a function has read table "+table+", which has row-level security, so the export may lack rows; "+acceptPolicy)
 		}
 	}
 	return warnings

@@ -21,22 +21,22 @@ func (db *database) beginStatements() string {
 		SET LOCAL DateStyle = ISO; SET LOCAL extra_float_digits = 3;
 		SET LOCAL standard_conforming_strings = on; SET LOCAL idle_in_transaction_session_timeout = 0`
 	// Other sessions read the signs of an interval in the SQL standard's style differently.
-	if !db.chosen("IntervalStyle") || db.leader.ParameterStatus("IntervalStyle") == "sql_standard" {
+	if !db.setByUser("IntervalStyle") || db.leader.ParameterStatus("IntervalStyle") == "sql_standard" {
 		sql += "; SET LOCAL IntervalStyle = postgres"
 	}
-	for _, setting := range [][2]string{{"bytea_output", "hex"}, {"xmlbinary", "base64"}} {
-		if !db.chosen(setting[0]) {
-			sql += "; SET LOCAL " + setting[0] + " = " + setting[1]
+	for _, setting := range []struct{ name, value string }{{"bytea_output", "hex"}, {"xmlbinary", "base64"}} {
+		if !db.setByUser(setting.name) {
+			sql += "; SET LOCAL " + setting.name + " = " + setting.value
 		}
 	}
-	if db.unchecked() { // or the server would fail the whole query at the first invalid byte
+	if db.hasUnknownEncoding() { // or the server would fail the whole query at the first invalid byte
 		sql += "; SET LOCAL client_encoding = SQL_ASCII"
 	}
 	return sql
 }
 
-// chosen reports whether the options of the URL, or PGOPTIONS, have a setting.
-func (db *database) chosen(setting string) bool {
+// setByUser reports whether the options of the URL, or PGOPTIONS, have a setting.
+func (db *database) setByUser(setting string) bool {
 	return strings.Contains(strings.ToLower(db.cfg.RuntimeParams["options"]), strings.ToLower(setting)+"=")
 }
 
@@ -60,7 +60,7 @@ const plainMoney = "; SET LOCAL lc_monetary = 'C'"
 // localizesMoney reports whether a result with money needs plainMoney.
 func (db *database) localizesMoney(ctx context.Context) (bool, error) {
 	localized, err := db.Query(ctx, "SELECT 1 WHERE scale(0::money::numeric) = 2 AND (-1234.5)::money::text <> '-$1,234.50'")
-	return !localized.Empty() && !db.chosen("lc_monetary"), err
+	return !localized.Empty() && !db.setByUser("lc_monetary"), err
 }
 
 func isMoney(f pgconn.FieldDescription) bool {
@@ -68,14 +68,14 @@ func isMoney(f pgconn.FieldDescription) bool {
 	return f.DataTypeOID == moneyOID || f.DataTypeOID == moneyArrayOID
 }
 
-// unchecked reports whether the database stores text without knowing its encoding.
-func (db *database) unchecked() bool {
+// hasUnknownEncoding reports whether the database stores text without knowing its encoding.
+func (db *database) hasUnknownEncoding() bool {
 	return db.leader.ParameterStatus("server_encoding") == "SQL_ASCII"
 }
 
 // checkEncoding makes text that is not UTF-8 a bad value, if the server does not check that.
 func (db *database) checkEncoding(fields []sqldb.Field) error {
-	if !db.unchecked() {
+	if !db.hasUnknownEncoding() {
 		return nil
 	}
 	for i, f := range fields {
@@ -96,7 +96,9 @@ func (db *database) checkEncoding(fields []sqldb.Field) error {
 
 // validating returns a field that refuses invalid UTF-8 in a string or in the elements of a list.
 func validating(f sqldb.Field) sqldb.Field {
-	decode, t, list := f.Decode, f.Type, f.Type.Kind == columnar.List
+	decode := f.Decode
+	t := f.Type
+	list := f.Type.Kind == columnar.List
 	fix := advice.Textf("convert it in a query, or use %s", advice.Flags("--on-bad-row reject"))
 	if list {
 		t = t.Fields[0].Type
@@ -110,13 +112,18 @@ func validating(f sqldb.Field) sqldb.Field {
 		texts := []columnar.Span{{Len: uint32(len(cell))}}
 		if list {
 			var elements columnar.Vector
-			if elements.Reset(f.Type); decode(&elements, cell, 0) == nil {
+			elements.Reset(f.Type)
+			if decode(&elements, cell, 0) == nil {
 				texts = elements.Kids[0].Str
 			}
 		}
 		for _, span := range texts {
 			if text := cell[span.Off:][:span.Len]; !utf8.Valid(text) {
-				return &sqldb.BadValue{Value: string(text), Reason: "is not valid UTF-8, which a SQL_ASCII database does not enforce", Advice: fix}
+				return &sqldb.BadValue{
+					Value:  string(text),
+					Reason: "is not valid UTF-8, which a SQL_ASCII database does not enforce",
+					Advice: fix,
+				}
 			}
 		}
 		return decode(v, cell, at)

@@ -20,7 +20,8 @@ const rewritten = `SELECT 1 FROM pg_catalog.pg_locks l LEFT JOIN pg_catalog.pg_c
 // in use, it releases the others and tries again, for as long as the session's lock_timeout allows. awaitOne
 // may be nil; otherwise it waits for a table between two attempts.
 func (db *database) takeSnapshot(ctx context.Context, lockAll, awaitOne func() error) error {
-	start, pauses := time.Now(), retry.Exponential(10*time.Millisecond, time.Second)()
+	start := time.Now()
+	pauses := retry.Exponential(10*time.Millisecond, time.Second)()
 	for rewrites := 0; rewrites < sqldb.SnapshotAttempts; {
 		complete, lockErr := db.trySnapshot(ctx, lockAll)
 		isFatal := lockErr != nil && !isLockFailure(lockErr)
@@ -39,7 +40,8 @@ func (db *database) takeSnapshot(ctx context.Context, lockAll, awaitOne func() e
 			return err
 		}
 		if s.lockTimeout > 0 && time.Since(start) >= s.lockTimeout {
-			return fmt.Errorf("another transaction has kept a table locked for the session's lock_timeout of %s: %w", s.lockTimeout, lockErr)
+			return fmt.Errorf("another transaction has kept a table locked for the session's lock_timeout of %s: %w",
+				s.lockTimeout, lockErr)
 		}
 		if awaitOne != nil {
 			if err := awaitOne(); err != nil {

@@ -36,12 +36,12 @@ func (t *table) checkPolicy(ctx context.Context) error {
 	if err := dbconn.Exec(ctx, t.leader, toSavepoint); err != nil { // another table may have left its setting
 		return err
 	}
-	t.catalog.queries = 0
+	t.catalog.queriesUntilReset = 0
 	return t.findPolicy(ctx, t.relation.scope())
 }
 
 func (t *table) Query(ctx context.Context, query string, args ...string) (dbconn.Result, error) {
-	if err := t.catalog.tidy(ctx); err != nil {
+	if err := t.catalog.resetLeaderIfDue(ctx); err != nil {
 		return dbconn.Result{}, err
 	}
 	return t.database.Query(ctx, query, args...)
@@ -49,14 +49,14 @@ func (t *table) Query(ctx context.Context, query string, args ...string) (dbconn
 
 // Clock implements sqldb.Server.
 func (t *table) Clock(ctx context.Context) (time.Time, error) {
-	if err := t.catalog.tidy(ctx); err != nil {
+	if err := t.catalog.resetLeaderIfDue(ctx); err != nil {
 		return time.Time{}, err
 	}
 	return t.database.Clock(ctx)
 }
 
 func (t *table) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
-	if err := t.catalog.tidy(ctx); err != nil {
+	if err := t.catalog.resetLeaderIfDue(ctx); err != nil {
 		return nil, err
 	}
 	if t.catalog.pool.size == 1 {
@@ -69,7 +69,7 @@ func (t *table) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb
 func (t *table) NativeTypes(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (_ []columnar.Native, err error) {
 	c := t.catalog
 	if c.natives == nil {
-		c.queries = 0
+		c.queriesUntilReset = 0
 		if err := dbconn.Exec(ctx, c.leader, toSavepoint+noJIT); err != nil {
 			return nil, err
 		}
@@ -85,7 +85,8 @@ func (t *table) NativeTypes(ctx context.Context, r sqldb.Relation, fields []sqld
 // leader reads views, because only it has verified the tables behind them.
 func (t *table) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (sqldb.Rows, error) {
 	pool := t.catalog.pool
-	for leaderOnly := t.needsLeader(); ; leaderOnly = true {
+	leaderOnly := t.needsLeader()
+	for {
 		conn, err := pool.acquire(ctx, leaderOnly)
 		if err != nil {
 			return nil, err
@@ -93,9 +94,11 @@ func (t *table) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field
 		if err = t.prepare(ctx, conn, r); err == nil {
 			return startRows(ctx, conn, r, fields, func() { t.release(conn) }), nil
 		}
-		if pool.release(conn); conn == t.leader {
+		pool.release(conn)
+		if conn == t.leader {
 			return nil, err
 		}
+		leaderOnly = true
 	}
 }
 
@@ -111,15 +114,18 @@ const unchanged = `SELECT %s::regclass::oid = %s AND NOT EXISTS (SELECT FROM pg_
 // prepare releases the locks of a connection's previous table, and takes and verifies those of this one.
 // Importing the snapshot again fails if the leader is gone.
 func (t *table) prepare(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relation) error {
-	c, lock := t.catalog, r.Select()+" LIMIT 0"
-	statements := "ROLLBACK; " + c.join() + "; " + lock
+	c := t.catalog
+	lock := r.Select() + " LIMIT 0"
+	statements := "ROLLBACK; " + c.joinStatements() + "; " + lock
 	if conn == t.leader {
 		if conn.IsClosed() {
 			return remote.ErrDisconnected
 		}
-		statements, c.queries = toSavepoint+"; "+lock, 0
+		statements = toSavepoint + "; " + lock
+		c.queriesUntilReset = 0
 	}
-	same, err := dbconn.QueryLast(ctx, conn, statements+t.settings+"; "+fmt.Sprintf(unchanged, literal(r.Table), t.relation.oid, t.relation.oids()))
+	verify := fmt.Sprintf(unchanged, literal(r.Table), t.relation.oid, t.relation.oids())
+	same, err := dbconn.QueryLast(ctx, conn, statements+t.settings+"; "+verify)
 	if code := errorCode(err); code == undefinedTable || code == undefinedSchema {
 		return sqldb.Vanished(err)
 	}

@@ -24,6 +24,7 @@ type wire struct {
 }
 
 const (
+	textFormat   = 0
 	binaryFormat = 1
 	moneyOID     = 790
 	numericOID   = 1700
@@ -126,14 +127,16 @@ func (db *database) fieldsOf(ctx context.Context, columns []pgconn.FieldDescript
 		w.described = c
 		f.Own = w
 		f.As = func(want columnar.Column) sqldb.Field {
-			switch k := f.Type.Kind; {
+			k := f.Type.Kind
+			hasNonTextElements := k == columnar.List && !f.Type.Fields[0].Type.Kind.Spans()
+			switch {
 			case want.Type.Kind == columnar.String && !k.Spans():
 				return text(f.Name)
 			case c.DataTypeOID == moneyOID && want.Type.Kind == columnar.Decimal:
 				amount := text(f.Name)
 				amount.Own = wire{cast: "::numeric"}
 				return amount
-			case k == columnar.List && !f.Type.Fields[0].Type.Kind.Spans() && want.Type.Equal(columnar.ListOf(columnar.Type{Kind: columnar.String})):
+			case hasNonTextElements && want.Type.Equal(columnar.ListOf(columnar.Type{Kind: columnar.String})):
 				element := text(f.Name)
 				element.Own = wire{oid: w.oid}
 				return array(element, false)

@@ -57,7 +57,8 @@ func (c catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listin
 		}
 	}
 	if len(skipped) > 0 { // unlike a view, one may hold the only copy of its rows
-		l.Warnings = append(l.Warnings, "wildcards do not select virtual tables, so these are not exported: "+sqldb.Some(skipped)+"; name them in --from-tables or --exclude-tables")
+		l.Warnings = append(l.Warnings, "wildcards do not select virtual tables, so these are not exported: "+
+			sqldb.Some(skipped)+"; name them in --from-tables or --exclude-tables")
 	}
 	return l, c.End(ctx)
 }

@@ -25,27 +25,33 @@ func (db *database) TimeKind(ctx context.Context, r sqldb.Relation, f sqldb.Fiel
 	var row []byte
 	var local, zoned string // a value of each form
 	for range n {
-		if row, err = rows.Append(row[:0]); err == io.EOF {
+		row, err = rows.Append(row[:0])
+		if err == io.EOF {
 			break
-		} else if err = cmp.Or(err, ctx.Err()); err != nil {
+		}
+		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return 0, err
 		}
 		cell, _, _ := sqldb.NextCell(row, 0)
 		if cell == nil {
 			continue
 		}
-		if text := cell[1:]; parses(text, columnar.TimestampTZNS) {
+		switch text := cell[1:]; {
+		case parses(text, columnar.TimestampTZNS):
 			zoned = string(text)
-		} else if parses(text, columnar.TimestampNS) {
+		case parses(text, columnar.TimestampNS):
 			local = string(text)
-		} else {
-			return 0, sqldb.Refusef("cursor column %s has type string because of values such as %.60q; it must hold only integers, only dates or only ISO 8601 timestamps", f.Name, text)
+		default:
+			return 0, sqldb.Refusef("cursor column %s has type string because of values such as %.60q; it must hold only integers, only dates or only ISO 8601 timestamps",
+				f.Name, text)
 		}
 	}
 	if local == "" {
 		return columnar.TimestampTZ, nil
 	}
-	if zone := db.plan.Source.Cursor.Zone; zoned != "" && zone != "UTC" && zone != "Etc/UTC" {
+	zone := db.plan.Source.Cursor.Zone
+	localIsUTC := zone == "UTC" || zone == "Etc/UTC"
+	if zoned != "" && !localIsUTC {
 		return 0, sqldb.Refusef("cursor column %s has values with an offset, such as %q, and without, such as %q; if the latter are in UTC, use --cursor-zone UTC, and otherwise convert them in a query",
 			f.Name, zoned, local)
 	}

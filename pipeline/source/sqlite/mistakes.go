@@ -20,11 +20,14 @@ var (
 func (db *database) checkNames(r sqldb.Relation, names []string) (warnings []stage.Check) {
 	for _, name := range names {
 		m := numberedName.FindStringSubmatch(name)
-		if m == nil || r.Table != "" || strings.Contains(r.Query, name) || !sqldb.WantedBy(db.plan).All {
+		mayBeRenamed := m != nil && r.Table == "" && !strings.Contains(r.Query, name)
+		if !mayBeRenamed || !sqldb.WantedBy(db.plan).All {
 			continue
 		}
-		if slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(other, m[1]) }) {
-			warnings = append(warnings, sqldb.Warning("column names", fmt.Sprintf("two columns are named %q, so one is exported as %q", m[1], name), "rename it with AS"))
+		original := m[1]
+		if slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(other, original) }) {
+			problem := fmt.Sprintf("two columns are named %q, so one is exported as %q", original, name)
+			warnings = append(warnings, sqldb.Warning("column names", problem, "rename it with AS"))
 		}
 	}
 	return warnings

@@ -12,7 +12,7 @@ import (
 func (db *database) NativeTypes(_ context.Context, _ sqldb.Relation, fields []sqldb.Field) ([]columnar.Native, error) {
 	types := make([]columnar.Native, len(fields))
 	for i, f := range fields {
-		if suggested := preferred(f.Own.(string)); len(suggested) == 0 || suggested[0].Kind != columnar.String {
+		if suggested := suggestedTypes(f.Own.(string)); len(suggested) == 0 || suggested[0].Kind != columnar.String {
 			types[i].Type = transform.DynamicType
 		}
 	}

@@ -50,7 +50,8 @@ func Connector() source.Connector {
 
 func resolve(location, cwd string) (string, error) {
 	_, path, _ := strings.Cut(location, ":")
-	if path = strings.TrimPrefix(path, "//"); path == "" || strings.Contains(path, "?") {
+	path = strings.TrimPrefix(path, "//")
+	if path == "" || strings.Contains(path, "?") {
 		return "", errors.New("invalid SQLite URL; use sqlite:///absolute/path.db or sqlite://relative/path.db, without parameters")
 	}
 	if !filepath.IsAbs(path) {
@@ -120,7 +121,8 @@ func (db *database) Partition(ctx context.Context, r sqldb.Relation, _ int) ([]s
 	if r.Table != "" && r.Filter == "" {
 		span := "(" + r.Select("max(_rowid_)") + ") - (" + r.Select("min(_rowid_)") + ") + 1"
 		// The file's size bounds the estimate if the IDs are sparse. Views have no IDs, and fail.
-		if rows, err := db.Query(ctx, "SELECT min("+span+", page_count * page_size / 8) FROM pragma_page_count, pragma_page_size"); err == nil {
+		query := "SELECT min(" + span + ", page_count * page_size / 8) FROM pragma_page_count, pragma_page_size"
+		if rows, err := db.Query(ctx, query); err == nil {
 			part.Rows, _ = strconv.ParseInt(rows.Value(), 10, 64) // NULL if the table is empty
 		}
 	}
@@ -170,7 +172,8 @@ func (db *database) Cursor(f sqldb.Field) sqldb.Cursor {
 	case columnar.Timestamp, columnar.TimestampTZ:
 		c.Expression = "strftime('%Y-%m-%d %H:%M:%f000', " + name + ")"
 	default:
-		c.Expression, c.Invalid = name, "typeof("+name+") <> 'integer'"
+		c.Expression = name
+		c.Invalid = "typeof(" + name + ") <> 'integer'"
 		c.FromUnix = "datetime(" + name + ", 'unixepoch')"
 	}
 	return c

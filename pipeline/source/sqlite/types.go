@@ -33,7 +33,8 @@ func encode(buffer []byte, value driver.Value) []byte {
 	case int64:
 		cell[0] = classInteger
 	case float64:
-		if cell[0] = classReal; !bytes.ContainsAny(cell, ".eI") {
+		cell[0] = classReal
+		if !bytes.ContainsAny(cell, ".eI") {
 			cell = append(cell, ".0"...)
 		}
 	case []byte:
@@ -58,19 +59,28 @@ func fieldFor(want columnar.Column, inferred bool) sqldb.Field {
 // decoderFor decodes the values that t holds exactly. An inferred type also requires a matching
 // storage class, so that the text '007' does not become 7.
 func decoderFor(t columnar.Type, inferred bool) sqldb.DecodeFunc {
-	parse, k := sqldb.DecodeText(t), t.Kind
+	parse := sqldb.DecodeText(t)
+	k := t.Kind
+	rejectsText := inferred && k <= columnar.Decimal
+	rejectsReal := inferred && k == columnar.Int64
 	return func(v *columnar.Vector, cell []byte, at uint32) *sqldb.BadValue {
 		class, text := cell[0], cell[1:]
 		switch {
 		case inferred && class == classBlob && k != columnar.Binary:
-			return &sqldb.BadValue{Value: string(text), Reason: "is a BLOB in a column inferred as " + t.String(), Advice: advice.Plain("declare the column as binary")}
-		case inferred && (class == classText && k <= columnar.Decimal || class == classReal && k == columnar.Int64):
+			return &sqldb.BadValue{
+				Value:  string(text),
+				Reason: "is a BLOB in a column inferred as " + t.String(),
+				Advice: advice.Plain("declare the column as binary"),
+			}
+		case rejectsText && class == classText, rejectsReal && class == classReal:
 			return sqldb.Unfit(string(text), "is "+classNames[class]+" in a column inferred as "+t.String())
 		case class == classInteger && k == columnar.Bool && len(text) == 1 && text[0] <= '1':
-			v.Bool, v.Valid = append(v.Bool, text[0] == '1'), append(v.Valid, 1)
+			v.Bool = append(v.Bool, text[0] == '1')
+			v.Valid = append(v.Valid, 1)
 			return nil
 		case class == classBlob && k == columnar.UUID && len(text) == 16:
-			v.I128, v.Valid = append(v.I128, columnar.Int128OfBytes([16]byte(text))), append(v.Valid, 1)
+			v.I128 = append(v.I128, columnar.Int128OfBytes([16]byte(text)))
+			v.Valid = append(v.Valid, 1)
 			return nil
 		case class == classInteger && k == columnar.Float64:
 			if n, _ := columnar.ParseInt64(text); n < -1<<53 || n > 1<<53 {
@@ -92,9 +102,9 @@ func typesOf(kinds ...columnar.Kind) (types []columnar.Type) {
 
 var decimalType = regexp.MustCompile(`^(?:DECIMAL|NUMERIC)\s*\(\s*(\d+)\s*(?:,\s*(\d+)\s*)?\)$`)
 
-// preferred returns the types that a declaration suggests, best first. It extends the affinity
+// suggestedTypes returns the types that a declaration suggests, best first. It extends the affinity
 // rules of https://sqlite.org/datatype3.html.
-func preferred(declared string) []columnar.Type {
+func suggestedTypes(declared string) []columnar.Type {
 	has := func(words ...string) bool {
 		return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(declared, w) })
 	}
@@ -129,7 +139,7 @@ type candidate struct {
 }
 
 func (db *database) candidates(f sqldb.Field) (list []candidate) {
-	types := preferred(f.Own.(string))
+	types := suggestedTypes(f.Own.(string))
 	if c := db.plan.Source.Cursor; c != nil && c.Column == f.Name { // times are often declared TEXT
 		types = typesOf(columnar.Int64, columnar.Date, columnar.Timestamp, columnar.TimestampTZ)
 	}
@@ -150,7 +160,7 @@ func (db *database) Sample(ctx context.Context, r sqldb.Relation, fields []sqldb
 	left := make([][]candidate, len(fields))
 	for i, f := range fields {
 		left[i] = db.candidates(f)
-		if types := preferred(f.Own.(string)); len(types) > 0 && types[0].Equal(left[i][0].Type) {
+		if types := suggestedTypes(f.Own.(string)); len(types) > 0 && types[0].Equal(left[i][0].Type) {
 			fields[i].Type = types[0]
 		}
 	}
@@ -158,19 +168,22 @@ func (db *database) Sample(ctx context.Context, r sqldb.Relation, fields []sqldb
 	var row []byte
 	var scratch columnar.Vector
 	for range n {
-		if row, err = rows.Append(row[:0]); err == io.EOF {
+		row, err = rows.Append(row[:0])
+		if err == io.EOF {
 			for i, f := range fields {
 				fields[i].Unseen = !seen[i] && f.Type.Kind != columnar.String
 			}
 			break
-		} else if err = cmp.Or(err, ctx.Err()); err != nil {
+		}
+		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
 		scratch.Reset(columnar.Type{})
 		var offset uint32
 		for i := range fields {
 			var cell []byte
-			if cell, _, offset = sqldb.NextCell(row, offset); cell != nil {
+			cell, _, offset = sqldb.NextCell(row, offset)
+			if cell != nil {
 				left[i] = slices.DeleteFunc(left[i], func(c candidate) bool { return c.decode(&scratch, cell, 0) != nil })
 				fields[i].Type = left[i][0].Type // binary holds everything
 				seen[i] = true

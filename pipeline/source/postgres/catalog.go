@@ -18,33 +18,43 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// catalog implements sqldb.Catalog. Its leader holds the snapshot and one lock on every table. All
-// its other work happens after a savepoint, to which it returns to release the locks on indexes.
+// catalog implements sqldb.Catalog: it reads many tables, called members, from one snapshot.
+//
+// Its first connection, the leader, holds the snapshot and one lock on every table. All other work
+// of the leader happens after the savepoint "locked". Rolling back to that savepoint releases the
+// locks that queries have since taken on indexes, and keeps the locks on the tables.
 type catalog struct {
 	*database
-	selector          *sqldb.Selector
-	listed            map[tablename.Name]*relation
-	pool              *pool
-	captures          bool // the job reads the log, in which a unique index can stand for a primary key
-	queriesUntilReset int  // that the leader may still run before it returns to the savepoint
+	selector *sqldb.Selector
+	listed   map[tablename.Name]*relation // the tables that the job exports
+	pool     *pool
 
-	fields  []sqldb.Field     // of all tables
-	natives []columnar.Native // of those fields, once a table has asked
-	origins []origin.Table    // likewise
+	// captures means that the job reads the change log, in which a unique index can stand for a
+	// primary key.
+	captures bool
+	// queriesUntilReset is the number of queries that the leader may still run before it returns to
+	// the savepoint.
+	queriesUntilReset int
+
+	fields  []sqldb.Field     // the columns of all tables, one table after another
+	natives []columnar.Native // the server's types of fields; nil until a table asks for them
+	origins []origin.Table    // the catalog entries of fields; nil until a table asks for them
 }
 
 const (
+	// toSavepoint returns the leader to its state just after it locked the tables.
 	toSavepoint = "ROLLBACK TO locked"
 	// batchTables is the number of tables that are described in one round trip.
 	batchTables = 200
 )
 
+// newCatalog returns a catalog that reads with at most readers connections. It does not connect.
 func newCatalog(url string, readers int) *catalog {
 	db := &database{url: url, idle: make(chan *pgconn.PgConn, 1)}
 	return &catalog{database: db, pool: newPool(db, readers)}
 }
 
-// relist applies the job's patterns to the catalog.
+// relist returns the tables that the job's patterns select now, and stores them in c.listed.
 func (c *catalog) relist(ctx context.Context) ([]*relation, error) {
 	tables, err := c.exported(ctx, c.selector)
 	c.listed = map[tablename.Name]*relation{}
@@ -54,28 +64,38 @@ func (c *catalog) relist(ctx context.Context) ([]*relation, error) {
 	return tables, err
 }
 
+// Attach implements sqldb.Catalog. It gives a member a database of its own that uses the leader's
+// connection, and narrows the member's relation to the rows that it exports.
 func (c *catalog) Attach(m *sqldb.Member) {
 	m.DB = &database{url: c.url, cfg: c.cfg, leader: c.leader, locks: c.locks, security: rowSecurityFor(m.Plan)}
 	m.Relation = c.listed[m.Table.Name].scope()
 }
 
+// Share implements sqldb.Catalog. It locks the members, takes one snapshot and sets their fields.
 func (c *catalog) Share(ctx context.Context, members []*sqldb.Member) error {
 	return c.share(ctx, members, nil)
 }
 
-// share is Share, except that releaseUnread can end the locks on some of the members.
+// share locks the members, takes one snapshot and sets the members' fields. unread, which may be
+// nil, marks the members whose rows will not be read. They are locked last and after a savepoint,
+// so that releaseUnread can unlock them early.
 func (c *catalog) share(ctx context.Context, members []*sqldb.Member, unread map[*sqldb.Member]bool) (err error) {
 	defer func() { c.locks.noteFailure(err) }()
+
 	lockMembers := func() error {
 		read := slices.DeleteFunc(slices.Clone(members), func(m *sqldb.Member) bool { return unread[m] })
 		if err := c.lockAll(ctx, read); err != nil {
 			return err
 		}
-		if c.pool.size > 1 { // a subtransaction cannot do that
+
+		// Export the snapshot for the other readers before the first savepoint, because a
+		// subtransaction cannot export it.
+		if c.pool.size > 1 {
 			if err := c.exportSnapshot(ctx); err != nil {
 				return err
 			}
 		}
+
 		if unread == nil {
 			return nil
 		}
@@ -84,6 +104,7 @@ func (c *catalog) share(ctx context.Context, members []*sqldb.Member, unread map
 		}
 		return c.lockAll(ctx, members)
 	}
+
 	err = c.takeSnapshot(ctx, lockMembers, func() error { return c.awaitOne(ctx, members) })
 	if code := errorCode(err); code == undefinedTable || code == undefinedSchema {
 		return sqldb.Vanished(err)
@@ -91,10 +112,13 @@ func (c *catalog) share(ctx context.Context, members []*sqldb.Member, unread map
 	if err != nil {
 		return err
 	}
+
 	if err := dbconn.Exec(ctx, c.leader, "SAVEPOINT locked"+noJIT); err != nil {
 		return err
 	}
-	if _, err := c.relist(ctx); err != nil { // partitions may have come and gone
+
+	// Partitions may have come and gone since the tables were listed.
+	if _, err := c.relist(ctx); err != nil {
 		return err
 	}
 	for _, m := range members {
@@ -104,14 +128,18 @@ func (c *catalog) share(ctx context.Context, members []*sqldb.Member, unread map
 		}
 		m.Relation, m.Granted = r.scope(), r.granted
 	}
+
 	return c.inspectAll(ctx, members)
 }
 
+// releaseUnread unlocks the members that were passed to share as unread. The rollback also removes
+// the savepoint "locked", which is therefore set again.
 func (c *catalog) releaseUnread(ctx context.Context) error {
 	return dbconn.Exec(ctx, c.leader, "ROLLBACK TO unread; SAVEPOINT locked")
 }
 
-// lockAll uses LOCK TABLE where it can, which unlike a query does not take the snapshot yet.
+// lockAll locks the members' tables on the leader. Where possible it uses LOCK TABLE, which unlike
+// a query does not take the snapshot yet. It locks the other tables with an empty query.
 func (c *catalog) lockAll(ctx context.Context, members []*sqldb.Member) error {
 	var lockable, statements []string
 	for _, m := range members {
@@ -121,6 +149,7 @@ func (c *catalog) lockAll(ctx context.Context, members []*sqldb.Member) error {
 			statements = append(statements, "SELECT FROM "+r.quoted()+" LIMIT 0")
 		}
 	}
+
 	if len(lockable) > 0 {
 		statements = slices.Insert(statements, 0, "LOCK TABLE "+strings.Join(lockable, ", ")+" IN ACCESS SHARE MODE NOWAIT")
 	}
@@ -131,8 +160,9 @@ func (c *catalog) lockAll(ctx context.Context, members []*sqldb.Member) error {
 const exclusivelyLocked = `SELECT relation FROM pg_catalog.pg_locks WHERE mode = 'AccessExclusiveLock' AND relation = ANY ($1::oid[])
 	AND database = (SELECT oid FROM pg_catalog.pg_database WHERE datname = current_database()) LIMIT 1`
 
-// awaitOne waits for one of the tables that are in use, and holds no lock meanwhile. It cannot wait for a
-// partition or a view alone.
+// awaitOne waits until one of the members that other sessions have locked exclusively is free. It
+// is called between two attempts to take the snapshot, and holds no lock while it waits. It cannot
+// wait for a partition or a view alone, so it returns at once if only such a relation is in use.
 func (c *catalog) awaitOne(ctx context.Context, members []*sqldb.Member) error {
 	byOID := map[string]*sqldb.Member{}
 	for _, m := range members {
@@ -144,6 +174,9 @@ func (c *catalog) awaitOne(ctx context.Context, members []*sqldb.Member) error {
 	if err != nil || busy.Empty() {
 		return err
 	}
+
+	// Wait by locking the table in a separate transaction. A job that may postpone the table, that
+	// is, leave it out of this run, waits at most tableset.LockLimit.
 	m := byOID[busy.Value()]
 	begin := "BEGIN" + dbconn.LocalLimits(c.leader)
 	if m.Plan.PostponeTables {
@@ -154,18 +187,24 @@ func (c *catalog) awaitOne(ctx context.Context, members []*sqldb.Member) error {
 	if err := c.End(ctx); err != nil {
 		return err
 	}
+
 	if m.Plan.PostponeTables && errorCode(waitErr) == lockNotAvailable {
 		return tablename.Wrap(m.Table.Ref, tableset.ErrLocked)
 	}
-	return nil // the next attempt has any other error that lasts
+
+	// Other errors of the wait can be ignored: if they persist, the next attempt reports them.
+	return nil
 }
 
-// inspectAll does for each table what inspect does for one.
+// inspectAll gives each member its fields and a *table to read from. Like database.inspect, it
+// accounts for the encoding, row-level security and the money format, but it describes all tables
+// together.
 func (c *catalog) inspectAll(ctx context.Context, members []*sqldb.Member) error {
 	localized, err := c.localizesMoney(ctx)
 	if err != nil {
 		return err
 	}
+
 	columns, err := c.describeAll(ctx, members)
 	if err != nil {
 		return err
@@ -173,18 +212,21 @@ func (c *catalog) inspectAll(ctx context.Context, members []*sqldb.Member) error
 	if c.fields, err = c.fieldsOf(ctx, slices.Concat(columns...)); err != nil {
 		return err
 	}
+
 	first := 0
 	for i, m := range members {
 		t := &table{database: m.DB.(*database), catalog: c, relation: c.listed[m.Table.Name], firstField: first}
 		m.DB = t
 		m.Fields = c.fields[first:][:len(columns[i])]
 		first += len(columns[i])
+
 		if err := c.checkEncoding(m.Fields); err != nil {
 			return tablename.Wrap(m.Table.Ref, err)
 		}
 		if err := t.checkPolicy(ctx); err != nil {
 			return tablename.Wrap(m.Table.Ref, err)
 		}
+
 		t.settings = t.security.setting()
 		if localized && slices.ContainsFunc(columns[i], isMoney) {
 			t.settings += plainMoney
@@ -193,7 +235,8 @@ func (c *catalog) inspectAll(ctx context.Context, members []*sqldb.Member) error
 	return nil
 }
 
-// describeAll returns the columns of each table.
+// describeAll returns the columns of each member, in order. It pipelines the requests to save round
+// trips.
 func (c *catalog) describeAll(ctx context.Context, members []*sqldb.Member) (columns [][]pgconn.FieldDescription, _ error) {
 	for batch := range slices.Chunk(members, batchTables) {
 		pipeline := c.leader.StartPipeline(ctx)
@@ -201,6 +244,7 @@ func (c *catalog) describeAll(ctx context.Context, members []*sqldb.Member) (col
 			pipeline.SendPrepare("", m.Relation.Select("*"), nil)
 		}
 		err := pipeline.Sync()
+
 		for i := 0; err == nil && i < len(batch); i++ {
 			var result any
 			result, err = pipeline.GetResults()
@@ -210,24 +254,30 @@ func (c *catalog) describeAll(ctx context.Context, members []*sqldb.Member) (col
 				err = fmt.Errorf("the server did not describe table %s", batch[i].Table.Ref)
 			}
 		}
+
 		if err = cmp.Or(err, pipeline.Close()); err != nil {
 			return nil, dbconn.Classify(err)
 		}
 	}
+
 	return columns, nil
 }
 
-// resetLeaderIfDue precedes a query on the leader. From time to time, and after an error, it returns to the savepoint.
+// resetLeaderIfDue is called before a query on the leader. It rolls back to the savepoint from time
+// to time, to release the locks of earlier queries, and after an error, to make the transaction
+// usable again.
 func (c *catalog) resetLeaderIfDue(ctx context.Context) error {
 	const interval = 32
 	c.queriesUntilReset--
 	if c.queriesUntilReset >= 0 && c.leader.TxStatus() != txFailed {
 		return nil
 	}
+
 	c.queriesUntilReset = interval
 	return dbconn.Exec(ctx, c.leader, toSavepoint)
 }
 
+// Close disconnects the leader and the other readers, and stops watching the snapshot's locks.
 func (c *catalog) Close() error {
 	c.pool.close()
 	c.locks.close()

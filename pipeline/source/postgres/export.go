@@ -17,11 +17,12 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// exportedSnapshot lets another process read one table in the leader's snapshot.
+// exportedSnapshot lets another process, such as a worker of a cluster, read one table in the
+// snapshot of the leader, which is the connection that took the snapshot and holds its locks.
 type exportedSnapshot struct {
 	Name    string `json:"name"`
-	Leader  string `json:"leader"`  // its backend's process ID
-	Session string `json:"session"` // the digest of describeSession
+	Leader  string `json:"leader"`  // the process ID of the leader's backend
+	Session string `json:"session"` // the leader's sessionDigest
 }
 
 // describeSession returns what must be equal for two sessions to read the same rows of table $1. The
@@ -36,8 +37,12 @@ const describeSession = `SELECT concat_ws(' ', extract(epoch FROM pg_postmaster_
 // importTimeout bounds the wait at a full pooler, whose connections the run itself may hold.
 const importTimeout = 20 * time.Second
 
+// snapshotName extracts the name of a snapshot, without quotes or any other character that would be
+// unsafe in a SQL literal.
 var snapshotName = regexp.MustCompile(`[0-9A-F-]+`)
 
+// sessionDigest returns a digest of the state and settings that decide what this session reads from
+// a table, which is given by name or OID. leader is the process ID of the exporting backend.
 func (db *database) sessionDigest(ctx context.Context, table, leader string) (string, error) {
 	rows, err := db.Query(ctx, describeSession, table, leader)
 	if err != nil {
@@ -46,27 +51,32 @@ func (db *database) sessionDigest(ctx context.Context, table, leader string) (st
 	return runstate.DigestOf([]byte(rows.Value() + db.beginStatements())), nil
 }
 
-// Export implements sqldb.Portable.
+// Export implements sqldb.Portable. It describes the snapshot for Import in another process, or
+// returns nil if only this session can read the relation.
 func (db *database) Export(ctx context.Context, r sqldb.Relation) (json.RawMessage, error) {
 	return db.export(ctx, db.snapshot, r.Table)
 }
 
-// Export implements sqldb.Portable.
+// Export implements sqldb.Portable for one of many tables. It returns nil if only the leader can
+// read the table, as for a view or a foreign table.
 func (t *table) Export(ctx context.Context, _ sqldb.Relation) (json.RawMessage, error) {
 	if t.needsLeader() {
 		return nil, nil
 	}
+
 	if err := t.catalog.resetLeaderIfDue(ctx); err != nil {
 		return nil, err
 	}
 	return t.export(ctx, t.catalog.snapshot, t.relation.oid)
 }
 
-// export takes the quoted name of the snapshot, and a table's name or OID.
+// export returns an exportedSnapshot as JSON, given the quoted name of the snapshot and a table's
+// name or OID. It returns nil if the snapshot has no name, or if row-level security applies.
 func (db *database) export(ctx context.Context, snapshot, table string) (json.RawMessage, error) {
 	if snapshot == "" || db.security.policy != "" { // a policy can depend on anything in the session
 		return nil, nil
 	}
+
 	leader, err := db.session(ctx)
 	if err != nil {
 		return nil, err
@@ -75,10 +85,12 @@ func (db *database) export(ctx context.Context, snapshot, table string) (json.Ra
 	if exported.Session, err = db.sessionDigest(ctx, table, exported.Leader); err != nil {
 		return nil, err
 	}
+
 	return json.Marshal(exported)
 }
 
-// Import implements sqldb.Portable.
+// Import implements sqldb.Portable. It joins a snapshot that another process has exported, checks
+// that this session reads the same rows as the exporter's, and returns the relation's columns.
 func (db *database) Import(ctx context.Context, r sqldb.Relation, snapshot json.RawMessage) ([]sqldb.Field, error) {
 	var exported exportedSnapshot
 	if err := json.Unmarshal(snapshot, &exported); err != nil {
@@ -88,16 +100,20 @@ func (db *database) Import(ctx context.Context, r sqldb.Relation, snapshot json.
 	if db.imported == "" {
 		return nil, errors.New("the task names no snapshot")
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, importTimeout)
 	defer cancel()
 	if err := db.connect(ctx); err != nil {
 		return nil, err
 	}
-	// There is one attempt, because the lock may be queued behind an ALTER TABLE that is waiting for the exporter.
+
+	// Try only once, because the lock may be queued behind an ALTER TABLE that is waiting for the
+	// exporter.
 	db.begin = db.beginStatements()
 	if complete, err := db.trySnapshot(ctx, func() error { return lock(ctx, db.leader, r) }); !complete {
 		return nil, cmp.Or(err, sqldb.ErrRewritten)
 	}
+
 	session, err := db.sessionDigest(ctx, r.Table, exported.Leader)
 	if err != nil {
 		return nil, err
@@ -105,6 +121,7 @@ func (db *database) Import(ctx context.Context, r sqldb.Relation, snapshot json.
 	if session != exported.Session {
 		return nil, errors.New("this session differs from the coordinator's; give all workers the same server, role and settings, such as PGTZ and PGOPTIONS")
 	}
+
 	return db.inspect(ctx, r)
 }
 
@@ -114,7 +131,8 @@ type disconnected struct{ error }
 func (e disconnected) Unwrap() error      { return e.error }
 func (disconnected) Is(target error) bool { return target == remote.ErrDisconnected }
 
-// markDisconnected marks the errors of a connection that the server or the network has ended.
+// markDisconnected makes err match remote.ErrDisconnected if it shows that the server or the
+// network has ended the connection. It returns other errors unchanged.
 func markDisconnected(err error) error {
 	_, network := errors.AsType[*net.OpError](err)
 	closed := errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, pgconn.ErrConnClosed)

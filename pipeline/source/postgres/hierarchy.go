@@ -15,7 +15,8 @@ const (
 	plainView        = "v"
 )
 
-// relation is a row of the catalog, and its place in the export.
+// relation is a table or view from pg_class, with its place in a hierarchy of partitions or
+// inheriting tables, and its part in the export.
 type relation struct {
 	sqldb.Entry
 	oid, kind   string
@@ -23,16 +24,18 @@ type relation struct {
 	parents     []*relation
 	bytes, rows int64 // estimates
 	granted     bool  // the role may select from the whole table
-	lockable    bool  // by LOCK TABLE
+	lockable    bool  // the role can lock it with LOCK TABLE
 	secured     bool  // a row-level security policy applies
 
-	choice  sqldb.Choice
-	stores  []*relation // the relations whose rows it exports, itself included; nil unless it is exported
-	partial bool        // it has a descendant that is not among them
+	choice  sqldb.Choice // what the job's table patterns say about it
+	stores  []*relation  // the relations whose rows it exports, itself included; nil unless it is exported
+	partial bool         // it has a descendant that is not in stores
 }
 
+// ref returns the name by which jobs and messages refer to r, such as public.orders.
 func (r *relation) ref() string { return sqldb.Ref(r.Schema, r.Table) }
 
+// ancestors returns r's parents, their parents, and so on.
 func (r *relation) ancestors() (all []*relation) {
 	for _, parent := range r.parents {
 		all = append(all, parent)
@@ -41,11 +44,12 @@ func (r *relation) ancestors() (all []*relation) {
 	return all
 }
 
-// exporter returns the table as part of which r's rows are exported, or nil.
+// exporter returns the table as part of which r's rows are exported, which may be r itself, or nil
+// if they are not exported.
 //
-// That is the highest selected ancestor of a partition. A table that merely inherits may have more
-// columns than its parent, so it is exported by itself if it is selected. Otherwise its rows appear in
-// an ancestor, as they do in a query, unless it is excluded.
+// A partition is exported with its highest selected ancestor. A table that merely inherits may have
+// more columns than its parent, so it is exported by itself if it is selected. Otherwise its rows
+// appear in an ancestor, as they do in a query, unless it is excluded.
 func (r *relation) exporter() *relation {
 	if !r.partition && r.choice == sqldb.Excluded {
 		return nil
@@ -53,11 +57,14 @@ func (r *relation) exporter() *relation {
 	if !r.partition && r.choice.Selected() {
 		return r
 	}
+
 	for _, parent := range r.parents {
 		if e := parent.exporter(); e != nil {
 			return e
 		}
 	}
+
+	// No ancestor is exported. The partition of an excluded table must be selected by its name.
 	ancestorExcluded := slices.ContainsFunc(r.ancestors(), func(a *relation) bool { return a.choice == sqldb.Excluded })
 	selectedByWildcard := r.choice == sqldb.Matched && !ancestorExcluded
 	if r.choice == sqldb.Named || selectedByWildcard {
@@ -66,7 +73,8 @@ func (r *relation) exporter() *relation {
 	return nil
 }
 
-// assign gives the rows of each relation to at most one exported table.
+// assign gives the rows of each relation to at most one exported table. It sets the fields stores
+// and partial.
 func assign(all []*relation) {
 	for _, r := range all {
 		e := r.exporter()
@@ -79,7 +87,7 @@ func assign(all []*relation) {
 	}
 }
 
-// oids returns the array of the relations whose rows r exports.
+// oids returns the OIDs of the relations whose rows r exports, as the text of a SQL array.
 func (r *relation) oids() string {
 	var oids []string
 	for _, s := range r.stores {
@@ -88,8 +96,9 @@ func (r *relation) oids() string {
 	return arrayOf(oids)
 }
 
-// scope returns the rows that r exports. It leaves out partitions that are attached later, which
-// no lock of a reader prevents, provided that the role may read system columns.
+// scope returns the table and filter that select the rows which r exports. The filter also leaves
+// out partitions that are attached later, which no lock of a reader prevents. It uses a system
+// column, so it is omitted unless the role may select from the whole table.
 func (r *relation) scope() sqldb.Relation {
 	scope := sqldb.Relation{Table: r.quoted(), Only: len(r.stores) == 1}
 	if scope.Only || !r.granted {
@@ -101,6 +110,7 @@ func (r *relation) scope() sqldb.Relation {
 // separable reports whether scope can leave out the descendants that r does not export.
 func (r *relation) separable() bool { return !r.partial || len(r.stores) == 1 || r.granted }
 
+// quoted returns r's qualified name for use in SQL.
 func (r *relation) quoted() string {
 	return sqldb.Postgres.Quote(r.Schema) + "." + sqldb.Postgres.Quote(r.Table)
 }
@@ -119,6 +129,7 @@ func (r *relation) warnings() (warnings []string) {
 			foreign = append(foreign, s.ref())
 		}
 	}
+
 	if len(excluded) > 0 {
 		warnings = append(warnings, "excluding "+sqldb.Some(excluded)+" has no effect, because "+r.ref()+
 			" is exported with all its partitions; filter its rows, or exclude it and name the partitions that you want")

@@ -15,10 +15,14 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// allRelations lists what can be selected from. Sizes come from statistics, because pg_relation_size
-// waits for locks. An extension owns its member tables, and the child tables in its schemas, which is
-// where TimescaleDB stores rows. pg_repack has work tables in its schema while it runs.
-// Before version 13, LOCK TABLE needs a privilege on each descendant.
+// allRelations lists every table and view that a job can select.
+//
+// Sizes come from statistics, because pg_relation_size waits for locks. Before version 13, LOCK
+// TABLE needs a privilege on each descendant, so a parent does not count as lockable there.
+//
+// Besides the server's own tables, is_system covers the member tables of an extension, the child
+// tables in an extension's schemas, which is where TimescaleDB stores rows, and the work tables
+// that pg_repack has in its schema while it runs.
 const allRelations = `WITH members AS (SELECT classid, objid FROM pg_catalog.pg_depend WHERE deptype = 'e')
 	SELECT c.oid, n.nspname AS schema, c.relname AS name, c.relkind AS kind, c.relispartition AS is_partition,
 		pg_table_is_visible(c.oid) AS visible,
@@ -45,8 +49,9 @@ type relationRow struct {
 	Bytes, Tuples                  int64
 }
 
-// inheritance omits a partition that is being detached, which its parent no longer shows. That column
-// exists since version 14.
+// inheritance lists the links between child and parent relations. It omits a partition that is
+// being detached, whose rows its parent no longer shows. The column inhdetachpending exists only
+// since version 14, so it is read through to_jsonb.
 const inheritance = `SELECT inhrelid AS child, inhparent AS parent FROM pg_catalog.pg_inherits i
 	WHERE to_jsonb(i) ->> 'inhdetachpending' IS DISTINCT FROM 'true' ORDER BY inhseqno`
 
@@ -56,6 +61,8 @@ func (db *database) exported(ctx context.Context, s *sqldb.Selector) (tables []*
 	if err != nil {
 		return nil, err
 	}
+
+	// Apply the job's patterns to each relation.
 	all := make([]*relation, len(rows))
 	byOID := map[string]*relation{}
 	for i, row := range rows {
@@ -79,16 +86,20 @@ func (db *database) exported(ctx context.Context, s *sqldb.Selector) (tables []*
 		all[i] = r
 		byOID[r.oid] = r
 	}
+
+	// Link the relations to their parents. pg_inherits also lists indexes, which byOID lacks.
 	type link struct{ Child, Parent string }
 	links, err := dbconn.Collect[link](db.Query(ctx, inheritance))
 	if err != nil {
 		return nil, err
 	}
 	for _, l := range links {
-		if child, parent := byOID[l.Child], byOID[l.Parent]; child != nil && parent != nil { // not indexes
+		if child, parent := byOID[l.Child], byOID[l.Parent]; child != nil && parent != nil {
 			child.parents = append(child.parents, parent)
 		}
 	}
+
+	// Decide which table exports the rows of each relation, and keep the tables that export any.
 	assign(all)
 	for _, r := range all {
 		if r.stores != nil {
@@ -98,7 +109,8 @@ func (db *database) exported(ctx context.Context, s *sqldb.Selector) (tables []*
 	return tables, nil
 }
 
-// obstacles lists, in order, what could keep the role from reading each table, and then names for GRANT.
+// obstacles lists what could keep the role from reading each of the tables $1, in their order. It
+// also returns the names that a GRANT statement needs.
 const obstacles = `SELECT NOT has_schema_privilege(relnamespace, 'USAGE') AS lacks_usage,
 		NOT has_any_column_privilege(oid, 'SELECT') AS lacks_select,
 		relpersistence = 'u' AND pg_is_in_recovery() AS unlogged_on_standby, NOT relispopulated AS unpopulated,
@@ -112,7 +124,8 @@ type obstacleRow struct {
 	Schema, Name, Role                                                    string
 }
 
-// The expressions for a table's key in tableColumns.
+// These are the expressions for the column numbers of a table's key in tableColumns. For change
+// capture, the replica identity index stands in for a missing primary key.
 const (
 	primaryKey  = `k.conkey`
 	capturedKey = `coalesce(k.conkey, (SELECT (indkey::int2[])[0:indnkeyatts - 1] FROM pg_catalog.pg_index WHERE indrelid = id AND indisreplident AND indisvalid))`
@@ -130,7 +143,8 @@ const tableColumns = `SELECT n, attname AS name, attnum = ANY (%s) AS in_key, at
 		LEFT JOIN pg_catalog.pg_constraint k ON k.conrelid = id AND k.contype = 'p'
 	ORDER BY n, array_position(%[1]s, attnum), attnum`
 
-// columnRow is a row of tableColumns.
+// columnRow is a row of tableColumns. IsInexact marks floating-point and array columns, and IsLong
+// the columns whose values may exceed what a destination can index.
 type columnRow struct {
 	N                 int // the position of its table, from 1
 	Name              string
@@ -138,8 +152,9 @@ type columnRow struct {
 	IsInexact, IsLong bool
 }
 
-// uniqueIndexes lists the indexes that may stand for a primary key: the replica identity, and then the oldest.
-// That of a parent does not cover the tables that inherit from it. The log may lack a generated column.
+// uniqueIndexes lists the indexes that may stand for a primary key, with the replica identity first
+// and the others from the oldest. It omits the indexes of a table that others inherit from, which
+// do not cover those tables, and indexes on a generated column, which the change log may lack.
 const uniqueIndexes = `SELECT json_build_object('n', n, 'id', indexrelid, 'name', quote_ident(i.relname), 'columns', json_agg(attname ORDER BY place))
 	FROM unnest($1::oid[]) WITH ORDINALITY t(id, n) JOIN pg_catalog.pg_class c ON c.oid = id
 		JOIN pg_catalog.pg_index ON indrelid = id JOIN pg_catalog.pg_class i ON i.oid = indexrelid
@@ -150,13 +165,15 @@ const uniqueIndexes = `SELECT json_build_object('n', n, 'id', indexrelid, 'name'
 	GROUP BY n, indexrelid, i.relname, indisreplident HAVING bool_and(coalesce(to_jsonb(a) ->> 'attgenerated', '') = '')
 	ORDER BY n, NOT indisreplident, indexrelid`
 
-// listUniqueKeys adds those keys to the tables with the given OIDs.
+// listUniqueKeys adds to each table the unique indexes that can stand for its primary key, which
+// requires NOT NULL columns. oids has the OIDs of the tables, in the same order.
 func (c *catalog) listUniqueKeys(ctx context.Context, oids []string, tables []tableset.Table) error {
 	type index struct {
 		N int // the position of its table, from 1
 		tableset.UniqueKey
 	}
 	indexes, err := queryJSON[index](ctx, c.database, uniqueIndexes, arrayOf(oids))
+
 	for _, index := range indexes {
 		t := &tables[index.N-1]
 		isNullable := func(name string) bool { return !slices.Contains(t.NotNull, name) }
@@ -167,15 +184,19 @@ func (c *catalog) listUniqueKeys(ctx context.Context, oids []string, tables []ta
 	return err
 }
 
+// List implements sqldb.Catalog. It describes the tables that the selector chooses, with their
+// sizes, columns and keys. It uses a transaction of its own, and does not lock the tables.
 func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listing, err error) {
 	if err := c.connect(ctx); err != nil {
 		return l, err
 	}
+
 	c.selector = s
 	c.begin = c.beginStatements()
 	if err := dbconn.Exec(ctx, c.leader, c.begin+noJIT); err != nil {
 		return l, err
 	}
+
 	tables, err := c.relist(ctx)
 	if err != nil {
 		return l, err
@@ -184,6 +205,8 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 	for _, r := range tables {
 		oids = append(oids, r.oid)
 	}
+
+	// Describe each table. Its size includes the partitions and children that it exports.
 	rows, err := dbconn.Collect[obstacleRow](c.Query(ctx, obstacles, arrayOf(oids)))
 	if err != nil {
 		return l, err
@@ -204,6 +227,8 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 		l.Tables = append(l.Tables, t)
 		l.Warnings = append(l.Warnings, r.warnings()...)
 	}
+
+	// Add the columns and keys.
 	key := primaryKey
 	if c.captures {
 		key = capturedKey
@@ -228,19 +253,22 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 			t.Long = append(t.Long, column.Name)
 		}
 	}
+
 	if c.captures {
 		if err := c.listUniqueKeys(ctx, oids, l.Tables); err != nil {
 			return l, err
 		}
 	}
+
 	return l, c.End(ctx)
 }
 
-// noJIT keeps the server from compiling catalog queries, whose cost it overestimates. Version 10 and
-// compatible servers lack the setting.
+// noJIT is a statement to append, which keeps the server from compiling catalog queries, whose cost
+// it overestimates. It is conditional because version 10 and compatible servers lack the setting.
 const noJIT = "; SELECT set_config('jit', 'off', true) WHERE current_setting('jit', true) = 'on'"
 
-// unreadable interprets a row of obstacles.
+// unreadable returns an error that says why the role cannot export r and how to fix that, or nil if
+// nothing is in the way.
 func (r *relation) unreadable(row obstacleRow) error {
 	table := row.Schema + "." + row.Name
 	var grants []string
@@ -250,6 +278,7 @@ func (r *relation) unreadable(row obstacleRow) error {
 	if row.LacksSelect || !r.separable() {
 		grants = append(grants, fmt.Sprintf("GRANT SELECT ON %s TO %s;", table, row.Role))
 	}
+
 	switch {
 	case !utf8.ValidString(r.ref()):
 		return errors.New("its name is not valid UTF-8; rename or exclude it")

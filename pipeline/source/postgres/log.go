@@ -23,16 +23,19 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Change capture reads a logical replication slot with pgoutput. The slot and the publication have one name.
+// Change capture reads a logical replication slot with the pgoutput plugin. The slot makes the
+// server keep its log, and a publication of the same name lists the tables. Each run exports a
+// window, which is the part of the log between two positions.
 //
 // https://www.postgresql.org/docs/current/protocol-logicalrep-message-formats.html
 
-// position is the stored form of a changes.Window's position.
+// position says how far a job has exported the log, and what the server and the tables were like at
+// that point. It is the stored form of changes.Window.Position.
 type position struct {
 	Slot        string        `json:"slot"`
-	System      string        `json:"system"`
+	System      string        `json:"system"` // the server's system identifier
 	Timeline    int32         `json:"timeline"`
-	Publication string        `json:"publication"` // its OID and row version
+	Publication string        `json:"publication"` // the publication's OID and row version
 	LSN         pglogrepl.LSN `json:"lsn"`         // transactions that commit here or later are not exported yet
 	Time        time.Time     `json:"time"`
 	Witness     witness       `json:"witness"`
@@ -41,51 +44,65 @@ type position struct {
 	Tables map[string]tableState `json:"tables"` // by Ref
 }
 
-// retained returns where the next run starts to read, so that it sees the witness again.
+// retained returns the LSN from which the server must keep its log. The next run starts to read
+// there, so that it sees the witness again.
 func (p position) retained() pglogrepl.LSN { return min(p.LSN, p.Witness.LSN) }
 
-// commitPosition numbers the transaction or copy at an LSN.
+// commitPosition returns the value of the column __commit_position for a transaction or copy at
+// lsn.
 func (p position) commitPosition(lsn pglogrepl.LSN) int64 { return int64(lsn) + p.Shift }
 
-// witness is the last commit that a run has seen, which after a copy follows its snapshot. A server that
-// was restored to before it has another log.
+// witness identifies the last commit that a run has seen. After a copy, this commit follows the
+// copy's snapshot. The next run expects to receive the same commit again, which a server that was
+// restored to an earlier time cannot send.
 type witness struct {
 	LSN    pglogrepl.LSN `json:"lsn"`
 	Micros int64         `json:"micros"`
 }
 
-// changeLog implements changes.Log and changes.Subscription.
+// changeLog is a job's access to the server's log, slot and publication. It implements changes.Log
+// and changes.Subscription.
 type changeLog struct {
 	ctx     context.Context // bounds every use of the server
 	url     string
 	options plan.Changes
 	present pglogrepl.LSN // where the log ended when the first window was read
 
-	control  *database // has no transaction between calls
-	version  int
+	control  *database // the connection for ordinary statements; it has no transaction between calls
+	version  int       // server_version_num, such as 150018
 	lock     slotLock
-	settings string  // statements for a replication connection
-	seen     witness // the latest in this session, which a restore would have ended
-	created  struct{ slot, publication string }
+	settings string // the statements that set up a replication connection
 
-	absentStandbys string // the slots in synchronized_standby_slots that are missing or inactive
+	// seen is the latest witness that this session has read. It need not be verified again, because
+	// a restore would have ended the session.
+	seen witness
+	// created has the names of the objects that this changeLog has created, for Undo.
+	created struct{ slot, publication string }
+
+	// serverProblems sets these fields.
+	absentStandbys string
 	createGrant    string // the statement that lets the role create a publication, or "" if it may
 	anyStandby     bool   // synchronous_standby_names accepts every replication connection
 }
 
-// controlSettings start each transaction of the control connection, whose session may be a pooler's.
-// A marker need not wait for standbys.
+// controlSettings start each transaction of the control connection. They are local, because the
+// session may be a pooler's. synchronous_commit is lowered because the marker that a run writes to
+// the log need not wait for standbys.
 const controlSettings = `SELECT set_config('lock_timeout', '30s', true), set_config('synchronous_commit', 'local', true), set_config('jit', 'off', true)`
 
+// connect opens the control connection and reads the server's version, unless it is connected
+// already.
 func (l *changeLog) connect(ctx context.Context) error {
 	if l.control != nil {
 		return nil
 	}
+
 	db := &database{url: l.url, idle: make(chan *pgconn.PgConn, 1), settings: controlSettings}
 	if err := db.connect(ctx); err != nil {
 		return err
 	}
 	l.control = db
+
 	version, err := dbconn.QueryLast(ctx, db.leader, "SHOW server_version_num")
 	if err == nil {
 		l.version = int(dbconn.Integer(version.Value()))
@@ -93,7 +110,8 @@ func (l *changeLog) connect(ctx context.Context) error {
 	return err
 }
 
-// open connects, and returns the request's position, which without From has only the slot's name.
+// open connects and returns the request's position. If the job has no position yet, the result has
+// only the slot's name. Except in a dry run, open also locks the slot against other processes.
 func (l *changeLog) open(ctx context.Context, r changes.Request) (at position, err error) {
 	if r.From != nil {
 		if err := json.Unmarshal(r.From, &at); err != nil {
@@ -103,12 +121,16 @@ func (l *changeLog) open(ctx context.Context, r changes.Request) (at position, e
 	if err := l.connect(ctx); err != nil {
 		return at, err
 	}
+
+	// The slot's name comes from the job's settings, or else from the position, or else from the
+	// names of the database and the job. Only a restart may change it.
 	namesOtherSlot := l.options.Slot != "" && at.Slot != "" && l.options.Slot != at.Slot
 	if namesOtherSlot && !r.Restart {
 		return at, sqldb.Refusef("the job's position is in the slot %s, not %s; remove the setting slot", at.Slot, l.options.Slot)
 	}
 	if r.Restart {
-		if _, err := l.slot(ctx, at.Slot); errors.Is(err, stage.ErrRefused) { // the source has moved to another database
+		// If the stored slot is refused, the source has moved to another database.
+		if _, err := l.slot(ctx, at.Slot); errors.Is(err, stage.ErrRefused) {
 			at.Slot = ""
 		}
 	}
@@ -120,6 +142,7 @@ func (l *changeLog) open(ctx context.Context, r changes.Request) (at position, e
 		}
 		at.Slot = slotName(database.Value(), r.Job)
 	}
+
 	if r.DryRun {
 		return at, nil
 	}
@@ -128,7 +151,9 @@ func (l *changeLog) open(ctx context.Context, r changes.Request) (at position, e
 
 var notInSlotName = regexp.MustCompile(`[^a-z0-9]`)
 
-// slotName has the database's name because slots belong to the whole server.
+// slotName returns the default name of a job's slot, such as clinkctl_shop_orders. It includes the
+// database's name, because slots belong to the whole server. A name beyond PostgreSQL's limit of 63
+// bytes is shortened, and ends in a digest to keep it distinct.
 func slotName(database, job string) string {
 	name := notInSlotName.ReplaceAllString(strings.ToLower("clinkctl_"+database+"_"+job), "_")
 	if len(name) > 63 {
@@ -141,10 +166,11 @@ func slotName(database, job string) string {
 // slotInfo is a row of pg_replication_slots.
 type slotInfo struct {
 	logstatus.Status
-	Confirmed string
-	Usable    bool // it decodes this database with pgoutput
+	Confirmed string // the LSN up to which the slot's consumer has confirmed the log
+	Usable    bool   // the slot decodes this database with pgoutput
 }
 
+// slotQuery returns the slotInfo of the slot $1 as JSON.
 const slotQuery = `SELECT json_build_object('slot', slot_name, 'retained_bytes', coalesce(pg_current_wal_lsn() - restart_lsn, 0)::int8,
 		'margin_bytes', safe_wal_size, 'lost', wal_status = 'lost' OR to_jsonb(s) ->> 'invalidation_reason' IS NOT NULL,
 		'idle_timeout_seconds', (SELECT setting::int8 FROM pg_catalog.pg_settings WHERE name = 'idle_replication_slot_timeout'),
@@ -161,24 +187,28 @@ func queryJSON[T any](ctx context.Context, db *database, query string, args ...s
 	return all, err
 }
 
-// slot returns nil if there is none.
+// slot returns the replication slot with the given name, or nil if there is none. It refuses a slot
+// that belongs to another database or plugin.
 func (l *changeLog) slot(ctx context.Context, name string) (*slotInfo, error) {
 	found, err := queryJSON[slotInfo](ctx, l.control, slotQuery, name)
 	if len(found) == 0 || err != nil {
 		return nil, err
 	}
+
 	if !found[0].Usable {
 		return nil, sqldb.Refusef("the slot %s belongs to another database or program; choose another name with --slot", name)
 	}
 	return &found[0], nil
 }
 
+// Status implements changes.Log. It describes the job's slot, or returns nil if there is none.
 func (l *changeLog) Status(ctx context.Context, r changes.Request) (*logstatus.Status, error) {
-	r.DryRun = true
+	r.DryRun = true // do not lock the slot
 	at, err := l.open(ctx, r)
 	if err != nil {
 		return nil, err
 	}
+
 	slot, err := l.slot(ctx, at.Slot)
 	if slot == nil {
 		return nil, err
@@ -186,31 +216,40 @@ func (l *changeLog) Status(ctx context.Context, r changes.Request) (*logstatus.S
 	return &slot.Status, nil
 }
 
+// Holds implements changes.Log. It reports whether a table now has a row with the given value in a
+// column.
 func (l *changeLog) Holds(ctx context.Context, table tablename.Name, column, value string) (bool, error) {
 	if err := l.connect(ctx); err != nil {
 		return false, err
 	}
+
 	quote := sqldb.Postgres.Quote
 	query := fmt.Sprintf("SELECT 1 FROM %s.%s WHERE %s = $1 LIMIT 1", quote(table.Schema), quote(table.Table), quote(column))
 	rows, err := l.control.Query(ctx, query, value)
 	return !rows.Empty(), err
 }
 
+// Drop implements changes.Subscription. It removes the job's slot and publication, and returns a
+// description of each. A dry run only returns the descriptions.
 func (l *changeLog) Drop(ctx context.Context, r changes.Request) (dropped []string, err error) {
 	at, err := l.open(ctx, r)
 	if err != nil {
 		return nil, err
 	}
+
 	slot, slotErr := l.slot(ctx, at.Slot)
 	p, err := l.publication(ctx, at.Slot)
 	if err := cmp.Or(slotErr, err); err != nil {
 		return nil, err
 	}
+
+	// A name that comes from neither a position nor the settings may belong to another job.
 	if r.From == nil && l.options.Slot == "" {
 		if err := p.checkOwner(at.Slot, r.Owner); err != nil {
 			return nil, err
 		}
 	}
+
 	if slot != nil {
 		dropped = append(dropped, "replication slot "+at.Slot)
 		if !r.DryRun {
@@ -219,6 +258,7 @@ func (l *changeLog) Drop(ctx context.Context, r changes.Request) (dropped []stri
 			}
 		}
 	}
+
 	if p == nil {
 		return dropped, nil
 	}
@@ -226,6 +266,7 @@ func (l *changeLog) Drop(ctx context.Context, r changes.Request) (dropped []stri
 	if r.DryRun {
 		return dropped, nil
 	}
+
 	err = l.dropPublication(ctx, at.Slot)
 	if errorCode(err) == insufficientPrivilege {
 		err = sqldb.Refusef("the slot is gone, but the role does not own the publication; have its owner run: DROP PUBLICATION %s;", at.Slot)
@@ -233,11 +274,13 @@ func (l *changeLog) Drop(ctx context.Context, r changes.Request) (dropped []stri
 	return dropped, err
 }
 
+// exec runs statements on the control connection, and adds the server's hint to any error.
 func (l *changeLog) exec(ctx context.Context, statements string) error {
 	return withHint(dbconn.Exec(ctx, l.control.leader, statements))
 }
 
-// transact runs statements, and then check unless that is nil, in a transaction that may write.
+// transact runs statements on the control connection, in a transaction that may write. If check is
+// not nil, it is called before the commit, and an error from it rolls the transaction back.
 func (l *changeLog) transact(ctx context.Context, statements string, check func() error) error {
 	begin := "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE" + dbconn.LocalLimits(l.control.leader)
 	err := l.exec(ctx, begin+"; "+controlSettings+"; "+statements)
@@ -246,7 +289,7 @@ func (l *changeLog) transact(ctx context.Context, statements string, check func(
 	}
 
 	if err != nil {
-		_ = l.exec(ctx, "ROLLBACK") // it fails only with the connection
+		_ = l.exec(ctx, "ROLLBACK") // fails only if the connection is lost
 		return err
 	}
 	return l.exec(ctx, "COMMIT")
@@ -256,6 +299,7 @@ func (l *changeLog) dropPublication(ctx context.Context, name string) error {
 	return l.transact(ctx, "DROP PUBLICATION "+sqldb.Postgres.Quote(name), nil)
 }
 
+// dropSlot removes a replication slot if it exists. It retries briefly while the slot is in use.
 func (l *changeLog) dropSlot(ctx context.Context, name string) error {
 	return retryWhileSlotInUse(ctx, func() error {
 		_, err := l.control.Query(ctx,
@@ -266,6 +310,8 @@ func (l *changeLog) dropSlot(ctx context.Context, name string) error {
 
 var _ changes.Subscription = (*changeLog)(nil)
 
+// RestartFlags implements changes.Subscription. It returns the flag that the user must add for the
+// job to replace a lost slot, or "" if the job has that flag already.
 func (l *changeLog) RestartFlags() string {
 	if l.options.Create {
 		return ""
@@ -273,6 +319,8 @@ func (l *changeLog) RestartFlags() string {
 	return " --create-slot"
 }
 
+// Created implements changes.Subscription. It names the slot that this changeLog has created, or
+// else the publication, or returns "" if it has created neither.
 func (l *changeLog) Created() string {
 	if l.created.slot != "" {
 		return "replication slot " + l.created.slot
@@ -283,7 +331,9 @@ func (l *changeLog) Created() string {
 	return ""
 }
 
-// Undo is safe only if the lock has been held since the slot was created.
+// Undo implements changes.Subscription. It removes the slot and publication that this changeLog has
+// created. That is safe only if the slot's lock has been held ever since, so it checks the lock
+// first.
 func (l *changeLog) Undo(ctx context.Context) (err error) {
 	if err := l.lock.check(ctx); err != nil {
 		return err
@@ -298,10 +348,12 @@ func (l *changeLog) Undo(ctx context.Context) (err error) {
 	return err
 }
 
+// Close releases the slot's lock and disconnects.
 func (l *changeLog) Close() error {
 	if l.control == nil {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	err := l.unlockSlot(ctx)

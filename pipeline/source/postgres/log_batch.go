@@ -25,24 +25,29 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// batch is the sqldb.Catalog of one window.
+// batch is the sqldb.Catalog of one window, which is the part of the log that one run exports. Each
+// leaf, a table or partition that stores rows, is either followed in the log or copied in full.
 //
-// A window that copies tables takes them from the snapshot of a new slot, which is temporary unless it
-// is the job's own, and ends exactly where that snapshot was taken. All tables are then consistent, and
-// none needs a position of its own. Any other window ends at a marker that is written to the log while
-// the tables are locked against DDL.
+// A window that copies tables takes them from the snapshot of a new replication slot, which is
+// temporary unless it is the job's own, and ends exactly where that snapshot was taken. All tables
+// are then consistent, and none needs a position of its own. Any other window ends at a marker, a
+// message that is written to the log while the tables are locked against DDL, or earlier if it has
+// reached its size limit.
 type batch struct {
 	*catalog
 	log     *changeLog
 	request changes.Request
-	from    position
+	from    position // where the window starts
 	tables  []*followed
-	rows    *changerows.Builder
+	rows    *changerows.Builder // spools the window's changes until the tables are read
 	window  changes.Window
 }
 
+// Window describes what Share has read or, after a dry run, what it has found wrong.
 func (b *batch) Window() changes.Window { return b.window }
 
+// Next implements changes.Log. It returns the batch for the window after the request's position,
+// without using the server yet.
 func (l *changeLog) Next(p plan.Plan, r changes.Request) (changes.Batch, error) {
 	readers := max(1, p.Subtasks)
 	b := &batch{catalog: newCatalog(l.url, readers), log: l, request: r, rows: changerows.NewBuilder(r)}
@@ -50,8 +55,12 @@ func (l *changeLog) Next(p plan.Plan, r changes.Request) (changes.Batch, error) 
 	return changerows.OpenBatch(l.ctx, p, sqldb.Postgres, b, readers)
 }
 
+// Close releases the snapshot and removes the spooled changes.
 func (b *batch) Close() error { return errors.Join(b.catalog.Close(), b.rows.Close()) }
 
+// Share implements sqldb.Catalog by reading the window. It checks and sets up the server, locks the
+// tables and spools their changes. Afterwards, reading a member returns its changes, followed by
+// its copy if it has one.
 func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) {
 	for _, m := range members {
 		b.tables = append(b.tables, &followed{Captured: changerows.Capture(m, b.request)})
@@ -62,6 +71,7 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 	if b.request.Compare {
 		return b.compare(ctx, members)
 	}
+
 	stream, slot, err := b.check(ctx)
 	if stream != nil {
 		defer stream.close()
@@ -72,6 +82,7 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 	if err := b.checkDestinations(ctx, members); err != nil {
 		return err
 	}
+
 	to := position{
 		Slot:     b.from.Slot,
 		System:   stream.system.SystemID,
@@ -81,6 +92,7 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 	if to.Publication, err = b.prepare(ctx, slot); err != nil {
 		return err
 	}
+
 	if err := b.lockTables(ctx, members, slot, &to); err != nil {
 		return err
 	}
@@ -90,11 +102,13 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 	return b.describeWindow(ctx, to)
 }
 
-// continues reports whether the run relies on the stored position.
+// continues reports whether the run continues from a stored position, unlike a first run or a
+// restart.
 func (b *batch) continues() bool { return b.request.From != nil && !b.request.Restart }
 
 // check makes sure that the server, its log and the tables are usable. It returns a replication
-// connection, and the slot unless that has to be created.
+// connection, and the job's slot, which is nil if it has to be created. The caller must close a
+// non-nil connection even after an error.
 func (b *batch) check(ctx context.Context) (stream *replication, slot *slotInfo, err error) {
 	name := b.from.Slot
 	if err := b.log.checkServer(ctx); err != nil {
@@ -103,6 +117,7 @@ func (b *batch) check(ctx context.Context) (stream *replication, slot *slotInfo,
 	if stream, err = b.log.replicate(ctx); err != nil {
 		return nil, nil, err
 	}
+
 	slot, err = b.log.slot(ctx, name)
 	if err == nil && b.continues() {
 		err = stream.checkPosition(ctx, b.from, slot)
@@ -113,6 +128,7 @@ func (b *batch) check(ctx context.Context) (stream *replication, slot *slotInfo,
 	if err != nil {
 		return stream, nil, err
 	}
+
 	var problems []error
 	for _, t := range b.tables {
 		problems = append(problems, t.check(b.listed[t.Table.Name].secured, name))
@@ -120,7 +136,9 @@ func (b *batch) check(ctx context.Context) (stream *replication, slot *slotInfo,
 	return stream, slot, stage.Refuse(errors.Join(problems...))
 }
 
-// prepare decides which tables are copied, and publishes them. It returns the publication's version.
+// prepare decides which tables are copied, and makes sure that all tables are published. It returns
+// the publication's version. For a dry run or a comparison, it changes nothing on the server, and
+// returns changes.ErrDryRun if the checks pass.
 func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, err error) {
 	l, r := b.log, b.request
 	name := b.from.Slot
@@ -131,6 +149,7 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 	if err := b.checkPublication(p); err != nil {
 		return "", err
 	}
+
 	if err := b.compareTables(); err != nil {
 		return "", err
 	}
@@ -142,6 +161,8 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 	if err := b.checkFirstTables(p); err != nil {
 		return "", err
 	}
+
+	// Work out the statements that the server still needs.
 	var identities []string
 	for _, t := range b.tables {
 		identities = append(identities, t.identityStatements()...)
@@ -150,6 +171,7 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 	optional = b.keepPostponed(optional)
 	setup := strings.Join(b.describeSetup(identities, statementsOf(required), slot), " ")
 	b.diagnoseSetup(p, setup)
+
 	switch {
 	case r.DryRun:
 		return "", cmp.Or(b.reviewProtection(ctx), changes.ErrDryRun)
@@ -157,11 +179,12 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 		return "", changes.ErrDryRun
 	case setup != "" && !l.options.Create:
 		return "", sqldb.Refusef("the server is not set up for these tables; add --create-slot, or have an administrator run, one by one: %s", setup)
-	case len(identities) > 0: // before the tables are published
+	case len(identities) > 0: // replica identities must be set before the tables are published
 		return "", b.setIdentities(ctx)
 	case !l.options.Create || len(required)+len(optional) == 0:
 		return p.Version, nil
 	}
+
 	if err := b.applyEdits(ctx, p == nil, required, optional); err != nil {
 		return "", err
 	}
@@ -171,9 +194,13 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 	return p.Version, nil
 }
 
+// checkPublication returns an error if the job cannot use the publication p, which is nil if there
+// is none: it has changed since the stored position, belongs to another job, or has the wrong
+// options.
 func (b *batch) checkPublication(p *publicationInfo) error {
 	l, r := b.log, b.request
 	name := b.from.Slot
+
 	switch {
 	case b.continues() && (p == nil || p.Version != b.from.Publication):
 		return &changes.Diverged{Log: "the publication " + name +
@@ -187,9 +214,12 @@ func (b *batch) checkPublication(p *publicationInfo) error {
 	return nil
 }
 
+// diagnoseSetup records for the doctor command whether the job can set up the server itself, or
+// needs an administrator. setup has the necessary statements, and p is the publication or nil.
 func (b *batch) diagnoseSetup(p *publicationInfo, setup string) {
 	l := b.log
 	manual := "have an administrator run, one by one: " + setup
+
 	switch {
 	case l.options.Create && b.lacksOwnership(p):
 		b.window.Diagnosis.Fail("slot",
@@ -204,12 +234,15 @@ func (b *batch) diagnoseSetup(p *publicationInfo, setup string) {
 	}
 }
 
-// describeSetup sets the window's warnings, and returns the statements that prepare the server, given those
-// that the tables and the publication need.
+// describeSetup returns the statements with which an administrator could prepare the server, and
+// adds the window's warnings. identities has the statements that set replica identities, and
+// publish those that edit the publication. The result is empty if the publication and the slot are
+// ready.
 func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) (setup []string) {
 	l, w := b.log, &b.window
 	name := b.from.Slot
 	warn := func(format string, args ...any) { w.Warnings = append(w.Warnings, fmt.Sprintf(format, args...)) }
+
 	setup = slices.Clone(publish)
 	if slot != nil && slot.Lost {
 		setup = append(setup, fmt.Sprintf("SELECT pg_drop_replication_slot('%s');", name))
@@ -224,29 +257,35 @@ func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) (set
 	if len(setup) > 0 {
 		setup = slices.Concat(identities, setup)
 	}
+
 	for _, t := range b.tables {
 		if len(t.Omitted) > 0 {
+			// The first run that omits a column warns. Later runs only print a notice.
 			prefix := notice.Prefix
 			old := b.from.Tables[t.Table.Ref]
 			for _, name := range t.Omitted {
 				if i := old.column(name); i < 0 || !old.Columns[i].Omitted {
-					prefix = "" // the first run without it warns
+					prefix = "" // the column is newly omitted
 				}
 			}
 			warn("%stable %s: the generated column %s is left out, because the log lacks it",
 				prefix, t.Table.Ref, strings.Join(t.Omitted, ", "))
 		}
 	}
+
 	if len(identities) > 0 {
 		warn("the next run executes: %s", strings.Join(identities, " "))
 	}
 	if l.anyStandby && b.request.DryRun {
 		warn("synchronous_standby_names has *, so the server may take this job for a synchronous standby, and make commits wait while it runs; list the standbys by name")
 	}
+
 	return setup
 }
 
-// compareTables sets what each table copies, or returns the tables that cannot be followed.
+// compareTables compares each table with its state at the stored position, and decides which of its
+// leaves are copied. It returns a *changes.Diverged for the tables that have changed in a way that
+// the log does not show, unless they are to be truncated and copied anyway.
 func (b *batch) compareTables() error {
 	diverged := map[string]string{}
 	for _, t := range b.tables {
@@ -258,12 +297,15 @@ func (b *batch) compareTables() error {
 			}
 		}
 	}
+
 	if len(diverged) > 0 {
 		return &changes.Diverged{Tables: diverged}
 	}
 	return nil
 }
 
+// copies reports whether the window reads any table from a snapshot, and so must end at that
+// snapshot.
 func (b *batch) copies() bool {
 	if !b.continues() || b.request.Compare {
 		return true
@@ -272,27 +314,32 @@ func (b *batch) copies() bool {
 }
 
 // lockTables takes the snapshot and the locks, and sets to.LSN if the window ends at that snapshot.
+// It returns changes.ErrRetry if a table has changed since prepare looked at it.
 func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *slotInfo, to *position) error {
 	copies := b.copies()
-	var unread map[*sqldb.Member]bool
+	var unread map[*sqldb.Member]bool // the tables whose rows come only from the log
 	if copies {
 		unread = map[*sqldb.Member]bool{}
 		for _, t := range b.tables {
 			unread[t.Member] = len(t.copied) == 0 && !b.request.Compare
 		}
+
+		// Creating a slot yields a snapshot whose exact place in the log is known.
 		exporter, err := b.log.replicate(ctx)
 		if err != nil {
 			return err
 		}
-		defer exporter.close() // it must stay idle until the snapshot has been imported
+		defer exporter.close() // the connection must stay open and idle until the snapshot has been imported
 		if b.imported, to.LSN, err = b.log.createSlot(ctx, exporter, b.from.Slot, slot); err != nil {
 			return b.blameCopies(err)
 		}
+
 		isNewSlot := slot == nil || slot.Lost
 		if isNewSlot && b.log.createsFailoverSlot() {
 			b.request.Logger.Info(failoverNotice, "slot", b.from.Slot)
 		}
 	}
+
 	err := b.share(ctx, members, unread)
 	if errors.Is(err, sqldb.ErrRewritten) {
 		return changes.ErrRetry
@@ -300,13 +347,16 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 	if err != nil {
 		return err
 	}
-	// What counts is the catalog in the snapshot, and the columns that the locks have fixed.
+
+	// The earlier checks ran without locks, so repeat them. What counts is the catalog in the
+	// snapshot, and the columns that the locks have fixed.
 	if err := inspectTables(ctx, b.database, b.catalog, b.tables, b.from.Slot); err != nil {
 		return err
 	}
 	if err := b.compareTables(); err != nil {
 		return err
 	}
+
 	for _, t := range b.tables {
 		sameColumns := slices.EqualFunc(t.Fields, t.state.Columns, func(f sqldb.Field, c columnState) bool {
 			return f.Name == c.Name && int(f.Own.(wire).described.TableAttributeNumber) == c.Number
@@ -320,26 +370,32 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 	return nil
 }
 
-// blameCopies attributes a snapshot that an open transaction prevents to the tables that need one, so that a
-// job that postpones tables can follow the others.
+// blameCopies takes an error from creating a slot. If an open transaction has prevented the slot's
+// snapshot, it attributes the error to the tables that need a copy. A job that postpones tables can
+// then leave these out of the run, and follow the others.
 func (b *batch) blameCopies(err error) error {
 	if !errors.Is(err, errOpenTransaction) || !b.continues() || b.request.Compare {
 		return err
 	}
+
 	var blamed []error
 	for _, t := range b.tables {
 		if t.Plan.PostponeTables && len(t.copied) > 0 {
+			// %.0w makes the error match ErrLocked without adding to its text.
 			blamed = append(blamed, tablename.Wrap(t.Table.Ref, fmt.Errorf("%w%.0w", err, tableset.ErrLocked)))
 		}
 	}
 	return cmp.Or(errors.Join(blamed...), err)
 }
 
-// read writes the marker and spools the changes up to the window's end.
+// read writes the marker and spools the changes up to the window's end. It fills in the time, LSN
+// and witness (the last commit seen) of the position to.
 func (b *batch) read(ctx context.Context, stream *replication, to *position) error {
-	if _, err := b.tables[0].DB.(*table).NativeTypes(ctx, b.tables[0].Relation, nil); err != nil { // while the tables are locked
+	// Fetch the native types while the tables are locked. One call caches them for all tables.
+	if _, err := b.tables[0].DB.(*table).NativeTypes(ctx, b.tables[0].Relation, nil); err != nil {
 		return err
 	}
+
 	type message struct {
 		LSN    string
 		Micros int64
@@ -352,16 +408,20 @@ func (b *batch) read(ctx context.Context, stream *replication, to *position) err
 	marker, err := pglogrepl.ParseLSN(emitted.LSN)
 	to.Time = time.UnixMicro(emitted.Micros).UTC()
 	present := cmp.Or(to.LSN, marker)
+
+	// Without a copy, the snapshot and its locks are no longer needed. Otherwise unlock the tables
+	// that are not copied, so that their migrations need not wait for the copies.
 	if err == nil && to.LSN == 0 {
 		err = b.End(ctx)
-	} else if err == nil { // a migration of the other tables need not wait for the copies
+	} else if err == nil { // the window ends at the snapshot
 		err = b.releaseUnread(ctx)
 	}
 	if err != nil {
 		return err
 	}
+
 	d := newDecoding(b, to, marker)
-	if !b.continues() { // it only needs a witness
+	if !b.continues() { // everything is copied, so the log is read only to find a witness
 		d.from = position{Slot: to.Slot, LSN: to.LSN}
 	}
 	if err := stream.read(ctx, b.log, d); err != nil {
@@ -370,21 +430,28 @@ func (b *batch) read(ctx context.Context, stream *replication, to *position) err
 	if err := b.rows.Check(); err != nil {
 		return err
 	}
+
+	// Remember where the log ended at the first window, to tell when later windows have caught up.
 	b.log.present = cmp.Or(b.log.present, present)
 	return nil
 }
 
-// describeWindow gives the tables their rows.
+// describeWindow completes b.window, which ends at the position to, and makes each table serve its
+// spooled changes and its copy.
 func (b *batch) describeWindow(ctx context.Context, to position) (err error) {
 	money, err := b.log.control.Query(ctx, "SELECT scale(0::money::numeric)")
 	if err != nil {
 		return err
 	}
 	convert := func(f sqldb.Field) convertFunc { return converter(f, int(dbconn.Integer(money.Value()))) }
+
+	// Without a position to continue from, the source may have been restored or replaced, and have
+	// lower LSNs. The shift keeps the exported commit positions increasing.
 	to.Shift = b.from.Shift
-	if !b.continues() { // the source may have been restored or replaced
+	if !b.continues() {
 		to.Shift = max(to.Shift, b.from.commitPosition(b.from.LSN)+1-int64(to.LSN))
 	}
+
 	w := &b.window
 	w.Changed = map[string]bool{}
 	w.Noteworthy = to.Timeline != b.from.Timeline || len(b.tables) != len(b.from.Tables)
@@ -392,13 +459,18 @@ func (b *batch) describeWindow(ctx context.Context, to position) (err error) {
 		old, known := b.from.Tables[t.Table.Ref]
 		to.Tables[t.Table.Ref] = t.state
 		w.Noteworthy = w.Noteworthy || !reflect.DeepEqual(old, t.state)
+
 		hasRows := t.HasChanges() || len(t.copied) > 0
 		gainedColumn := t.state.Highest != old.Highest
 		w.Changed[t.Table.Ref] = !known || hasRows || gainedColumn || t.hasLostColumn(old)
-		if b.request.Compare { // the destinations have the leaves that a run would not copy
+
+		// A comparison reads the leaves that the destinations already have, which are exactly those
+		// that a run would not copy.
+		if b.request.Compare {
 			leaves := slices.Collect(maps.Keys(t.state.Leaves))
 			t.copied = slices.DeleteFunc(leaves, func(oid string) bool { return slices.Contains(t.copied, oid) })
 		}
+
 		reading := changerows.Reading{
 			Converter: convert,
 			Copies:    len(t.copied) > 0,
@@ -409,6 +481,7 @@ func (b *batch) describeWindow(ctx context.Context, to position) (err error) {
 		}
 		b.rows.Serve(t.Captured, reading)
 	}
+
 	w.Text = to.LSN.String()
 	w.More = to.LSN < b.log.present
 	w.Skipped = int64(to.LSN - b.from.LSN)

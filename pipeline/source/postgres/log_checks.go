@@ -13,13 +13,19 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// check returns why the table cannot be followed without harming the source or losing values.
+// A leaf is a table or partition that stores rows. Its replica identity is the set of columns whose
+// previous values the log has for an update or delete: by default the primary key, and with REPLICA
+// IDENTITY FULL all columns.
+
+// check returns the reasons why the table's changes cannot be captured without harming the source
+// or losing values, or nil. secured means that a row-level security policy applies to the role.
 func (t *followed) check(secured bool, publication string) error {
 	problems := t.Problems()
 	problem := func(format string, args ...any) { problems = append(problems, t.Problem(format, args...)) }
 	if secured {
 		problem("row-level security would hide rows from its copy but not from the log; use a role with BYPASSRLS, or exclude it")
 	}
+
 	var unlogged []string
 	for _, c := range t.root.Columns {
 		if c.Unlogged && t.Needs.Reads(c.Name) {
@@ -29,6 +35,7 @@ func (t *followed) check(secured bool, publication string) error {
 	if len(unlogged) > 0 {
 		problem("the log lacks its generated column %s; %s", strings.Join(unlogged, ", "), t.leaveOutAdvice(unlogged))
 	}
+
 	tableProblems := len(problems)
 	for _, leaf := range t.leaves {
 		switch reason := t.needsFull(leaf); {
@@ -45,6 +52,9 @@ func (t *followed) check(secured bool, publication string) error {
 				reason, leaf.Name, cmp.Or(leaf.AgainstFull, publication), leaf.excludeAdvice(publication))
 		}
 	}
+
+	// A missing REPLICA IDENTITY FULL is a problem only if the job cannot set it. It is not
+	// reported if a leaf is unusable anyway.
 	leavesAreUsable := len(problems) == tableProblems
 	if lacking := t.lackingFull(); len(lacking) > 0 && leavesAreUsable {
 		first := lacking[0]
@@ -58,13 +68,16 @@ func (t *followed) check(secured bool, publication string) error {
 				t.needsFull(first), advice.Key("set_replica_identity"), statements)
 		}
 	}
+
 	return errors.Join(problems...)
 }
 
+// allOwned reports whether the role has the owner's privileges on all the relations.
 func allOwned(relations []relationInfo) bool {
 	return !slices.ContainsFunc(relations, func(r relationInfo) bool { return !r.Owned })
 }
 
+// hasVirtual reports whether the relation has a virtual generated column.
 func (r relationInfo) hasVirtual() bool {
 	return slices.ContainsFunc(r.Columns, func(c columnInfo) bool { return c.Virtual })
 }
@@ -72,7 +85,8 @@ func (r relationInfo) hasVirtual() bool {
 // allowsFull reports whether a published leaf would stay writable with REPLICA IDENTITY FULL.
 func (r relationInfo) allowsFull() bool { return r.AgainstFull == "" && !r.hasVirtual() }
 
-// virtualConflict describes why a leaf cannot be updated while it is published, or is "".
+// virtualConflict returns a message if a leaf has both REPLICA IDENTITY FULL and a virtual
+// generated column, with which it cannot be updated while it is published. Otherwise it returns "".
 func (r relationInfo) virtualConflict(publication string) string {
 	if !r.Full || !r.hasVirtual() {
 		return ""
@@ -81,7 +95,8 @@ func (r relationInfo) virtualConflict(publication string) string {
 		"replace the column with a stored one, or " + r.excludeAdvice(publication)
 }
 
-// excludeAdvice says how to remove a leaf's table from the job.
+// excludeAdvice tells the user how to remove a leaf's table from the job and, if the leaf is
+// published, from the publication.
 func (r relationInfo) excludeAdvice(publication string) string {
 	if r.Member == "" {
 		return "leave the table out with --exclude-tables"
@@ -89,8 +104,8 @@ func (r relationInfo) excludeAdvice(publication string) string {
 	return fmt.Sprintf("leave the table out with --exclude-tables and run `ALTER PUBLICATION %s DROP TABLE ONLY %s;`", publication, r.Name)
 }
 
-// leaveOutAdvice says how to export the table without some columns. It offers no select list in place of the
-// job's own, which may hide other columns.
+// leaveOutAdvice tells the user how to export the table without some columns. If the job has a
+// select list, it suggests no replacement, because that list may hide other columns.
 func (t *followed) leaveOutAdvice(columns []string) advice.Text {
 	var quoted []string
 	for _, name := range columns {
@@ -102,19 +117,21 @@ func (t *followed) leaveOutAdvice(columns []string) advice.Text {
 		}
 		quoted = append(quoted, sqldb.Postgres.Quote(name))
 	}
+
 	follow := advice.Flags("--on-schema-change follow")
 	list := "* EXCLUDE (" + strings.Join(quoted, ", ") + ")"
 	switch {
 	case t.Plan.Select != "":
 		return advice.Textf("leave it out with %s, or in this table's select list", follow)
-	case t.Plan.Sinks[0].Under == "":
+	case t.Plan.Sinks[0].Under == "": // a job of one table
 		return advice.Textf("leave it out with %s, or with `--select %s`", follow, shell.Quote(list))
 	}
 	return advice.Textf("leave it out with %s, or in the table's entry of the job file: `tables: [{match: [%q], select: %q}]`",
 		follow, tablename.Exact(t.Table.Ref), list)
 }
 
-// needsFull returns why a leaf's replica identity is not enough, or "".
+// needsFull returns the reason why a leaf needs REPLICA IDENTITY FULL, or "" if its current replica
+// identity is enough for the job.
 func (t *followed) needsFull(leaf relationInfo) string {
 	switch {
 	case leaf.Full:
@@ -124,16 +141,20 @@ func (t *followed) needsFull(leaf relationInfo) string {
 	case leaf.Identity == nil:
 		return leaf.Name + " has no primary key that the log can use, so publishing it would make the application's updates and deletes fail"
 	}
-	for _, c := range slices.Backward(t.root.Columns) { // the newest column is the likeliest cause
+
+	// Search backward, because the newest column is the likeliest cause.
+	for _, c := range slices.Backward(t.root.Columns) {
 		switch {
-		case slices.Contains(leaf.Identity, c.Name):
+		case slices.Contains(leaf.Identity, c.Name): // the log always has this column
 		case t.Needs.Previous(c.Name):
 			return fmt.Sprintf("the job's key, filter or partitioning needs the previous value of column %s, which the log omits", c.Name)
 		case c.Large && leaf.Toasts && t.Needs.Value(c.Name):
 			return fmt.Sprintf("the job needs whole rows, but the log omits large values of column %s from updates that keep them", c.Name)
 		}
 	}
-	// A job of one table has no record by which it could keep an identity index as its key.
+
+	// A leaf without a primary key keeps its identity index, because a job of one table has no
+	// record by which it could go on using that index as its key.
 	if t.Plan.Incremental.Changes.FullIdentities && leaf.allowsFull() && leaf.Keyed {
 		return "the job asks for REPLICA IDENTITY FULL on all tables"
 	}

@@ -8,8 +8,11 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// compare is the rest of Share for a request with Compare.
+// compare does the work of Share for a request that compares the source with its destinations. It
+// reads the changes up to a new snapshot, and gives each table those changes and a copy from the
+// snapshot. It does not set up the server.
 func (b *batch) compare(ctx context.Context, members []*sqldb.Member) error {
+	// A table that the job has not exported yet cannot be compared.
 	unknown := map[string]string{}
 	for _, t := range b.tables {
 		if _, known := b.from.Tables[t.Table.Ref]; !known {
@@ -19,6 +22,7 @@ func (b *batch) compare(ctx context.Context, members []*sqldb.Member) error {
 	if len(unknown) > 0 {
 		return &changes.Diverged{Tables: unknown}
 	}
+
 	stream, slot, err := b.check(ctx)
 	if stream != nil {
 		defer stream.close()
@@ -26,9 +30,12 @@ func (b *batch) compare(ctx context.Context, members []*sqldb.Member) error {
 	if err != nil {
 		return err
 	}
+
+	// For a comparison, prepare only checks, and reports success as ErrDryRun.
 	if _, err := b.prepare(ctx, slot); !errors.Is(err, changes.ErrDryRun) {
 		return err
 	}
+
 	to := position{Slot: b.from.Slot, Tables: map[string]tableState{}}
 	if err := b.lockTables(ctx, members, slot, &to); err != nil {
 		return err

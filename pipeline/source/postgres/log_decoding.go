@@ -12,36 +12,43 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 )
 
-// decoding reports pgoutput's messages to a builder. It parses those with rows itself, because the
+// decoding turns pgoutput's messages into the change rows of one window, the part of the log
+// between the positions from and to. It parses inserts, updates and deletes itself, because the
 // library allocates for every value.
+//
+// The log reports changes by leaf, which is a table or partition that stores rows.
 type decoding struct {
 	batch          *batch
 	rows           *changerows.Builder
 	from           position
-	to             *position // its LSN is set from the start if the window ends at a snapshot
-	marker         pglogrepl.LSN
-	endsAtSnapshot bool // it does
+	to             *position     // receives the window's end and the last commit seen
+	marker         pglogrepl.LSN // the message that this run has written to the log to mark the present
+	endsAtSnapshot bool          // the window ends at the snapshot of a copy, so to.LSN is set from the start
 
-	tables    map[uint32]*followed // by the OID of a leaf that is followed
-	relations map[uint32]*layout
-	dropped   map[uint32]bool // the leaves among them that no longer belong to their table
+	tables    map[uint32]*followed // the table of each leaf whose changes are exported, by the leaf's OID
+	relations map[uint32]*layout   // the latest layout of each such leaf
+	dropped   map[uint32]bool      // the leaves that no longer belong to their table
 
-	unverified bool // the position's witness has yet to appear
-	done       bool
+	// unverified means that from.Witness, the last commit that the previous run saw, has yet to
+	// appear. Seeing it again proves that the server was not restored to an earlier time.
+	unverified bool
+	done       bool // the window's end has been reached
 
 	// The current transaction.
-	skipping bool
-	old, new []changerows.Cell
+	skipping bool              // the transaction is outside the window
+	old, new []changerows.Cell // buffers for a row before and after a change
 }
 
 // layout is the columns of a leaf, as they were when the following changes were made.
 type layout struct {
 	*pglogrepl.RelationMessage
 	table *followed
-	rows  *changerows.Layout // nil until it is used
+	rows  *changerows.Layout // nil until bind is called for the first change
 	whole []bool             // for each column, whether the job needs its value in every update
 }
 
+// newDecoding returns the decoding of a batch's window. It ignores the changes of leaves that are
+// copied, because the copy includes them.
 func newDecoding(b *batch, to *position, marker pglogrepl.LSN) *decoding {
 	d := &decoding{
 		batch:          b,
@@ -54,8 +61,10 @@ func newDecoding(b *batch, to *position, marker pglogrepl.LSN) *decoding {
 		relations:      map[uint32]*layout{},
 		dropped:        map[uint32]bool{},
 	}
+
 	for _, t := range b.tables {
-		for _, leaf := range t.dropped { // the log still has their last changes
+		// The log still has the last changes of dropped leaves.
+		for _, leaf := range t.dropped {
 			oid, _ := strconv.ParseUint(leaf, 10, 32)
 			d.tables[uint32(oid)] = t
 			d.dropped[uint32(oid)] = true
@@ -67,22 +76,27 @@ func newDecoding(b *batch, to *position, marker pglogrepl.LSN) *decoding {
 			}
 		}
 	}
+
 	return d
 }
 
+// message handles one pgoutput message, and sets d.done if it ends the window.
 func (d *decoding) message(data []byte) error {
+	// An insert, update or delete has its kind, the OID of its leaf, and then its tuples.
 	if kind := data[0]; kind == 'I' || kind == 'U' || kind == 'D' {
 		if l := d.relations[binary.BigEndian.Uint32(data[1:])]; l != nil && !d.skipping {
 			d.change(l, kind, data[5:])
 		}
 		return d.rows.Err()
 	}
+
 	parsed, err := pglogrepl.Parse(data)
 	switch m := parsed.(type) {
 	case *pglogrepl.BeginMessage:
 		return d.begin(witness{LSN: m.FinalLSN, Micros: m.CommitTime.UnixMicro()})
 	case *pglogrepl.CommitMessage:
-		// A later window would not know the dropped leaves.
+		// A window that has reached its size limit ends before the marker, unless leaves were
+		// dropped: a later window would not know them, and would miss their changes.
 		endsStep := d.rows.Full() && len(d.dropped) == 0
 		passedMarker := m.TransactionEndLSN > d.marker
 		mayEndHere := !d.endsAtSnapshot && !d.skipping && !d.unverified
@@ -100,6 +114,8 @@ func (d *decoding) message(data []byte) error {
 	return err
 }
 
+// begin starts the transaction with the given commit. It verifies the previous run's witness, and
+// decides whether the transaction belongs to the window.
 func (d *decoding) begin(commit witness) error {
 	from := d.from
 	if d.unverified && commit.LSN >= from.Witness.LSN {
@@ -108,9 +124,12 @@ func (d *decoding) begin(commit witness) error {
 			return &changes.Diverged{Log: fmt.Sprintf("the source was restored to a time before the job's position %s", from.LSN)}
 		}
 	}
+
 	d.rows.Begin(changerows.Commit{Position: d.batch.from.commitPosition(commit.LSN), Micros: commit.Micros})
 	d.to.Witness = commit
-	d.skipping = commit.LSN < from.LSN
+	d.skipping = commit.LSN < from.LSN // an earlier run has exported the transaction
+
+	// The first transaction after the snapshot ends the window, and serves only as its witness.
 	if d.endsAtSnapshot && commit.LSN >= d.to.LSN {
 		d.done = !d.unverified
 		d.skipping = true
@@ -118,6 +137,9 @@ func (d *decoding) begin(commit witness) error {
 	return nil
 }
 
+// truncate handles a TRUNCATE of the given leaves. A change row can express only the truncation of
+// a whole table, so a table that has lost just some of its followed leaves diverges: it needs a new
+// copy.
 func (d *decoding) truncate(leaves []uint32) {
 	counts := map[*followed]int{}
 	for _, oid := range leaves {
@@ -125,6 +147,7 @@ func (d *decoding) truncate(leaves []uint32) {
 			counts[d.tables[oid]]++
 		}
 	}
+
 	for _, t := range d.batch.tables {
 		switch n := counts[t]; {
 		case n == 0 || d.skipping:
@@ -136,7 +159,9 @@ func (d *decoding) truncate(leaves []uint32) {
 	}
 }
 
-// bind matches a layout with the table's present columns.
+// bind matches the columns of a layout with the table's present columns, and sets l.rows and
+// l.whole. If changes in this layout cannot be exported correctly, it marks the table as diverged,
+// so that it needs a new copy.
 func (d *decoding) bind(l *layout) {
 	t := l.table
 	var names []string
@@ -147,6 +172,7 @@ func (d *decoding) bind(l *layout) {
 		inIdentity := c.Flags&1 != 0
 		names = append(names, c.Name)
 		l.whole = append(l.whole, needsValue)
+
 		switch {
 		case at < 0 && !t.state.knows(c.Name) && l.isRoot():
 			d.rows.Diverge(t.Captured, "its column %s was added and then renamed or dropped", c.Name)
@@ -158,20 +184,25 @@ func (d *decoding) bind(l *layout) {
 				"the log lacks the previous values of column %s, because the replica identity did not include it", c.Name)
 		}
 	}
+
 	l.rows = changerows.NewLayout(t.Captured, names)
 }
 
-// isRoot reports whether the leaf has only the table's columns, unlike one that merely inherits them.
+// isRoot reports whether the leaf is the table itself or one of its partitions, and so has only the
+// table's columns. A leaf that merely inherits from the table may have more.
 func (l *layout) isRoot() bool {
 	t := l.table
 	return t.root.Kind == partitionedTable || t.root.OID == strconv.FormatUint(uint64(l.RelationID), 10)
 }
 
-// change takes an insert, update or delete. Its old tuple, if any, has the key ('K') or all columns ('O').
+// change adds an insert ('I'), update ('U') or delete ('D') to the window's rows. data may start
+// with the old tuple, which has either the key ('K') or all columns ('O'). Except in a delete, the
+// new tuple ('N') follows.
 func (d *decoding) change(l *layout, kind byte, data []byte) {
 	if l.rows == nil {
 		d.bind(l)
 	}
+
 	var old []changerows.Cell
 	if data[0] != 'N' {
 		d.old, data = changerows.ParseTuple(d.old, data[1:])
@@ -181,6 +212,9 @@ func (d *decoding) change(l *layout, kind byte, data []byte) {
 		d.rows.Delete(l.rows, old)
 		return
 	}
+
+	// The new tuple omits the large values that an update has kept. Take them from the old tuple
+	// where possible.
 	d.new, _ = changerows.ParseTuple(d.new, data[1:])
 	for i, c := range d.new {
 		switch {
@@ -192,6 +226,7 @@ func (d *decoding) change(l *layout, kind byte, data []byte) {
 				"the log lacks a large value of column %s, because the replica identity was not FULL", l.Columns[i].Name)
 		}
 	}
+
 	if kind == 'I' {
 		d.rows.Insert(l.rows, d.new)
 	} else {

@@ -12,10 +12,16 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
+// A leaf is a table or partition that stores rows. With REPLICA IDENTITY FULL, the log has all
+// previous values of its updated and deleted rows, instead of only their key.
+
 const (
-	// exclusiveWait is short, because the application's statements queue behind an ALTER TABLE that waits.
-	exclusiveWait   = 100 * time.Millisecond
-	identityTimeout = 5 * time.Second // for all attempts
+	// exclusiveWait limits the wait of ALTER TABLE for its lock. It is short, because the
+	// application's statements queue behind an ALTER TABLE that waits.
+	exclusiveWait = 100 * time.Millisecond
+
+	// identityTimeout limits all attempts to alter one leaf.
+	identityTimeout = 5 * time.Second
 )
 
 // lackingFull returns the leaves that need REPLICA IDENTITY FULL and do not have it.
@@ -23,8 +29,11 @@ func (t *followed) lackingFull() []relationInfo {
 	return slices.DeleteFunc(slices.Clone(t.leaves), func(leaf relationInfo) bool { return t.needsFull(leaf) == "" })
 }
 
+// setFull returns the statement that gives the relation REPLICA IDENTITY FULL.
 func (r relationInfo) setFull() string { return "ALTER TABLE " + r.Name + " REPLICA IDENTITY FULL;" }
 
+// identityStatements returns the statements that give REPLICA IDENTITY FULL to the leaves that need
+// it.
 func (t *followed) identityStatements() (statements []string) {
 	for _, leaf := range t.lackingFull() {
 		statements = append(statements, leaf.setFull())
@@ -32,12 +41,15 @@ func (t *followed) identityStatements() (statements []string) {
 	return statements
 }
 
-// indexIdentity returns a statement that makes a unique index the replica identity of a table without one, if
-// that would be enough for the job, or else "".
+// indexIdentity returns a statement that makes a unique index the replica identity, as an
+// alternative to FULL. It returns "" if the table has partitions, children or an identity already,
+// or if no index would be enough for the job.
 func (t *followed) indexIdentity() string {
 	if len(t.leaves) != 1 || t.leaves[0].OID != t.root.OID || t.root.Identity != nil {
 		return ""
 	}
+
+	// Try each index on a copy of the leaf's description.
 	for _, key := range t.Table.Unique {
 		leaf := t.leaves[0]
 		leaf.Identity = key.Columns
@@ -48,7 +60,8 @@ func (t *followed) indexIdentity() string {
 	return ""
 }
 
-// setIdentities gives REPLICA IDENTITY FULL to the leaves that need it, and then asks for a new attempt.
+// setIdentities gives REPLICA IDENTITY FULL to the leaves that need it. On success it returns
+// changes.ErrRetry, so that the run starts over with the altered tables.
 func (b *batch) setIdentities(ctx context.Context) error {
 	for _, t := range b.tables {
 		for _, leaf := range t.lackingFull() {
@@ -58,11 +71,13 @@ func (b *batch) setIdentities(ctx context.Context) error {
 			b.request.Logger.Info("set REPLICA IDENTITY FULL, because "+t.needsFull(leaf), "table", leaf.Name)
 		}
 	}
+
 	return changes.ErrRetry
 }
 
-// setIdentity alters one leaf in its own transaction. EXPLAIN makes the server check that every publication
-// still allows updates and deletes, and rolls the change back otherwise.
+// setIdentity gives one leaf REPLICA IDENTITY FULL, in a transaction of its own. Before the commit,
+// EXPLAIN makes the server check that every publication still allows updates and deletes of the
+// leaf. If one does not, the change is rolled back.
 func (l *changeLog) setIdentity(ctx context.Context, leaf relationInfo) error {
 	explain := fmt.Sprintf("EXPLAIN DELETE FROM ONLY %s; EXPLAIN UPDATE ONLY %[1]s SET %s = DEFAULT",
 		leaf.Name, sqldb.Postgres.Quote(leaf.Columns[0].Name))
@@ -71,13 +86,16 @@ func (l *changeLog) setIdentity(ctx context.Context, leaf relationInfo) error {
 		Timeout:   identityTimeout,
 		Retryable: isLockFailure,
 	}
+
 	err := policy.Do(ctx, func() error {
-		// This makes autovacuum give way, and holds up no read or write. Upgrading that lock could deadlock.
+		// This weaker lock makes autovacuum give way, and holds up no read or write. It has a
+		// separate transaction, because upgrading the lock could deadlock.
 		if err := l.lockAlone(ctx, identityTimeout, "LOCK TABLE ONLY "+leaf.Name+" IN SHARE UPDATE EXCLUSIVE MODE;", nil); err != nil {
 			return err
 		}
 		return l.lockAlone(ctx, exclusiveWait, leaf.setFull(), func() error { return l.exec(ctx, explain) })
 	})
+
 	switch {
 	case err == nil:
 		return nil

@@ -11,13 +11,13 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// slotLock is the advisory lock that keeps other processes from a job's slot.
+// slotLock is the advisory lock that keeps other processes from using a job's replication slot.
 type slotLock struct {
-	holder *pgconn.PgConn // nil until the lock is first requested
-	slot   string         // "" until it is granted
+	holder *pgconn.PgConn // the connection that holds the lock; nil until the lock is first requested
+	slot   string         // the name of the locked slot; "" until the lock is granted
 }
 
-// check fails if the lock has ended with its session.
+// check returns an error if the holder's session has ended, and the lock with it.
 func (l slotLock) check(ctx context.Context) error {
 	if l.holder == nil {
 		return nil
@@ -25,7 +25,8 @@ func (l slotLock) check(ctx context.Context) error {
 	return dbconn.Exec(ctx, l.holder, "SELECT 1")
 }
 
-// lockSlot takes the lock, unless this process has it already.
+// lockSlot takes the advisory lock for a slot, unless this process has it already. If another
+// process has the lock, the error matches stage.ErrBusy.
 func (l *changeLog) lockSlot(ctx context.Context, slot string) (err error) {
 	if l.lock.slot == slot {
 		return nil
@@ -37,7 +38,7 @@ func (l *changeLog) lockSlot(ctx context.Context, slot string) (err error) {
 		}
 	}
 
-	// A replication connection accepts no parameters.
+	// The holder may be a replication connection, which accepts no parameters.
 	granted, err := dbconn.QueryLast(ctx, l.lock.holder,
 		"SELECT pg_try_advisory_lock(hashtext('clinkctl slot'), hashtext("+literal(slot)+"))")
 	if err != nil {
@@ -51,8 +52,9 @@ func (l *changeLog) lockSlot(ctx context.Context, slot string) (err error) {
 	return nil
 }
 
-// privateSession returns a connection whose session ends with it. A pooler would pass a lock on to its
-// other clients, but it cannot share a replication connection.
+// privateSession returns a connection that has a server session to itself, and so can hold the
+// lock. A pooler would pass the lock on to its other clients. If the control connection may be
+// pooled, privateSession therefore opens a replication connection, which a pooler cannot share.
 func (l *changeLog) privateSession(ctx context.Context) (*pgconn.PgConn, error) {
 	if dbconn.IsDirect(l.control.leader) {
 		return l.control.leader, nil
@@ -68,7 +70,9 @@ func (l *changeLog) privateSession(ctx context.Context) (*pgconn.PgConn, error) 
 	return r.conn, nil
 }
 
-// unlockSlot does not leave the lock to the end of its session, which the next process could overtake.
+// unlockSlot releases the lock, and closes the connection if it was opened only to hold the lock.
+// Disconnecting alone is not enough: the next process could ask for the lock before the server has
+// ended the session.
 func (l *changeLog) unlockSlot(ctx context.Context) error {
 	holder := l.lock.holder
 	if holder == nil {
@@ -83,7 +87,8 @@ func (l *changeLog) unlockSlot(ctx context.Context) error {
 	return err
 }
 
-// literal quotes a string, whatever the session's standard_conforming_strings.
+// literal returns text as a SQL string literal that means the same under either value of
+// standard_conforming_strings.
 func literal(text string) string {
 	return "E'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(text) + "'"
 }

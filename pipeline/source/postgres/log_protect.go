@@ -13,10 +13,13 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// The server rejects the updates and deletes of a published table that has no replica identity, or whose
-// identity has a virtual column. A migration can leave a table like that at any time.
+// The server rejects the updates and deletes of a published table that has no replica identity, or
+// whose identity has a virtual column. A migration can leave a table unwritable like that at any
+// time, so this file protects the application from the job's publication. It works on leaves, which
+// are the tables and partitions that store rows.
 
-// unwritableMembers returns a query for the OIDs of such tables in a publication, whose name needs no escaping.
+// unwritableMembers returns a query for the OIDs of the unwritable tables in a publication, whose
+// name must need no escaping.
 func unwritableMembers(publication string) string {
 	return "SELECT c.oid FROM pg_catalog.pg_publication p JOIN pg_catalog.pg_publication_rel ON prpubid = p.oid JOIN pg_catalog.pg_class c ON c.oid = prrelid " +
 		"WHERE pubname = '" + publication + "' AND (pubupdate OR pubdelete) AND relkind = 'r' AND CASE relreplident " +
@@ -25,26 +28,33 @@ func unwritableMembers(publication string) string {
 		"AND (relreplident = 'd' AND indisprimary OR relreplident = 'i' AND indisreplident)) END"
 }
 
-// Protect implements changes.Subscription. It does not take the job's lock, so that it also works beside a long run.
+// Protect implements changes.Subscription. It repairs the unwritable tables of the job's
+// publication, and returns a *changes.Unwritable for any that remain, which in a dry run are all.
+// It does not take the job's lock, so that it also works beside a long run.
 func (l *changeLog) Protect(ctx context.Context, p plan.Plan, r changes.Request) error {
 	at, err := l.open(ctx, changes.Request{Job: r.Job, From: r.From, Restart: r.Restart, DryRun: true})
 	if err != nil || l.version < minVersion {
 		return err
 	}
+
 	name := at.Slot
 	rows, err := l.control.Query(ctx, unwritableMembers(name))
 	if err != nil || rows.Empty() {
 		return err
 	}
+
+	// Leave the publication alone if it belongs to another job with the same name.
 	publication, err := l.publication(ctx, name)
 	isForeign := r.From == nil && !r.Inherits && publication.checkOwner(name, r.Owner) != nil
 	if err != nil || isForeign {
 		return err
 	}
+
 	leaves, err := queryJSON[relationInfo](ctx, l.control, relationsQuery+" ORDER BY relname", arrayOf(rows.Values()), name)
 	if err != nil {
 		return err
 	}
+
 	left := &changes.Unwritable{}
 	for _, leaf := range leaves {
 		if r.DryRun || !l.makeWritable(ctx, p, r, name, leaf) {
@@ -52,13 +62,16 @@ func (l *changeLog) Protect(ctx context.Context, p plan.Plan, r changes.Request)
 			left.Statements = append(left.Statements, unpublish(name, leaf.Name))
 		}
 	}
+
 	if left.Tables == nil {
 		return nil
 	}
 	return left
 }
 
-// makeWritable prefers REPLICA IDENTITY FULL, with which the log misses no change. It reports whether it has succeeded.
+// makeWritable repairs an unwritable leaf, and reports whether it has succeeded. It prefers to set
+// REPLICA IDENTITY FULL, with which the log misses no change. Otherwise it removes the leaf from
+// the publication.
 func (l *changeLog) makeWritable(ctx context.Context, p plan.Plan, r changes.Request, publication string, leaf relationInfo) bool {
 	mayUseFull := l.options.SetReplicaIdentity && leaf.Owned && leaf.allowsFull() && len(leaf.Columns) > 0
 	if mayUseFull && l.exports(ctx, p, leaf) {
@@ -68,6 +81,7 @@ func (l *changeLog) makeWritable(ctx context.Context, p plan.Plan, r changes.Req
 			return true
 		}
 	}
+
 	err := l.editPublication(ctx, publicationEdit{statement: unpublish(publication, leaf.Name)})
 	if err == nil {
 		r.Logger.Warn("removed a table from the publication, which made its updates and deletes fail; it needs a new copy once it can be published again",
@@ -78,12 +92,14 @@ func (l *changeLog) makeWritable(ctx context.Context, p plan.Plan, r changes.Req
 	return err == nil || isNoMember(err)
 }
 
-// exports reports whether the job is known to select a leaf.
+// exports reports whether the job exports the rows of a leaf. It returns false if that cannot be
+// determined.
 func (l *changeLog) exports(ctx context.Context, p plan.Plan, leaf relationInfo) bool {
 	selector, err := sqldb.NewSelector(changerows.AsSet(p).Source)
 	if err != nil {
 		return false
 	}
+
 	tables, _ := l.control.exported(ctx, selector) // the run reports any error
 	return slices.ContainsFunc(tables, func(t *relation) bool {
 		return slices.ContainsFunc(t.stores, func(s *relation) bool { return s.oid == leaf.OID })
@@ -92,7 +108,8 @@ func (l *changeLog) exports(ctx context.Context, p plan.Plan, leaf relationInfo)
 
 var errUnwritable = errors.New("the table has lost its key")
 
-// checkWritable fails if the transaction's publication rejects the updates of a table.
+// checkWritable returns errUnwritable if the publication makes the table with the given OID
+// unwritable. It runs in the transaction that adds the table, which can then be rolled back.
 func (l *changeLog) checkWritable(ctx context.Context, publication, oid string) error {
 	rows, err := l.control.Query(ctx, unwritableMembers(publication)+" AND c.oid = $1", oid)
 	if err == nil && !rows.Empty() {
@@ -101,8 +118,9 @@ func (l *changeLog) checkWritable(ctx context.Context, publication, oid string) 
 	return err
 }
 
-// unpublishTrigger returns the statements for an event trigger that unpublishes a table within the migration
-// that would make it unwritable. Its own ALTER PUBLICATION fires it again, which may remove the next table first.
+// unpublishTrigger returns the statements that create an event trigger, which unpublishes a table
+// within the migration that would make it unwritable. The trigger's own ALTER PUBLICATION fires the
+// trigger again, which may remove the next table first, so it ignores undefined_object.
 func unpublishTrigger(publication string) string {
 	return fmt.Sprintf("CREATE OR REPLACE FUNCTION %[1]s() RETURNS event_trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS "+
 		"$$ DECLARE t regclass; BEGIN FOR t IN %[2]s LOOP BEGIN EXECUTE format('ALTER PUBLICATION %[1]s DROP TABLE ONLY %%s', t); "+
@@ -111,7 +129,8 @@ func unpublishTrigger(publication string) string {
 		sqldb.Postgres.Quote(publication), unwritableMembers(publication))
 }
 
-// reviewProtection tells doctor which tables a migration can make unwritable until the next run.
+// reviewProtection records for the doctor command which tables a migration could make unwritable
+// until the next run, and how to prevent that.
 func (b *batch) reviewProtection(ctx context.Context) error {
 	name := b.from.Slot
 	d := &b.window.Diagnosis
@@ -120,6 +139,8 @@ func (b *batch) reviewProtection(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	// A leaf depends on its key unless it has REPLICA IDENTITY FULL or is about to get it.
 	var exposed []string
 	for _, t := range b.tables {
 		for _, leaf := range t.leaves {
@@ -128,6 +149,7 @@ func (b *batch) reviewProtection(ctx context.Context) error {
 			}
 		}
 	}
+
 	trigger := "have a superuser run: " + unpublishTrigger(name)
 	switch {
 	case !triggers.Empty():
@@ -142,7 +164,7 @@ func (b *batch) reviewProtection(ctx context.Context) error {
 		d.Warn("migrations",
 			"a migration that drops or replaces the key of a table makes the application's updates and deletes of it fail until the next run; this concerns "+
 				sqldb.Some(exposed), fix)
-	case b.log.version >= 180000:
+	case b.log.version >= 180000: // the first version with virtual generated columns
 		d.Warn("migrations",
 			"a migration that adds a virtual generated column makes the application's updates and deletes of that table fail until the next run",
 			"to prevent that, "+trigger)

@@ -18,15 +18,19 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
+// The job's publication tells the server which changes to send. It lists each leaf, that is, each
+// table or partition that stores rows.
+
 // publicationInfo is a row of pg_publication.
 type publicationInfo struct {
-	Version  string // changes with its options, but not with its tables
-	Comment  string
-	Complete bool // it has every kind of change, under the names of the leaves, for a list of tables
-	Owned    bool // the role has its owner's privileges
-	Members  map[string]string
+	Version  string            // changes with the publication's owner and options, but not with its tables
+	Comment  string            // identifies the job that created the publication; see ownerPrefix
+	Complete bool              // it lists its tables, and publishes every kind of change under the names of the leaves
+	Owned    bool              // the role has its owner's privileges
+	Members  map[string]string // the quoted names of its tables, by OID
 }
 
+// publicationQuery returns the publicationInfo of the publication $1 as JSON.
 const publicationQuery = `SELECT json_build_object('version', p.oid || '/' || p.xmin, 'comment', obj_description(p.oid, 'pg_publication'),
 		'owned', pg_has_role(pubowner, 'USAGE'),
 		'complete', pubinsert AND pubupdate AND pubdelete AND pubtruncate AND NOT pubviaroot AND NOT puballtables AND to_jsonb(p) ->> 'pubgencols' IS DISTINCT FROM 'n',
@@ -34,7 +38,7 @@ const publicationQuery = `SELECT json_build_object('version', p.oid || '/' || p.
 			FROM pg_catalog.pg_publication_rel JOIN pg_catalog.pg_class c ON c.oid = prrelid WHERE prpubid = p.oid))
 	FROM pg_catalog.pg_publication p WHERE pubname = $1`
 
-// publication returns nil if there is none.
+// publication returns the publication with the given name, or nil if there is none.
 func (l *changeLog) publication(ctx context.Context, name string) (*publicationInfo, error) {
 	found, err := queryJSON[publicationInfo](ctx, l.control, publicationQuery, name)
 	if len(found) == 0 || err != nil {
@@ -43,9 +47,13 @@ func (l *changeLog) publication(ctx context.Context, name string) (*publicationI
 	return &found[0], nil
 }
 
+// ownerPrefix starts the comment of a publication that a job has created. The rest of the comment
+// is changes.Request.Owner, which identifies the job's destinations.
 const ownerPrefix = "clinkctl destination "
 
-// checkOwner keeps a job without a position from taking over the slot of another with the same name.
+// checkOwner returns an error if the publication, which may be nil, was created for other
+// destinations than owner. This keeps a job without a position from taking over the slot of another
+// job with the same name.
 func (p *publicationInfo) checkOwner(name, owner string) error {
 	if p != nil && strings.HasPrefix(p.Comment, ownerPrefix) && p.Comment != ownerPrefix+owner {
 		return sqldb.Refusef("the slot and publication %s belong to a job with other destinations; give this one another --name or --slot", name)
@@ -53,6 +61,7 @@ func (p *publicationInfo) checkOwner(name, owner string) error {
 	return nil
 }
 
+// publicationOptions returns the WITH options that the job's publication needs on this server.
 func (l *changeLog) publicationOptions() string {
 	options := "publish = 'insert, update, delete, truncate', publish_via_partition_root = false"
 	if l.version >= 180000 {
@@ -61,11 +70,14 @@ func (l *changeLog) publicationOptions() string {
 	return options
 }
 
-// publicationEdit is one transaction. Each locks at most one table, so that it cannot deadlock with a migration.
+// publicationEdit is a change to a publication that runs in its own transaction. Each edit locks at
+// most one table, so that it cannot deadlock with a migration.
 type publicationEdit struct {
 	statement string
 	removes   string // the OID of the leaf that it unpublishes, if any
-	// For a statement that adds a leaf:
+
+	// An edit that adds a leaf has the publication's name, the Ref of the leaf's table and the
+	// leaf's OID.
 	publication, table, oid string
 }
 
@@ -76,17 +88,22 @@ func statementsOf(edits []publicationEdit) (statements []string) {
 	return statements
 }
 
+// unpublish returns the statement that removes a leaf, given by its quoted name, from a
+// publication.
 func unpublish(publication, leaf string) string {
 	return "ALTER PUBLICATION " + sqldb.Postgres.Quote(publication) + " DROP TABLE ONLY " + leaf + ";"
 }
 
-// isNoMember reports whether unpublish has failed because another session has dropped or unpublished the table.
+// isNoMember reports whether the statement of unpublish has failed because another session has
+// already dropped or unpublished the table.
 func isNoMember(err error) bool {
 	return errorCode(err) == undefinedObject || errorCode(err) == undefinedTable
 }
 
-// publish returns the edits that make a publication, which may be nil, hold the tables. Those in
-// optional only remove the tables that the job no longer exports. name and owner need no escaping.
+// publish returns the edits that make the publication p hold exactly the leaves of the given
+// tables. The required edits create the publication if p is nil, and add the missing leaves. The
+// optional edits remove the leaves that the job no longer exports. name and owner must need no
+// escaping.
 func (l *changeLog) publish(p *publicationInfo, name, owner string, tables []*followed) (required, optional []publicationEdit) {
 	quoted := sqldb.Postgres.Quote(name)
 	if p == nil {
@@ -95,6 +112,7 @@ func (l *changeLog) publish(p *publicationInfo, name, owner string, tables []*fo
 			quoted, l.publicationOptions(), ownerPrefix+owner)
 		required = append(required, publicationEdit{statement: create})
 	}
+
 	wanted := map[string]bool{}
 	for _, t := range tables {
 		for _, leaf := range t.leaves {
@@ -105,6 +123,7 @@ func (l *changeLog) publish(p *publicationInfo, name, owner string, tables []*fo
 			}
 		}
 	}
+
 	for _, oid := range slices.Sorted(maps.Keys(p.Members)) {
 		if !wanted[oid] {
 			optional = append(optional, publicationEdit{statement: unpublish(name, p.Members[oid]), removes: oid})
@@ -113,8 +132,9 @@ func (l *changeLog) publish(p *publicationInfo, name, owner string, tables []*fo
 	return required, optional
 }
 
-// keepPostponed removes the edits that would unpublish a table which the job still selects, since the role
-// may be unable to publish it again. Protect keeps such a table writable.
+// keepPostponed removes the edits that would unpublish a postponed table, which the job still
+// selects but leaves out of this run. The role may be unable to publish such a table again, and
+// Protect keeps it writable meanwhile.
 func (b *batch) keepPostponed(edits []publicationEdit) []publicationEdit {
 	selected := map[string]bool{}
 	for _, t := range b.listed {
@@ -122,19 +142,23 @@ func (b *batch) keepPostponed(edits []publicationEdit) []publicationEdit {
 			selected[s.oid] = true
 		}
 	}
+
 	return slices.DeleteFunc(edits, func(e publicationEdit) bool { return selected[e.removes] })
 }
 
-// publishTimeout limits the attempts to lock a table for a publication, which no read or write waits for.
+// publishTimeout limits the attempts to lock a table in order to publish or unpublish it. No read
+// or write of the application waits for that lock.
 const publishTimeout = 30 * time.Second
 
-// editPublication makes one edit. It does not add a table that has lost its key since it was checked.
+// editPublication makes one edit, and retries while its table is locked. It returns errUnwritable
+// instead of adding a table that has lost its key since it was checked.
 func (l *changeLog) editPublication(ctx context.Context, e publicationEdit) error {
 	policy := retry.Policy{
 		Backoff:   retry.Exponential(50*time.Millisecond, time.Second),
 		Timeout:   publishTimeout,
 		Retryable: isLockFailure,
 	}
+
 	return policy.Do(ctx, func() error {
 		return l.lockAlone(ctx, publishTimeout, e.statement, func() error {
 			if e.oid == "" {
@@ -145,24 +169,29 @@ func (l *changeLog) editPublication(ctx context.Context, e publicationEdit) erro
 	})
 }
 
-// lockAlone runs a statement that locks one table, and then check unless that is nil, in a transaction.
+// lockAlone runs a statement that locks one table, in a transaction of its own. If check is not
+// nil, it is called before the commit.
 //
-// It waits a little longer than deadlock_timeout, after which autovacuum gives way, but at most for limit. A concurrent
-// index build waits for this transaction even though that has no lock. Within such a time, either this session finds
-// the deadlock first, or it has given up before the other one looks.
+// The statement waits for its lock a little longer than deadlock_timeout, after which autovacuum
+// gives way, but at most for limit. A concurrent index build waits for this transaction even while
+// the transaction has no lock, so the two can deadlock. With so short a wait, either this session
+// finds the deadlock first, or it has given up before the index build looks for one.
 func (l *changeLog) lockAlone(ctx context.Context, limit time.Duration, statement string, check func() error) error {
 	const limited = `SELECT set_config('lock_timeout', least(setting::int * 1.2, %d)::int::text, true)
 		FROM pg_catalog.pg_settings WHERE name = 'deadlock_timeout'; %s`
 	return l.transact(ctx, fmt.Sprintf(limited, limit.Milliseconds(), statement)+briefWait, check)
 }
 
-// applyEdits makes the edits of publish. isNew means that the first one creates the publication.
+// applyEdits makes the edits that publish has returned. isNew means that the first required edit
+// creates the publication.
 func (b *batch) applyEdits(ctx context.Context, isNew bool, required, optional []publicationEdit) error {
 	l := b.log
 	for i, e := range required {
 		switch err := l.editPublication(ctx, e); {
 		case denied(err):
-			if !isNew { // a new publication is removed again
+			// Tell the user the remaining statements. A new publication is removed again after the
+			// failure, so it needs all of them.
+			if !isNew {
 				required = required[i:]
 			}
 			return sqldb.Refusef("the role may not publish the tables (%v); have their owner run, one by one: %s",
@@ -177,6 +206,8 @@ func (b *batch) applyEdits(ctx context.Context, isNew bool, required, optional [
 			l.created.publication = b.from.Slot
 		}
 	}
+
+	// A table that cannot be unpublished now is left for a later run.
 	for _, e := range optional {
 		err := l.lockAlone(ctx, publishTimeout, e.statement, nil)
 		canWait := denied(err) || isLockFailure(err) || isNoMember(err)
@@ -187,7 +218,9 @@ func (b *batch) applyEdits(ctx context.Context, isNew bool, required, optional [
 	return nil
 }
 
-// checkPublishable refuses each table that the job cannot publish, so that the others can do without it.
+// checkPublishable returns an error for each unpublished table that the job cannot publish itself,
+// under on_schema_change: follow. Each error names its table, so that the run can go on with the
+// other tables.
 func (b *batch) checkPublishable(p *publicationInfo) error {
 	var problems []error
 	for _, t := range b.tables {
@@ -195,6 +228,7 @@ func (b *batch) checkPublishable(p *publicationInfo) error {
 		if mayPublish || !t.Plan.Follow {
 			continue
 		}
+
 		if required, _ := b.log.publish(p, b.from.Slot, "", []*followed{t}); len(required) > 0 {
 			needs := advice.Plain("a role that owns it and the publication")
 			if !b.log.options.Create {
@@ -206,13 +240,16 @@ func (b *batch) checkPublishable(p *publicationInfo) error {
 			problems = append(problems, tablename.Wrap(t.Table.Ref, problem))
 		}
 	}
+
 	return errors.Join(problems...)
 }
 
-// minVersion is the first whose pgoutput sends messages.
+// minVersion is the first server version whose pgoutput sends logical messages, with which a run
+// marks where to stop reading.
 const minVersion = 140000
 
-// checkServer returns what keeps the server or the role from change capture.
+// checkServer returns an error that lists everything the server or the role lacks for change
+// capture, or nil.
 func (l *changeLog) checkServer(ctx context.Context) error {
 	problems, err := l.serverProblems(ctx)
 	if err != nil {
@@ -221,11 +258,15 @@ func (l *changeLog) checkServer(ctx context.Context) error {
 	return changerows.NotReady(problems)
 }
 
+// serverProblems returns one problem for each thing that the server or the role lacks for change
+// capture. It also stores in l what later steps need to know about standbys and the role's
+// privileges.
 func (l *changeLog) serverProblems(ctx context.Context) (problems []error, _ error) {
 	if l.version < minVersion {
 		return []error{sqldb.Refusef("change capture needs PostgreSQL 14 or later; use %s",
 			advice.Value("incremental", "cursor"))}, nil
 	}
+
 	type serverFacts struct {
 		Standby, MayReplicate, AnyStandby bool
 		WALLevel, Role, AbsentStandbys    string
@@ -243,9 +284,11 @@ func (l *changeLog) serverProblems(ctx context.Context) (problems []error, _ err
 	if err != nil {
 		return nil, err
 	}
+
 	l.absentStandbys = server.AbsentStandbys
 	l.anyStandby = server.AnyStandby
 	l.createGrant = server.CreateGrant
+
 	if server.Standby {
 		problems = append(problems, sqldb.Refusef("change capture cannot read from a standby; connect to the primary"))
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// List fails before a job's first copy if the server is not ready, with everything that it lacks.
+// List implements sqldb.Catalog. Before a job's first copy or a restart, it also checks that the
+// server is ready for change capture, so that the user learns of everything it lacks at once.
 func (b *batch) List(ctx context.Context, s *sqldb.Selector) (tableset.Listing, error) {
 	listing, err := b.catalog.List(ctx, s)
 	if err != nil || b.continues() || b.request.Compare {
@@ -22,14 +23,17 @@ func (b *batch) List(ctx context.Context, s *sqldb.Selector) (tableset.Listing, 
 	return listing, b.checkReadiness(ctx, listing)
 }
 
-// checkReadiness leaves the problems of single tables to later checks, unless the server has others too.
+// checkReadiness returns one error with all the problems that keep the job from starting. It leaves
+// the problems of single tables to later checks, unless the server has problems too, or no table
+// can be published.
 func (b *batch) checkReadiness(ctx context.Context, listing tableset.Listing) error {
 	l, r := b.log, b.request
-	r.DryRun = true // which takes no lock
+	r.DryRun = true // do not lock the slot
 	at, err := l.open(ctx, r)
 	if err != nil {
 		return err
 	}
+
 	problems, err := l.serverProblems(ctx)
 	if err != nil {
 		return err
@@ -37,15 +41,18 @@ func (b *batch) checkReadiness(ctx context.Context, listing tableset.Listing) er
 	if l.version < minVersion {
 		return changerows.NotReady(problems)
 	}
+
 	capacity, err := l.capacityProblems(ctx, at.Slot)
 	if err != nil {
 		return err
 	}
 	problems = append(problems, capacity...)
+
 	unreadable := changerows.Unreadable(listing)
 	if len(problems)+len(unreadable) == 0 {
 		return nil
 	}
+
 	publishing, publishesNone, err := l.publishingProblems(ctx, at.Slot, listing)
 	canStart := len(problems) == 0 && !publishesNone
 	if err != nil || canStart {
@@ -57,8 +64,9 @@ func (b *batch) checkReadiness(ctx context.Context, listing tableset.Listing) er
 // copySenders is the number of replication connections of a run that copies tables.
 const copySenders = 2
 
-// capacityProblems returns the limits that leave no room for a copy, which needs a new slot. Temporary slots
-// and busy senders do not count, because they are soon free again.
+// capacityProblems returns a problem for each server limit that leaves no room for a copy, which
+// needs a new replication slot. Temporary slots and busy senders do not count, because they are
+// soon free again. Nor does the job's own slot if it is lost, because it is replaced.
 func (l *changeLog) capacityProblems(ctx context.Context, slot string) (problems []error, _ error) {
 	type limits struct{ MaxSlots, Slots, MaxSenders int }
 	server, err := dbconn.CollectOne[limits](l.control.Query(ctx, `SELECT current_setting('max_replication_slots') AS max_slots,
@@ -67,6 +75,7 @@ func (l *changeLog) capacityProblems(ctx context.Context, slot string) (problems
 	if err != nil {
 		return nil, err
 	}
+
 	const raise = "have an administrator run this, and restart the server: ALTER SYSTEM SET"
 	if server.Slots >= server.MaxSlots {
 		problems = append(problems, sqldb.Refusef("no replication slot is free (%d of %d are in use); drop an unused one, or %s max_replication_slots = %d;",
@@ -79,13 +88,16 @@ func (l *changeLog) capacityProblems(ctx context.Context, slot string) (problems
 	return problems, nil
 }
 
-// publishingProblems returns what keeps a job that should create its publication from doing so, and whether
-// that concerns every table that it can read.
+// publishingProblems returns the privileges that a job lacks to create its publication and add the
+// listed tables. all reports whether the job can publish none of its readable tables. There are no
+// problems if the publication exists, or if the job is not meant to create it.
 func (l *changeLog) publishingProblems(ctx context.Context, name string, listing tableset.Listing) (problems []error, all bool, _ error) {
 	p, err := l.publication(ctx, name)
 	if p != nil || !l.options.Create || err != nil {
 		return nil, false, err
 	}
+
+	// Only its owner can publish a table. foreign collects the tables of other roles.
 	var oids, foreign []string
 	for _, t := range listing.Tables {
 		oids = append(oids, t.ID)
@@ -95,6 +107,7 @@ func (l *changeLog) publishingProblems(ctx context.Context, name string, listing
 	if err != nil {
 		return nil, false, err
 	}
+
 	ownedOIDs := owned.Values()
 	publishable := 0
 	for _, t := range listing.Tables {
@@ -104,6 +117,7 @@ func (l *changeLog) publishingProblems(ctx context.Context, name string, listing
 			publishable++
 		}
 	}
+
 	if l.createGrant != "" {
 		problems = append(problems,
 			sqldb.Refusef("the role may not create a publication; have an administrator run: %s", l.createGrant))
@@ -115,7 +129,8 @@ func (l *changeLog) publishingProblems(ctx context.Context, name string, listing
 	return problems, l.createGrant != "" || publishable == 0, nil
 }
 
-// mayPublish reports whether the role can add a table to a publication, or to a new one if that is nil.
+// mayPublish reports whether the role can add a table to the publication p or, if p is nil, create
+// a publication with the table.
 func (l *changeLog) mayPublish(p *publicationInfo, t *followed) bool {
 	if p == nil {
 		return l.createGrant == "" && allOwned(t.leaves)
@@ -123,7 +138,8 @@ func (l *changeLog) mayPublish(p *publicationInfo, t *followed) bool {
 	return p.Owned && allOwned(t.leaves)
 }
 
-// lacksOwnership reports whether a table is not in a publication, which may be nil, and the role cannot add it.
+// lacksOwnership reports whether any table still has to be published, and the role cannot publish
+// it. p is nil if the publication does not exist yet.
 func (b *batch) lacksOwnership(p *publicationInfo) bool {
 	return slices.ContainsFunc(b.tables, func(t *followed) bool {
 		unpublished := slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool { return leaf.Member == "" })
@@ -131,20 +147,25 @@ func (b *batch) lacksOwnership(p *publicationInfo) bool {
 	})
 }
 
-// checkFirstTables is checkPublishable for the first run of a job that postpones tables, if it can publish any.
+// checkFirstTables returns an error for each table that a job's first run cannot publish, so that
+// the run can postpone these tables and start with the others. It applies only if the job sets up
+// the server itself, may postpone tables, and can publish at least one.
 func (b *batch) checkFirstTables(p *publicationInfo) error {
 	canStart := slices.ContainsFunc(b.tables, func(t *followed) bool { return t.Plan.PostponeTables && b.log.mayPublish(p, t) })
 	if b.request.From != nil || !b.log.options.Create || !canStart {
 		return nil
 	}
+
+	// If there is no publication yet, the role will create it, and so own it.
 	return b.checkPublishable(cmp.Or(p, &publicationInfo{Owned: true}))
 }
 
-// databaseIdentity is the same for two connections only if they reach one database, by whatever address.
+// databaseIdentity is a query whose result is the same for two connections only if they reach the
+// same database, by whatever address.
 const databaseIdentity = `SELECT extract(epoch FROM pg_postmaster_start_time()) || ' ' || current_database()`
 
-// checkDestinations refuses to write to a table that the job reads. A table's first write is a copy, so
-// a window without one needs no check.
+// checkDestinations returns an error if a destination is one of the tables that the job reads. The
+// first write to a destination is always a copy, so a run that copies no table needs no check.
 func (b *batch) checkDestinations(ctx context.Context, members []*sqldb.Member) error {
 	hasCopy := slices.ContainsFunc(b.tables, func(t *followed) bool {
 		_, known := b.from.Tables[t.Table.Ref]
@@ -153,9 +174,11 @@ func (b *batch) checkDestinations(ctx context.Context, members []*sqldb.Member) 
 	if b.continues() && !hasCopy {
 		return nil
 	}
+
 	for url, names := range changerows.Destinations(members, "postgres") {
 		oids, err := b.log.ownTables(ctx, url, names)
-		if err != nil && !b.request.DryRun { // doctor reports it for the destination
+		// In a dry run, the doctor command reports such an error for the destination.
+		if err != nil && !b.request.DryRun {
 			return fmt.Errorf("check that the destination is not the source: %w", err)
 		}
 		for _, t := range b.tables {
@@ -167,12 +190,14 @@ func (b *batch) checkDestinations(ctx context.Context, members []*sqldb.Member) 
 	return nil
 }
 
-// ownTables returns the OIDs of some tables at a URL, or none if that is another database than the source.
+// ownTables returns the OIDs of the named tables at a destination's URL, if that URL leads to the
+// source database. It returns nil for any other database.
 func (l *changeLog) ownTables(ctx context.Context, url string, names []string) ([]string, error) {
 	source, err := l.control.Query(ctx, databaseIdentity)
 	if err != nil {
 		return nil, err
 	}
+
 	cfg, err := dbconn.Postgres(url)
 	if err != nil {
 		return nil, err
@@ -182,11 +207,13 @@ func (l *changeLog) ownTables(ctx context.Context, url string, names []string) (
 		return nil, err
 	}
 	defer dbconn.Disconnect(ctx, conn)
+
 	destination, err := dbconn.Query(ctx, conn, databaseIdentity)
 	if err != nil || destination.Value() != source.Value() {
 		return nil, err
 	}
-	list, _ := json.Marshal(names) // strings cannot fail
+
+	list, _ := json.Marshal(names) // encoding strings cannot fail
 	oids, err := dbconn.Query(ctx, conn, "SELECT to_regclass(name)::oid FROM json_array_elements_text($1::json) name", string(list))
 	return oids.Values(), err
 }

@@ -12,34 +12,40 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 )
 
-// The log omits whatever DDL does to rows. Each run therefore compares the catalog with the one that the
-// previous run has stored.
+// The log omits whatever DDL does to rows. Each run therefore compares the catalog with the state
+// that the previous run has stored in its position.
+//
+// A leaf is a relation that stores rows of a table: the table itself, a partition, or a table that
+// inherits from it.
 
 // tableState is what a position stores about a table.
 type tableState struct {
 	OID     string               `json:"oid"`
-	Shape   string               `json:"shape,omitempty"` // see changes.Needs
+	Shape   string               `json:"shape,omitempty"` // a digest of the job's settings; see changes.Needs.Shape
 	Leaves  map[string]leafState `json:"leaves"`          // the relations that store its rows, by OID
 	Columns []columnState        `json:"columns"`
-	Highest int                  `json:"highest"`          // attnum, including dropped columns
+	Highest int                  `json:"highest"`          // the highest column number, including dropped columns
 	Former  []string             `json:"former,omitempty"` // names of dropped columns
 	Index   string               `json:"index,omitempty"`  // OID of the unique index that stands for a mirror's primary key
 }
 
+// leafState is what a position stores about a leaf.
 type leafState struct {
-	File   string `json:"file"`   // relfilenode
+	File   string `json:"file"`   // relfilenode, which changes when the leaf is rewritten
 	Member string `json:"member"` // OID in pg_publication_rel; "" if it is not published
-	// Attached has the xmin of the rows in pg_inherits that lead to it. Older positions lack it.
+	// Attached has the xmin of the rows in pg_inherits that lead to the leaf, so it changes if the
+	// leaf is detached and attached again. Older positions lack it.
 	Attached string `json:"attached,omitempty"`
 }
 
+// columnState is what a position stores about a column.
 type columnState struct {
 	Number  int      `json:"number"`
 	Name    string   `json:"name"`
 	Type    uint32   `json:"type"`
 	Version string   `json:"version"`           // xmin of its catalog row
 	Default bool     `json:"default,omitempty"` // older rows have a value that only the catalog stores
-	Labels  []string `json:"labels,omitempty"`  // of an enum, each after its OID
+	Labels  []string `json:"labels,omitempty"`  // the values of an enum, each as "OID label"
 	Omitted bool     `json:"omitted,omitempty"` // the log lacks it, so it is not exported
 }
 
@@ -47,19 +53,20 @@ type columnState struct {
 type relationInfo struct {
 	leafState
 	OID, Name, Kind string
-	Highest         int
+	Highest         int // the highest column number, including dropped columns
 	Unlogged        bool
 	Owned           bool     // the role has its owner's privileges
-	Full            bool     // REPLICA IDENTITY FULL
-	Identity        []string // otherwise its columns; none if updates could not be published
+	Full            bool     // it has REPLICA IDENTITY FULL
+	Identity        []string // without Full, the replica identity's columns; nil if updates could not be published
 	Keyed           bool     // it has a primary key
 	Deferrable      bool     // its primary key is deferrable
-	Toasts          bool
-	Filtered        bool   // the publication has a row filter or column list for it
-	AgainstFull     string // another publication that FULL would make its updates fail in
+	Toasts          bool     // it has a TOAST table for large values
+	Filtered        bool     // the publication has a row filter or column list for it
+	AgainstFull     string   // another publication that would make its updates fail under FULL, or ""
 	Columns         []columnInfo
 }
 
+// columnInfo is the catalog's entry for a column.
 type columnInfo struct {
 	columnState
 	Virtual        bool   // it is generated when it is read
@@ -68,17 +75,19 @@ type columnInfo struct {
 	DefaultVersion string // xmin of its row in pg_attrdef, or ""
 }
 
-// keptValues reports whether the catalog proves that no statement has converted the column since it had a
-// version. ALTER COLUMN TYPE changes the column's row and replaces its default, whereas VACUUM FULL
-// changes at most the former.
+// keptValues reports whether the catalog proves that no statement has converted the column's values
+// since its catalog row had the given version. ALTER COLUMN TYPE changes the column's row and
+// replaces its default, whereas VACUUM FULL changes at most the column's row.
 func (c columnInfo) keptValues(version string) bool {
 	return c.Version == version || c.DefaultVersion == version
 }
 
-// unloggedColumn is true for a row of pg_attribute whose values the log lacks.
+// unloggedColumn is a SQL condition on pg_attribute for the columns whose values the log lacks:
+// virtual generated columns and, before version 18, stored ones.
 const unloggedColumn = `(attgenerated = 'v' OR attgenerated = 's' AND current_setting('server_version_num')::int < 180000)`
 
-// relationsQuery uses to_jsonb for catalog columns that some versions lack.
+// relationsQuery returns a relationInfo as JSON for each of the relations $1, given the job's
+// publication $2. It uses to_jsonb for catalog columns that some versions lack.
 const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relnamespace::regnamespace || '.' || quote_ident(relname), 'kind', relkind,
 		'owned', pg_has_role(relowner, 'USAGE'),
 		'file', relfilenode, 'member', m.oid, 'highest', relnatts, 'unlogged', relpersistence = 'u', 'full', relreplident = 'f', 'toasts', reltoastrelid <> 0,
@@ -100,24 +109,29 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 	FROM pg_catalog.pg_class c LEFT JOIN pg_catalog.pg_publication_rel m ON prrelid = c.oid AND prpubid = (SELECT oid FROM pg_catalog.pg_publication WHERE pubname = $2)
 	WHERE c.oid = ANY ($1::oid[])`
 
-// followed is a table of a change capture run.
+// followed is a table whose changes a run follows in the log.
 type followed struct {
 	*changerows.Captured
-	root   relationInfo
+	root   relationInfo // the table itself
 	leaves []relationInfo
-	state  tableState
+	state  tableState // the table's current state, for the next position
 
 	dropped []string // the OIDs of former leaves whose rows the destinations keep
 	copied  []string // the OIDs of the leaves to copy instead of following them
 }
 
+// mayOmit reports whether a column can be left out of the export if the log lacks it. The job must
+// allow that, and the column must not be part of the primary key.
 func mayOmit(t *changerows.Captured, column string) bool {
 	return t.Needs.MayOmit(column) && !slices.Contains(t.Table.PrimaryKey, column)
 }
 
+// keepsDropped reports whether the destinations keep the rows of dropped and detached partitions.
 func (t *followed) keepsDropped() bool { return t.Plan.Incremental.Changes.KeepDroppedPartitions }
 
-// inspectTables reads the catalog, as db sees it, into the tables.
+// inspectTables sets the root, leaves, state and omitted columns of each table from the server's
+// catalog, as db sees it. It returns changes.ErrRetry if a relation that c has listed no longer
+// exists.
 func inspectTables(ctx context.Context, db *database, c *catalog, tables []*followed, publication string) error {
 	var oids []string
 	for _, t := range tables {
@@ -125,6 +139,7 @@ func inspectTables(ctx context.Context, db *database, c *catalog, tables []*foll
 			oids = append(oids, s.oid)
 		}
 	}
+
 	found, err := queryJSON[relationInfo](ctx, db, relationsQuery, arrayOf(oids), publication)
 	if err == nil && len(found) != len(oids) {
 		err = changes.ErrRetry
@@ -133,6 +148,7 @@ func inspectTables(ctx context.Context, db *database, c *catalog, tables []*foll
 	for _, r := range found {
 		byOID[r.OID] = r
 	}
+
 	for _, t := range tables {
 		listed := c.listed[t.Table.Name]
 		t.root = byOID[listed.oid]
@@ -143,6 +159,7 @@ func inspectTables(ctx context.Context, db *database, c *catalog, tables []*foll
 		if key := t.UniqueKey(); key != nil {
 			t.state.Index = key.ID
 		}
+
 		for _, s := range listed.stores {
 			if s.kind != partitionedTable {
 				leaf := byOID[s.oid]
@@ -150,7 +167,9 @@ func inspectTables(ctx context.Context, db *database, c *catalog, tables []*foll
 				t.state.Leaves[s.oid] = leaf.leafState
 			}
 		}
+
 		for _, column := range t.root.Columns {
+			// Each leaf has its own record of a default for older rows.
 			column.Default = slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool {
 				return slices.ContainsFunc(leaf.Columns, func(c columnInfo) bool { return c.Name == column.Name && c.Default })
 			})
@@ -162,10 +181,13 @@ func inspectTables(ctx context.Context, db *database, c *catalog, tables []*foll
 		}
 		t.Needs = t.Needs.Without(t.Omitted)
 	}
+
 	return err
 }
 
-// compare returns why the log does not lead from an earlier state to the table's rows, or "".
+// compare returns the reason why the logged changes are not enough to get from an earlier state to
+// the table's present rows, in which case the table needs a new copy. It returns "" if they are
+// enough.
 func (t *followed) compare(old tableState) string {
 	now := t.state
 	indexReplaced := old.Index != "" && old.Index != now.Index
@@ -177,14 +199,17 @@ func (t *followed) compare(old tableState) string {
 	case indexReplaced && slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool { return leaf.Full }):
 		return "the unique index of its key was replaced, so the log may have duplicates"
 	}
+
 	rewritten := false
 	for _, oid := range slices.Sorted(maps.Keys(old.Leaves)) {
 		leaf, kept := now.Leaves[oid]
 		if !kept && t.keepsDropped() {
 			continue
 		}
+
+		// A partition that was detached and attached again could be altered on its own meanwhile.
 		attached := old.Leaves[oid].Attached
-		reattached := oid != now.OID && attached != "" && attached != leaf.Attached // it could be altered on its own meanwhile
+		reattached := oid != now.OID && attached != "" && attached != leaf.Attached
 		if !kept || reattached {
 			return "a partition was dropped or detached, which the log does not show"
 		}
@@ -193,14 +218,22 @@ func (t *followed) compare(old tableState) string {
 		}
 		rewritten = rewritten || leaf.File != old.Leaves[oid].File
 	}
+
 	return t.compareColumns(old, rewritten)
 }
 
+// compareColumns returns the reason why a column that the job reads may have changed since an
+// earlier state in a way that the log does not show, or "". rewritten means that a leaf has a new
+// file, as after ALTER COLUMN TYPE, but also after a harmless VACUUM FULL.
 func (t *followed) compareColumns(old tableState, rewritten bool) string {
 	now := t.state
+
+	// Column numbers are never reused, so a gap among the new numbers is a dropped column.
 	added := slices.DeleteFunc(slices.Clone(now.Columns), func(c columnState) bool { return c.Number <= old.Highest })
 	someAddedAndDropped := len(added) < now.Highest-old.Highest
-	var doubt string // it is reported only if no column is known to have changed
+
+	// A doubt is reported only if no column is known to have changed.
+	var doubt string
 	for i, c := range now.Columns {
 		at := slices.IndexFunc(old.Columns, func(o columnState) bool { return o.Number == c.Number })
 		isNew := at < 0
@@ -209,13 +242,14 @@ func (t *followed) compareColumns(old tableState, rewritten bool) string {
 			was = old.Columns[at]
 		}
 		mayBeConverted := rewritten && !t.root.Columns[i].keptValues(was.Version)
+
 		switch {
-		case !t.Needs.Reads(c.Name):
+		case !t.Needs.Reads(c.Name): // the column does not matter to the job
 		case isNew && (c.Default || rewritten):
 			return fmt.Sprintf("the new column %s may have values in the existing rows, which the log does not show", c.Name)
 		case isNew && (old.knows(c.Name) || someAddedAndDropped):
 			return fmt.Sprintf("the new column %s may have taken the name of a dropped one", c.Name)
-		case isNew:
+		case isNew: // the column is NULL in the existing rows
 		case was.Name != c.Name:
 			return fmt.Sprintf("column %s was renamed to %s", was.Name, c.Name)
 		case was.Omitted:
@@ -228,6 +262,7 @@ func (t *followed) compareColumns(old tableState, rewritten bool) string {
 			return fmt.Sprintf("a value of the enum of column %s was renamed", c.Name)
 		}
 	}
+
 	return doubt
 }
 
@@ -238,22 +273,26 @@ func (t *followed) hasLostColumn(old tableState) bool {
 	})
 }
 
-// sameValues reports whether a column that changes its type without a rewrite keeps its values and their text.
+// sameValues reports whether a column keeps its values and their text if its type changes from the
+// OID a to the OID b without a rewrite.
 func sameValues(a, b uint32) bool {
 	isText := func(oid uint32) bool { return oid == pgtype.TextOID || oid == pgtype.VarcharOID }
 	bothText := isText(a) && isText(b)
 	return a == b || bothText
 }
 
+// column returns the index of the named column in s.Columns, or -1.
 func (s tableState) column(name string) int {
 	return slices.IndexFunc(s.Columns, func(c columnState) bool { return c.Name == name })
 }
 
+// knows reports whether the table has a column with this name, or is known to have had one.
 func (s tableState) knows(name string) bool {
 	return s.column(name) >= 0 || slices.Contains(s.Former, name)
 }
 
-// follow continues from an earlier state. The partitions that it lacks were not published, so they are copied.
+// follow continues the table from an earlier state, which is empty for a new table. It carries over
+// the names of dropped columns, and sets t.dropped and t.copied.
 func (t *followed) follow(old tableState) {
 	t.state.Former = slices.Clone(old.Former)
 	for _, c := range old.Columns {
@@ -261,12 +300,16 @@ func (t *followed) follow(old tableState) {
 			t.state.Former = append(t.state.Former, c.Name)
 		}
 	}
+
 	t.copied, t.dropped = nil, nil
 	for oid := range old.Leaves {
 		if _, kept := t.state.Leaves[oid]; !kept && !t.Truncates {
 			t.dropped = append(t.dropped, oid)
 		}
 	}
+
+	// A leaf that the earlier state lacks was not published, so its rows must be copied. If the
+	// copy replaces the table's rows, all leaves are copied.
 	for _, leaf := range t.leaves {
 		if _, known := old.Leaves[leaf.OID]; !known || t.Truncates {
 			t.copied = append(t.copied, leaf.OID)

@@ -19,15 +19,18 @@ const (
 	rowHeaderBytes = headerBytes + 2
 )
 
-// messages gives the driver one message at a time, so that the rows between the driver's reads can be
-// taken without being parsed.
+// messages sits between the network and the driver. It gives the driver one protocol message at a
+// time, so that the driver buffers nothing ahead. Between the driver's reads, take can then consume
+// rows directly, without the cost of parsing them.
 type messages struct {
 	in   *bufio.Reader
 	left int // bytes of the current message that the driver has not read
 }
 
+// messageBytes returns the size of the message that starts with header, including its type byte.
 func messageBytes(header []byte) int { return 1 + int(binary.BigEndian.Uint32(header[1:])) }
 
+// Read implements io.Reader for the driver. It never reads past the end of the current message.
 func (m *messages) Read(p []byte) (int, error) {
 	if m.left == 0 {
 		header, err := m.in.Peek(headerBytes)
@@ -36,12 +39,14 @@ func (m *messages) Read(p []byte) (int, error) {
 		}
 		m.left = messageBytes(header)
 	}
+
 	n, err := m.in.Read(p[:min(len(p), m.left)])
 	m.left -= n
 	return n, err
 }
 
-// takeRow is take for a row, whose cells it returns.
+// takeRow consumes the next message if it is a DataRow that has arrived completely, and returns the
+// row's cells without their count. They are valid until the next read.
 func (m *messages) takeRow() (cells []byte, ok bool) {
 	body, ok := m.take('D')
 	return body[min(len(body), rowHeaderBytes-headerBytes):], ok
@@ -54,30 +59,37 @@ func (m *messages) take(kind byte) (body []byte, ok bool) {
 	if m.left != 0 || len(buffered) < rowHeaderBytes || buffered[0] != kind {
 		return nil, false
 	}
+
 	n := messageBytes(buffered)
 	if n < rowHeaderBytes || n > len(buffered) {
 		return nil, false
 	}
-	_, _ = m.in.Discard(n) // they are buffered
+
+	_, _ = m.in.Discard(n) // cannot fail, because the bytes are buffered
 	return buffered[headerBytes:n], true
 }
 
+// messagesKey is the key of a connection's *messages in its CustomData.
 const messagesKey = "messages"
 
-// dial opens a connection for which messagesOf works.
+// dial opens a connection whose input passes through a messages reader, which messagesOf returns.
 func dial(ctx context.Context, shared *dbconn.PostgresConfig) (*pgconn.PgConn, error) {
 	var m *messages
 	cfg := shared.Copy()
 	cfg.MayIdle = true
+
+	// Pace the reads, so that a large response is read in large pieces.
 	pause := dbconn.ResultPause
 	if cfg.RuntimeParams["replication"] != "" {
 		pause = dbconn.LogPause
 	}
 	cfg.DialFunc = dbconn.Paced(cfg.DialFunc, pause)
+
 	cfg.BuildFrontend = func(r io.Reader, w io.Writer) *pgproto3.Frontend {
 		m = &messages{in: bufio.NewReaderSize(r, 256<<10)}
 		return pgproto3.NewFrontend(m, w)
 	}
+
 	conn, err := dbconn.ConnectPostgres(ctx, cfg)
 	if err == nil {
 		conn.CustomData()[messagesKey] = m
@@ -85,4 +97,5 @@ func dial(ctx context.Context, shared *dbconn.PostgresConfig) (*pgconn.PgConn, e
 	return conn, err
 }
 
+// messagesOf returns the message reader of a connection that dial has opened.
 func messagesOf(conn *pgconn.PgConn) *messages { return conn.CustomData()[messagesKey].(*messages) }

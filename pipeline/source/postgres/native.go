@@ -29,23 +29,29 @@ const nativeTypes = `WITH RECURSIVE chain(n, oid, modifier, dimensions, declared
 		dimensions, declared
 	FROM chain JOIN pg_catalog.pg_type USING (oid) ORDER BY n, depth DESC`
 
-// NativeTypes implements sqldb.NativeTyper.
+// NativeTypes implements sqldb.NativeTyper. It returns the PostgreSQL type of each field, so that a
+// PostgreSQL destination can give its column the same type.
 func (db *database) NativeTypes(ctx context.Context, _ sqldb.Relation, fields []sqldb.Field) (types []columnar.Native, err error) {
 	var columns []pgconn.FieldDescription
 	for _, f := range fields {
 		columns = append(columns, f.Own.(wire).described)
 	}
+
+	// Dimensions counts the array types that lead to the scalar type. Declared is the number of
+	// dimensions in the column's definition, such as 2 for int[][].
 	type nativeType struct {
 		Family, Type         string
 		Dimensions, Declared int
 	}
 	rows, err := dbconn.Collect[nativeType](db.Query(ctx, nativeTypes, columnArrays(columns)...))
+
 	for i, row := range rows {
 		read := fields[i].Own.(wire)
 		offersBinary := read.format == binaryFormat && !read.array && row.Type != ""
 		t := columnar.Native{Family: row.Family, Type: row.Type, Binary: offersBinary}
+
 		switch {
-		case row.Dimensions > 1: // the elements are arrays themselves, which takes a domain
+		case row.Dimensions > 1: // the elements are arrays themselves, which is possible only through a domain
 			t = columnar.Native{Family: t.Family + "[]"}
 		case row.Dimensions == 1:
 			if t.Type != "" {
@@ -55,5 +61,6 @@ func (db *database) NativeTypes(ctx context.Context, _ sqldb.Relation, fields []
 		}
 		types = append(types, t)
 	}
+
 	return types, err
 }

@@ -8,8 +8,12 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// A numeric consists of 16-bit words: the digit count, the weight of the first digit, the sign, the
-// display scale, and the digits in base 10000.
+// In the binary format, a numeric consists of 16-bit words: the digit count, the weight of the
+// first digit, the sign, the display scale, and the digits in base 10000. The weight is a power of
+// 10000, and trailing zero digits are not stored. For example, 12345.6 has the weight 1 and the
+// digits 1, 2345 and 6000.
+
+// negative is the sign word of a negative number. Larger words stand for NaN and the infinities.
 const negative = 0x4000
 
 var (
@@ -17,6 +21,8 @@ var (
 	digitWeights = [...]uint64{1, 1e4, 1e8, 1e12, 1e16}
 )
 
+// decodeNumeric returns the decoder of a numeric column with the decimal type t. A decimal is held
+// as an integer: the value times 10 to the power of t.Scale.
 func decodeNumeric(t columnar.Type) sqldb.DecodeFunc {
 	if t.Precision > columnar.Narrow {
 		return decodeAnyNumeric(t)
@@ -24,6 +30,8 @@ func decodeNumeric(t columnar.Type) sqldb.DecodeFunc {
 	return decodeNarrowNumeric(t, decodeAnyNumeric(t))
 }
 
+// decodeAnyNumeric returns a decoder that works for every precision, with 128-bit arithmetic. It
+// rejects NaN and the values that t cannot hold exactly.
 func decodeAnyNumeric(t columnar.Type) sqldb.DecodeFunc {
 	unfit := "does not fit " + t.String()
 	return func(v *columnar.Vector, cell []byte, _ uint32) *sqldb.BadValue {
@@ -32,6 +40,9 @@ func decodeAnyNumeric(t columnar.Type) sqldb.DecodeFunc {
 		if sign > negative { // a numeric with a precision cannot be infinite
 			return sqldb.Unfit("NaN", unfit)
 		}
+
+		// Accumulate the integer in hi and lo. lost becomes nonzero if the integer overflows, or if
+		// a decimal digit beyond the scale is not zero.
 		var hi, lo, lost uint64
 		digits := cell[8:]
 		for left := 4*(weight+1) + t.Scale; left > 0; left -= 4 { // decimal digits still to add
@@ -40,11 +51,15 @@ func decodeAnyNumeric(t columnar.Type) sqldb.DecodeFunc {
 				digit = uint64(binary.BigEndian.Uint16(digits))
 				digits = digits[2:]
 			}
+
+			// If the scale ends within this digit, use only its leading decimal digits.
 			if left < 4 {
 				lost |= digit % powersOfTen[4-left]
 				digit /= powersOfTen[4-left]
 				factor = powersOfTen[left]
 			}
+
+			// (hi, lo) = (hi, lo)*factor + digit
 			overflow, upper := bits.Mul64(hi, factor)
 			middle, lower := bits.Mul64(lo, factor)
 			var carry uint64
@@ -52,6 +67,7 @@ func decodeAnyNumeric(t columnar.Type) sqldb.DecodeFunc {
 			hi, carry = bits.Add64(upper, middle, carry)
 			lost |= overflow | carry
 		}
+
 		x := columnar.Int128{Hi: int64(hi), Lo: lo}
 		if lost != 0 || len(digits) > 0 || x.Hi < 0 || !x.Fits(t.Precision) {
 			return sqldb.Unfit("", unfit)
@@ -59,6 +75,7 @@ func decodeAnyNumeric(t columnar.Type) sqldb.DecodeFunc {
 		if sign == negative {
 			x = x.Neg()
 		}
+
 		if t.Precision > columnar.Narrow {
 			v.I128 = append(v.I128, x)
 		} else {
@@ -68,29 +85,34 @@ func decodeAnyNumeric(t columnar.Type) sqldb.DecodeFunc {
 	}
 }
 
-// decodeNarrowNumeric is faster for values of at most four base-10000 digits at the type's scale.
-// It passes the others to general.
+// decodeNarrowNumeric returns a faster decoder for a decimal type that is held in 64 bits. It
+// handles values of at most four base-10000 digits at the type's scale, and passes all others,
+// including the invalid ones, to general.
 func decodeNarrowNumeric(t columnar.Type, general sqldb.DecodeFunc) sqldb.DecodeFunc {
-	fraction := (t.Scale + 3) / 4
-	padding := 4*fraction - t.Scale
+	fraction := (t.Scale + 3) / 4   // base-10000 digits after the point
+	padding := 4*fraction - t.Scale // decimal digits by which they exceed the scale
 	limit := uint64(1)
 	for range t.Precision {
 		limit *= 10
 	}
+
 	return func(v *columnar.Vector, cell []byte, at uint32) *sqldb.BadValue {
 		header := binary.BigEndian.Uint64(cell)
 		weight := int(int16(header >> 32))
 		sign := uint16(header >> 16)
-		stored := (len(cell) - 8) / 2
-		needed := weight + 1 + fraction
+		stored := (len(cell) - 8) / 2   // base-10000 digits in the cell
+		needed := weight + 1 + fraction // base-10000 digits up to the type's scale
 		if sign > negative || needed > 4 || stored > needed {
 			return general(v, cell, at)
 		}
+
 		var padded uint64
 		for i := range stored {
 			padded = padded*10000 + uint64(binary.BigEndian.Uint16(cell[8+2*i:]))
 		}
-		padded *= digitWeights[needed-stored]
+		padded *= digitWeights[needed-stored] // the trailing zero digits are not stored
+
+		// Remove the padding, which must consist of zeros.
 		x := padded
 		switch padding { // division by a constant is much faster
 		case 1:
@@ -103,6 +125,7 @@ func decodeNarrowNumeric(t columnar.Type, general sqldb.DecodeFunc) sqldb.Decode
 		if x >= limit || x*powersOfTen[padding] != padded {
 			return general(v, cell, at)
 		}
+
 		if sign == negative {
 			x = -x
 		}

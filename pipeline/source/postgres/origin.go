@@ -10,7 +10,9 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// originsQuery describes some tables. The storage of each includes that of its partitions.
+// originsQuery describes the tables $1 in the form of origin.Table. The storage of a table is the
+// sum of its own file number and those of its partitions, so it changes if any of them is
+// rewritten.
 const originsQuery = `WITH RECURSIVE tree(root, member) AS (
 		SELECT oid, oid FROM pg_catalog.pg_class WHERE oid = ANY ($1::oid[])
 		UNION SELECT root, inhrelid FROM tree JOIN pg_catalog.pg_inherits ON inhparent = member)
@@ -20,26 +22,29 @@ const originsQuery = `WITH RECURSIVE tree(root, member) AS (
 			FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = atttypid WHERE attrelid = root AND attnum > 0))
 	FROM tree JOIN pg_catalog.pg_class c ON c.oid = member GROUP BY root`
 
-// Origins implements sqldb.OriginFinder.
+// Origins implements sqldb.OriginFinder. It returns the catalog's description of the tables and
+// columns behind the fields, from which a later run can tell whether they were replaced or altered.
 func (db *database) Origins(ctx context.Context, _ sqldb.Relation, fields []sqldb.Field) ([]origin.Table, error) {
 	tables, err := queryJSON[origin.Table](ctx, db, originsQuery, arrayOf(tableOIDs(fields)))
 	return originsOf(fields, tables), err
 }
 
-// Origins implements sqldb.OriginFinder. The first call fetches those of all tables.
+// Origins implements sqldb.OriginFinder for one of many tables. The first call fetches the origins
+// of all the catalog's tables in one query.
 func (t *table) Origins(ctx context.Context, _ sqldb.Relation, fields []sqldb.Field) (_ []origin.Table, err error) {
 	c := t.catalog
 	if c.origins == nil {
-		c.queriesUntilReset = 0
+		c.queriesUntilReset = 0 // the next query rolls back noJIT
 		if err := dbconn.Exec(ctx, c.leader, toSavepoint+noJIT); err != nil {
 			return nil, err
 		}
 		c.origins, err = queryJSON[origin.Table](ctx, c.database, originsQuery, arrayOf(tableOIDs(c.fields)))
 	}
+
 	return originsOf(fields, c.origins), err
 }
 
-// tableOIDs returns the table of each field, which is 0 for an expression.
+// tableOIDs returns the OID of each field's table, which is 0 for an expression.
 func tableOIDs(fields []sqldb.Field) (oids []string) {
 	for _, f := range fields {
 		oids = append(oids, fmt.Sprint(f.Own.(wire).described.TableOID))
@@ -47,13 +52,15 @@ func tableOIDs(fields []sqldb.Field) (oids []string) {
 	return oids
 }
 
-// originsOf returns the columns of some tables that are among the fields, under the fields' names.
+// originsOf narrows tables to the tables and columns that the fields come from. Each column gets
+// the name of its field.
 func originsOf(fields []sqldb.Field, tables []origin.Table) (origins []origin.Table) {
 	oids := tableOIDs(fields)
 	for _, t := range tables {
 		if !slices.Contains(oids, t.ID) {
 			continue
 		}
+
 		own := origin.Table{ID: t.ID, Storage: t.Storage}
 		for _, c := range t.Columns {
 			for i, f := range fields {
@@ -65,5 +72,6 @@ func originsOf(fields []sqldb.Field, tables []origin.Table) (origins []origin.Ta
 		}
 		origins = append(origins, own)
 	}
+
 	return origins
 }

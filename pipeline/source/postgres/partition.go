@@ -12,8 +12,9 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// storage lists a table and its descendants: the OID, the size in pages, that in bytes with TOAST, and
-// whether a range of pages can be scanned, which needs a heap table and PostgreSQL 14.
+// storage lists the table $1 and its descendants, except partitioned tables, which store no rows.
+// Each has its OID, its size in pages, its size in bytes including TOAST, and whether a range of
+// its pages can be scanned, which needs a heap table and PostgreSQL 14.
 const storage = `WITH RECURSIVE tree(oid) AS (
 		SELECT $1::regclass::oid UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = tree.oid)
 	SELECT c.oid, pg_relation_size(c.oid) / current_setting('block_size')::int AS pages,
@@ -22,10 +23,13 @@ const storage = `WITH RECURSIVE tree(oid) AS (
 	FROM tree JOIN pg_catalog.pg_class c USING (oid) LEFT JOIN pg_catalog.pg_am a ON a.oid = c.relam
 	WHERE c.relkind <> 'p'`
 
+// Partition implements sqldb.Database. It divides a relation into at most n parts. If there are
+// several, it exports the snapshot, so that other connections can read them.
 func (db *database) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
 	if n == 1 {
 		return db.undivided(ctx, r)
 	}
+
 	parts, err := db.divide(ctx, r, n)
 	if err == nil && len(parts) > 1 {
 		err = db.exportSnapshot(ctx)
@@ -33,6 +37,8 @@ func (db *database) Partition(ctx context.Context, r sqldb.Relation, n int) ([]s
 	return parts, err
 }
 
+// exportSnapshot lets other connections join the snapshot, and stores its quoted name in
+// db.snapshot.
 func (db *database) exportSnapshot(ctx context.Context) error {
 	exported, err := db.Query(ctx, "SELECT quote_literal(pg_export_snapshot())")
 	if err == nil {
@@ -41,19 +47,24 @@ func (db *database) exportSnapshot(ctx context.Context) error {
 	return err
 }
 
-// undivided returns the only part of a relation that one connection reads, so that its size does not matter.
+// undivided returns the whole relation as one part. It estimates only the number of rows, because
+// their size does not matter when one connection does all the reading.
 func (db *database) undivided(ctx context.Context, r sqldb.Relation) ([]sqldb.Part, error) {
 	whole, err := db.estimate(ctx, r)
 	return []sqldb.Part{whole}, err
 }
 
-// divide divides a table by page number. A partitioned table is read through its parent, whose
-// privileges and row security apply, so each part takes the same pages of every partition.
+// divide divides a table into at most n ranges of pages. It returns one part for a query, and for a
+// table that cannot be divided.
+//
+// A partitioned table is read through its parent, whose privileges and row security apply, so each
+// part takes the same pages of every partition.
 func (db *database) divide(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
 	whole, err := db.estimate(ctx, r)
 	if err != nil || r.Table == "" {
 		return []sqldb.Part{whole}, err
 	}
+
 	type storedTable struct {
 		OID          string
 		Pages, Bytes int64
@@ -63,6 +74,7 @@ func (db *database) divide(ctx context.Context, r sqldb.Relation, n int) ([]sqld
 	if err != nil {
 		return nil, err
 	}
+
 	var bytes int64
 	for _, t := range tables {
 		bytes += t.Bytes
@@ -71,6 +83,7 @@ func (db *database) divide(ctx context.Context, r sqldb.Relation, n int) ([]sqld
 	if err != nil || n == 1 {
 		return []sqldb.Part{whole}, err
 	}
+
 	var oids []string
 	var pages []int64
 	for _, t := range tables {
@@ -81,14 +94,17 @@ func (db *database) divide(ctx context.Context, r sqldb.Relation, n int) ([]sqld
 		pages = append(pages, t.Pages)
 	}
 	cuts := boundaries(pages, n)
-	// System columns need the privilege on the whole table.
+
+	// The parts filter on system columns, which need the privilege on the whole table.
 	granted, err := db.Query(ctx, "SELECT 1 WHERE has_table_privilege($1::text, 'SELECT')", r.Table)
 	if err != nil || granted.Empty() || len(cuts) == 0 {
 		return []sqldb.Part{whole}, err
 	}
+
 	parts := make([]sqldb.Part, len(cuts)+1)
 	for i := range parts {
-		// A partition that is attached later would be visible only to the parts that start later.
+		// Name the partitions, because a partition that is attached later would otherwise be
+		// visible only to the parts that start later.
 		where := "tableoid = ANY ('" + arrayOf(oids) + "')"
 		if i > 0 {
 			where += fmt.Sprintf(" AND ctid >= '(%d,0)'", cuts[i-1])
@@ -101,7 +117,8 @@ func (db *database) divide(ctx context.Context, r sqldb.Relation, n int) ([]sqld
 	return parts, nil
 }
 
-// rowBytes returns the average size of a row in a table of so many bytes. selected is the estimate of r.
+// rowBytes returns the average size of a row in r's table, whose total size is bytes. selected is
+// the estimate for r. If r has a filter, the rows of the whole table need a second estimate.
 func (db *database) rowBytes(ctx context.Context, r sqldb.Relation, selected sqldb.Part, bytes int64) (_ int64, err error) {
 	all := selected
 	if r.Filter != "" {
@@ -110,20 +127,25 @@ func (db *database) rowBytes(ctx context.Context, r sqldb.Relation, selected sql
 	return bytes / max(1, all.Rows), err
 }
 
-// arrayOf returns the text of an array of numbers.
+// arrayOf returns the text of a SQL array of numbers, such as {1,2,3}.
 func arrayOf(numbers []string) string { return "{" + strings.Join(numbers, ",") + "}" }
 
-// boundaries returns increasing page numbers that divide tables into at most n similar parts.
+// boundaries returns increasing page numbers that divide some tables into at most n parts of
+// similar size. pages has the size of each table, and a part takes the same range of every table.
 func boundaries(pages []int64, n int) (cuts []int) {
 	if len(pages) == 0 {
 		return nil
 	}
+
+	// below counts the pages, in all tables, that come before a page number.
 	below := func(page int) (sum int64) {
 		for _, size := range pages {
 			sum += min(size, int64(page))
 		}
 		return sum
 	}
+
+	// Cut number i is the first page number that has i/n of all pages below it.
 	end := int(slices.Max(pages))
 	total := below(end)
 	for i := 1; i < n; i++ {
@@ -135,9 +157,10 @@ func boundaries(pages []int64, n int) (cuts []int) {
 	return slices.Compact(cuts)
 }
 
+// plannedRows matches the estimated number of rows in a line of EXPLAIN.
 var plannedRows = regexp.MustCompile(`rows=(\d+) width=\d+\)$`)
 
-// estimate asks the planner for the number of rows.
+// estimate returns a part for the whole relation, with the planner's estimate of its rows.
 func (db *database) estimate(ctx context.Context, r sqldb.Relation) (part sqldb.Part, err error) {
 	lines, err := db.Query(ctx, "EXPLAIN "+r.Select(), r.Args...)
 	if !lines.Empty() {

@@ -1,7 +1,3 @@
-// Package postgres reads a PostgreSQL table, view or query from one snapshot.
-//
-// It uses only unnamed statements and transaction-scoped settings, so it works through a
-// transaction pooler.
 package postgres
 
 import (
@@ -29,33 +25,40 @@ func Connector() source.Connector {
 			if p.CapturesChanges() {
 				return openChanges(ctx, p)
 			}
+
 			if len(p.Source.Tables) > 0 {
 				readers := max(1, p.Subtasks)
 				return sqldb.OpenTables(ctx, p, sqldb.Postgres, newCatalog(p.Source.URL, readers), readers)
 			}
+
 			db := &database{url: p.Source.URL, idle: make(chan *pgconn.PgConn, max(1, p.Subtasks)), security: rowSecurityFor(p)}
 			return sqldb.Open(ctx, p, sqldb.Postgres, db, func() sqldb.Catalog { return newCatalog(p.Source.URL, 1) })
 		},
 	}
 }
 
+// database implements sqldb.Database for one table, view or query. Its first connection, the
+// leader, takes the snapshot and holds the locks. Further connections join that snapshot to read
+// parts of a table in parallel.
 type database struct {
 	url      string
 	cfg      *dbconn.PostgresConfig
 	leader   *pgconn.PgConn      // takes the snapshot
-	snapshot string              // its exported name, if there are several parts
+	snapshot string              // the snapshot's exported name as a SQL literal, or "" if it is not exported
 	idle     chan *pgconn.PgConn // connections in the snapshot that are not reading
-	begin    string              // starts a transaction with the leader's settings
-	imported string              // the name of a snapshot that the leader takes over
-	settings string              // optional; makes the local settings of each query outside a transaction
+	begin    string              // the statements that start a transaction with the leader's settings
+	imported string              // the name of another session's snapshot for the leader to use, or ""
+	settings string              // an optional statement with local settings for each query outside a transaction
 	security rowSecurity
-	locks    *locks // nil until it has connected
+	locks    *locks // nil until the leader has connected
 }
 
+// connect opens the leader's connection, unless it is open already.
 func (db *database) connect(ctx context.Context) (err error) {
 	if db.leader != nil {
 		return nil
 	}
+
 	if db.cfg, err = dbconn.Postgres(db.url); err != nil {
 		return err
 	}
@@ -63,26 +66,33 @@ func (db *database) connect(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+
 	db.locks = &locks{cfg: db.cfg, conns: []*pgconn.PgConn{db.leader}}
 	db.idle <- db.leader
 	return nil
 }
 
-// Reached implements source.Locator.
+// Reached implements source.Locator. It names the database that the URL leads to, without
+// connecting.
 func (db *database) Reached() string { return dbconn.PostgresDatabase(db.url) }
 
+// Begin implements sqldb.Database. It takes a snapshot, locks the relation's tables and returns its
+// columns.
 func (db *database) Begin(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
 	if err := db.connect(ctx); err != nil {
 		return nil, err
 	}
+
 	db.begin = db.beginStatements()
 	if err := db.takeSnapshot(ctx, func() error { return lock(ctx, db.leader, r) }, nil); err != nil {
 		return nil, err
 	}
+
 	return db.inspect(ctx, r)
 }
 
-// inspect finishes setting up a snapshot, and returns the relation's columns.
+// inspect finishes setting up a snapshot and returns the relation's columns. It looks for row-level
+// security policies, and adapts the read to the database's money format and encoding.
 func (db *database) inspect(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
 	if err := db.findPolicy(ctx, r); err != nil {
 		return nil, err
@@ -90,6 +100,7 @@ func (db *database) inspect(ctx context.Context, r sqldb.Relation) ([]sqldb.Fiel
 	if err := db.fixMoney(ctx, r); err != nil {
 		return nil, err
 	}
+
 	fields, err := db.describe(ctx, r)
 	if err != nil {
 		return nil, err
@@ -102,12 +113,15 @@ func (db *database) inspect(ctx context.Context, r sqldb.Relation) ([]sqldb.Fiel
 func lock(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relation) error {
 	query := r.Select()
 	if r.Table == "" {
-		query = r.Select("*") // or the planner would skip unused subqueries
+		// Without the columns, the planner would skip unused subqueries.
+		query = r.Select("*")
 	}
+
 	_, err := start(ctx, conn, query+" LIMIT 0", r.Args, nil).Close()
 	return withHint(dbconn.Classify(err))
 }
 
+// withHint appends the server's hint, if there is one, to the message of err.
 func withHint(err error) error {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Hint != "" {
 		return fmt.Errorf("%w. %s", err, e.Hint)
@@ -115,7 +129,8 @@ func withHint(err error) error {
 	return err
 }
 
-// withTimeoutHint says how to lift the server's time limit, if that has ended a read.
+// withTimeoutHint adds advice on lifting the server's time limit to err, if such a limit has ended
+// a read. It returns other errors unchanged.
 func withTimeoutHint(err error) error {
 	var setting string
 	switch code := errorCode(err); {
@@ -126,6 +141,7 @@ func withTimeoutHint(err error) error {
 	default:
 		return err
 	}
+
 	return fmt.Errorf("%w; to lift the limit, add options=-c%%20%s=0 to the parameters of the source's URL", err, setting)
 }
 
@@ -140,11 +156,13 @@ const (
 	adminShutdown         = "57P01"
 )
 
+// Results of pgconn.PgConn.TxStatus.
 const (
-	txIdle   = 'I'
-	txFailed = 'E'
+	txIdle   = 'I' // outside a transaction
+	txFailed = 'E' // in a transaction in which a statement has failed
 )
 
+// errorCode returns the SQLSTATE code of a server error, or "" for nil and any other error.
 func errorCode(err error) string {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code
@@ -152,6 +170,8 @@ func errorCode(err error) string {
 	return ""
 }
 
+// start sends a query with text arguments and returns the reader of its result. formats has the
+// wire format of each result column; nil requests text for all of them.
 func start(ctx context.Context, conn *pgconn.PgConn, query string, args []string, formats []int16) *pgconn.ResultReader {
 	var params [][]byte
 	for _, arg := range args {
@@ -160,17 +180,20 @@ func start(ctx context.Context, conn *pgconn.PgConn, query string, args []string
 	return conn.ExecParams(ctx, query, params, nil, nil, formats)
 }
 
+// Query implements sqldb.Database. It runs a query with a small result on the leader.
 func (db *database) Query(ctx context.Context, query string, args ...string) (dbconn.Result, error) {
 	values := make([]any, len(args))
 	for i, arg := range args {
 		values[i] = arg
 	}
+
 	if db.settings != "" && db.leader.TxStatus() == txIdle {
 		return dbconn.QueryWith(ctx, db.leader, db.settings, query, values...)
 	}
 	return dbconn.Query(ctx, db.leader, query, values...)
 }
 
+// Close disconnects the idle connections and stops watching the snapshot's locks.
 func (db *database) Close() error {
 	for len(db.idle) > 0 {
 		disconnect(<-db.idle)
@@ -183,6 +206,8 @@ func (db *database) Close() error {
 func disconnect(conn *pgconn.PgConn) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	_ = dbconn.Exec(ctx, conn, "ROLLBACK") // lets a pooler keep its server connection
+
+	// An explicit rollback lets a pooler keep its server connection.
+	_ = dbconn.Exec(ctx, conn, "ROLLBACK")
 	dbconn.Disconnect(ctx, conn)
 }

@@ -16,15 +16,16 @@ import (
 
 // rowSecurity is what is known about the row-level security policies that apply to a read.
 type rowSecurity struct {
-	accepted bool // by the job
-	deletes  bool // the job removes the rows that the source lacks
+	accepted bool // the job has --accept-row-security
+	deletes  bool // the job removes the rows that the source lacks from its destination
 
-	checked bool
-	policy  string   // the server's description of one that applies
-	watched bool     // a function may still meet one
-	secured []string // the result of securedTables so far
+	checked bool     // the relation has been checked for policies
+	policy  string   // the server's description of a policy that applies, or ""
+	watched bool     // a function may still meet a policy during the read, which needs a warning
+	secured []string // the tables that securedTables has returned so far
 }
 
+// rowSecurityFor returns the initial state for a job, before any policy has been looked for.
 func rowSecurityFor(p plan.Plan) rowSecurity {
 	return rowSecurity{accepted: p.Source.AcceptRowSecurity, deletes: p.DeletesAbsentRows() || p.Overwrite}
 }
@@ -35,8 +36,9 @@ const acceptPolicy = "read as a role with BYPASSRLS, or add --accept-row-securit
 const securedTables = `SELECT DISTINCT relation::regclass FROM pg_catalog.pg_locks
 	WHERE pid = pg_backend_pid() AND locktype = 'relation' AND row_security_active(relation)`
 
-// findPolicy plans the locked relation again with row_security off, which makes the server refuse
-// it if any policy would apply. The server thus accounts for views, owners, FORCE and BYPASSRLS.
+// findPolicy records in db.security whether a policy applies to the locked relation. It plans the
+// relation again with row_security off, which makes the server refuse it if any policy would apply.
+// The server thus accounts for views, owners, FORCE and BYPASSRLS.
 //
 // Planning does not look into most functions. A job that deletes therefore also reads with
 // row_security off, and for any other job Warnings looks at the tables that the read has used.
@@ -45,6 +47,7 @@ func (db *database) findPolicy(ctx context.Context, r sqldb.Relation) (err error
 	if err := dbconn.Exec(ctx, db.leader, "SAVEPOINT policy; SET LOCAL row_security = off"); err != nil {
 		return err
 	}
+
 	s.policy = ""
 	if err := lock(ctx, db.leader, r); policyError(err) != nil {
 		s.policy = policyError(err).Message
@@ -53,19 +56,25 @@ func (db *database) findPolicy(ctx context.Context, r sqldb.Relation) (err error
 	}
 	s.checked = true
 	s.watched = s.policy == "" && !s.accepted && !s.deletes
-	end := "ROLLBACK TO policy; RELEASE policy" + s.setting() // a subtransaction cannot export its snapshot
+
+	// Release the savepoint too, because a subtransaction cannot export its snapshot.
+	end := "ROLLBACK TO policy; RELEASE policy" + s.setting()
 	if err := dbconn.Exec(ctx, db.leader, end); err != nil {
 		return err
 	}
 	if !s.watched {
 		return nil
 	}
-	rows, err := db.Query(ctx, securedTables) // those behind a view that bypasses their policies
+
+	// Any secured table that is in use already is behind a view that bypasses its policies.
+	// Remember these tables, so that they cause no warning later.
+	rows, err := db.Query(ctx, securedTables)
 	s.secured = rows.Values()
 	return err
 }
 
-// setting returns a statement to append, if an unexpected policy must fail the read.
+// setting returns a statement to append that makes a read fail if it meets an unexpected policy, or
+// "". Only a job that would delete the hidden rows from its destination needs the statement.
 func (s *rowSecurity) setting() string {
 	if s.policy == "" && !s.accepted && s.deletes {
 		return "; SET LOCAL row_security = off"
@@ -73,8 +82,9 @@ func (s *rowSecurity) setting() string {
 	return ""
 }
 
-// policyError returns the error of a statement that met a policy with row_security off, or nil.
-// Its code is that of any missing privilege, and its text may be translated.
+// policyError returns the server's error if a statement has met a policy with row_security off, and
+// otherwise nil. It recognizes the error by the routine that raised it, because the code is that of
+// any missing privilege, and the text may be translated.
 func policyError(err error) *pgconn.PgError {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Routine == "check_enable_rls" {
 		return e
@@ -82,17 +92,19 @@ func policyError(err error) *pgconn.PgError {
 	return nil
 }
 
-// RowSecurity implements features.RowSecured.
+// RowSecurity implements features.RowSecured. It reports whether a policy applies to the relation,
+// and whether that has been checked yet.
 func (db *database) RowSecurity() (active, known bool) {
 	return db.security.policy != "", db.security.checked
 }
 
-// Review implements features.SourceReviewer.
+// Review implements features.SourceReviewer. It warns about a policy that the job has not accepted.
 func (db *database) Review() []stage.Check {
 	s := db.security
 	if s.policy == "" || s.accepted {
 		return nil
 	}
+
 	effect := "the export may lack rows"
 	if s.deletes {
 		effect += ", which are then deleted from the destination"
@@ -101,21 +113,27 @@ func (db *database) Review() []stage.Check {
 	return []stage.Check{sqldb.Warning("row security", problem, acceptPolicy)}
 }
 
-// Advise implements sqldb.Adviser.
+// Advise implements sqldb.Adviser. It adds the remedy to an error that a policy or a timeout has
+// caused, and marks the error of a lost connection. If err is a failure to get a lock, Advise also
+// ends the snapshot.
 func (db *database) Advise(err error) error {
 	db.locks.noteFailure(err)
+
 	if policyError(err) != nil && db.security.checked && db.security.deletes && !db.security.accepted {
 		return fmt.Errorf("%w; this job would delete the rows that the policy hides, so %s", err, acceptPolicy)
 	}
 	return markDisconnected(withTimeoutHint(err))
 }
 
-// Warnings implements sqldb.Warner. It has an answer once the only connection has read its rows.
+// Warnings implements sqldb.Warner. It warns about tables with a policy that the relation's
+// functions have read. It returns nothing while the only connection is still reading its rows.
 func (db *database) Warnings(ctx context.Context) []string {
 	s := &db.security
-	if !s.watched || db.snapshot != "" { // only a table is read in parts, and it calls no functions
+	// A snapshot is exported only to read a table in parts, and a table calls no functions.
+	if !s.watched || db.snapshot != "" {
 		return nil
 	}
+
 	select {
 	case conn := <-db.idle:
 		defer func() { db.idle <- conn }()
@@ -125,9 +143,11 @@ func (db *database) Warnings(ctx context.Context) []string {
 	}
 }
 
-// newlySecured warns about the tables with a policy that a connection has used since findPolicy.
+// newlySecured returns a warning for each table with a policy that conn has used since findPolicy.
+// It remembers the tables, so that each is reported once.
 func (s *rowSecurity) newlySecured(ctx context.Context, conn *pgconn.PgConn) (warnings []string) {
-	rows, _ := dbconn.Query(ctx, conn, securedTables) // the rows are complete, even if the connection is lost now
+	// The error is ignored: the exported rows are complete, even if the connection is lost now.
+	rows, _ := dbconn.Query(ctx, conn, securedTables)
 	for _, table := range rows.Values() {
 		if !slices.Contains(s.secured, table) {
 			s.secured = append(s.secured, table)

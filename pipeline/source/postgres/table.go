@@ -15,31 +15,37 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// table is the sqldb.Database of one table in a catalog's snapshot.
+// table is the sqldb.Database of one table in a catalog's snapshot. All tables share the catalog's
+// leader, the connection that holds the snapshot and a lock on every table. The leader returns to a
+// savepoint to drop the settings and further locks that the work on one table leaves behind.
 type table struct {
 	*database
 	catalog    *catalog
 	relation   *relation
-	firstField int    // in catalog.fields
+	firstField int    // the index of the table's first column in catalog.fields
 	settings   string // statements to append before a read
 
 	mu       sync.Mutex
-	warnings []string
+	warnings []string // collected by release until Warnings is called
 }
 
-// checkPolicy does what findPolicy does, but asks the server only if the catalog leaves a doubt.
+// checkPolicy records whether a row-level security policy applies to the table. It asks the server
+// only for a view, or for a table that was listed as having a policy.
 func (t *table) checkPolicy(ctx context.Context) error {
 	if t.relation.kind != plainView && !t.relation.secured {
 		t.security.checked = true
 		return nil
 	}
-	if err := dbconn.Exec(ctx, t.leader, toSavepoint); err != nil { // another table may have left its setting
+
+	// The check of another table may have left row_security off.
+	if err := dbconn.Exec(ctx, t.leader, toSavepoint); err != nil {
 		return err
 	}
-	t.catalog.queriesUntilReset = 0
+	t.catalog.queriesUntilReset = 0 // the next query rolls back what findPolicy leaves behind
 	return t.findPolicy(ctx, t.relation.scope())
 }
 
+// Query implements sqldb.Database. It runs a query with a small result on the shared leader.
 func (t *table) Query(ctx context.Context, query string, args ...string) (dbconn.Result, error) {
 	if err := t.catalog.resetLeaderIfDue(ctx); err != nil {
 		return dbconn.Result{}, err
@@ -47,7 +53,7 @@ func (t *table) Query(ctx context.Context, query string, args ...string) (dbconn
 	return t.database.Query(ctx, query, args...)
 }
 
-// Clock implements sqldb.Server.
+// Clock implements sqldb.Server. It reads the server's current time on the shared leader.
 func (t *table) Clock(ctx context.Context) (time.Time, error) {
 	if err := t.catalog.resetLeaderIfDue(ctx); err != nil {
 		return time.Time{}, err
@@ -55,21 +61,25 @@ func (t *table) Clock(ctx context.Context) (time.Time, error) {
 	return t.database.Clock(ctx)
 }
 
+// Partition implements sqldb.Database. It divides the table into at most n parts. The catalog has
+// already exported the snapshot for the connections that read them.
 func (t *table) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
 	if err := t.catalog.resetLeaderIfDue(ctx); err != nil {
 		return nil, err
 	}
+
 	if t.catalog.pool.size == 1 {
 		return t.undivided(ctx, r)
 	}
 	return t.divide(ctx, r, n)
 }
 
-// NativeTypes implements sqldb.NativeTyper. The first call fetches those of all tables.
+// NativeTypes implements sqldb.NativeTyper. It returns the PostgreSQL types of the table's columns.
+// The first call fetches the types of all the catalog's tables in one query.
 func (t *table) NativeTypes(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (_ []columnar.Native, err error) {
 	c := t.catalog
 	if c.natives == nil {
-		c.queriesUntilReset = 0
+		c.queriesUntilReset = 0 // the next query rolls back noJIT
 		if err := dbconn.Exec(ctx, c.leader, toSavepoint+noJIT); err != nil {
 			return nil, err
 		}
@@ -77,12 +87,13 @@ func (t *table) NativeTypes(ctx context.Context, r sqldb.Relation, fields []sqld
 			return nil, err
 		}
 	}
+
 	return c.natives[t.firstField:][:len(fields)], nil
 }
 
-// Read prefers any free connection, but falls back on the leader, which already has the table's lock.
-// Another connection would queue for it behind an ALTER TABLE that is waiting for the leader. Only the
-// leader reads views, because only it has verified the tables behind them.
+// Read implements sqldb.Database. It streams the table's rows on any free connection. If that
+// connection cannot be prepared, Read falls back on the leader, which already has the table's lock.
+// Another connection would queue for the lock behind an ALTER TABLE that is waiting for the leader.
 func (t *table) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (sqldb.Rows, error) {
 	pool := t.catalog.pool
 	leaderOnly := t.needsLeader()
@@ -94,6 +105,7 @@ func (t *table) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field
 		if err = t.prepare(ctx, conn, r); err == nil {
 			return startRows(ctx, conn, r, fields, func() { t.release(conn) }), nil
 		}
+
 		pool.release(conn)
 		if conn == t.leader {
 			return nil, err
@@ -102,20 +114,26 @@ func (t *table) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field
 	}
 }
 
+// needsLeader reports whether only the leader may read the table, as for a view or a foreign table.
+// No other connection has verified the tables behind a view.
 func (t *table) needsLeader() bool {
 	return t.relation.kind == plainView || t.relation.kind == foreignTable
 }
 
-// unchanged is true if a name still means the same table, and the snapshot can see the rows in its
-// files. The leader's locks allow a schema to be renamed, and end with its connection.
+// unchanged is a query that returns true if a name still means the same table, and the snapshot can
+// see the rows in the table's files. The leader's locks do not guarantee either: they allow a
+// schema to be renamed, and they end with the leader's connection.
 const unchanged = `SELECT %s::regclass::oid = %s AND NOT EXISTS (SELECT FROM pg_catalog.pg_class
 	WHERE oid = ANY ('%s') AND relfilenode <> 0 AND relfilenode <> pg_relation_filenode(oid))`
 
-// prepare releases the locks of a connection's previous table, and takes and verifies those of this one.
-// Importing the snapshot again fails if the leader is gone.
+// prepare makes conn ready to read the table. It releases the locks of the connection's previous
+// table, locks this table, and verifies that it is still the table of the snapshot.
 func (t *table) prepare(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relation) error {
 	c := t.catalog
 	lock := r.Select() + " LIMIT 0"
+
+	// The leader must keep its transaction. Any other connection starts a new one and imports the
+	// snapshot again, which fails if the leader is gone.
 	statements := "ROLLBACK; " + c.joinStatements() + "; " + lock
 	if conn == t.leader {
 		if conn.IsClosed() {
@@ -124,6 +142,7 @@ func (t *table) prepare(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relati
 		statements = toSavepoint + "; " + lock
 		c.queriesUntilReset = 0
 	}
+
 	verify := fmt.Sprintf(unchanged, literal(r.Table), t.relation.oid, t.relation.oids())
 	same, err := dbconn.QueryLast(ctx, conn, statements+t.settings+"; "+verify)
 	if code := errorCode(err); code == undefinedTable || code == undefinedSchema {
@@ -135,9 +154,11 @@ func (t *table) prepare(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relati
 	return err
 }
 
-// release returns a connection to the pool, after looking at the tables that a view's functions have read.
+// release returns a connection to the pool. It first collects warnings about tables with row-level
+// security that a view's functions have read on the connection.
 func (t *table) release(conn *pgconn.PgConn) {
 	defer t.catalog.pool.release(conn)
+
 	if t.security.watched {
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -145,10 +166,11 @@ func (t *table) release(conn *pgconn.PgConn) {
 	}
 }
 
-// Warnings implements sqldb.Warner.
+// Warnings implements sqldb.Warner. It returns the warnings collected since its previous call.
 func (t *table) Warnings(context.Context) (warnings []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	warnings, t.warnings = t.warnings, nil
 	return warnings
 }

@@ -12,15 +12,15 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// wire is how a field is requested from the server.
+// wire says how a field is requested from the server. It is the Own value of this package's fields.
 type wire struct {
-	format   int16
+	format   int16  // textFormat or binaryFormat
 	cast     string // appended to the column in the select list
 	modifier int32  // the type modifier, or -1
-	oid      uint32 // of the type, or of an array's elements
+	oid      uint32 // the OID of the type, or of an array's element type
 	array    bool
 
-	described pgconn.FieldDescription // set only in the fields that fieldsOf returns
+	described pgconn.FieldDescription // the server's description; set only in the fields that fieldsOf returns
 }
 
 const (
@@ -66,7 +66,8 @@ const elementTypes = `WITH RECURSIVE chain(n, oid, modifier, depth) AS (
 		SELECT n, typbasetype, typtypmod, depth + 1 FROM chain JOIN pg_catalog.pg_type USING (oid) WHERE typtype = 'd')
 	SELECT DISTINCT ON (n) n, oid, modifier FROM chain ORDER BY n, depth DESC`
 
-// columnArrays returns the parameters of elementTypes and nativeTypes.
+// columnArrays returns the parameters of the queries elementTypes and nativeTypes: four SQL arrays
+// with the type, type modifier, table and column number of each column.
 func columnArrays(columns []pgconn.FieldDescription) (arrays []string) {
 	var lists [4][]string
 	for _, c := range columns {
@@ -74,13 +75,14 @@ func columnArrays(columns []pgconn.FieldDescription) (arrays []string) {
 			lists[i] = append(lists[i], fmt.Sprint(value))
 		}
 	}
+
 	for _, list := range lists {
 		arrays = append(arrays, arrayOf(list))
 	}
 	return arrays
 }
 
-// describe returns a relation's columns.
+// describe returns a relation's columns, by preparing its query without running it.
 func (db *database) describe(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
 	statement, err := db.leader.Prepare(ctx, "", r.Select("*"), nil)
 	if err != nil {
@@ -89,7 +91,8 @@ func (db *database) describe(ctx context.Context, r sqldb.Relation) ([]sqldb.Fie
 	return db.fieldsOf(ctx, statement.Fields)
 }
 
-// arrayFields returns the fields of the columns that are arrays.
+// arrayFields returns a list field for each column that is a one-dimensional array. It asks the
+// server only about the columns whose type is not a known scalar.
 func (db *database) arrayFields(ctx context.Context, columns []pgconn.FieldDescription) (map[pgconn.FieldDescription]sqldb.Field, error) {
 	unknown := slices.DeleteFunc(slices.Clone(columns), func(c pgconn.FieldDescription) bool {
 		_, known := scalars[c.DataTypeOID]
@@ -98,12 +101,14 @@ func (db *database) arrayFields(ctx context.Context, columns []pgconn.FieldDescr
 	if len(unknown) == 0 {
 		return nil, nil
 	}
+
 	type elementType struct {
 		N        int // the position of its column, from 1
 		OID      uint32
 		Modifier int32
 	}
 	rows, err := dbconn.Collect[elementType](db.Query(ctx, elementTypes, columnArrays(unknown)...))
+
 	fields := map[pgconn.FieldDescription]sqldb.Field{}
 	for _, row := range rows {
 		c := unknown[row.N-1]
@@ -118,6 +123,7 @@ func (db *database) fieldsOf(ctx context.Context, columns []pgconn.FieldDescript
 	if err != nil {
 		return nil, err
 	}
+
 	for _, c := range columns {
 		f, ok := arrays[c]
 		if !ok {
@@ -126,6 +132,9 @@ func (db *database) fieldsOf(ctx context.Context, columns []pgconn.FieldDescript
 		w := f.Own.(wire)
 		w.described = c
 		f.Own = w
+
+		// If the job declares another type, the server can convert the value: to its text, from
+		// money to a plain number, or from an array to an array of text.
 		f.As = func(want columnar.Column) sqldb.Field {
 			k := f.Type.Kind
 			hasNonTextElements := k == columnar.List && !f.Type.Fields[0].Type.Kind.Spans()
@@ -145,6 +154,7 @@ func (db *database) fieldsOf(ctx context.Context, columns []pgconn.FieldDescript
 		}
 		fields = append(fields, f)
 	}
+
 	return fields, nil
 }
 
@@ -153,13 +163,17 @@ func text(name string) sqldb.Field {
 	return sqldb.Field{Name: name, Type: columnar.Type{Kind: columnar.String}, Decode: sqldb.DecodeBytes, Own: wire{}}
 }
 
-// scalar returns a field in the binary format if its type is known, and in text otherwise.
+// scalar returns the field for a scalar type. known reports whether the type is decoded from the
+// binary format. Any other type is read as the server's text.
 func scalar(name string, oid uint32, modifier int32) (f sqldb.Field, known bool) {
 	f = sqldb.Field{Name: name, Own: wire{format: binaryFormat, modifier: modifier, oid: oid}}
 	if s, ok := scalars[oid]; ok {
 		f.Type.Kind, f.Decode = s.kind, s.decode
 		return f, true
 	}
+
+	// A numeric with a declared precision becomes a decimal, unless it has too many digits. Its
+	// scale may be negative or exceed the precision, which takes a wider decimal.
 	if oid == numericOID && modifier >= 4 {
 		precision, scale := dbconn.NumericModifier(int(modifier))
 		f.Type = columnar.Type{Kind: columnar.Decimal, Precision: max(precision, scale, precision-scale), Scale: max(scale, 0)}
@@ -168,11 +182,14 @@ func scalar(name string, oid uint32, modifier int32) (f sqldb.Field, known bool)
 			return f, true
 		}
 	}
+
 	f = text(name)
 	f.Own = wire{oid: oid}
 	return f, false
 }
 
+// array returns a list field with the given elements. known means that the elements can be decoded
+// from their binary format; otherwise the server casts the array to text[].
 func array(element sqldb.Field, known bool) sqldb.Field {
 	w := wire{format: binaryFormat, oid: element.Own.(wire).oid, array: true}
 	if !known {

@@ -15,13 +15,15 @@ const lockedTables = `SELECT coalesce(array_agg(DISTINCT c.oid), '{}') FROM pg_c
 	JOIN pg_catalog.pg_class c ON c.oid = l.relation
 	WHERE l.pid = pg_backend_pid() AND l.locktype = 'relation' AND c.oid >= 16384 AND c.relkind IN ('r', 'p', 'm', 'f')`
 
-// writeLocks lists the transactions that hold or await the lock of INSERT, UPDATE, MERGE and COPY.
-// Every role can read it. A prepared transaction keeps its virtual ID and has no process.
+// writeLocks lists the transactions that hold or await the lock of INSERT, UPDATE, MERGE and COPY
+// on the tables $1. Every role can read pg_locks. A prepared transaction keeps its virtual ID and
+// has no process.
 const writeLocks = `SELECT DISTINCT virtualtransaction, pid FROM pg_catalog.pg_locks
 	WHERE locktype = 'relation' AND mode = 'RowExclusiveLock' AND relation = ANY ($1::oid[])
 	AND database = (SELECT oid FROM pg_catalog.pg_database WHERE datname = current_database())`
 
-// starts omits the sessions of other roles unless the user is in pg_read_all_stats.
+// starts lists when the open transaction of each process began. It omits the sessions of other
+// roles unless the user is in pg_read_all_stats.
 const starts = `SELECT pid, (1000000 * extract(epoch FROM xact_start))::int8 AS micros
 	FROM pg_catalog.pg_stat_activity WHERE xact_start IS NOT NULL`
 
@@ -31,27 +33,35 @@ var _ interface {
 	sqldb.Limited
 } = (*database)(nil)
 
-// WatchWriters implements sqldb.WriterLister.
+// WatchWriters implements sqldb.WriterLister. It notes which tables the current snapshot has
+// locked, and returns a function that lists the open transactions which write to them. An
+// incremental job must not move its cursor past rows that these transactions have yet to commit.
 func (db *database) WatchWriters(ctx context.Context) (func(context.Context) ([]sqldb.Writer, error), error) {
 	tables, err := db.Query(ctx, lockedTables)
 	return func(ctx context.Context) ([]sqldb.Writer, error) { return db.writers(ctx, tables.Value()) }, err
 }
 
+// writers returns the open transactions that write to some tables, given as a SQL array of OIDs. A
+// writer's Start is zero if the role cannot see it.
 func (db *database) writers(ctx context.Context, tables string) (writers []sqldb.Writer, _ error) {
 	type writeLock struct{ VirtualTransaction, PID string }
 	type transactionStart struct {
 		PID    string
 		Micros int64
 	}
+
 	locks, err := dbconn.Collect[writeLock](db.Query(ctx, writeLocks, tables))
 	if err != nil || len(locks) == 0 {
 		return nil, err
 	}
-	// If a process has begun another transaction since, the one that had the lock has ended.
+
+	// A process may have begun another transaction since the first query. The later start does no
+	// harm, because the transaction that had the lock has then ended.
 	sessions, err := dbconn.Collect[transactionStart](db.Query(ctx, starts))
 	if err != nil && !denied(err) {
 		return nil, err
 	}
+
 	for _, lock := range locks {
 		pid := lock.PID
 		w := sqldb.Writer{ID: lock.VirtualTransaction, Name: "the transaction of process " + pid}
@@ -65,10 +75,12 @@ func (db *database) writers(ctx context.Context, tables string) (writers []sqldb
 	return writers, nil
 }
 
-// denied reports whether an administrator has revoked the access to a view.
+// denied reports whether a statement has failed for lack of a privilege, as when an administrator
+// has revoked the access to a system view.
 func denied(err error) bool { return errorCode(err) == insufficientPrivilege }
 
-// CursorLimit implements sqldb.Limited.
+// CursorLimit implements sqldb.Limited. It tells the user what this session cannot see of the
+// transactions that may commit rows late, or returns "" if it sees everything.
 func (db *database) CursorLimit(ctx context.Context, _ sqldb.Relation, _ bool) (string, error) {
 	type serverFacts struct {
 		Standby, SeesStarts bool
@@ -76,6 +88,7 @@ func (db *database) CursorLimit(ctx context.Context, _ sqldb.Relation, _ bool) (
 	}
 	server, err := dbconn.CollectOne[serverFacts](db.Query(ctx, `SELECT pg_is_in_recovery() AS standby,
 		pg_has_role('pg_read_all_stats', 'USAGE') AS sees_starts, quote_ident(current_user) AS role`))
+
 	switch {
 	case err != nil:
 		return "", err

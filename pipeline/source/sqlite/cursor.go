@@ -14,16 +14,20 @@ var _ interface {
 	sqldb.Limited
 } = (*database)(nil)
 
-// TimeKind implements sqldb.TextTimes. It accepts up to nine fractional digits, and a mix of values
-// with and without an offset if the latter are in UTC, as SQLite's date functions assume.
+// TimeKind implements sqldb.TextTimes. It reads up to n values of a cursor column that was sampled
+// as strings, and returns Timestamp if any value lacks an offset, and otherwise TimestampTZ.
+//
+// It accepts up to nine fractional digits. Values with and without an offset may be mixed only if
+// the latter are in UTC, as SQLite's date functions assume.
 func (db *database) TimeKind(ctx context.Context, r sqldb.Relation, f sqldb.Field, n int64) (columnar.Kind, error) {
 	rows, err := db.Read(ctx, r, []sqldb.Field{f})
 	if err != nil {
 		return 0, err
 	}
 	defer rows.Close()
+
 	var row []byte
-	var local, zoned string // a value of each form
+	var local, zoned string // an example of a value without an offset, and of a value with one
 	for range n {
 		row, err = rows.Append(row[:0])
 		if err == io.EOF {
@@ -32,11 +36,12 @@ func (db *database) TimeKind(ctx context.Context, r sqldb.Relation, f sqldb.Fiel
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return 0, err
 		}
+
 		cell, _, _ := sqldb.NextCell(row, 0)
 		if cell == nil {
 			continue
 		}
-		switch text := cell[1:]; {
+		switch text := cell[1:]; { // the first byte is the storage class
 		case parses(text, columnar.TimestampTZNS):
 			zoned = string(text)
 		case parses(text, columnar.TimestampNS):
@@ -46,6 +51,7 @@ func (db *database) TimeKind(ctx context.Context, r sqldb.Relation, f sqldb.Fiel
 				f.Name, text)
 		}
 	}
+
 	if local == "" {
 		return columnar.TimestampTZ, nil
 	}
@@ -58,12 +64,15 @@ func (db *database) TimeKind(ctx context.Context, r sqldb.Relation, f sqldb.Fiel
 	return columnar.Timestamp, nil
 }
 
+// parses reports whether text is a valid timestamp of the nanosecond kind k.
 func parses(text []byte, k columnar.Kind) bool {
 	_, err := columnar.ParseNanos(text, k)
 	return err == nil
 }
 
-// CursorLimit implements sqldb.Limited. With one writer at a time, integers commit in order.
+// CursorLimit implements sqldb.Limited. It tells the user that a time cursor cannot detect rows
+// that commit late. An integer cursor has no such limit: with one writer at a time, integers commit
+// in order.
 func (db *database) CursorLimit(_ context.Context, _ sqldb.Relation, integer bool) (string, error) {
 	if integer {
 		return "", nil

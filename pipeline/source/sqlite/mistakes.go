@@ -15,8 +15,9 @@ var (
 	missingModule = regexp.MustCompile(`no such module: (\w+)`)
 )
 
-// checkNames warns about a query with two columns of one name, which SQLite renames to NAME:1 in a
-// subquery. A job that lists its columns does not export that name by accident.
+// checkNames warns about a query with two columns of the same name. The query is run as a subquery,
+// in which SQLite renames the second column to NAME:1. There is no warning if the query spells out
+// that name, or if the job lists its columns, because the name is then not exported by accident.
 func (db *database) checkNames(r sqldb.Relation, names []string) (warnings []stage.Check) {
 	for _, name := range names {
 		m := numberedName.FindStringSubmatch(name)
@@ -24,6 +25,7 @@ func (db *database) checkNames(r sqldb.Relation, names []string) (warnings []sta
 		if !mayBeRenamed || !sqldb.WantedBy(db.plan).All {
 			continue
 		}
+
 		original := m[1]
 		if slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(other, original) }) {
 			problem := fmt.Sprintf("two columns are named %q, so one is exported as %q", original, name)
@@ -33,10 +35,11 @@ func (db *database) checkNames(r sqldb.Relation, names []string) (warnings []sta
 	return warnings
 }
 
-// Review implements features.SourceReviewer.
+// Review implements features.SourceReviewer. It returns the warnings of checkNames.
 func (db *database) Review() []stage.Check { return db.warnings }
 
-// Advise implements sqldb.Adviser.
+// Advise implements sqldb.Adviser. It adds a remedy to the error for a virtual table whose module
+// is missing, and returns other errors unchanged.
 func (db *database) Advise(err error) error {
 	switch m := missingModule.FindStringSubmatch(err.Error()); {
 	case m == nil:

@@ -8,7 +8,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// NativeTypes implements sqldb.NativeTyper. It only marks the columns that are not declared as text.
+// NativeTypes implements sqldb.NativeTyper. It only marks the columns that are not declared as text
+// as dynamic, which means that their values decide their type.
 func (db *database) NativeTypes(_ context.Context, _ sqldb.Relation, fields []sqldb.Field) ([]columnar.Native, error) {
 	types := make([]columnar.Native, len(fields))
 	for i, f := range fields {

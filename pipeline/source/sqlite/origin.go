@@ -7,17 +7,20 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// Origins implements sqldb.OriginFinder. A migration that converts a column builds a new table beside
-// the old one, and so on another page.
+// Origins implements sqldb.OriginFinder. It identifies a table by its root page, so that a later
+// run can tell whether the table was replaced. A migration that converts a column builds a new
+// table beside the old one, and so on another page. Queries and views have no origin.
 func (db *database) Origins(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) ([]origin.Table, error) {
 	if r.Table == "" {
 		return nil, nil
 	}
+
 	_, name := r.Name()
 	page, err := db.Query(ctx, "SELECT rootpage FROM sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE", name)
 	if page.Empty() {
 		return nil, err
 	}
+
 	t := origin.Table{ID: page.Value()}
 	for _, f := range fields {
 		t.Columns = append(t.Columns, origin.Column{Name: f.Name})

@@ -57,7 +57,8 @@ func ParseNanos(text []byte, k Kind) (int64, error) {
 	if point := bytes.IndexByte(text, '.'); point >= 0 {
 		fraction := text[point+1:][:digits(text[point+1:])]
 		for i := 6; i < 9; i++ {
-			if rest *= 10; i < len(fraction) {
+			rest *= 10
+			if i < len(fraction) {
 				rest += int64(fraction[i] - '0')
 			}
 		}

@@ -27,7 +27,9 @@ func TestDelays(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var now time.Time
 			var slept delays
-			calls, retries, p := 0, 0, tc.policy
+			calls := 0
+			retries := 0
+			p := tc.policy
 			p.Now = func() time.Time { return now }
 			p.OnRetry = func(error) { retries++ }
 			p.Sleep = func(_ context.Context, d time.Duration) error {

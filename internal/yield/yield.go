@@ -231,5 +231,8 @@ func (g *Guard) StartOver() (pause time.Duration, _ error) {
 func (g *Guard) Reset() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.release, g.shortened, g.releases, g.waited = nil, false, 0, 0
+	g.release = nil
+	g.shortened = false
+	g.releases = 0
+	g.waited = 0
 }

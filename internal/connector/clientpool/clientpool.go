@@ -80,7 +80,9 @@ func (e *entry[T]) connect(connect Connect[T]) error {
 	}
 	client, close, err := connect()
 	if err == nil {
-		e.client, e.close, e.connected = client, close, true
+		e.client = client
+		e.close = close
+		e.connected = true
 	}
 	return err
 }

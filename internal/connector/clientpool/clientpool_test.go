@@ -19,7 +19,8 @@ type counter struct {
 func (c *counter) get(t *testing.T, at stage.Place, server string, want int) (release func() error) {
 	t.Helper()
 	got, release, err := c.Get(at, server, func() (int, func() error, error) {
-		if c.opened++; !c.closable {
+		c.opened++
+		if !c.closable {
 			return c.opened, nil, nil
 		}
 		return c.opened, func() error { c.closed++; return nil }, nil

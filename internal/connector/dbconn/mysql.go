@@ -54,7 +54,9 @@ func MySQLTimeout(url string) time.Duration {
 
 func mysqlConfig(a address) (*mysql.Config, error) {
 	cfg := mysql.NewConfig()
-	cfg.User, cfg.Passwd, cfg.DBName = cmp.Or(a.user, os.Getenv("USER")), cmp.Or(a.password, os.Getenv("MYSQL_PWD")), a.database
+	cfg.User = cmp.Or(a.user, os.Getenv("USER"))
+	cfg.Passwd = cmp.Or(a.password, os.Getenv("MYSQL_PWD"))
+	cfg.DBName = a.database
 	cfg.Logger, cfg.Timeout = &mysql.NopLogger{}, connectTimeout
 	cfg.DialFunc = new(net.Dialer).DialContext
 	if dial := a.route.dialer(); dial != nil {

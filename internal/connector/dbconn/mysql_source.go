@@ -36,7 +36,8 @@ func ParseMySQLSource(url string) (s MySQLSource, err error) {
 	if s.Zone = params.Get(zoneParam); params.Has(zoneParam) && !mysqlZone.MatchString(s.Zone) {
 		return MySQLSource{}, configError(zoneParam + " must be UTC, SYSTEM, an offset such as +09:00, or a zone such as Asia/Tokyo")
 	}
-	if params.Del(zoneParam); s.Zone == "UTC" || s.Zone == "+00:00" { // the server may have no names
+	params.Del(zoneParam)
+	if s.Zone == "UTC" || s.Zone == "+00:00" { // the server may have no names
 		s.Zone = ""
 	}
 	return s, nil

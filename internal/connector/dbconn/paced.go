@@ -82,7 +82,9 @@ func (r *response) add(n int, from, to time.Time) {
 	if r.bytes == 0 {
 		r.began, from = to, to
 	}
-	r.bytes, r.reading, r.drained = r.bytes+int64(n), r.reading+to.Sub(from), n < pacedBuffer/2
+	r.bytes += int64(n)
+	r.reading += to.Sub(from)
+	r.drained = n < pacedBuffer/2
 	r.behind = r.behind || r.bytes > judgedAfter && r.reading < to.Sub(r.began)/10
 }
 

@@ -16,16 +16,20 @@ func TestResponseFallsBehind(t *testing.T) {
 		}
 	}
 	receive(1, 0, time.Hour) // the time before the first row says nothing about the rate
-	if receive(10, time.Second, 0); r.behind {
+	receive(10, time.Second, 0)
+	if r.behind {
 		t.Error("a client is judged by the start of a response")
 	}
-	if receive(10, time.Second, time.Second); r.behind {
+	receive(10, time.Second, time.Second)
+	if r.behind {
 		t.Error("a client that waits for the server is behind")
 	}
-	if receive(100, time.Second, 0); !r.behind {
+	receive(100, time.Second, 0)
+	if !r.behind {
 		t.Error("a client that never waits is not behind")
 	}
-	if receive(100, 0, time.Second); !r.behind {
+	receive(100, 0, time.Second)
+	if !r.behind {
 		t.Error("reading ahead makes a slow client look fast")
 	}
 }

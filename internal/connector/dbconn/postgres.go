@@ -87,6 +87,8 @@ func PostgresDatabase(url string) string {
 // from a public CA. It inspects the result, since the mode may come from PGSSLMODE or a service file.
 func verifyHost(c *tls.Config, host string) {
 	if c != nil && c.VerifyPeerCertificate != nil && c.RootCAs == nil {
-		c.InsecureSkipVerify, c.VerifyPeerCertificate, c.ServerName = false, nil, host
+		c.InsecureSkipVerify = false
+		c.VerifyPeerCertificate = nil
+		c.ServerName = host
 	}
 }

@@ -85,11 +85,15 @@ func parse(raw string, known []string) (a address, err error) {
 			return a, invalidURL("cannot determine where the credentials end")
 		}
 		user, password, _ := strings.Cut(rest[:at], ":")
-		a.user, a.password, rest = unescape(user), unescape(password), rest[at+1:]
+		a.user = unescape(user)
+		a.password = unescape(password)
+		rest = rest[at+1:]
 	}
 	rest, query, _ := strings.Cut(rest, "?")
 	hosts, database, _ := strings.Cut(rest, "/")
-	a.hosts, a.database, a.location = hosts, unescape(database), rest
+	a.hosts = hosts
+	a.database = unescape(database)
+	a.location = rest
 	for host := range strings.SplitSeq(hosts, ",") {
 		if !hostPort.MatchString(host) {
 			return a, invalidURL("malformed host or port")

@@ -90,7 +90,9 @@ func Track(ctx context.Context, job, export string, maxRun time.Duration) {
 	if m.export != "" && m.export != export {
 		m.began, m.overdue = m.now(), false
 	}
-	m.job, m.export, m.maxRun = job, export, maxRun
+	m.job = job
+	m.export = export
+	m.maxRun = maxRun
 }
 
 // Advance records progress. It is cheap enough to call for every row.
@@ -124,12 +126,18 @@ func (r reader) Read(p []byte) (int, error) {
 // Check updates the result of Stalled and logs the warnings that are due.
 func (m *Monitor) Check() {
 	m.mu.Lock()
-	now, wasOverdue, maxRun, job := m.now(), m.overdue, m.maxRun, m.job
+	now := m.now()
+	wasOverdue := m.overdue
+	maxRun := m.maxRun
+	job := m.job
 	if m.moved.Swap(false) {
 		m.progressed, m.warnAfter = now, Threshold
 	}
-	overdue, idle, waitingTo := maxRun > 0 && now.Sub(m.began) > maxRun, now.Sub(m.progressed), m.waitingTo()
-	if m.overdue, m.report = overdue, nil; idle >= Threshold {
+	overdue := maxRun > 0 && now.Sub(m.began) > maxRun
+	idle := now.Sub(m.progressed)
+	waitingTo := m.waitingTo()
+	m.overdue, m.report = overdue, nil
+	if idle >= Threshold {
 		m.report = &Report{Since: m.progressed.UTC(), WaitingTo: waitingTo, Overdue: overdue}
 	}
 	warn := idle >= m.warnAfter

@@ -50,7 +50,8 @@ func TestWarnsAtDoublingIntervals(t *testing.T) {
 		t.Errorf("report: %+v", r)
 	}
 	_, _ = io.ReadAll(f.Reader(strings.NewReader("data")))
-	if f.after(time.Minute, ""); f.Stalled() != nil {
+	f.after(time.Minute, "")
+	if f.Stalled() != nil {
 		t.Error("the stall outlasts the progress")
 	}
 	f.after(time.Minute, "for=1m0s")
@@ -63,10 +64,12 @@ func TestMaxRunAppliesToEachExport(t *testing.T) {
 	step(50*time.Minute, "")
 	stall.Track(f.ctx, "job", "first", time.Hour) // the time before it had an ID counts
 	step(11*time.Minute, "longer than max_run")
-	if step(time.Hour, ""); f.Stalled() != nil {
+	step(time.Hour, "")
+	if f.Stalled() != nil {
 		t.Error("a slow export counts as stalled")
 	}
-	if f.after(time.Minute, "no progress"); !f.Stalled().Overdue {
+	f.after(time.Minute, "no progress")
+	if !f.Stalled().Overdue {
 		t.Error("the stall is not overdue")
 	}
 	stall.Track(f.ctx, "job", "second", time.Hour)

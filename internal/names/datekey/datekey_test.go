@@ -10,7 +10,8 @@ func TestNextKey(t *testing.T) {
 	} {
 		got := ""
 		if k, ok := Parse(key); ok {
-			if got = k.Add(1).String(); k.Add(14).Sub(k) != 14 {
+			got = k.Add(1).String()
+			if k.Add(14).Sub(k) != 14 {
 				t.Errorf("%s: 14 steps later is %d steps away", key, k.Add(14).Sub(k))
 			}
 		}

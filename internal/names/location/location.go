@@ -88,7 +88,8 @@ func Local(text string) string {
 // Server returns a URL's scheme and host, or "" for a local path.
 func Server(address string) string {
 	scheme, rest, remote := strings.Cut(address, "://")
-	if host, _, _ := strings.Cut(rest, "/"); remote {
+	if remote {
+		host, _, _ := strings.Cut(rest, "/")
 		return scheme + "://" + host
 	}
 	return ""

@@ -4,6 +4,8 @@ import "github.com/clinkctl/clinkctl/stage"
 
 // JoinLimits returns the limits of a destination whose data and commit records are in different directories.
 func JoinLimits(data, records stage.Limits) stage.Limits {
-	records.Hold, records.HoldBy, records.Access = data.Hold, data.HoldBy, data.Access
+	records.Hold = data.Hold
+	records.HoldBy = data.HoldBy
+	records.Access = data.Access
 	return records
 }

@@ -3,6 +3,8 @@ package features
 // Serial returns a copy of a sink that gets one request at a time, so its files are published in order.
 func (s *Sink) Serial() *Sink {
 	c := *s
-	c.wide, c.widest, c.Batcher = nil, nil, nil
+	c.wide = nil
+	c.widest = nil
+	c.Batcher = nil
 	return &c
 }

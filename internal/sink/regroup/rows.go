@@ -129,7 +129,9 @@ func (c *rowCodec) write(b *columnar.Batch, v *columnar.Vector, t columnar.Type,
 
 // decode fills b with the rows in data, to which its strings then refer.
 func (c *rowCodec) decode(data []byte, b *columnar.Batch, columns []columnar.Column) {
-	c.data, c.at, c.owners = data, c.at[:0], c.owners[:0]
+	c.data = data
+	c.at = c.at[:0]
+	c.owners = c.owners[:0]
 	for at := 0; at < len(data); at += rowSize(data[at:]) {
 		c.at = append(c.at, at+rowHeader)
 	}
@@ -189,7 +191,9 @@ func move[V any](c *rowCodec, d direction, vector *[]V, owners []int32) {
 	if d == fromRows {
 		*vector = resized(*vector, len(owners))
 	}
-	data, at, values := c.data, c.at, (*vector)[:len(owners)]
+	data := c.data
+	at := c.at
+	values := (*vector)[:len(owners)]
 	for i, row := range owners {
 		start := at[row]
 		at[row] += int(unsafe.Sizeof(values[i]))

@@ -45,7 +45,8 @@ func Files(ctx context.Context, d *stage.Diagnosis, backend stage.Backend, at st
 		d.Try("read expiry rules", err, fixAccess)
 	}
 	r := rehearsal{Diagnosis: d, run: run}
-	if err = errors.ErrUnsupported; sink.Tree != nil {
+	err = errors.ErrUnsupported
+	if sink.Tree != nil {
 		err = sink.Tree.RemoveHidden(ctx, stage.DoctorScratch(run))
 	}
 	if err != nil {
@@ -56,7 +57,8 @@ func Files(ctx context.Context, d *stage.Diagnosis, backend stage.Backend, at st
 	if stage.HasID(sink) { // the hidden directory exists, and may have other permissions than its parent
 		r.writeBeside(ctx, sink)
 	}
-	if at.To = strings.TrimSuffix(at.To, "/") + "/" + stage.DoctorScratch(run); at.Set {
+	at.To = strings.TrimSuffix(at.To, "/") + "/" + stage.DoctorScratch(run)
+	if at.Set {
 		at.To += "/set"
 	}
 	scratch, err := features.Open(ctx, backend, at.Of(run), true)

@@ -60,7 +60,9 @@ func Records(at stage.Place) stage.Place {
 	if at.Under != "" {
 		records.Under = below(records.To, at.Under)
 	}
-	records.To, records.Tables, records.Passive = below(records.To, at.To), at.Tables, at.Passive
+	records.To = below(records.To, at.To)
+	records.Tables = at.Tables
+	records.Passive = at.Passive
 	return records
 }
 

@@ -26,9 +26,18 @@ func join(at stage.Place, data, records *features.Sink) *features.Sink {
 	backend, _, _ := strings.Cut(data.Identity(), ":")
 	s := &sink{data.Sink, data, records, at.Identity(backend + ":" + idOf(records))}
 	joined := *data
-	joined.Sink, joined.Prober, joined.Limited, joined.Warner = s, s, s, s
-	joined.Sweeper, joined.Finder, joined.Remover, joined.Tree, joined.Browser = s, s, s, s, s
-	joined.MarkLister, joined.ManifestLister, joined.NoteLinker = records.MarkLister, records.ManifestLister, records.NoteLinker
+	joined.Sink = s
+	joined.Prober = s
+	joined.Limited = s
+	joined.Warner = s
+	joined.Sweeper = s
+	joined.Finder = s
+	joined.Remover = s
+	joined.Tree = s
+	joined.Browser = s
+	joined.MarkLister = records.MarkLister
+	joined.ManifestLister = records.ManifestLister
+	joined.NoteLinker = records.NoteLinker
 	if !stage.HasID(data) {
 		joined.Bytes, joined.Restager = absent(at.To), nil
 	}

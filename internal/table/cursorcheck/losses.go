@@ -23,7 +23,9 @@ func Add(losses []Loss, found Loss) (_ []Loss, added bool) {
 	if found.Files != "" {
 		known.Files += ", " + found.Files
 	}
-	known.Rows, known.Through, known.Highest = known.Rows+found.Rows, found.Through, found.Highest
+	known.Rows += found.Rows
+	known.Through = found.Through
+	known.Highest = found.Highest
 	return losses, true
 }
 

@@ -59,7 +59,8 @@ func Parse(text string) (Pattern, error) {
 	if problem != nil {
 		return Pattern{}, fmt.Errorf(`invalid table pattern %q: %w; write TABLE or SCHEMA.TABLE with * and ?, and put a name such as "a.b" in double quotes`, text, problem)
 	}
-	if p.table = anchored(parts[len(parts)-1]); len(parts) == 2 {
+	p.table = anchored(parts[len(parts)-1])
+	if len(parts) == 2 {
 		p.schema = anchored(parts[0])
 	}
 	return p, nil

@@ -33,7 +33,9 @@ func (n Nested) Merge(name string, own, other columnar.Type) (_ columnar.Type, a
 		path := name + "." + f.Name
 		at, exists := numbers[f.Name]
 		if own.Kind == columnar.List {
-			path, at, exists = name, 0, true
+			path = name
+			at = 0
+			exists = true
 		}
 		if exists {
 			t, below := n.Merge(path, own.Fields[at].Type, f.Type)

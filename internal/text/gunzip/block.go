@@ -86,7 +86,9 @@ func (r *Reader) compressed() error {
 	if !r.in.fill(8) {
 		return r.in.failure()
 	}
-	bit, last, at := r.in.bit, 8*(r.in.end-7), r.written
+	bit := r.in.bit
+	last := 8 * (r.in.end - 7)
+	at := r.written
 	for bit < last && at < full {
 		word := binary.LittleEndian.Uint64(r.in.buf[bit/8:bit/8+8]) >> (bit % 8) // a match takes at most 48 bits
 		e := r.lengths.decode(word)

@@ -77,7 +77,10 @@ func (r *Reader) Read(p []byte) (int, error) {
 
 // member begins a member, or returns io.EOF.
 func (r *Reader) member() error {
-	r.read, r.written, r.sum, r.size = 0, 0, 0, 0
+	r.read = 0
+	r.written = 0
+	r.sum = 0
+	r.size = 0
 	r.final, r.step = false, (*Reader).block
 	if r.in.fill(1) {
 		return r.header.Reset(&r.in)

@@ -20,8 +20,12 @@ type input struct {
 }
 
 func (in *input) reset(from io.Reader) {
-	in.from, in.err, in.short = from, nil, false
-	in.end, in.bit, in.offset = 0, 0, 0
+	in.from = from
+	in.err = nil
+	in.short = false
+	in.end = 0
+	in.bit = 0
+	in.offset = 0
 }
 
 // fill reports whether n bytes are available, including the current one.

@@ -19,7 +19,8 @@ func DateFormats(text string) (formats []string) {
 	}
 	clock := ""
 	if m[5] != "" {
-		if clock = m[5] + "%H:%M"; m[6] != "" {
+		clock = m[5] + "%H:%M"
+		if m[6] != "" {
 			clock += ":%S"
 		}
 		if m[7] != "" {

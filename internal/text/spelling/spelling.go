@@ -22,7 +22,8 @@ func Parse(v *columnar.Vector, t columnar.Type, text []byte) error {
 	case err == nil:
 	case t.Kind == columnar.Bool && len(text) <= len(buf):
 		for i, c := range text {
-			if buf[i] = c; c-'A' < 26 {
+			buf[i] = c
+			if c-'A' < 26 {
 				buf[i] |= 0x20
 			}
 		}

@@ -53,7 +53,9 @@ func (f *footerless) Read(p []byte) (int, error) {
 
 // fill at least doubles the withheld text, so that a long line is searched in linear time.
 func (f *footerless) fill() {
-	f.buf, f.next, f.ready = f.buf[:copy(f.buf, f.buf[f.ready:])], 0, 0
+	f.buf = f.buf[:copy(f.buf, f.buf[f.ready:])]
+	f.next = 0
+	f.ready = 0
 	if len(f.buf) > f.limit {
 		f.err = ErrLongFooter
 		return

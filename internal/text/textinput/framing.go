@@ -132,7 +132,8 @@ func (t *jsonLines) Transform(dst, src []byte, atEOF bool) (written, read int, e
 			t.depth--
 		}
 		dst[written], t.indented = c, false
-		if written++; t.depth == 0 {
+		written++
+		if t.depth == 0 {
 			dst[written] = '\n'
 			written++
 			t.objects++

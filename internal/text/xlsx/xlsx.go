@@ -61,7 +61,8 @@ func read(o *format.Options, cache *textinput.Cache) format.Format {
 			continue
 		}
 		k.Help = "as for csv"
-		if value := o.Take(k); o.Given(k.Path) {
+		value := o.Take(k)
+		if o.Given(k.Path) {
 			options[k.Path] = value
 		}
 	}

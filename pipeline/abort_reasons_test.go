@@ -28,7 +28,8 @@ func TestCoordinatorReadsStoredAbortReasons(t *testing.T) {
 			c := newCluster(t, newWorld(t, 1, clusterRows), "k", nil)
 			c.drainAt(isPrepared)
 			c.expect(t, c.worker().Resume(t.Context(), nil, pipeline.ResumeOptions{Abandon: true, Why: reason.why}), pipeline.Done)
-			if c.finish(reason.want); reason.want == pipeline.Done {
+			c.finish(reason.want)
+			if reason.want == pipeline.Done {
 				c.checkWhole(t, sourceRows(clusterRows))
 			}
 		})

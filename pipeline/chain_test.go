@@ -51,7 +51,8 @@ func TestCheckpointCommitSurvivesCrashes(t *testing.T) {
 			}
 			if k%2 == 0 {
 				published := len(at.published(t)) > 0
-				if at.resumeWith(t, pipeline.ResumeOptions{Subtasks: p.Subtasks}, pipeline.Done); published {
+				at.resumeWith(t, pipeline.ResumeOptions{Subtasks: p.Subtasks}, pipeline.Done)
+				if published {
 					at.checkWhole(t, sourceRows(sweepRows))
 				}
 			}
@@ -97,7 +98,8 @@ func TestCheckpointIntervalEndsUnits(t *testing.T) {
 	p := w.chained()
 	p.Subtasks, p.Checkpoint = 1, plan.Checkpoint{Interval: plan.Duration(time.Millisecond)}
 	w.run(t, p, "k", pipeline.Done)
-	if w.checkWhole(t, sourceRows(sweepRows)); len(w.published(t)) != 2 { // one block per source file
+	w.checkWhole(t, sourceRows(sweepRows))
+	if len(w.published(t)) != 2 { // one block per source file
 		t.Error(w.tree())
 	}
 }
@@ -178,7 +180,9 @@ func TestReplanReadsACompressedFileThatGrew(t *testing.T) {
 	must(t, write(w.mem.Outside(), "/src/1.csv.gz", gzip(rows[0])))
 	must(t, write(w.mem.Outside(), "/src/2.csv.gz", gzip(rows[2:]...)))
 	p := w.chained()
-	p.Source.Path, p.Subtasks, p.Checkpoint = "/src/*.gz", 1, plan.Checkpoint{Rows: 2}
+	p.Source.Path = "/src/*.gz"
+	p.Subtasks = 1
+	p.Checkpoint = plan.Checkpoint{Rows: 2}
 	w.interrupt(t, p, "k", func(r runstate.Record) bool { return r.Ended != nil })
 	w.replace(t, "/src/1.csv.gz", []byte(gzip(rows[:2]...)))
 	w.run(t, p, "k", pipeline.Done)

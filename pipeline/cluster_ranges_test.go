@@ -39,7 +39,10 @@ func TestClusterContinuesAfterRange(t *testing.T) {
 	c := newCluster(t, newWorld(t, 1, 2), "", func(p *plan.Plan) {
 		p.Source = plan.Source{Path: sharedScheme + "db", Connector: "sqlite", Table: "t", Cursor: &plan.Cursor{Column: "id"}}
 		p.Sinks = []plan.Sink{{To: sharedScheme + outA, Format: "csv", Ext: "csv"}}
-		p.Infer, p.Incremental, p.CommitCheckpoints, p.Checkpoint = true, &plan.Incremental{}, true, plan.Checkpoint{Rows: 2}
+		p.Infer = true
+		p.Incremental = &plan.Incremental{}
+		p.CommitCheckpoints = true
+		p.Checkpoint = plan.Checkpoint{Rows: 2}
 	})
 	worker := func() *pipeline.Engine {
 		e := c.worker()
@@ -50,7 +53,8 @@ func TestClusterContinuesAfterRange(t *testing.T) {
 	stopAt(first, isDecision)
 	request := first.OnRecord
 	first.OnRecord = func(s *runstate.State, r runstate.Record) {
-		if request(s, r); isDecision(r) {
+		request(s, r)
+		if isDecision(r) {
 			<-first.Stop // Coordinate relays the request asynchronously
 		}
 	}

@@ -113,7 +113,8 @@ func (c *cluster) drainAt(match func(runstate.Record) bool) (run runstate.Token)
 	stopAt(e, match)
 	request := e.OnRecord
 	e.OnRecord = func(s *runstate.State, r runstate.Record) {
-		if request(s, r); match(r) {
+		request(s, r)
+		if match(r) {
 			<-e.Stop // Coordinate relays the request asynchronously
 		}
 	}

@@ -200,7 +200,9 @@ func TestSearchEntersFewDirectories(t *testing.T) {
 	p.Sinks = p.Sinks[:1]
 	in := func(dir, name string) plan.Plan {
 		q := p
-		q.Name, q.Origin, q.Sinks = name, name, slices.Clone(p.Sinks)
+		q.Name = name
+		q.Origin = name
+		q.Sinks = slices.Clone(p.Sinks)
 		q.Sinks[0].To = "/out/" + dir
 		return q
 	}

@@ -37,7 +37,8 @@ func stallAt(e *pipeline.Engine, nth int, meanwhile func()) *pipeline.Engine {
 	c := e.Catalog.(catalog)
 	c.wrap = func(s stage.Sink) stage.Sink {
 		return stallingSink{s, s.(stage.Bytes), s.(stage.Sweeper), s.(stage.Remover), func() {
-			if nth--; nth == 0 {
+			nth--
+			if nth == 0 {
 				meanwhile()
 			}
 		}}

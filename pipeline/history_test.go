@@ -45,7 +45,8 @@ func withBothStates(t *testing.T, test func(t *testing.T, shared bool)) {
 }
 
 func (h history) clone() *history {
-	if h.world = h.fork(); h.store != nil {
+	h.world = h.fork()
+	if h.store != nil {
 		h.store = h.store.Clone()
 	}
 	return &h

@@ -142,7 +142,9 @@ func TestChangedGlobDoesNotRestartAnIncrementalJob(t *testing.T) {
 		w.run(t, p, "", pipeline.Done)
 		p.Source.Path, p.Origin = "/src/?.csv", "another"
 		w.run(t, p, "", pipeline.Done)
-		p.Source.Path, p.Origin, p.Name = "/src/?.c*", "a third", "derived-from-the-path"
+		p.Source.Path = "/src/?.c*"
+		p.Origin = "a third"
+		p.Name = "derived-from-the-path"
 		w.run(t, p, "", pipeline.Usage)
 		w.checkWhole(t, sourceRows(smallRows))
 	}

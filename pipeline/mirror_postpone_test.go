@@ -161,12 +161,14 @@ func TestExpensiveFailureBacksOff(t *testing.T) {
 func TestValueThatOnlyTheLogHasIsClearedByACopy(t *testing.T) {
 	for _, single := range []bool{false, true} {
 		w := newShop(t, byLog)
-		if w.stale["items"] = single; single {
+		w.stale["items"] = single
+		if single {
 			w.onlyTable("orders")
 		}
 		w.sync()
 		w.source.Update("orders", row{"id": "1"}, row{"total": "many"})
-		if r := w.run(pipeline.BadData); strings.Contains(w.log, "copying") {
+		r := w.run(pipeline.BadData)
+		if strings.Contains(w.log, "copying") {
 			t.Fatalf("it has copied a table that still has the value:\n%s\n%s", w.log, r.Error)
 		}
 		w.source.Update("orders", row{"id": "1"}, row{"total": "7"})

@@ -36,7 +36,8 @@ func TestDroppedColumnOfAnIdleTableIsNoticed(t *testing.T) {
 				for _, table := range []string{"orders", "items", "orders"} {
 					version := strings.Repeat("9", w.source.Position())[:min(w.source.Position(), 17)]
 					w.source.Update(table, row{"id": "1"}, row{"version": version})
-					if w.run(pipeline.Done); strings.Contains(w.log, "level=WARN") {
+					w.run(pipeline.Done)
+					if strings.Contains(w.log, "level=WARN") {
 						t.Fatalf("a later run warns:\n%s", w.log)
 					}
 				}

@@ -23,7 +23,9 @@ func evolving(t *testing.T, usual, last string) (_ *world, _ pipeline.Plan, size
 	p := w.copied()
 	p.Source = pipeline.SourcePlan{Path: "/src/late.csv", Format: "csv", SampleRows: 100}
 	p.Sinks = []pipeline.SinkPlan{{To: outA, Format: "parquet", Ext: "parquet"}}
-	p.Infer, p.Evolve, p.AddColumns = true, true, true
+	p.Infer = true
+	p.Evolve = true
+	p.AddColumns = true
 	p.Subtasks, p.Checkpoint.Bytes = 1, 1<<20
 	return w, p, text.Len()
 }

@@ -103,7 +103,8 @@ func TestOverwriteSwapsADirectory(t *testing.T) {
 		at.expect(t, e.Run(t.Context(), overwriting(p), "k", 0), pipeline.Done)
 		at.resume(t, pipeline.Done)
 		must(t, at.whole(outSet, rows))
-		if at.neverTwice(t); len(at.visibleRows(t, outB)) != len(rows) {
+		at.neverTwice(t)
+		if len(at.visibleRows(t, outB)) != len(rows) {
 			t.Fatal(at.tree())
 		}
 	})

@@ -195,7 +195,9 @@ func TestScatteredPartitionsAreRebuilt(t *testing.T) {
 		// The rebuild has more workers than the run and must still produce the same files.
 		w.loseStaged(t, w.interrupt(t, p, "k", isDecision), 3)
 		w.resumeWith(t, rebuild, pipeline.Done)
-		rows, ids, reopened := 0, map[string]bool{}, false
+		rows := 0
+		ids := map[string]bool{}
+		reopened := false
 		for name, data := range w.published(t) {
 			reopened = reopened || strings.HasSuffix(name, "-2.ndjson")
 			for line := range strings.Lines(string(data)) {

@@ -12,7 +12,9 @@ import (
 func TestForgetOnFullDisk(t *testing.T) {
 	w, p := olderRuns(t, "x", "y", "z")
 	for stop, done := 1, false; !done; stop++ {
-		w, seen, retrying := w.fork(), 0, false
+		w := w.fork()
+		seen := 0
+		retrying := false
 		w.mem.OnOp(func(op vfs.Op) vfs.Fault {
 			switch op.Name {
 			case vfs.OpCreate, vfs.OpWrite, vfs.OpAllocate, vfs.OpMkdir:

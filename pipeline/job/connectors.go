@@ -98,7 +98,8 @@ func (d *decoding) databaseSchemes() (names []string) {
 func (d *decoding) database(s *section, p *plan.Plan, at string) {
 	src, subject := &p.Source, "is"
 	if m := envlocation.Reference.FindStringSubmatch(at); m != nil {
-		if at = ""; d.env.Getenv != nil {
+		at = ""
+		if d.env.Getenv != nil {
 			at = strings.TrimSpace(d.env.Getenv(m[1]))
 		}
 		if at == "" {
@@ -223,7 +224,9 @@ func (d *decoding) command(s *section, p *plan.Plan) {
 		}
 	}
 	sum := sha256.Sum256([]byte(text))
-	p.Source.Connector, p.Source.Command, p.Source.Params = plan.ConnectorCommand, argv, d.own
+	p.Source.Connector = plan.ConnectorCommand
+	p.Source.Command = argv
+	p.Source.Params = d.own
 	p.Source.Path = fmt.Sprintf("command:%x", sum[:4]) // short, so that it reveals little about a secret
 	d.identify(p, "command", p.Source.Path)
 }
@@ -241,7 +244,9 @@ func (d *decoding) inheritedPipe(p *plan.Plan, at string) bool {
 	if info, err := d.env.Stat(at); at != "-" && err == nil && info.Regular {
 		return false // redirected from a file, which can be resumed
 	}
-	p.Source.Connector, p.Source.Path, p.Source.URL = plan.ConnectorPipe, name, url
+	p.Source.Connector = plan.ConnectorPipe
+	p.Source.Path = name
+	p.Source.URL = url
 	d.identify(p, name, name)
 	return true
 }
@@ -265,7 +270,9 @@ func originOf(parts ...string) string { return runstate.DigestOf(fmt.Appendf(nil
 
 // databaseColumns finishes the source section of a database, which has types but no format.
 func (d *decoding) databaseColumns(s *section, p *plan.Plan, from sourceFormat) sourceFormat {
-	from.name, from.typed, from.database = "", true, true
+	from.name = ""
+	from.typed = true
+	from.database = true
 	if p.Source.Connector == "" && p.Source.Table == "" && p.Source.Query == "" && !d.many {
 		return from // such as an unset env:NAME, which may stand for files
 	}
@@ -312,7 +319,8 @@ func (d *decoding) rowCounts(top *section, p *plan.Plan) {
 	if top.values["expect_rows"] == nil {
 		return
 	}
-	if p.ExpectRows = &expected; p.MinRows > expected {
+	p.ExpectRows = &expected
+	if p.MinRows > expected {
 		top.problem("min_rows", "is greater than %s, so no export can succeed", advice.Key("expect_rows"))
 	}
 }

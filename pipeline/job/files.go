@@ -188,7 +188,8 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 			}
 			tabs = tabs || textinput.TabSeparated(format.Extension(name))
 		}
-		if delete(kinds, ""); len(kinds) > 1 {
+		delete(kinds, "")
+		if len(kinds) > 1 {
 			delete(kinds, copied) // such as README.txt
 		}
 		if implied := s.impliedFormat(); implied != "" && (len(kinds) == 0 || kinds[copied]) {
@@ -233,7 +234,8 @@ func (d *decoding) formatWithoutFiles(top, s *section) string {
 		if to, _ := values["to"].(string); values["format"] != nil || d.kindOf(to) != "" || d.env.IsDatabase(to) {
 			continue
 		}
-		if configured = append(configured, values); values["compression"] == "snappy" || values["compression"] == "lz4_raw" {
+		configured = append(configured, values)
+		if values["compression"] == "snappy" || values["compression"] == "lz4_raw" {
 			return "parquet"
 		}
 	}

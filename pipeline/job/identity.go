@@ -26,7 +26,8 @@ func (e *expansions) add(text, template string) {
 	if len(names) == 0 {
 		return
 	}
-	if e.names = append(e.names, names...); e.templates == nil {
+	e.names = append(e.names, names...)
+	if e.templates == nil {
 		e.templates = map[string]string{}
 	}
 	if other, ok := e.templates[text]; ok && other != template {

@@ -18,7 +18,8 @@ func regional(t *testing.T, settings func() m, region, key string) *plan.Plan {
 	env.Connectors = []source.Connector{{Name: "db", Schemes: []string{"db"}, Resolve: func(url, _ string) (string, error) {
 		return "db://" + url[strings.LastIndexByte(url, '@')+1:], nil
 	}}}
-	if env.Key, env.Loose = key, key == ""; region != "" {
+	env.Key, env.Loose = key, key == ""
+	if region != "" {
 		values["vars"] = m{"region": region, "password": "hunter2"}
 	}
 	j, problems := decode(t, values, at7(""), env)
@@ -72,7 +73,9 @@ func TestOlderExportsRevealTheirVariables(t *testing.T) {
 			if v := selected.Classify(older("eu", "1")); v.Relation != ownership.Foreign || v.Replaceable() {
 				t.Errorf("another value: %+v", v)
 			}
-			eu1, eu2, us := all.Classify(older("eu", "1")), all.Classify(current("eu", "2")), all.Classify(older("us-east", "1"))
+			eu1 := all.Classify(older("eu", "1"))
+			eu2 := all.Classify(current("eu", "2"))
+			us := all.Classify(older("us-east", "1"))
 			if eu1.Relation != ownership.Own || eu1.Series != eu2.Series || eu1.Series == us.Series {
 				t.Errorf("with the variable unset: %+v, %+v, %+v", eu1, eu2, us)
 			}

@@ -87,7 +87,10 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		return out
 	}
 	out.Route = d.describeURL(s.at("to"), out.URL, backend.ParseURL).Route
-	out.To, out.Reach, out.Shape, out.Records = place.To, place.Reach, place.Shape, new(backend.Capabilities(place))
+	out.To = place.To
+	out.Reach = place.Reach
+	out.Shape = place.Shape
+	out.Records = new(backend.Capabilities(place))
 	d.expanded.addURL(out.To, to+" "+table, d.own)
 	if d.many {
 		d.expanded.add(template, table)

@@ -14,7 +14,8 @@ import (
 // that it implies. An invalid one is removed, so that the backend does not report it again.
 func (d *decoding) checkScope(s *section, backend *stage.Backend, options map[string]any) {
 	text, _ := options["replace_where"].(string)
-	if delete(options, "replace_where"); text == "" {
+	delete(options, "replace_where")
+	if text == "" {
 		return
 	}
 	parsed, err := scope.Parse(text)

@@ -38,7 +38,8 @@ func newBinder(text string, env Env) *binder {
 // bind fills in the settings, and reports whether the syntax is valid.
 func (b *binder) bind() bool {
 	script, errs := sqlparse.ParseScript(b.text)
-	if b.report(errs...); script == nil {
+	b.report(errs...)
+	if script == nil {
 		return false
 	}
 	for _, o := range b.distinct(script.Settings) {
@@ -117,7 +118,8 @@ func (b *binder) distinct(options []sqlparse.Option) []sqlparse.Option {
 	lines := map[string]int{}
 	return slices.DeleteFunc(options, func(o sqlparse.Option) bool {
 		first := lines[o.Text]
-		if lines[o.Text] = o.Pos.Line; first > 0 {
+		lines[o.Text] = o.Pos.Line
+		if first > 0 {
 			b.fail(o.Pos, "%s is already set on line %d; remove one", o.Text, first)
 		}
 		return first > 0
@@ -135,7 +137,8 @@ func (b *binder) set(o sqlparse.Option) {
 		if first, _, _ := strings.Cut(k.Path, "."); isSection(k) || slices.Contains([]string{"source", "sinks", "where", "select"}, first) {
 			continue
 		}
-		if known = append(known, k.Path); k.Path == o.Text {
+		known = append(known, k.Path)
+		if k.Path == o.Text {
 			b.put(b.settings, "", k, o)
 			return
 		}
@@ -199,7 +202,8 @@ func (b *binder) primaryKey(t *sqlTable) {
 			listed = append(listed, sqlparse.Name{Pos: option.Pos, Text: name})
 		}
 	}
-	if t.key, t.keyAt = b.columnsOf(t, listed), option.Pos; len(t.Keys) == 0 {
+	t.key, t.keyAt = b.columnsOf(t, listed), option.Pos
+	if len(t.Keys) == 0 {
 		return
 	}
 	declared := b.columnsOf(t, t.Keys[0])

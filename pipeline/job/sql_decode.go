@@ -58,7 +58,8 @@ func (d *decoding) input(top *section, p *plan.Plan) sourceFormat {
 // newInput returns a table of a query, given its plan.
 func newInput(name string, table plan.Plan) plan.Input {
 	in := plan.Input{Name: name, Source: table.Source, Columns: slices.Clone(table.Columns), Reach: table.Source.Reach}
-	if in.Source.Reach = nil; len(in.Columns) > 0 {
+	in.Source.Reach = nil
+	if len(in.Columns) > 0 {
 		in.Source.SampleRows = 0
 	}
 	return in
@@ -78,7 +79,8 @@ func (d *decoding) checkSQL(top *section, p *plan.Plan) {
 	}
 	top.value(sqlKey)
 	if b.exactlyOnce.Line > 0 {
-		if p.ExactlyOnce = p.ExactlyOnce || !b.weaker; p.Source.Connector == plan.ConnectorPipe && p.ExpectRows == nil && !d.env.Loose {
+		p.ExactlyOnce = p.ExactlyOnce || !b.weaker
+		if p.Source.Connector == plan.ConnectorPipe && p.ExpectRows == nil && !d.env.Loose {
 			d.problems = append(d.problems, Problem{Place: b.exactlyOnce,
 				Text: "exactly_once cannot be met, because a failed producer looks like the end of a pipe; use connector='command', or set expect_rows"})
 		}
@@ -89,7 +91,8 @@ func (d *decoding) checkSQL(top *section, p *plan.Plan) {
 		before := len(d.problems)
 		d.apart(&one)
 		for i, problem := range d.problems[before:] {
-			if at := inputPath(in.Name) + "." + problem.Path; problem.Path == "source.path" {
+			if problem.Path == "source.path" {
+				at := inputPath(in.Name) + "." + problem.Path
 				d.problems[before+i] = Problem{Place: d.where(at), Path: at, Text: problem.Text}
 			}
 		}

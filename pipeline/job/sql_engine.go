@@ -28,7 +28,9 @@ func (b *binder) externalQuery(q sqlparse.Query, departure *sqlparse.Error, targ
 			t.used, b.query.inputs[t.Text] = true, b.sourceSettings(t, inputPath(t.Text)+".source")
 		}
 	}
-	b.format, b.places["source"], b.labels["source"] = databaseOutput, b.place(q.Pos(0)), "select"
+	b.format = databaseOutput
+	b.places["source"] = b.place(q.Pos(0))
+	b.labels["source"] = "select"
 	b.settings["source"] = b.withColumns(map[string]any{}, "source", targets)
 	for _, c := range targets {
 		items = append(items, sqlparse.Item{Expr: &sqlparse.Expr{Op: sqlparse.Column, Text: c.Name}})

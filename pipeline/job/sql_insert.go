@@ -22,7 +22,8 @@ func (b *binder) inserts(inserts []*sqlparse.Insert) {
 			continue
 		}
 		columns := b.targets(t, insert)
-		switch b.sinks = append(b.sinks, t); {
+		b.sinks = append(b.sinks, t)
+		switch {
 		case t.derived() != b.sinks[0].derived():
 			b.fail(insert.Table.Pos, "%s and %s receive the same rows, so declare the same columns for both, or for neither", b.sinks[0].Text, t.Text)
 		case !same || columns == nil:
@@ -46,7 +47,8 @@ func (b *binder) inserts(inserts []*sqlparse.Insert) {
 	for i, t := range b.sinks {
 		sinks = append(sinks, b.sinkSettings(t, fmt.Sprintf("sinks.%d", i)))
 	}
-	if b.settings["sinks"] = sinks; sinks == nil {
+	b.settings["sinks"] = sinks
+	if sinks == nil {
 		b.muted = append(b.muted, "sinks")
 	}
 	if b.settings["source"] == nil {

@@ -43,7 +43,8 @@ func (b *binder) connectors() map[string]sqlConnector {
 	all, files := map[string]sqlConnector{}, sqlConnector{reads: true, writes: true}
 	for _, backend := range b.env.Backends {
 		c := sqlConnector{backend: &backend, schemes: append([]string{backend.Scheme}, backend.Aliases...), reads: backend.Store != nil, writes: true}
-		if all[backend.Name] = c; backend.Capabilities != nil {
+		all[backend.Name] = c
+		if backend.Capabilities != nil {
 			continue
 		}
 		files.schemes = append(files.schemes, c.schemes...)
@@ -58,8 +59,11 @@ func (b *binder) connectors() map[string]sqlConnector {
 		all[k.Name] = files
 	}
 	for _, source := range b.env.Connectors {
-		if c := all[source.Name]; source.Name != plan.ConnectorDuckDB {
-			c.reads, c.database, c.schemes = true, len(source.Schemes) > 0, append(c.schemes, source.Schemes...)
+		if source.Name != plan.ConnectorDuckDB {
+			c := all[source.Name]
+			c.reads = true
+			c.database = len(source.Schemes) > 0
+			c.schemes = append(c.schemes, source.Schemes...)
 			all[source.Name] = c
 		}
 	}
@@ -194,10 +198,15 @@ func (b *binder) optionKeys(c sqlConnector, formatName string, as role) map[stri
 		}
 	}
 	if as != asSource {
-		keys["path"], keys["delivery_guarantee"], keys["commit_group"] = keys["to"], setting.Key{}, setting.Key{}
+		keys["path"] = keys["to"]
+		keys["delivery_guarantee"] = setting.Key{}
+		keys["commit_group"] = setting.Key{}
 		delete(keys, "to")
 	}
-	keys["url"], keys["connector"], keys["format"], keys["primary_key"] = keys["path"], setting.Key{}, setting.Key{}, setting.Key{}
+	keys["url"] = keys["path"]
+	keys["connector"] = setting.Key{}
+	keys["format"] = setting.Key{}
+	keys["primary_key"] = setting.Key{}
 	return keys
 }
 
@@ -303,7 +312,8 @@ func (b *binder) sinkSettings(t *sqlTable, at string) map[string]any {
 	}
 	switch {
 	case files && (t.upserts() || mode.Text == "append"):
-		if delete(values, "mode"); t.upserts() && c.writes {
+		delete(values, "mode")
+		if t.upserts() && c.writes {
 			b.fail(mode.Pos, "connector '%s' does not support mode='upsert'; see clinkctl backends", t.option("connector").Text)
 		}
 	case t.upserts() && t.key == nil:

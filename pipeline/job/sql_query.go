@@ -67,11 +67,13 @@ func (b *binder) pipelineQuery(q sqlparse.Query, s *sqlparse.Select, targets []c
 		s.Unqualify(t.columns)
 	}
 	errs := checkFilter(s.Where, t)
-	if b.report(errs...); s.Where != nil && len(errs)+len(s.Errors) == 0 {
+	b.report(errs...)
+	if s.Where != nil && len(errs)+len(s.Errors) == 0 {
 		b.settings["where"], b.places["where"] = s.Where.String(), b.place(s.Where.Pos)
 	}
 	items, errs := b.assign(s, t, targets)
-	if b.report(errs...); targets != nil {
+	b.report(errs...)
+	if targets != nil {
 		var projected []string
 		for _, item := range items {
 			if e := item.Expr; e.Op != sqlparse.Null && (!e.IsCast() || e.Args[0].Op != sqlparse.Null || e.Pos != e.Args[0].Pos) {
@@ -130,7 +132,8 @@ func (b *binder) assign(s *sqlparse.Select, from *sqlTable, targets []columnar.C
 			to = targets[i]
 		}
 		e, invalid := convert(items[i].Expr, to, scope)
-		if items[i].Expr, errs = e, append(errs, invalid...); targets != nil {
+		items[i].Expr, errs = e, append(errs, invalid...)
+		if targets != nil {
 			items[i].Name, items[i].Required = to.Name, to.Required
 		}
 	}

@@ -76,7 +76,8 @@ func (d *decoding) checkTableSet(s *section, backend *stage.Backend, out *plan.S
 	}
 	root, err := backend.TableSets.Root(out.Place(), template)
 	example := *out
-	if example.Under = root.To; err == nil {
+	example.Under = root.To
+	if err == nil {
 		example, err = tableset.Member(*backend, example, template, stage.SourceTable{Schema: "s", Name: "t", PrimaryKey: []string{tableset.SourceKey}})
 	}
 	if err == nil {
@@ -103,7 +104,8 @@ func (d *decoding) manyTables(top *section, p *plan.Plan, rules []plan.Plan, mat
 	}
 	p.Sinks = slices.Clone(p.Sinks)
 	for i, s := range p.RowSinks() {
-		if p.Sinks[i] = d.root(sinkPath(i), s); s.Records != nil {
+		p.Sinks[i] = d.root(sinkPath(i), s)
+		if s.Records != nil {
 			for _, rule := range p.Rules {
 				rule.Sinks[i].To = p.Sinks[i].To // the template in place of anyTable
 			}
@@ -114,8 +116,14 @@ func (d *decoding) manyTables(top *section, p *plan.Plan, rules []plan.Plan, mat
 			}
 		}
 	}
-	p.Columns, p.Selected, p.Types, p.Infer, p.Where, p.Select = nil, nil, nil, false, "", ""
-	if p.Source.Cursor, p.Checkpoint = nil, (plan.Checkpoint{}); incremental {
+	p.Columns = nil
+	p.Selected = nil
+	p.Types = nil
+	p.Infer = false
+	p.Where = ""
+	p.Select = ""
+	p.Source.Cursor, p.Checkpoint = nil, plan.Checkpoint{}
+	if incremental {
 		p.Incremental = &plan.Incremental{}
 	} else if !p.CapturesChanges() {
 		p.Incremental = nil
@@ -218,7 +226,8 @@ func (d *decoding) tableEntries(top *section) (entries []*section, matches [][]s
 	}
 	for i, x := range list {
 		s := d.sectionOf(fmt.Sprintf("tables.%d", i), x)
-		if matches = append(matches, s.tablePatterns("match")); s.values["match"] == nil && !s.broken {
+		matches = append(matches, s.tablePatterns("match"))
+		if s.values["match"] == nil && !s.broken {
 			s.problem("match", "is missing; name the tables that the entry applies to")
 		}
 		for _, k := range tableSettings {

@@ -45,7 +45,8 @@ func (d *decoding) transform(top *section, p *plan.Plan, from *sourceFormat) {
 		_, errs := transform.Compile(where, []sqlparse.Item{}, scope)
 		d.expressionProblems("where", errs...)
 		program, errs := transform.Compile(nil, items, scope)
-		if d.expressionProblems("select", errs...); len(d.problems) == before {
+		d.expressionProblems("select", errs...)
+		if len(d.problems) == before {
 			for i := range items {
 				items[i].Name = program.Output[i].Name
 			}
@@ -88,7 +89,8 @@ func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse
 	used, columns := map[string]bool{}, map[string]runstate.Column{}
 	visit := func(e *sqlparse.Expr) {
 		if e.Op == sqlparse.String && slices.ContainsFunc(sqlparse.Variables(e.String()), func(name string) bool { return slices.Contains(rowVariables, name) }) {
-			if e.Op = sqlparse.Column; !used[e.Text] { // only the source knows these
+			e.Op = sqlparse.Column // only the source knows these
+			if !used[e.Text] {
 				p.Columns = append(p.Columns, runstate.Column{Name: e.Text, Type: "string", Value: d.generatedValue(e.Text)})
 			}
 		}
@@ -120,7 +122,8 @@ func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse
 		c := runstate.Column{Type: output[i].Type.String()}
 		if item.Expr.Op == sqlparse.Column {
 			c = columns[item.Expr.Text]
-			if renamed[c.Name] = item.Name; c.Value == "" {
+			renamed[c.Name] = item.Name
+			if c.Value == "" {
 				c.From = cmp.Or(c.From, c.Name)
 			}
 		} else if c.Value = d.literalValue(item.Expr, output[i].Type); c.Value == "" {
@@ -129,7 +132,8 @@ func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse
 		if item.Required && where != nil { // it applies only to the rows that pass
 			return items
 		}
-		if c.Name, c.Required = item.Name, output[i].Required; c.From == c.Name {
+		c.Name, c.Required = item.Name, output[i].Required
+		if c.From == c.Name {
 			c.From = ""
 		}
 		merged = append(merged, c)

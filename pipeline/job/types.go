@@ -45,8 +45,14 @@ func (d *decoding) types(s *section, p *plan.Plan) {
 				s.problem("types", "column %s is not among the declared columns; add it there", c.Name)
 			default:
 				to := &p.Columns[listed]
-				to.Name, to.Type, to.Required, to.From = c.Name, c.Type, to.Required || c.Required, cmp.Or(to.From, c.From)
-				to.Format, to.Decimal, to.Thousands, to.Zone = c.Format, c.Decimal, c.Thousands, c.Zone
+				to.Name = c.Name
+				to.Type = c.Type
+				to.Required = to.Required || c.Required
+				to.From = cmp.Or(to.From, c.From)
+				to.Format = c.Format
+				to.Decimal = c.Decimal
+				to.Thousands = c.Thousands
+				to.Zone = c.Zone
 			}
 		}
 	}
@@ -69,7 +75,10 @@ func (d *decoding) typesOfText(s *section, text string) []runstate.Column {
 	}
 	c := &columns[0]
 	c.Zone = options["zone"]
-	if c.Format, c.Decimal, c.Thousands = options["format"], options["decimal"], options["thousands"]; options["from"] != c.Name {
+	c.Format = options["format"]
+	c.Decimal = options["decimal"]
+	c.Thousands = options["thousands"]
+	if options["from"] != c.Name {
 		c.From = options["from"]
 	}
 	checkNotation(func(option, text string, args ...any) {

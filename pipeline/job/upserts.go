@@ -51,7 +51,8 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 	}
 	var list []any
 	for i, name := range key {
-		if list = append(list, name); slices.Contains(key[:i], name) {
+		list = append(list, name)
+		if slices.Contains(key[:i], name) {
 			s.problem("primary_key", "has %s twice; remove one", name)
 		}
 		options[keyOption] = list

@@ -20,7 +20,9 @@ func (p Plan) withoutChangePolicies() Plan {
 	if p.CapturesChanges() {
 		p.Incremental = new(*p.Incremental)
 		c := *p.Incremental.Changes
-		c.SetReplicaIdentity, c.FullIdentities, c.KeepDroppedPartitions = false, false, false
+		c.SetReplicaIdentity = false
+		c.FullIdentities = false
+		c.KeepDroppedPartitions = false
 		p.Incremental.Changes = &c
 	}
 	return p

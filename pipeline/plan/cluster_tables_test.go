@@ -29,7 +29,8 @@ func TestSharedPlanKeepsTablesUnderItsRoots(t *testing.T) {
 		"local catalog":     func(p *Plan) { p.Rules[0].Sinks[1].To = "iceberg+sqlite:///data/c.db" },
 	} {
 		p := valid()
-		if change(&p); p.CheckShared() == nil {
+		change(&p)
+		if p.CheckShared() == nil {
 			t.Errorf("%s: accepted", name)
 		}
 	}

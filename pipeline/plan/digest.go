@@ -31,8 +31,17 @@ func (p Plan) Digest() (string, error) {
 
 // withoutRunSettings returns a copy of p without the limits, checks and policies that do not identify an export.
 func (p Plan) withoutRunSettings() Plan {
-	p.OnPending, p.CommitWait, p.ExactlyOnce, p.MaxRejects, p.MaxRun, p.MaxDowntime = "", 0, false, 0, 0, 0
-	p.Revision, p.Regroup, p.ExpectRows, p.MinRows, p.YieldAfter = 0, false, nil, 0, 0
+	p.OnPending = ""
+	p.CommitWait = 0
+	p.ExactlyOnce = false
+	p.MaxRejects = 0
+	p.MaxRun = 0
+	p.MaxDowntime = 0
+	p.Revision = 0
+	p.Regroup = false
+	p.ExpectRows = nil
+	p.MinRows = 0
+	p.YieldAfter = 0
 	p.FailIncomplete, p.AcceptsEmpty = false, false
 	return p
 }
@@ -59,12 +68,18 @@ var tuningOptions = []string{"compression", "encodings", "row_group_bytes"}
 // withoutTuning returns a copy of p without the settings that affect only speed, file sizes and
 // how the output is published.
 func (p Plan) withoutTuning() Plan {
-	p.Subtasks, p.Checkpoint, p.Source.SplitBytes, p.Source.SampleRows = 0, Checkpoint{}, 0, 0
+	p.Subtasks = 0
+	p.Checkpoint = Checkpoint{}
+	p.Source.SplitBytes = 0
+	p.Source.SampleRows = 0
 	p.CommitCheckpoints = false
 	p.Sinks = slices.Clone(p.Sinks)
 	for i := range p.Sinks {
 		s := &p.Sinks[i]
-		s.Marker, s.Replace, s.MaxFileBytes, s.Options = "", ReplaceNever, 0, maps.Clone(s.Options)
+		s.Marker = ""
+		s.Replace = ReplaceNever
+		s.MaxFileBytes = 0
+		s.Options = maps.Clone(s.Options)
 		s.Naming = filename.Naming{}
 		for _, name := range tuningOptions {
 			delete(s.Options, name)
@@ -88,7 +103,9 @@ func (p Plan) WithConnections(o Plan) Plan {
 				ours.PGP = s.PGP
 			}
 			if ours.To == s.To {
-				before, ours.Reach, ours.ManifestTo = ours.Reach, s.Reach, s.ManifestTo
+				before = ours.Reach
+				ours.Reach = s.Reach
+				ours.ManifestTo = s.ManifestTo
 			} else if ours.Under == s.To {
 				ours.Reach = withChanges(ours.Reach, before, s.Reach)
 			}
@@ -111,11 +128,19 @@ func withChanges(member, before, after map[string]any) map[string]any {
 
 // withoutConnections returns a copy of p without connection options, keys and resource limits.
 func (p Plan) withoutConnections() Plan {
-	p.Source.Reach, p.Source.DownloadTo, p.Source.PGP, p.KeySets = nil, "", nil, nil
+	p.Source.Reach = nil
+	p.Source.DownloadTo = ""
+	p.Source.PGP = nil
+	p.KeySets = nil
 	p.Sinks = slices.Clone(p.Sinks)
 	for i := range p.Sinks {
-		p.Sinks[i].Reach, p.Sinks[i].PGP, p.Sinks[i].MaxFolders = nil, nil, 0
-		p.Sinks[i].Records, p.Sinks[i].Staging, p.Sinks[i].URLEnv, p.Sinks[i].Route = nil, "", "", ""
+		p.Sinks[i].Reach = nil
+		p.Sinks[i].PGP = nil
+		p.Sinks[i].MaxFolders = 0
+		p.Sinks[i].Records = nil
+		p.Sinks[i].Staging = ""
+		p.Sinks[i].URLEnv = ""
+		p.Sinks[i].Route = ""
 		if at := p.Sinks[i].ManifestTo; at != nil {
 			p.Sinks[i].ManifestTo = &Location{To: at.To, Shape: at.Shape}
 		}

@@ -49,7 +49,8 @@ func (p Plan) Comparisons() (all []Comparison) {
 
 // Warnings describes the values that the select list may change although it does not say so.
 func (p Plan) Warnings() []string {
-	if p.Where, p.Vars = "", nil; !strings.Contains(p.Select, "CAST(") {
+	p.Where, p.Vars = "", nil
+	if !strings.Contains(p.Select, "CAST(") {
 		return nil
 	}
 	if program, _ := p.Program(); program != nil { // validation reports the error

@@ -34,7 +34,11 @@ func (p Plan) AsMoved(then Plan) Plan {
 	was, _ := json.Marshal(then.Inputs[0]) // both are parts of plans, which can be encoded
 	is, _ := json.Marshal(f.Input)
 	if string(was) == string(is) && slices.EqualFunc(then.OutputColumns(), p.OutputColumns(), sameColumn) {
-		then.Source, then.Columns, then.Where, then.Select, then.Inputs = p.Source, p.Columns, p.Where, p.Select, nil
+		then.Source = p.Source
+		then.Columns = p.Columns
+		then.Where = p.Where
+		then.Select = p.Select
+		then.Inputs = nil
 	}
 	return then
 }

@@ -86,9 +86,16 @@ func (s Sink) Root() stage.Place {
 
 // withoutOwnership returns p without the fields that only relate it to other exports.
 func (p Plan) withoutOwnership() Plan {
-	p.Identity, p.Templates, p.Owns, p.History, p.Source.Reached, p.Rerun = nil, nil, nil, nil, "", ""
+	p.Identity = nil
+	p.Templates = nil
+	p.Owns = nil
+	p.History = nil
+	p.Source.Reached = ""
+	p.Rerun = ""
 	p.CatchUp, p.PastKey = false, false
-	p.Source.RowSecurity, p.Source.AcceptRowSecurity, p.Source.Repeatable = "", false, false
+	p.Source.RowSecurity = ""
+	p.Source.AcceptRowSecurity = false
+	p.Source.Repeatable = false
 	p.Source.Access = nil
 	p.Sinks = slices.Clone(p.Sinks)
 	for i := range p.Sinks {

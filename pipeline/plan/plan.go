@@ -184,7 +184,9 @@ func (s Sink) Place() stage.Place {
 	}
 	if s.File {
 		i := strings.LastIndexByte(s.To, '/')
-		at.To, at.File, at.Ours = cmp.Or(s.To[:i], "/"), s.To[i+1:], s.Replace == ReplaceOurs
+		at.To = cmp.Or(s.To[:i], "/")
+		at.File = s.To[i+1:]
+		at.Ours = s.Replace == ReplaceOurs
 	}
 	return at
 }

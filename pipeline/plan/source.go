@@ -91,7 +91,10 @@ type Detected struct {
 // withoutDetection returns p without the results of detection and the policies that govern it, so
 // that following a warning's advice never turns a committed export into a different one.
 func (p Plan) withoutDetection() Plan {
-	p.Source.Detected, p.Source.Detect, p.Source.Hive, p.AddColumns = Detected{}, nil, nil, false
+	p.Source.Detected = Detected{}
+	p.Source.Detect = nil
+	p.Source.Hive = nil
+	p.AddColumns = false
 	p.Follow, p.PostponeTables = false, false
 	p.Sinks = slices.Clone(p.Sinks)
 	for i, s := range p.Sinks {
@@ -99,7 +102,10 @@ func (p Plan) withoutDetection() Plan {
 			p.Sinks[i].Shape = shape
 		}
 	}
-	p.Evolve, p.Types, p.Resolved, p.Source.NullZeroDates = false, nil, Resolved{}, false
+	p.Evolve = false
+	p.Types = nil
+	p.Resolved = Resolved{}
+	p.Source.NullZeroDates = false
 	return p.withoutChangePolicies()
 }
 

@@ -61,10 +61,19 @@ func RuleOf(p Plan) TableRule {
 
 // WithRule is the inverse of RuleOf. The result has no rules and names no table yet.
 func (p Plan) WithRule(rule TableRule) Plan {
-	p.Columns, p.Selected, p.Types = slices.Clone(rule.Columns), rule.Selected, rule.Types
-	p.Infer, p.Where, p.Select, p.Source.Cursor, p.Checkpoint = rule.Infer, rule.Where, rule.Select, rule.Cursor, rule.Checkpoint
+	p.Columns = slices.Clone(rule.Columns)
+	p.Selected = rule.Selected
+	p.Types = rule.Types
+	p.Infer = rule.Infer
+	p.Where = rule.Where
+	p.Select = rule.Select
+	p.Source.Cursor = rule.Cursor
+	p.Checkpoint = rule.Checkpoint
 	p.Sinks = slices.Concat(rule.Sinks, slices.DeleteFunc(slices.Clone(p.Sinks), func(s Sink) bool { return !s.Rejects }))
-	p.Rules, p.Source.Tables, p.Source.ExcludeTables, p.History = nil, nil, nil, nil
+	p.Rules = nil
+	p.Source.Tables = nil
+	p.Source.ExcludeTables = nil
+	p.History = nil
 	if rule.Cursor != nil {
 		p.Incremental = &Incremental{Start: rule.StartFrom}
 	} else if !p.CapturesChanges() {

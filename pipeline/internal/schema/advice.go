@@ -84,7 +84,9 @@ func (r *resolution) canRejectAll(all []Difference) bool {
 // holdingBoth returns a type that holds a column's earlier values and its new ones. If the job rejects
 // bad rows, a few values that are not numbers do not count.
 func (r *resolution) holdingBoth(d Difference) columnar.Type {
-	k, now, was := r.rules, d.source.Type, d.known.Type
+	k := r.rules
+	now := d.source.Type
+	was := d.known.Type
 	if _, exact := fixed(was); exact && k.text && d.source.Sample != nil {
 		need := needed(d.source.Sample.Extent, was)
 		widened := d

@@ -26,7 +26,8 @@ func (resolver *Resolver) Alter(ctx context.Context, changes []Change, to string
 		}
 		done := stall.Wait(ctx, "alter the table of destination", to)
 		statements, err := backend.Tables.Alter(ctx, resolver.Sinks.Localize(c.sink.Place()), c.alter, false)
-		if done(); errors.Is(err, stage.ErrBusy) {
+		done()
+		if errors.Is(err, stage.ErrBusy) {
 			return false, outcome.Failf(outcome.Locked, "", "destination %s: %w", to, err)
 		} else if err != nil {
 			return false, outcome.DestinationFailure(to, err)

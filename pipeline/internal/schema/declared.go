@@ -25,7 +25,8 @@ func (r *resolution) wantedColumns(found []columnar.Column) (wanted []columnar.C
 		}
 	}
 	if len(p.Selected) == 0 {
-		if wanted, err = found, r.checkRareColumns(p, found); err != nil {
+		wanted, err = found, r.checkRareColumns(p, found)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -35,7 +36,8 @@ func (r *resolution) wantedColumns(found []columnar.Column) (wanted []columnar.C
 			if c, err = plan.ParseColumn(d); err != nil {
 				return nil, err
 			}
-			if c.Declared = true; at >= 0 {
+			c.Declared = true
+			if at >= 0 {
 				c.Sample = found[at].Sample
 			}
 		} else if at >= 0 {

@@ -26,7 +26,8 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 	}
 	s := &spec.Source
 	unusual := len(found.Dialect) > 0 || found.Framing != ""
-	if found.Off = s.Detected.Off; s.Detect == nil && (unusual || len(found.Partitions) > 0 || spec.Infer) {
+	found.Off = s.Detected.Off
+	if s.Detect == nil && (unusual || len(found.Partitions) > 0 || spec.Infer) {
 		if found.Off, err = previous.withoutDetection(ctx); err != nil {
 			return spec, src, err
 		}
@@ -53,7 +54,8 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 		advice.Warn(resolver.Log, advice.Lookup(offers, warning))
 	}
 	changed := found.Off != s.Detected.Off || len(found.Partitions) > 0
-	if s.Detected = found; changed {
+	s.Detected = found
+	if changed {
 		src, err = resolver.Bind(ctx, spec, src)
 	}
 	return spec, src, err

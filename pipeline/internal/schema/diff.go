@@ -168,7 +168,8 @@ func (k evolution) continued(now columnar.Column, c runstate.Column, known colum
 	if !ok {
 		d.Incompatible = append(d.Incompatible, difference)
 	}
-	if difference.To = kept.String(); !kept.Equal(known.Type) {
+	difference.To = kept.String()
+	if !kept.Equal(known.Type) {
 		d.Widened = append(d.Widened, difference)
 	}
 	// A filter has compared a column without values with any type, and must go on doing so.
@@ -201,7 +202,9 @@ func (k evolution) compareTable(now []columnar.Column, table []stage.TableColumn
 		if t, ok := widen.Number(own.Type, need); ok && !t.Equal(own.Type) {
 			wider.To, wider.change.Type = t.String(), t
 		} else if length := lengthOf(c); own.Length > 0 && length > own.Length {
-			wider.To, wider.change.Type, wider.change.Length = fmt.Sprintf("%d characters", length), own.Type, length
+			wider.To = fmt.Sprintf("%d characters", length)
+			wider.change.Type = own.Type
+			wider.change.Length = length
 		} else {
 			continue
 		}

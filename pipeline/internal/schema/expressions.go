@@ -24,7 +24,10 @@ func (r *resolution) keepAssignedText(now []columnar.Column) {
 	}
 	for i := range now {
 		if c := &now[i]; !c.Declared && r.Plan.OnlyAsText(c.Name) {
-			if c.Type, c.Declared, c.Sample = (columnar.Type{Kind: columnar.String}), true, nil; !r.rules.untyped {
+			c.Type = columnar.Type{Kind: columnar.String}
+			c.Declared = true
+			c.Sample = nil
+			if !r.rules.untyped {
 				r.Plan.Resolved.Lenient = append(r.Plan.Resolved.Lenient, c.Name)
 			}
 		}

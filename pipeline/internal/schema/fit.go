@@ -71,7 +71,9 @@ func (r *resolution) newFitting(t *table, columns []columnar.Column) *fitting {
 		r.protectRetypedText(t, columns)
 	default:
 		f.input.Table.Definition = t.definition
-		f.change.redefiner, f.change.columns, f.change.follows = t.redefiner, columns, f.input.Job.Policy == tablechange.Follow
+		f.change.redefiner = t.redefiner
+		f.change.columns = columns
+		f.change.follows = f.input.Job.Policy == tablechange.Follow
 	}
 	f.describeColumns(columns)
 	return f

@@ -160,7 +160,8 @@ func (r *resolution) compareWithState(now []columnar.Column, fullHistory bool) (
 		if err != nil || then.Infer || c.refused.isEmpty() {
 			return c, err
 		}
-		if skipped = true; !fullHistory {
+		skipped = true
+		if !fullHistory {
 			break
 		}
 	}
@@ -187,7 +188,9 @@ func (r *resolution) comparablePlan(e runstore.Entry) (*plan.Plan, error) {
 	case was && !now && r.Plan.Select != "": // it does not describe the query's input
 		return nil, nil
 	case now && !was:
-		then.Columns, then.Types, then.Select = then.OutputColumns(), nil, ""
+		then.Columns = then.OutputColumns()
+		then.Types = nil
+		then.Select = ""
 	}
 	return &then, nil
 }

@@ -27,7 +27,9 @@ import (
 func (t *table) describe(ctx context.Context, at stage.Place) (err error) {
 	if redefiner, ok := t.tables.(features.Redefiner); ok {
 		t.definition, err = redefiner.Definition(ctx, at)
-		t.redefiner, t.columns, t.inferred = redefiner, t.definition.Columns, t.definition.Inferred
+		t.redefiner = redefiner
+		t.columns = t.definition.Columns
+		t.inferred = t.definition.Inferred
 	} else if tables, ok := t.tables.(features.InferredTables); ok {
 		t.columns, t.inferred, err = tables.DescribeInferred(ctx, at)
 	} else {

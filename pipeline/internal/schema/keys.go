@@ -33,7 +33,10 @@ func (r *resolution) fixKeyTypes(ctx context.Context, now []columnar.Column) (le
 		if t.Kind == 0 {
 			continue
 		}
-		if c.Type, c.Declared, c.Sample = t, true, nil; t.Kind == columnar.String && !r.rules.untyped {
+		c.Type = t
+		c.Declared = true
+		c.Sample = nil
+		if t.Kind == columnar.String && !r.rules.untyped {
 			lenient = append(lenient, c.Name)
 		}
 	}

@@ -89,7 +89,8 @@ func (r *resolution) nativeColumns(ctx context.Context) (columns []nativeColumn,
 	p.Where = ""
 	outputs := p.Forwarded(all.Columns)
 	for i, c := range all.Columns {
-		if c.Native = types[c.Name]; !p.Infers(c.Name) || slices.ContainsFunc(p.Types, named(c.Name)) {
+		c.Native = types[c.Name]
+		if !p.Infers(c.Name) || slices.ContainsFunc(p.Types, named(c.Name)) {
 			continue
 		}
 		readAgain := slices.ContainsFunc(p.Columns, func(o runstate.Column) bool { return o.From == c.Name })

@@ -255,7 +255,8 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 		r.findFallbacks(now)
 		r.widenProducts(ctx)
 	}
-	if r.Plan.AddRowKind(); err == nil && !fromTable {
+	r.Plan.AddRowKind()
+	if err == nil && !fromTable {
 		err = r.fitNative(ctx)
 	}
 	return fromTable, err

@@ -162,7 +162,8 @@ func (r *resolution) keepSelectedText(now []columnar.Column) {
 			})
 		}
 		if c := &now[i]; len(outputs) > 0 && !c.Declared && !slices.ContainsFunc(r.tables, isOther) {
-			if c.Type, c.Declared = (columnar.Type{Kind: columnar.String}), true; !r.rules.untyped {
+			c.Type, c.Declared = columnar.Type{Kind: columnar.String}, true
+			if !r.rules.untyped {
 				p.Resolved.Lenient = append(p.Resolved.Lenient, c.Name)
 			}
 		}

@@ -29,10 +29,17 @@ func (r *resolution) noteVerdict(v tablechange.Verdict) {
 
 // adoptEdits takes over what a verdict says about the table's definition.
 func (f *fitting) adoptEdits(v tablechange.Verdict) error {
-	r, t, c := f.r, f.table, &f.change
-	c.loosen, c.tighten, c.pending, c.optional = v.Before, v.After, v.Pending, v.BeforeIsOptional
+	r := f.r
+	t := f.table
+	c := &f.change
+	c.loosen = v.Before
+	c.tighten = v.After
+	c.pending = v.Pending
+	c.optional = v.BeforeIsOptional
 	c.Redefined = f.differences(v, v.Redefined)
-	t.edited, t.former, t.retyped = v.Edited(), v.Former, append(t.retyped, v.Retyped...)
+	t.edited = v.Edited()
+	t.former = v.Former
+	t.retyped = append(t.retyped, v.Retyped...)
 	for _, name := range v.Misfits {
 		changed := v.Types[name]
 		now := changed.Source.Type
@@ -53,7 +60,9 @@ func (f *fitting) adoptEdits(v tablechange.Verdict) error {
 
 // adoptWidths takes over what a verdict says about narrow and nested columns.
 func (f *fitting) adoptWidths(v tablechange.Verdict) {
-	r, c, to := f.r, &f.change, f.table.sink.To
+	r := f.r
+	c := &f.change
+	to := f.table.sink.To
 	var possible []string
 	for _, d := range f.narrow {
 		switch v.Widths[d.Column] {
@@ -80,7 +89,9 @@ func (f *fitting) adoptWidths(v tablechange.Verdict) {
 
 // refuse returns the error for a verdict that stops the job.
 func (f *fitting) refuse(ctx context.Context, v tablechange.Verdict) error {
-	r, t, c := f.r, f.table, &f.change
+	r := f.r
+	t := f.table
+	c := &f.change
 	switch v.Refusal.Cause {
 	case tablechange.ServerRefuses:
 		return f.beforeRefusal

@@ -76,7 +76,8 @@ type bodyReader struct {
 
 func (r *bodyReader) Read(p []byte) (int, error) {
 	n, err := r.text.Read(p)
-	if r.at += int64(n); errors.Is(err, textinput.ErrLongFooter) {
+	r.at += int64(n)
+	if errors.Is(err, textinput.ErrLongFooter) {
 		e := &format.DataError{Offset: r.at, Start: r.at, Reason: "the lines that could be the footer exceed the size limit of a record"}
 		e.Advice = advice.Attach(e, advice.Textf("check for a missing line break, or reduce %s", advice.Key("skip_footer")))
 		return n, e

@@ -27,7 +27,8 @@ func TestInOrderReportsTheFirstItemsError(t *testing.T) {
 		}
 		return item, nil
 	}, func(i, item int) error {
-		if used = append(used, item); i != item {
+		used = append(used, item)
+		if i != item {
 			t.Errorf("item %d has the index %d", item, i)
 		}
 		return nil

@@ -78,7 +78,8 @@ func (t text) detect(ctx context.Context, f *file) (start []byte, whole bool, er
 func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, whole bool, err error) {
 	src := t.plan.Source
 	detector, hasDialect := t.format.(textinput.Detector)
-	if f.detected = (detected{}); !hasDialect {
+	f.detected = detected{}
+	if !hasDialect {
 		size = glanceBytes
 	}
 	if start, whole, err = t.start(ctx, *f, size); err != nil {
@@ -129,7 +130,9 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 		sample.End, err = t.bytes(ctx, f.Path, max(0, f.Size-glanceBytes), f.Size)
 	}
 	dialect := detector.Detect(sample)
-	f.Dialect, f.LooseQuotes, f.warnings = dialect.Options, dialect.LooseQuotes, dialect.Advice
+	f.Dialect = dialect.Options
+	f.LooseQuotes = dialect.LooseQuotes
+	f.warnings = dialect.Advice
 	if err == nil && f.Dialect[textinput.MixedLineEnds] != "" {
 		return t.start(ctx, *f, size)
 	}
@@ -280,8 +283,13 @@ func (s *fileSource) Rebind(ctx context.Context, p plan.Plan) (source.Source, er
 	if err != nil {
 		return nil, err
 	}
-	next.print.Files, next.own, next.changed, next.skipped = s.print.Files, s.own, s.changed, s.skipped
-	next.hidden, next.starts, next.converted = s.hidden, s.starts, s.converted
+	next.print.Files = s.print.Files
+	next.own = s.own
+	next.changed = s.changed
+	next.skipped = s.skipped
+	next.hidden = s.hidden
+	next.starts = s.starts
+	next.converted = s.converted
 	measure := p.Source.Detected.Off != s.plan.Source.Detected.Off
 	if measure {
 		next.print.Files, next.own = slices.Clone(s.print.Files), nil

@@ -15,7 +15,9 @@ import (
 )
 
 func TestFilesWithoutRecords(t *testing.T) {
-	packed, archive, table := gzipOf(t, "id,v\n"), zipOf(t, "id,v\n"), tableOf(t)
+	packed := gzipOf(t, "id,v\n")
+	archive := zipOf(t, "id,v\n")
+	table := tableOf(t)
 	for _, c := range []struct {
 		format, name, content string
 		empty                 bool

@@ -212,7 +212,8 @@ func newProjection(p plan.Plan) (*projection, error) {
 	pr.Read.Columns = nil
 	for _, c := range full.Read.Columns {
 		partition := containsFold(p.Source.Detected.Partitions, c.Name)
-		if pr.partition = append(pr.partition, partition); !partition {
+		pr.partition = append(pr.partition, partition)
+		if !partition {
 			pr.Read.Columns = append(pr.Read.Columns, c)
 		}
 	}
@@ -225,7 +226,8 @@ func (pr *projection) Apply(in, out *columnar.Batch, at plan.Position) error {
 		return pr.full.Apply(in, out, at)
 	}
 	b, stored := &pr.batch, in.Columns
-	if b.Rows, b.Data = in.Rows, in.Data; b.Columns == nil {
+	b.Rows, b.Data = in.Rows, in.Data
+	if b.Columns == nil {
 		b.Columns = make([]columnar.Vector, len(pr.partition))
 	}
 	for i, c := range pr.full.Read.Columns {

@@ -60,7 +60,8 @@ func (s Sources) List(ctx context.Context, p plan.Plan) ([]source.File, error) {
 		}
 		group.Go(func() error {
 			o, err := store.Stat(ctx, name)
-			if stall.From(ctx).Advance(); err == nil {
+			stall.From(ctx).Advance()
+			if err == nil {
 				files[i].SourceFile = describe(o)
 			} else if !errors.Is(err, fs.ErrNotExist) { // archived since the listing
 				return fmt.Errorf("source %s: %w", name, err)

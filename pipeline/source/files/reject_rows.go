@@ -18,7 +18,9 @@ func (d *textDecoder) RejectRows(errs []*format.DataError) ([]source.Rejected, e
 		}
 		offset += d.noRecords(d.raw[offset:])
 		size, _ := d.format.Rows(d.raw[offset:], 1)
-		e.Offset, e.Start, e.Row = d.at+int64(offset), d.at+int64(offset), 0
+		e.Offset = d.at + int64(offset)
+		e.Start = d.at + int64(offset)
+		e.Row = 0
 		d.rejected = append(d.rejected, format.Rejected{Err: e, From: offset, To: offset + size})
 		offset, next = offset+size, record+1
 	}

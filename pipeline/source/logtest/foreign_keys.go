@@ -86,7 +86,8 @@ func (c cascades) follow(ctx context.Context, e event) error {
 		}
 		return v
 	}
-	switch name := c.names[e.table.id]; {
+	name := c.names[e.table.id]
+	switch {
 	case e.before == nil:
 		return nil
 	case e.after == nil:

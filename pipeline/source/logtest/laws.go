@@ -89,7 +89,10 @@ func sourceOrder(f *fixture) {
 	w := f.read(f.request(first.Position))
 	f.expect(w, "a", "insert 2 second")
 	f.expect(w, "b", "insert 2 first", "insert 3 third")
-	copied, one, two, three := first.rows["a"][0], w.rows["b"][0], w.rows["a"][0], w.rows["b"][1]
+	copied := first.rows["a"][0]
+	one := w.rows["b"][0]
+	two := w.rows["a"][0]
+	three := w.rows["b"][1]
 	positionsIncrease := copied.position < one.position && one.position == two.position && two.position < three.position
 	if !positionsIncrease || one.sequence != 1 || two.sequence != 2 || three.sequence != 1 {
 		f.Fatalf("the rows are numbered %v, %v, %v and %v", copied, one, two, three)

@@ -52,7 +52,9 @@ func (e Env) command(p plan.Plan) *exec.Cmd {
 	if cmd.Err != nil && program == "bash" && slices.Contains(args, "pipefail") {
 		cmd = exec.Command("sh", args...) // BusyBox has pipefail too; a shell without it fails
 	}
-	cmd.Stderr, cmd.Env, cmd.WaitDelay = e.Stderr, slices.Clone(e.Environ()), time.Second
+	cmd.Stderr = e.Stderr
+	cmd.Env = slices.Clone(e.Environ())
+	cmd.WaitDelay = time.Second
 	for name, value := range p.Vars {
 		if !strings.Contains(name, ":") { // {date:FORMAT} of a column
 			cmd.Env = append(cmd.Env, varPrefix+strings.ToUpper(name)+"="+value)

@@ -47,7 +47,8 @@ func (s *spool) ReadAt(p []byte, at int64) (n int, err error) {
 func (s *spool) Size() (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.fill(math.MaxInt64); s.err != io.EOF {
+	s.fill(math.MaxInt64)
+	if s.err != io.EOF {
 		return 0, s.err
 	}
 	return s.size, nil

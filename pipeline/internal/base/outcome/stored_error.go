@@ -79,7 +79,9 @@ func dataErrors(err error) (found []*format.DataError) {
 // so it is kept only if it concerns the whole export, and only as its summary, if it has one.
 func summaryOf(e *format.DataError) string {
 	summary := *e
-	summary.Value, summary.Reason, summary.Advice = "", InvalidData, ""
+	summary.Value = ""
+	summary.Reason = InvalidData
+	summary.Advice = ""
 	if e.File == "" && e.Column == "" && e.Value == "" && e.Offset == format.Unplaced {
 		summary.Reason = cmp.Or(advice.SummaryOf(e), e.Reason)
 	}

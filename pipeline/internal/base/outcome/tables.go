@@ -59,7 +59,9 @@ func Combine(errs []error) error {
 		if f, ok := errors.AsType[*Failure](err); ok && f.Next != "" {
 			combined.Next, line = f.Next, advice.Textf("%s: `%s`", line, f.Next)
 		}
-		found, lines, combined.Code = append(found, err), append(lines, line), Worst(combined.Code, CodeOf(err))
+		found = append(found, err)
+		lines = append(lines, line)
+		combined.Code = Worst(combined.Code, CodeOf(err))
 	}
 	switch len(found) {
 	case 0:

@@ -50,7 +50,9 @@ func OriginWithoutUser(b *runstate.Begun, p plan.Plan) string {
 // rotatedOrigins returns the origins that the job has had under other database users. It returns none
 // if any two of those users may have read different rows.
 func (j Job) rotatedOrigins(history []Export) map[string]bool {
-	origins, schemas, databases := map[string]bool{}, map[string]string{}, map[string]bool{}
+	origins := map[string]bool{}
+	schemas := map[string]string{}
+	databases := map[string]bool{}
 	for _, x := range history {
 		if x.Name != j.Plan.Name || x.Plan == nil || !SameButUser(x.Plan.Source, j.Plan.Source) {
 			continue

@@ -129,7 +129,8 @@ func (m matcher) match(template, text string, s syntax) map[string]string {
 			pattern += fmt.Sprintf("(?:%s|%s)", regexp.QuoteMeta(m.builtIn(name)), regexp.QuoteMeta("{"+name+"}"))
 		}
 	}
-	if pattern += s.literal(template); s.glob {
+	pattern += s.literal(template)
+	if s.glob {
 		pattern += "(?:/.*)?"
 	}
 	re, err := regexp.Compile("^(?s:" + pattern + ")$")
@@ -151,7 +152,8 @@ func (m matcher) match(template, text string, s syntax) map[string]string {
 }
 
 func (s syntax) literal(text string) string {
-	if text = regexp.QuoteMeta(text); s.glob {
+	text = regexp.QuoteMeta(text)
+	if s.glob {
 		return wildcards.Replace(text)
 	}
 	return text

@@ -150,7 +150,9 @@ func (store *Store) latestRuns(ended []Entry) map[runstate.Token]bool {
 	if len(ended) == 0 {
 		return nil
 	}
-	needed, filled, sequences := map[runstate.Token]bool{}, map[string]bool{}, map[string]bool{}
+	needed := map[runstate.Token]bool{}
+	filled := map[string]bool{}
+	sequences := map[string]bool{}
 	success, successAt := ended[0].Run, time.Time{} // without a success, age counts from the first run
 	for _, r := range slices.Backward(ended) {
 		s := r.View.State

@@ -115,7 +115,8 @@ func (store *Store) LogRecovered(entries []Entry) {
 		if !r.Open() {
 			continue
 		}
-		if runs++; r.View != nil {
+		runs++
+		if r.View != nil {
 			handles += len(r.View.State.Outstanding())
 		}
 	}
@@ -238,7 +239,8 @@ func CurrentRun(runs []Entry, export runstate.Token) int {
 	current := -1
 	for i, r := range runs {
 		if r.Export() == export {
-			if current = i; r.Open() {
+			current = i
+			if r.Open() {
 				break
 			}
 		}

@@ -242,8 +242,11 @@ func (opener *Opener) Redirect(journaled, ours plan.Sink) {
 func (opener *Opener) Localize(at stage.Place) stage.Place {
 	if given, ok := opener.Connections.Load(at.Under); ok && at.Under != "" {
 		root := given.(stage.Place)
-		if at.URL = root.URL; root.URL == "" {
-			at.To, at.Under, at.Reach = root.To+strings.TrimPrefix(at.To, at.Under), root.To, root.Reach
+		at.URL = root.URL
+		if root.URL == "" {
+			at.To = root.To + strings.TrimPrefix(at.To, at.Under)
+			at.Under = root.To
+			at.Reach = root.Reach
 		}
 	} else if given, ok := opener.Connections.Load(at.To); ok {
 		ours := given.(stage.Place)

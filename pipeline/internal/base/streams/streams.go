@@ -119,7 +119,9 @@ func (s *Stream) Head(ctx context.Context) ([]byte, error) {
 
 // ForJournal converts a unit that the stream has staged to the run's numbering.
 func (s *Stream) ForJournal(u runstate.Unit) runstate.Unit {
-	u.Ranges, u.Assigned, u.Handles = ShiftSplits(u.Ranges, s.FirstSplit), ShiftSplits(u.Assigned, s.FirstSplit), slices.Clone(u.Handles)
+	u.Ranges = ShiftSplits(u.Ranges, s.FirstSplit)
+	u.Assigned = ShiftSplits(u.Assigned, s.FirstSplit)
+	u.Handles = slices.Clone(u.Handles)
 	for i, h := range u.Handles {
 		u.Handles[i].Sink = s.Sinks[h.Sink]
 	}

@@ -142,7 +142,9 @@ func (d *doctor) checkKeys() Examined {
 }
 
 func (d *doctor) checkSource(ctx context.Context, err error) Examined {
-	examiner, p, src := d.examiner, d.Plan.Of(d.Run), d.Source
+	examiner := d.examiner
+	p := d.Plan.Of(d.Run)
+	src := d.Source
 	defer source.Close(src)
 	x := Examined{Role: "source", At: p.Source.Path}
 	if p.ManyTables() {
@@ -172,7 +174,10 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	}
 	var head []byte
 	resolved, err := examiner.Schema.Explain(ctx, p, src)
-	if p, src, d.changes = resolved.Plan, resolved.Source, resolved.Changes; err == nil {
+	p = resolved.Plan
+	src = resolved.Source
+	d.changes = resolved.Changes
+	if err == nil {
 		_, err = src.Split(ctx)
 	}
 	if err == nil {
@@ -235,11 +240,13 @@ func (d *doctor) checkState(ctx context.Context) Examined {
 			x.Warn("incomplete run", fmt.Sprintf("run %s has not ended", r.Run), "unless it is still running: "+examiner.Command("resume %s", r.Export()))
 		}
 		took := runTime(r.View.Records)
-		if longest = max(longest, took); took > time.Duration(d.Plan.MaxRun) {
+		longest = max(longest, took)
+		if took > time.Duration(d.Plan.MaxRun) {
 			slow++
 		}
 	}
-	if longest = longest.Round(time.Millisecond); slow > 0 {
+	longest = longest.Round(time.Millisecond)
+	if slow > 0 {
 		detail := advice.Textf("%s longer than %s (%s); the longest took %s", outcome.Count(slow, "past run took", "past runs took"), advice.Key("max_run"), time.Duration(d.Plan.MaxRun), longest)
 		fix := advice.Textf("raise %s, so that the hold time is checked against the real duration", advice.Key("max_run"))
 		x.Warn("run time", advice.Offer(ctx, detail), advice.Offer(ctx, fix))
@@ -282,7 +289,8 @@ func (d *doctor) tryDirectory(fsys vfs.FS, dir string) error {
 // checkSpace compares free bytes with the source's size, which only approximates the output's.
 func checkSpace(x *Examined, name string, free, need int64, err error) {
 	const fix = "free some space, or use another volume"
-	switch text := fmt.Sprintf("%d MiB free", free>>20); {
+	text := fmt.Sprintf("%d MiB free", free>>20)
+	switch {
 	case errors.Is(err, errors.ErrUnsupported):
 	case err != nil:
 		x.Warn(name, err.Error(), "check the free space yourself")
@@ -338,7 +346,8 @@ func (x Examined) Failed() bool {
 // diagnose runs the backend's own checks, and reports whether they got past the first.
 func (d *doctor) diagnose(ctx context.Context, x *Examined, s plan.Sink) bool {
 	backend, err := d.examiner.Catalog.Backend(s.To)
-	switch at := d.examiner.Sinks.Localize(s.Place()); {
+	at := d.examiner.Sinks.Localize(s.Place())
+	switch {
 	case err != nil:
 		x.Fail("connection", err.Error(), "correct the URL")
 	case backend.Diagnose != nil:
@@ -433,7 +442,8 @@ func (d *doctor) checkTiming(ctx context.Context, x *Examined, s plan.Sink) {
 		fix := advice.Textf("extend the hold time, or lower %s and %s", advice.Key("max_run"), advice.Key("max_downtime"))
 		x.Fail("timeouts", fmt.Sprintf("hold %s <= %s, margin %s (%s)", brief(t.Hold), need, brief(t.Margin()), l.HoldBy), advice.Offer(ctx, fix))
 	}
-	if report := x.Warn; l.Expiry > 0 && !s.Rejects {
+	if l.Expiry > 0 && !s.Rejects {
+		report := x.Warn
 		if s.Numbered() || d.Plan.Incremental != nil && l.Expiry < position.MinExpiry {
 			report = x.Fail
 		}

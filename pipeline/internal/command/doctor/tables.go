@@ -82,7 +82,8 @@ func (d *doctor) checkRoot(ctx context.Context, sink int, root plan.Sink) Examin
 	merged, checked := newMerger(&x.Diagnosis), map[string]bool{root.To: true}
 	for _, t := range d.tables {
 		s, own := t.Plan.Sinks[sink], *d
-		if own.Plan, own.changes = t.Plan, t.Changes; t.Resolved {
+		own.Plan, own.changes = t.Plan, t.Changes
+		if t.Resolved {
 			own.schema, _ = t.Plan.Schema() // resolving has checked it
 		}
 		dir, separate := s.Place().To, !files
@@ -96,7 +97,8 @@ func (d *doctor) checkRoot(ctx context.Context, sink int, root plan.Sink) Examin
 		} else if err := outcome.IgnoreAbsent(own.checkContents(ctx, &member, s)); err != nil {
 			member.Fail("open", err.Error(), "correct the problem that the error names")
 		}
-		if merged.add(t.Plan.Source.Table, member.Checks); x.Timing == nil {
+		merged.add(t.Plan.Source.Table, member.Checks)
+		if x.Timing == nil {
 			x.Timing = member.Timing
 		}
 		if ctx.Err() != nil {
@@ -140,7 +142,8 @@ func newMerger(d *stage.Diagnosis) *merger {
 func (m *merger) add(table string, checks []stage.Check) {
 	for _, c := range checks {
 		if privilege, object, ok := strings.Cut(c.Name, " on "); ok && privilege == strings.ToUpper(privilege) {
-			if c.Name = privilege + " privilege"; c.Fix != "" { // so that the name is the same for all tables
+			c.Name = privilege + " privilege" // so that the name is the same for all tables
+			if c.Fix != "" {
 				c.Detail = "on " + object + ": " + c.Detail
 			}
 		}

@@ -90,7 +90,10 @@ func (c *collector) stateObjects(ctx context.Context, store objectDeleter, dir s
 			return err
 		}
 	}
-	if l.Kind, l.In, l.Name = "bookkeeping", c.Store.Home, strings.TrimPrefix(dir, "/"); len(objects) > 0 {
+	l.Kind = "bookkeeping"
+	l.In = c.Store.Home
+	l.Name = strings.TrimPrefix(dir, "/")
+	if len(objects) > 0 {
 		c.collect(l, func() (err error) {
 			for _, name := range slices.Backward(objects) {
 				err = cmp.Or(err, store.Delete(ctx, name))

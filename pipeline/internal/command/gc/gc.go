@@ -47,7 +47,8 @@ type Leftover struct {
 
 // include adds a file. A group is as old as its newest file.
 func (l Leftover) include(bytes int64, modified time.Time) Leftover {
-	if l.Files, l.Bytes = l.Files+1, l.Bytes+bytes; modified.After(l.Since) {
+	l.Files, l.Bytes = l.Files+1, l.Bytes+bytes
+	if modified.After(l.Since) {
 		l.Since = modified
 	}
 	return l
@@ -125,9 +126,11 @@ func (c *collector) collect(l Leftover, remove func() error) {
 		l.Since = l.Run.Began()
 	}
 	l.Since, l.Age = l.Since.UTC(), int64(c.Retry.Now().Sub(l.Since).Seconds())
-	if l.Name = cmp.Or(l.Name, string(l.Run)); c.Remove && l.Kept == "" {
+	l.Name = cmp.Or(l.Name, string(l.Run))
+	if c.Remove && l.Kept == "" {
 		err := outcome.IgnoreAbsent(remove())
-		if l.Removed = err == nil; errors.Is(err, runstore.ErrInUse) {
+		l.Removed = err == nil
+		if errors.Is(err, runstore.ErrInUse) {
 			l.Kept = err.Error()
 		} else if err != nil {
 			c.errs = append(c.errs, fmt.Errorf("remove %s %s in %s: %w", l.Kind, l.Name, l.In, err))
@@ -208,7 +211,10 @@ func (c *collector) staged(ctx context.Context, s *history.Site) error {
 	}
 	for _, run := range slices.Sorted(maps.Keys(runs)) {
 		l := runs[run]
-		l.Kind, l.In, l.Run, l.Kept = "staged", s.At.To, run, c.needed(ctx, run, "use clinkctl abandon --from-sink")
+		l.Kind = "staged"
+		l.In = s.At.To
+		l.Run = run
+		l.Kept = c.needed(ctx, run, "use clinkctl abandon --from-sink")
 		if err := sinks.CheckLinks(ctx, s.Data, []string{path.Join(stage.Hidden, string(run), "staged")}); err != nil {
 			l.Kept = err.Error()
 		}
@@ -243,7 +249,8 @@ func (c *collector) scratch(ctx context.Context, to string, sink *features.Sink)
 	err := tree.Walk(ctx, stage.Hidden, func(e stage.Entry) {
 		if m := scratchName.FindStringSubmatch(e.Name); m != nil {
 			l := groups[m[0]].include(e.Bytes, e.ModTime)
-			if l.Kind = "probe"; m[1] == "tmp" {
+			l.Kind = "probe"
+			if m[1] == "tmp" {
 				l.Kind = "temporary"
 			}
 			if e.Dir {
@@ -257,7 +264,8 @@ func (c *collector) scratch(ctx context.Context, to string, sink *features.Sink)
 	}
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		l := groups[name]
-		if l.In, l.Name = to, name; c.Retry.Now().Sub(l.Since) < stage.ScratchAge {
+		l.In, l.Name = to, name
+		if c.Retry.Now().Sub(l.Since) < stage.ScratchAge {
 			l.Kept = "less than a day old"
 		}
 		c.collect(l, func() error { return rehearse.RemoveAll(ctx, tree, name) })

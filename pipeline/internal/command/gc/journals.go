@@ -43,7 +43,9 @@ func destinationsOf(b *runstate.Begun, p plan.Plan) []runstate.SinkID {
 // collectJournals handles the job's old journals, oldest first.
 func (c *collector) collectJournals(ctx context.Context) {
 	ended := slices.DeleteFunc(slices.Clone(c.Journals), runstore.Entry.Open)
-	needed, seen, kept := c.Store.NeededRuns(ended), map[string][]string{}, map[string]string{}
+	needed := c.Store.NeededRuns(ended)
+	seen := map[string][]string{}
+	kept := map[string]string{}
 	recent := func(r runstore.Entry) bool { return c.Retry.Now().Sub(r.LastRecord()) < c.KeepJournals }
 	for _, r := range slices.Backward(c.Journals) {
 		b := r.Begun()

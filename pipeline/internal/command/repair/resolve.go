@@ -39,7 +39,9 @@ func (operator *Operator) resolve(ctx context.Context, runID runstate.Token, v r
 	}
 	out := operator.Runner.Resume(ctx, r, run.ResumeOptions{Resolve: &v})
 	if out.Outcome == runstate.Partial { // the command succeeded; later runs of the key exit 4
-		out.Code, out.Error, out.Reason = outcome.Done, "", ""
+		out.Code = outcome.Done
+		out.Error = ""
+		out.Reason = ""
 	}
 	return out
 }

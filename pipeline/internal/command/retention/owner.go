@@ -124,7 +124,8 @@ func (f *retention) remedy(s *Export) string {
 func (f *retention) warnSingletons(complete map[string][]*Export, keep Retention) {
 	var unset []string
 	for _, series := range complete {
-		if unset = series[0].verdict.Unset; len(series) > 1 {
+		unset = series[0].verdict.Unset
+		if len(series) > 1 {
 			return
 		}
 	}

@@ -80,7 +80,10 @@ func (f *retention) remainder(ctx context.Context, set *history.Set) (*exportPar
 		return nil, nil
 	}
 	m := *whole.manifest
-	m.Rows, m.Bytes, m.Artifacts, m.Tables = 0, 0, nil, nil
+	m.Rows = 0
+	m.Bytes = 0
+	m.Artifacts = nil
+	m.Tables = nil
 	left := map[string]bool{}
 	for _, at := range append([]*history.Site{root}, set.Members...) {
 		if at.Err == nil && at.Manifests[set.Run] == nil && !at.File && at != root {
@@ -96,7 +99,9 @@ func (f *retention) remainder(ctx context.Context, set *history.Set) (*exportPar
 			continue
 		}
 		for _, t := range history.TablesOf(p.manifest) {
-			left[t.Table], m.Rows, m.Bytes = true, m.Rows+t.Rows, m.Bytes+t.Bytes
+			left[t.Table] = true
+			m.Rows += t.Rows
+			m.Bytes += t.Bytes
 		}
 		if at == root {
 			m.Artifacts = p.manifest.Artifacts
@@ -117,7 +122,9 @@ func (f *retention) remainder(ctx context.Context, set *history.Set) (*exportPar
 // overwrote it lack their tables. An overwrite deletes the manifest that they shared with other files.
 func (f *retention) unreplaced(ctx context.Context, p exportPart) (*publish.Manifest, error) {
 	m := *p.manifest
-	m.Table, m.Tables, m.Artifacts = "", nil, nil
+	m.Table = ""
+	m.Tables = nil
+	m.Artifacts = nil
 	for _, t := range history.TablesOf(p.manifest) {
 		if t.To != "." || len(t.Artifacts) != 1 || slices.ContainsFunc(f.successors[m.Run], func(has map[string]bool) bool { return has[t.Table] }) {
 			continue

@@ -115,7 +115,9 @@ func (v *verifier) checkUnlisted(ctx context.Context, s *history.Site, l *listin
 		publish.ManifestArtifact
 		export runstate.Token
 	}
-	unlisted, bySize, nested := maps.Clone(l.sizes), map[int64][]original{}, map[string]bool{}
+	unlisted := maps.Clone(l.sizes)
+	bySize := map[int64][]original{}
+	nested := map[string]bool{}
 	for _, m := range s.Manifests {
 		for _, a := range m.Artifacts {
 			delete(unlisted, a.Final())
@@ -163,7 +165,8 @@ type artifactContent struct {
 func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locateFunc) error {
 	var as format.Format
 	var rows *multiset.Diff
-	if x.Checked = append(x.Checked, "sizes"); v.Deep {
+	x.Checked = append(x.Checked, "sizes")
+	if v.Deep {
 		v.Activity.Begin(fmt.Sprintf("reading run %s in %s", x.Run, x.To), x.Bytes)
 		x.Checked, as = append(x.Checked, "digests"), v.formatOf(x)
 	} else {
@@ -200,7 +203,8 @@ func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locate
 	expected, readable := readback.File{Format: as}, true
 	for i, c := range contents {
 		v.judge(x, x.artifacts[i], c, as != nil)
-		if readable = readable && outcome.IgnoreAbsent(c.err) == nil && c.Invalid == nil; c.Columns != nil {
+		readable = readable && outcome.IgnoreAbsent(c.err) == nil && c.Invalid == nil
+		if c.Columns != nil {
 			expected.Types = c.Columns
 		}
 	}
@@ -227,12 +231,16 @@ func (v *verifier) decrypterOf(x *exportCheck) (d *pgp.Decrypter, lacksKey bool,
 func (v *verifier) readArtifact(ctx context.Context, locate locateFunc, name string, how readback.File, c *artifactContent) error {
 	files, err := locate(ctx, name)
 	for _, f := range files {
-		if c.bytes += f.size; v.Deep {
+		c.bytes += f.size
+		if v.Deep {
 			r, err := f.read(ctx, how)
 			if err != nil {
 				return err
 			}
-			c.Digest, c.Rows, c.Columns, c.Invalid = c.Digest+r.Digest, c.Rows+r.Rows, r.Columns, cmp.Or(c.Invalid, r.Invalid)
+			c.Digest += r.Digest
+			c.Rows += r.Rows
+			c.Columns = r.Columns
+			c.Invalid = cmp.Or(c.Invalid, r.Invalid)
 		}
 	}
 	if len(files) != 1 { // see stage.FileLocator
@@ -288,7 +296,8 @@ func (v *verifier) formatOf(x *exportCheck) format.Format {
 func (v *verifier) copiedDialect(s plan.Source) (options map[string]any) {
 	f, _ := v.Catalog.Format(s.Format, s.Options) // see formatOf
 	if dialect, ok := f.(format.Imitated); ok {
-		if options = dialect.Likewise(s.EffectiveOptions()); s.Options["blank_lines"] != nil {
+		options = dialect.Likewise(s.EffectiveOptions())
+		if s.Options["blank_lines"] != nil {
 			options["blank_lines"] = s.Options["blank_lines"]
 		}
 		if d := options["delimiter"]; d == "\t" || d == `\t` || d == "tab" || s.Options["bare_quotes"] == "keep" {

@@ -47,7 +47,11 @@ func (v *verifier) followMove(ctx context.Context, x *exportCheck, r *replay) bo
 		return false
 	}
 	s := &r.Plan.Source
-	s.Only, s.Path, s.MorePaths, s.Literal, s.WorkDir = moved, now.Source.Path, now.Source.MorePaths, now.Source.Literal, now.Source.WorkDir
+	s.Only = moved
+	s.Path = now.Source.Path
+	s.MorePaths = now.Source.MorePaths
+	s.Literal = now.Source.Literal
+	s.WorkDir = now.Source.WorkDir
 	v.note("the source has moved, so the files below %s were compared", dir)
 	return true
 }
@@ -72,7 +76,8 @@ func rebase(files []string, current []source.File) (moved []string, dir string) 
 	}
 	for _, name := range files {
 		rest, below := strings.CutPrefix(name, from+"/")
-		if moved = append(moved, dir+"/"+rest); !below || from == dir || !exists[dir+"/"+rest] {
+		moved = append(moved, dir+"/"+rest)
+		if !below || from == dir || !exists[dir+"/"+rest] {
 			return nil, ""
 		}
 	}

@@ -99,7 +99,9 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 	sink.Ext = strings.TrimSuffix(sink.Ext, pgp.Extension) // the expected files are plain
 	p.OtherSinks = p.RowSinks()
 	p.Sinks = append([]plan.Sink{sink}, slices.DeleteFunc(p.Sinks, func(s plan.Sink) bool { return !s.Rejects })...)
-	p.CommitCheckpoints, p.Checkpoint, p.MaxRejects = false, plan.Checkpoint{Bytes: replayBytes}, math.MaxInt64
+	p.CommitCheckpoints = false
+	p.Checkpoint = plan.Checkpoint{Bytes: replayBytes}
+	p.MaxRejects = math.MaxInt64
 	p.Vars = p.RunVars(m.Key, x.Run)
 	p, err := v.WithEnv(p)
 	if err != nil {
@@ -304,7 +306,8 @@ func (v *verifier) judgeRows(x *exportCheck, diff stage.RowDiff) {
 		v.note("rows of run %s differ from its source, but later runs may have changed them", x.Run)
 		return
 	}
-	if x.Checked = append(x.Checked, checkedRows); len(diff.Examples) > 0 {
+	x.Checked = append(x.Checked, checkedRows)
+	if len(diff.Examples) > 0 {
 		parts = append(parts, "such as "+strings.Join(diff.Examples, "; "))
 	}
 	if len(parts) > 0 {

@@ -95,7 +95,9 @@ func (v *verifier) takeTables(x *exportCheck, writers map[string]runstate.Token)
 	skipped := func(a publish.ManifestArtifact) bool {
 		return a.As != "" && (writers[a.As] != x.Run || wanted != "" && a.As != wanted)
 	}
-	x.artifacts, x.Rows, x.Bytes = slices.DeleteFunc(x.artifacts, skipped), 0, 0
+	x.artifacts = slices.DeleteFunc(x.artifacts, skipped)
+	x.Rows = 0
+	x.Bytes = 0
 	for _, a := range x.artifacts {
 		x.Rows, x.Bytes = x.Rows+a.Rows, x.Bytes+a.Bytes
 	}
@@ -146,7 +148,10 @@ func (v *verifier) record(x *exportCheck) {
 		line.Checked = x.Checked
 	}
 	line.Checked = slices.DeleteFunc(line.Checked, func(kind string) bool { return x.Artifacts > 0 && !slices.Contains(x.Checked, kind) })
-	line.Tables, line.Artifacts, line.Rows, line.Bytes = line.Tables+x.Tables, line.Artifacts+x.Artifacts, line.Rows+x.Rows, line.Bytes+x.Bytes
+	line.Tables += x.Tables
+	line.Artifacts += x.Artifacts
+	line.Rows += x.Rows
+	line.Bytes += x.Bytes
 	line.OK, line.FailedTables = line.OK && x.OK, line.FailedTables+x.FailedTables
 }
 

@@ -117,7 +117,9 @@ func (v *tableVerifier) verifyTable(ctx context.Context, t *position.Expected, r
 	switch why, _ := errors.AsType[cause.Cause](err); {
 	case err == nil:
 	case why == cause.MissingTable:
-		kind, differs, err = foundMissing, true, errors.New("a destination no longer has the table")
+		kind = foundMissing
+		differs = true
+		err = errors.New("a destination no longer has the table")
 	case alters && t.Pending:
 		t.Skipped, err = "the next run alters it", nil
 	case alters: // its source has not changed
@@ -153,7 +155,9 @@ func (v *tableVerifier) verifyTable(ctx context.Context, t *position.Expected, r
 // judge fills in a table's counts, and reports its differences.
 func (v *tableVerifier) judge(t *position.Expected, row *ComparedTable, diff features.TableDiff) {
 	row.Equal, row.SetAside = diff.Equal, diff.SetAside
-	row.Missing, row.Altered, row.Extra = diff.Missing, diff.Altered, diff.Unexpected
+	row.Missing = diff.Missing
+	row.Altered = diff.Altered
+	row.Extra = diff.Unexpected
 	if t.KeepsRows {
 		row.Extra, row.Kept = diff.Undeleted, diff.Unexpected.Rows
 	}

@@ -40,7 +40,9 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 	cfg := task.Config{Plan: p, Source: t.Input, Run: t.Run, Verifying: true, Attempt: 1, Workers: v.Workers, Now: v.Retry.Now,
 		Warn: func([]string) {}, Progress: func(_ int, bytes, _ int64) { v.activity.Advance(bytes) }}
 	cfg.Plan.Sinks, cfg.Plan.OtherSinks = nil, p.RowSinks()
-	cfg.Plan.CommitCheckpoints, cfg.Plan.Checkpoint, cfg.Plan.MaxRejects = false, plan.Checkpoint{}, math.MaxInt64
+	cfg.Plan.CommitCheckpoints = false
+	cfg.Plan.Checkpoint = plan.Checkpoint{}
+	cfg.Plan.MaxRejects = math.MaxInt64
 	comparisons := map[string]features.Comparison{}
 	for _, s := range p.Sinks {
 		if s.Rejects {

@@ -141,7 +141,8 @@ func Verify(ctx context.Context, scanner *history.Scanner, scope history.Scope, 
 		listed: map[string][]source.File{}, lines: map[exportAt]int{}, tableOfFile: map[fileAt]string{}, substituted: map[*publish.Manifest]bool{}, noted: map[string]bool{}}
 	var places []string
 	for _, s := range v.Sites {
-		if places = append(places, s.At.To); s.Err == nil {
+		places = append(places, s.At.To)
+		if s.Err == nil {
 			s.Err = v.verifySite(ctx, s)
 		}
 		if s.Err != nil {
@@ -291,7 +292,8 @@ func (v *verifier) compareCommits(ctx context.Context, s *history.Site, losses l
 			}
 		}
 		want := s.Expected(run)
-		switch wrote(want); {
+		wrote(want)
+		switch {
 		case !v.Selects(s, want):
 		case stored != nil && (stored.Outcome != runstate.Done || history.SameArtifacts(stored, want)):
 			continue
@@ -356,8 +358,12 @@ func (v *verifier) exportsAt(s *history.Site) (exports []*exportCheck) {
 			exports = append(exports, byID[id])
 		}
 		x := byID[id]
-		x.links, x.artifacts, x.latest = append(x.links, m), append(x.artifacts, m.Artifacts...), i == len(s.Manifests)-1
-		x.Artifacts, x.Rows, x.Bytes = len(x.artifacts), x.Rows+m.Rows, x.Bytes+m.Bytes
+		x.links = append(x.links, m)
+		x.artifacts = append(x.artifacts, m.Artifacts...)
+		x.latest = i == len(s.Manifests)-1
+		x.Artifacts = len(x.artifacts)
+		x.Rows += m.Rows
+		x.Bytes += m.Bytes
 	}
 	return exports
 }

@@ -92,7 +92,8 @@ func (e *Expr) String() string {
 	}
 	args := make([]string, len(e.Args))
 	for i, arg := range e.Args {
-		if args[i] = arg.String(); e.groups(i) {
+		args[i] = arg.String()
+		if e.groups(i) {
 			args[i] = "(" + args[i] + ")"
 		}
 	}

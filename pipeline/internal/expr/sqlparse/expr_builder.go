@@ -85,7 +85,8 @@ func (b *builder) predicate(r *predicateRule) *Expr {
 		with(Not)
 	}
 	if is := r.Is; is != nil {
-		if b.computes = b.computes || e != left || !strings.EqualFold(is.Value, "null"); is.Distinct != nil {
+		b.computes = b.computes || e != left || !strings.EqualFold(is.Value, "null")
+		if is.Distinct != nil {
 			with(Distinct, is.Distinct)
 		} else {
 			with(isTests[strings.ToLower(is.Value)])
@@ -106,7 +107,8 @@ func (b *builder) predicate(r *predicateRule) *Expr {
 
 func (b *builder) value(r *valueRule) *Expr {
 	e, rest := b.operand(r.First), r.Rest
-	if b.computes = b.computes || len(rest) > 0; len(rest) > maxOperators {
+	b.computes = b.computes || len(rest) > 0
+	if len(rest) > maxOperators {
 		b.ok(Errorf(e.Pos, "the expression has more than %d operators in a row; simplify it", maxOperators))
 		return e
 	}
@@ -266,7 +268,8 @@ func (b *builder) call(at Pos, r *callRule) *Expr {
 	case r.Side != "":
 		b.ok(Errorf(at, "%s belongs in trim, as in trim(%[1]s 'x' FROM text)", strings.ToUpper(r.Side)))
 	case form == "extract from":
-		if e.Text = "date_part"; e.Args[0].Op == Column {
+		e.Text = "date_part"
+		if e.Args[0].Op == Column {
 			e.Args[0].Op, e.Args[0].Text = String, strings.ToLower(e.Args[0].Text)
 		}
 	case form == "position in":

@@ -89,7 +89,8 @@ func lex(text string) ([]lexer.Token, *Error) {
 		case is(t, "Word") && is(previous, "Number") && adjacent(previous, t):
 			return nil, Errorf(previous.Pos, "invalid number; put a value with a unit in quotes, as in '64MiB'")
 		case is(t, "Word") && isReserved(t.Value):
-			if t.Type = definition().Symbols()["Reserved"]; strings.EqualFold(t.Value, "case") {
+			t.Type = definition().Symbols()["Reserved"]
+			if strings.EqualFold(t.Value, "case") {
 				cases++
 			}
 		case strings.EqualFold(t.Value, "end"):

@@ -121,7 +121,9 @@ func (q Query) OrderedComparisons(column string) (conditions []string, other boo
 // isColumn does not accept, which name the table.
 func (q Query) Filter(isColumn func(name string) bool) string {
 	var kept []lexer.Token
-	selects, depth, inFilter := 0, 0, false
+	selects := 0
+	depth := 0
+	inFilter := false
 	for i, t := range q.body() {
 		switch {
 		case isAny(t, "select"):
@@ -200,7 +202,8 @@ func (q Query) Bind(vars map[string]string) (_ string, offsets []int) {
 				given = unquote(q.tokens[i+2].Value)
 			}
 			pattern, escape := ExpandPattern(unquote(text), given, value)
-			if text = oneLineString(pattern); given == "" {
+			text = oneLineString(pattern)
+			if given == "" {
 				text += " ESCAPE " + QuoteString(escape)
 			}
 		default:

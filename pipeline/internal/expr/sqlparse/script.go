@@ -155,7 +155,8 @@ func (b *builder) statement(s *Script, tokens []lexer.Token) *Error {
 	case err != nil:
 		return withHint(err, tokens, statementHint)
 	case r.Create != nil:
-		if s.Tables = append(s.Tables, b.table(r.Create)); r.Create.Query != nil {
+		s.Tables = append(s.Tables, b.table(r.Create))
+		if r.Create.Query != nil {
 			return insert(r.Create.Name, nil, r.Create.Query)
 		}
 	case r.Set != nil:
@@ -188,7 +189,8 @@ func (r *optionRule) option() Option {
 func (b *builder) table(r *createRule) *Table {
 	t := &Table{Name: names(r.Name)[0], IfNotExists: r.IfNotExists}
 	for _, e := range r.Elements {
-		if b.unsupported(e.Unsupported); e.Key != nil {
+		b.unsupported(e.Unsupported)
+		if e.Key != nil {
 			t.Keys = append(t.Keys, names(e.Key...))
 		}
 		if e.Name == nil {
@@ -199,7 +201,8 @@ func (b *builder) table(r *createRule) *Table {
 		c := columnar.Column{Name: unquote(e.Name.Text), Type: typ}
 		for _, constraint := range e.Constraints {
 			b.unsupported(constraint.Unsupported)
-			if c.Required = c.Required || constraint.NotNull; constraint.Key {
+			c.Required = c.Required || constraint.NotNull
+			if constraint.Key {
 				t.Keys = append(t.Keys, names(e.Name))
 			}
 		}

@@ -108,7 +108,8 @@ func ParseType(text string) (columnar.Type, *Error) {
 func TypeName(t columnar.Type) string {
 	switch t.Kind {
 	case columnar.List:
-		if entry := t.Fields[0].Type.Fields; t.Map {
+		if t.Map {
+			entry := t.Fields[0].Type.Fields
 			return "MAP(" + TypeName(entry[0].Type) + ", " + TypeName(entry[1].Type) + ")"
 		}
 		return TypeName(t.Fields[0].Type) + "[]"

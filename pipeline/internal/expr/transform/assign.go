@@ -110,7 +110,9 @@ func refuseCode(r *row) {
 
 // refuseInexact copies a float, unless it has more digits than floats keep of a decimal number.
 func refuseInexact(r *row) {
-	x, digits, bits := r.float(0), 15, 64
+	x := r.float(0)
+	digits := 15
+	bits := 64
 	if r.types[0].Kind == columnar.Float32 {
 		digits, bits = 6, 32
 	}

@@ -10,7 +10,9 @@ import (
 
 // explicitCast compiles CAST and TRY_CAST.
 func (c *compiler) explicitCast(e *sqlparse.Expr) value {
-	arg, t, try := e.Args[0], e.Type, e.Op == sqlparse.TryCast
+	arg := e.Args[0]
+	t := e.Type
+	try := e.Op == sqlparse.TryCast
 	v, exact := c.quotientOr(arg, t, try)
 	if exact || v.invalid() || t.Kind == 0 {
 		return v
@@ -75,11 +77,16 @@ func (c *compiler) cast(e *sqlparse.Expr, v value, to columnar.Column, try bool)
 	if err != nil {
 		return c.fail(e, "cannot cast %s to %s", sqlparse.TypeName(v.Type), sqlparse.TypeName(to.Type))
 	}
-	if to.Name = cmp.Or(to.Name, v.Name); v.unbound || caster.Copies() {
+	to.Name = cmp.Or(to.Name, v.Name)
+	if v.unbound || caster.Copies() {
 		if v.unbound {
 			v.constant = null(to.Type).constant
 		}
-		v.Column, v.untyped, v.flexible, v.trait, v.fallback = to, false, false, "", nil
+		v.Column = to
+		v.untyped = false
+		v.flexible = false
+		v.trait = ""
+		v.fallback = nil
 		return v
 	}
 	var out columnar.Vector

@@ -63,7 +63,8 @@ func (c *compiler) field(e *sqlparse.Expr) value {
 			out.Reset(parent.Type.Fields[i].Type)
 			return &out
 		}
-		if out = structs.Kids[i]; structs.Nulls == 0 {
+		out = structs.Kids[i]
+		if structs.Nulls == 0 {
 			return &out
 		}
 		valid = append(valid[:0], structs.Valid...) // the field has a row for each struct that is not NULL

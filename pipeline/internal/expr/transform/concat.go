@@ -95,7 +95,8 @@ func appendDuckDBText(dst, text []byte, t columnar.Type) []byte {
 	} else {
 		fraction = bytes.TrimRight(fraction, "0")
 	}
-	if dst = append(dst, whole...); len(fraction) > 0 {
+	dst = append(dst, whole...)
+	if len(fraction) > 0 {
 		dst = append(append(dst, '.'), fraction...)
 	}
 	if t.Kind.Micros() == columnar.TimestampTZ {
@@ -108,7 +109,9 @@ func appendFloat(dst []byte, x float64, t columnar.Type) []byte {
 	bits, size := 64, math.Abs(x)
 	small, large := 1e-4, 1e16
 	if t.Kind == columnar.Float32 {
-		bits, small, large = 32, float64(float32(small)), float64(float32(large))
+		bits = 32
+		small = float64(float32(small))
+		large = float64(float32(large))
 	}
 	switch {
 	case math.IsNaN(x):

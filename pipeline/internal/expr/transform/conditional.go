@@ -68,7 +68,9 @@ func (c *compiler) choose(e *sqlparse.Expr, branches, order []value, decide choo
 func appendValues(dst, src *columnar.Vector) {
 	dst.Bool, dst.Str = append(dst.Bool, src.Bool...), append(dst.Str, src.Str...)
 	dst.F32, dst.F64 = append(dst.F32, src.F32...), append(dst.F64, src.F64...)
-	dst.I32, dst.I64, dst.I128 = append(dst.I32, src.I32...), append(dst.I64, src.I64...), append(dst.I128, src.I128...)
+	dst.I32 = append(dst.I32, src.I32...)
+	dst.I64 = append(dst.I64, src.I64...)
+	dst.I128 = append(dst.I128, src.I128...)
 }
 
 // resultType returns the type that holds all values, or reports that there is none.
@@ -142,7 +144,8 @@ func (c *compiler) branch(e *sqlparse.Expr, conditions []predicate, branches []v
 	return c.choose(e, append(branches, otherwise), order, func(f *frame, branches []value, vectors []*columnar.Vector, chosen []int) {
 		for i, branch := range branches {
 			var truth []byte
-			if n := len(f.failed); i < len(conditions) {
+			if i < len(conditions) {
+				n := len(f.failed)
 				truth = conditions[i](f)
 				f.excuse(n, func(row int64) bool { return chosen[row] != undecided })
 			}

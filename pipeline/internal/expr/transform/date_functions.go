@@ -145,7 +145,8 @@ func dateTrunc(c *compiler, e *sqlparse.Expr, args []value) value {
 	}
 	const monday = 4 * microsPerDay
 	return c.strict(e, v.Type, []value{v}, rowwise(func(r *row) {
-		if x := r.integer(0); u.months == 0 {
+		x := r.integer(0)
+		if u.months == 0 {
 			r.putInteger(x - floorMod(x-monday, u.micros))
 		} else {
 			months, _ := monthsOf(x)
@@ -170,7 +171,8 @@ func timeBucket(c *compiler, e *sqlparse.Expr, args []value) value {
 	const originMonths, originMicros = 2000 * 12, 10959 * microsPerDay
 	v := c.timestamp(e, e.Args[1], args[1])
 	start := c.strict(e, v.Type, []value{v}, rowwise(func(r *row) {
-		if x := r.integer(0); u.months == 0 {
+		x := r.integer(0)
+		if u.months == 0 {
 			r.putTimestamp(x - floorMod(x-originMicros, n*u.micros))
 		} else {
 			months, _ := monthsOf(x)
@@ -196,7 +198,8 @@ func dateDiff(c *compiler, e *sqlparse.Expr, args []value) value {
 		return value{}
 	}
 	return c.strict(e, bigintType, ends, rowwise(func(r *row) {
-		switch from, to := r.integer(0), r.integer(1); {
+		from, to := r.integer(0), r.integer(1)
+		switch {
 		case u == units["week"]:
 			r.putInteger((floorDiv(to, microsPerDay) - floorDiv(from, microsPerDay)) / 7)
 		case u.months == 0:

@@ -130,7 +130,8 @@ func sampleTable(t *testing.T, random *rand.Rand, rows int) (Scope, columnar.Bat
 				values[row] += ", NULL"
 				continue
 			}
-			if values[row] += ", " + sqlparse.QuoteString(choices[i]); typ.Kind == columnar.String {
+			values[row] += ", " + sqlparse.QuoteString(choices[i])
+			if typ.Kind == columnar.String {
 				v.AddSpan(columnar.Span{Off: uint32(len(batch.Data)), Len: uint32(len(choices[i]))})
 				batch.Data = append(batch.Data, choices[i]...)
 			} else if err := v.Parse(typ, []byte(choices[i])); err != nil {
@@ -188,7 +189,10 @@ func TestDuckDBRandomExpressions(t *testing.T) {
 	for i := range *expressions {
 		texts = append(texts, generate(random, "IINNFSSYTB"[i%10], 1+i/10%3))
 	}
-	answers, compared, values, failures := askDuckDB(t, script, texts), 0, 0, 0
+	answers := askDuckDB(t, script, texts)
+	compared := 0
+	values := 0
+	failures := 0
 	for i, text := range texts {
 		want, known := answers[i]
 		typ, got, err := evaluate(text, scope, batch)

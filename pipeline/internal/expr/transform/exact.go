@@ -82,7 +82,8 @@ func exactKernel(t columnar.Type, operate operation, divides bool) kernel {
 		}
 		for i := range a {
 			x, ok := operate(a[i], b[i])
-			switch r.at = i; {
+			r.at = i
+			switch {
 			case !ok && divides && b[i] == int128{}:
 				r.fail("divides by zero; use nullif(divisor, 0) to get NULL")
 			case !ok || x.Compare(least) < 0 || x.Compare(greatest) > 0:

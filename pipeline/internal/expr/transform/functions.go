@@ -16,7 +16,9 @@ type parameters = []parameter
 
 // functionTable returns all functions. Their results and types are those of DuckDB.
 func functionTable() []functionGroup {
-	s, x, at := text("text"), number("x"), moment("when")
+	s := text("text")
+	x := number("x")
+	at := moment("when")
 	return []functionGroup{
 		{"Conditions", []function{
 			{"coalesce ifnull", parameters{anything("value...")}, coalesce, "The first value that is not NULL", "coalesce(NULL, 0)"},

@@ -30,9 +30,13 @@ func inZone(c *compiler, e *sqlparse.Expr, args []value) value {
 	case name.constant != nil && !name.unbound && !name.isNull() && timezone.Load(name.text()) == nil:
 		return c.fail(e.Args[0], "%.80q %s", name.text(), timezone.Unknown)
 	}
-	t, offset, sign := instantType, timezone.LocalOffset, int64(-1)
+	t := instantType
+	offset := timezone.LocalOffset
+	sign := int64(-1)
 	if v.Type.Kind == columnar.TimestampTZ {
-		t, offset, sign = microsType, timezone.Offset, 1
+		t = microsType
+		offset = timezone.Offset
+		sign = 1
 	}
 	var zone *time.Location
 	return c.strict(e, t, []value{name, c.micros(e, v)}, rowwise(func(r *row) {

@@ -109,7 +109,8 @@ func scaledQuotient(a, b int128, shift int) (int128, bool) {
 		}
 	}
 	x, y := toBig(a), toBig(b)
-	if power := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(shift, -shift))), nil); shift > 0 {
+	power := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(shift, -shift))), nil)
+	if shift > 0 {
 		x.Mul(x, power)
 	} else {
 		y.Mul(y, power)

@@ -33,7 +33,8 @@ func toJSON(c *compiler, e *sqlparse.Expr, args []value) value {
 				cursor.Skip()
 			}
 			w := jsonWriter{batch: r.Batch, text: r.Data}
-			if w.value(cursor); w.invalid {
+			w.value(cursor)
+			if w.invalid {
 				r.fail("has a value that JSON cannot hold, such as NaN or infinity")
 			} else {
 				r.putText(w.text)

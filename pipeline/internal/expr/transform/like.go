@@ -18,7 +18,9 @@ const (
 const danglingEscape = "ends with the escape character"
 
 func (c *compiler) like(e *sqlparse.Expr) predicate {
-	v, pattern, escape := c.value(e.Args[0]), c.value(e.Args[1]), e.Text
+	v := c.value(e.Args[0])
+	pattern := c.value(e.Args[1])
+	escape := e.Text
 	for i, operand := range []value{v, pattern} {
 		if !operand.invalid() && !isText(operand.Type) {
 			c.fail(e.Args[i], "%s needs VARCHAR, but %.80s is %s; add a CAST", e.Op, e.Args[i], sqlparse.TypeName(operand.Type))
@@ -30,7 +32,8 @@ func (c *compiler) like(e *sqlparse.Expr) predicate {
 	var compiled, written []byte
 	var ok bool
 	compile := func(pattern []byte, escape string) {
-		if compiled, ok = compilePattern(compiled[:0], pattern, escape); e.Op == sqlparse.ILike {
+		compiled, ok = compilePattern(compiled[:0], pattern, escape)
+		if e.Op == sqlparse.ILike {
 			written = append(written[:0], compiled...)
 			compiled = appendLower(compiled[:0], written)
 		}
@@ -40,7 +43,8 @@ func (c *compiler) like(e *sqlparse.Expr) predicate {
 	}
 	if e.Args[1].Op != sqlparse.String {
 		return testPairs(v, pattern, func(f *frame, row int, x, y cell) byte {
-			if compile(y.bytes(), escape); !ok {
+			compile(y.bytes(), escape)
+			if !ok {
 				f.failed = append(f.failed, &format.DataError{Offset: format.Unplaced, Row: int64(row) + 1,
 					Column: pattern.Name, Value: string(y.bytes()), Reason: danglingEscape})
 			}
@@ -48,7 +52,8 @@ func (c *compiler) like(e *sqlparse.Expr) predicate {
 		})
 	}
 	text, escape := sqlparse.ExpandPattern(e.Args[1].Text, escape, func(name string) string { return c.Vars[name] })
-	if compile([]byte(text), escape); !ok {
+	compile([]byte(text), escape)
+	if !ok {
 		c.fail(e.Args[1], "the pattern %s; double it to match it", danglingEscape)
 	}
 	return test(v, func(f *frame, v *columnar.Vector, out []byte) {
@@ -95,7 +100,8 @@ func matches(text, pattern []byte) bool {
 		case retryPattern == nil:
 			return false
 		default:
-			if retryText = skipCharacter(retryText); retryPattern[0] < anyCharacter {
+			retryText = skipCharacter(retryText)
+			if retryPattern[0] < anyCharacter {
 				next := bytes.IndexByte(retryText, retryPattern[0])
 				if next < 0 {
 					return false

@@ -123,9 +123,12 @@ func joinList(c *compiler, e *sqlparse.Expr, args []value) value {
 	}
 	texts := c.cast(e, args[0], columnar.Column{Type: columnar.ListOf(stringType), Cast: columnar.CastLossy}, false)
 	return c.strict(e, stringType, []value{texts, args[1]}, func(r *row) {
-		elements, next, at := &r.args[0].Kids[0], 0, 0 // among all elements, and among those that are not NULL
+		elements := &r.args[0].Kids[0]
+		next, at := 0, 0 // among all elements, and among those that are not NULL
 		for r.at = 0; r.at < r.n; r.at++ {
-			data, first, size := r.Data, at, int(r.args[0].Len[r.at])
+			data := r.Data
+			first := at
+			size := int(r.args[0].Len[r.at])
 			for _, valid := range elements.Valid[next:][:size] {
 				if valid == 0 {
 					continue

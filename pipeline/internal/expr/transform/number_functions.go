@@ -48,7 +48,8 @@ func round(c *compiler, e *sqlparse.Expr, args []value) value {
 	v, digits := args[0], 0
 	if len(args) > 1 {
 		n, ok := c.constantInteger(e.Args[1], args[1])
-		if digits = int(max(-400, min(n, 400))); !ok {
+		digits = int(max(-400, min(n, 400)))
+		if !ok {
 			return value{}
 		}
 	}

@@ -190,7 +190,8 @@ func testPairs(a, b value, kernel func(f *frame, row int, x, y cell) byte) predi
 		x, y := cell{a.eval(f), f.Batch, 0}, cell{b.eval(f), f.Batch, 0}
 		out = resize(out, f.Rows)
 		for row := range out {
-			if out[row] = isUnknown; x.Valid[row]&y.Valid[row] != 0 {
+			out[row] = isUnknown
+			if x.Valid[row]&y.Valid[row] != 0 {
 				out[row] = kernel(f, row, x, y)
 			}
 			x.at, y.at = x.at+int(x.Valid[row]), y.at+int(y.Valid[row])

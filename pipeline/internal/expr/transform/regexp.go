@@ -116,14 +116,17 @@ func regexpReplace(c *compiler, e *sqlparse.Expr, args []value) value {
 		limit = -1
 	}
 	return c.strict(e, stringType, args, p.each(func(r *row) {
-		text, data, done := r.text(0), r.Data, 0
+		text := r.text(0)
+		data := r.Data
+		done := 0
 		for _, match := range p.FindAllSubmatchIndex(text, limit) {
 			var err error
 			if data, err = p.expand(append(data, text[done:match[0]]...), r.text(2), text, match); err != nil {
 				r.fail("has a replacement that " + err.Error())
 				return
 			}
-			if done = match[1]; !r.fits(len(data) - len(r.Data)) {
+			done = match[1]
+			if !r.fits(len(data) - len(r.Data)) {
 				return
 			}
 		}
@@ -142,7 +145,8 @@ func (p *pattern) expand(dst, replacement, text []byte, match []int) ([]byte, er
 			dst = append(dst, replacement[i])
 			continue
 		}
-		switch i++; {
+		i++
+		switch {
 		case i < len(replacement) && replacement[i] == '\\':
 			dst = append(dst, '\\')
 		case i == len(replacement) || !isDigit(replacement[i]):

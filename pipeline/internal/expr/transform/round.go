@@ -21,7 +21,9 @@ func (c *compiler) roundHalfAway(e *sqlparse.Expr, v value, t columnar.Type) val
 	eval := v.eval
 	v.eval = func(f *frame) *columnar.Vector {
 		in := eval(f)
-		out.Valid, out.Nulls, out.Str = in.Valid, in.Nulls, append(out.Str[:0], in.Str...)
+		out.Valid = in.Valid
+		out.Nulls = in.Nulls
+		out.Str = append(out.Str[:0], in.Str...)
 		for i, span := range in.Str {
 			if at := tieDigit(f.Bytes(span), t.Scale); at >= 0 {
 				out.Str[i].Off = uint32(len(f.Data))

@@ -54,7 +54,9 @@ func (s *selection) copy(dst, src *columnar.Vector, c columnar.Column) {
 func gatherValues(dst, src *columnar.Vector, values []int32) {
 	dst.Bool, dst.Str = gather(dst.Bool, src.Bool, values), gather(dst.Str, src.Str, values)
 	dst.F32, dst.F64 = gather(dst.F32, src.F32, values), gather(dst.F64, src.F64, values)
-	dst.I32, dst.I64, dst.I128 = gather(dst.I32, src.I32, values), gather(dst.I64, src.I64, values), gather(dst.I128, src.I128, values)
+	dst.I32 = gather(dst.I32, src.I32, values)
+	dst.I64 = gather(dst.I64, src.I64, values)
+	dst.I128 = gather(dst.I128, src.I128, values)
 }
 
 func (s *selection) copyNested(dst, src *columnar.Vector, c columnar.Column) {
@@ -63,7 +65,9 @@ func (s *selection) copyNested(dst, src *columnar.Vector, c columnar.Column) {
 		s.values[row] = int32(t / isTrue)
 	}
 	columns := []columnar.Column{c}
-	in, kept, dropped := columnar.Batch{Columns: []columnar.Vector{*src}}, columnar.Batch{Columns: []columnar.Vector{*dst}}, columnar.Batch{}
+	in := columnar.Batch{Columns: []columnar.Vector{*src}}
+	kept := columnar.Batch{Columns: []columnar.Vector{*dst}}
+	dropped := columnar.Batch{}
 	dropped.Reset(columns)
 	in.Deal(columns, s.values, []*columnar.Batch{&dropped, &kept})
 	*dst = kept.Columns[0]

@@ -38,7 +38,8 @@ func (c *compiler) respell(e *sqlparse.Expr, v value, t columnar.Type, cut bool)
 	case t.Kind.Temporal():
 		var scratch columnar.Vector
 		rewrite = func(text []byte) string {
-			if scratch.Reset(t); scratch.Parse(t, text) == nil {
+			scratch.Reset(t)
+			if scratch.Parse(t, text) == nil {
 				return ""
 			}
 			return respellMoment(text, t.Kind.Micros(), cut)

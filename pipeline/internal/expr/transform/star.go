@@ -46,7 +46,8 @@ func expandStar(star *sqlparse.Expr, columns []columnar.Column) ([]sqlparse.Item
 	}
 	names, items := Names(columns), make([]sqlparse.Item, len(columns))
 	for i, name := range names {
-		if items[i].Expr = (&sqlparse.Expr{Pos: star.Pos, Op: sqlparse.Column, Text: name}); star.Text != "" {
+		items[i].Expr = &sqlparse.Expr{Pos: star.Pos, Op: sqlparse.Column, Text: name}
+		if star.Text != "" {
 			items[i].Expr.Op, items[i].Expr.Args = sqlparse.Field, []*sqlparse.Expr{{Pos: star.Pos, Op: sqlparse.Column, Text: star.Text}}
 		}
 	}

@@ -72,7 +72,9 @@ func (c *compiler) strict(e *sqlparse.Expr, t columnar.Type, args []value, run k
 				r.args[i] = &aligned[i]
 			}
 		}
-		r.frame, r.n, r.failures = f, f.Rows-r.out.Nulls, r.failures[:0]
+		r.frame = f
+		r.n = f.Rows - r.out.Nulls
+		r.failures = r.failures[:0]
 		r.nulls = r.nulls[:0]
 		run(r)
 		r.placeNulls()
@@ -95,7 +97,9 @@ func intersect(dst []byte, vectors []*columnar.Vector) (valid []byte, nulls int)
 
 // placeNulls makes NULLs of the rows without a result, and gives their errors the row instead of the index.
 func (r *row) placeNulls() {
-	nulls, failures, index := r.nulls, r.failures, 0
+	nulls := r.nulls
+	failures := r.failures
+	index := 0
 	for i := 0; len(nulls) > 0; i++ {
 		if r.out.Valid[i] == 0 {
 			continue

@@ -44,7 +44,8 @@ func appendCase(dst, text []byte, first byte, mapping func(rune) rune) []byte {
 				dst = utf8.AppendRune(dst, mapping(c))
 			}
 		}
-		if text = text[size:]; size == 1 {
+		text = text[size:]
+		if size == 1 {
 			dst = append(dst, b)
 		}
 	}
@@ -89,7 +90,8 @@ func offsetOf(text []byte, character int64) int {
 		if !utf8.RuneStart(b) {
 			continue
 		}
-		if character--; character < 0 {
+		character--
+		if character < 0 {
 			return i
 		}
 	}
@@ -100,7 +102,9 @@ func offsetOf(text []byte, character int64) int {
 func (r *row) count(arg int) int64 { return max(-1<<40, min(r.integer(arg), 1<<40)) }
 
 func substring(r *row) {
-	text, start, length := r.text(0), r.count(1)-1, int64(1<<41)
+	text := r.text(0)
+	start := r.count(1) - 1
+	length := int64(1 << 41)
 	if start < -1 {
 		start += 1 + int64(utf8.RuneCount(text))
 	}
@@ -153,7 +157,8 @@ func pad(before bool) implementation {
 
 func splitPart(r *row) {
 	text, separator, n := r.text(0), r.text(1), r.count(2)
-	if parts := bytes.Count(text, separator) + 1; n < 0 && len(separator) == 0 {
+	parts := bytes.Count(text, separator) + 1
+	if n < 0 && len(separator) == 0 {
 		n += int64(parts) - 1
 	} else if n < 0 {
 		n += int64(parts) + 1
@@ -165,7 +170,8 @@ func splitPart(r *row) {
 	for found := true; n > 1 && found; n-- {
 		_, text, found = bytes.Cut(text, separator)
 	}
-	if text, _, _ = bytes.Cut(text, separator); n < 1 {
+	text, _, _ = bytes.Cut(text, separator)
+	if n < 1 {
 		text = nil
 	}
 	r.putPart(text)
@@ -195,7 +201,9 @@ func replace(r *row) {
 }
 
 func translate(r *row) {
-	data, from, to := r.Data, r.text(1), r.text(2)
+	data := r.Data
+	from := r.text(1)
+	to := r.text(2)
 	for _, c := range string(r.text(0)) {
 		if at := bytes.IndexRune(from, c); at < 0 {
 			data = utf8.AppendRune(data, c)

@@ -77,7 +77,8 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 		case seen[name]:
 			c.fail(item.Expr, "column %s is selected twice; rename one with AS", name)
 		}
-		if seen[name] = true; item.Required && !v.Required {
+		seen[name] = true
+		if item.Required && !v.Required {
 			v = c.cast(item.Expr, v, columnar.Column{Name: name, Type: v.Type, Required: true}, false)
 		}
 		v.eval = discreetly(item.Expr, v.eval)
@@ -94,7 +95,9 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 		c.inFilter = true
 		p.filter = discreetly(where, checkedFilter(c.predicate(where)))
 	}
-	p.Differences, p.TextComparisons, p.JSONLengths = c.differences, c.comparisons, c.jsonLengths
+	p.Differences = c.differences
+	p.TextComparisons = c.comparisons
+	p.JSONLengths = c.jsonLengths
 	return p, c.errs
 }
 
@@ -179,7 +182,9 @@ func (p *Program) Evaluate(in, out *columnar.Batch) (verdicts []Verdict, filterF
 	if p.filter != nil {
 		verdicts = p.filter(f)
 	}
-	filterFailed, f.failed, f.verdicts = f.failed, nil, verdicts
+	filterFailed = f.failed
+	f.failed = nil
+	f.verdicts = verdicts
 	out.Columns = out.Columns[:0]
 	for _, item := range p.items {
 		out.Columns = append(out.Columns, *item.eval(f))

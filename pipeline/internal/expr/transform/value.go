@@ -187,8 +187,12 @@ func constant(t columnar.Type, one columnar.Vector, data []byte) value {
 	v := &columnar.Vector{Kids: one.Kids}
 	return value{Column: columnar.Column{Type: t}, constant: b, eval: func(f *frame) *columnar.Vector {
 		one, n := &b.Columns[0], f.Rows
-		v.Valid, v.Nulls, v.Bool = repeat(v.Valid, one.Valid, n), one.Nulls*n, repeat(v.Bool, one.Bool, n)
-		v.I32, v.I64, v.I128 = repeat(v.I32, one.I32, n), repeat(v.I64, one.I64, n), repeat(v.I128, one.I128, n)
+		v.Valid = repeat(v.Valid, one.Valid, n)
+		v.Nulls = one.Nulls * n
+		v.Bool = repeat(v.Bool, one.Bool, n)
+		v.I32 = repeat(v.I32, one.I32, n)
+		v.I64 = repeat(v.I64, one.I64, n)
+		v.I128 = repeat(v.I128, one.I128, n)
 		v.F32, v.F64 = repeat(v.F32, one.F32, n), repeat(v.F64, one.F64, n)
 		for _, span := range one.Str {
 			v.Str = repeat(v.Str, []columnar.Span{{Off: uint32(len(f.Data)), Len: span.Len}}, n)

@@ -84,7 +84,9 @@ func (p *planner) redefine() (refusal Refusal) {
 		return refusal
 	}
 	d := findDrift(p.Input)
-	p.Types, p.Former, p.NewKey = d.types, d.former, d.addKey != nil
+	p.Types = d.types
+	p.Former = d.former
+	p.NewKey = d.addKey != nil
 	switch {
 	case p.Job.Policy != Follow:
 		refusal = p.loadWhatFits(d)
@@ -162,7 +164,9 @@ func (p *planner) loosen(d drift) features.Edits {
 func (p *planner) takeDefinition(d drift) {
 	convert := slices.Concat(d.other, d.addKey) // a key may need another type than other columns
 	slices.Sort(convert)
-	p.Before, p.Redefined, p.Replaces = p.loosen(d), d.other, true
+	p.Before = p.loosen(d)
+	p.Redefined = d.other
+	p.Replaces = true
 	p.After = features.Edits{Convert: slices.Compact(convert), Require: d.lax, AddKey: d.addKey}
 	if p.Table.created() {
 		p.After.Drop = d.former

@@ -138,7 +138,8 @@ func TestEveryPolicyLoadAndChange(t *testing.T) {
 				in := inputFor(policy, l, c)
 				v := Plan(in)
 				got = append(got, letter(v.Action))
-				if in.Job.Copies = true; v.Action == Copy && Plan(in).Action > Alter {
+				in.Job.Copies = true
+				if v.Action == Copy && Plan(in).Action > Alter {
 					t.Errorf("%s, %s, policy %d: the copy does not settle it: %+v", c.name, l.name, policy, Plan(in))
 				}
 				drops := len(v.After.Drop)+len(v.After.Convert)+len(v.Before.SetAside) > 0 || v.Before.DropKey

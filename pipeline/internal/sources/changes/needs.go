@@ -208,7 +208,8 @@ func (n Needs) InsertsOnly() bool {
 
 // Shape is a digest of the settings that decide a mirror's rows, or "" without a mirror.
 func (n Needs) Shape() string {
-	if p := n.plan; n.Mirrored() {
+	if n.Mirrored() {
+		p := n.plan
 		var values []string
 		for _, name := range plan.VariablesOf(p.Where + p.Select) {
 			values = append(values, p.Source.Params[name])

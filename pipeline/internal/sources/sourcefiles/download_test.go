@@ -30,7 +30,8 @@ func TestCopyIsDurableBeforeTheFileIsClosed(t *testing.T) {
 			for seed := range uint64(30) {
 				mem, ops := vfs.NewMem(seed), 0
 				mem.OnOp(func(vfs.Op) vfs.Fault {
-					if ops++; ops == at {
+					ops++
+					if ops == at {
 						return fault
 					}
 					return vfs.Fault{}

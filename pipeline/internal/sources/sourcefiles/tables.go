@@ -66,7 +66,8 @@ func findTable(ctx context.Context, store stage.Store, roots string, files []str
 		checked := ""
 		for _, name := range metadata {
 			if t, ok := tableOf(name); ok && t.root != checked {
-				if checked = t.root; slices.ContainsFunc(files, func(f string) bool { return strings.HasPrefix(f, t.root) }) {
+				checked = t.root
+				if slices.ContainsFunc(files, func(f string) bool { return strings.HasPrefix(f, t.root) }) {
 					return &t, nil
 				}
 			}

@@ -40,7 +40,8 @@ func (a *Archives) Open(ctx context.Context, name, version string, offset int64)
 		return nil, err
 	}
 	r := &entryReader{name: name, tempDir: a.TempDir, stored: stored, left: int64(f.UncompressedSize64), want: f.CRC32}
-	if r.data = io.LimitReader(stall.From(ctx).Reader(stored), int64(f.CompressedSize64)); f.Method == zip.Deflate {
+	r.data = io.LimitReader(stall.From(ctx).Reader(stored), int64(f.CompressedSize64))
+	if f.Method == zip.Deflate {
 		r.data = flate.NewReader(bufio.NewReaderSize(r.data, 64<<10))
 	}
 	if _, err := io.CopyN(io.Discard, r, offset); err != nil && err != io.EOF {

@@ -183,14 +183,19 @@ func (p Planner) planTable(t Table, rule plan.TableRule, total int64) (_ plan.Pl
 	own := p.Plan.WithRule(rule)
 	own.Source.Table, own.Source.Params = t.Ref, maps.Collect(maps.All(own.Source.Params))
 	own.Source.Params[plan.VarSchema], own.Source.Params[plan.VarTable] = t.Schema, t.Table
-	own.Vars, own.Rerun, own.MinRows, own.ExpectRows, own.OnEmpty = own.RunVars(p.Key, p.Run), "", 0, nil, plan.EmptySkip
+	own.Vars = own.RunVars(p.Key, p.Run)
+	own.Rerun = ""
+	own.MinRows = 0
+	own.ExpectRows = nil
+	own.OnEmpty = plan.EmptySkip
 	for i, root := range p.Plan.Of(p.Run).RowSinks() {
 		if own.Sinks[i], err = p.member(root, own.Sinks[i], exportedAs(t, own)); err != nil {
 			return plan.Plan{}, err
 		}
 	}
 	// A table that is larger than one reader's share is divided.
-	if own.Subtasks = max(1, int(float64(own.Subtasks)*float64(t.Bytes)/float64(max(total, 1)))); own.Serial() {
+	own.Subtasks = max(1, int(float64(own.Subtasks)*float64(t.Bytes)/float64(max(total, 1))))
+	if own.Serial() {
 		own.Subtasks = 1
 	}
 	if p.Plan.Incremental != nil && own.Incremental == nil && slices.ContainsFunc(own.RowSinks(), accumulates) {
@@ -205,17 +210,21 @@ func accumulates(s plan.Sink) bool { return s.Records == nil || s.Appends() }
 
 // member returns a table's sink, given that of its rule.
 func (p Planner) member(root, s plan.Sink, t stage.SourceTable) (plan.Sink, error) {
-	if s.Under, s.Tables = root.To, ""; s.Records != nil {
+	s.Under, s.Tables = root.To, ""
+	if s.Records != nil {
 		backend, err := p.Backend(s.To)
 		if err != nil {
 			return s, err
 		}
-		s.URL, s.URLEnv, s.Route = root.URL, root.URLEnv, root.Route
+		s.URL = root.URL
+		s.URLEnv = root.URLEnv
+		s.Route = root.Route
 		return Member(backend, s, root.Tables, t)
 	}
 	values := map[string]string{plan.VarSchema: escape(t.Schema), plan.VarTable: escape(t.Name)}
 	fill := func(text string) string { return plan.Expand(text, func(name string) string { return values[name] }) }
-	if s.To, s.Template = fill(s.To), fill(s.Template); s.ManifestTo != nil {
+	s.To, s.Template = fill(s.To), fill(s.Template)
+	if s.ManifestTo != nil {
 		s.ManifestTo = new(*s.ManifestTo)
 		s.ManifestTo.To = fill(s.ManifestTo.To)
 	}
@@ -232,7 +241,10 @@ func Member(backend stage.Backend, s plan.Sink, template string, t stage.SourceT
 		return s, err
 	}
 	at.Under = s.Under
-	s.To, s.Reach, s.Shape, s.Records = at.To, at.Reach, at.Shape, new(backend.Capabilities(at))
+	s.To = at.To
+	s.Reach = at.Reach
+	s.Shape = at.Shape
+	s.Records = new(backend.Capabilities(at))
 	return s, nil
 }
 

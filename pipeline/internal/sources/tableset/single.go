@@ -49,7 +49,9 @@ func Constrain(ctx context.Context, p plan.Plan, sources source.Opener, backendO
 // reports why.
 func lookUp(ctx context.Context, p plan.Plan, sources source.Opener) (Table, error) {
 	name := p.Source.Table
-	p.Source.Table, p.Source.Cursor, p.Incremental = "", nil, nil
+	p.Source.Table = ""
+	p.Source.Cursor = nil
+	p.Incremental = nil
 	p.Source.Tables = []string{tablename.Exact(name)}
 	tables, err := list(ctx, p, sources)
 	if len(tables) == 0 && err == nil { // the server may ignore case, which a pattern does not

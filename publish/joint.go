@@ -41,7 +41,8 @@ func (s *Settler) jointGroups() (groups []jointGroup) {
 			table := features.Of(s.Sinks[i])
 			load := features.TableLoad{Table: table.Sink, Handles: handles[i]}
 			if table.Mirror != nil {
-				if mirrors.loads, mirrors.sinks = append(mirrors.loads, load), append(mirrors.sinks, i); mirrors.loader == nil {
+				mirrors.loads, mirrors.sinks = append(mirrors.loads, load), append(mirrors.sinks, i)
+				if mirrors.loader == nil {
 					mirrors.loader = table.Mirror
 				}
 			}
@@ -62,7 +63,8 @@ func (s *Settler) loadJoint(ctx context.Context) error {
 		to := s.state().Begun.Sinks[g.root].To
 		done := stall.Wait(ctx, "load the tables at destination", to)
 		err := g.loader.LoadAll(ctx, g.loads)
-		if done(); errors.Is(err, stage.ErrRefused) {
+		done()
+		if errors.Is(err, stage.ErrRefused) {
 			err = fmt.Errorf("%w%.0w", err, stage.ErrUnpublishable)
 		}
 		if err != nil {

@@ -34,7 +34,8 @@ func (k Key) at(sinks ...stage.Sink) sequence { return newSequence(k.Name, k.Aga
 
 func (k Key) own() sequence {
 	q := k.at(k.Sinks...)
-	if q.hint = k.Hint; k.identities != nil {
+	q.hint = k.Hint
+	if k.identities != nil {
 		q.sinks = k.identities
 	}
 	return q

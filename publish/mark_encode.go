@@ -56,7 +56,8 @@ func escape(text *io.SectionReader, emit func([]byte)) error {
 		}
 		quoted.Reset()
 		_ = encoder.Encode(&piece) // cannot fail
-		if emit(quoted.Bytes()[1 : quoted.Len()-len("\"\n")]); last {
+		emit(quoted.Bytes()[1 : quoted.Len()-len("\"\n")])
+		if last {
 			return nil
 		}
 		_, _ = r.Discard(len(piece)) // they are buffered

@@ -79,7 +79,8 @@ func CheckMembers(ctx context.Context, b *runstate.Begun, sinks []stage.Sink) er
 	for i := len(b.OwnSinks()); i < len(sinks) && b.Key != ""; i++ {
 		group.Go(func() error {
 			last, err := claims.key.at(sinks[i]).last(ctx)
-			if errs[i] = err; err == nil {
+			errs[i] = err
+			if err == nil {
 				_, errs[i] = claims.pass(ctx, i, last, false)
 			}
 			return nil

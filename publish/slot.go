@@ -80,7 +80,8 @@ type sequence struct {
 func newSequence(key string, again int, sinks ...stage.Sink) sequence {
 	q := sequence{key: key, again: again}
 	for _, s := range byIdentity(sinks) {
-		if q.sinks = append(q.sinks, s.Identity()); q.home == nil {
+		q.sinks = append(q.sinks, s.Identity())
+		if q.home == nil {
 			q.home = s
 		}
 	}
@@ -160,7 +161,8 @@ func (q sequence) highest(ctx context.Context) (slot, error) {
 			if err != nil {
 				return last, err
 			}
-			if listed = true; found > number || last.free() && found != number {
+			listed = true
+			if found > number || last.free() && found != number {
 				number = found
 				continue
 			}
@@ -202,7 +204,10 @@ func (q sequence) put(ctx context.Context, number int, v any) error {
 
 // putFence stores a claim or a tombstone and returns what the slot holds afterwards.
 func (q sequence) putFence(ctx context.Context, number int, f fence) (slot, error) {
-	f.Format, f.Key, f.Again, f.Identity = cmp.Or(f.Format, fenceFormat), q.key, q.again, q.sinks[0]
+	f.Format = cmp.Or(f.Format, fenceFormat)
+	f.Key = q.key
+	f.Again = q.again
+	f.Identity = q.sinks[0]
 	if err := q.put(ctx, number, f); err != nil {
 		return slot{}, err
 	}

@@ -116,7 +116,8 @@ func (s *Settler) publishUnder(ctx context.Context, root int, tables []Table) (s
 			}
 			done := stall.Wait(ctx, "publish at destination", b.Sinks[t.Sink].To)
 			err := s.retryGroup(ctx, t.Sink, t.Handles[0], func() error { return step.take(t) })
-			if done(); err != nil {
+			done()
+			if err != nil {
 				return t.Sink, err
 			}
 		}

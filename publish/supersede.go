@@ -33,7 +33,8 @@ func (s *Settler) endIfDeleted(ctx context.Context) (bool, error) {
 		if notes := features.Of(s.manifests(i)).Remover; notes != nil && !swaps && err == nil {
 			err = notes.Remove(ctx, runstate.ManifestName(b.Run))
 		}
-		if deleted = true; err != nil {
+		deleted = true
+		if err != nil {
 			return false, err
 		}
 	}

@@ -57,7 +57,13 @@ func (t *tableManifests) of(sink int) Manifest {
 		return t.alone(sink)
 	}
 	m := describe(t.state, writer)
-	m.Columns, m.Artifacts, m.Lost, m.Sources, m.Rows, m.Bytes, m.Nulled = []runstate.Column{}, []ManifestArtifact{}, nil, nil, 0, 0, 0
+	m.Columns = []runstate.Column{}
+	m.Artifacts = []ManifestArtifact{}
+	m.Lost = nil
+	m.Sources = nil
+	m.Rows = 0
+	m.Bytes = 0
+	m.Nulled = 0
 	for i, id := range b.Sinks {
 		here := t.sharing(i)[0] == writer
 		if id.Stream == 0 || !here && b.RootOf(i) != writer {
@@ -67,7 +73,9 @@ func (t *tableManifests) of(sink int) Manifest {
 		if here {
 			m.Artifacts, m.Lost = append(m.Artifacts, table.Artifacts...), append(m.Lost, table.Lost...)
 		}
-		m.Rows, m.Bytes, m.Nulled = m.Rows+table.Rows, m.Bytes+table.Bytes, m.Nulled+table.Nulled
+		m.Rows += table.Rows
+		m.Bytes += table.Bytes
+		m.Nulled += table.Nulled
 		m.Tables = append(m.Tables, ManifestTable{table.Table, relative(directoryOf(b, writer), directoryOf(b, i)),
 			table.Rows, table.Bytes, table.Position, table.Artifacts, table.Lost})
 	}
@@ -79,7 +87,8 @@ func (t *tableManifests) alone(sink int) Manifest {
 	b := t.state.Begun
 	stream := b.Sinks[sink].Stream - 1
 	m := describe(t.views[stream], b.RootOf(sink))
-	if m.Table = b.Streams[stream].Table; t.partial {
+	m.Table = b.Streams[stream].Table
+	if t.partial {
 		m.Outcome, m.Supersedes = runstate.Partial, nil
 	}
 	return m

@@ -120,7 +120,9 @@ func (s *State) Totals() Chain {
 	if s.Begun.Continues() && s.Decision == Abort {
 		return c
 	}
-	c.Rows, c.Rejected, c.Filtered = c.Rows+s.Rows(), c.Rejected+s.Rejected(), c.Filtered+s.Filtered()
+	c.Rows += s.Rows()
+	c.Rejected += s.Rejected()
+	c.Filtered += s.Filtered()
 	for h := range s.Kept() {
 		c.Files, c.Bytes = c.Files+1, c.Bytes+h.Bytes
 	}
@@ -132,7 +134,10 @@ func (s *State) NextLink(run Token, slot int) Begun {
 	b, chain := *s.Begun, s.Totals()
 	chain.Number++
 	chain.Done = MergeRanges(slices.Concat(s.covered...))
-	b.Run, b.Slot, b.Follows, b.Chain = run, slot, b.Run, &chain
+	b.Follows = b.Run
+	b.Run = run
+	b.Slot = slot
+	b.Chain = &chain
 	if b.Position != nil {
 		b.Position = new(*b.Position)
 		b.Position.Files = nil // recorded by the earlier link

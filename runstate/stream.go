@@ -106,7 +106,8 @@ func (s *State) checkSinks(u *Unit, has map[int]bool) error {
 	for _, i := range b.SinksOf(stream) {
 		switch {
 		case !b.Sinks[i].Rejects:
-			if rowSinks++; has[i] {
+			rowSinks++
+			if has[i] {
 				withRows++
 			}
 		case has[i]:
@@ -131,14 +132,22 @@ func (s *State) ByStream() []*State {
 	local := make([]int, len(b.Sinks)) // the index of each sink in a view
 	for n, stream := range b.Streams {
 		own := *b
-		own.Streams, own.Splits, own.Sinks = nil, nil, nil
-		own.Plan, own.Columns, own.Position = stream.Plan, stream.Columns, stream.Position
+		own.Streams = nil
+		own.Splits = nil
+		own.Sinks = nil
+		own.Plan = stream.Plan
+		own.Columns = stream.Columns
+		own.Position = stream.Position
 		for j, i := range b.SinksOf(n + 1) {
 			own.Sinks = append(own.Sinks, b.Sinks[i])
 			own.Sinks[j].Stream, local[i] = 0, j
 		}
 		views[n] = NewState()
-		views[n].Begun, views[n].Attempts, views[n].Decision, views[n].Why, views[n].Ended = &own, s.Attempts, s.Decision, s.Why, s.Ended
+		views[n].Begun = &own
+		views[n].Attempts = s.Attempts
+		views[n].Decision = s.Decision
+		views[n].Why = s.Why
+		views[n].Ended = s.Ended
 	}
 	for i, split := range b.Splits {
 		if n := split.Stream - 1; n >= 0 {
@@ -164,7 +173,8 @@ func (s *State) addUnit(whole *State, u Unit, firstSplit int, local []int) {
 	for i, h := range u.Handles {
 		u.Handles[i].Sink = local[h.Sink]
 		id := u.Handles[i].ID()
-		if s.handles[id] = len(s.Units); whole.Finished[h.ID()] {
+		s.handles[id] = len(s.Units)
+		if whole.Finished[h.ID()] {
 			s.Finished[id] = true
 		}
 		if r, resolved := whole.Resolved[h.ID()]; resolved {

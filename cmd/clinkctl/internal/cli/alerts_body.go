@@ -103,7 +103,9 @@ func forChat(text string) string {
 // publicResult removes cursor values and all free text, which can quote a row, a partition or a server.
 func publicResult(r pipeline.Result) pipeline.Result {
 	r.Error = causeOf(r)
-	r.Reason, r.Next, r.Warnings = "", "", nil
+	r.Reason = ""
+	r.Next = ""
+	r.Warnings = nil
 	r.Tables = slices.Clone(r.Tables)
 	for i := range r.Tables {
 		r.Tables[i].Position = ""

@@ -46,7 +46,8 @@ func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, without []string, mo
 			if name == "set" && alertSetting.MatchString(value) { // the job is the same without it
 				continue
 			}
-			switch word := publicWord(name, value, p); {
+			word := publicWord(name, value, p)
+			switch {
 			case f.NoOptDefVal == value && value != "":
 				words = append(words, "--"+name)
 			case f.NoOptDefVal != "" || strings.HasPrefix(value, "-"):
@@ -80,7 +81,9 @@ var (
 
 // publicWord returns a flag's value as a shell word without secrets.
 func publicWord(flag, value string, p plan.Plan) string {
-	prefix, variable, secret := "", config.Option{Flag: flag}.Env(), false
+	prefix := ""
+	variable := config.Option{Flag: flag}.Env()
+	secret := false
 	switch flag {
 	case "from-command":
 		secret = true

@@ -103,7 +103,9 @@ func (b *backfill) printKey(results []pipeline.Result) {
 
 // printSummary reports every key, and suggests the command for those that are not committed.
 func (b *backfill) printSummary() error {
-	a, keys, name := b.app, b.outcomes(), b.first.job.Plan.Name
+	a := b.app
+	keys := b.outcomes()
+	name := b.first.job.Plan.Name
 	a.exported, a.next = len(keys.Committed)+len(keys.Skipped) > 0, b.retryCommand()
 	byCode := map[pipeline.Code][]string{}
 	for _, key := range keys.Failed {

@@ -84,7 +84,8 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 		}
 		for _, c := range s.Checks {
 			fmt.Fprintf(&text, "  %-4s  %s\n", c.Status, strings.TrimSuffix(c.Name+": "+spelled(c.Detail), ": "))
-			if counts[c.Status]++; c.Fix != "" {
+			counts[c.Status]++
+			if c.Fix != "" {
 				fmt.Fprintln(&text, "        fix:", spelled(c.Fix))
 			}
 		}

@@ -103,12 +103,14 @@ func leftoversText(found []pipeline.Leftover, done bool) string {
 	}
 	ui.WriteTable(&text, []ui.Column{{Header: "KIND"}, {Header: "NAME"}, {Header: "AGE", Right: true}, {Header: "FILES", Right: true},
 		{Header: "BYTES", Right: true}, {Header: "IN"}, {Header: "ACTION"}}, rows)
-	if files := ui.Plural(rewritten, "file", "files"); rewritten > 0 && done {
+	files := ui.Plural(rewritten, "file", "files")
+	if rewritten > 0 && done {
 		fmt.Fprintf(&text, "Compacted %s.\n", files)
 	} else if rewritten > 0 {
 		fmt.Fprintf(&text, "Dry run: would compact %s. Use --yes to compact them.\n", files)
 	}
-	switch total := fmt.Sprintf("%s (%s)", ui.Plural(items, "item", "items"), ui.Plural(bytes, "byte", "bytes")); {
+	total := fmt.Sprintf("%s (%s)", ui.Plural(items, "item", "items"), ui.Plural(bytes, "byte", "bytes"))
+	switch {
 	case done:
 		fmt.Fprintf(&text, "Removed %s.\n", total)
 	case items == 0:

@@ -39,7 +39,8 @@ func runHistory(a *app, cmd *cobra.Command, arg string) error {
 		err = errors.Join(unread, err)
 	})
 	if err != nil {
-		if h.Gaps = []status.Gap{}; len(h.Entries) == 0 {
+		h.Gaps = []status.Gap{}
+		if len(h.Entries) == 0 {
 			return err
 		}
 	}
@@ -51,7 +52,8 @@ func runHistory(a *app, cmd *cobra.Command, arg string) error {
 		Error string        `json:"error,omitempty"`
 		status.History
 	}{Code: pipeline.CodeOf(err), History: h}
-	if a.code = out.Code; err != nil {
+	a.code = out.Code
+	if err != nil {
 		out.Error = err.Error()
 	}
 	return a.printJSON(out)

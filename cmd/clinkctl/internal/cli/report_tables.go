@@ -95,12 +95,16 @@ func summarizeTableChanges(text *strings.Builder, r pipeline.Result, sink int) {
 		if !ours {
 			continue
 		}
-		if upserted.Rows += rows; upserted.Changes == nil {
+		upserted.Rows += rows
+		if upserted.Changes == nil {
 			upserted.Changes = make([]pipeline.SinkChanges, 1)
 		}
 		sum := &upserted.Changes[0]
-		sum.Upserts, sum.Deletes, sum.Netted = sum.Upserts+c.Upserts, sum.Deletes+c.Deletes, sum.Netted+c.Netted
-		sum.Skipped, sum.Missing = sum.Skipped+c.Skipped, sum.Missing+c.Missing
+		sum.Upserts += c.Upserts
+		sum.Deletes += c.Deletes
+		sum.Netted += c.Netted
+		sum.Skipped += c.Skipped
+		sum.Missing += c.Missing
 	}
 	summarizeChanges(text, upserted, "")
 }

@@ -134,7 +134,9 @@ func (a *app) describeJob(cmd *cobra.Command, o request) {
 // locateRequest opens a request's state and reads its Temporal settings.
 func (a *app) locateRequest(cmd *cobra.Command, s *config.Settings, o request) (_ request, err error) {
 	a.describeJob(cmd, o)
-	o.session.grace, o.session.workers, o.session.plan = o.job.Grace, o.job.Workers, &o.job.Plan
+	o.session.grace = o.job.Grace
+	o.session.workers = o.job.Workers
+	o.session.plan = &o.job.Plan
 	if o.session.state, err = a.states().forJob(o.job, s.NeedsStateFlag()); err != nil {
 		return o, err
 	}

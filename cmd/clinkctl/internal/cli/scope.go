@@ -77,7 +77,9 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 	if err != nil {
 		return scope, w, err
 	}
-	if a.loaded, w.workers = append(a.loaded, j.Plan), j.Workers; file == "" {
+	a.loaded = append(a.loaded, j.Plan)
+	w.workers = j.Workers
+	if file == "" {
 		scope.Destination = &j.Plan.Sinks[0]
 	} else {
 		scope.Job, scope.Plan = j.Plan.Name, &j.Plan

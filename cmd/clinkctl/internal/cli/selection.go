@@ -57,7 +57,8 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Opt
 			i = len(groups) - 1
 		}
 		groups[i].names = append(groups[i].names, name)
-		if groups[i].optional[name] = config.IsJobFile(arg); config.IsJobFile(arg) {
+		groups[i].optional[name] = config.IsJobFile(arg)
+		if config.IsJobFile(arg) {
 			groups[i].plans = append(groups[i].plans, a.loaded[len(a.loaded)-1])
 		}
 	}

@@ -45,7 +45,8 @@ func slotStatuses(a *app, groups []runGroup) map[string]*logstatus.Status {
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), destinationTimeout)
 			report, err := a.engine(g.session.state).Position(ctx, p, 0)
-			if cancel(); err != nil && report.Log == nil {
+			cancel()
+			if err != nil && report.Log == nil {
 				a.log.Warn("cannot read the state of the source's log", "job", p.Name, "error", err)
 			}
 			all[p.Name] = report.Log

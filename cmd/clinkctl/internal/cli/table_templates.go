@@ -40,7 +40,8 @@ func setDestination(s *config.Settings, to, table string, variables []string) er
 		return plan.IsTableVariable(name)
 	})
 	if !defined { // otherwise it is a variable of a single table's job
-		if to = aboveTables(to); hasTableVariable(table) {
+		to = aboveTables(to)
+		if hasTableVariable(table) {
 			return cmp.Or(s.Set("sinks.0.to", to), s.Set("source.path", "sqlite://unused"), s.Set("source.tables", "all"))
 		}
 	}

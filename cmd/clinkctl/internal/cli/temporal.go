@@ -80,7 +80,9 @@ func temporalAPIKey(a *app, given string) (string, error) {
 }
 
 func temporalTLS(s *config.Settings) (*tls.Config, error) {
-	ca, cert, key := temporalSetting(s, "-tls-ca"), temporalSetting(s, "-tls-cert"), temporalSetting(s, "-tls-key")
+	ca := temporalSetting(s, "-tls-ca")
+	cert := temporalSetting(s, "-tls-cert")
+	key := temporalSetting(s, "-tls-key")
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: temporalSetting(s, "-tls-server-name")}
 	implied := cmp.Or(ca, cert, key, cfg.ServerName, temporalSetting(s, "-api-key")) != ""
 	switch on, err := strconv.ParseBool(cmp.Or(temporalSetting(s, "-tls"), strconv.FormatBool(implied))); {

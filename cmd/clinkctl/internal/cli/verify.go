@@ -107,7 +107,8 @@ func verificationText(v pipeline.Verification) string {
 		if x.OK {
 			result = "ok: " + strings.Join(x.Checked, ", ")
 		}
-		if tables := ui.Plural(int64(x.Tables), "table", "tables"); x.FailedTables > 0 {
+		tables := ui.Plural(int64(x.Tables), "table", "tables")
+		if x.FailedTables > 0 {
 			result += fmt.Sprintf(" (%d of %s)", x.FailedTables, tables)
 		} else if x.OK && x.Tables > 0 {
 			result += " (" + tables + ")"

@@ -157,7 +157,9 @@ func (w worker) newEngine(stop context.Context, export wiring.Export) (_ *pipeli
 		return nil, release, err
 	}
 	e := a.engine(state)
-	e.Stop, e.AllowEnv, e.AllowKeys = stop.Done(), w.allowed.CheckEnv, w.allowed.CheckSecrets
+	e.Stop = stop.Done()
+	e.AllowEnv = w.allowed.CheckEnv
+	e.AllowKeys = w.allowed.CheckSecrets
 	return e, release, nil
 }
 

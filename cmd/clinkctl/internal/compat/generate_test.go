@@ -62,7 +62,8 @@ func TestGenerate(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorkspace(t, name)
 			for range 200 { // the kill races with the process
-				if w.reset(); record(w) {
+				w.reset()
+				if record(w) {
 					w.save(name)
 					return
 				}
@@ -113,7 +114,8 @@ func (w *workspace) killWhen(args string, reached func() bool) bool {
 		time.Sleep(50 * time.Microsecond)
 	}
 	_ = cmd.Process.Kill() // it may have exited
-	if err := <-done; cmd.ProcessState.ExitCode() > 0 {
+	err := <-done
+	if cmd.ProcessState.ExitCode() > 0 {
 		w.t.Fatalf("clinkctl %s: %v", args, err)
 	}
 	time.Sleep(100 * time.Millisecond) // requests that were already sent still take effect

@@ -43,7 +43,8 @@ func (w *workspace) requireRange(got []string, low, high int) {
 	w.t.Helper()
 	want := strings.Fields(ids(low, high))[1:]
 	slices.Sort(got)
-	if slices.Sort(want); !slices.Equal(got, want) {
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
 		w.t.Fatalf("the destination holds %v, want %d to %d", got, low, high)
 	}
 }

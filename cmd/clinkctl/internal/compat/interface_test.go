@@ -102,7 +102,9 @@ func (f facts) addCommands(w *workspace, command string) {
 		help = w.ok("help flags") + "  --help\n"
 	}
 	for _, m := range regexp.MustCompile(`(?m)^ {1,6}(?:(-\w), )?(--[\w-]+)( \w)?`).FindAllStringSubmatch(help, -1) {
-		short, long, value := m[1], m[2], ""
+		short := m[1]
+		long := m[2]
+		value := ""
 		if m[3] != "" {
 			value = "=0"
 		}

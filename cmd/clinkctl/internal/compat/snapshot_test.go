@@ -151,7 +151,8 @@ func restore(t *testing.T, release, name string) *workspace {
 
 	w := newWorkspace(t, name)
 	for _, f := range s.Files {
-		if at := filepath.Join(w.dir, f.Name); f.Dir {
+		at := filepath.Join(w.dir, f.Name)
+		if f.Dir {
 			check(t, os.MkdirAll(at, 0o755))
 		} else {
 			w.write(f.Name, string(f.Data))
@@ -161,7 +162,8 @@ func restore(t *testing.T, release, name string) *workspace {
 	for _, r := range s.Requests {
 		req, reply := httptest.NewRequest(r.Method, r.URL, bytes.NewReader(r.Body)), httptest.NewRecorder()
 		req.Header = r.Header
-		if w.store.ServeHTTP(reply, req); reply.Code/100 != 2 {
+		w.store.ServeHTTP(reply, req)
+		if reply.Code/100 != 2 {
 			t.Fatalf("replay %s %s: %d %s", r.Method, r.URL, reply.Code, reply.Body)
 		}
 	}

@@ -203,7 +203,8 @@ func (w *workspace) run(code int, args string, env ...string) (stdout, stderr st
 	var out, errOut bytes.Buffer
 	cmd := w.command(args, env...)
 	cmd.Stdout, cmd.Stderr = &out, &errOut
-	if err := cmd.Run(); cmd.ProcessState.ExitCode() != code {
+	err := cmd.Run()
+	if cmd.ProcessState.ExitCode() != code {
 		w.t.Fatalf("%v clinkctl %s: got %v, want exit code %d\n%s%s", env, args, err, code, &out, &errOut)
 	}
 	return out.String(), errOut.String()

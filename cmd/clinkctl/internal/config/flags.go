@@ -92,7 +92,9 @@ func AddFlags(flags *pflag.FlagSet, options ...Option) {
 		flags.Var(&onceValue{repeats: slices.Contains(listFlags, o.Path)}, o.Name(), o.Help)
 		if slices.Contains(booleanFlags, o.Name()) {
 			f := flags.Lookup(o.Name())
-			f.Value, f.NoOptDefVal, f.DefValue = &onceValue{kind: "bool"}, "true", ""
+			f.Value = &onceValue{kind: "bool"}
+			f.NoOptDefVal = "true"
+			f.DefValue = ""
 		}
 	}
 }
@@ -118,7 +120,8 @@ func (o *onceValue) Type() string { return cmp.Or(o.kind, "string") }
 
 // Set implements pflag.Value.
 func (o *onceValue) Set(text string) error {
-	if o.all = append(o.all, text); o.given && !o.repeats {
+	o.all = append(o.all, text)
+	if o.given && !o.repeats {
 		return ErrRepeated
 	}
 	o.text, o.given = text, true

@@ -58,7 +58,8 @@ func flagWords(flags *pflag.FlagSet, path string, value any) (words []string) {
 		return nil
 	}
 	values, isList := value.([]any)
-	if once, ok := f.Value.(*onceValue); !isList {
+	once, ok := f.Value.(*onceValue)
+	if !isList {
 		values = []any{value}
 	} else if !ok || !once.repeats {
 		return nil

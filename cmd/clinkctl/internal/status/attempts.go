@@ -51,8 +51,15 @@ func withExports(e *pipeline.Engine, job string, runs []Run, exports []pipeline.
 			continue
 		}
 		r := unjournaled(e, job, x.Run, x.Began)
-		r.Key, r.Again, r.State, r.Rows, r.Position, r.Sinks, r.Variables = x.Key, x.Again, x.State, x.Rows, x.Position, x.To, x.Variables
-		if r.owner = x.Job; !x.Ended.IsZero() {
+		r.Key = x.Key
+		r.Again = x.Again
+		r.State = x.State
+		r.Rows = x.Rows
+		r.Position = x.Position
+		r.Sinks = x.To
+		r.Variables = x.Variables
+		r.owner = x.Job
+		if !x.Ended.IsZero() {
 			r.Ended, r.took = x.Ended, new(x.Ended.Sub(x.Began))
 		}
 		runs = append(runs, r)
@@ -73,14 +80,25 @@ func withAttempts(e *pipeline.Engine, runs []Run, attempts []pipeline.Attempt) [
 		i, ok := index[a.ID]
 		if !ok {
 			r := unjournaled(e, a.Job, a.ID, a.ID.Began())
-			r.Key, r.Again, r.Sinks, r.Variables, r.Rows, r.State = a.Key, a.Again, a.To, a.Identity.Variables, a.Rows, string(runstate.Done)
+			r.Key = a.Key
+			r.Again = a.Again
+			r.Sinks = a.To
+			r.Variables = a.Identity.Variables
+			r.Rows = a.Rows
+			r.State = string(runstate.Done)
 			if a.Code != pipeline.Done {
-				r.State, r.Reason, r.started, r.Ended, r.took = stateFailed, a.Error, a.Began, a.Ended, new(a.Ended.Sub(a.Began))
+				r.State = stateFailed
+				r.Reason = a.Error
+				r.started = a.Began
+				r.Ended = a.Ended
+				r.took = new(a.Ended.Sub(a.Began))
 			}
 			i, runs = len(runs), append(runs, r)
 		}
 		if r := &runs[i]; a.Code != pipeline.Done && r.Finished() && r.State != stateReplaced {
-			r.ExitCode, r.FailedKey, r.generatedName = a.Code, a.Uncommitted, a.Identity.GeneratedName
+			r.ExitCode = a.Code
+			r.FailedKey = a.Uncommitted
+			r.generatedName = a.Identity.GeneratedName
 			if a.Stale {
 				r.ExitCode = pipeline.Done
 			}
@@ -98,7 +116,10 @@ func withAttempts(e *pipeline.Engine, runs []Run, attempts []pipeline.Attempt) [
 // missedRows returns the row for the known losses of a cursor job.
 func missedRows(e *pipeline.Engine, a pipeline.Attempt) Run {
 	r := unjournaled(e, a.Job, "", a.Ended)
-	r.State, r.Losses, r.Sinks, r.Variables = stateMissed, a.Losses, a.To, a.Identity.Variables
+	r.State = stateMissed
+	r.Losses = a.Losses
+	r.Sinks = a.To
+	r.Variables = a.Identity.Variables
 	if slices.ContainsFunc(a.Losses, func(l cursorcheck.Loss) bool { return l.Kind != cursorcheck.StaleRows }) {
 		r.Code = pipeline.NeedsIntervention
 	}

@@ -191,7 +191,8 @@ func runProblems(runs []Run) (problems []Problem) {
 			ui.Plural(int64(r.Pending), "file", "files")) + r.deadlineSuffix()
 		if p := r.Progress; r.Error == "" && r.Code == pipeline.NeedsIntervention && p != nil {
 			why, more, _ := strings.Cut(p.Error, "\n")
-			if text += ": " + why; more != "" {
+			text += ": " + why
+			if more != "" {
 				text += " (and further problems)"
 			}
 		}

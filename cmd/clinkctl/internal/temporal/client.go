@@ -106,7 +106,9 @@ func (s *scheduler) Start(ctx context.Context, id string, submit func() (wiring.
 	if err := converter.GetDefaultDataConverter().FromPayload(info.GetMemo().GetFields()[submissionMemo], &w.Submission); err != nil {
 		return w, s.explain("read the workflow's memo", err)
 	}
-	w.ID, w.RunID, w.Attached = id, info.GetExecution().GetRunId(), w.Submission != submitted
+	w.ID = id
+	w.RunID = info.GetExecution().GetRunId()
+	w.Attached = w.Submission != submitted
 	if !s.polled(ctx, info.GetTaskQueue()) {
 		s.Log.Warn("no worker is polling the task queue; the export waits until you start `clinkctl worker`",
 			"namespace", s.Namespace, "task_queue", info.GetTaskQueue())
@@ -158,8 +160,11 @@ func (s *scheduler) watch(ctx context.Context, w wiring.Workflow) error {
 		info, pending := found.GetWorkflowExecutionInfo(), found.GetPendingActivities()
 		if info.GetCloseTime() != nil || len(pending) > 0 && pending[0].GetState() != enums.PENDING_ACTIVITY_STATE_SCHEDULED {
 			idle = 0
-		} else if idle++; idle%int(time.Minute/checkPeriod) == 1 {
-			s.Log.Warn("no worker has taken the export; check that one is running, below --max-exports and able to run it", "task_queue", info.GetTaskQueue())
+		} else {
+			idle++
+			if idle%int(time.Minute/checkPeriod) == 1 {
+				s.Log.Warn("no worker has taken the export; check that one is running, below --max-exports and able to run it", "task_queue", info.GetTaskQueue())
+			}
 		}
 	}
 	return nil

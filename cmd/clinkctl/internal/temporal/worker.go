@@ -39,7 +39,9 @@ func (s *scheduler) Serve(ctx context.Context, stop <-chan struct{}, w wiring.Wo
 		})
 	}
 	a := activities{s, w, draining, &sync.Map{}}
-	workflows, coordinators, tasks := newWorker("", 0), newWorker(coordinateQueue, w.MaxExports), newWorker(stageQueue, w.MaxTasks)
+	workflows := newWorker("", 0)
+	coordinators := newWorker(coordinateQueue, w.MaxExports)
+	tasks := newWorker(stageQueue, w.MaxTasks)
 	registerWorkflows(workflows)
 	coordinators.RegisterActivityWithOptions(a.coordinate, activity.RegisterOptions{Name: coordinateType})
 	tasks.RegisterActivityWithOptions(a.stage, activity.RegisterOptions{Name: stageType})

@@ -90,9 +90,14 @@ func (w *ProgressReporter) StartRun(dir string) {
 	defer w.mu.Unlock()
 	if !w.chain.handsOver {
 		now := w.engine.Patience.Now()
-		w.chain, w.rates, w.began, w.lines = chainProgress{}, rateMeter{}, now, now
+		w.chain = chainProgress{}
+		w.rates = rateMeter{}
+		w.began = now
+		w.lines = now
 	}
-	w.dir, w.stored, w.chain.handsOver = dir, time.Time{}, false
+	w.dir = dir
+	w.stored = time.Time{}
+	w.chain.handsOver = false
 	if _, ok := w.engine.FS.(ObjectStore); !ok {
 		w.show(nil) // so that status sees the run as live immediately
 	}
@@ -102,7 +107,9 @@ func (w *ProgressReporter) StartRun(dir string) {
 func (w *ProgressReporter) MirrorRun(dir string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.dir, w.mirror = dir, true; w.began.IsZero() {
+	w.dir = dir
+	w.mirror = true
+	if w.began.IsZero() {
 		w.began = w.engine.Patience.Now()
 		w.lines = w.began
 	}

@@ -27,7 +27,9 @@ var (
 func TestMirrors(t *testing.T) {
 	for from, to := range map[string]string{"postgres": "mysql", "mysql": "postgres"} {
 		t.Run(from, func(t *testing.T) {
-			w, source, mirror := newWorkspace(t), newDatabase(t, from), newDatabase(t, to)
+			w := newWorkspace(t)
+			source := newDatabase(t, from)
+			mirror := newDatabase(t, to)
 			source.sql("CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (0, 0)")
 			job := func(address string) []string {
 				return []string{"run", "--from", source.url(route(t, address)), "--to", mirror.url(route(t, address)), "--mirror", "--table", "{table}", "--wait", "1m"}
@@ -105,7 +107,8 @@ func TestLostTunnel(t *testing.T) {
 				}
 			}
 		}
-		if t.Log(id-len(variants), "lost tunnels"); id < 3*len(variants) {
+		t.Log(id-len(variants), "lost tunnels")
+		if id < 3*len(variants) {
 			t.Error("too few steps were found")
 		}
 	})

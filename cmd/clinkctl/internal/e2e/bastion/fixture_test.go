@@ -57,11 +57,14 @@ type database struct {
 func newDatabase(t *testing.T, scheme string) *database {
 	db := &database{t: t, scheme: scheme, name: fmt.Sprintf("b%x", rand.Uint32())}
 	prefix := strings.ToUpper(scheme)
-	address, client, dir := variable(t, prefix), variable(t, prefix+"_CLIENT"), variable(t, prefix+"_DIR")
+	address := variable(t, prefix)
+	client := variable(t, prefix+"_CLIENT")
+	dir := variable(t, prefix+"_DIR")
 	db.proxy = tcpproxy.Start(t, "127.0.0.1:0", address)
 	use := func(name string) {
 		db.client = []string{client, "--no-defaults", "-uroot", "-S", dir + "/primary.sock", "-NB", name, "-e"}
-		if _, port, _ := strings.Cut(address, ":"); scheme == "postgres" {
+		if scheme == "postgres" {
+			_, port, _ := strings.Cut(address, ":")
 			db.client = []string{client, "-XqAt", "-h", dir, "-p", port, "-U", "clink", name, "-c"}
 		}
 	}

@@ -22,7 +22,9 @@ func TestErrorsNameTheHop(t *testing.T) {
 		if out, err := exec.Command("ssh-keygen", "-q", "-N", "words", "-t", "ed25519", "-f", w.Path("key")).CombinedOutput(); err != nil {
 			t.Fatal(string(out), err)
 		}
-		w.Env["PHRASE"], w.Env["WRONG_COMMAND"], w.Env["FAILING_COMMAND"] = "words", "echo wrong", "echo hidden-text >&2; exit 7"
+		w.Env["PHRASE"] = "words"
+		w.Env["WRONG_COMMAND"] = "echo wrong"
+		w.Env["FAILING_COMMAND"] = "echo hidden-text >&2; exit 7"
 		preview := func(url string) []string { return []string{"preview", url, "--query", "SELECT 42 AS n"} }
 		replace := func(pattern, with string) string { return regexp.MustCompile(pattern).ReplaceAllString(good, with) }
 		for _, c := range []struct {
@@ -52,7 +54,9 @@ func TestErrorsNameTheHop(t *testing.T) {
 
 func TestPasswordChangesAtEveryLogin(t *testing.T) {
 	eachServer(t, func(t *testing.T, db *database) {
-		w, user, alter := newWorkspace(t), db.name, "ALTER ROLE "+db.name+" PASSWORD"
+		w := newWorkspace(t)
+		user := db.name
+		alter := "ALTER ROLE " + db.name + " PASSWORD"
 		db.sql("CREATE TABLE t (id int PRIMARY KEY)")
 		if db.scheme == "postgres" {
 			db.sql("CREATE ROLE " + user + " LOGIN SUPERUSER")

@@ -54,7 +54,9 @@ func newAPI(t *testing.T) *api {
 	script := regexp.MustCompile("(?s)```python\n(.*?)```").FindSubmatch(guide)[1]
 	a.WriteFile("export-tickets", string(script))
 	a.command = "python3 " + a.Path("export-tickets")
-	a.Env["TICKETS_URL"], a.Env["no_proxy"], a.Env["TMPDIR"] = server.URL, "127.0.0.1", a.Dir
+	a.Env["TICKETS_URL"] = server.URL
+	a.Env["no_proxy"] = "127.0.0.1"
+	a.Env["TMPDIR"] = a.Dir
 	return a
 }
 

@@ -55,7 +55,9 @@ func killLoop(t *testing.T, m mode, newStore func(*harness.Workspace) store) {
 	if m.needsState {
 		cycle = scenarios[:2]
 	}
-	hits, total, turn := map[string]int{}, 0, 0
+	hits := map[string]int{}
+	total := 0
+	turn := 0
 	more := func() bool { return total < *kills || len(hits) < len(cycle) }
 	for n := 0; more(); n++ {
 		if n > 20+*kills {
@@ -176,7 +178,8 @@ func (r *round) step(s scenario) (dead int, done bool) {
 		}
 	}
 	r.interrupted = succeeded < len(processes)
-	if r.verify(); failure != 0 {
+	r.verify()
+	if failure != 0 {
 		r.fatalf("unexpected exit code %d", failure)
 	}
 	if s.deleteState {

@@ -79,7 +79,8 @@ func (j *job) night(statements string, want ...string) {
 	for _, match := range copiedAgain.FindAllStringSubmatch(r.Err, -1) {
 		got = append(got, match[1])
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		j.T.Errorf("after %s: copied %q, want %q\n%s", statements, got, want, r.Err)
 	}
 }

@@ -147,7 +147,8 @@ func (j *job) inject(fault string, victim *harness.Process, s *server) {
 	default:
 		_ = victim.Cmd.Process.Kill()
 	}
-	if j.Wait(victim); fault == "kill and lose the state" {
+	j.Wait(victim)
+	if fault == "kill and lose the state" {
 		j.LoseState()
 	}
 }

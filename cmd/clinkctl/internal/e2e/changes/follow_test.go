@@ -71,7 +71,9 @@ var retypings = map[string][]retyping{
 func migrations(kind string) (schema, migration string) {
 	var columns, clauses, old, now []string
 	for i, r := range retypings[kind] {
-		columns, old, now = append(columns, fmt.Sprintf("c%02d %s", i, r.from)), append(old, r.old), append(now, r.now)
+		columns = append(columns, fmt.Sprintf("c%02d %s", i, r.from))
+		old = append(old, r.old)
+		now = append(now, r.now)
 		if kind == onPostgres {
 			clauses = append(clauses, fmt.Sprintf("ALTER c%02d TYPE %s USING NULL", i, r.to))
 		} else {

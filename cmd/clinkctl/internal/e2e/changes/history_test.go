@@ -114,7 +114,9 @@ func TestApplicationHistory(t *testing.T) {
 	host := os.Getenv("CLINKCTL_TEST_POSTGRES")
 	j := &job{Workspace: harness.NewWorkspace(t), source: newDatabase(t, host)}
 	replaced, mirror := newDatabase(t, host), newDatabase(t, host)
-	j.Env["SOURCE"], j.Env["REPLACED"], j.Env["MIRROR"] = j.source.url("clink"), replaced.url("clink"), mirror.url("clink")
+	j.Env["SOURCE"] = j.source.url("clink")
+	j.Env["REPLACED"] = replaced.url("clink")
+	j.Env["MIRROR"] = mirror.url("clink")
 	j.source.exec(traffic)
 	const following = " --from-tables public.* --on-schema-change follow"
 	jobs := []string{
@@ -123,7 +125,9 @@ func TestApplicationHistory(t *testing.T) {
 		"--name files --to " + j.Path("lake/{table}/") + " --format ndjson --set set_replica_identity=true --incremental changes --create-slot" + following,
 	}
 	app, random := startApplication(t, j.source), rand.New(rand.NewPCG(*seed, 0))
-	night, kills, took := 0, 0, time.Second
+	night := 0
+	kills := 0
+	took := time.Second
 	for migration := app.migrate(); migration != "" && night < *nights; migration = app.migrate() {
 		night++
 		j.source.exec("CALL test.traffic()")
@@ -179,7 +183,8 @@ func (j *job) assertCopies(migration string, copies ...database) {
 	}
 	for table, rows := range j.snapshot(j.source.url("clink")) {
 		got := currentRows(j.readRows(j.Path("lake/"+table)), keys[table], columns[table])
-		if slices.Sort(rows); !slices.Equal(got, rows) {
+		slices.Sort(rows)
+		if !slices.Equal(got, rows) {
 			j.T.Fatalf("after %s, the files of %s differ: only there %.500q, only in the source %.500q", migration, table, without(got, rows), without(rows, got))
 		}
 	}

@@ -132,7 +132,9 @@ func newJobOn(t *testing.T, host, schema string, sinks ...string) *job {
 }
 
 func (j *job) setUp(url string, sinks []string) {
-	j.file, j.Env["SOURCE"], j.sinks = j.Path("shop.yaml"), url, sinks
+	j.file = j.Path("shop.yaml")
+	j.Env["SOURCE"] = url
+	j.sinks = sinks
 	if strings.Contains(fmt.Sprint(sinks), "env:MIRROR") {
 		j.mirror = newDatabase(j.T, os.Getenv("CLINKCTL_TEST_POSTGRES"))
 		j.Env["MIRROR"] = j.mirror.url("clink")

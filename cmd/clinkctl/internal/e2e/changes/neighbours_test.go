@@ -59,7 +59,9 @@ func TestCommandsLeavePooledSessionsAlone(t *testing.T) {
 				t.Skip("needs scripts/services/pgbouncer")
 			}
 			source, mirror := database{t, pooler, j.source.name}, database{t, pooler, j.mirror.name}
-			j.Env["DIRECT"], j.Env["SOURCE"], j.Env["COPY"] = j.Env["SOURCE"], source.url("clink"), mirror.url("clink")
+			j.Env["DIRECT"] = j.Env["SOURCE"]
+			j.Env["SOURCE"] = source.url("clink")
+			j.Env["COPY"] = mirror.url("clink")
 			j.WriteFile("shop.yaml", text)
 
 			sessions := func() []string { return append(pooledSessions(source), pooledSessions(mirror)...) }

@@ -30,7 +30,8 @@ func TestLostTransactionIsReplayed(t *testing.T) {
 	j.sync()
 	j.mirror.exec(loseTransaction)
 	j.source.exec("UPDATE t SET id = id + 10; UPDATE u SET n = 2")
-	if j.sync(); j.mirror.value("SELECT is_called FROM losses") != "t" {
+	j.sync()
+	if j.mirror.value("SELECT is_called FROM losses") != "t" {
 		t.Fatal("the transaction was not lost")
 	}
 

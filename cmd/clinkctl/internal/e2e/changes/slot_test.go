@@ -101,7 +101,8 @@ func TestFailedFirstRunLeavesNothing(t *testing.T) {
 	if left := j.slots() + j.source.value("SELECT pubname FROM pg_publication"); left != "" {
 		t.Errorf("the source still has %s", left)
 	}
-	if j.run().Says("no longer exists"); j.slots() != "" {
+	j.run().Says("no longer exists")
+	if j.slots() != "" {
 		t.Error("--create-slot has replaced the slot of a position")
 	}
 }

@@ -167,7 +167,8 @@ func TestVerifyUnderPgbench(t *testing.T) {
 	for range 3 {
 		j.run().Exits(0, "")
 		for _, table := range verification(t, j.verify().Exits(0, "")).Tables {
-			if setAside += table.SetAside; table.Skipped != "" {
+			setAside += table.SetAside
+			if table.Skipped != "" {
 				t.Errorf("%s was skipped: %s", table.Table, table.Skipped)
 			}
 		}

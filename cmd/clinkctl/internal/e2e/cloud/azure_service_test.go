@@ -54,7 +54,8 @@ func TestAzureAccountWithOlderAPI(t *testing.T) {
 		}))
 		t.Cleanup(front.Close)
 		b.server = front.URL
-		if r := b.command(w, "run", "--to", b.url+"/o/").Exits(want, ""); want != 0 {
+		r := b.command(w, "run", "--to", b.url+"/o/").Exits(want, "")
+		if want != 0 {
 			r.Says("rejected the header x-ms-version")
 		}
 	}

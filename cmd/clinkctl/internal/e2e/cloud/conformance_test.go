@@ -66,7 +66,8 @@ func conformancePlace(b *bucket, dir string) stagetest.Place {
 			}
 		},
 		Deny: func(deny bool) {
-			if inject(nil); deny {
+			inject(nil)
+			if deny {
 				inject(func(*http.Request, []byte, func()) int { return http.StatusForbidden })
 			}
 		},

@@ -85,7 +85,9 @@ func serverURL(t *testing.T, variable, script string) string {
 }
 
 func newGCS(t *testing.T) *bucket {
-	ctx, name, server := t.Context(), strings.ToLower(rand.Text()), serverURL(t, "CLINKCTL_TEST_GCS", "fake-gcs")
+	ctx := t.Context()
+	name := strings.ToLower(rand.Text())
+	server := serverURL(t, "CLINKCTL_TEST_GCS", "fake-gcs")
 	client, err := storage.NewClient(ctx, option.WithEndpoint(server+"/storage/v1/"), option.WithoutAuthentication(),
 		option.WithHTTPClient(http.DefaultClient), option.WithTelemetryDisabled(), storage.WithDisabledClientMetrics(), storage.WithJSONReads())
 	must(t, err)

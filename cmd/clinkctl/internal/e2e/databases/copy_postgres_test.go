@@ -10,7 +10,9 @@ import (
 // newPostgresCopier reads and writes as two roles whose settings change how text is written and read.
 func newPostgresCopier(t *testing.T, columns string) copier {
 	t.Parallel()
-	db, reader, writer := newPostgres(t), uniqueName(), uniqueName()
+	db := newPostgres(t)
+	reader := uniqueName()
+	writer := uniqueName()
 	db.exec("CREATE TYPE mood AS ENUM ('ok', 'so, so')", "CREATE TYPE pair AS (a int, b text)",
 		"CREATE DOMAIN price AS numeric(7,2)", "CREATE DOMAIN ids AS int[]")
 	db.createSource(columns)

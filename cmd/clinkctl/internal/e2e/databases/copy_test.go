@@ -22,10 +22,14 @@ type copier struct {
 // createSource creates src from lines of the form: SQL type | value | value ... Its column id numbers
 // the rows from 1. Shorter lines are filled with NULLs.
 func (db *database) createSource(lines string) {
-	columns, values, rows := []string{"id int PRIMARY KEY"}, [][]string{}, 0
+	columns := []string{"id int PRIMARY KEY"}
+	values := [][]string{}
+	rows := 0
 	for i, line := range strings.Split(strings.TrimSpace(lines), "\n") {
 		cells := strings.Split(strings.TrimSpace(line), " | ")
-		columns, values, rows = append(columns, fmt.Sprintf("c%d %s NULL", i, cells[0])), append(values, cells[1:]), max(rows, len(cells))
+		columns = append(columns, fmt.Sprintf("c%d %s NULL", i, cells[0]))
+		values = append(values, cells[1:])
+		rows = max(rows, len(cells))
 	}
 	db.exec("CREATE TABLE src (" + strings.Join(columns, ",") + ")")
 	for row := range rows {

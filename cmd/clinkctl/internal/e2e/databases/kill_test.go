@@ -38,7 +38,9 @@ func testKills(t *testing.T, db *database) {
 			commits.Add(1)
 		}
 	})
-	random, killed, restarted := rand.New(rand.NewPCG(*seed, 0)), 0, 0
+	random := rand.New(rand.NewPCG(*seed, 0))
+	killed := 0
+	restarted := 0
 	for killed < *kills {
 		if db.exports > 20**kills {
 			t.Fatal("the exports finish before they can be killed")
@@ -97,11 +99,15 @@ func killLoads(db *database, random *rand.Rand, rows int) {
 
 func checkOneSnapshot(t *testing.T, published string, rows int) {
 	t.Helper()
-	ids, versions, lines := map[int]bool{}, map[int]bool{}, 0
+	ids := map[int]bool{}
+	versions := map[int]bool{}
+	lines := 0
 	for line := range strings.Lines(published) {
 		var row struct{ ID, Version int }
 		check(t, json.Unmarshal([]byte(line), &row))
-		if ids[row.ID], lines = true, lines+1; row.ID%50 == 0 {
+		ids[row.ID] = true
+		lines++
+		if row.ID%50 == 0 {
 			versions[row.Version] = true
 		}
 	}

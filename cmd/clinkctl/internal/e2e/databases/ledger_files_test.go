@@ -46,7 +46,8 @@ func (f *ledgerFiles) visible() (names []string) {
 func (f *ledgerFiles) rootManifest() string { return f.glob(f.root + "/_manifest-*.json") }
 
 func (f *ledgerFiles) interrupted() {
-	if f.seen = f.visible(); f.rootManifest() == "" {
+	f.seen = f.visible()
+	if f.rootManifest() == "" {
 		return
 	}
 	if got := f.committed(); !got.balanced() {

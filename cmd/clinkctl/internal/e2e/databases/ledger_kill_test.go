@@ -31,8 +31,12 @@ type ledgerCopy interface {
 
 // killLedger kills keyed exports of all tables while money moves between them, and then finishes each.
 func killLedger(db *database, to ledgerCopy) {
-	t, l, random := db.T, startLedger(db), rand.New(rand.NewPCG(*seed, 2))
-	killed, decided, records := 0, 0, 5
+	t := db.T
+	l := startLedger(db)
+	random := rand.New(rand.NewPCG(*seed, 2))
+	killed := 0
+	decided := 0
+	records := 5
 	for round := 0; killed < *kills; round++ {
 		if round > 20**kills {
 			t.Fatal("the exports finish before they can be killed")

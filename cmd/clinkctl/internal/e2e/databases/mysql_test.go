@@ -108,7 +108,9 @@ func TestMySQLIgnoresServerDefaults(t *testing.T) {
 }
 
 func TestMySQLConnections(t *testing.T) {
-	db, user, dir := newMySQL(t), uniqueName(), server(t, "MYSQL_DIR")
+	db := newMySQL(t)
+	user := uniqueName()
+	dir := server(t, "MYSQL_DIR")
 	db.exec("CREATE TABLE hidden AS SELECT 1 AS id", "CREATE VIEW t AS SELECT * FROM hidden",
 		"CREATE USER "+user+" IDENTIFIED BY '"+oddPassword+"'", "GRANT SELECT ON t TO "+user)
 	at := "@" + server(t, "MYSQL") + "/" + db.name

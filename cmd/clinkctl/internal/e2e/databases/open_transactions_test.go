@@ -102,7 +102,8 @@ func TestPostgresCursorWaitsForAWriter(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			db, named := newPartitioned(t), strings.NewReplacer("NAME", uniqueName())
 			writer := db.begin(db.url, "BEGIN", "INSERT INTO part VALUES (2)")
-			if db.exec("INSERT INTO base VALUES (3)", c.setup); c.reader {
+			db.exec("INSERT INTO base VALUES (3)", c.setup)
+			if c.reader {
 				db.asReader("t")
 			}
 			j, done := db.cursorJob(c.column, "0s"), make(chan error, 1)
@@ -209,7 +210,9 @@ func TestMySQLCursorStaysBelowUncommittedRows(t *testing.T) {
 	t.Cleanup(func() { _ = insert("XA ROLLBACK '" + user + "'") }) // after a failure
 	update := db.begin(admin, "BEGIN", "UPDATE base SET at = now() - INTERVAL 2 HOUR WHERE id = 3")
 
-	byID, byTime, patient := db.cursorJob("id", "0s"), db.cursorJob("at", "1m"), db.cursorJob("at", "30m")
+	byID := db.cursorJob("id", "0s")
+	byTime := db.cursorJob("at", "1m")
+	patient := db.cursorJob("at", "30m")
 	byID.run("1").Says("WARN")
 	byID.holds(2, true, "the cursor value 2")
 	privileged.run("1")

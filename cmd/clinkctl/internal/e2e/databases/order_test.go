@@ -25,7 +25,9 @@ func testUpsertOrder(t *testing.T, db *database) {
 	db.fillHistory()
 	var stored, bySeq, byDay []int64
 	for i := range int64(600) {
-		stored, bySeq, byDay = append(stored, i), append(bySeq, 599-i), append(byDay, (2-i/200)*200+i%200)
+		stored = append(stored, i)
+		bySeq = append(bySeq, 599-i)
+		byDay = append(byDay, (2-i/200)*200+i%200)
 	}
 	for _, c := range []struct {
 		cursor, key string
@@ -41,7 +43,8 @@ func testUpsertOrder(t *testing.T, db *database) {
 			check(t, err)
 			got = append(got, s.drain(reader)...)
 		}
-		if source.Close(s.Snapshot); !slices.Equal(got, c.want) {
+		source.Close(s.Snapshot)
+		if !slices.Equal(got, c.want) {
 			t.Errorf("cursor %s and key %s: got the rows in the order %v", c.cursor, c.key, got)
 		}
 	}

@@ -214,7 +214,10 @@ func TestPostgresThroughPgBouncer(t *testing.T) {
 }
 
 func TestPostgresConnections(t *testing.T) {
-	db, user, address, dir := newPostgres(t), uniqueName(), server(t, "POSTGRES"), server(t, "POSTGRES_DIR")
+	db := newPostgres(t)
+	user := uniqueName()
+	address := server(t, "POSTGRES")
+	dir := server(t, "POSTGRES_DIR")
 	host, port, _ := strings.Cut(address, ":")
 	name := filepath.Base(db.url)
 	db.fill(1)

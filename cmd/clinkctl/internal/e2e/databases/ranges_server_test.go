@@ -60,7 +60,8 @@ func (db *database) checkRangesIntoTables(modes ...string) {
 			args = append(args, "--primary-key", "id")
 		}
 		r := db.results(0, args...)[0]
-		if equal(db.T, r.Rows, 10); mode == "upsert" {
+		equal(db.T, r.Rows, 10)
+		if mode == "upsert" {
 			equal(db.T, r.Changes[0].Upserts, 10)
 		}
 		equal(db.T, db.client("SELECT count(*), sum(id) FROM "+mode+"ed"), "10\t55")

@@ -22,7 +22,8 @@ func testRerun(t *testing.T, db *database, secrets map[string]string) {
 	}
 	stored := db.glob(db.Path("state/*/*/journal")) + db.glob(db.Path("state/*/*/progress.json"))
 	for name, secret := range secrets {
-		if db.Env[name] = secret; strings.Contains(said+stored, secret) {
+		db.Env[name] = secret
+		if strings.Contains(said+stored, secret) {
 			t.Errorf("the password is printed or stored:\n%s%s", said, stored)
 		}
 	}

@@ -180,7 +180,8 @@ func (db *database) checkCutConnection(address, params string) {
 	go func() { // a failure here shows as a wrong message below
 		defer upstream.Close()
 		conn, err := listener.Accept()
-		if listener.Close(); err == nil {
+		listener.Close()
+		if err == nil {
 			defer conn.Close()
 			go io.Copy(upstream, conn)
 			_, _ = io.CopyN(conn, upstream, 100_000)

@@ -62,10 +62,14 @@ func Feed(format string) (nights []Night) {
 func feedLine(format string, names []string, values map[string]string) string {
 	fields := make([]string, len(names))
 	for i, name := range names {
-		if value := values[name]; format == "csv" {
+		value := values[name]
+		if format == "csv" {
 			fields[i] = strings.Trim(value, `"`)
-		} else if fields[i] = fmt.Sprintf("%q:%s", name, value); value == "" {
-			fields[i] += "null"
+		} else {
+			fields[i] = fmt.Sprintf("%q:%s", name, value)
+			if value == "" {
+				fields[i] += "null"
+			}
 		}
 	}
 	if format == "csv" {

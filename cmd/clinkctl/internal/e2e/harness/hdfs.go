@@ -106,7 +106,8 @@ func (w *HDFS) AssertPublished() {
 		}
 		got = append(got, slices.Collect(strings.Lines(text))...)
 	}
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(w.Rows))) {
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(slices.Values(w.Rows))) {
 		w.T.Errorf("%d rows are published, and not the source's %d", len(got), len(w.Rows))
 	}
 	if open := w.Tree.OpenFiles(); len(open) > 0 {

@@ -52,7 +52,9 @@ func mainSplit() {
 				return nil, err
 			}
 			faulty := features.Of(faults.Sink(sink.Sink, at.To))
-			faulty.Tree, faulty.Browser, faulty.Finder = sink.Tree, sink.Browser, sink.Finder
+			faulty.Tree = sink.Tree
+			faulty.Browser = sink.Browser
+			faulty.Finder = sink.Finder
 			return faulty, nil
 		}
 	}

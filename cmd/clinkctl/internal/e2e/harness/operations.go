@@ -39,7 +39,8 @@ func (w *Workspace) CollectGarbage(args ...string) (stop func()) {
 	w.T.Cleanup(loop.Wait)
 	return func() {
 		cancel()
-		if loop.Wait(); !w.T.Failed() {
+		loop.Wait()
+		if !w.T.Failed() {
 			gc().Exits(0, "")
 		}
 	}

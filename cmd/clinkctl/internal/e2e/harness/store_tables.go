@@ -67,7 +67,8 @@ func (w *Workspace) ExportShop(s TableStore) {
 			}
 			got[name] += strings.Join(strings.Fields(string(data)), " ")
 		}
-		if maps.Copy(want, added); !maps.Equal(got, want) {
+		maps.Copy(want, added)
+		if !maps.Equal(got, want) {
 			w.T.Fatalf("after key %s %v\n got %q\nwant %q", key, flags, got, want)
 		}
 	}

@@ -79,7 +79,9 @@ func (w *Workspace) Start(program string, args ...string) *Process {
 		program = w.release
 	}
 	p := &Process{Cmd: exec.Command(program, args...), done: make(chan error, 1)}
-	p.Cmd.Env, p.Cmd.Stdout, p.Cmd.Stderr = w.Environ(), &p.Out, &p.Err
+	p.Cmd.Env = w.Environ()
+	p.Cmd.Stdout = &p.Out
+	p.Cmd.Stderr = &p.Err
 	if err := p.Cmd.Start(); err != nil {
 		w.T.Fatal(err)
 	}

@@ -108,11 +108,15 @@ func TestGCMaintainsManyTables(t *testing.T) {
 
 func TestCompactionKeepsEveryType(t *testing.T) {
 	t.Parallel()
-	columns, a, b := "id:int64!", `{"id":0`, `{"id":1`
+	columns := "id:int64!"
+	a := `{"id":0`
+	b := `{"id":1`
 	var partitions []string
 	for i, c := range typeCases {
 		name := fmt.Sprint("c", i)
-		columns, a, b = columns+","+name+":"+c.source, fmt.Sprintf("%s,%q:%s", a, name, c.a), fmt.Sprintf("%s,%q:%s", b, name, c.b)
+		columns += "," + name + ":" + c.source
+		a = fmt.Sprintf("%s,%q:%s", a, name, c.a)
+		b = fmt.Sprintf("%s,%q:%s", b, name, c.b)
 		if strings.Contains(" bool date time timestamptz string binary uuid decimal(38,10) ", " "+c.source+" ") {
 			partitions = append(partitions, name)
 		}

@@ -92,12 +92,16 @@ var typeCases = []struct{ source, stored, a, b, want string }{
 }
 
 func TestTypesAndTransforms(t *testing.T) {
-	columns, a, b := "id:int64!", `{"id":0`, `{"id":1`
+	columns := "id:int64!"
+	a := `{"id":0`
+	b := `{"id":1`
 	var want []string
 	specs := map[string][]string{"none": nil}
 	for i, c := range typeCases {
 		name := fmt.Sprint("c", i)
-		columns, a, b = columns+","+name+":"+c.source, fmt.Sprintf("%s,%q:%s", a, name, c.a), fmt.Sprintf("%s,%q:%s", b, name, c.b)
+		columns += "," + name + ":" + c.source
+		a = fmt.Sprintf("%s,%q:%s", a, name, c.a)
+		b = fmt.Sprintf("%s,%q:%s", b, name, c.b)
 		want = append(want, c.stored+" "+cmp.Or(c.want, strings.ReplaceAll(c.a+" "+c.b, `"`, ""))+" None")
 		if strings.HasPrefix(c.source, "decimal") { // a spec can have only one
 			specs[name] = []string{name}
@@ -120,7 +124,8 @@ func TestTypesAndTransforms(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f, files := newFixture(t, "rest"), "1"
 			f.WriteFile("all.ndjson", a+"}\n"+b+"}\n{\"id\":2}\n")
-			if f.flags = []string{"--from", f.Path("all.ndjson")}; spec != nil {
+			f.flags = []string{"--from", f.Path("all.ndjson")}
+			if spec != nil {
 				f.flags, files = append(f.flags, "--partition-by", strings.Join(spec, ",")), "3"
 			}
 			// The second run takes the types from the table, and rewrites the first one's manifest entries.
@@ -200,7 +205,8 @@ func TestRejectsBeforeReading(t *testing.T) {
 			f.run(0, f.other(7)...)
 			f.python(c.alter)
 			f.mustExist = message == "--create-table"
-			if f.run(64, strings.Fields(c.flags)...).Says(message); len(f.RunDirs()) > 0 {
+			f.run(64, strings.Fields(c.flags)...).Says(message)
+			if len(f.RunDirs()) > 0 {
 				t.Error("a run was started")
 			}
 		})

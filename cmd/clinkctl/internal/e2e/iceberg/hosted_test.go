@@ -76,7 +76,9 @@ var vendedKey = regexp.MustCompile(`Credential=VENDED(\d+)/`)
 func (g *keyGate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	key, query, code := 0, r.URL.Query(), ""
+	key := 0
+	query := r.URL.Query()
+	code := ""
 	if m := vendedKey.FindStringSubmatch(r.Header.Get("Authorization")); m != nil && r.Header.Get("X-Amz-Security-Token") == "session-"+m[1] {
 		_, _ = fmt.Sscan(m[1], &key)
 	}
@@ -89,7 +91,8 @@ func (g *keyGate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
 		code = "ExpiredToken"
 	default:
-		if g.lastUsed = key; query.Has("partNumber") && g.revoked == 0 {
+		g.lastUsed = key
+		if query.Has("partNumber") && g.revoked == 0 {
 			g.revoked = g.issued // in the middle of an upload
 		}
 		g.forward(w, r)
@@ -100,8 +103,12 @@ func (g *keyGate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (g *keyGate) forward(w http.ResponseWriter, r *http.Request) {
 	body, out := peek(r), r.Clone(r.Context())
-	out.RequestURI, out.Host, out.URL.Scheme, out.URL.Host = "", g.server, "http", g.server
-	if out.Body = io.NopCloser(bytes.NewReader(body)); len(body) == 0 {
+	out.RequestURI = ""
+	out.Host = g.server
+	out.URL.Scheme = "http"
+	out.URL.Host = g.server
+	out.Body = io.NopCloser(bytes.NewReader(body))
+	if len(body) == 0 {
 		out.Body = http.NoBody
 	}
 	out.Header.Del("X-Amz-Security-Token")
@@ -126,7 +133,8 @@ func (g *keyGate) vend(endpoint string) interceptor {
 		var body map[string]any
 		decoder := json.NewDecoder(bytes.NewReader(reply.Body.Bytes()))
 		decoder.UseNumber()
-		if w.WriteHeader(reply.Code); decoder.Decode(&body) != nil || body["metadata"] == nil || r.Header.Get("X-Iceberg-Access-Delegation") == "" {
+		w.WriteHeader(reply.Code)
+		if decoder.Decode(&body) != nil || body["metadata"] == nil || r.Header.Get("X-Iceberg-Access-Delegation") == "" {
 			_, _ = reply.Body.WriteTo(w)
 			return
 		}

@@ -96,7 +96,8 @@ func TestGatewayErrors(t *testing.T) {
 
 	var first atomic.Int64
 	fail(http.StatusTooManyRequests, func(_ *http.Request, n int32) bool {
-		if first.CompareAndSwap(0, time.Now().UnixMilli()); n == 2 && time.Now().UnixMilli()-first.Load() < 1000 {
+		first.CompareAndSwap(0, time.Now().UnixMilli())
+		if n == 2 && time.Now().UnixMilli()-first.Load() < 1000 {
 			t.Error("the request was repeated before Retry-After had passed")
 		}
 		return n == 1

@@ -28,7 +28,8 @@ func TestLostReply(t *testing.T) {
 	for _, status := range []int{0, http.StatusBadGateway, http.StatusConflict} {
 		f := newFixture(t, "rest")
 		f.onCommit(func(w http.ResponseWriter, send func() int) {
-			if send(); status == 0 {
+			send()
+			if status == 0 {
 				panic(http.ErrAbortHandler)
 			}
 			w.WriteHeader(status)
@@ -132,7 +133,8 @@ func TestOldReplace(t *testing.T) {
 			f.run(0, f.other(7)...)
 			f.interrupt("--mode", "replace")
 			c.meanwhile(f)
-			if r := f.call(c.code, "resume", f.Token()); c.code != 0 {
+			r := f.call(c.code, "resume", f.Token())
+			if c.code != 0 {
 				r.Says("newer commit", "next: clinkctl resolve "+f.Token()+" --all --as lost --reason")
 				f.call(0, "resolve", f.Token(), "--all", "--as", "lost", "--reason", "outdated")
 			}

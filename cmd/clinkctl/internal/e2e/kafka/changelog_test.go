@@ -24,7 +24,10 @@ func TestTombstones(t *testing.T) {
 	}{{"json", nil}, {"json", []string{"--checkpoint-rows=1", "--set=sinks.0.kafka.transaction_bytes=1"}}, {"raw", []string{"--checkpoint-rows=3"}}} {
 		f := newFixture(t)
 		f.source("in.ndjson", text)
-		f.Options["key"], f.Options["headers"], f.Options["tombstones"], f.Options["value"] = "id", "[n]", "true", c.value
+		f.Options["key"] = "id"
+		f.Options["headers"] = "[n]"
+		f.Options["tombstones"] = "true"
+		f.Options["value"] = c.value
 		f.run(0, c.flags...)
 		var got []string
 		for _, record := range f.consume(f.topic, "%k %h %S") {

@@ -153,7 +153,8 @@ func (f *fixture) expect(format string, want ...string) {
 	f.T.Helper()
 	got := f.consume(f.topic, format)
 	slices.Sort(got)
-	if slices.Sort(want); !slices.Equal(got, want) {
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
 		f.T.Fatalf("the topic holds %d records, want %d:\n%.2000s", len(got), len(want), cmp.Diff(want, got))
 	}
 }

@@ -47,7 +47,8 @@ func TestKills(t *testing.T) {
 				if !f.killAt(match, []tcpproxy.Action{tcpproxy.DropRequest, tcpproxy.DropReply}[random.IntN(2)]) {
 					break
 				}
-				if killed++; random.IntN(3) == 0 {
+				killed++
+				if random.IntN(3) == 0 {
 					check(t, os.RemoveAll(f.Path("state")))
 					deleted++
 				}

@@ -25,7 +25,8 @@ func TestDoctor(t *testing.T) {
 	f.doctor(0).Prints("for read_committed consumers", "timeout 1m0s <= transaction.max.timeout.ms 10m0s", "warn  durability: a failover")
 	f.doctor(0, "--to", absent, "--create-table")
 	topics, err := f.admin.ListTopics(t.Context())
-	if check(t, err); topics.Has(metadata) || topics.Has(f.topic+"-new") {
+	check(t, err)
+	if topics.Has(metadata) || topics.Has(f.topic+"-new") {
 		t.Error("doctor created a topic")
 	}
 

@@ -27,7 +27,8 @@ func TestDroppedReplies(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newProxied(t)
 			dropped := f.proxy.Once(tcpproxy.DropReply, match)
-			if f.run(0); !dropped() {
+			f.run(0)
+			if !dropped() {
 				t.Fatal("no reply was dropped")
 			}
 			f.assertExactlyOnce()
@@ -56,7 +57,8 @@ func TestOutageLongerThanTransactionTimeout(t *testing.T) {
 	eventually(t, "the broker aborts the transaction", func() bool { return len(f.openTransactions()) == 0 })
 	f.expect("%s")
 	second := f.proxy.Once(tcpproxy.Forward, nth(2, kmsg.EndTxn))
-	if f.call(0, "resume", f.Token()); second() {
+	f.call(0, "resume", f.Token())
+	if second() {
 		t.Error("the run took more than one transaction")
 	}
 	f.assertExactlyOnce()
@@ -78,7 +80,8 @@ func TestSwitchToBatchesAfterDecision(t *testing.T) {
 	f.killInTransaction(1)
 	f.Options["transaction"], f.Options["transaction_bytes"] = "batch", "15000"
 	second := f.proxy.Once(tcpproxy.Forward, nth(2, kmsg.EndTxn))
-	if f.run(0); !second() {
+	f.run(0)
+	if !second() {
 		t.Error("the rerun ignored the new options")
 	}
 	f.assertExactlyOnce()

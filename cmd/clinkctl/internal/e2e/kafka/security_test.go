@@ -60,7 +60,9 @@ func TestClientCertificate(t *testing.T) {
 	t.Parallel()
 	f, dir := newFixture(t), server(t, "_DIR")+"/data/"
 	f.broker = server(t, "_MTLS")
-	f.Options["ca_file"], f.Options["cert_file"], f.Options["key_file"] = dir+"ca.pem", dir+"server.pem", dir+"server.key"
+	f.Options["ca_file"] = dir + "ca.pem"
+	f.Options["cert_file"] = dir + "server.pem"
+	f.Options["key_file"] = dir + "server.key"
 	f.run(0)
 	f.assertExactlyOnce()
 }

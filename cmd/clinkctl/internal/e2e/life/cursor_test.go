@@ -45,7 +45,9 @@ func playCursor(t *testing.T, source func(*life) database, open func(*life, stri
 
 func (l *life) beginCursor(source func(*life) database, open func(*life, string) destination) {
 	l.table = &sourceTable{timed: l.Dated, rows: &file{}, items: map[int]int{}}
-	l.Keyed, l.Evolving, l.files = false, false, []*file{l.table.rows}
+	l.Keyed = false
+	l.Evolving = false
+	l.files = []*file{l.table.rows}
 	l.begin(open)
 	l.table.database = source(l)
 	l.table.exec("CREATE TABLE s (id bigint, region bigint, item bigint, pos " + map[bool]string{true: "timestamp", false: "bigint"}[l.table.timed] + ")")
@@ -111,7 +113,8 @@ func (l *life) upserts() bool { return l.table != nil && l.IDs&2 != 0 && !l.sink
 
 // newVersion returns the ID of a new row, which may be delivered once. An item stays in its region.
 func (l *life) newVersion(item int) int {
-	if l.nextID++; l.nextID%2 != item%2 {
+	l.nextID++
+	if l.nextID%2 != item%2 {
 		l.nextID++
 	}
 	id := l.nextID

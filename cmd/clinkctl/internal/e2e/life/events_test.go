@@ -177,7 +177,10 @@ func (l *life) backfill(j *job, _ int) {
 	}
 	l.export(j, nil) // a keyed run beside an unfinished incremental one is not coordinated
 	f := l.addFile(j, false)
-	l.Keyed, l.Dated, l.release, f.stale = true, false, "", true
+	l.Keyed = true
+	l.Dated = false
+	l.release = ""
+	f.stale = true
 	args := l.runArguments(j, f)
 	l.Keyed = false
 	if l.call(args...).Code == 0 {
@@ -318,7 +321,8 @@ func (l *life) catchUp() {
 	for _, j := range l.jobs {
 		for _, f := range l.files {
 			if l.Keyed && f.owner == j && !f.archived {
-				if l.export(j, f); f.stale && l.sinks[0].deletes() {
+				l.export(j, f)
+				if f.stale && l.sinks[0].deletes() {
 					l.overwrite(j, f)
 				}
 			}

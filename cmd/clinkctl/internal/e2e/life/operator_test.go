@@ -162,7 +162,8 @@ func (l *life) succeed(j *job, f *file, args ...string) result {
 	const patience = 12
 	r := l.call(args...)
 	for attempt := 0; r.Code != 0; attempt++ {
-		if l.check(); attempt == patience {
+		l.check()
+		if attempt == patience {
 			l.t.Fatalf("the advice does not lead to exit 0")
 		}
 		l.countStop(r)

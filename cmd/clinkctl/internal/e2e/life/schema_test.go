@@ -30,7 +30,8 @@ func (l *life) newColumn(j *job, _ int) {
 
 // absentColumn adds one file that lacks a column.
 func (l *life) absentColumn(j *job, n int) {
-	if all := l.shape.columns; l.Evolving {
+	if l.Evolving {
+		all := l.shape.columns
 		l.shape.columns = slices.Delete(slices.Clone(all), n%len(all), n%len(all)+1)
 		l.addFile(j, false)
 		l.shape.columns = all

@@ -117,7 +117,8 @@ func TestOverwriteAfterARootIsRecreated(t *testing.T) {
 	l.backUp(0)
 	l.export(x)
 	l.restore(1)
-	if l.export(x, "--overwrite"); len(x.excluded) > 0 {
+	l.export(x, "--overwrite")
+	if len(x.excluded) > 0 {
 		t.Errorf("tables %v had to be left out", x.excluded)
 	}
 }

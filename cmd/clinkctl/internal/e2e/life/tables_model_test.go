@@ -101,7 +101,8 @@ func (l *tablesLife) checkKey(x *export, run runstate.Token) (set snapshot) {
 		}
 		for table := range set {
 			visible := s.rowsByRun(s.out() + "/" + l.directoryOf(x, table))
-			if delete(visible, run); len(visible) > 0 {
+			delete(visible, run)
+			if len(visible) > 0 {
 				l.t.Fatalf("%s has files of %s from the runs %v, besides those of %s", s.root, table, slices.Collect(maps.Keys(visible)), run)
 			}
 		}

@@ -99,7 +99,8 @@ func (l *tablesLife) follow(x *export, failure result) {
 		l.follow(x, r)
 	}
 	for _, move := range rewinds(failure) {
-		if l.repeating(l.stores...); r.Code == 0 && l.call(move...).Code != 0 {
+		l.repeating(l.stores...)
+		if r.Code == 0 && l.call(move...).Code != 0 {
 			l.t.Fatal("the position cannot be moved back")
 		}
 	}

@@ -132,7 +132,8 @@ func (s *store) read(m rootManifest) (set snapshot, damaged []string) {
 			}
 		}
 		slices.Sort(ids)
-		if set[table.Table] = ids; int(table.Rows) != len(ids) && !slices.Contains(damaged, table.Table) {
+		set[table.Table] = ids
+		if int(table.Rows) != len(ids) && !slices.Contains(damaged, table.Table) {
 			s.t.Fatalf("run %s lists %d rows of %s in %s, but has %v", m.Run, table.Rows, table.Table, s.root, ids)
 		}
 	}

@@ -25,7 +25,8 @@ func cmdZip(ts *testscript.TestScript, _ bool, args []string) {
 	z := zip.NewWriter(&out)
 	for _, file := range args[1:] {
 		entry := header
-		if entry.Name = file; strings.Contains(file, "=") {
+		entry.Name = file
+		if strings.Contains(file, "=") {
 			entry.Name, file, _ = strings.Cut(file, "=")
 		}
 		w, err := z.CreateHeader(&entry)

@@ -58,7 +58,8 @@ func TestNextKeyNoticesLoss(t *testing.T) {
 			if c.lost != "" { // before any run has noticed
 				d.exits(1, "status", "--check", "--failed-keys", job).Prints("keys lack rows")
 			}
-			if r := load("4"); c.lost != "" {
+			r := load("4")
+			if c.lost != "" {
 				d.exits(1, "status", "--check", "--failed-keys", job).Prints("keys lack rows")
 				d.followOffer(r.Says("keys " + c.lost + ": a destination has lost"))
 			}

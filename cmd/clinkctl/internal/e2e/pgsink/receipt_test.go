@@ -14,7 +14,8 @@ import (
 func TestReceiptMatchesOnlyItsRows(t *testing.T) {
 	bothServers(t, unconstrained, func(t *testing.T, d *database, _ bool) {
 		check := func(err error) {
-			if t.Helper(); err != nil {
+			t.Helper()
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -27,7 +27,8 @@ func TestLostCommit(t *testing.T) {
 			// In this process, the heartbeat is too slow to add commits of its own.
 			quiet := harness.Wiring(postgres.Backend(postgres.Env{Random: rand.Reader, Heartbeat: time.Hour}))
 			d.Call(quiet, d.args("orders.csv", fmt.Sprint("k", action))...).Exits(0, "")
-			if d.assertRows(6); !fired() {
+			d.assertRows(6)
+			if !fired() {
 				t.Error("nothing was dropped")
 			}
 			d.sql("TRUNCATE orders")
@@ -48,7 +49,8 @@ func TestLostPrepareReply(t *testing.T) {
 func TestRebuild(t *testing.T) {
 	bothServers(t, unconstrained, func(_ *testing.T, d *database, twoPhase bool) {
 		d.killAt(afterDecision(), d.args("orders.csv", "a")...)
-		if d.loseState(); twoPhase {
+		d.loseState()
+		if twoPhase {
 			d.sql("ROLLBACK PREPARED '" + d.gid() + "'")
 		}
 		d.load(0, "orders.csv", "a").Says("rebuilding")
@@ -58,7 +60,8 @@ func TestRebuild(t *testing.T) {
 
 func TestRejectedAfterDecision(t *testing.T) {
 	bothServers(t, orders, func(_ *testing.T, d *database, twoPhase bool) {
-		if d.killAt(afterDecision(), d.args("orders.csv", "a")...); twoPhase {
+		d.killAt(afterDecision(), d.args("orders.csv", "a")...)
+		if twoPhase {
 			d.sql("ROLLBACK PREPARED '" + d.gid() + "'")
 		}
 		d.sql("INSERT INTO orders VALUES (3)")

@@ -32,7 +32,8 @@ func (d *database) dayArgs(key, row string, flags ...string) []string {
 
 // loseTransaction leaves a run without its transaction.
 func (d *database) loseTransaction(at func([]byte) bool, args []string) {
-	if d.killAt(at, args...); d.gid() != "" {
+	d.killAt(at, args...)
+	if d.gid() != "" {
 		d.sql("ROLLBACK PREPARED '" + d.gid() + "'")
 	}
 }
@@ -50,7 +51,8 @@ func (d *database) open(options map[string]any) stage.Sink {
 }
 
 func (d *database) check(err error) {
-	if d.T.Helper(); err != nil {
+	d.T.Helper()
+	if err != nil {
 		d.T.Fatal(err)
 	}
 }
@@ -146,7 +148,8 @@ func TestOldScopedReplace(t *testing.T) {
 				d.loseTransaction(c.killAt(), d.dayArgs("old", "10,2026-01-01", c.old))
 				d.exits(0, d.dayArgs("new", c.row, c.newer)...)
 				d.exits(c.code, "resume", "--state", d.Path("old"))
-				if d.assertIDs(c.want); name == "append in scope" { // as the error advises
+				d.assertIDs(c.want)
+				if name == "append in scope" { // as the error advises
 					d.sql("DELETE FROM orders WHERE day = '2026-01-01'")
 					d.exits(0, "resume", "--state", d.Path("old"))
 					d.assertIDs("2 3 10")

@@ -116,7 +116,8 @@ func (s *tableSet) stage(tables ...rows) (run setRun) {
 	token, err := runstate.NewToken(time.Now().Add(time.Duration(runsStarted.Add(1))*time.Second), rand.Reader)
 	d.check(err)
 	for i, table := range tables {
-		if run = append(run, nil); table == nil {
+		run = append(run, nil)
+		if table == nil {
 			continue
 		}
 		b := &columnar.Batch{Rows: len(table), Columns: make([]columnar.Vector, 2)}

@@ -85,7 +85,8 @@ func TestSetWithLostSpoolCommitsNothing(t *testing.T) {
 		d.check(os.Rename(file+".away", file))
 	}
 	d.check(s.commit(run))
-	if d.assertFamily("2|2|1,2"); len(files) != 3 {
+	d.assertFamily("2|2|1,2")
+	if len(files) != 3 {
 		t.Errorf("spool files: %q", files)
 	}
 }
@@ -134,7 +135,9 @@ func TestStalledSetReleasesItsLocks(t *testing.T) {
 			const brief = " lock_timeout=300ms" // half of which is the limit for a stall
 			stalled, other := d.openSet("child replace"+brief, "parent replace"+brief, "log append"+brief), *d
 			other.proxy = tcpproxy.Start(t, "127.0.0.1:0", d.server)
-			reached, wake, loaded := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+			reached := make(chan struct{})
+			wake := make(chan struct{})
+			loaded := make(chan error, 1)
 			match := after(texts...)
 			d.proxy.Intercept(func(request []byte) tcpproxy.Action {
 				if match(request) {
@@ -168,7 +171,8 @@ func TestStalledSetReleasesItsLocks(t *testing.T) {
 			})
 			d.check(s.commit(newer))
 			close(wake)
-			if want := "2|2|"; <-loaded == nil {
+			want := "2|2|"
+			if <-loaded == nil {
 				d.check(stalled.commit(run))
 				d.assertFamily(want + "1")
 			} else {

@@ -31,7 +31,9 @@ func batchOf(rows []pair) *columnar.Batch {
 // sift loads batches as the data path does, and returns the refused rows and their reasons.
 func (d *database) sift(mode string, batches ...[]pair) (refused []pair, reasons string) {
 	d.T.Helper()
-	ctx, sink, integer := d.T.Context(), d.open(map[string]any{"mode": mode}), columnar.Type{Kind: columnar.Int64}
+	ctx := d.T.Context()
+	sink := d.open(map[string]any{"mode": mode})
+	integer := columnar.Type{Kind: columnar.Int64}
 	w, err := sink.(stage.Stager).Open(ctx, runstate.Artifact{Run: "20261130t013000z7f3a9c1e", Attempt: 1, Checkpoint: 1},
 		&columnar.Schema{Columns: []columnar.Column{{Name: "id", Type: integer}, {Name: "ref", Type: integer}}})
 	d.check(err)
@@ -41,7 +43,9 @@ func (d *database) sift(mode string, batches ...[]pair) (refused []pair, reasons
 		var accepted []pair
 		for i, row := range rows {
 			if len(errs) > 0 && errs[0].Row == int64(i)+1 {
-				refused, reasons, errs = append(refused, row), reasons+errs[0].Reason+"\n", errs[1:]
+				refused = append(refused, row)
+				reasons += errs[0].Reason + "\n"
+				errs = errs[1:]
 			} else {
 				accepted = append(accepted, row)
 			}
@@ -103,7 +107,8 @@ func TestSiftTakesFewSavepoints(t *testing.T) {
 	}
 	rows[500], rows[1500] = pair{0, 1}, pair{1500, 2}
 	refused, _ := d.sift("append", slices.Collect(slices.Chunk(rows, 1024))...)
-	if d.assertRows(4094); len(refused) != 2 || savepoints.Load() > 35 {
+	d.assertRows(4094)
+	if len(refused) != 2 || savepoints.Load() > 35 {
 		t.Errorf("%d savepoints to refuse %v", savepoints.Load(), refused)
 	}
 }

@@ -46,7 +46,8 @@ func upgradeCommitted(d *database, release harness.Release, _ bool) {
 // Without the source, only the release's prepared transaction or spool has the rows.
 func upgradeStaged(d *database, release harness.Release, twoPhase bool) {
 	d.Using(release, func() { d.killAt(afterDecision(), d.args("orders.csv", "a")...) })
-	if d.assertRows(0); (d.gid() != "") != twoPhase {
+	d.assertRows(0)
+	if (d.gid() != "") != twoPhase {
 		d.T.Fatalf("the release left the prepared transaction %q", d.gid())
 	}
 	if err := os.Remove(d.Path("orders.csv")); err != nil {

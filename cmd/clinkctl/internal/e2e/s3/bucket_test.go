@@ -95,7 +95,9 @@ func TestObjectLockRequiresChecksums(t *testing.T) {
 func TestDenialNamesThePermissions(t *testing.T) {
 	t.Parallel()
 	w := newS3World(t)
-	w.Options["sse"], w.Options["acl"], w.Options["tags"] = "aws:kms", "private", "[a=b]"
+	w.Options["sse"] = "aws:kms"
+	w.Options["acl"] = "private"
+	w.Options["tags"] = "[a=b]"
 	w.set(s3test.Deny, s3test.On{Verb: s3test.CreateMultipartUpload})
 	w.run().Exits(1, "").Says("allow s3:PutObject, s3:PutObjectAcl, s3:PutObjectTagging, kms:GenerateDataKey, kms:Decrypt:")
 	w.unset()

@@ -41,7 +41,8 @@ func TestCostOfRun(t *testing.T) {
 					}
 					before := requests.Load()
 					w.run(append(args, "--format", "parquet")...).Exits(0, "")
-					if cost := requests.Load() - before; i == early {
+					cost := requests.Load() - before
+					if i == early {
 						first = cost
 					} else if i >= *runs {
 						most = max(most, cost)

@@ -53,7 +53,9 @@ func TestServerMetadataToAndConditions(t *testing.T) {
 func TestServerCopyWithoutUserMetadata(t *testing.T) {
 	t.Parallel()
 	original, copied := newSplitStore(t), newSplitStore(t)
-	original.Settings, copied.Settings, copied.Workspace = "", "", original.Workspace
+	original.Settings = ""
+	copied.Settings = ""
+	copied.Workspace = original.Workspace
 	original.Deliver(1)
 	original.Exec(0, "run", original.Job("job", "in-*.csv", "/out/", "incremental: files"))
 	client, _ := realServer(t)

@@ -36,7 +36,8 @@ func TestServerOperations(t *testing.T) {
 
 	call(0, "doctor", "--from", w.Path("orders.csv"), "--to", to, "--state", "sink").Prints("ok    publish", "margin")
 	objects, err := client.ListObjectsV2(ctx, &awss3.ListObjectsV2Input{Bucket: &bucket})
-	if must(nil, err); len(objects.Contents) > 0 {
+	must(nil, err)
+	if len(objects.Contents) > 0 {
 		t.Errorf("doctor left %s", *objects.Contents[0].Key)
 	}
 
@@ -51,7 +52,8 @@ func TestServerOperations(t *testing.T) {
 		must(client.CreateMultipartUpload(ctx, &awss3.CreateMultipartUploadInput{Bucket: &bucket, Key: &key}))
 		r := call(0, "gc", to, "--yes")
 		left, err := client.ListMultipartUploads(ctx, &awss3.ListMultipartUploadsInput{Bucket: &bucket, Prefix: &key})
-		if must(nil, err); len(left.Uploads) > 0 != stays {
+		must(nil, err)
+		if len(left.Uploads) > 0 != stays {
 			t.Errorf("%d uploads of %s are left after:\n%s", len(left.Uploads), key, r.Out)
 		}
 	}

@@ -87,7 +87,8 @@ const caveat, finding = "exactly_once barring a concurrent write", "warn  condit
 // prints checks that a command succeeded, and whether its output contains a text.
 func (p proxied) prints(r harness.Result, text string, want bool) {
 	p.T.Helper()
-	if r.Exits(0, ""); strings.Contains(r.Out, text) != want {
+	r.Exits(0, "")
+	if strings.Contains(r.Out, text) != want {
 		p.T.Errorf("output should contain %q: %t\n%s", text, want, r.Out)
 	}
 }

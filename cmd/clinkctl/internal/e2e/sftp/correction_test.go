@@ -22,7 +22,8 @@ func TestOverwriteWithoutDeleting(t *testing.T) {
 			names := []string{"--format", "csv", "--set", "sinks.0.file_name=O_{part}.dat", "--marker", "O_{part}.done"}
 			p.run("1", names...).Exits(0, "")
 			p.run("1", append(names, "--overwrite")...).Exits(0, "").Says("forbids deleting a replaced file", "O_1.dat")
-			if p.assertRows(2); !p.has("O_2.done") {
+			p.assertRows(2)
+			if !p.has("O_2.done") {
 				t.Error("the correction has no trigger")
 			}
 		})
@@ -42,7 +43,8 @@ func TestTriggerNeverAnnouncesPartialFile(t *testing.T) {
 				}
 				return send()
 			}), append([]string{"run", p.job, "--marker", marker}, strings.Fields(flags)...)...).Exits(0, "")
-			if p.assertFile("stock.csv", harness.Header+"1,a\n"); len(p.leftovers()) != 2 {
+			p.assertFile("stock.csv", harness.Header+"1,a\n")
+			if len(p.leftovers()) != 2 {
 				t.Errorf("the inbox has %q", p.leftovers())
 			}
 		})

@@ -40,7 +40,8 @@ func TestInboxSeesOnlyTemporaryNamesAndTheFile(t *testing.T) {
 	p.run("2").Exits(0, "").Prints("already committed")
 	p.call("history", p.job).Exits(0, "").Prints("orders")
 	p.call("gc", p.job, "--yes").Exits(0, "")
-	if p.assertRows(2); len(p.Files("")) > 0 {
+	p.assertRows(2)
+	if len(p.Files("")) > 0 {
 		t.Errorf("the inbox still has %q", p.leftovers())
 	}
 }
@@ -50,7 +51,8 @@ func TestMarkerReachesTheInbox(t *testing.T) {
 	p := newPartner(t, "INBOX", "", true)
 	p.run("1", "--marker", "READY").Exits(0, "")
 	p.Verify(p.job, "--deep")
-	if p.assertRows(1); !p.has("READY") {
+	p.assertRows(1)
+	if !p.has("READY") {
 		t.Error("the partner has no marker")
 	}
 }
@@ -108,7 +110,8 @@ func TestWeakServers(t *testing.T) {
 			for _, key := range []string{"1", "2"} {
 				p.run(key).Exits(0, "").Prints("guarantee: " + test.guarantee + "\n").Says(test.warning)
 			}
-			if p.assertRows(2); len(p.leftovers()) != test.leftovers {
+			p.assertRows(2)
+			if len(p.leftovers()) != test.leftovers {
 				t.Errorf("the inbox still has %q", p.leftovers())
 			}
 			p.call("doctor", p.job, "--key", "3").Exits(0, "").Prints(test.guarantee+"\n", test.warning)
@@ -119,7 +122,8 @@ func TestWeakServers(t *testing.T) {
 func TestUnusableServers(t *testing.T) {
 	t.Parallel()
 	p := newPartner(t, "NORENAME", "orders.csv", true)
-	if p.run("1").Exits(64, "").Says("forbids renaming"); len(p.Files("")) > 0 {
+	p.run("1").Exits(64, "").Says("forbids renaming")
+	if len(p.Files("")) > 0 {
 		t.Errorf("the inbox has %q", p.leftovers())
 	}
 	newPartner(t, "DROPBOX", "", true).run("1").Exits(64, "").Says("forbids listing")
@@ -141,7 +145,8 @@ func TestProbeRemovesOldLeftovers(t *testing.T) {
 	p := newPartner(t, "INBOX", "orders.csv", true)
 	names := []string{".clinkctl-00000000000000aa.tmp", ".theirs.tmp", ".clinkctl-00000000000000bb.tmp"}
 	for i, name := range names {
-		if p.Write(name, ""); i < 2 {
+		p.Write(name, "")
+		if i < 2 {
 			must(t, os.Chtimes(p.Local+"/"+name, time.Time{}, time.Now().Add(-2*time.Hour)))
 		}
 	}

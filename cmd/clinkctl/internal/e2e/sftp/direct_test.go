@@ -49,7 +49,8 @@ func TestDirectUpload(t *testing.T) {
 				p.run(key, "--marker", "READY").Exits(0, "").Prints(guarantee)
 				p.LoseState()
 			}
-			if p.assertRows(2); !p.has("READY") || len(p.spools()) > 0 {
+			p.assertRows(2)
+			if !p.has("READY") || len(p.spools()) > 0 {
 				t.Errorf("no marker, or the spool files %q", p.spools())
 			}
 			p.assertInbox()
@@ -92,7 +93,8 @@ func TestDamagedSpoolIsRebuilt(t *testing.T) {
 	p.assertInbox()
 	must(t, os.Truncate(p.spools()[0], 10))
 	p.run("1").Exits(0, "")
-	if p.assertRows(1); len(p.spools()) > 0 {
+	p.assertRows(1)
+	if len(p.spools()) > 0 {
 		t.Errorf("the spool files %q remain", p.spools())
 	}
 }
@@ -155,7 +157,8 @@ func (p *partner) recoverStock(collects bool) {
 			r = p.call("resume", run, "--rebuild")
 		}
 	}
-	if r.Exits(0, ""); copies() != 1 || len(p.spools()) > 0 {
+	r.Exits(0, "")
+	if copies() != 1 || len(p.spools()) > 0 {
 		p.T.Errorf("killed at %s: %d copies, spool files %q", p.Env["KILL_AT"], copies(), p.spools())
 	}
 }
@@ -184,7 +187,8 @@ func TestBrokenDirectUpload(t *testing.T) {
 				p.assertInbox()
 				r = p.call("resume", p.Token(), "--rebuild")
 			case "overwrites":
-				if r.Says("is another file"); r.Code != 4 {
+				r.Says("is another file")
+				if r.Code != 4 {
 					t.Errorf("exit %d, want 4", r.Code)
 				}
 				p.assertFile("orders.csv", "theirs")
@@ -207,10 +211,12 @@ func TestTemplatedNamesNeedNoListing(t *testing.T) {
 			for i, fault := range []string{"kill", "kill-after"} {
 				part := strconv.Itoa(i + 1)
 				p.killAt("publish[sftp:]="+fault, part, names...)
-				if p.LoseState(); p.has("O_" + part + ".done") {
+				p.LoseState()
+				if p.has("O_" + part + ".done") {
 					t.Error("the trigger came too early")
 				}
-				if p.run(part, names...).Exits(0, ""); !p.has("O_"+part+".dat") || !p.has("O_"+part+".done") {
+				p.run(part, names...).Exits(0, "")
+				if !p.has("O_"+part+".dat") || !p.has("O_"+part+".done") {
 					t.Errorf("the partner has %q", p.collected)
 				}
 			}

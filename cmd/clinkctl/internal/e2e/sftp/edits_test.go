@@ -60,7 +60,8 @@ func TestUnsafeOptions(t *testing.T) {
 	p := newPartner(t, "INBOX", "", true)
 	p.run("1", "--set", "sinks.0.sftp.metadata_to=records").Exits(64, "").Says("is relative")
 	p.run("1", "--set", "sinks.0.sftp.temp_name=*.csv").Exits(64, "").Says("looks like a finished file")
-	if p.run("1", "--partition-by", "id").Exits(64, "").Says("forbids directories"); len(p.Files("")) > 0 {
+	p.run("1", "--partition-by", "id").Exits(64, "").Says("forbids directories")
+	if len(p.Files("")) > 0 {
 		t.Errorf("the inbox has %q", p.leftovers())
 	}
 }
@@ -112,7 +113,8 @@ func TestAbandonFromSinkWithKeyInTheName(t *testing.T) {
 		}
 		p.LoseState()
 	}
-	if p.call("abandon", "--from-sink", p.job, strings.Split(staged(), "-")[1]).Exits(0, ""); staged() != "" {
+	p.call("abandon", "--from-sink", p.job, strings.Split(staged(), "-")[1]).Exits(0, "")
+	if staged() != "" {
 		t.Errorf("the inbox still has %q", p.leftovers())
 	}
 }

@@ -70,7 +70,9 @@ func (p *partner) finish(r harness.Result) (doubts int) {
 		lost := map[string]bool{}
 		for _, m := range lostFile.FindAllStringSubmatch(r.Err, -1) {
 			if !lost[m[1]] {
-				if lost[m[1]], doubts = true, doubts+1; !p.has(m[1]) {
+				lost[m[1]] = true
+				doubts++
+				if !p.has(m[1]) {
 					p.T.Fatalf("the partner has not got %s: %s", m[1], r.Err)
 				}
 				p.call("resolve", strings.Split(m[1], "-")[1], m[1], "--as", "published", "--reason", "the partner has it")
@@ -170,11 +172,13 @@ func TestLargeUploadBreaks(t *testing.T) {
 		}
 		return send()
 	}), "run", p.job, "--key", "k")
-	if r.Says("connection was lost"); r.Code == 0 || p.has("orders.csv") {
+	r.Says("connection was lost")
+	if r.Code == 0 || p.has("orders.csv") {
 		t.Errorf("exit %d, files %q", r.Code, p.leftovers())
 	}
 	p.run("k").Exits(0, "")
-	if p.assertRows(1); len(p.leftovers()) > 0 {
+	p.assertRows(1)
+	if len(p.leftovers()) > 0 {
 		t.Errorf("the inbox still has %q", p.leftovers())
 	}
 }
@@ -214,7 +218,8 @@ func TestFileInDoubtIsNeverResent(t *testing.T) {
 			run := p.Token()
 			p.LoseState()
 			for _, r := range []harness.Result{r, p.run("k")} {
-				if r.Exits(4, "").Says("resolve "+run+" --all --as published", "resume "+run+" --rebuild"); len(p.Files("")) > 0 {
+				r.Exits(4, "").Says("resolve "+run+" --all --as published", "resume "+run+" --rebuild")
+				if len(p.Files("")) > 0 {
 					t.Fatalf("exit %d, files %q: %s", r.Code, p.leftovers(), r.Err)
 				}
 			}
@@ -234,7 +239,8 @@ func TestReceiptOutlastsFileAndState(t *testing.T) {
 	p := newPartner(t, "INBOX", "orders.csv", true)
 	p.Env["FAULTS"] = "publish[sftp:]=kill-after"
 	p.Wait(p.Start("clinkctl-faulty", "run", p.job, "--key", "k")).Exits(-1, "")
-	if p.LoseState(); !p.has("orders.csv") {
+	p.LoseState()
+	if !p.has("orders.csv") {
 		t.Fatal("the file was not delivered before the kill")
 	}
 	p.run("k").Exits(0, "")

@@ -40,7 +40,8 @@ func (m *mailbox) direct(args ...string) harness.Result {
 		mu.Lock()
 		defer mu.Unlock()
 		if open != "" && (r[4] == readPacket || r[4] == closePacket) {
-			if requests++; requests == m.dropAt {
+			requests++
+			if requests == m.dropAt {
 				open = ""
 				return errDropped
 			}

@@ -68,7 +68,9 @@ func TestKillEncrypted(t *testing.T) {
 		}
 		return send()
 	}), "run", first.job, "--key", "k", "--set", "sinks.0.pgp.encrypt_to="+keys.Path("partner.asc"), "--set", "sinks.0.pgp.sign_with="+keys.Path("ours.key")).Exits(0, "")
-	random, keyless, n := rand.New(rand.NewPCG(1, 1)), 0, int(total.Load())
+	random := rand.New(rand.NewPCG(1, 1))
+	keyless := 0
+	n := int(total.Load())
 	rounds := max(*kills, 6)
 	for round := range rounds {
 		p := newEncryptingPartner(t, keys)
@@ -89,7 +91,8 @@ func TestKillEncrypted(t *testing.T) {
 		p.Wait(p.Start("clinkctl", "run", p.job, "--key", "k")).Exits(0, "")
 		p.assertDecrypted(keys)
 	}
-	if t.Logf("%d kills, %d finished without keys", rounds, keyless); keyless == 0 {
+	t.Logf("%d kills, %d finished without keys", rounds, keyless)
+	if keyless == 0 {
 		t.Error("no run was killed after its decision")
 	}
 }

@@ -29,7 +29,8 @@ func (p *partner) assertLake(want string) {
 	for _, name := range names {
 		got = slices.AppendSeq(got, strings.Lines(strings.TrimPrefix(p.ReadFile("lake/"+filepath.Base(name)), harness.Header)))
 	}
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(strings.Lines(want))) {
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(strings.Lines(want))) {
 		p.T.Errorf("the lake has %d rows, want %d", len(got), strings.Count(want, "\n"))
 	}
 }

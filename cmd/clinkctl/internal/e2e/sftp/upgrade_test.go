@@ -44,7 +44,8 @@ func TestUpgrade(t *testing.T) {
 			t.Parallel()
 			p := newPartner(t, "INBOX", "", true)
 			p.killReleaseAfterDecision(release)
-			if p.collect(); len(p.collected) > 0 {
+			p.collect()
+			if len(p.collected) > 0 {
 				t.Fatal("a file was delivered before the kill")
 			}
 			must(t, os.Remove(p.Path("orders.csv")))

@@ -145,7 +145,8 @@ func TestDuckDBRandomFilters(t *testing.T) {
 			selective++
 		}
 	}
-	if t.Logf("seed %d: %d of %d filters keep some rows but not all", *seed, selective, *filters); selective < *filters/2 {
+	t.Logf("seed %d: %d of %d filters keep some rows but not all", *seed, selective, *filters)
+	if selective < *filters/2 {
 		t.Error("too many filters are trivial")
 	}
 }

@@ -45,7 +45,8 @@ func readAll(glob string) (text string) {
 	names, _ := filepath.Glob(glob)
 	for _, name := range names {
 		data, err := os.ReadFile(name)
-		if text += string(data); err != nil {
+		text += string(data)
+		if err != nil {
 			text += err.Error()
 		}
 	}

@@ -12,7 +12,9 @@ func TestWorkerRunsOnlyAllowedPasswordCommands(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
 	c.withPostgres()(fmt.Sprintf("INSERT INTO %s VALUES (1, 'a')", c.bucket))
-	host, user, dir := server(t, "CLINKCTL_TEST_BASTION", "bastion"), server(t, "CLINKCTL_TEST_BASTION_USER", "bastion"), server(t, "CLINKCTL_TEST_BASTION_DIR", "bastion")
+	host := server(t, "CLINKCTL_TEST_BASTION", "bastion")
+	user := server(t, "CLINKCTL_TEST_BASTION_USER", "bastion")
+	dir := server(t, "CLINKCTL_TEST_BASTION_DIR", "bastion")
 	database := strings.Replace(server(t, "CLINKCTL_TEST_POSTGRES_STOCK", "postgres-sink"), "127.0.0.1", "db.invalid", 1)
 	from := fmt.Sprintf("postgres://clink@%s/postgres?password_command=env:TOKEN&ssh_host=%s&ssh_user=%s&ssh_key_file=%s/id_ed25519&ssh_known_hosts=%[4]s/known_hosts", database, host, user, dir)
 	job := []string{"run", "--from", from, "--from-table", c.bucket, "--to", c.url("out/")}

@@ -77,7 +77,9 @@ func newCluster(t *testing.T, workers int) *cluster {
 		Credentials: credentials.NewStaticCredentialsProvider(accessKey, secretKey, "")})
 	_, err := c.s3.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &c.bucket})
 	must(t, err)
-	c.Env["AWS_ENDPOINT_URL"], c.Env["CLINKCTL_STATE"], c.Env["XDG_STATE_HOME"] = endpoint, c.url("state"), c.Dir
+	c.Env["AWS_ENDPOINT_URL"] = endpoint
+	c.Env["CLINKCTL_STATE"] = c.url("state")
+	c.Env["XDG_STATE_HOME"] = c.Dir
 	c.Env["CLINKCTL_TEMPORAL"], c.Env["CLINKCTL_TEMPORAL_TASK_QUEUE"] = server(t, "CLINKCTL_TEST_TEMPORAL", "temporal"), c.bucket
 	c.WriteSource(600, 50, 20)
 	c.put("orders.csv", c.ReadFile("orders.csv"))

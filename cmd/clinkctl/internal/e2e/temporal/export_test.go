@@ -219,7 +219,8 @@ func TestPartitionTypesComeFromAllFiles(t *testing.T) {
 	for _, name := range c.list("out/", ".ndjson") {
 		rows += c.get(name)
 	}
-	if contains(t, rows, `"shop":"1"`, `"shop":"x"`); c.tasks() != 2 {
+	contains(t, rows, `"shop":"1"`, `"shop":"x"`)
+	if c.tasks() != 2 {
 		t.Errorf("%d tasks ran", c.tasks())
 	}
 }

@@ -33,7 +33,9 @@ func TestFaults(t *testing.T) {
 	kinds := []string{"kill worker", "pause worker", "kill client", "kill server", "kill worker", "pause worker"}
 	counts := map[string]int{}
 	for i := range *faults {
-		key, kind, write := fmt.Sprint("k", i), kinds[i%len(kinds)], writes[random.IntN(len(writes))]
+		key := fmt.Sprint("k", i)
+		kind := kinds[i%len(kinds)]
+		write := writes[random.IntN(len(writes))]
 		n := 1 + random.IntN(write.n)
 		t.Logf("seed %d, %s: %s at write %d to %s", *seed, key, kind, n, write.path)
 		match, last := nthPut(n, write.path), nthPut(1, "/result-")

@@ -79,7 +79,8 @@ func removeHostNames(v any) {
 			removeHostNames(element)
 		}
 	case map[string]any:
-		if delete(v, "identity"); v["kind"] == "TASK_QUEUE_KIND_STICKY" {
+		delete(v, "identity")
+		if v["kind"] == "TASK_QUEUE_KIND_STICKY" {
 			v["name"] = "sticky"
 		}
 		for _, field := range v {

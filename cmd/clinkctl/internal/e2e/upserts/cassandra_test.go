@@ -26,7 +26,10 @@ type cassandraTable struct {
 func newCassandraTable(t *testing.T) cassandraTable {
 	cluster := gocql.NewCluster(service(t, "CASSANDRA"))
 	cluster.Authenticator = gocql.PasswordAuthenticator{Username: "clink", Password: password}
-	cluster.Keyspace, cluster.ProtoVersion, cluster.NumConns, cluster.Metadata.CacheMode = "shop", 4, 1, gocql.Disabled
+	cluster.Keyspace = "shop"
+	cluster.ProtoVersion = 4
+	cluster.NumConns = 1
+	cluster.Metadata.CacheMode = gocql.Disabled
 	cluster.Timeout, cluster.ConnectTimeout = time.Minute, time.Minute
 	session, err := cluster.CreateSession()
 	assertEqual(t, nil, err)

@@ -17,7 +17,8 @@ func emptied(f *fixture) {
 		f.WriteFile(name+".ndjson", f.ReadFile(name+".ndjson")+f.record("", key{"a:b", 6}, name+"-last"))
 		args := f.args(name, f.batchRows(2), "--checkpoint-rows=3")
 		f.killAt(name+"-last", args...)
-		if f.exec("TRUNCATE TABLE @"); name == "lost-state" {
+		f.exec("TRUNCATE TABLE @")
+		if name == "lost-state" {
 			f.loseState()
 		}
 		r := f.exits(0, args...)

@@ -72,7 +72,8 @@ func (f *fixture) record(kind string, k key, name string) string {
 	if name != "" {
 		line += fmt.Sprintf(`,"name":%q`, name)
 	}
-	if f.model[k] = name; kind == "delete" || kind == "update_before" {
+	f.model[k] = name
+	if kind == "delete" || kind == "update_before" {
 		delete(f.model, k)
 	}
 	return line + "}\n"

@@ -156,7 +156,9 @@ func TestMySQLOwnKeyTypes(t *testing.T) {
 		keys["inet6"] = [2]string{"'::1'", "'::ffff:10.0.0.1'"}
 	}
 	const inUTC = "SET time_zone = '+00:00';"
-	create, change, query := inUTC, "", inUTC
+	create := inUTC
+	change := ""
+	query := inUTC
 	for declared, values := range keys {
 		table := newSchemaName()
 		create += fmt.Sprintf("CREATE TABLE %s (id %s PRIMARY KEY, n int); INSERT INTO %[1]s VALUES (%[3]s, 0), (%[4]s, 1);", table, declared, values[0], values[1])

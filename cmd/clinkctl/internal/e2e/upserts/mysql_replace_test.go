@@ -212,10 +212,14 @@ func TestMySQLReleasesRefuseAnUnfinishedReplace(t *testing.T) {
 func atomicKills(f *fixture, random *rand.Rand, appends bool) {
 	var requests int64 // of an undisturbed run
 	for round, killed := 0, 0; killed < *kills; round++ {
-		name, region, before := fmt.Sprint("k", round), []string{"eu", "EU", "us"}[random.IntN(3)], maps.Clone(f.model)
+		name := fmt.Sprint("k", round)
+		region := []string{"eu", "EU", "us"}[random.IntN(3)]
+		before := maps.Clone(f.model)
 		mode, whole := "--replace-where=region = "+region, round%4 == 3
 		if appends {
-			mode, whole, region = exactlyOnce, false, name
+			mode = exactlyOnce
+			whole = false
+			region = name
 		} else if whole {
 			mode = "--mode=replace"
 		}
@@ -249,7 +253,8 @@ func atomicKills(f *fixture, random *rand.Rand, appends bool) {
 			if rows := f.rows(); !maps.Equal(rows, before) && !maps.Equal(rows, f.model) {
 				f.T.Fatalf("round %d left the table partly changed: %v", round, rows)
 			}
-			if killed++; killed%2 == 0 {
+			killed++
+			if killed%2 == 0 {
 				f.loseState()
 			}
 			f.exits(0, append(args, "--wait=1m")...)

@@ -89,7 +89,8 @@ func TestPostgresRemovesPairsAlikeAtAnyBoundary(t *testing.T) {
 		job := fmt.Sprint("--name=job", i)
 		args := d.rejecting(header+strings.Join(lines, "\n")+"\n", append(tuning, "--where=v > 0", "--columns=id:int32,v:int32,__row_kind:string")...)
 		rejected := "2 3 11"
-		if args[1] = job; i == 4 {
+		args[1] = job
+		if i == 4 {
 			args, rejected = d.from("parts", args), "2 2 2"
 		}
 		d.exits(0, args...)

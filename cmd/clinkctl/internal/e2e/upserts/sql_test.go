@@ -73,7 +73,8 @@ func newDatabase(t *testing.T, server func(*testing.T) sqlServer, setUp string) 
 func (d *database) job(table, key, csv string, flags ...string) []string {
 	d.WriteFile("in.csv", csv)
 	d.Env["TARGET"] = d.to
-	if d.loads++; key != "" {
+	d.loads++
+	if key != "" {
 		flags = append(flags, "--mode=upsert", "--primary-key", key)
 	}
 	return append([]string{"run", "--name=job", "--from", d.Path("in.csv"), "--to=env:TARGET", "--table", d.schema + "." + table, fmt.Sprint("--key=", d.loads)}, flags...)

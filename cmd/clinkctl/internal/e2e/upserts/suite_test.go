@@ -134,7 +134,9 @@ func randomKills(f *fixture, random *rand.Rand) {
 	f.exits(0, append([]string{"run", "--key=first"}, job...)...)
 	defer f.CollectGarbage(job...)()
 	for round, killed := 0, 0; killed < *kills; round++ {
-		name, variant, before := fmt.Sprint("k", round), round%len(requests), maps.Clone(f.model)
+		name := fmt.Sprint("k", round)
+		variant := round % len(requests)
+		before := maps.Clone(f.model)
 		if variant == 2 {
 			clear(f.model)
 		}
@@ -160,7 +162,8 @@ func randomKills(f *fixture, random *rand.Rand) {
 			if rows := f.rows(); !maps.Equal(rows, before) && !maps.Equal(rows, f.model) {
 				halfway++
 			}
-			if killed++; killed%2 == 0 {
+			killed++
+			if killed%2 == 0 {
 				f.loseState()
 			}
 			f.exits(0, append(args, "--wait=1m")...) // its last request may look like progress

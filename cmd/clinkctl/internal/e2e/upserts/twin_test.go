@@ -110,7 +110,9 @@ func (w *twin) must(table, statement string) [][]string {
 
 func (w *twin) create() {
 	w.caseless, w.versioned = w.IntN(3) == 0, w.IntN(4) == 0
-	keyType, serial, deferrable := "int", "int AUTO_INCREMENT UNIQUE", ""
+	keyType := "int"
+	serial := "int AUTO_INCREMENT UNIQUE"
+	deferrable := ""
 	if w.caseless {
 		keyType = "varchar(9) CHARACTER SET utf8mb4"
 	}
@@ -122,7 +124,9 @@ func (w *twin) create() {
 	actions := func() string {
 		return " ON DELETE " + w.pick("NO ACTION", "CASCADE", "CASCADE", "SET NULL") + " ON UPDATE " + w.pick("NO ACTION", "CASCADE", "CASCADE", "SET NULL") + deferrable
 	}
-	unique, referenced, refType := w.pick("", " UNIQUE"), "id", keyType
+	unique := w.pick("", " UNIQUE")
+	referenced := "id"
+	refType := keyType
 	if unique != "" && w.IntN(3) == 0 {
 		referenced, refType = "email", "int"
 	}

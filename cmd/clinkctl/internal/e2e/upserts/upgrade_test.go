@@ -52,7 +52,8 @@ func upgradeSpool(f *fixture, release harness.Release, random *rand.Rand) {
 	f.Using(release, func() { f.killAt("old-middle", args...) })
 	assertEqual(f.T, nil, os.Remove(f.Path("old.ndjson")))
 	repeated := f.proxy.Once(tcpproxy.Forward, func(request []byte) bool { return bytes.Contains(request, []byte("first-batch")) })
-	if f.exits(0, "resume"); repeated() {
+	f.exits(0, "resume")
+	if repeated() {
 		f.T.Error("an applied batch was sent again")
 	}
 }

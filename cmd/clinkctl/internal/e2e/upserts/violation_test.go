@@ -125,7 +125,8 @@ func violationSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		published := func() []string { names, _ := filepath.Glob(d.Path("out/sub*")); return names }
 		d.exits(65, job...)
 		d.WriteFile("in.csv", numbered(3, 1, 3))
-		if d.exits(4, job...); len(published()) > 0 {
+		d.exits(4, job...)
+		if len(published()) > 0 {
 			t.Fatal("files were published before the table")
 		}
 		d.WriteFile("in.csv", numbered(3, 2, 0))
@@ -203,7 +204,8 @@ func killedWhileRetracting(d *database) {
 		p := d.Start("clinkctl", job...)
 		process <- p
 		killed = d.Wait(p).Code == -1
-		if d.proxy.Intercept(nil); at%2 == 0 {
+		d.proxy.Intercept(nil)
+		if at%2 == 0 {
 			d.loseState()
 		}
 		d.exits(0, append(job, "--wait=1m")...)

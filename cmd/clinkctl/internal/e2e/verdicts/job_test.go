@@ -61,7 +61,9 @@ func newJob(t *testing.T) *job {
 	address := func(database string) string {
 		return "postgres://clink:test-secret@" + host + "/" + database + "?sslmode=disable"
 	}
-	j.Env["SERVER"], j.Env["HOME"], j.Env["SSH_AUTH_SOCK"] = address("postgres"), j.Dir, ""
+	j.Env["SERVER"] = address("postgres")
+	j.Env["HOME"] = j.Dir
+	j.Env["SSH_AUTH_SOCK"] = ""
 	for _, variable := range []string{"SOURCE", "TARGET"} {
 		name := fmt.Sprintf("verdicts%d_%d", os.Getpid(), databases.Add(1))
 		j.exec("SERVER", "CREATE DATABASE "+name)

@@ -41,7 +41,8 @@ func (c *Census) addText(text []byte) {
 
 func (c *Census) add(text []byte, g Guess) {
 	e := &c.extent
-	if e.Values++; len(text) > e.Length {
+	e.Values++
+	if len(text) > e.Length {
 		e.Length = max(e.Length, utf8.RuneCount(text))
 	}
 	if g.shapes&^shapesOfNumbers != 0 && g.shapes != shapeText {
@@ -56,7 +57,9 @@ func (c *Census) add(text []byte, g Guess) {
 	}
 	if g.scale == 0 {
 		n, err := columnar.ParseInt64(text)
-		e.Min, e.Max, e.Wide = min(e.Min, n), max(e.Max, n), e.Wide || err != nil
+		e.Min = min(e.Min, n)
+		e.Max = max(e.Max, n)
+		e.Wide = e.Wide || err != nil
 	}
 	c.size(g.whole, g.scale).Count++
 }

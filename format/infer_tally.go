@@ -38,7 +38,8 @@ type outliers struct {
 }
 
 func (o *outliers) add(text []byte) {
-	if o.count++; o.count == 1 {
+	o.count++
+	if o.count == 1 {
 		o.first = string(text[:min(len(text), longest)])
 	}
 }
@@ -58,7 +59,8 @@ func (t *Tally) Add(text []byte) {
 	}
 	g := guess(text)
 	t.Census.add(text, g)
-	if t.Merge(g); t.shapes != shapeText {
+	t.Merge(g)
+	if t.shapes != shapeText {
 		if g.shapes == shapeDecimal && g.traits&floatSyntax == 0 {
 			t.addSpelling(text, g.scale)
 		}
@@ -157,11 +159,13 @@ func (t *Tally) warning(csv bool) (_ advice.Text, example string) {
 	case t.spaced.count+t.nullWords.count == 0:
 		return advice.Text{}, ""
 	case t.spaced.count > 0:
-		if cause = t.spaced; csv {
+		cause = t.spaced
+		if csv {
 			fix = advice.Textf("to ignore the spaces, %s", advice.Option("csv", "trim: true").Set())
 		}
 	default:
-		if cause = t.nullWords; csv {
+		cause = t.nullWords
+		if csv {
 			fix = advice.Textf("if it means NULL, %s", advice.Option("csv", `null: ["", %q]`, cause.first).Set())
 		}
 	}

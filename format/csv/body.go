@@ -56,7 +56,8 @@ func (d *dialect) repeatedHeader(b []byte, i int) int {
 			if how > recordOver || string(b[f.from:f.to]) != cells[k] || (how == recordOver) != (k == len(cells)-1) {
 				break
 			}
-			if at = next; how == recordOver {
+			at = next
+			if how == recordOver {
 				return next
 			}
 		}

@@ -30,7 +30,8 @@ func (f *Format) Detect(s textinput.Sample) textinput.Dialect {
 	text := s.Start[d.skipped:]
 	end, _ := textinput.FooterStart(s.End, f.skipFooter)
 	skippedFooter := s.End[end:]
-	if d.End = s.End[:end]; s.Whole {
+	d.End = s.End[:end]
+	if s.Whole {
 		end, _ = textinput.FooterStart(text, f.skipFooter)
 		text = lineEnded(text[:end])
 	}
@@ -43,7 +44,9 @@ func (f *Format) Detect(s textinput.Sample) textinput.Dialect {
 		delimiters = []string{"\t"}
 	}
 	if m := sepLine.FindSubmatch(text); m != nil && !f.given("skip") {
-		delimiters, skip, text = []string{string(m[1])}, 1, text[len(m[0]):]
+		delimiters = []string{string(m[1])}
+		skip = 1
+		text = text[len(m[0]):]
 	}
 	if f.given("delimiter") {
 		delimiters = []string{string(f.delimiter)}

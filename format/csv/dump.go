@@ -60,7 +60,8 @@ func (d *dialect) unescapeDump(text []byte) []byte {
 	w := 0
 	for r := 0; r < len(text); w++ {
 		c := text[r]
-		if r++; c == '\\' && r < len(text) {
+		r++
+		if c == '\\' && r < len(text) {
 			c = text[r]
 			length := 1
 			if i := bytes.IndexByte([]byte(letters), c); i >= 0 {

@@ -22,7 +22,8 @@ func (d *dialect) distinct(names []string) (_ []string, originals map[string]str
 	last := map[string]int{} // the highest suffix of each name
 	for i, name := range names {
 		key := d.folded(name)
-		if last[key]++; last[key] == 1 || name == "" {
+		last[key]++
+		if last[key] == 1 || name == "" {
 			continue
 		}
 		for taken[d.folded(fmt.Sprint(name, "_", last[key]))] {

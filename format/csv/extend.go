@@ -12,7 +12,8 @@ func (f *Format) Extend(dst, records []byte, constants []textinput.Field) (_ []b
 	var suffix []byte
 	writer := newFields(f.dialect)
 	for _, c := range constants {
-		if suffix = append(suffix, f.delimiter...); c.Value == "" {
+		suffix = append(suffix, f.delimiter...)
+		if c.Value == "" {
 			suffix = append(suffix, f.nulls[0]...)
 		} else if suffix, err = writer.field(suffix, []byte(c.Value), false); err != nil {
 			return nil, fmt.Errorf("column %s: %q %w", c.Name, c.Value, err)

@@ -99,7 +99,8 @@ func (g grid) regular() bool {
 // fewest skipped rows and by width.
 func (g grid) score(declared []string) []int {
 	tenths := 0
-	if rows := g.rows[g.title:]; g.width() > 1 && !g.header().malformed {
+	rows := g.rows[g.title:]
+	if g.width() > 1 && !g.header().malformed {
 		tenths = (10*fitting(rows, g.width()) + len(rows) - 1) / len(rows)
 	}
 	return []int{g.header().matches(declared), tenths, -g.title, g.width()}

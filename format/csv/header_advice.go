@@ -78,7 +78,10 @@ func (g grid) adviseHeader(r gridRow, skipped int) advice.Text {
 // checkHeader warns, and returns true, if a row below the header looks more like one. skipped is the
 // number of lines before the grid.
 func (d *detection) checkHeader(skipped int) (doubtful bool) {
-	g, f, header, body := d.grid, d.format, d.grid.header(), d.grid.body()
+	g := d.grid
+	f := d.format
+	header := d.grid.header()
+	body := d.grid.body()
 	if !f.hasHeader || len(body) == 0 || header.matches(d.Columns) > 0 {
 		return false
 	}
@@ -120,7 +123,9 @@ func (d *detection) checkSecondTable(skipped int) bool {
 
 // checkUnnamed is the part of checkHeader for a header that leaves fields unnamed.
 func (d *detection) checkUnnamed(skipped int) bool {
-	g, header, body := d.grid, d.grid.header(), d.grid.body()
+	g := d.grid
+	header := d.grid.header()
+	body := d.grid.body()
 	named := header.filled()
 	isOnlyIndexUnnamed := named == g.width()-1 && header.cells[0] == ""
 	if named == g.width() || isOnlyIndexUnnamed || named >= usualFill(body) {
@@ -149,7 +154,10 @@ func (g grid) headsValues(r gridRow, below []gridRow) bool {
 // checkMergedHeader warns, and returns true, if a sheet's first record repeats some names of the header,
 // as it does below cells that are merged over two rows.
 func (d *detection) checkMergedHeader(skipped int) bool {
-	g, f, names, body := d.grid, d.format, d.grid.header().cells, d.grid.body()
+	g := d.grid
+	f := d.format
+	names := d.grid.header().cells
+	body := d.grid.body()
 	if !f.cells || !f.hasHeader || f.given("skip_after_header") || len(body) == 0 || slices.Equal(names, body[0].cells) {
 		return false
 	}

@@ -65,7 +65,8 @@ func TestDetectLeavesRegularFiles(t *testing.T) {
 		"a\tb\n1\t\"x\ny\"\n", "a\tb\n1\t\"x\"\n2\t\"y\"\n3\t\"z\"!\n", "\"a\"\t\"b\"\n1\t\"x\"!\n", "a\tb\n1\tD:\\temp\\new\n", "# id,n\n1,2\n",
 	} {
 		got := detect(t, nil, text)
-		if delete(got.Options, "delimiter"); len(got.Options)+len(got.Warnings) > 0 {
+		delete(got.Options, "delimiter")
+		if len(got.Options)+len(got.Warnings) > 0 {
 			t.Errorf("%q: got %v", text, got)
 		}
 	}

@@ -25,7 +25,8 @@ const maxBlankEnd = 10
 // notice examines the unparsed record chunk[start:end]. The chunk is at offset at of its file.
 func (s *sampler) notice(chunk []byte, start, end int, at int64) {
 	h := &s.hints
-	if h.records++; !h.repeated && s.repeatedHeader(chunk, start) > 0 && !s.given("repeated_headers") {
+	h.records++
+	if !h.repeated && s.repeatedHeader(chunk, start) > 0 && !s.given("repeated_headers") {
 		h.repeated, h.late = true, h.records >= gridRows || at+int64(end) > detectionBytes
 	}
 	if len(chunk)-end <= maxBlankEnd && s.skipBlank(chunk, end) == len(chunk) && !s.given("skip_footer") {
@@ -41,7 +42,8 @@ func (s *sampler) withHints(columns []columnar.Column) []columnar.Column {
 			continue
 		}
 		warning := advice.Of(c.Sample, c.Sample.Warning)
-		switch told = true; {
+		told = true
+		switch {
 		case s.hints.repeated:
 			warning = advice.Textf("%s; a record equals the header, so %s", warning, adviceRepeated)
 		case s.hints.footer > 0:

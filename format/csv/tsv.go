@@ -36,7 +36,8 @@ func (s splitter) looseLast(b []byte) (last int) {
 		if n := bytes.LastIndexByte(b[i:q], '\n'); n >= 0 {
 			last = i + n + 1
 		}
-		if i = q + 1; q == len(b) {
+		i = q + 1
+		if q == len(b) {
 			return last
 		}
 		for open := q == last || b[q-1] == s.delimiter[0]; open; {
@@ -54,7 +55,8 @@ func (s splitter) looseLast(b []byte) (last int) {
 // without it. Where both readings are valid, it only warns.
 func (d *detection) detectUnquoted() {
 	g := d.grid
-	if d.LooseQuotes = g.looseQuotes; !g.unsettled || bytes.IndexByte(g.text, g.quote) < 0 {
+	d.LooseQuotes = g.looseQuotes
+	if !g.unsettled || bytes.IndexByte(g.text, g.quote) < 0 {
 		return
 	}
 	in := *g.dialect

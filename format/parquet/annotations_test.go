@@ -43,7 +43,9 @@ func TestMetadataKeyWithoutValue(t *testing.T) {
 }
 
 func TestInt96AsNanoseconds(t *testing.T) {
-	raw, got, refused := values{data: append(int96(1, julianEpoch+1), int96(0, 0)...)}, values{}, refusals{}
+	raw := values{data: append(int96(1, julianEpoch+1), int96(0, 0)...)}
+	got := values{}
+	refused := refusals{}
 	raw.Str = []columnar.Span{{Len: 12}, {Off: 12, Len: 12}}
 	int96Nanos(&raw, &got, &refused)
 	if got.I64[0] != 86_400_000_000_001 || len(refused.list) != 1 || refused.list[0].value != 1 {

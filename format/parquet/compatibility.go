@@ -30,7 +30,9 @@ func (f *Format) Revision(n int) format.Writer {
 		return nil
 	}
 	revised := *f
-	revised.revision1, revised.stockZstd, revised.makers = n == 1, n < 3, new(makers)
+	revised.revision1 = n == 1
+	revised.stockZstd = n < 3
+	revised.makers = new(makers)
 	revised.oneSample = n < 4
 	return &revised
 }

@@ -44,7 +44,8 @@ func (f *Format) withFieldIDs(columns []columnar.Column, ids []int, revision int
 		if elements[i].RepetitionType.V == pqformat.Repeated {
 			continue // the middle level of a list or map
 		}
-		if n++; n <= len(ids) {
+		n++
+		if n <= len(ids) {
 			elements[i].FieldID = int32(ids[n-1])
 		}
 	}

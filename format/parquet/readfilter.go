@@ -34,7 +34,9 @@ func (f *rowFilter) positions(from, n int) []uint16 {
 		found[count] = uint16(i)
 		count += int(wanted)
 	}
-	f.from, f.n, f.found = from, n, found[:count]
+	f.from = from
+	f.n = n
+	f.found = found[:count]
 	return f.found
 }
 

@@ -26,7 +26,8 @@ type sealedGroup struct {
 func (m *maker) finish(g *rowGroup) (endedGroup, error) {
 	m.lendScratch(g)
 	err := g.end()
-	if m.returnScratch(g); err != nil || g.bytes > m.maxBytes/16 {
+	m.returnScratch(g)
+	if err != nil || g.bytes > m.maxBytes/16 {
 		return g, err
 	}
 	defer m.release(g)
@@ -43,7 +44,8 @@ func (g *sealedGroup) write(w io.Writer, at int64) ([]page.Written, error) {
 	for i := range g.written {
 		c := &g.written[i]
 		m := &c.Chunk.MetaData
-		if m.DataPageOffset += at; c.HasDictionary {
+		m.DataPageOffset += at
+		if c.HasDictionary {
 			m.DictionaryPageOffset += at
 		}
 		for j := range c.Offset.PageLocations {

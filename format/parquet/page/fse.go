@@ -75,7 +75,9 @@ func (t *fseTable) assignStates(shares []uint32) {
 	var owner [maxStates]uint8
 	var slot [maxSymbols]uint32
 	states := uint32(1) << t.log
-	stride, at, used := states/2+states/8+3, uint32(0), uint32(0)
+	stride := states/2 + states/8 + 3
+	at := uint32(0)
+	used := uint32(0)
 	for s, share := range shares {
 		if share == 0 {
 			continue
@@ -113,7 +115,8 @@ func appendShares(dst []byte, shares []uint32, log uint) []byte {
 		default:
 			put(value+spare, width)
 		}
-		if largest -= shares[s]; shares[s] > 0 {
+		largest -= shares[s]
+		if shares[s] > 0 {
 			continue
 		}
 		zeros := slices.IndexFunc(shares[s+1:], func(share uint32) bool { return share > 0 })

@@ -118,7 +118,8 @@ func TestMatchesAreAsSmallAsTheLibrarys(t *testing.T) {
 			}
 			got, want = got+len(roundTrip(t, new(matcher), newDecoder(t), data)), want+len(library.EncodeAll(data, nil))
 		}
-		if t.Logf("%s: %.3f", name, float64(got)/float64(want)); got > want+want/50 {
+		t.Logf("%s: %.3f", name, float64(got)/float64(want))
+		if got > want+want/50 {
 			t.Errorf("%s take %d bytes, and %d with the library", name, got, want)
 		}
 	}

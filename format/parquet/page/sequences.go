@@ -111,13 +111,17 @@ func (c *sequenceCoder) write(dst []byte) []byte {
 	dst = slices.Grow(dst, maxSequenceBytes*len(coded)+16)
 	dst = dst[:cap(dst)]
 	s := &coded[len(coded)-1]
-	literals, lengths, offsets := c.literals.start(uint32(s.literals)), c.lengths.start(uint32(s.length)), c.offsets.start(uint32(s.offset))
+	literals := c.literals.start(uint32(s.literals))
+	lengths := c.lengths.start(uint32(s.length))
+	offsets := c.offsets.start(uint32(s.offset))
 	var pending uint64
 	var count uint32
 	put := func(value uint64, width uint32) { pending, count = pending|value<<(count&63), count+width }
 	flush := func() {
 		binary.LittleEndian.PutUint64(dst[at:at+8], pending)
-		at, pending, count = at+int(count/8), pending>>(count&56), count%8
+		at += int(count / 8)
+		pending >>= count & 56
+		count %= 8
 	}
 	step := func(t *fseTable, state uint32, symbol uint8) uint32 {
 		next, width := t.step(state, uint32(symbol))

@@ -34,11 +34,13 @@ func (m captureModel) faults(s captureState, add func(captureState, Label)) {
 	s.losses, s.disturbed = s.losses+1, true
 	for _, table := range [...]uint8{tableA, tableB} {
 		run := &s.marks[s.tail]
-		if next := s; run.touched()&^run.published&table != 0 {
+		if run.touched()&^run.published&table != 0 {
+			next := s
 			next.marks[s.tail].lostFiles |= table
 			add(next, say("the staged file of table %02b is lost", table))
 		}
-		if next := s; run.touched()&table != 0 && !run.receipt {
+		if run.touched()&table != 0 && !run.receipt {
+			next := s
 			next.marks[s.tail].lostSpools |= table
 			add(next, say("the spool of table %02b is lost", table))
 		}
@@ -52,15 +54,18 @@ func (m captureModel) processFaults(s *captureState, i int, add func(captureStat
 		next.reset(i, captureRead, uint8(j))
 		add(next, say("P%d dies or exits, and runs again with tables %02b, resync %02b", id, job.tables, job.resync))
 	}
-	if next := *s; p.created {
+	if p.created {
+		next := *s
 		next.procs[i] = captureProcess{pc: captureCheckMark}
 		add(next, say("P%d fails", id))
 	}
-	if next := *s; s.source.lock == id+1 && m.fault&firstRunFails != 0 {
+	if s.source.lock == id+1 && m.fault&firstRunFails != 0 {
+		next := *s
 		next.source.lock = 0
 		add(next, say("P%d loses the advisory lock", id))
 	}
-	if next := *s; p.pc == capturePublish && p.loadable != 0 {
+	if p.pc == capturePublish && p.loadable != 0 {
+		next := *s
 		next.procs[i].loadable = 0
 		add(next, say("P%d loses its transaction at the mirror", id))
 	}
@@ -88,7 +93,8 @@ func (m captureModel) sourceFaults(s *captureState, add func(captureState, Label
 		next.source.confirmed, next.movedBack = to, true
 		add(next, say("the server crashes and the slot moves back to %d", to))
 	}
-	if next := *s; m.fault&slotTampered != 0 {
+	if m.fault&slotTampered != 0 {
+		next := *s
 		next.disturbed = true
 		next.source.setSlot(true)
 		add(next, say("a third party consumes or recreates the slot"))
@@ -97,7 +103,10 @@ func (m captureModel) sourceFaults(s *captureState, add func(captureState, Label
 	}
 	for end := uint8(0); m.fault&sourceRestored != 0 && s.restores == 0 && end < src.end; end++ {
 		next := *s
-		next.restores, next.disturbed, next.source.end, next.source.lock = 1, true, end, 0
+		next.restores = 1
+		next.disturbed = true
+		next.source.end = end
+		next.source.lock = 0
 		clear(next.source.log[end+1:])
 		for i, p := range s.procs {
 			if p.pc >= captureLock && p.pc <= captureStream { // it loses its connections
@@ -121,7 +130,8 @@ func (m captureModel) delivered(s *captureState, n uint8) (mirror, files bool) {
 	var rows uint8
 	for i := uint8(1); i <= s.tail; i++ {
 		run := &s.marks[i]
-		if rows = m.applied(rows, run, run.published); i >= n {
+		rows = m.applied(rows, run, run.published)
+		if i >= n {
 			mirror, files = mirror || s.mirror == run.want, files || rows == run.want
 		}
 	}
@@ -157,7 +167,8 @@ func (m captureModel) String() string {
 	names := [...]string{tableA: "A", tableB: "B", bothTables: "AB"}
 	var jobs []string
 	for _, job := range m.jobs {
-		if jobs = append(jobs, names[job.tables]); job.resync != 0 {
+		jobs = append(jobs, names[job.tables])
+		if job.resync != 0 {
 			jobs[len(jobs)-1] += "/" + names[job.resync]
 		}
 	}

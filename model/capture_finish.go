@@ -7,14 +7,16 @@ func (m captureModel) finish(s *captureState, i int) Label {
 	switch p.pc {
 	case capturePublish:
 		run.published |= run.touched() &^ run.lostFiles
-		if p.pc = captureApply; m.keeps(spoolReplayed) {
+		p.pc = captureApply
+		if m.keeps(spoolReplayed) {
 			p.loadable |= run.touched() &^ run.lostSpools
 		}
 		return say("P%d publishes the files of run %d and opens its spools", id, n)
 	case captureApply, captureApplyRest:
 		return m.apply(s, i)
 	case captureEnd:
-		if p.pc = captureAcknowledge; !run.ended {
+		p.pc = captureAcknowledge
+		if !run.ended {
 			run.ended, run.affected = true, run.touched()&^run.published
 			if !m.keeps(wholeRunAffected) {
 				run.affected |= run.lostSpools
@@ -57,7 +59,9 @@ func (m captureModel) apply(s *captureState, i int) Label {
 		return say("P%d does not apply run %d to the mirror", uint8(i), p.last)
 	}
 	if tables == bothTables && !m.keeps(mirroredAtomically) {
-		tables, p.pc, p.loadable = tableA, captureApplyRest, tableB
+		tables = tableA
+		p.pc = captureApplyRest
+		p.loadable = tableB
 	}
 	s.mirror, run.receipt = m.applied(s.mirror, run, tables), p.pc == captureEnd
 	return say("P%d applies tables %02b of run %d to the mirror", uint8(i), tables, p.last)

@@ -18,7 +18,8 @@ func (m captureModel) size() Size                           { return systemSize[
 
 // reset ends or restarts process i, which closes its connections.
 func (s *captureState) reset(i int, pc capturePC, job uint8) {
-	if s.procs[i] = (captureProcess{pc: pc, job: job}); s.source.lock == uint8(i)+1 {
+	s.procs[i] = captureProcess{pc: pc, job: job}
+	if s.source.lock == uint8(i)+1 {
 		s.source.lock = 0
 	}
 }
@@ -35,7 +36,9 @@ func (m captureModel) step(s *captureState, i int) Label {
 	p, id := &s.procs[i], uint8(i)
 	switch p.pc {
 	case captureRead:
-		if p.last, p.pc = s.tail, capturePublish; s.tail == 0 || !m.keeps(lastRunFinished) && !s.marks[s.tail].ended {
+		p.last = s.tail
+		p.pc = capturePublish
+		if s.tail == 0 || !m.keeps(lastRunFinished) && !s.marks[s.tail].ended {
 			p.pc = capturePlan
 		} else if s.marks[s.tail].ended {
 			p.pc = captureAcknowledge
@@ -95,7 +98,9 @@ func (s *captureState) addToPublication(tables uint8) {
 
 // manageSlot creates or adopts the slot for a copy of every table, or drops it after a failure.
 func (m captureModel) manageSlot(s *captureState, i int) Label {
-	p, id, src := &s.procs[i], uint8(i), &s.source
+	p := &s.procs[i]
+	id := uint8(i)
+	src := &s.source
 	if src.lock == 0 && (p.pc == captureLock || p.pc == captureCheckMark && !m.keeps(lockNotRetaken)) {
 		src.lock = id + 1
 	}
@@ -125,7 +130,9 @@ func (m captureModel) manageSlot(s *captureState, i int) Label {
 }
 
 func (m captureModel) snapshot(s *captureState, p *captureProcess) {
-	p.pc, p.run.position, p.run.snapshot = captureStream, s.source.end, s.source.rowsAt(s.source.end, p.run.copied)
+	p.pc = captureStream
+	p.run.position = s.source.end
+	p.run.snapshot = s.source.rowsAt(s.source.end, p.run.copied)
 	if p.last == 0 && !m.keeps(adoptedAtSnapshot) {
 		p.run.position = s.source.confirmed
 	}
@@ -134,9 +141,12 @@ func (m captureModel) snapshot(s *captureState, p *captureProcess) {
 // stream stages a window that ends at to, or at the snapshot if the run copies a table. It is one
 // step because nobody else can move a slot that is in use.
 func (m captureModel) stream(s *captureState, i int, to uint8) Label {
-	p, id, src := &s.procs[i], uint8(i), &s.source
+	p := &s.procs[i]
+	id := uint8(i)
+	src := &s.source
 	run, last := &p.run, &s.marks[p.last]
-	if s.addToPublication(run.copied); run.copied == run.tables || run.copied != 0 && m.keeps(streamedToSnapshot) {
+	s.addToPublication(run.copied)
+	if run.copied == run.tables || run.copied != 0 && m.keeps(streamedToSnapshot) {
 		to = run.position
 	}
 	if run.copied != run.tables {
@@ -155,14 +165,16 @@ func (m captureModel) stream(s *captureState, i int, to uint8) Label {
 		if !m.keeps(startsAtStored) {
 			from = src.confirmed
 		}
-		if _, run.streamed, _ = src.between(from, to); m.keeps(copiedChangesSkipped) {
+		_, run.streamed, _ = src.between(from, to)
+		if m.keeps(copiedChangesSkipped) {
 			run.streamed &^= changesOf(run.copied)
 		}
 		if m.keeps(uncopiedTablesSkipped) {
 			run.streamed &= changesOf(run.tables)
 		}
 	}
-	if run.want = src.rowsAt(to, run.tables); run.copied == 0 && to <= last.position {
+	run.want = src.rowsAt(to, run.tables)
+	if run.copied == 0 && to <= last.position {
 		s.diverged = s.diverged || run.want != last.want
 		m.exit0(s, i)
 		return say("P%d finds nothing new and exits 0", id)
@@ -170,7 +182,10 @@ func (m captureModel) stream(s *captureState, i int, to uint8) Label {
 	if to < src.end && run.copied == 0 && !m.keeps(wholeTransactions) {
 		run.streamed |= src.log[to+1].changes & changesOf(tableA)
 	}
-	p.pc, run.position, run.witness, run.witnessTime = captureMark, to, to, src.log[to].time
+	p.pc = captureMark
+	run.position = to
+	run.witness = to
+	run.witnessTime = src.log[to].time
 	if run.copied != 0 && run.streamed == 0 && !m.keeps(copyHasWitness) {
 		run.witness, run.witnessTime = last.witness, last.witnessTime
 	}

@@ -23,7 +23,8 @@ type captureSource struct {
 // publication's tables at to.
 func (src *captureSource) between(from, to uint8) (all, sent, publication uint8) {
 	for position, entry := range src.log[:to+1] {
-		if publication |= entry.adds; uint8(position) > from {
+		publication |= entry.adds
+		if uint8(position) > from {
 			all, sent = all|entry.changes, sent|entry.changes&changesOf(publication)
 		}
 	}
@@ -41,7 +42,10 @@ func (src *captureSource) write(entry logEntry) {
 }
 
 func (src *captureSource) setSlot(exists bool) {
-	if src.hasSlot, src.created, src.confirmed = exists, 0, 0; exists {
+	src.hasSlot = exists
+	src.created = 0
+	src.confirmed = 0
+	if exists {
 		src.created, src.confirmed = src.end, src.end
 	}
 }

@@ -161,14 +161,21 @@ func (m chainModel) step(s *chainState, i int) Label {
 			p.pc = chainPlan
 			return say("P%d has no run to adopt", id)
 		}
-		p.decided, p.tail, p.pc = slot, 0, chainResume
+		p.decided = slot
+		p.tail = 0
+		p.pc = chainResume
 		return say("P%d adopts run %d", id, lowest(slot))
 	case chainPlan:
 		return m.plan(s, i)
 	case chainEnd:
-		p.decided, p.aborted, p.committed, p.pc = 0, false, false, chainDone
+		p.decided = 0
+		p.aborted = false
+		p.committed = false
+		p.pc = chainDone
 		if p.begun.owner != 0 {
-			p.tail, p.reported, p.pc = 0, 0, chainMark
+			p.tail = 0
+			p.reported = 0
+			p.pc = chainMark
 		}
 		return say("P%d ends its decided runs", id)
 	case chainMark:
@@ -183,7 +190,8 @@ func (m chainModel) resume(s *chainState, i int) Label {
 	p, id := &s.procs[i], uint8(i)
 	switch {
 	case p.decided&s.notes != 0 && m.keeps(noteCheckedOnResume):
-		if p.pc = chainRetract; !m.keeps(resumeRemovesManifest) {
+		p.pc = chainRetract
+		if !m.keeps(resumeRemovesManifest) {
 			m.afterFinish(p, i)
 		}
 		return say("P%d finds its run forgotten", id)
@@ -251,7 +259,9 @@ func (m chainModel) plan(s *chainState, i int) Label {
 	if p.begun.owner != 0 || next.items == 0 && m.keeps(noEmptyRun) {
 		return say("P%d needs no new run", uint8(i))
 	}
-	if p.begun, p.slot = next, p.tail; !m.keeps(oneSnapshot) {
+	p.begun = next
+	p.slot = p.tail
+	if !m.keeps(oneSnapshot) {
 		p.slot = s.tail
 	}
 	return say("P%d begins a run for slot %d", uint8(i), p.slot)
@@ -275,7 +285,9 @@ func (m chainModel) mark(s *chainState, i int) Label {
 	}
 	p.decided, p.pc = 1<<slot, chainResume
 	if m.modes[i] != checkpoint {
-		p.committed, p.tail, p.reported = true, s.tail, l.before|l.items
+		p.committed = true
+		p.tail = s.tail
+		p.reported = l.before | l.items
 	}
 	return say("P%d commits items %b as run %d", uint8(i), l.items, slot)
 }
@@ -286,7 +298,10 @@ func (m chainModel) close(s *chainState, i int) Label {
 	mark, _ := s.latest(p.tail)
 	over := mark.closed || mark.final && m.keeps(finalNotClosed)
 	if over || s.put(p.tail, link{closed: m.keeps(abandonCloses)}) || !m.keeps(closeRetried) {
-		p.begun, p.slot, p.tail, p.pc = link{}, 0, 0, chainAbandoned
+		p.begun = link{}
+		p.slot = 0
+		p.tail = 0
+		p.pc = chainAbandoned
 		return say("P%d completes abandon", uint8(i))
 	}
 	p.tail = s.tail

@@ -38,7 +38,9 @@ func (m chainModel) faults(s chainState, add func(chainState, Label)) {
 }
 
 func (m chainModel) processFaults(s chainState, i int, add func(chainState, Label)) {
-	p, id, next := s.procs[i], uint8(i), s
+	p := s.procs[i]
+	id := uint8(i)
+	next := s
 	next.procs[i] = chainProcess{chainJournals: p.chainJournals}
 	add(next, say("P%d crashes or is run again", id))
 	if m.modes[i] == checkpoint && p.begun.before != 0 {

@@ -12,7 +12,8 @@ func (m chainModel) finish(s *chainState, i int) Label {
 		p.pc = chainRecheck
 		return say("P%d writes manifest %d", id, run)
 	case chainRecheck:
-		if p.pc = chainRetract; s.notes&p.decided == 0 || !m.keeps(noteCheckedAfterManifest) {
+		p.pc = chainRetract
+		if s.notes&p.decided == 0 || !m.keeps(noteCheckedAfterManifest) {
 			m.afterFinish(p, i)
 		}
 		return say("P%d has finished run %d", id, run)
@@ -34,14 +35,17 @@ func (m chainModel) publish(s *chainState, i int) Label {
 		s.visible[run] |= 1 << item
 		return say("P%d publishes item %d of run %d", id, item, run)
 	case s.visible[run] != s.slots[run].items:
-		if p.pc, p.pending = chainFailed, 0; s.notes&p.decided != 0 && m.keeps(noteCheckedOnLoss) {
+		p.pc = chainFailed
+		p.pending = 0
+		if s.notes&p.decided != 0 && m.keeps(noteCheckedOnLoss) {
 			p.pc = chainRetract
 		}
 		return say("P%d finds a file of run %d neither staged nor published", id, run)
 	case p.pending == 0:
 		p.pc = chainManifest
 	default:
-		if p.pc = chainForget; !m.keeps(manifestLast) {
+		p.pc = chainForget
+		if !m.keeps(manifestLast) {
 			s.manifests |= p.decided
 		}
 	}
@@ -53,12 +57,14 @@ func (m chainModel) deleteSuperseded(s *chainState, i int) Label {
 	old := lowest(p.pending)
 	switch p.pc {
 	case chainForget:
-		if p.pc = chainDeleteManifest; m.keeps(noteBeforeDelete) {
+		p.pc = chainDeleteManifest
+		if m.keeps(noteBeforeDelete) {
 			s.notes |= 1 << old
 		}
 		return say("P%d starts to forget run %d", id, old)
 	case chainDeleteManifest:
-		if p.pc = chainDeleteFiles; m.keeps(manifestBeforeFiles) {
+		p.pc = chainDeleteFiles
+		if m.keeps(manifestBeforeFiles) {
 			s.manifests &^= 1 << old
 			return say("P%d deletes manifest %d", id, old)
 		}
@@ -68,7 +74,8 @@ func (m chainModel) deleteSuperseded(s *chainState, i int) Label {
 		if !m.keeps(manifestBeforeFiles) {
 			s.manifests &^= 1 << old
 		}
-		switch p.pending &^= 1 << old; {
+		p.pending &^= 1 << old
+		switch {
 		case p.pending != 0:
 			p.pc = chainForget
 		case m.keeps(publishBeforeDelete):
@@ -85,7 +92,8 @@ func (m chainModel) afterFinish(p *chainProcess, i int) {
 	if p.joined = m.modes[i] == checkpoint; !p.joined || !m.keeps(successorBeforeEnded) {
 		p.decided = 0
 	}
-	if p.pc = chainRead; p.committed {
+	p.pc = chainRead
+	if p.committed {
 		p.pc = chainEnd
 	}
 }

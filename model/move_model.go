@@ -142,7 +142,9 @@ func (m moveModel) inBounds(s *moveState) bool {
 }
 
 func (m moveModel) step(s *moveState, i int) Label {
-	p, id, own := &s.procs[i], uint8(i), m.jobs[i].sequence
+	p := &s.procs[i]
+	id := uint8(i)
+	own := m.jobs[i].sequence
 	switch p.pc {
 	case moveReadOwn:
 		p.at = own
@@ -205,7 +207,9 @@ func (m moveModel) read(s *moveState, i int) Label {
 		*p = moveProcess{pc: moveFinish, last: last}
 		_, _, p.slot = s.sequences[job.sequence].tail()
 	default:
-		p.pc, p.at, p.last = moveFollow, last.successor, last
+		p.pc = moveFollow
+		p.at = last.successor
+		p.last = last
 	}
 	return label
 }
@@ -216,9 +220,13 @@ func (m moveModel) hold(p *moveProcess, job moveJob, last moveSlot, free uint8) 
 	case p.at == job.sequence:
 		*p = moveProcess{pc: moveFinish, slot: free, last: last}
 	case m.keeps(targetReadLast):
-		p.pc, p.closeAt, p.last = moveAim, free, last
+		p.pc = moveAim
+		p.closeAt = free
+		p.last = last
 	default:
-		p.pc, p.closeAt, p.last = moveClose, free, last
+		p.pc = moveClose
+		p.closeAt = free
+		p.last = last
 	}
 }
 
@@ -236,7 +244,9 @@ func (m moveModel) close(s *moveState, i int) Label {
 
 // commit completes a move with an empty run, or else exports or skips the next item.
 func (m moveModel) commit(s *moveState, i int) Label {
-	p, id, job := &s.procs[i], uint8(i), m.jobs[i]
+	p := &s.procs[i]
+	id := uint8(i)
+	job := m.jobs[i]
 	own, moving := &s.sequences[job.sequence], p.last.kind == moveClosing
 	commit := moveSlot{kind: moveCommit, position: p.last.position}
 	var item uint8
@@ -246,7 +256,8 @@ func (m moveModel) commit(s *moveState, i int) Label {
 			return say("P%d finds nothing new", id)
 		}
 	}
-	if commit.position |= item; job.command != moveSkip {
+	commit.position |= item
+	if job.command != moveSkip {
 		commit.rows = item
 	}
 	if moving && !m.keeps(moveCompetes) || job.command == moveSkip && !m.keeps(skipCompetes) {
@@ -258,7 +269,8 @@ func (m moveModel) commit(s *moveState, i int) Label {
 		return say("P%d has lost slot %d/%d and starts over", id, job.sequence, slot)
 	}
 	own[slot], s.skipped = commit, s.skipped|item&^commit.rows
-	if *p = (moveProcess{pc: movePublish, last: commit}); moving {
+	*p = moveProcess{pc: movePublish, last: commit}
+	if moving {
 		*p = moveProcess{}
 	}
 	return say("P%d commits in slot %d/%d", id, job.sequence, slot)

@@ -33,7 +33,8 @@ func (m interleaving[S]) Next(s S, edges []Edge[S]) []Edge[S] {
 		if next = s; m.finished(&next, i) {
 			continue
 		}
-		if label := m.step(&next, i); m.inBounds(&next) {
+		label := m.step(&next, i)
+		if m.inBounds(&next) {
 			edges = append(edges, Edge[S]{To: next, Label: label})
 		}
 	}

@@ -6,7 +6,9 @@ import "testing"
 // alone causes no duplicate at their bounds.
 func TestRebuildWithoutNoteIsSafeWithOneJournal(t *testing.T) {
 	for _, model := range []rebuildModel{{procs: 1, wipes: true}, {procs: 2, shared: true}} {
-		model.damages, model.rebuilds, model.without = 2, 3, copyElected
+		model.damages = 2
+		model.rebuilds = 3
+		model.without = copyElected
 		result := model.size().Explore(Bounds{States: 5_000_000})
 		if result.Truncated || result.Has(DeliveredTwice) {
 			t.Errorf("%v: %+v", model, result)

@@ -124,7 +124,8 @@ func (m rebuildModel) step(s *rebuildState, i int) Label {
 	case rebuildOpen:
 		return m.open(s, i)
 	case rebuildAbortOld:
-		if p.pc = rebuildInspect; !m.keeps(supersededAborted) {
+		p.pc = rebuildInspect
+		if !m.keeps(supersededAborted) {
 			return say("P%d keeps superseded copies", id)
 		}
 		s.abort(p.view.superseded)
@@ -136,7 +137,8 @@ func (m rebuildModel) step(s *rebuildState, i int) Label {
 		}
 		return say("P%d inspects copy %d", id, current)
 	case rebuildPublish:
-		if p.pc = rebuildInspect; s.visible {
+		p.pc = rebuildInspect
+		if s.visible {
 			p.pc = rebuildFinish
 		} else if s.copies[current] == copyStaged {
 			s.copies[current], s.visible = copyGone, true
@@ -145,7 +147,8 @@ func (m rebuildModel) step(s *rebuildState, i int) Label {
 		}
 		return say("P%d cannot publish copy %d", id, current)
 	case rebuildCheckName:
-		if p.pc = rebuildReadNote; s.visible {
+		p.pc = rebuildReadNote
+		if s.visible {
 			p.pc = rebuildFinish
 		}
 		return say("P%d checks the final name", id)
@@ -180,7 +183,9 @@ func (m rebuildModel) replace(s *rebuildState, i int) Label {
 	switch p.pc {
 	case rebuildReadNote:
 		if s.notes[lost] != 0 && m.keeps(noteFollowed) {
-			p.pc, p.replacement, p.proof = rebuildRecord, s.notes[lost], false
+			p.pc = rebuildRecord
+			p.replacement = s.notes[lost]
+			p.proof = false
 			return say("P%d follows the note to copy %d", id, p.replacement)
 		}
 		if !p.proof && m.keeps(proofRequired) {
@@ -191,7 +196,9 @@ func (m rebuildModel) replace(s *rebuildState, i int) Label {
 		return say("P%d decides to rebuild", id)
 	case rebuildStage:
 		s.rebuilds++
-		if p.pc, p.replacement = rebuildElect, s.rebuilds; !m.keeps(copyElected) {
+		p.pc = rebuildElect
+		p.replacement = s.rebuilds
+		if !m.keeps(copyElected) {
 			p.pc = rebuildRecord
 		}
 		if !m.keeps(recordBeforeAbort) {

@@ -233,7 +233,8 @@ func (m slotModel) advance(s *slotState, i int) Label {
 			s.sequences[set][slot].putIfAbsent(tombstone)
 			label = say("P%d tombstones the claimed slot and chooses slot %d", id, p.free)
 		}
-		if value = s.sequences[set][slot]; !m.keeps(tombstoneReadBack) {
+		value = s.sequences[set][slot]
+		if !m.keeps(tombstoneReadBack) {
 			value = tombstone
 		}
 	}
@@ -305,7 +306,9 @@ func (p slotProcess) ended(then slotPC) slotProcess {
 
 // abort finds the run's claims, tombstones the slot that they name and releases them.
 func (m slotModel) abort(s *slotState, i int) (label Label) {
-	p, id, set := &s.procs[i], uint8(i), m.sets[i]
+	p := &s.procs[i]
+	id := uint8(i)
+	set := m.sets[i]
 	switch p.pc {
 	case slotFindClaims:
 		for n, sink := range setSinks[set] {

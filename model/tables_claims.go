@@ -100,7 +100,9 @@ func (m tableClaims) step(s *claimsState, i int) Label {
 
 // single is a step of the job that writes straight to table 1. It cannot open the root.
 func (m tableClaims) single(s *claimsState, i int) Label {
-	p, id, q := &s.procs[i], uint8(i), &s.members[1]
+	p := &s.procs[i]
+	id := uint8(i)
+	q := &s.members[1]
 	last, next := q.last()
 	switch {
 	case p.pc == claimsMark && p.slot == next:
@@ -147,7 +149,9 @@ func (r claimsRun) claiming(pending uint8) claimsProcess {
 }
 
 func (m tableClaims) claim(s *claimsState, i int) Label {
-	p, id, table := &s.procs[i], uint8(i), lowest(s.procs[i].pending)
+	p := &s.procs[i]
+	id := uint8(i)
+	table := lowest(s.procs[i].pending)
 	if i == 0 && !m.keeps(membersOrdered) {
 		table = highest(p.pending)
 	}
@@ -167,7 +171,8 @@ func (m tableClaims) claim(s *claimsState, i int) Label {
 		}
 		return say("P%d reads the sequence of table %d", id, table)
 	case claimsCheckOwn:
-		if p.pc = claimsPass; s.roots[m.root(p.tables)][p.slot] != emptySlot {
+		p.pc = claimsPass
+		if s.roots[m.root(p.tables)][p.slot] != emptySlot {
 			*p = claimsProcess{claimsRun: p.claimsRun, pc: claimsFind}
 		}
 		return say("P%d reads its own slot", id)
@@ -181,8 +186,12 @@ func (m tableClaims) claim(s *claimsState, i int) Label {
 
 // pass decides whether the member is held already, is taken, or can be claimed in the next slot.
 func (m tableClaims) pass(s *claimsState, i int, table uint8) Label {
-	p, id, last := &s.procs[i], uint8(i), s.procs[i].last
-	if p.pc, p.last = claimsPut, emptySlot; !last.isClaim() {
+	p := &s.procs[i]
+	id := uint8(i)
+	last := s.procs[i].last
+	p.pc = claimsPut
+	p.last = emptySlot
+	if !last.isClaim() {
 		return say("P%d finds no claim at table %d", id, table)
 	}
 	root, slot := last.target()

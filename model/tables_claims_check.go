@@ -7,7 +7,9 @@ import (
 
 // abort finds the run's claims, tombstones the slot that they name and releases them.
 func (m tableClaims) abort(s *claimsState, i int) (label Label) {
-	p, id, root := &s.procs[i], uint8(i), m.root(s.procs[i].tables)
+	p := &s.procs[i]
+	id := uint8(i)
+	root := m.root(s.procs[i].tables)
 	switch p.pc {
 	case claimsFind:
 		releases := m.keeps(membersReleased) && (!p.follows || m.keeps(followerReleases))
@@ -44,7 +46,9 @@ func (m tableClaims) abort(s *claimsState, i int) (label Label) {
 
 func (m tableClaims) faults(s claimsState, add func(claimsState, Label)) {
 	for i, job := range m.jobs {
-		p, id, next := s.procs[i], uint8(i), s
+		p := s.procs[i]
+		id := uint8(i)
+		next := s
 		switch {
 		case job == oneTable && p.pc == claimsMark:
 			next.members[1][p.slot].putIfAbsent(tombstone)
@@ -109,7 +113,8 @@ func (m tableClaims) Show(s claimsState) string {
 		text += fmt.Sprintf(", table %d:", table)
 		_, next := q.last()
 		for _, value := range q[:next] {
-			if _, slot := value.target(); value.isClaim() {
+			_, slot := value.target()
+			if value.isClaim() {
 				text += fmt.Sprintf(" claim(%d)", slot)
 			} else {
 				text += " " + value.String()

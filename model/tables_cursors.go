@@ -49,7 +49,9 @@ func (m tableCursors) step(s *cursorState, i int) Label {
 	p, id := &s.procs[i], uint8(i)
 	switch p.pc {
 	case cursorRead:
-		p.pc, p.slot, p.from = cursorSnapshot, s.tail, s.position
+		p.pc = cursorSnapshot
+		p.slot = s.tail
+		p.from = s.position
 		return say("P%d reads the positions before slot %d", id, p.slot)
 	case cursorSnapshot:
 		return m.snapshot(s, i)
@@ -62,12 +64,15 @@ func (m tableCursors) step(s *cursorState, i int) Label {
 
 func (m tableCursors) snapshot(s *cursorState, i int) Label {
 	p, present := &s.procs[i], allOf(m.tables)&^s.absent
-	p.pc, p.to, p.present = cursorMark, p.from, present
+	p.pc = cursorMark
+	p.to = p.from
+	p.present = present
 	for table := range m.tables {
 		if !has(present, table) {
 			continue
 		}
-		if p.to[table] = s.source[table]; p.slot > 0 && p.from[table] == 0 && !m.keeps(newTableFromStart) {
+		p.to[table] = s.source[table]
+		if p.slot > 0 && p.from[table] == 0 && !m.keeps(newTableFromStart) {
 			p.from[table] = p.to[table]
 		}
 	}
@@ -96,7 +101,8 @@ func (m tableCursors) mark(s *cursorState, i int) Label {
 		}
 	}
 	s.tail++
-	if *p = (cursorProcess{pc: cursorSave, to: next}); m.keeps(positionsInMark) {
+	*p = cursorProcess{pc: cursorSave, to: next}
+	if m.keeps(positionsInMark) {
 		s.position, *p = next, cursorProcess{pc: cursorDone}
 	}
 	return say("P%d commits run %d", uint8(i), s.tail-1)
@@ -107,7 +113,8 @@ func (m tableCursors) faults(s cursorState, add func(cursorState, Label)) {
 		next := s
 		next.absent ^= 1 << table
 		add(next, say("table %d disappears or returns", table))
-		if next = s; s.source[table] < m.rows {
+		next = s
+		if s.source[table] < m.rows {
 			next.source[table]++
 			add(next, say("table %d gains a row", table))
 		}

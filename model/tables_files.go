@@ -140,7 +140,8 @@ func (m tableFiles) violations(s *filesState) (names []string) {
 		names = appendIf(names, manifests&deleted != 0, StaleManifest)
 		names = appendIf(names, deleted&later&^published != 0, DeletedEarly)
 		names = appendIf(names, deleted&^later != 0 || has(run.notes, rootSink) && run.tables&^later&^run.manifests != 0, TableDeleted)
-		if later |= run.tables; run.staged == 0 {
+		later |= run.tables
+		if run.staged == 0 {
 			published |= run.tables
 		}
 		if has(run.manifests, rootSink) {

@@ -2,11 +2,14 @@ package main
 
 // finish executes the next step of a committed run.
 func (m tableFiles) finish(s *filesState, i int) Label {
-	p, id, n := &s.procs[i], uint8(i), lowest(s.procs[i].decided)
+	p := &s.procs[i]
+	id := uint8(i)
+	n := lowest(s.procs[i].decided)
 	run := &s.runs[n]
 	switch p.pc {
 	case filesResume:
-		if p.pc = filesPublish; run.done || has(run.notes, rootSink) {
+		p.pc = filesPublish
+		if run.done || has(run.notes, rootSink) {
 			p.pc, p.sinks = filesRetract, run.sinks()
 		}
 		run.done = run.done || !m.keeps(doneNoteLast)
@@ -24,7 +27,9 @@ func (m tableFiles) finish(s *filesState, i int) Label {
 		}
 		return say("P%d writes the manifest of run %d at sink %d", id, n, sink)
 	case filesDoneNote:
-		run.done, p.pc, p.sinks = true, filesRetract, run.sinks()
+		run.done = true
+		p.pc = filesRetract
+		p.sinks = run.sinks()
 		return say("P%d writes the done note of run %d", id, n)
 	case filesRetract:
 		return m.retract(s, i)
@@ -33,7 +38,9 @@ func (m tableFiles) finish(s *filesState, i int) Label {
 }
 
 func (m tableFiles) publish(s *filesState, i int) Label {
-	p, id, n := &s.procs[i], uint8(i), lowest(s.procs[i].decided)
+	p := &s.procs[i]
+	id := uint8(i)
+	n := lowest(s.procs[i].decided)
 	run := &s.runs[n]
 	switch {
 	case run.staged != 0:
@@ -58,25 +65,32 @@ func (m tableFiles) publish(s *filesState, i int) Label {
 // startDeleting turns to the first of the pending runs or, if there is none, to the manifests.
 func (m tableFiles) startDeleting(s *filesState, i int, pending uint8) {
 	p := &s.procs[i]
-	p.pc, p.pending, p.sinks = filesManifest, pending, s.runs[lowest(p.decided)].sinks()
+	p.pc = filesManifest
+	p.pending = pending
+	p.sinks = s.runs[lowest(p.decided)].sinks()
 	if pending == 0 {
 		return
 	}
 	old := s.runs[lowest(pending)].sinks()
-	if p.pc, p.sinks = filesForget, p.sinks&old; !m.keeps(absentTablesKept) {
+	p.pc = filesForget
+	p.sinks &= old
+	if !m.keeps(absentTablesKept) {
 		p.sinks = old
 	}
 }
 
 func (m tableFiles) deleteSuperseded(s *filesState, i int) Label {
-	p, id, n := &s.procs[i], uint8(i), lowest(s.procs[i].pending)
+	p := &s.procs[i]
+	id := uint8(i)
+	n := lowest(s.procs[i].pending)
 	old, sink := &s.runs[n], highest(p.sinks)
 	if !m.keeps(rootForgottenFirst) {
 		sink = lowest(p.sinks)
 	}
 	switch p.pc {
 	case filesForget:
-		if p.pc = filesDeleteManifest; sink == rootSink || m.keeps(memberNotes) {
+		p.pc = filesDeleteManifest
+		if sink == rootSink || m.keeps(memberNotes) {
 			old.notes |= 1 << sink
 		}
 		return say("P%d starts to forget run %d at sink %d", id, n, sink)
@@ -86,7 +100,9 @@ func (m tableFiles) deleteSuperseded(s *filesState, i int) Label {
 		return say("P%d deletes the manifest of run %d at sink %d", id, n, sink)
 	}
 	old.visible &^= 1 << sink
-	if p.pc, p.sinks = filesForget, p.sinks&^(1<<sink); p.sinks == 0 {
+	p.pc = filesForget
+	p.sinks &^= 1 << sink
+	if p.sinks == 0 {
 		m.startDeleting(s, i, p.pending&^(1<<n))
 	}
 	return say("P%d deletes the files of run %d at sink %d", id, n, sink)
@@ -100,7 +116,8 @@ func (m tableFiles) retract(s *filesState, i int) Label {
 	if has(run.notes, sink) || has(run.notes, rootSink) && !m.keeps(retractedPerMember) {
 		run.manifests &^= 1 << sink
 	}
-	switch p.sinks &^= 1 << sink; {
+	p.sinks &^= 1 << sink
+	switch {
 	case p.sinks != 0 && has(run.notes, rootSink):
 	case !run.ended():
 		*p = filesProcess{pc: filesIncomplete}

@@ -83,7 +83,8 @@ func (m tableLoad) step(s *loadState, i int) Label {
 	case loadStage:
 		table := p.table
 		p.spools[table] = artifact{id + 1, p.snapshot}
-		if p.table++; p.table == 2 {
+		p.table++
+		if p.table == 2 {
 			m.staged(p)
 		}
 		return say("P%d stages table %d from snapshot %d", id, table, p.spools[table].snapshot)
@@ -113,7 +114,9 @@ func (m tableLoad) resume(s *loadState, i int) Label {
 		*p = loadProcess{}
 		return say("P%d aborts its incomplete run", id)
 	case p.begun:
-		if p.pc, p.snapshot = loadStage, s.source; p.spools[0].owner != 0 {
+		p.pc = loadStage
+		p.snapshot = s.source
+		if p.spools[0].owner != 0 {
 			p.table = 1
 		}
 		return say("P%d continues from snapshot %d", id, s.source)
@@ -124,12 +127,18 @@ func (m tableLoad) resume(s *loadState, i int) Label {
 		p.pc, p.slot = loadDone, s.tail-1
 		return say("P%d finds the key committed", id)
 	}
-	p.begun, p.slot, p.pc, p.snapshot = true, s.tail, loadStage, s.source
+	p.begun = true
+	p.slot = s.tail
+	p.pc = loadStage
+	p.snapshot = s.source
 	return say("P%d begins a run for slot %d", id, p.slot)
 }
 
 func (m tableLoad) staged(p *loadProcess) {
-	if p.pc, p.snapshot, p.table = loadOpen, 0, 0; !m.keeps(loadedBeforeMark) {
+	p.pc = loadOpen
+	p.snapshot = 0
+	p.table = 0
+	if !m.keeps(loadedBeforeMark) {
 		p.pc = loadMark
 	}
 }
@@ -140,12 +149,16 @@ func (m tableLoad) mark(s *loadState, i int) Label {
 		s.shown = s.open.rows
 	}
 	if p.slot != s.tail {
-		if *p = (loadProcess{}); m.keeps(loserRollsBack) {
+		*p = loadProcess{}
+		if m.keeps(loserRollsBack) {
 			s.rollBack(i)
 		}
 		return say("P%d has lost its slot and aborts", uint8(i))
 	}
-	s.marks[s.tail], p.decided, p.own, p.pc = p.spools, true, true, loadCommit
+	s.marks[s.tail] = p.spools
+	p.decided = true
+	p.own = true
+	p.pc = loadCommit
 	s.tail++
 	return say("P%d puts the mark of run %d", uint8(i), p.slot)
 }

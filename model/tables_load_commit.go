@@ -15,8 +15,11 @@ func (m tableLoad) load(s *loadState, i int) Label {
 	case p.pc == loadTable && s.holds(i):
 		table := p.table
 		s.open.rows[table] = p.spools[table]
-		if p.table++; p.table == 2 {
-			if p.pc, p.table = loadMark, 0; p.decided {
+		p.table++
+		if p.table == 2 {
+			p.pc = loadMark
+			p.table = 0
+			if p.decided {
 				p.pc = loadCommit
 			}
 		}
@@ -25,16 +28,21 @@ func (m tableLoad) load(s *loadState, i int) Label {
 		p.end()
 		return say("P%d cannot insert the receipts, which exist", id)
 	}
-	if s.open, p.pc = (transaction{holder: id + 1}), loadTable; m.keeps(replayedWhole) {
+	s.open = transaction{holder: id + 1}
+	p.pc = loadTable
+	if m.keeps(replayedWhole) {
 		p.table = 0
 	}
 	return say("P%d opens a transaction", id)
 }
 
 func (m tableLoad) commit(s *loadState, i int) Label {
-	p, id, run := &s.procs[i], uint8(i), s.procs[i].slot
+	p := &s.procs[i]
+	id := uint8(i)
+	run := s.procs[i].slot
 	if !s.holds(i) {
-		if p.pc = loadOpen; has(s.receipts, run) || p.own && !m.keeps(lostLoadReplayed) {
+		p.pc = loadOpen
+		if has(s.receipts, run) || p.own && !m.keeps(lostLoadReplayed) {
 			p.end()
 		}
 		return say("P%d has no transaction and looks for the receipts of run %d", id, run)
@@ -46,7 +54,8 @@ func (m tableLoad) commit(s *loadState, i int) Label {
 	}
 	s.open, s.latest = transaction{}, run
 	s.commits[run]++
-	if p.pc = loadReceipt; m.keeps(receiptsWithRows) {
+	p.pc = loadReceipt
+	if m.keeps(receiptsWithRows) {
 		s.receipts |= 1 << run
 		p.end()
 	}

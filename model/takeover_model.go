@@ -179,7 +179,8 @@ func (m takeoverModel) abort(s *takeoverState, i int) Label {
 	p.pc = ownerAbort
 	if p.view.everStaged && m.keeps(stagedRunTombstones) && (p.view.file != 0 || m.keeps(droppedRunTombstones)) {
 		label = say("P%d puts a tombstone in order to abort", uint8(i))
-		if value := s.slot.putIfAbsent(tombstone); m.keeps(abortReadsBack) {
+		value := s.slot.putIfAbsent(tombstone)
+		if m.keeps(abortReadsBack) {
 			m.follow(p, value)
 		}
 	}

@@ -61,7 +61,11 @@ func pack(args []string) error {
 	if len(args) < 6 || platforms[args[2]] == "" {
 		return fmt.Errorf("got %q, want NAME VERSION OS_ARCH UNIX_TIME BINARY DIR [LICENSE...]", args)
 	}
-	name, platform, binary, dir, licenses := args[0], platforms[args[2]], args[4], args[5], args[6:]
+	name := args[0]
+	platform := platforms[args[2]]
+	binary := args[4]
+	dir := args[5]
+	licenses := args[6:]
 	version, err := pythonVersion(args[1])
 	if err != nil {
 		return err

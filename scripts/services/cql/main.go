@@ -28,7 +28,9 @@ func main() {
 	}
 	cluster := gocql.NewCluster(*address)
 	cluster.Authenticator = gocql.PasswordAuthenticator{Username: *user, Password: *password}
-	cluster.Timeout, cluster.ProtoVersion, cluster.Metadata.CacheMode = time.Minute, 4, gocql.Disabled
+	cluster.Timeout = time.Minute
+	cluster.ProtoVersion = 4
+	cluster.Metadata.CacheMode = gocql.Disabled
 	session, err := cluster.CreateSession()
 	check(err)
 	defer session.Close()

@@ -115,7 +115,9 @@ func connect(ctx context.Context, s settings, containerName string) (blob.Bucket
 		}}
 	}
 	var o container.ClientOptions
-	o.Transport, o.Telemetry.Disabled, o.PerCallPolicies = httpClient, true, []policy.Policy{pinVersion{}}
+	o.Transport = httpClient
+	o.Telemetry.Disabled = true
+	o.PerCallPolicies = []policy.Policy{pinVersion{}}
 	// To the SDK, 0 retries means its default and -1 means none.
 	o.Retry = policy.RetryOptions{MaxRetries: int32(cmp.Or(s.Retries-1, -1)), RetryDelay: 200 * time.Millisecond}
 	client, err := l.newClient(containerName, s.Anonymous, &o)

@@ -59,8 +59,12 @@ func connect(ctx context.Context, at stage.Place) (*store, error) {
 
 func configure(e dbconn.Endpoint, direct bool) (*gocql.ClusterConfig, error) {
 	c := gocql.NewCluster(e.Hosts...)
-	c.ProtoVersion, c.NumConns, c.SerialConsistency = 4, 1, gocql.Serial
-	c.Timeout, c.ConnectTimeout, c.ReconnectInterval = requestTimeout, requestTimeout, time.Second
+	c.ProtoVersion = 4
+	c.NumConns = 1
+	c.SerialConsistency = gocql.Serial
+	c.Timeout = requestTimeout
+	c.ConnectTimeout = requestTimeout
+	c.ReconnectInterval = time.Second
 	c.Metadata.CacheMode = gocql.KeyspaceOnly
 	if e.User != "" {
 		c.Authenticator = gocql.PasswordAuthenticator{Username: e.User, Password: e.Password}
@@ -77,7 +81,8 @@ func configure(e dbconn.Endpoint, direct bool) (*gocql.ClusterConfig, error) {
 	}
 	secure, err := e.TLS()
 	if secure != nil {
-		if c.SslOpts = (&gocql.SslOptions{Config: secure}); direct {
+		c.SslOpts = &gocql.SslOptions{Config: secure}
+		if direct {
 			secure.ServerName, _, err = net.SplitHostPort(e.Hosts[0])
 		}
 	}

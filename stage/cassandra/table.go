@@ -106,7 +106,9 @@ func (t *table) byPartition(ops []upsert.Op) (groups [][]upsert.Op) {
 		size := len(op.Key) + len(op.Values)
 		g, ok := latest[string(partition)]
 		if g.bytes += size; !ok || g.bytes > groupBytes || len(groups[g.index]) == groupRows {
-			g.index, g.bytes, groups = len(groups), size, append(groups, nil)
+			g.index = len(groups)
+			g.bytes = size
+			groups = append(groups, nil)
 		}
 		latest[string(partition)], groups[g.index] = g, append(groups[g.index], op)
 	}

@@ -98,8 +98,12 @@ func TestAtomicDirectoryInheritsFromItsParent(t *testing.T) {
 
 func TestReplacementKeepsPermissions(t *testing.T) {
 	for _, mode := range []os.FileMode{0o600, 0o440, 0o666} {
-		at, a, old := stage.Place{To: t.TempDir()}, artifactA, []byte("old\n")
-		at.File, at.Ours, a.As = partner, true, partner
+		at := stage.Place{To: t.TempDir()}
+		a := artifactA
+		old := []byte("old\n")
+		at.File = partner
+		at.Ours = true
+		a.As = partner
 		s, err := file.Backend(vfs.OS(), rand.Reader).Open(t.Context(), at, true)
 		noErrors(t, err)
 		name := at.To + "/" + at.File

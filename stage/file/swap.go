@@ -160,7 +160,8 @@ func (s *sink) lockSwap(ctx context.Context) (unlock func(), err error) {
 	return func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if l.calls--; l.calls == 0 {
+		l.calls--
+		if l.calls == 0 {
 			_ = l.held.Close() // the lock is released even if this fails
 		}
 	}, nil

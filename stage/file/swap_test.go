@@ -80,7 +80,8 @@ func interruptSwap(t *testing.T, mem *vfs.Mem, h runstate.Handle, atomic bool, k
 	}
 	s, n := openSet(t, fsys, runA), 0
 	mem.OnOp(func(vfs.Op) vfs.Fault {
-		if n++; n == k {
+		n++
+		if n == k {
 			return fault
 		}
 		return vfs.Fault{}

@@ -87,7 +87,9 @@ func (b *bucket) newWriter(ctx context.Context, key string, match blob.Version, 
 	w := b.object(key, match).NewWriter(ctx)
 	w.ChunkSize = googleapi.MinUploadChunkSize
 	w.ChunkRetryDeadline = b.Timeout * time.Duration(b.Retries)
-	w.Metadata, w.KMSKeyName, w.StorageClass = metadata, b.kmsKey, "STANDARD"
+	w.Metadata = metadata
+	w.KMSKeyName = b.kmsKey
+	w.StorageClass = "STANDARD"
 	w.ContentType = blob.ContentType("", path.Ext(key))
 	w.CacheControl = "no-store" // GCS caches the objects of a public bucket for an hour
 	return w

@@ -75,7 +75,9 @@ func (s settings) check() error {
 
 func connect(ctx context.Context, s settings, bucketName string) (blob.Bucket, error) {
 	if host := os.Getenv("STORAGE_EMULATOR_HOST"); host != "" && s.endpoint == "" {
-		if s.endpoint, s.Anonymous = host, true; !strings.Contains(host, "://") {
+		s.endpoint = host
+		s.Anonymous = true
+		if !strings.Contains(host, "://") {
 			s.endpoint = "http://" + host
 		}
 		if err := options.CheckURL(s.endpoint); err != nil {

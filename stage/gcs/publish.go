@@ -64,7 +64,9 @@ func (b *bucket) rewrite(ctx context.Context, f blob.File, staging blob.Object, 
 
 func (b *bucket) setOutputAttrs(a *storage.ObjectAttrs, f blob.File) {
 	a.Metadata, a.StorageClass = f.Metadata, b.class
-	a.ContentType, a.ContentEncoding, a.CacheControl = f.ContentType, b.ContentEncoding, b.CacheControl
+	a.ContentType = f.ContentType
+	a.ContentEncoding = b.ContentEncoding
+	a.CacheControl = b.CacheControl
 }
 
 func (b *bucket) Traits() blob.Traits {

@@ -53,7 +53,9 @@ func (missing) Is(target error) bool { return target == fs.ErrNotExist || target
 func (c connector) newClient(at stage.Place) (*client, error) {
 	s, given, err := c.settingsOf(at)
 	files := newStorage(c.files, given)
-	files.passive, files.under, files.tableBucket = at.Passive, clientpool.Root(at), s.tableBucket()
+	files.passive = at.Passive
+	files.under = clientpool.Root(at)
+	files.tableBucket = s.tableBucket()
 	client := &client{settings: s, storage: files, catalogs: c.catalogs, disconnect: func() error { return nil }}
 	files.vending.renew = func(ctx context.Context) error {
 		_, err := client.load(ctx)
@@ -80,8 +82,11 @@ func (c *client) dial(ctx context.Context, create bool) error {
 	shared, release, err := c.catalogs.Get(stage.Place{Under: c.storage.under}, options, func() (_ catalog.Catalog, _ func() error, err error) {
 		if c.sqlite() {
 			err = c.openSQLite(create && c.create)
-		} else if err = c.openREST(ctx); c.storage.under != "" {
-			return c.catalog, nil, err // it is kept, with its token, between tables; idle connections time out
+		} else {
+			err = c.openREST(ctx)
+			if c.storage.under != "" {
+				return c.catalog, nil, err // it is kept, with its token, between tables; idle connections time out
+			}
 		}
 		return c.catalog, c.disconnect, err
 	})
@@ -166,7 +171,8 @@ func (c *client) load(ctx context.Context) (t *table.Table, err error) {
 		return nil, err
 	}
 	m := t.Metadata()
-	if c.storage.tableDirs.Store(&[]string{strings.TrimRight(m.Location(), "/"), dataDir(m), metadataDir(m)}); c.vended {
+	c.storage.tableDirs.Store(&[]string{strings.TrimRight(m.Location(), "/"), dataDir(m), metadataDir(m)})
+	if c.vended {
 		c.storage.vending.set(g)
 	}
 	return c.tableOf(m, t.MetadataLocation(), c), nil

@@ -102,7 +102,8 @@ func (t *testTable) expect(s *sink, want ...string) {
 		t.check(err)
 		got = append(got, fmt.Sprintf("%d %x %x %v", len(f.SplitOffsets()), f.LowerBoundValues()[1], f.UpperBoundValues()[1], low))
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("the files are %q, want %q", got, want)
 	}
 }

@@ -184,7 +184,9 @@ func (r *rewrite) rewriteData(ctx context.Context, l layout, group []tableFile) 
 
 // copyRows holds one row group of the new files in memory.
 func (r *rewrite) copyRows(ctx context.Context, w *writer, group []tableFile) error {
-	part, size, limit := w.NewPart(), int64(0), min(r.PartBytes(), w.maxFileBytes)
+	part := w.NewPart()
+	size := int64(0)
+	limit := min(r.PartBytes(), w.maxFileBytes)
 	flush := func() error {
 		full := part
 		part, size = w.NewPart(), 0

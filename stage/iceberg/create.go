@@ -125,7 +125,8 @@ func (c *client) planTable(columns []columnar.Column) (table.Metadata, error) {
 		return nil, err
 	}
 	location := c.location
-	if name := c.identifier(); location == "" && c.sqlite() {
+	name := c.identifier()
+	if location == "" && c.sqlite() {
 		location = c.warehouseDir() + "/" + strings.Join(name[:len(name)-1], ".") + "/" + name[len(name)-1]
 	}
 	if strings.HasPrefix(location, "/") {
@@ -161,7 +162,8 @@ func parseSpec(terms []string, schema *iceberg.Schema) (iceberg.PartitionSpec, e
 		if m := transformCall.FindStringSubmatch(term); m != nil && !found {
 			name = strings.ToLower(m[1] + m[2])
 			field, found = findField(schema.Fields(), m[4])
-			if target = cmp.Or(m[5], field.Name+"_"+strings.TrimSuffix(name, "ate")); m[3] != "" { // Spark's name is c_trunc
+			target = cmp.Or(m[5], field.Name+"_"+strings.TrimSuffix(name, "ate")) // Spark's name is c_trunc
+			if m[3] != "" {
 				name += "[" + m[3] + "]"
 			}
 		}
@@ -199,7 +201,8 @@ func (s settings) checkSpec(m table.Metadata) error {
 func describeSpec(spec iceberg.PartitionSpec, schema *iceberg.Schema) string {
 	var terms []string
 	for _, f := range spec.Fields() {
-		if name, _ := schema.FindColumnName(f.SourceID()); f.Transform.String() != "void" {
+		name, _ := schema.FindColumnName(f.SourceID())
+		if f.Transform.String() != "void" {
 			transform, size, sized := strings.Cut(strings.TrimSuffix(f.Transform.String(), "]"), "[")
 			if sized {
 				name = size + ", " + name

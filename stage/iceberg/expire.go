@@ -90,7 +90,9 @@ func (m *maintainer) retained(meta table.Metadata) (map[int64]bool, error) {
 	if err := errors.Join(ageErr, countErr); err != nil {
 		return nil, fmt.Errorf("table %s: %w", m.table, err)
 	}
-	byID, keep, onBranch := map[int64]table.Snapshot{}, map[int64]bool{}, map[int64]bool{}
+	byID := map[int64]table.Snapshot{}
+	keep := map[int64]bool{}
+	onBranch := map[int64]bool{}
 	for _, s := range meta.Snapshots() {
 		byID[s.SnapshotID] = s
 	}

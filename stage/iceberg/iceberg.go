@@ -44,7 +44,8 @@ func Backend(backends []stage.Backend, random io.Reader) stage.Backend {
 		if b.Store == nil {
 			continue
 		}
-		if c.files = append(c.files, b); b.Expand != nil {
+		c.files = append(c.files, b)
+		if b.Expand != nil {
 			keys = append(keys, b.Name)
 		}
 	}

@@ -112,7 +112,9 @@ func (l layout) with(w format.Writer, revision int) (*layout, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.format, l.revision, l.newPart = w, revision, encoder.NewPart
+	l.format = w
+	l.revision = revision
+	l.newPart = encoder.NewPart
 	return &l, nil
 }
 
@@ -152,7 +154,9 @@ func (l *layout) match(fields []iceberg.NestedField) (matched []iceberg.NestedFi
 		if err != nil {
 			return nil, fmt.Errorf("column %q: %w", f.Name, err)
 		}
-		sources[f.ID], matched, l.stored.Columns = c.Name, append(matched, f), append(l.stored.Columns, stored)
+		sources[f.ID] = c.Name
+		matched = append(matched, f)
+		l.stored.Columns = append(l.stored.Columns, stored)
 	}
 	for _, f := range fields {
 		switch _, ok := sources[f.ID]; {

@@ -135,7 +135,8 @@ func appendArrow(b *columnar.Batch, v *columnar.Vector, t columnar.Type, values 
 		case *array.Float64:
 			v.F64 = append(v.F64, a.Value(row))
 		case *array.Decimal128:
-			if n := a.Value(row); t.Precision <= columnar.Narrow {
+			n := a.Value(row)
+			if t.Precision <= columnar.Narrow {
 				v.I64 = append(v.I64, int64(n.LowBits()))
 			} else {
 				v.I128 = append(v.I128, columnar.Int128{Hi: n.HighBits(), Lo: n.LowBits()})

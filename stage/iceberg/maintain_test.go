@@ -55,7 +55,8 @@ func (t *testTable) expectLive(loaded *table.Table, want ...int64) {
 		got = append(got, b.Columns[0].I64...)
 		return nil
 	}))
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("the rows are %v, want %v", got, want)
 	}
 }
@@ -85,7 +86,8 @@ func TestExpiryOfThreeReplaces(t *testing.T) {
 				var a runstate.Artifact
 				s, a = tt.beginWith(map[string]any{"mode": modeReplace, "properties": []any{strings.Replace(c.property, "DIR", tt.dir, 1)}})
 				tt.check(s.PublishAll(t.Context(), tt.stage(s, a, i)))
-				if loaded, _ := tt.load(s); i == 0 && c.ref != "" {
+				loaded, _ := tt.load(s)
+				if i == 0 && c.ref != "" {
 					tt.updateTable(s, table.NewSetSnapshotRefUpdate("first", *currentSnapshot(loaded), c.ref, 0, 0, 0))
 				}
 			}
@@ -116,7 +118,8 @@ func TestRollbackOutlivesExpiry(t *testing.T) {
 	for i := range int64(5) {
 		s, a := tt.begin(modeAppend)
 		tt.check(s.PublishAll(t.Context(), tt.stage(s, a, i)))
-		if runs = append(runs, a.Run); i == 2 {
+		runs = append(runs, a.Run)
+		if i == 2 {
 			tt.updateTable(s, table.NewSetSnapshotRefUpdate(table.MainBranch, s.opened.CurrentSnapshot().SnapshotID, table.BranchRef, 0, 0, 0))
 		}
 		tt.maintainIn(s, month)

@@ -55,7 +55,8 @@ func (s *sink) describe(ctx context.Context, m table.Metadata, f dataFile) (*ice
 func partitionOf(f dataFile, spec *iceberg.PartitionSpec, staged, current *iceberg.Schema) (map[int]any, error) {
 	partition := map[int]any{}
 	for i, field := range spec.Fields() {
-		if partition[field.FieldID] = nil; f.Partition[i] == nil {
+		partition[field.FieldID] = nil
+		if f.Partition[i] == nil {
 			continue
 		}
 		then, existed := staged.FindTypeByID(field.SourceID())

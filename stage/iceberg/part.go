@@ -74,7 +74,9 @@ func (p *part) route() error {
 		key = key[:0]
 		for i := range p.partition {
 			// Each value is followed by its length plus one, or by 0 for NULL.
-			f, start, length := &p.partition[i], len(key), 0
+			f := &p.partition[i]
+			start := len(key)
+			length := 0
 			if f.column >= 0 && p.cast.Columns[f.column].Valid[row] != 0 {
 				key = f.appendValue(key, &p.cast, p.stored.Columns[f.column].Type, next[i])
 				length = len(key) - start + 1

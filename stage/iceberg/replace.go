@@ -188,7 +188,8 @@ func (c *commit) snapshotsSince(ctx context.Context, t *table.Table, b base, fil
 		}
 		mode := summary(*s, summaryMode)
 		_, isNewer := newer[runstate.Token(summary(*s, summaryRun))]
-		switch keep[*id] = false; {
+		keep[*id] = false
+		switch {
 		case asAtParent:
 		case !isNewer && (mode == modeReplace || mode == modeScoped): // by an older run
 		case s.Summary.Operation == table.OpReplace:

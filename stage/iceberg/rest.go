@@ -41,7 +41,8 @@ func (c *client) restOptions() ([]rest.Option, error) {
 	headers, secrets, unreadable := resolveHeaders(c.headers)
 	opts := []rest.Option{auth, rest.WithCustomTransport(&restTransport{next: transport, vending: c.vended, secrets: secrets}), rest.WithHeaders(headers),
 		rest.WithWarehouseLocation(c.warehouse), rest.WithScope(c.scope)}
-	if endpoint, _ := url.Parse(c.oauthURL); c.oauthURL != "" { // validated with the options
+	if c.oauthURL != "" {
+		endpoint, _ := url.Parse(c.oauthURL) // validated with the options
 		opts = append(opts, rest.WithAuthURI(endpoint))
 	}
 	return opts, cmp.Or(err, unreadable)
@@ -56,7 +57,8 @@ func readHeaders(s *settings, v any) error {
 	entries, err := decode.Strings(v)
 	for _, entry := range entries {
 		name, value, found := strings.Cut(entry, "=")
-		switch s.headers[name] = value; {
+		s.headers[name] = value
+		switch {
 		case !found || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value):
 			err = errors.ErrUnsupported
 		case secretHeader.MatchString(name) && options.CheckReference(value) != nil:
@@ -76,7 +78,8 @@ func resolveHeaders(given map[string]string) (headers map[string]string, secrets
 			continue
 		}
 		secret, err := options.Secret(value)
-		if headers[name] = strings.TrimSpace(string(secret)); err != nil { // not wrapped, as in authentication
+		headers[name] = strings.TrimSpace(string(secret))
+		if err != nil { // not wrapped, as in authentication
 			return nil, nil, fmt.Errorf("read the header %s: %v", name, err)
 		}
 		secrets = append(secrets, headers[name])

@@ -76,7 +76,9 @@ func leftMainBranch(m table.Metadata, run runstate.Token) bool {
 			sequence = n
 		}
 	}
-	byID, ancestors, own := map[int64]table.Snapshot{}, map[int64]bool{}, ""
+	byID := map[int64]table.Snapshot{}
+	ancestors := map[int64]bool{}
+	own := ""
 	for _, snapshot := range m.Snapshots() {
 		byID[snapshot.SnapshotID] = snapshot
 	}

@@ -54,7 +54,8 @@ func TestRolledBack(t *testing.T) {
 			var got []int
 			for i, run := range runs {
 				undone, err := s.RolledBack(t.Context(), run)
-				if tt.check(err); undone {
+				tt.check(err)
+				if undone {
 					got = append(got, i+1)
 				}
 			}

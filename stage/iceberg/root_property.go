@@ -22,7 +22,9 @@ const rootPrefix = "clinkctl.table-set."
 func (c connector) recordRoot(ctx context.Context, at stage.Place, s *sink) error {
 	_, rawQuery, _ := strings.Cut(at.Under, "?")
 	query, _ := url.ParseQuery(rawQuery) // Member has encoded it
-	at.To, at.Tables, at.Under = at.Under, query.Get(rootParameter), ""
+	at.To = at.Under
+	at.Tables = query.Get(rootParameter)
+	at.Under = ""
 	r, err := c.openRoot(ctx, at, true)
 	if err != nil {
 		return err

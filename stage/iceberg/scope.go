@@ -112,7 +112,9 @@ func (r region) covers(file iceberg.DataFile) coverage {
 	if len(r.conditions) == 0 {
 		return inside
 	}
-	spec, partition, all := r.table.PartitionSpecByID(int(file.SpecID())), file.Partition(), inside
+	spec := r.table.PartitionSpecByID(int(file.SpecID()))
+	partition := file.Partition()
+	all := inside
 	if spec == nil {
 		return undecided
 	}

@@ -73,7 +73,8 @@ func (t *testTable) expectRows(r stagedRun, want ...int64) {
 		}
 		got = append(got, row)
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("the rows are %v, want %v", got, want)
 	}
 }

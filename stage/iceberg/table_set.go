@@ -24,7 +24,9 @@ const rootParameter = "tables"
 // Root implements stage.TableSets.
 func (c connector) Root(at stage.Place, template string) (stage.Place, error) {
 	root := at
-	root.To, root.Tables, root.Shape = withTable(at.To, rootParameter, template), template, map[string]any{"mode": modeAppend}
+	root.To = withTable(at.To, rootParameter, template)
+	root.Tables = template
+	root.Shape = map[string]any{"mode": modeAppend}
 	s, _, err := c.settingsOf(root)
 	switch {
 	case err != nil:
@@ -122,7 +124,9 @@ func (c connector) settingsOf(at stage.Place) (settings, map[string]any, error) 
 	delete(given, requiredOption)
 	delete(given, keyOption)
 	s, given, err := c.readSettings(to, given)
-	s.required, s.key, s.spillDir = required, key, at.TempDir
+	s.required = required
+	s.key = key
+	s.spillDir = at.TempDir
 	if s.mode == modeUpsert {
 		s.required, s.key = slices.Concat(required, s.primaryKey), s.primaryKey
 	}

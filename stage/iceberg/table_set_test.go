@@ -214,7 +214,8 @@ func TestLoadedMemberReleasesItsBuffers(t *testing.T) {
 	used := weak.Make(l)
 	set.commit(s, 1)
 	runtime.KeepAlive(l)
-	if runtime.GC(); used.Value() != nil {
+	runtime.GC()
+	if used.Value() != nil {
 		t.Error("the sink still holds the encoder")
 	}
 }

@@ -60,7 +60,8 @@ func (c change) addTo(b *columnar.Batch) {
 	b.Columns[1].AddSpan(columnar.Span{Off: uint32(len(b.Data)), Len: uint32(len(c.kind))})
 	b.Data = append(b.Data, c.kind...)
 	for i, value := range map[int]int64{0: c.id, 2: c.n} {
-		if v := &b.Columns[i]; c.kind == changecolumn.Truncate {
+		v := &b.Columns[i]
+		if c.kind == changecolumn.Truncate {
 			v.Null()
 		} else {
 			v.Valid, v.I64 = append(v.Valid, 1), append(v.I64, value)

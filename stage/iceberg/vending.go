@@ -45,7 +45,8 @@ func (g *grant) propertiesAt(location string) map[string]string {
 			best = c
 		}
 	}
-	if maps.Copy(properties, g.Config); best.Config["s3.access-key-id"] != "" {
+	maps.Copy(properties, g.Config)
+	if best.Config["s3.access-key-id"] != "" {
 		delete(properties, "s3.session-token") // it belongs to another key
 	}
 	maps.Copy(properties, best.Config)
@@ -117,7 +118,8 @@ func (v *vending) get() (_ *grant, stale bool) {
 
 // grantFor returns the grant for a remote directory of the table's own files, and nil for any other.
 func (s *storage) grantFor(location string) *grant {
-	if g, _ := s.vending.get(); bucketOf(location) != "" && s.inTable(location) {
+	g, _ := s.vending.get()
+	if bucketOf(location) != "" && s.inTable(location) {
 		return g
 	}
 	return nil

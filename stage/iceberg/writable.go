@@ -20,7 +20,8 @@ type writable struct {
 
 func (w writable) Properties() iceberg.Properties {
 	p := iceberg.Properties{table.ManifestMergeEnabledKey: "true"} // the library's default is false
-	if maps.Copy(p, w.Metadata.Properties()); !w.merge {
+	maps.Copy(p, w.Metadata.Properties())
+	if !w.merge {
 		p[table.ManifestMergeEnabledKey] = "false"
 	}
 	return p

@@ -123,7 +123,9 @@ func (w *writer) AppendPieces(ctx context.Context, pieces []*regroup.Piece) erro
 		if err != nil {
 			return err
 		}
-		f.rows, f.size, f.lastPart = f.rows+piece.Rows, f.size+piece.Size(), w.parts
+		f.rows += piece.Rows
+		f.size += piece.Size()
+		f.lastPart = w.parts
 		w.size += piece.Size()
 		if err := f.encoder.Append(piece.Part); err != nil {
 			return fmt.Errorf("write %s: %w", w.artifact.Name(), err)
@@ -226,9 +228,12 @@ func (w *writer) prepare(ctx context.Context, keys *keyFile) (runstate.Handle, e
 	for _, finished := range w.files {
 		f := finished.staged
 		files = append(files, f)
-		h.Rows, h.Bytes, digests = h.Rows+f.Rows, h.Bytes+f.Bytes, append(digests, f.Digest...)
+		h.Rows += f.Rows
+		h.Bytes += f.Bytes
+		digests = append(digests, f.Digest...)
 	}
-	if h.Digest = string(digests); len(w.files) != 1 {
+	h.Digest = string(digests)
+	if len(w.files) != 1 {
 		h.Digest = runstate.DigestOf(digests)
 	}
 	if w.digest != "" && w.digest != h.Digest {

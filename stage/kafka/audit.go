@@ -80,7 +80,8 @@ func (s *sink) CompareRows(ctx context.Context, _ *columnar.Schema, published []
 		}
 	})
 	for i, h := range expected {
-		if diff.Compared += h.Rows; err == nil {
+		diff.Compared += h.Rows
+		if err == nil {
 			err = s.addSpooled(ctx, expected[i:], rows)
 		}
 	}

@@ -56,7 +56,8 @@ func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d s
 
 func (c *cluster) diagnoseTopic(ctx context.Context, d *stage.Diagnosis, name string, create bool, partitions int) (t topic, exists bool) {
 	t, err := c.openTopic(ctx, name, false, 0, nil)
-	switch check := "topic " + name; {
+	check := "topic " + name
+	switch {
 	case errors.Is(err, fs.ErrNotExist) && create:
 		d.Try("create "+check, c.request(ctx, func(ctx context.Context) error {
 			created, err := c.admin.ValidateCreateTopics(ctx, int32(partitions), -1, nil, name)

@@ -95,7 +95,9 @@ func newPart(l *layout) *part {
 	separator := "{"
 	for _, c := range l.columns {
 		member := string(jsontext.AppendString([]byte(separator), c.Name)) + ":"
-		p.members, common, separator = append(p.members, member), append(common, p.json.Common(c.Type, member)), ","
+		p.members = append(p.members, member)
+		common = append(common, p.json.Common(c.Type, member))
+		separator = ","
 	}
 	if len(common) > 0 {
 		p.objects = rowtext.New(l.columns, common, "}\n", p.appendObject)

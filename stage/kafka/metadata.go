@@ -180,7 +180,9 @@ func (l *metadataLog) fetch(ctx context.Context, offset int64, maxBytes int32) (
 		if offset == 0 && errors.Is(fetched.Err, kerr.OffsetOutOfRange) { // the log starts later
 			after, fetched.Err = t.offset(l.cluster.admin.ListStartOffsets(ctx, t.name))
 		}
-		if records, next = fetched.Records, after; fetched.Err == nil && next <= offset {
+		records = fetched.Records
+		next = after
+		if fetched.Err == nil && next <= offset {
 			return errPending
 		}
 		return fetched.Err

@@ -27,7 +27,8 @@ func appendNull(dst []byte) []byte { return binary.AppendVarint(dst, -1) }
 
 func cutField(data []byte) (field, rest []byte) {
 	size, n := binary.Varint(data)
-	if data = data[n:]; size < 0 {
+	data = data[n:]
+	if size < 0 {
 		return nil, data
 	}
 	return data[:size], data[size:]
@@ -88,7 +89,8 @@ func (d *recordSender) nextSlab(size int) *slab {
 	if !ok {
 		s = &slab{records: make([]kgo.Record, slabRecords)}
 		s.promise = func(r *kgo.Record, err error) {
-			if d.producer.promise(r, err); err == nil {
+			d.producer.promise(r, err)
+			if err == nil {
 				d.count(s, -1)
 			}
 		}

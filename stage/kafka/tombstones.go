@@ -33,7 +33,8 @@ func (s *sink) readRecords(ctx context.Context, handles []runstate.Handle) (*rec
 // next returns the record of the next row, or nil for an update_before whose key the row after it
 // writes again: consumers must not see that key deleted.
 func (r *recordReader) next(ctx context.Context) (record []byte, err error) {
-	if record, r.ahead = r.ahead, nil; record == nil {
+	record, r.ahead = r.ahead, nil
+	if record == nil {
 		record, err = r.file.Next()
 	}
 	if err != nil || !r.sink.tombstones {

@@ -61,7 +61,8 @@ func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 	}
 	p := encoded.(*part)
 	defer w.parts.Put(p)
-	if w.nulled += p.json.Nulled; p.change != 0 {
+	w.nulled += p.json.Nulled
+	if p.change != 0 {
 		w.inPair = p.change == stage.UpdateBefore
 	}
 	return w.file.Append(&p.out)
@@ -81,7 +82,9 @@ func (w *writer) Prepare(ctx context.Context) (h runstate.Handle, err error) {
 	if h, err = w.file.Prepare(); err != nil {
 		return h, err
 	}
-	h.Place, h.Backend, h.Nulled = w.sink.to, backendName, w.nulled
+	h.Place = w.sink.to
+	h.Backend = backendName
+	h.Nulled = w.nulled
 	h.Payload, err = json.Marshal(payload{w.sink.Identity()})
 	return h, err
 }

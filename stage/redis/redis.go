@@ -118,7 +118,8 @@ func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (s
 	if err != nil {
 		return nil, err
 	}
-	if err = s.checkTopology(); create {
+	err = s.checkTopology()
+	if create {
 		err = errors.Join(err, s.checkEviction())
 	}
 	if err != nil {

@@ -136,7 +136,8 @@ func (s *store) describeServer(ctx context.Context) error {
 		s.server[name] = value
 	}
 	config, err := s.client.ConfigGet(ctx, "appendfsync").Result()
-	if maps.Copy(s.server, config); replied(err, "NOPERM", "ERR") {
+	maps.Copy(s.server, config)
+	if replied(err, "NOPERM", "ERR") {
 		return nil
 	}
 	return err

@@ -51,7 +51,8 @@ func (t *table) key(parts upsert.Tuple) string {
 func (t *table) object(values upsert.Tuple) []byte {
 	text, start := t.text, len(t.text)
 	for i, value := range values.All() {
-		if text = append(append(text, t.members[i]...), value...); value == nil {
+		text = append(append(text, t.members[i]...), value...)
+		if value == nil {
 			text = append(text, "null"...)
 		}
 	}

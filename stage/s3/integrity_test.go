@@ -63,7 +63,9 @@ func testConsumedObject(t *testing.T, st *store) {
 
 // A rebuilt object satisfies the old handle too, even if the options have changed since.
 func testRestage(t *testing.T, st *store) {
-	data, ctx, first := make([]byte, 5*mib+1), t.Context(), map[string]any{"part_size": "5MiB"}
+	data := make([]byte, 5*mib+1)
+	ctx := t.Context()
+	first := map[string]any{"part_size": "5MiB"}
 	if st.fake != nil {
 		first["checksum"] = "sha256" // depends on the part sizes
 	}

@@ -52,7 +52,8 @@ func (c *client) connection(ctx context.Context) (*conn, error) {
 		return nil, last.(refusal).err
 	}
 	conn, err := connect(ctx, c.login, c.env.Around)
-	if c.conn = conn; errors.Is(err, namenode.ErrPermanent) {
+	c.conn = conn
+	if errors.Is(err, namenode.ErrPermanent) {
 		c.refusals.Store(c.login, refusal{err, time.Now()})
 	}
 	return conn, err
@@ -69,7 +70,8 @@ type refusal struct {
 func (c *client) disconnect() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed = permanent(stage.ErrClosed); c.conn != nil {
+	c.closed = permanent(stage.ErrClosed)
+	if c.conn != nil {
 		_ = c.conn.fail(stage.ErrClosed)
 	}
 	return nil

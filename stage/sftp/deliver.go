@@ -164,7 +164,8 @@ func (s *sink) Publish(ctx context.Context, h runstate.Handle) error {
 func (s *sink) deliver(ctx context.Context, d delivery) error {
 	e, err := s.sender(d).observe(ctx, d)
 	var failed error
-	if final := s.path(d.Final()); err == nil && e.State == stage.Staged {
+	final := s.path(d.Final())
+	if err == nil && e.State == stage.Staged {
 		if path.Dir(d.Final()) != "." {
 			failed = s.Mkdirs(ctx, path.Dir(final))
 		}

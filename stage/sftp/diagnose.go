@@ -21,11 +21,13 @@ func (c connector) diagnose(ctx context.Context, at stage.Place) (d stage.Diagno
 	if errors.Is(err, errNoStat) {
 		err = nil // the probe reports it, if it matters
 	}
-	if d.Checks = nil; !d.Try("login", err, "check the address, the host key and the credentials") {
+	d.Checks = nil
+	if !d.Try("login", err, "check the address, the host key and the credentials") {
 		return d
 	}
 	if s.metadataTo == "" {
-		if rehearse.Files(ctx, &d, c.backend(), at, c.Random); slices.ContainsFunc(d.Checks, func(c stage.Check) bool { return c.Fix != "" && !c.Warning }) {
+		rehearse.Files(ctx, &d, c.backend(), at, c.Random)
+		if slices.ContainsFunc(d.Checks, func(c stage.Check) bool { return c.Fix != "" && !c.Warning }) {
 			d.Warn("commit records", "they are kept in the destination", adviceRecords)
 		}
 		return d

@@ -196,7 +196,8 @@ func (s *sink) try(ctx context.Context, found *abilities, one, two, free string)
 		return cmp.Or[error](err, failedProbe{error: permanent(errTaken(free)), File: free, Taken: true})
 	}
 	err = s.rename(ctx, free, two)
-	if found.Overwrites = err == nil; err != nil && !isReply(err) {
+	found.Overwrites = err == nil
+	if err != nil && !isReply(err) {
 		return err
 	}
 	found.Keeps = !found.Overwrites && isReply(s.overwrite(ctx, free, two))
@@ -210,7 +211,8 @@ func (s *sink) weaknesses() (barring, warnings []string) {
 	s.probeMu.Lock()
 	defer s.probeMu.Unlock()
 	add := func(failure, warning string) {
-		if warnings = append(warnings, s.at.prefix+" "+warning); failure != "" {
+		warnings = append(warnings, s.at.prefix+" "+warning)
+		if failure != "" {
 			barring = append(barring, failure)
 		}
 	}

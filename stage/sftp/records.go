@@ -71,7 +71,9 @@ func (s settings) below(base, at stage.Place) stage.Place {
 	if at.Under != "" {
 		records.Under = root + strings.TrimPrefix(at.Under, s.at.prefix)
 	}
-	records.To, records.Tables, records.Passive = root+strings.TrimPrefix(at.To, s.at.prefix), at.Tables, at.Passive
+	records.To = root + strings.TrimPrefix(at.To, s.at.prefix)
+	records.Tables = at.Tables
+	records.Passive = at.Passive
 	return records
 }
 

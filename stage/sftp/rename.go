@@ -92,7 +92,8 @@ func (s renaming) observe(ctx context.Context, d delivery) (e stage.Evidence, er
 		return e, err
 	}
 	free, later, err := s.claim(ctx, d, final)
-	switch name := s.path(d.Final()); {
+	name := s.path(d.Final())
+	switch {
 	case err != nil:
 		return e, err
 	case later != "":

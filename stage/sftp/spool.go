@@ -51,7 +51,9 @@ func (w spoolWriter) Prepare(ctx context.Context, rows int64, digest string) (ru
 	if err != nil {
 		return runstate.Handle{}, err
 	}
-	h.Name, h.As, h.Sink = w.artifact.Name(), w.artifact.As, w.artifact.Sink
+	h.Name = w.artifact.Name()
+	h.As = w.artifact.As
+	h.Sink = w.artifact.Sink
 	h.Place, h.Backend = w.sink.place.To, scheme
 	h.Payload, err = json.Marshal(w.delivery)
 	return h, err

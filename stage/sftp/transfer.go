@@ -154,7 +154,8 @@ func (s store) Fingerprint(ctx context.Context, url string) (stage.Object, error
 	name, block := url[len(s.Prefix):], min(o.Size, stage.FingerprintBlock)
 	err = s.client.retrying().Do(ctx, func() (err error) {
 		o.First, err = s.client.digest(ctx, name, 0, block)
-		if o.Last = o.First; err == nil && o.Size > block {
+		o.Last = o.First
+		if err == nil && o.Size > block {
 			o.Last, err = s.client.digest(ctx, name, o.Size-block, block)
 		}
 		return err

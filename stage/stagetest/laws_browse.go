@@ -30,7 +30,8 @@ func subdirectories(k *kit) {
 		got, err := browser.Subdirectories(k.Context(), test.dir, test.prefix)
 		k.must(err)
 		got = slices.DeleteFunc(got, func(name string) bool { return name == stage.Hidden })
-		if slices.Sort(got); !slices.Equal(got, test.want) {
+		slices.Sort(got)
+		if !slices.Equal(got, test.want) {
 			k.Errorf("in %q with prefix %q: got %q, want %q", test.dir, test.prefix, got, test.want)
 		}
 	}

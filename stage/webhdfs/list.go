@@ -76,7 +76,8 @@ func (c *client) listPages(ctx context.Context, dir string) (all []namenode.Info
 		for _, e := range page {
 			after, seen[e.Name] = e.Name, true
 		}
-		if all = append(all, page...); !more {
+		all = append(all, page...)
+		if !more {
 			return all, nil
 		}
 	}

@@ -43,7 +43,9 @@ func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, token string)
 	if err != nil {
 		return nil, err
 	}
-	p.Key, p.Token, p.Replace = s.at.Key(a.Final()), cmp.Or(token, p.Token), s.place.Ours && a.As != ""
+	p.Key = s.at.Key(a.Final())
+	p.Token = cmp.Or(token, p.Token)
+	p.Replace = s.place.Ours && a.As != ""
 	if err := s.naming.checkKey(p.Key); err != nil {
 		return nil, fmt.Errorf("%w: %w", stage.ErrUnpublishable, err)
 	}
@@ -92,7 +94,9 @@ func (w *writer) Write(p []byte) (n int, err error) {
 
 // flush starts to upload the current part, if any. A failure becomes the cause of w.ctx.
 func (w *writer) flush() {
-	s, index, data := w.sink, w.payload.Parts, w.part
+	s := w.sink
+	index := w.payload.Parts
+	data := w.part
 	if len(data) == 0 {
 		return
 	}

@@ -50,7 +50,8 @@ func (t Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if response.Request = r; response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden {
+	response.Request = r
+	if response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden {
 		t.Invalidate()
 	}
 	return response, nil

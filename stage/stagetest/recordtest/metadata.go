@@ -65,7 +65,8 @@ func otherNotes(f *fixture, run runstate.Token) {
 	}
 	only := func(got []string, err error, want ...string) {
 		f.Helper()
-		if f.check(err); !slices.Equal(got, want) {
+		f.check(err)
+		if !slices.Equal(got, want) {
 			f.Errorf("listed %q, want %q", got, want)
 		}
 	}

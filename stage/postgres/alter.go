@@ -42,8 +42,14 @@ func (b tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 		}
 		columns, err := r.columns(ctx, conn)
 		t := r.alterable(columns)
-		d = features.Definition{Columns: alter.Public(t.Columns), Inferred: t.Inferred, Key: c.CreatedKey(), NotNull: c.notNull, CaseSensitive: true,
-			Fit: func(i int, wanted columnar.Column) features.Fit { return columns[i].fit(wanted) }}
+		d = features.Definition{
+			Columns:       alter.Public(t.Columns),
+			Inferred:      t.Inferred,
+			Key:           c.CreatedKey(),
+			NotNull:       c.notNull,
+			CaseSensitive: true,
+			Fit:           func(i int, wanted columnar.Column) features.Fit { return columns[i].fit(wanted) },
+		}
 		return err
 	})
 	return d, errors.Join(dbconn.Refuse(err), c.close())
@@ -56,15 +62,17 @@ func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 	}
 	var r relation
 	addresses := map[string]string{}
-	_, statements, err = c.applyPlan(ctx, dryRun, addresses, func(ctx context.Context, conn *pgconn.PgConn) (_, statements []string, err error) {
+	plan := func(ctx context.Context, conn *pgconn.PgConn) (_, statements []string, err error) {
 		if r, err = c.resolve(ctx, conn); err == nil {
 			addresses[r.name] = at.To
 			statements, err = r.alterSQL(ctx, conn, changes)
 		}
 		return []string{r.name}, statements, err
-	})
+	}
+	_, statements, err = c.applyPlan(ctx, dryRun, addresses, plan)
 	if errors.Is(err, stage.ErrBusy) {
-		err = fmt.Errorf("alter table %s: %w%s; retry when the other transaction has ended, or raise postgres.lock_timeout", r.name, err, c.lockHolders(ctx, r, ""))
+		err = fmt.Errorf("alter table %s: %w%s; retry when the other transaction has ended, or raise postgres.lock_timeout",
+			r.name, err, c.lockHolders(ctx, r, ""))
 	}
 	if err = errors.Join(dbconn.Refuse(err), c.close()); err != nil {
 		return nil, err
@@ -199,7 +207,8 @@ func (r relation) alterable(columns []column) alter.Table {
 }
 
 func (c column) describe() stage.TableColumn {
-	d := stage.TableColumn{Name: c.name, Declared: c.declared, Nullable: !c.notNull, Default: c.hasDefault, Key: c.primary, Family: c.family}
+	d := stage.TableColumn{Name: c.name, Declared: c.declared, Nullable: !c.notNull,
+		Default: c.hasDefault, Key: c.primary, Family: c.family}
 	if c.array {
 		d.Family += "[]"
 	}
@@ -209,7 +218,8 @@ func (c column) describe() stage.TableColumn {
 		d.Type.Kind = kind
 		d.Type.Precision, d.Type.Scale = dbconn.NumericModifier(c.modifier)
 	case kind == columnar.String:
-		d.Type.Kind, d.Length = kind, max(0, c.modifier-4)
+		d.Type.Kind = kind
+		d.Length = max(0, c.modifier-4)
 	default:
 		d.Type.Kind = kind
 	}

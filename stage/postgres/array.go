@@ -42,7 +42,9 @@ func (a *array) add(text []byte) (ok bool) {
 		return true
 	}
 	start := len(a.data)
-	if a.data, ok = a.appendBinary(append(a.data, 0, 0, 0, 0), text); !ok {
+	a.data = append(a.data, 0, 0, 0, 0)
+	a.data, ok = a.appendBinary(a.data, text)
+	if !ok {
 		a.kind = columnar.String
 	}
 	binary.BigEndian.PutUint32(a.data[start:], uint32(len(a.data)-start-4))

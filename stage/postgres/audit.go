@@ -14,7 +14,7 @@ import (
 func (s *sink) Dropped() bool { return !s.exists }
 
 // Dropped implements stage.Droppable.
-func (s status) Dropped() bool { return s.table.Dropped() }
+func (s upsertFeatures) Dropped() bool { return s.table.Dropped() }
 
 // neverWritten returns a row if neither a table nor its descendants have a page, and so any row. It needs
 // no privilege.
@@ -34,7 +34,8 @@ func (s *sink) HasRows(ctx context.Context) (found bool, err error) {
 		}
 		if access[0].Readable {
 			rows, err := dbconn.Query(ctx, conn, "SELECT 1 FROM "+s.name+" LIMIT 1")
-			if found = !rows.Empty(); err != nil || found || !access[0].Filtered {
+			found = !rows.Empty()
+			if err != nil || found || !access[0].Filtered {
 				return err
 			}
 		}
@@ -48,7 +49,7 @@ func (s *sink) HasRows(ctx context.Context) (found bool, err error) {
 }
 
 // HasRows implements stage.Populated. Every run asks, so the usual answer takes one round trip.
-func (s status) HasRows(ctx context.Context) (bool, error) {
+func (s upsertFeatures) HasRows(ctx context.Context) (bool, error) {
 	if s.table.exists {
 		rows, err := s.table.read(ctx, "SELECT 1 FROM "+s.table.name+" LIMIT 1")
 		if !rows.Empty() || sqlState(err) == lockNotAvailable {

@@ -47,7 +47,12 @@ type settings struct {
 	notNull      []string // of a table that is created
 }
 
-var defaults = settings{Settings: upsert.Settings{Mode: "append", BatchRows: 20_000}, twoPhase: "auto", nul: "fail", lockTimeout: 30 * time.Second}
+var defaults = settings{
+	Settings:    upsert.Settings{Mode: "append", BatchRows: 20_000},
+	twoPhase:    "auto",
+	nul:         "fail",
+	lockTimeout: 30 * time.Second,
+}
 
 var ownOptions = []options.Option[settings]{
 	{Name: "two_phase", Help: "use prepared transactions; auto falls back to an ordinary transaction and a spool file if the server has them disabled",
@@ -92,7 +97,13 @@ func Backend(env Env) stage.Backend {
 
 func capabilities(at stage.Place) stage.Capabilities {
 	scope, _ := at.Shape["replace_where"].(string)
-	c := stage.Capabilities{Modes: modes, SingleUnit: true, Replaces: at.Shape["mode"] == "replace", Scope: scope, Spools: at.Reach["two_phase"] != "on"}
+	c := stage.Capabilities{
+		Modes:      modes,
+		SingleUnit: true,
+		Replaces:   at.Shape["mode"] == "replace",
+		Scope:      scope,
+		Spools:     at.Reach["two_phase"] != "on",
+	}
 	if at.Shape["mode"] == "upsert" {
 		c = upsert.SQLCapabilities(at, modes...)
 	}
@@ -126,8 +137,11 @@ func settingsOf(at stage.Place) (settings, error) {
 	s := defaults
 	_, s.Table = upsert.CutTable(at.To)
 	err := options.Read(backendName, storedOptions, options.Join(at.Reach, at.Shape), &s)
-	if s.root, s.member = at.Tables != "", at.Under != ""; err == nil && (s.root || s.member) {
-		err, s.twoPhase = s.checkForSet(), "off"
+	s.root = at.Tables != ""
+	s.member = at.Under != ""
+	if err == nil && (s.root || s.member) {
+		err = s.checkForSet()
+		s.twoPhase = "off"
 	}
 	return s, stage.Refuse(err)
 }

@@ -22,9 +22,9 @@ const (
 	epochMicros  = epochDays * microsPerDay
 )
 
-// special has the binary forms of values that are common enough not to slow a load down, but that
+// specialValues has the binary forms of values that are common enough not to slow a load down, but that
 // the parsers of columnar do not know.
-var special = map[columnar.Kind]map[string]string{
+var specialValues = map[columnar.Kind]map[string]string{
 	columnar.Date:        {"infinity": "\x7f\xff\xff\xff", "-infinity": "\x80\x00\x00\x00"},
 	columnar.Timestamp:   infiniteTimestamps,
 	columnar.TimestampTZ: infiniteTimestamps,
@@ -32,13 +32,16 @@ var special = map[columnar.Kind]map[string]string{
 	columnar.Decimal:     {"NaN": "\x00\x00\x00\x00\xc0\x00\x00\x00"},
 }
 
-var infiniteTimestamps = map[string]string{"infinity": "\x7f\xff\xff\xff\xff\xff\xff\xff", "-infinity": "\x80\x00\x00\x00\x00\x00\x00\x00"}
+var infiniteTimestamps = map[string]string{
+	"infinity":  "\x7f\xff\xff\xff\xff\xff\xff\xff",
+	"-infinity": "\x80\x00\x00\x00\x00\x00\x00\x00",
+}
 
 // appendBinary appends a value's binary form. It reports false if the server has to parse the text.
 func (f *field) appendBinary(dst, text []byte) ([]byte, bool) {
 	out, ok := f.appendParsed(dst, text)
 	if !ok {
-		form, known := special[f.kind][string(text)]
+		form, known := specialValues[f.kind][string(text)]
 		return append(dst, form...), known
 	}
 	return out, true
@@ -131,8 +134,11 @@ func appendNumeric(dst, text []byte) ([]byte, bool) {
 		if !isDigit(c) {
 			return dst, false
 		}
-		if group, filled = group*10+uint16(c-'0'), filled+1; filled == 4 {
-			dst, group, filled = binary.BigEndian.AppendUint16(dst, group), 0, 0
+		group = group*10 + uint16(c-'0')
+		filled++
+		if filled == 4 {
+			dst = binary.BigEndian.AppendUint16(dst, group)
+			group, filled = 0, 0
 		}
 	}
 	if filled > 0 {

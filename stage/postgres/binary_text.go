@@ -57,7 +57,7 @@ func appendTimeText(dst []byte, kind columnar.Kind, value []byte) []byte {
 	if outOfRange == nil {
 		return text
 	}
-	for word, form := range special[kind] {
+	for word, form := range specialValues[kind] {
 		if form == string(value) {
 			return append(dst, word...)
 		}
@@ -87,7 +87,10 @@ func appendMicros(dst []byte, kind columnar.Kind, micros int64) ([]byte, error) 
 // appendNumericText reverses appendNumeric. A numeric that declares its precision is never infinite.
 func appendNumericText(dst, value []byte) []byte {
 	word := func(i int) int { return int(binary.BigEndian.Uint16(value[2*i:])) }
-	count, weight, sign, scale := word(0), int(int16(word(1))), word(2), word(3)
+	count := word(0)
+	weight := int(int16(word(1)))
+	sign := word(2)
+	scale := word(3)
 	if sign > negative {
 		return append(dst, "NaN"...)
 	}

@@ -30,7 +30,8 @@ func (r relation) grantSQL(role string) string {
 
 // explainDenied adds the remedy for a role that may not read the bookkeeping tables.
 func (r relation) explainDenied(err error, role string) error {
-	return fmt.Errorf("%w; another role has created the bookkeeping tables. If users are rotated, name their group role in this statement; have the owner run: %s", err, r.grantSQL(role))
+	return fmt.Errorf("%w; another role has created the bookkeeping tables. If users are rotated, name their group role in this statement; have the owner run: %s",
+		err, r.grantSQL(role))
 }
 
 var errNoSchema = errors.New("the schema does not exist")
@@ -77,8 +78,10 @@ func (s *sink) createBookkeeping(ctx context.Context, conn *pgconn.PgConn, role 
 	}
 	err = s.commitAtOnce(ctx, conn, lockBookkeeping+s.bookkeepingDDL())
 	if sqlState(err) == insufficientPrivilege {
-		return fmt.Errorf("create %s and %s: %w; grant the CREATE privilege on the schema, or have an administrator run: %s", s.metadata, s.commits, err, s.setupSQL(role))
-	} else if err != nil {
+		return fmt.Errorf("create %s and %s: %w; grant the CREATE privilege on the schema, or have an administrator run: %s",
+			s.metadata, s.commits, err, s.setupSQL(role))
+	}
+	if err != nil {
 		return fmt.Errorf("create %s and %s: %w; the schema must exist", s.metadata, s.commits, err)
 	}
 	return nil
@@ -88,7 +91,7 @@ func (s *sink) createBookkeeping(ctx context.Context, conn *pgconn.PgConn, role 
 func (s *sink) Announcements() []string { return s.announcements }
 
 // Announcements implements stage.Announcer.
-func (s status) Announcements() []string { return s.table.announcements }
+func (s upsertFeatures) Announcements() []string { return s.table.announcements }
 
 // publicationRisk describes the publications that include any new table in the schema, or returns "".
 func (r relation) publicationRisk(ctx context.Context, conn *pgconn.PgConn) (string, error) {
@@ -96,9 +99,12 @@ func (r relation) publicationRisk(ctx context.Context, conn *pgconn.PgConn) (str
 	if facts.Empty() {
 		return "", err
 	}
-	sql, args := "SELECT quote_ident(pubname) FROM pg_publication p WHERE puballtables", []any{}
-	if facts.Value() == "t" { // since version 15
-		sql, args = sql+" OR p.oid IN (SELECT pnpubid FROM pg_publication_namespace WHERE pnnspid = to_regnamespace($1))", append(args, r.schema)
+	sql := "SELECT quote_ident(pubname) FROM pg_publication p WHERE puballtables"
+	args := []any{}
+	hasSchemaPublications := facts.Value() == "t" // since version 15
+	if hasSchemaPublications {
+		sql += " OR p.oid IN (SELECT pnpubid FROM pg_publication_namespace WHERE pnnspid = to_regnamespace($1))"
+		args = append(args, r.schema)
 	}
 	names, err := dbconn.Query(ctx, conn, sql+" ORDER BY 1", args...)
 	if names.Empty() {

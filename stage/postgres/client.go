@@ -45,13 +45,13 @@ func (b *backend) newClient(at stage.Place) (*client, error) {
 
 func (c *client) acquire(ctx context.Context) (*pgconn.PgConn, error) {
 	if c.member {
-		return c.pool.get(ctx, recently)
+		return c.pool.get(ctx, idleGrace)
 	}
 	return c.pool.get(ctx, 0)
 }
 
 // hold is acquire for a load, which Close does not wait for.
-func (c *client) hold(ctx context.Context) (*pgconn.PgConn, error) {
+func (c *client) acquireForLoad(ctx context.Context) (*pgconn.PgConn, error) {
 	leave, err := c.gate.Enter(ctx)
 	if err != nil {
 		return nil, err
@@ -105,7 +105,8 @@ func (c *client) request(ctx context.Context, f func(context.Context, *pgconn.Pg
 // noteLockTimeout returns err. If that is a lock timeout which begin has shortened, the run releases its source.
 func (c *client) noteLockTimeout(ctx context.Context, err error) error {
 	if sqlState(err) == lockNotAvailable {
-		yield.TimedOut(ctx, c.lockTimeout, fmt.Errorf("%w: %w; retry when the other transaction has ended, or raise postgres.lock_timeout", stage.ErrBusy, err))
+		yield.TimedOut(ctx, c.lockTimeout,
+			fmt.Errorf("%w: %w; retry when the other transaction has ended, or raise postgres.lock_timeout", stage.ErrBusy, err))
 	}
 	return err
 }

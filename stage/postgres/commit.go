@@ -62,7 +62,8 @@ func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, 
 
 // receipt returns the committed receipt with an artifact's name, or "".
 func (s *sink) receipt(ctx context.Context, a runstate.Artifact) (string, error) {
-	found, err := s.list(ctx, "SELECT receipt FROM "+s.commits+" WHERE target = $1 AND run = $2 AND artifact = $3", s.bareName, a.Run, a.Name())
+	found, err := s.list(ctx, "SELECT receipt FROM "+s.commits+" WHERE target = $1 AND run = $2 AND artifact = $3",
+		s.bareName, a.Run, a.Name())
 	return cmp.Or(found...), err
 }
 
@@ -151,7 +152,8 @@ func (l *load) sendFile(ctx context.Context, file *spool.Reader) error {
 	var records spool.Buffer
 	for end := false; !end; {
 		record, err := file.Next()
-		if end = err == io.EOF; err == nil {
+		end = err == io.EOF
+		if err == nil {
 			records.Add(record)
 		} else if !end {
 			return err

@@ -15,10 +15,12 @@ func (b *backend) diagnoseMode(ctx context.Context, at stage.Place, schema *colu
 	if err == nil {
 		defer c.close()
 	}
-	if err != nil || c.root || c.Mode != "upsert" || schema == nil || len(schema.Columns) == 0 {
+	isUpsertTable := err == nil && !c.root && c.Mode == "upsert"
+	if !isUpsertTable || schema == nil || len(schema.Columns) == 0 {
 		return b.diagnose(ctx, at, schema)
 	}
-	d, s := b.diagnose(ctx, at, nil), &sink{client: c, env: b.env}
+	d := b.diagnose(ctx, at, nil)
+	s := &sink{client: c, env: b.env}
 	unreachable := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
 		s.relation, err = c.resolve(ctx, conn)
 		return err

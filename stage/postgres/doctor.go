@@ -74,9 +74,11 @@ func (s *sink) diagnoseServer(ctx context.Context, conn *pgconn.PgConn, d *stage
 	switch slots, used := server.MaxPrepared, server.Prepared; {
 	case s.twoPhase == "off" || s.Mode == "upsert":
 	case slots == 0 && s.twoPhase == "on":
-		d.Fail(name, "0, but two_phase is on", advice.Offer(ctx, advice.Textf("%s, or use %s", raise, advice.Value("two_phase", "auto"))))
+		d.Fail(name, "0, but two_phase is on",
+			advice.Offer(ctx, advice.Textf("%s, or use %s", raise, advice.Value("two_phase", "auto"))))
 	case slots == 0:
-		d.Warn(name, "0, so loads use an ordinary transaction and a spool file", advice.Offer(ctx, advice.Textf("%s, or %s", raise, advice.Value("two_phase", "off").Set())))
+		d.Warn(name, "0, so loads use an ordinary transaction and a spool file",
+			advice.Offer(ctx, advice.Textf("%s, or %s", raise, advice.Value("two_phase", "off").Set())))
 	case used >= slots:
 		d.Fail(name, fmt.Sprintf("all %d are in use", slots), "finish the stale transactions, or "+raise)
 	default:
@@ -96,8 +98,10 @@ func diagnoseTransactions(ctx context.Context, conn *pgconn.PgConn, d *stage.Dia
 		FROM pg_prepared_xacts WHERE database = current_database() ORDER BY prepared`))
 	for _, row := range rows {
 		const name = "prepared transaction"
-		age, ours := time.Duration(row.Seconds)*time.Second, transactionPattern.MatchString(row.GID)
-		switch detail := fmt.Sprintf("%q of user %s, age %s", row.GID, row.Owner, age); {
+		age := time.Duration(row.Seconds) * time.Second
+		ours := transactionPattern.MatchString(row.GID)
+		detail := fmt.Sprintf("%q of user %s, age %s", row.GID, row.Owner, age)
+		switch {
 		case ours && (!row.MayFinish || age > staleTransaction):
 			d.Warn(name, detail, "if its run has stopped, rerun that job as "+row.Owner)
 		case age > staleTransaction:
@@ -113,6 +117,8 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 	if s.relation, err = s.resolve(ctx, conn); err != nil {
 		return err
 	}
+	isRootOfExistingTables := s.root && !s.CreateTable
+	createsOnlyBookkeeping := s.exists || isRootOfExistingTables
 	type privilege struct {
 		Found, Granted bool
 		Role           string
@@ -126,12 +132,13 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 			}
 			access, failed := dbconn.CollectOne[privilege](dbconn.Query(ctx, conn, "SELECT "+lookup+"($1) IS NOT NULL AS found, "+
 				"has_"+has+"_privilege("+lookup+"($1), $2) AS granted, quote_ident(current_user) AS role", object, p))
-			if err = errors.Join(err, failed); failed != nil || !access.Found {
+			err = errors.Join(err, failed)
+			if failed != nil || !access.Found {
 				return false
 			}
 			if access.Granted {
 				d.Pass(p+" on "+object, "")
-			} else if kind == "SCHEMA" && (s.exists || s.root && !s.CreateTable) { // it is needed only for the bookkeeping tables
+			} else if kind == "SCHEMA" && createsOnlyBookkeeping {
 				d.Fail(p+" on "+object, "permission denied", "grant it, or have an administrator run: "+s.setupSQL(access.Role))
 			} else {
 				d.Fail(p+" on "+object, "permission denied", fmt.Sprintf("GRANT %s ON %s %s TO %s", p, kind, object, access.Role))
@@ -146,15 +153,24 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 	if s.ReplaceWhere != "" {
 		byMode["replace"] = append(byMode["replace"], "SELECT")
 	}
-	if !s.root && !table(s.name, append(byMode[s.Mode], "INSERT")...) && !s.CreateTable {
-		d.Fail("table", s.name+" does not exist", advice.Offer(ctx, advice.Textf("create it, or use %s", advice.Flags("--create-table"))))
+	if !s.root {
+		hasTable := table(s.name, append(byMode[s.Mode], "INSERT")...)
+		if !hasTable && !s.CreateTable {
+			d.Fail("table", s.name+" does not exist",
+				advice.Offer(ctx, advice.Textf("create it, or use %s", advice.Flags("--create-table"))))
+		}
 	}
-	metadata := table(s.schema+".clinkctl_metadata", "SELECT", "INSERT", "UPDATE")
-	if table(s.schema+".clinkctl_commits", "SELECT", "INSERT", "UPDATE") != metadata {
-		d.Fail("receipts", "only one of clinkctl_metadata and clinkctl_commits exists", "restore the other, or drop both to forget all committed keys")
+	hasMetadata := table(s.schema+".clinkctl_metadata", "SELECT", "INSERT", "UPDATE")
+	hasCommits := table(s.schema+".clinkctl_commits", "SELECT", "INSERT", "UPDATE")
+	if hasCommits != hasMetadata {
+		d.Fail("receipts", "only one of clinkctl_metadata and clinkctl_commits exists",
+			"restore the other, or drop both to forget all committed keys")
 	}
-	if (!metadata || !s.root && !s.exists && s.CreateTable) && !require("SCHEMA", "to_regnamespace", s.schema, "CREATE") {
-		if !s.createsSchema() || !mayCreateSchema(ctx, conn) {
+	createsTable := !s.root && !s.exists && s.CreateTable
+	if !hasMetadata || createsTable {
+		hasSchema := require("SCHEMA", "to_regnamespace", s.schema, "CREATE")
+		willCreateSchema := !hasSchema && s.createsSchema() && mayCreateSchema(ctx, conn)
+		if !hasSchema && !willCreateSchema {
 			role, failed := dbconn.Query(ctx, conn, "SELECT quote_ident(current_user)")
 			if failed != nil {
 				return errors.Join(err, failed)
@@ -163,7 +179,7 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 		}
 	}
 	risk, failed := s.publicationRisk(ctx, conn)
-	if risk != "" && metadata {
+	if risk != "" && hasMetadata {
 		d.Pass("logical replication", risk+"; "+s.subscriberAdvice(conn))
 	} else if risk != "" {
 		d.Warn("logical replication", risk, s.subscriberAdvice(conn))
@@ -180,8 +196,10 @@ func (s *sink) diagnoseColumnGrants(ctx context.Context, conn *pgconn.PgConn, sc
 		if err != nil {
 			return err
 		}
-		if name := dbconn.QuotePostgres(c.name); !role.Empty() && !c.generated {
-			d.Fail("INSERT on column "+name, "permission denied", fmt.Sprintf("GRANT INSERT (%s) ON TABLE %s TO %s", name, s.name, role.Value()))
+		if !role.Empty() && !c.generated {
+			name := dbconn.QuotePostgres(c.name)
+			d.Fail("INSERT on column "+name, "permission denied",
+				fmt.Sprintf("GRANT INSERT (%s) ON TABLE %s TO %s", name, s.name, role.Value()))
 		}
 	}
 	return err

@@ -57,7 +57,8 @@ func (s *sink) constraintTables(ctx context.Context, err error) []string {
 		rows, err = dbconn.Query(ctx, conn, `SELECT format('%I.%I', nspname, relname)
 			FROM pg_constraint k CROSS JOIN unnest(ARRAY[conrelid, confrelid]) WITH ORDINALITY t (id, place)
 				JOIN pg_class c ON c.oid IN (id, pg_partition_root(id)) JOIN pg_namespace n ON n.oid = relnamespace
-			WHERE conrelid = to_regclass(format('%I.%I', $1::text, $2::text)) AND conname = $3 ORDER BY place`, e.SchemaName, e.TableName, e.ConstraintName)
+			WHERE conrelid = to_regclass(format('%I.%I', $1::text, $2::text)) AND conname = $3 ORDER BY place`,
+			e.SchemaName, e.TableName, e.ConstraintName)
 		return err
 	})
 	return rows.Values()
@@ -79,9 +80,10 @@ func (s *sink) explain(ctx context.Context, err error, before int64) error {
 	case !ok:
 		return err
 	case e.Code == lockNotAvailable || e.Code == deadlock:
-		err = fmt.Errorf("%w: %s%s; retry when the other transaction has ended, or raise postgres.lock_timeout", stage.ErrBusy, e.Message, s.blockers(ctx))
+		err = fmt.Errorf("%w: %s%s; retry when the other transaction has ended, or raise postgres.lock_timeout",
+			stage.ErrBusy, e.Message, s.blockers(ctx))
 		yield.TimedOut(ctx, s.lockTimeout, err)
-	case aboutRow(e):
+	case isRowError(e):
 		return s.rowError(e, before)
 	case dbconn.Permanent(err):
 		return permanent{fmt.Errorf("load %s: %w", s.name, err)}
@@ -89,9 +91,9 @@ func (s *sink) explain(ctx context.Context, err error, before int64) error {
 	return err
 }
 
-// aboutRow recognizes a bad value, a violated constraint or policy, an oversized row and an exception
+// isRowError recognizes a bad value, a violated constraint or policy, an oversized row and an exception
 // in a trigger.
-func aboutRow(e *pgconn.PgError) bool {
+func isRowError(e *pgconn.PgError) bool {
 	return hasClass(e, "22", "23", "54", "P0") || badHstore(e) || e.Routine == "ExecWithCheckOptions"
 }
 
@@ -100,14 +102,20 @@ const rejectedByServer = "rejected by PostgreSQL"
 
 // rowError leaves Row at 0 unless the server names a line of the COPY.
 func (s *sink) rowError(e *pgconn.PgError, before int64) *stage.RowError {
-	rejected := &stage.RowError{Err: &format.DataError{Offset: format.Unplaced, Column: e.ColumnName, Reason: rejectedByServer + ": " + printable(e.Message)}}
+	rejected := &stage.RowError{Err: &format.DataError{
+		Offset: format.Unplaced,
+		Column: e.ColumnName,
+		Reason: rejectedByServer + ": " + printable(e.Message),
+	}}
 	advice.Summarize(rejected.Err, rejectedByServer)
 	if e.Detail != "" {
 		rejected.Err.Reason += " (" + printable(strings.TrimSuffix(e.Detail, ".")) + ")"
 	}
 	_, where, _ := strings.Cut(e.Where, "COPY "+s.bareName)
 	if m := copyLine.FindStringSubmatch(where); m != nil {
-		rejected.Row, rejected.Err.Column = before+dbconn.Integer(m[1]), cmp.Or(m[2], e.ColumnName)
+		line, columnName := m[1], m[2]
+		rejected.Row = before + dbconn.Integer(line)
+		rejected.Err.Column = cmp.Or(columnName, e.ColumnName)
 	}
 	return rejected
 }

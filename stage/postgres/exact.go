@@ -64,7 +64,8 @@ func scalarExactness(to column, from columnar.Kind) func([]byte) bool {
 	digits := min(to.modifier&0xffff, 6) // of a fraction of a second
 	switch to.base {
 	case "numeric":
-		if _, scale := dbconn.NumericModifier(to.modifier); to.modifier >= 0 {
+		if to.modifier >= 0 {
+			_, scale := dbconn.NumericModifier(to.modifier)
 			return func(text []byte) bool { return fitsScale(text, scale) }
 		}
 	case "money":
@@ -75,9 +76,13 @@ func scalarExactness(to column, from columnar.Kind) func([]byte) bool {
 		}
 	case "time", "timestamp": // the server would ignore an offset
 		return func(text []byte) bool {
-			clock := text[bytes.IndexByte(text, ':')+1:]
+			colon := bytes.IndexByte(text, ':')
+			if colon < 0 {
+				return true
+			}
+			clock := text[colon+1:]
 			signed := bytes.IndexByte(clock, '+') >= 0 || bytes.IndexByte(clock, '-') >= 0
-			return len(clock) == len(text) || fitsFraction(clock, digits) && (!signed || !utcOffset.Match(text))
+			return fitsFraction(clock, digits) && (!signed || !utcOffset.Match(text))
 		}
 	case "timetz", "timestamptz", "interval":
 		return func(text []byte) bool {
@@ -111,10 +116,14 @@ func fitsFraction(text []byte, digits int) bool {
 
 // fitsScale reports whether a number is a multiple of 10^-scale.
 func fitsScale(text []byte, scale int) bool {
-	digits, whole, significant, exponent := 0, math.MaxInt, 0, 0
+	digits := 0
+	whole := math.MaxInt
+	significant := 0
+	exponent := 0
 	for i, c := range text {
 		if isDigit(c) {
-			if digits++; c != '0' {
+			digits++
+			if c != '0' {
 				significant = digits
 			}
 		} else if c == '.' {

@@ -13,16 +13,16 @@ import (
 // field maps a source column to a table column.
 type field struct {
 	column
-	index    int            // in the source
-	zone     *time.Location // see withOptions; usually nil
-	from     columnar.Type
-	native   string        // the source's type in PostgreSQL, or ""
-	passed   string        // set if the source's strings are the binary form of this base type
-	kind     columnar.Kind // of the column's base type; 0 if only the server can parse it
-	verbatim bool          // the source's bytes are the value's text
-	direct   bool          // appendDirect applies
-	exact    func(text []byte) bool
-	localize func(text []byte) []byte // may be nil
+	index      int            // in the source
+	zone       *time.Location // see withOptions; usually nil
+	from       columnar.Type
+	native     string        // the source's type in PostgreSQL, or ""
+	binaryType string        // set if the source's strings are the binary form of this base type
+	kind       columnar.Kind // of the column's base type; 0 if only the server can parse it
+	verbatim   bool          // the source's bytes are the value's text
+	direct     bool          // appendDirect applies
+	exact      func(text []byte) bool
+	localize   func(text []byte) []byte // may be nil
 
 	replacesNUL bool
 }
@@ -36,9 +36,9 @@ func newFields(source []columnar.Column, matched []column) (fields []field) {
 		f := field{column: to, index: i, from: from.Type, native: nativeType(from.Native), kind: kinds[to.base],
 			exact: sourceExactness(to, from), localize: localizer(to, from)}
 		if from.Native.Binary {
-			f.passed = parseBuiltIn(f.native).base
+			f.binaryType = parseBuiltIn(f.native).base
 		}
-		f.verbatim = f.from.Kind == columnar.String && f.passed == "" && !to.array
+		f.verbatim = f.from.Kind == columnar.String && f.binaryType == "" && !to.array
 		f.direct = f.storesUnchanged()
 		fields = append(fields, f)
 	}
@@ -52,8 +52,9 @@ func (f *field) storesUnchanged() bool {
 	switch {
 	case f.array || f.kind == 0:
 		return false
-	case f.passed != "":
-		return f.passed == f.base && (f.exact == nil || f.kind != columnar.Decimal && keepsMicros)
+	case f.binaryType != "":
+		isPreciseTime := f.kind != columnar.Decimal && keepsMicros
+		return f.binaryType == f.base && (f.exact == nil || isPreciseTime)
 	case f.from.Kind != f.kind || f.kind == columnar.Decimal:
 		return false
 	}
@@ -63,7 +64,7 @@ func (f *field) storesUnchanged() bool {
 // appendDirect appends the binary form of a direct field's ith value.
 func (f *field) appendDirect(dst []byte, b *columnar.Batch, v *columnar.Vector, i int) ([]byte, *format.DataError) {
 	order := binary.BigEndian
-	if f.passed != "" {
+	if f.binaryType != "" {
 		return append(dst, b.Bytes(v.Str[i])...), nil
 	}
 	switch f.kind {
@@ -128,7 +129,8 @@ func (f *field) checkedText(scratch *[]byte, b *columnar.Batch, cursor *columnar
 	}
 	text = f.trimInteger(text)
 	if f.exact != nil && !f.exact(text) {
-		return nil, &format.DataError{Value: string(text), Reason: "cannot be stored exactly as " + f.declared, Advice: "correct the value or change the column's type"}
+		return nil, &format.DataError{Value: string(text), Reason: "cannot be stored exactly as " + f.declared,
+			Advice: "correct the value or change the column's type"}
 	}
 	if f.localize != nil {
 		text = f.localize(text)

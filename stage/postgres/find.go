@@ -26,7 +26,9 @@ type rowFinder struct {
 func (w *writer) fail(ctx context.Context, err error) error {
 	cause, _ := errors.AsType[*pgconn.PgError](err)
 	err = w.load.fail(ctx, err)
-	if e, ok := errors.AsType[*stage.RowError](err); ok && e.Row == 0 && w.sifter == nil && (!w.sent || cause.ConstraintName != "") {
+	e, ok := errors.AsType[*stage.RowError](err)
+	needsSearch := ok && e.Row == 0 && w.sifter == nil
+	if needsSearch && (!w.sent || cause.ConstraintName != "") {
 		e.Finder = rowFinder{w.load, cause}
 	}
 	return err
@@ -47,7 +49,8 @@ func (f rowFinder) FindRow(ctx context.Context, batches iter.Seq[*columnar.Batch
 	}
 	var before, found, others int64
 	s.stopAt = func(row int, e *pgconn.PgError) bool {
-		if others++; e.Code == f.cause.Code && e.Message == f.cause.Message && e.Detail == f.cause.Detail {
+		others++
+		if e.Code == f.cause.Code && e.Message == f.cause.Message && e.Detail == f.cause.Detail {
 			found = before + int64(row) + 1
 		}
 		return found > 0 || others > maxOtherRefusals

@@ -76,7 +76,7 @@ func (t builtIn) number() (_ columnar.Type, ok bool) {
 
 // holding returns a type that holds every value of t and of wanted, which is t if that does. longer
 // reports whether it only has a higher limit than t.
-func (t builtIn) holding(wanted builtIn) (both builtIn, longer bool) {
+func (t builtIn) widenedFor(wanted builtIn) (both builtIn, longer bool) {
 	text := builtIn{base: "text", size: unlimited, array: t.array && wanted.array}
 	own, isNumber := t.number()
 	other, wantsNumber := wanted.number()
@@ -89,7 +89,7 @@ func (t builtIn) holding(wanted builtIn) (both builtIn, longer bool) {
 	case t.array != wanted.array:
 		return text, false
 	case isNumber && wantsNumber:
-		return t.holdingNumber(own, other), false
+		return t.widenedNumber(own, other), false
 	case t.base == "varchar" && wanted.isText() && wanted.size <= t.size:
 		return t, false
 	case t.base == "varchar" && wanted.isText() && wanted.base != "bpchar":
@@ -112,7 +112,7 @@ func (t builtIn) holding(wanted builtIn) (both builtIn, longer bool) {
 	return text, false
 }
 
-func (t builtIn) holdingNumber(own, other columnar.Type) builtIn {
+func (t builtIn) widenedNumber(own, other columnar.Type) builtIn {
 	n, ok := widen.Number(own, other)
 	if !ok || n.Precision > maxNumeric {
 		return builtIn{base: "numeric", size: unlimited, array: t.array}
@@ -126,7 +126,9 @@ func (t builtIn) holdingNumber(own, other columnar.Type) builtIn {
 // the type of its values.
 func (c column) builtInType() (t builtIn, custom bool) {
 	t = parseBuiltIn(c.declared)
-	if t.base == c.base || c.base == "json" || c.family != "text" && !c.domain {
+	declaresBase := t.base == c.base || c.base == "json"
+	hasUnderlyingType := c.family == "text" || c.domain
+	if declaresBase || !hasUnderlyingType {
 		return t, false
 	}
 	t = parseBuiltIn(c.base)
@@ -141,8 +143,9 @@ func (c column) builtInType() (t builtIn, custom bool) {
 func (c column) fit(source columnar.Column) features.Fit {
 	own, custom := c.builtInType()
 	wanted := parseBuiltIn(createdType(source))
-	both, longer := own.holding(wanted)
-	if own == wanted || custom && both == own || c.generated {
+	both, longer := own.widenedFor(wanted)
+	customTypeSuffices := custom && both == own
+	if own == wanted || customTypeSuffices || c.generated {
 		return features.Fit{}
 	}
 	return features.Fit{Wanted: createdType(source), Holds: both == own, Longer: longer}
@@ -158,7 +161,7 @@ func (c column) retype(to builtIn) string {
 		return clause + c.collation
 	case to.base == "bytea" && !to.array:
 		return clause + " USING convert_to(" + name + "::text, 'UTF8')"
-	case own.base == "float4" || own.base == "float8" && to.base == "numeric": // a plain cast would change the digits
+	case own.base == "float4", own.base == "float8" && to.base == "numeric": // a plain cast would change the digits
 		return clause + " USING " + name + "::text::" + to.String()
 	case to.base == "timestamptz" && !own.isText() && !own.array && own.base != to.base:
 		return clause + " USING " + name + "::timestamp AT TIME ZONE 'UTC'"

@@ -37,10 +37,10 @@ type foreignKey struct {
 }
 
 // acts reports whether deleting a parent row modifies its children.
-func (k foreignKey) acts() bool { return k.onDelete != "a" && k.onDelete != "r" }
+func (k foreignKey) modifiesChildren() bool { return k.onDelete != "a" && k.onDelete != "r" }
 
 // waits reports whether a parent row may be deleted and inserted again.
-func (k foreignKey) waits() bool { return k.Deferrable && k.onDelete == "a" }
+func (k foreignKey) allowsReinsert() bool { return k.Deferrable && k.onDelete == "a" }
 
 func (k foreignKey) String() string { return k.Name + " of " + k.child }
 
@@ -66,10 +66,12 @@ type (
 func readGraph(ctx context.Context, conn *pgconn.PgConn, tables []*sink) (g graph, _ error) {
 	var names, modes []string
 	for _, t := range tables {
-		names, modes = append(names, t.name), append(modes, t.Mode)
+		mode := t.Mode
 		if t.ReplaceWhere != "" {
-			modes[len(modes)-1] = "scoped"
+			mode = "scoped"
 		}
+		names = append(names, t.name)
+		modes = append(modes, mode)
 	}
 	nodes, err := dbconn.Collect[nodeRow](dbconn.Query(ctx, conn, `WITH t AS (SELECT *, to_regclass(name) id
 			FROM ROWS FROM (json_array_elements_text($1), json_array_elements_text($2)) WITH ORDINALITY t (name, mode, n))
@@ -84,7 +86,8 @@ func readGraph(ctx context.Context, conn *pgconn.PgConn, tables []*sink) (g grap
 		return g, err
 	}
 	for i, row := range nodes {
-		g.tables = append(g.tables, node{sink: tables[i], found: row.Found, rowSecurity: row.RowSecurity, lacks: row.Lacks, role: row.Role, keptChild: row.KeptChild})
+		g.tables = append(g.tables, node{sink: tables[i], found: row.Found, rowSecurity: row.RowSecurity,
+			lacks: row.Lacks, role: row.Role, keptChild: row.KeptChild})
 	}
 	// A constraint has a copy for each partition, which matters only if that is itself one of the tables.
 	keys, err := dbconn.Collect[keyRow](dbconn.Query(ctx, conn, `WITH RECURSIVE tree (id, n, is_partition) AS (

@@ -43,6 +43,13 @@ func (p payload) encode() ([]byte, error) {
 	return json.Marshal(p)
 }
 
+func (p *payload) decode(data []byte) error {
+	if err := json.Unmarshal(data, p); err != nil {
+		return err
+	}
+	return json.Unmarshal(data, &envelope{Scoped: p, Binary: p})
+}
+
 // receiptMode returns the mode column of the receipt.
 func (p payload) receiptMode() string {
 	if p.Scope != "" {
@@ -58,7 +65,11 @@ func newReceipt(a runstate.Artifact, digest string) string {
 
 func (s *sink) decode(h runstate.Handle) (a runstate.Artifact, p payload, err error) {
 	a, err = runstate.ParseName(h.Name)
-	if err != nil || h.Backend != backendName || json.Unmarshal(h.Payload, &p) != nil || json.Unmarshal(h.Payload, &envelope{&p, &p}) != nil || p.Receipt == "" {
+	isOurs := err == nil && h.Backend == backendName
+	if isOurs {
+		err = p.decode(h.Payload)
+	}
+	if !isOurs || err != nil || p.Receipt == "" {
 		return a, p, fmt.Errorf("%s is not a valid PostgreSQL handle", h.Name)
 	}
 	if p.ID != s.id {
@@ -83,11 +94,17 @@ func (s *sink) transactionID(a runstate.Artifact, p payload) string {
 // parseTransactionID returns a transaction's artifact, which is zero for other software, and whether
 // it belongs to this table.
 func (s *sink) parseTransactionID(gid string) (runstate.Artifact, bool) {
-	if m := transactionPattern.FindStringSubmatch(gid); m != nil {
-		if a, err := runstate.ParseName(m[2]); err == nil {
-			a.Attempt = int(dbconn.Integer(m[3]))
-			return a, m[1] == s.id
-		}
+	m := transactionPattern.FindStringSubmatch(gid)
+	if m == nil {
+		return runstate.Artifact{}, false
 	}
-	return runstate.Artifact{}, false
+	tableID := m[1]
+	name := m[2]
+	attempt := m[3]
+	a, err := runstate.ParseName(name)
+	if err != nil {
+		return runstate.Artifact{}, false
+	}
+	a.Attempt = int(dbconn.Integer(attempt))
+	return a, tableID == s.id
 }

@@ -21,12 +21,14 @@ func (f *field) appendHstore(dst []byte, b *columnar.Batch, cursor *columnar.Cur
 	entries := cursor.Kid(0)
 	var text []byte
 	for n := range cursor.Vector().Len[i] {
-		if entries.Next(); n > 0 {
+		entries.Next()
+		if n > 0 {
 			dst = append(dst, ',')
 		}
 		for kid, before := range []string{"", "=>"} {
 			c := entries.Kid(kid)
-			if dst = append(dst, before...); c.IsNull() {
+			dst = append(dst, before...)
+			if c.IsNull() {
 				c.Skip()
 				dst = append(dst, "NULL"...)
 				continue

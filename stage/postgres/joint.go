@@ -35,7 +35,11 @@ func memberLoads(tables []features.TableLoad) (loads []*memberLoad, _ error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", m.table.name, err)
 		}
-		loads = append(loads, &memberLoad{load{sink: m.table, artifact: a, payload: p, resumed: m.staged.Load() != p.Receipt}, t.Handles[0], p.Receipt})
+		loads = append(loads, &memberLoad{
+			load:    load{sink: m.table, artifact: a, payload: p, resumed: m.staged.Load() != p.Receipt},
+			handle:  t.Handles[0],
+			receipt: p.Receipt,
+		})
 	}
 	return loads, nil
 }
@@ -86,7 +90,10 @@ func (r *root) replay(ctx context.Context, tables []features.TableLoad) (opentx.
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // without a position, every other commit counts as later
 		return nil, err
 	}
-	tx, err := r.transaction(ctx, tables, func(l *memberLoad) { l.payload.Seq, l.payload.Deleted = positions[l.id].Seq, positions[l.id].Deleted })
+	tx, err := r.transaction(ctx, tables, func(l *memberLoad) {
+		l.payload.Seq = positions[l.id].Seq
+		l.payload.Deleted = positions[l.id].Deleted
+	})
 	if err != nil {
 		return nil, afterDecision(err)
 	}
@@ -124,19 +131,21 @@ func (r *root) savePositions(ctx context.Context, tx *jointTx) error {
 		return nil
 	}
 	data, _ := json.Marshal(positions) // it has only strings and integers
-	_, err := r.notes.query(ctx, r.notes.insertNote("UPDATE SET data = excluded.data"), r.notes.bareName, positionsNote(tx.run), hex.EncodeToString(data))
+	_, err := r.notes.query(ctx, r.notes.insertNote("UPDATE SET data = excluded.data"),
+		r.notes.bareName, positionsNote(tx.run), hex.EncodeToString(data))
 	return err
 }
 
 // transaction loads the tables, after adjust has prepared each load. It returns nil if there is nothing
 // to load.
 func (r *root) transaction(ctx context.Context, tables []features.TableLoad, adjust func(*memberLoad)) (*jointTx, error) {
-	for evicted := false; ; evicted = true {
+	evicted := false
+	for {
 		loads, err := memberLoads(tables)
 		if err != nil || len(loads) == 0 {
 			return nil, err
 		}
-		conn, err := r.notes.hold(ctx)
+		conn, err := r.notes.acquireForLoad(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -148,7 +157,13 @@ func (r *root) transaction(ctx context.Context, tables []features.TableLoad, adj
 		if err = tx.write(ctx); err == nil {
 			return tx, nil
 		}
-		if err = tx.fail(ctx, err); evicted || !errors.Is(err, stage.ErrBusy) || tx.current == nil || !tx.current.evictStalled(ctx) {
+		err = tx.fail(ctx, err)
+		isTableLocked := errors.Is(err, stage.ErrBusy) && tx.current != nil
+		if evicted || !isTableLocked {
+			return nil, err
+		}
+		evicted = tx.current.evictStalled(ctx)
+		if !evicted {
 			return nil, err
 		}
 	}

@@ -44,7 +44,8 @@ func (s *sink) evictStalled(ctx context.Context) bool {
 	waiting := fmt.Sprintf(` FROM pg_stat_progress_copy JOIN pg_stat_activity a USING (pid)
 		WHERE wait_event = 'ClientRead' AND usename = session_user AND a.datname = current_database()
 			AND pid IN (SELECT pid FROM pg_locks WHERE relation = to_regclass($1) AND granted)
-			AND pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND classid = %d AND objid = %d AND objsubid = 2)`, jointLockClass, jointLockObject)
+			AND pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND classid = %d AND objid = %d AND objsubid = 2)`,
+		jointLockClass, jointLockObject)
 	query := func(sql string, args ...any) (rows dbconn.Result) {
 		_ = s.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) { // the caller reports the lock instead
 			rows, err = dbconn.Query(ctx, conn, sql, args...)
@@ -58,7 +59,10 @@ func (s *sink) evictStalled(ctx context.Context) bool {
 	}
 	evicted := false
 	for _, seen := range before.Values() {
-		evicted = !query("SELECT pg_terminate_backend(pid)"+waiting+" AND "+progress+" = $2", s.name, seen).Empty() || evicted
+		terminated := query("SELECT pg_terminate_backend(pid)"+waiting+" AND "+progress+" = $2", s.name, seen)
+		if !terminated.Empty() {
+			evicted = true
+		}
 	}
 	return evicted
 }

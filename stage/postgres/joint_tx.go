@@ -44,7 +44,8 @@ func (tx *jointTx) write(ctx context.Context) error {
 	if err := tx.each(ctx, childrenFirst, (*memberLoad).clear); err != nil {
 		return err
 	}
-	if err := tx.each(ctx, parentsFirst, func(l *memberLoad, ctx context.Context) error { return tx.fill(ctx, l) }); err != nil {
+	fillTable := func(l *memberLoad, ctx context.Context) error { return tx.fill(ctx, l) }
+	if err := tx.each(ctx, parentsFirst, fillTable); err != nil {
 		return err
 	}
 	if err := dbconn.Exec(ctx, tx.conn, checkConstraints); err != nil {
@@ -62,8 +63,9 @@ func (tx *jointTx) begin(ctx context.Context) error {
 }
 
 func (tx *jointTx) each(ctx context.Context, loads []*memberLoad, step func(*memberLoad, context.Context) error) error {
-	for _, tx.current = range loads {
-		if err := step(tx.current, ctx); err != nil {
+	for _, l := range loads {
+		tx.current = l
+		if err := step(l, ctx); err != nil {
 			return err
 		}
 	}
@@ -80,7 +82,8 @@ func (tx *jointTx) sort(ctx context.Context) (sorted []*memberLoad, _ error) {
 		if l.committed || l.superseded {
 			sorted = append(sorted, l)
 		} else {
-			written, tables = append(written, l), append(tables, l.sink)
+			written = append(written, l)
+			tables = append(tables, l.sink)
 		}
 	}
 	g, err := readGraph(ctx, tx.conn, tables)
@@ -92,7 +95,8 @@ func (tx *jointTx) sort(ctx context.Context) (sorted []*memberLoad, _ error) {
 		return nil, permanent{err}
 	}
 	for _, i := range order {
-		written[i].rowSecurity, sorted = g.tables[i].rowSecurity, append(sorted, written[i])
+		written[i].rowSecurity = g.tables[i].rowSecurity
+		sorted = append(sorted, written[i])
 	}
 	return sorted, nil
 }
@@ -102,7 +106,8 @@ func (tx *jointTx) fill(ctx context.Context, l *memberLoad) error {
 	if !l.committed && !l.superseded {
 		tx.keepAlive() // a large file takes long to verify
 		file, err := l.spool.Open(ctx, l.handle)
-		if tx.stopKeepAlive(); err != nil {
+		tx.stopKeepAlive()
+		if err != nil {
 			return fmt.Errorf("load %s: %w", l.name, err)
 		}
 		defer file.Close()
@@ -152,9 +157,11 @@ func (tx *jointTx) explain(ctx context.Context, err error) error {
 	table := tx.root.name
 	switch {
 	case fromServer && cause.Code == outOfMemory:
-		return fmt.Errorf("%w: %v; one transaction locks all %d tables, so raise max_locks_per_transaction, or export fewer tables", stage.ErrBusy, err, len(tx.loads))
+		return fmt.Errorf("%w: %v; one transaction locks all %d tables, so raise max_locks_per_transaction, or export fewer tables",
+			stage.ErrBusy, err, len(tx.loads))
 	case tx.current != nil:
-		table, err = tx.current.name, tx.current.explain(ctx, err, 0)
+		table = tx.current.name
+		err = tx.current.explain(ctx, err, 0)
 	case fromServer && cause.TableName != "": // a deferred constraint
 		table = cause.SchemaName + "." + cause.TableName
 		fallthrough
@@ -177,7 +184,8 @@ func (tx *jointTx) Rollback() {
 	if tx.conn == nil {
 		return
 	}
-	if tx.stopKeepAlive(); tx.current != nil && tx.current.copy != nil {
+	tx.stopKeepAlive()
+	if tx.current != nil && tx.current.copy != nil {
 		tx.current.copy.abort()
 	}
 	tx.root.release(tx.conn)

@@ -41,7 +41,7 @@ type load struct {
 // beginLoad locks the table and inserts the receipt, which makes any other copy of the artifact
 // wait. If p has a receipt, this repeats a load that was lost after the decision.
 func (s *sink) beginLoad(ctx context.Context, a runstate.Artifact, p payload) (*load, error) {
-	conn, err := s.hold(ctx)
+	conn, err := s.acquireForLoad(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -53,17 +53,17 @@ func (s *sink) beginLoad(ctx context.Context, a runstate.Artifact, p payload) (*
 }
 
 func (l *load) start(ctx context.Context) error {
-	err := l.begin(ctx, l.conn)
-	if err == nil {
-		err = dbconn.Exec(ctx, l.conn, deferConstraints)
+	if err := l.begin(ctx, l.conn); err != nil {
+		return err
 	}
-	if err == nil {
-		err = l.reserve(ctx)
+	if err := dbconn.Exec(ctx, l.conn, deferConstraints); err != nil {
+		return err
 	}
-	if err == nil {
-		l.traits, err = l.readTraits(ctx, l.conn)
+	if err := l.reserve(ctx); err != nil {
+		return err
 	}
-	if err != nil {
+	var err error
+	if l.traits, err = l.readTraits(ctx, l.conn); err != nil {
 		return err
 	}
 	return l.clear(ctx)
@@ -72,15 +72,19 @@ func (l *load) start(ctx context.Context) error {
 // reserve locks the table, inserts the receipt, and compares a replace with the other runs.
 func (l *load) reserve(ctx context.Context) error {
 	err := l.checkID(ctx, l.conn)
-	if err == nil && l.payload.Mode == "replace" {
+	if err != nil {
+		return err
+	}
+	if l.payload.Mode == "replace" {
 		err = l.lockReplaced(ctx)
-	} else if err == nil {
+	} else {
 		err = l.lockForInsert(ctx, l.conn)
 	}
 	if err != nil {
 		return err
 	}
-	inserted, err := dbconn.Query(ctx, l.conn, "INSERT INTO "+l.commits+" (target, run, artifact, mode) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING RETURNING seq",
+	inserted, err := dbconn.Query(ctx, l.conn,
+		"INSERT INTO "+l.commits+" (target, run, artifact, mode) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING RETURNING seq",
 		l.bareName, l.artifact.Run, l.artifact.Name(), l.payload.receiptMode())
 	if err != nil {
 		return err
@@ -106,7 +110,8 @@ func (l *load) send(ctx context.Context, records *spool.Buffer) error {
 		if err := l.endCopy(ctx); err != nil {
 			return err
 		}
-		l.copy, l.before = startCopy(l.conn, l.name, l.payload.Columns, l.binary), l.rows
+		l.copy = startCopy(l.conn, l.name, l.payload.Columns, l.binary)
+		l.before = l.rows
 	}
 	l.rows += records.Records
 	return l.copy.write(ctx, l.input)
@@ -135,7 +140,8 @@ func (l *load) endCopy(ctx context.Context) error {
 		return nil
 	}
 	err := l.copy.end(ctx)
-	l.stored, l.copy = l.stored+l.copy.tag.RowsAffected(), nil
+	l.stored += l.copy.tag.RowsAffected()
+	l.copy = nil
 	return err
 }
 
@@ -155,7 +161,8 @@ func (l *load) fillReceipt(ctx context.Context) error {
 	if err := l.endCopy(ctx); err != nil || l.committed {
 		return err
 	}
-	_, err := dbconn.Query(ctx, l.conn, "UPDATE "+l.commits+" SET receipt = $4, row_count = CASE WHEN NOT $6 THEN $5::bigint END WHERE target = $1 AND run = $2 AND artifact = $3",
+	_, err := dbconn.Query(ctx, l.conn,
+		"UPDATE "+l.commits+" SET receipt = $4, row_count = CASE WHEN NOT $6 THEN $5::bigint END WHERE target = $1 AND run = $2 AND artifact = $3",
 		l.bareName, l.artifact.Run, l.artifact.Name(), l.payload.Receipt, l.stored, l.superseded)
 	return err
 }

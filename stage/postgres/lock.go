@@ -29,12 +29,14 @@ func (s *sink) lockKey(column string) uint32 { return crc32.ChecksumIEEE([]byte(
 
 // lockScope waits until no other transaction is replacing rows that f may select.
 func (l *load) lockScope(ctx context.Context, f filter) error {
-	locks, disjoint := fmt.Sprintf("SAVEPOINT scope; SELECT pg_advisory_xact_lock_shared(%d, 0)", l.lockKey("")), []string{"false"}
+	locks := fmt.Sprintf("SAVEPOINT scope; SELECT pg_advisory_xact_lock_shared(%d, 0)", l.lockKey(""))
+	disjoint := []string{"false"}
 	for i, c := range f.columns {
-		value := l.valueOf(c)
 		if kind := kinds[c.base]; kind == 0 || kind == columnar.JSON {
 			continue // its type may have no hash function
-		} else if f.Scope[i].Day {
+		}
+		value := l.valueOf(c)
+		if f.Scope[i].Day {
 			value = "$1::date"
 		}
 		hash, err := dbconn.Query(ctx, l.conn, "SELECT hash_array(ARRAY["+value+"]) & 2147483647", f.Scope[i].Value)
@@ -49,7 +51,8 @@ func (l *load) lockScope(ctx context.Context, f filter) error {
 			AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
 		GROUP BY virtualtransaction HAVING bool_or(classid = %d) AND NOT bool_or(%s)`, l.lockKey(""), strings.Join(disjoint, " OR "))
 	timeout := yield.LockTimeout(ctx, l.lockTimeout)
-	for start := time.Now(); ; {
+	start := time.Now()
+	for {
 		found, err := dbconn.QueryLast(ctx, l.conn, locks+";"+rivals)
 		if err != nil {
 			return err

@@ -120,7 +120,8 @@ func (w *spoolWriter) Prepare(context.Context) (runstate.Handle, error) {
 		return runstate.Handle{}, err
 	}
 	t := w.table
-	p := payload{ID: t.id, Receipt: newReceipt(w.artifact, h.Digest), Mode: t.Mode, Scope: t.ReplaceWhere, Spooled: true, Types: w.types, HasText: w.hasText}
+	p := payload{ID: t.id, Receipt: newReceipt(w.artifact, h.Digest), Mode: t.Mode, Scope: t.ReplaceWhere,
+		Spooled: true, Types: w.types, HasText: w.hasText}
 	for _, f := range w.fields {
 		p.Columns = append(p.Columns, f.name)
 	}

@@ -18,7 +18,7 @@ import (
 // mirrorSink is a table that receives captured changes.
 type mirrorSink struct {
 	*upsert.Mirror
-	status
+	upsertFeatures
 }
 
 func (s mirrorSink) Visible(ctx context.Context, run runstate.Token, folders string) ([]string, error) {
@@ -117,7 +117,8 @@ func (t *keyedTable) Digests(ctx context.Context, ops []upsert.Op, visit func([]
 		if err := dbconn.Exec(ctx, conn, exactOutput); err != nil {
 			return err
 		}
-		return t.execute(ctx, conn, "SELECT ROW("+values+")::text FROM "+t.batch(len(t.written), false), ops, len(t.written), firstValue(visit))
+		return t.execute(ctx, conn, "SELECT ROW("+values+")::text FROM "+t.batch(len(t.written), false),
+			ops, len(t.written), firstValue(visit))
 	})
 }
 

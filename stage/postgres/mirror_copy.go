@@ -82,7 +82,8 @@ func (x mirrorTx) FromBulk(op upsert.Op, types []string) upsert.Op {
 	if types == nil {
 		return op
 	}
-	op.Key, op.Values = tupleAsText(op.Key, types), tupleAsText(op.Values, types[len(x.key):])
+	op.Key = tupleAsText(op.Key, types)
+	op.Values = tupleAsText(op.Values, types[len(x.key):])
 	return op
 }
 

@@ -45,7 +45,9 @@ func (t *keyedTable) joinParents(q upsert.Dependents) (clause string, width int)
 		keyStart = len(t.written)
 	}
 	width = keyStart + len(t.key)
-	condition := upsert.Join(t.key, " AND ", func(i int, k keyColumn) string { return storedKey(i, k) + " = " + typedKey(keyStart+i, k) })
+	condition := upsert.Join(t.key, " AND ", func(i int, k keyColumn) string {
+		return storedKey(i, k) + " = " + typedKey(keyStart+i, k)
+	})
 
 	if i := slices.Index(t.traits.Columns, q.Changing); i >= 0 {
 		condition += " AND t." + q.Changing + " IS DISTINCT FROM " + typed(i, t.written[i])
@@ -58,7 +60,8 @@ func (t *keyedTable) joinParents(q upsert.Dependents) (clause string, width int)
 func (x mirrorTx) IdentityOf(ctx context.Context, table upsert.TableName) (string, error) {
 	const undefinedTable = "42P01"
 
-	ids, err := x.list(ctx, "SELECT encode(data, 'hex') FROM "+table.Schema+".clinkctl_metadata WHERE target = $1 AND name = $2", table.Bare, stage.IDNote)
+	ids, err := x.list(ctx, "SELECT encode(data, 'hex') FROM "+table.Schema+".clinkctl_metadata WHERE target = $1 AND name = $2",
+		table.Bare, stage.IDNote)
 	if sqlState(err) == undefinedTable || sqlState(err) == insufficientPrivilege { // so the job does not write there
 		return "", nil
 	}

@@ -20,7 +20,8 @@ var moneyPoint = regexp.MustCompile(`234(\D+)5`)
 func moneyNotationOf(sample string) moneyNotation {
 	n := moneyNotation{local: sample != "" && sample != "$1,234.50"}
 	if m := moneyPoint.FindStringSubmatch(sample); m != nil && n.local {
-		if n.point = m[1]; len(n.point) > 1 { // the server ignores such a separator
+		n.point = m[1]
+		if len(n.point) > 1 { // the server ignores such a separator
 			n.point = "."
 		}
 	}
@@ -39,19 +40,22 @@ func localizer(to column, from columnar.Column) func(text []byte) []byte {
 	if !to.money.local {
 		return nil
 	}
-	t, amount := from.Type, numbers
+	t := from.Type
 	for t.Kind == columnar.List {
 		t = t.Fields[0].Type
 	}
+	amount := numbers
 	if t.Kind.Spans() && !strings.HasPrefix(nativeType(from.Native), "numeric") {
 		amount = dollars
 	}
 	return func(text []byte) []byte {
 		return amount.ReplaceAllFunc(text, func(match []byte) []byte {
 			m := amount.FindSubmatch(match)
-			out := append(bytes.Clone(m[1]), bytes.ReplaceAll(m[2], []byte(","), nil)...)
+			sign := m[1]
+			whole, fraction := m[2], m[3]
+			out := append(bytes.Clone(sign), bytes.ReplaceAll(whole, []byte(","), nil)...)
 			if to.money.point != "" { // otherwise the decimal places are zeros, or the value is not exact
-				out = append(append(out, to.money.point...), m[3]...)
+				out = append(append(out, to.money.point...), fraction...)
 			}
 			if to.array {
 				return appendElement(nil, out)

@@ -28,12 +28,13 @@ func (r *root) Order(ctx context.Context, members []stage.Sink) (order []int, er
 	var g graph
 	var referenced []error
 	err = r.notes.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
-		if err = dbconn.Exec(ctx, conn, "SET LOCAL jit = off"); err == nil {
-			g, err = readGraph(ctx, conn, tables)
+		if err = dbconn.Exec(ctx, conn, "SET LOCAL jit = off"); err != nil {
+			return err
 		}
-		if err == nil {
-			referenced, err = g.findOutsideRows(ctx, conn)
+		if g, err = readGraph(ctx, conn, tables); err != nil {
+			return err
 		}
+		referenced, err = g.findOutsideRows(ctx, conn)
 		return err
 	})
 	if err != nil {
@@ -56,7 +57,8 @@ func (g graph) sort() ([]int, error) {
 		if !t.found {
 			problems = append(problems, t.blame(t.missing()))
 		} else if t.lacks != "" {
-			problems = append(problems, t.blame(fmt.Errorf("the role may not %s the rows of %s; have its owner run: GRANT %s ON %[2]s TO %[4]s", t.Mode, t.name, t.lacks, t.role)))
+			problems = append(problems, t.blame(fmt.Errorf("the role may not %s the rows of %s; have its owner run: GRANT %s ON %[2]s TO %[4]s",
+				t.Mode, t.name, t.lacks, t.role)))
 		}
 		if t.Mode == "replace" && t.keptChild != "" {
 			problems = append(problems, t.blame(t.inheritedBy(t.keptChild)))
@@ -69,15 +71,17 @@ func (g graph) sort() ([]int, error) {
 		} else if k.Child != outside {
 			// Each upserted table has its own transactions, and RESTRICT is never deferred.
 			mode := g.tables[k.Parent].Mode
+			defersDelete := mode == "replace" && k.onDelete != "r"
 			references = append(references, loadorder.Reference{Child: k.Child, Parent: k.Parent, Name: k.String(),
-				Deferrable: k.Deferrable && (mode == "append" || mode == "replace" && k.onDelete != "r")})
+				Deferrable: k.Deferrable && (mode == "append" || defersDelete)})
 		}
 	}
 	order, cycle := loadorder.Sort(len(g.tables), references)
 	if cycle != nil {
 		fix := advice.Plain("choose one and " + makeDeferrable)
 		if g.tables[cycle[0].Child].Mode == "upsert" {
-			fix = advice.Textf("upserts change one table at a time, so drop one of the keys, or make it DEFERRABLE and use %s", advice.Value("mode", "replace"))
+			fix = advice.Textf("upserts change one table at a time, so drop one of the keys, or make it DEFERRABLE and use %s",
+				advice.Value("mode", "replace"))
 		}
 		problems = append(problems, advice.Errorf("no table can be loaded first, because the foreign keys %s form a cycle; %s",
 			upsert.Join(cycle, ", ", func(_ int, r loadorder.Reference) string { return r.Name }), fix))
@@ -90,7 +94,8 @@ func (g graph) check(k foreignKey) error {
 	parent := g.tables[k.Parent]
 	var child node
 	if k.Child != outside {
-		if child = g.tables[k.Child]; (child.Mode == "upsert") != (parent.Mode == "upsert") {
+		child = g.tables[k.Child]
+		if (child.Mode == "upsert") != (parent.Mode == "upsert") {
 			return fmt.Errorf("the foreign key %s (mode: %s) refers to %s (mode: %s), but upserts cannot share a transaction with other modes; "+
 				"upsert both tables or neither", k, child.Mode, parent.name, parent.Mode)
 		}
@@ -99,16 +104,18 @@ func (g graph) check(k foreignKey) error {
 	emptied := replaced && child.ReplaceWhere == "" && (!child.rowSecurity || k.Child == k.Parent)
 	switch {
 	case parent.Mode != "replace" || emptied:
-	case k.acts():
-		return fmt.Errorf("replacing the rows of %s would modify other rows through the foreign key %s; replace all of that table too, or %s", parent.name, k, makeDeferrable)
-	case k.Child != outside && !replaced && !k.waits() && parent.ReplaceWhere == "":
+	case k.modifiesChildren():
+		return fmt.Errorf("replacing the rows of %s would modify other rows through the foreign key %s; replace all of that table too, or %s",
+			parent.name, k, makeDeferrable)
+	case k.Child != outside && !replaced && !k.allowsReinsert() && parent.ReplaceWhere == "":
 		return g.referenced(k)
 	}
 	return nil
 }
 
 func (g graph) referenced(k foreignKey) error {
-	return fmt.Errorf("cannot replace the rows of %s, because the foreign key %s refers to them; replace that table too, or %s", g.tables[k.Parent].name, k, makeDeferrable)
+	return fmt.Errorf("cannot replace the rows of %s, because the foreign key %s refers to them; replace that table too, or %s",
+		g.tables[k.Parent].name, k, makeDeferrable)
 }
 
 // findOutsideRows reports the other tables whose rows would make a DELETE fail. Those that the role
@@ -116,7 +123,9 @@ func (g graph) referenced(k foreignKey) error {
 func (g graph) findOutsideRows(ctx context.Context, conn *pgconn.PgConn) (problems []error, _ error) {
 	for _, k := range g.keys {
 		parent := g.tables[k.Parent]
-		if k.Child != outside || k.acts() || k.waits() || !k.readable || parent.Mode != "replace" || parent.ReplaceWhere != "" || parent.rowSecurity {
+		blocksDelete := k.Child == outside && !k.modifiesChildren() && !k.allowsReinsert()
+		deletesAllRows := parent.Mode == "replace" && parent.ReplaceWhere == "" && !parent.rowSecurity
+		if !blocksDelete || !deletesAllRows || !k.readable {
 			continue
 		}
 		rows, err := dbconn.Query(ctx, conn, "SELECT FROM "+k.child+" WHERE ROW("+k.columns+") IS NOT NULL LIMIT 1")

@@ -27,7 +27,9 @@ func newPart(free *sync.Pool, fields []field, types tupleTypes) *part {
 		p = &part{}
 	}
 	p.records.Reset()
-	p.fields, p.tuples, p.hasText = fields, types != nil, false
+	p.fields = fields
+	p.tuples = types != nil
+	p.hasText = false
 	return p
 }
 
@@ -100,7 +102,8 @@ func (p *part) appendTuple(dst []byte, b *columnar.Batch, cursors []columnar.Cur
 			cursor.Next()
 			continue
 		}
-		start, isBinary := len(dst), true
+		start := len(dst)
+		isBinary := true
 		var bad *format.DataError
 		if f.direct {
 			value, _ := cursor.Next()

@@ -16,8 +16,8 @@ import (
 const (
 	// fullTimeout is how long a request waits for a connection after the server has refused it a new one.
 	fullTimeout = 15 * time.Second
-	// recently is how long a table set trusts an idle connection, and keeps it after the last Close.
-	recently = time.Second
+	// idleGrace is how long a table set trusts an idle connection, and keeps it after the last Close.
+	idleGrace = time.Second
 )
 
 // pools holds a backend's connections, by URL.
@@ -62,15 +62,17 @@ func (all *pools) join(url string, reload bool) (*pool, error) {
 	if p.expiry != nil {
 		p.expiry.Stop()
 	}
-	all.byURL[url], p.users = p, p.users+1
+	all.byURL[url] = p
+	p.users++
 	return p, nil
 }
 
 // leave ends a join. The last user closes the connections, at once or, with linger, shortly afterwards.
 func (p *pool) leave(linger bool) {
 	p.mu.Lock()
-	if p.users--; p.users == 0 && linger {
-		p.expiry = time.AfterFunc(recently, p.closeUnused)
+	p.users--
+	if p.users == 0 && linger {
+		p.expiry = time.AfterFunc(idleGrace, p.closeUnused)
 	}
 	p.mu.Unlock()
 	if !linger {
@@ -149,7 +151,12 @@ func (p *pool) reuseOrConnect(ctx context.Context, trusted time.Duration) (*pgco
 
 // put rolls back any open transaction and keeps or closes the connection.
 func (p *pool) put(ctx context.Context, conn *pgconn.PgConn) {
-	usable := !conn.IsClosed() && (conn.TxStatus() == 'I' || dbconn.Exec(ctx, conn, "ROLLBACK") == nil)
+	const noTransaction = 'I'
+	usable := !conn.IsClosed()
+	if usable && conn.TxStatus() != noTransaction {
+		err := dbconn.Exec(ctx, conn, "ROLLBACK")
+		usable = err == nil
+	}
 	if usable {
 		select {
 		case p.released <- conn:
@@ -163,8 +170,10 @@ func (p *pool) put(ctx context.Context, conn *pgconn.PgConn) {
 	if keep {
 		p.idle = append(p.idle, idleConn{conn, time.Now()})
 	}
-	for i := 0; !usable && i < len(p.idle); i++ { // the others may be broken too
-		p.idle[i].since = time.Time{}
+	if !usable { // the others may be broken too
+		for i := range p.idle {
+			p.idle[i].since = time.Time{}
+		}
 	}
 	p.mu.Unlock()
 	if !keep {

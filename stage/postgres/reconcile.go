@@ -41,7 +41,8 @@ func (s *sink) Register(ctx context.Context, run runstate.Token, attempt int, ow
 func (s *sink) setHeartbeat(run runstate.Token, stop func()) {
 	s.mu.Lock()
 	previous := s.heartbeats[run]
-	if s.heartbeats[run] = stop; stop == nil {
+	s.heartbeats[run] = stop
+	if stop == nil {
 		delete(s.heartbeats, run)
 	}
 	s.mu.Unlock()
@@ -70,7 +71,9 @@ func (s *sink) rollBack(ctx context.Context, run runstate.Token, attempt int, li
 	}
 	stale := func(gid string) bool {
 		a, ours := s.parseTransactionID(gid)
-		return ours && a.Run == run && a.Attempt < attempt && !slices.ContainsFunc(keep, func(prefix string) bool { return strings.HasPrefix(gid, prefix) })
+		isEarlierAttempt := ours && a.Run == run && a.Attempt < attempt
+		isLive := slices.ContainsFunc(keep, func(prefix string) bool { return strings.HasPrefix(gid, prefix) })
+		return isEarlierAttempt && !isLive
 	}
 	s.rollBackOpen(stale)
 	gids, err := s.prepared(ctx, "clinkctl:")
@@ -115,10 +118,13 @@ func (s *sink) observe(ctx context.Context, tx *stage.Transaction, watch bool) e
 		Expired          bool
 	}
 	limit := missedBeats * s.env.Heartbeat
-	for first, start := "", time.Now(); ; _ = retry.Sleep(ctx, pollInterval) {
+	first := ""
+	start := time.Now()
+	for {
 		beats, err := dbconn.Collect[heartbeat](s.read(ctx, `SELECT encode(data, 'hex') AS owner, updated_at,
 				extract(epoch FROM now() - greatest(updated_at, pg_postmaster_start_time())) > $4 AS expired
-			FROM `+s.metadata+`, pg_prepared_xacts WHERE target = $1 AND name = $2 AND gid = $3`, s.bareName, ownerNote(tx.Run), tx.ID, limit.Seconds()))
+			FROM `+s.metadata+`, pg_prepared_xacts WHERE target = $1 AND name = $2 AND gid = $3`,
+			s.bareName, ownerNote(tx.Run), tx.ID, limit.Seconds()))
 		if err != nil || len(beats) == 0 {
 			return err
 		}
@@ -130,6 +136,7 @@ func (s *sink) observe(ctx context.Context, tx *stage.Transaction, watch bool) e
 		if err != nil || tx.Dead || advanced || !watch {
 			return err
 		}
+		_ = retry.Sleep(ctx, pollInterval)
 	}
 }
 

@@ -34,11 +34,13 @@ func (b tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 		return nil, err
 	}
 	addresses := map[string]string{}
-	edited, statements, err := c.applyPlan(ctx, dryRun, addresses, func(ctx context.Context, conn *pgconn.PgConn) (_, _ []string, _ error) {
+	plan := func(ctx context.Context, conn *pgconn.PgConn) (_, _ []string, _ error) {
 		return redefinitionSQL(ctx, conn, all, addresses)
-	})
+	}
+	edited, statements, err := c.applyPlan(ctx, dryRun, addresses, plan)
 	if errors.Is(err, stage.ErrBusy) {
-		err = fmt.Errorf("alter table %s: %w; retry when the other transaction has ended, or raise postgres.lock_timeout", strings.Join(edited, ", "), err)
+		err = fmt.Errorf("alter table %s: %w; retry when the other transaction has ended, or raise postgres.lock_timeout",
+			strings.Join(edited, ", "), err)
 	}
 	return statements, errors.Join(dbconn.Refuse(err), c.close())
 }
@@ -67,7 +69,8 @@ func redefinitionSQL(ctx context.Context, conn *pgconn.PgConn, all []features.Re
 		t := &editedTable{released: wanted.Release, detached: wanted.Detach}
 		t.relation, err = s.resolve(ctx, conn)
 		// The name of a dropped table may be unused now, or be that of a view or of another of the tables.
-		isGone := err == nil && (!t.exists || tables[t.name] != nil) || errors.Is(err, stage.ErrRefused)
+		isMissingOrReused := err == nil && (!t.exists || tables[t.name] != nil)
+		isGone := isMissingOrReused || errors.Is(err, stage.ErrRefused)
 		if isGone && wanted.KeepsColumns() {
 			continue
 		}
@@ -78,7 +81,8 @@ func redefinitionSQL(ctx context.Context, conn *pgconn.PgConn, all []features.Re
 			return nil, nil, tablename.Blame(wanted.At.To, err)
 		}
 		addresses[t.name] = wanted.At.To
-		tables[t.name], names = t, append(names, t.name)
+		tables[t.name] = t
+		names = append(names, t.name)
 		unindex, err := t.dropSearchIndexes(ctx, conn, t.changed)
 		if err != nil {
 			return nil, nil, err
@@ -111,7 +115,8 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 	hasKey := slices.ContainsFunc(columns, func(c column) bool { return c.primary })
 	t.dropsKey = wanted.DropKey && hasKey
 	if t.dropsKey {
-		key, err := dbconn.Query(ctx, conn, "SELECT quote_ident(conname) FROM pg_constraint WHERE conrelid = $1::regclass AND contype = 'p'", t.name)
+		key, err := dbconn.Query(ctx, conn,
+			"SELECT quote_ident(conname) FROM pg_constraint WHERE conrelid = $1::regclass AND contype = 'p'", t.name)
 		if err != nil || key.Empty() {
 			return err
 		}
@@ -122,7 +127,7 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 		own, _ := c.builtInType()
 		to := parseBuiltIn(createdType(source))
 		if slices.Contains(wanted.Widen, name) {
-			to, _ = own.holding(to)
+			to, _ = own.widenedFor(to)
 		}
 		if to == own || c.fit(source).Wanted == "" {
 			return ""
@@ -147,12 +152,13 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 		return "DROP COLUMN " + dbconn.QuotePostgres(c.name)
 	})
 	if wanted.AddKey != nil && (!hasKey || t.dropsKey) {
-		t.clauses = append(t.clauses, "ADD PRIMARY KEY ("+upsert.Join(wanted.AddKey, ", ", func(_ int, name string) string {
+		keyColumns := upsert.Join(wanted.AddKey, ", ", func(_ int, name string) string {
 			if at := table.Column(name); at >= 0 {
 				name = columns[at].name
 			}
 			return dbconn.QuotePostgres(name)
-		})+")")
+		})
+		t.clauses = append(t.clauses, "ADD PRIMARY KEY ("+keyColumns+")")
 	}
 	return nil
 }
@@ -206,11 +212,13 @@ func aroundForeignKeys(ctx context.Context, conn *pgconn.PgConn, names []string,
 				definition: row.Definition, comment: row.Comment, usesPrimaryKey: row.UsesPrimaryKey})
 		}
 		k := keys[len(keys)-1]
-		k.columns, k.referenced = append(k.columns, row.ChildColumn), append(k.referenced, row.ParentColumn)
+		k.columns = append(k.columns, row.ChildColumn)
+		k.referenced = append(k.referenced, row.ParentColumn)
 	}
 	for _, k := range keys {
 		losesIndex := k.usesPrimaryKey && k.parent.dropsKey
-		if !losesIndex && !k.isObsolete() && !k.uses(func(t *editedTable) []string { return t.changed }) {
+		changesType := k.uses(func(t *editedTable) []string { return t.changed })
+		if !losesIndex && !k.isObsolete() && !changesType {
 			continue
 		}
 		before = append(before, "ALTER TABLE "+k.child.name+" DROP CONSTRAINT "+k.name)
@@ -218,7 +226,8 @@ func aroundForeignKeys(ctx context.Context, conn *pgconn.PgConn, names []string,
 		if k.isObsolete() {
 			continue
 		}
-		unique := "ALTER TABLE " + k.parent.name + " ADD UNIQUE (" + upsert.Join(k.referenced, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) }) + ")"
+		referenced := upsert.Join(k.referenced, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) })
+		unique := "ALTER TABLE " + k.parent.name + " ADD UNIQUE (" + referenced + ")"
 		if losesIndex && !slices.Contains(after, unique) {
 			after = append(after, unique)
 		}

@@ -115,8 +115,10 @@ func (l *load) checkNewerRuns(ctx context.Context) error {
 	newer, err := dbconn.Collect[modeCommit](dbconn.Query(ctx, l.conn, "SELECT min(run) AS run, mode FROM "+l.commits+
 		" WHERE target = $1 AND run > $2 GROUP BY mode", l.bareName, l.artifact.Run))
 	for _, commit := range newer {
-		if other, replaces := replacedScope(commit.Mode); l.filter.overlaps(other) && (replaces || l.resumed) {
-			return permanent{fmt.Errorf("the newer run %s has already loaded %s; start a new run if you still want to replace its rows", commit.Run, l.name)}
+		other, replaces := replacedScope(commit.Mode)
+		if l.filter.overlaps(other) && (replaces || l.resumed) {
+			return permanent{fmt.Errorf("the newer run %s has already loaded %s; start a new run if you still want to replace its rows",
+				commit.Run, l.name)}
 		}
 	}
 	return err
@@ -182,7 +184,8 @@ func deleteAll(ctx context.Context, conn *pgconn.PgConn, table string) (int64, e
 // explainReferenced explains a foreign key that forbids the deletion, whatever the new rows are.
 func (l *load) explainReferenced(err error) error {
 	e, ok := errors.AsType[*pgconn.PgError](err)
-	if !ok || e.Code != foreignKeyViolation && e.Code != restrictViolation {
+	isReferenced := ok && (e.Code == foreignKeyViolation || e.Code == restrictViolation)
+	if !isReferenced {
 		return err
 	}
 	upsert := advice.Flags("--mode upsert", "--delete-missing")
@@ -190,7 +193,8 @@ func (l *load) explainReferenced(err error) error {
 		upsert = advice.Flags("--mode upsert")
 	}
 	return permanent{advice.Errorf("cannot replace the rows of %s, because the foreign key %s of %s refers to them; "+
-		"make it ON DELETE NO ACTION DEFERRABLE, or update the rows in place with %s and %s", l.name, e.ConstraintName, e.TableName, upsert, advice.Flags("--primary-key"))}
+		"make it ON DELETE NO ACTION DEFERRABLE, or update the rows in place with %s and %s",
+		l.name, e.ConstraintName, e.TableName, upsert, advice.Flags("--primary-key"))}
 }
 
 // checkScope fails if a stored row is outside the scope, where no later replace would find it.
@@ -220,12 +224,13 @@ func (s *sink) inheritedBy(child string) error {
 	if s.member {
 		fix = advice.Textf("replace all of that table too, %s", fix)
 	}
-	return advice.Errorf("replacing the rows of %[1]s would also delete those of %[2]s, which inherits from it; %[3]s, or detach it: ALTER TABLE %[2]s NO INHERIT %[1]s", s.name, child, fix)
+	return advice.Errorf("replacing the rows of %[1]s would also delete those of %[2]s, which inherits from it; %[3]s, or detach it: ALTER TABLE %[2]s NO INHERIT %[1]s",
+		s.name, child, fix)
 }
 
-// checkReach refuses a replace whose DELETE would remove rows that the load does not replace. The
+// checkDeleteEffects refuses a replace whose DELETE would remove rows that the load does not replace. The
 // foreign keys and children of a member are left to its root, which knows the other tables.
-func (s *sink) checkReach(ctx context.Context, conn *pgconn.PgConn) error {
+func (s *sink) checkDeleteEffects(ctx context.Context, conn *pgconn.PgConn) error {
 	type reach struct{ ForeignKey, Child string }
 	reached, err := dbconn.CollectOne[reach](dbconn.Query(ctx, conn, withTree+`SELECT
 		(SELECT min(conname || ' of ' || conrelid::regclass) FROM pg_constraint
@@ -235,7 +240,8 @@ func (s *sink) checkReach(ctx context.Context, conn *pgconn.PgConn) error {
 	case err != nil:
 		return err
 	case reached.ForeignKey != "":
-		return stage.Refuse(fmt.Errorf("replacing the rows of %s would modify other rows through the foreign key %s; make it ON DELETE NO ACTION DEFERRABLE", s.name, reached.ForeignKey))
+		return stage.Refuse(fmt.Errorf("replacing the rows of %s would modify other rows through the foreign key %s; make it ON DELETE NO ACTION DEFERRABLE",
+			s.name, reached.ForeignKey))
 	case reached.Child != "":
 		return stage.Refuse(s.inheritedBy(reached.Child))
 	}

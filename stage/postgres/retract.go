@@ -9,8 +9,9 @@ import (
 
 // ReplaceNote implements features.NoteReplacer, for a job that also upserts into another table.
 func (s *sink) ReplaceNote(ctx context.Context, name string, old, new []byte) error {
-	if err := (store{s}).Swap(ctx, upsert.Swap{Name: name, Old: old, New: new}); !errors.Is(err, upsert.ErrConflict) {
-		return err
+	err := store{s}.Swap(ctx, upsert.Swap{Name: name, Old: old, New: new})
+	if errors.Is(err, upsert.ErrConflict) {
+		return nil
 	}
-	return nil
+	return err
 }

@@ -18,12 +18,14 @@ func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []
 		if err != nil {
 			return nil, err
 		}
-		stored, err := s.list(ctx, "SELECT row_count FROM "+s.commits+" WHERE target = $1 AND run = $2 AND artifact = $3 AND row_count < $4", s.bareName, a.Run, a.Name(), h.Rows)
+		stored, err := s.list(ctx, "SELECT row_count FROM "+s.commits+" WHERE target = $1 AND run = $2 AND artifact = $3 AND row_count < $4",
+			s.bareName, a.Run, a.Name(), h.Rows)
 		if err != nil {
 			return nil, err
 		}
 		if len(stored) > 0 {
-			warnings = append(warnings, fmt.Sprintf("PostgreSQL stored %s of %d rows in %s; a trigger skipped the others or wrote them to another table", stored[0], h.Rows, s.name))
+			warnings = append(warnings, fmt.Sprintf("PostgreSQL stored %s of %d rows in %s; a trigger skipped the others or wrote them to another table",
+				stored[0], h.Rows, s.name))
 		}
 	}
 	behind, err := s.checkSequences(ctx, written)
@@ -31,7 +33,7 @@ func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []
 }
 
 // Review implements stage.Reviewer.
-func (s status) Review(ctx context.Context, _ []runstate.Handle, written []string) ([]string, error) {
+func (s upsertFeatures) Review(ctx context.Context, _ []runstate.Handle, written []string) ([]string, error) {
 	return s.table.checkSequences(ctx, written)
 }
 
@@ -76,5 +78,6 @@ func (q sequence) warning(ctx context.Context, conn *pgconn.PgConn) (string, err
 	if _, behind, err := q.behind(ctx, conn); err != nil || !behind {
 		return "", err
 	}
-	return fmt.Sprintf("the sequence %s is behind the values in column %s, so an insert that uses it may repeat one; to advance it, have its owner run: %s", q.name, q.column, fix), nil
+	return fmt.Sprintf("the sequence %s is behind the values in column %s, so an insert that uses it may repeat one; to advance it, have its owner run: %s",
+		q.name, q.column, fix), nil
 }

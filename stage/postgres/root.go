@@ -46,7 +46,8 @@ func resolveRoot(ctx context.Context, conn *pgconn.PgConn, template string) (rel
 		return relation{}, stage.Refuse(err)
 	}
 	r := relation{name: template, bareName: fmt.Sprintf("%s %x", template, sha256.Sum256([]byte(template)))}
-	if len(parts) == 2 && fill(parts[0], "", "") == parts[0] {
+	hasFixedSchema := len(parts) == 2 && fill(parts[0], "", "") == parts[0]
+	if hasFixedSchema {
 		rows, err := dbconn.Query(ctx, conn, "SELECT quote_ident($1)", parts[0])
 		if err == nil {
 			r.schema = rows.Value()
@@ -72,7 +73,8 @@ func resolveRoot(ctx context.Context, conn *pgconn.PgConn, template string) (rel
 		if !entry.MayRead {
 			continue
 		}
-		found, err := dbconn.Query(ctx, conn, "SELECT FROM "+entry.Schema+".clinkctl_metadata WHERE target = $1 AND name = $2", r.bareName, stage.IDNote)
+		found, err := dbconn.Query(ctx, conn, "SELECT FROM "+entry.Schema+".clinkctl_metadata WHERE target = $1 AND name = $2",
+			r.bareName, stage.IDNote)
 		if err != nil || !found.Empty() {
 			r.schema = entry.Schema
 			return r, err

@@ -48,7 +48,8 @@ func (r relation) bindScope(ctx context.Context, conn *pgconn.PgConn, text strin
 		if f.Scope[i], err = r.normalize(ctx, conn, c, given); err != nil {
 			return f, err
 		}
-		if f.columns = append(f.columns, c); !f.Scope[i].Day {
+		f.columns = append(f.columns, c)
+		if !f.Scope[i].Day {
 			term(c, "=", f.Scope[i].Value)
 			continue
 		}
@@ -67,19 +68,26 @@ func (r relation) bindScope(ctx context.Context, conn *pgconn.PgConn, text strin
 
 // normalize gives equal conditions one spelling, which no session setting can read differently.
 func (r relation) normalize(ctx context.Context, conn *pgconn.PgConn, c column, given scope.Condition) (scope.Condition, error) {
-	kind, value := kinds[c.base], r.valueOf(c)
+	kind := kinds[c.base]
+	value := r.valueOf(c)
 	instant := kind == columnar.Timestamp || kind == columnar.TimestampTZ
 	normal := scope.Condition{Column: c.name, Day: given.Day && instant, Value: given.Value}
 	if given.Day {
-		if c.array || !instant && kind != columnar.Date {
-			return normal, permanent{advice.Errorf("day() needs a date or timestamp, but column %q is %s; compare the column itself in %s", c.name, c.declared, advice.Key("replace_where"))}
+		hasDate := instant || kind == columnar.Date
+		if c.array || !hasDate {
+			return normal, permanent{advice.Errorf("day() needs a date or timestamp, but column %q is %s; compare the column itself in %s",
+				c.name, c.declared, advice.Key("replace_where"))}
 		}
-		c, value = column{base: "date", declared: "date"}, "$1::date"
+		c = column{base: "date", declared: "date"}
+		value = "$1::date"
 	}
 	if exact := exactness(c, columnar.Type{Kind: columnar.String}); exact != nil && !exact([]byte(given.Value)) {
-		return normal, permanent{advice.Errorf("%q is not exactly a value of type %s; correct %s", given.Value, c.declared, advice.Key("replace_where"))}
+		return normal, permanent{advice.Errorf("%q is not exactly a value of type %s; correct %s",
+			given.Value, c.declared, advice.Key("replace_where"))}
 	}
-	if c.array || kind == 0 || kind.Spans() || kind == columnar.Float32 || kind == columnar.Float64 {
+	isFloat := kind == columnar.Float32 || kind == columnar.Float64
+	keepsSpelling := c.array || kind == 0 || kind.Spans() || isFloat
+	if keepsSpelling {
 		return normal, nil
 	}
 	rows, err := dbconn.Query(ctx, conn, "SELECT to_json("+value+") #>> '{}'", given.Value) // JSON ignores DateStyle
@@ -105,7 +113,8 @@ func invalidScope(err error) error {
 func (f filter) overlaps(other scope.Scope) bool {
 	for i, c := range f.columns {
 		plain := (c.base == "text" || c.base == "varchar") && !c.domain && c.collation == ""
-		if plain && slices.ContainsFunc(other, func(o scope.Condition) bool { return o.Column == c.name && o.Value != f.Scope[i].Value }) {
+		contradicts := func(o scope.Condition) bool { return o.Column == c.name && o.Value != f.Scope[i].Value }
+		if plain && slices.ContainsFunc(other, contradicts) {
 			return false
 		}
 	}

@@ -189,7 +189,8 @@ func (r relation) dropSearchIndexes(ctx context.Context, conn *pgconn.PgConn, co
 	type dependency struct{ IndexName, ColumnName string }
 	rows, err := dbconn.Collect[dependency](dbconn.Query(ctx, conn, `SELECT quote_ident(relname) AS index_name, attname AS column_name
 		FROM pg_depend JOIN pg_class c ON classid = 'pg_class'::regclass AND c.oid = objid JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid
-		WHERE refclassid = 'pg_class'::regclass AND refobjid = $1::regclass AND starts_with(relname::text, $2) ORDER BY 1`, r.name, upsert.SearchIndexPrefix))
+		WHERE refclassid = 'pg_class'::regclass AND refobjid = $1::regclass AND starts_with(relname::text, $2) ORDER BY 1`,
+		r.name, upsert.SearchIndexPrefix))
 	for _, row := range rows {
 		if slices.Contains(columns, row.ColumnName) {
 			statements = append(statements, "DROP INDEX "+r.schema+"."+row.IndexName)

@@ -53,7 +53,8 @@ func findSequences(ctx context.Context, conn *pgconn.PgConn, written map[string]
 
 // extreme returns the parts of a query for the column's value that the sequence would reach last.
 func (q sequence) extreme() (value, from string) {
-	if value = "max(" + q.column + ")"; q.descending {
+	value = "max(" + q.column + ")"
+	if q.descending {
 		value = "min(" + q.column + ")"
 	}
 	return value, fmt.Sprintf(" FROM %s WHERE %s BETWEEN %s AND %s", q.table, q.column, q.min, q.max)
@@ -61,7 +62,8 @@ func (q sequence) extreme() (value, from string) {
 
 // behind returns that value, and whether the sequence has yet to pass it.
 func (q sequence) behind(ctx context.Context, conn *pgconn.PgConn) (string, bool, error) {
-	next := fmt.Sprintf("coalesce(pg_sequence_last_value(%[1]s)::numeric + %s, (SELECT seqstart FROM pg_sequence WHERE seqrelid = %[1]s::regclass))", q.literal, q.increment)
+	next := fmt.Sprintf("coalesce(pg_sequence_last_value(%[1]s)::numeric + %s, (SELECT seqstart FROM pg_sequence WHERE seqrelid = %[1]s::regclass))",
+		q.literal, q.increment)
 	if q.selectable { // this also sees a restart
 		next = fmt.Sprintf("(SELECT last_value::numeric + is_called::int * %s FROM %s)", q.increment, q.name)
 	}
@@ -70,7 +72,8 @@ func (q sequence) behind(ctx context.Context, conn *pgconn.PgConn) (string, bool
 		Extreme string
 		Behind  bool
 	}
-	sql := fmt.Sprintf("SELECT %[1]s AS extreme, (%[1]s::numeric - %s) * sign(%s::numeric) >= 0 AS behind%s", value, next, q.increment, from)
+	sql := fmt.Sprintf("SELECT %[1]s AS extreme, (%[1]s::numeric - %s) * sign(%s::numeric) >= 0 AS behind%s",
+		value, next, q.increment, from)
 	row, err := dbconn.CollectOne[comparison](dbconn.Query(ctx, conn, sql))
 	return row.Extreme, row.Behind, err
 }

@@ -24,11 +24,13 @@ func (q sequence) advance(ctx context.Context, conn *pgconn.PgConn) (bool, error
 		return true, err
 	}
 	stepsFrom := func(value string) string { return fmt.Sprintf("div(%s::numeric - %s, %s)", target, value, q.increment) }
-	last, next := "pg_sequence_last_value("+q.literal+")", "nextval("+q.literal+")"
+	last := "pg_sequence_last_value(" + q.literal + ")"
+	next := "nextval(" + q.literal + ")"
 	// The lock keeps out another run's setval. The first nextval reveals where a restart has left it.
 	sql := fmt.Sprintf("SELECT pg_advisory_xact_lock(%d, %s::regclass::oid::int); SELECT %s;", jointLockClass+1, q.literal, next)
 	if q.settable {
-		sql += fmt.Sprintf("SELECT setval(%s, (v + %s * %s)::bigint) FROM %s v WHERE %[2]s > %[5]d;", q.literal, stepsFrom("v"), q.increment, last, maxSteps)
+		sql += fmt.Sprintf("SELECT setval(%s, (v + %s * %s)::bigint) FROM %s v WHERE %[2]s > %[5]d;",
+			q.literal, stepsFrom("v"), q.increment, last, maxSteps)
 	}
 	sql += fmt.Sprintf("SELECT FROM (SELECT generate_series(1, %d) FROM %s v WHERE %s BETWEEN 1 AND %[1]d OFFSET 0) steps WHERE %[4]s <= 0 LIMIT 1; SELECT %s <= 0",
 		maxSteps, last, stepsFrom("v"), stepsFrom(next), stepsFrom(last))
@@ -39,16 +41,18 @@ func (q sequence) advance(ctx context.Context, conn *pgconn.PgConn) (bool, error
 // advanceSequences follows the commit, because a rollback would not undo it. It leaves to Review the
 // sequences that the server does not let it advance.
 func (r *root) advanceSequences(ctx context.Context, loads []features.TableLoad) error {
-	written, tables := map[string][]string{}, map[string]*sink{}
+	written := map[string][]string{}
+	tables := map[string]*sink{}
 	for _, l := range loads {
 		if len(l.Handles) == 0 {
 			continue
 		}
 		t, err := tableOf(l.Table)
-		if err == nil {
-			tables[t.name] = t
-			written[t.name], err = t.writtenColumns(l.Handles[0])
+		if err != nil {
+			return err
 		}
+		tables[t.name] = t
+		written[t.name], err = t.writtenColumns(l.Handles[0])
 		if err != nil {
 			return err
 		}
@@ -82,7 +86,8 @@ func (s *sink) advanceSequence(ctx context.Context, q sequence) (advanced bool, 
 		return false, nil
 	}
 	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
-		if err = dbconn.Exec(ctx, conn, fmt.Sprint("SET LOCAL statement_timeout = ", milliseconds(requestTimeout/2))); err == nil { // a column may have no index
+		setTimeout := fmt.Sprint("SET LOCAL statement_timeout = ", milliseconds(requestTimeout/2)) // a column may have no index
+		if err = dbconn.Exec(ctx, conn, setTimeout); err == nil {
 			advanced, err = q.advance(ctx, conn)
 		}
 		return err

@@ -66,7 +66,8 @@ func (l *load) newSifter(ctx context.Context) (*sifter, error) {
 			return nil, err
 		}
 		if refusal == nil {
-			if s.check += check; name == "ALL" {
+			s.check += check
+			if name == "ALL" {
 				break
 			}
 		}
@@ -83,7 +84,7 @@ func (s *sifter) attempt(ctx context.Context, check string, f func() error) (ref
 	if err == nil {
 		err = dbconn.Exec(ctx, s.conn, check+"RELEASE sift; SET CONSTRAINTS ALL DEFERRED")
 	}
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok && aboutRow(e) {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && isRowError(e) {
 		return e, dbconn.Exec(ctx, s.conn, "ROLLBACK TO sift; RELEASE sift")
 	}
 	return nil, err
@@ -98,8 +99,9 @@ func (s *sifter) try(ctx context.Context, rows []candidate) (*pgconn.PgError, er
 	sent, stored := s.rows, s.stored
 	refusal, err := s.attempt(ctx, s.check, func() error {
 		err := s.send(ctx, &s.tried)
-		if ended := s.endCopy(ctx); err == nil {
-			err = ended
+		endErr := s.endCopy(ctx)
+		if err == nil {
+			err = endErr
 		}
 		return err
 	})
@@ -134,7 +136,9 @@ func (s *sifter) sift(ctx context.Context, b *columnar.Batch) ([]*format.DataErr
 // pass stores rows in order and returns those that it had to leave out. After a failure it bisects,
 // unless the server names the line. The steps then grow again, so that frequent failures resend little.
 func (s *sifter) pass(ctx context.Context, rows []candidate) (failed []candidate, err error) {
-	for step, suspects := len(rows), 0; len(rows) > 0; {
+	step := len(rows)
+	suspects := 0
+	for len(rows) > 0 {
 		if suspects > 0 {
 			step = (suspects + 1) / 2
 		}
@@ -144,7 +148,9 @@ func (s *sifter) pass(ctx context.Context, rows []candidate) (failed []candidate
 			return nil, err
 		}
 		if refusal == nil {
-			rows, suspects, step = rows[step:], max(0, suspects-step), 2*step
+			rows = rows[step:]
+			suspects = max(0, suspects-step)
+			step *= 2
 			continue
 		}
 		switch rejected := s.rowError(refusal, 0); {
@@ -153,10 +159,15 @@ func (s *sifter) pass(ctx context.Context, rows []candidate) (failed []candidate
 			if s.stopAt != nil && s.stopAt(r.row, refusal) {
 				return nil, refusal
 			}
-			r.err, r.code, rejected.Err.Row = rejected.Err, refusal.Code, int64(r.row)+1
-			failed, rows, suspects = append(failed, r), rows[1:], 0
+			r.err = rejected.Err
+			r.err.Row = int64(r.row) + 1
+			r.code = refusal.Code
+			failed = append(failed, r)
+			rows = rows[1:]
+			suspects = 0
 		case rejected.Row > 1 && rejected.Row <= int64(step):
-			step, suspects = int(rejected.Row)-1, 0
+			step = int(rejected.Row) - 1
+			suspects = 0
 		default:
 			suspects = step
 		}

@@ -78,7 +78,7 @@ func (b *backend) open(ctx context.Context, at stage.Place, create bool) (stage.
 	case s.root:
 		return &root{ledger: s, notes: s}, nil
 	case s.Mode == "upsert":
-		return s.upserts(ctx, at)
+		return s.openForUpserts(ctx, at)
 	case s.member:
 		return &member{memberFeatures: s, table: s}, nil
 	}
@@ -111,9 +111,11 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 	case server.Standby:
 		return stage.Refuse(errors.New("the server is a read-only standby; connect to the primary"))
 	case server.HasMetadata != server.HasCommits:
-		return stage.Refuse(fmt.Errorf("only one of %s and %s exists; restore the other, or drop both to forget all committed keys", s.metadata, s.commits))
+		return stage.Refuse(fmt.Errorf("only one of %s and %s exists; restore the other, or drop both to forget all committed keys",
+			s.metadata, s.commits))
 	case create && s.twoPhase == "on" && !s.prepares:
-		return stage.Refuse(advice.Errorf("two_phase is on, but the server has prepared transactions disabled; set max_prepared_transactions above 0 and restart it, or use %s", advice.Value("two_phase", "auto")))
+		return stage.Refuse(advice.Errorf("two_phase is on, but the server has prepared transactions disabled; set max_prepared_transactions above 0 and restart it, or use %s",
+			advice.Value("two_phase", "auto")))
 	case server.HasMetadata:
 		s.id, err = s.readID(ctx, conn)
 		if sqlState(err) == insufficientPrivilege {
@@ -192,7 +194,8 @@ func (s *sink) read(ctx context.Context, sql string, args ...any) (result dbconn
 		batch.ExecParams(sql, params, nil, nil, nil)
 	}
 	add("BEGIN ISOLATION LEVEL READ COMMITTED")
-	add("SELECT set_config('lock_timeout', $1, true), set_config('statement_timeout', '0', true)", milliseconds(yield.LockTimeout(ctx, s.lockTimeout)))
+	add("SELECT set_config('lock_timeout', $1, true), set_config('statement_timeout', '0', true)",
+		milliseconds(yield.LockTimeout(ctx, s.lockTimeout)))
 	add(s.selectID(), s.bareName, stage.IDNote)
 	add(sql, args...)
 	add("COMMIT")
@@ -228,7 +231,8 @@ func (s *sink) Close() error {
 }
 
 func (s *sink) insertNote(onConflict string) string {
-	return "INSERT INTO " + s.metadata + " (target, name, data) VALUES ($1, $2, decode($3, 'hex')) ON CONFLICT (target, name) DO " + onConflict + " RETURNING name"
+	return "INSERT INTO " + s.metadata +
+		" (target, name, data) VALUES ($1, $2, decode($3, 'hex')) ON CONFLICT (target, name) DO " + onConflict + " RETURNING name"
 }
 
 func (s *sink) selectNote() string {
@@ -260,7 +264,8 @@ func (s *sink) Note(ctx context.Context, name string) ([]byte, error) {
 }
 
 func (s *sink) MarksWithPrefix(ctx context.Context, prefix string) ([]string, error) {
-	return s.list(ctx, "SELECT name FROM "+s.metadata+" WHERE target = $1 AND starts_with(name, $2) AND name LIKE $3 ORDER BY 1", s.bareName, prefix, stage.MarkNote("%"))
+	return s.list(ctx, "SELECT name FROM "+s.metadata+" WHERE target = $1 AND starts_with(name, $2) AND name LIKE $3 ORDER BY 1",
+		s.bareName, prefix, stage.MarkNote("%"))
 }
 
 func (s *sink) Marks(ctx context.Context) ([]string, error) {
@@ -268,5 +273,6 @@ func (s *sink) Marks(ctx context.Context) ([]string, error) {
 }
 
 func (s *sink) Visible(ctx context.Context, run runstate.Token, _ string) ([]string, error) {
-	return s.list(ctx, "SELECT artifact FROM "+s.commits+` WHERE target = $1 AND run = $2 ORDER BY artifact COLLATE "C"`, s.bareName, run)
+	return s.list(ctx, "SELECT artifact FROM "+s.commits+` WHERE target = $1 AND run = $2 ORDER BY artifact COLLATE "C"`,
+		s.bareName, run)
 }

@@ -60,7 +60,8 @@ func (s settings) resolve(ctx context.Context, conn *pgconn.PgConn) (relation, e
 func reserved(table string) bool { return table == "clinkctl_metadata" || table == "clinkctl_commits" }
 
 func (r relation) missing() error {
-	return stage.Refuse(cause.MissingTable.Mark(advice.Errorf("table %s does not exist; create it, or use %s", r.name, advice.Flags("--create-table"))))
+	return stage.Refuse(cause.MissingTable.Mark(
+		advice.Errorf("table %s does not exist; create it, or use %s", r.name, advice.Flags("--create-table"))))
 }
 
 // column is a table's column. For a domain or array, base and modifier describe the underlying type.
@@ -193,12 +194,13 @@ func (s *sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
 			return err
 		}
 		if s.Mode == "replace" {
-			if err := s.checkReach(ctx, conn); err != nil {
+			if err := s.checkDeleteEffects(ctx, conn); err != nil {
 				return err
 			}
 		}
 		t, err := s.readTraits(ctx, conn)
-		if s.setWarnings(matched, t); err != nil {
+		s.setWarnings(matched, t)
+		if err != nil {
 			return err
 		}
 		return s.warnAboutZone(ctx, conn, newFields(schema.Columns, matched))
@@ -222,10 +224,12 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 	var definitions, comments []string
 	for _, c := range schema.Columns {
 		if len(c.Name) > maxName && s.member {
-			return stage.Refuse(fmt.Errorf("the column name %q is longer than %d bytes; %s", c.Name, maxName, renameAdvice(c.Name, c.Type)))
+			return stage.Refuse(fmt.Errorf("the column name %q is longer than %d bytes; %s",
+				c.Name, maxName, renameAdvice(c.Name, c.Type)))
 		}
 		if len(c.Name) > maxName || strings.ContainsRune(c.Name, 0) {
-			return stage.Refuse(advice.Errorf("the column name %q is longer than %d bytes or contains NUL; rename it with %s", c.Name, maxName, advice.Key("source.columns")))
+			return stage.Refuse(advice.Errorf("the column name %q is longer than %d bytes or contains NUL; rename it with %s",
+				c.Name, maxName, advice.Key("source.columns")))
 		}
 		definition := dbconn.QuotePostgres(c.Name) + " " + createdType(c)
 		if c.Required || slices.Contains(s.notNull, c.Name) {
@@ -237,9 +241,11 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 		}
 	}
 	if key := s.CreatedKey(); len(key) > 0 {
-		definitions = append(definitions, "PRIMARY KEY ("+upsert.Join(key, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) })+")")
+		keyColumns := upsert.Join(key, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) })
+		definitions = append(definitions, "PRIMARY KEY ("+keyColumns+")")
 	}
-	if err := dbconn.Exec(ctx, conn, s.lockCreation()+"CREATE TABLE IF NOT EXISTS "+s.name+" ("+strings.Join(definitions, ", ")+")"); err != nil {
+	sql := s.lockCreation() + "CREATE TABLE IF NOT EXISTS " + s.name + " (" + strings.Join(definitions, ", ") + ")"
+	if err := dbconn.Exec(ctx, conn, sql); err != nil {
 		return fmt.Errorf("create table %s: %w", s.name, err)
 	}
 	if comments == nil {

@@ -77,7 +77,8 @@ func (s settings) checkForSet() error {
 	case s.twoPhase == "on":
 		return errors.New("two_phase: on cannot be used with many tables, which are staged in spool files; remove it")
 	case s.OnConstraint == "reject":
-		return advice.Errorf("%s cannot be used with many tables, whose rows may refer to each other; remove it", advice.Value("on_constraint", "reject"))
+		return advice.Errorf("%s cannot be used with many tables, whose rows may refer to each other; remove it",
+			advice.Value("on_constraint", "reject"))
 	}
 	return nil
 }

@@ -22,7 +22,9 @@ func appendEscaped(dst, text []byte, escapes *[256]byte) []byte {
 	start := 0
 	for i, c := range text {
 		if escapes[c] != 0 {
-			dst, start = append(append(dst, text[start:i]...), '\\', escapes[c]), i+1
+			dst = append(dst, text[start:i]...)
+			dst = append(dst, '\\', escapes[c])
+			start = i + 1
 		}
 	}
 	return append(dst, text[start:]...)
@@ -38,7 +40,8 @@ func (f *field) appendText(dst []byte, b *columnar.Batch, cursor *columnar.Curso
 	if array && t.Kind == columnar.List {
 		return f.appendList(dst, b, cursor)
 	}
-	if t.Kind.Nested() || f.kind == columnar.JSON && !t.Kind.Spans() {
+	isTypedValueForJSON := f.kind == columnar.JSON && !t.Kind.Spans()
+	if t.Kind.Nested() || isTypedValueForJSON {
 		return new(jsontext.Encoder).Append(dst, b, cursor)
 	}
 	i, _ := cursor.Next()
@@ -52,8 +55,8 @@ func (f *field) appendText(dst []byte, b *columnar.Batch, cursor *columnar.Curso
 		return v.Append(dst, t, i)
 	}
 	switch text := b.Bytes(v.Str[i]); {
-	case f.passed != "":
-		return appendTextOf(dst, f.passed, text), nil
+	case f.binaryType != "":
+		return appendTextOf(dst, f.binaryType, text), nil
 	case t.Kind == columnar.Binary && f.kind == columnar.Binary:
 		return hex.AppendEncode(append(dst, `\x`...), text), nil
 	case array && bytes.HasPrefix(text, []byte("[")) && json.Valid(text):

@@ -68,7 +68,9 @@ func TestTuplesAgreeWithText(t *testing.T) {
 		{"jsonb", "json", `{"a": "\n"}`},
 	} {
 		for value := range strings.SplitSeq(c.values+"|NULL", "|") {
-			bases, sources, texts := []string{c.base}, []string{c.source}, []string{value}
+			bases := []string{c.base}
+			sources := []string{c.source}
+			texts := []string{value}
 			types, tuple := encodeRow(t, bases, sources, texts, true)
 			_, line := encodeRow(t, bases, sources, texts, false)
 			if derived := types.appendLine(nil, tuple); hasText(tuple) || !bytes.Equal(derived, line) {

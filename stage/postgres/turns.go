@@ -30,11 +30,12 @@ func (p *pool) awaitTurn(ctx context.Context) (_ context.Context, done func()) {
 
 	queued, leaveQueue := context.WithCancel(ctx)
 	defer leaveQueue()
-	defer retry.Every(queued, queueCheck, func(ctx context.Context) {
+	stopChecks := retry.Every(queued, queueCheck, func(ctx context.Context) {
 		if p.probe.Ask(ctx, p.countLockWaits).Total >= maxRequests {
 			leaveQueue()
 		}
-	})()
+	})
+	defer stopChecks()
 
 	select {
 	case p.turns <- struct{}{}:
@@ -55,7 +56,7 @@ type lockWaits struct{ Total, ForTables int }
 // countLockWaits covers all sessions like the pool's, because a pooler hides which are its own. After an
 // error, no wait is known.
 func (p *pool) countLockWaits(ctx context.Context) lockWaits {
-	conn, err := p.get(ctx, recently)
+	conn, err := p.get(ctx, idleGrace)
 	if err != nil {
 		return lockWaits{}
 	}

@@ -67,7 +67,8 @@ func (c column) sourceType(inferred columnar.Type) columnar.Type {
 		inferred.Kind = cmp.Or(inferred.Kind, kind)
 		return inferred
 	case columnar.Decimal:
-		if precision, scale := dbconn.NumericModifier(c.modifier); scale >= 0 && scale <= precision && precision <= columnar.MaxPrecision {
+		precision, scale := dbconn.NumericModifier(c.modifier)
+		if scale >= 0 && scale <= precision && precision <= columnar.MaxPrecision {
 			return columnar.Type{Kind: kind, Precision: precision, Scale: scale}
 		}
 		return inferred

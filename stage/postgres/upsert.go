@@ -19,25 +19,26 @@ import (
 // upsertSink is a table in upsert mode. It shares its ID, marks and list of commits with the other modes.
 type upsertSink struct {
 	*upsert.Sink
-	status
+	upsertFeatures
 }
 
-// status has the methods that upsertSink and mirrorSink share.
-type status struct{ table *sink }
+// upsertFeatures has the methods that upsertSink and mirrorSink share.
+type upsertFeatures struct{ table *sink }
 
-func (s *sink) upserts(ctx context.Context, at stage.Place) (stage.Sink, error) {
-	cfg := upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: identityPrefix, Atomic: true, Watch: 3 * s.env.Heartbeat}
+func (s *sink) openForUpserts(ctx context.Context, at stage.Place) (stage.Sink, error) {
+	cfg := upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: identityPrefix,
+		Atomic: true, Watch: 3 * s.env.Heartbeat}
 	core, err := upsert.Open(ctx, cfg, store{s}, false)
 	if err != nil {
 		return nil, err
 	}
 	if s.Changes {
-		return mirrorSink{upsert.NewMirror(core), status{s}}, nil
+		return mirrorSink{upsert.NewMirror(core), upsertFeatures{s}}, nil
 	}
-	return upsertSink{core, status{s}}, nil
+	return upsertSink{core, upsertFeatures{s}}, nil
 }
 
-func (s status) Warnings() []string { return s.table.Warnings() }
+func (s upsertFeatures) Warnings() []string { return s.table.Warnings() }
 
 func (s upsertSink) Visible(ctx context.Context, run runstate.Token, folders string) ([]string, error) {
 	return s.table.Visible(ctx, run, folders)
@@ -51,13 +52,15 @@ func (s upsertSink) Claim(ctx context.Context, run, export runstate.Token, owner
 	}
 	t := s.table
 	return t.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		if found, err := dbconn.Query(ctx, conn, "SELECT FROM pg_class WHERE oid = to_regclass($1)", t.name); err != nil || found.Empty() {
+		found, err := dbconn.Query(ctx, conn, "SELECT FROM pg_class WHERE oid = to_regclass($1)", t.name)
+		if err != nil || found.Empty() {
 			return err // a missing table rejects the rows
 		}
 		if err := t.awaitReplaces(ctx, conn); err != nil {
 			return fmt.Errorf("lock %s: %w%s", t.name, err, t.blockers(ctx))
 		}
-		newer, err := dbconn.Query(ctx, conn, "SELECT run FROM "+t.commits+" WHERE target = $1 AND run > $2 AND mode LIKE 'replace%' LIMIT 1", t.bareName, export)
+		newer, err := dbconn.Query(ctx, conn,
+			"SELECT run FROM "+t.commits+" WHERE target = $1 AND run > $2 AND mode LIKE 'replace%' LIMIT 1", t.bareName, export)
 		if !newer.Empty() {
 			return upsert.Superseded(runstate.Token(newer.Value()))
 		}
@@ -67,7 +70,8 @@ func (s upsertSink) Claim(ctx context.Context, run, export runstate.Token, owner
 
 // checkUnclaimed keeps the rest of an interrupted upsert from being applied on top of a replace.
 func (l *load) checkUnclaimed(ctx context.Context) error {
-	rows, err := dbconn.Query(ctx, l.conn, "SELECT convert_from(data, 'UTF8') FROM "+l.metadata+" WHERE target = $1 AND name = $2", l.bareName, upsert.ClaimRecord)
+	rows, err := dbconn.Query(ctx, l.conn, "SELECT convert_from(data, 'UTF8') FROM "+l.metadata+" WHERE target = $1 AND name = $2",
+		l.bareName, upsert.ClaimRecord)
 	if rows.Empty() {
 		return err
 	}
@@ -100,15 +104,19 @@ func (s store) Swap(ctx context.Context, swap upsert.Swap) error {
 // swap locks the record until the transaction ends. If this process stalls, the server ends the
 // session before those that wait for the lock give up.
 func (s store) swap(ctx context.Context, conn *pgconn.PgConn, swap upsert.Swap) error {
-	if _, err := dbconn.Query(ctx, conn, "SELECT set_config('idle_in_transaction_session_timeout', $1, true)", min(max(1000, s.lockTimeout.Milliseconds()/2), 60_000)); err != nil {
+	idleMillis := min(max(1000, s.lockTimeout.Milliseconds()/2), 60_000)
+	_, err := dbconn.Query(ctx, conn, "SELECT set_config('idle_in_transaction_session_timeout', $1, true)", idleMillis)
+	if err != nil {
 		return err
 	}
 	if err := s.checkID(ctx, conn); err != nil {
 		return err
 	}
-	sql, args := s.insertNote("NOTHING"), []any{s.bareName, swap.Name, hex.EncodeToString(swap.New)}
+	sql := s.insertNote("NOTHING")
+	args := []any{s.bareName, swap.Name, hex.EncodeToString(swap.New)}
 	if swap.Old != nil {
-		sql = "UPDATE " + s.metadata + " SET data = decode($3, 'hex'), updated_at = now() WHERE target = $1 AND name = $2 AND data = decode($4, 'hex') RETURNING name"
+		sql = "UPDATE " + s.metadata +
+			" SET data = decode($3, 'hex'), updated_at = now() WHERE target = $1 AND name = $2 AND data = decode($4, 'hex') RETURNING name"
 		args = append(args, hex.EncodeToString(swap.Old))
 	}
 	rows, err := dbconn.Query(ctx, conn, sql, args...)
@@ -146,10 +154,13 @@ func (r relation) uniqueKey(ctx context.Context, conn *pgconn.PgConn, columns []
 	for index := range slices.Chunk(rows, len(columns)) {
 		var key []keyColumn
 		for _, c := range columns {
-			if i := slices.IndexFunc(index, func(part indexColumn) bool { return part.Name == c.name }); i >= 0 && !c.generated {
-				exact := slices.Contains([]string{"int2", "int4", "int8", "text", "varchar"}, c.base) && !c.array && !index[i].Nondeterministic
-				key = append(key, keyColumn{column: c, collate: index[i].CollateClause, exact: exact})
+			i := slices.IndexFunc(index, func(part indexColumn) bool { return part.Name == c.name })
+			if i < 0 || c.generated {
+				continue
 			}
+			isIntegerOrText := slices.Contains([]string{"int2", "int4", "int8", "text", "varchar"}, c.base)
+			exact := isIntegerOrText && !c.array && !index[i].Nondeterministic
+			key = append(key, keyColumn{column: c, collate: index[i].CollateClause, exact: exact})
 		}
 		if len(key) == len(columns) {
 			return key, nil

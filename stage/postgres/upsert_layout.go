@@ -58,7 +58,8 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 		fields[f.index] = upsert.Field{Name: f.name, NotNull: f.notNull && !facts.MayFillIn, Encode: f.appendChecked,
 			Verify: func(ctx context.Context, values [][]byte) error { return s.verify(ctx, f.column, values) }}
 		if f.holdsSource() {
-			fields[f.index].EncodeBulk, fields[f.index].BulkType = f.appendBulk, f.base
+			fields[f.index].EncodeBulk = f.appendBulk
+			fields[f.index].BulkType = f.base
 		}
 	}
 	l = source.Layout(fields)
@@ -111,7 +112,8 @@ func (f *field) appendChecked(dst []byte, b *columnar.Batch, cursor *columnar.Cu
 		if err != nil {
 			return nil, upsert.BadValue(text, "is not a valid %s", f.declared)
 		}
-		dst, valid = strconv.AppendInt(dst[:start], n, 10), true
+		dst = strconv.AppendInt(dst[:start], n, 10)
+		valid = true
 	case f.kind == columnar.String:
 		if limit := f.modifier - 4; limit > 0 && len(text) > limit && utf8.RuneCount(text) > limit {
 			return nil, upsert.BadValue(text, "is too long for %s", f.declared)
@@ -148,11 +150,12 @@ func (s store) verify(ctx context.Context, c column, values [][]byte) error {
 	err := s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		return conn.ExecParams(ctx, sql, [][]byte{texts.data}, nil, []int16{1}, nil).Read().Err
 	})
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok && rejects(e) {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && isRejection(e) {
 		rejected := &format.DataError{Offset: format.Unplaced, Reason: rejectedByServer + ": " + printable(e.Message)}
 		advice.Summarize(rejected, rejectedByServer)
 		if e.Routine == "enum_in" && len(values) == 1 {
-			rejected.Value, rejected.Advice = string(values[0]), s.addLabels(ctx, c, string(values[0]))
+			rejected.Value = string(values[0])
+			rejected.Advice = s.addLabels(ctx, c, string(values[0]))
 		}
 		return rejected
 	}

@@ -18,12 +18,12 @@ import (
 // temporary table and no session state.
 type keyedTable struct {
 	store
-	key      []keyColumn
-	written  []column // the key, then the values
-	arrays   []array  // for written, and then for Op.From
-	input    []byte   // of the last COPY
-	traits   upsert.Traits
-	separate bool // ON CONFLICT would fail or use up a sequence value
+	key             []keyColumn
+	written         []column // the key, then the values
+	arrays          []array  // for written, and then for Op.From
+	input           []byte   // of the last COPY
+	traits          upsert.Traits
+	avoidsConflicts bool // ON CONFLICT would fail or use up a sequence value
 }
 
 func (s store) Table(ctx context.Context, names upsert.Columns) (t upsert.Table, err error) {
@@ -61,13 +61,15 @@ func (t *keyedTable) bind(ops []upsert.Op, width int) bool {
 	}
 	for _, op := range ops {
 		var value []byte
-		for i, rest := 0, op.Key; i < width; i++ {
+		rest := op.Key
+		for i := range width {
 			if i == len(t.written) {
 				rest = op.From
 			} else if i == len(t.key) {
 				rest = op.Values
 			}
-			if value, rest = rest.Next(); !t.arrays[i].add(value) {
+			value, rest = rest.Next()
+			if ok := t.arrays[i].add(value); !ok {
 				return false
 			}
 		}
@@ -81,7 +83,8 @@ func (t *keyedTable) start(ctx context.Context, conn *pgconn.PgConn, sql string,
 	}
 	params, oids := make([][]byte, width), make([]uint32, width)
 	for i := range width {
-		params[i], oids[i] = t.arrays[i].data, arrayTypes[t.arrays[i].kind].array
+		params[i] = t.arrays[i].data
+		oids[i] = arrayTypes[t.arrays[i].kind].array
 	}
 	return conn.ExecParams(ctx, sql, params, oids, []int16{1}, nil)
 }
@@ -99,7 +102,9 @@ func (t *keyedTable) execute(ctx context.Context, conn *pgconn.PgConn, sql strin
 // batch returns a FROM item with the columns c0, c1, ... and, if numbered, the position n. The
 // subqueries hide its size from the planner, which would otherwise scan the table for every batch.
 func (t *keyedTable) batch(width int, numbered bool) string {
-	list := upsert.Join(t.arrays[:width], ", ", func(i int, _ array) string { return fmt.Sprintf("unnest((SELECT $%d)) c%d", i+1, i) })
+	list := upsert.Join(t.arrays[:width], ", ", func(i int, _ array) string {
+		return fmt.Sprintf("unnest((SELECT $%d)) c%d", i+1, i)
+	})
 	if numbered {
 		list += ", generate_series(0, cardinality((SELECT $1)) - 1) n"
 	}
@@ -135,7 +140,9 @@ func (t *keyedTable) updated() (indexes []int) {
 }
 
 func (t *keyedTable) assignments(indexes []int, value func(int, column) string) string {
-	return upsert.Join(indexes, ", ", func(_, i int) string { return dbconn.QuotePostgres(t.written[i].name) + " = " + value(i, t.written[i]) })
+	return upsert.Join(indexes, ", ", func(_, i int) string {
+		return dbconn.QuotePostgres(t.written[i].name) + " = " + value(i, t.written[i])
+	})
 }
 
 // notNewer returns the condition that the version of the row t is not above another.
@@ -173,7 +180,8 @@ func (t *keyedTable) updateSQL() string {
 	if len(t.updated()) == 0 {
 		return "SELECT b.n FROM " + t.name + " t, " + rows
 	}
-	return "UPDATE " + t.name + " t SET " + t.assignments(t.updated(), typed) + " FROM " + rows + t.versionGuard(" AND ", typed) + " RETURNING b.n"
+	return "UPDATE " + t.name + " t SET " + t.assignments(t.updated(), typed) + " FROM " + rows +
+		t.versionGuard(" AND ", typed) + " RETURNING b.n"
 }
 
 // moveSQL is updateSQL for rows whose key changes.
@@ -184,8 +192,11 @@ func (t *keyedTable) moveSQL() string {
 			indexes = append(indexes, i)
 		}
 	}
-	return "UPDATE " + t.name + " t SET " + t.assignments(indexes, typed) + " FROM " + t.batch(len(t.arrays), true) + " WHERE " +
-		upsert.Join(t.key, " AND ", func(i int, k keyColumn) string { return storedKey(i, k) + " = " + typedKey(len(t.written)+i, k) }) + " RETURNING b.n"
+	hasOldKey := upsert.Join(t.key, " AND ", func(i int, k keyColumn) string {
+		return storedKey(i, k) + " = " + typedKey(len(t.written)+i, k)
+	})
+	return "UPDATE " + t.name + " t SET " + t.assignments(indexes, typed) + " FROM " + t.batch(len(t.arrays), true) +
+		" WHERE " + hasOldKey + " RETURNING b.n"
 }
 
 func (t *keyedTable) Apply(ctx context.Context, b upsert.Batch) error {
@@ -200,8 +211,12 @@ func (t *keyedTable) Apply(ctx context.Context, b upsert.Batch) error {
 }
 
 // rejects reports whether an error is about the rows or the table, so that a retry cannot help.
-func rejects(e *pgconn.PgError) bool {
-	return dbconn.Permanent(e) && !hasClass(e, "25", "28", "3D") || hasClass(e, "23", "54", "P0") || badHstore(e)
+func isRejection(e *pgconn.PgError) bool {
+	isAboutSession := hasClass(e, "25", "28", "3D")
+	if dbconn.Permanent(e) && !isAboutSession {
+		return true
+	}
+	return hasClass(e, "23", "54", "P0") || badHstore(e)
 }
 
 func hasClass(e *pgconn.PgError, classes ...string) bool {
@@ -212,21 +227,26 @@ func hasClass(e *pgconn.PgError, classes ...string) bool {
 const exactOutput = "SET LOCAL datestyle = ISO; SET LOCAL extra_float_digits = 3; SET LOCAL jit = off"
 
 func (t *keyedTable) Lookup(ctx context.Context, ops []upsert.Op, found func(int, upsert.Tuple, bool)) error {
-	width, same := len(t.key), "true"
+	width := len(t.key)
+	same := "true"
 	if slices.ContainsFunc(ops, func(op upsert.Op) bool { return !op.Delete }) {
 		for ; width < len(t.written); width++ { // as text, because types such as json have no equality
 			c := t.written[width]
-			same += fmt.Sprintf(` AND CASE WHEN b.c%[2]d IS NULL THEN t.%[1]s IS NULL ELSE t.%[1]s::text = b.c%[2]d::%[3]s::text COLLATE "C" END`, dbconn.QuotePostgres(c.name), width, c.declared)
+			same += fmt.Sprintf(` AND CASE WHEN b.c%[2]d IS NULL THEN t.%[1]s IS NULL ELSE t.%[1]s::text = b.c%[2]d::%[3]s::text COLLATE "C" END`,
+				dbconn.QuotePostgres(c.name), width, c.declared)
 		}
 	}
-	sql := "SELECT b.n, " + same + ", " + upsert.Join(t.key, ", ", storedKey) + " FROM " + t.batch(width, true) + " JOIN " + t.name + " t ON " + t.sameKey()
+	sql := "SELECT b.n, " + same + ", " + upsert.Join(t.key, ", ", storedKey) +
+		" FROM " + t.batch(width, true) + " JOIN " + t.name + " t ON " + t.sameKey()
 	var key upsert.Tuple
 	return t.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		if err := dbconn.Exec(ctx, conn, exactOutput); err != nil {
 			return err
 		}
 		return t.execute(ctx, conn, sql, ops, width, func(row [][]byte) error {
-			position, isSame, stored := row[0], row[1], row[2:]
+			position := row[0]
+			isSame := row[1]
+			stored := row[2:]
 			key = key[:0].Append(stored...)
 			found(int(dbconn.Integer(string(position))), key, string(isSame) == "t")
 			return nil
@@ -246,8 +266,10 @@ func (t *keyedTable) Scan(ctx context.Context, visit func(upsert.Tuple) error) e
 func (t *keyedTable) ScanReferences(ctx context.Context, chain upsert.Chain, visit func(child, parent upsert.Tuple) error) error {
 	columns := upsert.Join(t.key, ", ", func(_ int, k keyColumn) string { return "c." + dbconn.QuotePostgres(k.name) })
 	var child, parent upsert.Tuple
-	return dbconn.Refuse(t.scan(ctx, "SELECT "+columns+", "+upsert.Join(t.key, ", ", storedKey)+chain.From(), func(row [][]byte) error {
-		child, parent = child[:0].Append(row[:len(t.key)]...), parent[:0].Append(row[len(t.key):]...)
+	sql := "SELECT " + columns + ", " + upsert.Join(t.key, ", ", storedKey) + chain.From()
+	return dbconn.Refuse(t.scan(ctx, sql, func(row [][]byte) error {
+		child = child[:0].Append(row[:len(t.key)]...)
+		parent = parent[:0].Append(row[len(t.key):]...)
 		return visit(child, parent)
 	}))
 }

@@ -13,7 +13,7 @@ import (
 
 func (t *keyedTable) Traits() upsert.Traits { return t.traits }
 
-// examine sets traits and separate.
+// examine sets traits and avoidsConflicts.
 func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names upsert.Columns) error {
 	// An INSERT evaluates defaults and checks NOT NULL before it finds a conflict.
 	needValues, err := dbconn.Query(ctx, conn, `SELECT attname
@@ -25,7 +25,7 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 	if err != nil {
 		return err
 	}
-	t.separate = slices.ContainsFunc(needValues.Values(), func(name string) bool {
+	t.avoidsConflicts = slices.ContainsFunc(needValues.Values(), func(name string) bool {
 		return !slices.ContainsFunc(t.written, func(c column) bool { return c.name == name })
 	})
 	keys, err := t.foreignKeys(ctx, conn)
@@ -34,9 +34,10 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 	}
 	var values, respelled []string
 	for _, i := range t.updated() {
-		if name := dbconn.QuotePostgres(t.written[i].name); i >= len(t.key) {
+		name := dbconn.QuotePostgres(t.written[i].name)
+		if i >= len(t.key) {
 			values = append(values, name)
-		} else if !t.key[i].binary() {
+		} else if !t.key[i].hasCanonicalBinary() {
 			respelled = append(respelled, name)
 		}
 	}
@@ -95,7 +96,8 @@ func (t *keyedTable) foreignKeys(ctx context.Context, conn *pgconn.PgConn) (keys
 		if row.IsKeptOnDelete {
 			fk.KeptOnDelete = append(fk.KeptOnDelete, dbconn.QuotePostgres(row.ChildColumn))
 		}
-		fk.Columns, fk.Referenced = append(fk.Columns, dbconn.QuotePostgres(row.ChildColumn)), append(fk.Referenced, dbconn.QuotePostgres(row.ParentColumn))
+		fk.Columns = append(fk.Columns, dbconn.QuotePostgres(row.ChildColumn))
+		fk.Referenced = append(fk.Referenced, dbconn.QuotePostgres(row.ParentColumn))
 	}
 	return keys, err
 }

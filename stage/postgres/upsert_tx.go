@@ -55,15 +55,17 @@ func (x keyedTx) run(ctx context.Context, f func(context.Context) error) error {
 
 func (x keyedTx) classify(err error) error {
 	e, ok := errors.AsType[*pgconn.PgError](err)
-	if !ok || !rejects(e) && !hasClass(e, "27") {
+	rejected := ok && (isRejection(e) || hasClass(e, "27"))
+	if !rejected {
 		return err
 	}
 	reason := printable(strings.TrimRight(e.Message+": "+e.Detail, ":. "))
-	if e.Code == notNullViolation && e.TableName == x.bareName && !slices.ContainsFunc(x.written, func(c column) bool { return c.name == e.ColumnName }) {
+	isColumnWritten := slices.ContainsFunc(x.written, func(c column) bool { return c.name == e.ColumnName })
+	if e.Code == notNullViolation && e.TableName == x.bareName && !isColumnWritten {
 		reason = upsert.Omitted(e.ColumnName)
 	}
 	err = fmt.Errorf("%w: %s", stage.ErrRejected, reason)
-	if aboutRow(e) || hasClass(e, "21", "27") {
+	if isRowError(e) || hasClass(e, "21", "27") {
 		return &stage.Violation{Err: err}
 	}
 	return err
@@ -109,7 +111,8 @@ func (x keyedTx) Swap(ctx context.Context, swap upsert.Swap) error {
 
 // Upsert inserts with a conflict clause in every form, in case another writer has just added the key.
 func (x keyedTx) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) (err error) {
-	updatesFirst := form == upsert.Separately || form == upsert.Fastest && x.separate
+	tablePrefersUpdate := form == upsert.Fastest && x.avoidsConflicts
+	updatesFirst := form == upsert.Separately || tablePrefersUpdate
 	if updatesFirst && len(x.key) > 0 {
 		if ops, err = x.update(ctx, x.updateSQL(), ops, len(x.written)); err != nil || len(ops) == 0 {
 			return err
@@ -133,7 +136,8 @@ func (x keyedTx) Move(ctx context.Context, ops []upsert.Op) ([]upsert.Op, error)
 
 func (x keyedTx) Outdated(ctx context.Context, ops []upsert.Op, lock bool) ([]bool, error) {
 	width := len(x.key) + x.traits.Version
-	sql := "SELECT CASE WHEN NOT " + x.notNewer(typed(width-1, x.written[width-1])) + " THEN b.n END FROM " + x.batch(width, true) + " JOIN " + x.name + " t ON " + x.sameKey()
+	sql := "SELECT CASE WHEN NOT " + x.notNewer(typed(width-1, x.written[width-1])) + " THEN b.n END FROM " +
+		x.batch(width, true) + " JOIN " + x.name + " t ON " + x.sameKey()
 	if lock {
 		sql += " FOR NO KEY UPDATE OF t"
 	}
@@ -142,7 +146,8 @@ func (x keyedTx) Outdated(ctx context.Context, ops []upsert.Op, lock bool) ([]bo
 
 // Identify asks the server only if a key has no canonical form on the client.
 func (x keyedTx) Identify(ctx context.Context, ops []upsert.Op) ([][]byte, error) {
-	ids, local := make([][]byte, len(ops)), true
+	ids := make([][]byte, len(ops))
+	local := true
 	for i := 0; local && i < len(ops); i++ {
 		ids[i], local = x.canonicalKey(ops[i].Key)
 	}
@@ -150,7 +155,8 @@ func (x keyedTx) Identify(ctx context.Context, ops []upsert.Op) ([][]byte, error
 		return ids, nil
 	}
 	// The window makes the answer exact within one call, also for types whose equal values print differently.
-	sql := "SELECT b.n, " + upsert.Join(x.key, ", ", func(i int, k keyColumn) string { return "first_value(" + k.identity(i) + ") OVER w" }) +
+	firstIdentity := func(i int, k keyColumn) string { return "first_value(" + k.identity(i) + ") OVER w" }
+	sql := "SELECT b.n, " + upsert.Join(x.key, ", ", firstIdentity) +
 		" FROM " + x.batch(len(x.key), true) + " WINDOW w AS (PARTITION BY " + upsert.Join(x.key, ", ", typedKey) + ")"
 	var key upsert.Tuple
 	return ids, x.query(ctx, sql, ops, len(x.key), func(row [][]byte) error {
@@ -176,23 +182,26 @@ func (k keyColumn) identity(i int) string {
 }
 
 // binary reports whether equal values have one binary form, although they have several texts.
-func (k keyColumn) binary() bool {
+func (k keyColumn) hasCanonicalBinary() bool {
 	return !k.array && slices.Contains([]string{"uuid", "date", "timestamp", "timestamptz", "bool"}, k.base)
 }
 
 // canonicalKey converts the fields that it can to binary, and reports whether equal keys are then the same.
 func (t *keyedTable) canonicalKey(key upsert.Tuple) (id upsert.Tuple, certain bool) {
-	id, certain = make(upsert.Tuple, 0, len(key)+8), true
+	id = make(upsert.Tuple, 0, len(key)+8)
+	certain = true
 	var scratch [16]byte
 	for i, value := range key.All() {
-		f, converted := field{kind: kinds[t.key[i].base]}, false
-		if t.key[i].binary() {
+		f := field{kind: kinds[t.key[i].base]}
+		converted := false
+		if t.key[i].hasCanonicalBinary() {
 			var binary []byte
 			if binary, converted = f.appendBinary(scratch[:0], value); converted {
 				value = binary
 			}
 		}
-		id, certain = id.Append(value), certain && (converted || t.key[i].exact)
+		id = id.Append(value)
+		certain = certain && (converted || t.key[i].exact)
 	}
 	return id, certain
 }
@@ -212,7 +221,8 @@ func (x keyedTx) Record(ctx context.Context, completed []upsert.File) error {
 	for _, f := range completed {
 		a, _ := runstate.ParseName(f.Name) // its handle has been validated
 		err := x.run(ctx, func(ctx context.Context) error {
-			_, err := dbconn.Query(ctx, x.conn, "INSERT INTO "+x.commits+" (target, run, artifact, receipt, mode, row_count) VALUES ($1, $2, $3, $4, 'upsert', $5) ON CONFLICT DO NOTHING",
+			_, err := dbconn.Query(ctx, x.conn, "INSERT INTO "+x.commits+
+				" (target, run, artifact, receipt, mode, row_count) VALUES ($1, $2, $3, $4, 'upsert', $5) ON CONFLICT DO NOTHING",
 				x.bareName, a.Run, f.Name, f.Digest, f.Rows)
 			return err
 		})

@@ -46,7 +46,8 @@ func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *colum
 		return nil, err
 	}
 	w := &writer{load: l, digest: runstate.NewHasher(), handle: runstate.Handle{
-		Name: a.Name(), Sink: a.Sink, Attempt: a.Attempt, Subtask: a.Subtask, Checkpoint: a.Checkpoint, Place: s.to, Backend: backendName, Digest: digest}}
+		Name: a.Name(), Sink: a.Sink, Attempt: a.Attempt, Subtask: a.Subtask, Checkpoint: a.Checkpoint,
+		Place: s.to, Backend: backendName, Digest: digest}}
 	l.payload.Spooled = !s.prepares || l.notifies
 	err = w.mapColumns(ctx, schema)
 	if digest != "" {
@@ -136,7 +137,8 @@ func (w *writer) Prepare(ctx context.Context) (_ runstate.Handle, err error) {
 	case w.rows != w.handle.Rows && !w.committed && !w.superseded:
 		err = fmt.Errorf("%d rows were loaded into %s, but %d were appended", w.rows, w.name, w.handle.Rows)
 	case w.handle.Digest == "":
-		w.handle.Digest, w.payload.Receipt = digest, newReceipt(w.artifact, digest)
+		w.handle.Digest = digest
+		w.payload.Receipt = newReceipt(w.artifact, digest)
 	case w.handle.Digest != digest:
 		err = stage.ErrNotReproduced
 	}

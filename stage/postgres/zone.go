@@ -73,7 +73,8 @@ func (s *sink) warnAboutZone(ctx context.Context, conn *pgconn.PgConn, fields []
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.warnings = append(s.warnings, fmt.Sprintf("the database's time zone is %s, but times in %s of %s are written in UTC; "+
-			"set the postgres option time_zone to the database's zone, or to UTC to keep this", rows.Value(), strings.Join(names, ", "), s.name))
+			"set the postgres option time_zone to the database's zone, or to UTC to keep this",
+			rows.Value(), strings.Join(names, ", "), s.name))
 	}
 	return err
 }
